@@ -38,6 +38,9 @@ func (d *Dir) CreateLogs(list []NewLog) map[kafka.TopicIDPartition]*log.Log {
 	if len(options) < createAllAbove || d.Err() != nil || d.room(false) < len(options) {
 		return nil
 	}
+	for i := range options {
+		d.touch(&options[i])
+	}
 	logs, failed, err := log.CreateAll(d.o.Dir, options, each)
 	switch {
 	case errors.Is(err, errors.ErrUnsupported) || vfs.NoDescriptor(err):

@@ -94,7 +94,6 @@ type Dir struct {
 	identity Identity
 	fresh    bool              // this Open made the directory what it is
 	clean    bool              // the last process stopped in order
-	entered  bool              // log.Replay.Entered, of all logs on this file system
 	previous kafka.BrokerEpoch // of the incarnation that did
 	epoch    kafka.BrokerEpoch // to be noted by Close
 	lock     io.Closer
@@ -196,6 +195,9 @@ type Dir struct {
 		cached map[kafka.TopicIDPartition]bool
 		// claimed are logs that are being opened or repaired.
 		claimed map[kafka.TopicIDPartition]bool
+		// entered are the names of directories that the start has made durable with all their
+		// files, and in which nothing was done since.
+		entered map[string]bool
 		closed  bool
 	}
 }
@@ -299,7 +301,12 @@ func (d *Dir) enterAll() error {
 		return fmt.Errorf("read %s: %w", d.o.Dir, err)
 	}
 	// An error may be another program's: each log's own syncs find its own.
-	d.entered = len(entries) > d.o.syncAllAbove && d.whole.SyncAll() == nil
+	if len(entries) > d.o.syncAllAbove && d.whole.SyncAll() == nil {
+		d.mu.entered = make(map[string]bool, len(entries))
+		for _, e := range entries {
+			d.mu.entered[e.Name] = true
+		}
+	}
 	return nil
 }
 
@@ -342,9 +349,10 @@ func (d *Dir) newID() (id [16]byte) {
 	return id
 }
 
-// mkdir creates a directory with its parents and makes the entries durable.
+// mkdir creates a directory with its parents and makes the entries durable. One that is there
+// without an identity may be of a start that ended before that.
 func mkdir(fsys vfs.FS, dir string) error {
-	if _, err := fsys.Stat(dir); err == nil {
+	if _, err := fsys.Stat(path.Join(dir, identityName)); err == nil {
 		return nil
 	}
 	if err := fsys.MkdirAll(dir); err != nil {

@@ -79,14 +79,26 @@ func (d *Dir) isOpen(key journal.Key) bool {
 	return d.mu.byKey[key] != nil
 }
 
+// touch comes before anything is done to the files of a log that is not open. It returns what the
+// start knew of them, once: an attempt that fails may leave files that no sync has covered.
+func (d *Dir) touch(o *log.Options) (clean, entered bool) {
+	name := path.Base(o.Dir)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, clean = d.mu.cleanLogs[o.Key]
+	entered = d.mu.entered[name]
+	delete(d.mu.cleanLogs, o.Key)
+	delete(d.mu.entered, name)
+	return clean, entered
+}
+
 // openLog gives an existing log what is known of it.
 func (d *Dir) openLog(o log.Options) (*log.Log, log.Report, error) {
+	clean, entered := d.touch(&o)
+	apart := d.whole != nil && !d.whole.Covers(o.Dir)
 	d.mu.Lock()
 	known := d.mu.points[o.Key]
-	_, clean := d.mu.cleanLogs[o.Key]
-	apart := d.whole != nil && !d.whole.Covers(o.Dir)
-	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery, Clean: clean, Entered: d.entered && !apart}
-	delete(d.mu.cleanLogs, o.Key)
+	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery, Clean: clean, Entered: entered && !apart}
 	d.mu.Unlock()
 	l, report, err := log.Open(o, replay)
 	if err != nil {
@@ -125,6 +137,7 @@ func (d *Dir) createLog(o log.Options) (*log.Log, log.Report, error) {
 			return nil, log.Report{}, fmt.Errorf("open log %s: what is known of the one before cannot be taken back: %w", o.Dir, err)
 		}
 	}
+	d.touch(&o)
 	l, err := log.Create(o)
 	if err != nil {
 		return nil, log.Report{}, err

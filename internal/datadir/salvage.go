@@ -52,6 +52,9 @@ func (d *Dir) Salvage(topic string, id kafka.TopicIDPartition, c log.Config, rea
 	case !gone:
 		return nil, err
 	}
+	if do {
+		d.touch(&o)
+	}
 	d.mu.Lock()
 	known := d.mu.points[o.Key]
 	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery}

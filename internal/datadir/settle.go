@@ -57,6 +57,7 @@ func (d *Dir) Settle() {
 			d.forgetPointsLocked(key)
 		}
 	}
+	d.mu.entered = nil // whoever opens later is one of few, and syncs for itself
 	left := len(d.mu.unread)
 	d.mu.settling = left > 0
 	d.mu.Unlock()

@@ -80,8 +80,8 @@ type Replay struct {
 	RecoveryPoint kafka.Offset
 	// Clean says that the directory was closed in order.
 	Clean bool
-	// Entered says that the names of all files and directories are durable: the file system was
-	// synced since this process began.
+	// Entered says that the names of the log's directory and files are durable: the file system
+	// was synced since anybody worked on them.
 	Entered bool
 }
 
