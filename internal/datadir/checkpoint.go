@@ -163,8 +163,7 @@ func (d *Dir) noted() uint64 {
 // checkpoint checkpoints every log that has journal entries in rounds up to
 // upTo, or every log that has changed, and gives back the rounds that nobody needs.
 func (d *Dir) checkpoint(upTo uint64, all bool) bool {
-	// A log that is checkpointed again relies on it that the recovery point of
-	// the time before is stored.
+	// A log remembers a cut until the recovery point that followed it is stored.
 	if d.storePoints() != nil {
 		return false
 	}
@@ -286,7 +285,7 @@ func (d *Dir) eachState(states []*logState, f func(*logState) bool) bool {
 func (d *Dir) checkpointLog(s *logState, synced bool) bool {
 	store := (*log.Log).Checkpoint
 	d.mu.Lock()
-	seen, known := s.newest, d.mu.points[s.key].recovery
+	seen, known, cuts := s.newest, d.mu.points[s.key].recovery, s.cuts
 	if synced {
 		store = (*log.Log).CheckpointSynced
 		if d.o.mutant != mutantSeenLate {
@@ -315,10 +314,12 @@ func (d *Dir) checkpointLog(s *logState, synced bool) bool {
 	case s.oldest <= seen:
 		s.oldest = seen + 1
 	}
-	s.covered = max(s.covered, min(point, s.log.End())) // it may have been cut since
+	if s.cuts != cuts { // the point may speak of what is gone; the cut has synced the rest
+		point = d.mu.points[s.key].recovery
+	}
+	s.covered = max(s.covered, min(point, s.log.End())) // a cut may be under way
 	if d.mu.logs[s.log] == s && (point != known || s.high > d.mu.points[s.key].high) {
-		d.mu.points[s.key] = points{recovery: point, high: max(s.high, d.mu.points[s.key].high)}
-		d.mu.pointsChanged = true
+		d.setPointsLocked(s.key, points{recovery: point, high: max(s.high, d.mu.points[s.key].high)})
 	}
 	d.mu.Unlock()
 	if idle && point == known {

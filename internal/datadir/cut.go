@@ -90,10 +90,7 @@ func (d *Dir) recut(l *log.Log) {
 	defer d.mu.Unlock()
 	if s := d.mu.logs[l]; s != nil {
 		s.covered = end
+		s.cuts++
 	}
-	if known, ok := d.mu.points[l.Key()]; ok && known.recovery > end {
-		known.recovery = end
-		d.mu.points[l.Key()] = known
-		d.mu.pointsChanged = true
-	}
+	d.limitPointLocked(l.Key(), end)
 }

@@ -185,6 +185,8 @@ type Dir struct {
 		// number that counts how often that was so. None of them is made anew before.
 		forgotten map[journal.Key]uint64
 		forgets   uint64
+		// lowered are logs of which the stored file may have a higher recovery point than points.
+		lowered map[journal.Key]loweredPoint
 		// deleted are topics of which the metadata says that they were deleted, and
 		// which may have left something here.
 		deleted map[kafka.TopicID]bool
@@ -224,10 +226,11 @@ func Open(o Options) (*Dir, error) {
 	d.mu.fill, d.mu.spare, d.mu.bulk, d.mu.group = &group{}, &group{}, &group{}, 1
 	d.mu.logs, d.mu.byKey = make(map[*log.Log]*logState), make(map[journal.Key]*logState)
 	d.mu.held, d.mu.exportDue, d.changed.of = make(map[*logState]struct{}), true, make(map[*log.Log]struct{})
-	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load}
+	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load, Believed: d.believed}
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)
 	d.mu.forgotten = make(map[journal.Key]uint64)
+	d.mu.lowered = make(map[journal.Key]loweredPoint)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	if err := d.open(); err != nil {
 		d.cancel()
@@ -515,8 +518,7 @@ func (d *Dir) closeLogs() error {
 			return false
 		}
 		d.mu.Lock()
-		d.mu.points[s.key] = points{recovery: end, high: max(s.high, d.mu.points[s.key].high)}
-		d.mu.pointsChanged = true
+		d.setPointsLocked(s.key, points{recovery: end, high: max(s.high, d.mu.points[s.key].high)})
 		d.mu.cleanLogs[s.key] = d.mu.points[s.key]
 		d.mu.Unlock()
 		return true

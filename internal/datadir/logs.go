@@ -115,9 +115,9 @@ func (d *Dir) openLog(o log.Options) (*log.Log, log.Report, error) {
 	d.adoptLocked(l, high, apart)
 	if high > known.high {
 		// Before the rounds that say so are given back.
-		d.mu.points[o.Key] = points{recovery: known.recovery, high: high}
-		d.mu.pointsChanged = true
+		d.setPointsLocked(o.Key, points{recovery: known.recovery, high: high})
 	}
+	d.limitPointLocked(o.Key, l.End()) // it was stored before a cut
 	return l, report, nil
 }
 

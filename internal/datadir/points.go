@@ -37,6 +37,37 @@ type points struct {
 	high     kafka.Offset // a high watermark that was reached
 }
 
+// loweredPoint is a recovery point above a cut, until a file without it is stored.
+type loweredPoint struct {
+	was    kafka.Offset
+	number uint64 // of Dir.mu.forgets
+}
+
+// setPointsLocked changes what the next stored file says of a log.
+func (d *Dir) setPointsLocked(key journal.Key, p points) {
+	old, known := d.mu.points[key]
+	if p.recovery < old.recovery {
+		d.mu.forgets++
+		d.mu.lowered[key] = loweredPoint{was: max(old.recovery, d.mu.lowered[key].was), number: d.mu.forgets}
+	}
+	d.mu.points[key] = p
+	d.mu.pointsChanged = d.mu.pointsChanged || !known || p != old
+}
+
+// limitPointLocked takes a recovery point back that lies above the end of its log.
+func (d *Dir) limitPointLocked(key journal.Key, end kafka.Offset) {
+	if known := d.mu.points[key]; known.recovery > end {
+		d.setPointsLocked(key, points{recovery: end, high: known.high})
+	}
+}
+
+// believed is log.Options.Believed.
+func (d *Dir) believed(key journal.Key) kafka.Offset {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return max(d.mu.points[key].recovery, d.mu.lowered[key].was)
+}
+
 var errPoints = errors.New("damaged")
 
 func encodePoints(all map[journal.Key]points) []byte {
@@ -136,7 +167,7 @@ func (d *Dir) storePoints() error {
 	}
 	d.mu.pointsChanged = false
 	content := encodePoints(d.mu.points)
-	forgotten := maps.Clone(d.mu.forgotten)
+	forgets := d.mu.forgets
 	d.mu.Unlock()
 	if err := d.Err(); err != nil {
 		return err
@@ -145,10 +176,9 @@ func (d *Dir) storePoints() error {
 	d.mu.Lock()
 	d.mu.exportDue = true
 	d.mu.pointsChanged = d.mu.pointsChanged || err != nil
-	for key, number := range forgotten {
-		if err == nil && d.mu.forgotten[key] == number {
-			delete(d.mu.forgotten, key)
-		}
+	if err == nil {
+		maps.DeleteFunc(d.mu.forgotten, func(_ journal.Key, number uint64) bool { return number <= forgets })
+		maps.DeleteFunc(d.mu.lowered, func(_ journal.Key, p loweredPoint) bool { return p.number <= forgets })
 	}
 	d.mu.Unlock()
 	if err == nil {

@@ -76,7 +76,7 @@ func (d *Dir) settle(dir string, id log.Identity) {
 	if len(entries) == 0 || open {
 		return
 	}
-	l, _, err := log.Open(log.Options{FS: d.o.Env.FS, Clock: d.o.Env.Clock, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig()},
+	l, _, err := log.Open(log.Options{FS: d.o.Env.FS, Clock: d.o.Env.Clock, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig(), Believed: d.believed},
 		log.Replay{Entries: entries, RecoveryPoint: known.recovery})
 	if err == nil {
 		err = l.Close()

@@ -35,6 +35,7 @@ type logState struct {
 	// group is that one.
 	group *group
 	slot  int
+	cuts  uint32 // how often the log was cut
 	apart bool   // on another file system than the directory
 	bulk  int    // groups of the bulk lane that hold something of the log
 	noted uint64 // number of the group that notes the log's high watermark

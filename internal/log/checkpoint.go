@@ -39,7 +39,7 @@ type snapshot struct {
 // files, sidecars of closed segments, leader epochs, the producer table. It
 // returns the recovery point, below which no journal entry is needed any more.
 // A caller that calls it again has stored the recovery point of the call before,
-// or will never use it.
+// or will never use it, or has set Options.Believed.
 //
 // It waits for the disk, without any lock that Append or Read needs. After an
 // error the log is offline (Err), unless it was a full disk or a file that could
@@ -205,12 +205,12 @@ func (l *Log) hasEpochs(e epochs) bool {
 }
 
 // forgetCut drops the memory of a cut once the recovery point of a later
-// checkpoint was stored, which is so when another checkpoint begins.
+// checkpoint was stored. Unless the owner says otherwise, that is so when another one begins.
 func (l *Log) forgetCut() error {
 	if l.disk.bounds.cut == kafka.NoOffset {
 		return nil
 	}
-	if l.disk.cutAge++; l.disk.cutAge < 2 {
+	if l.disk.cutAge++; l.disk.cutAge < 2 || l.believed != nil && l.believed(l.key) > l.disk.point {
 		l.changed() // there has to be another one
 		return nil
 	}

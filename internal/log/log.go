@@ -67,6 +67,9 @@ type Options struct {
 	// Changed, when set, is told that the next checkpoint has something to do, once until that
 	// begins. Whoever has just opened the log knows. It must not wait, nor call the log.
 	Changed func(*Log)
+	// Believed, when set, returns the highest recovery point that the next Open may be given. A
+	// cut is remembered as long as that speaks of what is gone. It must not call the log.
+	Believed func(journal.Key) kafka.Offset
 
 	mutant mutant // a planted fault; tests only
 }
@@ -97,6 +100,7 @@ type Log struct {
 	failed     func(error) // see Options
 	mayReplace func() bool // likewise
 	told       func(*Log)  // Options.Changed
+	believed   func(journal.Key) kafka.Offset
 	clock      clock.Clock
 	dir        string
 	key        journal.Key
@@ -149,7 +153,7 @@ type Log struct {
 
 func newLog(o Options) *Log {
 	l := &Log{fsys: o.FS, failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock, dir: o.Dir, key: o.Key,
-		topic: o.Topic, turn: make(chan struct{}, 1)}
+		believed: o.Believed, topic: o.Topic, turn: make(chan struct{}, 1)}
 	l.SetConfig(o.Config)
 	l.disk.bounds = bounds{cut: kafka.NoOffset}
 	l.mu.changed = true

@@ -74,7 +74,7 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 	case to <= end:
 		return l.dropPrefix(to, n, now)
 	}
-	if err := l.restartAt(bounds{start: to, cut: kafka.NoOffset}, now); err != nil {
+	if err := l.restartAt(bounds{start: to, cut: l.disk.bounds.cut}, now); err != nil {
 		l.restartFailed(to, err)
 		return fmt.Errorf("truncate log %s up to %d: %w", l.dir, to, err)
 	}

@@ -159,7 +159,7 @@ func (x *salvage) bridge(to kafka.Offset) error {
 		return nil
 	}
 	if !x.kept { // the oldest are missing
-		return x.l.storeBounds(bounds{start: to, cut: kafka.NoOffset})
+		return x.l.storeBounds(bounds{start: to, cut: x.v.bounds.cut})
 	}
 	for ; from < to; from = min(to, from.Add(math.MaxInt32)) { // so many fit into a segment
 		if err := x.bridgePart(from, min(to, from.Add(math.MaxInt32))); err != nil {
