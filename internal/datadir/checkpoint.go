@@ -353,6 +353,10 @@ func (d *Dir) release() bool {
 	if blocked && !(settling && d.putAside()) {
 		return !settling
 	}
+	if err := d.pruneAside(); err != nil {
+		d.o.Log.Warn("journal entries of a deleted log cannot be removed; trying again later", "file", asideName, "error", err)
+		return false
+	}
 	d.mu.Lock()
 	least := d.mu.noted + 1
 	if d.o.mutant == mutantReleaseAll {
@@ -360,6 +364,9 @@ func (d *Dir) release() bool {
 	}
 	for s := range d.mu.held {
 		least = min(least, s.oldest)
+	}
+	for _, p := range d.mu.forgotten { // only its fence says that such a log is not missing
+		least = min(least, p.round)
 	}
 	d.mu.Unlock()
 	if err := d.journal.Release(least - 1); err != nil {

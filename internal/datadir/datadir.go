@@ -181,9 +181,9 @@ type Dir struct {
 		// noteHigh are the high watermarks that the replayed journal notes, of logs that
 		// are not open yet.
 		noteHigh map[journal.Key]kafka.Offset
-		// forgotten are logs whose points the stored file may still have, each with a
-		// number that counts how often that was so. None of them is made anew before.
-		forgotten map[journal.Key]uint64
+		// forgotten are logs whose points the stored file may still have. None of them is
+		// made anew before. forgets numbers them, and those that are lowered.
+		forgotten map[journal.Key]forgottenPoints
 		forgets   uint64
 		// lowered are logs of which the stored file may have a higher recovery point than points.
 		lowered map[journal.Key]loweredPoint
@@ -229,7 +229,7 @@ func Open(o Options) (*Dir, error) {
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load, Believed: d.believed}
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)
-	d.mu.forgotten = make(map[journal.Key]uint64)
+	d.mu.forgotten = make(map[journal.Key]forgottenPoints)
 	d.mu.lowered = make(map[journal.Key]loweredPoint)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	if err := d.open(); err != nil {

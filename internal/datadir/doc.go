@@ -24,7 +24,8 @@
 //     pending and later span gets Failed. A failed sync is never retried. A full
 //     disk is no such error: what it delays is done when there is space.
 //  3. A round of the journal is released only after a checkpoint of every log
-//     that has entries in it, and after the recovery points are stored.
+//     that has entries in it, and after the recovery points are stored. The fence
+//     of a removed log stays until no file speaks of that log.
 //  4. The clean-shutdown marker is removed, durably, before anything is loaded,
 //     and written only after everything is synced; the marker of the broker epoch
 //     goes with it and comes last.

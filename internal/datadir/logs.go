@@ -133,7 +133,7 @@ func (d *Dir) createLog(o log.Options) (*log.Log, log.Report, error) {
 	if d.isForgotten(o.Key) {
 		// The stored ones say that everything up to them is in synced segments.
 		// Believed of the new log, they would have a crash take its records away.
-		if err := d.storePoints(); err != nil {
+		if err := errors.Join(d.storePoints(), d.forgetUnread(o.Key)); err != nil {
 			return nil, log.Report{}, fmt.Errorf("open log %s: what is known of the one before cannot be taken back: %w", o.Dir, err)
 		}
 	}
@@ -148,12 +148,12 @@ func (d *Dir) createLog(o log.Options) (*log.Log, log.Report, error) {
 	return l, log.Report{}, nil
 }
 
-// isForgotten reports whether points of a log that is gone may still be stored.
+// isForgotten reports whether points or entries of a log that is gone may still be stored.
 func (d *Dir) isForgotten(key journal.Key) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	_, ok := d.mu.forgotten[key]
-	return ok
+	return ok || d.mu.asideKeys[key]
 }
 
 // adoptLocked takes an open log in. Everything in it is in synced segments. apart: it is

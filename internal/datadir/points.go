@@ -37,6 +37,12 @@ type points struct {
 	high     kafka.Offset // a high watermark that was reached
 }
 
+// forgottenPoints are those of a log that is gone, until a file without them is stored.
+type forgottenPoints struct {
+	round  uint64 // the log's fence is in this round of the journal, or in a later one
+	number uint64 // of Dir.mu.forgets
+}
+
 // loweredPoint is a recovery point above a cut, until a file without it is stored.
 type loweredPoint struct {
 	was    kafka.Offset
@@ -177,7 +183,7 @@ func (d *Dir) storePoints() error {
 	d.mu.exportDue = true
 	d.mu.pointsChanged = d.mu.pointsChanged || err != nil
 	if err == nil {
-		maps.DeleteFunc(d.mu.forgotten, func(_ journal.Key, number uint64) bool { return number <= forgets })
+		maps.DeleteFunc(d.mu.forgotten, func(_ journal.Key, p forgottenPoints) bool { return p.number <= forgets })
 		maps.DeleteFunc(d.mu.lowered, func(_ journal.Key, p loweredPoint) bool { return p.number <= forgets })
 	}
 	d.mu.Unlock()

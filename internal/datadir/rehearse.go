@@ -32,7 +32,7 @@ func IsDataDir(fsys vfs.FS, dir string) bool {
 // the next start would end with.
 func Rehearse(fsys vfs.FS, dir string) (*Rehearsal, error) {
 	d := &Dir{o: Options{Env: env.Env{FS: fsys}, Dir: dir, Log: slog.New(slog.DiscardHandler)}}
-	d.mu.forgotten, d.mu.missing = make(map[journal.Key]uint64), make(map[journal.Key]bool)
+	d.mu.forgotten, d.mu.missing = make(map[journal.Key]forgottenPoints), make(map[journal.Key]bool)
 	if _, err := d.readCleanMark(); err != nil {
 		return nil, err
 	}

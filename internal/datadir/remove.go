@@ -38,7 +38,7 @@ type Removal struct {
 // doomed is a directory that is being deleted.
 type doomed struct {
 	key   journal.Key // zero: nothing was ever in it
-	dir   string
+	dir   string      // empty: it was lost, and only what is known of it goes
 	trash string
 	keep  bool
 }
@@ -67,8 +67,13 @@ func (d *Dir) Remove(ctx context.Context, list []Removal) error {
 		x.keep = list[i].Keep
 		if err != nil {
 			failed = append(failed, err)
-		} else if found {
+			continue
+		}
+		if found {
 			gone = append(gone, x)
+		}
+		if key := keyOf(list[i].ID); (!found || x.key != key) && d.existed(key) {
+			gone = append(gone, doomed{key: key})
 		}
 	}
 	failed = append(failed, d.discard(gone))
@@ -144,9 +149,8 @@ func (d *Dir) discard(list []doomed) error {
 			return fmt.Errorf("set %s aside: %w", x.dir, err)
 		}
 	}
-	if err := d.fenceAll(list); err != nil {
-		return fmt.Errorf("fence %s: %w", list[0].dir, err)
-	}
+	// Before the fences: no entry of a log may follow its fence, and a checkpoint keeps the
+	// fences of the logs whose points are forgotten.
 	for _, x := range list {
 		d.mu.Lock()
 		left := d.mu.byKey[x.key]
@@ -156,10 +160,24 @@ func (d *Dir) discard(list []doomed) error {
 		}
 		d.mu.Lock()
 		d.forgetPointsLocked(x.key)
+		delete(d.mu.noteHigh, x.key)
 		d.mu.Unlock()
+	}
+	if err := d.fenceAll(list); err != nil {
+		return fmt.Errorf("fence %s: %w", list[0].dir, err)
+	}
+	for _, x := range list {
 		if err := d.forgetUnread(x.key); err != nil {
 			return err
 		}
+	}
+	return d.moveAway(slices.DeleteFunc(list, func(x doomed) bool { return x.dir == "" }))
+}
+
+// moveAway renames directories, durably, and deletes those that are not to be kept.
+func (d *Dir) moveAway(list []doomed) error {
+	if len(list) == 0 {
+		return nil
 	}
 	fsys := d.o.Env.FS
 	for i := range list {
@@ -394,7 +412,7 @@ func (d *Dir) forgetPointsLocked(key journal.Key) {
 		delete(d.mu.points, key)
 		d.mu.pointsChanged = true
 		d.mu.forgets++
-		d.mu.forgotten[key] = d.mu.forgets
+		d.mu.forgotten[key] = forgottenPoints{round: d.mu.noted + 1, number: d.mu.forgets}
 	}
 }
 

@@ -118,16 +118,30 @@ func (d *Dir) putAside() bool {
 // that an old entry could undo after a crash.
 func (d *Dir) forgetUnread(key journal.Key) error {
 	d.asideTurn <- struct{}{}
-	defer func() { <-d.asideTurn }()
 	d.mu.Lock()
 	delete(d.mu.unread, key)
 	rewrite := d.mu.asideKeys[key]
-	keys := maps.Clone(d.mu.asideKeys)
 	d.mu.Unlock()
+	<-d.asideTurn
 	if !rewrite {
 		return nil
 	}
-	delete(keys, key)
+	return d.pruneAside()
+}
+
+// pruneAside takes the logs out of the file that have no unread entries any more. Until then
+// their fences are needed.
+func (d *Dir) pruneAside() error {
+	d.asideTurn <- struct{}{}
+	defer func() { <-d.asideTurn }()
+	d.mu.Lock()
+	keys := maps.Clone(d.mu.asideKeys)
+	maps.DeleteFunc(keys, func(key journal.Key, _ bool) bool { return len(d.mu.unread[key]) == 0 })
+	same := len(keys) == len(d.mu.asideKeys)
+	d.mu.Unlock()
+	if same {
+		return nil
+	}
 	return d.saveAside(keys)
 }
 
