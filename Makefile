@@ -65,7 +65,7 @@ rigs: ## small counts of every rig: one broker and three, killed, paused, cut of
 prove: ## full counts of every rig, about 40 minutes; writes docs/PROOF.md, docs/reference/clients.md and bin/proof/report.md (needs root, kcat, Java and Maven)
 	go run ./tests/prove $(PROVEFLAGS)
 
-bench: ## against Apache Kafka and the limit brokers; writes docs/PERFORMANCE.md (an hour on a quiet machine)
+bench: ## against Apache Kafka and the limit brokers; writes docs/PERFORMANCE.md (two hours on a quiet machine)
 	go run ./tests/bench $(BENCHFLAGS)
 
 dist: ## a release in dist/, the same bytes each time: archives, .deb, .rpm, container image, components, checksums; PLATFORMS=linux/amd64 makes less

@@ -1,13 +1,20 @@
 package main
 
 import (
+	"encoding/xml"
+	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
+
+	"holdfast/tests/rig"
 )
 
-const latLine = "LAT tag= rate=10000 size=1024 linger=0s sent=40000 acked=40000 errs=0 late=0 produce[p50=0.65 p90=1.00 p99=3.95 p99.9=8.82 max=12.40ms] e2e[p50=0.80 p90=1.1 p99=4.26 p99.9=9 max=13ms n=30000] clientCPU=0.50 brokerCPU=0.75 foreign=0.02\n"
+const latLine = "LAT tag= rate=10000 size=1024 linger=0s sent=40000 acked=40000 errs=0 late=0 produce[p50=0.65 p90=1.00 p99=3.95 p99.9=8.82 max=12.40ms] e2e[p50=0.80 p90=1.1 p99=4.26 p99.9=9 max=13ms n=30000] clientCPU=0.50 brokerCPU=0.75 foreign=0.02" +
+	" each[1.50 20.00]\n"
 
 func TestParseOfALine(t *testing.T) {
 	m := parse(latLine)
@@ -15,6 +22,9 @@ func TestParseOfALine(t *testing.T) {
 		if got, ok := m.values[key]; !ok || got != want {
 			t.Errorf("%s is %v, %v, want %v", key, got, ok, want)
 		}
+	}
+	if !slices.Equal(m.series, []float64{1.5, 20}) {
+		t.Errorf("the series is %v", m.series)
 	}
 	if m = parse("SYNC tag= clients=1 size=100 req/s=4724 p50=186us p99=518us brokerCPUus/req=121.0 foreign=0.30"); m.values["req/s"] != 4724 || m.values["p50"] != 186 || m.foreign != 0.3 {
 		t.Errorf("parsed %v", m)
@@ -55,22 +65,20 @@ func TestFloors(t *testing.T) {
 	}
 }
 
-// The section has each figure once, and a sentence for a floor that is missed.
-func TestSectionOfThePage(t *testing.T) {
-	for want, fl := range map[string]floor{
-		"\nAll 1 targets are met.\n": least("kafka", 2),
-		"\n0 targets are met. These are missed (the limit broker is there for comparison):\n\n" +
-			"- R, x/s: Holdfast has 2 times the figure of Kafka without fsync; the target is at least 2.1; " +
-			"the limit broker has 3 times the figure of Kafka without fsync.\n": least("kafka", 2.1),
-		"\n- R, x/s: Holdfast has 40; the target is at most 30.\n": most("", 30),
+// An entry has each figure once, in the columns of the page, and a line for a floor that is missed or a headline.
+func TestEntryOfThePage(t *testing.T) {
+	for fl, want := range map[floor]string{
+		least("kafka", 2):          "",
+		least("kafka", 2).always(): "| `r` | x/s | Kafka without fsync | 2 | at least 2 | 3 |",
+		least("kafka", 2.1):        "| `r` | x/s | Kafka without fsync | **2** | at least 2.1 | 3 |",
+		least("kafkaf", 2.1):       "",
+		most("", 30):               "| `r` | x/s |  | **40** | at most 30 |  |",
 	} {
-		r, _ := report3(fl)
-		r.f.systems[2].mode = "fsync"
-		text := r.section()
-		for _, part := range []string{"| load | figure | H | K | L |\n", "| R (`r`) | x/s | 40 | 20 | 60 |\n", want} {
-			if !strings.Contains(text, part) {
-				t.Errorf("%q is not in\n%s", part, text)
-			}
+		r, rw := report3(fl)
+		r.got["r"]["l1f"] = r.got["r"]["l1"]
+		e := r.entry(rw)
+		if !slices.Equal(e.figures, []string{"| R (`r`) | x/s | 40 | 20 |  | 60 |"}) || strings.Join(e.targets, "\n") != want {
+			t.Errorf("%+v: %+v, want the targets %q", fl, e, want)
 		}
 	}
 }
@@ -97,38 +105,104 @@ func TestEveryFloorNamesASystemOfItsRow(t *testing.T) {
 	}
 }
 
-func TestSectionIsReplacedAndTheRestStays(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "p.md")
-	section := func(brokers int, text string) string {
-		start, end := marks(brokers)
-		return start + "\n" + text + "\n" + end + "\n"
-	}
-	write := func(brokers int, text string) {
-		t.Helper()
-		if err := writeSection(path, brokers, section(brokers, text)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write(1, "first")
-	b, err := os.ReadFile(path)
+// measured is a run in which every figure of Holdfast is x, and every one of Kafka 1.
+func measured(t *testing.T, brokers int, x float64, names ...string) *report {
+	t.Helper()
+	rows, err := chosen(names, brokers)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(path, append(b, section(3, "none yet")...), 0o644); err != nil {
+	r := newReport(options{rows: names, given: []string{"-blocks", fmt.Sprint(x)}}, &field{brokers: brokers, systems: everybody(brokers)}, rows)
+	for _, rw := range rows {
+		for name, v := range map[string]float64{"holdfast": x, "kafka": 1} {
+			m := measurement{values: map[string]float64{}, series: []float64{v, 2 * v}, turn: 1}
+			for _, fig := range rw.figures {
+				m.values[fig.key] = v
+			}
+			r.add(0, rw, &system{name: name}, m)
+		}
+	}
+	return r
+}
+
+func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "p.md")
+	start1, end1 := marks(1)
+	start3, end3 := marks(3)
+	other := "before\n" + start1 + "\n| one (`prod1k`) |\n" + end1 + "\n"
+	if err := os.WriteFile(path, []byte(other+start3+end3+"\nafter\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	write(3, "three")
-	write(1, "second")
-	if b, err = os.ReadFile(path); err != nil {
-		t.Fatal(err)
+	write := func(r *report) (string, section) {
+		t.Helper()
+		if err := r.writePage(path); err != nil {
+			t.Fatal(err)
+		}
+		b, err := os.ReadFile(path)
+		text, ok := strings.CutPrefix(string(b), other)
+		if err != nil || !ok || !strings.HasSuffix(text, end3+"\nafter\n") {
+			t.Fatalf("the rest of the page has changed: %v\n%s", err, b)
+		}
+		return text, readSection(text)
 	}
-	if want := "# Performance\n\n" + section(1, "second") + section(3, "three"); string(b) != want {
-		t.Errorf("file is %q, want %q", b, want)
+	first, second := measured(t, 3, 7, "prod1k", "sync1"), measured(t, 3, 9, "prod1k", "cold")
+	write(first)
+	text, got := write(second)
+	want := section{"sync1": first.entry(first.rows[1]), "prod1k": second.entry(second.rows[0]), "cold": second.entry(second.rows[1])}
+	if !reflect.DeepEqual(got, want) || len(got["sync1"].targets) == 0 {
+		t.Errorf("the section is\n%s", text)
+	}
+	for _, line := range []string{
+		"- sync1: `go run ./tests/bench -brokers 3 -rows prod1k,sync1 -blocks 7`, ",
+		"- prod1k, cold: `go run ./tests/bench -brokers 3 -rows prod1k,cold -blocks 9`, ",
+	} {
+		if !strings.Contains(text, line) {
+			t.Errorf("%q is not in\n%s", line, text)
+		}
+	}
+	clear(second.got)
+	if again, _ := write(second); again != text {
+		t.Errorf("a run that measured nobody has made it\n%s", again)
 	}
 	if err := os.WriteFile(path, []byte("by hand"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := writeSection(path, 1, "x"); err == nil {
+	if err := first.writePage(path); err == nil {
 		t.Error("a file without the section was overwritten")
+	}
+}
+
+// Reading the real page and writing it again loses nothing.
+func TestThePageIsReadAsItIsWritten(t *testing.T) {
+	b, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "PERFORMANCE.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, brokers := range []int{1, 3} {
+		start, end := marks(brokers)
+		_, rest, _ := strings.Cut(string(b), start)
+		text, _, _ := strings.Cut(rest, end)
+		if again := readSection(text).text(brokers); again != text {
+			t.Errorf("the section for %d would become\n%s", brokers, again)
+		}
+	}
+}
+
+func TestPlotsOfMeasuredRows(t *testing.T) {
+	if got := measured(t, 1, 5, "prod1k").plots(); len(got) > 0 {
+		t.Error("one broker is drawn in the place of three")
+	}
+	got := measured(t, 3, 5, "prod1k", "sync1").plots()
+	var picture struct {
+		Curves []struct {
+			Points string `xml:"points,attr"`
+		} `xml:"polyline"`
+	}
+	if err := xml.Unmarshal([]byte(got["throughput.svg"]), &picture); err != nil || len(got) != 1 {
+		t.Fatalf("%d plots; %v", len(got), err)
+	}
+	// The axis ends at 10, the largest value.
+	if want := "[{217.0,170.0 539.0,78.0} {217.0,243.6 539.0,225.2}]"; fmt.Sprint(picture.Curves) != want {
+		t.Errorf("curves %v, want %v", picture.Curves, want)
 	}
 }

@@ -1,11 +1,12 @@
 // Command bench measures one broker and three of Holdfast beside as many of a
 // warmed-up Apache Kafka (its default, and with an fsync for every append) and of
 // the limit brokers of kbench, the load generator beside it, in alternating blocks.
-// It writes the sections of docs/PERFORMANCE.md, one for each number of brokers, and
-// everything that it measured to bin/bench.
+// It replaces the rows that it has measured in docs/PERFORMANCE.md, and their plots in
+// docs/plots, and writes everything that it measured to bin/bench.
 //
 //	go run ./tests/bench                         everything, five blocks
 //	go run ./tests/bench -brokers 3 -blocks 3 -dur 2s
+//	go run ./tests/bench -brokers 3 -rows prod1k,cold -systems holdfast,kafka
 //	go run ./tests/bench -rows sync1 -blocks 1 -systems holdfast,l1f -print
 //	go run ./tests/bench -rows prod1k,cons1k -systems holdfast -beside ./holdfast-before -print
 //
@@ -32,17 +33,21 @@ import (
 
 // options of the command line.
 type options struct {
-	blocks  int
-	dur     time.Duration
-	warm    time.Duration
-	commit  time.Duration
-	sustain time.Duration
-	rows    []string
-	systems []string
-	out     string
-	print   bool
-	beside  string
-	tries   int
+	blocks     int
+	dur        time.Duration
+	last, lead time.Duration
+	rest       time.Duration
+	idle       int
+	warm       time.Duration
+	commit     time.Duration
+	sustain    time.Duration
+	rows       []string
+	systems    []string
+	out        string
+	print      bool
+	beside     string
+	tries      int
+	given      []string // the flags that were set and have a bearing on figures
 }
 
 func main() {
@@ -52,6 +57,10 @@ func main() {
 	systemList := flag.String("systems", "", "comma-separated systems (holdfast, cached, kafka, kafkaf, l1, l1f, l1j, l3, l3f, l3j); all when empty")
 	flag.IntVar(&o.blocks, "blocks", 5, "blocks; each system runs once in each")
 	flag.DurationVar(&o.dur, "dur", 3*time.Second, "length of one measurement")
+	flag.DurationVar(&o.last, "last", 30*time.Second, "length of one measurement of a lasting row; each half of the row cold has a third")
+	flag.DurationVar(&o.lead, "lead", 10*time.Second, "load before each measurement of a lasting row")
+	flag.IntVar(&o.idle, "idle", 15_000, "partitions that nobody uses in the row idle")
+	flag.DurationVar(&o.rest, "rest", 20*time.Second, "how long the brokers of that row rest before they are watched, and how long they are watched")
 	flag.DurationVar(&o.warm, "warm", 2*time.Minute, "load on Apache Kafka before the first block")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
@@ -73,6 +82,11 @@ func main() {
 	if *rowList != "" {
 		o.rows = strings.Split(*rowList, ",")
 	}
+	flag.Visit(func(f *flag.Flag) {
+		if !slices.Contains([]string{"brokers", "rows", "out", "print"}, f.Name) {
+			o.given = append(o.given, "-"+f.Name, f.Value.String())
+		}
+	})
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	var err error
 	for _, text := range strings.Split(*brokers, ",") {
@@ -98,6 +112,9 @@ func bench(ctx context.Context, o options, brokers int) error {
 	if err != nil || len(rows) == 0 {
 		return err
 	}
+	for i := range rows {
+		rows[i].title = strings.Replace(rows[i].title, "%d", strconv.Itoa(o.idle), 1)
+	}
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {
 		return err
@@ -121,7 +138,17 @@ func bench(ctx context.Context, o options, brokers int) error {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(full), 0o755), os.WriteFile(full, []byte(r.full()), 0o644)); err != nil {
 		return err
 	}
-	return writeSection(filepath.Join(rig.Root(), o.out), brokers, r.section())
+	page := o.out
+	if !filepath.IsAbs(page) {
+		page = filepath.Join(rig.Root(), page)
+	}
+	for name, picture := range r.plots() {
+		path := filepath.Join(filepath.Dir(page), "plots", name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(picture), 0o644)); err != nil {
+			return err
+		}
+	}
+	return r.writePage(page)
 }
 
 // all measures first what starts brokers of its own, while nothing else runs, and then the loads.
@@ -136,7 +163,7 @@ func (r *report) all(ctx context.Context, f *field) error {
 	if err := f.start(ctx); err != nil {
 		return err
 	}
-	if err := f.warm(ctx, r.o.warm); err != nil {
+	if err := f.warm(ctx, r.o.warm, slices.ContainsFunc(r.rows, func(r row) bool { return r.tls })); err != nil {
 		return err
 	}
 	return r.run(ctx, f, loaded)
@@ -156,11 +183,12 @@ func (r *report) run(ctx context.Context, f *field, wanted func(row) bool) error
 				if !row.measures(s) {
 					continue
 				}
+				began := time.Now()
 				m, err := row.measure(ctx, f, s, fmt.Sprintf("b%d-%s-%s", block, row.name, s.name))
 				if err != nil {
 					return fmt.Errorf("block %d, %s on %s: %w", block, row.name, s.name, err)
 				}
-				fmt.Printf("block %d %-9s %-9s %s\n", block, row.name, s.name, m)
+				fmt.Printf("block %d %-9s %-9s %3.0f s %s\n", block, row.name, s.name, time.Since(began).Seconds(), m)
 				r.add(block, row, s, m)
 			}
 		}

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
 
 // The page has the medians of Holdfast, of Apache Kafka, and of the limit broker that syncs
-// as Holdfast does. The full report has everybody.
+// as Holdfast does. The full report has everybody. A run replaces what the page says of the
+// rows that it has measured, and leaves the others as they are.
 
 // reportOnly are figures that say how long a row took, and not how fast a broker is.
 var reportOnly = []string{"rounds", "wraps"}
@@ -20,96 +22,143 @@ func marks(brokers int) (start, end string) {
 		fmt.Sprintf("<!-- end of what tests/bench -brokers %d has written -->", brokers)
 }
 
-// section is what the run writes there.
-func (r *report) section() string {
-	start, end := marks(r.f.brokers)
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n`%s`, %s.\n\n", start, r.command(), r.where())
-	shown := slices.DeleteFunc(slices.Clone(r.f.systems), func(s *system) bool { return s.maker == limitBroker && s.mode != "fsync" })
-	b.WriteString("| load | figure |")
-	for _, s := range shown {
-		fmt.Fprintf(&b, " %s |", s.title)
-	}
-	b.WriteString("\n|---|---|" + strings.Repeat("---|", len(shown)) + "\n")
-	for _, row := range r.rows {
-		title := fmt.Sprintf("%s (`%s`)", row.title, row.name)
-		for _, fig := range row.figures {
-			if slices.Contains(reportOnly, fig.key) {
-				continue
-			}
-			fmt.Fprintf(&b, "| %s | %s |", title, strings.TrimSuffix(fig.title+", "+fig.unit, ", "))
-			for _, s := range shown {
-				fmt.Fprintf(&b, " %s |", r.middle(row, fig, s))
-			}
-			b.WriteString("\n")
-			title = ""
-		}
-	}
-	b.WriteString(r.missed())
-	for _, n := range r.f.notShown {
-		fmt.Fprintf(&b, "\nNOT SHOWN %s\n", n)
-	}
-	b.WriteString("\n" + end + "\n")
-	return b.String()
+// entry is what a section says of one row.
+type entry struct {
+	figures, targets []string // lines of the two tables
+	run              string   // command, commit, time and machine
 }
 
-// middle is the median of a figure.
-func (r *report) middle(row row, fig figure, s *system) string {
-	var values []float64
-	for _, m := range r.got[row.name][s.name] {
-		values = append(values, m.values[fig.key])
+// section has the entries by the names of their rows.
+type section map[string]*entry
+
+// What the lines of a section begin with. A line of figures without a title belongs to the one before.
+var (
+	figureLine = regexp.MustCompile("^\\| [^|]* \\(`(\\w+)`\\) \\|")
+	targetLine = regexp.MustCompile("^\\| `(\\w+)` \\|")
+	runLine    = regexp.MustCompile("^- ([\\w, ]+): (`.*)")
+)
+
+// readSection is the reverse of text.
+func readSection(text string) section {
+	s := section{}
+	of := func(name string) *entry {
+		s[name] = cmp.Or(s[name], &entry{})
+		return s[name]
 	}
+	var last *entry
+	for line := range strings.SplitSeq(text, "\n") {
+		if m := figureLine.FindStringSubmatch(line); m != nil {
+			last = of(m[1])
+			last.figures = append(last.figures, line)
+		} else if last != nil && strings.HasPrefix(line, "|  |") {
+			last.figures = append(last.figures, line)
+		} else if m := targetLine.FindStringSubmatch(line); m != nil {
+			of(m[1]).targets = append(of(m[1]).targets, line)
+		} else if m := runLine.FindStringSubmatch(line); m != nil {
+			for name := range strings.SplitSeq(m[1], ", ") {
+				of(name).run = m[2]
+			}
+		}
+	}
+	return s
+}
+
+// text has the rows in the order of the table; one that the table does not have any more is left out.
+func (s section) text(brokers int) string {
+	var figures, targets, runs []string
+	rowsOf := map[string][]string{}
+	for _, row := range table() {
+		e := s[row.name]
+		if e == nil {
+			continue
+		}
+		figures, targets = append(figures, e.figures...), append(targets, e.targets...)
+		if rowsOf[e.run] == nil {
+			runs = append(runs, e.run)
+		}
+		rowsOf[e.run] = append(rowsOf[e.run], row.name)
+	}
+	head := "| load | figure |"
+	for _, s := range columns(brokers) {
+		head += " " + s.title + " |"
+	}
+	lines := slices.Concat([]string{"", "", head, "|---|---|" + strings.Repeat("---|", len(columns(brokers)))}, figures, []string{""})
+	if len(targets) > 0 {
+		lines = slices.Concat(lines, []string{"| load | figure | compared with | Holdfast | target | limit broker |", "|---|---|---|---|---|---|"},
+			targets, []string{""})
+	}
+	for _, run := range runs {
+		lines = append(lines, fmt.Sprintf("- %s: %s", strings.Join(rowsOf[run], ", "), run))
+	}
+	return strings.Join(lines, "\n") + "\n\n"
+}
+
+// columns are the systems on the page, whether a run has measured them or not.
+func columns(brokers int) []*system {
+	return slices.DeleteFunc(everybody(brokers), func(s *system) bool { return s.maker == limitBroker && s.mode != "fsync" })
+}
+
+// entry is what the run has to say of a row; nil: nobody was measured.
+func (r *report) entry(row row) *entry {
+	if len(r.got[row.name]) == 0 {
+		return nil
+	}
+	e := &entry{run: fmt.Sprintf("`%s`, %s.", r.command(), r.where())}
+	for _, n := range r.f.notShown {
+		e.run += " NOT SHOWN " + strings.Join(strings.Fields(n), " ")
+	}
+	title := fmt.Sprintf("%s (`%s`)", row.title, row.name)
+	for _, fig := range row.figures {
+		if slices.Contains(reportOnly, fig.key) {
+			continue
+		}
+		line := fmt.Sprintf("| %s | %s |", title, strings.TrimSuffix(fig.title+", "+fig.unit, ", "))
+		for _, s := range columns(r.f.brokers) {
+			line += " " + middle(r.values(row, fig, s.name)) + " |"
+		}
+		e.figures, e.targets, title = append(e.figures, line), append(e.targets, r.targets(row, fig)...), ""
+	}
+	return e
+}
+
+// middle is the median, or nothing.
+func middle(values []float64) string {
 	if len(values) == 0 {
 		return ""
 	}
 	return short(median(values))
 }
 
-// missed has one sentence for each floor that is missed.
-func (r *report) missed() string {
-	var list []string
-	held := 0
-	for _, row := range r.rows {
-		for _, fig := range row.figures {
-			for _, fl := range fig.floors[r.f.brokers] {
-				ratios := r.against(row, fig, cmp.Or(fl.ours, "holdfast"), fl)
-				if len(ratios) > 0 && fl.holds(median(ratios)) {
-					held++
-				} else if len(ratios) > 0 {
-					list = append(list, r.sentence(row, fig, fl, median(ratios)))
-				}
-			}
-		}
-	}
-	if len(list) == 0 {
-		return fmt.Sprintf("\nAll %d targets are met.\n", held)
-	}
-	return fmt.Sprintf("\n%d targets are met. These are missed (the limit broker is there for comparison):\n\n- %s\n",
-		held, strings.Join(list, "\n- "))
-}
-
-// sentence says by how much a floor is missed, and what the limit broker has there.
-func (r *report) sentence(row row, fig figure, fl floor, ratio float64) string {
-	text := fmt.Sprintf("%s, %s: Holdfast has %s", row.title, fig.title, short(ratio))
-	rival := " times the figure of " + strings.Replace(r.rival(fl), "limit", "the limit", 1)
-	if fl.against != "" {
-		text += rival
-	}
-	text += "; the target is " + fl.String()
-	for _, s := range r.f.systems {
-		if s.maker != limitBroker || s.mode != "fsync" || s.name == fl.against || fl.against == "" {
+// targets has a line for each floor of a figure that is missed or is a headline, with what the
+// limit broker has there.
+func (r *report) targets(row row, fig figure) (lines []string) {
+	limit := fmt.Sprintf("l%df", r.f.brokers)
+	for _, fl := range fig.floors[r.f.brokers] {
+		ratios := r.against(row, fig, cmp.Or(fl.ours, "holdfast"), fl)
+		if len(ratios) == 0 || fl.holds(median(ratios)) && !fl.headline {
 			continue
 		}
-		if theirs := r.against(row, fig, s.name, fl); len(theirs) > 0 {
-			text += fmt.Sprintf("; the limit broker has %s%s", short(median(theirs)), rival)
+		ours, rival, theirs := middle(ratios), "", ""
+		if !fl.holds(median(ratios)) {
+			ours = "**" + ours + "**"
 		}
+		if fl.ours != "" {
+			ours += " (" + r.title(fl.ours) + ")"
+		}
+		if fl.against != "" {
+			rival = r.rival(fl)
+		}
+		if fl.against != "" && fl.against != limit {
+			theirs = middle(r.against(row, fig, limit, fl))
+		}
+		lines = append(lines, fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s |", row.name, fig.title, rival, ours, fl, theirs))
 	}
-	return text + "."
+	return lines
 }
 
-// writeSection replaces the section in the file, or makes the file.
-func writeSection(path string, brokers int, section string) error {
-	start, end := marks(brokers)
+// writePage puts what the run has measured into its section of the file, or makes the file.
+func (r *report) writePage(path string) error {
+	start, end := marks(r.f.brokers)
 	b, err := os.ReadFile(path)
 	if os.IsNotExist(err) {
 		b = []byte("# Performance\n\n" + start + "\n" + end + "\n")
@@ -117,9 +166,13 @@ func writeSection(path string, brokers int, section string) error {
 		return err
 	}
 	head, rest, ok := strings.Cut(string(b), start)
-	_, tail, ok2 := strings.Cut(rest, end)
+	old, tail, ok2 := strings.Cut(rest, end)
 	if !ok || !ok2 {
 		return fmt.Errorf("%s has no section between %q and %q", path, start, end)
 	}
-	return os.WriteFile(path, []byte(head+strings.TrimSuffix(section, "\n")+tail), 0o644)
+	s := readSection(old)
+	for _, row := range r.rows {
+		s[row.name] = cmp.Or(r.entry(row), s[row.name])
+	}
+	return os.WriteFile(path, []byte(head+start+s.text(r.f.brokers)+end+tail), 0o644)
 }

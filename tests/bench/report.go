@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -44,7 +45,11 @@ func (r *report) add(block int, row row, s *system, m measurement) {
 
 // command repeats the run.
 func (r *report) command() string {
-	return fmt.Sprintf("go run ./tests/bench -brokers %d -blocks %d -dur %v -warm %v", r.f.brokers, r.o.blocks, r.o.dur, r.o.warm)
+	words := []string{"go run ./tests/bench -brokers", strconv.Itoa(r.f.brokers)}
+	if r.o.rows != nil {
+		words = append(words, "-rows", strings.Join(r.o.rows, ","))
+	}
+	return strings.Join(append(words, r.o.given...), " ")
 }
 
 // where is the commit, the time and the machine.
@@ -62,21 +67,17 @@ func (r *report) where() string {
 // full has every figure and floor, with the range of the blocks.
 func (r *report) full() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Bench with %d broker(s)\n\n%s; %.0f minutes, %d blocks of %v. Medians of the blocks [min-max]; "+
+	fmt.Fprintf(&b, "# Bench with %d broker(s)\n\n%s; %.0f minutes, %d blocks. Medians of the blocks [min-max]; "+
 		"ratios are medians of per-block ratios [min-max]. Runs with more than %.2f cores of foreign CPU after %d tries: %d.\n\n",
-		r.f.brokers, r.where(), time.Since(r.began).Minutes(), r.o.blocks, r.o.dur, noiseMax, r.o.tries, r.noisy)
+		r.f.brokers, r.where(), time.Since(r.began).Minutes(), r.o.blocks, noiseMax, r.o.tries, r.noisy)
 	fmt.Fprintf(&b, "Command: `%s`. Loads, by kbench:\n\n", r.command())
 	for _, row := range r.rows {
-		dur := r.o.dur
-		if row.lasts {
-			dur = r.o.sustain
-		}
 		if row.args != nil {
-			args := strings.Join(row.args, " ")
+			args := strings.Join(row.timed(r.o), " ")
 			if row.tls {
 				args += " -ca FILE"
 			}
-			fmt.Fprintf(&b, "- %s: `kbench %s -parts %d -dur %v`%s\n", row.title, args, row.partitions, dur, after(row.fill))
+			fmt.Fprintf(&b, "- %s: `kbench %s -parts %d`%s\n", row.title, args, row.partitions, after(row.fill))
 		}
 	}
 	r.ratios(&b)
@@ -163,16 +164,23 @@ func (r *report) absolutes(b *strings.Builder) {
 	b.WriteString("\n")
 }
 
-func (r *report) cell(row row, fig figure, s *system) string {
-	var values []float64
-	for _, m := range r.got[row.name][s.name] {
-		values = append(values, m.values[fig.key])
+// values has a figure of a system, from each block that has it.
+func (r *report) values(row row, fig figure, system string) (values []float64) {
+	for _, m := range r.got[row.name][system] {
+		if v, ok := m.values[fig.key]; ok {
+			values = append(values, v)
+		}
 	}
+	return values
+}
+
+func (r *report) cell(row row, fig figure, s *system) string {
+	values := r.values(row, fig, s.name)
 	if len(values) == 0 {
 		return "-"
 	}
-	if s.maker == otherBuild {
-		return spread(values) + "; ours: " + spread(r.against(row, fig, "holdfast", floor{against: s.name})) + " times that"
+	if ratios := r.against(row, fig, "holdfast", floor{against: s.name}); s.maker == otherBuild && len(ratios) > 0 {
+		return spread(values) + "; ours: " + spread(ratios) + " times that"
 	}
 	return spread(values)
 }
@@ -191,7 +199,7 @@ func (r *report) title(name string) string {
 			return s.title
 		}
 	}
-	return "the clock"
+	return "nobody"
 }
 
 func median(v []float64) float64 {

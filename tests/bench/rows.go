@@ -31,6 +31,10 @@ type row struct {
 	tls        bool // clients use it
 	starts     bool // measures a start, not a load
 	lasts      bool // one long load, with retention
+	lasting    bool // its load runs for -last after -lead, with retention
+	idle       bool // compares brokers that have idle partitions with some that have none
+	cold       bool // compares its load beside a reader of history with the load alone
+	plot       *plot
 	commit     int  // partitions written in each round, or 0
 	once       bool // in the last block only: its partitions weigh on no earlier row
 }
@@ -55,11 +59,12 @@ type floors map[int][]floor
 
 // floor is what the ratio ours / theirs must reach.
 type floor struct {
-	ours    string // the system; empty: holdfast
-	against string
-	inRow   string  // the row of their figure; empty: the same
-	least   float64 // ratio at least this, or
-	most    float64 // at most this
+	ours     string // the system; empty: holdfast
+	against  string
+	inRow    string  // the row of their figure; empty: the same
+	least    float64 // ratio at least this, or
+	most     float64 // at most this
+	headline bool    // on the page also when it is met
 }
 
 func (f floor) holds(ratio float64) bool {
@@ -79,6 +84,17 @@ func (f floor) String() string {
 func least(against string, r float64) floor { return floor{against: against, least: r} }
 func most(against string, r float64) floor  { return floor{against: against, most: r} }
 
+func (f floor) always() floor {
+	f.headline = true
+	return f
+}
+
+// What a lasting load must show beside Kafka's default.
+var (
+	lastingRate = least("kafka", 1.5).always()
+	lastingCost = most("kafka", 0.45).always()
+)
+
 // Without an fsync we are ahead of the one who does without it, too.
 var (
 	more = floor{ours: "cached", against: "kafka", least: 1}
@@ -88,9 +104,15 @@ var (
 // inTheClear is what TLS may cost.
 var inTheClear = floor{against: "holdfast", inRow: "prod1k", least: 0.75}
 
-var readers = []string{"holdfast", "kafka", "l1"}
+var (
+	readers   = []string{"holdfast", "kafka", "l1"}
+	defaults  = []string{"holdfast", "kafka"}
+	oneInTurn = []string{"sync", "-clients", "1", "-size", "100"}
+)
 
 // table is the list of rows, in the order in which a block runs them.
+//
+//lint:table
 func table() []row {
 	return []row{
 		{name: "start", title: "start to open port, empty directory", brokers: []int{1}, starts: true, systems: []string{"holdfast", "kafka"},
@@ -100,30 +122,42 @@ func table() []row {
 		{name: "sustained", title: "produce 1 KiB with retention", brokers: []int{3}, lasts: true, once: true, partitions: 6, systems: []string{"holdfast"},
 			args:    []string{"prod", "-size", "1024", "-linger", "5ms"},
 			figures: []figure{{"MB/s", "MB/s", "", nil}, {"TB a day", "TB/day", "", nil}, {"largest data directory", "disk", "GB", nil}}},
-		{name: "prod100", title: "produce 100 B", partitions: 6, args: []string{"prod", "-size", "100", "-linger", "5ms"},
+		{name: "idle", title: "%d idle partitions", brokers: []int{3}, idle: true, once: true, partitions: 6, systems: defaults,
+			args: []string{"prod", "-size", "100", "-linger", "5ms"},
+			figures: []figure{
+				{"records/s of 100 B", "msgs/s", "", nil},
+				{"ratio to the rate without them", "msgs/s.ratio", "", floors{3: {least("", 0.95)}}},
+				{"1 synchronous producer, p50", "p50", "µs", nil},
+				{"ratio to the p50 without them", "p50.ratio", "", floors{3: {most("", 1.3)}}},
+				{"more processors at rest", "cores", "", floors{3: {most("", 0.02)}}},
+				{"memory per replica", "KB", "KB", floors{3: {most("", 5)}}},
+			}},
+		{name: "prod100", title: "produce 100 B, lasting", lasting: true, partitions: 6, args: []string{"prod", "-size", "100", "-linger", "5ms"},
 			figures: []figure{
 				{"records/s", "msgs/s", "", floors{
 					1: {least("kafkaf", 1.3), least("kafka", 0.85), least("l1f", 0.8)},
-					3: {least("kafkaf", 1.3), least("kafka", 0.8), least("l3f", 0.7), more}}},
-				{"processor seconds per GB", "brokerCPUs/GB", "", nil},
+					3: {least("kafkaf", 1.3), lastingRate, least("l3f", 0.7), more}}},
+				{"processor seconds per GB", "brokerCPUs/GB", "", floors{3: {lastingCost}}},
 			}},
-		{name: "prod1k", title: "produce 1 KiB", partitions: 6, args: []string{"prod", "-size", "1024", "-linger", "5ms"},
+		{name: "prod1k", title: "produce 1 KiB, lasting", lasting: true, partitions: 6, args: []string{"prod", "-size", "1024", "-linger", "5ms"},
+			plot: &plot{file: "throughput.svg", title: "Three brokers, records of 1 KiB: acknowledged in each second", unit: "MB/s",
+				key: "MB/s", before: "warm-up", after: "measured"},
 			figures: []figure{
 				{"records/s", "msgs/s", "", floors{
 					1: {least("kafkaf", 2.5), least("kafka", 2), least("l1f", 0.8)},
-					3: {least("kafkaf", 1.5), least("kafka", 1.4), least("l3f", 0.7), more}}},
+					3: {least("kafkaf", 1.5), lastingRate, least("l3f", 0.7), more}}},
 				{"processor seconds per GB", "brokerCPUs/GB", "", floors{
 					1: {most("kafkaf", 0.6), most("kafka", 0.6), most("l1f", 1.8)},
-					3: {most("kafkaf", 0.75), most("kafka", 0.65), most("l3f", 1.6), less}}},
+					3: {most("kafkaf", 0.75), lastingCost, most("l3f", 1.6), less}}},
 				{"memory under load", "brokerRSS", "MB", floors{1: {most("kafka", 0.1)}, 3: {most("kafkaf", 0.1), most("kafka", 0.1)}}},
 			}},
-		{name: "tlsprod1k", title: "produce 1 KiB over TLS", tls: true, partitions: 6,
+		{name: "tlsprod1k", title: "produce 1 KiB over TLS, lasting", tls: true, lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "1024", "-linger", "5ms"}, systems: []string{"holdfast", "kafka", "kafkaf"},
 			figures: []figure{
 				{"records/s", "msgs/s", "", floors{1: {least("kafkaf", 1.5), inTheClear}, 3: {least("kafkaf", 1.5), inTheClear}}},
 				{"processor seconds per GB", "brokerCPUs/GB", "", nil},
 			}},
-		{name: "sync1", title: "1 synchronous producer, 100 B", partitions: 6, args: []string{"sync", "-clients", "1", "-size", "100"},
+		{name: "sync1", title: "1 synchronous producer, 100 B", partitions: 6, args: oneInTurn,
 			figures: []figure{
 				{"p50", "p50", "µs", floors{
 					1: {most("kafkaf", 0.6), most("l1f", 1.1)},
@@ -150,6 +184,22 @@ func table() []row {
 		openLoop("lat10k", "10,000", floors{
 			1: {most("kafkaf", 0.35), most("kafka", 1.5), most("l1f", 1.5)},
 			3: {most("kafkaf", 0.25), most("kafka", 0.6), most("l3f", 2), less}}),
+		{name: "consumers", title: "1,000 consumers of 100 partitions, 200/s of 1 KiB", partitions: 100, systems: defaults,
+			args:    []string{"lat", "-rate", "200", "-size", "1024", "-readers", "1000", "-warm", "3s"},
+			figures: crowdFigures("end to end p99", "e2e.p99")},
+		{name: "connections", title: "10,000 connections beside 2,000/s of 1 KiB", partitions: 6, systems: defaults,
+			args:    []string{"lat", "-rate", "2000", "-size", "1024", "-conns", "10000"},
+			figures: crowdFigures("produce p99", "produce.p99")},
+		{name: "cold", title: "2,000/s of 1 KiB beside a reader of history", cold: true, partitions: 6, systems: defaults,
+			args: []string{"lat", "-rate", "2000", "-size", "1024"},
+			plot: &plot{file: "p99.svg", title: "Three brokers, 2,000 writes a second: p99 in each second", unit: "ms",
+				key: "produce.p99", before: "writes alone", after: "while a consumer reads history from the disk"},
+			figures: []figure{
+				{"produce p99", "produce.p99", "ms", nil},
+				{"ratio to the p99 without the reader", "ratio", "", floors{1: {most("", 2)}, 3: {most("", 2)}}},
+				{"read", "MB/s", "MB/s", nil},
+				{"of that, left in the page cache", "cached", "%", nil},
+			}},
 		consume("cons100", "consume 100 B, hot", "100", 8_000_000),
 		consume("cons1k", "consume 1 KiB, hot", "1024", 1_500_000),
 		consume("tlscons1k", "consume 1 KiB over TLS, hot", "1024", 1_500_000).overTLS(),
@@ -169,6 +219,12 @@ func openLoop(name, rate string, p99 floors, brokers ...int) row {
 			{"produce p50", "produce.p50", "ms", nil},
 			{"end to end p99", "e2e.p99", "ms", nil},
 		}}
+}
+
+// crowdFigures are a latency, and what many clients cost.
+func crowdFigures(title, key string) []figure {
+	ahead := floors{1: {most("kafka", 1)}, 3: {most("kafka", 1)}}
+	return []figure{{title, key, "ms", ahead}, {"busy processors", "brokerCPU", "", ahead}, {"memory", "brokerRSS", "MB", nil}}
 }
 
 // consume fills a topic with total records and reads them all.
@@ -208,7 +264,23 @@ func commitFigures(p50, p99 float64) []figure {
 }
 
 // alone: the row is measured while no other broker runs.
-func (r row) alone() bool { return r.starts || r.lasts }
+func (r row) alone() bool { return r.starts || r.lasts || r.idle }
+
+// timed are the arguments of kbench, with how long it runs.
+func (r row) timed(o options) []string {
+	dur := []string{"-dur", o.dur.String()}
+	switch {
+	case r.fill != nil: // until it has read everything
+		dur = nil
+	case r.lasts:
+		dur[1] = o.sustain.String()
+	case r.cold:
+		dur[1] = (o.last / 3).String()
+	case r.lasting:
+		dur = []string{"-warm", o.lead.String(), "-dur", o.last.String()}
+	}
+	return slices.Concat(r.args, dur)
+}
 
 // chosen are the rows for the number of brokers with the names; all when there
 // are no names.
@@ -227,8 +299,10 @@ func chosen(names []string, brokers int) ([]row, error) {
 // measurement is what one run gave.
 type measurement struct {
 	values  map[string]float64
-	foreign float64 // cores that others used
-	noisy   bool    // foreign stayed above noiseMax in every try
+	series  []float64 // a figure of each second
+	turn    int       // the second at which the warm-up ends, or the reader of history begins
+	foreign float64   // cores that others used
+	noisy   bool      // foreign stayed above noiseMax in every try
 }
 
 // noiseMax is how much of a core others may use during a run.
@@ -253,6 +327,15 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	}
 	if r.starts {
 		return r.start(ctx, f, s)
+	}
+	if r.idle {
+		return r.idlePartitions(ctx, f, s)
+	}
+	if r.cold {
+		return r.coldReads(ctx, f, s, topic)
+	}
+	if r.lasting {
+		s = s.withRetention()
 	}
 	if r.commit > 0 {
 		return commitLatency(ctx, s, r.commit, f.o.commit)
@@ -284,9 +367,9 @@ func (r row) attempt(ctx context.Context, f *field, s *system, topic string) (me
 		defer f.end(c)
 		s.cluster = c
 	}
-	loads := [][]string{r.fill, r.args}
+	loads := [][]string{r.fill, r.timed(f.o)}
 	if r.fill == nil {
-		loads = [][]string{slices.Concat(r.args, []string{"-dur", f.o.dur.String()})}
+		loads = loads[1:]
 	}
 	if r.tls {
 		for i := range loads {
@@ -298,6 +381,7 @@ func (r row) attempt(ctx context.Context, f *field, s *system, topic string) (me
 		return measurement{}, err
 	}
 	m := parse(line)
+	m.turn = int(f.o.lead.Seconds())
 	// A closed loop ends by giving up what it has buffered: that is no error.
 	if r.args[0] == "lat" && m.values["errs"] > 0 {
 		return m, fmt.Errorf("the load had errors: %s", line)
@@ -348,9 +432,10 @@ func firstRecord(ctx context.Context, addr string, brokers int) error {
 	}
 }
 
-// pair matches key=number in kbench's line; group matches produce[...].
+// pair matches key=number in kbench's line; group matches produce[...], and each the series.
 var (
 	pair  = regexp.MustCompile(`([A-Za-z0-9/.]+)=(-?[0-9.]+)`)
+	each  = regexp.MustCompile(`each\[([^\]]*)\]`)
 	group = regexp.MustCompile(`(produce|e2e)\[([^\]]*)\]`)
 )
 
@@ -369,6 +454,13 @@ func parse(line string) measurement {
 		read(g[1]+".", g[2])
 	}
 	read("", group.ReplaceAllString(line, ""))
+	if found := each.FindStringSubmatch(line); found != nil {
+		for word := range strings.FieldsSeq(found[1]) {
+			if v, err := strconv.ParseFloat(word, 64); err == nil {
+				m.series = append(m.series, v)
+			}
+		}
+	}
 	m.foreign = m.values["foreign"]
 	return m
 }

@@ -4,36 +4,46 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
-	"slices"
 	"time"
 )
 
-// Of each partition of the sustained row so much is kept, in segments of this size,
-// and the brokers look for what is older every few seconds: with Kafka's five minutes
+// Of each partition of a load that lasts so much is kept, in segments of this size,
+// and the brokers look for what is older every second: with Kafka's five minutes
 // the disk would have to hold what comes in them.
 const (
 	sustainedKeep    = 256 << 20
 	sustainedSegment = 64 << 20
-	sustainedCheck   = 5 * time.Second
+	sustainedCheck   = "log.retention.check.interval.ms=1000"
 )
+
+// withRetention is the system with topics that keep only so much.
+func (s *system) withRetention() *system {
+	own := *s
+	own.configs = map[string]string{
+		"retention.bytes": fmt.Sprint(sustainedKeep), "segment.bytes": fmt.Sprint(sustainedSegment), "file.delete.delay.ms": "1000",
+	}
+	maps.Copy(own.configs, s.configs)
+	own.retains = true
+	return &own
+}
 
 // sustained writes as fast as it can for a long time, while retention deletes as much
 // as comes: the rate is one that could go on.
 func (r row) sustained(ctx context.Context, f *field, s *system) (measurement, error) {
-	c, err := f.launchHoldfast(filepath.Join(f.dir, r.name), fmt.Sprintf("log.retention.check.interval.ms=%d", sustainedCheck.Milliseconds()))
+	c, err := f.launch(s, filepath.Join(f.dir, r.name), sustainedCheck)
 	if err != nil {
 		return measurement{}, err
 	}
 	defer f.end(c)
-	own := *s
+	own := s.withRetention()
 	own.cluster = c
-	own.configs = map[string]string{"retention.bytes": fmt.Sprint(sustainedKeep), "segment.bytes": fmt.Sprint(sustainedSegment), "file.delete.delay.ms": "1000"}
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
 	largest := make(chan int64, 1)
 	go func() { largest <- watchSize(watching, c.dir) }()
-	line, err := f.load(ctx, &own, r.name, r.partitions, slices.Concat(r.args, []string{"-dur", f.o.sustain.String()}))
+	line, err := f.load(ctx, own, r.name, r.partitions, r.timed(f.o))
 	if err != nil {
 		return measurement{}, err
 	}

@@ -26,6 +26,7 @@ type system struct {
 	maker   maker             // whose brokers it uses
 	mode    string            // of a limit broker
 	configs map[string]string // of its topics
+	retains bool              // they have retention by size
 	rows    []string          // the only rows that it runs in; none: all
 	*cluster
 }
@@ -150,7 +151,7 @@ func (f *field) start(ctx context.Context) error {
 			continue
 		}
 		if f.running[s.maker] == nil {
-			c, err := f.launch(s, filepath.Join(f.dir, s.name))
+			c, err := f.launch(s, filepath.Join(f.dir, s.name), sustainedCheck, "max.connections=20000")
 			if err != nil {
 				return fmt.Errorf("start %s: %w", s.name, err)
 			}
@@ -161,15 +162,16 @@ func (f *field) start(ctx context.Context) error {
 	return nil
 }
 
-// launch starts the system's brokers on empty directories and waits for them.
-func (f *field) launch(s *system, dir string) (*cluster, error) {
+// launch starts the system's brokers on empty directories, with settings that both makers know, and
+// waits for them.
+func (f *field) launch(s *system, dir string, settings ...string) (*cluster, error) {
 	switch s.maker {
 	case apacheKafka:
-		return f.launchKafka(dir)
+		return f.launchKafka(dir, settings)
 	case otherBuild:
-		return f.launchBuild(f.o.beside, dir)
+		return f.launchBuild(f.o.beside, dir, settings)
 	default:
-		return f.launchHoldfast(dir)
+		return f.launchBuild(f.holdfast, dir, settings)
 	}
 }
 
@@ -188,12 +190,7 @@ func (f *field) end(c *cluster) {
 	_ = os.RemoveAll(c.dir)
 }
 
-// launchHoldfast starts ours with the broker settings given.
-func (f *field) launchHoldfast(dir string, settings ...string) (*cluster, error) {
-	return f.launchBuild(f.holdfast, dir, settings...)
-}
-
-func (f *field) launchBuild(binary, dir string, settings ...string) (*cluster, error) {
+func (f *field) launchBuild(binary, dir string, settings []string) (*cluster, error) {
 	return f.launchPlaces(dir, rig.Holdfast{}, func(p rig.Place) (rig.Command, error) {
 		p.Set = append(p.Set, settings...)
 		return p.Server(binary), nil
@@ -201,8 +198,8 @@ func (f *field) launchBuild(binary, dir string, settings ...string) (*cluster, e
 }
 
 // launchKafka formats the directories, too, as a newcomer has to.
-func (f *field) launchKafka(dir string) (*cluster, error) {
-	kafka := rig.ApacheKafka{Measured: true}
+func (f *field) launchKafka(dir string, settings []string) (*cluster, error) {
+	kafka := rig.ApacheKafka{Measured: true, Set: strings.Join(settings, "\n")}
 	return f.launchPlaces(dir, kafka, kafka.Server)
 }
 
@@ -259,6 +256,9 @@ func (f *field) launchLimit(s *system, partitions int) (*cluster, error) {
 		}
 		addr := fmt.Sprintf("127.0.0.1:%d", port)
 		args := []string{"broker", "-mode", s.mode, "-addr", addr, "-dir", filepath.Join(c.dir, strconv.Itoa(i)), "-parts", strconv.Itoa(partitions)}
+		if s.retains {
+			args = append(args, "-keep", strconv.Itoa(sustainedKeep))
+		}
 		if i > 0 {
 			args = append(args, "-follower")
 		} else if c.addr != "" {
@@ -295,11 +295,12 @@ func (f *field) order(block int) []*system {
 
 // warm loads Apache Kafka until its compiler has seen every path; what is to be
 // flushed and what is not share the time.
-func (f *field) warm(ctx context.Context, d time.Duration) error {
-	loads := []struct {
+func (f *field) warm(ctx context.Context, d time.Duration, tls bool) error {
+	type load struct {
 		tls  bool
 		args []string
-	}{
+	}
+	loads := []load{
 		{args: []string{"prod", "-size", "100", "-linger", "5ms"}},
 		{args: []string{"prod", "-size", "1024", "-linger", "5ms"}},
 		{args: []string{"prod", "-size", "1024", "-linger", "5ms"}, tls: true},
@@ -307,6 +308,7 @@ func (f *field) warm(ctx context.Context, d time.Duration) error {
 		{args: []string{"lat", "-rate", "10000", "-size", "1024"}},
 		{args: []string{"lat", "-rate", "10000", "-size", "1024"}, tls: true},
 	}
+	loads = slices.DeleteFunc(loads, func(l load) bool { return l.tls && !tls })
 	peers := slices.DeleteFunc(slices.Clone(f.systems), func(s *system) bool { return s.maker != apacheKafka })
 	if d == 0 || len(peers) == 0 {
 		return nil
@@ -319,7 +321,7 @@ func (f *field) warm(ctx context.Context, d time.Duration) error {
 			if load.tls {
 				args = s.overTLS(args)
 			}
-			if _, err := f.load(ctx, s, fmt.Sprintf("warm-%s-%d", s.name, i), 6, args); err != nil {
+			if _, err := f.load(ctx, s.withRetention(), fmt.Sprintf("warm-%s-%d", s.name, i), 6, args); err != nil {
 				return err
 			}
 		}
@@ -330,44 +332,64 @@ func (f *field) warm(ctx context.Context, d time.Duration) error {
 // load runs kbench against the system on a topic of its own, each of args after
 // the other, and returns the last one's line.
 func (f *field) load(ctx context.Context, s *system, topic string, partitions int, loads ...[]string) (line string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, f.o.sustain+3*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, max(f.o.sustain, f.o.lead+f.o.last)+3*time.Minute)
 	defer cancel()
-	var to []string
 	if s.maker != limitBroker { // which have one topic, and that is theirs
-		to = []string{"-topic", topic}
-		cl, err := kgo.NewClient(rig.Options(s.addr)...)
+		remove, err := s.makeTopic(ctx, rig.Topic{Name: topic, Partitions: int32(partitions), Replicas: int16(f.brokers), Configs: s.configs})
 		if err != nil {
 			return "", err
 		}
-		defer cl.Close()
-		adm := kadm.NewClient(cl)
-		if err := rig.CreateTopic(ctx, adm, rig.Topic{Name: topic, Partitions: int32(partitions), Replicas: int16(f.brokers), Configs: s.configs}); err != nil {
-			return "", err
-		}
-		if err := awaitLeaders(ctx, adm, topic); err != nil {
-			return "", err
-		}
-		defer func() { // so that the disk does not fill
-			if _, err := adm.DeleteTopics(context.WithoutCancel(ctx), topic); err != nil {
-				fmt.Fprintf(os.Stderr, "delete %s on %s: %v\n", topic, s.name, err)
-			}
-		}()
+		defer remove()
 	}
-	if last := loads[len(loads)-1][0]; last == "prod" || last == "cons" { // the others need little memory
+	// The others need little memory, or use the same again and again.
+	if last := loads[len(loads)-1][0]; last == "prod" && !s.retains || last == "cons" {
 		if err := touchFirst(ctx); err != nil {
 			return "", err
 		}
 	}
 	for _, args := range loads {
-		// What args says comes last, and counts.
-		full := slices.Concat(args[:1], to, []string{"-addr", s.addr, "-pids", s.pids, "-parts", strconv.Itoa(partitions)}, args[1:])
-		out, err := exec.CommandContext(ctx, f.kbench, full...).CombinedOutput()
-		if err != nil {
-			return "", fmt.Errorf("kbench %s: %w\n%s", strings.Join(full, " "), err, out)
+		if line, err = f.kbenchOn(ctx, s, topic, partitions, args); err != nil {
+			return "", err
 		}
-		line = string(out)
 	}
 	return line, nil
+}
+
+// kbenchOn runs one load on a topic that is there, and returns its line; also when ctx has ended it early.
+func (f *field) kbenchOn(ctx context.Context, s *system, topic string, partitions int, args []string) (string, error) {
+	// What args says comes last, and counts.
+	full := slices.Concat(args[:1], []string{"-topic", topic, "-addr", s.addr, "-pids", s.pids, "-parts", strconv.Itoa(partitions)}, args[1:])
+	cmd := exec.CommandContext(ctx, f.kbench, full...)
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("kbench %s: %w\n%s", strings.Join(full, " "), err, out)
+	}
+	return string(out), err
+}
+
+// makeTopic returns when the topic has leaders. The caller removes it, so that the disk does not fill.
+func (s *system) makeTopic(ctx context.Context, t rig.Topic) (remove func(), err error) {
+	cl, err := kgo.NewClient(rig.Options(s.addr)...)
+	if err != nil {
+		return nil, err
+	}
+	adm := kadm.NewClient(cl)
+	if err = rig.CreateTopic(ctx, adm, t); err == nil {
+		err = awaitLeaders(ctx, adm, t.Name)
+	}
+	if err != nil {
+		cl.Close()
+		return nil, err
+	}
+	return func() {
+		defer cl.Close()
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+		defer cancel()
+		if _, err := adm.DeleteTopics(ctx, t.Name); err != nil {
+			fmt.Fprintf(os.Stderr, "delete %s on %s: %v\n", t.Name, s.name, err)
+		}
+	}, nil
 }
 
 func headless(p kadm.PartitionDetail) bool { return p.Err != nil || p.Leader < 0 }

@@ -16,10 +16,12 @@ import (
 type ApacheKafka struct {
 	Flush bool // fsync after every append; the default leaves it to the page cache
 	// Measured is how tests/bench runs it: with memory to spare, and a topic that is
-	// deleted leaves the disk at once.
+	// deleted leaves the disk at once. Retention begins with the start, not half a minute later.
 	Measured bool
 	// Rules: it has access rules, and clients without a login may do everything.
 	Rules bool
+	// Set is further lines of its configuration.
+	Set string
 }
 
 // Name is "kafka" or "kafka-flush".
@@ -96,7 +98,10 @@ func (k ApacheKafka) properties(p Place) string {
 		lines = append(lines, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
 	}
 	if k.Measured {
-		lines = append(lines, "log.segment.delete.delay.ms=1000")
+		lines = append(lines, "log.segment.delete.delay.ms=1000", "log.initial.task.delay.ms=1000")
+	}
+	if k.Set != "" {
+		lines = append(lines, k.Set)
 	}
 	return strings.Join(lines, "\n") + "\n"
 }

@@ -31,6 +31,7 @@ type brokerOptions struct {
 	addr, dir, mode, followers string
 	follows                    bool
 	partitions                 int
+	keep                       int64
 }
 
 // serve runs a limit broker until ctx ends.
@@ -41,6 +42,7 @@ func serve(ctx context.Context, args []string) error {
 	f.StringVar(&o.dir, "dir", "kbench-data", "data directory; it is emptied first")
 	f.StringVar(&o.mode, "mode", modeFile, "file, fsync or journal")
 	f.IntVar(&o.partitions, "parts", 6, "partitions")
+	f.Int64Var(&o.keep, "keep", 0, "bytes of each partition that are kept; 0: all")
 	f.BoolVar(&o.follows, "follower", false, "store what a leader sends, and serve no clients")
 	f.StringVar(&o.followers, "followers", "", "HOST:PORT of each follower, separated by commas; they must be running")
 	_ = f.Parse(args) // it exits
@@ -50,6 +52,9 @@ func serve(ctx context.Context, args []string) error {
 	d, err := newDisk(o)
 	if err != nil {
 		return err
+	}
+	if o.keep > 0 {
+		go d.retain(ctx, o.keep)
 	}
 	l, err := net.Listen("tcp", o.addr)
 	if err != nil {

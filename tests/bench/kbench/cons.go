@@ -64,9 +64,9 @@ func consume(ctx context.Context, o options) (string, error) {
 	var before, beforeBytes int64
 	used, err := m.during(func() { before, beforeBytes = records.Load(), bytes.Load() }, func() { o.last(ctx, &records, o.total) })
 	n, size := records.Load()-before, float64(bytes.Load()-beforeBytes)
-	if err == nil && records.Load() < o.total {
+	if err == nil && ctx.Err() == nil && records.Load() < o.total { // who is told to stop says how far it came
 		err = fmt.Errorf("only %d of %d records were read within %v", records.Load(), o.total, totalMax)
 	}
-	return fmt.Sprintf("CONS clients=%d msgs/s=%.0f MB/s=%.1f brokerCPUs/GB=%.3f %v",
-		o.clients, float64(n)/used.seconds, size/1e6/used.seconds, used.brokers/(size/1e9), used), err
+	return fmt.Sprintf("CONS clients=%d msgs/s=%.0f MB/s=%.1f brokerCPUs/GB=%.3f MB=%.0f %v",
+		o.clients, float64(n)/used.seconds, size/1e6/used.seconds, used.brokers/(size/1e9), size/1e6, used), err
 }

@@ -12,13 +12,15 @@ import (
 
 // disk is one file per partition, and how these are made durable.
 type disk struct {
-	mode    string
-	files   []*os.File
-	mu      sync.Mutex    // one order for all appends; it guards what follows
-	written int64         // number of the last append
-	dirty   []bool        // files that were written since they were last synced
-	journal *journal      // nil without one
-	due     chan struct{} // somebody waits for a sync
+	mode     string
+	files    []*os.File
+	mu       sync.Mutex    // one order for all appends; it guards what follows
+	written  int64         // number of the last append
+	dirty    []bool        // files that were written since they were last synced
+	sizes    []int64       // of what was appended to each file
+	reserved int64         // for each file at the start
+	journal  *journal      // nil without one
+	due      chan struct{} // somebody waits for a sync
 }
 
 // Each file has so much room reserved, or less when there are many.
@@ -32,13 +34,17 @@ func newDisk(o brokerOptions) (*disk, error) {
 		return nil, err
 	}
 	d := &disk{mode: o.mode, dirty: make([]bool, o.partitions), due: make(chan struct{}, 1)}
+	d.sizes = make([]int64, o.partitions)
+	if o.mode != modeFile {
+		d.reserved = int64(min(reservedEach, reservedAll/o.partitions))
+	}
 	for i := range o.partitions {
 		f, err := os.Create(filepath.Join(o.dir, fmt.Sprintf("%d.log", i)))
 		if err != nil {
 			return nil, err
 		}
-		if o.mode != modeFile {
-			if err := unix.Fallocate(int(f.Fd()), 0, 0, int64(min(reservedEach, reservedAll/o.partitions))); err != nil {
+		if d.reserved > 0 {
+			if err := unix.Fallocate(int(f.Fd()), 0, 0, d.reserved); err != nil {
 				return nil, fmt.Errorf("reserve room in %s: %w", f.Name(), err)
 			}
 		}
@@ -55,6 +61,7 @@ func newDisk(o brokerOptions) (*disk, error) {
 // wrote takes down an append that is in its file. The caller holds mu.
 func (d *disk) wrote(seq int64, partition int, batch []byte) {
 	d.written = seq
+	d.sizes[partition] += int64(len(batch))
 	if d.mode == modeFile {
 		return
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // TestMain runs the program itself where a test has started one.
@@ -67,6 +69,7 @@ func TestLoadsOnLimitBrokers(t *testing.T) {
 					{"cons", consume, []string{"-total", fmt.Sprint(total)}, "CONS clients=1 msgs/s="},
 					{"sync", produceInTurn, []string{"-clients", "3"}, "SYNC clients=3 size=100 req/s="},
 					{"lat", openLoop, []string{"-rate", "1000"}, " errs=0 produce[p50="},
+					{"lat", openLoop, []string{"-rate", "1000", "-readers", "4", "-conns", "20"}, " errs=0 produce[p50="},
 				} {
 					o, err := parseOptions(load.name, slices.Concat(common, load.args))
 					if err != nil {
@@ -110,5 +113,35 @@ func TestOptionsThatMeanNothing(t *testing.T) {
 	}
 	if err := run(t.Context(), []string{"what"}); err == nil {
 		t.Error("an unknown load is taken")
+	}
+}
+
+// Each second has the records that were due in it, however late their answers came.
+func TestTimeline(t *testing.T) {
+	var line timeline
+	line.add(2500*time.Millisecond, 100*time.Microsecond)
+	line.add(999*time.Millisecond, 200*time.Microsecond)
+	if got, want := line.p99().String(), "each[0.20 0.00 0.10]"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
+
+// A limit broker keeps what it is told to, and less than a step more.
+func TestTrim(t *testing.T) {
+	d, err := newDisk(brokerOptions{dir: filepath.Join(t.TempDir(), "data"), mode: modeFile, partitions: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := d.files[0]
+	defer f.Close()
+	for _, at := range []int64{0, keepStep, 2 * keepStep} {
+		if _, err := f.WriteAt([]byte{1}, at); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d.sizes[0] = 2*keepStep + 1
+	d.trim(make([]int64, 1), keepStep)
+	if first, err := f.Seek(0, unix.SEEK_DATA); err != nil || first != keepStep {
+		t.Errorf("the file begins at %d, want %d; %v", first, keepStep, err)
 	}
 }

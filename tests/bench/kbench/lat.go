@@ -83,33 +83,69 @@ func follow(ctx context.Context, cl *kgo.Client, measured *atomic.Int64, took *h
 	}
 }
 
+// tails are the consumers of an open loop: one of all partitions, or -readers of one partition each.
+// The caller closes them, also after an error.
+func (o options) tails() (all []*kgo.Client, err error) {
+	for k := range max(o.readers, 1) {
+		ends := map[int32]kgo.Offset{}
+		for p := range o.partitions {
+			if o.readers == 0 || p == k%o.partitions {
+				ends[int32(p)] = kgo.NewOffset().AtEnd()
+			}
+		}
+		from := kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.topic: ends})
+		cl, err := kgo.NewClient(o.with(from, kgo.FetchMaxWait(fetchWait))...)
+		if err != nil {
+			return all, err
+		}
+		all = append(all, cl)
+	}
+	return all, nil
+}
+
+// closeAll closes side by side, because each client waits for its broker.
+func closeAll(clients []*kgo.Client) {
+	var all sync.WaitGroup
+	for _, cl := range clients {
+		all.Go(cl.Close)
+	}
+	all.Wait()
+}
+
 // openLoop writes -rate records a second and measures from the moment when each was due.
 func openLoop(ctx context.Context, o options) (string, error) {
 	m, err := newMeter(o.pids)
 	if err != nil {
 		return "", err
 	}
-	ends := map[int32]kgo.Offset{}
-	for p := range o.partitions {
-		ends[int32(p)] = kgo.NewOffset().AtEnd()
-	}
-	from := kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.topic: ends})
-	tail, err := kgo.NewClient(o.with(from, kgo.FetchMaxWait(fetchWait))...)
+	others, err := gather(ctx, o.addr, o.conns)
 	if err != nil {
 		return "", err
 	}
-	defer tail.Close()
-	cl, err := kgo.NewClient(o.producer()...)
+	defer others.close()
+	tails, err := o.tails()
+	defer closeAll(tails)
+	if err != nil {
+		return "", err
+	}
+	opts := o.producer()
+	if o.readers > 0 { // each has something to read
+		opts = append(opts, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	}
+	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		return "", err
 	}
 	defer cl.Close()
-	written, read := newHistogram(), newHistogram()
+	written, read, seconds := newHistogram(), newHistogram(), &timeline{}
 	var measured, acked, failed atomic.Int64
 	reading, stop := context.WithCancel(ctx)
 	var reader sync.WaitGroup
-	reader.Go(func() { follow(reading, tail, &measured, read) })
-	wait(ctx, 300*time.Millisecond) // the reader finds the ends
+	for _, tail := range tails {
+		reader.Go(func() { follow(reading, tail, &measured, read) })
+	}
+	reader.Go(func() { others.murmur(reading, &failed) })
+	wait(ctx, 300*time.Millisecond+time.Duration(o.readers)*3*time.Millisecond) // the readers find the ends
 	now := time.Now()
 	s := schedule{start: now, measured: now.Add(o.warm), end: now.Add(o.warm + o.dur)}
 	s.every = time.Duration(float64(time.Second) / o.rate)
@@ -123,8 +159,9 @@ func openLoop(ctx context.Context, o options) (string, error) {
 				return
 			}
 			acked.Add(1)
-			if due.After(s.measured) {
-				written.add(time.Since(due))
+			if took := time.Since(due); due.After(s.measured) {
+				written.add(took)
+				seconds.add(due.Sub(s.measured), took)
 			}
 		})
 	}
@@ -132,9 +169,10 @@ func openLoop(ctx context.Context, o options) (string, error) {
 		s.each(ctx, send)
 		_ = cl.Flush(ctx) // each record has its own error
 	})
-	wait(ctx, fetchWait) // the reader gets the last ones
+	wait(ctx, fetchWait) // the readers get the last ones
 	stop()
 	reader.Wait()
-	return fmt.Sprintf("LAT rate=%.0f size=%d acked=%d errs=%d produce[%v] e2e[%v] %v",
-		o.rate, o.size, acked.Load(), failed.Load(), written, read, used), err
+	return fmt.Sprintf("LAT rate=%.0f size=%d acked=%d errs=%d produce[%v] e2e[%v] read/s=%.0f brokerRSS=%.0fMB %v %v",
+		o.rate, o.size, acked.Load(), failed.Load(), written, read, float64(read.h.TotalCount())/o.dur.Seconds(),
+		float64(used.memory)/(1<<20), used, seconds.p99()), err
 }

@@ -10,12 +10,14 @@
 // Each load prints one line of key=value pairs. With -pids it includes the processor time
 // and the memory of those processes. The key foreign is how many processors everybody else
 // used; measure again when it is above 0.25. Compare brokers only in runs that take turns.
+// Behind the word each, prod has the MB of every second, and lat the p99 of every measured one.
 //
 // A limit broker stores and replicates records and does nothing else: it has no elections,
-// groups, retention or recovery. It shows what the machine allows.
+// groups or recovery. It shows what the machine allows.
 //
-// Files: options.go (flags and clients), meter.go (processor time), prod.go, cons.go, sync.go
-// and lat.go (one load each); broker.go (start of a limit broker), disk.go and journal.go
+// Files: options.go (flags and clients), meter.go (processor time), series.go (a figure for each
+// second), prod.go, cons.go, sync.go and lat.go (one load each), crowd.go (many connections);
+// broker.go (start of a limit broker), disk.go, journal.go and keep.go
 // (its files), commit.go (what is committed), replicate.go (leader and follower), conn.go,
 // answer.go and fetch.go (its clients).
 package main

@@ -66,6 +66,8 @@ func produce(ctx context.Context, o options) (string, error) {
 		w := &writer{cl: cl, values: values, records: sync.Pool{New: func() any { return new(kgo.Record) }}, acked: &acked, failed: &failed}
 		clients.Go(func() { w.write(writing, o.total) })
 	}
+	each := make(chan series, 1)
+	go func() { each <- rates(writing, &acked, float64(o.size)/1e6) }()
 	wait(ctx, o.warm)
 	var before int64
 	used, err := m.during(func() { before = acked.Load() }, func() { o.last(ctx, &acked, o.total*int64(o.clients)) })
@@ -73,10 +75,12 @@ func produce(ctx context.Context, o options) (string, error) {
 	if err == nil && o.total > 0 && acked.Load() < o.total*int64(o.clients) {
 		err = fmt.Errorf("only %d of %d records were acknowledged within %v", acked.Load(), o.total*int64(o.clients), totalMax)
 	}
+	errs := failed.Load()
+	stop()
 	bytes := float64(n) * float64(o.size)
-	return fmt.Sprintf("PROD size=%d clients=%d msgs/s=%.0f MB/s=%.1f brokerCPUs/GB=%.3f brokerRSS=%.0fMB errs=%d %v",
+	return fmt.Sprintf("PROD size=%d clients=%d msgs/s=%.0f MB/s=%.1f brokerCPUs/GB=%.3f brokerRSS=%.0fMB errs=%d %v %v",
 		o.size, o.clients, float64(n)/used.seconds, bytes/1e6/used.seconds, used.brokers/(bytes/1e9),
-		float64(used.memory)/(1<<20), failed.Load(), used), err
+		float64(used.memory)/(1<<20), errs, used, <-each), err
 }
 
 // last returns when the measurement is over: after -dur, or when count has reached total.
