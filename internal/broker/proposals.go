@@ -99,5 +99,8 @@ func (b *Broker) sendProposals(ctx context.Context) (again bool) {
 		}
 		again = again || resend
 	}
-	return again || len(list) == proposalsAtOnce
+	if len(list) == proposalsAtOnce { // the next ones need no pause
+		b.proposals.poke()
+	}
+	return again
 }

@@ -244,6 +244,8 @@ type opening struct {
 	anew bool
 	// created are logs that were made just now, together.
 	created map[kafka.TopicIDPartition]*log.Log
+	// logs, by index, were opened or made just now.
+	logs []*log.Log
 }
 
 // beginTopics makes the table's entries of the topics that exist.
@@ -304,12 +306,20 @@ func (b *Broker) openTopics(ctx context.Context, openings []*opening) {
 	b.createAll(openings)
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(opensAtOnce)
-	var made []*topic
 	for _, o := range openings {
 		b.openTopic(group, o)
-		made = append(made, o.entry)
 	}
 	_ = group.Wait() // opening notes its failures per partition
+	// Only now: followers that begin one by one take the processors from the logs that are not open.
+	var made []*topic
+	for _, o := range openings {
+		for i, l := range o.logs {
+			if l != nil {
+				o.entry.partitions[i] = b.host(o, o.topic.Partitions[i], l)
+			}
+		}
+		made = append(made, o.entry)
+	}
 	if ctx.Err() != nil && len(made) == 0 {
 		return
 	}
@@ -344,25 +354,23 @@ func (o *opening) id(i int) kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: o.topic.Partitions[i].Index}
 }
 
-// openTopic opens the partitions that are not open, on the group.
+// openTopic opens the logs that are not open, on the group.
 func (b *Broker) openTopic(group *errgroup.Group, o *opening) {
 	partitions := o.entry.partitions
+	o.logs = make([]*log.Log, len(partitions))
 	for i := range o.topic.Partitions {
 		state := o.topic.Partitions[i]
 		if !o.entry.hosted[i] || partitions[i] != nil || b.staysClosed(o.id(i), state) {
 			continue
 		}
-		if l := o.created[o.id(i)]; l != nil {
-			partitions[i] = b.host(o, state, l)
-		} else {
-			run(group, func() { partitions[i] = b.open(o, state) })
+		if o.logs[i] = o.created[o.id(i)]; o.logs[i] == nil {
+			run(group, func() { o.logs[i] = b.open(o, state) })
 		}
 	}
 }
 
-// open opens one log and makes it what the metadata says. It returns nil when the log does not open;
-// the reason is kept and shown.
-func (b *Broker) open(o *opening, state meta.Partition) *partition.Partition {
+// open opens one log. It returns nil when the log does not open; the reason is kept and shown.
+func (b *Broker) open(o *opening, state meta.Partition) *log.Log {
 	t, id := o.topic, kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: state.Index}
 	l, report, err := b.o.Dir.OpenLog(t.Name, id, logConfig(&o.settings))
 	if err != nil {
@@ -375,11 +383,15 @@ func (b *Broker) open(o *opening, state meta.Partition) *partition.Partition {
 		return nil
 	}
 	if report.Rewritten+report.Cut > 0 || report.Dropped > 0 || len(report.Rebuilt) > 0 {
-		b.o.Log.Info("log recovered", "topic", t.Name, "partition", state.Index, "case", report.Case, "action", report.Action,
+		say := b.o.Log.Info
+		if report.Unsynced && len(report.Rebuilt) == 0 { // as after every crash, in thousands of logs
+			say = b.o.Log.Debug
+		}
+		say("log recovered", "topic", t.Name, "partition", state.Index, "case", report.Case, "action", report.Action,
 			"end", report.End, "scanned_bytes", report.Scanned, "rewritten_bytes", report.Rewritten, "cut_bytes", report.Cut,
 			"dropped_segments", report.Dropped, "rebuilt", report.Rebuilt)
 	}
-	return b.host(o, state, l)
+	return l
 }
 
 // host makes a partition of an open log.

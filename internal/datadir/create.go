@@ -55,6 +55,7 @@ func (d *Dir) CreateLogs(list []NewLog) map[kafka.TopicIDPartition]*log.Log {
 	for i, l := range logs {
 		if failed[i] == nil {
 			d.adoptLocked(l, 0, false)
+			d.changed.add(l)
 			out[kafka.TopicIDPartition{TopicID: l.Key().TopicID, Partition: l.Key().Partition}] = l
 		}
 	}

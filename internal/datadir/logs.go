@@ -70,7 +70,7 @@ func (d *Dir) findLog(topic string, id kafka.TopicIDPartition, c log.Config) (*l
 		return nil, log.Report{}, err
 	}
 	o.Key = found.Key
-	return d.openLog(o)
+	return d.openLog(o, &found)
 }
 
 func (d *Dir) isOpen(key journal.Key) bool {
@@ -93,32 +93,62 @@ func (d *Dir) touch(o *log.Options) (clean, entered bool) {
 }
 
 // openLog gives an existing log what is known of it.
-func (d *Dir) openLog(o log.Options) (*log.Log, log.Report, error) {
+func (d *Dir) openLog(o log.Options, id *log.Identity) (*log.Log, log.Report, error) {
 	clean, entered := d.touch(&o)
 	apart := d.whole != nil && !d.whole.Covers(o.Dir)
 	d.mu.Lock()
 	known := d.mu.points[o.Key]
-	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery, Clean: clean, Entered: entered && !apart}
+	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery, Clean: clean, Entered: entered && !apart,
+		Kept: !d.mu.settling && !d.mu.asideKeys[o.Key], Identity: id}
 	d.mu.Unlock()
 	l, report, err := log.Open(o, replay)
 	if err != nil {
 		return nil, report, err
 	}
+	if report.Unsynced && len(replay.Entries) > 0 {
+		d.adoptUnsynced(l, &report, apart)
+		return l, report, nil
+	}
 	// Its journal entries are in its synced segments now.
 	if err := d.forgetUnread(o.Key); err != nil {
 		return nil, report, errors.Join(err, l.Close())
 	}
+	rests := l.Rests()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	high := max(known.high, report.HighWatermark, d.mu.noteHigh[o.Key])
-	delete(d.mu.noteHigh, o.Key)
-	d.adoptLocked(l, high, apart)
+	d.adoptOpenedLocked(l, &report, apart)
+	if !rests || d.mu.points[o.Key].recovery != l.End() {
+		d.changed.add(l)
+	}
+	return l, report, nil
+}
+
+// adoptUnsynced takes a log in whose tail is durable in the journal only. From the unread entries
+// to the log's own, the ring is held without a gap.
+func (d *Dir) adoptUnsynced(l *log.Log, report *log.Report, apart bool) {
+	oldest := d.journal.Usage().Oldest
+	d.reread.Add(report.Scanned)
+	d.asideTurn <- struct{}{}
+	defer func() { <-d.asideTurn }()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.holdLocked(d.adoptOpenedLocked(l, report, apart), oldest, d.mu.noted)
+	delete(d.mu.unread, l.Key())
+	d.changed.add(l)
+}
+
+// adoptOpenedLocked takes a log in that was there before, with what its recovery has found.
+func (d *Dir) adoptOpenedLocked(l *log.Log, report *log.Report, apart bool) *logState {
+	key := l.Key()
+	known := d.mu.points[key]
+	high := max(known.high, report.HighWatermark, d.mu.noteHigh[key])
+	delete(d.mu.noteHigh, key)
 	if high > known.high {
 		// Before the rounds that say so are given back.
-		d.setPointsLocked(o.Key, points{recovery: known.recovery, high: high})
+		d.setPointsLocked(key, points{recovery: known.recovery, high: high})
 	}
-	d.limitPointLocked(o.Key, l.End()) // it was stored before a cut
-	return l, report, nil
+	d.limitPointLocked(key, l.End()) // it was stored before a cut
+	return d.adoptLocked(l, high, apart)
 }
 
 // createLog makes a log that must not have existed.
@@ -145,6 +175,7 @@ func (d *Dir) createLog(o log.Options) (*log.Log, log.Report, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.adoptLocked(l, 0, false)
+	d.changed.add(l)
 	return l, log.Report{}, nil
 }
 
@@ -156,13 +187,13 @@ func (d *Dir) isForgotten(key journal.Key) bool {
 	return ok || d.mu.asideKeys[key]
 }
 
-// adoptLocked takes an open log in. Everything in it is in synced segments. apart: it is
+// adoptLocked takes an open log in. Everything in it is durable. apart: it is
 // on another file system, as somebody's mount or link may have it.
-func (d *Dir) adoptLocked(l *log.Log, high kafka.Offset, apart bool) {
+func (d *Dir) adoptLocked(l *log.Log, high kafka.Offset, apart bool) *logState {
 	s := &logState{log: l, key: l.Key(), covered: l.End(), high: high, apart: apart}
 	d.mu.logs[l], d.mu.byKey[s.key] = s, s
 	d.mu.exportDue = true
-	d.changed.add(l)
+	return s
 }
 
 // holdsLogs reports whether a log is in the directory.

@@ -29,7 +29,7 @@ func (d *Dir) loadAside() ([]journal.Entry, error) {
 	return entries, nil
 }
 
-// Settle is called when every log that the metadata knows has been opened. What
+// Settle is called when every log that the metadata knows has been opened, not beside that. What
 // the journal still holds for others is brought into their segments; what cannot
 // be, because a log does not open, is put aside durably. Either way the space in
 // the journal can be given back. Directories of no topic stay.
@@ -39,9 +39,14 @@ func (d *Dir) Settle() {
 		d.o.Log.Error("cannot clean up the journal", "error", err)
 		return
 	}
-	present := make(map[journal.Key]bool)
+	present, open := make(map[journal.Key]bool), make(map[string]bool)
+	d.mu.Lock()
+	for l, s := range d.mu.logs {
+		present[s.key], open[path.Base(l.Dir())] = true, true
+	}
+	d.mu.Unlock()
 	for _, e := range entries {
-		if !e.IsDir || strings.HasSuffix(e.Name, damagedSuffix) || strings.HasSuffix(e.Name, trashSuffix) {
+		if !e.IsDir || open[e.Name] || strings.HasSuffix(e.Name, damagedSuffix) || strings.HasSuffix(e.Name, trashSuffix) {
 			continue // what the journal has of the key is for the log that took its place
 		}
 		dir := path.Join(d.o.Dir, e.Name)

@@ -96,6 +96,18 @@ func (l *Log) IsSettled() bool {
 	return told || l.isStored(l.capture()) && l.disk.bounds.cut == kafka.NoOffset
 }
 
+// Rests reports whether a checkpoint of a log that has just been opened would write nothing. Then
+// it needs none before Options.Changed is told.
+func (l *Log) Rests() bool {
+	l.takeTurn()
+	defer l.endTurn()
+	if l.isStored(l.capture()) && l.disk.bounds.cut == kafka.NoOffset {
+		return true
+	}
+	l.changed()
+	return false
+}
+
 func (l *Log) capture() snapshot {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -24,7 +24,8 @@
 // (recover.go): the tail again, a sync, and after it the cut. A bad batch below
 // the durable end stops the log with its bytes untouched. The work is bounded by
 // the bytes since the last checkpoint; closed segments cost their sidecar's
-// head.
+// head. Where the journal has all of the tail and keeps it (Replay.Kept), the
+// sync is left to the next checkpoint, as if the process had never ended.
 //
 // # Replaced segments
 //
@@ -40,8 +41,8 @@
 //     too, or the failure is not about space, the log is offline for good.
 //  2. The bytes of the log are a function of the batches appended: batch after
 //     batch, offsets without a gap, epochs that do not fall.
-//  3. Nothing is read by a caller after Open that is not in a synced segment or
-//     was appended since.
+//  3. Nothing is read by a caller after Open that is not in a synced segment, in
+//     a journal that keeps it, or was appended since.
 //  4. Bytes below the durable end are never cut by recovery, whatever they look
 //     like.
 //  5. A held segment (Range) never shows other bytes than it had when it was
@@ -110,6 +111,7 @@
 //	remake.go      a whole segment made anew of another replica's batches
 //	segment.go     Segment: a reference-counted file
 //	survey.go      recovery: looking
+//	listing.go     the directory as recovery has listed it
 //	overlay.go     segments as the journal says they are
 //	scan.go        verifying batch after batch
 //	decide.go      recovery: the decision table

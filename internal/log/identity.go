@@ -69,7 +69,7 @@ func decodeIdentity(b []byte) (Identity, error) {
 // ErrNewerFormat and *CorruptionError are final.
 func ReadIdentity(fsys vfs.FS, dir string) (Identity, error) {
 	name := path.Join(dir, nameIdentity)
-	b, err := vfs.ReadFile(fsys, name, smallFileMax)
+	b, err := vfs.ReadSmall(fsys, name, smallFileMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Identity{}, fmt.Errorf("open log %s: %w", dir, ErrUnfinished)
 	}

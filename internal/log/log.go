@@ -86,6 +86,11 @@ type Replay struct {
 	// Entered says that the names of the log's directory and files are durable: the file system
 	// was synced since anybody worked on them.
 	Entered bool
+	// Kept says that the journal keeps Entries until the log's next checkpoint. Recovery then need
+	// not wait for the disk, and says so (Report.Unsynced).
+	Kept bool
+	// Identity is the log's, where the caller has just read it.
+	Identity *Identity
 }
 
 // Log is the log of one partition.

@@ -35,7 +35,9 @@ const offsetDigits = 20
 
 // fileName is the name, without directory, of the file with suffix for offset.
 func fileName(offset kafka.Offset, suffix string) string {
-	return fmt.Sprintf("%0*d%s", offsetDigits, int64(offset), suffix)
+	const zeros = "00000000000000000000"
+	digits := strconv.FormatInt(int64(offset), 10)
+	return zeros[len(digits):] + digits + suffix
 }
 
 func filePath(dir string, offset kafka.Offset, suffix string) string {

@@ -87,7 +87,8 @@ func (l *Log) create() error {
 }
 
 // Open opens the log in Dir and recovers it from whatever happened (see
-// recoveryCases). When it returns, every byte below End is in a synced segment.
+// recoveryCases). When it returns, every byte below End is in a synced segment, or
+// in the journal if the report says so.
 //
 // *CorruptionError: acknowledged bytes are missing or wrong; the log must not be
 // served, and its bytes were left alone. ErrUnfinished: there is no log yet.
@@ -95,7 +96,7 @@ func (l *Log) create() error {
 // writing, and opening may be tried again. The report is filled in as far as
 // recovery came.
 func Open(o Options, replay Replay) (*Log, Report, error) {
-	id, err := ReadIdentity(o.FS, o.Dir)
+	id, err := replay.identity(&o)
 	if err != nil {
 		return nil, Report{}, err
 	}
@@ -119,6 +120,13 @@ func Open(o Options, replay Replay) (*Log, Report, error) {
 		return nil, report, err
 	}
 	return l, report, nil
+}
+
+func (r *Replay) identity(o *Options) (Identity, error) {
+	if r.Identity != nil {
+		return *r.Identity, nil
+	}
+	return ReadIdentity(o.FS, o.Dir)
 }
 
 // Rehearse tells what Open would do, and changes nothing. The error is Open's.

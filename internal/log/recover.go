@@ -23,11 +23,14 @@ type Report struct {
 	// and the recovery point cover, End where the log ends now. Everything below
 	// End is in synced segments; the caller may store it as the new recovery point.
 	RecoveryPoint, DurableEnd, End kafka.Offset
+	// Unsynced: that is not so yet. The journal's entries are needed until the next checkpoint,
+	// as Replay.Kept has allowed.
+	Unsynced bool
 	// HighWatermark is the largest one in the journal's entries, NoOffset without
 	// one: a guard for followers (an End below it proves loss).
 	HighWatermark kafka.Offset
 	Scanned       int64 // bytes read and verified
-	Rewritten     int64 // bytes written again and synced
+	Rewritten     int64 // bytes written again
 	Cut           int64 // bytes of torn batches cut
 	Dropped       int   // segments dropped behind the end
 	// Rebuilt names files that were missing or wrong and are made anew.
@@ -44,6 +47,7 @@ func (l *Log) recover(v *survey) (Report, error) {
 	if c.decision == stop {
 		return r, l.refuse(v)
 	}
+	r.Unsynced = v.isKept()
 	if err := l.rewriteTail(v, &r); err != nil {
 		return r, err
 	}
@@ -63,7 +67,7 @@ func (l *Log) recover(v *survey) (Report, error) {
 	if err := l.assemble(v, &r); err != nil {
 		return r, err
 	}
-	return r, l.settleDown(v)
+	return r, l.settleDown(v, &r)
 }
 
 func (l *Log) reportOf(v *survey, c *recoveryCase) Report {
@@ -73,7 +77,7 @@ func (l *Log) reportOf(v *survey, c *recoveryCase) Report {
 
 // settleDown notes what recovery made durable, so that the journal's entries are
 // not needed any more.
-func (l *Log) settleDown(v *survey) error {
+func (l *Log) settleDown(v *survey, r *Report) error {
 	if v.relisted != nil {
 		if err := l.writeManifest(manifestOf(l.mu.segments)); err != nil {
 			return err
@@ -96,7 +100,11 @@ func (l *Log) settleDown(v *survey) error {
 		}
 	}
 	if v.noted && v.note.point == v.end && v.note.base == l.active().base {
-		l.disk.pointSaved = true
+		l.disk.pointSaved, r.Unsynced = true, false
+		return nil
+	}
+	if r.Unsynced {
+		l.disk.point = v.synced
 		return nil
 	}
 	if v.mutant == skipSync {
@@ -173,7 +181,7 @@ func (l *Log) rewritePiece(v *survey, p *piece, r *Report) error {
 		}
 	}
 	torn := p.size > p.valid
-	if (p.rewrite < p.valid || torn) && v.mutant != skipSync {
+	if (p.rewrite < p.valid || torn) && !r.Unsynced && v.mutant != skipSync {
 		if err := p.seg.SyncData(); err != nil {
 			return err
 		}
@@ -316,7 +324,7 @@ func (l *Log) assemble(v *survey, r *Report) error {
 	}
 	l.mu.start, l.mu.end = v.bounds.start, v.end
 	l.disk.point = v.end
-	l.disk.givenStored = readGiven(l.fsys, l.dir, l.key)
+	l.disk.givenStored = readGiven(v.files, l.dir, l.key)
 	l.mu.given = l.disk.givenStored
 	for _, d := range v.given {
 		l.mu.given = l.mu.given.add(d)
@@ -409,11 +417,21 @@ func (l *Log) recoverTable(v *survey, r *Report) error {
 		l.mu.table = producer.New()
 		return nil
 	}
+	from := table.End()
 	if err := l.applyHeaders(table, l.mu.segments, v.end); err != nil {
 		return fmt.Errorf("rebuild producer table: %w", err)
 	}
 	l.mu.table = table
 	l.mu.sinceWindow = windowMinBytes
+	if len(unreadable) == 0 { // not more than was read for it: most logs have too little for a file
+		l.mu.sinceWindow = 0
+		for _, s := range l.mu.segments {
+			if s.end > from {
+				e, _ := floorEntry(s.index, int64(from-s.base))
+				l.mu.sinceWindow += s.size - int64(e.position)
+			}
+		}
+	}
 	return nil
 }
 

@@ -75,7 +75,7 @@ func decodeState(raw []byte) (state, journal.Key, error) {
 // none that can be read. ErrNewerFormat is an error.
 func readState(fsys vfs.FS, dir string, key journal.Key) (s state, ok bool, err error) {
 	name := path.Join(dir, nameState)
-	raw, err := vfs.ReadFile(fsys, name, smallFileMax)
+	raw, err := vfs.ReadSmall(fsys, name, smallFileMax)
 	if err != nil {
 		return state{}, false, nil
 	}

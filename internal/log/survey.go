@@ -70,6 +70,7 @@ type survey struct {
 	l      *Log
 	replay Replay
 	mutant mutant
+	files  *listing // before anything was changed
 	inv    inventory
 	bounds bounds
 	// identity is the log's. stored is the manifest on disk, manifest what of it counts.
@@ -99,16 +100,19 @@ type survey struct {
 // look finds the facts out. An error is one of reading, or a newer format.
 func (v *survey) look() error {
 	var err error
-	if v.bounds, err = readBounds(v.l.fsys, v.l.dir, v.l.key); err != nil {
+	if v.files, err = newListing(v.l.fsys, v.l.dir); err != nil {
 		return err
 	}
-	if v.stored, v.relisted, err = readManifest(v.l.fsys, v.l.dir, v.l.key, v.identity.Replaced); err != nil {
+	if v.bounds, err = readBounds(v.files, v.l.dir, v.l.key); err != nil {
+		return err
+	}
+	if v.stored, v.relisted, err = readManifest(v.files, v.l.dir, v.l.key, v.identity.Replaced); err != nil {
 		return err
 	}
 	if v.manifest = v.stored; v.bounds.cutting {
 		v.manifest = v.stored.cutSuffix(v.bounds.cut)
 	}
-	if v.inv, err = list(v.l.fsys, v.l.dir, v.manifest); err != nil {
+	if v.inv, err = list(v.files, v.l.dir, v.manifest); err != nil {
 		return err
 	}
 	if v.note, v.noted, err = readState(v.l.fsys, v.l.dir, v.l.key); err != nil {
@@ -215,7 +219,7 @@ func atBase(of segmentName, base kafka.Offset) int { return cmp.Compare(of.base,
 // findSidecar reads the sidecar of p. One that does not fit what is there is not
 // believed: the segment is scanned.
 func (v *survey) findSidecar(p *piece, next kafka.Offset) error {
-	side, err := readSidecarHead(v.l.fsys, p.seg.file(suffixSidecar))
+	side, err := readSidecarHead(v.files, p.seg.file(suffixSidecar))
 	if errors.Is(err, ErrNewerFormat) {
 		return inFile(p.seg.file(suffixSidecar), err)
 	}
@@ -424,8 +428,8 @@ func (v *survey) passedEpochs(p *piece) (passed epochs, known bool) {
 
 // useIndexes loads the index files that the note speaks of.
 func (v *survey) useIndexes(p *piece) bool {
-	index, err1 := vfs.ReadFile(v.l.fsys, p.seg.file(suffixIndex), segmentBytesMax)
-	times, err2 := vfs.ReadFile(v.l.fsys, p.seg.file(suffixTimeIndex), segmentBytesMax)
+	index, err1 := v.readIndex(p.seg.file(suffixIndex), v.note.index)
+	times, err2 := v.readIndex(p.seg.file(suffixTimeIndex), v.note.times)
 	if err1 != nil || err2 != nil || !v.note.matches(index, times) {
 		return false
 	}
@@ -441,10 +445,25 @@ func (v *survey) useIndexes(p *piece) bool {
 	return true
 }
 
+// readIndex reads an index file of which so many entries count.
+func (v *survey) readIndex(name string, entries int32) ([]byte, error) {
+	if entries == 0 && !v.files.lacks(name) {
+		return nil, nil
+	}
+	return v.files.read(name, segmentBytesMax)
+}
+
+// isKept reports whether everything in the log is durable without a sync, and stays so: nothing
+// lies behind the durable end, and the journal keeps what the segments may lack.
+func (v *survey) isKept() bool {
+	return v.replay.Kept && v.end == max(v.synced, v.live.end) && v.end >= v.bounds.start && !v.facts.torn && !v.facts.later &&
+		v.noted && v.bounds.cut == kafka.NoOffset && v.relisted == nil
+}
+
 // storedEpochs reads the leader epoch checkpoint; ok is false where there is none
 // that can be used.
 func (v *survey) storedEpochs() (epochs, bool) {
-	b, err := vfs.ReadFile(v.l.fsys, path.Join(v.l.dir, nameEpochs), epochsFileMax)
+	b, err := v.files.read(path.Join(v.l.dir, nameEpochs), epochsFileMax)
 	if err != nil {
 		return nil, false
 	}

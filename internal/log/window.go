@@ -140,7 +140,7 @@ func (l *Log) loadTable(limit, first kafka.Offset) (t *producer.Table, unreadabl
 			continue
 		}
 		name := filePath(l.dir, end, suffixWindow)
-		b, err := vfs.ReadFile(l.fsys, name, windowTableMax)
+		b, err := vfs.ReadSmall(l.fsys, name, windowTableMax)
 		if err == nil {
 			t, err = producer.DecodeWindow(b, now)
 		}

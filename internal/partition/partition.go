@@ -224,7 +224,7 @@ func New(o Options) *Partition {
 	p.mu.throttles = throttles{leader: o.SendThrottle, follower: o.CopyThrottle}
 	p.mu.throttles.list(o.Config, o.ID.Partition, o.Self)
 	end := o.Log.End()
-	p.mu.durable = end // recovery has synced it
+	p.mu.durable = end // recovery has seen to that
 	p.mu.epoch = kafka.NoLeaderEpoch
 	p.mu.high = max(o.Log.Start(), min(o.HighWatermark, end))
 	if o.HighWatermark > end {

@@ -27,6 +27,8 @@
 //	vfs.go         the interfaces, flags and errors
 //	align.go       memory for Direct files
 //	walk.go        small functions over any FS: ReadFile, WriteFile, SyncAll
+//	small.go       ReadSmall: ReadFile with fewer system calls
+//	small_linux.go, small_other.go  the same, for each system
 //	case.go        whether names that differ only in case are one
 //	open_files.go  how many files a process may have open
 //	cache_life.go  how long the page cache has kept everything

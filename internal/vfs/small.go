@@ -1,0 +1,13 @@
+package vfs
+
+// ReadSmall is ReadFile for a file that as a rule has a few bytes, and is one of thousands. Where
+// it can, it needs half of the system calls, and leaves the file's time of access alone, which
+// the disk would have to note.
+func ReadSmall(fsys FS, name string, maxBytes int64) ([]byte, error) {
+	if _, direct := fsys.(OS); direct {
+		if content, ok := readSmall(name); ok && int64(len(content)) <= maxBytes {
+			return content, nil
+		}
+	}
+	return ReadFile(fsys, name, maxBytes) // it also says what is wrong
+}
