@@ -235,7 +235,9 @@ func (d *Dir) states(upTo uint64, all bool) []*logState {
 			list = append(list, dated{s, 0})
 		}
 	}
-	d.mu.exportDue = d.mu.exportDue || len(list) > 0
+	for i := range list { // its start may have moved, too
+		d.exportLocked(list[i].state)
+	}
 	d.mu.Unlock()
 	slices.SortFunc(list, func(a, b dated) int {
 		return cmp.Or(cmp.Compare(a.oldest, b.oldest), cmp.Compare(a.state.log.Dir(), b.state.log.Dir()))

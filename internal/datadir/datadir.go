@@ -140,12 +140,16 @@ type Dir struct {
 	asideTurn chan struct{}
 	// pointsTurn is held while the file of recovery points is written.
 	pointsTurn chan struct{}
+	// stored is what that file has; storeDue: or is to have, after a write that failed. Both are
+	// the turn's.
+	stored   rows[journal.Key, points]
+	storeDue bool
 	// changed are logs for which a checkpoint has something to do.
 	changed changedLogs
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
 	// functions.
 	forLogs  log.Options
-	exported [3][]byte // what Kafka's files hold; of the checkpoint goroutine
+	exported [3]export // of the checkpoint goroutine
 	taken    *group    // the round that has begun; stepped only
 
 	ctx    context.Context
@@ -169,15 +173,17 @@ type Dir struct {
 		// unread are entries that no log has claimed. asideKeys are the logs whose
 		// entries a file of their own holds too, and settled says that these are
 		// all of unread: without it the ring may hold what is nowhere else.
-		unread        map[journal.Key][]journal.Entry
-		asideKeys     map[journal.Key]bool
-		settled       bool
-		settling      bool                   // Settle was called, and there was something to save
-		cleanLogs     map[journal.Key]points // closed in order and not opened since
-		points        map[journal.Key]points
-		unsent        []*logState // to be told to StartWriteback
-		pointsChanged bool        // since they were stored
-		exportDue     bool        // Kafka's files may say something else
+		unread    map[journal.Key][]journal.Entry
+		asideKeys map[journal.Key]bool
+		settled   bool
+		settling  bool                   // Settle was called, and there was something to save
+		cleanLogs map[journal.Key]points // closed in order and not opened since
+		points    map[journal.Key]points
+		unsent    []*logState // to be told to StartWriteback
+		// unstored are logs whose points have changed since they were stored. Of those in unexported,
+		// Kafka's files may say something else.
+		unstored   map[journal.Key]struct{}
+		unexported map[kafka.TopicPartition]*logState
 		// noteHigh are the high watermarks that the replayed journal notes, of logs that
 		// are not open yet.
 		noteHigh map[journal.Key]kafka.Offset
@@ -225,7 +231,8 @@ func Open(o Options) (*Dir, error) {
 	d.bulkKick, d.bulkTurn, d.bulkDone = signal(), make(chan struct{}, 1), make(chan struct{})
 	d.mu.fill, d.mu.spare, d.mu.bulk, d.mu.group = &group{}, &group{}, &group{}, 1
 	d.mu.logs, d.mu.byKey = make(map[*log.Log]*logState), make(map[journal.Key]*logState)
-	d.mu.held, d.mu.exportDue, d.changed.of = make(map[*logState]struct{}), true, make(map[*log.Log]struct{})
+	d.mu.held, d.changed.of = make(map[*logState]struct{}), make(map[*log.Log]struct{})
+	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load, Believed: d.believed}
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)
@@ -282,7 +289,7 @@ func (d *Dir) open() (err error) {
 		return err
 	}
 	if d.o.mutant == mutantForgetPoints {
-		d.mu.points = make(map[journal.Key]points)
+		d.mu.points, d.stored = make(map[journal.Key]points), nil
 	}
 	if err := d.replay(); err != nil {
 		return err

@@ -65,7 +65,9 @@
 //	bulk.go       the lane of what is synced in its segments
 //	writeback.go  having the disk write segments early
 //	checkpoint.go giving journal space back
-//	points.go     recovery points and Kafka's checkpoint files
+//	points.go     recovery points
+//	export.go     the same in Kafka's checkpoint files
+//	rows.go       the lines of such files, kept in order
 //	space.go      the reserve of free space
 //	run.go        the goroutines
 //	rehearse.go   what the next start will do, without doing it

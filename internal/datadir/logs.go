@@ -192,7 +192,7 @@ func (d *Dir) isForgotten(key journal.Key) bool {
 func (d *Dir) adoptLocked(l *log.Log, high kafka.Offset, apart bool) *logState {
 	s := &logState{log: l, key: l.Key(), covered: l.End(), high: high, apart: apart}
 	d.mu.logs[l], d.mu.byKey[s.key] = s, s
-	d.mu.exportDue = true
+	d.exportLocked(s)
 	return s
 }
 

@@ -18,17 +18,11 @@ import (
 	"holdfast/internal/vfs"
 )
 
-// pointsName is the file that recovery goes by. Kafka's files beside it say the
-// same, without a checksum and by topic name; they are written for people and
-// tools and never read.
+// pointsName is the file that recovery goes by.
 const (
 	pointsName    = "holdfast.points"
 	pointsMax     = 64 << 20 // bytes that are believed
 	pointsVersion = 1
-
-	recoveryName = "recovery-point-offset-checkpoint"
-	startName    = "log-start-offset-checkpoint"
-	highName     = "replication-offset-checkpoint"
 )
 
 // points are what is remembered of a log between two starts.
@@ -56,8 +50,13 @@ func (d *Dir) setPointsLocked(key journal.Key, p points) {
 		d.mu.forgets++
 		d.mu.lowered[key] = loweredPoint{was: max(old.recovery, d.mu.lowered[key].was), number: d.mu.forgets}
 	}
-	d.mu.points[key] = p
-	d.mu.pointsChanged = d.mu.pointsChanged || !known || p != old
+	if known && p == old {
+		return
+	}
+	d.mu.points[key], d.mu.unstored[key] = p, struct{}{}
+	if s := d.mu.byKey[key]; s != nil {
+		d.exportLocked(s)
+	}
 }
 
 // limitPointLocked takes a recovery point back that lies above the end of its log.
@@ -76,19 +75,40 @@ func (d *Dir) believed(key journal.Key) kafka.Offset {
 
 var errPoints = errors.New("damaged")
 
-func encodePoints(all map[journal.Key]points) []byte {
-	keys := make([]journal.Key, 0, len(all))
-	for k := range all {
-		keys = append(keys, k)
+func compareKeys(a, b journal.Key) int {
+	return cmp.Or(bytes.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Generation, b.Generation))
+}
+
+func pointRows(all map[journal.Key]points) rows[journal.Key, points] {
+	list := make(rows[journal.Key, points], 0, len(all))
+	for key, p := range all {
+		list = append(list, row[journal.Key, points]{key: key, value: p})
 	}
-	slices.SortFunc(keys, func(a, b journal.Key) int {
-		return cmp.Or(bytes.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Generation, b.Generation))
-	})
-	b := fmt.Appendf(nil, "version=%d\nlogs=%d\n", pointsVersion, len(keys))
-	for _, k := range keys {
-		b = fmt.Appendf(b, "%s %d %d %d %d\n", k.TopicID, k.Partition, k.Generation, all[k].recovery, all[k].high)
+	slices.SortFunc(list, func(a, b row[journal.Key, points]) int { return compareKeys(a.key, b.key) })
+	return list
+}
+
+func encodePoints(all map[journal.Key]points) []byte { return encodeRows(pointRows(all)) }
+
+func encodeRows(list rows[journal.Key, points]) []byte {
+	b := fmt.Appendf(make([]byte, 0, 64*(1+len(list))), "version=%d\nlogs=%d\n", pointsVersion, len(list))
+	topic := ""
+	for i := range list {
+		r := &list[i]
+		if i == 0 || r.key.TopicID != list[i-1].key.TopicID {
+			topic = r.key.TopicID.String()
+		}
+		b = appendNumbers(append(b, topic...), int64(r.key.Partition), int64(r.key.Generation), int64(r.value.recovery), int64(r.value.high))
 	}
 	return fmt.Appendf(b, "checksum=%08x\n", bin.CRC32C(b))
+}
+
+// appendNumbers ends a line with numbers, each behind a space.
+func appendNumbers(b []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		b = strconv.AppendInt(append(b, ' '), n, 10)
+	}
+	return append(b, '\n')
 }
 
 // decodePoints reads what encodePoints wrote. ErrNewer is final; any other error
@@ -138,7 +158,7 @@ func decodePoint(line string) (journal.Key, points, error) {
 // loadPoints reads the file. Where it is missing or damaged, recovery starts at
 // the log's own notes, or at the start.
 func (d *Dir) loadPoints() error {
-	d.mu.points = make(map[journal.Key]points)
+	d.mu.points, d.mu.unstored = make(map[journal.Key]points), make(map[journal.Key]struct{})
 	name := path.Join(d.o.Dir, pointsName)
 	b, err := vfs.ReadFile(d.o.Env.FS, name, pointsMax)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -154,7 +174,7 @@ func (d *Dir) loadPoints() error {
 	case err != nil:
 		d.o.Log.Warn("recovery points are unusable; recovery takes longer", "file", name, "error", err)
 	default:
-		d.mu.points = all
+		d.mu.points, d.stored = all, pointRows(all)
 	}
 	return nil
 }
@@ -167,21 +187,26 @@ func (d *Dir) storePoints() error {
 	d.pointsTurn <- struct{}{}
 	defer func() { <-d.pointsTurn }()
 	d.mu.Lock()
-	if !d.mu.pointsChanged {
+	if len(d.mu.unstored) == 0 && !d.storeDue {
 		d.mu.Unlock()
 		return nil
 	}
-	d.mu.pointsChanged = false
-	content := encodePoints(d.mu.points)
+	changes := make([]row[journal.Key, points], 0, len(d.mu.unstored))
+	for key := range d.mu.unstored {
+		p, there := d.mu.points[key]
+		changes = append(changes, row[journal.Key, points]{key, p, !there})
+	}
+	d.mu.unstored = make(map[journal.Key]struct{})
 	forgets := d.mu.forgets
 	d.mu.Unlock()
+	d.stored, _ = merge(d.stored, changes, compareKeys)
+	d.storeDue = true
 	if err := d.Err(); err != nil {
 		return err
 	}
-	err := vfs.WriteFile(d.o.Env.FS, path.Join(d.o.Dir, pointsName), content)
+	err := vfs.WriteFile(d.o.Env.FS, path.Join(d.o.Dir, pointsName), encodeRows(d.stored))
+	d.storeDue = err != nil
 	d.mu.Lock()
-	d.mu.exportDue = true
-	d.mu.pointsChanged = d.mu.pointsChanged || err != nil
 	if err == nil {
 		maps.DeleteFunc(d.mu.forgotten, func(_ journal.Key, p forgottenPoints) bool { return p.number <= forgets })
 		maps.DeleteFunc(d.mu.lowered, func(_ journal.Key, p loweredPoint) bool { return p.number <= forgets })
@@ -208,47 +233,6 @@ func (d *Dir) writeFailed(what string, err error) {
 		return
 	}
 	d.stop(fmt.Errorf("write %s: %w", what, err))
-}
-
-// exportPoints writes Kafka's three files, where they may have changed.
-func (d *Dir) exportPoints() {
-	type row struct {
-		topic     string
-		partition kafka.PartitionIndex
-		offsets   [3]kafka.Offset
-	}
-	d.mu.Lock()
-	if !d.mu.exportDue {
-		d.mu.Unlock()
-		return
-	}
-	d.mu.exportDue = false
-	rows := make([]row, 0, len(d.mu.logs))
-	for l, s := range d.mu.logs {
-		p := d.mu.points[s.key]
-		rows = append(rows, row{l.Topic(), s.key.Partition, [3]kafka.Offset{p.recovery, l.Start(), max(p.high, s.high)}})
-	}
-	d.mu.Unlock()
-	slices.SortFunc(rows, func(a, b row) int {
-		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
-	})
-	for i, name := range [...]string{recoveryName, startName, highName} {
-		b := fmt.Appendf(nil, "0\n%d\n", len(rows))
-		for _, r := range rows {
-			b = fmt.Appendf(b, "%s %d %d\n", r.topic, r.partition, r.offsets[i])
-		}
-		if bytes.Equal(b, d.exported[i]) {
-			continue
-		}
-		if err := vfs.WriteFile(d.o.Env.FS, path.Join(d.o.Dir, name), b); err != nil {
-			d.writeFailed(name, err)
-			d.mu.Lock()
-			d.mu.exportDue = true
-			d.mu.Unlock()
-			return
-		}
-		d.exported[i] = b
-	}
 }
 
 // HighWatermark is the largest high watermark of an open log that its appends,

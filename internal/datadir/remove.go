@@ -121,9 +121,11 @@ func (d *Dir) doom(r *Removal) (x doomed, found bool, err error) {
 func (d *Dir) shut(l *log.Log) {
 	l.Discard()
 	d.mu.Lock()
-	delete(d.mu.held, d.mu.logs[l])
+	if s := d.mu.logs[l]; s != nil {
+		delete(d.mu.held, s)
+		d.exportLocked(s)
+	}
 	delete(d.mu.logs, l)
-	d.mu.exportDue = true
 	delete(d.mu.byKey, l.Key())
 	d.mu.Unlock()
 }
@@ -410,7 +412,7 @@ func (d *Dir) forgetPointsLocked(key journal.Key) {
 	delete(d.mu.missing, key)
 	if _, ok := d.mu.points[key]; ok {
 		delete(d.mu.points, key)
-		d.mu.pointsChanged = true
+		d.mu.unstored[key] = struct{}{}
 		d.mu.forgets++
 		d.mu.forgotten[key] = forgottenPoints{round: d.mu.noted + 1, number: d.mu.forgets}
 	}

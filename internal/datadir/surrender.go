@@ -66,9 +66,7 @@ func (d *Dir) lower(l *log.Log, to kafka.Offset) {
 		s.high = min(s.high, to)
 	}
 	if known, ok := d.mu.points[l.Key()]; ok && known.high > to {
-		known.high = to
-		d.mu.points[l.Key()] = known
-		d.mu.pointsChanged = true
+		d.setPointsLocked(l.Key(), points{recovery: known.recovery, high: to})
 	}
 }
 
