@@ -78,12 +78,13 @@ type Broker struct {
 
 	mu struct {
 		sync.Mutex
-		next    *meta.Image                // the newest image that is not reconciled yet
-		begun   *meta.Image                // the newest image that a reconciliation has begun with
-		last    *meta.Image                // the newest image that is reconciled
-		changed map[kafka.TopicID]struct{} // topics that changed since the last reconciled one
-		all     bool                       // look at every topic: the first image, or a broker setting changed
-		done    kafka.Offset               // the image offset that is reconciled
+		next    *meta.Image                         // the newest image that is not reconciled yet
+		begun   *meta.Image                         // the newest image that a reconciliation has begun with
+		last    *meta.Image                         // the newest image that is reconciled
+		changed map[kafka.TopicID]struct{}          // topics that changed since the last reconciled one
+		moved   map[kafka.TopicIDPartition]struct{} // partitions that did, of other topics
+		all     bool                                // look at every topic: the first image, or a broker setting changed
+		done    kafka.Offset                        // the image offset that is reconciled
 		waiting []appliedWaiter
 
 		failed map[kafka.TopicIDPartition]error
@@ -140,7 +141,7 @@ type topic struct {
 	partitions []*partition.Partition
 	hosted     []bool // by index: there is a replica here, open or not
 	// states are what the partitions were last told by the metadata, and configs what
-	// was set for the topic then.
+	// was set for the topic then. Only who reconciles looks at states, and changes them in place.
 	states  []*meta.PartitionRecord
 	configs map[string]string
 	// again: the partitions could not be told of the topic's settings.
@@ -168,6 +169,7 @@ func New(o Options) *Broker {
 	})
 	b.ticking.of = make(map[*partition.Partition]struct{})
 	b.mu.changed = make(map[kafka.TopicID]struct{})
+	b.mu.moved = make(map[kafka.TopicIDPartition]struct{})
 	b.mu.failed = make(map[kafka.TopicIDPartition]error)
 	b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
 	b.mu.dropped = make(map[kafka.TopicIDPartition]string)

@@ -36,9 +36,7 @@ func compareTopicIDs(x, y kafka.TopicID) int { return bytes.Compare(x[:], y[:]) 
 func (b *Broker) Changed(delta meta.Delta, image *meta.Image) {
 	b.mu.Lock()
 	b.mu.next = image
-	for _, id := range delta.TopicIDs() {
-		b.mu.changed[id] = struct{}{}
-	}
+	b.noteChangedLocked(delta, image)
 	b.noteDeletedLocked(delta, image)
 	b.noteDroppedLocked(delta, image)
 	b.mu.candidates = b.mu.candidates || len(delta.Brokers()) > 0
@@ -108,7 +106,7 @@ func (b *Broker) AwaitApplied(ctx context.Context, offset kafka.Offset) error {
 func (b *Broker) reconcile(ctx context.Context) {
 	b.mu.Lock()
 	image, changed, all, deleted := b.mu.next, b.mu.changed, b.mu.all, b.mu.deleted
-	dropped, candidates := b.mu.dropped, b.mu.candidates
+	dropped, candidates, moved := b.mu.dropped, b.mu.candidates, b.mu.moved
 	if image == nil {
 		b.mu.Unlock()
 		return
@@ -117,7 +115,7 @@ func (b *Broker) reconcile(ctx context.Context) {
 	b.mu.begun = image
 	b.mu.next, b.mu.changed, b.mu.all, b.mu.candidates = nil, make(map[kafka.TopicID]struct{}), false, false
 	b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
-	b.mu.dropped = make(map[kafka.TopicIDPartition]string)
+	b.mu.dropped, b.mu.moved = make(map[kafka.TopicIDPartition]string), make(map[kafka.TopicIDPartition]struct{})
 	b.mu.Unlock()
 	if image.FeatureLevel() >= meta.LevelReplacement {
 		b.o.Dir.AllowReplacing()
@@ -134,6 +132,7 @@ func (b *Broker) reconcile(ctx context.Context) {
 			changed[t.ID] = struct{}{}
 		}
 	}
+	b.assumeMoved(image, moved, changed)
 	ids := slices.SortedFunc(maps.Keys(changed), compareTopicIDs)
 	removed := b.removeTopics(next, image, ids)
 	b.table.Store(next) // deleted topics are gone before their logs are
