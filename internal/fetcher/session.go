@@ -112,10 +112,10 @@ func isSessionError(code kafka.ErrorCode) bool {
 // compose makes the next request: everything for a new session, else what has
 // changed. It is false where there is nothing to fetch for as long as it says.
 //
-// A new session is opened also when a partition enters an epoch, or comes back,
-// that the leader's side of the session knows from before: what it remembers of the
-// partition must not keep the first answer in an epoch, or after a cut, from being
-// spelled out.
+// A partition that enters an epoch, or comes back, may be known to the leader's side of
+// the session from before. What that remembers must not keep the first answer in an epoch,
+// or after a cut, from being spelled out: the partition leaves with this request and
+// comes in with a later one. Where that is so of many, a new session is opened.
 func (s *session) compose(now time.Time) (wait time.Duration, ok bool) {
 	l := s.l
 	broker := l.f.o.Epoch()
@@ -130,17 +130,9 @@ func (s *session) compose(now time.Time) (wait time.Duration, ok bool) {
 		n.place = inSession
 	}
 	s.list = s.list[:0]
-	// One request cannot take a partition out of the session and put it in again: the
-	// leader forgets last.
-	whole := s.id == 0 || slices.ContainsFunc(l.mu.leaving, func(n *follower) bool {
-		back := l.mu.followers[n.id]
-		return back != nil && back.place == inSession
-	})
+	whole, held := s.id == 0, false
 	if !whole {
-		for _, n := range l.mu.touched {
-			s.addLocked(n, now)
-		}
-		whole = slices.ContainsFunc(s.list, func(w wanted) bool { return w.pos.Epoch != w.n.sent.Epoch })
+		whole, held = s.continueLocked(now)
 	}
 	if whole {
 		s.list = s.list[:0]
@@ -159,12 +151,47 @@ func (s *session) compose(now time.Time) (wait time.Duration, ok bool) {
 	s.forgetLocked(whole)
 	l.mu.touched = l.mu.touched[:0]
 	s.encodeLocked(whole, broker)
-	s.request.MaxWaitMillis = int32(s.waitLocked().Milliseconds())
+	if wait = s.waitLocked(); held {
+		wait = missedWait
+	}
+	s.request.MaxWaitMillis = int32(wait.Milliseconds())
 	l.mu.parked = true
 	if len(l.mu.waiting) > 0 {
 		l.aside.wake()
 	}
 	return 0, true
+}
+
+// continueLocked lists what the last answer has touched, and holds those partitions back that
+// have to leave first. One request cannot take a partition out of the session and put it in
+// again: the leader forgets last. whole says that a new session costs no more.
+func (s *session) continueLocked(now time.Time) (whole, held bool) {
+	l := s.l
+	var back []*follower
+	for _, n := range l.mu.leaving {
+		if again := l.mu.followers[n.id]; again != nil && again.place == inSession {
+			back, again.place = append(back, again), waiting
+		}
+	}
+	for _, n := range l.mu.touched {
+		s.addLocked(n, now)
+	}
+	s.list = slices.DeleteFunc(s.list, func(w wanted) bool {
+		if w.pos.Epoch == w.n.sent.Epoch {
+			return false
+		}
+		back, w.n.place = append(back, w.n), waiting
+		return true
+	})
+	whole = len(back) > 0 && (2*len(back) >= len(l.mu.followers) || !l.anyInSessionLocked())
+	for _, n := range back {
+		if whole {
+			n.place = inSession
+		} else {
+			l.waitLocked(n, now, true)
+		}
+	}
+	return whole, len(back) > 0 && !whole
 }
 
 // missedWait is how long the first fetch waits that could not take partitions over

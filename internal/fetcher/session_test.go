@@ -3,6 +3,7 @@ package fetcher
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/partition"
@@ -104,5 +105,40 @@ func TestBackoff(t *testing.T) {
 		} else {
 			last = d
 		}
+	}
+}
+
+// One of many partitions that enters an epoch leaves the session and comes in again: no request
+// names the others, and the first answer in the epoch is spelled out all the same.
+func TestSession_GoesOnWhereOneOfManyEntersAnEpoch(t *testing.T) {
+	for _, lateNews := range []bool{false, true} {
+		inBubble(t, 20, func(r *rig) {
+			for i := range 20 {
+				r.follow(i)
+			}
+			<-time.After(10 * time.Second)
+			before := len(r.door.asked())
+			r.epoch++
+			p := r.follower.partitions[3]
+			if lateNews { // the answer of the old epoch is under way
+				r.produce(3, "x")
+				p.Follow(partition.Following{Epoch: r.epoch, Leader: leads})
+			}
+			r.lead(3)
+			r.follow(3)
+			<-time.After(10 * time.Second)
+			for _, f := range r.door.asked()[before:] {
+				if f.epoch == 0 || len(f.partitions) > 1 {
+					t.Errorf("a request of session epoch %d names %v", f.epoch, f.partitions)
+				}
+			}
+			if got, ok := p.Progress(); !ok || got.Epoch != r.epoch {
+				t.Errorf("epoch %d is not matched: %+v %v", r.epoch, got, ok)
+			}
+			if d := r.fetcher.Describe(); d[0].InSession != 20 {
+				t.Errorf("%+v", d)
+			}
+			r.produce(3, "y").acked(time.Millisecond)
+		})
 	}
 }
