@@ -24,8 +24,11 @@ func (a *API) listReassignments(r *Request) (*Reply, Pending) {
 	}
 	image := a.o.Quorum.Image()
 	if q.Topics == nil {
-		for _, t := range image.Topics() {
-			out.Topics = appendMoves(out.Topics, t, nil)
+		var last *meta.Topic
+		for t, p := range image.Unsettled() {
+			if p.IsReassigning() && t != last {
+				out.Topics, last = appendMoves(out.Topics, t, nil), t
+			}
 		}
 		return respond(r, &out), nil
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func (c CreateTopics) decide(d *decision) (Reply, error) {
-	n := naming{taken: map[string]bool{}, asked: map[string]int{}, ignoresCase: d.in.IgnoresCase}
+	n := naming{taken: map[string]bool{}, folded: map[string]string{}, asked: map[string]int{}, ignoresCase: d.in.IgnoresCase}
 	for _, t := range c.Topics {
 		n.asked[t.Name]++
 	}
@@ -36,9 +36,9 @@ func (c CreateTopics) decide(d *decision) (Reply, error) {
 
 // naming knows the names that a new topic collides with.
 type naming struct {
-	asked  map[string]int  // how often the command asks for a name
-	taken  map[string]bool // names that this command makes
-	folded map[string]string
+	asked  map[string]int    // how often the command asks for a name
+	taken  map[string]bool   // names that this command makes
+	folded map[string]string // the same by their meta.Folded form
 	// ignoresCase: two names that differ only in case would share a directory. lower
 	// finds topics by their names in lower case.
 	ignoresCase bool
@@ -59,19 +59,11 @@ func (n *naming) check(image *meta.Image, name string) *Error {
 	if err := n.checkDirectory(image, name); err != nil {
 		return err
 	}
-	if !strings.ContainsAny(name, "._") {
-		return nil
+	other := n.folded[meta.Folded(name)]
+	if t := image.TopicLike(name); t != nil {
+		other = t.Name
 	}
-	if n.folded == nil {
-		n.folded = map[string]string{}
-		for _, t := range image.Topics() {
-			n.folded[folded(t.Name)] = t.Name
-		}
-		for made := range n.taken {
-			n.folded[folded(made)] = made
-		}
-	}
-	if other, ok := n.folded[folded(name)]; ok {
+	if other != "" {
 		return refuse(kafka.ErrInvalidTopicException, "%s and the topic %s differ only in '.' and '_', which metrics cannot tell apart", name, other)
 	}
 	return nil
@@ -79,9 +71,7 @@ func (n *naming) check(image *meta.Image, name string) *Error {
 
 func (n *naming) take(name string) {
 	n.taken[name] = true
-	if n.folded != nil {
-		n.folded[folded(name)] = name
-	}
+	n.folded[meta.Folded(name)] = name
 	if n.lower != nil {
 		n.lower[strings.ToLower(name)] = name
 	}

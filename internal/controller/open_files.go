@@ -17,11 +17,7 @@ func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 		return nil
 	}
 	if d.replicas == 0 {
-		for _, t := range d.image.Topics() {
-			for _, p := range t.Partitions {
-				d.replicas += len(p.Replicas)
-			}
-		}
+		d.replicas = d.image.ReplicaCount()
 	}
 	replicas := d.replicas + partitions*factor
 	if d.image.TopicByName(offsetsTopic) == nil {

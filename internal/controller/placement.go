@@ -28,16 +28,12 @@ func (d *decision) placement() *load {
 		return d.load
 	}
 	d.load = &load{racks: true}
-	at := map[kafka.BrokerID]int{}
 	for _, b := range d.image.Hosts() {
-		at[b.ID] = len(d.load.brokers)
-		d.load.brokers = append(d.load.brokers, brokerLoad{id: b.ID, rack: b.Rack, live: b.IsLive()})
+		share := d.image.ShareOf(b.ID)
+		d.load.brokers = append(d.load.brokers,
+			brokerLoad{id: b.ID, rack: b.Rack, live: b.IsLive(), leaders: share.Preferred, replicas: share.Replicas})
 		d.load.racks = d.load.racks && b.Rack != ""
 	}
-	if len(d.load.brokers) < 2 {
-		return d.load // there is nothing to choose
-	}
-	d.everyPartition(func(_ *meta.Topic, p meta.Partition) { d.load.count(at, p.Replicas) })
 	return d.load
 }
 

@@ -59,10 +59,6 @@ func isNameByte(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-'
 }
 
-// folded is what the names of two topics must not have in common: metrics write
-// both '.' and '_' as '_'.
-func folded(name string) string { return strings.ReplaceAll(name, ".", "_") }
-
 // checkDirectory refuses a name whose partitions would lie in the directories of another
 // topic.
 func (n *naming) checkDirectory(image *meta.Image, name string) *Error {

@@ -50,7 +50,7 @@ type applier struct {
 	old, next *Image
 	topics    map[kafka.TopicID]*Topic                 // changed ones; nil: removed
 	names     map[string]*Topic                        // the same by name
-	changed   map[kafka.TopicID][]kafka.PartitionIndex // of every touched topic; unsorted, may repeat
+	changed   map[kafka.TopicID][]kafka.PartitionIndex // of every touched topic; unsorted, and may repeat, until index
 	brokers   []kafka.BrokerID
 	configs   bool // of brokers: next.configs was copied
 	cluster   bool
@@ -454,9 +454,7 @@ func (a *applier) delta() Delta {
 	d := Delta{from: a.old, to: a.next, configs: a.configs, cluster: a.cluster, producerIDs: a.ids, security: a.security, quotas: a.quotas}
 	d.topics = slices.SortedFunc(maps.Keys(a.changed), compareTopicIDs)
 	for _, id := range d.topics {
-		list := a.changed[id]
-		slices.Sort(list)
-		for _, index := range slices.Compact(list) {
+		for _, index := range a.changed[id] {
 			d.partitions = append(d.partitions, kafka.TopicIDPartition{TopicID: id, Partition: index})
 		}
 	}

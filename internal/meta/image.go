@@ -24,6 +24,8 @@ type Image struct {
 	partitions int
 	unsettled  ordered.Map[kafka.TopicPartition, struct{}] // see Unsettled
 	factors    []int                                       // topics by replication factor, see TopicsBelow
+	shares     map[kafka.BrokerID]Share                    // see ShareOf
+	dotted     ordered.Map[string, string]                 // names with a dot, by their Folded form
 	brokers    ordered.Map[kafka.BrokerID, *Broker]
 	configs    map[string]map[string]string // of brokers, by resource name; "" is the cluster
 	producers  ProducerIDs
@@ -69,6 +71,7 @@ func Empty() *Image {
 		producers:  ProducerIDs{Broker: kafka.NoBroker, Epoch: EpochOfEntry},
 		rules:      access.None(),
 		unsettled:  ordered.New[kafka.TopicPartition, struct{}](compareNames),
+		dotted:     ordered.New[string, string](cmp.Compare[string]),
 
 		credentials: ordered.New[credentialKey, *Credential](credentialKey.compare),
 		quotas:      quota.None(),

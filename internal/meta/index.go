@@ -3,7 +3,9 @@ package meta
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
+	"strings"
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/ordered"
@@ -42,12 +44,47 @@ func (i *Image) TopicsBelow(factor int) (n int) {
 	return n
 }
 
+// Share is what is assigned to a broker.
+type Share struct {
+	Replicas  int
+	Preferred int // partitions of which it is the first replica
+}
+
+// ShareOf says that of one broker.
+func (i *Image) ShareOf(id kafka.BrokerID) Share { return i.shares[id] }
+
+// ReplicaCount is the number of replicas of all partitions.
+func (i *Image) ReplicaCount() (n int) {
+	for _, s := range i.shares {
+		n += s.Replicas
+	}
+	return n
+}
+
+// Folded is what the names of two topics must not have in common: metrics write both '.' and
+// '_' as '_'.
+func Folded(name string) string { return strings.ReplaceAll(name, ".", "_") }
+
+// TopicLike returns the topic whose name has the same Folded form, nil when there is none.
+func (i *Image) TopicLike(name string) *Topic {
+	if other, ok := i.dotted.Get(Folded(name)); ok {
+		return i.TopicByName(other)
+	}
+	return i.TopicByName(Folded(name))
+}
+
 func compareNames(a, b kafka.TopicPartition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-// index brings what Unsettled and TopicsBelow say up to date with the changed topics.
+// index brings what the methods above say up to date with the changed topics.
 func (a *applier) index() {
+	for id, indexes := range a.changed { // each partition counts once
+		slices.Sort(indexes)
+		a.changed[id] = slices.Compact(indexes)
+	}
+	a.next.shares = map[kafka.BrokerID]Share{}
+	maps.Copy(a.next.shares, a.old.shares)
 	gone := map[kafka.TopicPartition]bool{} // false: it is there, and not settled
 	each := func(topic func(kafka.TopicID) *Topic, do func(kafka.TopicPartition, *PartitionRecord)) {
 		for id, indexes := range a.changed {
@@ -60,11 +97,13 @@ func (a *applier) index() {
 		}
 	}
 	each(a.old.TopicByID, func(at kafka.TopicPartition, p *PartitionRecord) {
+		a.share(p, -1)
 		if !p.isSettled() {
 			gone[at] = true
 		}
 	})
 	each(func(id kafka.TopicID) *Topic { return a.topics[id] }, func(at kafka.TopicPartition, p *PartitionRecord) {
+		a.share(p, 1)
 		if !p.isSettled() {
 			gone[at] = false
 		}
@@ -81,6 +120,37 @@ func (a *applier) index() {
 		a.count(a.old.TopicByID(id), -1)
 		a.count(t, 1)
 	}
+	a.indexNames()
+}
+
+// share counts the replicas of a partition, or counts them no more.
+func (a *applier) share(p *PartitionRecord, n int) {
+	for at, id := range p.Replicas {
+		s := a.next.shares[id]
+		if s.Replicas += n; at == 0 {
+			s.Preferred += n
+		}
+		a.next.shares[id] = s
+	}
+}
+
+// indexNames is for TopicLike. One entry may remove a topic and make one with a like name.
+func (a *applier) indexNames() {
+	names := map[string]string{} // empty: gone
+	for name, t := range a.names {
+		switch was := a.old.TopicByName(name) != nil; {
+		case !strings.Contains(name, "."):
+		case t != nil && !was:
+			names[Folded(name)] = name
+		case t == nil && was && names[Folded(name)] == "":
+			names[Folded(name)] = ""
+		}
+	}
+	var changes []ordered.Change[string, string]
+	for folded, name := range names {
+		changes = append(changes, ordered.Change[string, string]{Key: folded, Value: name, Gone: name == ""})
+	}
+	a.next.dotted = a.next.dotted.With(changes)
 }
 
 // count counts a topic, or counts it no more.

@@ -23,9 +23,17 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 			for topic, p := range h.image.Unsettled() {
 				got = append(got, fmt.Sprintf("%s %s", topic.Name, p))
 			}
+			shares, replicas := map[kafka.BrokerID]meta.Share{}, 0
 			factors := map[int]int{}
 			for _, topic := range h.image.Topics() {
 				for _, p := range topic.Partitions {
+					for at, id := range p.Replicas {
+						s := shares[id]
+						if s.Replicas++; at == 0 {
+							s.Preferred++
+						}
+						shares[id], replicas = s, replicas+1
+					}
 					if p.Leader != p.Replicas[0] || len(p.ISR) < len(p.Replicas) || p.IsReassigning() || p.Regrow > 0 {
 						want = append(want, fmt.Sprintf("%s %s", topic.Name, p))
 					}
@@ -36,6 +44,11 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 			}
 			if !slices.Equal(got, want) {
 				t.Fatalf("not settled are\n%q\nthe image says\n%q", want, got)
+			}
+			for id := range kafka.BrokerID(10) {
+				if got := h.image.ShareOf(id); got != shares[id] || h.image.ReplicaCount() != replicas {
+					t.Fatalf("broker %d has %+v of %d replicas, the image says %+v of %d", id, shares[id], replicas, got, h.image.ReplicaCount())
+				}
 			}
 			unsettled += len(want)
 			for factor, sum := -1, 0; factor < 6; factor++ {
@@ -49,5 +62,36 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 	})
 	if unsettled == 0 || below == 0 {
 		t.Errorf("%d partitions were not settled, %d topics had a low factor", unsettled, below)
+	}
+}
+
+func TestIndex_FindsLikeNames(t *testing.T) {
+	h := &history{image: meta.Empty()}
+	image, _ := mustApply(t, h.image, 0, h.entry()...)
+	create := func(n int, name string) []meta.Record {
+		return []meta.Record{&meta.TopicRecord{ID: topicID(n), Name: name}, newPartition(topicID(n), 0)}
+	}
+	remove := func(n int) []meta.Record { return []meta.Record{&meta.RemoveTopic{ID: topicID(n)}} }
+	for n, step := range []struct {
+		entry []meta.Record
+		want  string
+	}{
+		{create(1, "a.b_c"), "a.b_c"},
+		{append(remove(1), create(2, "a_b.c")...), "a_b.c"},
+		{append(remove(2), create(3, "a_b.c")...), "a_b.c"},
+		{append(create(4, "a.b.c"), remove(4)...), "a_b.c"},
+		{append(remove(3), create(5, "a_b_c")...), "a_b_c"},
+		{append(remove(5), create(6, "a.b-c")...), ""},
+	} {
+		image, _ = mustApply(t, image, kafka.Offset(n+1), step.entry...)
+		for _, name := range []string{"a.b.c", "a_b_c", "a.b_c"} {
+			got := ""
+			if topic := image.TopicLike(name); topic != nil {
+				got = topic.Name
+			}
+			if got != step.want {
+				t.Errorf("step %d: %s is like %q, want %q", n, name, got, step.want)
+			}
+		}
 	}
 }

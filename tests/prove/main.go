@@ -75,6 +75,7 @@ var suites = []suite{
 	{name: "world", pkg: "./tests/world", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
 	{name: "kill9", pkg: "./tests/kill9", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
 	{name: "idle", pkg: "./tests/idle", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
+	{name: "visits", pkg: "./tests/visits", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
 	{name: "badinput", pkg: "./tests/badinput", tags: "rig", full: 20 * time.Minute, ci: 10 * time.Minute},
 	{name: "cluster-tls", pkg: "./tests/cluster", tags: "rig", full: 15 * time.Minute, parallel: 3, once: true, env: overTLS,
 		args: []string{"-run", "^(TestKillNothingIsLost|TestKillAllNothingIsLost|TestPausesAndCutsNothingIsLost|TestRollingRestart)$"}},

@@ -65,8 +65,8 @@ var promises = []promise{
 	},
 	{
 		text:   "Partitions that nobody uses cost a broker no work",
-		suites: "idle",
-		tests:  "TestIdlePartitionsAreLeftAlone",
+		suites: "idle,visits",
+		tests:  "TestIdlePartitionsAreLeftAlone TestRequestsLeaveIdlePartitionsAlone",
 		plain:  true,
 	},
 	{
