@@ -278,7 +278,7 @@ func (b *building) records(res partition.ReadResult) {
 		return
 	}
 	if n > copyBelow || b.copied+n > copyTotal {
-		b.reply.place(FilePart{Source: res.Range.Source, Position: res.Range.Position, Length: res.Range.Length})
+		b.reply.place(FilePart{Source: res.Range.Source, Position: res.Range.Position, Length: res.Range.Length, Cold: res.Range.Cold})
 		return
 	}
 	b.copied += n

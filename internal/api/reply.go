@@ -25,6 +25,7 @@ type Reply struct {
 // reply is released.
 type FilePart struct {
 	Source   *log.Segment
+	Cold     bool // as in log.Range
 	Position int64
 	Length   int64
 }

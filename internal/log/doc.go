@@ -82,6 +82,7 @@
 //	append.go      Append, rolling
 //	lazy.go        small appends, gathered in memory before they go to the file
 //	read.go        Read: positions, whole batches, bounds
+//	history.go     readers of what is not in memory, and what they leave there
 //	empty.go       what consumers get of batches without records
 //	prove.go       checking the bytes of an earlier process before they are read first
 //	extents.go     the closed segments

@@ -59,7 +59,12 @@ func (r *recentBatches) find(offset, base kafka.Offset) (int64, bool) {
 
 // readCursors remembers where the latest reads ended, because a consumer that
 // catches up continues there.
-type readCursors struct{ places }
+type readCursors struct {
+	places
+	sweeps sweeps
+}
+
+func (r *readCursors) clear() { *r = readCursors{} }
 
 func (r *readCursors) add(p place) { r.push(p, readCursorsMax) }
 

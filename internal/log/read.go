@@ -17,7 +17,9 @@ type Range struct {
 	// Base is the first offset of the first batch, which may be below the offset
 	// asked for; End is the offset after the last batch.
 	Base, End kafka.Offset
-	sparse    bool // a batch may have no records
+	// Cold: the bytes are probably not in memory. Who sends them reads ahead (Segment.ReadAhead).
+	Cold   bool
+	sparse bool // a batch may have no records
 }
 
 // reading is one Read: what it saw of the log when it began.
@@ -38,6 +40,11 @@ type reading struct {
 	walked int64
 	// ended is where the header begins, behind what is returned, that says where that ends.
 	ended int64
+	// history is where the tail of the log begins in the segment; see history.go.
+	history  int64
+	swept    bool // somebody reads the history of the log
+	sweeping bool // this read does
+	sweep    sweep
 }
 
 // Read returns the whole batches of one segment in [the batch that holds from,
@@ -102,6 +109,7 @@ func (l *Log) tryRead(from, upTo kafka.Offset, maxBytes int, minOne bool) (rng R
 	}
 	r.remember(rng)
 	rng.Source, rng.sparse = r.s, r.sparse
+	rng.Cold = rng.Position < r.sweep.coldTo
 	return rng, false, nil
 }
 
@@ -145,7 +153,7 @@ func (l *Log) beginRead(from, upTo kafka.Offset) (reading, error) {
 	s := floorSegment(l.mu.segments, from)
 	s.Retain()
 	return reading{l: l, s: s, from: from, bound: bound, size: s.size, skip: s.skip, end: s.end, index: s.index,
-		cuts: l.mu.cuts, sparse: s.sparse}, nil
+		cuts: l.mu.cuts, sparse: s.sparse, history: l.historyLocked(s), swept: len(l.mu.cursors.sweeps) > 0}, nil
 }
 
 // floorSegment is the segment that holds offset, which is not below the first.
@@ -171,6 +179,7 @@ func (r *reading) read(maxBytes int64, minOne bool) (Range, error) {
 	if err != nil {
 		return rng, err
 	}
+	r.enter(start, maxBytes)
 	stop, end, known := r.last()
 	if known && stop-start <= maxBytes {
 		rng = Range{Position: start, Length: stop - start, Base: base, End: end}
@@ -188,6 +197,10 @@ func (r *reading) remember(rng Range) {
 	r.l.mu.Lock()
 	if r.l.mu.cuts == r.cuts {
 		r.l.mu.cursors.add(p)
+		if r.sweeping {
+			r.sweep.next = rng.End
+			r.l.mu.cursors.sweeps.add(r.sweep)
+		}
 	}
 	r.l.mu.Unlock()
 }

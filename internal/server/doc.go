@@ -64,6 +64,7 @@
 //	frame.go    reading frames, memory admission, buffer pools
 //	leave.go    the end of a connection
 //	write.go    writing replies: plain or with sendfile
+//	ahead.go    records that are not in memory, piece by piece
 //	pack.go     the same where bytes have to be copied
 //	progress.go how fast requests come, and who makes room for others
 //	strangers.go  clients that have not logged in

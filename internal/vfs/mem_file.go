@@ -413,6 +413,11 @@ func (f *memFile) truncate(size int64) error {
 // StartWriteback does nothing: a crash keeps unsynced pages or not, as the seed has it.
 func (f *memFile) StartWriteback(int64, int64) {}
 
+// Cached implements File: everything is, so that there is nothing to read ahead or to drop.
+func (f *memFile) Cached(int64) bool      { return true }
+func (f *memFile) ReadAhead(int64, int64) {}
+func (f *memFile) DropCache(int64, int64) {}
+
 func (f *memFile) Preallocate(off, n int64) error {
 	f.m.wait(OpPreallocate, f.name, 0)
 	f.m.mu.Lock()

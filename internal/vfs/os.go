@@ -225,6 +225,20 @@ func (o *osFile) StartWriteback(off, n int64) {
 	_ = control(o.f, "start writeback", func(fd int) error { return startWriteback(fd, off, n) })
 }
 
+func (o *osFile) Cached(off int64) bool {
+	return !errors.Is(control(o.f, "probe", func(fd int) error { return readAtOnce(fd, off) }), syscall.EAGAIN)
+}
+
+func (o *osFile) ReadAhead(off, n int64) {
+	_ = control(o.f, "read ahead", func(fd int) error { return readAhead(fd, off, n) })
+}
+
+func (o *osFile) DropCache(off, n int64) {
+	if n > 0 { // to the system, 0 is the rest of the file
+		_ = control(o.f, "drop cache", func(fd int) error { return dropCache(fd, off, n) })
+	}
+}
+
 func (o *osFile) SyncData() error { return control(o.f, "fdatasync", syncData) }
 
 // control runs call with the descriptor, which cannot be closed or reused

@@ -99,3 +99,14 @@ func startWriteback(fd int, off, n int64) error {
 func preallocate(fd int, off, n int64) error {
 	return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, n)
 }
+
+// readAtOnce fails with EAGAIN where it would have to wait for the disk.
+func readAtOnce(fd int, off int64) error {
+	_, err := unix.Preadv2(fd, [][]byte{{0}}, off, unix.RWF_NOWAIT)
+	return err
+}
+
+func readAhead(fd int, off, n int64) error { return unix.Fadvise(fd, off, n, unix.FADV_WILLNEED) }
+
+// dropCache leaves alone what is not written yet, and what a socket still has to send.
+func dropCache(fd int, off, n int64) error { return unix.Fadvise(fd, off, n, unix.FADV_DONTNEED) }

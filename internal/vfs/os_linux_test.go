@@ -2,9 +2,12 @@ package vfs_test
 
 import (
 	"errors"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"holdfast/internal/vfs"
 )
@@ -37,5 +40,34 @@ func TestAlignedBlock_StartsAtAMultipleAndHasItsLength(t *testing.T) {
 		if n > 0 && uintptr(unsafe.Pointer(&p[0]))%vfs.BlockSize != 0 {
 			t.Errorf("%d bytes start at %p", n, &p[0])
 		}
+	}
+}
+
+func TestOS_DropsFromThePageCache(t *testing.T) {
+	const size = 16 << 20
+	f, err := vfs.OS{}.OpenFile(filepath.Join(t.TempDir(), "f"), vfs.Write|vfs.Create)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var where unix.Statfs_t
+	if err := unix.Statfs(f.Name(), &where); err != nil || where.Type != unix.EXT4_SUPER_MAGIC && where.Type != unix.XFS_SUPER_MAGIC {
+		t.Skipf("NOT SHOWN: the temporary directory is on neither ext4 nor XFS: %v", err)
+	}
+	if _, err := f.WriteAt(make([]byte, size), 0); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.SyncData(); err != nil {
+		t.Fatal(err)
+	}
+	// Asking starts a read, which a fast disk may have finished by the time of the answer.
+	gone := false
+	for try := 0; try < 100 && !gone; try++ {
+		f.DropCache(0, size/2)
+		gone = !f.Cached(size / 4)
+	}
+	f.DropCache(size/2, 0)
+	if kept := f.Cached(size - 1); !gone || !kept {
+		t.Errorf("the first half is gone: %v, the second one is kept: %v", gone, kept)
 	}
 }

@@ -31,3 +31,7 @@ func startWriteback(int, int64, int64) error { return unix.EOPNOTSUPP }
 // blockSize is the unit of the numbers of blocks: these systems call that Bsize, and what
 // suits a transfer Iosize.
 func blockSize(s *unix.Statfs_t) int64 { return int64(s.Bsize) }
+
+func readAtOnce(int, int64) error       { return errors.ErrUnsupported }
+func readAhead(int, int64, int64) error { return errors.ErrUnsupported }
+func dropCache(int, int64, int64) error { return errors.ErrUnsupported }

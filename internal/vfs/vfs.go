@@ -124,6 +124,12 @@ type File interface {
 	// reports nothing: what goes wrong, the next sync says. It may wait while the disk
 	// has no room for more requests.
 	StartWriteback(off, n int64)
+	// Cached reports whether the byte at off can be read without the disk, or that nobody can tell.
+	Cached(off int64) bool
+	// ReadAhead tells the disk to begin reading [off, off+n) into the page cache, and DropCache takes
+	// what the disk has of such a range out of it. Both are advice, and report nothing.
+	ReadAhead(off, n int64)
+	DropCache(off, n int64)
 	// SyncData makes the file's bytes and size durable (fdatasync). After an
 	// error the state of the unsynced bytes is unknown for ever: never retry.
 	SyncData() error
