@@ -67,7 +67,11 @@ func (s *proposals) settle(id kafka.TopicIDPartition, state meta.Partition) {
 // something is to be sent again, after a pause.
 func (b *Broker) sendProposals(ctx context.Context) (again bool) {
 	var list []*Proposal
-	b.proposals.with(func(of Proposals) { list = of.Next() })
+	b.proposals.with(func(of Proposals) {
+		if list = of.Next(); len(of) == 0 { // a map keeps the room for all that it has ever held
+			b.proposals.mu.of = Proposals{}
+		}
+	})
 	if len(list) == 0 {
 		return false
 	}

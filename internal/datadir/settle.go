@@ -63,6 +63,8 @@ func (d *Dir) Settle() {
 		}
 	}
 	d.mu.entered = nil // whoever opens later is one of few, and syncs for itself
+	// These may have had a place for every log, which maps never give back.
+	d.mu.unread, d.mu.noteHigh, d.mu.cleanLogs = maps.Collect(maps.All(d.mu.unread)), maps.Collect(maps.All(d.mu.noteHigh)), maps.Collect(maps.All(d.mu.cleanLogs))
 	left := len(d.mu.unread)
 	d.mu.settling = left > 0
 	d.mu.Unlock()

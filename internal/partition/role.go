@@ -211,6 +211,7 @@ func (p *Partition) endTermLocked(epoch kafka.LeaderEpoch, next role, a *after) 
 	}
 	p.mu.high = p.highLocked()
 	p.mu.role, p.mu.epoch, p.mu.suspended = next, epoch, false
+	p.mu.lead, p.mu.term = isr.Leader{}, Leadership{} // a follower does not pay for having led
 	a.wake = p.parkedLocked(a.wake)
 }
 

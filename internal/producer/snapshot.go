@@ -42,12 +42,12 @@ const (
 // less than it holds would name batches that recovery has yet to find.
 func (t *Table) Encode(mapEnd kafka.Offset) []byte {
 	invariant.Check(mapEnd >= t.end, "producer snapshot at %d of a table that ends at %d", mapEnd, t.end)
-	out := make([]byte, snapshotHeaderSize, snapshotHeaderSize+len(t.entries)*snapshotEntrySize)
+	out := make([]byte, snapshotHeaderSize, snapshotHeaderSize+t.count*snapshotEntrySize)
 	binary.BigEndian.PutUint16(out, snapshotVersion)
-	binary.BigEndian.PutUint32(out[snapshotCRCEnd:], uint32(len(t.entries)))
+	binary.BigEndian.PutUint32(out[snapshotCRCEnd:], uint32(t.count))
 	for _, p := range t.Producers() {
 		delta := int32(0)
-		if e := t.entries[p.ID]; e.count > 0 {
+		if e := t.get(p.ID); e.count > 0 {
 			delta = e.batches[e.count-1].offsetDelta
 		}
 		out = binary.BigEndian.AppendUint64(out, uint64(p.ID))
@@ -140,7 +140,7 @@ func (e *entry) sane(end kafka.Offset) bool {
 
 // insert adds a decoded entry as the least silent one; false: its id is taken.
 func (t *Table) insert(e *entry) bool {
-	if t.entries[e.id] != nil {
+	if t.get(e.id) != nil {
 		return false
 	}
 	t.put(e)

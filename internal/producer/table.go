@@ -23,7 +23,8 @@ const forgottenAll kafka.ProducerID = math.MaxInt64
 // Table is the memory of one partition. It is not safe for concurrent use. The
 // zero value is not usable.
 type Table struct {
-	entries map[kafka.ProducerID]*entry
+	entries map[kafka.ProducerID]*entry // nil until there are more than fewProducers
+	count   int
 	// first is the most silent producer, last the one that appended last; nil: there is none.
 	first, last *entry
 	end         kafka.Offset // every batch below it was applied
@@ -74,7 +75,7 @@ func NewAt(start kafka.Offset) *Table {
 }
 
 // Len is the number of producers remembered.
-func (t *Table) Len() int { return len(t.entries) }
+func (t *Table) Len() int { return t.count }
 
 // End is the offset up to which the log is reflected.
 func (t *Table) End() kafka.Offset { return t.end }
@@ -100,7 +101,7 @@ func (t *Table) Check(h record.Header, older kafka.ProducerID) (Verdict, error) 
 	if !h.HasProducer() {
 		return Verdict{}, nil
 	}
-	e := t.entries[h.ProducerID]
+	e := t.get(h.ProducerID)
 	if e == nil {
 		if h.BaseSequence != 0 && h.ProducerID > t.forgotten && h.ProducerID >= older {
 			return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
@@ -130,7 +131,7 @@ func (t *Table) Check(h record.Header, older kafka.ProducerID) (Verdict, error) 
 // header h. Errors are kafka.ErrorCode: INVALID_PRODUCER_EPOCH or
 // TRANSACTION_COORDINATOR_FENCED.
 func (t *Table) CheckEndTxn(h record.Header, marker record.EndTxn) error {
-	e := t.entries[h.ProducerID]
+	e := t.get(h.ProducerID)
 	switch {
 	case e == nil:
 		return nil
@@ -193,9 +194,9 @@ func (t *Table) advance(h record.Header) bool {
 
 // touch returns the entry for h in h's epoch, as the least silent one.
 func (t *Table) touch(h record.Header, now kafka.Timestamp) *entry {
-	e := t.entries[h.ProducerID]
+	e := t.get(h.ProducerID)
 	if e == nil {
-		if len(t.entries) >= t.max {
+		if t.count >= t.max {
 			t.evict()
 		}
 		e = &entry{id: h.ProducerID, epoch: h.ProducerEpoch, coordinatorEpoch: noCoordinatorEpoch, txnFirst: kafka.NoOffset}
@@ -266,15 +267,36 @@ func (t *Table) ForgetUnknown() { t.forgotten = forgottenAll }
 func (t *Table) forget(e *entry) {
 	t.unlink(e)
 	delete(t.entries, e.id)
+	t.count--
 	t.forgotten = max(t.forgotten, e.id)
 }
 
-// put adds an entry. Most partitions never see a producer with an id, and have no map.
-func (t *Table) put(e *entry) {
-	if t.entries == nil {
-		t.entries = map[kafka.ProducerID]*entry{}
+// fewProducers are found without a map, which is larger than an entry. Most partitions have no more.
+const fewProducers = 2
+
+// get returns the entry of a producer, nil where there is none.
+func (t *Table) get(id kafka.ProducerID) *entry {
+	if t.entries != nil {
+		return t.entries[id]
 	}
-	t.entries[e.id] = e
+	e := t.last
+	for e != nil && e.id != id {
+		e = e.prev
+	}
+	return e
+}
+
+// put adds an entry, which the caller links next.
+func (t *Table) put(e *entry) {
+	if t.count++; t.entries == nil && t.count > fewProducers {
+		t.entries = map[kafka.ProducerID]*entry{}
+		for other := t.first; other != nil; other = other.next {
+			t.entries[other.id] = other
+		}
+	}
+	if t.entries != nil {
+		t.entries[e.id] = e
+	}
 }
 
 // link makes e the last one.
@@ -327,7 +349,7 @@ type Producer struct {
 
 // Producers lists the producers by id.
 func (t *Table) Producers() []Producer {
-	out := make([]Producer, 0, len(t.entries))
+	out := make([]Producer, 0, t.count)
 	for e := t.first; e != nil; e = e.next {
 		p := Producer{ID: e.id, Epoch: e.epoch, LastSequence: kafka.NoSequence, LastOffset: kafka.NoOffset,
 			LastTimestamp: e.timestamp, CoordinatorEpoch: e.coordinatorEpoch, TxnFirst: e.txnFirst}

@@ -36,11 +36,11 @@ const (
 // EncodeWindow returns the whole table but the clock's part of it. DecodeWindow
 // gives a table that answers every Check as this one does.
 func (t *Table) EncodeWindow() []byte {
-	out := make([]byte, windowHeaderSize, windowHeaderSize+len(t.entries)*(windowEntrySize+Remembered*windowBatchSize))
+	out := make([]byte, windowHeaderSize, windowHeaderSize+t.count*(windowEntrySize+Remembered*windowBatchSize))
 	binary.BigEndian.PutUint16(out, windowVersion)
 	binary.BigEndian.PutUint64(out[6:], uint64(t.end))
 	binary.BigEndian.PutUint64(out[14:], uint64(t.forgotten))
-	binary.BigEndian.PutUint32(out[22:], uint32(len(t.entries)))
+	binary.BigEndian.PutUint32(out[22:], uint32(t.count))
 	for e := t.first; e != nil; e = e.next {
 		out = binary.BigEndian.AppendUint64(out, uint64(e.id))
 		out = binary.BigEndian.AppendUint16(out, uint16(e.epoch))
