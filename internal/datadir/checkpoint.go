@@ -39,7 +39,7 @@ const (
 // watchRing looks at the ring after a flush round.
 func (d *Dir) watchRing() {
 	u := d.journal.Usage()
-	// Nearly full: payloads stay out, their segments are synced.
+	// Nearly full: all but tiny payloads stay out, their segments are synced.
 	d.tight.Store(u.Used > u.Size/8*7)
 	d.hurry.Store(u.Used > u.Size/4*3)
 	if u.Used >= threshold(u) || d.muchToReread() {
@@ -187,11 +187,12 @@ func (d *Dir) checkpoint(upTo uint64, all bool) bool {
 
 // syncTogether makes durable what many logs hold, with one sync for all of them, or two.
 func (d *Dir) syncTogether(states []*logState) error {
+	began := d.journal.Usage()
 	for i, s := range states {
 		if !s.apart { // else its checkpoint syncs by itself
 			s.log.Prepare()
 		}
-		if i%preparedAtOnce == preparedAtOnce-1 {
+		if i%preparedAtOnce == preparedAtOnce-1 && isAhead(i, len(states), began, d.journal.Usage()) {
 			d.pause()
 		}
 	}
@@ -209,6 +210,12 @@ func (d *Dir) syncTogether(states []*logState) error {
 		return d.whole.SyncAll()
 	}
 	return nil
+}
+
+// isAhead reports whether there is time for a pause with so many of all logs prepared. The last
+// one is to be before another eighth of the ring is used: the sync takes time, too.
+func isAhead(prepared, all int, began, now journal.Usage) bool {
+	return (now.Used-began.Used)*int64(all) <= now.Size/8*int64(prepared)
 }
 
 // states returns the logs to checkpoint, those with the oldest entries first.
@@ -285,20 +292,24 @@ func (d *Dir) eachState(states []*logState, f func(*logState) bool) bool {
 // synced: syncTogether has done most of it. It covers what the log had then, and nothing
 // that came since.
 func (d *Dir) checkpointLog(s *logState, synced bool) bool {
-	store := (*log.Log).Checkpoint
 	d.mu.Lock()
 	seen, known, cuts := s.newest, d.mu.points[s.key].recovery, s.cuts
-	if synced {
-		store = (*log.Log).CheckpointSynced
-		if d.o.mutant != mutantSeenLate {
-			seen = s.seen
-		}
+	if synced && d.o.mutant != mutantSeenLate {
+		seen = s.seen
 	}
+	last := d.mu.closed
 	d.mu.Unlock()
-	point := known
+	point, light := known, false
 	if d.o.mutant != mutantReleaseUnsynced {
 		var err error
-		point, err = store(s.log)
+		switch {
+		case !synced:
+			point, err = s.log.Checkpoint()
+		case last:
+			point, err = s.log.CheckpointSynced()
+		default:
+			point, light, err = s.log.CheckpointLightly()
+		}
 		if errors.Is(err, log.ErrClosed) {
 			return true // it is being removed
 		}
@@ -328,7 +339,9 @@ func (d *Dir) checkpointLog(s *logState, synced bool) bool {
 		return true
 	}
 	d.stats.Checkpoints.Add(1)
-	d.pause()
+	if !light {
+		d.pause()
+	}
 	return true
 }
 

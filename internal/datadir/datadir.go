@@ -116,7 +116,7 @@ type Dir struct {
 	whole, bulkWhole vfs.Whole
 	failed           atomic.Pointer[stopped]
 	mayReplace       atomic.Bool // see AllowReplacing
-	tight            atomic.Bool // the ring is nearly full: no payloads
+	tight            atomic.Bool // the ring is nearly full: only tiny payloads
 	hurry            atomic.Bool // the ring fills: checkpoints do not pause
 	stuck            atomic.Bool // a round waits for room in the ring
 

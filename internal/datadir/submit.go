@@ -18,6 +18,16 @@ const (
 	directPerRound = 1 << 20
 )
 
+// A log with less than littlePerLog bytes in a round costs more to sync than its bytes do in the
+// journal, however many such logs there are: they stay in rounds of up to littlePerRound bytes.
+// With less than tinyPerLog it stays also where the ring is nearly full: the entry that would
+// take its place is not much smaller, and the sync would compete with the checkpoint.
+const (
+	littlePerLog   = 8 << 10
+	littlePerRound = 3 << 20
+	tinyPerLog     = 512
+)
+
 // logState is what the directory knows of an open log. Dir.mu guards it.
 type logState struct {
 	log *log.Log
@@ -181,9 +191,9 @@ func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *jo
 	gap := span.Base > state.covered
 	state.covered = max(state.covered, span.End)
 	g := d.mu.fill
-	if (state.bulk == 0 || d.o.mutant == mutantOvertake) && !gap && span.Length <= directPerLog && g.round.Bytes()+span.Length <= directPerRound &&
-		!d.tight.Load() && !d.o.noPayload {
-		if s := g.slotOf(state); len(s.later) == 0 && s.small+span.Length <= directPerLog {
+	most := mostPerLog(g.round.Bytes() + span.Length, d.tight.Load())
+	if (state.bulk == 0 || d.o.mutant == mutantOvertake) && !gap && span.Length <= most && !d.o.noPayload {
+		if s := g.slotOf(state); len(s.later) == 0 && s.small+span.Length <= most {
 			s.target, s.end = target, span.End
 			g.round.Add(e, data)
 			s.small += span.Length
@@ -199,6 +209,19 @@ func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *jo
 		s.later = append(s.later, laterEntry{segment: span.Segment, entry: *e})
 	}
 	return false
+}
+
+// mostPerLog is how many bytes of one log go into a round of the journal that has so many.
+func mostPerLog(round int64, tight bool) int64 {
+	switch {
+	case round > littlePerRound:
+		return 0
+	case tight:
+		return tinyPerLog
+	case round > directPerRound:
+		return littlePerLog
+	}
+	return directPerLog
 }
 
 // joinLocked makes a small extent a part of the one before where it follows it.

@@ -320,7 +320,7 @@ func (l *Log) saveState(p snapshot) error {
 	if err := writeState(l.fsys, l.dir, note.encode(l.key), durable); err != nil {
 		return err
 	}
-	l.disk.pointSaved = true
+	l.disk.pointSaved, l.disk.notedSize, l.disk.lagsSince = true, p.known.size, 0
 	return nil
 }
 

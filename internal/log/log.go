@@ -124,11 +124,13 @@ type Log struct {
 		bounds       bounds
 		cutAge       int // checkpoints since bounds.cut was set
 		epochsStored epochs
-		epochsUnsure bool           // the file may hold others, see Renew
-		windows      []kafka.Offset // ends of the .window files, ascending
-		snapshots    []kafka.Offset // ends of the .snapshot files, ascending
-		point        kafka.Offset   // recovery point of the last checkpoint
-		pointSaved   bool           // the note on disk says so
+		epochsUnsure bool            // the file may hold others, see Renew
+		windows      []kafka.Offset  // ends of the .window files, ascending
+		snapshots    []kafka.Offset  // ends of the .snapshot files, ascending
+		point        kafka.Offset    // recovery point of the last checkpoint
+		pointSaved   bool            // the note on disk says so
+		notedSize    int64           // of the active segment, by that note; 0 where it is not known
+		lagsSince    kafka.Timestamp // the append time of the first checkpoint that left the note alone; 0: none
 		givenStored  waivers
 		prepared     *snapshot // by Prepare; nobody has changed files since
 	}

@@ -99,6 +99,9 @@ func (l *Log) settleDown(v *survey, r *Report) error {
 			return err
 		}
 	}
+	if v.noted && v.note.base == l.active().base {
+		l.disk.notedSize = v.note.position
+	}
 	if v.noted && v.note.point == v.end && v.note.base == l.active().base {
 		l.disk.pointSaved, r.Unsynced = true, false
 		return nil
@@ -305,7 +308,7 @@ func (l *Log) assemble(v *survey, r *Report) error {
 			if k.size > 0 && k.firstAppend == kafka.NoTimestamp {
 				k.firstAppend = now // not known: keep it rather too long
 			}
-			if p.rewrite < p.valid {
+			if p.rewrite < p.valid || p.from > 0 && p.from < p.valid { // it is newer than the note
 				k.lastAppend = max(k.lastAppend, now)
 			}
 			k.lastAppend = max(k.lastAppend, k.firstAppend)

@@ -2,6 +2,7 @@ package log
 
 import (
 	"fmt"
+	"slices"
 
 	"holdfast/internal/kafka"
 )
@@ -64,6 +65,12 @@ func (l *Log) Retain(now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted
 }
 
 func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
+	l.mu.Lock()
+	some, err := len(l.expendableLocked(c, now, highWatermark)) > 0, l.usableLocked()
+	l.mu.Unlock()
+	if !some { // without the turn, which undoes a checkpoint that is prepared
+		return nil, err
+	}
 	l.takeTurn()
 	defer l.endTurn()
 	if err := l.usable(); err != nil {
@@ -78,6 +85,14 @@ func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset)
 	}
 	start = max(start, deleted[len(deleted)-1].End)
 	return deleted, l.dropPrefix(start, len(deleted), now)
+}
+
+// SweepIsDue reports whether Sweep would remove anything. Unlike that, it leaves a checkpoint that
+// is prepared as it is.
+func (l *Log) SweepIsDue(now kafka.Timestamp) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.mu.dying, func(d dyingFile) bool { return d.due <= now })
 }
 
 // DropBelowStart is Retain of a follower: it takes only the segments below the log

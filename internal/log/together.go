@@ -2,6 +2,7 @@ package log
 
 import (
 	"path"
+	"slices"
 
 	"holdfast/internal/kafka"
 )
@@ -63,4 +64,44 @@ func (l *Log) CheckpointSynced() (kafka.Offset, error) {
 		return l.checkpoint(false)
 	}
 	return l.finish(*p, false)
+}
+
+// A busy log's note and index files may lag by so many bytes, and for so long; by up to twice
+// that, so that the logs of a topic do not write them all at once. A start reads those bytes.
+const (
+	lagBytes  = 64 << 10
+	lagMillis = 2 * 60 * 1000
+	lagSpread = 64
+)
+
+// CheckpointLightly is CheckpointSynced for a caller who stores the recovery point, and comes
+// again. Where a log is being written and has little that is new, no file is touched: light is
+// true then. With ten thousand logs, those files were most of a checkpoint.
+func (l *Log) CheckpointLightly() (point kafka.Offset, light bool, err error) {
+	l.turn <- struct{}{}
+	p := l.disk.prepared
+	if p == nil || !l.mayLag(p) {
+		l.endTurn()
+		point, err = l.CheckpointSynced()
+		return point, false, err
+	}
+	defer l.endTurn()
+	if l.disk.lagsSince == 0 {
+		l.disk.lagsSince = p.known.lastAppend
+	}
+	p.active.entered.Store(true)
+	l.disk.point, l.disk.pointSaved, l.disk.prepared = p.end, false, nil
+	l.changed() // if nothing comes until the next one, that writes the files
+	return p.end, true, nil
+}
+
+// mayLag reports whether recovery can find out all that p has to tell from a few batches.
+func (l *Log) mayLag(p *snapshot) bool {
+	if p.end == l.disk.point || len(p.closed) > 0 || !l.hasEpochs(p.epochs) || !slices.Equal(p.given, l.disk.givenStored) ||
+		l.disk.bounds.cut != kafka.NoOffset || l.usable() != nil {
+		return false
+	}
+	share := lagSpread + int64(l.key.Partition)%lagSpread
+	young := l.disk.lagsSince == 0 || int64(p.known.lastAppend-l.disk.lagsSince) < lagMillis*share/lagSpread
+	return young && p.known.size-l.disk.notedSize < lagBytes*share/lagSpread
 }

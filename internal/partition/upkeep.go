@@ -39,8 +39,12 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 	if len(deleted) > 0 {
 		p.tell(0) // the log starts later
 	}
-	swept, sweepErr := p.log.Sweep(now)
-	return Upkeep{Deleted: deleted, Swept: swept}, errors.Join(rollErr, retainErr, sweepErr)
+	done := Upkeep{Deleted: deleted}
+	var sweepErr error
+	if p.log.SweepIsDue(now) {
+		done.Swept, sweepErr = p.log.Sweep(now)
+	}
+	return done, errors.Join(rollErr, retainErr, sweepErr)
 }
 
 // CloseSegment begins a new segment where the one with this file name is being written.
