@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/binary"
 
+	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
 	"holdfast/internal/partition"
 	"holdfast/internal/quota"
@@ -126,7 +127,7 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
 	if s != nil {
 		answer := session.Answer{HighWatermark: res.Offsets.HighWatermark, LogStart: res.Offsets.LogStart, Code: res.Code, Bytes: n,
-			Special: failed || res.progress != kafka.ErrNone, More: res.More}
+			Special: failed || res.progress != kafka.ErrNone, More: res.More, Everywhere: res.Told.Everywhere}
 		told := !f.wait.Found(&b.found, s, answer) || f.full
 		if b.seen = append(b.seen, session.Seen{Partition: s, Answer: answer, Told: told}); !told {
 			return
@@ -293,7 +294,7 @@ func (b *building) records(res partition.ReadResult) {
 }
 
 // partitionTags encodes the tagged fields: 0 is a divergence, 1 the leader, progressTag the answer
-// to a follower's progress.
+// to a follower's progress, compactionTag what a broker has to know about compaction.
 func (b *building) partitionTags(res answered) {
 	n := 0
 	if res.Diverging != nil {
@@ -303,6 +304,9 @@ func (b *building) partitionTags(res answered) {
 		n++
 	}
 	if res.progress != kafka.ErrNone {
+		n++
+	}
+	if res.Told != (compaction.Told{}) {
 		n++
 	}
 	b.uv(n)
@@ -325,6 +329,15 @@ func (b *building) partitionTags(res answered) {
 		b.uv(2)
 		b.i16(int16(res.progress))
 	}
+	if t := res.Told; t != (compaction.Told{}) {
+		b.uv(compactionTag)
+		b.uv(3*8 + 4 + 1)
+		b.i64(int64(t.Everywhere))
+		b.i64(int64(t.Used))
+		b.i64(int64(t.Reaped))
+		b.i32(t.Reapings)
+		b.uv(0)
+	}
 }
 
 func (b *building) seal(f *fetching) *Reply {
@@ -346,5 +359,8 @@ func (b *building) seal(f *fetching) *Reply {
 	return b.reply
 }
 
-// progressTag is that of FetchResponse's ProgressCode: only brokers know it.
-const progressTag = 100
+// The tags of FetchResponse's ProgressCode and Compaction: only brokers know them.
+const (
+	progressTag   = 100
+	compactionTag = 101
+)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/compaction"
 	"holdfast/internal/config"
 	"holdfast/internal/controller"
 	"holdfast/internal/datadir"
@@ -41,6 +42,9 @@ type Options struct {
 	// Reconciled, when set, hears of every image that the partitions here have
 	// become. It must not wait.
 	Reconciled func()
+	// Configured, when set, hears of a partition that was opened or may have other settings. It must
+	// not wait.
+	Configured func(*partition.Partition)
 }
 
 // Controller takes commands; *quorum.Quorum is the real one.
@@ -56,7 +60,7 @@ type Followers interface {
 	Progressed(p *partition.Partition)
 	// Copy reads committed batches of a partition from any replica. Unlike the others it
 	// waits.
-	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, error)
+	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, compaction.Told, error)
 }
 
 // nobody follows nobody.
@@ -65,8 +69,8 @@ type nobody struct{}
 func (nobody) Follow(*partition.Partition, kafka.BrokerID) {}
 func (nobody) Forget(*partition.Partition)                 {}
 func (nobody) Progressed(*partition.Partition)             {}
-func (nobody) Copy(context.Context, kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, error) {
-	return nil, errNoReplica
+func (nobody) Copy(context.Context, kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, compaction.Told, error) {
+	return nil, compaction.Told{}, errNoReplica
 }
 
 // Broker is the set of partitions hosted here. Look-ups are safe at any time.
@@ -110,6 +114,7 @@ type Broker struct {
 	proposals proposals
 	ticking   ticking
 	scrubbed  atomic.Int64 // bytes
+	compacts  atomic.Bool  // see Compacts
 	missed    atomic.Bool  // a reader did not find a file
 	strays    atomic.Int64 // directories of no known topic
 	kick      chan struct{}
@@ -183,6 +188,9 @@ func New(o Options) *Broker {
 
 // Settings are the broker's settings as they are now, dynamic ones included.
 func (b *Broker) Settings() *config.Broker { return b.settings.Load() }
+
+// Compacts reports whether the feature level allows topics to be compacted.
+func (b *Broker) Compacts() bool { return b.compacts.Load() }
 
 // ByName finds a partition by its topic's name.
 func (b *Broker) ByName(name string, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {

@@ -154,7 +154,7 @@ func (b *Broker) findLeaders(ctx context.Context) {
 		if !ok {
 			continue
 		}
-		_, err := b.o.Followers.Copy(ctx, state.Leader, id, 0, 1)
+		_, _, err := b.o.Followers.Copy(ctx, state.Leader, id, 0, 1)
 		if err != nil && !errors.Is(err, kafka.ErrOffsetOutOfRange) {
 			continue // in a second it is asked again
 		}

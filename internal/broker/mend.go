@@ -165,12 +165,17 @@ func (b *Broker) mendOne(ctx context.Context, p *partition.Partition, key corrup
 func (b *Broker) fill(ctx context.Context, p *partition.Partition, w *log.Wound) error {
 	failed := []error{errNoReplica}
 	for _, from := range b.donors(p.ID()) {
-		batches, err := b.o.Followers.Copy(ctx, from, p.ID(), w.From, int(min(w.Size, mendBytes)))
-		if err == nil {
+		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), w.From, int(min(w.Size, mendBytes)))
+		switch {
+		case err != nil:
+		case max(told.Reaped, p.Log().Told().Reaped) > w.From && int64(len(batches)) != w.Size:
+			// A part that fits could still lack a tombstone, or bring back the value that one has deleted.
+			err = fmt.Errorf("broker %d has %d bytes in the place of %d: %w", from, len(batches), w.Size, log.ErrContent)
+		default:
 			err = b.heal(p, w, batches)
 		}
 		if errors.Is(err, log.ErrContent) { // one of the two was cleaned
-			if remade := b.remake(ctx, p, w, from); remade == nil {
+			if remade := b.remake(ctx, p, w, from, told); remade == nil {
 				err = nil
 			} else {
 				err = errors.Join(err, remade)

@@ -120,6 +120,7 @@ func (b *Broker) reconcile(ctx context.Context) {
 	if image.FeatureLevel() >= meta.LevelReplacement {
 		b.o.Dir.AllowReplacing()
 	}
+	b.compacts.Store(image.FeatureLevel() >= meta.LevelCompaction)
 	b.repairAll(ctx, image, changed)
 	old := b.table.Load()
 	next := old.clone()
@@ -412,6 +413,9 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening) {
 	p.Log().SetConfig(logConfig(&o.settings))
 	p.SetConfig(&o.settings)
+	if b.o.Configured != nil {
+		b.o.Configured(p)
+	}
 	o.entry.states[state.Index] = state.PartitionRecord
 	b.assume(p, state, o.image)
 }
@@ -504,8 +508,7 @@ func logConfig(c *config.Topic) log.Config {
 	retention := c.RetentionMs
 	bytes := c.RetentionBytes
 	if !c.Delete {
-		// Compacted only: nothing is deleted by age or size. Until the cleaner
-		// exists everything is kept (docs/DIFFERENCES.md).
+		// Compacted only: nothing is deleted by age or size.
 		retention, bytes = -1, -1
 	}
 	return log.Config{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, SegmentIndexBytes: c.SegmentIndexBytes,

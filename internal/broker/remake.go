@@ -4,14 +4,21 @@ import (
 	"context"
 	"fmt"
 
+	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
 	"holdfast/internal/partition"
 )
 
-// remake makes the whole segment of a wound anew of what another replica has.
-func (b *Broker) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID) error {
-	r, err := p.Log().Remake(w)
+// remake makes the segment of a wound anew of what another replica has, and others with it where one
+// of the two has removed tombstones. donor is what that replica has told last.
+func (b *Broker) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.Told) error {
+	if closed := p.Log().Closed(); len(closed) > 0 && closed[len(closed)-1].End < max(w.To, p.Log().Told().Reaped) {
+		if err := p.CloseSegment(p.Log().Writes()); err != nil {
+			return err
+		}
+	}
+	r, err := p.Log().Remake(w, donor)
 	if err != nil {
 		return err
 	}
@@ -20,9 +27,9 @@ func (b *Broker) remake(ctx context.Context, p *partition.Partition, w *log.Woun
 		return fmt.Errorf("the segment up to %d is not committed yet", end)
 	}
 	for left := r.Left(); left.From < left.To; {
-		batches, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, mendBytes)
+		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, mendBytes)
 		if err == nil {
-			err = r.AddCopy(batches)
+			err = r.AddCopy(batches, told)
 		}
 		if err != nil {
 			return err

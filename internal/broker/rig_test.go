@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"holdfast/internal/broker"
+	"holdfast/internal/compaction"
 	"holdfast/internal/config"
 	"holdfast/internal/controller"
 	"holdfast/internal/datadir"
@@ -262,14 +263,16 @@ type followers struct {
 }
 
 // Copy implements broker.Followers.
-func (f *followers) Copy(_ context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, error) {
+func (f *followers) Copy(_ context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) (
+	batches []byte, told compaction.Told, err error) {
 	f.mu.Lock()
 	answer := f.copy
 	f.mu.Unlock()
 	if answer == nil {
-		return nil, errUnanswered
+		return nil, told, errUnanswered
 	}
-	return answer(from, id, at, maxBytes)
+	batches, err = answer(from, id, at, maxBytes)
+	return batches, told, err
 }
 
 func (f *followers) answer(copy func(kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, error)) {

@@ -246,7 +246,6 @@ func TestTopicList_Patterns(t *testing.T) {
 	cmd, addr := brokerProcess(t, filepath.Join(t.TempDir(), "data"), "127.0.0.1:0")
 	defer end(t, cmd)
 	hf(t, "", "topic", "create", "orders-a", "orders-b", "other", "-b", addr).want(t, 0)
-	hf(t, "", "topic", "create", "c", "--dry-run", "-c", "cleanup.policy=compact", "-b", addr).want(t, 0, "compaction is not supported yet")
 	for _, c := range []struct{ args, want string }{
 		{"", "orders-a orders-b other"}, {"orders-*", "orders-a orders-b"}, {"*-[b] other", "orders-b other"}, {"x*", ""}, {"orders-a", "orders-a"},
 	} {

@@ -118,9 +118,6 @@ func (a *app) warnCosts(settings map[string]*string) {
 		if cost := config.Cost(name, *settings[name]); cost != "" {
 			a.talk("warning: %s=%s: %s", name, *settings[name], cost)
 		}
-		if name == "cleanup.policy" && strings.Contains(*settings[name], "compact") {
-			a.talk("warning: %s=%s: compaction is not supported yet: the topic keeps every record, and grows", name, *settings[name])
-		}
 	}
 }
 

@@ -1,17 +1,16 @@
 // Package compaction decides what may be removed from the log of a compacted topic, and why. It is
 // pure: no file, clock, lock or goroutine. Whoever cleans reads the log, asks, and writes.
 //
-// What it is not: it removes nothing, and it does not prove what was written. It knows nothing of
-// topics that delete by age.
+// What it is not: it removes nothing, and knows nothing of topics that delete by age.
 //
 // # Who decides what
 //
 // That a record has a later one with the same key, each replica can see for itself. That the last
 // sign of a key may go, a tombstone or the marker of a transaction, is the partition's decision:
 // a replica that was away keeps the value before it, and would bring the key back when it leads.
-// So it goes only when every replica has it on its disk (reap.go). The leader cannot count
-// on all of them for ever. Each replica therefore remembers how far it has removed such
-// signs, and who ends below that begins anew.
+// So it goes only when every replica has it on its disk (plan.go). The leader cannot wait
+// for all of them for ever. Each replica therefore remembers how far it has removed such
+// signs, and a follower that ends below that begins anew (reap.go).
 //
 // # Invariants
 //
@@ -22,12 +21,19 @@
 //  4. What producers may still repeat is recognised: of each, the headers of its last five
 //     batches stay.
 //  5. Nothing at or above the limit is touched.
+//  6. A round counts only with a receipt, which is made from the files that it has written.
 //
 // # File map
 //
-//	limit.go  up to where a log may be cleaned, and what holds it up
-//	round.go  what becomes of a record and of a batch
-//	reap.go   when a tombstone may go, and who has to begin anew
+//	plan.go          when a round is due, and which tombstones it may remove
+//	limit.go         up to where a log may be cleaned, and what holds it up
+//	round.go         what becomes of a record and of a batch
+//	transactions.go  which records were aborted
+//	keys.go          keys and their offsets, in bounded memory
+//	receipt.go       whether what was written may take the place of what was read
+//	estimate.go      about what a round would remove, from a sample
+//	ledger.go        what a log remembers of its rounds
+//	reap.go          what a leader tells its followers, and who has to begin anew
 //
-// KIPs: KIP-98 (producers), KIP-280 (compaction by offset), KIP-534 (delete horizon).
+// KIPs: KIP-98 (producers), KIP-280 (compaction by offset), KIP-354 (longest lag).
 package compaction

@@ -2,14 +2,17 @@ package compaction
 
 import "holdfast/internal/kafka"
 
-// Marks are the places in a log that bound what may be cleaned.
+// Marks are the places in a log that bound what may be cleaned. The replica's durable end is not
+// among them: a round syncs the closed segments before it reads them.
 type Marks struct {
 	HighWatermark kafka.Offset
 	LastStable    kafka.Offset // no transaction is open below it
-	Durable       kafka.Offset // of this replica
 	Active        kafka.Offset // where the segment begins that is being written
 	Young         kafka.Offset // the first record that min.compaction.lag.ms protects
 }
+
+// HeldByLag is what Limit says of records that are too young.
+const HeldByLag = "min.compaction.lag.ms"
 
 // Limit is where cleaning ends, exclusive, and what holds it up.
 func (m Marks) Limit() (kafka.Offset, string) {
@@ -20,8 +23,7 @@ func (m Marks) Limit() (kafka.Offset, string) {
 	}{
 		{m.HighWatermark, "records that are not committed yet"},
 		{m.LastStable, "a transaction that is open"},
-		{m.Durable, "records that are not on the disk yet"},
-		{m.Young, "min.compaction.lag.ms"},
+		{m.Young, HeldByLag},
 	} {
 		if x.at < limit {
 			limit, why = x.at, x.why

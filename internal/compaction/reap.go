@@ -5,27 +5,48 @@ import "holdfast/internal/kafka"
 // Tombstones and markers are reaped: they are the last sign of a key or of a transaction, and
 // whoever has not seen them when they go never will.
 
-// MayReap reports whether a tombstone or marker at an offset may go. expired: its delete horizon is
-// over. everywhere is an offset below which every replica of the partition has had everything on
-// its disk, those that are out of sync or being added included; the leader tells it.
-func MayReap(at, everywhere kafka.Offset, expired bool) bool { return expired && at < everywhere }
+// Told is what a replica says with the records that another one copies. It is of the same moment
+// as the records. The zero value is that of a log that was never cleaned.
+type Told struct {
+	// Everywhere: every replica that the leader waits for has everything below it on its disk.
+	Everywhere kafka.Offset
+	// Used and Reaped are those of the Ledger.
+	Used, Reaped kafka.Offset
+	// Reapings counts how often tombstones or markers have left the log since it was opened.
+	Reapings int32
+}
 
-// Copy is a replica's copy of a log, as far as reaping matters.
+// Source is a leader's log between two reapings. Whoever copies all of it from one source gets
+// no value without the tombstone that deletes it.
+type Source struct {
+	Epoch    kafka.LeaderEpoch
+	Reapings int32
+	Known    bool
+}
+
+// Source is where the records come from that a leader sends in an epoch.
+func (t Told) Source(epoch kafka.LeaderEpoch) Source { return Source{epoch, t.Reapings, true} }
+
+// Copy is a follower's copy of a log, as far as reaping matters.
 type Copy struct {
 	Start, End kafka.Offset
-	// Reaped is the end of the highest tombstone or marker that was removed, here or where the
-	// copy came from. It is durable before any of them goes.
-	Reaped kafka.Offset
-	// Began is the leader epoch in which the copy was begun with nothing.
-	Began kafka.LeaderEpoch
+	// Began is where the first records came from, if this process has seen that.
+	Began Source
 }
 
-// MustBeginAnew reports whether a follower that wants to go on copying may lack a sign that its
-// leader has reaped. One that began with nothing in this very leadership does not, if the leader has
-// counted with it ever since: leftOut says that it was away for so long that it did not.
-func (c Copy) MustBeginAnew(leader Copy, epoch kafka.LeaderEpoch, leftOut bool) bool {
-	return c.End > c.Start && c.End < leader.Reaped && (c.Began != epoch || leftOut)
+// MustBeginAnew reports whether a follower may hold a value whose tombstone its leader has reaped.
+func (c Copy) MustBeginAnew(leader Told, epoch kafka.LeaderEpoch) bool {
+	return c.End > c.Start && c.End < leader.Reaped && c.Began != leader.Source(epoch)
 }
 
-// Inherit notes that c has copied from a leader: what that one has reaped is missing here as well.
-func (c *Copy) Inherit(leader Copy) { c.Reaped = max(c.Reaped, leader.Reaped) }
+// Inherited is the ledger that has to be durable before the follower appends what the leader has
+// sent. A copy that has all that the leader has cleaned inherits nothing.
+func (c Copy) Inherited(own Ledger, leader Told) Ledger {
+	if c.End < leader.Reaped {
+		own = own.Inherit(0, leader.Reaped)
+	}
+	if c.End < leader.Used {
+		own = own.Inherit(leader.Used, 0)
+	}
+	return own
+}

@@ -28,10 +28,12 @@ type entry struct{ key, value int }
 // replica is one copy of the partition.
 type replica struct {
 	compaction.Copy
-	log  map[kafka.Offset]entry
-	told kafka.Offset // everywhere, as a leader has told it
-	up   bool
-	away int // steps since it went away
+	ledger   compaction.Ledger
+	reapings int32
+	log      map[kafka.Offset]entry
+	told     kafka.Offset // everywhere, as a leader has told it
+	up       bool
+	away     int // steps since it went away
 }
 
 // partition is a world of replicas that append, clean, fail and lead in any order.
@@ -43,16 +45,16 @@ type partition struct {
 	leader int
 	epoch  kafka.LeaderEpoch
 	known  map[int]kafka.Offset // ends that the leader was told in this leadership
-	left   map[int]bool         // whom it has not counted with since
+	left   map[int]bool         // whom it has not waited for, or who has lost what it had told
 	truth  map[int]int          // by key, without those that were deleted
 	wrong  error
 	stride int // a fetch copies at most so many offsets
 }
 
 func newPartition(seed uint64, m mutant) *partition {
-	p := &partition{r: rand.New(rand.NewPCG(seed, 1)), mutant: m, inSync: map[int]bool{}, truth: map[int]int{}, stride: 4}
+	p := &partition{r: rand.New(rand.NewPCG(seed, 1)), mutant: m, inSync: map[int]bool{}, left: map[int]bool{}, truth: map[int]int{}, stride: 4}
 	for i := range 3 {
-		p.all = append(p.all, &replica{log: map[kafka.Offset]entry{}, up: true, Copy: compaction.Copy{Began: -1}})
+		p.all = append(p.all, &replica{log: map[kafka.Offset]entry{}, up: true})
 		p.inSync[i] = true
 	}
 	p.elect(0)
@@ -60,7 +62,7 @@ func newPartition(seed uint64, m mutant) *partition {
 }
 
 func (p *partition) elect(leader int) {
-	p.leader, p.epoch, p.known, p.left = leader, p.epoch+1, map[int]kafka.Offset{}, map[int]bool{}
+	p.leader, p.epoch, p.known = leader, p.epoch+1, map[int]kafka.Offset{}
 }
 
 // longAway is when the leader does not count with a replica any more.
@@ -92,10 +94,10 @@ func (p *partition) step() {
 // replaceDisk has a follower begin with nothing.
 func (p *partition) replaceDisk(i int) {
 	x := p.all[i]
-	*x = replica{log: map[kafka.Offset]entry{}, up: x.up, Copy: compaction.Copy{Began: p.epoch}}
+	*x = replica{log: map[kafka.Offset]entry{}, up: x.up}
 	delete(p.known, i)
 	delete(p.inSync, i)
-	delete(p.left, i)
+	p.left[i] = true // others may still believe what it has told
 }
 
 // append commits a record: the replicas in sync are up, and have it at once.
@@ -132,11 +134,21 @@ func (p *partition) fetch(i int) {
 	if !x.up || i == p.leader {
 		return
 	}
-	if p.mutant != withoutReaped && x.MustBeginAnew(l.Copy, p.epoch, p.left[i] && p.mutant != alwaysCounted) {
+	told := compaction.Told{Reaped: l.ledger.Reaped, Reapings: l.reapings}
+	if p.mutant == alwaysCounted {
+		told.Reapings = 0
+	}
+	if p.mutant != withoutReaped && x.MustBeginAnew(told, p.epoch) {
+		if p.wrong == nil && !p.left[i] {
+			p.wrong = fmt.Errorf("replica %d was waited for, and has to begin anew", i)
+		}
 		p.replaceDisk(i)
 	}
+	if x.End == 0 {
+		x.Began = told.Source(p.epoch)
+	}
 	if p.mutant != notInherited {
-		x.Inherit(l.Copy)
+		x.ledger = x.Inherited(x.ledger, told)
 	}
 	for end := min(l.End, x.End+kafka.Offset(1+p.r.IntN(p.stride))); x.End < end; x.End++ {
 		if e, ok := l.log[x.End]; ok {
@@ -144,7 +156,7 @@ func (p *partition) fetch(i int) {
 		}
 	}
 	if p.known[i] = x.End; x.End == l.End && !p.inSync[i] {
-		p.inSync[i] = true
+		p.inSync[i], p.left[i] = true, false
 		if got := x.values(); p.wrong == nil && !maps.Equal(got, p.truth) {
 			p.wrong = fmt.Errorf("replica %d is in sync with %v, written was %v", i, got, p.truth)
 		}
@@ -169,11 +181,11 @@ func (p *partition) clean(x *replica) {
 		latest[e.key] = max(latest[e.key], at)
 	}
 	for at, e := range x.log {
-		switch everywhere := x.told; {
+		switch {
 		case at < latest[e.key]:
 			delete(x.log, at)
-		case e.value == 0 && (compaction.MayReap(at, everywhere, true) || p.mutant == ownHorizon):
-			x.Reaped = max(x.Reaped, at+1)
+		case e.value == 0 && (at < x.told || p.mutant == ownHorizon):
+			x.ledger, x.reapings = x.ledger.Inherit(at+1, at+1), x.reapings+1
 			delete(x.log, at)
 		}
 	}
@@ -215,12 +227,12 @@ func TestReap_Worlds(t *testing.T) {
 	}
 }
 
-// TestReap_Traces are the shortest ways to bring a deleted key back, each of which one rule bars.
+// TestReap_Traces are the shortest ways to bring a deleted key back or to throw a copy away, each of which one rule bars.
 // Replicas are A, B and C, and A leads.
 func TestReap_Traces(t *testing.T) {
 	for trace, m := range map[string]mutant{
-		// C has copied the value, and not the tombstone.
-		"write, write, new C, fetch C, delete, clean A, fetch C": ownHorizon,
+		// C is away for a moment. It gets no deleted key back, but has to copy everything again.
+		"write, stop C, delete, clean A, start C, fetch C": ownHorizon,
 		// C is away for so long that nobody waits for it.
 		"write, stop C, delete, wait, fetch B, clean A, clean B, start C, fetch C": withoutReaped,
 		// B has never seen the tombstone, and leads when C comes back.

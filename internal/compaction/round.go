@@ -1,9 +1,6 @@
 package compaction
 
 import (
-	"crypto/sha256"
-	"slices"
-
 	"holdfast/internal/kafka"
 	"holdfast/internal/record"
 )
@@ -29,125 +26,111 @@ func (f Fate) String() string {
 	return [...]string{"", "latest", "no key", "tombstone kept", "superseded", "aborted", "tombstone removed", ""}[f%8]
 }
 
-// Transaction is an aborted one: the batches of a producer from First up to its marker.
-type Transaction struct {
-	Producer      kafka.ProducerID
-	First, Marker kafka.Offset
-}
-
-// Options say what a round goes by.
-type Options struct {
-	// Secret is drawn at random for each round, so that nobody can make two keys that count as one.
-	Secret [32]byte
-	// Cleaned is where earlier rounds have come to: below it, no two committed records share a key.
-	Cleaned kafka.Offset
+// Terms are the facts about a log that a round goes by. Its receipt gets a copy.
+type Terms struct {
+	Secret Secret
 	// Keys is how many keys are remembered at most.
-	Keys int
-	// Aborted are the aborted transactions of the whole log below the limit, not only those of the
-	// records that are noted.
-	Aborted []Transaction
+	Keys         int
+	Transactions Transactions
 	// Repeatable is, of each producer that the log remembers, the last offset of its oldest batch
 	// that may still be sent again.
 	Repeatable map[kafka.ProducerID]kafka.Offset
-	// Everywhere: see MayReap.
-	Everywhere kafka.Offset
-	Now        kafka.Timestamp
+	// Tombstones in [ReapFrom, ReapBelow) may go, and so may markers below ReapBelow. See Plan.
+	ReapFrom, ReapBelow kafka.Offset
 }
 
-// digest stands for a key.
-type digest [16]byte
+// keepsHeader reports whether a batch stays, as an empty one when all its records go: its producer
+// may send it again, and must hear that it is stored. The last markers of a producer also say which
+// epoch it has.
+func (t *Terms) keepsHeader(h *record.Header) bool {
+	if !h.HasProducer() {
+		return false
+	}
+	oldest, known := t.Repeatable[h.ProducerID]
+	return known && h.End()-1 >= oldest
+}
 
-// Round decides about one round of cleaning. First it is told the records from Cleaned up to the
-// limit (Note). Then it is asked about all of them from the log start on. Segments
-// are replaced in ascending order, each durably before the next: a tombstone must not go before
-// the values that it deletes.
+// Round decides about one round of cleaning. First it is told the records that no earlier round has
+// seen (Note). Then it is given all batches from the log start on, in order (Filter).
 type Round struct {
-	o       Options
-	aborted map[kafka.ProducerID][]Transaction
-	latest  map[digest]kafka.Offset
-	omitted kafka.Offset // the first record whose key found no room; NoOffset without one
+	terms  Terms
+	latest keyTable
+	// left are the producers of whose open transaction a batch stays.
+	left map[kafka.ProducerID]bool
+
+	cursor record.Cursor
+	thin   record.Thinner
+	out    []byte
 }
 
 // NewRound begins one.
-func NewRound(o Options) *Round {
-	r := &Round{o: o, aborted: make(map[kafka.ProducerID][]Transaction), latest: make(map[digest]kafka.Offset), omitted: kafka.NoOffset}
-	for _, t := range o.Aborted {
-		r.aborted[t.Producer] = append(r.aborted[t.Producer], t)
-	}
-	return r
+func NewRound(t Terms) *Round {
+	return &Round{terms: t, latest: keyTable{secret: t.Secret, most: t.Keys}, left: map[kafka.ProducerID]bool{}}
 }
 
-// Note tells of a record in the batch with header h.
-func (r *Round) Note(h *record.Header, x *record.Record) {
-	if x.Key == nil || h.Attributes.Control() || r.isAborted(h) {
-		return
-	}
-	key := r.digest(x.Key)
-	before, known := r.latest[key]
-	switch {
-	case known || len(r.latest) < r.o.Keys:
-		r.latest[key] = max(before, x.Offset)
-	case r.omitted == kafka.NoOffset || x.Offset < r.omitted:
-		r.omitted = x.Offset
-	}
+// Note tells of a record in the batch with header h. It is false where its key finds no room in the
+// memory: this round cleans up to that record, and the next one goes on there.
+func (r *Round) Note(h *record.Header, x *record.Record) bool {
+	return x.Key == nil || h.Attributes.Control() || r.terms.Transactions.isAborted(h) || r.latest.raise(x.Key, x.Offset)
 }
 
-// Omitted is where cleaning has come to because the memory was full: the next round's Cleaned. ok is
-// false where that is the limit.
-func (r *Round) Omitted() (from kafka.Offset, ok bool) { return r.omitted, r.omitted != kafka.NoOffset }
+// ReapOnlyBelow keeps the tombstones and markers from an offset on.
+func (r *Round) ReapOnlyBelow(offset kafka.Offset) {
+	r.terms.ReapBelow = min(r.terms.ReapBelow, offset)
+}
 
 // Fate says what becomes of a record in the batch with header h, which holds no control record.
 func (r *Round) Fate(h *record.Header, x *record.Record) Fate {
-	if r.isAborted(h) {
+	switch {
+	case r.terms.Transactions.isAborted(h):
 		return Aborted
-	}
-	if x.Key == nil {
+	case x.Key == nil:
 		return Keyless
-	}
-	latest, known := r.latest[r.digest(x.Key)]
-	if known && latest > x.Offset {
+	case r.latest.get(x.Key) > x.Offset:
 		return Superseded
-	}
-	if x.Value != nil {
+	case x.Value != nil:
 		return Latest
-	}
-	// An older value that found no room in the memory stays, and must not outlive its tombstone.
-	if alone := known || x.Offset < r.o.Cleaned; alone && r.mayReap(h, x.Offset) {
+	case x.Offset >= r.terms.ReapFrom && x.Offset < r.terms.ReapBelow:
 		return Reaped
 	}
 	return Unreaped
 }
 
-// Marker says what becomes of the marker of a transaction. emptied: no batch of the transaction is
-// left, not even one without records. The last markers of a producer also say which epoch it has.
-func (r *Round) Marker(h *record.Header, emptied bool) Fate {
-	if emptied && !r.KeepsHeader(h) && r.mayReap(h, h.BaseOffset) {
-		return Reaped
+// Filter returns what is left of a batch: nil for nothing. changed is false where that is the batch
+// itself. The result is valid until the next call.
+func (r *Round) Filter(batch []byte, h *record.Header) (left []byte, changed bool, err error) {
+	switch {
+	case h.IsFiller():
+		return nil, false, nil
+	case isMarker(h):
+		stays := r.left[h.ProducerID] || r.terms.keepsHeader(h) || h.BaseOffset >= r.terms.ReapBelow
+		delete(r.left, h.ProducerID)
+		if !stays {
+			return nil, true, nil
+		}
+		return batch, false, nil
+	case h.Attributes.Control():
+		return batch, false, nil
 	}
-	return Unreaped
-}
-
-// KeepsHeader reports whether a batch stays, as an empty one when all its records go: its producer
-// may send it again, and must hear that it is stored.
-func (r *Round) KeepsHeader(h *record.Header) bool {
-	oldest, known := r.o.Repeatable[h.ProducerID]
-	return h.HasProducer() && known && h.End()-1 >= oldest
-}
-
-// mayReap goes by the horizon that an earlier round has written into the batch (KIP-534).
-func (r *Round) mayReap(h *record.Header, at kafka.Offset) bool {
-	return MayReap(at, r.o.Everywhere, h.Attributes.DeleteHorizon() && h.BaseTimestamp <= r.o.Now)
-}
-
-func (r *Round) isAborted(h *record.Header) bool {
-	return h.Attributes.Transactional() && !h.Attributes.Control() &&
-		slices.ContainsFunc(r.aborted[h.ProducerID], func(t Transaction) bool { return t.First <= h.BaseOffset && h.BaseOffset < t.Marker })
-}
-
-func (r *Round) digest(key []byte) (d digest) {
-	h := sha256.New()
-	h.Write(r.o.Secret[:])
-	h.Write(key)
-	copy(d[:], h.Sum(nil))
-	return d
+	r.thin.Reset()
+	r.cursor.Open(batch, h)
+	for x := (record.Record{}); r.cursor.Next(&x); {
+		if r.Fate(h, &x).Stays() {
+			r.thin.Keep(r.cursor.Bytes(), x.Timestamp)
+		}
+	}
+	if err := r.cursor.Err(); err != nil {
+		return nil, false, err
+	}
+	if r.thin.Count() == 0 && !r.terms.keepsHeader(h) {
+		return nil, true, nil
+	}
+	if h.Attributes.Transactional() {
+		r.left[h.ProducerID] = true
+	}
+	if r.thin.Count() == h.Count {
+		return batch, false, nil
+	}
+	r.out, err = r.thin.Build(r.out[:0], *h)
+	return r.out, true, err
 }

@@ -1,281 +1,191 @@
 package compaction_test
 
 import (
+	"errors"
 	"fmt"
-	"maps"
-	"math/rand/v2"
-	"slices"
+	"strings"
 	"testing"
 
 	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
-	"holdfast/internal/producer"
 	"holdfast/internal/record"
 )
 
-// written is a log of transactions and plain batches, some of producers that may send again.
-type written struct {
-	batches [][]byte
-	aborted []compaction.Transaction
-	table   *producer.Table
-}
+// Whole logs are cleaned by the tests of package cleaner.
 
-// write makes one at random: each producer has at most one transaction open, and all of them end.
-func write(r *rand.Rand) *written {
-	w := &written{table: producer.New()}
-	next := kafka.Offset(0)
-	sequence := map[kafka.ProducerID]kafka.Sequence{}
-	open := map[kafka.ProducerID]kafka.Offset{}
-	add := func(o record.Options, records ...record.Record) {
-		o.BaseOffset = next
-		b := record.NewBuilder(o)
-		for _, x := range records {
-			b.Append(kafka.Timestamp(next), x.Key, x.Value)
+// batch makes one at an offset, with a record for each KEY=VALUE, KEY (a tombstone) or =VALUE (no key).
+func batch(o record.Options, base kafka.Offset, pairs ...string) []byte {
+	o.BaseOffset = base
+	b := record.NewBuilder(o)
+	for i, pair := range pairs {
+		var key, value []byte
+		k, v, has := strings.Cut(pair, "=")
+		if k != "" {
+			key = []byte(k)
 		}
-		data, err := b.Build(nil)
-		if err != nil {
-			panic(err)
+		if has {
+			value = []byte(v)
 		}
-		h, _ := record.ParseHeader(data)
-		w.table.Apply(h, 0)
-		w.batches, next = append(w.batches, data), h.End()
+		b.Append(kafka.Timestamp(i), key, value)
 	}
-	for range 60 {
-		id := kafka.ProducerID(r.IntN(4))
-		first, transactional := open[id]
-		switch n := r.IntN(10); {
-		case transactional && n < 3:
-			commit := r.IntN(2) == 0
-			if !commit {
-				w.aborted = append(w.aborted, compaction.Transaction{Producer: id, First: first, Marker: next})
-			}
-			marker := record.EndTxn{Commit: commit}
-			add(record.Options{Control: true, Transactional: true, Producer: &record.Producer{ID: id, BaseSequence: kafka.NoSequence}},
-				record.Record{Key: marker.Key(), Value: marker.Value()})
-			delete(open, id)
-			continue
-		case !transactional && n < 2 && id > 1:
-			open[id], transactional = next, true
-		}
-		records := make([]record.Record, 1+r.IntN(3))
-		for i := range records {
-			records[i].Key = fmt.Append(nil, r.IntN(6))
-			if r.IntN(4) > 0 {
-				records[i].Value = fmt.Append(nil, int(next)+i)
-			}
-		}
-		o := record.Options{Transactional: transactional}
-		if id > 0 {
-			o.Producer = &record.Producer{ID: id, BaseSequence: sequence[id]}
-			sequence[id] += kafka.Sequence(len(records))
-		}
-		add(o, records...)
-	}
-	return w
-}
-
-// cleaned is a batch and what is left of its records.
-type cleaned struct {
-	h       record.Header
-	records []record.Record
-}
-
-// read returns the batches as a round meets them. Every second one has a horizon that is over.
-func (w *written) read() (list []cleaned) {
-	for i, b := range w.batches {
-		h, err := record.ParseHeader(b)
-		if err != nil {
-			panic(err)
-		}
-		c := cleaned{h: h}
-		if err := record.Iterate(b, 0, func(x record.Record) error {
-			c.records = append(c.records, x)
-			return nil
-		}); err != nil {
-			panic(err)
-		}
-		if i%2 == 0 {
-			c.h.Attributes |= 0x40
-			c.h.BaseTimestamp = 0
-		}
-		list = append(list, c)
-	}
-	return list
-}
-
-// clean plays a round over the whole log, and returns how far it is cleaned.
-func clean(log []cleaned, o compaction.Options) (left []cleaned, to kafka.Offset) {
-	r := compaction.NewRound(o)
-	for i := range log {
-		for k := range log[i].records {
-			if log[i].records[k].Offset >= o.Cleaned {
-				r.Note(&log[i].h, &log[i].records[k])
-			}
-		}
-		to = log[i].h.End()
-	}
-	if omitted, ok := r.Omitted(); ok {
-		to = omitted
-	}
-	inTransaction := map[kafka.ProducerID]int{} // batches that are left of the open one
-	for _, c := range log {
-		if c.h.Attributes.Control() {
-			if r.Marker(&c.h, inTransaction[c.h.ProducerID] == 0).Stays() {
-				left = append(left, c)
-			}
-			delete(inTransaction, c.h.ProducerID)
-			continue
-		}
-		records := c.records
-		c.records = nil
-		for k := range records {
-			if r.Fate(&c.h, &records[k]).Stays() {
-				c.records = append(c.records, records[k])
-			}
-		}
-		if len(c.records) == 0 && !r.KeepsHeader(&c.h) {
-			continue
-		}
-		if c.h.Attributes.Transactional() {
-			inTransaction[c.h.ProducerID]++
-		}
-		left = append(left, c)
-	}
-	return left, to
-}
-
-// committed is what a reader of committed records ends with.
-func committed(log []cleaned, aborted []compaction.Transaction) map[string]string {
-	out := map[string]string{}
-	for _, c := range log {
-		if c.h.Attributes.Control() || slices.ContainsFunc(aborted, func(t compaction.Transaction) bool {
-			return c.h.Attributes.Transactional() && t.Producer == c.h.ProducerID && t.First <= c.h.BaseOffset && c.h.BaseOffset < t.Marker
-		}) {
-			continue
-		}
-		for _, x := range c.records {
-			if out[string(x.Key)] = string(x.Value); x.Value == nil {
-				delete(out, string(x.Key))
-			}
-		}
+	out, err := b.Build(nil)
+	if err != nil {
+		panic(err)
 	}
 	return out
 }
 
-// repeatable is what a log's table remembers of each producer.
-func (w *written) repeatable() map[kafka.ProducerID]kafka.Offset {
-	out, batches := map[kafka.ProducerID]kafka.Offset{}, map[kafka.ProducerID][]kafka.Offset{}
-	for _, c := range w.read() {
-		if id := c.h.ProducerID; c.h.HasProducer() && !c.h.Attributes.Control() {
-			batches[id] = append(batches[id], c.h.End()-1)
-			out[id] = batches[id][max(0, len(batches[id])-5)]
-		}
-	}
-	return out
+func plain(base kafka.Offset, pairs ...string) []byte { return batch(record.Options{}, base, pairs...) }
+
+func inTransaction(base kafka.Offset, pairs ...string) []byte {
+	return batch(record.Options{Transactional: true, Producer: &record.Producer{ID: 7}}, base, pairs...)
 }
 
-// missed is the first of the batches that a producer may send again, of which a table made anew from
-// the cleaned log does not know that it is stored.
-func (w *written) missed(log []cleaned) error {
-	table := producer.New()
-	for _, c := range log {
-		table.Apply(c.h, 0)
-	}
-	oldest := w.repeatable()
-	for _, c := range w.read() {
-		if !c.h.HasProducer() || c.h.Attributes.Control() || c.h.End()-1 < oldest[c.h.ProducerID] {
-			continue
-		}
-		want, err1 := w.table.Check(c.h, 0)
-		got, err2 := table.Check(c.h, 0)
-		if got.Duplicate != want.Duplicate || got.Base != want.Base || (err1 == nil) != (err2 == nil) {
-			return fmt.Errorf("batch at %d again: %+v, %v; before it was cleaned %+v, %v", c.h.BaseOffset, got, err2, want, err1)
-		}
-	}
-	return nil
+func marker(at kafka.Offset, commit bool) []byte {
+	b := record.AppendEndTxn(nil, 7, 0, 0, record.EndTxn{Commit: commit})
+	record.SetBase(b, at, 0)
+	return b
 }
 
-// TestRound: cleaned again and again, a log gives committed readers the same values, and every retry
-// the same answer. Without one of the rules it does not.
-func TestRound(t *testing.T) {
-	const logs = 300
-	for name, leaveOut := range map[string]func(*compaction.Options){
-		"":                                func(*compaction.Options) {},
-		"aborted records supersede":       func(o *compaction.Options) { o.Aborted = nil },
-		"no header of a producer is kept": func(o *compaction.Options) { o.Repeatable = nil },
-	} {
-		var found error
-		removed, all := 0, 0
-		for seed := range uint64(logs) {
-			r := rand.New(rand.NewPCG(seed, 2))
-			w := write(r)
-			log := w.read()
-			want := committed(log, w.aborted)
-			upTo := kafka.Offset(0)
-			for range 5 {
-				o := compaction.Options{Cleaned: upTo, Keys: 1 + r.IntN(8), Aborted: w.aborted, Repeatable: w.repeatable(),
-					Everywhere: kafka.Offset(r.IntN(200)), Now: 1}
-				leaveOut(&o)
-				before := len(log)
-				log, upTo = clean(log, o)
-				removed, all = removed+before-len(log), all+before
-				if got := committed(log, w.aborted); found == nil && !maps.Equal(got, want) {
-					found = fmt.Errorf("seed %d: readers end with %v, before with %v", seed, got, want)
-				}
-			}
-			if err := w.missed(log); found == nil && err != nil {
-				found = fmt.Errorf("seed %d: %w", seed, err)
-			}
-		}
-		if (found == nil) != (name == "") {
-			t.Errorf("%q: %v", name, found)
-		}
-		if removed < all/20 {
-			t.Errorf("%q: only %d batches of %d went: the test shows too little", name, removed, all)
+// list implements compaction.Batches.
+type list [][]byte
+
+func (l *list) Next() ([]byte, *record.Header, error) {
+	if len(*l) == 0 {
+		return nil, nil, nil
+	}
+	b := (*l)[0]
+	*l = (*l)[1:]
+	h, err := record.ParseHeader(b)
+	return b, &h, err
+}
+
+// each calls fn with every record.
+func (l list) each(fn func(*record.Header, *record.Record)) {
+	var c record.Cursor
+	for b, h, _ := l.Next(); b != nil; b, h, _ = l.Next() {
+		c.Open(b, h)
+		for x := (record.Record{}); c.Next(&x); {
+			fn(h, &x)
 		}
 	}
+}
+
+func (l list) transactions() (t compaction.Transactions) {
+	for b, h, _ := l.Next(); b != nil; b, h, _ = l.Next() {
+		if err := t.Note(b, h); err != nil {
+			panic(err)
+		}
+	}
+	return t
 }
 
 // TestRound_Fates names the reason for each case.
 func TestRound_Fates(t *testing.T) {
-	plain := &record.Header{ProducerID: kafka.NoProducerID}
-	over := &record.Header{ProducerID: kafka.NoProducerID, Attributes: 0x40}
-	undone := &record.Header{BaseOffset: 9, ProducerID: 7, Attributes: 0x10}
-	r := compaction.NewRound(compaction.Options{Keys: 2, Everywhere: 6,
-		Aborted: []compaction.Transaction{{Producer: 7, First: 8, Marker: 12}}})
-	a, b, c := []byte("a"), []byte("b"), []byte("c")
-	for _, x := range []record.Record{{Offset: 1, Key: a, Value: a}, {Offset: 2, Key: b, Value: b},
-		{Offset: 3, Key: c, Value: c}, {Offset: 5, Key: a}} {
-		r.Note(plain, &x)
+	log := list{plain(0, "c=1", "a=1", "b=1", "=1", "a", "d", "c=2"), inTransaction(7, "b=2"), marker(8, false)}
+	r := compaction.NewRound(compaction.Terms{Keys: 3, ReapBelow: 5, Transactions: log.transactions()})
+	var got []string
+	log.each(func(h *record.Header, x *record.Record) {
+		if x.Offset > 0 && !r.Note(h, x) {
+			got = append(got, fmt.Sprint("no room at ", x.Offset))
+		}
+	})
+	log[:2].each(func(h *record.Header, x *record.Record) { got = append(got, r.Fate(h, x).String()) })
+	const want = "no room at 6, latest, superseded, latest, no key, tombstone removed, tombstone kept, latest, aborted"
+	if strings.Join(got, ", ") != want {
+		t.Errorf("got      %s\nexpected %s", strings.Join(got, ", "), want)
 	}
-	r.Note(undone, &record.Record{Offset: 9, Key: b, Value: b})
-	for _, x := range []struct {
-		h    *record.Header
-		r    record.Record
-		want compaction.Fate
-	}{
-		{plain, record.Record{Offset: 1, Key: a, Value: a}, compaction.Superseded},
-		{plain, record.Record{Offset: 2, Key: b, Value: b}, compaction.Latest},
-		{plain, record.Record{Offset: 0, Key: c, Value: c}, compaction.Latest}, // its key found no room
-		{plain, record.Record{Offset: 4}, compaction.Keyless},
-		{plain, record.Record{Offset: 5, Key: a}, compaction.Unreaped},
-		{over, record.Record{Offset: 5, Key: a}, compaction.Reaped},
-		{over, record.Record{Offset: 6, Key: a}, compaction.Unreaped}, // some replica may lack it
-		{undone, record.Record{Offset: 9, Key: b, Value: b}, compaction.Aborted},
-	} {
-		if got := r.Fate(x.h, &x.r); got != x.want {
-			t.Errorf("%s at %d: %v, want %v", x.r.Key, x.r.Offset, got, x.want)
+}
+
+// TestRound_KeysUpToTheLimit: the table takes exactly as many keys as it may, of any number.
+func TestRound_KeysUpToTheLimit(t *testing.T) {
+	h := &record.Header{}
+	for _, most := range []int{1, 2, 9, 255, 256, 513, 5000} {
+		r := compaction.NewRound(compaction.Terms{Keys: most})
+		for i := range most + 3 {
+			if x := (record.Record{Offset: kafka.Offset(i + 1), Key: fmt.Append(nil, i)}); r.Note(h, &x) != (i < most) {
+				t.Fatalf("key %d of at most %d", i, most)
+			}
+		}
+		for i := range most + 3 {
+			if got := r.Fate(h, &record.Record{Key: fmt.Append(nil, i), Value: []byte{}}); got.Stays() != (i >= most) {
+				t.Fatalf("key %d of at most %d: %v", i, most, got)
+			}
 		}
 	}
-	if from, ok := r.Omitted(); !ok || from != 3 {
-		t.Errorf("the next round begins at %d, %t", from, ok)
+}
+
+// TestReceipt: each way in which written files can be wrong is refused, for its own reason.
+func TestReceipt(t *testing.T) {
+	retried := batch(record.Options{Producer: &record.Producer{ID: 3}}, 9, "a=2")
+	log := list{plain(0, "a=1"), plain(1, "b=1"), plain(2, "=1"), plain(3, "c=1"), plain(4, "c"), inTransaction(5, "d=1"), marker(6, true),
+		plain(7, "e=1", "f=1"), retried, plain(10, "a=3"), plain(11, "b"), inTransaction(12, "e=2"), marker(13, false)}
+	h, _ := record.ParseHeader(retried)
+	right := map[int][]byte{0: nil, 1: nil, 3: nil, 4: nil, 8: record.AppendEmptied(nil, h), 11: nil}
+	otherEpoch := batch(record.Options{LeaderEpoch: 1}, 7, "e=1", "f=1")
+	for want, wrong := range map[string]map[int][]byte{
+		"":                           {},
+		"10: the newest value":       {9: nil},
+		"7: the newest value":        {7: nil}, // only an aborted record follows
+		"2: a record without a key":  {2: nil},
+		"11: a tombstone is missing": {10: nil},
+		"4: a tombstone is missing":  {3: log[3]}, // its value stays
+		"6: a control record":        {6: nil},    // a batch of its transaction stays
+		"13: a control record":       {12: nil},   // it is young
+		"9: a batch is missing":      {8: nil},
+		"8: the record has changed":  {7: plain(7, "e=1", "f=2")},
+		"7: the header":              {7: otherEpoch},
+		"20: the log has no such":    {13: plain(20, "z=1")},
+	} {
+		var written list
+		for i, b := range append(log[:len(log):len(log)], nil) {
+			if x, ok := right[i]; ok {
+				b = x
+			}
+			if x, ok := wrong[i]; ok {
+				b = x
+			}
+			if b != nil {
+				written = append(written, b)
+			}
+		}
+		r := compaction.NewReceipt(compaction.Terms{Keys: 9, ReapBelow: 7, Transactions: log.transactions(),
+			Repeatable: map[kafka.ProducerID]kafka.Offset{3: 9}}, 7, 14)
+		log.each(func(h *record.Header, x *record.Record) { r.Expect(h, x); r.Witness(h, x) })
+		in := log
+		err := r.Compare(&in, &written)
+		switch _, refused := errors.AsType[*compaction.MismatchError](err); {
+		case want != "" && (!refused || !strings.Contains(err.Error(), "offset "+want)):
+			t.Errorf("%q: %v", want, err)
+		case want == "" && (err != nil || r.Keys != 4 || r.Removed != 6 || r.Reaped != 1 || r.ReapedEnd != 5 || r.Waiting.From != 11):
+			t.Errorf("%v, %+v, reaped up to %d, waiting %+v", err, r.Tally, r.ReapedEnd, r.Waiting)
+		}
 	}
 }
 
 // TestLimit names what holds cleaning up.
 func TestLimit(t *testing.T) {
-	m := compaction.Marks{HighWatermark: 9, LastStable: 7, Durable: 9, Active: 8, Young: 9}
+	m := compaction.Marks{HighWatermark: 9, LastStable: 7, Active: 8, Young: 9}
 	if at, why := m.Limit(); at != 7 || why != "a transaction that is open" {
 		t.Errorf("%d: %s", at, why)
+	}
+}
+
+// TestLedger_WaitsAreBounded: when they are merged, no tombstone counts as older than it is.
+func TestLedger_WaitsAreBounded(t *testing.T) {
+	var l compaction.Ledger
+	since := func(at kafka.Offset) kafka.Timestamp { return kafka.Timestamp(1 + at*at) }
+	for at := range kafka.Offset(100) {
+		l = l.After(compaction.Summary{At: since(at)}, at+1, 0, compaction.Wait{From: at, End: at + 1})
+	}
+	next := kafka.Offset(0)
+	for _, w := range l.Waiting {
+		if w.From != next || w.Since < since(w.End-1) {
+			t.Errorf("%+v follows %d", w, next)
+		}
+		next = w.End
+	}
+	if len(l.Waiting) != compaction.WaitsMax || next != 100 {
+		t.Errorf("%d waits up to %d", len(l.Waiting), next)
 	}
 }

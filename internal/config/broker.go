@@ -73,6 +73,7 @@ type Upkeep struct {
 	ScrubBytesPerSecond     int64         // 0: never
 	ScrubInterval           time.Duration // from the beginning of one pass to the next
 	ProducerIDCheckInterval time.Duration
+	Cleaner                 Cleaner
 }
 
 // Groups are the settings of consumer groups and of their internal topic.
@@ -308,6 +309,7 @@ func (b *Broker) fill(v map[string]Value) {
 		ScrubBytesPerSecond:     v["scrub.bytes.per.second"].Int,
 		ScrubInterval:           millis(v["scrub.interval.ms"].Int),
 		ProducerIDCheckInterval: millis(v["producer.id.expiration.check.interval.ms"].Int),
+		Cleaner:                 cleanerOf(v),
 	}
 	b.Groups = Groups{
 		OffsetsPartitions:        int(v["offsets.topic.num.partitions"].Int),

@@ -178,12 +178,6 @@ var changeableInKafka = map[string]bool{
 	"num.network.threads":                            true,
 	"num.io.threads":                                 true,
 	"background.threads":                             true,
-	"log.cleaner.threads":                            true,
-	"log.cleaner.dedupe.buffer.size":                 true,
-	"log.cleaner.io.buffer.size":                     true,
-	"log.cleaner.io.buffer.load.factor":              true,
-	"log.cleaner.io.max.bytes.per.second":            true,
-	"log.cleaner.backoff.ms":                         true,
 	"max.connection.creation.rate":                   true,
 	"max.connections.per.ip.overrides":               true,
 }

@@ -101,9 +101,6 @@ func judge(s Setting) Finding {
 	case Unknown:
 		f.Verdict = VerdictUnknown
 	}
-	if s.Key == "log.cleanup.policy" && strings.Contains(s.Value, "compact") {
-		f.Text = "compaction is not supported yet: topics keep every record, and grow"
-	}
 	return f
 }
 

@@ -103,7 +103,8 @@ func TestResolveTopic_Defaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := config.Topic{
-		Delete: true, SegmentBytes: 1 << 30, SegmentMs: 604_800_000, RetentionMs: 604_800_000, RetentionBytes: -1,
+		Delete: true, MaxCompactionLagMs: 1<<63 - 1, DeleteRetentionMs: 86400000, MinDirtyRatio: 0.5,
+		SegmentBytes: 1 << 30, SegmentMs: 604_800_000, RetentionMs: 604_800_000, RetentionBytes: -1,
 		FileDeleteDelay: time.Minute, IndexIntervalBytes: 4096, SegmentIndexBytes: 10 << 20, MaxMessageBytes: 1_048_588,
 		TimestampBeforeMax: config.Unbounded, TimestampAfterMax: time.Hour, CompressionType: config.CompressionProducer,
 	}
@@ -553,12 +554,16 @@ func TestCheck_ShowsNoSecret(t *testing.T) {
 	}
 }
 
-// TestCheck_SaysThatNothingIsCompacted, as the creation of such a topic does.
-func TestCheck_SaysThatNothingIsCompacted(t *testing.T) {
-	for value, want := range map[string]bool{"compact": true, "compact,delete": true, "delete": false} {
-		list := config.Check(set("log.cleanup.policy=" + value))
-		if len(list) != 1 || strings.Contains(list[0].Text, "compaction is not supported yet") != want {
-			t.Errorf("%s: %+v", value, list)
-		}
+// TestCleaner: whatever numbers earlier versions have accepted and ignored still start a broker.
+func TestCleaner(t *testing.T) {
+	var flags []config.Setting
+	for key, value := range map[string]string{"threads": "-1", "dedupe.buffer.size": "0", "io.buffer.size": "-5",
+		"io.buffer.load.factor": "7", "io.max.bytes.per.second": "0", "backoff.ms": "0"} {
+		flags = append(flags, config.Setting{Key: "log.cleaner." + key, Value: value})
+	}
+	b, _, err := config.Load(config.Sources{Flags: flags})
+	want := config.Cleaner{KeyMemory: 921, ReadBytes: 4096, BytesPerSecond: 1024, Backoff: 10 * time.Millisecond, ReplicaWait: 24 * time.Hour}
+	if err != nil || b.Cleaner != want {
+		t.Errorf("%+v, %v", b.Cleaner, err)
 	}
 }

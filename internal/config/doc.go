@@ -32,6 +32,7 @@
 //	broker_table.go  the settings of a broker
 //	broker_kafka_table.go  what else Kafka lists, without effect here
 //	broker_rules.go  rules of single broker settings; defaults of topic settings
+//	cleaner.go       Cleaner: the settings of compaction
 //	topic.go         Topic, ResolveTopic
 //	broker.go        Broker, dynamic settings
 //	listener.go      listeners and what they advertise

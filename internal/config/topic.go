@@ -72,6 +72,10 @@ type Topic struct {
 
 	Compact, Delete bool // cleanup.policy; at least one is true
 
+	MinCompactionLagMs, MaxCompactionLagMs int64
+	DeleteRetentionMs                      int64
+	MinDirtyRatio                          float64
+
 	SegmentBytes  int64
 	SegmentMs     int64 // milliseconds, at least 1
 	SegmentJitter time.Duration
@@ -210,6 +214,10 @@ func typedTopic(v map[string]Value) Topic {
 		MinISR:             int(v["min.insync.replicas"].Int),
 		Compact:            slices.Contains(v["cleanup.policy"].List, "compact"),
 		Delete:             slices.Contains(v["cleanup.policy"].List, "delete"),
+		MinCompactionLagMs: v["min.compaction.lag.ms"].Int,
+		MaxCompactionLagMs: v["max.compaction.lag.ms"].Int,
+		DeleteRetentionMs:  v["delete.retention.ms"].Int,
+		MinDirtyRatio:      v["min.cleanable.dirty.ratio"].Double,
 		SegmentBytes:       v["segment.bytes"].Int,
 		SegmentMs:          v["segment.ms"].Int,
 		SegmentJitter:      millis(v["segment.jitter.ms"].Int),

@@ -4,7 +4,6 @@ package config
 const (
 	flushedAnyway = "every append is part of the next flush round; nothing is acknowledged before it is durable"
 	notTiered     = "remote storage is not supported yet"
-	noCleaner     = "compaction is not supported yet: a compacted topic keeps everything"
 	maxLong       = "9223372036854775807"
 )
 
@@ -23,7 +22,7 @@ var topicTable = []Key{
 	{Name: "acks.policy", Type: String, Default: "upgrade", Rule: oneOf("upgrade", "warn", "allow", "reject"), Importance: High, Broker: one("acks.policy"),
 		Doc: "What acks=0 and acks=1 mean: upgrade treats acks=1 as acks=all, allow does what Kafka does, warn does the same and logs it, reject refuses both."},
 	{Name: "cleanup.policy", Type: List, Default: "delete", Rule: someOf("delete", "compact"), Importance: Medium, Broker: one("log.cleanup.policy"),
-		Doc: "Whether old segments are deleted by retention, compacted by key, or both. Compaction is not supported yet: compacted topics keep everything."},
+		Doc: "Whether old segments are deleted by retention, compacted by key, or both."},
 	{Name: "compression.gzip.level", Type: Int, Default: "-1", Rule: Rule{Text: "-1 or from 1 to 9", Check: gzipLevel}, Broker: one("compression.gzip.level"),
 		Doc: "The gzip level if compression.type is gzip; -1 means the codec's default."},
 	{Name: "compression.lz4.level", Type: Int, Default: "9", Rule: between(1, 17), Broker: one("compression.lz4.level"),
@@ -32,7 +31,7 @@ var topicTable = []Key{
 		Doc: "How batches are stored: producer keeps them as sent; with any other value the broker recompresses them."},
 	{Name: "compression.zstd.level", Type: Int, Default: "3", Rule: between(-131072, 22), Broker: one("compression.zstd.level"),
 		Doc: "The zstd level if compression.type is zstd."},
-	{Name: "delete.retention.ms", Type: Long, Default: "86400000", Rule: atLeast(0), Importance: Medium, Broker: one("log.cleaner.delete.retention.ms"), Ignored: noCleaner,
+	{Name: "delete.retention.ms", Type: Long, Default: "86400000", Rule: atLeast(0), Importance: Medium, Broker: one("log.cleaner.delete.retention.ms"),
 		Doc: "How long a compacted topic keeps the tombstone of a deleted key."},
 	{Name: "durability", Type: String, Default: "fsync", Rule: oneOf("fsync", "page-cache"), Importance: High, Broker: one("durability"),
 		Doc: "With fsync, a record is acknowledged once it is on stable storage; with page-cache, once the operating system has it, so that a power cut can lose acknowledged records."},
@@ -52,7 +51,7 @@ var topicTable = []Key{
 		Doc: "How many bytes stay local once they are in remote storage; -2 follows retention.bytes."},
 	{Name: "local.retention.ms", Type: Long, Default: "-2", Rule: atLeast(-2), Importance: Medium, Broker: one("log.local.retention.ms"), Ignored: notTiered,
 		Doc: "How long records stay local once they are in remote storage; -2 follows retention.ms."},
-	{Name: "max.compaction.lag.ms", Type: Long, Default: maxLong, Rule: atLeast(1), Importance: Medium, Broker: one("log.cleaner.max.compaction.lag.ms"), Ignored: noCleaner,
+	{Name: "max.compaction.lag.ms", Type: Long, Default: maxLong, Rule: atLeast(1), Importance: Medium, Broker: one("log.cleaner.max.compaction.lag.ms"),
 		Doc: "The longest time before a record is compacted."},
 	{Name: "max.message.bytes", Type: Int, Default: "1048588", Rule: between(0, maxBatch), Importance: Medium, Broker: one("message.max.bytes"),
 		Doc: "The largest record batch that is accepted, in bytes, after compression."},
@@ -68,9 +67,9 @@ var topicTable = []Key{
 		Doc: "Kafka's old limit for a producer's timestamp."},
 	{Name: "message.timestamp.type", Type: String, Default: "CreateTime", Rule: oneOf("CreateTime", "LogAppendTime"), Importance: Medium, Broker: one("log.message.timestamp.type"),
 		Doc: "Whether a record keeps the producer's timestamp or gets the broker's when it is appended."},
-	{Name: "min.cleanable.dirty.ratio", Type: Double, Default: "0.5", Rule: ratio(), Importance: Medium, Broker: one("log.cleaner.min.cleanable.ratio"), Ignored: noCleaner,
+	{Name: "min.cleanable.dirty.ratio", Type: Double, Default: "0.5", Rule: ratio(), Importance: Medium, Broker: one("log.cleaner.min.cleanable.ratio"),
 		Doc: "The uncompacted share of a log at which it is compacted."},
-	{Name: "min.compaction.lag.ms", Type: Long, Default: "0", Rule: atLeast(0), Importance: Medium, Broker: one("log.cleaner.min.compaction.lag.ms"), Ignored: noCleaner,
+	{Name: "min.compaction.lag.ms", Type: Long, Default: "0", Rule: atLeast(0), Importance: Medium, Broker: one("log.cleaner.min.compaction.lag.ms"),
 		Doc: "The shortest time before a record is compacted."},
 	{Name: "min.insync.replicas", Type: Int, Derived: "replication factor / 2 + 1", Rule: atLeast(1), Importance: High, Broker: one("min.insync.replicas"),
 		Doc: "How many in-sync replicas a write needs. If unset, it is derived from the replication factor. A value set on a topic applies as it is; the broker's default is limited to the topic's number of replicas."},

@@ -2,6 +2,7 @@ package coord
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"holdfast/internal/kafka"
@@ -9,7 +10,8 @@ import (
 	"holdfast/internal/record"
 )
 
-// Cleaning keeps the internal topic as large as what it says, about: the records
+// Below meta.LevelCompaction, which has package cleaner do it, this cleaning
+// keeps the internal topic as large as what it says, about: the records
 // of the oldest closed segments that are still the newest of their keys are
 // appended once more at the end, and when that is committed, the log start is
 // raised above those segments, which retention then deletes. No segment is ever
@@ -32,6 +34,8 @@ const (
 	// cleanKeysMax bounds the memory of a pass.
 	cleanKeysMax = 4 << 20
 )
+
+var errCompacted = errors.New("the internal topic is compacted like any other from now on")
 
 // newest is where a key was written last.
 type newest struct {
@@ -73,6 +77,9 @@ func (s *shard) clean(ctx context.Context) error {
 	// good before the old place goes.
 	if err := s.awaitMoved(ctx); err != nil {
 		return err
+	}
+	if s.c.o.Broker.Compacts() {
+		return nil
 	}
 	if _, code := s.part.DeleteRecords(upTo); code != kafka.ErrNone {
 		return fmt.Errorf("raise the log start of %s-%d to %d: %w", s.part.Topic(), s.part.ID().Partition, upTo, code)
@@ -195,6 +202,9 @@ func (s *shard) appendMoved(records []record.Record) (int, error) {
 	defer s.unlock()
 	if s.mu.state != active {
 		return 0, kafka.ErrNotCoordinator
+	}
+	if s.c.o.Broker.Compacts() {
+		return 0, errCompacted
 	}
 	var out []record.Record
 	for _, r := range records {

@@ -21,8 +21,16 @@ func (s *shard) load(ctx context.Context) {
 	// written is below this end, also if it wrote it in the new epoch.
 	o := s.part.Offsets()
 	s.end = o.LogEnd
-	m := group.New(s.settings())
-	records, err := s.replay(ctx, m, o.LogStart)
+	var m *group.Machine
+	var records int
+	var err error
+	// A tombstone that compaction removes meanwhile may be one of a record that was read before.
+	for again := true; again && err == nil; {
+		reapings := s.part.Log().Told().Reapings
+		m = group.New(s.settings())
+		records, err = s.replay(ctx, m, o.LogStart)
+		again = s.part.Log().Told().Reapings != reapings
+	}
 	if ctx.Err() != nil {
 		return
 	}

@@ -29,7 +29,7 @@ func (c *Coordinator) runClean(ctx context.Context) {
 		case <-t.C():
 		}
 		for _, s := range c.Shards() {
-			if s == nil {
+			if s == nil || c.o.Broker.Compacts() { // then the internal topic is compacted like any other
 				continue
 			}
 			if err := s.clean(ctx); err != nil && ctx.Err() == nil {

@@ -53,6 +53,7 @@
 //	logs.go       opening logs
 //	salvage.go    repairing a log that does not open
 //	surrender.go  what logs had to give up, kept aside
+//	renew.go      the old copy of a replica that has missed tombstones
 //	create.go     many new logs together
 //	open_files.go how many logs may be open
 //	remove.go     deleting the logs of deleted topics; what belongs to no topic

@@ -185,7 +185,7 @@ func (d *Dir) moveAway(list []doomed) error {
 	for i := range list {
 		list[i].trash = d.beside(list[i].dir, trashSuffix)
 		if list[i].keep {
-			list[i].trash = d.beside(path.Join(d.o.Dir, fmt.Sprintf("%s-%d", list[i].key.TopicID, list[i].key.Partition)), damagedSuffix)
+			list[i].trash = d.damagedName(list[i].key)
 		}
 		err := fsys.Rename(list[i].dir, list[i].trash)
 		if list[i].keep && errors.Is(err, fs.ErrNotExist) {
@@ -253,6 +253,11 @@ func (d *Dir) DropDamaged(done func(kafka.TopicIDPartition) bool) error {
 		d.o.Log.Info("deleting a damaged log that was set aside", "dir", e.Name)
 	}
 	return nil
+}
+
+// damagedName is a new name for a directory that stays until DropDamaged.
+func (d *Dir) damagedName(key journal.Key) string {
+	return d.beside(path.Join(d.o.Dir, fmt.Sprintf("%s-%d", key.TopicID, key.Partition)), damagedSuffix)
 }
 
 // parseDamaged reads the name of a directory that Remove kept: topic id, partition and a

@@ -53,5 +53,12 @@ func (d *Dir) Full() bool { return d.full.Load() }
 // Wanted is the free space that a full directory takes writes again with.
 func (d *Dir) Wanted() int64 { return d.reserve() + d.reserve()/4 }
 
+// Spare is how many bytes compaction may write now. It gets half of the reserve, which appends cannot
+// use: otherwise a disk full of compacted topics would stay full.
+func (d *Dir) Spare() (int64, error) {
+	free, _, err := d.o.Env.FS.Space(d.o.Dir)
+	return free - d.reserve()/2, err
+}
+
 // Space returns the free bytes and the size of the file system, as seen last.
 func (d *Dir) Space() (free, total int64) { return d.free.Load(), d.total.Load() }

@@ -3,7 +3,9 @@ package datadir
 import (
 	"fmt"
 	"path"
+	"slices"
 
+	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
 	"holdfast/internal/vfs"
@@ -55,7 +57,7 @@ func (d *Dir) giveUp(l *log.Log, to kafka.Offset) error {
 		return err
 	}
 	d.lower(l, l.End()) // a round that was under way may have noted the old one
-	return nil
+	return l.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Ending(l.End()) })
 }
 
 // lower takes the remembered high watermark of an open log back.
@@ -72,8 +74,13 @@ func (d *Dir) lower(l *log.Log, to kafka.Offset) {
 
 // keep copies every batch below end that does not end at or below from into a new file.
 func (d *Dir) keep(l *log.Log, from, end kafka.Offset) (name string, err error) {
-	fsys, all := d.o.Env.FS, path.Join(d.o.Dir, KeptName)
-	dir := path.Join(all, extended(path.Base(l.Dir()), fmt.Sprintf(".%s.%d.%d", l.Key().TopicID, l.LastEpoch(), end)))
+	dir := extended(path.Base(l.Dir()), fmt.Sprintf(".%s.%d.%d", l.Key().TopicID, l.LastEpoch(), end))
+	return d.keepIn(path.Join(d.o.Dir, KeptName, dir), l, from, end)
+}
+
+// keepIn is keep into a directory of the caller's choice.
+func (d *Dir) keepIn(dir string, l *log.Log, from, end kafka.Offset) (name string, err error) {
+	fsys := d.o.Env.FS
 	if err := fsys.RemoveAll(dir); err != nil { // of an attempt that was interrupted
 		return "", err
 	}
@@ -105,7 +112,7 @@ func (d *Dir) keep(l *log.Log, from, end kafka.Offset) (name string, err error) 
 	if err := f.Sync(); err != nil {
 		return "", err
 	}
-	for _, changed := range []string{dir, all, d.o.Dir} {
+	for _, changed := range slices.Compact([]string{dir, path.Dir(dir), d.o.Dir}) {
 		if err := fsys.SyncDir(changed); err != nil {
 			return "", err
 		}

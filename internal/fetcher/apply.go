@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 
+	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
 	"holdfast/internal/partition"
@@ -52,10 +53,11 @@ func (l *leader) apply(a *answer, flushes bool) {
 	p := a.part
 	r := partition.Replicated{Epoch: a.asked.Epoch, From: a.asked.From, Records: p.RecordBatches,
 		HighWatermark: kafka.Offset(p.HighWatermark), LogStart: kafka.Offset(p.LogStartOffset), Code: kafka.ErrorCode(p.ErrorCode), Later: flushes}
+	r.Told = toldIn(p)
 	if p.DivergingEpoch.Epoch >= 0 || p.DivergingEpoch.EndOffset >= 0 {
 		r.Diverging = &partition.EpochEnd{Epoch: kafka.LeaderEpoch(p.DivergingEpoch.Epoch), End: kafka.Offset(p.DivergingEpoch.EndOffset)}
 	}
-	if r.Code == kafka.ErrNone && r.Diverging != nil || r.Code == kafka.ErrOffsetOutOfRange {
+	if r.Code == kafka.ErrNone && r.Diverging != nil || r.Code == kafka.ErrOffsetOutOfRange || a.n.p.MustPrepare(r) {
 		r.Records = nil
 		a.later = &r
 		return
@@ -76,6 +78,12 @@ func (l *leader) apply(a *answer, flushes bool) {
 		r.LogStart, r.Records = trim, nil
 		a.later = &r
 	}
+}
+
+// toldIn is what an answer says about compaction.
+func toldIn(p *wire.FetchResponseTopicPartition) compaction.Told {
+	c := &p.Compaction
+	return compaction.Told{Everywhere: kafka.Offset(c.Everywhere), Used: kafka.Offset(c.Used), Reaped: kafka.Offset(c.Reaped), Reapings: c.Reapings}
 }
 
 // noteSession says where the followers of an answer to the session go from here.
@@ -206,7 +214,7 @@ func (l *leader) runCut(c *cut) error {
 	}
 	before := c.n.p.Log().End()
 	err := c.n.p.Replicate(c.r)
-	if after := c.n.p.Log().End(); err == nil && after < before {
+	if after := c.n.p.Log().End(); err == nil && after < before && c.r.Diverging != nil {
 		l.f.o.Log.Warn("removed records that the leader does not have", "topic", c.n.p.Topic(), "partition", c.n.id.Partition, "leader", l.id,
 			"leader_epoch", c.r.Epoch, "from", after, "to", before)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
 	"holdfast/internal/peer"
 	"holdfast/internal/wire"
@@ -17,7 +18,8 @@ const anyRack = "-"
 // any replica, as consumers do: about maxBytes of them, and one at least. There is none where
 // nothing is committed from there on, as far as the replica knows. An error may be a
 // kafka.ErrorCode.
-func (f *Fetcher) Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, error) {
+func (f *Fetcher) Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) (
+	batches []byte, told compaction.Told, err error) {
 	p := wire.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = int32(id.Partition), int64(at), int32(min(maxBytes, math.MaxInt32))
 	request, response := wire.NewFetchRequest(), wire.NewFetchResponse()
@@ -25,20 +27,20 @@ func (f *Fetcher) Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicI
 	request.Topics = []wire.FetchRequestTopic{{TopicID: id.TopicID, Partitions: []wire.FetchRequestTopicPartition{p}}}
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
-	err := f.o.Control(from).Call(ctx, &peer.Call{Key: wire.KeyFetch, Version: fetchVersion, Request: &request, Response: &response})
+	err = f.o.Control(from).Call(ctx, &peer.Call{Key: wire.KeyFetch, Version: fetchVersion, Request: &request, Response: &response})
 	if err == nil && response.ErrorCode != 0 {
 		err = kafka.ErrorCode(response.ErrorCode)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("copy from broker %d: %w", from, err)
+		return nil, told, fmt.Errorf("copy from broker %d: %w", from, err)
 	}
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode != 0 {
-				return nil, fmt.Errorf("copy from broker %d: %w", from, kafka.ErrorCode(p.ErrorCode))
+				return nil, told, fmt.Errorf("copy from broker %d: %w", from, kafka.ErrorCode(p.ErrorCode))
 			}
-			return p.RecordBatches, nil
+			return p.RecordBatches, toldIn(&p), nil
 		}
 	}
-	return nil, fmt.Errorf("copy from broker %d: %w", from, kafka.ErrUnknownTopicOrPartition)
+	return nil, told, fmt.Errorf("copy from broker %d: %w", from, kafka.ErrUnknownTopicOrPartition)
 }

@@ -424,19 +424,19 @@ func TestCopy(t *testing.T) {
 		id := r.leader.partitions[0].ID()
 		all := content(t, r.leader.partitions[0])
 		size := len(all) / 5
-		b, err := r.fetcher.Copy(context.Background(), leads, id, 2, 1)
+		b, _, err := r.fetcher.Copy(context.Background(), leads, id, 2, 1)
 		if err != nil || !slices.Equal(b, all[2*size:3*size]) {
 			t.Errorf("%d bytes, want the third batch: %v", len(b), err)
 		}
-		b, err = r.fetcher.Copy(context.Background(), leads, id, 1, 1<<20)
+		b, _, err = r.fetcher.Copy(context.Background(), leads, id, 1, 1<<20)
 		if err != nil || !slices.Equal(b, all[size:]) {
 			t.Errorf("%d bytes, want all but the first batch: %v", len(b), err)
 		}
-		if b, err := r.fetcher.Copy(context.Background(), leads, id, 5, 1<<20); err != nil || len(b) > 0 {
+		if b, _, err := r.fetcher.Copy(context.Background(), leads, id, 5, 1<<20); err != nil || len(b) > 0 {
 			t.Errorf("%d bytes at the end: %v", len(b), err)
 		}
 		r.door.refuse[0] = kafka.ErrKafkaStorageError
-		if _, err := r.fetcher.Copy(context.Background(), leads, id, 1, 1<<20); !errors.Is(err, kafka.ErrKafkaStorageError) {
+		if _, _, err := r.fetcher.Copy(context.Background(), leads, id, 1, 1<<20); !errors.Is(err, kafka.ErrKafkaStorageError) {
 			t.Errorf("refused: %v", err)
 		}
 	})

@@ -48,12 +48,13 @@ const (
 	KindState
 	KindLeftover
 	KindManifest
+	KindReceipt
 )
 
 // String is the kind in words.
 func (k FindingKind) String() string {
 	return [...]string{"", "identity", "bounds", "batch", "gap", "index", "time index", "sidecar", "producers", "leader epochs",
-		"checkpoint note", "leftover", "replaced segments"}[k%13]
+		"checkpoint note", "leftover", "replaced segments", "compaction"}[k%14]
 }
 
 // Finding is one thing that Check found.
@@ -90,6 +91,8 @@ type check struct {
 	next   kafka.Offset
 	epochs epochs
 	newest kafka.LeaderEpoch
+
+	receipt receiptCheck
 }
 
 // errUnlisted: nobody knows which segments are the log, so that nothing can be said of them.
@@ -117,6 +120,7 @@ func Check(fsys vfs.FS, dir string, report func(Finding)) error {
 		c.add(KindGap, Fault, "", 0, fmt.Errorf("no segment: %w", ErrMissing))
 	}
 	c.checkEpochs()
+	c.checkReceipt()
 	c.tables()
 	if c.noted && c.note.point > c.next {
 		c.add(KindGap, Fault, nameState, 0, fmt.Errorf("offsets up to %d were synced, the log ends at %d: %w", c.note.point, c.next, ErrMissing))
@@ -171,6 +175,9 @@ func (c *check) small() error {
 		return err
 	}
 	c.checkListed()
+	if err := c.readReceipt(); err != nil {
+		return err
+	}
 	for _, name := range c.inv.leftovers {
 		c.add(KindLeftover, Note, name, 0, errors.New("left over; the next start removes it"))
 	}
@@ -309,6 +316,7 @@ func (s *segmentCheck) run() error {
 		s.known.noteBatch(&h, at, segmentBytesMax)
 		s.epochs, _ = s.epochs.assign(h.LeaderEpoch, h.BaseOffset)
 		s.compare(h, at)
+		s.receipt.note(&h)
 	}
 	if i, ok := s.listed.covering(s.base); ok && s.listed[i].end != sc.next && !s.bounds.cutting {
 		s.add(KindManifest, Fault, s.segmentName.file(suffixLog), 0,

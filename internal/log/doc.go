@@ -95,6 +95,9 @@
 //	reopen.go      the segment that a cut ends in
 //	rewrite.go     Rewrite: smaller segments in the place of closed ones
 //	manifest.go    which segments took the place of others
+//	cleaning.go    what a round of compaction sees and does
+//	ledger.go      how far the log is compacted
+//	check_receipt.go  the receipt of the last round, counted again
 //	relist.go      making that list anew
 //	checkpoint.go  Checkpoint, Close, sealing closed segments
 //	together.go    the checkpoint of many logs under one sync

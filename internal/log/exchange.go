@@ -78,6 +78,15 @@ func (l *Log) bury(s *Segment, due kafka.Timestamp) error {
 	return nil
 }
 
+// atOnce is when the files of replaced segments are due.
+const atOnce kafka.Timestamp = 0
+
+// SweepReplaced removes the files of segments that were replaced.
+func (l *Log) SweepReplaced() error {
+	_, err := l.Sweep(atOnce)
+	return err
+}
+
 // Sweep removes the files of deleted segments whose file.delete.delay is over
 // and returns how many. A scheduler calls it.
 func (l *Log) Sweep(now kafka.Timestamp) (int, error) {

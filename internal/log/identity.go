@@ -22,21 +22,29 @@ const identityMagic = "HFid"
 const identityBodySize = 16 + 4 + 4 + 4
 
 // Identity says whose log a directory holds. Its file is written when the log is made, and
-// once more before its first segment is replaced.
+// again before it first has a manifest or a ledger.
 type Identity struct {
 	Key   journal.Key
 	Topic string
 	// Replaced: there must be a manifest. Programs that know none refuse such a log.
 	Replaced bool
+	// Compacted: there must be a ledger, too.
+	Compacted bool
 }
 
-// replacedVersion is that of the file where Replaced is set.
-const replacedVersion = 2
+// The versions of the file where Replaced is set, and where Compacted is.
+const (
+	replacedVersion  = 2
+	compactedVersion = 3
+)
 
 func (id Identity) encode() []byte {
 	version := uint16(sealVersion)
 	if id.Replaced {
 		version = replacedVersion
+	}
+	if id.Compacted {
+		version = compactedVersion
 	}
 	return sealAs(identityMagic, version, func(dst []byte) []byte {
 		dst = append(dst, id.Key.TopicID[:]...)
@@ -48,7 +56,7 @@ func (id Identity) encode() []byte {
 }
 
 func decodeIdentity(b []byte) (Identity, error) {
-	body, version, err := unsealUpTo(identityMagic, replacedVersion, b)
+	body, version, err := unsealUpTo(identityMagic, compactedVersion, b)
 	if err != nil {
 		return Identity{}, err
 	}
@@ -56,7 +64,7 @@ func decodeIdentity(b []byte) (Identity, error) {
 		return Identity{}, corrupt("", int64(len(b)), ErrTruncated, "%d bytes", len(b))
 	}
 	f := fields{body}
-	id := Identity{Replaced: version == replacedVersion,
+	id := Identity{Replaced: version >= replacedVersion, Compacted: version >= compactedVersion,
 		Key: journal.Key{TopicID: kafka.TopicID(f.id()), Partition: kafka.PartitionIndex(f.u32()), Generation: f.u32()}}
 	if n := f.u32(); uint64(n) != uint64(len(f.b)) {
 		return Identity{}, corrupt("", identityBodySize, ErrTruncated, "name of %d bytes in %d", n, len(f.b))

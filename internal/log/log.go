@@ -111,7 +111,8 @@ type Log struct {
 	key        journal.Key
 	topic      string
 
-	config atomic.Pointer[Config]
+	config   atomic.Pointer[Config]
+	cleaning atomic.Pointer[cleaning] // nil in a log that knows nothing of compaction
 	// turn is held by whoever changes what is on disk besides appending:
 	// Checkpoint, SetStart, Retain, Sweep, TruncateSuffix, TruncatePrefix, Close.
 	// It is a channel because it is held across waits.

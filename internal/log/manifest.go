@@ -181,6 +181,10 @@ func (l *Log) beginManifest() error {
 	}
 	id := l.disk.identity
 	id.Replaced = true
+	return l.storeIdentity(id)
+}
+
+func (l *Log) storeIdentity(id Identity) error {
 	if err := vfs.WriteFile(l.fsys, path.Join(l.dir, nameIdentity), id.encode()); err != nil {
 		return fmt.Errorf("write identity: %w", err)
 	}

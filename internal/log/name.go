@@ -27,6 +27,7 @@ const (
 	nameState     = "holdfast.state"
 	nameGiven     = "holdfast.given-up"
 	nameManifest  = "holdfast.manifest"
+	nameLedger    = "holdfast.ledger"
 	suffixTmp     = ".tmp"
 )
 

@@ -67,7 +67,11 @@ func (l *Log) recover(v *survey) (Report, error) {
 	if err := l.assemble(v, &r); err != nil {
 		return r, err
 	}
-	return r, l.settleDown(v, &r)
+	if err := l.settleDown(v, &r); err != nil {
+		return r, err
+	}
+	err = l.recoverLedger(&r)
+	return r, err
 }
 
 func (l *Log) reportOf(v *survey, c *recoveryCase) Report {

@@ -85,6 +85,9 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 // End or below every segment.
 func (l *Log) restartAt(b bounds, now kafka.Timestamp) error {
 	to := b.start
+	if err := l.dirty(0); err != nil {
+		return err
+	}
 	if err := l.storeBounds(b); err != nil {
 		return err
 	}

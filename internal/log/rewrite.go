@@ -3,9 +3,12 @@ package log
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"slices"
 
+	"holdfast/internal/compaction"
+	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
 	"holdfast/internal/record"
 )
@@ -26,6 +29,7 @@ type Rewrite struct {
 	epoch    kafka.LeaderEpoch // of the last batch
 	mends    bool              // the old ones are damaged, and not read
 	start    kafka.Offset      // of the log, where it mends
+	donor    compaction.Told   // what the replica has told whose records it gets
 
 	made   []*Segment // the last one is being written until it is sealed
 	buffer []byte     // follows what is in its file
@@ -173,6 +177,7 @@ func (r *Rewrite) flush(s *Segment) error {
 	if _, err := s.writer().WriteAt(r.buffer, s.position.size); err != nil {
 		return r.l.broken(fmt.Errorf("write segment %s: %w", s.name, err))
 	}
+	s.writer().StartWriteback(s.position.size, int64(len(r.buffer))) // one large sync would hold up those of the journal
 	s.position.size += int64(len(r.buffer))
 	r.buffer = r.buffer[:0]
 	return nil
@@ -203,16 +208,64 @@ func (r *Rewrite) finish(s *Segment) error {
 	return nil
 }
 
+// From is where the first of the segments begins.
+func (r *Rewrite) From() kafka.Offset { return r.old[0].base }
+
+// Size is how many bytes were added so far.
+func (r *Rewrite) Size() (n int64) {
+	for _, s := range r.made {
+		n += s.size
+	}
+	return n
+}
+
+// EndAt lets the segments from an offset on stay as they are. One of the old ones ends there, and
+// nothing above it was added.
+func (r *Rewrite) EndAt(to kafka.Offset) {
+	n := 1 + slices.IndexFunc(r.old, func(s *Segment) bool { return s.base < to && to <= s.end })
+	invariant.Check(n > 0 && r.next <= to, "a rewrite of log %s that has come to %d ends at %d", r.l.dir, r.next, to)
+	for _, s := range r.old[n:] {
+		s.Release()
+	}
+	r.old, r.to = r.old[:n], to
+}
+
+// Written makes the new files complete and durable, and returns their bytes, read from the files.
+// Nothing may be added afterwards.
+func (r *Rewrite) Written() (io.Reader, error) {
+	if err := r.skipTo(r.to); err != nil {
+		return nil, err
+	}
+	if last := r.made[len(r.made)-1]; !last.sealed {
+		if err := r.finish(last); err != nil {
+			return nil, err
+		}
+	}
+	var files []io.Reader
+	for _, s := range r.made {
+		files = append(files, io.NewSectionReader(s, 0, s.size))
+	}
+	return io.MultiReader(files...), nil
+}
+
 // Replace puts what was added in the place of the old segments, and empty batches in that of
 // the rest. A crash leaves the old ones or the new ones, whole. Readers that have lost their
 // segment go on in the new one. After an error the old ones are in their place, or the log is
 // offline; the Rewrite is over in any case.
 func (r *Rewrite) Replace() error {
+	return r.replace(r.donor.Reaped > 0, func() error {
+		if err := r.l.dirty(r.old[0].base); err != nil {
+			return err
+		}
+		return r.l.storeLedger(r.l.Ledger().Inherit(min(r.donor.Used, r.l.End()), min(r.donor.Reaped, r.to)))
+	})
+}
+
+// replace calls prepare with the turn, when only the exchange is left to do. reaps: tombstones or
+// markers may leave the log with it.
+func (r *Rewrite) replace(reaps bool, prepare func() error) error {
 	defer r.Abandon()
-	if err := r.skipTo(r.to); err != nil {
-		return err
-	}
-	if err := r.finish(r.made[len(r.made)-1]); err != nil {
+	if _, err := r.Written(); err != nil {
 		return err
 	}
 	l := r.l
@@ -227,6 +280,11 @@ func (r *Rewrite) Replace() error {
 	l.mu.Unlock()
 	if at < 0 {
 		return fmt.Errorf("replace [%d, %d) of log %s: %w", r.old[0].base, r.to, l.dir, ErrChanged)
+	}
+	if err := prepare(); errors.Is(err, ErrChanged) {
+		return err
+	} else if err != nil {
+		return l.broken(err)
 	}
 	if err := l.beginManifest(); err != nil {
 		return l.broken(err)
@@ -247,9 +305,13 @@ func (r *Rewrite) Replace() error {
 	gone := l.exchangeLocked(at, at+len(r.old), made...)
 	l.forgetPlacesLocked()
 	l.mu.replaced++
+	if c := l.cleaned(); reaps { // in the same moment: see Told
+		c.reapings++
+		l.cleaning.Store(&c)
+	}
 	l.mu.Unlock()
 	// At once, and durably: what is below a later cut must not look like a part of the log.
-	err := l.buryAll(gone, kafka.Timestamp(l.clock.Now().UnixMilli()))
+	err := l.buryAll(gone, atOnce)
 	if err == nil {
 		err = l.fsys.SyncDir(l.dir)
 	}

@@ -11,7 +11,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Our own files share one frame, big-endian:
 //
 //	0    magic    4 bytes, says which file it is
-//	4    version  uint16, 1; 2 of an identity with a manifest beside it
+//	4    version  uint16, 1; higher in an identity with a manifest or a ledger beside it
 //	6    body
 //	n-4  crc      uint32, CRC32C of everything before it
 const (

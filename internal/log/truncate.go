@@ -73,6 +73,9 @@ func (l *Log) truncateSuffix(segments []*Segment, to kafka.Offset) error {
 	if err != nil {
 		return err
 	}
+	if err := l.dirty(end); err != nil {
+		return l.broken(err)
+	}
 	// From here on a crash ends in the cut: see bounds.
 	if err := l.storeBounds(bounds{start: min(l.disk.bounds.start, end), cut: end, cutting: true}); err != nil {
 		return l.broken(err)

@@ -68,7 +68,7 @@ type FeatureLevel uint16
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelQuotas
+	FeatureLevelMax FeatureLevel = LevelCompaction
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -91,6 +91,10 @@ const LevelReplacement FeatureLevel = 6
 
 // LevelQuotas allows quotas.
 const LevelQuotas FeatureLevel = 7
+
+// LevelCompaction allows topics to be compacted: every replica knows what to do when it has missed
+// a tombstone.
+const LevelCompaction FeatureLevel = 8
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

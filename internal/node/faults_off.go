@@ -3,6 +3,7 @@
 package node
 
 import (
+	"holdfast/internal/cleaner"
 	"holdfast/internal/coord"
 	"holdfast/internal/partition"
 	"holdfast/internal/vfs"
@@ -20,3 +21,5 @@ func (planted) fs(real vfs.FS) vfs.FS { return real }
 func (planted) partition() partition.Faults { return partition.Faults{} }
 
 func (planted) coord() coord.Faults { return coord.Faults{} }
+
+func (planted) cleaner() cleaner.Faults { return cleaner.Faults{} }

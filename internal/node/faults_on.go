@@ -5,6 +5,7 @@ package node
 import (
 	"strings"
 
+	"holdfast/internal/cleaner"
 	"holdfast/internal/coord"
 	"holdfast/internal/partition"
 	"holdfast/internal/vfs"
@@ -20,6 +21,8 @@ import (
 //	commit-before-high-watermark  answer an offset commit that the leader alone has
 //	clean-moves-nothing drop old records of consumer groups without a copy
 //	clean-raises-early  drop them before the copies are committed
+//	forget-reaped       let a replica go on that has missed tombstones
+//	clean-drops-latest  compact as if different keys were one, without a receipt
 type planted struct{ names string }
 
 func plantedFaults(names string) planted { return planted{names} }
@@ -41,7 +44,12 @@ func (p planted) fs(real vfs.FS) vfs.FS {
 }
 
 func (p planted) partition() partition.Faults {
-	return partition.Faults{AckBeforeWrite: p.has("ack-before-write"), AckEarly: p.has("ack-before-high-watermark"), ForgetProducers: p.has("no-producer-table")}
+	return partition.Faults{AckBeforeWrite: p.has("ack-before-write"), AckEarly: p.has("ack-before-high-watermark"), ForgetProducers: p.has("no-producer-table"),
+		ForgetReaped: p.has("forget-reaped")}
+}
+
+func (p planted) cleaner() cleaner.Faults {
+	return cleaner.Faults{Collide: p.has("clean-drops-latest"), NoReceipt: p.has("clean-drops-latest")}
 }
 
 func (p planted) coord() coord.Faults {

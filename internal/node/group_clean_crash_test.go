@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/env"
 	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
 	"holdfast/internal/vfs"
 )
 
@@ -23,7 +24,7 @@ var errGroups = errors.New("groups are not what they were")
 // run returns at how many places it crashed, and what was wrong.
 func (p cleaningPlan) run(t *testing.T) (crashes int, err error) {
 	r := newRig(t, 9, "offsets.topic.num.partitions", "1", "offsets.topic.segment.bytes", "1048576", "offset.metadata.max.bytes", "32000")
-	r.faults = p.faults
+	r.faults, r.level = p.faults, meta.LevelCompaction-1 // the coordinator cleans
 	r.mustStart()
 	defer func() { _ = r.stop() }()
 	want := r.dirtyGroups()

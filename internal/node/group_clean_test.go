@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/log"
+	"holdfast/internal/meta"
 )
 
 // committer commits offsets without being a member, and knows what it was told.
@@ -34,10 +37,11 @@ func (c *committer) commit(ctx context.Context, group string, at int64) error {
 // TestNode_TheInternalTopicIsCleanedAndLosesNothing: old segments go, what they
 // alone said stays, through power cuts at any moment.
 func TestNode_TheInternalTopicIsCleanedAndLosesNothing(t *testing.T) {
-	cleaned := 0
+	cleaned := map[meta.FeatureLevel]bool{}
 	for seed := range uint64(4) {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, seed, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "300")
+			r.cleanBy(seed)
 			r.slowDisk(seed)
 			dice := rand.New(rand.NewPCG(seed, 3))
 			r.mustStart()
@@ -57,19 +61,32 @@ func TestNode_TheInternalTopicIsCleanedAndLosesNothing(t *testing.T) {
 				k.check(r, seed, round)
 			}
 			<-time.After(10 * time.Second)
-			start, err := k.admin.ListStartOffsets(context.Background(), "__consumer_offsets")
-			if err != nil {
-				t.Fatal(err)
-			}
-			if o, _ := start.Lookup("__consumer_offsets", 0); o.Offset > 0 {
-				cleaned++
-			}
+			r.noteCleaned(cleaned)
 			k.check(r, seed, 99)
 			_ = r.stop()
 		})
 	}
-	if cleaned == 0 {
-		t.Error("nothing was ever cleaned")
+	if len(cleaned) != 2 {
+		t.Errorf("cleaned at the feature levels %v only", cleaned)
+	}
+}
+
+// cleanBy has the internal topic cleaned by the coordinator, as below meta.LevelCompaction, or for
+// an odd seed by the cleaner.
+func (r *rig) cleanBy(seed uint64) {
+	r.level = meta.LevelCompaction - 1 + meta.FeatureLevel(seed%2)
+	r.flags = append(r.flags, setting("log.cleaner.backoff.ms", "100"), setting("log.cleaner.delete.retention.ms", "100"))
+}
+
+// noteCleaned notes the feature level if the internal topic was cleaned, in the way of that level only.
+func (r *rig) noteCleaned(levels map[meta.FeatureLevel]bool) {
+	id, err := log.ReadIdentity(r.ground.Disk, dataDir+"/__consumer_offsets-0")
+	moved, compacts := r.startOf("__consumer_offsets") > 0, r.level >= meta.LevelCompaction
+	if err != nil || moved && compacts || id.Compacted && !compacts {
+		r.t.Errorf("level %d: rewritten by the coordinator: %t; compacted: %t; %v", r.level, moved, id.Compacted, err)
+	}
+	if moved || id.Compacted {
+		levels[r.level] = true
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/clock"
 	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
 	"holdfast/internal/vfs"
 )
 
@@ -110,6 +111,7 @@ func TestNode_TheInternalTopicIsCleanedWhateverItsSettings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				r := newRig(t, 1, append(settings, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "300000")...)
+				r.level = meta.LevelCompaction - 1 // the coordinator cleans
 				r.mustStart()
 				defer func() { _ = r.stop() }()
 				c := r.client()
@@ -142,6 +144,7 @@ func TestNode_TheInternalTopicIsCleanedWhateverItsSettings(t *testing.T) {
 func TestNode_LargeGroupsAreMoved(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1, "offsets.topic.segment.bytes", "1100000", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "300000")
+		r.level = meta.LevelCompaction - 1 // the coordinator cleans
 		r.mustStart()
 		defer func() { _ = r.stop() }()
 		c := r.client()
@@ -307,6 +310,7 @@ func TestNode_TheCleanerReadsOnlyWhatIsNew(t *testing.T) {
 			}
 			return 0
 		})
+		r.level = meta.LevelCompaction - 1 // the coordinator cleans
 		r.mustStart()
 		defer func() { _ = r.stop() }()
 		c := r.client()

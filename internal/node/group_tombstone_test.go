@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/clock"
+	"holdfast/internal/meta"
 	"holdfast/internal/vfs"
 )
 
@@ -42,10 +43,11 @@ func churn(r *rig, k *committer, worker int, dice *rand.Rand) {
 // power goes. None that was deleted comes back, and none that commits is lost or
 // goes backwards.
 func TestNode_DeletedGroupsStayDeleted(t *testing.T) {
-	cleaned := 0
+	cleaned := map[meta.FeatureLevel]bool{}
 	for seed := range uint64(4) {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, 200+seed, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "100")
+			r.cleanBy(seed)
 			r.ground.Disk.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
 				if op == vfs.OpWrite && name == dataDir+"/holdfast.journal" {
 					return 15 * time.Millisecond
@@ -86,13 +88,11 @@ func TestNode_DeletedGroupsStayDeleted(t *testing.T) {
 					}
 				}
 			}
-			if start, _ := r.marks(c, "__consumer_offsets"); start > 0 {
-				cleaned++
-			}
+			r.noteCleaned(cleaned)
 			_ = r.stop()
 		})
 	}
-	if cleaned == 0 {
-		t.Error("nothing was ever cleaned")
+	if len(cleaned) != 2 {
+		t.Errorf("cleaned at the feature levels %v only", cleaned)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/auth"
 	"holdfast/internal/broker"
 	"holdfast/internal/certs"
+	"holdfast/internal/cleaner"
 	"holdfast/internal/clock"
 	"holdfast/internal/config"
 	"holdfast/internal/coord"
@@ -66,6 +67,7 @@ type Node struct {
 	fetcher    *fetcher.Fetcher
 	quorum     *quorum.Quorum
 	broker     *broker.Broker
+	cleaner    *cleaner.Cleaner
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
 	api        *api.API

@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/clock"
 	"holdfast/internal/config"
 	"holdfast/internal/env"
+	"holdfast/internal/meta"
 	"holdfast/internal/node"
 	"holdfast/internal/vfs"
 )
@@ -40,6 +41,8 @@ type rig struct {
 	node   *node.Node
 	flags  []config.Setting
 	faults string // planted ones, in a build with the tag "faults"
+	// level is the newest feature level that its version knows; 0: all.
+	level meta.FeatureLevel
 }
 
 // newRig makes a ground whose disk takes its time, so that crashes find
@@ -85,7 +88,8 @@ func (r *rig) start() error {
 	if err != nil {
 		return err
 	}
-	r.node, err = node.Start(context.Background(), node.Options{Env: r.ground.Env, Config: c, DataDir: dataDir, Version: "test", Log: quietLog(), Faults: r.faults})
+	r.node, err = node.Start(context.Background(), node.Options{Env: r.ground.Env, Config: c, DataDir: dataDir, Version: "test", Log: quietLog(), Faults: r.faults,
+		Level: r.level})
 	return err
 }
 

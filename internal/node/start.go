@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/api"
 	"holdfast/internal/broker"
+	"holdfast/internal/cleaner"
 	"holdfast/internal/config"
 	"holdfast/internal/controller"
 	"holdfast/internal/coord"
@@ -78,6 +79,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	n.dir.Settle()
 	n.coord.Start()
 	n.group.Go(func() { n.broker.Run(background) })
+	n.group.Go(func() { n.cleaner.Run(background) })
 	return n.openDoors(ctx, background, epoch)
 }
 
@@ -203,8 +205,10 @@ func (n *Node) build(background context.Context) {
 	n.fetcher = fetcher.New(fetcher.Options{Self: id.NodeID, Epoch: n.brokerEpoch, Clock: n.o.Env.Clock, Log: n.o.Log, Flusher: n.dir,
 		Data:    func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, dataPurpose) },
 		Control: func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
+	n.cleaner = cleaner.New(cleaner.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
+		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() }})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
-		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled,
+		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
 			return n.life.ReplicaLogs(ctx, id)
 		}})
@@ -228,6 +232,7 @@ func (n *Node) build(background context.Context) {
 
 func (n *Node) reconciled() {
 	n.coord.Reconciled()
+	n.cleaner.Reconciled()
 	n.life.Reconciled()
 }
 

@@ -26,6 +26,9 @@ type Faults struct {
 	// ReportUnsynced reports as durable whatever a follower has, ReportUnmatched what it has
 	// not matched with the leader of this epoch.
 	ReportUnsynced, ReportUnmatched bool
+	// ForgetReaped lets a follower go on that has missed tombstones. InheritNothing has it forget
+	// that its leader had removed some.
+	ForgetReaped, InheritNothing bool
 }
 
 // bendProgressLocked has planted faults edit what a follower reports.

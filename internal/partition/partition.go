@@ -35,6 +35,9 @@ type Storage interface {
 	// returns what cuts it off: Cut, also below the high watermark. The copy takes long.
 	// Where the log has changed meanwhile, nothing may be cut.
 	Surrender(l *log.Log, to kafka.Offset) (cut func() error, err error)
+	// Renew is Surrender of everything, for a replica that has missed tombstones. With keep, the
+	// records are kept until the replica is in sync again.
+	Renew(l *log.Log, keep bool) (cut func() error, err error)
 	// Restart empties the log and lets it begin at start, which is above its end.
 	// It waits for the disk, as Cut does.
 	Restart(l *log.Log, start kafka.Offset) error
@@ -124,7 +127,8 @@ type Partition struct {
 		starts map[kafka.BrokerID]kafka.Offset
 		// following is the state of a follower.
 		following following
-		lastCut   Cut // since the partition was opened
+		lastCut   Cut      // since the partition was opened
+		reaping   *reaping // nil where compaction has never mattered
 		// high is the largest high watermark that this replica knew when its role
 		// began (see highLocked). Nothing below it is ever cut.
 		high  kafka.Offset

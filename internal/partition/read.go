@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/compaction"
 	"holdfast/internal/isr"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
@@ -54,6 +55,9 @@ type ReadResult struct {
 	// records that found no room or are held back by a throttle, some that are not committed
 	// yet, or a proposal that the reader's next fetch brings about.
 	More bool
+	// Told is for followers, and for who mends.
+	Told     compaction.Told
+	complete bool // the follower is in sync
 }
 
 // EpochEnd names the end of the largest epoch at or below a requested one.
@@ -88,7 +92,12 @@ func (p *Partition) snapshot() Offsets {
 // watermark or the last stable offset.
 func (p *Partition) Read(r ReadRequest) ReadResult {
 	p.flow.reads.Add(1)
-	result := p.read(r)
+	var result ReadResult
+	if r.Replica != kafka.NoBroker || r.Mends {
+		result = p.readTold(r)
+	} else {
+		result = p.read(r)
+	}
 	if result.Code != kafka.ErrNone {
 		p.flow.unread.Add(1)
 	}
@@ -170,7 +179,7 @@ func (p *Partition) readTo(bound kafka.Offset, r ReadRequest, result ReadResult)
 	rng, err := read(r.From, bound, r.MaxBytes, r.MinOne)
 	if err == nil && r.Replica == kafka.NoBroker {
 		if !r.Mends {
-			rng = p.log.PassEmpty(rng, bound, r.MaxBytes, r.MinOne)
+			rng = p.log.PassEmpty(rng, r.From, bound, r.MaxBytes, r.MinOne)
 		}
 		p.flow.out.Add(rng.Length)
 	}
@@ -238,6 +247,9 @@ func (p *Partition) matchLocked(r ReadRequest, now time.Time, a *after) ReadResu
 		}
 	}
 	result.Offsets = p.offsetsLocked()
+	if result.Code == kafka.ErrNone {
+		result.Told.Everywhere, result.complete = p.everywhereLocked(), p.isCompleteLocked(r)
+	}
 	result.More = p.mu.role == leads && p.mu.lead.Defers(now) || min(r.From, result.Offsets.HighWatermark) < result.Offsets.LogEnd
 	return result
 }

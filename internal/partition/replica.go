@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"holdfast/internal/compaction"
 	"holdfast/internal/isr"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
@@ -85,6 +86,7 @@ type Replicated struct {
 	// OFFSET_OUT_OF_RANGE.
 	HighWatermark, LogStart kafka.Offset
 	Code                    kafka.ErrorCode
+	Told                    compaction.Told
 	// Later says that the caller has the flush round begun that makes the records durable.
 	Later bool
 }
@@ -94,20 +96,17 @@ type Replicated struct {
 // the disk.
 func (r Replicated) Holder() []byte {
 	h, err := record.ParseHeader(r.Records)
-	if err != nil || r.Code != kafka.ErrNone || r.Diverging != nil || h.BaseOffset >= r.From || h.End() <= r.From || r.isFiller(h) {
+	if err != nil || r.Code != kafka.ErrNone || r.Diverging != nil || h.BaseOffset >= r.From || h.End() <= r.From || h.IsFiller() {
 		return nil
 	}
 	return r.Records[:min(len(r.Records), h.Size())]
 }
 
-// isFiller reports whether a batch only takes offsets: the leader has removed records there.
-func (r Replicated) isFiller(h record.Header) bool { return h.IsEmpty() && !h.HasProducer() }
-
 // clip has the records begin at From where they begin with a filler that holds it: this log
 // ends in the middle of what the leader has cleaned, and has those records still.
 func (r Replicated) clip() error {
 	h, err := record.ParseHeader(r.Records)
-	if err != nil || !r.isFiller(h) || h.BaseOffset >= r.From || h.End() <= r.From {
+	if err != nil || !h.IsFiller() || h.BaseOffset >= r.From || h.End() <= r.From {
 		return nil // examine tells what is wrong
 	}
 	if err := record.Verify(r.Records[:min(len(r.Records), h.Size())]); err != nil {
@@ -174,6 +173,11 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 			return err
 		}
 		r.From = p.log.End()
+	}
+	if anew, err := p.prepare(r); err != nil {
+		return err
+	} else if anew {
+		return p.beginAnew()
 	}
 	if err := r.clip(); err != nil {
 		return p.unfit(r.From, err)
@@ -243,6 +247,7 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 		return p.mu.failed
 	}
 	before := p.highLocked()
+	p.hearLocked(r.Told)
 	err := p.appendReceivedLocked(r)
 	a.starved = errors.Is(err, log.ErrNoSpace)
 	first := p.mu.following.rules.Matched(p.log.End(), r.HighWatermark)
@@ -302,7 +307,7 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 // goes on from there, and may find another divergence.
 func (p *Partition) cutDiverging(leader EpochEnd) error {
 	p.mu.Lock()
-	end, rules, epoch := p.log.End(), &p.mu.following.rules, p.mu.epoch
+	end, rules := p.log.End(), &p.mu.following.rules
 	if _, matched := rules.Progress(end); matched {
 		// The leader of an epoch only adds to its log: what has matched goes on
 		// matching. This is a late answer, to a question about a log that was cut
@@ -315,9 +320,6 @@ func (p *Partition) cutDiverging(leader EpochEnd) error {
 		p.failLocked(err)
 	}
 	surrender := rules.Surrenders(history{p.log})
-	if surrender && p.keeping == nil {
-		p.keeping = make(chan struct{}, 1)
-	}
 	p.mu.following.cutting = err == nil
 	p.mu.Unlock()
 	defer p.coverLate()
@@ -325,33 +327,59 @@ func (p *Partition) cutDiverging(leader EpochEnd) error {
 	case err != nil:
 		return fmt.Errorf("%s-%d: %w", p.topic, p.id.Partition, err)
 	case surrender:
-		// The turn is given back for the copy: the metadata of all partitions would wait
-		// for what can take minutes. No other copy begins before this one has its cut.
-		p.endTurn()
-		p.keeping <- struct{}{}
-		defer func() { <-p.keeping }()
-		cut, kept := p.storage.Surrender(p.log, to)
-		p.takeTurn()
-		p.mu.Lock()
-		goOn := kept == nil && p.mu.role == follows && p.mu.epoch == epoch && p.log.End() == end
-		if p.mu.epoch == epoch {
-			p.mu.following.cutting = goOn
-		}
-		p.mu.Unlock()
-		if !goOn {
-			return kept
-		}
-		err = cut()
-	default:
-		err = p.storage.Cut(p.log, to)
+		return p.giveUp(func() (func() error, error) { return p.storage.Surrender(p.log, cutPoint(p.log, to)) })
 	}
+	return p.endCut(end, false, p.storage.Cut(p.log, to))
+}
+
+// giveUp cuts off records that may be committed. keep copies them, and returns what cuts. The caller
+// has the turn.
+func (p *Partition) giveUp(keep func() (cut func() error, err error)) error {
+	p.mu.Lock()
+	end, epoch := p.log.End(), p.mu.epoch
+	p.mu.following.cutting = true
+	if p.keeping == nil {
+		p.keeping = make(chan struct{}, 1)
+	}
+	p.mu.Unlock()
+	defer p.coverLate()
+	// The turn is given back for the copy: the metadata of all partitions would wait
+	// for what can take minutes. No other copy begins before this one has its cut.
+	p.endTurn()
+	p.keeping <- struct{}{}
+	defer func() { <-p.keeping }()
+	cut, kept := keep()
+	p.takeTurn()
+	p.mu.Lock()
+	goOn := kept == nil && p.mu.role == follows && p.mu.epoch == epoch && p.log.End() == end
+	if p.mu.epoch == epoch {
+		p.mu.following.cutting = goOn
+	}
+	p.mu.Unlock()
+	if !goOn {
+		p.tellUnreadable(rotOf(kept))
+		return kept
+	}
+	return p.endCut(end, true, cut())
+}
+
+// rotOf is the damage behind an error, nil where it has another reason.
+func rotOf(err error) error {
+	if _, rot := errors.AsType[*log.CorruptionError](err); rot {
+		return err
+	}
+	return nil
+}
+
+// endCut notes what a cut has left of a log that ended at end. err is the cut's, and is returned.
+func (p *Partition) endCut(end kafka.Offset, surrender bool, err error) error {
 	p.tellUnreadable(err) // rot may hide where to cut
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.following.cutting = false
 	now := p.log.End()
 	if surrender && now < end {
-		rules.Surrendered(now)
+		p.mu.following.rules.Surrendered(now)
 		p.mu.high, p.mu.noted = min(p.mu.high, now), min(p.mu.noted, now)
 	}
 	p.mu.durable = min(p.mu.durable, now)

@@ -136,6 +136,13 @@ func (g *gate) Surrender(l *log.Log, to kafka.Offset) (cut func() error, err err
 	return g.Dir.Surrender(l, to)
 }
 
+func (g *gate) Renew(l *log.Log, keep bool) (cut func() error, err error) {
+	if err := g.flush(); err != nil {
+		return nil, err
+	}
+	return g.Dir.Renew(l, keep)
+}
+
 func (g *gate) Restart(l *log.Log, start kafka.Offset) error {
 	return errors.Join(g.flush(), g.Dir.Restart(l, start))
 }

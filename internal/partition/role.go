@@ -111,6 +111,7 @@ func (p *Partition) Lead(t Leadership) {
 	}
 	var a after
 	p.takeTurn()
+	p.ownLedger()
 	p.mu.Lock()
 	if p.mu.role == leads && t.Epoch == p.mu.epoch {
 		p.changeLocked(t, &a)

@@ -33,6 +33,7 @@ const (
 // face is what the answer to a fetch depends on, and what subscribers were told of last.
 type face struct {
 	start, high, end kafka.Offset
+	everywhere       kafka.Offset
 	role             role
 	epoch            kafka.LeaderEpoch
 	failed           bool
@@ -57,7 +58,7 @@ func (p *Partition) Unsubscribe(s Subscriber) {
 }
 
 func (p *Partition) faceLocked() face {
-	return face{start: p.log.Start(), high: p.highLocked(), end: p.log.End(),
+	return face{start: p.log.Start(), high: p.highLocked(), end: p.log.End(), everywhere: p.everywhereLocked(),
 		role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil}
 }
 

@@ -373,3 +373,15 @@ func (t *Table) FirstOpenTxn() (first kafka.Offset, ok bool) {
 	}
 	return first, ok
 }
+
+// Repeatable is, of each producer, the last offset of the oldest batch that the table remembers; 0
+// for one of which it remembers only a marker. Compaction keeps the headers from there on.
+func (t *Table) Repeatable() map[kafka.ProducerID]kafka.Offset {
+	all := make(map[kafka.ProducerID]kafka.Offset, len(t.entries))
+	for id, e := range t.entries {
+		if all[id] = 0; e.count > 0 {
+			all[id] = e.batches[0].lastOffset
+		}
+	}
+	return all
+}

@@ -37,3 +37,6 @@ func appendEmpty(dst []byte, h Header) []byte {
 
 // IsEmpty reports whether a cleaner has left the batch without records.
 func (h Header) IsEmpty() bool { return h.Count == 0 }
+
+// IsFiller reports whether the batch only takes offsets: nothing else is left of what was there.
+func (h Header) IsFiller() bool { return h.IsEmpty() && !h.HasProducer() }

@@ -60,26 +60,37 @@ func Iterate(b []byte, limit int, fn func(Record) error) error {
 }
 
 // readRecord reads the record at p and returns the position after it.
-func readRecord(b []byte, p int, h Header) (Record, int, error) {
-	size, p := varint(b, p)
-	if p < 0 || size < 1 || int(size) > len(b)-p {
+func readRecord(b []byte, p int, h Header) (r Record, end int, err error) {
+	if p, end = readFields(b, p, &h, &r); end >= 0 {
+		r.Headers, p = takeHeaders(b[:end], p)
+	}
+	if end < 0 || p != end {
 		return Record{}, 0, ErrRecords
 	}
-	end := p + int(size)
+	return r, end, nil
+}
+
+// readFields reads the record at p up to its headers. It returns where those begin and where the
+// record ends, badPos for one that is malformed.
+func readFields(b []byte, p int, h *Header, r *Record) (headers, end int) {
+	size, p := varint(b, p)
+	if p < 0 || size < 1 || int(size) > len(b)-p {
+		return badPos, badPos
+	}
+	end = p + int(size)
 	b = b[:end]
 	delta, p := varlong(b, p+1)
 	offset, p := varint(b, p)
-	r := Record{Offset: h.BaseOffset.Add(int64(offset)), Timestamp: h.BaseTimestamp + kafka.Timestamp(delta)}
+	r.Offset, r.Timestamp = h.BaseOffset.Add(int64(offset)), h.BaseTimestamp+kafka.Timestamp(delta)
 	if h.Attributes.LogAppendTime() {
 		r.Timestamp = h.MaxTimestamp
 	}
 	r.Key, p = take(b, p)
 	r.Value, p = take(b, p)
-	r.Headers, p = takeHeaders(b, p)
-	if p != end || offset < 0 || offset > h.LastOffsetDelta {
-		return Record{}, 0, ErrRecords
+	if p < 0 || offset < 0 || offset > h.LastOffsetDelta {
+		return badPos, badPos
 	}
-	return r, end, nil
+	return p, end
 }
 
 // take reads bytes with a length before them. Their capacity ends with them, so

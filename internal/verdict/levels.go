@@ -17,9 +17,11 @@ func Brings(level int) []string {
 	case 5:
 		return []string{"users, access rules and security.mode"}
 	case 6:
-		return []string{"closed segments of a log can be replaced, which a later version needs to compact topics"}
+		return []string{"closed segments of a log can be replaced"}
 	case 7:
 		return []string{"quotas"}
+	case 8:
+		return []string{"topics with cleanup.policy=compact are compacted: they lose all but the newest record of each key"}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"reflect"
 	"testing"
@@ -51,32 +52,36 @@ var renamed = map[string]string{
 	"StreamsGroupHeartbeatResponse.AcceptableRecoveryLag": "AcceptableRecoveryLagLegacy",
 }
 
-// ownMembers maps members that only brokers of ours know to their defaults. The other
-// codec keeps them as they came.
-var ownMembers = map[string]int64{
-	"FetchRequestTopicPartition.DurableEnd":    -1,
-	"FetchResponseTopicPartition.ProgressCode": 0,
+// ownMember is one that only brokers of ours know: its tag, and its default where it is a number. The
+// other codec keeps it as it came.
+type ownMember struct {
+	tag    uint32
+	absent int64
 }
 
-// privateTag is the tag of such a member: a structure has one at most.
-const privateTag = 100
+var ownMembers = map[string]ownMember{
+	"FetchRequestTopicPartition.DurableEnd":    {100, -1},
+	"FetchResponseTopicPartition.ProgressCode": {100, 0},
+	"FetchResponseTopicPartition.Compaction":   {101, 0},
+}
 
 // setPrivate reads such a member from the tags that the other codec did not know.
-func setPrivate(dst, src reflect.Value, absent int64) {
-	dst.SetInt(absent)
+func setPrivate(dst, src reflect.Value, own ownMember) {
+	if dst.SetZero(); dst.CanInt() {
+		dst.SetInt(own.absent)
+	}
 	tags := src.FieldByName("UnknownTags").Interface().(kmsg.Tags)
 	tags.Each(func(tag uint32, value []byte) {
-		if tag != privateTag {
-			return
+		switch {
+		case tag != own.tag:
+		case dst.Kind() == reflect.String:
+			_, n := binary.Uvarint(value)
+			dst.SetString(string(value[n:]))
+		default:
+			if _, err := binary.Decode(value, binary.BigEndian, dst.Addr().Interface()); err != nil {
+				panic(err)
+			}
 		}
-		v := int64(0)
-		for _, b := range value {
-			v = v<<8 | int64(b)
-		}
-		if len(value) == 2 {
-			v = int64(int16(v))
-		}
-		dst.SetInt(v)
 	})
 }
 
@@ -90,8 +95,8 @@ func translate(dst, src reflect.Value) {
 		}
 		for i := range dst.NumField() {
 			name := dst.Type().Field(i).Name
-			if absent, ok := ownMembers[dst.Type().Name()+"."+name]; ok {
-				setPrivate(dst.Field(i), src, absent)
+			if own, ok := ownMembers[dst.Type().Name()+"."+name]; ok {
+				setPrivate(dst.Field(i), src, own)
 				continue
 			}
 			if other, ok := renamed[dst.Type().Name()+"."+name]; ok {

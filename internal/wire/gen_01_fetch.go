@@ -602,6 +602,7 @@ type FetchResponseTopicPartition struct {
 	LogStartOffset       int64                                           // since version 5, default -1
 	DivergingEpoch       FetchResponseTopicPartitionDivergingEpoch       // tag 0
 	SnapshotID           FetchResponseTopicPartitionSnapshotID           // tag 2
+	Compaction           FetchResponseTopicPartitionCompaction           // tag 101
 	AbortedTransactions  []FetchResponseTopicPartitionAbortedTransaction // since version 4, nil is null
 	RecordBatches        []byte                                          // nil is null
 	Partition            int32
@@ -666,6 +667,9 @@ func (v *FetchResponseTopicPartition) decode(r *bin.Reader, version int16, flex 
 		case 100:
 			v.ProgressCode = r.Int16()
 			r.CloseTag(rest)
+		case 101:
+			v.Compaction.decode(r, version, flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -712,6 +716,10 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 	if hasProgressCode {
 		n++
 	}
+	hasCompaction := v.Compaction != NewFetchResponseTopicPartitionCompaction()
+	if hasCompaction {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasDivergingEpoch {
 		dst = append(dst, 0)
@@ -735,6 +743,12 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 		dst = append(dst, 100)
 		mark := len(dst)
 		dst = bin.AppendInt16(dst, v.ProgressCode)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasCompaction {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = v.Compaction.append(dst, version, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
@@ -839,6 +853,46 @@ func (v *FetchResponseTopicPartitionSnapshotID) decode(r *bin.Reader, version in
 func (v *FetchResponseTopicPartitionSnapshotID) append(dst []byte, version int16, flex bool) []byte {
 	dst = bin.AppendInt64(dst, v.EndOffset)
 	dst = bin.AppendInt32(dst, v.Epoch)
+	if flex {
+		dst = append(dst, 0)
+	}
+	return dst
+}
+
+// FetchResponseTopicPartitionCompaction is the type of FetchResponseTopicPartition.Compaction.
+type FetchResponseTopicPartitionCompaction struct {
+	Everywhere int64
+	Used       int64
+	Reaped     int64
+	Reapings   int32
+}
+
+// NewFetchResponseTopicPartitionCompaction returns the defaults.
+func NewFetchResponseTopicPartitionCompaction() (v FetchResponseTopicPartitionCompaction) {
+	v.Default()
+	return v
+}
+
+// Default sets every field to its default.
+func (v *FetchResponseTopicPartitionCompaction) Default() {
+	*v = FetchResponseTopicPartitionCompaction{}
+}
+
+func (v *FetchResponseTopicPartitionCompaction) decode(r *bin.Reader, version int16, flex bool) {
+	v.Everywhere = r.Int64()
+	v.Used = r.Int64()
+	v.Reaped = r.Int64()
+	v.Reapings = r.Int32()
+	if flex {
+		r.SkipTags()
+	}
+}
+
+func (v *FetchResponseTopicPartitionCompaction) append(dst []byte, version int16, flex bool) []byte {
+	dst = bin.AppendInt64(dst, v.Everywhere)
+	dst = bin.AppendInt64(dst, v.Used)
+	dst = bin.AppendInt64(dst, v.Reaped)
+	dst = bin.AppendInt32(dst, v.Reapings)
 	if flex {
 		dst = append(dst, 0)
 	}

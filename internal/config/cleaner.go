@@ -1,0 +1,36 @@
+package config
+
+import "time"
+
+// Cleaner are the settings of compaction on a broker. Every number is accepted, and counts as the
+// nearest one that works.
+type Cleaner struct {
+	Threads        int   // 0: compaction is paused
+	KeyMemory      int64 // bytes for each thread, with the load factor taken into account
+	ReadBytes      int
+	BytesPerSecond float64
+	Backoff        time.Duration
+	ReplicaWait    time.Duration
+}
+
+func cleanerOf(v map[string]Value) Cleaner {
+	threads := min(max(v["log.cleaner.threads"].Int, 0), 64)
+	memory := min(max(v["log.cleaner.dedupe.buffer.size"].Int/max(threads, 1), 1<<10), 1<<40)
+	c := Cleaner{KeyMemory: int64(float64(memory) * nearest(v["log.cleaner.io.buffer.load.factor"].Double, 0.1, 0.9)),
+		ReadBytes:      int(min(max(v["log.cleaner.io.buffer.size"].Int, 4<<10), 16<<20)),
+		BytesPerSecond: nearest(v["log.cleaner.io.max.bytes.per.second"].Double, 1<<10, 1<<50),
+		Backoff:        max(millis(v["log.cleaner.backoff.ms"].Int), 10*time.Millisecond),
+		ReplicaWait:    millis(v["log.cleaner.replica.wait.ms"].Int)}
+	if v["log.cleaner.enable"].Bool {
+		c.Threads = int(threads)
+	}
+	return c
+}
+
+// nearest is the number closest to x in [low, high]; high for what is not a number.
+func nearest(x, low, high float64) float64 {
+	if x <= high {
+		return max(x, low)
+	}
+	return high
+}

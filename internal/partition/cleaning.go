@@ -1,0 +1,220 @@
+package partition
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"holdfast/internal/compaction"
+	"holdfast/internal/isr"
+	"holdfast/internal/kafka"
+	"holdfast/internal/log"
+)
+
+// reaping is what a replica knows of tombstones beyond its own log. Most partitions have none.
+type reaping struct {
+	// everywhere is compaction.Told's: counted here by a leader, and heard by a follower.
+	everywhere kafka.Offset
+	epoch      kafka.LeaderEpoch // in which it was counted
+	behind     map[kafka.BrokerID]laggard
+	// began is where a follower's copy came from.
+	began compaction.Source
+	// renewed: the old copy is set aside, and the new one has not been in sync yet.
+	renewed bool
+}
+
+// laggard is how far a replica is that is not in sync, and since when.
+type laggard struct {
+	end   kafka.Offset
+	since time.Time
+}
+
+func (p *Partition) reapingLocked() *reaping {
+	if p.mu.reaping == nil {
+		p.mu.reaping = &reaping{epoch: kafka.NoLeaderEpoch}
+	}
+	return p.mu.reaping
+}
+
+func (p *Partition) everywhereLocked() kafka.Offset {
+	if p.mu.reaping == nil {
+		return 0
+	}
+	return p.mu.reaping.everywhere
+}
+
+// Reasons for which a replica is not cleaned now.
+var (
+	ErrNoRole      = errors.New("the partition has no leader")
+	ErrSurrendered = errors.New("the replica has not followed the forced recovery of its partition yet")
+)
+
+// Cleanable is what the cleaner has to know of a replica besides its log.
+type Cleanable struct {
+	HighWatermark, LastStable, Everywhere kafka.Offset
+	// Behind is the replica that has least, where a leader waits for one; otherwise NoBroker.
+	Behind kafka.BrokerID
+}
+
+// Cleanable returns that, or why the log must be left alone. A leader counts what every replica
+// has, and tells its followers. It leaves out those that have copied nothing for as long as patience.
+func (p *Partition) Cleanable(patience time.Duration) (Cleanable, error) {
+	var a after
+	p.mu.Lock()
+	defer p.release(&a)
+	o := p.offsetsLocked()
+	c := Cleanable{HighWatermark: o.HighWatermark, LastStable: o.LastStable, Behind: kafka.NoBroker}
+	switch f := &p.mu.following; {
+	case p.errLocked() != nil:
+		return c, p.errLocked()
+	case p.mu.role == idle:
+		return c, ErrNoRole
+	case p.mu.role == leads:
+		c.Behind = p.countLocked(o.HighWatermark, patience)
+	case f.rules.Surrenders(history{p.log}):
+		if _, matched := f.rules.Progress(0); !matched {
+			return c, ErrSurrendered
+		}
+	}
+	c.Everywhere = min(p.everywhereLocked(), o.HighWatermark)
+	return c, nil
+}
+
+// countLocked finds out what every replica has, and returns the one that has least.
+func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka.BrokerID {
+	r, now, slowest := p.reapingLocked(), p.clock.Now(), kafka.NoBroker
+	before := r.behind
+	if r.epoch != p.mu.epoch {
+		before = nil
+	}
+	r.everywhere, r.epoch, r.behind = high, p.mu.epoch, nil
+	for _, x := range p.mu.lead.Describe() {
+		if x.InSync { // it has all that is committed
+			continue
+		}
+		end := x.DurableEnd
+		if p.IsPageCached() {
+			end = x.FetchEnd
+		}
+		l, known := before[x.ID]
+		if !known || l.end != end {
+			l = laggard{end, now}
+		}
+		if r.behind == nil {
+			r.behind = make(map[kafka.BrokerID]laggard)
+		}
+		if r.behind[x.ID] = l; end < r.everywhere && now.Sub(l.since) < patience {
+			r.everywhere, slowest = max(end, 0), x.ID
+		}
+	}
+	return slowest
+}
+
+// Unreadable tells that somebody else could not read stored records.
+func (p *Partition) Unreadable(err error) { p.tellUnreadable(err) }
+
+// readTold is a read of another replica, with what that has to know about compaction.
+func (p *Partition) readTold(r ReadRequest) ReadResult {
+	for {
+		told := p.log.Told()
+		result := p.read(r)
+		if told != p.log.Told() { // once or twice in a round
+			if result.Range.Source != nil {
+				result.Range.Source.Release()
+			}
+			continue
+		}
+		if result.Code == kafka.ErrNone && !result.complete && told.Used > 0 {
+			result.Told.Used, result.Told.Reaped, result.Told.Reapings = told.Used, told.Reaped, told.Reapings
+		}
+		return result
+	}
+}
+
+// isCompleteLocked reports whether a follower is known to have all that is committed. It has seen
+// every tombstone that was removed, and must never be made to begin anew.
+func (p *Partition) isCompleteLocked(r ReadRequest) bool {
+	return slices.Contains(p.mu.term.ISR, r.Replica) &&
+		slices.Contains(p.mu.term.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch})
+}
+
+// ownLedger comes before a replica leads. After a forced recovery its copy may end below what it has
+// inherited; the records that follow are new. The caller has the turn.
+func (p *Partition) ownLedger() {
+	if end := p.log.End(); p.log.Told().Used > end {
+		// If the disk is full, replicas that come back begin anew without need.
+		_ = p.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Ending(end) })
+	}
+}
+
+func (p *Partition) copyLocked() compaction.Copy {
+	return compaction.Copy{Start: p.log.Start(), End: p.log.End(), Began: p.reapingLocked().began}
+}
+
+// MustPrepare reports whether Replicate has to wait for the disk before it takes these records,
+// because the leader has compacted them.
+func (p *Partition) MustPrepare(r Replicated) bool {
+	if r.Code != kafka.ErrNone || r.From >= r.Told.Used {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c, own := p.copyLocked(), p.log.Ledger()
+	return c.MustBeginAnew(r.Told, r.Epoch) || !c.Inherited(own, r.Told).Equal(own)
+}
+
+// prepare comes before a follower takes records that its leader has compacted. anew: it may hold a
+// value whose tombstone is gone, and has to begin with nothing. The caller has the turn.
+func (p *Partition) prepare(r Replicated) (anew bool, err error) {
+	if r.From >= r.Told.Used {
+		return false, nil
+	}
+	p.mu.Lock()
+	c := p.copyLocked()
+	if c.Start == c.End {
+		p.mu.reaping.began = r.Told.Source(r.Epoch)
+	}
+	p.mu.Unlock()
+	if c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped {
+		return true, nil
+	}
+	if own := p.log.Ledger(); c.Inherited(own, r.Told).Equal(own) || p.planted.InheritNothing {
+		return false, nil
+	}
+	return false, p.log.ChangeLedger(func(own compaction.Ledger) compaction.Ledger { return c.Inherited(own, r.Told) })
+}
+
+// hearLocked notes what the leader has told with its records.
+func (p *Partition) hearLocked(told compaction.Told) {
+	if told.Everywhere == 0 && p.mu.reaping == nil {
+		return
+	}
+	r := p.reapingLocked()
+	r.everywhere, r.renewed = told.Everywhere, r.renewed && !p.mu.following.inSync
+}
+
+// beginAnew sets the copy aside and empties the log. What it has copied since it last did so is not
+// worth keeping.
+func (p *Partition) beginAnew() error {
+	p.mu.Lock()
+	keep := !p.reapingLocked().renewed
+	p.mu.Unlock()
+	return p.giveUp(func() (func() error, error) {
+		cut, err := p.storage.Renew(p.log, keep)
+		if err == nil {
+			p.mu.Lock()
+			p.mu.reaping.renewed = true
+			p.mu.Unlock()
+		}
+		return cut, err
+	})
+}
+
+// cutPoint is where a log is cut that has to give up committed records from an offset on. If some of
+// them have superseded others, the rest lacks keys altogether, and goes too.
+func cutPoint(l *log.Log, to kafka.Offset) kafka.Offset {
+	if to < l.Told().Used {
+		return min(to, l.Start())
+	}
+	return to
+}
