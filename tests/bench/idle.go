@@ -12,11 +12,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/config"
+	"holdfast/internal/vfs"
 	"holdfast/tests/rig"
 )
 
 // idleTopic is how many partitions each topic has that nobody uses.
 const idleTopic = 1000
+
+// idleDefault is 15,000, or as many as a broker can keep open here beside those of the loads and of groups.
+func idleDefault() int {
+	const wanted, others = 15_000, 100
+	if most := config.LogsMax(vfs.OS{}.OpenFiles()); most > 0 {
+		return max(1, min(wanted, most-others))
+	}
+	return wanted
+}
 
 // idlePartitions compares two clusters of the system that run at the same time and take turns
 // under load: a plain one, and one that also has partitions which nobody uses.
