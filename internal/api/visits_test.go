@@ -175,3 +175,26 @@ func TestFetch_AnIdleSessionHearsOfChanges(t *testing.T) {
 		}
 	})
 }
+
+// TestFetch_ComesBackToWhatFoundNoRoom: of two partitions with a record each, a reply has room for
+// one. The client names only that one again, and gets the other.
+func TestFetch_ComesBackToWhatFoundNoRoom(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := threeBrokers(t)
+		first, second, consumer := c.topic("t", 1), c.topic("u", 1), c.visit()
+		for _, topic := range []string{"t", "u"} {
+			ask[*kmsg.ProduceResponse](c.client(), produceTo(9, -1, topic, one("a")))
+		}
+		q := everything(first, second, 1)
+		q.MaxBytes = 1
+		for _, want := range []kafka.TopicID{q.Topics[0].TopicID, q.Topics[1].TopicID} {
+			var out wire.FetchResponse
+			if !consumer.sayAt(18, &q, &out) || len(out.Topics) == 0 || out.Topics[0].TopicID != want ||
+				len(out.Topics[0].Partitions[0].RecordBatches) == 0 {
+				t.Fatalf("fetch %d: %+v, want the record of %s", q.SessionEpoch, out, want)
+			}
+			q.SessionID, q.SessionEpoch, q.Topics = out.SessionID, 1, q.Topics[:1]
+			q.Topics[0].Partitions[0].FetchOffset = 1
+		}
+	})
+}
