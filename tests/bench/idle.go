@@ -112,10 +112,10 @@ func (f *field) makeIdle(ctx context.Context, s *system, name string, partitions
 
 // atRest lets both clusters come to rest, and then measures how much more the second one uses.
 func (f *field) atRest(ctx context.Context, pair [2]*system, values map[string]float64) error {
-	pause(ctx, f.o.rest)
+	pause(ctx, f.o.rest) // the first checkpoint of new logs is work, too
 	before, _, err1 := surplus(pair)
 	began := time.Now()
-	pause(ctx, f.o.rest)
+	pause(ctx, f.o.rest/3)
 	after, memory, err2 := surplus(pair)
 	values["cores"] = (after - before) / time.Since(began).Seconds()
 	values["KB"] = memory / 1000 / float64(f.o.idle*f.brokers)

@@ -60,7 +60,7 @@ func main() {
 	flag.DurationVar(&o.last, "last", 30*time.Second, "length of one measurement of a lasting row; each half of the row cold has a third")
 	flag.DurationVar(&o.lead, "lead", 10*time.Second, "load before each measurement of a lasting row")
 	flag.IntVar(&o.idle, "idle", idleDefault(), "partitions that nobody uses in the row idle")
-	flag.DurationVar(&o.rest, "rest", 20*time.Second, "how long the brokers of that row rest before they are watched, and how long they are watched")
+	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of that row rest; then they are watched for a third of that")
 	flag.DurationVar(&o.warm, "warm", 2*time.Minute, "load on Apache Kafka before the first block")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
