@@ -13,6 +13,7 @@
 //	waits.go        what a start waits for
 //	insync.go       readiness waits for the replicas here
 //	usage.go        tells other brokers what clients get of their quotas
+//	trim.go         gives memory back when many partitions rest
 //	logins.go       what the logins of clients are made of
 //	secret.go       the secret that brokers share
 //	peers.go        what other brokers ask, and what they are asked

@@ -330,6 +330,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.door.Open(n.api)
 	n.group.Go(func() { n.life.Run(background) })
 	n.group.Go(func() { n.tellUsage(background) })
+	n.group.Go(func() { n.trimMemory(background) })
 	n.awaitAdmission(ctx)
 	n.insync.Store(n.notInSync(n.quorum.Image(), false).check(n.o.Config.InSyncWait, n.o.Config.InSyncWait))
 	n.group.Go(func() { n.watchInSync(background) })

@@ -1,0 +1,29 @@
+package node
+
+import "testing"
+
+func TestTrimmer_OnceAfterWork(t *testing.T) {
+	const mib = 1 << 20
+	var x trimmer
+	for i, c := range []struct {
+		allocated, resident uint64
+		due                 bool
+	}{
+		{100 * mib, 100 * mib, false}, // it works
+		{200 * mib, 120 * mib, false},
+		{200 * mib, 120 * mib, true},
+		{200 * mib, 60 * mib, false}, // it was given back
+		{201 * mib, 61 * mib, false},
+		{300 * mib, 120 * mib, false},
+		{300 * mib, 120 * mib, true},
+	} {
+		if due := x.isDue(heapUse{c.allocated, c.resident}); due != c.due {
+			t.Errorf("look %d: due is %v", i, due)
+		} else if due {
+			x.least = 60 * mib
+		}
+	}
+	if u := readHeapUse(); u.allocated == 0 || u.resident == 0 {
+		t.Errorf("the runtime says %+v", u)
+	}
+}
