@@ -30,6 +30,7 @@ type View struct {
 	// UnheardChanges are those of partitions that fetch sessions were not told of.
 	UnheardChanges int64
 	Storage        Storage
+	Cleaner        Cleaner
 	Quorum         Quorum
 	Audit          Audit
 	WeakAcks       WeakAcks

@@ -5,7 +5,7 @@ package api
 // Behaviours: offset -1 means the high watermark; an offset above it is
 // OFFSET_OUT_OF_RANGE; when the answer leaves, the new start is durable on every in-sync
 // replica, so that no new leader brings the records back. Where one does not come to it in
-// time, the answer is REQUEST_TIMED_OUT.
+// time, the answer is REQUEST_TIMED_OUT. Two offsets of our own are about compaction (compact.go).
 
 import (
 	"context"
@@ -22,12 +22,17 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
+	compacting := a.newCompacting(r, &q)
 	return nil, a.later(r, time.Duration(q.TimeoutMillis)*time.Millisecond, func(ctx context.Context) wire.Message {
 		out := wire.NewDeleteRecordsResponse()
 		var parts []*partition.Partition
 		for i := range q.Topics {
 			t := wire.DeleteRecordsResponseTopic{Topic: q.Topics[i].Topic}
 			for _, in := range q.Topics[i].Partitions {
+				if answer, is := compacting.answer(ctx, t.Topic, in); is {
+					parts, t.Partitions = append(parts, nil), append(t.Partitions, answer)
+					continue
+				}
 				part, low, code := a.deleteBefore(r.Conn, t.Topic, in)
 				parts = append(parts, part)
 				t.Partitions = append(t.Partitions, wire.DeleteRecordsResponseTopicPartition{
@@ -37,7 +42,7 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 		}
 		for i := range out.Topics {
 			for k := range out.Topics[i].Partitions {
-				if p := &out.Topics[i].Partitions[k]; p.ErrorCode == int16(kafka.ErrNone) {
+				if p := &out.Topics[i].Partitions[k]; p.ErrorCode == int16(kafka.ErrNone) && parts[0] != nil {
 					p.ErrorCode = int16(a.awaitStart(ctx, parts[0], kafka.Offset(p.LowWatermark)))
 				}
 				parts = parts[1:]

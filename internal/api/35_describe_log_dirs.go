@@ -6,7 +6,7 @@ package api
 //	5 whether the directory takes no new replicas (KIP-1066): never
 //
 // Behaviours: the one data directory with the size of each replica in it. What
-// is asked for and not here is left out.
+// is asked for and not here is left out. A tag of our own asks how far each is compacted.
 
 import (
 	"slices"
@@ -35,14 +35,21 @@ func (a *API) describeLogDirs(r *Request) (*Reply, Pending) {
 		dir.ErrorCode = int16(kafka.ErrKafkaStorageError)
 	} else {
 		dir.TotalBytes, dir.UsableBytes = d.Total, d.Usable
-		dir.Topics = a.replicaSizes(q.Topics)
+		dir.Topics = a.replicaSizes(q.Topics, q.Compaction != 0)
 	}
 	out.Dirs = append(out.Dirs, dir)
 	return respond(r, &out), nil
 }
 
 // replicaSizes lists the replicas that are asked for; nil asks for all.
-func (a *API) replicaSizes(asked []wire.DescribeLogDirsRequestTopic) (out []wire.DescribeLogDirsResponseDirTopic) {
+func (a *API) replicaSizes(asked []wire.DescribeLogDirsRequestTopic, compaction bool) (out []wire.DescribeLogDirsResponseDirTopic) {
+	replicaSize := func(p *partition.Partition) wire.DescribeLogDirsResponseDirTopicPartition {
+		x := wire.DescribeLogDirsResponseDirTopicPartition{Partition: int32(p.ID().Partition), Size: p.Log().Size()}
+		if compaction {
+			x.Compaction = a.compactionOf(p)
+		}
+		return x
+	}
 	if asked == nil {
 		for _, p := range a.o.Broker.Partitions() {
 			if n := len(out); n == 0 || out[n-1].Topic != p.Topic() {
@@ -66,8 +73,4 @@ func (a *API) replicaSizes(asked []wire.DescribeLogDirsRequestTopic) (out []wire
 		}
 	}
 	return out
-}
-
-func replicaSize(p *partition.Partition) wire.DescribeLogDirsResponseDirTopicPartition {
-	return wire.DescribeLogDirsResponseDirTopicPartition{Partition: int32(p.ID().Partition), Size: p.Log().Size()}
 }

@@ -208,6 +208,8 @@ type Options struct {
 	Broker *broker.Broker
 	// Flusher makes durable what is appended here; *datadir.Dir is the real one.
 	Flusher Flusher
+	// Cleaner compacts; nil: nobody does.
+	Cleaner Cleaner
 	Coord   *coord.Coordinator
 	Quorum  *quorum.Quorum
 	Clock   clock.Clock

@@ -53,6 +53,7 @@
 //	login.go          who has logged in, and what others may ask
 //	older.go          error codes for old versions of requests
 //	group_call.go     requests that package coord answers
+//	compact.go   DeleteRecords that asks for compaction, or for an estimate
 //	go_on.go          leading on without records that no replica has
 //	transactions.go   refused
 //	acks.go           acks.policy

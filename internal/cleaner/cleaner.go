@@ -134,7 +134,7 @@ func (c *Cleaner) stopped() error {
 }
 
 // Ask has the records of a replica below an offset compacted as soon as they may be, whatever
-// min.cleanable.dirty.ratio says. Status tells when that is done.
+// min.cleanable.dirty.ratio says. Report tells when that is done.
 func (c *Cleaner) Ask(p *partition.Partition, below kafka.Offset) error {
 	if err := c.stopped(); err != nil {
 		return err
@@ -231,7 +231,7 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 	case !due && !e.running:
 		e.since, e.failures, e.failure = time.Time{}, 0, nil
 		delete(c.mu.due, e)
-		if e.asked == job.Asked && (x.plan.Dirty >= e.asked || x.plan.Held == compaction.HeldByLag) {
+		if e.asked == job.Asked && (x.plan.Dirty >= x.Asked || x.plan.Held == compaction.HeldByLag) {
 			e.asked = 0
 		}
 	}

@@ -68,7 +68,7 @@ func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
 	if i := slices.IndexFunc(x.Segments, func(s compaction.Segment) bool { return s.Base > sealed }); i > 0 {
 		x.Segments = x.Segments[:i]
 	}
-	x.behind = marks.Behind
+	x.behind, x.Asked = marks.Behind, min(x.Asked, x.Segments[len(x.Segments)-1].End)
 	x.plan = compaction.Decide(x.View, compaction.Settings{MinLag: c.MinCompactionLagMs, MaxLag: c.MaxCompactionLagMs,
 		DeleteRetention: c.DeleteRetentionMs, SegmentAge: c.SegmentMs, Ratio: c.MinDirtyRatio})
 	return x, held

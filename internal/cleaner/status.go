@@ -10,26 +10,11 @@ import (
 	"holdfast/internal/partition"
 )
 
-// Status is how far a replica is compacted, and what holds it up.
-type Status struct {
-	// Cleaned: below it, no two records share a key.
-	Cleaned kafka.Offset
-	// Bytes that are clean, that the next round reads for the first time, and that no round may touch yet.
-	CleanBytes, DirtyBytes, HeldBytes int64
-	Last                              compaction.Summary
-	// Busy: a round is running or due. Stuck: none can, or the last one has failed.
-	Busy, Stuck bool
-	// Late: a round has been due for too long, or has failed.
-	Late bool
-	// Says what the replica does or waits for, in words.
-	Says string
-}
-
 // lateAfter is for how long a round may be due before it begins.
 const lateAfter = 15 * time.Minute
 
-// Status describes a replica. It is false for one that is not compacted.
-func (c *Cleaner) Status(p *partition.Partition) (Status, bool) {
+// Report describes a replica. It is false for one that is not compacted.
+func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	var e state
 	c.mu.Lock()
 	if known := c.mu.all[p]; known != nil {
@@ -39,27 +24,28 @@ func (c *Cleaner) Status(p *partition.Partition) (Status, bool) {
 	c.mu.Unlock()
 	x, held := job.look(p, everything)
 	if !p.Config().Compact {
-		return Status{}, false
+		return compaction.Report{}, false
 	}
-	s := Status{Cleaned: x.plan.Dirty, CleanBytes: x.plan.CleanBytes, DirtyBytes: x.plan.DirtyBytes, HeldBytes: x.plan.HeldBytes,
-		Last: x.Ledger.Last, Late: c.isLate(&e)}
+	last := x.Ledger.Last
+	s := compaction.Report{Cleaned: x.plan.Dirty, CleanBytes: x.plan.CleanBytes, DirtyBytes: x.plan.DirtyBytes, HeldBytes: x.plan.HeldBytes,
+		LastRound: last.At, Took: last.Millis, Keys: last.Keys, Tombstones: last.Tombstones, Removed: last.Removed}
 	if stopped := c.stopped(); stopped != nil {
 		held = stopped
 	}
 	switch {
 	case held != nil:
-		s.Stuck, s.Says = true, held.Error()
+		s.Stuck, s.State = true, held.Error()
 	case e.running:
-		s.Busy, s.Says = true, "a round is running"
+		s.Busy, s.State = true, "a round is running"
 	case e.failure != nil:
-		s.Stuck, s.Says = !e.retry.IsZero(), fmt.Sprintf("the last round failed, and is tried again: %v", e.failure)
+		s.Stuck, s.State = !e.retry.IsZero(), fmt.Sprintf("the last round failed, and is tried again: %v", e.failure)
 		s.Busy = !s.Stuck
 	case x.plan.Run != "":
-		s.Busy, s.Says = true, "a round is due: "+x.plan.Run
-	case x.plan.Dirty < e.asked && x.plan.Held != compaction.HeldByLag:
-		s.Busy, s.Says = true, "a round waits for "+x.plan.Held
+		s.Busy, s.State = true, "a round is due: "+x.plan.Run
+	case x.plan.Dirty < x.Asked && x.plan.Held != compaction.HeldByLag:
+		s.Busy, s.State = true, "a round waits for "+x.plan.Held
 	default:
-		s.Says = x.waitsFor(p.Config().MinDirtyRatio)
+		s.State = x.waitsFor(p.Config().MinDirtyRatio)
 	}
 	return s, true
 }

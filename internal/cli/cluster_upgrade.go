@@ -52,6 +52,9 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 		return err
 	}
 	a.talk("The cluster uses feature level %d. %s", l.inForce, bringsText(l.inForce, l.newest))
+	if text := a.shrinking(ctx, adm, l).text(false); text != "" {
+		a.talk("%s", text)
+	}
 	if dryRun {
 		a.talk("nothing was changed")
 		return nil

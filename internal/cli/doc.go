@@ -46,6 +46,9 @@
 //	topic_change.go    topic alter, delete, trim
 //	topic_copies.go    topic alter --replicas
 //	topic_loss.go      what a change of settings deletes now
+//	topic_compact.go   topic compact
+//	topic_compaction.go what brokers say about compaction, for compact, alter and describe
+//	upgrade_shrinks.go the topics that an upgrade begins to compact
 //	topic_apply.go     topic apply
 //	topic_strimzi.go   topic apply: KafkaTopic resources
 //	topic_recover.go   topic recover: partitions without a leader

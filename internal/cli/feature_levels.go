@@ -102,8 +102,12 @@ func (a *app) levelWarning(ctx context.Context, adm *kadm.Client) []string {
 	case refusal != nil:
 		return []string{fmt.Sprintf("an upgrade is not finished: %v", refusal)}
 	}
-	return []string{fmt.Sprintf("feature level %d waits to be finalised with `holdfast cluster upgrade`; until then each broker can go "+
-		"back to the older version", l.newest)}
+	text := fmt.Sprintf("feature level %d waits to be finalised with `holdfast cluster upgrade`; until then each broker can go "+
+		"back to the older version", l.newest)
+	if shrinks := a.shrinking(ctx, adm, l).text(true); shrinks != "" {
+		text += ". " + shrinks
+	}
+	return []string{text}
 }
 
 // areText names brokers as the subject of what they are.

@@ -18,8 +18,9 @@ import (
 )
 
 func (a *app) topicCommand() *cobra.Command {
-	return parent("topic", "Create, list, describe, alter, trim and delete topics", []string{"topics", "t"},
-		a.topicCreateCommand(), a.topicListCommand(), a.topicDescribeCommand(), a.topicAlterCommand(), a.topicApplyCommand(), a.topicAddPartitionsCommand(), a.topicTrimCommand(), a.topicDeleteCommand(), a.topicRecoverCommand())
+	return parent("topic", "Create, list, describe, alter, trim, compact and delete topics", []string{"topics", "t"},
+		a.topicCreateCommand(), a.topicListCommand(), a.topicDescribeCommand(), a.topicAlterCommand(), a.topicApplyCommand(), a.topicAddPartitionsCommand(), a.topicTrimCommand(),
+		a.topicCompactCommand(), a.topicDeleteCommand(), a.topicRecoverCommand())
 }
 
 // topicResult is what became of one topic, as create, alter, trim and delete
@@ -35,7 +36,7 @@ type topicResult struct {
 }
 
 // harmless are results that took nothing away.
-var harmless = []string{"created", "would-create", "unchanged", "nothing-to-do", "failed"}
+var harmless = []string{"created", "would-create", "would-compact", "unchanged", "nothing-to-do", "failed"}
 
 // resultsHere are results that name the cluster: one that was not meant is noticed.
 func (a *app) resultsHere(list []topicResult, firstErr error) error {

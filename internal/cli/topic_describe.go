@@ -52,6 +52,8 @@ type describedPartition struct {
 	Forced *forcedRecovery `json:"forced_recovery,omitempty"`
 	// GivenUp are offsets that operators have decided to go on without.
 	GivenUp []admin.GivenUp `json:"given_up,omitempty"`
+	// Compaction is how far each replica is compacted.
+	Compaction []describedCompaction `json:"compaction,omitempty"`
 }
 
 type describedConfig struct {
@@ -99,7 +101,8 @@ const topicDescribeLong = `Show partitions, offsets and settings of topics: acks
 min.insync.replicas always, other settings if they differ from the default. It also shows how
 much was written in the last minute, by the records' timestamps, and which clients write with
 weak acks. For topics with several replicas it shows what each broker has on stable storage,
-and why writes wait or are refused.`
+and why writes wait or are refused. For compacted topics it shows clean and dirty bytes, the live
+keys that the last round counted, and what the next round waits for.`
 
 func (a *app) describeTopics(ctx context.Context, adm *kadm.Client, names []string, o topicDescribe) error {
 	names, err := matchingTopics(ctx, adm, names)
@@ -136,6 +139,7 @@ func (a *app) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 		list = append(list, t)
 	}
 	sizes(ctx, adm, list)
+	a.describeCompaction(ctx, brokers, list)
 	open := a.describeReplicas(ctx, adm, brokers, list)
 	if o.admin == "" && a.profile == "" {
 		o.admin = a.Streams.env("HOLDFAST_ADMIN")
@@ -291,6 +295,9 @@ func (a *app) printTopic(t describedTopic) error {
 		return err
 	}
 	if err := a.printReplicas(t); err != nil {
+		return err
+	}
+	if err := a.printCompaction(t); err != nil {
 		return err
 	}
 	fmt.Fprintln(out)

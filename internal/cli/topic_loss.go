@@ -52,6 +52,13 @@ func (a *app) allowLosses(ctx context.Context, adm *kadm.Client, before map[stri
 		for _, text := range texts {
 			a.talk("warning: %s: %s", clean(topic), text)
 		}
+		if before[topic].becomesCompacted(changes[topic]) {
+			a.talk("warning: %s: cleanup.policy=compact: only the newest record of each key is kept. Records without a key stay, "+
+				"but new ones are refused", clean(topic))
+			if loss := a.compactionLoss(ctx, adm, topic); loss != "" {
+				all = append(all, loss)
+			}
+		}
 		if len(texts) == 0 {
 			continue
 		}
@@ -68,6 +75,12 @@ func (a *app) allowLosses(ctx context.Context, adm *kadm.Client, before map[stri
 	default:
 		return a.confirm(false, question)
 	}
+}
+
+// becomesCompacted reports whether the changes add compact to the cleanup.policy of a topic that exists.
+func (s settingsOf) becomesCompacted(changes []kadm.AlterConfig) bool {
+	was, known := s.values["cleanup.policy"]
+	return known && !strings.Contains(was, "compact") && strings.Contains(s.after(changes)("cleanup.policy"), "compact")
 }
 
 // losses says which records the changes delete, soon and for ever.

@@ -58,6 +58,7 @@ type upgradeState struct {
 	Brings      []string `json:"newest_level_brings"`
 	// WayBack: brokers can go back to a version that knows no higher level than the one in force.
 	WayBack bool `json:"way_back_open"`
+	shrinks
 }
 
 type replaceableBroker struct {
@@ -101,6 +102,7 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 	if err := a.levelState(ctx, &s, levels); err != nil {
 		return s, err
 	}
+	s.shrinks = a.shrinking(ctx, adm, levels)
 	cluster := &verdict.Cluster{Controllers: a.voters(ctx), Partitions: a.partitions(ctx, adm, m)}
 	statuses, _ := brokerStatuses(ctx, a.doors(ctx, adm, m.Brokers))
 	add := func(id int32, away bool) {
@@ -179,6 +181,9 @@ func (a *app) printUpgradeState(s upgradeState) error {
 			fmt.Fprintln(a.Streams.Out, n)
 		}
 		if text := s.levelText(); text != "" {
+			fmt.Fprintln(a.Streams.Out, "\n"+text)
+		}
+		if text := s.text(false); text != "" {
 			fmt.Fprintln(a.Streams.Out, "\n"+text)
 		}
 		return nil

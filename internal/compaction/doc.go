@@ -32,6 +32,7 @@
 //	keys.go          keys and their offsets, in bounded memory
 //	receipt.go       whether what was written may take the place of what was read
 //	estimate.go      about what a round would remove, from a sample
+//	report.go        what a replica says of its compaction
 //	ledger.go        what a log remembers of its rounds
 //	reap.go          what a leader tells its followers, and who has to begin anew
 //

@@ -8,10 +8,28 @@ import (
 
 // Estimate says about what a round would do to a whole log.
 type Estimate struct {
-	Records int64 // that it has
-	Go      int64 // of those, the ones that a newer record of their key replaces
-	Keyless int64 // of those, the ones that stay because they have no key
-	Exact   bool  // every record was looked at
+	Records int64 `json:"records"`  // that it has
+	Go      int64 `json:"replaced"` // of those, the ones that a newer record of their key replaces
+	Keyless int64 `json:"keyless"`  // of those, the ones that stay because they have no key
+	Exact   bool  `json:"exact"`    // every record was looked at
+	// Blind: there was no time to look at any, and Records are its offsets.
+	Blind bool `json:"blind,omitempty"`
+}
+
+// Sum adds up those of a topic's partitions. The blind ones are taken to be like the others.
+func Sum(each []Estimate) Estimate {
+	sum, blind := Estimate{Exact: true}, int64(0)
+	for _, e := range each {
+		if sum.Exact = sum.Exact && e.Exact; e.Blind {
+			blind += e.Records
+		} else {
+			sum.Records, sum.Go, sum.Keyless = sum.Records+e.Records, sum.Go+e.Go, sum.Keyless+e.Keyless
+		}
+	}
+	more := float64(blind) / float64(max(sum.Records, 1))
+	sum.Go, sum.Keyless = sum.Go+int64(more*float64(sum.Go)), sum.Keyless+int64(more*float64(sum.Keyless))
+	sum.Records, sum.Blind = sum.Records+blind, sum.Records == 0 && blind > 0
+	return sum
 }
 
 // Sample counts the keys of some records of a log.
@@ -51,7 +69,7 @@ func (s *Sample) Note(h *record.Header, x *record.Record) bool {
 // not seen at all.
 func (s *Sample) Estimate(covered, all int64) Estimate {
 	if covered <= 0 {
-		return Estimate{Records: all, Exact: all == 0}
+		return Estimate{Records: all, Exact: all == 0, Blind: all > 0}
 	}
 	share, keys := float64(covered)/float64(all), float64(s.seen.n)
 	if s.keyed > 0 {

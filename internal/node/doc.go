@@ -24,6 +24,7 @@
 //	view.go         what it shows
 //	trail.go        the audit log
 //	access.go       what access rules would refuse
+//	compaction.go what the admin listener says of the cleaner
 //	warnings.go     what an operator should do, though the broker serves
 //	founders.go     brokers of the first start that have not come yet
 //	throttled.go    replicas that a throttle keeps out of sync

@@ -322,7 +322,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
-		Audit: n.auditLog()})
+		Audit: n.auditLog(), Cleaner: n.cleaner})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)

@@ -60,6 +60,7 @@ func (n *Node) view() admin.View {
 	n.fillGroups(&v)
 	n.fillNetwork(&v)
 	n.fillStorage(&v)
+	n.fillCleaner(&v)
 	n.fillTrail(&v)
 	if v.Quorum.IsLeader {
 		v.Leaderless = leaderless(image)

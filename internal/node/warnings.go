@@ -44,6 +44,7 @@ func (n *Node) warnings() (list []admin.Check) {
 		say("open listener", reason, false)
 	}
 	say("listeners", missingListeners(image, n.dir.Identity().NodeID), false)
+	say("compaction", n.lateCompaction(), false)
 	say("audit log", n.unaudited(), false)
 	take(verdict.BoundedMinISR(n.broker.Settings(), image))
 	return list

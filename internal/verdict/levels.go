@@ -1,5 +1,7 @@
 package verdict
 
+import "holdfast/internal/meta"
+
 // Brings says what a metadata feature level allows, for people. It is empty for a level that
 // this version does not know.
 func Brings(level int) []string {
@@ -24,4 +26,9 @@ func Brings(level int) []string {
 		return []string{"topics with cleanup.policy=compact are compacted: they lose all but the newest record of each key"}
 	}
 	return nil
+}
+
+// BringsCompaction reports whether topics begin to be compacted between two levels.
+func BringsCompaction(from, to int) bool {
+	return from < int(meta.LevelCompaction) && int(meta.LevelCompaction) <= to
 }

@@ -60,9 +60,13 @@ type ownMember struct {
 }
 
 var ownMembers = map[string]ownMember{
-	"FetchRequestTopicPartition.DurableEnd":    {100, -1},
-	"FetchResponseTopicPartition.ProgressCode": {100, 0},
-	"FetchResponseTopicPartition.Compaction":   {101, 0},
+	"FetchRequestTopicPartition.DurableEnd":               {100, -1},
+	"FetchResponseTopicPartition.ProgressCode":            {100, 0},
+	"DeleteRecordsRequestTopicPartition.CompactBelow":     {100, 0},
+	"DeleteRecordsResponseTopicPartition.Compaction":      {100, 0},
+	"DescribeLogDirsRequest.Compaction":                   {100, 0},
+	"DescribeLogDirsResponseDirTopicPartition.Compaction": {100, 0},
+	"FetchResponseTopicPartition.Compaction":              {101, 0},
 }
 
 // setPrivate reads such a member from the tags that the other codec did not know.

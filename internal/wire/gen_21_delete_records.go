@@ -117,8 +117,9 @@ func (v *DeleteRecordsRequestTopic) append(dst []byte, version int16, flex bool)
 
 // DeleteRecordsRequestTopicPartition is one element of DeleteRecordsRequestTopic.Partitions.
 type DeleteRecordsRequestTopicPartition struct {
-	Offset    int64
-	Partition int32
+	Offset       int64
+	CompactBelow int64 // tag 100
+	Partition    int32
 }
 
 // NewDeleteRecordsRequestTopicPartition returns the defaults.
@@ -135,16 +136,40 @@ func (v *DeleteRecordsRequestTopicPartition) Default() {
 func (v *DeleteRecordsRequestTopicPartition) decode(r *bin.Reader, version int16, flex bool) {
 	v.Partition = r.Int32()
 	v.Offset = r.Int64()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.CompactBelow = r.Int64()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
 func (v *DeleteRecordsRequestTopicPartition) append(dst []byte, version int16, flex bool) []byte {
 	dst = bin.AppendInt32(dst, v.Partition)
 	dst = bin.AppendInt64(dst, v.Offset)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasCompactBelow := v.CompactBelow != 0
+	if hasCompactBelow {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasCompactBelow {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.CompactBelow)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -263,6 +288,7 @@ func (v *DeleteRecordsResponseTopic) append(dst []byte, version int16, flex bool
 // DeleteRecordsResponseTopicPartition is one element of DeleteRecordsResponseTopic.Partitions.
 type DeleteRecordsResponseTopicPartition struct {
 	LowWatermark int64
+	Compaction   string // tag 100
 	Partition    int32
 	ErrorCode    int16
 }
@@ -282,8 +308,20 @@ func (v *DeleteRecordsResponseTopicPartition) decode(r *bin.Reader, version int1
 	v.Partition = r.Int32()
 	v.LowWatermark = r.Int64()
 	v.ErrorCode = r.Int16()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Compaction = r.String(flex)
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -291,8 +329,20 @@ func (v *DeleteRecordsResponseTopicPartition) append(dst []byte, version int16, 
 	dst = bin.AppendInt32(dst, v.Partition)
 	dst = bin.AppendInt64(dst, v.LowWatermark)
 	dst = bin.AppendInt16(dst, v.ErrorCode)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasCompaction := v.Compaction != ""
+	if hasCompaction {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasCompaction {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendString(dst, v.Compaction, flex)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

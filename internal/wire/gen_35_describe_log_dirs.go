@@ -9,7 +9,8 @@ import (
 
 // DescribeLogDirsRequest is the request of key 35 (DescribeLogDirs), versions 0 to 5.
 type DescribeLogDirsRequest struct {
-	Topics []DescribeLogDirsRequestTopic // nil is null
+	Topics     []DescribeLogDirsRequestTopic // nil is null
+	Compaction int8                          // tag 100
 }
 
 // NewDescribeLogDirsRequest returns the defaults.
@@ -53,8 +54,20 @@ func (v *DescribeLogDirsRequest) decode(r *bin.Reader, version int16, flex bool)
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Compaction = r.Int8()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -63,8 +76,20 @@ func (v *DescribeLogDirsRequest) append(dst []byte, version int16, flex bool) []
 	for i := range v.Topics {
 		dst = v.Topics[i].append(dst, version, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasCompaction := v.Compaction != 0
+	if hasCompaction {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasCompaction {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendInt8(dst, v.Compaction)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -294,10 +319,11 @@ func (v *DescribeLogDirsResponseDirTopic) append(dst []byte, version int16, flex
 
 // DescribeLogDirsResponseDirTopicPartition is one element of DescribeLogDirsResponseDirTopic.Partitions.
 type DescribeLogDirsResponseDirTopicPartition struct {
-	Size      int64
-	OffsetLag int64
-	Partition int32
-	IsFuture  bool
+	Size       int64
+	OffsetLag  int64
+	Compaction string // tag 100
+	Partition  int32
+	IsFuture   bool
 }
 
 // NewDescribeLogDirsResponseDirTopicPartition returns the defaults.
@@ -316,8 +342,20 @@ func (v *DescribeLogDirsResponseDirTopicPartition) decode(r *bin.Reader, version
 	v.Size = r.Int64()
 	v.OffsetLag = r.Int64()
 	v.IsFuture = r.Bool()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Compaction = r.String(flex)
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -326,8 +364,20 @@ func (v *DescribeLogDirsResponseDirTopicPartition) append(dst []byte, version in
 	dst = bin.AppendInt64(dst, v.Size)
 	dst = bin.AppendInt64(dst, v.OffsetLag)
 	dst = bin.AppendBool(dst, v.IsFuture)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasCompaction := v.Compaction != ""
+	if hasCompaction {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasCompaction {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendString(dst, v.Compaction, flex)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

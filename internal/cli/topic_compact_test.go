@@ -1,0 +1,62 @@
+package cli_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestTopicCompact: a topic becomes a compacted one. Each step says first what it will remove, and
+// describe says what was.
+func TestTopicCompact(t *testing.T) {
+	addr := broker(t)
+	at := func(input string, args ...string) result { return hf(t, input, append(args, "-b", addr)...) }
+	at("", "topic", "create", "prices", "-p", "2").want(t, 0)
+	at("a 1\nb 1\na 2\na 3\n", "produce", "prices", "-p", "0", "-f", `%k %v\n`).want(t, 0)
+	at("no key\n", "produce", "prices", "-p", "1").want(t, 0)
+	at("", "topic", "compact", "prices").want(t, 1, "is not compacted", "--set cleanup.policy=compact")
+	at("", "topic", "compact", "prices", "--dry-run").want(t, 0, "2 of 5 record(s) have a newer one with the same key; 1 have no key")
+	at("", "topic", "compact", "prices", "--dry-run", "-p", "2").want(t, 2, "has 2 partitions")
+	at("", "topic", "compact", "price").want(t, 1, "price")
+	c := newCall("no\n")
+	c.inTTY = true
+	if code := c.run(t, "topic", "alter", "prices", "--set", "cleanup.policy=compact", "-b", addr); code != 1 ||
+		!strings.Contains(c.err.String(), "permanently deletes about 2 of the 5 record(s) of prices") ||
+		!strings.Contains(c.err.String(), "about 1 record(s) have no key, and stay") {
+		t.Fatalf("status %d: %s", code, c.err)
+	}
+	at("", "topic", "alter", "prices", "--set", "cleanup.policy=compact", "--yes").want(t, 0, "altered")
+	at("", "topic", "describe", "prices").want(t, 0, "LIVE KEYS", "never", "waits for the segment that is being written")
+	at("", "topic", "compact", "prices").want(t, 0, "prices: compacted", "2 live key(s) and 0 tombstone(s)")
+	if got := at("", "consume", "prices", "-p", "0", "-o", "start", "-n", "2", "-f", `%o:%k=%v\n`).want(t, 0); got.out != "1:b=1\n3:a=3\n" {
+		t.Errorf("the topic holds %q", got.out)
+	}
+	at("", "topic", "describe", "prices", "-O", "json").want(t, 0, `"live_keys": 2`, `"last_round_removed": 2`, `"state": "clean"`)
+	at("", "topic", "compact", "prices").want(t, 0, "2 live key(s)") // nothing is left to do
+
+	at("a 4\n", "produce", "prices", "-p", "0", "-f", `%k %v\n`).want(t, 0)
+	at("", "topic", "alter", "prices", "--set", "min.compaction.lag.ms=3600000").want(t, 0)
+	at("", "topic", "compact", "prices").want(t, 0, "the rest waits for min.compaction.lag.ms")
+	at("", "cluster", "config", "set", "log.cleaner.enable=false").want(t, 0)
+	at("", "topic", "compact", "prices").want(t, 1, "paused by log.cleaner.enable")
+}
+
+// A broker that does not know the request must not take it for one that deletes.
+func TestTopicCompact_OtherBrokers(t *testing.T) {
+	_, addr := fake(t, "t")
+	hf(t, "a\n", "produce", "t", "-p", "0", "-b", addr).want(t, 0)
+	hf(t, "", "topic", "compact", "t", "--dry-run", "-b", addr).want(t, 1, "does not know this request")
+	hf(t, "", "consume", "t", "-o", "start", "-n", "1", "-b", addr).want(t, 0, "a")
+}
+
+// Before an upgrade begins to compact topics, it names them, and says how to keep their history.
+func TestUpgrade_NamesTheTopicsThatShrink(t *testing.T) {
+	addr, _ := levelled(t, 7, 8, 8, 8)
+	hf(t, "", "topic", "create", "prices", "-c", "cleanup.policy=compact", "-b", addr).want(t, 0)
+	for _, command := range [][]string{{"upgrade-check"}, {"cluster", "upgrade", "--dry-run"}, {"cluster", "health"}} {
+		got := hf(t, "", append(command, "-b", addr)...)
+		if _, list, _ := strings.Cut(got.out+got.err, "these topics keep only"); !strings.Contains(list, "prices (0 B)") ||
+			!strings.Contains(list, "--set cleanup.policy=delete") || strings.Contains(list, "orders") {
+			t.Errorf("%v: %s%s", command, got.out, got.err)
+		}
+	}
+}

@@ -1,0 +1,31 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/admin"
+	"holdfast/internal/kafka"
+	"holdfast/internal/verdict"
+)
+
+// lateCompaction names the replicas whose rounds have failed or been due for too long, and says why
+// of the first one.
+func (n *Node) lateCompaction() string {
+	var names []string
+	first, why := "", ""
+	for _, p := range n.cleaner.Late() {
+		name := kafka.TopicPartition{Topic: p.Topic(), Partition: p.ID().Partition}.String()
+		if names = append(names, name); first == "" || name < first {
+			report, _ := n.cleaner.Report(p)
+			first, why = name, report.State
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	return fmt.Sprintf("late, so these partitions grow: %s. %s: %s", verdict.Some(names), first, why)
+}
+
+func (n *Node) fillCleaner(v *admin.View) { v.Cleaner = admin.Cleaner(n.cleaner.Counts()) }
