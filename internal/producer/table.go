@@ -377,10 +377,10 @@ func (t *Table) FirstOpenTxn() (first kafka.Offset, ok bool) {
 // Repeatable is, of each producer, the last offset of the oldest batch that the table remembers; 0
 // for one of which it remembers only a marker. Compaction keeps the headers from there on.
 func (t *Table) Repeatable() map[kafka.ProducerID]kafka.Offset {
-	all := make(map[kafka.ProducerID]kafka.Offset, len(t.entries))
-	for id, e := range t.entries {
-		if all[id] = 0; e.count > 0 {
-			all[id] = e.batches[0].lastOffset
+	all := make(map[kafka.ProducerID]kafka.Offset, t.count)
+	for e := t.first; e != nil; e = e.next {
+		if all[e.id] = 0; e.count > 0 {
+			all[e.id] = e.batches[0].lastOffset
 		}
 	}
 	return all
