@@ -24,7 +24,7 @@ tables, and the journal of the data directory. Nothing is changed. DIR is a data
 directory or the directory of one partition; FILE is one .log file. Stop the broker
 first, because it writes to these files.
 
-An incomplete end of the newest segment is a warning if the next start can repair it from
+An incomplete end of a recent segment is a warning if the next start can repair it from
 the journal, and a fault if it cannot. The exit status is 10 if stored bytes are wrong or
 missing.`,
 		Example: "  holdfast log check ~/.local/share/holdfast/dev\n  holdfast log check /var/lib/holdfast/orders-0 -O json",

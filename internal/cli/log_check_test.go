@@ -119,6 +119,26 @@ func TestLogCheck_ReadsTheJournal(t *testing.T) {
 	hf(t, "", "log", "check", dir).want(t, 10, "fault: next start", "acknowledged up to 3")
 }
 
+// TestLogCheck_ClosedSegmentsInTheJournal: after a crash, the journal may have the ends of segments that
+// were closed since the last checkpoint.
+func TestLogCheck_ClosedSegmentsInTheJournal(t *testing.T) {
+	for stops, code := range map[bool]int{false: 0, true: 10} {
+		for _, torn := range []int64{0, 7} {
+			var last log.Span
+			dir := dataDirOf(t, stops, func(s *storing) {
+				s.acknowledge(500)
+				last = s.acknowledge(500)
+				s.must(errors.Join(s.l.WriteOut(), s.l.Roll()))
+				s.acknowledge(500)
+			})
+			if err := os.Truncate(filepath.Join(dir, "orders-0/00000000000000000000.log"), last.Position+torn); err != nil {
+				t.Fatal(err)
+			}
+			hf(t, "", "log", "check", dir).want(t, code, "begins at 2")
+		}
+	}
+}
+
 // TestLogCheck_MissesAPartition: a directory that is gone is a fault, as for the next start.
 // After a crash the partition may have been deleted in order just before.
 func TestLogCheck_MissesAPartition(t *testing.T) {
@@ -212,9 +232,8 @@ func TestLogCheck_FindsWhatRecoveryKnows(t *testing.T) {
 		{"a torn write that nobody acknowledged", "B1", false, func(s *storing) { both(s); last, _ = s.write(50_000) },
 			func(dir string) { damage(t, dir, first, last.Position+30_000, 20_000) }, ""},
 		{"a later segment behind a torn one", "C1", false, func(s *storing) { twoSegments(s); s.write(9000) },
-			// The next start drops both. A check of the segments alone cannot know that nobody
-			// was told of them, and would rather say too much.
-			func(dir string) { damage(t, dir, first, last.Position+4000, 4000) }, "batch"},
+			// The next start drops both: nobody was told of them.
+			func(dir string) { damage(t, dir, first, last.Position+4000, 4000) }, ""},
 		{"a later segment with acknowledged batches behind a torn one", "F1", false, func(s *storing) { twoSegments(s); s.acknowledge(large) },
 			func(dir string) { damage(t, dir, first, last.Position+4000, 4000) }, "next start"},
 	} {

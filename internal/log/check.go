@@ -92,7 +92,8 @@ type check struct {
 	epochs epochs
 	newest kafka.LeaderEpoch
 
-	receipt receiptCheck
+	receipt  receiptCheck
+	unsealed bool // the segment before has no sidecar
 }
 
 // errUnlisted: nobody knows which segments are the log, so that nothing can be said of them.
@@ -100,8 +101,8 @@ var errUnlisted = errors.New("the list of replaced segments is lost")
 
 // Check verifies everything in a partition's directory, offline: checksums of
 // all batches, offsets and epochs, indexes, sidecars, producer tables, leader
-// epochs. It changes nothing, and it does not know the journal: a torn tail of
-// the newest segment is a warning, because the journal may have the bytes. The
+// epochs. It changes nothing, and it does not know the journal: an incomplete end of
+// a segment that no checkpoint has covered is a warning, because the journal may have the bytes. The
 // error is one of reading, ErrUnfinished or ErrNewerFormat; what is wrong with
 // the bytes goes to report.
 func Check(fsys vfs.FS, dir string, report func(Finding)) error {
@@ -209,7 +210,11 @@ func (c *check) segment(i int) error {
 		c.next = base
 	}
 	if base != c.next {
-		c.add(KindGap, Fault, name.file(suffixLog), 0, fmt.Errorf("begins at %d, the log before ends at %d: %w", base, c.next, ErrOrder))
+		severity := Fault
+		if c.unsealed && base > c.next && c.noted && c.next >= c.note.point { // the journal may have the rest
+			severity = Warning
+		}
+		c.add(KindGap, severity, name.file(suffixLog), 0, fmt.Errorf("begins at %d, the log before ends at %d: %w", base, c.next, ErrOrder))
 		c.next = base
 	}
 	f, err := c.fsys.OpenFile(name.path(c.dir, suffixLog), 0)
@@ -322,7 +327,7 @@ func (s *segmentCheck) run() error {
 		s.add(KindManifest, Fault, s.segmentName.file(suffixLog), 0,
 			fmt.Errorf("ends at %d, the list of replaced segments says %d: %w", sc.next, s.listed[i].end, ErrContent))
 	}
-	s.check.next, s.newest = sc.next, sc.epoch
+	s.check.next, s.newest, s.unsealed = sc.next, sc.epoch, s.side == nil && s.segmentName.id == 0
 	for _, e := range s.epochs {
 		s.check.epochs, _ = s.check.epochs.assign(e.epoch, e.start)
 	}
@@ -333,12 +338,12 @@ func (s *segmentCheck) run() error {
 	return s.compareSidecar()
 }
 
-// badBatch reports the first bad batch. In the newest segment it may be a torn
+// badBatch reports the first bad batch. In a segment without a sidecar it may be a torn
 // write that recovery will cut, or that the journal will mend, if it is not below
 // what was synced.
 func (s *segmentCheck) badBatch(err error, offset kafka.Offset) {
 	severity := Fault
-	if s.last && s.side == nil && (!s.noted || offset >= s.note.point) {
+	if s.side == nil && s.segmentName.id == 0 && (s.last && !s.noted || s.noted && offset >= s.note.point) {
 		severity = Warning
 	}
 	s.add(KindBatch, severity, s.segmentName.file(suffixLog), 0, err)
