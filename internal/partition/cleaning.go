@@ -159,8 +159,18 @@ func (p *Partition) MustPrepare(r Replicated) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c, own := p.copyLocked(), p.log.Ledger()
-	return c.MustBeginAnew(r.Told, r.Epoch) || !c.Inherited(own, r.Told).Equal(own)
+	anew, inherited := p.copyRules(p.copyLocked(), r)
+	own := p.log.Ledger()
+	return anew || !inherited(own).Equal(own)
+}
+
+// copyRules says whether a copy has to begin anew, and what it inherits if not. Planted faults edit both.
+func (p *Partition) copyRules(c compaction.Copy, r Replicated) (anew bool, inherited func(compaction.Ledger) compaction.Ledger) {
+	anew = c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped
+	if p.planted.InheritNothing {
+		r.Told.Reaped = 0
+	}
+	return anew, func(own compaction.Ledger) compaction.Ledger { return c.Inherited(own, r.Told) }
 }
 
 // prepare comes before a follower takes records that its leader has compacted. anew: it may hold a
@@ -175,13 +185,14 @@ func (p *Partition) prepare(r Replicated) (anew bool, err error) {
 		p.mu.reaping.began = r.Told.Source(r.Epoch)
 	}
 	p.mu.Unlock()
-	if c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped {
+	anew, inherited := p.copyRules(c, r)
+	if anew {
 		return true, nil
 	}
-	if own := p.log.Ledger(); c.Inherited(own, r.Told).Equal(own) || p.planted.InheritNothing {
+	if own := p.log.Ledger(); inherited(own).Equal(own) {
 		return false, nil
 	}
-	return false, p.log.ChangeLedger(func(own compaction.Ledger) compaction.Ledger { return c.Inherited(own, r.Told) })
+	return false, p.log.ChangeLedger(inherited)
 }
 
 // hearLocked notes what the leader has told with its records.

@@ -15,6 +15,7 @@ type account struct {
 }
 
 type dispatch struct {
+	bytes []byte
 	count int32
 	crc   uint32
 	acked kafka.Offset // NoOffset: not acknowledged
@@ -27,7 +28,7 @@ func (c *checker) sent(p *producer, b *batch) {
 		a = &account{partition: p.partition, sent: map[kafka.Sequence]*dispatch{}}
 		c.producers[p.pid] = a
 	}
-	a.sent[b.sequence] = &dispatch{count: b.count, crc: b.crc, acked: kafka.NoOffset}
+	a.sent[b.sequence] = &dispatch{bytes: b.bytes, count: b.count, crc: b.crc, acked: kafka.NoOffset}
 }
 
 // account: what is committed was sent, as it was sent, in order, without a gap and
@@ -83,6 +84,10 @@ func (c *checker) read(reader *consumer, from *node, at kafka.Offset, b []byte) 
 		}
 		got := spanOf(x, b[:x.Size()])
 		want, ok := h.at(got.base)
+		if c.w.plan.compacted && len(c.original(reader.id, at, x, b[:x.Size()])) > 0 { // checker.keys looks for what is missing
+			got, ok = span{base: min(at, got.base), end: got.end}, true
+			want = got
+		}
 		switch {
 		case (!ok || want != got) && c.isRotten(from, reader.id):
 			c.w.count("damaged bytes read")

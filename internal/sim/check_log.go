@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"holdfast/internal/bin"
 	"holdfast/internal/kafka"
+	"holdfast/internal/log"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -28,6 +30,7 @@ type shadow struct {
 	high     kafka.Offset // of this process
 	verified int          // so many spans are those of the committed history
 	rotten   bool         // the disk was damaged on purpose, and it is not made good yet
+	checked  [2]int64     // the end and the size with which its keys were compared last
 	unkept   bool         // it was made good in the page cache, and perhaps not on the disk
 	// gone: the disk was taken away; the metadata can know of it when another
 	// incarnation than this one is registered.
@@ -217,26 +220,45 @@ func (c *checker) readFrom(r *replica, from, to kafka.Offset) []span {
 	return list
 }
 
+// tryReadFrom gives the batches as they were written, also where they are compacted.
 func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, err error) {
+	err = eachBatch(r.l, from, to, func(h record.Header, b []byte) error {
+		was := []span{spanOf(h, b)}
+		if h.BaseOffset < r.l.Told().Used {
+			was = c.original(r.id, from, h, b)
+		}
+		if len(was) == 0 || was[0].base != from {
+			return fmt.Errorf("no batch that was written at %d: %+v", from, h)
+		}
+		list, from = append(list, was...), h.End()
+		return nil
+	})
+	return list, err
+}
+
+// eachBatch calls fn with the batches of a log from the one that holds from, up to to.
+func eachBatch(l *log.Log, from, to kafka.Offset, fn func(record.Header, []byte) error) error {
 	for from < to {
-		rng, err := r.l.Read(from, to, 1<<20, true)
-		if err != nil {
-			return list, fmt.Errorf("offset %d: %w", from, err)
+		rng, err := l.Read(from, to, 1<<20, true)
+		if err != nil || rng.Source == nil {
+			return fmt.Errorf("offset %d: %w", from, cmp.Or(err, log.ErrMissing))
 		}
 		b, err := bytesOf(rng)
 		if err != nil {
-			return list, fmt.Errorf("offset %d: %w", from, err)
+			return fmt.Errorf("offset %d: %w", from, err)
 		}
 		for len(b) > 0 {
 			h, err := record.ParseHeader(b)
-			if err != nil || h.BaseOffset != from {
-				return list, fmt.Errorf("no batch at %d: %+v %w", from, h, err)
+			if err == nil {
+				err = fn(h, b[:h.Size()])
 			}
-			list = append(list, spanOf(h, b[:h.Size()]))
+			if err != nil {
+				return fmt.Errorf("offset %d: %w", from, err)
+			}
 			from, b = h.End(), b[h.Size():]
 		}
 	}
-	return list, nil
+	return nil
 }
 
 func spanOf(h record.Header, b []byte) span {

@@ -39,7 +39,8 @@
 // consumer reads is committed and the same for all. Producers' sequences are there
 // once, in order, without a gap. Metadata of one offset is the same everywhere, after
 // every start, and is what its log says. In peace: every producer answered, every
-// consumer at the end, every ISR full, every log equal.
+// consumer at the end, every ISR full, every log equal. Where the topic is compacted, logs are
+// compared as they were written, and each has the newest value of every key and no deleted one.
 //
 // # File map
 //
@@ -64,6 +65,7 @@
 //	minority.go     a majority heals first, and has to serve
 //	shortcut.go     the network is interrupted for moments, and everybody knows who leads
 //	rot.go          bits that rot, and who finds them
+//	compact.go      a compacted topic: keys, rounds, and what each replica has left
 //	plant.go        faults that are built in and must be found
 //	plant_vote.go   one of them: votes in the log of the metadata
 //	check.go        metadata, and who may be elected

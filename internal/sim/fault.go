@@ -19,6 +19,7 @@ type plan struct {
 	nodes, partitions, replication, minISR int
 	minISRLeast                            int  // no fault sets less
 	pageCache                              bool // the topic counts what is not on stable storage
+	compacted                              bool
 	producers, batchRecords                int
 	writeEvery                             time.Duration
 	segmentBytes                           int
@@ -86,6 +87,7 @@ func allFaults() []fault {
 		{durabilityChange, 2 * s, (*World).alterDurability, true},
 		{shortCut, 0, nil, true},
 		{absentFounder, 0, nil, true},
+		{compacting, 0, nil, true},
 	}
 }
 
@@ -107,7 +109,8 @@ func (w *World) choose() plan {
 	p.faults = w.chooseFaults()
 	p.minorityAway = p.has(minorityAway)
 	p.shortCuts, p.absentFounder = p.has(shortCut), p.has(absentFounder)
-	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool { return f.inject == nil })
+	p.compacted = p.has(compacting)
+	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool { return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name) })
 	p.pageCache = w.chance(8)
 	if w.plant.shape != nil {
 		w.plant.shape(&p)
@@ -133,6 +136,9 @@ func (w *World) chooseFaults() (list []fault) {
 			r = later
 		}
 		chosen := r.IntN(2) == 0 && !(f.added && w.o.Planted != "")
+		if f.name == compacting { // these worlds take longer, and have no rot
+			chosen = chosen && r.IntN(2) == 0
+		}
 		if wanted := w.wantedFaults(); wanted != nil {
 			chosen = slices.Contains(wanted, f.name)
 		}

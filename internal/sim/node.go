@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/broker"
+	"holdfast/internal/cleaner"
 	"holdfast/internal/clock"
 	"holdfast/internal/datadir"
 	"holdfast/internal/env"
@@ -166,6 +167,7 @@ func (n *node) openDir() error {
 	}
 	n.dir, err = datadir.Open(o)
 	if err == nil {
+		n.dir.AllowReplacing()
 		n.gate = &gate{Dir: n.dir, n: n}
 		n.fetcher = n.newFetcher()
 	}
@@ -208,6 +210,9 @@ func (n *node) begin() {
 	}
 	n.every(200*time.Millisecond, n.keepUp)
 	n.every(500*time.Millisecond, n.controllerUpkeep)
+	if n.w.plan.compacted {
+		n.every(cleanEvery, n.clean)
+	}
 	if n.wiped {
 		n.every(50*time.Millisecond, n.pull)
 	}
@@ -333,7 +338,8 @@ type replica struct {
 	follows  int // counts what the fetcher was told
 	scrubbed log.ScrubPlace
 	rot      *log.CorruptionError // that was found and is not mended
-	mending  bool                 // another replica was asked
+	round    *cleaner.Round
+	mending  bool // another replica was asked
 }
 
 func (r *replica) String() string { return fmt.Sprintf("%s-%d", r.n, r.id.Partition) }

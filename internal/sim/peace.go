@@ -155,6 +155,10 @@ func (c *checker) rest() {
 	for _, n := range c.w.nodes {
 		c.fold(n)
 		for _, r := range n.order {
+			if c.w.plan.compacted {
+				c.keys(r)
+				c.repeatable(r)
+			}
 			h := c.historyOf(r.id)
 			spans := c.readFrom(r, 0, r.p.Offsets().LogEnd)
 			for i := range max(len(spans), len(h.spans)) {

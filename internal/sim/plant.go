@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/cleaner"
 	"holdfast/internal/controller"
 	"holdfast/internal/controller/mutant"
 	"holdfast/internal/isr"
@@ -28,6 +29,7 @@ type plant struct {
 	serveKnown, neverForgive                                          bool
 	takeLateAnswer, ackByOffset, forgetChange                         bool
 	partition                                                         partition.Faults
+	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
 	decide                                                            quorum.Decider
 }
@@ -94,8 +96,16 @@ var plants = map[string]plant{
 	"serve-known":   {text: "records that are known to be altered go on being served", seeds: 30, from: 3, faults: []string{"bit rot"}, serveKnown: true},
 	"forget-change": {text: "the session of a follower does not hear of every change", seeds: 20, forgetChange: true},
 	"never-forgive": {text: "who was taken for dead is not believed when it answers", seeds: 20, faults: []string{shortCut}, neverForgive: true},
-	"elect-first":   {text: "the controller elects the first live replica of the list", seeds: 100, from: 75, decide: electFirst},
+	"own-horizon": {text: "a tombstone goes when its time is over, and nobody asks who has it", seeds: 100, faults: awayFromTombstones,
+		cleaner: cleaner.Faults{OwnHorizon: true}, partition: partition.Faults{ForgetReaped: true}},
+	"forget-reaped":    {text: "a replica that has missed tombstones goes on", seeds: 100, faults: awayFromTombstones, partition: partition.Faults{ForgetReaped: true}},
+	"inherit-nothing":  {text: "a replica forgets that its leader had removed tombstones", seeds: 100, faults: awayFromTombstones, partition: partition.Faults{InheritNothing: true}},
+	"receipt-from-map": {text: "the receipt of a round sees the keys as the round does", seeds: 10, faults: []string{compacting}, cleaner: cleaner.Faults{Collide: true, ReceiptFromMap: true}},
+	"forget-batches":   {text: "compaction removes batches that their producer may send again", seeds: 100, faults: []string{compacting}, shape: func(p *plan) { p.batchRecords, p.producers = 1, 5 }, cleaner: cleaner.Faults{ForgetBatches: true}},
+	"elect-first":      {text: "the controller elects the first live replica of the list", seeds: 100, from: 75, decide: electFirst},
 }
+
+var awayFromTombstones = []string{compacting, "kill", "cut", "controlled shutdown"}
 
 // forRecovery makes worlds in which those who have everything are often away while
 // others and the quorum are there.

@@ -57,6 +57,9 @@ func (l *workload) makeTopic() {
 	if l.w.plan.pageCache {
 		configs = append(configs, controller.Setting{Key: "durability", Value: new("page-cache")})
 	}
+	if l.w.plan.compacted {
+		configs = append(configs, compactedTopic...)
+	}
 	n.submit(controller.CreateTopics{Topics: []controller.NewTopic{{Name: topicName, Partitions: l.w.plan.partitions, ReplicationFactor: l.w.plan.replication,
 		Configs: configs}}}, func(r controller.Reply, err error) {
 		l.w.note("the topic: %+v %v", r.Topics, err)
@@ -148,7 +151,8 @@ func (p *producer) build() *batch {
 	}
 	value := bytes.Repeat([]byte{byte('a' + p.pid%26)}, size)
 	for i := range b.count {
-		builder.Append(kafka.Timestamp(epochOfWorld.UnixMilli()+w.now.Milliseconds()), nil, fmt.Appendf(value[:len(value):len(value)], "%d/%d", p.pid, p.next.Add(i)))
+		key, value := w.keyed(fmt.Appendf(value[:len(value):len(value)], "%d/%d", p.pid, p.next.Add(i)))
+		builder.Append(kafka.Timestamp(epochOfWorld.UnixMilli()+w.now.Milliseconds()), key, value)
 	}
 	data, err := builder.Build(nil)
 	if err != nil {

@@ -169,11 +169,13 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found ses
 		}
 		row.Partition, row.ErrorCode, row.ProgressCode = int32(w.Key.ID.Partition), int16(x.Code), int16(f.refused[w.Key.ID])
 		row.HighWatermark, row.LogStartOffset = int64(x.Offsets.HighWatermark), int64(x.Offsets.LogStart)
+		row.Compaction = wire.FetchResponseTopicPartitionCompaction{Everywhere: int64(x.Told.Everywhere), Used: int64(x.Told.Used),
+			Reaped: int64(x.Told.Reaped), Reapings: x.Told.Reapings}
 		if x.Diverging != nil {
 			row.DivergingEpoch.Epoch, row.DivergingEpoch.EndOffset = int32(x.Diverging.Epoch), int64(x.Diverging.End)
 		}
 		answer := session.Answer{HighWatermark: x.Offsets.HighWatermark, LogStart: x.Offsets.LogStart, Code: x.Code, Bytes: len(row.RecordBatches),
-			Special: x.Diverging != nil || row.ProgressCode != 0, More: x.More}
+			Special: x.Diverging != nil || row.ProgressCode != 0, More: x.More, Everywhere: x.Told.Everywhere}
 		found.Bytes += answer.Bytes
 		found.Failed = found.Failed || x.Code != kafka.ErrNone || answer.Special
 		found.Open = found.Open || x.Offsets.HighWatermark < x.Offsets.LogEnd

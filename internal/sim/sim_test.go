@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"flag"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ var (
 	seeds   = flag.Uint64("seeds", 100, "worlds of TestWorld")
 	from    = flag.Uint64("from", 0, "the first seed")
 	planted = flag.String("planted", "", "a fault that is built in")
+	faults  = flag.String("faults", "", "the kinds of faults, separated by commas; empty: the seed chooses")
 	tell    = flag.Bool("tell", false, "print what happens")
 )
 
@@ -21,6 +23,9 @@ const workers = 2
 func TestWorld(t *testing.T) {
 	began := time.Now()
 	o := sim.Options{Seed: *from, Planted: *planted}
+	if *faults != "" {
+		o.Faults = strings.Split(*faults, ",")
+	}
 	if *tell {
 		o.Trace = func(line string) { t.Log(line) }
 	}

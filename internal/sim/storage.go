@@ -115,10 +115,3 @@ func (g *gate) Restart(l *log.Log, start kafka.Offset) error {
 	g.letGo()
 	return errors.Join(g.Dir.Restart(l, start), g.Dir.Err())
 }
-
-// Renew implements partition.Storage.
-func (g *gate) Renew(l *log.Log, keep bool) (cut func() error, err error) {
-	g.letGo()
-	cut, err = g.Dir.Renew(l, keep)
-	return cut, errors.Join(err, g.Dir.Err())
-}
