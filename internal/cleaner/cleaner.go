@@ -51,6 +51,7 @@ type Cleaner struct {
 		timed      map[*entry]struct{} // have a plan that time changes
 		next       kafka.Timestamp     // none of those before then
 		due        map[*entry]struct{} // wait for a round, or are in one
+		full       bool                // the disk was, at the last look
 		running    int
 		settings   config.Cleaner // when the cleaner was last woken for them
 		paid       time.Time      // until then the throttle is used up
@@ -177,15 +178,24 @@ func (c *Cleaner) now() kafka.Timestamp {
 }
 
 func (c *Cleaner) job(asked kafka.Offset) Job {
-	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, Spare: c.o.Disk.Spare, Asked: asked, Faults: c.o.Faults}
+	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, Spare: c.o.Disk.Spare, Asked: asked,
+		Full: c.o.Disk.Full(), Faults: c.o.Faults}
 }
 
 // takeStirred returns the replicas whose plan may have changed.
 func (c *Cleaner) takeStirred() []*entry {
-	now := c.now()
+	now, full := c.now(), c.o.Disk.Full()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	list := c.mu.stirred
+	if full && !c.mu.full {
+		for _, e := range c.mu.all {
+			if !e.stirred.Swap(true) {
+				list = append(list, e)
+			}
+		}
+	}
+	c.mu.full = full
 	if c.mu.stirred = nil; now < c.mu.next {
 		return list
 	}

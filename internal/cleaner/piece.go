@@ -45,7 +45,9 @@ func (r *Round) piece() error {
 		r.Summary.After += x.bytes
 		return r.receipt.Compare(r.read(x.from, x.to), r.out.open(&logBytes{r.p.Log(), x.from, x.to}, x.from, x.to))
 	}
-	x.rewrite.EndAt(x.to)
+	if err := x.rewrite.EndAt(x.to); err != nil {
+		return err
+	}
 	files, err := x.rewrite.Written()
 	if err != nil {
 		return err

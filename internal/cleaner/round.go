@@ -34,8 +34,9 @@ type Job struct {
 	Spare func() (int64, error)
 	// Pace is told of bytes that were read or written. It may wait, and its error ends the round.
 	Pace func(bytes int) error
-	// Asked is compaction.View's.
+	// Asked and Full are compaction.View's.
 	Asked  kafka.Offset
+	Full   bool
 	Faults Faults
 }
 
@@ -61,7 +62,7 @@ func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
 	}
 	marks, held := p.Cleanable(j.Settings.ReplicaWait)
 	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: j.Now(), Asked: j.Asked,
-		Everywhere: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
+		Full: j.Full, Everywhere: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
 	if err := p.Log().Layout(&x.View); err != nil {
 		return x, err
 	}

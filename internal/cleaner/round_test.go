@@ -288,3 +288,45 @@ func TestWhatConsumersGet(t *testing.T) {
 		}
 	}
 }
+
+// TestCutAtAnyMoment: the log is emptied and written anew between any two reads of a round.
+func TestCutAtAnyMoment(t *testing.T) {
+	for k, cut := 0, true; cut; k++ {
+		r, reads := newReplica(t, 1), 0
+		r.put(slices.Repeat([]string{"a=1", "b=1"}, 20)...)
+		must(t, r.log.Roll())
+		anew := slices.Repeat([]string{"a=2", "b=2", "c=" + strings.Repeat("x", 50)}, 15)
+		cut, r.job.Pace = false, func(int) error {
+			if reads++; reads == k+1 {
+				cut = true
+				must(t, r.log.TruncateSuffix(0))
+				r.put(anew...)
+				must(t, r.log.Roll())
+				_, err := r.log.Checkpoint()
+				return err
+			}
+			return nil
+		}
+		if _, err := r.clean(); cut && (err == nil || r.unreadable != nil) {
+			t.Fatalf("a cut at read %d: the round ends with %v, and the partition hears %v", k, err, r.unreadable)
+		}
+		if cut {
+			r.want(anew...)
+		}
+	}
+}
+
+// TestFullDisk: it does not wait until a segment is full, or enough of the log is dirty.
+func TestFullDisk(t *testing.T) {
+	r := newReplica(t, 1, "min.cleanable.dirty.ratio", "0.9")
+	r.put("a=1", "b=1", "c=1", "d=1")
+	r.settle()
+	r.put("a=2")
+	for _, full := range []bool{false, true} {
+		r.job.Full = full
+		if round, err := r.clean(); err != nil || (round != nil) != full {
+			t.Fatalf("full: %t; a round: %t, %v", full, round != nil, err)
+		}
+	}
+	r.want("b=1", "c=1", "d=1", "a=2")
+}

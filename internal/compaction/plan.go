@@ -32,6 +32,8 @@ type View struct {
 	Now                                   kafka.Timestamp
 	// Asked: somebody wants everything below it cleaned now, whatever the ratio.
 	Asked kafka.Offset
+	// Full: the disk takes no appends, so whatever can be freed is worth a round.
+	Full bool
 }
 
 // Never is a time that does not come.
@@ -82,7 +84,7 @@ func (p *Plan) over(t, now kafka.Timestamp) bool {
 func Decide(v View, s Settings) Plan {
 	p := Plan{Next: Never, Dirty: max(v.Ledger.Cleaned, v.Start)}
 	if active := v.Segments[len(v.Segments)-1]; active.Size > 0 {
-		p.Roll = active.Base < v.Asked && v.Asked <= active.End || p.over(later(active.Begun, min(s.MaxLag, s.SegmentAge)), v.Now)
+		p.Roll = v.Full || active.Base < v.Asked && v.Asked <= active.End || p.over(later(active.Begun, min(s.MaxLag, s.SegmentAge)), v.Now)
 	}
 	oldest := p.measure(&v, s)
 	tombstones := p.planReaping(&v, s)
@@ -90,6 +92,8 @@ func Decide(v View, s Settings) Plan {
 	case p.Limit <= v.Start:
 	case p.DirtyBytes > 0 && p.Dirty < v.Asked:
 		p.Run = "somebody has asked for it"
+	case p.DirtyBytes > 0 && v.Full:
+		p.Run = "the disk is full"
 	case p.DirtyBytes > 0 && p.Ratio() >= s.Ratio:
 		p.Run = "min.cleanable.dirty.ratio"
 	case p.DirtyBytes > 0 && p.over(later(oldest, s.MaxLag), v.Now):

@@ -57,7 +57,7 @@ func (l *leader) apply(a *answer, flushes bool) {
 	if p.DivergingEpoch.Epoch >= 0 || p.DivergingEpoch.EndOffset >= 0 {
 		r.Diverging = &partition.EpochEnd{Epoch: kafka.LeaderEpoch(p.DivergingEpoch.Epoch), End: kafka.Offset(p.DivergingEpoch.EndOffset)}
 	}
-	if r.Code == kafka.ErrNone && r.Diverging != nil || r.Code == kafka.ErrOffsetOutOfRange || a.n.p.MustPrepare(r) {
+	if r.Code == kafka.ErrNone && r.Diverging != nil || r.Code == kafka.ErrOffsetOutOfRange {
 		r.Records = nil
 		a.later = &r
 		return
@@ -66,6 +66,11 @@ func (l *leader) apply(a *answer, flushes bool) {
 	l.f.stats.Bytes.Add(int64(a.read))
 	if batch := r.Holder(); batch != nil {
 		r.Records, r.Later = bytes.Clone(batch), false // the answer's bytes are used again
+		a.later = &r
+		return
+	}
+	if a.n.p.MustPrepare(r) {
+		r.Records, r.Later = bytes.Clone(r.Records), false
 		a.later = &r
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"holdfast/internal/clock"
+	"holdfast/internal/compaction"
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/record"
@@ -65,8 +66,12 @@ func FuzzSealed(f *testing.F) {
 	f.Add(bounds{start: 3, cut: 9, cutting: true}.encode(id.Key))
 	f.Add(state{point: 9}.encode(id.Key))
 	f.Add(manifest{{segmentName{0, 4}, 9}, {segmentName{20, 2}, 30}}.encode(id.Key))
+	f.Add(encodeLedger(compaction.Ledger{Cleaned: 5, Used: 6, Waiting: []compaction.Wait{{From: 1, End: 2, Since: 3}}}, id.Key))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, b := range [][]byte{b, resealed(b)} {
+			if x, key, err := decodeLedger(b); err == nil && !bytes.Equal(encodeLedger(x, key), b) {
+				t.Fatal("ledger: accepted other bytes than it writes")
+			}
 			if id, err := decodeIdentity(b); err == nil && !bytes.Equal(id.encode(), b) {
 				t.Fatal("identity: accepted other bytes than it writes")
 			}

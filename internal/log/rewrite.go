@@ -219,15 +219,22 @@ func (r *Rewrite) Size() (n int64) {
 	return n
 }
 
-// EndAt lets the segments from an offset on stay as they are. One of the old ones ends there, and
-// nothing above it was added.
-func (r *Rewrite) EndAt(to kafka.Offset) {
-	n := 1 + slices.IndexFunc(r.old, func(s *Segment) bool { return s.base < to && to <= s.end })
-	invariant.Check(n > 0 && r.next <= to, "a rewrite of log %s that has come to %d ends at %d", r.l.dir, r.next, to)
+// EndAt lets the segments from an offset on stay as they are. Nothing above it was added. It is
+// ErrChanged where none of the old ones ended there.
+func (r *Rewrite) EndAt(to kafka.Offset) error {
+	invariant.Check(r.next <= to, "a rewrite of log %s that has come to %d ends at %d", r.l.dir, r.next, to)
+	if to == r.to {
+		return nil
+	}
+	n := slices.IndexFunc(r.old, func(s *Segment) bool { return s.base == to }) // a cut changes ends, and no base
+	if n <= 0 {
+		return fmt.Errorf("rewrite log %s up to %d: %w", r.l.dir, to, ErrChanged)
+	}
 	for _, s := range r.old[n:] {
 		s.Release()
 	}
 	r.old, r.to = r.old[:n], to
+	return nil
 }
 
 // Written makes the new files complete and durable, and returns their bytes, read from the files.
