@@ -26,5 +26,6 @@
 //	status.go   the View as JSON
 //	access.go   what access rules would refuse
 //	metrics.go  the View as Prometheus metrics, metrics_groups.go its consumer groups
+//	metrics_cleaner.go  those of compaction
 //	disk.go     what the system counts of the process's disk traffic
 package admin

@@ -70,6 +70,7 @@
 //	header.go           request and response headers
 //	errors.go           DecodeError, VersionError
 //	forced_election.go  an election of ours in a request of Kafka
+//	compaction.go       offsets of ours in DeleteRecords
 //	gen_table.go        keys, table, constructors (generated)
 //	gen_enums.go        named numbers (generated)
 //	gen_NN_*.go         one API each (generated)
