@@ -16,12 +16,8 @@ import (
 	"holdfast/tests/rig"
 )
 
-const (
-	// historyRecords of 1 KiB are more than most disks read during a measurement.
-	historyRecords = 8_000_000
-	// evictRest: the host of a virtual machine takes freed memory back, and everybody stands still meanwhile.
-	evictRest = 6 * time.Second
-)
+// historyRecords of 1 KiB are more than most disks read during a measurement.
+const historyRecords = 8_000_000
 
 // coldReads runs the load twice: alone, and while a consumer reads what is not in memory.
 func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
@@ -31,6 +27,7 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 	if err != nil {
 		return measurement{}, err
 	}
+	defer func() { f.freed = time.Now() }()
 	defer remove()
 	fill := []string{"prod", "-size", "1024", "-linger", "5ms", "-warm", "0s", "-total", total}
 	if _, err := f.kbenchOn(ctx, s, history, r.partitions, fill); err != nil {
@@ -39,7 +36,7 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 	if _, err := evict(s.dir, history); err != nil {
 		return measurement{}, err
 	}
-	pause(ctx, evictRest)
+	f.freed = time.Now()
 	args := r.timed(f.o)
 	line, err := f.load(ctx, s, topic+"-alone", r.partitions, args)
 	if err != nil {

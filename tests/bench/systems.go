@@ -81,7 +81,8 @@ type field struct {
 	systems  []*system
 	running  map[maker]*cluster
 	notShown []string
-	tls      bool // brokers get a listener with TLS, too
+	freed    time.Time // when a load ended last that filled much memory
+	tls      bool      // brokers get a listener with TLS, too
 }
 
 // everybody that is measured with the number of brokers, in the order of the table.
@@ -341,8 +342,14 @@ func (f *field) load(ctx context.Context, s *system, topic string, partitions in
 		}
 		defer remove()
 	}
-	// The others need little memory, or use the same again and again.
-	if last := loads[len(loads)-1][0]; last == "prod" && !s.retains || last == "cons" {
+	last := loads[len(loads)-1][0]
+	bulk := last == "prod" || last == "cons" // the others need little memory
+	if bulk {
+		defer func() { f.freed = time.Now() }()
+	} else {
+		pause(ctx, time.Until(f.freed.Add(freedRest)))
+	}
+	if bulk && !s.retains { // with retention the same is used again and again
 		if err := touchFirst(ctx); err != nil {
 			return "", err
 		}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"runtime"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,6 +18,10 @@ const touchWord = "touch-memory"
 
 // touchBytes is more than a measurement writes into the page cache.
 const touchBytes = 8 << 30
+
+// freedRest passes between freeing much memory and measuring latency: the host of a virtual
+// machine takes the memory back, and everybody stands still meanwhile.
+const freedRest = 8 * time.Second
 
 // touchFirst has the host of a virtual machine give back the memory that the load will need:
 // it takes what is free for a second or two, and gives it back page by page, at the cost of
