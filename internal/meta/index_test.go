@@ -47,7 +47,8 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 			}
 			for id := range kafka.BrokerID(10) {
 				if got := h.image.ShareOf(id); got != shares[id] || h.image.ReplicaCount() != replicas {
-					t.Fatalf("broker %d has %+v of %d replicas, the image says %+v of %d", id, shares[id], replicas, got, h.image.ReplicaCount())
+					t.Fatalf("broker %d has %+v of %d replicas, the image says %+v of %d",
+						id, shares[id], replicas, got, h.image.ReplicaCount())
 				}
 			}
 			unsettled += len(want)

@@ -75,7 +75,8 @@ func (f *flock) askEverything(c *kgo.Client, round int) {
 	answered(adm.Lag(ctx, "g"))
 	answered(adm.ListGroups(ctx))
 	answered(adm.DescribeTopicConfigs(ctx, "busy"))
-	answered(adm.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: kadm.StringPtr(fmt.Sprint(1_000_000 + round))}}, "busy"))
+	setting := kadm.AlterConfig{Name: "retention.ms", Value: kadm.StringPtr(fmt.Sprint(1_000_000 + round))}
+	answered(adm.AlterTopicConfigs(ctx, []kadm.AlterConfig{setting}, "busy"))
 	answered(c.Request(ctx, kmsg.NewPtrDescribeClusterRequest()))
 	answered(c.Request(ctx, kmsg.NewPtrListPartitionReassignmentsRequest()))
 	name := fmt.Sprint("short.", round)

@@ -13,7 +13,8 @@ import (
 
 // read is a fetch of a follower, or of a consumer where by is nil, in a reply with so much room.
 func (n *node) read(by *node, from kafka.Offset, room int) partition.ReadResult {
-	r := partition.ReadRequest{From: from, MaxBytes: room, CurrentEpoch: n.c.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker}
+	r := partition.ReadRequest{From: from, MaxBytes: room, CurrentEpoch: n.c.epoch,
+		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker}
 	if by != nil {
 		r.Replica, r.ReplicaEpoch, r.LastFetchedEpoch = by.id, by.epoch, by.Log().LastEpoch()
 	}

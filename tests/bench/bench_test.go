@@ -13,7 +13,9 @@ import (
 	"holdfast/tests/rig"
 )
 
-const latLine = "LAT tag= rate=10000 size=1024 linger=0s sent=40000 acked=40000 errs=0 late=0 produce[p50=0.65 p90=1.00 p99=3.95 p99.9=8.82 max=12.40ms] e2e[p50=0.80 p90=1.1 p99=4.26 p99.9=9 max=13ms n=30000] clientCPU=0.50 brokerCPU=0.75 foreign=0.02" +
+const latLine = "LAT tag= rate=10000 size=1024 linger=0s sent=40000 acked=40000 errs=0 late=0 " +
+	"produce[p50=0.65 p90=1.00 p99=3.95 p99.9=8.82 max=12.40ms] e2e[p50=0.80 p90=1.1 p99=4.26 p99.9=9 max=13ms n=30000] " +
+	"clientCPU=0.50 brokerCPU=0.75 foreign=0.02" +
 	" each[1.50 20.00]\n"
 
 func TestParseOfALine(t *testing.T) {
@@ -112,7 +114,8 @@ func measured(t *testing.T, brokers int, x float64, names ...string) *report {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newReport(options{rows: names, given: []string{"-blocks", fmt.Sprint(x)}}, &field{brokers: brokers, systems: everybody(brokers)}, rows)
+	r := newReport(options{rows: names, given: []string{"-blocks", fmt.Sprint(x)}},
+		&field{brokers: brokers, systems: everybody(brokers)}, rows)
 	for _, rw := range rows {
 		for name, v := range map[string]float64{"holdfast": x, "kafka": 1} {
 			m := measurement{values: map[string]float64{}, series: []float64{v, 2 * v}, turn: 1}

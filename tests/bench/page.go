@@ -84,8 +84,8 @@ func (s section) text(brokers int) string {
 	}
 	lines := slices.Concat([]string{"", "", head, "|---|---|" + strings.Repeat("---|", len(columns(brokers)))}, figures, []string{""})
 	if len(targets) > 0 {
-		lines = slices.Concat(lines, []string{"| load | figure | compared with | Holdfast | target | limit broker |", "|---|---|---|---|---|---|"},
-			targets, []string{""})
+		lines = append(lines, "| load | figure | compared with | Holdfast | target | limit broker |", "|---|---|---|---|---|---|")
+		lines = slices.Concat(lines, targets, []string{""})
 	}
 	for _, run := range runs {
 		lines = append(lines, fmt.Sprintf("- %s: %s", strings.Join(rowsOf[run], ", "), run))

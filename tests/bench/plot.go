@@ -71,10 +71,12 @@ func (p *plot) draw(curves []curve, turn int, footnote string) string {
 		fmt.Fprintf(&b, "<text x='%.0f' y='%.0f' %s>%s</text>\n", x, y, style, html.EscapeString(words))
 	}
 	fmt.Fprintf(&b, "<svg xmlns='http://www.w3.org/2000/svg' width='%d' height='%d' viewBox='0 0 %[1]d %[2]d' "+
-		"font-family='sans-serif' font-size='12' fill='#333333'>\n<rect width='%[1]d' height='%[2]d' fill='#ffffff'/>\n", plotWidth, plotHeight)
+		"font-family='sans-serif' font-size='12' fill='#333333'>\n<rect width='%[1]d' height='%[2]d' fill='#ffffff'/>\n",
+		plotWidth, plotHeight)
 	text(plotLeft, 22, "font-size='15' font-weight='bold'", p.title)
 	at := x(float64(min(turn, seconds)))
-	fmt.Fprintf(&b, "<rect x='%.0f' y='%d' width='%.0f' height='%d' fill='#f2f2f2'/>\n", at, plotTop-20, plotRight-at, plotBottom-plotTop+20)
+	fmt.Fprintf(&b, "<rect x='%.0f' y='%d' width='%.0f' height='%d' fill='#f2f2f2'/>\n",
+		at, plotTop-20, plotRight-at, plotBottom-plotTop+20)
 	text(plotLeft+6, plotTop-6, "", p.before)
 	text(at+6, plotTop-6, "", p.after)
 	text(plotLeft-8, plotTop-16, "text-anchor='end'", p.unit)

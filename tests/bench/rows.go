@@ -132,14 +132,16 @@ func table() []row {
 				{"more processors at rest", "cores", "", floors{3: {most("", 0.02)}}},
 				{"memory per replica", "KB", "KB", floors{3: {most("", 5)}}},
 			}},
-		{name: "prod100", title: "produce 100 B, lasting", lasting: true, partitions: 6, args: []string{"prod", "-size", "100", "-linger", "5ms"},
+		{name: "prod100", title: "produce 100 B, lasting", lasting: true, partitions: 6,
+			args: []string{"prod", "-size", "100", "-linger", "5ms"},
 			figures: []figure{
 				{"records/s", "msgs/s", "", floors{
 					1: {least("kafkaf", 1.3), least("kafka", 0.85), least("l1f", 0.8)},
 					3: {least("kafkaf", 1.3), lastingRate, least("l3f", 0.7), more}}},
 				{"processor seconds per GB", "brokerCPUs/GB", "", floors{3: {lastingCost}}},
 			}},
-		{name: "prod1k", title: "produce 1 KiB, lasting", lasting: true, partitions: 6, args: []string{"prod", "-size", "1024", "-linger", "5ms"},
+		{name: "prod1k", title: "produce 1 KiB, lasting", lasting: true, partitions: 6,
+			args: []string{"prod", "-size", "1024", "-linger", "5ms"},
 			plot: &plot{file: "throughput.svg", title: "Three brokers, records of 1 KiB: acknowledged in each second", unit: "MB/s",
 				key: "MB/s", before: "warm-up", after: "measured"},
 			figures: []figure{

@@ -336,7 +336,8 @@ func (f *field) load(ctx context.Context, s *system, topic string, partitions in
 	ctx, cancel := context.WithTimeout(ctx, max(f.o.sustain, f.o.lead+f.o.last)+3*time.Minute)
 	defer cancel()
 	if s.maker != limitBroker { // which have one topic, and that is theirs
-		remove, err := s.makeTopic(ctx, rig.Topic{Name: topic, Partitions: int32(partitions), Replicas: int16(f.brokers), Configs: s.configs})
+		t := rig.Topic{Name: topic, Partitions: int32(partitions), Replicas: int16(f.brokers), Configs: s.configs}
+		remove, err := s.makeTopic(ctx, t)
 		if err != nil {
 			return "", err
 		}
@@ -364,8 +365,8 @@ func (f *field) load(ctx context.Context, s *system, topic string, partitions in
 
 // kbenchOn runs one load on a topic that is there, and returns its line; also when ctx has ended it early.
 func (f *field) kbenchOn(ctx context.Context, s *system, topic string, partitions int, args []string) (string, error) {
-	// What args says comes last, and counts.
-	full := slices.Concat(args[:1], []string{"-topic", topic, "-addr", s.addr, "-pids", s.pids, "-parts", strconv.Itoa(partitions)}, args[1:])
+	where := []string{"-topic", topic, "-addr", s.addr, "-pids", s.pids, "-parts", strconv.Itoa(partitions)}
+	full := slices.Concat(args[:1], where, args[1:]) // what args says comes last, and counts
 	cmd := exec.CommandContext(ctx, f.kbench, full...)
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
 	out, err := cmd.CombinedOutput()

@@ -27,7 +27,8 @@ var counted = []string{"admin", "api", "controller", "coord", "group", "lifecycl
 func TestRequestsLeaveIdlePartitionsAlone(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "brokers")
 	packages := "holdfast/internal/" + strings.Join(counted, ",holdfast/internal/")
-	build := exec.Command("go", "test", "-c", "-vet=off", "-covermode=atomic", "-coverpkg="+packages, "-o", program, "holdfast/internal/node")
+	build := exec.Command("go", "test", "-c", "-vet=off", "-covermode=atomic", "-coverpkg="+packages,
+		"-o", program, "holdfast/internal/node")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
