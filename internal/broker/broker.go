@@ -124,6 +124,9 @@ type Broker struct {
 	listStays bool
 	// sending and copying bound what replicas copy that are not in sync.
 	sending, copying *partition.Throttle
+	// forPartitions is what the options of all partitions have in common: ten thousand of them
+	// share its functions.
+	forPartitions partition.Options
 }
 
 // table is immutable: a change makes another one.
@@ -168,6 +171,9 @@ func New(o Options) *Broker {
 	b.settings.Store(o.Config)
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
+	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,
+		ISR: b.propose, Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
+		SendThrottle: b.sending, CopyThrottle: b.copying}
 	b.table.Store(&table{
 		byName: ordered.New[string, *topic](cmp.Compare[string]),
 		byID:   ordered.New[kafka.TopicID, *topic](compareTopicIDs),

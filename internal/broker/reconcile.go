@@ -400,10 +400,10 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 	b.mu.Lock()
 	delete(b.mu.failed, id)
 	b.mu.Unlock()
-	p := partition.New(partition.Options{Topic: o.topic.Name, ID: id, Self: b.o.Self, Log: l, Storage: b.o.Dir,
-		Clock: b.o.Env.Clock, Config: &o.settings, OldProducers: o.topic.OldProducers, HighWatermark: b.o.Dir.HighWatermark(l.Key()), LagMax: b.Settings().ReplicaLagMax,
-		ISR: b.propose, Ticks: b.ticking.add, Progressed: b.o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
-		SendThrottle: b.sending, CopyThrottle: b.copying, Faults: b.o.Faults})
+	options := b.forPartitions
+	options.Topic, options.ID, options.Log, options.Config, options.OldProducers = o.topic.Name, id, l, &o.settings, o.topic.OldProducers
+	options.HighWatermark, options.LagMax = b.o.Dir.HighWatermark(l.Key()), b.Settings().ReplicaLagMax
+	p := partition.New(options)
 	b.noteOpened(p, state)
 	b.adopt(p, state, o)
 	return p

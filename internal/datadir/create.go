@@ -50,12 +50,9 @@ func (d *Dir) CreateLogs(list []NewLog) map[kafka.TopicIDPartition]*log.Log {
 		return nil
 	}
 	out := make(map[kafka.TopicIDPartition]*log.Log, len(logs))
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	for i, l := range logs {
 		if failed[i] == nil {
-			d.adoptLocked(l, 0, false)
-			d.changed.add(l)
+			d.adoptNew(l)
 			out[kafka.TopicIDPartition{TopicID: l.Key().TopicID, Partition: l.Key().Partition}] = l
 		}
 	}

@@ -149,8 +149,8 @@ type Dir struct {
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
 	// functions.
 	forLogs  log.Options
-	exported [3]export // of the checkpoint goroutine
-	taken    *group    // the round that has begun; stepped only
+	exported export // of the checkpoint goroutine
+	taken    *group // the round that has begun; stepped only
 
 	ctx    context.Context
 	cancel context.CancelFunc

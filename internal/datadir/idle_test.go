@@ -84,3 +84,35 @@ func TestPoints_FilesFollowTheLogs(t *testing.T) {
 		}
 	}
 }
+
+// TestCheckpoint_NothingForLogsThatAreOnlyMade: also where they are led. Their first record brings
+// everything to the disk.
+func TestCheckpoint_NothingForLogsThatAreOnlyMade(t *testing.T) {
+	f := idleFixture(t, 0)
+	defer func() { _ = f.d.Close() }()
+	list := newLogs(20)
+	logs := f.d.CreateLogs(list[1:])
+	logs[list[0].ID] = f.openNew(list[0])
+	for _, l := range logs {
+		l.AssignEpoch(0)
+	}
+	all := f.count(^vfs.Op(0))
+	if f.d.upkeep(true); all.Load() > 0 || len(logs) != len(list) {
+		t.Errorf("%d operations for %d new logs", all.Load(), len(logs))
+	}
+	for _, n := range list[:2] {
+		f.must(appendTo(f.d, logs[n.ID], &reported{}, 1, 800))
+	}
+	f.barrier()
+	f.d.Upkeep(true)
+	f.ground = f.ground.Kill(1)
+	_ = f.d.Close()
+	f.open()
+	for _, n := range list[:2] {
+		l, report, err := f.d.OpenLog(n.Topic, n.ID, n.Config)
+		f.must(err)
+		if l.End() != 1 || l.LastEpoch() != 0 || report.Scanned > 0 || len(report.Rebuilt) > 0 {
+			t.Errorf("the log ends at %d in epoch %d: %+v", l.End(), l.LastEpoch(), report)
+		}
+	}
+}

@@ -172,11 +172,18 @@ func (d *Dir) createLog(o log.Options) (*log.Log, log.Report, error) {
 	if err != nil {
 		return nil, log.Report{}, err
 	}
+	d.adoptNew(l)
+	return l, log.Report{}, nil
+}
+
+// adoptNew takes a log in that was just made.
+func (d *Dir) adoptNew(l *log.Log) {
+	if !l.Rests() {
+		d.changed.add(l)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.adoptLocked(l, 0, false)
-	d.changed.add(l)
-	return l, log.Report{}, nil
 }
 
 // isForgotten reports whether points or entries of a log that is gone may still be stored.

@@ -208,7 +208,13 @@ func (l *Log) giveBack(active *Segment) {
 // isStored reports whether all that p covers is on disk already.
 func (l *Log) isStored(p snapshot) bool {
 	return p.end == l.disk.point && l.disk.pointSaved && len(p.closed) == 0 && len(p.windows) == 0 &&
-		l.hasEpochs(p.epochs) && slices.Equal(p.given, l.disk.givenStored)
+		(l.hasEpochs(p.epochs) || l.onlyBegun(p)) && slices.Equal(p.given, l.disk.givenStored)
+}
+
+// onlyBegun reports whether all that the file of leader epochs lacks is a leadership in a log that has
+// never had a record. A restart may forget that in any case.
+func (l *Log) onlyBegun(p snapshot) bool {
+	return p.end == 0 && len(p.epochs) > 0 && !l.disk.epochsUnsure && p.epochs.latest() >= l.disk.epochsStored.latest()
 }
 
 // hasEpochs reports whether the file of leader epochs holds these.

@@ -105,5 +105,6 @@ func (l *Log) fill(note func(name string, b []byte) error) error {
 		return err
 	}
 	empty := state{firstAppend: kafka.NoTimestamp, lastAppend: kafka.NoTimestamp, maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
+	l.disk.pointSaved = true // a log is handed out when that is durable
 	return note(path.Join(l.dir, nameState), empty.encode(l.key))
 }

@@ -170,8 +170,9 @@ func newLog(o Options) *Log {
 
 // SetConfig replaces the settings. They count from the next append or Retain on.
 func (l *Log) SetConfig(c Config) {
-	c = c.normal()
-	l.config.Store(&c)
+	if old := l.config.Load(); old == nil || *old != c.normal() {
+		l.config.Store(new(c.normal()))
+	}
 }
 
 // Key names the log.
@@ -286,13 +287,16 @@ func (l *Log) EpochAt(offset kafka.Offset, otherwise kafka.LeaderEpoch) kafka.Le
 
 // AssignEpoch notes that a leadership begins at End, before anything is appended
 // in it. It is durable with the next checkpoint; until then a restart forgets an
-// epoch in which nothing was appended. It is the writer's.
+// epoch in which nothing was appended. A log that has never had a record needs no
+// checkpoint for it. It is the writer's.
 func (l *Log) AssignEpoch(epoch kafka.LeaderEpoch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	invariant.Check(epoch >= l.mu.epochs.latest(), "%s: epoch %d after %d", l.dir, epoch, l.mu.epochs.latest())
 	l.mu.epochs, _ = l.mu.epochs.assign(epoch, l.mu.end)
-	l.changedLocked()
+	if l.mu.end > 0 {
+		l.changedLocked()
+	}
 }
 
 // fail takes the log offline. The first failure counts.

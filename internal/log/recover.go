@@ -319,7 +319,7 @@ func (l *Log) assemble(v *survey, r *Report) error {
 			if k.closed {
 				k.noteTime()
 			}
-			if p.from == 0 && p.size > 0 {
+			if never := v.noted && v.note.base == p.base && v.note.position == 0; p.from == 0 && p.size > 0 && !never {
 				r.Rebuilt = append(r.Rebuilt, p.file(suffixIndex))
 			}
 		}

@@ -119,7 +119,7 @@ type Partition struct {
 		suspended bool
 		// epoch is the newest leader epoch that the metadata told of.
 		epoch kafka.LeaderEpoch
-		term  Leadership // of the leadership, as the metadata tells it
+		term  *Leadership // of the leadership, as the metadata tells it; never nil, and not changed in place
 		lead  isr.Leader
 		ticks bool // Tick will be called
 		// starts are the log starts of followers that are not 0, as they have said in this
@@ -229,7 +229,7 @@ func New(o Options) *Partition {
 	p.mu.throttles.list(o.Config, o.ID.Partition, o.Self)
 	end := o.Log.End()
 	p.mu.durable = end // recovery has seen to that
-	p.mu.epoch = kafka.NoLeaderEpoch
+	p.mu.epoch, p.mu.term = kafka.NoLeaderEpoch, &noTerm
 	p.mu.high = max(o.Log.Start(), min(o.HighWatermark, end))
 	if o.HighWatermark > end {
 		p.lost = o.HighWatermark
@@ -272,7 +272,7 @@ func (p *Partition) SetConfig(c *config.Topic) {
 	p.config.Store(c)
 	p.mu.throttles.list(c, p.id.Partition, p.self)
 	if changed && p.mu.role == leads {
-		p.changeLocked(p.mu.term, &a)
+		p.changeLocked(*p.mu.term, &a)
 	}
 	if changed && !p.pageCache(c) {
 		p.coverLocked()

@@ -34,6 +34,9 @@ type Leadership struct {
 	MinISR     int // at least 1
 }
 
+// noTerm is that of every replica that does not lead.
+var noTerm Leadership
+
 // sameMembers reports whether the same replicas count in the same incarnations.
 func (t Leadership) sameMembers(o Leadership) bool {
 	return slices.Equal(t.Replicas, o.Replicas) && slices.Equal(t.ISR, o.ISR) && slices.Equal(t.Candidates, o.Candidates)
@@ -127,10 +130,10 @@ func (p *Partition) Lead(t Leadership) {
 
 // changeLocked takes over what the metadata says within an epoch.
 func (p *Partition) changeLocked(t Leadership, a *after) {
-	if !t.sameMembers(p.mu.term) {
+	if !t.sameMembers(*p.mu.term) {
 		a.change |= Altered // a follower's position may have been one of a stranger until now
 	}
-	p.mu.term = t
+	p.mu.term = &t
 	p.assignLocked(t)
 	p.applyLocked(p.mu.lead.Changed(isr.Change{PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
 		Candidates: t.Candidates, MinISR: t.MinISR, PageCache: p.pageCache(p.config.Load())}, p.clock.Now()), a)
@@ -147,7 +150,7 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 	}
 	p.assignLocked(t)
 	c, end := p.config.Load(), p.log.End()
-	p.mu.term, p.mu.role, p.mu.starts = t, leads, nil
+	p.mu.term, p.mu.role, p.mu.starts = &t, leads, nil
 	high := max(p.mu.high, p.log.Start())
 	p.mu.lead = isr.NewLeader(isr.Term{Self: p.self, Epoch: t.Epoch, PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
 		Candidates: t.Candidates, MinISR: t.MinISR, End: end, Durable: min(p.mu.durable, end), HighWatermark: high,
@@ -212,7 +215,7 @@ func (p *Partition) endTermLocked(epoch kafka.LeaderEpoch, next role, a *after) 
 	}
 	p.mu.high = p.highLocked()
 	p.mu.role, p.mu.epoch, p.mu.suspended = next, epoch, false
-	p.mu.lead, p.mu.term = isr.Leader{}, Leadership{} // a follower does not pay for having led
+	p.mu.lead, p.mu.term = isr.Leader{}, &noTerm // a follower does not pay for having led
 	a.wake = p.parkedLocked(a.wake)
 }
 
