@@ -40,8 +40,8 @@ func (b *Broker) assumeMoved(image *meta.Image, moved map[kafka.TopicIDPartition
 		}
 		t, i := topics.topic(id.TopicID), int(id.Partition)
 		state, known := image.Partition(id)
-		if !known || t == nil || t.again || lacking[t.id] || i >= len(t.partitions) || state.HasReplica(b.o.Self) != (t.partitions[i] != nil) ||
-			t.hosted[i] != (t.partitions[i] != nil) {
+		if !known || t == nil || t.again || lacking[t.id] || i >= len(t.partitions) ||
+			state.HasReplica(b.o.Self) != t.hosted[i] || t.hosted[i] != (t.partitions[i] != nil) {
 			changed[id.TopicID] = struct{}{}
 		} else if p := t.partitions[i]; p != nil && t.states[i] != state.PartitionRecord {
 			t.states[i] = state.PartitionRecord

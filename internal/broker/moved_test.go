@@ -17,9 +17,11 @@ func TestMoved_CostsWhatChanged(t *testing.T) {
 		inBubble(t, func(r *rig) {
 			topic := controller.NewTopic{Name: "t", Partitions: controller.Default, ReplicationFactor: controller.Default}
 			for i := range partitions {
-				topic.Assignments = append(topic.Assignments, controller.Assignment{Partition: kafka.PartitionIndex(i), Brokers: []kafka.BrokerID{2, 1, 3}})
+				on := controller.Assignment{Partition: kafka.PartitionIndex(i), Brokers: []kafka.BrokerID{2, 1, 3}}
+				topic.Assignments = append(topic.Assignments, on)
 			}
-			id := kafka.TopicIDPartition{TopicID: r.must(controller.CreateTopics{Topics: []controller.NewTopic{topic}}).Topics[0].ID, Partition: 7}
+			made := r.must(controller.CreateTopics{Topics: []controller.NewTopic{topic}})
+			id := kafka.TopicIDPartition{TopicID: made.Topics[0].ID, Partition: 7}
 			var tell func()
 			r.controller.subscribe(func(delta meta.Delta, image *meta.Image) { tell = func() { r.Changed(delta, image) } })
 			broker := r.Broker

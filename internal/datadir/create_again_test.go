@@ -40,7 +40,8 @@ func TestCreate_AgainAfterAStartThatSyncedEverything(t *testing.T) {
 // TestOpen_AgainAfterItsParentWasNotSynced: the same for the data directory itself.
 func TestOpen_AgainAfterItsParentWasNotSynced(t *testing.T) {
 	for seed := range uint64(6) {
-		f := &fixture{t: t, ground: env.NewTest(1), o: Options{Dir: "/var/data", NodeID: kafka.NoBroker, Log: slog.New(slog.DiscardHandler)}}
+		f := &fixture{t: t, ground: env.NewTest(1)}
+		f.o = Options{Dir: "/var/data", NodeID: kafka.NoBroker, Log: slog.New(slog.DiscardHandler)}
 		f.o.Env, f.told[0] = f.ground.Env, &reported{}
 		f.ground.Disk.Inject(vfs.Fault{Op: vfs.OpOpen, Path: "/var", Times: 1, Err: syscall.EMFILE})
 		if _, err := Open(f.o); !vfs.NoDescriptor(err) {

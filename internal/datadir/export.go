@@ -39,7 +39,8 @@ func (d *Dir) exportPoints() {
 	changes := make([]row[kafka.TopicPartition, offsets], 0, len(d.mu.unexported))
 	for name, s := range d.mu.unexported {
 		p := d.mu.points[s.key]
-		changes = append(changes, row[kafka.TopicPartition, offsets]{name, offsets{p.recovery, s.log.Start(), max(p.high, s.high)}, d.mu.logs[s.log] != s})
+		now := offsets{p.recovery, s.log.Start(), max(p.high, s.high)}
+		changes = append(changes, row[kafka.TopicPartition, offsets]{name, now, d.mu.logs[s.log] != s})
 	}
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
 	d.mu.Unlock()

@@ -50,7 +50,8 @@ func TestCheckpoint_CostsWhatChanged(t *testing.T) {
 	operations, objects := cost(10_000)
 	// The disk in memory has objects for each page of the files that name every log.
 	if operations != fewOperations || objects > fewObjects+1000 {
-		t.Errorf("%d operations and %d objects beside 10,000 idle logs, %d and %d beside 10", operations, objects, fewOperations, fewObjects)
+		t.Errorf("%d operations and %d objects beside 10,000 idle logs, %d and %d beside 10",
+			operations, objects, fewOperations, fewObjects)
 	}
 }
 

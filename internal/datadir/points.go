@@ -98,7 +98,8 @@ func encodeRows(list rows[journal.Key, points]) []byte {
 		if i == 0 || r.key.TopicID != list[i-1].key.TopicID {
 			topic = r.key.TopicID.String()
 		}
-		b = appendNumbers(append(b, topic...), int64(r.key.Partition), int64(r.key.Generation), int64(r.value.recovery), int64(r.value.high))
+		b = append(b, topic...)
+		b = appendNumbers(b, int64(r.key.Partition), int64(r.key.Generation), int64(r.value.recovery), int64(r.value.high))
 	}
 	return fmt.Appendf(b, "checksum=%08x\n", bin.CRC32C(b))
 }

@@ -64,7 +64,9 @@ func (d *Dir) Settle() {
 	}
 	d.mu.entered = nil // whoever opens later is one of few, and syncs for itself
 	// These may have had a place for every log, which maps never give back.
-	d.mu.unread, d.mu.noteHigh, d.mu.cleanLogs = maps.Collect(maps.All(d.mu.unread)), maps.Collect(maps.All(d.mu.noteHigh)), maps.Collect(maps.All(d.mu.cleanLogs))
+	d.mu.unread = maps.Collect(maps.All(d.mu.unread))
+	d.mu.noteHigh = maps.Collect(maps.All(d.mu.noteHigh))
+	d.mu.cleanLogs = maps.Collect(maps.All(d.mu.cleanLogs))
 	left := len(d.mu.unread)
 	d.mu.settling = left > 0
 	d.mu.Unlock()
@@ -83,8 +85,9 @@ func (d *Dir) settle(dir string, id log.Identity) {
 	if len(entries) == 0 || open {
 		return
 	}
-	l, _, err := log.Open(log.Options{FS: d.o.Env.FS, Clock: d.o.Env.Clock, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig(), Believed: d.believed},
-		log.Replay{Entries: entries, RecoveryPoint: known.recovery})
+	o := log.Options{FS: d.o.Env.FS, Clock: d.o.Env.Clock, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig(),
+		Believed: d.believed}
+	l, _, err := log.Open(o, log.Replay{Entries: entries, RecoveryPoint: known.recovery})
 	if err == nil {
 		err = l.Close()
 	}

@@ -28,7 +28,9 @@ func newListing(fsys vfs.FS, dir string) (*listing, error) {
 
 // lacks reports whether name, which is in the directory, was not listed.
 func (x *listing) lacks(name string) bool {
-	_, found := slices.BinarySearchFunc(x.entries, path.Base(name), func(e vfs.DirEntry, name string) int { return strings.Compare(e.Name, name) })
+	_, found := slices.BinarySearchFunc(x.entries, path.Base(name), func(e vfs.DirEntry, name string) int {
+		return strings.Compare(e.Name, name)
+	})
 	return !found
 }
 
