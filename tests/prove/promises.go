@@ -175,6 +175,12 @@ var promises = []promise{
 		figures: true,
 	},
 	{
+		text:    "One of three brokers with thousands of busy partitions has every record again soon after `kill -9`",
+		suites:  "restart",
+		tests:   "TestRestartWithManyPartitions",
+		figures: true,
+	},
+	{
 		text:   "The packages and the image install, run and upgrade, and two builds have the same bytes",
 		suites: "install",
 		tests:  "TestDebianPackage TestImage TestOtherSystems TestSameBytes",
