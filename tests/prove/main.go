@@ -55,6 +55,9 @@ const manyMembers = "^TestManyMembersConverge$"
 // manyBrokers are the tests of package compat that need several brokers.
 const manyBrokers = "^TestCoordinatorsHeir$"
 
+// anHour is the test of package compact that takes so long.
+const anHour = "^TestBytesOnDiskStayBounded$"
+
 // oneBroker are the tests of package compat for which one broker is enough.
 const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers)$"
 
@@ -65,9 +68,13 @@ var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 var suites = []suite{
 	{name: "unit", pkg: "./...", full: time.Hour, alone: true, // as make test has it
 		args: []string{"-p", "3"}, env: []string{"GOGC=1600", "GOMEMLIMIT=2GiB"}},
+	{name: "compact-hour", pkg: "./tests/compact", tags: "rig", full: 80 * time.Minute, ci: 10 * time.Minute,
+		args: []string{"-run", anHour}},
 	{name: "cluster", pkg: "./tests/cluster", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 3},
 	{name: "groups", pkg: "./tests/groups", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 2, args: []string{"-skip", manyMembers}},
 	{name: "powercut", pkg: "./tests/powercut", tags: "rig", full: 30 * time.Minute, ci: 15 * time.Minute, parallel: 2},
+	{name: "compact", pkg: "./tests/compact", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 3,
+		args: []string{"-skip", anHour}},
 	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, ci: 10 * time.Minute, parallel: 4, args: []string{"-skip", manyBrokers}},
 	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", oneBroker},
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}},

@@ -64,6 +64,24 @@ var promises = []promise{
 		tests:  "TestNothingIsLostInManyWorlds",
 	},
 	{
+		text: "Compaction keeps the last value of every key on every replica, and no deleted key comes back, " +
+			"through `kill -9`, power cuts, full disks and changes of leader",
+		suites: "compact",
+		tests: "TestKillWhileCleaning TestPowerCutWhileCleaning TestLeadersChangeWhileCleaning TestFullDiskWhileCleaning " +
+			"TestUncommittedRecordsSupersedeNothing",
+	},
+	{
+		text:   "A broker whose disk is full of compacted topics makes room by itself, and accepts writes again",
+		suites: "compact",
+		tests:  "TestDiskFullOfCompactedTopics",
+	},
+	{
+		text:    "Under constant updates, a compacted topic takes at most 1.2 times the bytes of its live batches, and its dirty part",
+		suites:  "compact-hour",
+		tests:   "TestBytesOnDiskStayBounded",
+		figures: true,
+	},
+	{
 		text:   "Partitions that nobody uses cost a broker no work",
 		suites: "idle,visits",
 		tests:  "TestIdlePartitionsAreLeftAlone TestRequestsLeaveIdlePartitionsAlone",
@@ -194,10 +212,10 @@ var promises = []promise{
 	},
 	{
 		text:   "The tests above notice a broker that breaks these promises: each planted fault is caught",
-		suites: "cluster,groups,powercut,compat,compat3,world,kill9",
+		suites: "cluster,groups,powercut,compat,compat3,world,kill9,compact",
 		tests: "TestKillCatchesPlantedFaults TestKillCatchesACommitAnsweredTooEarly TestPowerCutCatchesPlantedFaults " +
 			"TestPowerCutCatchesStrawman TestPowerCutOfThreeCatchesPlantedFaults TestSurviveCatchesAPlantedFault " +
-			"TestWorldCatchesAPlantedFault TestEveryPlantedFaultIsFound TestKillCatchesStrawman",
+			"TestWorldCatchesAPlantedFault TestEveryPlantedFaultIsFound TestKillCatchesStrawman TestCleaningCatchesPlantedFaults",
 	},
 	{
 		text:   "For comparison: Apache Kafka with its defaults, when all brokers lose power",

@@ -30,7 +30,7 @@
 //	HOLDFAST_RIG_TARGET     holdfast (default), strawman, kafka or kafka-flush
 //	HOLDFAST_RIG_RESULTS    file that results are appended to, one JSON object a line
 //	HOLDFAST_RIG_FULL       1: the sizes that docs/PROOF.md is made of
-//	HOLDFAST_ALLOW_MISSING  comma-separated: powercut, kcat, kafka, root, debootstrap
+//	HOLDFAST_ALLOW_MISSING  comma-separated: powercut, kcat, kafka, root, debootstrap, postgres
 //	HOLDFAST_PEER_KAFKA     script that installs Apache Kafka instead of Maven, see KafkaClasspath
 //
 // File map:
@@ -42,6 +42,7 @@
 //	kafka.go     Apache Kafka's jars, fetched once, and its tools
 //	peer.go      Apache Kafka as a target, for control
 //	client.go    client options that never give up; topics
+//	metric.go    a counter of a broker
 //	secured.go   TLS and logins for brokers and clients (HOLDFAST_RIG_SECURED=1)
 //	ledger.go    a history.Checker that many goroutines may feed
 //	load.go      writers and tail readers
