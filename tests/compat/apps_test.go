@@ -79,6 +79,9 @@ func TestApps(t *testing.T) {
 
 // version is that of the package which the app is about.
 func (a app) version() string {
+	if a.dir == "programs/debezium" {
+		return pinned(filepath.Join(rig.Root(), "tests", "compat", "testdata", a.dir, "pom.xml"), `<debezium>([0-9.]+[0-9])`)
+	}
 	if a.dir != "programs/java" {
 		return pinned(filepath.Join(rig.Root(), "tests", "compat", "testdata", a.dir, "requirements.txt"), `==([0-9.]+)`)
 	}
@@ -97,14 +100,17 @@ type copying struct {
 	env     []string
 	program program
 	in, out string
+	name    string // of the application and its group
 	sent    int
 	log     string
 }
 
-func (a app) copies(t *testing.T, p program) error {
-	c := copying{
-		t: t, app: a, program: p, in: topicName("in"), out: topicName("out"), log: filepath.Join(rig.TempDir(t), "app.log"),
-		stand: cluster.Run(t, cluster.Options{Target: rig.DefaultTarget(t), Brokers: brokers(), Dir: rig.TempDir(t)}),
+// place gives the app brokers of its own, and topics with four partitions.
+func (a app) place(t *testing.T, p program, set ...string) (*copying, error) {
+	c := &copying{
+		t: t, app: a, program: p, in: topicName("in"), out: topicName("out"), name: topicName("app"),
+		log:   filepath.Join(rig.TempDir(t), "app.log"),
+		stand: cluster.Run(t, cluster.Options{Target: rig.DefaultTarget(t), Brokers: brokers(), Dir: rig.TempDir(t), Set: set}),
 	}
 	if a.out != nil {
 		c.out = a.out(c.in)
@@ -113,10 +119,16 @@ func (a app) copies(t *testing.T, p program) error {
 	if a.out == nil {
 		topics = append(topics, rig.Topic{Name: c.out, Partitions: 4, Replicas: rig.DefaultReplicas})
 	}
-	if err := c.stand.CreateTopics(topics...); err != nil {
+	c.env = append(os.Environ(), "ADDR="+c.stand.Addr(), "IN="+c.in, "OUT="+c.out, "NAME="+c.name,
+		"DIR="+filepath.Dir(c.log), fmt.Sprintf("PORT=%d", rig.FreePort(t)))
+	return c, c.stand.CreateTopics(topics...)
+}
+
+func (a app) copies(t *testing.T, p program) error {
+	c, err := a.place(t, p)
+	if err != nil {
 		return err
 	}
-	c.env = append(os.Environ(), "ADDR="+c.stand.Addr(), "IN="+c.in, "OUT="+c.out, "NAME="+topicName("app"), "DIR="+filepath.Dir(c.log), fmt.Sprintf("PORT=%d", rig.FreePort(t)))
 	for _, step := range []struct {
 		what string
 		do   func() error

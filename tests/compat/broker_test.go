@@ -39,18 +39,20 @@ func onBrokers() string {
 	return ""
 }
 
-// start runs the product for one test, or takes the broker that HOLDFAST_RIG_ADDR names.
-func start(t *testing.T) broker {
+// start runs the product for one test, with settings as KEY=VALUE, or takes the broker that
+// HOLDFAST_RIG_ADDR names.
+func start(t *testing.T, set ...string) broker {
 	t.Helper()
 	if addr := os.Getenv("HOLDFAST_RIG_ADDR"); addr != "" {
 		return broker{addr: addr, data: os.Getenv("HOLDFAST_RIG_DATA"), stop: func() {}}
 	}
 	target := rig.DefaultTarget(t)
 	if n := brokers(); n > 1 {
-		c := cluster.Run(t, cluster.Options{Target: target, Brokers: n, Dir: rig.TempDir(t)})
+		c := cluster.Run(t, cluster.Options{Target: target, Brokers: n, Dir: rig.TempDir(t), Set: set})
 		return broker{addr: c.Nodes[0].Place.Addr, stop: func() {}, cluster: c}
 	}
 	p := rig.NewPlace(t, rig.TempDir(t))
+	p.Set = set
 	proc := rig.RunBroker(t, target, p)
 	return broker{addr: p.Addr, data: p.DataDir, stop: func() {
 		if err := proc.Terminate(20 * time.Second); err != nil {

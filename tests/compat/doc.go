@@ -9,6 +9,10 @@
 // some, separated by commas; otherwise small runs have those of CI only. Those below
 // testdata/programs are built on clients, and copy a topic (TestApps).
 //
+// The same clients read compacted topics of the shapes that clients have stumbled over
+// (shapes_test.go), and programs restore their state from compacted topics: TestTablesAreRestored,
+// TestRegistryStarts, and TestDebezium, which needs PostgreSQL installed.
+//
 // HOLDFAST_COMPAT_BROKERS=3 runs the same against three brokers with three replicas
 // of everything: TestSurvive kills them in turn, and franz-go's own suite runs twice,
 // the second time while a broker is killed every ten seconds.

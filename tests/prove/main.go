@@ -59,7 +59,7 @@ const manyBrokers = "^TestCoordinatorsHeir$"
 const anHour = "^TestBytesOnDiskStayBounded$"
 
 // oneBroker are the tests of package compat for which one broker is enough.
-const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers)$"
+const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored)$"
 
 // overTLS has the brokers and clients of a suite use TLS and logins.
 var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}

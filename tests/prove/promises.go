@@ -181,6 +181,18 @@ var promises = []promise{
 		plain: true,
 	},
 	{
+		text:   "Kafka's clients and dump tool, Connect with Debezium, and readers like schema registries work on compacted topics",
+		suites: "compat,compat3",
+		tests:  "TestCleanedTopics TestKafkaDumpToolReadsCleanedFiles TestDebezium TestRegistryStarts",
+		plain:  true,
+	},
+	{
+		text:    "Kafka Streams, Quix Streams and faust restore their tables from compacted changelogs",
+		suites:  "compat",
+		tests:   "TestTablesAreRestored",
+		figures: true,
+	},
+	{
 		text:    "A thousand members form a consumer group",
 		suites:  "members",
 		tests:   "TestManyMembersConverge",

@@ -49,7 +49,7 @@ type summary struct {
 }
 
 // Columns are the first words of features, in the order of the table.
-var columns = []string{"produce", "consume", "group", "admin", "login", "survive", "app", "tool", "suite"}
+var columns = []string{"produce", "consume", "compacted", "group", "admin", "login", "survive", "app", "tool", "suite"}
 
 func column(feature string) string {
 	word, _, _ := strings.Cut(feature, " ")
@@ -65,7 +65,8 @@ func Markdown(rows []Row, header string) string {
 	out.WriteString("# Compatibility\n\nClients and tools that are tested against Holdfast. " +
 		"`make prove` writes this page; never edit it by hand.\n\n" + header + "\n")
 	out.WriteString("Each cell has the number of checks that passed, and of those that ran. In *survive*, a broker is killed while " +
-		"the client writes. *app* runs a framework, *tool* compares what Kafka's own tools say of Holdfast and of Apache Kafka, " +
+		"the client writes. In *compacted*, it reads topics from which compaction has removed records. " +
+		"*app* runs a framework, *tool* compares what Kafka's own tools say of Holdfast and of Apache Kafka, " +
 		"and *suite* runs a client's own tests. Holdfast has the classic group protocol; a client that asks for the new one has to get a " +
 		"clear refusal. In the notes, *not in this client* is not counted, and *differs* is a check that did not pass, for a reason.\n\n" +
 		"| client | version |")

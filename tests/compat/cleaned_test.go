@@ -1,0 +1,161 @@
+//go:build rig
+
+package compat_test
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/tests/compact"
+	"holdfast/tests/rig"
+)
+
+// TestCleanedTopics lets every client read topics of each shape up to their end offsets.
+func TestCleanedTopics(t *testing.T) {
+	b := start(t, cleanSoon)
+	topics := makeShapes(t, b)
+	for _, c := range clients {
+		if !c.chosen() {
+			continue
+		}
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			began := time.Now()
+			bench := bench{client: c, program: install(t, c), broker: b}
+			s := bench.program.open(t)
+			info, err := s.ask(request{Verb: "info"}, time.Minute)
+			if err != nil || len(info) == 0 {
+				t.Fatal(err)
+			}
+			bench.version = info[0].Value
+			for _, topic := range topics {
+				outer := t
+				bench.feature(t, "compacted "+topic.name, func(t *testing.T) error {
+					err := bench.readCleaned(s, topic)
+					if err != nil {
+						s = bench.program.open(outer) // this one may have crashed, or hang
+					}
+					return err
+				})
+			}
+			rig.Record(t, rig.Result{
+				What:    c.name + " " + bench.version + " reads compacted topics from the start and from removed offsets" + onBrokers(),
+				Seconds: time.Since(began).Seconds(),
+			})
+		})
+	}
+	t.Run("kcat", func(t *testing.T) { kcatReadsCleaned(t, b, topics) })
+}
+
+// readCleaned reads from the start, from the first removed offset behind a record, as a consumer
+// does that has committed there, and from the time of the last removed record. The last record that
+// it gets is the one before the end offset, so whoever counts up to that one gets there.
+func (b bench) readCleaned(s *session, c cleaned) error {
+	if why := b.client.lacks[c.codec]; why != "" {
+		return unsupported(why)
+	}
+	var holes []int // records that follow one
+	for i := 1; i < len(c.left); i++ {
+		if c.left[i].Offset > c.left[i-1].Offset+1 {
+			holes = append(holes, i)
+		}
+	}
+	first, last := holes[0], holes[len(holes)-1]
+	for _, from := range []struct {
+		name string
+		request
+		want []event
+	}{
+		{"the start", request{}, c.left},
+		{"a removed offset", request{Offset: c.left[first-1].Offset + 1}, c.left[first:]},
+		{"the time of a removed record", request{Op: "time", Time: c.left[last].Time - 1000}, c.left[last:]},
+	} {
+		from.Verb, from.Addr, from.Topic, from.Count = "consume", b.broker.addr, c.topic, len(from.want)
+		got, err := s.ask(from.request, time.Minute)
+		if wrong := sameEvents(got, from.want); err != nil || wrong != nil {
+			return fmt.Errorf("from %s: %w", from.name, errors.Join(wrong, err))
+		}
+	}
+	end := c.left[len(c.left)-1].Offset + 1
+	return b.step(s, request{Verb: "admin", Addr: b.broker.addr, Topic: c.topic, Op: "list-offsets"}, fmt.Sprint(end))
+}
+
+// kcatReadsCleaned has kcat find the end by itself.
+func kcatReadsCleaned(t *testing.T, b broker, topics []cleaned) {
+	if _, err := exec.LookPath("kcat"); err != nil {
+		rig.Missing(t, "kcat", "kcat is not installed (apt-get install kcat)")
+	}
+	bench := bench{client: client{name: "kcat (librdkafka)"}, version: kcatVersion(t)}
+	for _, c := range topics {
+		bench.feature(t, "compacted "+c.name, func(t *testing.T) error {
+			var want strings.Builder
+			for _, e := range c.left {
+				fmt.Fprintf(&want, "%d %d %s %s\n", e.Offset, e.Time, e.Key, e.Value)
+			}
+			got := kcat(t, "", "-C", "-b", b.addr, "-t", c.topic, "-o", "beginning", "-e", "-q", "-f", `%o %T %k %s\n`)
+			if got != want.String() {
+				return fmt.Errorf("it prints:\n%s\nwant:\n%s", got, want.String())
+			}
+			return nil
+		})
+	}
+}
+
+var (
+	dumpedRecord = regexp.MustCompile(`(?m)^\| offset: (\d+) CreateTime: (\d+) `)
+	// The tool lists the holes of every compacted log, Kafka's own included.
+	dumpedHoles = regexp.MustCompile(`Non-consecutive offsets in .*\n(  -?\d+ is followed by \d+\n)+`)
+)
+
+// TestKafkaDumpToolReadsCleanedFiles gives Apache Kafka's tool the segments of each shape. It is
+// not given their indexes, for which it would look for a file <base>.log.
+func TestKafkaDumpToolReadsCleanedFiles(t *testing.T) {
+	rig.Kafka(t)
+	b := start(t, cleanSoon)
+	if b.data == "" && b.cluster == nil {
+		t.Skip("no data directory named")
+	}
+	began, topics := time.Now(), makeShapes(t, b)
+	if b.stop(); b.cluster != nil {
+		b.data = stopInSync(t, b.cluster, topics[0].topic)[0]
+	}
+	files, empty := 0, 0
+	for _, c := range topics {
+		log, err := compact.ReadLog(filepath.Join(b.data, c.topic+"-0"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var paths, got, want []string
+		for _, s := range log {
+			if paths = append(paths, s.Path); s.Cleaned {
+				files++
+			}
+		}
+		for _, r := range log.Records() {
+			want = append(want, fmt.Sprint(r.Offset, r.Timestamp))
+		}
+		out := dump(t, "--files", strings.Join(paths, ","), "--deep-iteration")
+		complaints(t, c.name, dumpedHoles.ReplaceAllString(out, ""))
+		for _, m := range dumpedRecord.FindAllStringSubmatch(out, -1) {
+			got = append(got, m[1]+" "+m[2])
+		}
+		if len(want) < len(c.left) || !slices.Equal(got, want) {
+			t.Errorf("%s: the tool shows the offsets and times %q, want %q", c.name, got, want)
+		}
+		empty += strings.Count(out, " count: 0 ")
+	}
+	if files == 0 || empty == 0 {
+		t.Errorf("the tool has read %d cleaned files and %d empty batches", files, empty)
+	}
+	rig.Record(t, rig.Result{
+		What:    "Apache Kafka's DumpLogSegments reads cleaned segments without a complaint" + onBrokers(),
+		Figures: fmt.Sprintf("%d cleaned files, %d empty batches", files, empty), Seconds: time.Since(began).Seconds(),
+	})
+}
