@@ -34,6 +34,8 @@ type row struct {
 	lasting    bool // its load runs for -last after -lead, with retention
 	idle       bool // compares brokers that have idle partitions with some that have none
 	cold       bool // compares its load beside a reader of history with the load alone
+	compacts   bool // has a log compacted, alone and beside its load
+	rests      bool // measures a broker with compacted partitions that nobody uses
 	plot       *plot
 	commit     int  // partitions written in each round, or 0
 	once       bool // in the last block only: its partitions weigh on no earlier row
@@ -202,6 +204,16 @@ func table() []row {
 				{"read", "MB/s", "MB/s", nil},
 				{"of that, left in the page cache", "cached", "%", nil},
 			}},
+		{name: "compact", title: "compact 1 GB of 100 B with 200,000 keys", brokers: []int{1}, compacts: true, partitions: 6,
+			systems: defaults, args: []string{"lat", "-rate", "2000", "-size", "1024", "-warm", "1s"},
+			figures: []figure{
+				{"MB per processor second", "MB/cpu", "", floors{1: {least("kafka", 1).always()}}},
+				{"MB/s", "MB/s", "", nil},
+				{"p99 of 2,000 writes a second meanwhile", "produce.p99", "ms", nil},
+				{"ratio to the p99 without compaction", "ratio", "", floors{1: {most("", 1.5)}}},
+			}},
+		{name: "compacted", title: "1,000 idle compacted partitions", brokers: []int{1}, rests: true, once: true, partitions: 1000,
+			systems: defaults, figures: []figure{{"of a processor", "percent", "%", floors{1: {most("", 1)}}}}},
 		consume("cons100", "consume 100 B, hot", "100", 8_000_000),
 		consume("cons1k", "consume 1 KiB, hot", "1024", 1_500_000),
 		consume("tlscons1k", "consume 1 KiB over TLS, hot", "1024", 1_500_000).overTLS(),
@@ -266,7 +278,7 @@ func commitFigures(p50, p99 float64) []figure {
 }
 
 // alone: the row is measured while no other broker runs.
-func (r row) alone() bool { return r.starts || r.lasts || r.idle }
+func (r row) alone() bool { return r.starts || r.lasts || r.idle || r.rests }
 
 // timed are the arguments of kbench, with how long it runs.
 func (r row) timed(o options) []string {
@@ -332,6 +344,12 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	}
 	if r.idle {
 		return r.idlePartitions(ctx, f, s)
+	}
+	if r.rests {
+		return r.compactedAtRest(ctx, f, s)
+	}
+	if r.compacts {
+		return r.compaction(ctx, f, s, topic)
 	}
 	if r.cold {
 		return r.coldReads(ctx, f, s, topic)
