@@ -144,6 +144,8 @@ type Dir struct {
 	// the turn's.
 	stored   rows[journal.Key, points]
 	storeDue bool
+	// pointsLost: the start found no usable file, though a checkpoint had relied on one.
+	pointsLost bool
 	// changed are logs for which a checkpoint has something to do.
 	changed changedLogs
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
@@ -340,7 +342,7 @@ func (d *Dir) replay() error {
 	if err != nil {
 		return fmt.Errorf("data directory %s: %w", d.o.Dir, err)
 	}
-	d.journal = j
+	d.journal, d.pointsLost = j, d.pointsLost && replayed.Released
 	d.mu.noted = j.Usage().Next - 1
 	d.mu.asideKeys = make(map[journal.Key]bool)
 	for i := range aside {

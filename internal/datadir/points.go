@@ -112,8 +112,8 @@ func appendNumbers(b []byte, numbers ...int64) []byte {
 	return append(b, '\n')
 }
 
-// decodePoints reads what encodePoints wrote. ErrNewer is final; any other error
-// costs the next recovery time and nothing else.
+// decodePoints reads what encodePoints wrote. ErrNewer is final; after any other error
+// recovery does without.
 func decodePoints(b []byte) (map[journal.Key]points, error) {
 	head, _, _ := strings.Cut(string(b[:min(len(b), 64)]), "\n")
 	version, err := strconv.Atoi(strings.TrimPrefix(head, "version="))
@@ -156,12 +156,14 @@ func decodePoint(line string) (journal.Key, points, error) {
 	return key, points{recovery: kafka.Offset(recovery), high: kafka.Offset(high)}, errors.Join(err1, err2, err3, err4, err5)
 }
 
-// loadPoints reads the file. Where it is missing or damaged, recovery starts at
-// the log's own notes, or at the start.
+// loadPoints reads the file. Where it is missing or damaged, recovery starts at the log's own
+// notes, or at the start, and takes no bad bytes for a torn write. The journal says later whether
+// there has ever been such a file.
 func (d *Dir) loadPoints() error {
 	d.mu.points, d.mu.unstored = make(map[journal.Key]points), make(map[journal.Key]struct{})
 	name := path.Join(d.o.Dir, pointsName)
 	b, err := vfs.ReadFile(d.o.Env.FS, name, pointsMax)
+	d.pointsLost = true
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -175,7 +177,7 @@ func (d *Dir) loadPoints() error {
 	case err != nil:
 		d.o.Log.Warn("recovery points are unusable; recovery takes longer", "file", name, "error", err)
 	default:
-		d.mu.points, d.stored = all, pointRows(all)
+		d.mu.points, d.stored, d.pointsLost = all, pointRows(all), false
 	}
 	return nil
 }

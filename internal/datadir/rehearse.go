@@ -49,6 +49,9 @@ func Rehearse(fsys vfs.FS, dir string) (*Rehearsal, error) {
 			return nil, fmt.Errorf("data directory %s: %w", dir, err)
 		}
 		all = append(all, r.Entries...)
+		if name == journalName {
+			d.pointsLost = d.pointsLost && r.Released
+		}
 	}
 	d.mu.noteHigh = notedHigh(all)
 	d.mu.unread = d.sort(all)
@@ -117,5 +120,5 @@ func (r *Rehearsal) Log(dir string) (log.Report, error) {
 	}
 	_, clean := d.mu.cleanLogs[id.Key]
 	return log.Rehearse(log.Options{FS: d.o.Env.FS, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig()},
-		log.Replay{Entries: d.mu.unread[id.Key], RecoveryPoint: d.mu.points[id.Key].recovery, Clean: clean})
+		log.Replay{Entries: d.mu.unread[id.Key], RecoveryPoint: d.mu.points[id.Key].recovery, PointLost: d.pointsLost, Clean: clean})
 }

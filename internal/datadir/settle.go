@@ -87,7 +87,7 @@ func (d *Dir) settle(dir string, id log.Identity) {
 	}
 	o := log.Options{FS: d.o.Env.FS, Clock: d.o.Env.Clock, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig(),
 		Believed: d.believed}
-	l, _, err := log.Open(o, log.Replay{Entries: entries, RecoveryPoint: known.recovery})
+	l, _, err := log.Open(o, log.Replay{Entries: entries, RecoveryPoint: known.recovery, PointLost: d.pointsLost})
 	if err == nil {
 		err = l.Close()
 	}

@@ -54,6 +54,8 @@ type Replayed struct {
 	Entries []Entry
 	Rounds  int
 	Clean   bool // closed in order: nothing to replay
+	// Released: it was not closed in order, and a checkpoint has given back rounds before these.
+	Released bool
 }
 
 // Open opens the ring, or creates it when it is missing, and returns what no
@@ -283,11 +285,12 @@ func (j *Journal) load(info roundInfo) (foundRound, bool, error) {
 // without a gap: a missing one was followed by a later one, so it was written
 // whole once, and what it held may have been acknowledged.
 func (j *Journal) adopt(found []foundRound) (Replayed, error) {
-	var out Replayed
+	out := Replayed{Released: j.mu.tail > 1}
 	if len(found) == 0 {
 		return out, nil
 	}
 	tail := max(j.super.tail, found[len(found)-1].info.tail)
+	out.Released = tail > 1
 	next, lap := tail, uint32(0)
 	for _, f := range found {
 		if f.info.seq < tail {

@@ -81,6 +81,9 @@ type Replay struct {
 	// RecoveryPoint is the one that was stored last; 0 where none is known. The
 	// log finds its own note of a later one by itself.
 	RecoveryPoint kafka.Offset
+	// PointLost says that a recovery point may have been stored, and cannot be read. The log's own
+	// note may lag behind it, so bad bytes at the end may have been acknowledged.
+	PointLost bool
 	// Clean says that the directory was closed in order.
 	Clean bool
 	// Entered says that the names of the log's directory and files are durable: the file system

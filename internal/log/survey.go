@@ -79,7 +79,7 @@ type survey struct {
 	relisted         error // why the manifest was made anew; nil: it was not
 	note             state
 	noted            bool // the note can be used
-	blind            bool // there is none that can be read
+	blind            bool // there is none that can be read, or it may lag behind a lost point
 	live             live
 	synced           kafka.Offset // everything below is in synced segments
 	point            kafka.Offset // recovery point: synced, or the log start where that is above
@@ -118,7 +118,7 @@ func (v *survey) look() error {
 	if v.note, v.noted, err = readState(v.l.fsys, v.l.dir, v.l.key); err != nil {
 		return err
 	}
-	v.blind = !v.noted
+	v.blind = !v.noted || v.replay.PointLost
 	if v.bounds.cutting {
 		v.noted = false
 	}
