@@ -87,7 +87,7 @@ func (b *Broker) deleteAll(ctx context.Context, removed []*topic, deleted map[ka
 		b.mu.Unlock()
 		return
 	}
-	b.dropDamaged(func(id kafka.TopicIDPartition) bool {
+	b.dropDamaged(func(id kafka.TopicIDPartition, _ kafka.LeaderEpoch) bool {
 		_, gone := deleted[id.TopicID]
 		return gone
 	})

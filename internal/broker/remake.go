@@ -13,7 +13,7 @@ import (
 // remake makes the segment of a wound anew of what another replica has, and others with it where one
 // of the two has removed tombstones. donor is what that replica has told last.
 func (b *Broker) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.Told) error {
-	if closed := p.Log().Closed(); len(closed) > 0 && closed[len(closed)-1].End < max(w.To, p.Log().Told().Reaped) {
+	if closed := p.Log().Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(w.To, p.Log().Told().Reaped) {
 		if err := p.CloseSegment(p.Log().Writes()); err != nil {
 			return err
 		}

@@ -46,7 +46,7 @@ func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *me
 // Leadership is how the metadata has a partition led.
 func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 	return partition.Leadership{Epoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch, Replicas: state.Replicas,
-		ISR: state.ISR, Candidates: candidates(image, state), MinISR: state.MinISR}
+		ISR: state.ISR, ELR: state.ELR, Candidates: candidates(image, state), MinISR: state.MinISR}
 }
 
 // surrender is what the last forced recovery lets a replica cut off. Who is in the ISR or

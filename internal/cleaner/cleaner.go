@@ -68,14 +68,15 @@ type entry struct {
 
 // state is what the cleaner remembers of a replica.
 type state struct {
-	asked    kafka.Offset
-	next     kafka.Timestamp // of its plan
-	ratio    float64
-	since    time.Time // it has been due; zero: it is not
-	running  bool
-	failures int // in a row
-	failure  error
-	retry    time.Time // no round begins before
+	asked       kafka.Offset
+	next        kafka.Timestamp // of its plan
+	ratio       float64
+	since       time.Time // it has been due; zero: it is not
+	running     bool
+	failures    int  // in a row
+	interrupted bool // the last round was
+	failure     error
+	retry       time.Time // no round begins before
 }
 
 // New makes a cleaner that knows no replica.
@@ -140,6 +141,7 @@ func (c *Cleaner) Ask(p *partition.Partition, below kafka.Offset) error {
 	if err := c.stopped(); err != nil {
 		return err
 	}
+	below = min(below, p.Log().End())
 	c.mu.Lock()
 	e := c.mu.all[p]
 	if e != nil {
@@ -299,7 +301,7 @@ const retryMost = 10 * time.Minute
 func (c *Cleaner) ended(e *entry, failure error, interrupted bool) {
 	now, backoff := c.o.Env.Clock.Now(), min(c.o.Settings().Backoff, retryMost)
 	c.mu.Lock()
-	e.running = false
+	e.running, e.interrupted = false, interrupted
 	c.mu.running--
 	switch {
 	case interrupted:

@@ -3,6 +3,7 @@ package cleaner
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
@@ -28,7 +29,11 @@ type piece struct {
 
 // piece cleans the first segments of todo, and takes them off.
 func (r *Round) piece() error {
-	x, err := r.write()
+	start := r.p.Log().Start() // retention goes on meanwhile
+	if r.todo = slices.DeleteFunc(r.todo, func(s compaction.Segment) bool { return s.End <= start }); len(r.todo) == 0 {
+		return nil
+	}
+	x, err := r.write(start)
 	if x.rewrite != nil {
 		defer x.rewrite.Abandon()
 	}
@@ -92,14 +97,14 @@ func (r *Round) replace(rewrite *log.Rewrite) error {
 	return r.p.Log().SweepReplaced()
 }
 
-// write writes what stays of the first segments of todo.
-func (r *Round) write() (x piece, err error) {
+// write writes what stays of the first segments of todo, from the log start on.
+func (r *Round) write(start kafka.Offset) (x piece, err error) {
 	spare, err := r.job.Spare()
 	if err != nil {
 		return x, err
 	}
 	list := r.sameAge(r.todo[:min(len(r.todo), pieceSegments)])
-	x.from = max(list[0].Base, r.began.Start)
+	x.from = max(list[0].Base, start)
 	if x.rewrite, err = r.p.Log().Rewrite(list[0].Base, list[len(list)-1].End); err != nil {
 		return x, err
 	}

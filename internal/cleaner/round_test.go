@@ -330,3 +330,18 @@ func TestFullDisk(t *testing.T) {
 	}
 	r.want("b=1", "c=1", "d=1", "a=2")
 }
+
+// TestStartMovesUnderARound: retention and DeleteRecords do not keep it from its end.
+func TestStartMovesUnderARound(t *testing.T) {
+	r := newReplica(t, 1)
+	r.put(slices.Repeat([]string{"a=1"}, 100)...)
+	must(t, r.log.Roll())
+	round, err := cleaner.Begin(r, r.job)
+	must(t, errors.Join(err, r.log.SetStart(31)))
+	_, err = r.log.Retain(r.now, r.log.End())
+	for done := false; !done && err == nil; {
+		done, err = round.Step()
+	}
+	must(t, errors.Join(err, r.check()))
+	r.want("a=1")
+}

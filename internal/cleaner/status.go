@@ -66,7 +66,7 @@ func (x *look) waitsFor(ratio float64) string {
 }
 
 func (c *Cleaner) isLate(e *state) bool {
-	return e.failure != nil || !e.running && !e.since.IsZero() && c.o.Env.Clock.Since(e.since) > lateAfter
+	return e.failure != nil || (!e.running || e.interrupted) && !e.since.IsZero() && c.o.Env.Clock.Since(e.since) > lateAfter
 }
 
 // Late lists the replicas whose rounds have failed or been due for too long. It visits no other.

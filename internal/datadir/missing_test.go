@@ -99,7 +99,7 @@ func TestDamaged_Names(t *testing.T) {
 			_, _, err = f.d.OpenLog(topic, id, smallConfig()) // a live one beside it
 			f.must(err)
 			seen := 0
-			f.must(f.d.DropDamaged(func(found kafka.TopicIDPartition) bool {
+			f.must(f.d.DropDamaged(func(found kafka.TopicIDPartition, _ kafka.LeaderEpoch) bool {
 				seen++
 				return found == id
 			}))

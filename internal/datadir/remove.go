@@ -185,7 +185,7 @@ func (d *Dir) moveAway(list []doomed) error {
 	for i := range list {
 		list[i].trash = d.beside(list[i].dir, trashSuffix)
 		if list[i].keep {
-			list[i].trash = d.damagedName(list[i].key)
+			list[i].trash = d.damagedName(list[i].key, "")
 		}
 		err := fsys.Rename(list[i].dir, list[i].trash)
 		if list[i].keep && errors.Is(err, fs.ErrNotExist) {
@@ -236,15 +236,20 @@ func (d *Dir) keepUnread(x doomed) error {
 	return fsys.SyncDir(x.dir)
 }
 
-// DropDamaged deletes the directories that Remove kept, of partitions that are done with.
-func (d *Dir) DropDamaged(done func(kafka.TopicIDPartition) bool) error {
+// DropDamaged deletes the directories that Remove and Renew kept, of partitions that are done with.
+// renewed is the epoch that Renew was given, NoLeaderEpoch for the others.
+func (d *Dir) DropDamaged(done func(id kafka.TopicIDPartition, renewed kafka.LeaderEpoch) bool) error {
 	entries, err := d.o.Env.FS.ReadDir(d.o.Dir)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", d.o.Dir, err)
 	}
 	for _, e := range entries {
 		id, kept := parseDamaged(e.Name)
-		if !e.IsDir || !kept || !done(id) {
+		renewed := kafka.NoLeaderEpoch
+		if _, mark, marked := strings.Cut(e.Name, renewedMark); marked {
+			_, _ = fmt.Sscanf(mark, "%d", &renewed) // without a number it stays as it is
+		}
+		if !e.IsDir || !kept || !done(id, renewed) {
 			continue
 		}
 		if err := d.o.Env.FS.RemoveAll(path.Join(d.o.Dir, e.Name)); err != nil {
@@ -256,9 +261,12 @@ func (d *Dir) DropDamaged(done func(kafka.TopicIDPartition) bool) error {
 }
 
 // damagedName is a new name for a directory that stays until DropDamaged.
-func (d *Dir) damagedName(key journal.Key) string {
-	return d.beside(path.Join(d.o.Dir, fmt.Sprintf("%s-%d", key.TopicID, key.Partition)), damagedSuffix)
+func (d *Dir) damagedName(key journal.Key, mark string) string {
+	return d.beside(path.Join(d.o.Dir, fmt.Sprintf("%s-%d", key.TopicID, key.Partition)), mark+damagedSuffix)
 }
+
+// renewedMark and a leader epoch follow the random word in the name of what Renew has kept.
+const renewedMark = "+"
 
 // parseDamaged reads the name of a directory that Remove kept: topic id, partition and a
 // word drawn at random.

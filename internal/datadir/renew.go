@@ -3,17 +3,18 @@ package datadir
 import (
 	"fmt"
 
+	"holdfast/internal/kafka"
 	"holdfast/internal/log"
 )
 
 // Renew is for a replica that has to copy its partition anew, because it has missed tombstones that
-// compaction has removed since. It returns what empties the log. With keep, the records are first
-// copied to a directory that stays until DropDamaged, which can take long. Whoever cuts has seen
-// that nothing was appended meanwhile.
-func (d *Dir) Renew(l *log.Log, keep bool) (cut func() error, err error) {
+// compaction has removed since. It returns what empties the log. The records are first copied to
+// a directory that stays until DropDamaged, which can take long. Whoever cuts has seen that nothing
+// was appended meanwhile. epoch is that of the leader.
+func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err error) {
 	start, end := l.Start(), l.End()
-	if keep && start < end {
-		file, err := d.keepIn(d.damagedName(l.Key()), l, start, end)
+	if start < end && l.Told().Reaped <= end { // else it is only the beginning of a new copy
+		file, err := d.keepIn(d.damagedName(l.Key(), fmt.Sprint(renewedMark, epoch)), l, start, end)
 		if err != nil {
 			return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside: %w", l.Dir(), err)
 		}

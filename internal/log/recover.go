@@ -430,7 +430,7 @@ func (l *Log) recoverTable(v *survey, r *Report) error {
 	}
 	l.mu.table = table
 	l.mu.sinceWindow = windowMinBytes
-	if len(unreadable) == 0 { // not more than was read for it: most logs have too little for a file
+	if len(unreadable) == 0 && from >= l.activeLocked().base { // not more than was read for it: most logs have too little for a file
 		l.mu.sinceWindow = 0
 		for _, s := range l.mu.segments {
 			if s.end > from {

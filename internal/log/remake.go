@@ -33,6 +33,9 @@ func (l *Log) Remake(w *Wound, donor compaction.Told) (*Rewrite, error) {
 		from, to = floorSegment(l.mu.segments, l.mu.start).base, max(to, floorSegment(l.mu.segments, own-1).end)
 		from = min(from, w.segment)
 	}
+	if own > to { // the other replica's values would stay, and the tombstones that delete them never come
+		return nil, fmt.Errorf("remake log %s before it has copied what its leader has compacted: %w", l.dir, ErrNotYet)
+	}
 	r, err := l.rewriteLocked(from, to)
 	if err != nil {
 		return nil, err

@@ -29,6 +29,7 @@ type Rewrite struct {
 	epoch    kafka.LeaderEpoch // of the last batch
 	mends    bool              // the old ones are damaged, and not read
 	start    kafka.Offset      // of the log, where it mends
+	own      compaction.Told   // of the log, when it began
 	donor    compaction.Told   // what the replica has told whose records it gets
 
 	made   []*Segment // the last one is being written until it is sealed
@@ -71,6 +72,7 @@ func (l *Log) rewriteLocked(from, to kafka.Offset) (*Rewrite, error) {
 		return nil, fmt.Errorf("rewrite [%d, %d) of log %s: %w", from, to, l.dir, ErrChanged)
 	}
 	r := &Rewrite{l: l, old: l.mu.segments[first:after:after], epochs: l.mu.epochs, next: from, to: to, epoch: min(0, l.mu.epochs.latest())}
+	r.own = l.Told()
 	for _, s := range r.old {
 		if !s.sealed {
 			return nil, fmt.Errorf("rewrite segment %s: %w", s.name, ErrOpen)
@@ -261,6 +263,10 @@ func (r *Rewrite) Written() (io.Reader, error) {
 // offline; the Rewrite is over in any case.
 func (r *Rewrite) Replace() error {
 	return r.replace(r.donor.Reaped > 0, func() error {
+		// What is added may have the values of tombstones that have gone since.
+		if now := r.l.Told(); now.Reaped != r.own.Reaped || now.Reapings != r.own.Reapings {
+			return fmt.Errorf("replace segments of log %s: %w", r.l.dir, ErrChanged)
+		}
 		if err := r.l.dirty(r.old[0].base); err != nil {
 			return err
 		}

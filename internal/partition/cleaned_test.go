@@ -2,7 +2,9 @@ package partition_test
 
 import (
 	"testing"
+	"time"
 
+	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
 	"holdfast/internal/partition"
 	"holdfast/internal/vfs"
@@ -62,4 +64,60 @@ func TestScenario_FollowerInsideOfWhatWasCleaned(t *testing.T) {
 		}
 		got.Range.Source.Release()
 	}
+}
+
+// reap has the leader's ledger say that tombstones below an offset are gone.
+func (n *node) reap(below kafka.Offset) {
+	n.c.must(n.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Inherit(below, below) }))
+}
+
+// TestScenario_ElectableReplicasKeepTheirCopies: a leader that has lost its ledger assumes that anything is
+// gone, up to its uncommitted end. A replica that elections count on does not begin anew for that.
+func TestScenario_ElectableReplicasKeepTheirCopies(t *testing.T) {
+	c := newCluster(t, "ABC", 1)
+	a, b, d := c.nodes[0], c.nodes[1], c.nodes[2]
+	c.elect(a, a)
+	a.produce("m0")
+	c.catchUp(b, d)
+	a.produce("m1")
+	a.reap(2)
+	for _, b.fenced = range []bool{true, false} { // until it is admitted again, it waits
+		term := c.leadership()
+		term.ELR = []kafka.BrokerID{b.id}
+		a.Lead(term)
+		b.fetch()
+		b.wantHolds(map[bool]string{true: "m0@1", false: "m0@1 m1@1"}[b.fenced])
+	}
+	d.fetch()
+	d.wantHolds("")
+}
+
+// TestScenario_WaitsAgainForWhoBeginsAnew: the leader has given up waiting for a replica. When that
+// copies again, from the start, no more tombstones go until it is through.
+func TestScenario_WaitsAgainForWhoBeginsAnew(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a)
+	everywhere := func(want kafka.Offset) {
+		t.Helper()
+		if got, err := a.Cleanable(time.Hour); err != nil || got.Everywhere != want {
+			t.Fatalf("%+v, %v; expected that all have %d", got, err, want)
+		}
+	}
+	a.produce("m0")
+	a.flush()
+	b.fetch()
+	b.flush()
+	a.produce("m1")
+	a.flush()
+	b.report()
+	b.ask() // and the answer is lost
+	everywhere(1)
+	c.clock.Advance(2 * time.Hour)
+	everywhere(2)
+	a.reap(2)
+	b.fetch()
+	b.wantHolds("")
+	b.ask()
+	everywhere(0)
 }

@@ -19,13 +19,12 @@ type reaping struct {
 	behind     map[kafka.BrokerID]laggard
 	// began is where a follower's copy came from.
 	began compaction.Source
-	// renewed: the old copy is set aside, and the new one has not been in sync yet.
-	renewed bool
 }
 
-// laggard is how far a replica is that is not in sync, and since when.
+// laggard is where a replica fetches that is not in sync, and since when. That goes back when it begins
+// anew, which what it has reported does not.
 type laggard struct {
-	end   kafka.Offset
+	at    kafka.Offset
 	since time.Time
 }
 
@@ -92,13 +91,13 @@ func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka
 		if x.InSync { // it has all that is committed
 			continue
 		}
-		end := x.DurableEnd
-		if p.IsPageCached() {
-			end = x.FetchEnd
-		}
 		l, known := before[x.ID]
-		if !known || l.end != end {
-			l = laggard{end, now}
+		if !known {
+			l = laggard{x.FetchEnd, now}
+		}
+		end := min(l.at, x.FetchEnd)
+		if !p.IsPageCached() {
+			end = min(end, x.DurableEnd)
 		}
 		if r.behind == nil {
 			r.behind = make(map[kafka.BrokerID]laggard)
@@ -124,18 +123,44 @@ func (p *Partition) readTold(r ReadRequest) ReadResult {
 			}
 			continue
 		}
-		if result.Code == kafka.ErrNone && !result.complete && told.Used > 0 {
+		switch {
+		case result.Code != kafka.ErrNone || told.Used == 0 || result.standing == electable:
+		case result.standing == perhapsElectable && r.From < told.Reaped:
+			if result.Range.Source != nil {
+				result.Range.Source.Release()
+			}
+			result.Range = log.Range{}
+		default:
 			result.Told.Used, result.Told.Reaped, result.Told.Reapings = told.Used, told.Reaped, told.Reapings
 		}
 		return result
 	}
 }
 
-// isCompleteLocked reports whether a follower is known to have all that is committed. It has seen
-// every tombstone that was removed, and must never be made to begin anew.
-func (p *Partition) isCompleteLocked(r ReadRequest) bool {
-	return slices.Contains(p.mu.term.ISR, r.Replica) &&
-		slices.Contains(p.mu.term.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch})
+// standing is whether elections count on a follower's copy. One that is electable has all that is
+// committed, so it has seen every tombstone that was removed, and must never be made to begin anew.
+type standing uint8
+
+const (
+	notElectable standing = iota
+	// perhapsElectable: it has started again, and may have lost records. It waits until the metadata says.
+	perhapsElectable
+	electable
+)
+
+// hearFollowerLocked notes where a follower is, and adds to the answer what the leader knows of compaction.
+func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
+	result.Told.Everywhere = p.everywhereLocked()
+	if t := p.mu.term; slices.Contains(t.ISR, r.Replica) || slices.Contains(t.ELR, r.Replica) {
+		if result.standing = perhapsElectable; slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}) {
+			result.standing = electable
+		}
+	}
+	if x := p.mu.reaping; x != nil {
+		if l, behind := x.behind[r.Replica]; behind && l.at != r.From {
+			x.behind[r.Replica] = laggard{r.From, p.clock.Now()}
+		}
+	}
 }
 
 // ownLedger comes before a replica leads. After a forced recovery its copy may end below what it has
@@ -200,32 +225,5 @@ func (p *Partition) hearLocked(told compaction.Told) {
 	if told.Everywhere == 0 && p.mu.reaping == nil {
 		return
 	}
-	r := p.reapingLocked()
-	r.everywhere, r.renewed = told.Everywhere, r.renewed && !p.mu.following.inSync
-}
-
-// beginAnew sets the copy aside and empties the log. What it has copied since it last did so is not
-// worth keeping.
-func (p *Partition) beginAnew() error {
-	p.mu.Lock()
-	keep := !p.reapingLocked().renewed
-	p.mu.Unlock()
-	return p.giveUp(func() (func() error, error) {
-		cut, err := p.storage.Renew(p.log, keep)
-		if err == nil {
-			p.mu.Lock()
-			p.mu.reaping.renewed = true
-			p.mu.Unlock()
-		}
-		return cut, err
-	})
-}
-
-// cutPoint is where a log is cut that has to give up committed records from an offset on. If some of
-// them have superseded others, the rest lacks keys altogether, and goes too.
-func cutPoint(l *log.Log, to kafka.Offset) kafka.Offset {
-	if to < l.Told().Used {
-		return min(to, l.Start())
-	}
-	return to
+	p.reapingLocked().everywhere = told.Everywhere
 }

@@ -35,9 +35,9 @@ type Storage interface {
 	// returns what cuts it off: Cut, also below the high watermark. The copy takes long.
 	// Where the log has changed meanwhile, nothing may be cut.
 	Surrender(l *log.Log, to kafka.Offset) (cut func() error, err error)
-	// Renew is Surrender of everything, for a replica that has missed tombstones. With keep, the
-	// records are kept until the replica is in sync again.
-	Renew(l *log.Log, keep bool) (cut func() error, err error)
+	// Renew is Surrender of everything, for a replica that has missed tombstones. The records are
+	// kept until the replica is in sync again.
+	Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err error)
 	// Restart empties the log and lets it begin at start, which is above its end.
 	// It waits for the disk, as Cut does.
 	Restart(l *log.Log, start kafka.Offset) error

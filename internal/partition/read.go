@@ -57,7 +57,7 @@ type ReadResult struct {
 	More bool
 	// Told is for followers, and for who mends.
 	Told     compaction.Told
-	complete bool // the follower is in sync
+	standing standing
 }
 
 // EpochEnd names the end of the largest epoch at or below a requested one.
@@ -248,7 +248,7 @@ func (p *Partition) matchLocked(r ReadRequest, now time.Time, a *after) ReadResu
 	}
 	result.Offsets = p.offsetsLocked()
 	if result.Code == kafka.ErrNone {
-		result.Told.Everywhere, result.complete = p.everywhereLocked(), p.isCompleteLocked(r)
+		p.hearFollowerLocked(r, &result)
 	}
 	result.More = p.mu.role == leads && p.mu.lead.Defers(now) || min(r.From, result.Offsets.HighWatermark) < result.Offsets.LogEnd
 	return result

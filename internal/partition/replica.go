@@ -177,7 +177,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 	if anew, err := p.prepare(r); err != nil {
 		return err
 	} else if anew {
-		return p.beginAnew()
+		return p.giveUp(func() (func() error, error) { return p.storage.Renew(p.log, r.Epoch) })
 	}
 	if err := r.clip(); err != nil {
 		return p.unfit(r.From, err)
@@ -327,7 +327,7 @@ func (p *Partition) cutDiverging(leader EpochEnd) error {
 	case err != nil:
 		return fmt.Errorf("%s-%d: %w", p.topic, p.id.Partition, err)
 	case surrender:
-		return p.giveUp(func() (func() error, error) { return p.storage.Surrender(p.log, cutPoint(p.log, to)) })
+		return p.giveUp(func() (func() error, error) { return p.storage.Surrender(p.log, to) })
 	}
 	return p.endCut(end, false, p.storage.Cut(p.log, to))
 }

@@ -136,11 +136,11 @@ func (g *gate) Surrender(l *log.Log, to kafka.Offset) (cut func() error, err err
 	return g.Dir.Surrender(l, to)
 }
 
-func (g *gate) Renew(l *log.Log, keep bool) (cut func() error, err error) {
+func (g *gate) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err error) {
 	if err := g.flush(); err != nil {
 		return nil, err
 	}
-	return g.Dir.Renew(l, keep)
+	return g.Dir.Renew(l, epoch)
 }
 
 func (g *gate) Restart(l *log.Log, start kafka.Offset) error {
@@ -344,6 +344,7 @@ func (n *node) askOf(leader *node, incarnation kafka.BrokerEpoch) fetching {
 	r := leader.Read(partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch,
 		Replica: n.id, ReplicaEpoch: incarnation})
 	a := partition.Replicated{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging, HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}
+	a.Told = r.Told
 	if r.Range.Source != nil {
 		a.Records = make([]byte, r.Range.Length)
 		if _, err := r.Range.Source.ReadAt(a.Records, r.Range.Position); err != nil && !errors.Is(err, io.EOF) {

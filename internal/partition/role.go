@@ -28,6 +28,7 @@ type Leadership struct {
 	PartitionEpoch kafka.PartitionEpoch
 	Replicas       []kafka.BrokerID // none stands for those of the ISR
 	ISR            []kafka.BrokerID // contains this broker
+	ELR            []kafka.BrokerID // are not in sync, and have all that is committed
 	// Candidates are the replicas that may be in the ISR: registered, not fenced,
 	// not shutting down, each in its present incarnation.
 	Candidates []isr.Candidate

@@ -80,9 +80,9 @@ func (n *node) job() cleaner.Job {
 }
 
 // Renew implements partition.Storage.
-func (g *gate) Renew(l *log.Log, keep bool) (cut func() error, err error) {
+func (g *gate) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err error) {
 	g.letGo()
-	empty, err := g.Dir.Renew(l, keep)
+	empty, err := g.Dir.Renew(l, epoch)
 	return func() error {
 		at := place{g.n.id, kafka.TopicIDPartition{TopicID: l.Key().TopicID, Partition: l.Key().Partition}}
 		g.n.w.count("replica begun anew")
