@@ -70,7 +70,9 @@ func (r row) idlePartitions(ctx context.Context, f *field, s *system) (measureme
 				if err != nil {
 					return m, err
 				}
-				got[i] = parse(line).values[key]
+				if got[i] = parse(line).values[key]; got[i] == 0 {
+					return m, fmt.Errorf("nothing was acknowledged in time; -warm or -dur is too short: %s", line)
+				}
 			}
 			fmt.Printf("block %d %-9s %-9s %s: %g plain, %g crowded\n", block, r.name, s.name, key, got[0], got[1])
 			crowded, ratios = append(crowded, got[1]), append(ratios, got[1]/got[0])
