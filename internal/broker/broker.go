@@ -60,7 +60,8 @@ type Followers interface {
 	Progressed(p *partition.Partition)
 	// Copy reads committed batches of a partition from any replica. Unlike the others it
 	// waits.
-	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, compaction.Told, error)
+	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, compaction.Told,
+		error)
 }
 
 // nobody follows nobody.

@@ -122,7 +122,7 @@ func (e *entry) Waits() bool { return false }
 var ErrNotAllowed = errors.New("the upgrade of the cluster is not finalised; see `holdfast cluster upgrade`")
 
 // ErrPaused is why nothing is compacted on a broker that was told so.
-var ErrPaused = errors.New("compaction is paused by log.cleaner.enable or log.cleaner.threads")
+var ErrPaused = errors.New("compaction is paused; it needs log.cleaner.enable=true and log.cleaner.threads above 0")
 
 // stopped is why no round runs at all, nil where they do.
 func (c *Cleaner) stopped() error {

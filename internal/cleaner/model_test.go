@@ -101,7 +101,8 @@ func TestCrashAtEveryWrite(t *testing.T) {
 		for _, after := range []func(*vfs.Mem) *vfs.Mem{(*vfs.Mem).Kill, func(m *vfs.Mem) *vfs.Mem { return m.Crash(uint64(k)) }} {
 			r := newReplica(t, 1)
 			r.topic.SegmentBytes = 300 // several pieces
-			r.put("a=1", "b=1", "c=1", "d=1", "e=1", "f=1", "g=1", "h=1", "a=2", "i=1", "j=1", "k=1", "l=1", "m=1", "n=1", "b", "c=2", "d", "o=1")
+			r.put("a=1", "b=1", "c=1", "d=1", "e=1", "f=1", "g=1", "h=1", "a=2", "i=1", "j=1", "k=1", "l=1", "m=1", "n=1", "b", "c=2",
+				"d", "o=1")
 			must(t, errors.Join(r.log.Roll(), r.log.Sync()))
 			r.disk.CrashAfter(k)
 			_, _ = r.clean()

@@ -75,7 +75,8 @@ func newReplica(t testing.TB, seed uint64, settings ...string) *replica {
 	must(t, err)
 	r.topic.SegmentBytes = 1000
 	r.job = cleaner.Job{Settings: config.Cleaner{KeyMemory: 1 << 20, ReadBytes: 300}, Rand: env.NewSeededRand(seed),
-		Now: func() kafka.Timestamp { return r.now }, Spare: func() (int64, error) { return 1 << 40, nil }, Pace: func(int) error { return nil }}
+		Now: func() kafka.Timestamp { return r.now }, Spare: func() (int64, error) { return 1 << 40, nil },
+		Pace: func(int) error { return nil }}
 	r.log, err = log.Create(r.options())
 	must(t, err)
 	return r
@@ -178,7 +179,8 @@ func (r *replica) scribble(dice *rand.Rand, batches int) {
 				x.Headers = []record.KeyValue{{Key: "at", Value: fmt.Append(nil, r.log.End(), i)}}[:dice.IntN(2)]
 			}
 		}
-		o := record.Options{Transactional: open || n < 2 && id > 1, Compression: record.Compression{Codec: record.Codec(max(0, dice.IntN(20)-15))}}
+		o := record.Options{Transactional: open || n < 2 && id > 1, Compression: record.Compression{Codec: record.Codec(max(0,
+			dice.IntN(20)-15))}}
 		if id > 0 {
 			o.Producer = &record.Producer{ID: id, BaseSequence: r.sequence[id]}
 			r.sequence[id] += kafka.Sequence(len(records))

@@ -208,7 +208,10 @@ func TestWrongWrite(t *testing.T) {
 
 // TestLostLedger: the log opens, assumes that any tombstone may be gone, and is cleaned anew.
 func TestLostLedger(t *testing.T) {
-	for _, harm := range []func(*vfs.Mem, string) error{(*vfs.Mem).Remove, func(m *vfs.Mem, name string) error { return m.FlipBit(name, 50) }} {
+	for _, harm := range []func(*vfs.Mem, string) error{(*vfs.Mem).Remove, func(m *vfs.Mem,
+		name string) error {
+		return m.FlipBit(name, 50)
+	}} {
 		r := newReplica(t, 1)
 		r.put("a=1", "a=2", "b=1")
 		r.settle()
@@ -282,8 +285,10 @@ func TestWhatConsumersGet(t *testing.T) {
 				}
 			}
 			next := records[slices.IndexFunc(records, func(x stored) bool { return x.Offset >= from })]
-			if rng.Base != next.batch.BaseOffset || !strings.HasSuffix(shape, "1") || strings.Contains(shape, "00") || rng.Length != int64(size) {
-				t.Fatalf("from %d with %d bytes: batches %s of [%d, %d); the next record is at %d", from, room, shape, rng.Base, rng.End, next.Offset)
+			if rng.Base != next.batch.BaseOffset || !strings.HasSuffix(shape, "1") || strings.Contains(shape, "00") ||
+				rng.Length != int64(size) {
+				t.Fatalf("from %d with %d bytes: batches %s of [%d, %d); the next record is at %d", from, room, shape, rng.Base,
+					rng.End, next.Offset)
 			}
 		}
 	}

@@ -116,5 +116,6 @@ func (c *Cleaner) Counts() Counts {
 	defer c.mu.Unlock()
 	return Counts{Rounds: n.rounds.Load(), FailedRounds: n.failedRounds.Load(), FailedReceipts: n.failedReceipts.Load(),
 		Bytes: n.cleaned.Load(), Kept: n.kept.Load(), Removed: n.removed.Load(), Reaped: n.reaped.Load(),
-		Took: time.Duration(n.millis.Load()) * time.Millisecond, Moved: n.bytes.Load(), Looks: n.looks.Load(), Due: len(c.mu.due), Late: late}
+		Took: time.Duration(n.millis.Load()) * time.Millisecond, Moved: n.bytes.Load(), Looks: n.looks.Load(), Due: len(c.mu.due),
+		Late: late}
 }

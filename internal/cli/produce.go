@@ -57,6 +57,7 @@ resuming again cannot help, because a record in FILE will never be accepted as i
 
 const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders -f '%k %v\n' < pairs.txt
+  echo tea | holdfast produce prices -f '%k\n' -Z     delete a key of a compacted topic
   holdfast produce orders --csv --key-column id < orders.csv
   holdfast consume orders -o :end -f jsonl | holdfast produce copy -f jsonl
   holdfast produce orders -k customer-7 -H source:import -z zstd < lines.txt

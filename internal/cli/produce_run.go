@@ -271,7 +271,11 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 // refusal is why a record was refused, with what can be done about it.
 func refusal(r *kgo.Record, err error) string {
 	if errors.Is(err, kerr.InvalidRecord) && r.Key == nil {
-		return err.Error() + " A compacted topic (cleanup.policy) needs a key in every record: use -k KEY, or %k in -f."
+		return err.Error() + " A compacted topic (cleanup.policy) needs a key in every record: use -k KEY, or %k in -f. " +
+			"An empty key counts as none."
+	}
+	if errors.Is(err, kerr.InvalidRecord) {
+		return err.Error() + " The fault may be in another record of its batch."
 	}
 	if f, ok := errors.AsType[*failure](explain(nil, err)); ok && f.fix != "" {
 		return err.Error() + " " + f.fix

@@ -19,7 +19,8 @@ import (
 
 func (a *app) topicCommand() *cobra.Command {
 	return parent("topic", "Create, list, describe, alter, trim, compact and delete topics", []string{"topics", "t"},
-		a.topicCreateCommand(), a.topicListCommand(), a.topicDescribeCommand(), a.topicAlterCommand(), a.topicApplyCommand(), a.topicAddPartitionsCommand(), a.topicTrimCommand(),
+		a.topicCreateCommand(), a.topicListCommand(), a.topicDescribeCommand(), a.topicAlterCommand(), a.topicApplyCommand(),
+		a.topicAddPartitionsCommand(), a.topicTrimCommand(),
 		a.topicCompactCommand(), a.topicDeleteCommand(), a.topicRecoverCommand())
 }
 

@@ -22,8 +22,9 @@ until all have done so; after Ctrl-C they go on.
 
 The topics need cleanup.policy=compact, and you need the right to delete their records. Records that
 are younger than min.compaction.lag.ms stay, and so do tombstones until delete.retention.ms is over.
+The last record of a partition always stays. A pattern chooses only compacted topics.
 
---dry-run estimates how many records would go. It works for any topic.`
+--dry-run estimates how many records have a newer one with the same key. It works for any topic.`
 
 type topicCompact struct {
 	partitions     []int32
@@ -50,7 +51,8 @@ func (a *app) topicCompactCommand() *cobra.Command {
 func (a *app) compactTopics(ctx context.Context, adm *kadm.Client, names []string, o topicCompact) error {
 	short, cancel := context.WithTimeout(ctx, answerMax)
 	defer cancel()
-	names, err := matchingTopics(short, adm, names)
+	named := slices.Clone(names)
+	names, err := matchingTopics(short, adm, named)
 	if err != nil {
 		return err
 	}
@@ -62,13 +64,21 @@ func (a *app) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 	if err != nil {
 		return err
 	}
+	isPlain := func(name string) bool {
+		policy, known := settings[name].values["cleanup.policy"]
+		return known && !strings.Contains(policy, "compact") && !o.dryRun
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return !isPlain(name) }) { // a pattern chooses compacted topics only
+		names = slices.DeleteFunc(names, func(name string) bool { return isPlain(name) && !slices.Contains(named, name) })
+	}
 	for _, name := range names {
 		if err := choosePartitions(details[name], o.partitions); err != nil {
 			return fmt.Errorf("topic %s: %w", name, err)
 		}
-		if policy, known := settings[name].values["cleanup.policy"]; known && !strings.Contains(policy, "compact") && !o.dryRun {
-			return withFix(fmt.Errorf("topic %s is not compacted: its cleanup.policy is %s", name, clean(policy)),
-				fmt.Sprintf("`holdfast topic alter %s --set cleanup.policy=compact` changes that, and first says how many records would go.", name))
+		if isPlain(name) {
+			policy := clean(settings[name].values["cleanup.policy"])
+			return withFix(fmt.Errorf("topic %s is not compacted: its cleanup.policy is %s", name, policy),
+				"`holdfast topic alter %s --set cleanup.policy=compact` changes that; --dry-run says how many records would go.", name)
 		}
 	}
 	a.silence.Stop()
@@ -79,6 +89,9 @@ func (a *app) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 		if o.dryRun {
 			e, estimateErr := a.estimateCompaction(ctx, details[name])
 			r.Detail, err = estimateText(e), estimateErr
+			if lag := settings[name].values["min.compaction.lag.ms"]; lag != "" && lag != "0" {
+				r.Detail += "; those younger than min.compaction.lag.ms stay for now"
+			}
 		} else {
 			r.Result, r.Detail, err = a.compactTopic(ctx, adm, details[name], !o.noWait)
 		}
@@ -133,6 +146,7 @@ func (a *app) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 		}
 	}
 	var sum compactedSum
+	ran := map[replicaOf]bool{}
 	ask, began, told := maps.Clone(todo), a.Streams.Clock.Now(), false
 	for pause := compactEveryFirst; ; pause = min(2*pause, compactEveryMost) {
 		reports, err := a.askReplicas(ctx, d.Topic, wire.OffsetCompact, ask)
@@ -145,12 +159,14 @@ func (a *app) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 			case r.Stuck:
 				return "", "", fmt.Errorf("partition %d on broker %d: %s", r.partition, r.broker, clean(r.State))
 			case r.Busy:
-				ask[r.replicaOf] = 0
+				ask[r.replicaOf], ran[r.replicaOf] = 0, true
 			case r.broker == d.Partitions[r.partition].Leader:
-				sum.add(r.Report, todo[r.replicaOf])
+				sum.add(r.Report, todo[r.replicaOf], ran[r.replicaOf])
 			}
 		}
 		switch {
+		case len(ask) == 0 && sum.bytes == 0 && sum.waits != "":
+			return "nothing-to-do", "compaction " + sum.waits, nil
 		case len(ask) == 0:
 			return "compacted", sum.String(), nil
 		case !wait:

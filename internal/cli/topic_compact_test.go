@@ -36,8 +36,13 @@ func TestTopicCompact(t *testing.T) {
 	at("a 4\n", "produce", "prices", "-p", "0", "-f", `%k %v\n`).want(t, 0)
 	at("", "topic", "alter", "prices", "--set", "min.compaction.lag.ms=3600000").want(t, 0)
 	at("", "topic", "compact", "prices").want(t, 0, "the rest waits for min.compaction.lag.ms")
+	at("", "topic", "compact", "prices", "--dry-run").want(t, 0, "younger than min.compaction.lag.ms stay")
+	at("", "topic", "create", "pricey").want(t, 0)
+	at("", "topic", "create", "priced", "--set", "cleanup.policy=compact", "--set", "min.compaction.lag.ms=3600000").want(t, 0)
+	at("a 1\na 2\n", "produce", "priced", "-f", `%k %v\n`).want(t, 0)
+	at("", "topic", "compact", "price?").want(t, 0, "nothing-to-do", "compaction waits for min.compaction.lag.ms", "2 live key(s)")
 	at("", "cluster", "config", "set", "log.cleaner.enable=false").want(t, 0)
-	at("", "topic", "compact", "prices").want(t, 1, "paused by log.cleaner.enable")
+	at("", "topic", "compact", "prices").want(t, 1, "is paused", "log.cleaner.enable=true")
 }
 
 // A broker that does not know the request must not take it for one that deletes.

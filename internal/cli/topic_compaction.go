@@ -51,7 +51,8 @@ const compactAnswerMax = 8 * time.Second
 func (a *app) askReplicas(ctx context.Context, topic string, what int64, replicas map[replicaOf]int64) (list []replicaReport, err error) {
 	asked := map[int32][]wire.DeleteRecordsRequestTopicPartition{}
 	for r, below := range replicas {
-		asked[r.broker] = append(asked[r.broker], wire.DeleteRecordsRequestTopicPartition{Partition: r.partition, Offset: what, CompactBelow: below})
+		asked[r.broker] = append(asked[r.broker], wire.DeleteRecordsRequestTopicPartition{Partition: r.partition, Offset: what,
+			CompactBelow: below})
 	}
 	ctx, cancel := context.WithTimeout(ctx, compactAnswerMax)
 	defer cancel()
@@ -147,18 +148,29 @@ func (a *app) compactionLoss(ctx context.Context, adm *kadm.Client, topic string
 // compactedSum adds up what the leaders say after `topic compact`.
 type compactedSum struct {
 	keys, tombstones, bytes int64
+	removed                 int64  // by the last round of each partition that had one
 	waits                   string // why some records were left out
 }
 
-func (s *compactedSum) add(r compaction.Report, asked int64) {
+func (s *compactedSum) add(r compaction.Report, asked int64, ran bool) {
 	s.keys, s.tombstones, s.bytes = s.keys+r.Keys, s.tombstones+r.Tombstones, s.bytes+r.CleanBytes
 	if int64(r.Cleaned) < asked {
-		s.waits = "; the rest " + clean(r.State)
+		s.waits = clean(r.State)
+	}
+	if ran {
+		s.removed += r.Removed
 	}
 }
 
 func (s *compactedSum) String() string {
-	return fmt.Sprintf("%d live key(s) and %d tombstone(s) in %s%s", s.keys, s.tombstones, bytesText(s.bytes), s.waits)
+	text := fmt.Sprintf("%d live key(s) and %d tombstone(s) in %s", s.keys, s.tombstones, bytesText(s.bytes))
+	if s.removed > 0 {
+		text += fmt.Sprintf("; the last round removed %d record(s)", s.removed)
+	}
+	if s.waits != "" {
+		text += "; the rest " + s.waits
+	}
+	return text
 }
 
 // describedCompaction is a replica in topic describe.
@@ -196,7 +208,8 @@ func (a *app) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails
 			for _, t := range dir.Topics {
 				for _, p := range t.Partitions {
 					x, into := describedCompaction{Broker: b.NodeID}, places[t.Topic]
-					if into != nil && int(uint32(p.Partition)) < len(into.Partitions) && json.Unmarshal([]byte(p.Compaction), &x.Report) == nil {
+					if into != nil && int(uint32(p.Partition)) < len(into.Partitions) && json.Unmarshal([]byte(p.Compaction),
+						&x.Report) == nil {
 						into.Partitions[p.Partition].Compaction = append(into.Partitions[p.Partition].Compaction, x)
 					}
 				}
@@ -222,7 +235,8 @@ func (a *app) printCompaction(t describedTopic) error {
 				ago := a.Streams.Clock.Now().Sub(time.UnixMilli(int64(r.LastRound)))
 				keys, last = fmt.Sprint(r.Keys), max(ago, 0).Round(time.Second).String()+" ago"
 			}
-			grid = append(grid, []any{p.Partition, r.Broker, bytesText(r.CleanBytes), bytesText(r.DirtyBytes + r.HeldBytes), keys, last, clean(r.State)})
+			grid = append(grid, []any{p.Partition, r.Broker, bytesText(r.CleanBytes), bytesText(r.DirtyBytes + r.HeldBytes), keys,
+				last, clean(r.State)})
 		}
 	}
 	if len(grid) == 0 {

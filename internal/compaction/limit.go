@@ -16,7 +16,7 @@ const HeldByLag = "min.compaction.lag.ms"
 
 // Limit is where cleaning ends, exclusive, and what holds it up.
 func (m Marks) Limit() (kafka.Offset, string) {
-	limit, why := m.Active, "the segment that is being written"
+	limit, why := m.Active, "the segment that is being written to close"
 	for _, x := range [...]struct {
 		at  kafka.Offset
 		why string

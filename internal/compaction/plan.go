@@ -91,7 +91,7 @@ func Decide(v View, s Settings) Plan {
 	switch {
 	case p.Limit <= v.Start:
 	case p.DirtyBytes > 0 && p.Dirty < v.Asked:
-		p.Run = "somebody has asked for it"
+		p.Run = "it was requested"
 	case p.DirtyBytes > 0 && v.Full:
 		p.Run = "the disk is full"
 	case p.DirtyBytes > 0 && p.Ratio() >= s.Ratio:

@@ -52,7 +52,8 @@ type partition struct {
 }
 
 func newPartition(seed uint64, m mutant) *partition {
-	p := &partition{r: rand.New(rand.NewPCG(seed, 1)), mutant: m, inSync: map[int]bool{}, left: map[int]bool{}, truth: map[int]int{}, stride: 4}
+	p := &partition{r: rand.New(rand.NewPCG(seed, 1)), mutant: m, inSync: map[int]bool{}, left: map[int]bool{}, truth: map[int]int{},
+		stride: 4}
 	for i := range 3 {
 		p.all = append(p.all, &replica{log: map[kafka.Offset]entry{}, up: true})
 		p.inSync[i] = true

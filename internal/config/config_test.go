@@ -562,7 +562,8 @@ func TestCleaner(t *testing.T) {
 		flags = append(flags, config.Setting{Key: "log.cleaner." + key, Value: value})
 	}
 	b, _, err := config.Load(config.Sources{Flags: flags})
-	want := config.Cleaner{KeyMemory: 921, ReadBytes: 4096, BytesPerSecond: 1024, Backoff: 10 * time.Millisecond, ReplicaWait: 24 * time.Hour}
+	want := config.Cleaner{KeyMemory: 921, ReadBytes: 4096, BytesPerSecond: 1024, Backoff: 10 * time.Millisecond,
+		ReplicaWait: 24 * time.Hour}
 	if err != nil || b.Cleaner != want {
 		t.Errorf("%+v, %v", b.Cleaner, err)
 	}

@@ -16,7 +16,8 @@ func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err 
 	if start < end && l.Told().Reaped <= end { // else it is only the beginning of a new copy
 		file, err := d.keepIn(d.damagedName(l.Key(), fmt.Sprint(renewedMark, epoch)), l, start, end)
 		if err != nil {
-			return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside: %w", l.Dir(), err)
+			return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside: %w",
+				l.Dir(), err)
 		}
 		d.o.Log.Warn("this replica has missed tombstones that compaction has removed, and copies its partition anew; "+
 			"the old copy is kept until it is in sync", "topic", l.Topic(), "partition", l.Key().Partition, "end", end, "file", file)

@@ -88,7 +88,8 @@ func (l *leader) apply(a *answer, flushes bool) {
 // toldIn is what an answer says about compaction.
 func toldIn(p *wire.FetchResponseTopicPartition) compaction.Told {
 	c := &p.Compaction
-	return compaction.Told{Everywhere: kafka.Offset(c.Everywhere), Used: kafka.Offset(c.Used), Reaped: kafka.Offset(c.Reaped), Reapings: c.Reapings}
+	return compaction.Told{Everywhere: kafka.Offset(c.Everywhere), Used: kafka.Offset(c.Used), Reaped: kafka.Offset(c.Reaped),
+		Reapings: c.Reapings}
 }
 
 // noteSession says where the followers of an answer to the session go from here.

@@ -35,12 +35,14 @@ func (f *Fetcher) Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicI
 		return nil, told, fmt.Errorf("copy from broker %d: %w", from, err)
 	}
 	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			if p.ErrorCode != 0 {
-				return nil, told, fmt.Errorf("copy from broker %d: %w", from, kafka.ErrorCode(p.ErrorCode))
-			}
-			return p.RecordBatches, toldIn(&p), nil
+		if len(t.Partitions) == 0 {
+			continue
 		}
+		p := &t.Partitions[0]
+		if p.ErrorCode != 0 {
+			return nil, told, fmt.Errorf("copy from broker %d: %w", from, kafka.ErrorCode(p.ErrorCode))
+		}
+		return p.RecordBatches, toldIn(p), nil
 	}
 	return nil, told, fmt.Errorf("copy from broker %d: %w", from, kafka.ErrUnknownTopicOrPartition)
 }

@@ -397,12 +397,17 @@ func (s *segmentCheck) compareSidecar() error {
 	return nil
 }
 
+const comesByItself = "the next checkpoint or start writes it"
+
 // checkEpochs compares the leader epoch checkpoint with the batches.
 func (c *check) checkEpochs() {
 	b, err := vfs.ReadFile(c.fsys, path.Join(c.dir, nameEpochs), epochsFileMax)
 	var stored epochs
 	if err == nil {
 		stored, err = decodeEpochs(b)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%w; %s", ErrMissing, comesByItself)
 	}
 	if err != nil {
 		if len(c.epochs) > 0 {
@@ -423,7 +428,11 @@ func (c *check) checkEpochs() {
 			// start may have been raised after the file was written.
 			continue
 		}
-		c.add(KindEpochs, severity, nameEpochs, 0, fmt.Errorf("epoch %d begins at %d, the file says %v: %w", e.epoch, e.start, stored, ErrMissing))
+		err := fmt.Errorf("epoch %d, which begins at offset %d, is %w", e.epoch, e.start, ErrMissing)
+		if severity == Warning {
+			err = fmt.Errorf("%w; %s", err, comesByItself)
+		}
+		c.add(KindEpochs, severity, nameEpochs, 0, err)
 	}
 }
 

@@ -14,7 +14,8 @@ func (l *Log) Layout(v *compaction.View) error {
 	defer l.mu.Unlock()
 	v.Start, v.Ledger, v.Segments = l.mu.start, l.Ledger(), v.Segments[:0]
 	for _, s := range l.mu.segments {
-		v.Segments = append(v.Segments, compaction.Segment{Base: s.base, End: s.end, Size: s.size, Begun: s.firstAppend, Newest: s.ageFromLocked()})
+		v.Segments = append(v.Segments, compaction.Segment{Base: s.base, End: s.end, Size: s.size, Begun: s.firstAppend,
+			Newest: s.ageFromLocked()})
 	}
 	return l.usableLocked()
 }

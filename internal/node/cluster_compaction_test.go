@@ -31,7 +31,8 @@ func newKeyed(t *testing.T, level meta.FeatureLevel, extra ...string) *keyed {
 	}
 	f.startAll()
 	k := &keyed{f, f.client()}
-	settings := map[string]*string{"cleanup.policy": new("compact"), "max.compaction.lag.ms": new("1000"), "delete.retention.ms": new("2000")}
+	settings := map[string]*string{"cleanup.policy": new("compact"), "max.compaction.lag.ms": new("1000"),
+		"delete.retention.ms": new("2000")}
 	if _, err := kadm.NewClient(k.c).CreateTopic(context.Background(), 1, 3, settings, "kv"); err != nil {
 		t.Fatal(err)
 	}

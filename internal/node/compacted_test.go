@@ -73,7 +73,9 @@ func TestCompacted_Opens(t *testing.T) {
 		if got, code := askCompaction(t, c, "prices", wire.OffsetCompact, 0); code != kafka.ErrNone || got.Cleaned != 8 || got.Keys != 3 {
 			t.Errorf("%+v, %v", got, code)
 		}
-		askCompaction(t, c, "prices", wire.OffsetCompact, 1<<62)
+		if _, code := askCompaction(t, c, "prices", wire.OffsetCompact, 1<<62); code != kafka.ErrNone {
+			t.Fatal(code)
+		}
 		<-time.After(time.Second)
 		r.powerCut(5)
 		r.mustStart()
@@ -84,7 +86,8 @@ func TestCompacted_Opens(t *testing.T) {
 func (r *rig) writeKeys(c *kgo.Client, topic string, keys ...string) {
 	r.t.Helper()
 	for _, key := range keys {
-		if err := c.ProduceSync(context.Background(), &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte("v")}).FirstErr(); err != nil {
+		if err := c.ProduceSync(context.Background(), &kgo.Record{Topic: topic, Key: []byte(key),
+			Value: []byte("v")}).FirstErr(); err != nil {
 			r.t.Fatal(err)
 		}
 	}
@@ -102,7 +105,8 @@ func TestCompaction_Rights(t *testing.T) {
 			defer c.Close()
 			r.createTopic(c, "kv", 1, "cleanup.policy", "compact")
 			r.writeKeys(c, "kv", "a", "a")
-			rule := kadm.NewACLs().Topics("kv").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:ANONYMOUS").Operations(op, kadm.OpRead)
+			rule := kadm.NewACLs().Topics("kv").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:ANONYMOUS").Operations(op,
+				kadm.OpRead)
 			if _, err := kadm.NewClient(c).CreateACLs(context.Background(), rule); err != nil {
 				t.Fatal(err)
 			}
@@ -168,7 +172,8 @@ func TestCompaction_IdlePartitionsAreLeftAlone(t *testing.T) {
 		before := r.metrics()["holdfast_cleaner_looks_total"]
 		r.writeKeys(c, "idle", "a")
 		<-time.After(10 * time.Minute)
-		if looks := r.metrics()["holdfast_cleaner_looks_total"] - before; before < 100 || looks < 1 || looks > 2 { // its append, and its commit
+		// One look is for its append, and one for its commit.
+		if looks := r.metrics()["holdfast_cleaner_looks_total"] - before; before < 100 || looks < 1 || looks > 2 {
 			t.Errorf("%v looks at first, and %v for one write in ten minutes", before, looks)
 		}
 	})

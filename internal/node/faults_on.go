@@ -44,8 +44,9 @@ func (p planted) fs(real vfs.FS) vfs.FS {
 }
 
 func (p planted) partition() partition.Faults {
-	return partition.Faults{AckBeforeWrite: p.has("ack-before-write"), AckEarly: p.has("ack-before-high-watermark"), ForgetProducers: p.has("no-producer-table"),
-		ForgetReaped: p.has("forget-reaped")}
+	return partition.Faults{AckBeforeWrite: p.has("ack-before-write"), AckEarly: p.has("ack-before-high-watermark"),
+		ForgetProducers: p.has("no-producer-table"),
+		ForgetReaped:    p.has("forget-reaped")}
 }
 
 func (p planted) cleaner() cleaner.Faults {

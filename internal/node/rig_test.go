@@ -88,7 +88,8 @@ func (r *rig) start() error {
 	if err != nil {
 		return err
 	}
-	r.node, err = node.Start(context.Background(), node.Options{Env: r.ground.Env, Config: c, DataDir: dataDir, Version: "test", Log: quietLog(), Faults: r.faults,
+	r.node, err = node.Start(context.Background(), node.Options{Env: r.ground.Env, Config: c, DataDir: dataDir, Version: "test",
+		Log: quietLog(), Faults: r.faults,
 		Level: r.level})
 	return err
 }

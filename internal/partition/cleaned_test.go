@@ -110,7 +110,9 @@ func TestScenario_WaitsAgainForWhoBeginsAnew(t *testing.T) {
 	b.flush()
 	a.produce("m1")
 	a.flush()
-	b.report()
+	if code := b.report(); code != kafka.ErrNone {
+		t.Fatal(code)
+	}
 	b.ask() // and the answer is lost
 	everywhere(1)
 	c.clock.Advance(2 * time.Hour)

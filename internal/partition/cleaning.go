@@ -142,9 +142,8 @@ func (p *Partition) readTold(r ReadRequest) ReadResult {
 type standing uint8
 
 const (
-	notElectable standing = iota
 	// perhapsElectable: it has started again, and may have lost records. It waits until the metadata says.
-	perhapsElectable
+	perhapsElectable standing = iota + 1
 	electable
 )
 

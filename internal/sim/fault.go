@@ -110,7 +110,10 @@ func (w *World) choose() plan {
 	p.minorityAway = p.has(minorityAway)
 	p.shortCuts, p.absentFounder = p.has(shortCut), p.has(absentFounder)
 	p.compacted = p.has(compacting)
-	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool { return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name) })
+	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
+		return f.inject == nil || p.compacted && slices.Contains(notCompacted,
+			f.name)
+	})
 	p.pageCache = w.chance(8)
 	if w.plant.shape != nil {
 		w.plant.shape(&p)
