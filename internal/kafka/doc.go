@@ -3,7 +3,7 @@
 //
 // It is pure and imports nothing of ours. It knows no wire format and no rule;
 // it only gives names. The words are the field's own: leader epoch, high
-// watermark, log start offset, ISR, last stable offset (docs/GLOSSARY.md).
+// watermark, log start offset, ISR, last stable offset (docs/reference/glossary.md).
 //
 // Every range is half-open: [start, end). A name that ends in Last is
 // inclusive and appears only where the wire demands it.
