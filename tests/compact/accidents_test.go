@@ -39,6 +39,9 @@ func (s *stage) some(count int) (nodes []*cluster.Node) {
 func (s *stage) aim(n *cluster.Node) error {
 	moment := 50 * time.Microsecond << s.rng.IntN(9)
 	moment += s.upTo(moment)
+	if err := s.load.Go(0, patience); err != nil { // writers that wait give it nothing to clean
+		return err
+	}
 	watch, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
 		return err
@@ -70,14 +73,17 @@ func (s *stage) aim(n *cluster.Node) error {
 	}
 }
 
-// examine checks what a broker has left that ended without warning, and counts it if that was in
-// the middle of a round.
+// examine counts a broker that has ended without warning in the middle of a round. Full runs also
+// check what it has left; small ones do that only after orderly stops.
 func (s *stage) examine(n *cluster.Node) error {
 	for tp := range s.load.Ledgers {
 		if _, _, err := compact.ReadCleaned(dirOf(n, tp)); errors.Is(err, compact.ErrOverlap) {
 			s.found.midRound++
 			break
 		}
+	}
+	if !rig.Full() {
+		return nil
 	}
 	return s.check(n)
 }

@@ -130,7 +130,8 @@ func (c campaign) live(t *testing.T, seed uint64, rounds int, impatient bool) (t
 	s := newStage(t, o, disks, eager())
 	s.write(seed, habits()...)
 	defer s.load.Stop()
-	s.load.KeepReading(300 * time.Millisecond)
+	s.load.StayNear(1000)
+	s.load.KeepReading(500 * time.Millisecond)
 	for i := 0; i < rounds && s.found.Anomalies() == 0; i++ {
 		if err := s.round(c.accidents[i%len(c.accidents)], i == rounds-1 || (i+1)%roundsPerAudit == 0); err != nil {
 			return s.found, err

@@ -49,14 +49,15 @@ type Load struct {
 	sent, acks atomic.Int64
 
 	mu      sync.Mutex
-	resting bool
+	allowed int64 // the writers wait when they have sent so many
+	ahead   int64
 	verdict Verdict
 	reads   int
 }
 
 // StartLoad starts a writer of each habit on all partitions of the topics. They end with the test.
 func StartLoad(tb testing.TB, addr string, seed uint64, topics []rig.Topic, habits ...Habit) *Load {
-	l := &Load{Ledgers: map[kafka.TopicPartition]*Ledger{}, addr: addr}
+	l := &Load{Ledgers: map[kafka.TopicPartition]*Ledger{}, addr: addr, allowed: endless, ahead: endless}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	for _, t := range topics {
 		for p := range t.Partitions {
@@ -106,14 +107,25 @@ func (l *Load) write(cl *kgo.Client, h Habit, rng *rand.Rand) {
 	}
 }
 
-// maySend counts records as sent, unless the load rests.
+const endless = 1 << 60
+
+// StayNear has the writers wait when they are so many records beyond what Go has asked for. Otherwise
+// a slow machine gets longer logs, and becomes slower by them.
+func (l *Load) StayNear(records int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ahead, l.allowed = records, l.sent.Load()+records
+}
+
+// maySend counts records as sent, unless the writers have to wait.
 func (l *Load) maySend(n int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.resting {
+	may := l.sent.Load() < l.allowed
+	if may {
 		l.sent.Add(int64(n))
 	}
-	return !l.resting
+	return may
 }
 
 func (l *Load) send(cl *kgo.Client, tp kafka.TopicPartition, key, size int32) {
@@ -152,21 +164,19 @@ func (l *Load) Seen() (v Verdict, reads int) {
 
 // Go lets the writers write, and waits until so many more writes are acknowledged.
 func (l *Load) Go(more int64, limit time.Duration) error {
-	l.rest(false)
+	l.mu.Lock()
+	l.allowed = l.sent.Load() + more + l.ahead
+	l.mu.Unlock()
 	want := l.Acks() + more
 	return l.await(limit, func() bool { return l.Acks() >= want })
 }
 
 // Rest holds the writers back, and waits until every write is acknowledged.
 func (l *Load) Rest(limit time.Duration) error {
-	l.rest(true)
-	return l.await(limit, func() bool { return l.Acks() == l.sent.Load() })
-}
-
-func (l *Load) rest(resting bool) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.resting = resting
+	l.allowed = 0
+	l.mu.Unlock()
+	return l.await(limit, func() bool { return l.Acks() == l.sent.Load() })
 }
 
 func (l *Load) await(limit time.Duration, done func() bool) error {

@@ -73,7 +73,7 @@ var suites = []suite{
 	{name: "cluster", pkg: "./tests/cluster", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 3},
 	{name: "groups", pkg: "./tests/groups", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 2, args: []string{"-skip", manyMembers}},
 	{name: "powercut", pkg: "./tests/powercut", tags: "rig", full: 30 * time.Minute, ci: 15 * time.Minute, parallel: 2},
-	{name: "compact", pkg: "./tests/compact", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 3,
+	{name: "compact", pkg: "./tests/compact", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 4,
 		args: []string{"-skip", anHour}},
 	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, ci: 10 * time.Minute, parallel: 4, args: []string{"-skip", manyBrokers}},
 	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", oneBroker},
