@@ -123,7 +123,7 @@ func Check(fsys vfs.FS, dir string, report func(Finding)) error {
 	c.checkEpochs()
 	c.checkReceipt()
 	c.tables()
-	if c.noted && c.note.point > c.next {
+	if c.noted && c.note.point > c.next && (!c.bounds.cutting || c.bounds.cut > c.next) {
 		c.add(KindGap, Fault, nameState, 0, fmt.Errorf("offsets up to %d were synced, the log ends at %d: %w", c.note.point, c.next, ErrMissing))
 	}
 	return nil

@@ -1,0 +1,34 @@
+package log
+
+import (
+	"testing"
+
+	"holdfast/internal/vfs"
+)
+
+// TestCheck_AfterAnInterruptedCut: whichever step of a cut fails, what is missing above the cut is no loss.
+func TestCheck_AfterAnInterruptedCut(t *testing.T) {
+	for step, done := 0, false; !done; step++ {
+		m := vfs.NewMem(1)
+		l := reviewLog(t, m, 1<<20)
+		for range 3 {
+			if err := reviewAppend(t, l, 1000); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := l.Checkpoint(); err != nil {
+			t.Fatal(err)
+		}
+		heal := m.Inject(vfs.Fault{Op: vfs.OpCreate | vfs.OpOpen | vfs.OpWrite | vfs.OpSync, After: step, Err: ErrClosed})
+		done = l.TruncateSuffix(1) == nil
+		heal()
+		err := Check(m, "/d/t-0", func(f Finding) {
+			if f.Severity == Fault {
+				t.Errorf("step %d: %v", step, f)
+			}
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
