@@ -33,6 +33,7 @@ func (d *Dir) look() error {
 	d.free.Store(free)
 	d.total.Store(total)
 	reserve := d.reserve()
+	d.credit.Store(max((free-reserve)/2, reserve/16))
 	switch was := d.full.Load(); {
 	case !was && free < reserve:
 		d.full.Store(true)
@@ -42,6 +43,13 @@ func (d *Dir) look() error {
 		d.o.Log.Info("disk has space again: writes are accepted", "dir", d.o.Dir, "free_bytes", free)
 	}
 	return nil
+}
+
+// spend counts appended bytes. A fast writer could use up the whole reserve between two regular looks.
+func (d *Dir) spend(bytes int64) {
+	if d.credit.Add(-bytes) < 0 {
+		d.lookSoon()
+	}
 }
 
 // lookSoon asks for a look at the free space: something found the disk full.

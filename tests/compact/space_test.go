@@ -36,9 +36,8 @@ func TestDiskFullOfCompactedTopics(t *testing.T) {
 			topics := []rig.Topic{{Name: "a", Partitions: 2, Configs: configs}, {Name: "b", Partitions: 1, Configs: configs}}
 			disks := []*rig.Disk{rig.NewDisk(t, 192)}
 			s := newStage(t, cluster.Options{Brokers: 1, Set: []string{"log.cleaner.enable=false"}}, disks, topics)
-			// At most 13 MB a second: less than the reserve of this disk between two looks at its free space.
-			steady := compact.Habit{Codec: kgo.NoCompression(), Keys: 20, Size: 64 << 10, Burst: 4, Pace: 15 * time.Millisecond, Keep: 5}
-			s.write(seed, steady)
+			// It writes more than the reserve of this disk in a second.
+			s.write(seed, compact.Habit{Codec: kgo.NoCompression(), Keys: 20, Size: 256 << 10, Burst: 8, Keep: 1})
 			n := s.Nodes[0]
 			must(t, s.Await(patience, func(context.Context) error {
 				if len(n.Said("disk is nearly full")) == 0 {
