@@ -22,6 +22,8 @@ import (
 type Disk interface {
 	// Spare is how many bytes compaction may write.
 	Spare() (int64, error)
+	// Appended is a count that grows while records are written.
+	Appended() int64
 	Full() bool
 }
 

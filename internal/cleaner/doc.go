@@ -32,6 +32,7 @@
 //
 //	cleaner.go   which replicas are due
 //	run.go       the goroutines
+//	turns.go     pauses of a round beside writes
 //	round.go     the beginning and the end of a round
 //	piece.go     a few segments: written, proven, exchanged
 //	batches.go   reading verified batches

@@ -54,7 +54,11 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 	c.mu.Lock()
 	job := c.job(e.asked)
 	c.mu.Unlock()
-	job.Pace = func(bytes int) error { return c.pace(ctx, bytes) }
+	turns := turns{clock: c.o.Env.Clock, appended: c.o.Disk.Appended, began: c.o.Env.Clock.Now()}
+	job.Pace = func(bytes int) error {
+		turns.giveWay(ctx)
+		return c.pace(ctx, bytes)
+	}
 	r, err := Begin(e.p, job)
 	for done := r == nil; !done && err == nil; {
 		done, err = r.Step()

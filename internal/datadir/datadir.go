@@ -103,6 +103,7 @@ type Dir struct {
 	reread   atomic.Int64 // bytes that became durable since the last checkpoint of every log with entries
 	opening  atomic.Int64 // logs that are being opened
 	free     atomic.Int64
+	appended atomic.Int64 // bytes
 	credit   atomic.Int64 // bytes that may be appended before the free space is looked at again
 	total    atomic.Int64
 
