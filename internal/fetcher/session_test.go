@@ -117,7 +117,7 @@ func TestSession_GoesOnWhereOneOfManyEntersAnEpoch(t *testing.T) {
 				r.follow(i)
 			}
 			<-time.After(10 * time.Second)
-			before := len(r.door.asked())
+			r.door.asked()
 			r.epoch++
 			p := r.follower.partitions[3]
 			if lateNews { // the answer of the old epoch is under way
@@ -127,7 +127,7 @@ func TestSession_GoesOnWhereOneOfManyEntersAnEpoch(t *testing.T) {
 			r.lead(3)
 			r.follow(3)
 			<-time.After(10 * time.Second)
-			for _, f := range r.door.asked()[before:] {
+			for _, f := range r.door.asked() {
 				if f.epoch == 0 || len(f.partitions) > 1 {
 					t.Errorf("a request of session epoch %d names %v", f.epoch, f.partitions)
 				}
