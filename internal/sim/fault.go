@@ -111,8 +111,7 @@ func (w *World) choose() plan {
 	p.shortCuts, p.absentFounder = p.has(shortCut), p.has(absentFounder)
 	p.compacted = p.has(compacting)
 	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
-		return f.inject == nil || p.compacted && slices.Contains(notCompacted,
-			f.name)
+		return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name)
 	})
 	p.pageCache = w.chance(8)
 	if w.plant.shape != nil {
@@ -220,6 +219,9 @@ func (p *plan) downtime(w *World) time.Duration {
 
 // armFaults lets the chosen kinds happen until the liveness phase.
 func (w *World) armFaults() {
+	if w.plan.compacted {
+		w.count(compacting)
+	}
 	for _, f := range w.plan.faults {
 		var again func()
 		again = func() {
