@@ -44,6 +44,7 @@ type team struct {
 	lie          func(seer, about kafka.BrokerID) (refused bool, ok bool)
 	cutOff, full map[kafka.BrokerID]bool
 	balanced     int // how often leaders were balanced
+	relieved     int // and moved away from full disks
 }
 
 var errCut = errors.New("cut")
@@ -172,6 +173,9 @@ func (v view) Submit(ctx context.Context, c controller.Command) (controller.Repl
 	}
 	if _, ok := c.(controller.BalanceLeaders); ok {
 		m.balanced++
+	}
+	if _, ok := c.(controller.RelieveLeaders); ok {
+		m.relieved++
 	}
 	records, reply, err := controller.Decide(m.image, controller.Inputs{NewID: func() kafka.UUID { return kafka.UUID{9} }, Config: config.Default()}, c)
 	if err != nil || len(records) == 0 {
@@ -374,6 +378,29 @@ func TestUpkeep_AFullBrokerThatDied(t *testing.T) {
 		<-time.After(5 * time.Second)
 		if balanced() == 0 {
 			t.Error("not balanced any more since the full broker died")
+		}
+	})
+}
+
+// TestUpkeep_AFullDiskIsLookedAtOnce: every partition is visited for it, so only after a change.
+func TestUpkeep_AFullDiskIsLookedAtOnce(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newTeam(t, 1, 2, 3)
+		defer m.close()
+		for i, change := range []func(){
+			func() { m.full[3] = true },
+			func() { m.full[2] = true },
+			func() { m.image, _, _ = m.image.Apply(m.image.Offset()+1, nil) },
+		} {
+			m.mu.Lock()
+			change()
+			m.mu.Unlock()
+			<-time.After(10 * time.Second)
+			m.mu.Lock()
+			if m.relieved != i+1 {
+				t.Errorf("%d looks after %d changes", m.relieved, i+1)
+			}
+			m.mu.Unlock()
 		}
 	})
 }

@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"holdfast/internal/clock"
@@ -19,11 +20,19 @@ const (
 	upkeepWait = 5 * time.Second
 )
 
+// relief is what the controller knew when it last moved leaders away from full disks. That looks at
+// every partition, and finds nothing new until one of the two has changed.
+type relief struct {
+	offset kafka.Offset // of the metadata
+	full   []kafka.BrokerID
+}
+
 // runUpkeep does what nobody asks for: replication of internal topics,
 // leaders that can move back or have no space, and partitions without a leader.
 func (l *Lifecycle) runUpkeep(ctx context.Context) {
 	balanced := l.o.Env.Clock.Now()
 	replicated := balanced
+	var relieved relief
 	for l.pause(ctx, upkeepEvery, nil) {
 		image := l.o.Quorum.Image()
 		if !l.leadsSeveral(image) {
@@ -32,8 +41,12 @@ func (l *Lifecycle) runUpkeep(ctx context.Context) {
 		l.recoverAll(ctx, image)
 		var full []kafka.BrokerID
 		l.sessions.with(func(s *Sessions) { full = s.Full(image) })
-		if len(full) > 0 {
-			l.try(ctx, "its leader's disk is full: another one leads", controller.RelieveLeaders{Full: full})
+		if len(full) == 0 {
+			relieved = relief{}
+		} else if relieved.offset != image.Offset() || !slices.Equal(relieved.full, full) {
+			if _, ok := l.try(ctx, "its leader's disk is full: another one leads", controller.RelieveLeaders{Full: full}); ok {
+				relieved = relief{offset: image.Offset(), full: full}
+			}
 		}
 		if canRegrow(image) {
 			l.try(ctx, "copies that it had before the cluster was recovered", controller.EnsureReplication{})
