@@ -112,7 +112,7 @@ func choosePartitions(d kadm.TopicDetail, named []int32) error {
 	}
 	for _, p := range named {
 		if _, ok := d.Partitions[p]; !ok {
-			return usagef("-p %d: topic %s has %d partitions", p, d.Topic, len(d.Partitions))
+			return usagef("-p %d: topic %s has %d partition(s)", p, d.Topic, len(d.Partitions))
 		}
 	}
 	maps.DeleteFunc(d.Partitions, func(p int32, _ kadm.PartitionDetail) bool { return len(named) > 0 && !slices.Contains(named, p) })
