@@ -45,15 +45,16 @@ func (d *Dir) look() error {
 	return nil
 }
 
-// spend counts appended bytes. A fast writer could use up the whole reserve between two regular looks.
-func (d *Dir) spend(bytes int64) {
+// Spend counts appended bytes that are not submitted; Submit counts its own. A fast writer could
+// use up the whole reserve between two regular looks.
+func (d *Dir) Spend(bytes int64) {
 	d.appended.Add(bytes)
 	if d.credit.Add(-bytes) < 0 {
 		d.lookSoon()
 	}
 }
 
-// Appended is how many bytes were appended to be made durable since the start.
+// Appended is how many bytes were appended since the start.
 func (d *Dir) Appended() int64 { return d.appended.Load() }
 
 // lookSoon asks for a look at the free space: something found the disk full.

@@ -145,7 +145,7 @@ func (d *Dir) Add(target Flushable, l *log.Log, span log.Span, data []byte, high
 	e := journal.Entry{Kind: journal.Data, Key: l.Key(), LeaderEpoch: span.Epoch, Base: span.Base, End: span.End,
 		SegmentBase: span.Segment.Base(), Position: span.Position, Length: span.Length, HighWatermark: highWatermark,
 		Checksum: span.Checksum}
-	d.spend(span.Length)
+	d.Spend(span.Length)
 	d.mu.Lock()
 	bulk := false
 	if state := d.mu.logs[l]; state == nil {

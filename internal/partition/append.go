@@ -179,6 +179,7 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 			p.failLocked(err)
 			return AppendResult{Code: kafka.ErrKafkaStorageError, Message: err.Error()}
 		}
+		p.storage.Spend(span.Length)
 	case r.Later:
 		p.storage.Add(p, p.log, span, r.Records, p.mu.lead.HighWatermark())
 	default:

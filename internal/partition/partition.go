@@ -23,6 +23,8 @@ type Storage interface {
 	Submit(target datadir.Flushable, l *log.Log, s log.Span, data []byte, highWatermark kafka.Offset)
 	// Add is Submit for a caller who has the round begun.
 	Add(target datadir.Flushable, l *log.Log, s log.Span, data []byte, highWatermark kafka.Offset)
+	// Spend takes the place of Submit in page-cache mode: it only counts the bytes.
+	Spend(bytes int64)
 	// Cover has everything below end made durable, also what was never submitted.
 	Cover(target datadir.Flushable, l *log.Log, end kafka.Offset)
 	// Note tells of a high watermark, not above what is durable, that no append

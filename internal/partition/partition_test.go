@@ -37,6 +37,7 @@ func (h *held) Add(target datadir.Flushable, l *log.Log, s log.Span, data []byte
 func (h *held) Cover(target datadir.Flushable, _ *log.Log, end kafka.Offset) {
 	h.target, h.ends = target, append(h.ends, end)
 }
+func (h *held) Spend(int64)                           {}
 func (h *held) Err() error                            { return h.err }
 func (h *held) Full() bool                            { return h.full }
 func (h *held) Note(*log.Log, kafka.Offset)           {}

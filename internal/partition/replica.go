@@ -289,6 +289,7 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 				p.failLocked(err)
 				return fmt.Errorf("replicate %s-%d: %w", p.topic, p.id.Partition, err)
 			}
+			p.storage.Spend(span.Length)
 		case r.Later:
 			p.storage.Add(p, p.log, span, data[:size], high)
 		default:

@@ -22,6 +22,7 @@ type lazy struct{}
 func (lazy) Submit(datadir.Flushable, *log.Log, log.Span, []byte, kafka.Offset) {}
 func (lazy) Add(datadir.Flushable, *log.Log, log.Span, []byte, kafka.Offset)    {}
 func (lazy) Cover(datadir.Flushable, *log.Log, kafka.Offset)                    {}
+func (lazy) Spend(int64)                                                        {}
 func (lazy) Err() error                                                         { return nil }
 func (lazy) Note(*log.Log, kafka.Offset)                                        {}
 func (lazy) Cut(*log.Log, kafka.Offset) error                                   { return nil }

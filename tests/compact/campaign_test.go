@@ -4,6 +4,7 @@ package compact_test
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 	"testing"
 	"time"
@@ -127,7 +128,13 @@ func (c campaign) live(t *testing.T, seed uint64, rounds int, impatient bool) (t
 	for c.disks && len(disks) < 3 {
 		disks = append(disks, rig.NewDisk(t, 512))
 	}
-	s := newStage(t, o, disks, eager())
+	topics := eager()
+	if !c.disks && c.fault == "" { // a power cut may take acknowledged records from such a topic
+		cached := rig.Topic{Name: "cached", Partitions: 1, Replicas: 3, Configs: maps.Clone(topics[0].Configs)}
+		cached.Configs["durability"] = "page-cache"
+		topics = append(topics, cached)
+	}
+	s := newStage(t, o, disks, topics)
 	s.write(seed, habits()...)
 	defer s.load.Stop()
 	s.load.StayNear(1000)

@@ -29,6 +29,7 @@ func TestDiskFullOfCompactedTopics(t *testing.T) {
 	for name, configs := range map[string]map[string]string{
 		"closed segments":      {"cleanup.policy": "compact", "segment.bytes": "4194304"},
 		"only active segments": {"cleanup.policy": "compact"},
+		"page-cache mode":      {"cleanup.policy": "compact", "segment.bytes": "4194304", "durability": "page-cache"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
