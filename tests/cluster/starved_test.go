@@ -15,8 +15,8 @@ import (
 )
 
 // TestStarvedBrokerKeepsItsPlace holds the broker that leads a partition and the
-// metadata quorum at a tenth of a core for a minute, under a load that wants more: it is slow,
-// and nobody is elected.
+// metadata quorum at a tenth of a core for at least a minute, under a load that wants more: it is
+// slow, and nobody is elected.
 func TestStarvedBrokerKeepsItsPlace(t *testing.T) {
 	began := time.Now()
 	cage := rig.NewCage(t, "cpu", map[string]string{"cpu.cfs_period_us": "100000", "cpu.cfs_quota_us": "10000"})
@@ -28,7 +28,7 @@ func TestStarvedBrokerKeepsItsPlace(t *testing.T) {
 	if err := c.WaitISR(30*time.Second, topic.Name); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	state := func() (boss kafka.BrokerID, text string) {
 		t.Helper()
@@ -60,13 +60,17 @@ func TestStarvedBrokerKeepsItsPlace(t *testing.T) {
 	if err := cage.Take(starved); err != nil {
 		t.Fatal(err)
 	}
-	select {
-	case <-time.After(time.Minute):
-	case <-ctx.Done():
-	}
+	// On a busy machine the broker often does not even get its tenth, and the limit is reached less often.
+	const heldLeast = 300
+	caged := time.Now()
 	held, err := cage.Stat("cpu.stat", "nr_throttled")
-	if err != nil || held < 300 {
-		t.Errorf("the broker was held up in %d of 600 periods: %v", held, err)
+	for err == nil && ctx.Err() == nil && (held < heldLeast || time.Since(caged) < time.Minute) {
+		<-time.After(time.Second)
+		held, err = cage.Stat("cpu.stat", "nr_throttled")
+	}
+	periods := time.Since(caged) / (100 * time.Millisecond)
+	if err != nil || held < heldLeast {
+		t.Errorf("the broker was held up in %d of %d periods: %v", held, periods, err)
 	}
 	if err := cage.Free(starved); err != nil {
 		t.Fatal(err)
@@ -86,5 +90,5 @@ func TestStarvedBrokerKeepsItsPlace(t *testing.T) {
 	}
 	rig.Record(t, rig.Result{What: "the broker that leads the quorum has a tenth of a core for a minute, under load: no election",
 		Sent: r.Sent, Acknowledged: r.Acknowledged, Lost: r.Count(history.LostWrite), Duplicated: r.Count(history.Duplicate), Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("held up in %d of 600 periods of 100 ms", held)})
+		Figures: fmt.Sprintf("held up in %d of %d periods of 100 ms", held, periods)})
 }
