@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/tests/rig"
@@ -16,12 +17,22 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
-// The demands. A start may wobble by slack; beyond that a log that is ten times
-// as long may not take longer.
+// The demands. A start reads what was written since the last checkpoint, however long the logs are.
+// A checkpoint is due after 256 MiB, and writes go on while it runs.
 const (
 	readyMax = 3 * time.Second
-	slack    = 300 * time.Millisecond
+	readMax  = 512 << 20
 )
+
+// start is what starts have cost at most.
+type start struct {
+	took time.Duration
+	read uint64 // bytes
+}
+
+func (s start) String() string {
+	return fmt.Sprintf("%v, %d MiB read", s.took.Round(time.Millisecond), s.read>>20)
+}
 
 // TestRestartTime fills a broker in two steps, kills it after each, and times
 // three starts: the tail is dirty in every partition each time.
@@ -47,24 +58,24 @@ func TestRestartTime(t *testing.T) {
 	if err := proc.Terminate(30 * time.Second); err != nil {
 		t.Error(err)
 	}
-	if long > readyMax {
-		t.Errorf("%v from start to ready with %d partitions and %d MiB, want under %v", long, partitions, total>>20, readyMax)
+	if long.took > readyMax {
+		t.Errorf("%v from start to ready with %d partitions and %d MiB, want under %v", long.took, partitions, total>>20, readyMax)
 	}
-	if long > short+short/2+slack {
+	if long.read > readMax {
 		t.Errorf("the start grows with the log: %v with %d MiB, %v with %d MiB", short, little>>20, long, total>>20)
 	}
 	rig.Record(t, rig.Result{
 		What: fmt.Sprintf("start after kill -9 with %d partitions and %d MiB of log", partitions+4, total>>20),
 		Figures: fmt.Sprintf("slowest of three starts with %d MiB of log: %v; with %d MiB: %v",
-			little>>20, short.Round(time.Millisecond), total>>20, long.Round(time.Millisecond)),
+			little>>20, short, total>>20, long),
 		Rounds: 6, Seconds: time.Since(began).Seconds(),
 	})
 }
 
 // restarts kills and starts three times and returns the slowest start.
-func restarts(t *testing.T, target rig.Target, place rig.Place, proc *rig.Process, wide rig.Topic) (*rig.Process, time.Duration) {
+func restarts(t *testing.T, target rig.Target, place rig.Place, proc *rig.Process, wide rig.Topic) (*rig.Process, start) {
 	t.Helper()
-	var worst time.Duration
+	var worst start
 	for range 3 {
 		touch(t, place.Addr, wide)
 		proc.Kill()
@@ -73,11 +84,25 @@ func restarts(t *testing.T, target rig.Target, place rig.Place, proc *rig.Proces
 		if err := rig.WaitReady(target, place, proc, time.Minute); err != nil {
 			t.Fatal(err)
 		}
-		took := time.Since(began)
-		t.Logf("ready after %v", took.Round(time.Millisecond))
-		worst = max(worst, took)
+		s := start{took: time.Since(began), read: bytesRead(t, proc)}
+		t.Logf("ready after %v", s)
+		worst = start{took: max(worst.took, s.took), read: max(worst.read, s.read)}
 	}
 	return proc, worst
+}
+
+// bytesRead is how much the process has read so far, from the disk or the page cache.
+func bytesRead(t *testing.T, proc *rig.Process) uint64 {
+	t.Helper()
+	p, err := procfs.NewProc(proc.PID())
+	if err != nil {
+		t.Fatal(err)
+	}
+	counts, err := p.IO()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return counts.RChar
 }
 
 // touch writes one record to every partition.
