@@ -26,7 +26,7 @@ test: ## the whole suite in one process each: unit, model, scenario, crash at ev
 	GOGC=1600 GOMEMLIMIT=2GiB go test -p 3 -timeout 1h -vet=off -ldflags='-s -w' $(GOTESTFLAGS) ./...
 
 # Packages of one goroutine: internal/lint sees to it that the pure ones start none, and a world of sim has one.
-PURE := auth|bin|config|controller|founding|group|isr|kafka|lint|meta|producer|record|sim|wire
+PURE := auth|bin|config|controller|founding|group|isr|kafka|lint|logfile|meta|producer|record|sim|wire
 
 race: ## the same under the race detector, where there is more than one goroutine
 	GOTESTFLAGS='$(GOTESTFLAGS)' ./.ci/race $$(go list ./... | grep -vE '/internal/($(PURE))(/|$$)')

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/meta"
 	"holdfast/internal/partition"
 )
@@ -170,11 +171,11 @@ func (b *Broker) fill(ctx context.Context, p *partition.Partition, w *log.Wound)
 		case err != nil:
 		case max(told.Reaped, p.Log().Told().Reaped) > w.From && int64(len(batches)) != w.Size:
 			// A part that fits could still lack a tombstone, or bring back the value that one has deleted.
-			err = fmt.Errorf("broker %d has %d bytes in the place of %d: %w", from, len(batches), w.Size, log.ErrContent)
+			err = fmt.Errorf("broker %d has %d bytes in the place of %d: %w", from, len(batches), w.Size, logfile.ErrContent)
 		default:
 			err = b.heal(p, w, batches)
 		}
-		if errors.Is(err, log.ErrContent) { // one of the two was cleaned
+		if errors.Is(err, logfile.ErrContent) { // one of the two was cleaned
 			if remade := b.remake(ctx, p, w, from, told); remade == nil {
 				err = nil
 			} else {

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/partition"
 )
 
@@ -105,7 +106,7 @@ func (s *scrub) leave() {
 }
 
 func blockOf(p *partition.Partition, rot *log.CorruptionError) corruptBlock {
-	return corruptBlock{id: p.ID(), file: rot.File, block: rot.Position / log.BlockSize}
+	return corruptBlock{id: p.ID(), file: rot.File, block: rot.Position / logfile.BlockSize}
 }
 
 // noteCorrupt keeps what was found, and says so once.

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
 	"holdfast/internal/partition"
 	"holdfast/internal/producer"
 	"holdfast/internal/record"
@@ -347,8 +348,8 @@ func (r *replica) check() (faults error) {
 	if _, err := r.log.Checkpoint(); err != nil {
 		return err
 	}
-	return errors.Join(log.Check(r.disk, dir, func(f log.Finding) {
-		if f.Severity >= log.Fault {
+	return errors.Join(logcheck.Check(r.disk, dir, func(f logcheck.Finding) {
+		if f.Severity >= logcheck.Fault {
 			faults = errors.Join(faults, errors.New(f.String()))
 		}
 	}), faults)

@@ -13,6 +13,8 @@ import (
 
 	"holdfast/internal/datadir"
 	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -184,7 +186,7 @@ func checkPlace(fsys vfs.FS, p place) checkedLog {
 	if p.file != "" {
 		err = checkSegment(fsys, c.Dir, c.add)
 	} else {
-		err = log.Check(fsys, p.dir, c.add)
+		err = logcheck.Check(fsys, p.dir, c.add)
 	}
 	if err != nil && !errors.Is(err, log.ErrUnfinished) {
 		c.Error = err.Error()
@@ -209,7 +211,7 @@ func (s *starts) read(dir string) checkedLog {
 	r, err := datadir.Rehearse(s.fsys, dir)
 	s.known[dir] = r
 	if err != nil {
-		c.note(log.Fault, checkedFinding{Kind: "journal", File: dir, Offset: -1, Cause: err.Error()})
+		c.note(logcheck.Fault, checkedFinding{Kind: "journal", File: dir, Offset: -1, Cause: err.Error()})
 		return c
 	}
 	missing, certain, err := r.Missing()
@@ -217,9 +219,10 @@ func (s *starts) read(dir string) checkedLog {
 		c.Error = err.Error()
 	}
 	for _, key := range missing {
-		severity, cause := log.Fault, fmt.Sprintf("partition %d of the topic with the id %s contained acknowledged data, but its directory is missing", key.Partition, key.TopicID)
+		severity, cause := logcheck.Fault, fmt.Sprintf(
+			"partition %d of the topic with the id %s contained acknowledged data, but its directory is missing", key.Partition, key.TopicID)
 		if !certain {
-			severity, cause = log.Warning, cause+"; this is harmless if it was deleted or moved shortly before the broker was killed"
+			severity, cause = logcheck.Warning, cause+"; this is harmless if it was deleted or moved shortly before the broker was killed"
 		}
 		c.note(severity, checkedFinding{Kind: "missing", File: dir, Offset: -1, Cause: cause})
 	}
@@ -234,19 +237,20 @@ func (s *starts) rehearse(dir string, c *checkedLog) {
 	}
 	_, err := r.Log(dir)
 	if rot, ok := errors.AsType[*log.CorruptionError](err); ok {
-		c.note(log.Fault, checkedFinding{Kind: "next start", File: rot.File, Position: rot.Position, Offset: int64(rot.Offset), Cause: err.Error()})
+		c.note(logcheck.Fault, checkedFinding{Kind: "next start", File: rot.File, Position: rot.Position, Offset: int64(rot.Offset),
+			Cause: err.Error()})
 	}
 }
 
-func (c *checkedLog) add(f log.Finding) {
+func (c *checkedLog) add(f logcheck.Finding) {
 	c.note(f.Severity, checkedFinding{Kind: f.Kind.String(), File: f.File, Position: f.Position, Offset: int64(f.Offset), Cause: f.Cause.Error()})
 }
 
-func (c *checkedLog) note(severity log.Severity, f checkedFinding) {
+func (c *checkedLog) note(severity logcheck.Severity, f checkedFinding) {
 	switch severity {
-	case log.Fault:
+	case logcheck.Fault:
 		c.Faults++
-	case log.Warning:
+	case logcheck.Warning:
 		c.Warnings++
 	}
 	f.Severity = severity.String()
@@ -269,7 +273,7 @@ func (p place) segments(fsys vfs.FS) ([]string, error) {
 	if p.file != "" {
 		return []string{path.Join(p.dir, p.file)}, nil
 	}
-	if files, err := log.SegmentFiles(fsys, p.dir); err == nil && len(files) > 0 {
+	if files, err := logfile.SegmentFiles(fsys, p.dir); err == nil && len(files) > 0 {
 		return files, nil
 	}
 	entries, err := fsys.ReadDir(p.dir) // what is damaged is printed as far as it can be read

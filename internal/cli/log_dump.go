@@ -8,7 +8,7 @@ import (
 	"io"
 
 	"holdfast/internal/kafka"
-	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
 	"holdfast/internal/quorum"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
@@ -134,10 +134,11 @@ func zeroes(b []byte) bool {
 }
 
 // checkSegment verifies the batches of one file, without its indexes.
-func checkSegment(fsys vfs.FS, name string, report func(log.Finding)) error {
+func checkSegment(fsys vfs.FS, name string, report func(logcheck.Finding)) error {
 	next := kafka.NoOffset
 	fault := func(position int64, offset kafka.Offset, cause error) {
-		report(log.Finding{Kind: log.KindBatch, Severity: log.Fault, File: name, Position: position, Offset: offset, Cause: cause})
+		report(logcheck.Finding{Kind: logcheck.KindBatch, Severity: logcheck.Fault, File: name, Position: position, Offset: offset,
+			Cause: cause})
 	}
 	err := walkSegment(fsys, name, func(position int64, b []byte, h record.Header) (bool, error) {
 		if err := record.Verify(b); err != nil {

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/internal/bin"
 	"holdfast/internal/kafka"
-	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -76,7 +76,7 @@ func (d *Dir) syncCached() error {
 	fsys := d.o.Env.FS
 	for _, x := range dirs {
 		dir := path.Join(d.o.Dir, x.Dir)
-		id, err := log.ReadIdentity(fsys, dir)
+		id, err := logfile.ReadIdentity(fsys, dir)
 		if err != nil {
 			continue // it does not open either
 		}

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
-	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -64,7 +64,7 @@ func (d *Dir) everyLog() (map[journal.Key]points, error) {
 	}
 	all := make(map[journal.Key]points)
 	for _, x := range dirs {
-		if id, err := log.ReadIdentity(d.o.Env.FS, path.Join(d.o.Dir, x.Dir)); err == nil { // otherwise it does not open either
+		if id, err := logfile.ReadIdentity(d.o.Env.FS, path.Join(d.o.Dir, x.Dir)); err == nil { // otherwise it does not open either
 			all[id.Key] = points{}
 		}
 	}

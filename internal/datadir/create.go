@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -63,7 +64,7 @@ func (d *Dir) CreateLogs(list []NewLog) map[kafka.TopicIDPartition]*log.Log {
 func (d *Dir) missing(n *NewLog) (log.Options, bool) {
 	dir := path.Join(d.o.Dir, kafka.TopicPartition{Topic: n.Topic, Partition: n.ID.Partition}.String())
 	o := d.options(dir, n)
-	if _, err := log.ReadIdentity(d.o.Env.FS, dir); !errors.Is(err, log.ErrUnfinished) {
+	if _, err := logfile.ReadIdentity(d.o.Env.FS, dir); !errors.Is(err, log.ErrUnfinished) {
 		return o, false
 	}
 	return o, !d.existed(o.Key) && !d.isForgotten(o.Key)

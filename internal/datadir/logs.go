@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -44,7 +45,7 @@ func (d *Dir) findLog(topic string, id kafka.TopicIDPartition, c log.Config) (*l
 	defer d.opening.Add(-1)
 	dir := path.Join(d.o.Dir, kafka.TopicPartition{Topic: topic, Partition: id.Partition}.String())
 	o := d.options(dir, &NewLog{Topic: topic, ID: id, Config: c})
-	found, err := log.ReadIdentity(d.o.Env.FS, dir)
+	found, err := logfile.ReadIdentity(d.o.Env.FS, dir)
 	if there := err == nil && found.Key.TopicID == id.TopicID; d.room(there) < 0 && !strings.HasPrefix(topic, "__") { // groups need theirs, which are few
 		return nil, log.Report{}, ErrTooManyLogs
 	}
@@ -213,7 +214,7 @@ func (d *Dir) holdsLogs() (bool, error) {
 		if !e.IsDir {
 			continue
 		}
-		if _, err := log.ReadIdentity(d.o.Env.FS, path.Join(d.o.Dir, e.Name)); !errors.Is(err, log.ErrUnfinished) {
+		if _, err := logfile.ReadIdentity(d.o.Env.FS, path.Join(d.o.Dir, e.Name)); !errors.Is(err, log.ErrUnfinished) {
 			return true, nil
 		}
 	}

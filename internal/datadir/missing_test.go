@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 )
 
 // TestMissing_UntilItIsRemoved: a directory that held acknowledged data is gone. However
@@ -106,7 +107,7 @@ func TestDamaged_Names(t *testing.T) {
 			if seen != 1 {
 				t.Errorf("%s: %d directories were set aside", topic, seen)
 			}
-			if _, err := log.ReadIdentity(f.o.Env.FS, "/data/"+topic+"-3"); err != nil {
+			if _, err := logfile.ReadIdentity(f.o.Env.FS, "/data/"+topic+"-3"); err != nil {
 				t.Errorf("%s: the live log is gone: %v", topic, err)
 			}
 			f.must(f.d.RemoveLog(context.Background(), f.d.mu.byKey[f.d.options("", &NewLog{Topic: topic, ID: id}).Key].log))

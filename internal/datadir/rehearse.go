@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -90,7 +91,7 @@ func (r *Rehearsal) Missing() (keys []journal.Key, certain bool, err error) {
 	}
 	there := make(map[journal.Key]bool)
 	for _, e := range entries {
-		if id, err := log.ReadIdentity(d.o.Env.FS, path.Join(d.o.Dir, e.Name)); e.IsDir && err == nil {
+		if id, err := logfile.ReadIdentity(d.o.Env.FS, path.Join(d.o.Dir, e.Name)); e.IsDir && err == nil {
 			there[id.Key] = true
 		} else if e.IsDir && !errors.Is(err, log.ErrUnfinished) {
 			return nil, false, nil // it may be any of them, and is reported itself
@@ -114,7 +115,7 @@ func (r *Rehearsal) Log(dir string) (log.Report, error) {
 	if strings.HasSuffix(dir, damagedSuffix) || strings.HasSuffix(dir, trashSuffix) {
 		return log.Report{}, nil // nobody will open it
 	}
-	id, err := log.ReadIdentity(d.o.Env.FS, dir)
+	id, err := logfile.ReadIdentity(d.o.Env.FS, dir)
 	if err != nil {
 		return log.Report{}, err
 	}

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -103,7 +104,7 @@ func (d *Dir) doom(r *Removal) (x doomed, found bool, err error) {
 		return doomed{key: r.Log.Key(), dir: r.Log.Dir()}, true, nil
 	}
 	dir := path.Join(d.o.Dir, kafka.TopicPartition{Topic: r.Topic, Partition: r.ID.Partition}.String())
-	id, err := log.ReadIdentity(d.o.Env.FS, dir)
+	id, err := logfile.ReadIdentity(d.o.Env.FS, dir)
 	if _, rot := errors.AsType[*log.CorruptionError](err); r.Keep && (rot || vfs.BadSector(err) || errors.Is(err, log.ErrUnfinished)) {
 		// Nothing says whose it was, but whose it is to be; what is known of that one goes.
 		return doomed{key: d.options(dir, &NewLog{Topic: r.Topic, ID: r.ID}).Key, dir: dir}, true, nil

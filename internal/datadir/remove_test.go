@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -113,7 +114,7 @@ func removeAgain(t *testing.T, reused bool) {
 	if u := f.d.Usage(); u.Oldest != u.Next {
 		t.Errorf("everything is in its segments and rounds [%d, %d) are not given back", u.Oldest, u.Next)
 	}
-	if _, err := log.ReadIdentity(f.ground.FS, f.logs[1].Dir()); !reused && !errors.Is(err, log.ErrUnfinished) {
+	if _, err := logfile.ReadIdentity(f.ground.FS, f.logs[1].Dir()); !reused && !errors.Is(err, log.ErrUnfinished) {
 		t.Errorf("the directory stays: %v", err)
 	}
 	if _, err := f.logs[1].Checkpoint(); !errors.Is(err, log.ErrClosed) {

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -559,7 +560,7 @@ func identityFile(t *testing.T, disk *vfs.Mem) string {
 		if clone.FlipBit("/data/topic0-0/"+e.Name, 9) != nil {
 			continue
 		}
-		if _, err := log.ReadIdentity(clone, "/data/topic0-0"); err != nil {
+		if _, err := logfile.ReadIdentity(clone, "/data/topic0-0"); err != nil {
 			return e.Name
 		}
 	}

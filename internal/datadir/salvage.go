@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 )
 
 // ErrBusy: a log is being opened, or made to open without what it lacks.
@@ -40,7 +41,7 @@ func (d *Dir) Salvage(topic string, id kafka.TopicIDPartition, c log.Config, rea
 	defer release()
 	dir := path.Join(d.o.Dir, kafka.TopicPartition{Topic: topic, Partition: id.Partition}.String())
 	o := d.options(dir, &NewLog{Topic: topic, ID: id, Config: c})
-	found, err := log.ReadIdentity(d.o.Env.FS, dir)
+	found, err := logfile.ReadIdentity(d.o.Env.FS, dir)
 	gone := errors.Is(err, log.ErrUnfinished) || errors.Is(err, fs.ErrNotExist)
 	switch {
 	case err == nil && found.Key.TopicID != id.TopicID:

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/journal"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 )
 
 // asideName is the file for entries of logs that cannot be opened, so that they
@@ -50,7 +51,7 @@ func (d *Dir) Settle() {
 			continue // what the journal has of the key is for the log that took its place
 		}
 		dir := path.Join(d.o.Dir, e.Name)
-		id, err := log.ReadIdentity(d.o.Env.FS, dir)
+		id, err := logfile.ReadIdentity(d.o.Env.FS, dir)
 		if err == nil {
 			present[id.Key] = true
 			d.settle(dir, id)

@@ -86,7 +86,7 @@ func checkOpenMarks(t *tree) (found []finding) {
 	return found
 }
 
-var storageName = regexp.MustCompile(`^(name|suffix)[A-Z]|(Name|Suffix|Directory)$`)
+var storageName = regexp.MustCompile(`^([nN]ame|[sS]uffix)[A-Z]|(Name|Suffix|Directory)$`)
 
 // checkFormats wants every name that is written to a data directory in docs/format.
 func checkFormats(t *tree) (found []finding) {
@@ -102,7 +102,7 @@ func checkFormats(t *tree) (found []finding) {
 		}
 	}
 	for _, f := range t.shipped() {
-		if !isOneOf(f.top(), "datadir", "log", "journal", "quorum") {
+		if !isOneOf(f.top(), "datadir", "log", "logfile", "journal", "quorum") {
 			continue
 		}
 		f.inspect(func(n ast.Node, _ string) {

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/bin"
 	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -78,7 +79,7 @@ func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, 
 	last := &headers[len(headers)-1]
 	l.mu.Lock()
 	if l.noteLocked(s, at, headers, now) {
-		l.mu.given = l.mu.given.gaps(data)
+		l.mu.given = l.mu.given.Gaps(data)
 	}
 	l.mu.Unlock()
 	return Span{Segment: s, Position: at, Length: int64(len(data)), Base: headers[0].BaseOffset, End: last.End(), Epoch: last.LeaderEpoch,
@@ -115,7 +116,7 @@ func spanChecksum(data []byte, headers []record.Header) uint32 {
 func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp) (*Segment, error) {
 	size, c := int64(len(data)), l.config.Load()
 	l.mu.Lock()
-	end, epoch := l.mu.end, l.mu.epochs.latest()
+	end, epoch := l.mu.end, l.mu.epochs.Latest()
 	err := l.usableLocked()
 	s := l.activeLocked()
 	full := s.size > 0 && len(headers) > 0 && s.fullLocked(c, size, headers[len(headers)-1].End(), now)
@@ -124,8 +125,9 @@ func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp) (
 	if err != nil {
 		return nil, err
 	}
-	if size > segmentBytesMax {
-		return nil, fmt.Errorf("append %d bytes to %s, where a segment has at most %d: %w", size, l.dir, segmentBytesMax, ErrTooLarge)
+	if size > logfile.SegmentBytesMax {
+		return nil, fmt.Errorf("append %d bytes to %s, where a segment has at most %d: %w", size, l.dir, logfile.SegmentBytesMax,
+			ErrTooLarge)
 	}
 	if !full {
 		return s, nil
@@ -133,7 +135,7 @@ func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp) (
 	if err := l.roll(); err != nil {
 		// A segment that is larger than it should be is better than an append that
 		// fails for want of a file descriptor.
-		if harmless(err) && s.position.size+size <= segmentBytesMax && headers[len(headers)-1].End()-1-s.base <= math.MaxInt32 {
+		if harmless(err) && s.position.size+size <= logfile.SegmentBytesMax && headers[len(headers)-1].End()-1-s.base <= math.MaxInt32 {
 			return s, nil
 		}
 		return nil, err
@@ -164,8 +166,8 @@ func (l *Log) checkAppend(want int64, headers []record.Header, end kafka.Offset,
 func (s *Segment) fullLocked(c *Config, size int64, end kafka.Offset, now kafka.Timestamp) bool {
 	return s.size+size > c.SegmentBytes ||
 		s.oldLocked(c, now) ||
-		(len(s.index)+1)*indexEntrySize > c.SegmentIndexBytes ||
-		(len(s.times)+2)*timeIndexEntrySize > c.SegmentIndexBytes ||
+		(len(s.index)+1)*logfile.IndexEntrySize > c.SegmentIndexBytes ||
+		(len(s.times)+2)*logfile.TimeIndexEntrySize > c.SegmentIndexBytes ||
 		end-1-s.base > math.MaxInt32
 }
 
@@ -227,7 +229,7 @@ func (l *Log) noteLocked(s *Segment, at int64, headers []record.Header, now kafk
 		gap = gap || h.IsGap()
 		s.noteBatch(h, at, int64(c.IndexIntervalBytes))
 		l.mu.recent.add(h.BaseOffset, s.base, at)
-		l.mu.epochs, _ = l.mu.epochs.assign(h.LeaderEpoch, h.BaseOffset)
+		l.mu.epochs, _ = l.mu.epochs.Assign(h.LeaderEpoch, h.BaseOffset)
 		l.mu.table.Apply(*h, now)
 		at += int64(h.Size())
 		l.mu.size += int64(h.Size())
@@ -255,7 +257,7 @@ func (s *segmentState) noteBatch(h *record.Header, at, interval int64) {
 		s.maxTimestamp, s.maxLast = h.MaxTimestamp, h.End()-1
 	}
 	if at-lastPosition(s.index) > interval {
-		s.index = append(s.index, indexEntry{last: int32(h.End() - 1 - s.origin), position: int32(at)})
+		s.index = append(s.index, logfile.IndexEntry{Last: int32(h.End() - 1 - s.origin), Position: int32(at)})
 		s.noteTime()
 	}
 	s.size = at + int64(h.Size())
@@ -265,11 +267,11 @@ func (s *segmentState) noteBatch(h *record.Header, at, interval int64) {
 // noteTime adds the largest timestamp so far to the time index, unless an entry
 // says so already.
 func (s *segmentState) noteTime() {
-	if s.maxLast == kafka.NoOffset || (len(s.times) > 0 && s.maxTimestamp <= s.times[len(s.times)-1].timestamp) {
+	if s.maxLast == kafka.NoOffset || (len(s.times) > 0 && s.maxTimestamp <= s.times[len(s.times)-1].Timestamp) {
 		return
 	}
-	e := timeEntry{timestamp: s.maxTimestamp, last: int32(s.maxLast - s.origin)}
-	if len(s.times) > 0 && e.last <= s.times[len(s.times)-1].last {
+	e := logfile.TimeEntry{Timestamp: s.maxTimestamp, Last: int32(s.maxLast - s.origin)}
+	if len(s.times) > 0 && e.Last <= s.times[len(s.times)-1].Last {
 		return
 	}
 	s.times = append(s.times, e)

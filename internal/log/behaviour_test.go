@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -615,7 +616,7 @@ func TestScrub_FindsRotInAClosedSegment(t *testing.T) {
 	o.FS = copyOf
 	l, _, err := log.Open(o, log.Replay{Clean: true})
 	must(t, err)
-	for _, step := range []int64{1, 3 * log.BlockSize, 1 << 30} {
+	for _, step := range []int64{1, 3 * logfile.BlockSize, 1 << 30} {
 		faults, read := 0, int64(0)
 		for from := (log.ScrubPlace{}); ; {
 			next, n, err := l.Scrub(from, step)
@@ -624,7 +625,7 @@ func TestScrub_FindsRotInAClosedSegment(t *testing.T) {
 			} else if must(t, err); n == 0 {
 				break
 			}
-			if n > step+log.BlockSize {
+			if n > step+logfile.BlockSize {
 				t.Fatalf("%d bytes at once, asked for %d", n, step)
 			}
 			from, read = next, read+n

@@ -3,6 +3,7 @@ package log
 import (
 	"testing"
 
+	"holdfast/internal/logcheck"
 	"holdfast/internal/vfs"
 )
 
@@ -22,8 +23,8 @@ func TestCheck_AfterAnInterruptedCut(t *testing.T) {
 		heal := m.Inject(vfs.Fault{Op: vfs.OpCreate | vfs.OpOpen | vfs.OpWrite | vfs.OpSync, After: step, Err: ErrClosed})
 		done = l.TruncateSuffix(1) == nil
 		heal()
-		err := Check(m, "/d/t-0", func(f Finding) {
-			if f.Severity == Fault {
+		err := logcheck.Check(m, "/d/t-0", func(f logcheck.Finding) {
+			if f.Severity == logcheck.Fault {
 				t.Errorf("step %d: %v", step, f)
 			}
 		})

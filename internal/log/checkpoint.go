@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -26,8 +27,8 @@ type snapshot struct {
 	closed  []*Segment // to be sealed, ascending
 	active  *Segment
 	known   segmentState // of active
-	epochs  epochs
-	given   waivers
+	epochs  logfile.Epochs
+	given   logfile.Waivers
 	windows []encodedWindow
 	// synced: it is on the disk already, see Prepare. renewed: so is the file of leader
 	// epochs.
@@ -93,7 +94,7 @@ func (l *Log) IsSettled() bool {
 	l.mu.Lock()
 	told := l.mu.changed || l.mu.failed != nil || l.mu.closed
 	l.mu.Unlock()
-	return told || l.isStored(l.capture()) && l.disk.bounds.cut == kafka.NoOffset
+	return told || l.isStored(l.capture()) && l.disk.bounds.Cut == kafka.NoOffset
 }
 
 // Rests reports whether a checkpoint of a log that has just been opened would write nothing. Then
@@ -101,7 +102,7 @@ func (l *Log) IsSettled() bool {
 func (l *Log) Rests() bool {
 	l.takeTurn()
 	defer l.endTurn()
-	if l.isStored(l.capture()) && l.disk.bounds.cut == kafka.NoOffset {
+	if l.isStored(l.capture()) && l.disk.bounds.Cut == kafka.NoOffset {
 		return true
 	}
 	l.changed()
@@ -153,7 +154,7 @@ func (l *Log) store(p snapshot, closing bool) error {
 	// Before any segment is sealed: recovery does not look for epochs in those.
 	// What the file says beyond the end that a crash leaves, recovery drops.
 	if !l.hasEpochs(p.epochs) {
-		if err := vfs.WriteFile(l.fsys, path.Join(l.dir, nameEpochs), p.epochs.encode()); err != nil {
+		if err := vfs.WriteFile(l.fsys, path.Join(l.dir, logfile.NameEpochs), p.epochs.Encode()); err != nil {
 			return fmt.Errorf("write leader epochs: %w", err)
 		}
 		l.disk.epochsStored, l.disk.epochsUnsure = p.epochs, false
@@ -214,30 +215,30 @@ func (l *Log) isStored(p snapshot) bool {
 // onlyBegun reports whether all that the file of leader epochs lacks is a leadership in a log that has
 // never had a record. A restart may forget that in any case.
 func (l *Log) onlyBegun(p snapshot) bool {
-	return p.end == 0 && len(p.epochs) > 0 && !l.disk.epochsUnsure && p.epochs.latest() >= l.disk.epochsStored.latest()
+	return p.end == 0 && len(p.epochs) > 0 && !l.disk.epochsUnsure && p.epochs.Latest() >= l.disk.epochsStored.Latest()
 }
 
 // hasEpochs reports whether the file of leader epochs holds these.
-func (l *Log) hasEpochs(e epochs) bool {
+func (l *Log) hasEpochs(e logfile.Epochs) bool {
 	return !l.disk.epochsUnsure && slices.Equal(e, l.disk.epochsStored)
 }
 
 // forgetCut drops the memory of a cut once the recovery point of a later
 // checkpoint was stored. Unless the owner says otherwise, that is so when another one begins.
 func (l *Log) forgetCut() error {
-	if l.disk.bounds.cut == kafka.NoOffset {
+	if l.disk.bounds.Cut == kafka.NoOffset {
 		return nil
 	}
 	if l.disk.cutAge++; l.disk.cutAge < 2 || l.believed != nil && l.believed(l.key) > l.disk.point {
 		l.changed() // there has to be another one
 		return nil
 	}
-	return l.storeBounds(bounds{start: l.disk.bounds.start, cut: kafka.NoOffset})
+	return l.storeBounds(logfile.Bounds{Start: l.disk.bounds.Start, Cut: kafka.NoOffset})
 }
 
 // storeBounds makes bounds durable.
-func (l *Log) storeBounds(b bounds) error {
-	if err := vfs.WriteFile(l.fsys, path.Join(l.dir, nameBounds), b.encode(l.key)); err != nil {
+func (l *Log) storeBounds(b logfile.Bounds) error {
+	if err := vfs.WriteFile(l.fsys, path.Join(l.dir, logfile.NameBounds), b.Encode(l.key)); err != nil {
 		return fmt.Errorf("store log start: %w", err)
 	}
 	l.disk.bounds = b
@@ -247,16 +248,16 @@ func (l *Log) storeBounds(b bounds) error {
 
 // writeIndexes brings the index files of s up to these entries and notes their
 // checksums. Those of a closed segment are synced: nobody writes them again.
-func (l *Log) writeIndexes(s *Segment, index []indexEntry, times []timeEntry) error {
+func (l *Log) writeIndexes(s *Segment, index []logfile.IndexEntry, times []logfile.TimeEntry) error {
 	l.mu.Lock()
 	indexAt, timesAt := s.indexWritten, s.timesWritten
 	how := extension{durable: s.closed, trim: !s.indexTrimmed}
 	l.mu.Unlock()
-	indexBytes, timesBytes := appendIndex(nil, index[indexAt:]), appendTimeIndex(nil, times[timesAt:])
-	if err := l.extend(s, suffixIndex, indexBytes, int64(indexAt)*indexEntrySize, how); err != nil {
+	indexBytes, timesBytes := logfile.AppendIndex(nil, index[indexAt:]), logfile.AppendTimeIndex(nil, times[timesAt:])
+	if err := l.extend(s, logfile.SuffixIndex, indexBytes, int64(indexAt)*logfile.IndexEntrySize, how); err != nil {
 		return err
 	}
-	if err := l.extend(s, suffixTimeIndex, timesBytes, int64(timesAt)*timeIndexEntrySize, how); err != nil {
+	if err := l.extend(s, logfile.SuffixTimeIndex, timesBytes, int64(timesAt)*logfile.TimeIndexEntrySize, how); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -309,36 +310,36 @@ func (l *Log) extend(s *Segment, suffix string, p []byte, at int64, how extensio
 func (l *Log) saveState(p snapshot) error {
 	s := p.active
 	l.mu.Lock()
-	note := state{point: p.end, base: s.base, position: p.known.size,
-		firstAppend: p.known.firstAppend, lastAppend: p.known.lastAppend,
-		maxTimestamp: p.known.maxTimestamp, maxLast: p.known.maxLast,
-		index: int32(s.indexWritten), times: int32(s.timesWritten), indexCRC: s.indexCRC, timesCRC: s.timesCRC}
+	note := logfile.State{Point: p.end, Base: s.base, Position: p.known.size,
+		FirstAppend: p.known.firstAppend, LastAppend: p.known.lastAppend,
+		MaxTimestamp: p.known.maxTimestamp, MaxLast: p.known.maxLast,
+		Index: int32(s.indexWritten), Times: int32(s.timesWritten), IndexCRC: s.indexCRC, TimesCRC: s.timesCRC}
 	l.mu.Unlock()
 	if !l.hasEpochs(p.epochs) {
 		// On a full disk the note may go ahead of the leader epochs. Index files
 		// that it does not match let recovery read the segment, and them in it.
-		note.index, note.times, note.indexCRC = 0, 0, ^uint32(0)
+		note.Index, note.Times, note.IndexCRC = 0, 0, ^uint32(0)
 	}
 	// After a power cut the note of the checkpoint before may be back. It is as true, and
 	// the recovery point that the caller stored reaches further; but not above a cut that
 	// is remembered.
-	durable := !p.synced || l.disk.bounds.cut != kafka.NoOffset
-	if err := writeState(l.fsys, l.dir, note.encode(l.key), durable); err != nil {
+	durable := !p.synced || l.disk.bounds.Cut != kafka.NoOffset
+	if err := logfile.WriteState(l.fsys, l.dir, note.Encode(l.key), durable); err != nil {
 		return err
 	}
 	l.disk.pointSaved, l.disk.notedSize, l.disk.lagsSince = true, p.known.size, 0
 	return nil
 }
 
-func lastPosition(index []indexEntry) int64 {
+func lastPosition(index []logfile.IndexEntry) int64 {
 	if len(index) == 0 {
 		return 0
 	}
-	return int64(index[len(index)-1].position)
+	return int64(index[len(index)-1].Position)
 }
 
 // seal syncs a closed segment for the last time and writes its sidecar.
-func (l *Log) seal(s *Segment, all epochs) error {
+func (l *Log) seal(s *Segment, all logfile.Epochs) error {
 	l.mu.Lock()
 	size, index, times := s.size, s.index, s.times
 	l.mu.Unlock()
@@ -357,31 +358,23 @@ func (l *Log) seal(s *Segment, all epochs) error {
 		return err
 	}
 	l.mu.Lock()
-	side := sidecar{key: l.key, base: s.base, end: s.end, size: s.size,
-		firstAppend: s.firstAppend, lastAppend: s.lastAppend, maxTimestamp: s.maxTimestamp, maxLast: s.maxLast,
-		index: int32(len(s.index)), times: int32(len(s.times)), indexCRC: s.indexCRC, timesCRC: s.timesCRC,
-		epochs: all.cutSuffix(s.end).within(s.base), blocks: s.position.sums.all(missing)}
+	side := logfile.Sidecar{Key: l.key, Base: s.base, End: s.end, Size: s.size,
+		FirstAppend: s.firstAppend, LastAppend: s.lastAppend, MaxTimestamp: s.maxTimestamp, MaxLast: s.maxLast,
+		Index: int32(len(s.index)), Times: int32(len(s.times)), IndexCRC: s.indexCRC, TimesCRC: s.timesCRC,
+		Epochs: all.CutSuffix(s.end).Within(s.base), Blocks: s.position.sums.all(missing)}
 	l.mu.Unlock()
-	if err := vfs.WriteFile(l.fsys, s.file(suffixSidecar), side.encode()); err != nil {
+	if err := vfs.WriteFile(l.fsys, s.file(logfile.SuffixSidecar), side.Encode()); err != nil {
 		return fmt.Errorf("write sidecar: %w", err)
 	}
 	l.mu.Lock()
 	s.sealed = true
 	s.disinherit()
 	if rot != nil { // the scrub says so now, and whoever reads there looks again
-		s.unsaid, s.checked = rot, make([]uint64, s.size/BlockSize/64+1)
+		s.unsaid, s.checked = rot, make([]uint64, s.size/logfile.BlockSize/64+1)
 	}
 	l.mu.Unlock()
 	s.complete.Store(true)
 	return nil
-}
-
-// within drops the epochs that ended at or below base.
-func (e epochs) within(base kafka.Offset) epochs {
-	for len(e) > 1 && e[1].start <= base {
-		e = e[1:]
-	}
-	return e
 }
 
 // missingSums computes the checksums of the blocks that were written before this
@@ -393,17 +386,17 @@ func (l *Log) missingSums(s *Segment) (sums []uint32, rot *CorruptionError, err 
 		return nil, nil, nil
 	}
 	sums = make([]uint32, n)
-	_, err = l.proveBatches(s, 0, int64(n)*BlockSize)
+	_, err = l.proveBatches(s, 0, int64(n)*logfile.BlockSize)
 	if rot, ok := errors.AsType[*CorruptionError](err); ok {
 		return sums, rot, nil
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	block := make([]byte, BlockSize)
+	block := make([]byte, logfile.BlockSize)
 	for i := range sums {
-		block = block[:min(BlockSize, s.position.size-int64(i)*BlockSize)]
-		if err := s.readFull(block, int64(i)*BlockSize); err != nil {
+		block = block[:min(logfile.BlockSize, s.position.size-int64(i)*logfile.BlockSize)]
+		if err := s.readFull(block, int64(i)*logfile.BlockSize); err != nil {
 			return nil, nil, err
 		}
 		sums[i] = crc32.Checksum(block, castagnoli)

@@ -8,13 +8,14 @@ import (
 	"io/fs"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
 // needIndex makes the index of a sealed segment available and stores it in
 // index. Of all sealed segments of a log, those that were not read since the
 // last checkpoint give their index back.
-func (l *Log) needIndex(s *Segment, index *[]indexEntry) error {
+func (l *Log) needIndex(s *Segment, index *[]logfile.IndexEntry) error {
 	l.mu.Lock()
 	loaded := s.indexLoaded
 	*index = s.index
@@ -37,21 +38,21 @@ func (l *Log) needIndex(s *Segment, index *[]indexEntry) error {
 
 // loadIndexes reads the index files of a sealed segment. What does not match the
 // sidecar is made anew from the segment.
-func (l *Log) loadIndexes(s *Segment) ([]indexEntry, []timeEntry, error) {
+func (l *Log) loadIndexes(s *Segment) ([]logfile.IndexEntry, []logfile.TimeEntry, error) {
 	l.mu.Lock()
 	size, indexCRC, timesCRC := s.size, s.indexCRC, s.timesCRC
 	l.mu.Unlock()
-	index, err := readChecked(l.fsys, s.file(suffixIndex), indexCRC)
+	index, err := readChecked(l.fsys, s.file(logfile.SuffixIndex), indexCRC)
 	if err != nil {
 		return nil, nil, err
 	}
-	times, err := readChecked(l.fsys, s.file(suffixTimeIndex), timesCRC)
+	times, err := readChecked(l.fsys, s.file(logfile.SuffixTimeIndex), timesCRC)
 	if err != nil {
 		return nil, nil, err
 	}
 	if index != nil && times != nil {
-		entries, err1 := decodeIndex(index, size)
-		stamps, err2 := decodeTimeIndex(times)
+		entries, err1 := logfile.DecodeIndex(index, size)
+		stamps, err2 := logfile.DecodeTimeIndex(times)
 		if err1 == nil && err2 == nil {
 			return entries, stamps, nil
 		}
@@ -62,7 +63,7 @@ func (l *Log) loadIndexes(s *Segment) ([]indexEntry, []timeEntry, error) {
 // readChecked returns the content of a file with the checksum given, nil where
 // it has another one or does not exist.
 func readChecked(fsys vfs.FS, name string, crc uint32) ([]byte, error) {
-	b, err := vfs.ReadFile(fsys, name, segmentBytesMax)
+	b, err := vfs.ReadFile(fsys, name, logfile.SegmentBytesMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -77,18 +78,18 @@ func readChecked(fsys vfs.FS, name string, crc uint32) ([]byte, error) {
 
 // reindex makes the indexes of a segment from its headers, but those that nobody needs. It
 // passes by what is wrong: without an entry behind that, everything there would count as wrong.
-func (l *Log) reindex(s *Segment, size int64) ([]indexEntry, []timeEntry, error) {
+func (l *Log) reindex(s *Segment, size int64) ([]logfile.IndexEntry, []logfile.TimeEntry, error) {
 	fresh := segmentState{origin: s.base, end: s.base, maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
 	interval := int64(l.config.Load().IndexIntervalBytes)
 	l.mu.Lock()
 	skip, end := s.skip, s.end
 	l.mu.Unlock()
-	w := newWalk(s, s.name, skip, size)
-	defer w.close()
+	w := logfile.NewWalk(s, s.name, skip, size)
+	defer w.Close()
 	behind := rest{from: s, name: s.name, size: size}
 	for {
-		at := w.position
-		h, err := w.next()
+		at := w.Position
+		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
 			fresh.noteTime()
 			return fresh.index, fresh.times, nil
@@ -99,7 +100,7 @@ func (l *Log) reindex(s *Segment, size int64) ([]indexEntry, []timeEntry, error)
 			if r, found, err = behind.find(at, fresh.end, end, end); err == nil && !found {
 				r.at = size
 			}
-			w.position = r.at
+			w.Position = r.at
 			if err == nil {
 				continue
 			}
@@ -128,7 +129,7 @@ func (l *Log) checkRead(s *Segment, from, to int64) error {
 	if !cold {
 		return nil
 	}
-	first, last := int(from/BlockSize), int((min(to, size)-1)/BlockSize)
+	first, last := int(from/logfile.BlockSize), int((min(to, size)-1)/logfile.BlockSize)
 	for i := first; i <= last; i++ {
 		if err := l.checkBlock(s, i, size, to); err != nil {
 			return err
@@ -142,7 +143,7 @@ func (l *Log) checkRead(s *Segment, from, to int64) error {
 func (l *Log) checkBlock(s *Segment, i int, size, stop int64) error {
 	l.mu.Lock()
 	done := s.checked != nil && s.checked[i/64]&(1<<(i%64)) != 0
-	side, excused := s.side, int64(i)*BlockSize < s.excused
+	side, excused := s.side, int64(i)*logfile.BlockSize < s.excused
 	l.mu.Unlock()
 	if done {
 		return nil
@@ -152,7 +153,7 @@ func (l *Log) checkBlock(s *Segment, i int, size, stop int64) error {
 	}
 	if side == nil {
 		var err error
-		side, err = readSidecar(l.fsys, s.file(suffixSidecar))
+		side, err = logfile.ReadSidecar(l.fsys, s.file(logfile.SuffixSidecar))
 		if _, bad := errors.AsType[*CorruptionError](err); bad || errors.Is(err, fs.ErrNotExist) {
 			l.forgetSidecar(s) // rot of the sidecar is not rot of the segment
 			return nil
@@ -161,17 +162,17 @@ func (l *Log) checkBlock(s *Segment, i int, size, stop int64) error {
 			return fmt.Errorf("check segment %s: %w", s.name, err)
 		}
 	}
-	if side.size != size {
+	if side.Size != size {
 		return nil // cut meanwhile, and sealed anew
 	}
-	if side.blocks[i] == noSum {
+	if side.Blocks[i] == logfile.NoSum {
 		return l.proveBlock(s, i, stop)
 	}
-	block := make([]byte, min(BlockSize, size-int64(i)*BlockSize))
-	err := s.readFull(block, int64(i)*BlockSize)
+	block := make([]byte, min(logfile.BlockSize, size-int64(i)*logfile.BlockSize))
+	err := s.readFull(block, int64(i)*logfile.BlockSize)
 	if err == nil {
-		if rot := side.verifyBlock(i, block); rot != nil {
-			err = &CorruptionError{File: s.name, Position: int64(i) * BlockSize, Offset: kafka.NoOffset, Cause: rot}
+		if rot := side.VerifyBlock(i, block); rot != nil {
+			err = &CorruptionError{File: s.name, Position: int64(i) * logfile.BlockSize, Offset: kafka.NoOffset, Cause: rot}
 		}
 	}
 	l.mu.Lock()
@@ -188,15 +189,15 @@ func (l *Log) checkBlock(s *Segment, i int, size, stop int64) error {
 
 // proveBlock verifies the batches of a block that no checksum can vouch for.
 func (l *Log) proveBlock(s *Segment, i int, stop int64) error {
-	var index []indexEntry
+	var index []logfile.IndexEntry
 	if err := l.needIndex(s, &index); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	skip, size := s.skip, s.size
 	l.mu.Unlock()
-	from := max(floorPosition(index, max(int64(i)*BlockSize-1, 0)), skip) // one before, for the chain
-	sound, err := l.proveBatches(s, from, min(int64(i+1)*BlockSize, size))
+	from := max(logfile.FloorPosition(index, max(int64(i)*logfile.BlockSize-1, 0)), skip) // one before, for the chain
+	sound, err := l.proveBatches(s, from, min(int64(i+1)*logfile.BlockSize, size))
 	if _, rot := errors.AsType[*CorruptionError](err); rot && sound >= stop {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -435,8 +436,8 @@ func runWorld(seed uint64, o log.Options, kind vfs.CrashKind, steps int) error {
 		return err
 	}
 	var found error
-	err = log.Check(w.fsys, testDir, func(f log.Finding) {
-		if f.Severity == log.Fault && found == nil {
+	err = logcheck.Check(w.fsys, testDir, func(f logcheck.Finding) {
+		if f.Severity == logcheck.Fault && found == nil {
 			found = fmt.Errorf("check: %v", f)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/producer"
 	"holdfast/internal/vfs"
 )
@@ -27,7 +28,7 @@ func CreateAll(parent string, list []Options, each func(n int, f func(int))) (lo
 	if err = vfs.SyncAll(fsys, parent); err == nil {
 		each(len(list), func(i int) {
 			if failed[i] == nil {
-				name := path.Join(list[i].Dir, nameIdentity)
+				name := path.Join(list[i].Dir, logfile.NameIdentity)
 				failed[i] = fsys.Rename(name+draftSuffix, name)
 			}
 		})
@@ -54,7 +55,7 @@ const draftSuffix = ".tmp"
 
 // draft is Create without a sync, up to the name of the identity.
 func draft(o Options) (*Log, error) {
-	if _, err := ReadIdentity(o.FS, o.Dir); !errors.Is(err, ErrUnfinished) {
+	if _, err := logfile.ReadIdentity(o.FS, o.Dir); !errors.Is(err, ErrUnfinished) {
 		if err == nil {
 			err = fmt.Errorf("create log %s: %w", o.Dir, ErrExists)
 		}
@@ -66,7 +67,7 @@ func draft(o Options) (*Log, error) {
 	}
 	err = l.fill(func(name string, b []byte) error { return writePlain(l.fsys, name, b) })
 	if err == nil {
-		err = writePlain(l.fsys, path.Join(l.dir, nameIdentity+draftSuffix), l.disk.identity.encode())
+		err = writePlain(l.fsys, path.Join(l.dir, logfile.NameIdentity+draftSuffix), l.disk.identity.Encode())
 	}
 	if err != nil {
 		l.Discard()
@@ -101,10 +102,11 @@ func (l *Log) fill(note func(name string, b []byte) error) error {
 		return err
 	}
 	l.mu.segments = []*Segment{s}
-	if err := writePlain(l.fsys, path.Join(l.dir, namePartition), partitionMetadata(l.key.TopicID)); err != nil {
+	if err := writePlain(l.fsys, path.Join(l.dir, logfile.NamePartition), logfile.PartitionMetadata(l.key.TopicID)); err != nil {
 		return err
 	}
-	empty := state{firstAppend: kafka.NoTimestamp, lastAppend: kafka.NoTimestamp, maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
+	empty := logfile.State{FirstAppend: kafka.NoTimestamp, LastAppend: kafka.NoTimestamp, MaxTimestamp: kafka.NoTimestamp,
+		MaxLast: kafka.NoOffset}
 	l.disk.pointSaved = true // a log is handed out when that is durable
-	return note(path.Join(l.dir, nameState), empty.encode(l.key))
+	return note(path.Join(l.dir, logfile.NameState), empty.Encode(l.key))
 }

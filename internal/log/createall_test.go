@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/clock"
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logcheck"
 	"holdfast/internal/vfs"
 )
 
@@ -50,8 +51,8 @@ func TestCreateAll_CrashAtEveryWrite(t *testing.T) {
 				if err := l.Close(); err != nil {
 					t.Fatal(err)
 				}
-				if err := Check(after, o.Dir, func(f Finding) {
-					if f.Severity == Fault {
+				if err := logcheck.Check(after, o.Dir, func(f logcheck.Finding) {
+					if f.Severity == logcheck.Fault {
 						t.Errorf("crash at operation %d, seed %d: %v", k, seed, f)
 					}
 				}); err != nil {

@@ -6,7 +6,7 @@
 // what is committed is decided above. It knows no leadership and no client.
 //
 // The files are Kafka's, in Kafka's formats and with Kafka's names, so that
-// Kafka's dump tool reads them; ours lie beside them (docs/format/log.md).
+// Kafka's dump tool reads them; ours lie beside them. Package logfile has the formats.
 //
 // # What is durable when
 //
@@ -80,6 +80,7 @@
 //	errors.go      errors that callers tell apart
 //	createall.go   many new logs with two syncs
 //	append.go      Append, rolling
+//	sums.go        the checksums of a segment that is being written
 //	lazy.go        small appends, gathered in memory before they go to the file
 //	read.go        Read: positions, whole batches, bounds
 //	history.go     readers of what is not in memory, and what they leave there
@@ -94,11 +95,9 @@
 //	restart.go     TruncatePrefix, RestartBelow
 //	reopen.go      the segment that a cut ends in
 //	rewrite.go     Rewrite: smaller segments in the place of closed ones
-//	manifest.go    which segments took the place of others
+//	manifest.go    storing which segments took the place of others
 //	cleaning.go    what a round of compaction sees and does
-//	ledger.go      how far the log is compacted
-//	check_receipt.go  the receipt of the last round, counted again
-//	relist.go      making that list anew
+//	ledger.go      storing how far the log is compacted
 //	checkpoint.go  Checkpoint, Close, sealing closed segments
 //	together.go    the checkpoint of many logs under one sync
 //	window.go      producer tables on disk
@@ -117,13 +116,8 @@
 //	survey.go      recovery: looking
 //	listing.go     the directory as recovery has listed it
 //	overlay.go     segments as the journal says they are
-//	scan.go        verifying batch after batch
 //	decide.go      recovery: the decision table
 //	recover.go     recovery: acting
-//	walk.go        going over headers
-//	index.go, epochs.go, sidecar.go, identity.go, bounds.go, state.go, sealed.go, name.go  formats
-//	check.go       Check: offline verification
-//	dump.go        Dump: what the files hold
 //
 // KIPs: KIP-33 (time index), KIP-98 (producer snapshots), KIP-101 and KIP-279
 // (leader epochs), KIP-107 (DeleteRecords), KIP-734 (largest timestamp).

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 )
 
@@ -42,11 +43,11 @@ func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne
 // is none. With trim it moves the end, too.
 func (r *Range) behindEmpty(from kafka.Offset, trim bool) (found bool, err error) {
 	end := r.Position + r.Length
-	w := newWalk(r.Source, r.Source.name, r.Position, end)
-	defer w.close()
+	w := logfile.NewWalk(r.Source, r.Source.name, r.Position, end)
+	defer w.Close()
 	for empty := 0; !found || trim && empty < 2; {
-		at := w.position
-		h, err := w.next()
+		at := w.Position
+		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -64,7 +65,7 @@ func (r *Range) behindEmpty(from kafka.Offset, trim bool) (found bool, err error
 			r.Position, r.Length, r.Base = at, end-at, h.BaseOffset
 		}
 		if found, empty = true, 0; trim {
-			r.Length, r.End = w.position-r.Position, h.End()
+			r.Length, r.End = w.Position-r.Position, h.End()
 		}
 	}
 	return found, nil

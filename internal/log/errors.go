@@ -2,10 +2,9 @@ package log
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 
-	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -20,51 +19,31 @@ var (
 	// ErrOffline: a write or sync failed earlier. The log takes no writes any
 	// more in this process; reads go on. The error wraps the first failure.
 	ErrOffline = errors.New("log is offline")
-	// ErrUnfinished: the directory holds no log, or one whose creation a crash
-	// interrupted before it held anything. Create finishes it.
-	ErrUnfinished = errors.New("not created yet")
 	// ErrExists: Create found a log.
 	ErrExists = errors.New("log exists")
-	// ErrForeign: the directory holds another log than the one asked for.
-	ErrForeign = errors.New("directory belongs to another log")
-	// ErrNewerFormat: a newer version of the program wrote the directory.
-	ErrNewerFormat = errors.New("written by a newer version of Holdfast, which this one cannot read; use the newer version")
+	// ErrUnfinished, ErrForeign, ErrNewerFormat: why a directory cannot be taken for a log.
+	ErrUnfinished  = logfile.ErrUnfinished
+	ErrForeign     = logfile.ErrForeign
+	ErrNewerFormat = logfile.ErrNewerFormat
 	// ErrNotYet: a segment was to be replaced while older programs may have to open the log.
 	ErrNotYet = errors.New("segments can be replaced once the upgrade of the cluster is finalised (holdfast cluster upgrade)")
 	// ErrClosed: Close was called.
 	ErrClosed = errors.New("log is closed")
 )
 
-// What can be wrong with stored bytes. A *CorruptionError wraps one of these or
-// one of package record's.
-var (
-	ErrChecksum  = errors.New("checksum mismatch")
-	ErrTruncated = errors.New("wrong size")
-	ErrContent   = errors.New("impossible value")
-	ErrMissing   = errors.New("missing")
-	ErrOrder     = errors.New("out of order")
+// What package logfile defines, and callers of this one meet.
+type (
+	// CorruptionError says that stored bytes are not what was written.
+	CorruptionError = logfile.CorruptionError
+	// Identity says whose log a directory holds.
+	Identity = logfile.Identity
+	// Lost are offsets whose records a log lacks.
+	Lost = logfile.Lost
+	// Losses are such offsets, ascending.
+	Losses = logfile.Losses
+	// GivenUp are offsets whose records an operator has decided to go on without.
+	GivenUp = logfile.GivenUp
 )
-
-// CorruptionError says that stored bytes are not what was written. Whoever gets
-// one leaves the bytes alone: they may be all that is left of an acknowledged
-// write.
-type CorruptionError struct {
-	File     string       // the file's name with its directory
-	Position int64        // in bytes
-	Walked   int64        // the wrong bytes may lie up to so many before Position: their lengths led there
-	Offset   kafka.Offset // of the batch concerned, NoOffset where there is none
-	Cause    error
-}
-
-func (e *CorruptionError) Error() string {
-	if e.Offset == kafka.NoOffset {
-		return fmt.Sprintf("read %s at %d: %v", e.File, e.Position, e.Cause)
-	}
-	return fmt.Sprintf("read %s at %d, offset %d: %v", e.File, e.Position, e.Offset, e.Cause)
-}
-
-// Unwrap gives the cause.
-func (e *CorruptionError) Unwrap() error { return e.Cause }
 
 // harmless reports whether an operation that failed with err can be tried again:
 // the file system was full, or a file could not be opened (no descriptor left, for
@@ -76,9 +55,4 @@ func harmless(err error) bool {
 	}
 	path, ok := errors.AsType[*fs.PathError](err)
 	return ok && path.Op == "open"
-}
-
-func corrupt(file string, position int64, cause error, format string, args ...any) *CorruptionError {
-	return &CorruptionError{File: file, Position: position, Offset: kafka.NoOffset,
-		Cause: fmt.Errorf(format+": %w", append(args, cause)...)}
 }

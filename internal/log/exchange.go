@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 )
 
 // Which segments make up a log changes in one way only: some take the place of others. Retention
@@ -61,9 +62,9 @@ func (l *Log) bury(s *Segment, due kafka.Timestamp) error {
 			s.done()
 		}
 	}
-	for _, suffix := range segmentSuffixes {
+	for _, suffix := range logfile.SegmentSuffixes {
 		name := s.file(suffix)
-		err := l.fsys.Rename(name, name+suffixDeleted)
+		err := l.fsys.Rename(name, name+logfile.SuffixDeleted)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -71,7 +72,7 @@ func (l *Log) bury(s *Segment, due kafka.Timestamp) error {
 			return fmt.Errorf("delete segment: %w", err)
 		}
 		l.mu.Lock()
-		l.mu.dying = append(l.mu.dying, dyingFile{name + suffixDeleted, due})
+		l.mu.dying = append(l.mu.dying, dyingFile{name + logfile.SuffixDeleted, due})
 		l.mu.Unlock()
 	}
 	s.retire()

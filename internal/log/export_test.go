@@ -1,5 +1,7 @@
 package log
 
+import "holdfast/internal/logfile"
+
 // Mutant plants a fault of recovery.
 func (o Options) Mutant(m uint8) Options {
 	o.mutant = mutant(m)
@@ -18,13 +20,13 @@ const (
 )
 
 // FileName is the name of a file of a segment.
-var FileName = fileName
+var FileName = logfile.FileName
 
 // LookUpWhile looks something up, and finds rot after during has run.
 func (l *Log) LookUpWhile(during func()) error {
 	return l.eachSegment(l.End(), func(k lookup) (bool, error) {
 		during()
-		return false, &CorruptionError{File: k.s.name, Cause: ErrMissing}
+		return false, &CorruptionError{File: k.s.name, Cause: logfile.ErrMissing}
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 )
 
@@ -48,7 +49,7 @@ func holdsGap(b []byte) bool {
 // to: they will not be true. Until a checkpoint has made them anew a start reads the segment.
 // The caller has the turn.
 func (l *Log) forgetShape(s *Segment) error {
-	for _, suffix := range [...]string{suffixSidecar, suffixIndex, suffixTimeIndex} {
+	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex} {
 		if err := removeIfThere(l.fsys, s.file(suffix)); err != nil {
 			return err
 		}

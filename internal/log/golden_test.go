@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -119,7 +120,7 @@ func openGolden(t *testing.T, dir string) *log.Log {
 		must(t, err)
 		must(t, vfs.WriteFile(m, testDir+"/"+e.Name(), b))
 	}
-	must(t, log.Check(m, testDir, func(f log.Finding) { t.Errorf("check: %v", f) }))
+	must(t, logcheck.Check(m, testDir, func(f logcheck.Finding) { t.Errorf("check: %v", f) }))
 	l, report := mustOpen(t, goldenOptions(m, testDir), log.Replay{Clean: true})
 	if report.Case != "A1" || len(report.Rebuilt) > 0 || report.Scanned > 0 {
 		t.Errorf("report %+v", report)

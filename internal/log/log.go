@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/invariant"
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/producer"
 	"holdfast/internal/vfs"
 )
@@ -35,15 +36,12 @@ func DefaultConfig() Config {
 		IndexIntervalBytes: 4096, RetentionMs: 7 * 24 * 3600 * 1000, RetentionBytes: -1, FileDeleteDelay: time.Minute}
 }
 
-// segmentBytesMax is what a position in an index entry can name.
-const segmentBytesMax = 1<<31 - 1
-
 // normal returns c with every value in the range that the code relies on.
 func (c Config) normal() Config {
-	if c.SegmentBytes <= 0 || c.SegmentBytes > segmentBytesMax {
-		c.SegmentBytes = segmentBytesMax
+	if c.SegmentBytes <= 0 || c.SegmentBytes > logfile.SegmentBytesMax {
+		c.SegmentBytes = logfile.SegmentBytesMax
 	}
-	if c.SegmentIndexBytes < timeIndexEntrySize {
+	if c.SegmentIndexBytes < logfile.TimeIndexEntrySize {
 		c.SegmentIndexBytes = DefaultConfig().SegmentIndexBytes
 	}
 	c.IndexIntervalBytes = max(c.IndexIntervalBytes, 0)
@@ -124,10 +122,10 @@ type Log struct {
 	// Only the holder of turn touches these.
 	disk struct {
 		identity     Identity
-		manifest     manifest // as it is stored
-		bounds       bounds
+		manifest     logfile.Manifest // as it is stored
+		bounds       logfile.Bounds
 		cutAge       int // checkpoints since bounds.cut was set
-		epochsStored epochs
+		epochsStored logfile.Epochs
 		epochsUnsure bool            // the file may hold others, see Renew
 		windows      []kafka.Offset  // ends of the .window files, ascending
 		snapshots    []kafka.Offset  // ends of the .snapshot files, ascending
@@ -135,7 +133,7 @@ type Log struct {
 		pointSaved   bool            // the note on disk says so
 		notedSize    int64           // of the active segment, by that note; 0 where it is not known
 		lagsSince    kafka.Timestamp // the append time of the first checkpoint that left the note alone; 0: none
-		givenStored  waivers
+		givenStored  logfile.Waivers
 		prepared     *snapshot // by Prepare; nobody has changed files since
 	}
 
@@ -144,8 +142,8 @@ type Log struct {
 		segments   []*Segment // ascending, never empty; replaced, never changed in place
 		start, end kafka.Offset
 		size       int64
-		epochs     epochs
-		given      waivers
+		epochs     logfile.Epochs
+		given      logfile.Waivers
 		table      *producer.Table
 		windows    []encodedWindow // encoded and not written yet
 		// sinceWindow counts the bytes appended since the table was last encoded.
@@ -166,7 +164,7 @@ func newLog(o Options) *Log {
 	l := &Log{fsys: o.FS, failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock, dir: o.Dir, key: o.Key,
 		believed: o.Believed, topic: o.Topic, turn: make(chan struct{}, 1)}
 	l.SetConfig(o.Config)
-	l.disk.bounds = bounds{cut: kafka.NoOffset}
+	l.disk.bounds = logfile.Bounds{Cut: kafka.NoOffset}
 	l.mu.changed = true
 	return l
 }
@@ -248,7 +246,7 @@ func (l *Log) ExpireProducers(now kafka.Timestamp, after time.Duration) int {
 func (l *Log) LastEpoch() kafka.LeaderEpoch {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.epochs.latest()
+	return l.mu.epochs.Latest()
 }
 
 // EpochEnd answers OffsetForLeaderEpoch (KIP-101, KIP-279): the largest epoch at
@@ -258,7 +256,7 @@ func (l *Log) LastEpoch() kafka.LeaderEpoch {
 func (l *Log) EpochEnd(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.epochs.end(epoch, l.mu.end)
+	return l.mu.epochs.End(epoch, l.mu.end)
 }
 
 // EpochFloor is the largest epoch at or below the one asked for, and the offset
@@ -267,14 +265,14 @@ func (l *Log) EpochEnd(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset
 func (l *Log) EpochFloor(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.epochs.floor(epoch, l.mu.end)
+	return l.mu.epochs.Floor(epoch, l.mu.end)
 }
 
 // Tail is LastEpoch and End of one moment.
 func (l *Log) Tail() (kafka.LeaderEpoch, kafka.Offset) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.epochs.latest(), l.mu.end
+	return l.mu.epochs.Latest(), l.mu.end
 }
 
 // EpochAt is the leader epoch that the record at offset was appended in, or
@@ -282,7 +280,7 @@ func (l *Log) Tail() (kafka.LeaderEpoch, kafka.Offset) {
 func (l *Log) EpochAt(offset kafka.Offset, otherwise kafka.LeaderEpoch) kafka.LeaderEpoch {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if epoch, ok := l.mu.epochs.at(offset); ok && offset < l.mu.end {
+	if epoch, ok := l.mu.epochs.At(offset); ok && offset < l.mu.end {
 		return epoch
 	}
 	return otherwise
@@ -295,8 +293,8 @@ func (l *Log) EpochAt(offset kafka.Offset, otherwise kafka.LeaderEpoch) kafka.Le
 func (l *Log) AssignEpoch(epoch kafka.LeaderEpoch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	invariant.Check(epoch >= l.mu.epochs.latest(), "%s: epoch %d after %d", l.dir, epoch, l.mu.epochs.latest())
-	l.mu.epochs, _ = l.mu.epochs.assign(epoch, l.mu.end)
+	invariant.Check(epoch >= l.mu.epochs.Latest(), "%s: epoch %d after %d", l.dir, epoch, l.mu.epochs.Latest())
+	l.mu.epochs, _ = l.mu.epochs.Assign(epoch, l.mu.end)
 	if l.mu.end > 0 {
 		l.changedLocked()
 	}

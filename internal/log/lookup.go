@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 )
 
@@ -122,16 +123,16 @@ func (k *lookup) firstFrom(ts kafka.Timestamp) (TimestampOffset, bool, error) {
 	if err := k.needIndexes(); err != nil {
 		return TimestampOffset{}, false, err
 	}
-	position, from := floorLast(k.known.index, int64(k.from-k.s.base)), k.from
-	if e, ok := floorTime(k.known.times, ts); ok {
-		position = max(position, floorLast(k.known.index, int64(e.last)))
-		from = max(from, k.s.base.Add(int64(e.last)+1)) // what is before is older
+	position, from := logfile.FloorLast(k.known.index, int64(k.from-k.s.base)), k.from
+	if e, ok := logfile.FloorTime(k.known.times, ts); ok {
+		position = max(position, logfile.FloorLast(k.known.index, int64(e.Last)))
+		from = max(from, k.s.base.Add(int64(e.Last)+1)) // what is before is older
 	}
-	w := newWalk(k.s, k.s.name, k.s.behindWounds(max(position, k.known.skip), from), k.known.size)
-	defer w.close()
+	w := logfile.NewWalk(k.s, k.s.name, k.s.behindWounds(max(position, k.known.skip), from), k.known.size)
+	defer w.Close()
 	for {
-		at := w.position
-		h, err := w.next()
+		at := w.Position
+		h, err := w.Next()
 		if errors.Is(err, io.EOF) || (err == nil && h.End() > k.upTo) {
 			return TimestampOffset{}, false, k.checkWay(w, at)
 		}
@@ -153,8 +154,8 @@ func (k *lookup) firstFrom(ts kafka.Timestamp) (TimestampOffset, bool, error) {
 
 // checkWay looks for rot in the headers that led a walk to a position: it could have gone past
 // what was looked for.
-func (k *lookup) checkWay(w *walk, to int64) error {
-	return k.l.checkRead(k.s, w.began, min(to+1, k.known.size))
+func (k *lookup) checkWay(w *logfile.Walk, to int64) error {
+	return k.l.checkRead(k.s, w.Began, min(to+1, k.known.size))
 }
 
 // errFound ends an iteration.
@@ -204,18 +205,18 @@ func (k *lookup) highest() (kafka.Timestamp, bool, error) {
 	// Part of the segment is out of bounds: what the indexes say of all of it
 	// does not count. Start at the time entry that is in bounds, if from is not
 	// what cuts the segment.
-	best, found, position := kafka.NoTimestamp, false, floorLast(k.known.index, int64(k.from-k.s.base))
+	best, found, position := kafka.NoTimestamp, false, logfile.FloorLast(k.known.index, int64(k.from-k.s.base))
 	if k.s.base >= k.from {
-		if times := cutTimeIndex(k.known.times, int64(k.upTo-k.s.base)); len(times) > 0 {
+		if times := logfile.CutTimeIndex(k.known.times, int64(k.upTo-k.s.base)); len(times) > 0 {
 			e := times[len(times)-1]
-			position = floorLast(k.known.index, int64(e.last))
+			position = logfile.FloorLast(k.known.index, int64(e.Last))
 		}
 	}
-	w := newWalk(k.s, k.s.name, max(position, k.known.skip), k.known.size)
-	defer w.close()
+	w := logfile.NewWalk(k.s, k.s.name, max(position, k.known.skip), k.known.size)
+	defer w.Close()
 	for {
-		at := w.position
-		h, err := w.next()
+		at := w.Position
+		h, err := w.Next()
 		if errors.Is(err, io.EOF) || (err == nil && h.End() > k.upTo) {
 			return best, found, k.checkWay(w, at)
 		}

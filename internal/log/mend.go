@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -42,8 +43,8 @@ func (l *Log) Wound(rot *CorruptionError) (*Wound, error) {
 	if x.half != nil {
 		return x.half, nil
 	}
-	from := max(rot.Position-rot.Walked, 0) / BlockSize * BlockSize // a block's bytes share a checksum
-	to := min(rot.Position/BlockSize*BlockSize+BlockSize, x.size)
+	from := max(rot.Position-rot.Walked, 0) / logfile.BlockSize * logfile.BlockSize // a block's bytes share a checksum
+	to := min(rot.Position/logfile.BlockSize*logfile.BlockSize+logfile.BlockSize, x.size)
 	from, to = s.aroundWounds(from, to)
 	found := x.find(from, min(to, x.size))
 	if s.gone.Load() {
@@ -56,7 +57,7 @@ func (l *Log) Wound(rot *CorruptionError) (*Wound, error) {
 	l.mu.Lock()
 	if l.mu.cuts == x.cuts {
 		s.skip = max(s.skip, x.skip)
-		s.excused = max(s.excused, min(to, (x.skip+BlockSize-1)/BlockSize*BlockSize))
+		s.excused = max(s.excused, min(to, (x.skip+logfile.BlockSize-1)/logfile.BlockSize*logfile.BlockSize))
 	}
 	l.mu.Unlock()
 	return nil, l.checkRead(s, from, to)
@@ -64,7 +65,7 @@ func (l *Log) Wound(rot *CorruptionError) (*Wound, error) {
 
 // Place is where a scrub comes by the wound.
 func (w *Wound) Place() ScrubPlace {
-	return ScrubPlace{Segment: w.segment, Block: int(w.Position / BlockSize)}
+	return ScrubPlace{Segment: w.segment, Block: int(w.Position / logfile.BlockSize)}
 }
 
 // holdNamed retains the segment with a file name, nil when there is none.
@@ -88,8 +89,8 @@ type examination struct {
 	skip   int64 // behind the last batch below the log start
 	end    kafka.Offset
 	start  kafka.Offset // of the log
-	index  []indexEntry
-	epochs epochs
+	index  []logfile.IndexEntry
+	epochs logfile.Epochs
 	cuts   int
 	batch  []byte
 }
@@ -128,23 +129,23 @@ func (x *examination) look(at int64) (record.Header, bool) {
 	if x.s.readFull(x.batch, at) != nil || record.Verify(x.batch) != nil {
 		return h, false
 	}
-	epoch, known := x.epochs.at(h.End() - 1)
+	epoch, known := x.epochs.At(h.End() - 1)
 	return h, !known || epoch == h.LeaderEpoch
 }
 
 // bound is where a batch at a position ends at the latest: before the next that the index has.
 func (x *examination) bound(at int64) int64 {
-	i := sort.Search(len(x.index), func(i int) bool { return int64(x.index[i].position) > at })
+	i := sort.Search(len(x.index), func(i int) bool { return int64(x.index[i].Position) > at })
 	if i < len(x.index) {
-		return min(int64(x.index[i].position), x.size)
+		return min(int64(x.index[i].Position), x.size)
 	}
 	return x.size
 }
 
 // indexed reads the batch of an index entry, which says where it ends.
-func (x *examination) indexed(e indexEntry) (record.Header, bool) {
-	h, ok := x.look(int64(e.position))
-	return h, ok && h.End() == x.s.base.Add(int64(e.last)+1)
+func (x *examination) indexed(e logfile.IndexEntry) (record.Header, bool) {
+	h, ok := x.look(int64(e.Position))
+	return h, ok && h.End() == x.s.base.Add(int64(e.Last)+1)
 }
 
 // find goes over the batches of [position, stop), from the last one before it that the index
@@ -152,11 +153,11 @@ func (x *examination) indexed(e indexEntry) (record.Header, bool) {
 func (x *examination) find(position, stop int64) (found []Wound) {
 	at, next := int64(0), x.s.base
 	for i := len(x.index) - 1; i >= 0; i-- {
-		if int64(x.index[i].position) > position {
+		if int64(x.index[i].Position) > position {
 			continue
 		}
 		if h, ok := x.indexed(x.index[i]); ok {
-			at, next = int64(x.index[i].position), h.BaseOffset
+			at, next = int64(x.index[i].Position), h.BaseOffset
 			break
 		}
 	}
@@ -193,11 +194,11 @@ func (x *examination) heal(at int64, from kafka.Offset) (size int64, to kafka.Of
 		return size, to
 	}
 	for _, e := range x.index {
-		if int64(e.position) <= at || int64(e.position) >= x.size {
+		if int64(e.Position) <= at || int64(e.Position) >= x.size {
 			continue
 		}
 		if h, ok := x.indexed(e); ok && h.BaseOffset > from {
-			return int64(e.position) - at, h.BaseOffset
+			return int64(e.Position) - at, h.BaseOffset
 		}
 	}
 	return x.size - at, x.end
@@ -224,15 +225,15 @@ func (x *examination) single(at int64, from kafka.Offset) (size int64, to kafka.
 // narrow looks in a wound over the log start for right batches that lead to its end. Those
 // of them that are left need no other replica then.
 func (x *examination) narrow(at, size int64, from, to kafka.Offset) (int64, kafka.Offset) {
-	w := newWalk(x.s, x.s.name, at, at+size)
-	defer w.close()
+	w := logfile.NewWalk(x.s, x.s.name, at, at+size)
+	defer w.Close()
 	for {
-		found, err := w.resume()
+		found, err := w.Resume()
 		if err != nil || !found {
 			return size, to
 		}
-		first, _ := x.look(w.position)
-		end, next := w.position, first.BaseOffset
+		first, _ := x.look(w.Position)
+		end, next := w.Position, first.BaseOffset
 		for end < at+size {
 			h, ok := x.look(end)
 			if !ok || h.BaseOffset != next {
@@ -241,9 +242,9 @@ func (x *examination) narrow(at, size int64, from, to kafka.Offset) (int64, kafk
 			end, next = end+int64(h.Size()), h.End()
 		}
 		if end == at+size && next == to && first.BaseOffset > from {
-			return w.position - at, first.BaseOffset
+			return w.Position - at, first.BaseOffset
 		}
-		w.position = max(w.position, end-1) // what begins before does not lead further
+		w.Position = max(w.Position, end-1) // what begins before does not lead further
 	}
 }
 
@@ -266,7 +267,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 	defer s.Release()
 	fits, position, next, err := w.fitting(batches, all)
 	if err != nil {
-		return inFile(s.name, err)
+		return logfile.InFile(s.name, err)
 	}
 	gap, healed := holdsGap(fits), fits
 	if gap && s == l.active() {
@@ -298,7 +299,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 	s.half = nil
 	s.healedLocked(w, position+int64(len(fits)), next)
 	if gap {
-		l.mu.given = l.mu.given.gaps(healed)
+		l.mu.given = l.mu.given.Gaps(healed)
 	}
 	if s.sealed { // the index may be made of headers that were wrong
 		s.index, s.times, s.indexLoaded = nil, nil, false
@@ -328,7 +329,7 @@ func (l *Log) overwrite(s *Segment, p []byte, position int64) error {
 }
 
 // stillThere retains the segment of a wound, unless the log was cut since.
-func (l *Log) stillThere(w *Wound) (*Segment, epochs) {
+func (l *Log) stillThere(w *Wound) (*Segment, logfile.Epochs) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.mu.cuts != w.cuts {
@@ -344,7 +345,7 @@ func (l *Log) stillThere(w *Wound) (*Segment, epochs) {
 }
 
 // fitting returns the batches that belong into the wound, their position, and the offset behind them.
-func (w *Wound) fitting(b []byte, all epochs) (fits []byte, position int64, next kafka.Offset, err error) {
+func (w *Wound) fitting(b []byte, all logfile.Epochs) (fits []byte, position int64, next kafka.Offset, err error) {
 	n := 0
 	next = w.From
 	for next < w.To {
@@ -355,14 +356,15 @@ func (w *Wound) fitting(b []byte, all epochs) (fits []byte, position int64, next
 		if n == 0 && w.Deleted && h.BaseOffset < next && next < h.End() { // the log starts in it
 			next = h.BaseOffset
 		}
-		epoch, known := all.at(h.End() - 1)
+		epoch, known := all.At(h.End() - 1)
 		switch {
 		case h.BaseOffset != next, h.End() > w.To, int64(n+h.Size()) > w.Size, known && epoch != h.LeaderEpoch:
-			return nil, 0, 0, corrupt("", w.Position+int64(n), ErrContent, "another replica has the batch [%d, %d) of epoch %d in %d bytes where [%d, %d) of epoch %d lies in %d",
+			return nil, 0, 0, logfile.Corrupt("", w.Position+int64(n), logfile.ErrContent,
+				"another replica has the batch [%d, %d) of epoch %d in %d bytes where [%d, %d) of epoch %d lies in %d",
 				h.BaseOffset, h.End(), h.LeaderEpoch, h.Size(), next, w.To, epoch, w.Size-int64(n))
 		}
 		if err := record.Verify(b[n : n+h.Size()]); err != nil {
-			return nil, 0, 0, corrupt("", w.Position+int64(n), err, "of another replica")
+			return nil, 0, 0, logfile.Corrupt("", w.Position+int64(n), err, "of another replica")
 		}
 		n, next = n+h.Size(), h.End()
 	}
@@ -370,7 +372,8 @@ func (w *Wound) fitting(b []byte, all epochs) (fits []byte, position int64, next
 	case w.Deleted && next == w.To:
 		return b[:n], w.Position + w.Size - int64(n), next, nil
 	case w.Deleted || n == 0 || next == w.To != (int64(n) == w.Size):
-		return nil, 0, 0, corrupt("", w.Position, ErrContent, "another replica has %d bytes up to %d where [%d, %d) lies in %d", n, next, w.From, w.To, w.Size)
+		return nil, 0, 0, logfile.Corrupt("", w.Position, logfile.ErrContent,
+			"another replica has %d bytes up to %d where [%d, %d) lies in %d", n, next, w.From, w.To, w.Size)
 	}
 	return b[:n], w.Position, next, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -15,7 +16,7 @@ import (
 // holds anything is ErrExists.
 func Create(o Options) (*Log, error) {
 	invariant.Check(o.Topic != "" || !o.Key.TopicID.IsZero(), "create a log of nobody in %s", o.Dir)
-	if _, err := ReadIdentity(o.FS, o.Dir); !errors.Is(err, ErrUnfinished) {
+	if _, err := logfile.ReadIdentity(o.FS, o.Dir); !errors.Is(err, ErrUnfinished) {
 		if err == nil {
 			err = fmt.Errorf("create log %s: %w", o.Dir, ErrExists)
 		}
@@ -39,7 +40,7 @@ func IsEmpty(fsys vfs.FS, dir string) (bool, error) {
 		return false, fmt.Errorf("list log %s: %w", dir, err)
 	}
 	for _, e := range entries {
-		if _, suffix, ok := parseFileName(e.Name); !ok || suffix != suffixLog || e.IsDir {
+		if _, suffix, ok := logfile.ParseName(e.Name); !ok || suffix != logfile.SuffixLog || e.IsDir {
 			continue
 		}
 		info, err := fsys.Stat(path.Join(dir, e.Name))
@@ -73,10 +74,10 @@ func (l *Log) Discard() {
 
 // create writes the identity last: a directory without one holds nothing.
 func (l *Log) create() error {
-	if err := l.fill(func(_ string, b []byte) error { return writeState(l.fsys, l.dir, b, true) }); err != nil {
+	if err := l.fill(func(_ string, b []byte) error { return logfile.WriteState(l.fsys, l.dir, b, true) }); err != nil {
 		return err
 	}
-	if err := vfs.WriteFile(l.fsys, path.Join(l.dir, nameIdentity), l.disk.identity.encode()); err != nil {
+	if err := vfs.WriteFile(l.fsys, path.Join(l.dir, logfile.NameIdentity), l.disk.identity.Encode()); err != nil {
 		return err
 	}
 	if err := l.fsys.SyncDir(path.Dir(l.dir)); err != nil {
@@ -126,13 +127,13 @@ func (r *Replay) identity(o *Options) (Identity, error) {
 	if r.Identity != nil {
 		return *r.Identity, nil
 	}
-	return ReadIdentity(o.FS, o.Dir)
+	return logfile.ReadIdentity(o.FS, o.Dir)
 }
 
 // Rehearse tells what Open would do, and changes nothing. The error is Open's.
 func Rehearse(o Options, replay Replay) (Report, error) {
 	report := Report{End: kafka.NoOffset}
-	id, err := ReadIdentity(o.FS, o.Dir)
+	id, err := logfile.ReadIdentity(o.FS, o.Dir)
 	if err != nil {
 		return report, err
 	}

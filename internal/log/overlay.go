@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 )
 
@@ -149,14 +150,14 @@ func checkExtent(o *overlay, name string, e journal.Entry) error {
 		return &CorruptionError{File: name, Position: position, Offset: e.Base,
 			Cause: fmt.Errorf("bytes that were synced and acknowledged, offsets [%d, %d): %w", e.Base, e.End, cause)}
 	}
-	buffer := make([]byte, min(e.Length, scanChunk))
+	buffer := make([]byte, min(e.Length, logfile.ScanChunk))
 	crc := uint32(0)
 	for at := e.Position; at < e.Position+e.Length; {
 		p := buffer[:min(int64(len(buffer)), e.Position+e.Length-at)]
 		n, err := o.ReadAt(p, at)
 		if n < len(p) {
 			if err == nil || errors.Is(err, io.EOF) {
-				return bad(ErrTruncated, at)
+				return bad(logfile.ErrTruncated, at)
 			}
 			return fmt.Errorf("read segment %s at %d: %w", name, at, err)
 		}
@@ -164,7 +165,7 @@ func checkExtent(o *overlay, name string, e journal.Entry) error {
 		at += int64(n)
 	}
 	if crc != e.Checksum {
-		return bad(fmt.Errorf("journal has %08x, segment %08x: %w", e.Checksum, crc, ErrChecksum), e.Position)
+		return bad(fmt.Errorf("journal has %08x, segment %08x: %w", e.Checksum, crc, logfile.ErrChecksum), e.Position)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/producer"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
@@ -39,16 +40,16 @@ func (l *Log) applyHeaders(table *producer.Table, segments []*Segment, end kafka
 		if segmentEnd <= from || s.base >= end {
 			continue
 		}
-		var index []indexEntry
+		var index []logfile.IndexEntry
 		if err := l.needIndex(s, &index); err != nil {
 			return err
 		}
-		e, inside := floorEntry(index, int64(from-s.base))
+		e, inside := logfile.FloorEntry(index, int64(from-s.base))
 		first := kafka.NoOffset
 		if inside {
-			first = s.base.Add(int64(e.last) + 1)
+			first = s.base.Add(int64(e.Last) + 1)
 		}
-		rot, err := t.segment(newWalk(s, s.name, int64(e.position), size), s.base, first, segmentEnd)
+		rot, err := t.segment(logfile.NewWalk(s, s.name, int64(e.Position), size), s.base, first, segmentEnd)
 		if err != nil {
 			return err
 		}
@@ -71,10 +72,10 @@ type rebuild struct {
 // wrote there, and not the partition. What a producer sends again of it is stored again:
 // it cannot be read where it was. The segment is [next, end). Where the walk begins further
 // on, with a batch that the index knows, first is where that one ends.
-func (t rebuild) segment(w *walk, next, first, end kafka.Offset) (rot *CorruptionError, err error) {
-	defer w.close()
+func (t rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *CorruptionError, err error) {
+	defer w.Close()
 	for {
-		h, err := w.next()
+		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
 			return rot, nil
 		}
@@ -86,14 +87,14 @@ func (t rebuild) segment(w *walk, next, first, end kafka.Offset) (rot *Corruptio
 			base = next // batches follow each other
 		}
 		if err == nil && (!t.believes(w, &h) || base.Add(int64(h.LastOffsetDelta)+1) > end) {
-			w.position -= int64(h.Size())
-			err = w.corrupt(base, fmt.Errorf("a batch of %d records at [%d, %d) in a segment that ends at %d",
+			w.Position -= int64(h.Size())
+			err = w.Corrupt(base, fmt.Errorf("a batch of %d records at [%d, %d) in a segment that ends at %d",
 				h.Count, h.BaseOffset, h.End(), end))
 		}
 		if c, ok := errors.AsType[*CorruptionError](err); ok {
 			rot, next = c, kafka.NoOffset
 			t.ForgetUnknown()
-			if found, err := w.resume(); err != nil || !found {
+			if found, err := w.Resume(); err != nil || !found {
 				return rot, err
 			}
 			continue
@@ -102,7 +103,7 @@ func (t rebuild) segment(w *walk, next, first, end kafka.Offset) (rot *Corruptio
 			return rot, err
 		}
 		if h.BaseOffset != base { // no checksum covers it
-			rot = &CorruptionError{File: w.name, Position: w.position - int64(h.Size()), Offset: base,
+			rot = &CorruptionError{File: w.Name, Position: w.Position - int64(h.Size()), Offset: base,
 				Cause: fmt.Errorf("the batch says that it begins at %d", h.BaseOffset)}
 			h.BaseOffset = base
 		}
@@ -118,21 +119,21 @@ func (t rebuild) segment(w *walk, next, first, end kafka.Offset) (rot *Corruptio
 
 // believes reports whether a header that the walk has passed can be right. A batch has as many
 // records as offsets, unless a cleaner has removed some: then its checksum is asked.
-func (t rebuild) believes(w *walk, h *record.Header) bool {
+func (t rebuild) believes(w *logfile.Walk, h *record.Header) bool {
 	if h.Count == h.LastOffsetDelta+1 || h.IsGap() {
 		return true
 	}
 	batch := make([]byte, h.Size())
-	return h.Count <= h.LastOffsetDelta && vfs.ReadFull(w.from, batch, w.position-int64(h.Size())) == nil && record.Verify(batch) == nil
+	return h.Count <= h.LastOffsetDelta && vfs.ReadFull(w.From, batch, w.Position-int64(h.Size())) == nil && record.Verify(batch) == nil
 }
 
 // removeTables removes producer tables of offsets above end.
 func (l *Log) removeTables(end kafka.Offset) error {
 	within := func(list []kafka.Offset, i int) bool { return list[i] <= end }
 	var err error
-	if l.disk.windows, err = l.prune(l.disk.windows, suffixWindow, within); err != nil {
+	if l.disk.windows, err = l.prune(l.disk.windows, logfile.SuffixWindow, within); err != nil {
 		return err
 	}
-	l.disk.snapshots, err = l.prune(l.disk.snapshots, suffixSnapshot, within)
+	l.disk.snapshots, err = l.prune(l.disk.snapshots, logfile.SuffixSnapshot, within)
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 )
 
@@ -20,7 +21,7 @@ import (
 // inherit begins with the first size bytes of s as unproven.
 func (s *segmentState) inherit(size int64) {
 	s.inherited = size
-	s.proven = make([]uint64, (size+BlockSize-1)/BlockSize/64+1)
+	s.proven = make([]uint64, (size+logfile.BlockSize-1)/logfile.BlockSize/64+1)
 }
 
 // disinherit says that every byte of s is known to be right.
@@ -33,7 +34,7 @@ func (s *segmentState) unprovenLocked(from, to int64) (first, after int64) {
 	if from >= to {
 		return 0, 0
 	}
-	first, after = from/BlockSize, (to+BlockSize-1)/BlockSize
+	first, after = from/logfile.BlockSize, (to+logfile.BlockSize-1)/logfile.BlockSize
 	for first < after && s.proven[first/64]&(1<<(first%64)) != 0 {
 		first++
 	}
@@ -49,9 +50,9 @@ func (s *segmentState) unprovenLocked(from, to int64) (first, after int64) {
 func (l *Log) proveRead(s *Segment, begin, stop int64) error {
 	l.mu.Lock()
 	first, after := s.unprovenLocked(begin, stop)
-	from, to := int64(0), min(after*BlockSize, s.size)
+	from, to := int64(0), min(after*logfile.BlockSize, s.size)
 	if first < after {
-		from = max(floorPosition(s.index, max(first*BlockSize-1, 0)), s.skip) // one before, for the chain
+		from = max(logfile.FloorPosition(s.index, max(first*logfile.BlockSize-1, 0)), s.skip) // one before, for the chain
 	}
 	cuts := l.mu.cuts
 	l.mu.Unlock()
@@ -80,13 +81,13 @@ func (l *Log) proveBatches(s *Segment, from, to int64) (int64, error) {
 	l.mu.Lock()
 	size, end, epochs := s.size, s.end, l.mu.epochs
 	l.mu.Unlock()
-	w := newWalk(s, s.name, from, size)
-	defer w.close()
+	w := logfile.NewWalk(s, s.name, from, size)
+	defer w.Close()
 	next, sound := kafka.NoOffset, from
 	var batch []byte
-	for w.position < to {
-		at := w.position
-		h, err := w.next()
+	for w.Position < to {
+		at := w.Position
+		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -104,11 +105,11 @@ func (l *Log) proveBatches(s *Segment, from, to int64) (int64, error) {
 			return sound, err
 		}
 		cause := record.Verify(batch)
-		if epoch, known := epochs.at(h.End() - 1); cause == nil && known && epoch != h.LeaderEpoch {
-			cause = fmt.Errorf("leader epoch %d where the log has %d: %w", h.LeaderEpoch, epoch, ErrContent)
+		if epoch, known := epochs.At(h.End() - 1); cause == nil && known && epoch != h.LeaderEpoch {
+			cause = fmt.Errorf("leader epoch %d where the log has %d: %w", h.LeaderEpoch, epoch, logfile.ErrContent)
 		}
 		if cause == nil && (h.BaseOffset < next || h.BaseOffset < s.base) {
-			cause = fmt.Errorf("offset %d after %d: %w", h.BaseOffset, next, ErrOrder)
+			cause = fmt.Errorf("offset %d after %d: %w", h.BaseOffset, next, logfile.ErrOrder)
 		}
 		if cause != nil {
 			return sound, &CorruptionError{File: s.name, Position: at, Offset: h.BaseOffset, Cause: cause}
@@ -120,10 +121,10 @@ func (l *Log) proveBatches(s *Segment, from, to int64) (int64, error) {
 
 // proveChain checks that what follows a walk follows it: the next batch, or the
 // end of the segment.
-func (l *Log) proveChain(w *walk, next, end kafka.Offset) error {
-	at := w.position
+func (l *Log) proveChain(w *logfile.Walk, next, end kafka.Offset) error {
+	at := w.Position
 	follows := end
-	if h, err := w.next(); err == nil {
+	if h, err := w.Next(); err == nil {
 		follows = h.BaseOffset
 	} else if !errors.Is(err, io.EOF) {
 		return err
@@ -131,6 +132,6 @@ func (l *Log) proveChain(w *walk, next, end kafka.Offset) error {
 	if follows >= next {
 		return nil
 	}
-	return &CorruptionError{File: w.name, Position: at, Offset: next,
-		Cause: fmt.Errorf("offset %d after %d: %w", follows, next, ErrOrder)}
+	return &CorruptionError{File: w.Name, Position: at, Offset: next,
+		Cause: fmt.Errorf("offset %d after %d: %w", follows, next, logfile.ErrOrder)}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"syscall"
 	"testing"
 
@@ -208,7 +209,7 @@ func TestRead_ServesWhatIsRightAroundRot(t *testing.T) {
 							got, i = got[len(stored[i]):], i+1
 						}
 					}
-					if unserved < len(stored[bad]) || unserved > 2*log.BlockSize {
+					if unserved < len(stored[bad]) || unserved > 2*logfile.BlockSize {
 						t.Errorf("byte %d of batch %d: %d bytes are not served", at, bad, unserved)
 					}
 					l.Discard()

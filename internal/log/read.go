@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 )
 
 // Range is a run of whole batches in one segment. Source is retained for the
@@ -32,7 +33,7 @@ type reading struct {
 	limit      int64
 	size, skip int64        // of the segment
 	end        kafka.Offset // of the segment
-	index      []indexEntry
+	index      []logfile.IndexEntry
 	cuts       int // of the log, when it began
 	sparse     bool
 	// walked is where the headers begin that decided what is read. Rot in one of
@@ -214,14 +215,14 @@ func (r *reading) first() (int64, kafka.Offset, error) {
 		r.walked = at
 		return at, r.from, nil
 	}
-	r.walked = max(floorLast(r.index, int64(r.from-r.s.base)), r.skip)
-	w := newWalk(r.s, r.s.name, r.walked, r.size)
-	defer w.close()
+	r.walked = max(logfile.FloorLast(r.index, int64(r.from-r.s.base)), r.skip)
+	w := logfile.NewWalk(r.s, r.s.name, r.walked, r.size)
+	defer w.Close()
 	for {
-		at := w.position
-		h, err := w.next()
+		at := w.Position
+		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
-			return 0, 0, w.corrupt(r.from, fmt.Errorf("no batch holds it: %w", ErrMissing))
+			return 0, 0, w.Corrupt(r.from, fmt.Errorf("no batch holds it: %w", logfile.ErrMissing))
 		}
 		if err != nil {
 			return 0, 0, err
@@ -230,8 +231,8 @@ func (r *reading) first() (int64, kafka.Offset, error) {
 			continue
 		}
 		if h.BaseOffset > r.from { // batches follow each other
-			w.position = at
-			return 0, 0, w.corrupt(r.from, fmt.Errorf("a batch that begins at %d: %w", h.BaseOffset, ErrOrder))
+			w.Position = at
+			return 0, 0, w.Corrupt(r.from, fmt.Errorf("a batch that begins at %d: %w", h.BaseOffset, logfile.ErrOrder))
 		}
 		return at, h.BaseOffset, nil
 	}
@@ -267,27 +268,27 @@ func (r *reading) last() (stop int64, end kafka.Offset, known bool) {
 func (r *reading) cut(start int64, base kafka.Offset, stop, maxBytes int64, minOne bool) (Range, error) {
 	rng := Range{Position: start, Base: base, End: base}
 	limit := min(stop, start+maxBytes)
-	from := min(floorPosition(r.index, min(limit, stop)-1), floorLast(r.index, int64(r.bound-1-r.s.base)))
+	from := min(logfile.FloorPosition(r.index, min(limit, stop)-1), logfile.FloorLast(r.index, int64(r.bound-1-r.s.base)))
 	from = max(from, start)
-	w := newWalk(r.s, r.s.name, from, r.size)
-	defer w.close()
+	w := logfile.NewWalk(r.s, r.s.name, from, r.size)
+	defer w.Close()
 	if from > start {
 		rng.Length = from - start
 	}
-	for w.position < stop {
-		at := w.position
-		h, err := w.next()
+	for w.Position < stop {
+		at := w.Position
+		h, err := w.Next()
 		if err != nil {
 			return rng, err
 		}
 		if at == from && from > start {
 			rng.End, r.ended = h.BaseOffset, at
 		}
-		tooLarge := w.position > limit && !(minOne && at == start)
+		tooLarge := w.Position > limit && !(minOne && at == start)
 		if tooLarge || h.End() > r.bound {
 			break
 		}
-		rng.Length, rng.End = w.position-start, h.End()
+		rng.Length, rng.End = w.Position-start, h.End()
 	}
 	if rng.Length == 0 {
 		rng.Base, rng.End = r.from, r.from

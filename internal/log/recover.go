@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/producer"
 	"holdfast/internal/vfs"
 )
@@ -62,7 +63,7 @@ func (l *Log) recover(v *survey) (Report, error) {
 	}
 	l.disk.bounds, l.disk.identity, l.disk.manifest = v.bounds, v.identity, v.stored
 	for _, x := range v.stored {
-		l.mu.lastID = max(l.mu.lastID, x.id)
+		l.mu.lastID = max(l.mu.lastID, x.ID)
 	}
 	if err := l.assemble(v, &r); err != nil {
 		return r, err
@@ -87,7 +88,7 @@ func (l *Log) settleDown(v *survey, r *Report) error {
 			return err
 		}
 	}
-	if v.bounds.cutting {
+	if v.bounds.Cutting {
 		return l.finishCut()
 	}
 	switch {
@@ -103,10 +104,10 @@ func (l *Log) settleDown(v *survey, r *Report) error {
 			return err
 		}
 	}
-	if v.noted && v.note.base == l.active().base {
-		l.disk.notedSize = v.note.position
+	if v.noted && v.note.Base == l.active().base {
+		l.disk.notedSize = v.note.Position
 	}
-	if v.noted && v.note.point == v.end && v.note.base == l.active().base {
+	if v.noted && v.note.Point == v.end && v.note.Base == l.active().base {
 		l.disk.pointSaved, r.Unsynced = true, false
 		return nil
 	}
@@ -145,7 +146,7 @@ func (l *Log) refuse(v *survey) error {
 	cause := v.cause
 	if cause == nil {
 		cause = &CorruptionError{File: l.dir, Offset: v.end,
-			Cause: fmt.Errorf("the log ends at %d, acknowledged up to %d: %w", v.end, v.want, ErrMissing)}
+			Cause: fmt.Errorf("the log ends at %d, acknowledged up to %d: %w", v.end, v.want, logfile.ErrMissing)}
 	}
 	return fmt.Errorf("recover log %s: valid up to %d, acknowledged up to %d: %w", l.dir, v.end, v.want, cause)
 }
@@ -207,7 +208,7 @@ func (l *Log) rewritePiece(v *survey, p *piece, r *Report) error {
 
 // copyRange writes [from, to) of what the segment must be.
 func copyRange(f vfs.File, over *overlay, from, to int64) (int64, error) {
-	buffer := make([]byte, min(max(to-from, 0), scanChunk))
+	buffer := make([]byte, min(max(to-from, 0), logfile.ScanChunk))
 	for at := from; at < to; {
 		p := buffer[:min(int64(len(buffer)), to-at)]
 		if n, err := over.readVia(f, p, at); n < len(p) {
@@ -237,14 +238,14 @@ func (o *overlay) readVia(file io.ReaderAt, p []byte, off int64) (int, error) {
 // removed anything.
 func (l *Log) clear(v *survey, r *Report) (bool, error) {
 	var names []string
-	drop := func(of segmentName) {
-		for _, suffix := range segmentSuffixes {
-			names = append(names, of.file(suffix))
+	drop := func(of logfile.SegmentName) {
+		for _, suffix := range logfile.SegmentSuffixes {
+			names = append(names, of.File(suffix))
 		}
 	}
 	if v.mutant != dropNothing {
 		for _, p := range v.pieces[v.used:] {
-			drop(p.segmentName)
+			drop(p.SegmentName)
 			r.Dropped++
 		}
 	}
@@ -252,30 +253,30 @@ func (l *Log) clear(v *survey, r *Report) (bool, error) {
 		drop(of)
 	}
 	// A log that lost everything below its start begins anew there.
-	if v.end < v.bounds.start {
+	if v.end < v.bounds.Start {
 		for _, p := range v.pieces[:v.used] {
-			drop(p.segmentName)
+			drop(p.SegmentName)
 			p.seg.retire()
 		}
-		v.used, v.end, v.epochs = 0, v.bounds.start, nil
+		v.used, v.end, v.epochs = 0, v.bounds.Start, nil
 		r.End = v.end
 	}
 	names = append(names, v.orphans()...)
-	for _, end := range v.inv.windows {
+	for _, end := range v.inv.Windows {
 		if end > v.end {
-			names = append(names, fileName(end, suffixWindow))
+			names = append(names, logfile.FileName(end, logfile.SuffixWindow))
 		} else {
 			l.disk.windows = append(l.disk.windows, end)
 		}
 	}
-	for _, end := range v.inv.snapshots {
+	for _, end := range v.inv.Snapshots {
 		if end > v.end {
-			names = append(names, fileName(end, suffixSnapshot))
+			names = append(names, logfile.FileName(end, logfile.SuffixSnapshot))
 		} else {
 			l.disk.snapshots = append(l.disk.snapshots, end)
 		}
 	}
-	names = append(names, v.inv.leftovers...)
+	names = append(names, v.inv.Leftovers...)
 	removed := false
 	for _, name := range names {
 		err := l.fsys.Remove(path.Join(l.dir, name))
@@ -291,11 +292,11 @@ func (l *Log) clear(v *survey, r *Report) (bool, error) {
 // earlier life of a segment. One that stayed could fit a later life by chance.
 func (v *survey) orphans() []string {
 	var names []string
-	for _, name := range v.inv.others {
-		of, suffix, _ := parseFileName(name)
-		i, found := slices.BinarySearchFunc(v.pieces[:v.used], of.base,
-			func(p *piece, o kafka.Offset) int { return cmp.Compare(p.base, o) })
-		if !found || v.pieces[i].segmentName != of || (suffix == suffixSidecar && v.pieces[i].side == nil) {
+	for _, name := range v.inv.Others {
+		of, suffix, _ := logfile.ParseName(name)
+		i, found := slices.BinarySearchFunc(v.pieces[:v.used], of.Base,
+			func(p *piece, o kafka.Offset) int { return cmp.Compare(p.Base, o) })
+		if !found || v.pieces[i].SegmentName != of || (suffix == logfile.SuffixSidecar && v.pieces[i].side == nil) {
 			names = append(names, name)
 		}
 	}
@@ -308,7 +309,7 @@ func (l *Log) assemble(v *survey, r *Report) error {
 	for i, p := range v.pieces[:v.used] {
 		k := &p.seg.segmentState
 		if p.side == nil {
-			k.closed = i+1 < v.used || p.id != 0
+			k.closed = i+1 < v.used || p.ID != 0
 			if k.size > 0 && k.firstAppend == kafka.NoTimestamp {
 				k.firstAppend = now // not known: keep it rather too long
 			}
@@ -319,24 +320,24 @@ func (l *Log) assemble(v *survey, r *Report) error {
 			if k.closed {
 				k.noteTime()
 			}
-			if never := v.noted && v.note.base == p.base && v.note.position == 0; p.from == 0 && p.size > 0 && !never {
-				r.Rebuilt = append(r.Rebuilt, p.file(suffixIndex))
+			if never := v.noted && v.note.Base == p.Base && v.note.Position == 0; p.from == 0 && p.size > 0 && !never {
+				r.Rebuilt = append(r.Rebuilt, p.File(logfile.SuffixIndex))
 			}
 		}
 		l.mu.segments = append(l.mu.segments, p.seg)
 		l.mu.size += k.size
 	}
 	if v.relisted != nil {
-		r.Rebuilt = append(r.Rebuilt, nameManifest)
+		r.Rebuilt = append(r.Rebuilt, logfile.NameManifest)
 	}
-	l.mu.start, l.mu.end = v.bounds.start, v.end
+	l.mu.start, l.mu.end = v.bounds.Start, v.end
 	l.disk.point = v.end
-	l.disk.givenStored = readGiven(v.files, l.dir, l.key)
+	l.disk.givenStored = logfile.ReadGiven(v.files, l.dir, l.key)
 	l.mu.given = l.disk.givenStored
 	for _, d := range v.given {
-		l.mu.given = l.mu.given.add(d)
+		l.mu.given = l.mu.given.Add(d)
 	}
-	l.mu.given = l.mu.given.cutSuffix(v.end)
+	l.mu.given = l.mu.given.CutSuffix(v.end)
 	if err := l.recoverEpochs(v, r); err != nil {
 		return err
 	}
@@ -354,8 +355,8 @@ func (l *Log) assemble(v *survey, r *Report) error {
 // none are stored, sidecars and headers have them.
 func (l *Log) recoverEpochs(v *survey, r *Report) error {
 	stored, ok := v.storedEpochs()
-	if !ok && v.end > v.bounds.start {
-		r.Rebuilt = append(r.Rebuilt, nameEpochs)
+	if !ok && v.end > v.bounds.Start {
+		r.Rebuilt = append(r.Rebuilt, logfile.NameEpochs)
 		var err error
 		if stored, err = l.rebuildEpochs(v); err != nil {
 			return err
@@ -363,56 +364,57 @@ func (l *Log) recoverEpochs(v *survey, r *Report) error {
 	} else {
 		l.disk.epochsStored = stored
 	}
-	all := stored.cutSuffix(v.end)
+	all := stored.CutSuffix(v.end)
 	if len(v.epochs) > 0 {
-		all = all.cutSuffix(v.epochs[0].start) // the batches say it better
+		all = all.CutSuffix(v.epochs[0].Start) // the batches say it better
 	}
 	for _, e := range v.epochs {
-		all, _ = all.assign(e.epoch, e.start)
+		all, _ = all.Assign(e.Epoch, e.Start)
 	}
 	// An epoch that begins at the end has no batch yet and is kept.
-	if n := len(stored); n > 0 && stored[n-1].start == v.end && stored[n-1].epoch > all.latest() {
-		all, _ = all.assign(stored[n-1].epoch, v.end)
+	if n := len(stored); n > 0 && stored[n-1].Start == v.end && stored[n-1].Epoch > all.Latest() {
+		all, _ = all.Assign(stored[n-1].Epoch, v.end)
 	}
-	l.mu.epochs = all.cutPrefix(v.bounds.start)
-	if v.bounds.cutting && len(l.mu.epochs) > 0 {
+	l.mu.epochs = all.CutPrefix(v.bounds.Start)
+	if v.bounds.Cutting && len(l.mu.epochs) > 0 {
 		// The cut that a crash interrupted may have lowered the start to the base of
 		// the batch that it was inside of.
-		l.mu.epochs = append(epochs{{l.mu.epochs[0].epoch, min(v.bounds.start, l.mu.epochs[0].start)}}, l.mu.epochs[1:]...)
+		l.mu.epochs = append(logfile.Epochs{{Epoch: l.mu.epochs[0].Epoch, Start: min(v.bounds.Start, l.mu.epochs[0].Start)}},
+			l.mu.epochs[1:]...)
 	}
 	return nil
 }
 
-func (l *Log) rebuildEpochs(v *survey) (epochs, error) {
-	var all epochs
+func (l *Log) rebuildEpochs(v *survey) (logfile.Epochs, error) {
+	var all logfile.Epochs
 	for _, p := range v.pieces[:v.used] {
 		to := p.from
 		if p.side != nil {
-			side, err := readSidecar(l.fsys, p.seg.file(suffixSidecar))
+			side, err := logfile.ReadSidecar(l.fsys, p.seg.file(logfile.SuffixSidecar))
 			if err == nil {
-				for _, e := range side.epochs {
-					all, _ = all.assign(e.epoch, e.start)
+				for _, e := range side.Epochs {
+					all, _ = all.Assign(e.Epoch, e.Start)
 				}
 				continue
 			}
 			if _, bad := errors.AsType[*CorruptionError](err); !bad {
 				return nil, fmt.Errorf("rebuild leader epochs: %w", err)
 			}
-			to = p.side.size // the headers know them, too
+			to = p.side.Size // the headers know them, too
 		}
-		w := newWalk(p.seg, p.seg.name, 0, to)
+		w := logfile.NewWalk(p.seg, p.seg.name, 0, to)
 		for {
-			h, err := w.next()
+			h, err := w.Next()
 			if errors.Is(err, io.EOF) {
 				break
 			}
 			if err != nil {
-				w.close()
+				w.Close()
 				return nil, fmt.Errorf("rebuild leader epochs: %w", err)
 			}
-			all, _ = all.assign(h.LeaderEpoch, h.BaseOffset)
+			all, _ = all.Assign(h.LeaderEpoch, h.BaseOffset)
 		}
-		w.close()
+		w.Close()
 	}
 	return all, nil
 }
@@ -434,8 +436,8 @@ func (l *Log) recoverTable(v *survey, r *Report) error {
 		l.mu.sinceWindow = 0
 		for _, s := range l.mu.segments {
 			if s.end > from {
-				e, _ := floorEntry(s.index, int64(from-s.base))
-				l.mu.sinceWindow += s.size - int64(e.position)
+				e, _ := logfile.FloorEntry(s.index, int64(from-s.base))
+				l.mu.sinceWindow += s.size - int64(e.Position)
 			}
 		}
 	}
@@ -453,5 +455,5 @@ func (l *Log) finishCut() error {
 		return err
 	}
 	l.disk.cutAge = 0
-	return l.storeBounds(bounds{start: l.disk.bounds.start, cut: l.disk.bounds.cut})
+	return l.storeBounds(logfile.Bounds{Start: l.disk.bounds.Start, Cut: l.disk.bounds.Cut})
 }

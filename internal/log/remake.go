@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/compaction"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 )
 
@@ -45,7 +46,7 @@ func (l *Log) Remake(w *Wound, donor compaction.Told) (*Rewrite, error) {
 }
 
 // Left are the offsets that are still to be copied. What is below the log start nobody has.
-func (r *Rewrite) Left() Lost { return Lost{max(r.next, r.start), r.to} }
+func (r *Rewrite) Left() Lost { return Lost{From: max(r.next, r.start), To: r.to} }
 
 // AddCopy adds the whole batches of another replica that belong to the segments, and passes by
 // those that only take offsets. They go on where Left begins: what a replica has cleaned it has
@@ -63,7 +64,7 @@ func (r *Rewrite) AddCopy(batches []byte, told compaction.Told) error {
 		}
 		if left := r.Left(); h.BaseOffset > left.From {
 			return fmt.Errorf("remake [%d, %d) of log %s: the other replica has sent the batch at %d: %w",
-				left.From, left.To, r.l.dir, h.BaseOffset, ErrOrder)
+				left.From, left.To, r.l.dir, h.BaseOffset, logfile.ErrOrder)
 		}
 		if h.IsFiller() {
 			err = r.skipTo(min(h.End(), r.to))

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -22,7 +23,7 @@ func (l *Log) cutFile(s *Segment, size int64) error {
 	if err := s.SyncData(); err != nil {
 		return err
 	}
-	rest := make([]byte, size%BlockSize)
+	rest := make([]byte, size%logfile.BlockSize)
 	err := l.proveEnd(s, size-int64(len(rest)))
 	if err == nil {
 		err = s.readFull(rest, size-int64(len(rest)))
@@ -41,7 +42,7 @@ func (l *Log) cutFile(s *Segment, size int64) error {
 // proveEnd verifies the batches from a position on, and the one that reaches over it.
 func (l *Log) proveEnd(s *Segment, position int64) error {
 	l.mu.Lock()
-	size, from := s.size, max(floorPosition(s.index, max(position-1, 0)), s.skip)
+	size, from := s.size, max(logfile.FloorPosition(s.index, max(position-1, 0)), s.skip)
 	l.mu.Unlock()
 	if from >= size {
 		return nil
@@ -58,18 +59,18 @@ func (l *Log) recountTimestamp(s *Segment) error {
 	l.mu.Unlock()
 	highest, last, from := kafka.NoTimestamp, kafka.NoOffset, int64(0)
 	if n := len(known.times); n > 0 {
-		highest, last = known.times[n-1].timestamp, known.origin.Add(int64(known.times[n-1].last))
-		from = floorLast(known.index, int64(known.times[n-1].last))
+		highest, last = known.times[n-1].Timestamp, known.origin.Add(int64(known.times[n-1].Last))
+		from = logfile.FloorLast(known.index, int64(known.times[n-1].Last))
 	}
-	w := newWalk(s, s.name, from, known.size)
-	defer w.close()
+	w := logfile.NewWalk(s, s.name, from, known.size)
+	defer w.Close()
 	for {
-		h, err := w.next()
+		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
 		if _, rot := errors.AsType[*CorruptionError](err); rot { // it is mended when somebody reads it
-			if found, err := w.resume(); err != nil || !found {
+			if found, err := w.Resume(); err != nil || !found {
 				return err
 			}
 			continue

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/producer"
 )
 
@@ -28,10 +29,10 @@ func (l *Log) RestartBelow(to kafka.Offset) error {
 		return nil
 	}
 	l.disk.cutAge = 0
-	err := l.restartAt(bounds{start: to, cut: to, cutting: true}, kafka.Timestamp(l.clock.Now().UnixMilli()))
+	err := l.restartAt(logfile.Bounds{Start: to, Cut: to, Cutting: true}, kafka.Timestamp(l.clock.Now().UnixMilli()))
 	if err == nil {
 		l.disk.cutAge = 0
-		err = l.storeBounds(bounds{start: to, cut: to})
+		err = l.storeBounds(logfile.Bounds{Start: to, Cut: to})
 	}
 	if err != nil {
 		l.restartFailed(to, err)
@@ -43,7 +44,7 @@ func (l *Log) RestartBelow(to kafka.Offset) error {
 // restartFailed takes the log offline unless there was no space for the first step, which
 // has changed nothing then.
 func (l *Log) restartFailed(to kafka.Offset, err error) {
-	if !harmless(err) || l.disk.bounds.start == to {
+	if !harmless(err) || l.disk.bounds.Start == to {
 		l.fail(err)
 	}
 }
@@ -74,7 +75,7 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 	case to <= end:
 		return l.dropPrefix(to, n, now)
 	}
-	if err := l.restartAt(bounds{start: to, cut: l.disk.bounds.cut}, now); err != nil {
+	if err := l.restartAt(logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}, now); err != nil {
 		l.restartFailed(to, err)
 		return fmt.Errorf("truncate log %s up to %d: %w", l.dir, to, err)
 	}
@@ -83,8 +84,8 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 
 // restartAt drops everything and begins anew at the start that b says, which is above
 // End or below every segment.
-func (l *Log) restartAt(b bounds, now kafka.Timestamp) error {
-	to := b.start
+func (l *Log) restartAt(b logfile.Bounds, now kafka.Timestamp) error {
+	to := b.Start
 	if err := l.dirty(0); err != nil {
 		return err
 	}

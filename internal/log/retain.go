@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 )
 
 // Reason is why Retain deleted a segment.
@@ -131,8 +132,8 @@ func (l *Log) expendableLocked(c *Config, now kafka.Timestamp, highWatermark kaf
 // dropPrefix raises the log start, durably, and takes the first n segments out.
 // The caller has the turn.
 func (l *Log) dropPrefix(start kafka.Offset, n int, now kafka.Timestamp) error {
-	if start > l.disk.bounds.start {
-		if err := l.storeBounds(bounds{start: start, cut: l.disk.bounds.cut}); err != nil {
+	if start > l.disk.bounds.Start {
+		if err := l.storeBounds(logfile.Bounds{Start: start, Cut: l.disk.bounds.Cut}); err != nil {
 			return l.broken(err)
 		}
 	}
@@ -152,7 +153,7 @@ func (l *Log) dropPrefix(start kafka.Offset, n int, now kafka.Timestamp) error {
 
 func (l *Log) raiseStartLocked(start kafka.Offset) {
 	l.mu.start = max(l.mu.start, start)
-	l.mu.epochs = l.mu.epochs.cutPrefix(l.mu.start)
+	l.mu.epochs = l.mu.epochs.CutPrefix(l.mu.start)
 	l.changedLocked()
 }
 
@@ -182,7 +183,7 @@ func (l *Log) SetStart(to kafka.Offset) error {
 	if to > end {
 		return fmt.Errorf("set start of log %s to %d, which ends at %d: %w", l.dir, to, end, ErrOffsetOutOfRange)
 	}
-	if err := l.storeBounds(bounds{start: to, cut: l.disk.bounds.cut}); err != nil {
+	if err := l.storeBounds(logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}); err != nil {
 		return l.broken(err)
 	}
 	l.mu.Lock()

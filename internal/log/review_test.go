@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/clock"
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logcheck"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -127,7 +128,7 @@ func TestReview_NoDescriptorAtACheckpoint(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := Check(m, "/d/t-0", func(f Finding) { t.Error(f) }); err != nil {
+	if err := logcheck.Check(m, "/d/t-0", func(f logcheck.Finding) { t.Error(f) }); err != nil {
 		t.Fatal(err)
 	}
 }

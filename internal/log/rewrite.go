@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/compaction"
 	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 )
 
@@ -24,7 +25,7 @@ type Rewrite struct {
 	l        *Log
 	old      []*Segment // held
 	changes  []int      // of old, when it began
-	epochs   epochs
+	epochs   logfile.Epochs
 	next, to kafka.Offset
 	epoch    kafka.LeaderEpoch // of the last batch
 	mends    bool              // the old ones are damaged, and not read
@@ -71,7 +72,7 @@ func (l *Log) rewriteLocked(from, to kafka.Offset) (*Rewrite, error) {
 	if first < 0 || after <= first {
 		return nil, fmt.Errorf("rewrite [%d, %d) of log %s: %w", from, to, l.dir, ErrChanged)
 	}
-	r := &Rewrite{l: l, old: l.mu.segments[first:after:after], epochs: l.mu.epochs, next: from, to: to, epoch: min(0, l.mu.epochs.latest())}
+	r := &Rewrite{l: l, old: l.mu.segments[first:after:after], epochs: l.mu.epochs, next: from, to: to, epoch: min(0, l.mu.epochs.Latest())}
 	r.own = l.Told()
 	for _, s := range r.old {
 		if !s.sealed {
@@ -99,10 +100,10 @@ func (r *Rewrite) Add(batch []byte) error {
 	if err != nil {
 		return err
 	}
-	epoch, known := r.epochs.at(h.End() - 1)
+	epoch, known := r.epochs.At(h.End() - 1)
 	if h.BaseOffset < r.next || h.End() > r.to || known && epoch != h.LeaderEpoch {
 		return fmt.Errorf("rewrite log %s: a batch [%d, %d) of epoch %d, where [%d, %d) is left and the epoch is %d: %w",
-			r.l.dir, h.BaseOffset, h.End(), h.LeaderEpoch, r.next, r.to, epoch, ErrOrder)
+			r.l.dir, h.BaseOffset, h.End(), h.LeaderEpoch, r.next, r.to, epoch, logfile.ErrOrder)
 	}
 	if err := r.skipTo(h.BaseOffset); err != nil {
 		return err
@@ -114,12 +115,12 @@ func (r *Rewrite) Add(batch []byte) error {
 func (r *Rewrite) skipTo(offset kafka.Offset) error {
 	for r.next < offset {
 		end := min(offset, r.next+math.MaxInt32)
-		epoch, known := r.epochs.at(r.next)
+		epoch, known := r.epochs.At(r.next)
 		if !known { // deleted records, of an epoch that the log has forgotten
 			epoch = r.epoch
 		}
-		if i := slices.IndexFunc(r.epochs, func(e epochStart) bool { return e.start > r.next }); i >= 0 {
-			end = min(end, r.epochs[i].start)
+		if i := slices.IndexFunc(r.epochs, func(e logfile.EpochStart) bool { return e.Start > r.next }); i >= 0 {
+			end = min(end, r.epochs[i].Start)
 		}
 		b, err := record.AppendEmpty(r.empty[:0], r.next, end, epoch)
 		if err != nil {
@@ -165,7 +166,7 @@ func (r *Rewrite) append(batch []byte, h *record.Header) error {
 func (r *Rewrite) begin() error {
 	r.l.mu.Lock()
 	r.l.mu.lastID++
-	s := newNamed(r.l, segmentName{r.next, r.l.mu.lastID})
+	s := newNamed(r.l, logfile.SegmentName{Base: r.next, ID: r.l.mu.lastID})
 	r.l.mu.Unlock()
 	s.indexLoaded = true
 	if err := s.openForWriting(true); err != nil {
@@ -304,7 +305,7 @@ func (r *Rewrite) replace(reaps bool, prepare func() error) error {
 	}
 	next := manifestOf(slices.Concat(segments[:at], r.made, segments[at+len(r.old):]))
 	if err := l.writeManifest(next); err != nil {
-		if on, lost, readErr := readManifest(l.fsys, l.dir, l.key, true); lost == nil && readErr == nil &&
+		if on, lost, readErr := logfile.ReadManifest(l.fsys, l.dir, l.key, true); lost == nil && readErr == nil &&
 			slices.Equal(on, l.disk.manifest) {
 			return l.broken(err)
 		}
@@ -353,7 +354,7 @@ func (r *Rewrite) placeLocked() int {
 func (r *Rewrite) Abandon() {
 	for _, s := range r.made {
 		s.retire()
-		for _, suffix := range segmentSuffixes {
+		for _, suffix := range logfile.SegmentSuffixes {
 			_ = removeIfThere(r.l.fsys, s.file(suffix)) // else the next start does
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -298,9 +300,9 @@ func TestManifest_Lost(t *testing.T) {
 		want := offsetsOf(t, l)
 		must(t, l.Close())
 		must(t, c.spoil(m))
-		before, worst := disk(t, m), log.Note
-		must(t, log.Check(m, testDir, func(f log.Finding) { worst = max(worst, f.Severity) }))
-		if (worst == log.Fault) == c.opens || worst == log.Note {
+		before, worst := disk(t, m), logcheck.Note
+		must(t, logcheck.Check(m, testDir, func(f logcheck.Finding) { worst = max(worst, f.Severity) }))
+		if (worst == logcheck.Fault) == c.opens || worst == logcheck.Note {
 			t.Errorf("%s: the worst that check finds is a %v", what, worst)
 		}
 		l, _, err := log.Open(o, log.Replay{RecoveryPoint: 45})
@@ -461,7 +463,7 @@ func TestRemake_NeedsEveryOffset(t *testing.T) {
 	} {
 		r, err := l.Remake(w, compaction.Told{})
 		must(t, err)
-		if err := r.AddCopy(answer, compaction.Told{}); !errors.Is(err, log.ErrOrder) {
+		if err := r.AddCopy(answer, compaction.Told{}); !errors.Is(err, logfile.ErrOrder) {
 			t.Errorf("%s: %v", what, err)
 		}
 		r.Abandon()

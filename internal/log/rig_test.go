@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -79,8 +80,8 @@ func checkAtEnd(t testing.TB, o log.Options, l *log.Log) {
 // mustCheck fails the test for every fault that Check finds.
 func mustCheck(t testing.TB, fsys vfs.FS, dir string) {
 	t.Helper()
-	must(t, log.Check(fsys, dir, func(f log.Finding) {
-		if f.Severity >= log.Fault {
+	must(t, logcheck.Check(fsys, dir, func(f logcheck.Finding) {
+		if f.Severity >= logcheck.Fault {
 			t.Errorf("check: %v", f)
 		}
 	}))

@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -364,7 +365,7 @@ func (m *meddler) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
 
 func (f *meddled) ReadAt(p []byte, at int64) (int, error) {
 	n, err := f.File.ReadAt(p, at)
-	if len(p) == log.BlockSize {
+	if len(p) == logfile.BlockSize {
 		f.m.now(f.name, at)
 	}
 	return n, err
@@ -375,7 +376,7 @@ func (f *meddled) ReadAt(p []byte, at int64) (int, error) {
 func TestRead_CutWhileItIsCompared(t *testing.T) {
 	for what, when := range map[string]func(name string, at int64) bool{
 		"as the checksums are opened": func(name string, at int64) bool { return at < 0 && path.Ext(name) == ".sidecar" },
-		"behind a block":              func(_ string, at int64) bool { return at == 2*log.BlockSize },
+		"behind a block":              func(_ string, at int64) bool { return at == 2*logfile.BlockSize },
 	} {
 		t.Run(what, func(t *testing.T) {
 			m := &meddler{FS: newMem(1), now: func(string, int64) {}}

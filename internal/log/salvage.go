@@ -7,9 +7,9 @@ import (
 	"math"
 	"path"
 	"slices"
-	"strings"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -19,35 +19,6 @@ import (
 // what is left. The log then starts at the oldest record that is there, and a gap takes the
 // offsets of what is missing between others or at the end, so that none is given out again.
 // What is taken out of a file is kept beside it.
-
-// Lost are offsets whose records a log lacks: [From, To).
-type Lost struct{ From, To kafka.Offset }
-
-// String names them for people, with both ends.
-func (x Lost) String() string {
-	if x.To == x.From+1 {
-		return fmt.Sprintf("offset %d", x.From)
-	}
-	return fmt.Sprintf("offsets %d to %d", x.From, x.To-1)
-}
-
-// Losses are ascending.
-type Losses []Lost
-
-// String lists them for people.
-func (all Losses) String() string {
-	text := make([]string, len(all))
-	for i, x := range all {
-		text[i] = x.String()
-	}
-	return strings.Join(text, ", ")
-}
-
-func (all *Losses) add(from, to kafka.Offset) {
-	if to > from {
-		*all = append(*all, Lost{from, to})
-	}
-}
 
 // salvage is one look at a log that does not open, or its repair.
 type salvage struct {
@@ -65,7 +36,7 @@ type salvage struct {
 // without them; the journal's entries are in its files then. Without any loss nothing is done.
 func Salvage(o Options, replay Replay, reason string, do bool) (Losses, error) {
 	replay.Clean = false
-	id, err := ReadIdentity(o.FS, o.Dir)
+	id, err := logfile.ReadIdentity(o.FS, o.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -82,14 +53,14 @@ func Salvage(o Options, replay Replay, reason string, do bool) (Losses, error) {
 	if decide(x.v.facts).decision != stop {
 		return nil, nil
 	}
-	x.next = x.v.bounds.start
+	x.next = x.v.bounds.Start
 	for i, p := range x.v.pieces {
 		if err := x.piece(i, p); err != nil {
 			return x.losses, fmt.Errorf("go on with log %s: %w", o.Dir, err)
 		}
 	}
 	if x.next < x.v.want {
-		x.losses.add(x.next, x.v.want)
+		x.losses.Add(x.next, x.v.want)
 		if err := x.bridge(x.v.want); err != nil {
 			return x.losses, fmt.Errorf("go on with log %s: %w", o.Dir, err)
 		}
@@ -98,11 +69,11 @@ func Salvage(o Options, replay Replay, reason string, do bool) (Losses, error) {
 		return x.losses, nil
 	}
 	if len(x.losses) > 0 {
-		given := readGiven(o.FS, o.Dir, o.Key)
+		given := logfile.ReadGiven(o.FS, o.Dir, o.Key)
 		for _, lost := range x.losses {
-			given = given.add(waiver{lost, reason})
+			given = given.Add(logfile.Waiver{Lost: lost, Text: reason})
 		}
-		if err := storeGiven(o.FS, o.Dir, o.Key, given); err != nil {
+		if err := logfile.StoreGiven(o.FS, o.Dir, o.Key, given); err != nil {
 			return x.losses, fmt.Errorf("go on with log %s: %w", o.Dir, err)
 		}
 	}
@@ -115,39 +86,39 @@ func (x *salvage) piece(i int, p *piece) error {
 	if !p.exists && p.over != nil && len(p.over.patches) == 0 {
 		return nil
 	}
-	if i == 0 && p.base <= x.next {
-		x.next = p.base
+	if i == 0 && p.Base <= x.next {
+		x.next = p.Base
 	}
-	if p.base > x.next {
-		x.losses.add(x.next, p.base)
-		if err := x.bridge(p.base); err != nil {
+	if p.Base > x.next {
+		x.losses.Add(x.next, p.Base)
+		if err := x.bridge(p.Base); err != nil {
 			return err
 		}
 	}
 	if p.side != nil {
-		x.next, x.kept = p.side.end, true
+		x.next, x.kept = p.side.End, true
 		return x.passEpochs(p)
 	}
 	limit := kafka.NoOffset
 	if i+1 < len(x.v.pieces) {
-		limit = x.v.pieces[i+1].base
+		limit = x.v.pieces[i+1].Base
 	}
 	return x.scan(p, limit)
 }
 
 // passEpochs notes the newest leader epoch of a segment that is whole: a gap behind it has that.
 func (x *salvage) passEpochs(p *piece) error {
-	side, err := readSidecar(x.l.fsys, p.seg.file(suffixSidecar))
+	side, err := logfile.ReadSidecar(x.l.fsys, p.seg.file(logfile.SuffixSidecar))
 	if _, bad := errors.AsType[*CorruptionError](err); bad {
 		stored, _ := x.v.storedEpochs()
-		epoch, _ := stored.at(p.side.end - 1)
+		epoch, _ := stored.At(p.side.End - 1)
 		x.v.newest = max(x.v.newest, epoch)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	x.v.newest = max(x.v.newest, side.epochs.latest())
+	x.v.newest = max(x.v.newest, side.Epochs.Latest())
 	return nil
 }
 
@@ -159,7 +130,7 @@ func (x *salvage) bridge(to kafka.Offset) error {
 		return nil
 	}
 	if !x.kept { // the oldest are missing
-		return x.l.storeBounds(bounds{start: to, cut: x.v.bounds.cut})
+		return x.l.storeBounds(logfile.Bounds{Start: to, Cut: x.v.bounds.Cut})
 	}
 	for ; from < to; from = min(to, from.Add(math.MaxInt32)) { // so many fit into a segment
 		if err := x.bridgePart(from, min(to, from.Add(math.MaxInt32))); err != nil {
@@ -175,11 +146,11 @@ func (x *salvage) bridgePart(from, to kafka.Offset) error {
 	if err != nil {
 		return err
 	}
-	of := segmentName{base: from}
+	of := logfile.SegmentName{Base: from}
 	if err := x.forget(of); err != nil {
 		return err
 	}
-	if err := x.write(of.path(x.l.dir, suffixLog), func(f vfs.File) error {
+	if err := x.write(of.Path(x.l.dir, logfile.SuffixLog), func(f vfs.File) error {
 		if _, err := f.WriteAt(b, 0); err != nil {
 			return err
 		}
@@ -193,7 +164,7 @@ func (x *salvage) bridgePart(from, to kafka.Offset) error {
 // unlist has a segment that took the place of others end where a new file begins, which is
 // whole: before, that would count as one that was replaced.
 func (x *salvage) unlist(from kafka.Offset) error {
-	i, ok := x.v.stored.covering(from)
+	i, ok := x.v.stored.Covering(from)
 	if !ok {
 		return nil
 	}
@@ -201,7 +172,7 @@ func (x *salvage) unlist(from kafka.Offset) error {
 		return err
 	}
 	m := slices.Clone(x.v.stored)
-	if m[i].end = from; m[i].base == from {
+	if m[i].End = from; m[i].Base == from {
 		m = slices.Delete(m, i, i+1)
 	}
 	x.v.stored = m
@@ -216,7 +187,7 @@ const gapAlone = 256
 func (x *salvage) scan(p *piece, limit kafka.Offset) error {
 	size := p.over.end()
 	if x.do {
-		if err := x.forget(p.segmentName); err != nil {
+		if err := x.forget(p.SegmentName); err != nil {
 			return err
 		}
 		// What the journal has is written first: its entries are not used again.
@@ -231,12 +202,12 @@ func (x *salvage) scan(p *piece, limit kafka.Offset) error {
 			return err
 		}
 	}
-	s := scan{from: p.over, name: p.seg.name, size: size, next: p.base, epoch: kafka.NoLeaderEpoch}
+	s := logfile.Scan{From: p.over, Name: p.seg.name, Size: size, Next: p.Base, Epoch: kafka.NoLeaderEpoch}
 	x.rest = rest{from: p.over, name: p.seg.name, size: size}
 	for {
-		_, _, err := s.batch()
-		x.next, x.v.newest = s.next, max(x.v.newest, s.epoch)
-		x.kept = x.kept || s.position > 0
+		_, _, err := s.Batch()
+		x.next, x.v.newest = s.Next, max(x.v.newest, s.Epoch)
+		x.kept = x.kept || s.Position > 0
 		if err == nil {
 			continue
 		}
@@ -255,29 +226,30 @@ func (x *salvage) scan(p *piece, limit kafka.Offset) error {
 
 // over moves a scan over what is wrong to the next right batch, and puts a gap in between.
 // Without one the segment is cut.
-func (x *salvage) over(p *piece, s *scan, limit kafka.Offset) (goesOn bool, err error) {
-	r, goesOn, err := x.rest.find(s.position, s.next, limit, x.v.want)
+func (x *salvage) over(p *piece, s *logfile.Scan, limit kafka.Offset) (goesOn bool, err error) {
+	r, goesOn, err := x.rest.find(s.Position, s.Next, limit, x.v.want)
 	if err != nil {
 		return false, err
 	}
 	if !goesOn {
-		r.at, r.from = s.size, s.next
+		r.at, r.from = s.Size, s.Next
 	}
-	x.losses.add(s.next, r.from)
+	x.losses.Add(s.Next, r.from)
 	if x.do {
-		if err := x.keep(p, s.position, r.at); err != nil {
+		if err := x.keep(p, s.Position, r.at); err != nil {
 			return false, err
 		}
 		if !goesOn {
-			return false, x.write(p.seg.name, func(f vfs.File) error { return f.Truncate(s.position) })
+			return false, x.write(p.seg.name, func(f vfs.File) error { return f.Truncate(s.Position) })
 		}
-		gap, err := record.AppendGap(nil, record.Gap{Base: s.next, End: r.from, Epoch: max(s.epoch, 0), Reason: x.reason, Size: int(r.at - s.position)})
+		gap, err := record.AppendGap(nil, record.Gap{Base: s.Next, End: r.from, Epoch: max(s.Epoch, 0), Reason: x.reason,
+			Size: int(r.at - s.Position)})
 		if errors.Is(err, record.ErrGapSize) {
 			return false, x.split(p, s, r, limit)
 		}
 		if err == nil {
 			err = x.write(p.seg.name, func(f vfs.File) error {
-				_, err := f.WriteAt(gap, s.position)
+				_, err := f.WriteAt(gap, s.Position)
 				return err
 			})
 		}
@@ -285,15 +257,15 @@ func (x *salvage) over(p *piece, s *scan, limit kafka.Offset) (goesOn bool, err 
 			return false, err
 		}
 	}
-	s.position, s.next, s.filled = r.at, r.from, 0
+	s.Position, s.Next, s.Filled = r.at, r.from, 0
 	x.next = r.from
 	return goesOn, nil
 }
 
 // forget removes what speaks of the shape of a segment: a start finds it out.
-func (x *salvage) forget(of segmentName) error {
-	for _, suffix := range [...]string{suffixSidecar, suffixIndex, suffixTimeIndex} {
-		if err := removeIfThere(x.l.fsys, of.path(x.l.dir, suffix)); err != nil {
+func (x *salvage) forget(of logfile.SegmentName) error {
+	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex} {
+		if err := removeIfThere(x.l.fsys, of.Path(x.l.dir, suffix)); err != nil {
 			return err
 		}
 	}
@@ -305,7 +277,7 @@ func (x *salvage) keep(p *piece, from, to int64) error {
 	if from >= to || !p.exists {
 		return nil
 	}
-	return x.l.setAside(p.over, p.base, from, to)
+	return x.l.setAside(p.over, p.Base, from, to)
 }
 
 // write changes a file durably.
@@ -330,9 +302,8 @@ func (l *Log) setAside(segment io.ReaderAt, base kafka.Offset, from, to int64) e
 	if err := l.fsys.MkdirAll(dir); err != nil {
 		return err
 	}
-	err := changeFile(l.fsys, path.Join(dir, fmt.Sprintf("%s.%d", fileName(base, suffixLog), from)), func(f vfs.File) error {
-		return copyBytes(f, segment, from, to)
-	})
+	kept := path.Join(dir, fmt.Sprintf("%s.%d", logfile.FileName(base, logfile.SuffixLog), from))
+	err := changeFile(l.fsys, kept, func(f vfs.File) error { return copyBytes(f, segment, from, to) })
 	if err != nil {
 		return err
 	}
@@ -341,7 +312,7 @@ func (l *Log) setAside(segment io.ReaderAt, base kafka.Offset, from, to int64) e
 
 // copyBytes writes [from, to) to the beginning of a file. Of a bad sector it has what could be read.
 func copyBytes(f vfs.File, segment io.ReaderAt, from, to int64) error {
-	chunk := make([]byte, min(to-from, scanChunk))
+	chunk := make([]byte, min(to-from, logfile.ScanChunk))
 	for at := from; at < to; at += int64(len(chunk)) {
 		chunk = chunk[:min(int64(len(chunk)), to-at)]
 		if err := vfs.ReadFull(segment, chunk, at); err != nil && !vfs.BadSector(err) {

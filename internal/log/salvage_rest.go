@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -33,28 +34,28 @@ type rest struct {
 // runsFrom lists the stretches behind a position.
 func (x *rest) runsFrom(position int64) (all []run, err error) {
 	size := x.size
-	w := newWalk(x.from, x.name, position, size)
-	defer w.close()
-	s := scan{from: x.from, name: x.name, size: size}
+	w := logfile.NewWalk(x.from, x.name, position, size)
+	defer w.Close()
+	s := logfile.Scan{From: x.from, Name: x.name, Size: size}
 	for {
-		if found, err := w.resume(); err != nil || !found {
+		if found, err := w.Resume(); err != nil || !found {
 			return all, err
 		}
-		r := run{at: w.position}
-		h, err := w.next()
+		r := run{at: w.Position}
+		h, err := w.Next()
 		if err != nil {
 			return nil, err
 		}
-		r.from, s.position, s.next, s.epoch = h.BaseOffset, r.at, h.BaseOffset, kafka.NoLeaderEpoch
+		r.from, s.Position, s.Next, s.Epoch = h.BaseOffset, r.at, h.BaseOffset, kafka.NoLeaderEpoch
 		for err == nil {
-			_, _, err = s.batch()
+			_, _, err = s.Batch()
 		}
-		if _, rot := errors.AsType[*CorruptionError](err); !rot && s.position < size && !vfs.BadSector(err) {
+		if _, rot := errors.AsType[*CorruptionError](err); !rot && s.Position < size && !vfs.BadSector(err) {
 			return nil, err
 		}
-		r.stop, r.next, r.last = s.position, s.next, isUnwritten(x.from, s.position, size)
+		r.stop, r.next, r.last = s.Position, s.Next, isUnwritten(x.from, s.Position, size)
 		all = append(all, r)
-		w.position = r.stop - 1 // the next one begins there at the earliest
+		w.Position = r.stop - 1 // the next one begins there at the earliest
 	}
 }
 
@@ -123,15 +124,15 @@ func (x *rest) behindWrong(position int64, next kafka.Offset) (int64, bool) {
 // split puts what a segment goes on with into a file of its own, because the wrong bytes
 // before it have no room for a gap. A crash in between leaves both, and the next attempt
 // takes the file.
-func (x *salvage) split(p *piece, s *scan, r run, limit kafka.Offset) error {
-	next := &piece{segmentName: segmentName{base: r.from}, end: kafka.NoOffset, exists: true, size: s.size - r.at,
+func (x *salvage) split(p *piece, s *logfile.Scan, r run, limit kafka.Offset) error {
+	next := &piece{SegmentName: logfile.SegmentName{Base: r.from}, end: kafka.NoOffset, exists: true, size: s.Size - r.at,
 		seg: newSegment(x.l, r.from)}
-	if err := x.forget(next.segmentName); err != nil {
+	if err := x.forget(next.SegmentName); err != nil {
 		return err
 	}
-	unfinished := next.seg.name + suffixTmp
+	unfinished := next.seg.name + logfile.SuffixTmp
 	if err := x.write(unfinished, func(f vfs.File) error {
-		return errors.Join(f.Truncate(next.size), copyBytes(f, p.over, r.at, s.size))
+		return errors.Join(f.Truncate(next.size), copyBytes(f, p.over, r.at, s.Size))
 	}); err != nil {
 		return err
 	}
@@ -144,13 +145,13 @@ func (x *salvage) split(p *piece, s *scan, r run, limit kafka.Offset) error {
 	if err := x.unlist(r.from); err != nil { // before p ends earlier: the file counts from here on
 		return err
 	}
-	if err := x.write(p.seg.name, func(f vfs.File) error { return f.Truncate(s.position) }); err != nil {
+	if err := x.write(p.seg.name, func(f vfs.File) error { return f.Truncate(s.Position) }); err != nil {
 		return err
 	}
 	if err := x.bridge(r.from); err != nil {
 		return err
 	}
-	next.over = newOverlay(next.seg, next.size, next.base, nil)
+	next.over = newOverlay(next.seg, next.size, next.Base, nil)
 	x.v.pieces = append(x.v.pieces, next) // to be closed with the others
 	return x.scan(next, limit)
 }

@@ -1,6 +1,9 @@
 package log
 
-import "holdfast/internal/kafka"
+import (
+	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
+)
 
 // ScrubPlace is how far a scrub of a log has come: whole segments below Segment,
 // and so many blocks of that one. The zero value is the beginning.
@@ -30,7 +33,7 @@ func (l *Log) Scrub(from ScrubPlace, maxBytes int64) (next ScrubPlace, read int6
 		}
 		n, done, err := l.scrubSegment(s, from.Block, maxBytes-read)
 		read += n
-		from.Block += int((n + BlockSize - 1) / BlockSize)
+		from.Block += int((n + logfile.BlockSize - 1) / logfile.BlockSize)
 		if done || err != nil {
 			from = ScrubPlace{Segment: s.base + 1}
 		}
@@ -71,7 +74,7 @@ func (l *Log) beginScrub(from *ScrubPlace) *Segment {
 		}
 		if s.base != from.Segment || from.Block == 0 || s.checked == nil {
 			*from = ScrubPlace{Segment: s.base}
-			s.checked = make([]uint64, s.size/BlockSize/64+1) // nothing counts as checked
+			s.checked = make([]uint64, s.size/logfile.BlockSize/64+1) // nothing counts as checked
 		}
 		s.Retain()
 		return s
@@ -84,12 +87,12 @@ func (l *Log) scrubSegment(s *Segment, block int, maxBytes int64) (read int64, d
 	l.mu.Lock()
 	size := s.size
 	l.mu.Unlock()
-	for at := int64(block) * BlockSize; at < size; at += BlockSize {
+	for at := int64(block) * logfile.BlockSize; at < size; at += logfile.BlockSize {
 		if read >= maxBytes {
 			return read, false, nil
 		}
-		read += min(BlockSize, size-at)
-		err := l.checkBlock(s, int(at/BlockSize), size, size)
+		read += min(logfile.BlockSize, size-at)
+		err := l.checkBlock(s, int(at/logfile.BlockSize), size, size)
 		if s.gone.Load() {
 			return read, true, nil
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 )
 
 // TestScrub_GoesOnBehindARottenSidecar: a segment whose sidecar cannot be used
@@ -28,7 +29,7 @@ func TestScrub_GoesOnBehindARottenSidecar(t *testing.T) {
 	defer l.Close()
 	from, found := log.ScrubPlace{}, false
 	for step := 0; ; step++ {
-		next, n, err := l.Scrub(from, 2*log.BlockSize)
+		next, n, err := l.Scrub(from, 2*logfile.BlockSize)
 		if _, rot := errors.AsType[*log.CorruptionError](err); rot {
 			found = true
 		} else if must(t, err); n == 0 {

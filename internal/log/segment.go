@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -71,8 +72,8 @@ type segmentState struct {
 	// index and times mirror the index files. Of a sealed segment they are loaded
 	// when needed and dropped when idle.
 	indexLoaded  bool
-	index        []indexEntry
-	times        []timeEntry
+	index        []logfile.IndexEntry
+	times        []logfile.TimeEntry
 	indexWritten int  // entries that are in the files
 	indexTrimmed bool // the files were seen to end with these entries
 	timesWritten int
@@ -94,17 +95,19 @@ type segmentState struct {
 	// checked are the blocks that were read and compared since the segment was
 	// opened; nil for a segment that this process wrote.
 	checked []uint64
-	side    *sidecar // with blocks, when checked is in use
+	side    *logfile.Sidecar // with blocks, when checked is in use
 
 	inherited int64    // bytes that another process wrote and no sidecar vouches for
 	proven    []uint64 // blocks of them that were read and verified
 }
 
-func newSegment(l *Log, base kafka.Offset) *Segment { return newNamed(l, segmentName{base: base}) }
+func newSegment(l *Log, base kafka.Offset) *Segment {
+	return newNamed(l, logfile.SegmentName{Base: base})
+}
 
-func newNamed(l *Log, of segmentName) *Segment {
-	base := of.base
-	s := &Segment{base: base, id: of.id, dir: l.dir, name: of.path(l.dir, suffixLog), fsys: l.fsys, failed: l.fail}
+func newNamed(l *Log, of logfile.SegmentName) *Segment {
+	base := of.Base
+	s := &Segment{base: base, id: of.ID, dir: l.dir, name: of.Path(l.dir, logfile.SuffixLog), fsys: l.fsys, failed: l.fail}
 	s.segmentState = segmentState{origin: base, end: base, firstAppend: kafka.NoTimestamp, lastAppend: kafka.NoTimestamp,
 		maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
 	return s
@@ -114,7 +117,9 @@ func newNamed(l *Log, of segmentName) *Segment {
 func (s *Segment) Base() kafka.Offset { return s.base }
 
 // file is the name, with its directory, of one of the segment's files.
-func (s *Segment) file(suffix string) string { return segmentName{s.base, s.id}.path(s.dir, suffix) }
+func (s *Segment) file(suffix string) string {
+	return logfile.SegmentName{Base: s.base, ID: s.id}.Path(s.dir, suffix)
+}
 
 // Name is the name of the .log file.
 func (s *Segment) Name() string { return s.name }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -15,14 +16,14 @@ import (
 // bytes. Where a batch went elsewhere, or was changed, they are not used.
 func TestBlockSums_FromTheBatch(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	data := make([]byte, 4*BlockSize)
+	data := make([]byte, 4*logfile.BlockSize)
 	for i := range data {
 		data[i] = byte(r.Uint32())
 	}
 	used, refused := 0, 0
 	try := func(size, at int64, length int, spoil func([]byte)) {
 		t.Helper()
-		from := r.IntN(BlockSize / 2)
+		from := r.IntN(logfile.BlockSize / 2)
 		batch := slices.Clone(data[from : from+length])
 		sums := sumsAt(at, batch)
 		if want := record.Checksum(batch); sums.Batch != want {
@@ -31,7 +32,7 @@ func TestBlockSums_FromTheBatch(t *testing.T) {
 		spoil(batch)
 		var looked, summed blockSums
 		for _, s := range []*blockSums{&looked, &summed} {
-			if size < BlockSize {
+			if size < logfile.BlockSize {
 				s.add(data[:size])
 			} else {
 				s.skip(size)
@@ -49,9 +50,11 @@ func TestBlockSums_FromTheBatch(t *testing.T) {
 		}
 	}
 	asItIs := func([]byte) {}
-	for _, at := range []int64{0, 1, 100, BlockSize - 100, BlockSize - 62, BlockSize - 61, BlockSize - 60, BlockSize - 22, BlockSize - 21, BlockSize - 20, BlockSize - 1} {
-		first := BlockSize - int(at)
-		for _, length := range []int{first - 1, first, first + 1, first + BlockSize - 1, first + BlockSize, first + BlockSize + 1, first + 2*BlockSize} {
+	for _, at := range []int64{0, 1, 100, logfile.BlockSize - 100, logfile.BlockSize - 62, logfile.BlockSize - 61, logfile.BlockSize - 60,
+		logfile.BlockSize - 22, logfile.BlockSize - 21, logfile.BlockSize - 20, logfile.BlockSize - 1} {
+		first := logfile.BlockSize - int(at)
+		for _, length := range []int{first - 1, first, first + 1, first + logfile.BlockSize - 1, first + logfile.BlockSize,
+			first + logfile.BlockSize + 1, first + 2*logfile.BlockSize} {
 			if length < record.HeaderSize {
 				continue
 			}
@@ -59,8 +62,8 @@ func TestBlockSums_FromTheBatch(t *testing.T) {
 			try(at, at, length, func(b []byte) { b[3]++ })                   // offset and epoch are not covered
 			try(at, at, length, func(b []byte) { b[record.ChecksumFrom]++ }) // stamped by the broker
 			try(at+1, at, length, asItIs)                                    // another append came between
-			try(3*BlockSize+at, at, length, asItIs)                          // nothing is known of the block
-			try(3*BlockSize+at+1, 0, length, asItIs)
+			try(3*logfile.BlockSize+at, at, length, asItIs)                  // nothing is known of the block
+			try(3*logfile.BlockSize+at+1, 0, length, asItIs)
 		}
 	}
 	if used < 70 || refused < 200 {

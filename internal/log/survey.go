@@ -11,52 +11,16 @@ import (
 
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
-	"holdfast/internal/vfs"
+	"holdfast/internal/logfile"
 )
-
-// inventory is what is in a partition's directory, ascending.
-type inventory struct {
-	logs      []segmentName
-	windows   []kafka.Offset
-	snapshots []kafka.Offset
-	others    []string // index files and sidecars, by name
-	leftovers []string // files of segments that were replaced among them
-}
-
-func list(fsys vfs.FS, dir string, m manifest) (inventory, error) {
-	var inv inventory
-	entries, err := fsys.ReadDir(dir)
-	if err != nil {
-		return inv, fmt.Errorf("list log %s: %w", dir, err)
-	}
-	for _, e := range entries {
-		of, suffix, ok := parseFileName(e.Name)
-		switch {
-		case isLeftover(e.Name):
-			inv.leftovers = append(inv.leftovers, e.Name)
-		case !ok || e.IsDir:
-		case suffix == suffixWindow:
-			inv.windows = append(inv.windows, of.base)
-		case suffix == suffixSnapshot:
-			inv.snapshots = append(inv.snapshots, of.base)
-		case !m.has(of):
-			inv.leftovers = append(inv.leftovers, e.Name)
-		case suffix == suffixLog:
-			inv.logs = append(inv.logs, of)
-		default:
-			inv.others = append(inv.others, e.Name)
-		}
-	}
-	return inv, nil
-}
 
 // piece is a segment as recovery finds it.
 type piece struct {
-	segmentName
+	logfile.SegmentName
 	end    kafka.Offset // that the manifest says, NoOffset where it says none
 	exists bool
 	size   int64 // of the file
-	side   *sidecar
+	side   *logfile.Sidecar
 	over   *overlay // of a segment that is scanned
 	seg    *Segment
 
@@ -71,13 +35,13 @@ type survey struct {
 	replay Replay
 	mutant mutant
 	files  *listing // before anything was changed
-	inv    inventory
-	bounds bounds
+	inv    logfile.Inventory
+	bounds logfile.Bounds
 	// identity is the log's. stored is the manifest on disk, manifest what of it counts.
 	identity         Identity
-	stored, manifest manifest
+	stored, manifest logfile.Manifest
 	relisted         error // why the manifest was made anew; nil: it was not
-	note             state
+	note             logfile.State
 	noted            bool // the note can be used
 	blind            bool // there is none that can be read, or it may lag behind a lost point
 	live             live
@@ -86,11 +50,11 @@ type survey struct {
 	want             kafka.Offset // durable end
 
 	pieces []*piece // in order, dead ones left out
-	dead   []segmentName
-	used   int          // so many leading pieces make the log
-	end    kafka.Offset // where valid batches end
-	epochs epochs       // of scanned batches
-	given  waivers      // of scanned gaps
+	dead   []logfile.SegmentName
+	used   int             // so many leading pieces make the log
+	end    kafka.Offset    // where valid batches end
+	epochs logfile.Epochs  // of scanned batches
+	given  logfile.Waivers // of scanned gaps
 	newest kafka.LeaderEpoch
 	facts  facts
 	cause  error // what ended the scan, or the bad extent
@@ -103,30 +67,30 @@ func (v *survey) look() error {
 	if v.files, err = newListing(v.l.fsys, v.l.dir); err != nil {
 		return err
 	}
-	if v.bounds, err = readBounds(v.files, v.l.dir, v.l.key); err != nil {
+	if v.bounds, err = logfile.ReadBounds(v.files, v.l.dir, v.l.key); err != nil {
 		return err
 	}
-	if v.stored, v.relisted, err = readManifest(v.files, v.l.dir, v.l.key, v.identity.Replaced); err != nil {
+	if v.stored, v.relisted, err = logfile.ReadManifest(v.files, v.l.dir, v.l.key, v.identity.Replaced); err != nil {
 		return err
 	}
-	if v.manifest = v.stored; v.bounds.cutting {
-		v.manifest = v.stored.cutSuffix(v.bounds.cut)
+	if v.manifest = v.stored; v.bounds.Cutting {
+		v.manifest = v.stored.CutSuffix(v.bounds.Cut)
 	}
-	if v.inv, err = list(v.files, v.l.dir, v.manifest); err != nil {
+	if v.inv, err = logfile.List(v.files, v.l.dir, v.manifest); err != nil {
 		return err
 	}
-	if v.note, v.noted, err = readState(v.l.fsys, v.l.dir, v.l.key); err != nil {
+	if v.note, v.noted, err = logfile.ReadState(v.l.fsys, v.l.dir, v.l.key); err != nil {
 		return err
 	}
 	v.blind = !v.noted || v.replay.PointLost
-	if v.bounds.cutting {
+	if v.bounds.Cutting {
 		v.noted = false
 	}
 	v.point = v.recoveryPoint()
-	v.live = settle(v.replay.Entries, v.point, v.bounds.cut)
+	v.live = settle(v.replay.Entries, v.point, v.bounds.Cut)
 	// The log start is durable, but bytes below it need not be, and the scan may
 	// have to pass over them: they are settled before the start counts.
-	v.synced, v.point = v.point, max(v.point, v.bounds.start)
+	v.synced, v.point = v.point, max(v.point, v.bounds.Start)
 	if err := v.findPieces(); err != nil {
 		return err
 	}
@@ -148,7 +112,7 @@ func (v *survey) look() error {
 	// Where nothing at or above the log start is durable, nothing is missing: what is
 	// below it was deleted. So ends a TruncatePrefix beyond the end that a crash
 	// interrupted before the new segment was there.
-	reached := v.end >= v.want || v.want <= v.bounds.start
+	reached := v.end >= v.want || v.want <= v.bounds.Start
 	v.facts.reached = (reached && !blind) || v.mutant == ignoreDurable
 	return nil
 }
@@ -157,41 +121,41 @@ func (v *survey) look() error {
 // segments.
 func (v *survey) recoveryPoint() kafka.Offset {
 	point := v.replay.RecoveryPoint
-	if v.bounds.cut != kafka.NoOffset {
-		point = min(point, v.bounds.cut)
+	if v.bounds.Cut != kafka.NoOffset {
+		point = min(point, v.bounds.Cut)
 	}
 	if v.noted {
-		point = max(point, v.note.point)
+		point = max(point, v.note.Point)
 	}
-	return max(point, v.manifest.end())
+	return max(point, v.manifest.End())
 }
 
 // findPieces lists the segments that are there or that the journal speaks of.
 func (v *survey) findPieces() error {
-	names := slices.Clone(v.inv.logs)
-	add := func(of segmentName) {
-		if i, found := slices.BinarySearchFunc(names, of.base, atBase); !found {
+	names := slices.Clone(v.inv.Logs)
+	add := func(of logfile.SegmentName) {
+		if i, found := slices.BinarySearchFunc(names, of.Base, atBase); !found {
 			names = slices.Insert(names, i, of)
 		}
 	}
 	for _, x := range v.manifest {
-		if x.end > v.bounds.start { // else it may be gone
-			add(x.segmentName)
+		if x.End > v.bounds.Start { // else it may be gone
+			add(x.SegmentName)
 		}
 	}
 	for _, e := range v.live.entries {
 		if v.mutant != cutFirst {
-			add(segmentName{base: e.SegmentBase})
+			add(logfile.SegmentName{Base: e.SegmentBase})
 		}
 	}
 	for i, of := range names {
-		if i+1 < len(names) && names[i+1].base <= v.bounds.start {
+		if i+1 < len(names) && names[i+1].Base <= v.bounds.Start {
 			v.dead = append(v.dead, of)
 			continue
 		}
-		p := &piece{segmentName: of, end: kafka.NoOffset, seg: newNamed(v.l, of)}
-		if i, ok := v.manifest.covering(of.base); ok && !v.bounds.cutting {
-			p.end = v.manifest[i].end
+		p := &piece{SegmentName: of, end: kafka.NoOffset, seg: newNamed(v.l, of)}
+		if i, ok := v.manifest.Covering(of.Base); ok && !v.bounds.Cutting {
+			p.end = v.manifest[i].End
 		}
 		info, err := v.l.fsys.Stat(p.seg.name)
 		switch {
@@ -205,7 +169,7 @@ func (v *survey) findPieces() error {
 	for i, p := range v.pieces {
 		next := kafka.NoOffset
 		if i+1 < len(v.pieces) {
-			next = v.pieces[i+1].base
+			next = v.pieces[i+1].Base
 		}
 		if err := v.findSidecar(p, next); err != nil {
 			return err
@@ -214,17 +178,17 @@ func (v *survey) findPieces() error {
 	return nil
 }
 
-func atBase(of segmentName, base kafka.Offset) int { return cmp.Compare(of.base, base) }
+func atBase(of logfile.SegmentName, base kafka.Offset) int { return cmp.Compare(of.Base, base) }
 
 // findSidecar reads the sidecar of p. One that does not fit what is there is not
 // believed: the segment is scanned.
 func (v *survey) findSidecar(p *piece, next kafka.Offset) error {
-	side, err := readSidecarHead(v.files, p.seg.file(suffixSidecar))
+	side, err := logfile.ReadSidecarHead(v.files, p.seg.file(logfile.SuffixSidecar))
 	if errors.Is(err, ErrNewerFormat) {
-		return inFile(p.seg.file(suffixSidecar), err)
+		return logfile.InFile(p.seg.file(logfile.SuffixSidecar), err)
 	}
-	fits := err == nil && side.key == v.l.key && side.base == p.base && side.size == p.size &&
-		(next == kafka.NoOffset || side.end == next) && (p.end == kafka.NoOffset || side.end == p.end)
+	fits := err == nil && side.Key == v.l.key && side.Base == p.Base && side.Size == p.size &&
+		(next == kafka.NoOffset || side.End == next) && (p.end == kafka.NoOffset || side.End == p.end)
 	if fits {
 		p.side = side
 		return nil
@@ -240,10 +204,10 @@ func (v *survey) cover(p *piece) {
 		file = p.seg
 	}
 	entries := v.live.entries
-	if v.mutant == cutFirst || p.id != 0 { // the journal speaks of files that were appended to
+	if v.mutant == cutFirst || p.ID != 0 { // the journal speaks of files that were appended to
 		entries = nil
 	}
-	p.over = newOverlay(file, p.size, p.base, entries)
+	p.over = newOverlay(file, p.size, p.Base, entries)
 }
 
 // checkExtents verifies what was synced straight to segments.
@@ -252,7 +216,7 @@ func (v *survey) checkExtents() error {
 		if e.Kind != journal.Extent {
 			continue
 		}
-		i := slices.IndexFunc(v.pieces, func(p *piece) bool { return p.base == e.SegmentBase })
+		i := slices.IndexFunc(v.pieces, func(p *piece) bool { return p.Base == e.SegmentBase })
 		if i < 0 || v.pieces[i].side != nil {
 			continue // deleted below the log start, or covered by a sidecar
 		}
@@ -271,15 +235,15 @@ func (v *survey) checkExtents() error {
 // walkPieces goes from segment to segment as long as each continues the one
 // before.
 func (v *survey) walkPieces() error {
-	v.end, v.newest = v.bounds.start, kafka.NoLeaderEpoch
+	v.end, v.newest = v.bounds.Start, kafka.NoLeaderEpoch
 	for i, p := range v.pieces {
-		first := i == 0 && p.base <= v.bounds.start
-		if !first && p.base != v.end {
+		first := i == 0 && p.Base <= v.bounds.Start
+		if !first && p.Base != v.end {
 			v.facts.later = true
 			v.gap(p)
 			break
 		}
-		v.end = p.base
+		v.end = p.Base
 		if p.side != nil {
 			whole, err := v.adopt(p)
 			if err != nil {
@@ -309,7 +273,7 @@ func (v *survey) walkPieces() error {
 func (v *survey) gap(p *piece) {
 	if v.cause == nil {
 		v.cause = &CorruptionError{File: p.seg.name, Position: 0, Offset: v.end,
-			Cause: fmt.Errorf("the segment begins at %d, the one before ends at %d: %w", p.base, v.end, ErrOrder)}
+			Cause: fmt.Errorf("the segment begins at %d, the one before ends at %d: %w", p.Base, v.end, logfile.ErrOrder)}
 	}
 }
 
@@ -318,28 +282,28 @@ func (v *survey) gap(p *piece) {
 func (v *survey) adopt(p *piece) (whole bool, err error) {
 	side := p.side
 	if len(v.epochs) > 0 { // behind a segment that was scanned
-		full, err := readSidecar(v.l.fsys, p.seg.file(suffixSidecar))
+		full, err := logfile.ReadSidecar(v.l.fsys, p.seg.file(logfile.SuffixSidecar))
 		if _, bad := errors.AsType[*CorruptionError](err); bad {
 			return false, nil
 		}
 		if err != nil {
 			return false, fmt.Errorf("read sidecar: %w", err)
 		}
-		for _, e := range full.epochs {
-			v.epochs, _ = v.epochs.assign(e.epoch, max(e.start, p.base))
+		for _, e := range full.Epochs {
+			v.epochs, _ = v.epochs.Assign(e.Epoch, max(e.Start, p.Base))
 		}
 	}
 	k := &p.seg.segmentState
-	k.size, k.end, k.closed, k.sealed, k.sparse = side.size, side.end, true, true, true
-	k.firstAppend, k.lastAppend = side.firstAppend, side.lastAppend
-	k.maxTimestamp, k.maxLast = side.maxTimestamp, side.maxLast
-	k.indexWritten, k.timesWritten, k.indexCRC, k.timesCRC = int(side.index), int(side.times), side.indexCRC, side.timesCRC
-	k.checked = make([]uint64, side.size/BlockSize/64+1)
-	p.seg.position.size, p.seg.position.allocated = side.size, side.size
-	p.seg.position.sums.skip(side.size)
+	k.size, k.end, k.closed, k.sealed, k.sparse = side.Size, side.End, true, true, true
+	k.firstAppend, k.lastAppend = side.FirstAppend, side.LastAppend
+	k.maxTimestamp, k.maxLast = side.MaxTimestamp, side.MaxLast
+	k.indexWritten, k.timesWritten, k.indexCRC, k.timesCRC = int(side.Index), int(side.Times), side.IndexCRC, side.TimesCRC
+	k.checked = make([]uint64, side.Size/logfile.BlockSize/64+1)
+	p.seg.position.size, p.seg.position.allocated = side.Size, side.Size
+	p.seg.position.sums.skip(side.Size)
 	p.seg.entered.Store(true)
 	p.seg.complete.Store(true)
-	p.valid, v.end = side.size, side.end
+	p.valid, v.end = side.Size, side.End
 	return true, nil
 }
 
@@ -347,17 +311,17 @@ func (v *survey) adopt(p *piece) (whole bool, err error) {
 // has bytes behind its last valid batch.
 func (v *survey) scanPiece(p *piece) (ended bool, err error) {
 	v.begin(p)
-	s := scan{from: p.over, name: p.seg.name, size: p.over.end(), position: p.from, next: p.seg.end, epoch: v.newest}
+	s := logfile.Scan{From: p.over, Name: p.seg.name, Size: p.over.end(), Position: p.from, Next: p.seg.end, Epoch: v.newest}
 	interval := int64(v.l.config.Load().IndexIntervalBytes)
 	p.rewrite = -1
 	for {
-		at := s.position
-		h, b, err := s.batch()
+		at := s.Position
+		h, b, err := s.Batch()
 		if err != nil {
-			v.end, p.valid = s.next, s.position
-			v.read += s.position - p.from
+			v.end, p.valid = s.Next, s.Position
+			v.read += s.Position - p.from
 			if p.rewrite < 0 {
-				p.rewrite = s.position
+				p.rewrite = s.Position
 			}
 			return v.stopped(err)
 		}
@@ -365,10 +329,10 @@ func (v *survey) scanPiece(p *piece) (ended bool, err error) {
 			p.rewrite = at
 		}
 		if h.IsGap() {
-			v.given = v.given.gaps(b)
+			v.given = v.given.Gaps(b)
 		}
 		v.newest = h.LeaderEpoch
-		v.epochs, _ = v.epochs.assign(h.LeaderEpoch, h.BaseOffset)
+		v.epochs, _ = v.epochs.Assign(h.LeaderEpoch, h.BaseOffset)
 		p.seg.noteBatch(&h, at, interval)
 		p.seg.position.sums.add(b)
 	}
@@ -396,52 +360,52 @@ func (v *survey) begin(p *piece) {
 	if p.exists {
 		p.seg.entered.Store(false)
 	}
-	usable := v.noted && p.id == 0 && v.note.base == p.base && v.note.position <= p.size
+	usable := v.noted && p.ID == 0 && v.note.Base == p.Base && v.note.Position <= p.size
 	// A note without index entries that has walked far was written on a full disk.
-	sparse := v.note.index == 0 && v.note.position > scanChunk
+	sparse := v.note.Index == 0 && v.note.Position > logfile.ScanChunk
 	passed, known := v.passedEpochs(p)
 	if !usable || sparse || !known || !v.useIndexes(p) {
 		return
 	}
 	for _, e := range passed {
-		v.epochs, _ = v.epochs.assign(e.epoch, max(e.start, p.base))
+		v.epochs, _ = v.epochs.Assign(e.Epoch, max(e.Start, p.Base))
 	}
-	p.from = v.note.position
-	k.size, k.end = v.note.position, v.note.point
-	k.firstAppend, k.lastAppend = v.note.firstAppend, v.note.lastAppend
-	k.maxTimestamp, k.maxLast = v.note.maxTimestamp, v.note.maxLast
-	k.inherit(v.note.position)
-	k.sparse = v.note.position > 0
-	p.seg.position.sums.skip(v.note.position)
+	p.from = v.note.Position
+	k.size, k.end = v.note.Position, v.note.Point
+	k.firstAppend, k.lastAppend = v.note.FirstAppend, v.note.LastAppend
+	k.maxTimestamp, k.maxLast = v.note.MaxTimestamp, v.note.MaxLast
+	k.inherit(v.note.Position)
+	k.sparse = v.note.Position > 0
+	p.seg.position.sums.skip(v.note.Position)
 }
 
 // passedEpochs are those that begin in p before the last checkpoint. They matter where an older
 // segment was scanned: from there on the stored ones do not count. known is false where p has to
 // be read for them.
-func (v *survey) passedEpochs(p *piece) (passed epochs, known bool) {
+func (v *survey) passedEpochs(p *piece) (passed logfile.Epochs, known bool) {
 	if len(v.epochs) == 0 {
 		return nil, true
 	}
 	stored, ok := v.storedEpochs()
-	return stored.cutSuffix(v.note.point).within(p.base), ok
+	return stored.CutSuffix(v.note.Point).Within(p.Base), ok
 }
 
 // useIndexes loads the index files that the note speaks of.
 func (v *survey) useIndexes(p *piece) bool {
-	index, err1 := v.readIndex(p.seg.file(suffixIndex), v.note.index)
-	times, err2 := v.readIndex(p.seg.file(suffixTimeIndex), v.note.times)
-	if err1 != nil || err2 != nil || !v.note.matches(index, times) {
+	index, err1 := v.readIndex(p.seg.file(logfile.SuffixIndex), v.note.Index)
+	times, err2 := v.readIndex(p.seg.file(logfile.SuffixTimeIndex), v.note.Times)
+	if err1 != nil || err2 != nil || !v.note.Matches(index, times) {
 		return false
 	}
-	entries, err1 := decodeIndex(index[:int(v.note.index)*indexEntrySize], v.note.position)
-	stamps, err2 := decodeTimeIndex(times[:int(v.note.times)*timeIndexEntrySize])
+	entries, err1 := logfile.DecodeIndex(index[:int(v.note.Index)*logfile.IndexEntrySize], v.note.Position)
+	stamps, err2 := logfile.DecodeTimeIndex(times[:int(v.note.Times)*logfile.TimeIndexEntrySize])
 	if err1 != nil || err2 != nil {
 		return false
 	}
 	k := &p.seg.segmentState
 	k.index, k.times = entries, stamps
 	k.indexWritten, k.timesWritten = len(entries), len(stamps)
-	k.indexCRC, k.timesCRC = v.note.indexCRC, v.note.timesCRC
+	k.indexCRC, k.timesCRC = v.note.IndexCRC, v.note.TimesCRC
 	return true
 }
 
@@ -450,23 +414,23 @@ func (v *survey) readIndex(name string, entries int32) ([]byte, error) {
 	if entries == 0 && !v.files.lacks(name) {
 		return nil, nil
 	}
-	return v.files.read(name, segmentBytesMax)
+	return v.files.read(name, logfile.SegmentBytesMax)
 }
 
 // isKept reports whether everything in the log is durable without a sync, and stays so: nothing
 // lies behind the durable end, and the journal keeps what the segments may lack.
 func (v *survey) isKept() bool {
-	return v.replay.Kept && v.end == max(v.synced, v.live.end) && v.end >= v.bounds.start && !v.facts.torn && !v.facts.later &&
-		v.noted && v.bounds.cut == kafka.NoOffset && v.relisted == nil
+	return v.replay.Kept && v.end == max(v.synced, v.live.end) && v.end >= v.bounds.Start && !v.facts.torn && !v.facts.later &&
+		v.noted && v.bounds.Cut == kafka.NoOffset && v.relisted == nil
 }
 
 // storedEpochs reads the leader epoch checkpoint; ok is false where there is none
 // that can be used.
-func (v *survey) storedEpochs() (epochs, bool) {
-	b, err := v.files.read(path.Join(v.l.dir, nameEpochs), epochsFileMax)
+func (v *survey) storedEpochs() (logfile.Epochs, bool) {
+	b, err := v.files.read(path.Join(v.l.dir, logfile.NameEpochs), logfile.EpochsFileMax)
 	if err != nil {
 		return nil, false
 	}
-	e, err := decodeEpochs(b)
+	e, err := logfile.DecodeEpochs(b)
 	return e, err == nil
 }

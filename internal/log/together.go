@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 )
 
 // Many logs are checkpointed under syncs of the whole file system instead of two or
@@ -26,7 +27,7 @@ func (l *Log) Prepare() {
 			return
 		}
 	}
-	if !l.hasEpochs(p.epochs) && writePlain(l.fsys, path.Join(l.dir, nameEpochs+draftSuffix), p.epochs.encode()) != nil {
+	if !l.hasEpochs(p.epochs) && writePlain(l.fsys, path.Join(l.dir, logfile.NameEpochs+draftSuffix), p.epochs.Encode()) != nil {
 		return
 	}
 	l.startWriteback(true)
@@ -44,7 +45,7 @@ func (l *Log) Renew() bool {
 		return false
 	}
 	l.disk.epochsUnsure = true // until CheckpointSynced; whoever comes before writes them anew
-	name := path.Join(l.dir, nameEpochs)
+	name := path.Join(l.dir, logfile.NameEpochs)
 	if l.fsys.Rename(name+draftSuffix, name) != nil {
 		l.disk.prepared = nil
 		return false
@@ -98,7 +99,7 @@ func (l *Log) CheckpointLightly() (point kafka.Offset, light bool, err error) {
 // mayLag reports whether recovery can find out all that p has to tell from a few batches.
 func (l *Log) mayLag(p *snapshot) bool {
 	if p.end == l.disk.point || len(p.closed) > 0 || !l.hasEpochs(p.epochs) || !slices.Equal(p.given, l.disk.givenStored) ||
-		l.disk.bounds.cut != kafka.NoOffset || l.usable() != nil {
+		l.disk.bounds.Cut != kafka.NoOffset || l.usable() != nil {
 		return false
 	}
 	share := lagSpread + int64(l.key.Partition)%lagSpread

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
 	"holdfast/internal/vfs"
 )
 
@@ -205,8 +206,8 @@ func TestTrap_BitRotBelowTheDurableEndStops(t *testing.T) {
 				// Bytes that recovery has no reason to read: Check sees them, and so
 				// does whoever reads them.
 				found := 0
-				must(t, log.Check(m, testDir, func(f log.Finding) {
-					if f.Severity == log.Fault {
+				must(t, logcheck.Check(m, testDir, func(f logcheck.Finding) {
+					if f.Severity == logcheck.Fault {
 						found++
 					}
 				}))

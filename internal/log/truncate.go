@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -29,7 +30,7 @@ func (l *Log) TruncateSuffix(to kafka.Offset) error {
 	l.mu.Lock()
 	start, end := l.mu.start, l.mu.end
 	if to >= end {
-		l.mu.epochs = l.mu.epochs.cutSuffix(to)
+		l.mu.epochs = l.mu.epochs.CutSuffix(to)
 		l.changedLocked()
 	}
 	segments := l.mu.segments
@@ -77,7 +78,7 @@ func (l *Log) truncateSuffix(segments []*Segment, to kafka.Offset) error {
 		return l.broken(err)
 	}
 	// From here on a crash ends in the cut: see bounds.
-	if err := l.storeBounds(bounds{start: min(l.disk.bounds.start, end), cut: end, cutting: true}); err != nil {
+	if err := l.storeBounds(logfile.Bounds{Start: min(l.disk.bounds.Start, end), Cut: end, Cutting: true}); err != nil {
 		return l.broken(err)
 	}
 	if err := l.finishSuffix(s, position, end); err != nil {
@@ -116,7 +117,7 @@ func (l *Log) finishSuffix(s *Segment, position int64, end kafka.Offset) error {
 		return err
 	}
 	l.disk.point, l.disk.cutAge = p.end, 0
-	return l.storeBounds(bounds{start: l.disk.bounds.start, cut: end})
+	return l.storeBounds(logfile.Bounds{Start: l.disk.bounds.Start, Cut: end})
 }
 
 // boundary finds the position of the first batch of s that does not end at or
@@ -136,12 +137,12 @@ func (l *Log) tryBoundary(s *Segment, to kafka.Offset) (int64, kafka.Offset, err
 	l.mu.Lock()
 	size := s.size
 	l.mu.Unlock()
-	var index []indexEntry
+	var index []logfile.IndexEntry
 	if err := l.needIndex(s, &index); err != nil {
 		return 0, 0, err
 	}
 	l.mu.Lock()
-	from := floorLast(index, int64(to-1-s.base))
+	from := logfile.FloorLast(index, int64(to-1-s.base))
 	if to >= l.mu.start { // RestartBelow cuts before skip
 		from = max(from, s.skip)
 	}
@@ -156,12 +157,12 @@ func (l *Log) tryBoundary(s *Segment, to kafka.Offset) (int64, kafka.Offset, err
 			size = min(size, w.Position)
 		}
 	}
-	w := newWalk(s, s.name, from, size)
-	defer w.close()
+	w := logfile.NewWalk(s, s.name, from, size)
+	defer w.Close()
 	at := from
 	for {
-		at = w.position
-		h, err := w.next()
+		at = w.Position
+		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -191,8 +192,8 @@ func (l *Log) publishCut(s *Segment, position int64, end kafka.Offset) (gone []*
 	l.mu.size -= s.size - position
 	l.mu.end = end
 	l.mu.start = min(l.mu.start, end)
-	l.mu.epochs = l.mu.epochs.cutSuffix(end)
-	l.mu.given = l.mu.given.cutSuffix(end)
+	l.mu.epochs = l.mu.epochs.CutSuffix(end)
+	l.mu.given = l.mu.given.CutSuffix(end)
 	l.forgetPlacesLocked()
 	l.mu.windows = nil
 	s.cutLocked(position, end)
@@ -220,8 +221,8 @@ func (s *segmentState) cutLocked(position int64, end kafka.Offset) {
 	}
 	s.inherited, s.skip, s.excused = min(s.inherited, position), min(s.skip, position), min(s.excused, position)
 	s.checked, s.side, s.unsaid, s.half = nil, nil, nil, nil
-	s.index = cutIndex(s.index, position)
-	s.times = cutTimeIndex(s.times, int64(end-s.origin))
+	s.index = logfile.CutIndex(s.index, position)
+	s.times = logfile.CutTimeIndex(s.times, int64(end-s.origin))
 	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC = 0, 0, 0, 0
 	if position == 0 {
 		s.firstAppend, s.lastAppend = kafka.NoTimestamp, kafka.NoTimestamp
@@ -236,7 +237,7 @@ func (l *Log) removeSuffixFiles(gone []*Segment, s *Segment, end kafka.Offset) e
 	if err := l.buryAll(gone, kafka.Timestamp(l.clock.Now().UnixMilli())); err != nil {
 		return err
 	}
-	if err := removeIfThere(l.fsys, s.file(suffixSidecar)); err != nil {
+	if err := removeIfThere(l.fsys, s.file(logfile.SuffixSidecar)); err != nil {
 		return err
 	}
 	if err := l.removeTables(end); err != nil {

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -73,7 +74,7 @@ func (l *Log) PutBack(gone []*Segment) (lost []*CorruptionError, err error) {
 			return lost, fmt.Errorf("put segment %s back: %w", s.name, err)
 		}
 		if !whole {
-			cause := fmt.Errorf("the file was deleted: %w", ErrMissing)
+			cause := fmt.Errorf("the file was deleted: %w", logfile.ErrMissing)
 			lost = append(lost, &CorruptionError{File: s.name, Position: 0, Offset: s.base, Cause: cause})
 		}
 	}
@@ -89,7 +90,7 @@ func (l *Log) putBack(s *Segment) (whole bool, err error) {
 	s.handle.Lock()
 	whole = s.handle.file != nil
 	s.handle.Unlock()
-	name := s.name + suffixTmp
+	name := s.name + logfile.SuffixTmp
 	err = changeFile(l.fsys, name, func(f vfs.File) error {
 		if err := f.Truncate(size); err != nil || !whole {
 			return err
@@ -107,7 +108,7 @@ func (l *Log) putBack(s *Segment) (whole bool, err error) {
 	}
 	l.mu.Lock()
 	if s.sealed { // whatever was compared before was of the old file
-		s.checked = make([]uint64, s.size/BlockSize/64+1)
+		s.checked = make([]uint64, s.size/logfile.BlockSize/64+1)
 	}
 	l.mu.Unlock()
 	return whole, s.moveOver()

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 	"holdfast/internal/producer"
 	"holdfast/internal/vfs"
 )
@@ -21,9 +22,6 @@ type encodedWindow struct {
 // pendingWindowsMax bounds the memory of windows between checkpoints. When there
 // are more, the oldest is dropped: it would only have made a cut cheaper.
 const pendingWindowsMax = 8
-
-// windowTableMax is the largest window file that is believed, in bytes.
-const windowTableMax = 64 << 20
 
 // encodeWindowLocked encodes the producer table for the next checkpoint. A
 // segment's base gets Kafka's file too.
@@ -47,12 +45,12 @@ func (l *Log) encodeWindowLocked(atBase bool) {
 func (l *Log) writeWindows(windows []encodedWindow) error {
 	for _, w := range windows {
 		if w.snapshot != nil {
-			if err := writePlain(l.fsys, filePath(l.dir, w.end, suffixSnapshot), w.snapshot); err != nil {
+			if err := writePlain(l.fsys, logfile.Path(l.dir, w.end, logfile.SuffixSnapshot), w.snapshot); err != nil {
 				return err
 			}
 			l.disk.snapshots = insertOffset(l.disk.snapshots, w.end)
 		}
-		if err := writePlain(l.fsys, filePath(l.dir, w.end, suffixWindow), w.window); err != nil {
+		if err := writePlain(l.fsys, logfile.Path(l.dir, w.end, logfile.SuffixWindow), w.window); err != nil {
 			return err
 		}
 		l.disk.windows = insertOffset(l.disk.windows, w.end)
@@ -106,10 +104,10 @@ func (l *Log) pruneWindows() error {
 		return atBase && list[i] >= start
 	}
 	var err error
-	if l.disk.windows, err = l.prune(l.disk.windows, suffixWindow, keep); err != nil {
+	if l.disk.windows, err = l.prune(l.disk.windows, logfile.SuffixWindow, keep); err != nil {
 		return err
 	}
-	l.disk.snapshots, err = l.prune(l.disk.snapshots, suffixSnapshot, keep)
+	l.disk.snapshots, err = l.prune(l.disk.snapshots, logfile.SuffixSnapshot, keep)
 	return err
 }
 
@@ -120,7 +118,7 @@ func (l *Log) prune(list []kafka.Offset, suffix string, keep func([]kafka.Offset
 			kept = append(kept, end)
 			continue
 		}
-		if err := l.fsys.Remove(filePath(l.dir, end, suffix)); err != nil {
+		if err := l.fsys.Remove(logfile.Path(l.dir, end, suffix)); err != nil {
 			return list, fmt.Errorf("remove producer snapshot: %w", err)
 		}
 	}
@@ -139,8 +137,8 @@ func (l *Log) loadTable(limit, first kafka.Offset) (t *producer.Table, unreadabl
 		if end > limit || end < first {
 			continue
 		}
-		name := filePath(l.dir, end, suffixWindow)
-		b, err := vfs.ReadSmall(l.fsys, name, windowTableMax)
+		name := logfile.Path(l.dir, end, logfile.SuffixWindow)
+		b, err := vfs.ReadSmall(l.fsys, name, logfile.WindowTableMax)
 		if err == nil {
 			t, err = producer.DecodeWindow(b, now)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/logfile"
 )
 
 // A wound that was found stays known until another replica's copy is in its place. Nobody
@@ -174,7 +175,7 @@ func (l *Log) noteWounds(x *examination, from, to int64, found []Wound) {
 
 // markLocked notes that the blocks of [from, to) were verified, or have to be again.
 func (s *segmentState) markLocked(from, to int64, verified bool) {
-	for i := from / BlockSize; i*BlockSize < to; i++ {
+	for i := from / logfile.BlockSize; i*logfile.BlockSize < to; i++ {
 		for _, bits := range [...][]uint64{s.checked, s.proven} {
 			switch {
 			case i/64 >= int64(len(bits)):

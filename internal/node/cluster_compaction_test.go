@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
+	"holdfast/internal/logfile"
 	"holdfast/internal/meta"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
@@ -102,8 +103,8 @@ func (k *keyed) want(pairs ...string) {
 		if got := b.pairs("kv-0"); !slices.Equal(got, pairs) {
 			k.t.Fatalf("broker %d holds %v, expected %v\n%s", b.id, got, pairs, b.said)
 		}
-		if err := log.Check(b.ground.Disk, path.Join(dataDir, "kv-0"), func(f log.Finding) {
-			if f.Severity == log.Fault {
+		if err := logcheck.Check(b.ground.Disk, path.Join(dataDir, "kv-0"), func(f logcheck.Finding) {
+			if f.Severity == logcheck.Fault {
 				k.t.Errorf("broker %d: %v", b.id, f)
 			}
 		}); err != nil {
@@ -166,7 +167,7 @@ func TestCompaction_ReplicaThatMissedATombstone(t *testing.T) {
 		if kept := away.files("", "-damaged"); len(kept) > 0 {
 			t.Errorf("%v stays although the replica is in sync", kept)
 		}
-		if identity, err := log.ReadIdentity(away.ground.Disk, path.Join(dataDir, "kv-0")); err != nil || !identity.Compacted {
+		if identity, err := logfile.ReadIdentity(away.ground.Disk, path.Join(dataDir, "kv-0")); err != nil || !identity.Compacted {
 			t.Errorf("the new copy has inherited nothing: %+v, %v", identity, err)
 		}
 	})

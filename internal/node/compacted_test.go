@@ -15,7 +15,7 @@ import (
 
 	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
-	"holdfast/internal/log"
+	"holdfast/internal/logcheck"
 	"holdfast/internal/wire"
 )
 
@@ -58,8 +58,8 @@ func TestCompacted_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		unpackKept(t, r.ground.Disk, "testdata/compacted/compacted.tar.gz")
-		if err := log.Check(r.ground.Disk, path.Join(dataDir, "prices-0"), func(f log.Finding) {
-			if f.Kind == log.KindReceipt || f.Severity == log.Fault {
+		if err := logcheck.Check(r.ground.Disk, path.Join(dataDir, "prices-0"), func(f logcheck.Finding) {
+			if f.Kind == logcheck.KindReceipt || f.Severity == logcheck.Fault {
 				t.Error(f)
 			}
 		}); err != nil {

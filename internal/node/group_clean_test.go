@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/meta"
 )
 
@@ -80,7 +80,7 @@ func (r *rig) cleanBy(seed uint64) {
 
 // noteCleaned notes the feature level if the internal topic was cleaned, in the way of that level only.
 func (r *rig) noteCleaned(levels map[meta.FeatureLevel]bool) {
-	id, err := log.ReadIdentity(r.ground.Disk, dataDir+"/__consumer_offsets-0")
+	id, err := logfile.ReadIdentity(r.ground.Disk, dataDir+"/__consumer_offsets-0")
 	moved, compacts := r.startOf("__consumer_offsets") > 0, r.level >= meta.LevelCompaction
 	if err != nil || moved && compacts || id.Compacted && !compacts {
 		r.t.Errorf("level %d: rewritten by the coordinator: %t; compacted: %t; %v", r.level, moved, id.Compacted, err)

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
 )
 
@@ -18,7 +19,7 @@ import (
 // the place empty, and the next start goes on.
 func reclaimLog(o *Options) error {
 	fsys, place := o.Env.FS, path.Join(o.Dir, LogDirectory)
-	there, err := log.ReadIdentity(fsys, place)
+	there, err := logfile.ReadIdentity(fsys, place)
 	switch {
 	case err == nil && there.Key.TopicID == kafka.MetadataTopicID():
 		return nil
@@ -74,7 +75,7 @@ func movedLogs(o *Options) (names []string, err error) {
 		if !e.IsDir || !strings.EqualFold(e.Name[:head], LogDirectory) || !strings.HasPrefix(word, ".") || !strings.HasSuffix(word, asideSuffix) || all[StateDirectory+word] {
 			continue
 		}
-		if id, err := log.ReadIdentity(o.Env.FS, path.Join(o.Dir, e.Name)); err == nil && id.Key.TopicID == kafka.MetadataTopicID() {
+		if id, err := logfile.ReadIdentity(o.Env.FS, path.Join(o.Dir, e.Name)); err == nil && id.Key.TopicID == kafka.MetadataTopicID() {
 			names = append(names, e.Name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/bin"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -241,7 +242,7 @@ func eachBatch(l *log.Log, from, to kafka.Offset, fn func(record.Header, []byte)
 	for from < to {
 		rng, err := l.Read(from, to, 1<<20, true)
 		if err != nil || rng.Source == nil {
-			return fmt.Errorf("offset %d: %w", from, cmp.Or(err, log.ErrMissing))
+			return fmt.Errorf("offset %d: %w", from, cmp.Or(err, logfile.ErrMissing))
 		}
 		b, err := bytesOf(rng)
 		if err != nil {

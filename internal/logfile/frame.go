@@ -1,4 +1,4 @@
-package log
+package logfile
 
 import (
 	"encoding/binary"
@@ -42,14 +42,14 @@ func unseal(magic string, b []byte) ([]byte, error) {
 // unsealUpTo is unseal of a file that has more than one version.
 func unsealUpTo(magic string, newest uint16, b []byte) (body []byte, version uint16, err error) {
 	if len(b) < sealSize {
-		return nil, 0, corrupt("", int64(len(b)), ErrTruncated, "%d bytes", len(b))
+		return nil, 0, Corrupt("", int64(len(b)), ErrTruncated, "%d bytes", len(b))
 	}
 	if string(b[:4]) != magic {
-		return nil, 0, corrupt("", 0, ErrContent, "magic %q, want %q", b[:4], magic)
+		return nil, 0, Corrupt("", 0, ErrContent, "magic %q, want %q", b[:4], magic)
 	}
 	end := len(b) - 4
 	if stored, computed := binary.BigEndian.Uint32(b[end:]), crc32.Checksum(b[:end], castagnoli); stored != computed {
-		return nil, 0, corrupt("", int64(end), ErrChecksum, "stored %08x, computed %08x", stored, computed)
+		return nil, 0, Corrupt("", int64(end), ErrChecksum, "stored %08x, computed %08x", stored, computed)
 	}
 	if version = binary.BigEndian.Uint16(b[4:]); version == 0 || version > newest {
 		return nil, 0, fmt.Errorf("format version %d: %w", version, ErrNewerFormat)

@@ -1,4 +1,4 @@
-package log
+package logfile
 
 import (
 	"encoding/binary"
@@ -12,8 +12,8 @@ import (
 	"holdfast/internal/vfs"
 )
 
-// smallFileMax bounds the small files that are believed, in bytes.
-const smallFileMax = 64 << 10
+// SmallFileMax bounds the small files that are believed, in bytes.
+const SmallFileMax = 64 << 10
 
 const identityMagic = "HFid"
 
@@ -38,7 +38,8 @@ const (
 	compactedVersion = 3
 )
 
-func (id Identity) encode() []byte {
+// Encode returns the file.
+func (id Identity) Encode() []byte {
 	version := uint16(sealVersion)
 	if id.Replaced {
 		version = replacedVersion
@@ -61,13 +62,13 @@ func decodeIdentity(b []byte) (Identity, error) {
 		return Identity{}, err
 	}
 	if len(body) < identityBodySize {
-		return Identity{}, corrupt("", int64(len(b)), ErrTruncated, "%d bytes", len(b))
+		return Identity{}, Corrupt("", int64(len(b)), ErrTruncated, "%d bytes", len(b))
 	}
 	f := fields{body}
 	id := Identity{Replaced: version >= replacedVersion, Compacted: version >= compactedVersion,
 		Key: journal.Key{TopicID: kafka.TopicID(f.id()), Partition: kafka.PartitionIndex(f.u32()), Generation: f.u32()}}
 	if n := f.u32(); uint64(n) != uint64(len(f.b)) {
-		return Identity{}, corrupt("", identityBodySize, ErrTruncated, "name of %d bytes in %d", n, len(f.b))
+		return Identity{}, Corrupt("", identityBodySize, ErrTruncated, "name of %d bytes in %d", n, len(f.b))
 	}
 	id.Topic = string(f.b)
 	return id, nil
@@ -76,8 +77,8 @@ func decodeIdentity(b []byte) (Identity, error) {
 // ReadIdentity tells whose log the directory holds. ErrUnfinished: nobody's yet.
 // ErrNewerFormat and *CorruptionError are final.
 func ReadIdentity(fsys vfs.FS, dir string) (Identity, error) {
-	name := path.Join(dir, nameIdentity)
-	b, err := vfs.ReadSmall(fsys, name, smallFileMax)
+	name := path.Join(dir, NameIdentity)
+	b, err := vfs.ReadSmall(fsys, name, SmallFileMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Identity{}, fmt.Errorf("open log %s: %w", dir, ErrUnfinished)
 	}
@@ -86,20 +87,12 @@ func ReadIdentity(fsys vfs.FS, dir string) (Identity, error) {
 	}
 	id, err := decodeIdentity(b)
 	if err != nil {
-		return Identity{}, fmt.Errorf("open log %s: %w", dir, inFile(name, err))
+		return Identity{}, fmt.Errorf("open log %s: %w", dir, InFile(name, err))
 	}
 	return id, nil
 }
 
-// inFile names the file in a *CorruptionError that lacks it.
-func inFile(name string, err error) error {
-	if c, ok := errors.AsType[*CorruptionError](err); ok && c.File == "" {
-		c.File = name
-	}
-	return err
-}
-
-// partitionMetadata is Kafka's partition.metadata, version 0.
-func partitionMetadata(id kafka.TopicID) []byte {
+// PartitionMetadata is Kafka's partition.metadata, version 0.
+func PartitionMetadata(id kafka.TopicID) []byte {
 	return fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", id)
 }

@@ -1,10 +1,11 @@
-package log
+package logcheck
 
 import (
 	"errors"
 	"fmt"
 
 	"holdfast/internal/compaction"
+	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 )
 
@@ -20,9 +21,9 @@ func (c *check) readReceipt() error {
 	if !c.id.Compacted {
 		return nil
 	}
-	x, err := readLedger(c.fsys, c.dir, c.id.Key)
-	if _, bad := errors.AsType[*CorruptionError](err); bad {
-		c.add(KindReceipt, Warning, nameLedger, 0, err)
+	x, err := logfile.ReadLedger(c.fsys, c.dir, c.id.Key)
+	if _, bad := errors.AsType[*logfile.CorruptionError](err); bad {
+		c.add(KindReceipt, Warning, logfile.NameLedger, 0, err)
 		return nil
 	}
 	c.receipt.stated = x.Last
@@ -39,8 +40,8 @@ func (r *receiptCheck) note(h *record.Header) {
 // checkReceipt compares, unless the files have changed since for a good reason.
 func (c *check) checkReceipt() {
 	r := &c.receipt
-	if s := r.stated; s.Stands && !r.gap && c.bounds.start <= s.From && (s.Records != r.found.Records || s.Sum != r.found.Sum) {
-		c.add(KindReceipt, Fault, nameLedger, 0, fmt.Errorf("compaction left %d records with the sum %016x in [%d, %d), "+
-			"and there are %d with the sum %016x: %w", s.Records, s.Sum, s.From, s.To, r.found.Records, r.found.Sum, ErrContent))
+	if s := r.stated; s.Stands && !r.gap && c.bounds.Start <= s.From && (s.Records != r.found.Records || s.Sum != r.found.Sum) {
+		c.add(KindReceipt, Fault, logfile.NameLedger, 0, fmt.Errorf("compaction left %d records with the sum %016x in [%d, %d), "+
+			"and there are %d with the sum %016x: %w", s.Records, s.Sum, s.From, s.To, r.found.Records, r.found.Sum, logfile.ErrContent))
 	}
 }
