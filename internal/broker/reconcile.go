@@ -237,7 +237,7 @@ func (b *Broker) retryOpens(ctx context.Context) {
 type opening struct {
 	image    *meta.Image
 	topic    *meta.Topic
-	settings config.Topic
+	settings *config.Topic // partitions keep it, and must not keep the opening and its image by that
 	entry    *topic
 	leaving  []kafka.TopicIDPartition // open, and to be here no more
 	// anew: its settings have changed, and every partition is told.
@@ -267,7 +267,7 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 	}
 	n := len(t.Partitions)
 	e := &topic{name: t.Name, id: t.ID, partitions: make([]*partition.Partition, n), hosted: make([]bool, n), states: make([]*meta.PartitionRecord, n), configs: t.Configs}
-	o := &opening{image: image, topic: t, settings: settings, entry: e, anew: true}
+	o := &opening{image: image, topic: t, settings: &settings, entry: e, anew: true}
 	for i := range t.Partitions {
 		// The metadata log lies where such a topic's would. An older version let it be made.
 		e.hosted[i] = t.Partitions[i].HasReplica(b.o.Self) && t.Name != kafka.MetadataTopic
@@ -337,7 +337,7 @@ func (b *Broker) createAll(openings []*opening) {
 	}
 	var list []datadir.NewLog
 	for _, o := range openings {
-		c := logConfig(&o.settings)
+		c := logConfig(o.settings)
 		for i := range o.topic.Partitions {
 			if o.entry.partitions[i] == nil && o.entry.hosted[i] && !b.staysClosed(o.id(i), o.topic.Partitions[i]) {
 				list = append(list, datadir.NewLog{Topic: o.topic.Name, ID: o.id(i), Config: c})
@@ -372,7 +372,7 @@ func (b *Broker) openTopic(group *errgroup.Group, o *opening) {
 // open opens one log. It returns nil when the log does not open; the reason is kept and shown.
 func (b *Broker) open(o *opening, state meta.Partition) *log.Log {
 	t, id := o.topic, kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: state.Index}
-	l, report, err := b.o.Dir.OpenLog(t.Name, id, logConfig(&o.settings))
+	l, report, err := b.o.Dir.OpenLog(t.Name, id, logConfig(o.settings))
 	if err != nil {
 		b.noteFailed(id, state, err)
 		say := b.o.Log.Error
@@ -401,7 +401,7 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 	delete(b.mu.failed, id)
 	b.mu.Unlock()
 	options := b.forPartitions
-	options.Topic, options.ID, options.Log, options.Config, options.OldProducers = o.topic.Name, id, l, &o.settings, o.topic.OldProducers
+	options.Topic, options.ID, options.Log, options.Config, options.OldProducers = o.topic.Name, id, l, o.settings, o.topic.OldProducers
 	options.HighWatermark, options.LagMax = b.o.Dir.HighWatermark(l.Key()), b.Settings().ReplicaLagMax
 	p := partition.New(options)
 	b.noteOpened(p, state)
@@ -411,8 +411,8 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 
 // adopt makes an open partition what the metadata says.
 func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening) {
-	p.Log().SetConfig(logConfig(&o.settings))
-	p.SetConfig(&o.settings)
+	p.Log().SetConfig(logConfig(o.settings))
+	p.SetConfig(o.settings)
 	if b.o.Configured != nil {
 		b.o.Configured(p)
 	}

@@ -26,14 +26,14 @@ type Leader struct {
 	epoch          kafka.LeaderEpoch
 	epochStart     kafka.Offset // the log's end when the term began
 	partitionEpoch kafka.PartitionEpoch
-	minISR         int
+	pending        bool // a proposal is outstanding, made at partitionEpoch
 	pageCache      bool
+	minISR         int
 	lagMax         time.Duration
 
 	end           kafka.Offset // of the leader's own log
 	highWatermark kafka.Offset
 	replicas      []replica // the assignment, the leader included
-	pending       bool      // a proposal is outstanding, made at partitionEpoch
 	number        int64     // of the last proposal of the term
 	quietUntil    time.Time // nothing is proposed before
 }

@@ -50,7 +50,7 @@ func (l *Log) Append(data []byte, headers []record.Header, now kafka.Timestamp) 
 
 // AppendSummed is Append with what Sum said of data, which is one batch.
 func (l *Log) AppendSummed(data []byte, headers []record.Header, now kafka.Timestamp, sums Sums) (Span, error) {
-	if c := l.config.Load(); int64(len(data)) > c.SegmentBytes {
+	if c := l.settings(); int64(len(data)) > c.SegmentBytes {
 		return Span{}, fmt.Errorf("append %d bytes to %s, where segment.bytes is %d: %w", len(data), l.dir, c.SegmentBytes, ErrTooLarge)
 	}
 	return l.append(data, headers, now, sums)
@@ -114,12 +114,12 @@ func spanChecksum(data []byte, headers []record.Header) uint32 {
 // place returns the segment that the batches go to, a new one where the active
 // one has no room for them.
 func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp) (*Segment, error) {
-	size, c := int64(len(data)), l.config.Load()
+	size, c := int64(len(data)), l.settings()
 	l.mu.Lock()
 	end, epoch := l.mu.end, l.mu.epochs.Latest()
 	err := l.usableLocked()
 	s := l.activeLocked()
-	full := s.size > 0 && len(headers) > 0 && s.fullLocked(c, size, headers[len(headers)-1].End(), now)
+	full := s.size > 0 && len(headers) > 0 && s.fullLocked(&c, size, headers[len(headers)-1].End(), now)
 	l.mu.Unlock()
 	l.checkAppend(size, headers, end, epoch)
 	if err != nil {
@@ -185,7 +185,7 @@ func (l *Log) write(s *Segment, data []byte) error {
 		p.reserved = f.Preallocate(p.allocated, need+step-p.allocated) == nil
 		p.allocated = need + step
 	}
-	small := p.reserved && len(data) <= lazyBytes/2 && l.config.Load().Journaled
+	small := p.reserved && len(data) <= lazyBytes/2 && l.settings().Journaled
 	var err error
 	if small {
 		err = f.later(data, p.size)
@@ -223,7 +223,7 @@ func (l *Log) write(s *Segment, data []byte) error {
 // noteLocked makes batches that were written at position at visible. It reports whether there
 // is a gap among them.
 func (l *Log) noteLocked(s *Segment, at int64, headers []record.Header, now kafka.Timestamp) (gap bool) {
-	c, from := l.config.Load(), at
+	c, from := l.settings(), at
 	for i := range headers {
 		h := &headers[i]
 		gap = gap || h.IsGap()
@@ -371,10 +371,10 @@ func (l *Log) Roll() error {
 // all of it may be deleted by age, and reports whether it did. A scheduler calls
 // it before Retain, under the writer's lock.
 func (l *Log) RollExpired(now kafka.Timestamp, highWatermark kafka.Offset) (bool, error) {
-	c := l.config.Load()
+	c := l.settings()
 	l.mu.Lock()
 	s := l.activeLocked()
-	due := s.size > 0 && (s.oldLocked(c, now) || (s.expiredLocked(c, now) && s.end <= highWatermark))
+	due := s.size > 0 && (s.oldLocked(&c, now) || (s.expiredLocked(&c, now) && s.end <= highWatermark))
 	l.mu.Unlock()
 	if !due {
 		return false, nil

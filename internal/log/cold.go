@@ -80,7 +80,7 @@ func readChecked(fsys vfs.FS, name string, crc uint32) ([]byte, error) {
 // passes by what is wrong: without an entry behind that, everything there would count as wrong.
 func (l *Log) reindex(s *Segment, size int64) ([]logfile.IndexEntry, []logfile.TimeEntry, error) {
 	fresh := segmentState{origin: s.base, end: s.base, maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
-	interval := int64(l.config.Load().IndexIntervalBytes)
+	interval := int64(l.settings().IndexIntervalBytes)
 	l.mu.Lock()
 	skip, end := s.skip, s.end
 	l.mu.Unlock()

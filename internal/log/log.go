@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unique"
 
 	"holdfast/internal/clock"
 	"holdfast/internal/invariant"
@@ -12,6 +13,7 @@ import (
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
 	"holdfast/internal/producer"
+	"holdfast/internal/turn"
 	"holdfast/internal/vfs"
 )
 
@@ -112,12 +114,11 @@ type Log struct {
 	key        journal.Key
 	topic      string
 
-	config   atomic.Pointer[Config]
+	config   atomic.Value             // unique.Handle[Config]: the logs of a topic share one
 	cleaning atomic.Pointer[cleaning] // nil in a log that knows nothing of compaction
 	// turn is held by whoever changes what is on disk besides appending:
 	// Checkpoint, SetStart, Retain, Sweep, TruncateSuffix, TruncatePrefix, Close.
-	// It is a channel because it is held across waits.
-	turn chan struct{}
+	turn turn.Turn
 
 	// Only the holder of turn touches these.
 	disk struct {
@@ -126,11 +127,11 @@ type Log struct {
 		bounds       logfile.Bounds
 		cutAge       int // checkpoints since bounds.cut was set
 		epochsStored logfile.Epochs
-		epochsUnsure bool            // the file may hold others, see Renew
 		windows      []kafka.Offset  // ends of the .window files, ascending
 		snapshots    []kafka.Offset  // ends of the .snapshot files, ascending
 		point        kafka.Offset    // recovery point of the last checkpoint
 		pointSaved   bool            // the note on disk says so
+		epochsUnsure bool            // the file may hold others than epochsStored, see Renew
 		notedSize    int64           // of the active segment, by that note; 0 where it is not known
 		lagsSince    kafka.Timestamp // the append time of the first checkpoint that left the note alone; 0: none
 		givenStored  logfile.Waivers
@@ -150,11 +151,11 @@ type Log struct {
 		sinceWindow int64
 		recent      recentBatches
 		cursors     readCursors
-		cuts        int    // how often the log was cut or segments were replaced: what a reader found before is void
-		replaced    int    // how often segments were replaced
-		lastID      uint32 // of a segment that was made to take the place of others
+		cuts        int // how often the log was cut or segments were replaced: what a reader found before is void
+		replaced    int // how often segments were replaced
 		dying       []dyingFile
 		failed      error
+		lastID      uint32 // of a segment that was made to take the place of others
 		closed      bool
 		changed     bool // the next checkpoint has something to do
 	}
@@ -162,7 +163,7 @@ type Log struct {
 
 func newLog(o Options) *Log {
 	l := &Log{fsys: o.FS, failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock, dir: o.Dir, key: o.Key,
-		believed: o.Believed, topic: o.Topic, turn: make(chan struct{}, 1)}
+		believed: o.Believed, topic: o.Topic}
 	l.SetConfig(o.Config)
 	l.disk.bounds = logfile.Bounds{Cut: kafka.NoOffset}
 	l.mu.changed = true
@@ -170,11 +171,9 @@ func newLog(o Options) *Log {
 }
 
 // SetConfig replaces the settings. They count from the next append or Retain on.
-func (l *Log) SetConfig(c Config) {
-	if old := l.config.Load(); old == nil || *old != c.normal() {
-		l.config.Store(new(c.normal()))
-	}
-}
+func (l *Log) SetConfig(c Config) { l.config.Store(unique.Make(c.normal())) }
+
+func (l *Log) settings() Config { return l.config.Load().(unique.Handle[Config]).Value() }
 
 // Key names the log.
 func (l *Log) Key() journal.Key { return l.key }
@@ -344,8 +343,8 @@ func (l *Log) active() *Segment {
 
 // takeTurn waits until nobody else changes what is on disk.
 func (l *Log) takeTurn() {
-	l.turn <- struct{}{}
+	l.turn.Take()
 	l.disk.prepared = nil
 }
 
-func (l *Log) endTurn() { <-l.turn }
+func (l *Log) endTurn() { l.turn.End() }

@@ -62,7 +62,7 @@ func (s *segmentState) expiredLocked(c *Config, now kafka.Timestamp) bool {
 // highWatermark. The log start is durable before anything goes; the files are
 // renamed, and Sweep removes them. It waits for the disk.
 func (l *Log) Retain(now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
-	return l.retain(l.config.Load(), now, highWatermark)
+	return l.retain(new(l.settings()), now, highWatermark)
 }
 
 func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
@@ -141,7 +141,7 @@ func (l *Log) dropPrefix(start kafka.Offset, n int, now kafka.Timestamp) error {
 	gone := l.exchangeLocked(0, n)
 	l.raiseStartLocked(start)
 	l.mu.Unlock()
-	err := l.buryAll(gone, now+kafka.Timestamp(l.config.Load().FileDeleteDelay.Milliseconds()))
+	err := l.buryAll(gone, now+kafka.Timestamp(l.settings().FileDeleteDelay.Milliseconds()))
 	if err == nil {
 		err = l.storeManifest()
 	}

@@ -312,7 +312,7 @@ func (v *survey) adopt(p *piece) (whole bool, err error) {
 func (v *survey) scanPiece(p *piece) (ended bool, err error) {
 	v.begin(p)
 	s := logfile.Scan{From: p.over, Name: p.seg.name, Size: p.over.end(), Position: p.from, Next: p.seg.end, Epoch: v.newest}
-	interval := int64(v.l.config.Load().IndexIntervalBytes)
+	interval := int64(v.l.settings().IndexIntervalBytes)
 	p.rewrite = -1
 	for {
 		at := s.Position

@@ -38,7 +38,7 @@ func (l *Log) Prepare() {
 // Renew puts files in place that Prepare has written anew and a sync has made durable.
 // It reports whether there were any: then another sync comes before CheckpointSynced.
 func (l *Log) Renew() bool {
-	l.turn <- struct{}{}
+	l.turn.Take()
 	defer l.endTurn()
 	p := l.disk.prepared
 	if p == nil || p.renewed || l.hasEpochs(p.epochs) {
@@ -57,7 +57,7 @@ func (l *Log) Renew() bool {
 // CheckpointSynced is Checkpoint of what was there at Prepare, which the caller has
 // synced. Where something else has changed the log's files since, it is Checkpoint.
 func (l *Log) CheckpointSynced() (kafka.Offset, error) {
-	l.turn <- struct{}{}
+	l.turn.Take()
 	defer l.endTurn()
 	p := l.disk.prepared
 	l.disk.prepared = nil
@@ -79,7 +79,7 @@ const (
 // again. Where a log is being written and has little that is new, no file is touched: light is
 // true then. With ten thousand logs, those files were most of a checkpoint.
 func (l *Log) CheckpointLightly() (point kafka.Offset, light bool, err error) {
-	l.turn <- struct{}{}
+	l.turn.Take()
 	p := l.disk.prepared
 	if p == nil || !l.mayLag(p) {
 		l.endTurn()

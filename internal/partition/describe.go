@@ -29,7 +29,10 @@ type Description struct {
 func (p *Partition) Describe() Description {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	d := Description{Offsets: p.offsetsLocked(), Leader: kafka.NoBroker, LastCut: p.mu.lastCut, Suspended: p.mu.suspended, Err: p.errLocked()}
+	d := Description{Offsets: p.offsetsLocked(), Leader: kafka.NoBroker, Suspended: p.mu.suspended, Err: p.errLocked()}
+	if p.mu.lastCut != nil {
+		d.LastCut = *p.mu.lastCut
+	}
 	switch p.mu.role {
 	case leads:
 		d.Leader, d.PartitionEpoch, d.MinISR = p.self, p.mu.lead.PartitionEpoch(), p.mu.lead.MinISR()

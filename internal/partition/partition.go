@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/log"
 	"holdfast/internal/purgatory"
 	"holdfast/internal/record"
+	"holdfast/internal/turn"
 )
 
 // Storage makes appended bytes durable; *datadir.Dir is the real one.
@@ -88,6 +89,8 @@ type Options struct {
 	SendThrottle, CopyThrottle *Throttle
 
 	Faults Faults
+
+	shared *outward // see Shared
 }
 
 // Partition is one replica of a topic-partition. Its methods are safe for
@@ -108,9 +111,9 @@ type Partition struct {
 	planted      Faults
 
 	lagMax   time.Duration
-	outward  outward
+	outward  *outward
 	lost     kafka.Offset    // the high watermark that the log was found below; NoOffset
-	turn     chan struct{}   // held by who changes the role, or a follower's log
+	turn     turn.Turn       // held by who changes the role, or a follower's log
 	keeping  chan struct{}   // held by who copies what is to be cut off, and taken before the turn; nil before the first
 	received []record.Header // of the answer that is being taken over; the turn's
 
@@ -119,24 +122,24 @@ type Partition struct {
 		role role
 		// suspended: it leads and takes no writes, see Suspend.
 		suspended bool
+		ticks     bool // Tick will be called
+		// uncovered: the topic has left page-cache mode, and coverLocked had to wait.
+		uncovered bool
 		// epoch is the newest leader epoch that the metadata told of.
 		epoch kafka.LeaderEpoch
 		term  *Leadership // of the leadership, as the metadata tells it; never nil, and not changed in place
 		lead  isr.Leader
-		ticks bool // Tick will be called
 		// starts are the log starts of followers that are not 0, as they have said in this
 		// epoch.
 		starts map[kafka.BrokerID]kafka.Offset
 		// following is the state of a follower.
 		following following
-		lastCut   Cut      // since the partition was opened
+		lastCut   *Cut     // since the partition was opened; nil without one
 		reaping   *reaping // nil where compaction has never mattered
 		// high is the largest high watermark that this replica knew when its role
 		// began (see highLocked). Nothing below it is ever cut.
 		high  kafka.Offset
 		noted kafka.Offset // the high watermark that the data directory was told of last
-		// uncovered: the topic has left page-cache mode, and coverLocked had to wait.
-		uncovered bool
 		// throttles hold up replicas that are not in sync.
 		throttles throttles
 		durable   kafka.Offset   // exclusive end of the contiguous durable prefix
@@ -216,13 +219,22 @@ type weakAcks struct{ zero, one atomic.Int64 }
 // lagMaxDefault is Kafka's replica.lag.time.max.ms.
 const lagMaxDefault = 30 * time.Second
 
+// Shared returns options whose copies make partitions that share the functions that they tell
+// others with. These must not be changed afterwards.
+func (o Options) Shared() Options {
+	if o.shared == nil {
+		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable}
+	}
+	return o
+}
+
 // New makes a partition without a role. Everything in the log is on stable
 // storage, which is what opening it guarantees.
 func New(o Options) *Partition {
 	p := &Partition{topic: o.Topic, id: o.ID, oldProducers: o.OldProducers, self: o.Self, log: o.Log, storage: o.Storage, clock: o.Clock, faulty: newFaulty(o.Faults, o.Log), planted: o.Faults,
 		lagMax:  o.LagMax,
-		outward: outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable},
-		lost:    kafka.NoOffset, turn: make(chan struct{}, 1)}
+		outward: o.Shared().shared,
+		lost:    kafka.NoOffset}
 	if p.lagMax <= 0 {
 		p.lagMax = lagMaxDefault
 	}

@@ -16,9 +16,9 @@ import (
 type following struct {
 	leader kafka.BrokerID
 	inSync bool // as the metadata says
-	rules  isr.Follower
 	// cutting: the log is being cut, outside of the lock.
 	cutting bool
+	rules   isr.Follower
 }
 
 // history is the log as the rules of matching see it.
@@ -385,7 +385,7 @@ func (p *Partition) endCut(end kafka.Offset, surrender bool, err error) error {
 	}
 	p.mu.durable = min(p.mu.durable, now)
 	if now < end {
-		p.mu.lastCut = Cut{Epoch: p.mu.epoch, To: now, From: end}
+		p.mu.lastCut = &Cut{Epoch: p.mu.epoch, To: now, From: end}
 		p.flow.cut.Add(int64(end - now))
 	}
 	if err != nil && p.log.Err() != nil {

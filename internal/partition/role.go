@@ -90,9 +90,9 @@ func (p *Partition) finish(a *after) {
 
 // takeTurn waits until nobody else changes the role, or the log of a follower.
 // The turn is held across the disk.
-func (p *Partition) takeTurn() { p.turn <- struct{}{} }
+func (p *Partition) takeTurn() { p.turn.Take() }
 
-func (p *Partition) endTurn() { <-p.turn }
+func (p *Partition) endTurn() { p.turn.End() }
 
 // highLocked is the largest high watermark that this replica knows.
 func (p *Partition) highLocked() kafka.Offset {

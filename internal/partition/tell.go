@@ -34,8 +34,8 @@ const (
 type face struct {
 	start, high, end kafka.Offset
 	everywhere       kafka.Offset
-	role             role
 	epoch            kafka.LeaderEpoch
+	role             role
 	failed           bool
 }
 
