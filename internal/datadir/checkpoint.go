@@ -167,6 +167,10 @@ func (d *Dir) checkpoint(upTo uint64, all bool) bool {
 	if d.storePoints() != nil {
 		return false
 	}
+	var regained []string
+	if all {
+		regained = d.regainable()
+	}
 	states := d.states(upTo, all)
 	together := len(states) > d.o.syncAllAbove && d.whole != nil
 	if together {
@@ -182,7 +186,7 @@ func (d *Dir) checkpoint(upTo uint64, all bool) bool {
 			d.changed.add(s.log)
 		}
 	}
-	return d.storePoints() == nil && d.release() && ok
+	return d.storePoints() == nil && d.release() && ok && d.regainPoints(regained) == nil
 }
 
 // syncTogether makes durable what many logs hold, with one sync for all of them, or two.

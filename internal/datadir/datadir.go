@@ -142,12 +142,12 @@ type Dir struct {
 	asideTurn chan struct{}
 	// pointsTurn is held while the file of recovery points is written.
 	pointsTurn chan struct{}
-	// stored is what that file has; storeDue: or is to have, after a write that failed. Both are
-	// the turn's.
+	// stored is what that file has; storeDue: or is to have, after a write that failed or a start
+	// that found none. Both are the turn's.
 	stored   rows[journal.Key, points]
 	storeDue bool
-	// pointsLost: the start found no usable file, though a checkpoint had relied on one.
-	pointsLost bool
+	// lostDue: the file of lost points has to be written. It is the turn's, too.
+	lostDue bool
 	// changed are logs for which a checkpoint has something to do.
 	changed changedLogs
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
@@ -173,7 +173,9 @@ type Dir struct {
 		logs    map[*log.Log]*logState
 		held    map[*logState]struct{} // those with entries in the journal that no checkpoint covers
 		byKey   map[journal.Key]*logState
-		noted   uint64 // the last journal round whose logs are noted in their states
+		// lostPoints are the names of the directories whose logs lack their recovery point.
+		lostPoints map[string]bool
+		noted      uint64 // the last journal round whose logs are noted in their states
 		// unread are entries that no log has claimed. asideKeys are the logs whose
 		// entries a file of their own holds too, and settled says that these are
 		// all of unread: without it the ring may hold what is nowhere else.
@@ -344,7 +346,10 @@ func (d *Dir) replay() error {
 	if err != nil {
 		return fmt.Errorf("data directory %s: %w", d.o.Dir, err)
 	}
-	d.journal, d.pointsLost = j, d.pointsLost && replayed.Released
+	d.journal = j
+	if err := d.findLostPoints(d.storeDue && replayed.Released); err != nil {
+		return err
+	}
 	d.mu.noted = j.Usage().Next - 1
 	d.mu.asideKeys = make(map[journal.Key]bool)
 	for i := range aside {

@@ -67,6 +67,7 @@
 //	writeback.go  having the disk write segments early
 //	checkpoint.go giving journal space back
 //	points.go     recovery points
+//	points_lost.go which logs lack theirs
 //	export.go     the same in Kafka's checkpoint files
 //	rows.go       the lines of such files, kept in order
 //	space.go      the reserve of free space

@@ -157,13 +157,13 @@ func decodePoint(line string) (journal.Key, points, error) {
 }
 
 // loadPoints reads the file. Where it is missing or damaged, recovery starts at the log's own
-// notes, or at the start, and takes no bad bytes for a torn write. The journal says later whether
-// there has ever been such a file.
+// notes, or at the start. The journal says later whether there has ever been such a file: one is
+// stored before the journal gives its first round back.
 func (d *Dir) loadPoints() error {
 	d.mu.points, d.mu.unstored = make(map[journal.Key]points), make(map[journal.Key]struct{})
 	name := path.Join(d.o.Dir, pointsName)
 	b, err := vfs.ReadFile(d.o.Env.FS, name, pointsMax)
-	d.pointsLost = true
+	d.storeDue = true
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (d *Dir) loadPoints() error {
 	case err != nil:
 		d.o.Log.Warn("recovery points are unusable; recovery takes longer", "file", name, "error", err)
 	default:
-		d.mu.points, d.stored, d.pointsLost = all, pointRows(all), false
+		d.mu.points, d.stored, d.storeDue = all, pointRows(all), false
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (d *Dir) storePoints() error {
 	d.pointsTurn <- struct{}{}
 	defer func() { <-d.pointsTurn }()
 	d.mu.Lock()
-	if len(d.mu.unstored) == 0 && !d.storeDue {
+	if len(d.mu.unstored) == 0 && !d.storeDue && !d.lostDue {
 		d.mu.Unlock()
 		return nil
 	}
@@ -207,7 +207,10 @@ func (d *Dir) storePoints() error {
 	if err := d.Err(); err != nil {
 		return err
 	}
-	err := vfs.WriteFile(d.o.Env.FS, path.Join(d.o.Dir, pointsName), encodeRows(d.stored))
+	err := d.storeLostPoints() // first: a file of points would hide that some are lost
+	if err == nil {
+		err = vfs.WriteFile(d.o.Env.FS, path.Join(d.o.Dir, pointsName), encodeRows(d.stored))
+	}
 	d.storeDue = err != nil
 	d.mu.Lock()
 	if err == nil {

@@ -41,6 +41,7 @@ func Rehearse(fsys vfs.FS, dir string) (*Rehearsal, error) {
 		return nil, err
 	}
 	var all []journal.Entry
+	released := false
 	for _, name := range []string{asideName, journalName} {
 		r, err := journal.Read(fsys, path.Join(dir, name))
 		if errors.Is(err, fs.ErrNotExist) && (name == asideName || !d.needsJournal()) {
@@ -51,8 +52,11 @@ func Rehearse(fsys vfs.FS, dir string) (*Rehearsal, error) {
 		}
 		all = append(all, r.Entries...)
 		if name == journalName {
-			d.pointsLost = d.pointsLost && r.Released
+			released = r.Released
 		}
+	}
+	if err := d.findLostPoints(d.storeDue && released); err != nil {
+		return nil, err
 	}
 	d.mu.noteHigh = notedHigh(all)
 	d.mu.unread = d.sort(all)
@@ -121,5 +125,6 @@ func (r *Rehearsal) Log(dir string) (log.Report, error) {
 	}
 	_, clean := d.mu.cleanLogs[id.Key]
 	return log.Rehearse(log.Options{FS: d.o.Env.FS, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig()},
-		log.Replay{Entries: d.mu.unread[id.Key], RecoveryPoint: d.mu.points[id.Key].recovery, PointLost: d.pointsLost, Clean: clean})
+		log.Replay{Entries: d.mu.unread[id.Key], RecoveryPoint: d.mu.points[id.Key].recovery, Clean: clean,
+			PointLost: d.isPointLostLocked(dir)})
 }

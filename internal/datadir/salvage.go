@@ -58,7 +58,7 @@ func (d *Dir) Salvage(topic string, id kafka.TopicIDPartition, c log.Config, rea
 	}
 	d.mu.Lock()
 	known := d.mu.points[o.Key]
-	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery, PointLost: d.pointsLost}
+	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery, PointLost: d.isPointLostLocked(o.Dir)}
 	d.mu.Unlock()
 	if gone {
 		return d.beginWhereItEnded(o, replay, known.high, reason, do)

@@ -46,6 +46,7 @@ func (d *Dir) Settle() {
 		present[s.key], open[path.Base(l.Dir())] = true, true
 	}
 	d.mu.Unlock()
+	unknown := false // a directory may hold any log
 	for _, e := range entries {
 		if !e.IsDir || open[e.Name] || strings.HasSuffix(e.Name, damagedSuffix) || strings.HasSuffix(e.Name, trashSuffix) {
 			continue // what the journal has of the key is for the log that took its place
@@ -55,11 +56,13 @@ func (d *Dir) Settle() {
 		if err == nil {
 			present[id.Key] = true
 			d.settle(dir, id)
+		} else if _, ours := parsePartition(e.Name); ours && !errors.Is(err, log.ErrUnfinished) {
+			unknown = true
 		}
 	}
 	d.mu.Lock()
 	for key := range d.mu.points {
-		if !present[key] && !d.mu.missing[key] && len(d.mu.unread[key]) == 0 {
+		if !unknown && !present[key] && !d.mu.missing[key] && len(d.mu.unread[key]) == 0 {
 			d.forgetPointsLocked(key)
 		}
 	}
@@ -81,14 +84,14 @@ func (d *Dir) Settle() {
 func (d *Dir) settle(dir string, id log.Identity) {
 	d.mu.Lock()
 	entries, known := d.mu.unread[id.Key], d.mu.points[id.Key]
-	open := d.mu.byKey[id.Key] != nil
+	open, lost := d.mu.byKey[id.Key] != nil, d.isPointLostLocked(dir)
 	d.mu.Unlock()
 	if len(entries) == 0 || open {
 		return
 	}
 	o := log.Options{FS: d.o.Env.FS, Clock: d.o.Env.Clock, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig(),
 		Believed: d.believed}
-	l, _, err := log.Open(o, log.Replay{Entries: entries, RecoveryPoint: known.recovery, PointLost: d.pointsLost})
+	l, _, err := log.Open(o, log.Replay{Entries: entries, RecoveryPoint: known.recovery, PointLost: lost})
 	if err == nil {
 		err = l.Close()
 	}
