@@ -379,8 +379,8 @@ func mkdir(fsys vfs.FS, dir string) error {
 		return fmt.Errorf("create data directory %s: %w", dir, err)
 	}
 	for parent := path.Dir(dir); ; parent = path.Dir(parent) {
-		// A parent that may not be opened was not made here.
-		if err := fsys.SyncDir(parent); err != nil && !errors.Is(err, fs.ErrPermission) {
+		// A parent that may not be opened, or cannot be synced, was not made here.
+		if err := fsys.SyncDir(parent); err != nil && !errors.Is(err, fs.ErrPermission) && !vfs.CannotSync(err) {
 			return fmt.Errorf("sync %s: %w", parent, err)
 		}
 		if parent == path.Dir(parent) {

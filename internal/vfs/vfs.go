@@ -45,6 +45,11 @@ func NoDescriptor(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
+// CannotSync reports whether a sync failed because the file system has none, as read-only ones.
+func CannotSync(err error) bool {
+	return errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EROFS) || errors.Is(err, errors.ErrUnsupported)
+}
+
 // BadSector reports whether the disk could not read what it holds. Writing there again
 // may help: disks have other sectors in reserve. A write or a sync that failed says
 // nothing about what was there before.
