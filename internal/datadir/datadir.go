@@ -240,7 +240,7 @@ func Open(o Options) (*Dir, error) {
 	d.mu.held, d.changed.of = make(map[*logState]struct{}), make(map[*log.Log]struct{})
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
-		Believed: d.believed}
+		Believed: d.believed, MayReserve: d.mayReserve}
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)
 	d.mu.forgotten = make(map[journal.Key]forgottenPoints)

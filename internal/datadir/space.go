@@ -28,6 +28,7 @@ func (d *Dir) reserve() int64 {
 func (d *Dir) look() error {
 	free, total, err := d.o.Env.FS.Space(d.o.Dir)
 	if err != nil {
+		d.credit.Store(d.reserve() / 2) // else every append would ask for another look
 		return fmt.Errorf("free space of %s: %w", d.o.Dir, err)
 	}
 	d.free.Store(free)
@@ -51,6 +52,19 @@ func (d *Dir) Spend(bytes int64) {
 	d.appended.Add(bytes)
 	if d.credit.Add(-bytes) < 0 {
 		d.lookSoon()
+	}
+}
+
+// mayReserve is log.Options.MayReserve. Partitions that are written evenly all ask at the same time.
+func (d *Dir) mayReserve(bytes int64) bool {
+	for {
+		credit := d.credit.Load()
+		if credit < bytes {
+			return false
+		}
+		if d.credit.CompareAndSwap(credit, credit-bytes) {
+			return true
+		}
 	}
 }
 

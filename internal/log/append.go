@@ -181,6 +181,9 @@ func (l *Log) write(s *Segment, data []byte) error {
 	p, f := &s.position, s.writer()
 	if need := p.size + int64(len(data)); need > p.allocated {
 		step := min(max(p.size, reserveBytesMin, int64(len(data))), reserveBytesMax)
+		if l.mayReserve != nil && !l.mayReserve(step) {
+			step = 0
+		}
 		// Without a reservation appends cost more and mean the same.
 		p.reserved = f.Preallocate(p.allocated, need+step-p.allocated) == nil
 		p.allocated = need + step

@@ -70,6 +70,8 @@ type Options struct {
 	// Believed, when set, returns the highest recovery point that the next Open may be given. A
 	// cut is remembered as long as that speaks of what is gone. It must not call the log.
 	Believed func(journal.Key) kafka.Offset
+	// MayReserve, when set, is asked before blocks are reserved ahead of an append. It must not wait.
+	MayReserve func(bytes int64) bool
 
 	mutant mutant // a planted fault; tests only
 }
@@ -105,9 +107,10 @@ type Replay struct {
 // else may be called at any time by anybody.
 type Log struct {
 	fsys       vfs.FS
-	failed     func(error) // see Options
-	mayReplace func() bool // likewise
-	told       func(*Log)  // Options.Changed
+	failed     func(error)      // see Options
+	mayReplace func() bool      // likewise
+	mayReserve func(int64) bool // likewise
+	told       func(*Log)       // Options.Changed
 	believed   func(journal.Key) kafka.Offset
 	clock      clock.Clock
 	dir        string
@@ -125,11 +128,11 @@ type Log struct {
 		identity     Identity
 		manifest     logfile.Manifest // as it is stored
 		bounds       logfile.Bounds
-		cutAge       int // checkpoints since bounds.cut was set
 		epochsStored logfile.Epochs
 		windows      []kafka.Offset  // ends of the .window files, ascending
 		snapshots    []kafka.Offset  // ends of the .snapshot files, ascending
 		point        kafka.Offset    // recovery point of the last checkpoint
+		cutAge       int32           // checkpoints since bounds.cut was set
 		pointSaved   bool            // the note on disk says so
 		epochsUnsure bool            // the file may hold others than epochsStored, see Renew
 		notedSize    int64           // of the active segment, by that note; 0 where it is not known
@@ -163,7 +166,7 @@ type Log struct {
 
 func newLog(o Options) *Log {
 	l := &Log{fsys: o.FS, failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock, dir: o.Dir, key: o.Key,
-		believed: o.Believed, topic: o.Topic}
+		believed: o.Believed, mayReserve: o.MayReserve, topic: o.Topic}
 	l.SetConfig(o.Config)
 	l.disk.bounds = logfile.Bounds{Cut: kafka.NoOffset}
 	l.mu.changed = true
