@@ -266,7 +266,7 @@ func (d *Dir) damagedName(key journal.Key, mark string) string {
 	return d.beside(path.Join(d.o.Dir, fmt.Sprintf("%s-%d", key.TopicID, key.Partition)), mark+damagedSuffix)
 }
 
-// renewedMark and a leader epoch follow the random word in the name of what Renew has kept.
+// renewedMark and a leader epoch follow the word in the name of what Renew has kept.
 const renewedMark = "+"
 
 // parseDamaged reads the name of a directory that Remove kept: topic id, partition and a

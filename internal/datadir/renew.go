@@ -2,6 +2,8 @@ package datadir
 
 import (
 	"fmt"
+	"path"
+	"strings"
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
@@ -14,7 +16,7 @@ import (
 func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err error) {
 	start, end := l.Start(), l.End()
 	if start < end && l.Told().Reaped <= end { // else it is only the beginning of a new copy
-		file, err := d.keepIn(d.damagedName(l.Key(), fmt.Sprint(renewedMark, epoch)), l, start, end)
+		file, err := d.keepOld(l, epoch, start, end)
 		if err != nil {
 			return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside: %w",
 				l.Dir(), err)
@@ -23,4 +25,22 @@ func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err 
 			"the old copy is kept until it is in sync", "topic", l.Topic(), "partition", l.Key().Partition, "end", end, "file", file)
 	}
 	return func() error { return d.giveUp(l, start) }, nil
+}
+
+// keepOld copies what can be read of a log, in the place of what earlier attempts have copied of the
+// same records. Damage is left out: it cannot be repaired before the replica follows its leader again.
+func (d *Dir) keepOld(l *log.Log, epoch kafka.LeaderEpoch, start, end kafka.Offset) (file string, err error) {
+	same := fmt.Sprintf("%s-%d.%d_%d%s", l.Key().TopicID, l.Key().Partition, l.LastEpoch(), end, renewedMark)
+	entries, err := d.o.Env.FS.ReadDir(d.o.Dir)
+	if err != nil {
+		return "", err
+	}
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name, same) {
+			if err := d.o.Env.FS.RemoveAll(path.Join(d.o.Dir, e.Name)); err != nil {
+				return "", err
+			}
+		}
+	}
+	return d.keepIn(path.Join(d.o.Dir, fmt.Sprint(same, epoch, damagedSuffix)), source{l: l, end: end, skipsRot: true}, start)
 }

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -81,16 +82,16 @@ func (d *Dir) lower(l *log.Log, to kafka.Offset) {
 // keep copies every batch below end that does not end at or below from into a new file.
 func (d *Dir) keep(l *log.Log, from, end kafka.Offset) (name string, err error) {
 	dir := extended(path.Base(l.Dir()), fmt.Sprintf(".%s.%d.%d", l.Key().TopicID, l.LastEpoch(), end))
-	return d.keepIn(path.Join(d.o.Dir, KeptName, dir), l, from, end)
+	return d.keepIn(path.Join(d.o.Dir, KeptName, dir), source{l: l, end: end}, from)
 }
 
 // keepIn is keep into a directory of the caller's choice.
-func (d *Dir) keepIn(dir string, l *log.Log, from, end kafka.Offset) (name string, err error) {
+func (d *Dir) keepIn(dir string, s source, from kafka.Offset) (name string, err error) {
 	fsys := d.o.Env.FS
 	if err := fsys.RemoveAll(dir); err != nil { // of an attempt that was interrupted
 		return "", err
 	}
-	if err := d.checkRoom(l, from, end); err != nil {
+	if err := d.checkRoom(s, from); err != nil {
 		return "", err
 	}
 	if err := fsys.MkdirAll(dir); err != nil {
@@ -101,18 +102,20 @@ func (d *Dir) keepIn(dir string, l *log.Log, from, end kafka.Offset) (name strin
 			_ = fsys.RemoveAll(dir)
 		}
 	}()
-	first, err := readSome(l, from, end, 1)
+	first, err := s.read(from, 1)
 	if err != nil {
 		return "", err
 	}
-	first.Source.Release()
+	if first.Source != nil {
+		first.Source.Release()
+	}
 	name = path.Join(dir, fmt.Sprintf("%020d.log", first.Base))
 	f, err := fsys.OpenFile(name, vfs.Write|vfs.Create|vfs.Exclusive)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close()
-	if err := copyBatches(f, l, from, end); err != nil {
+	if err := copyBatches(f, s, from); err != nil {
 		return "", err
 	}
 	if err := f.Sync(); err != nil {
@@ -126,28 +129,53 @@ func (d *Dir) keepIn(dir string, l *log.Log, from, end kafka.Offset) (name strin
 	return name, nil
 }
 
-// readSome is Read of at least one batch. There is none where the log was cut meanwhile.
-func readSome(l *log.Log, at, end kafka.Offset, maxBytes int) (log.Range, error) {
-	r, err := l.Read(at, end, maxBytes, true)
-	if err == nil && r.Length == 0 {
-		err = fmt.Errorf("the log has changed at %d: %w", at, log.ErrOffsetOutOfRange)
+// source is a log that is copied up to an end.
+type source struct {
+	l        *log.Log
+	end      kafka.Offset
+	skipsRot bool
+}
+
+// read is Read of at least one batch. It fails where the log was cut meanwhile, and returns no batch
+// where only rot is left to be skipped.
+func (s source) read(at kafka.Offset, maxBytes int) (log.Range, error) {
+	for at < s.end {
+		r, err := s.l.Read(at, s.end, maxBytes, true)
+		if _, rot := errors.AsType[*log.CorruptionError](err); rot && s.skipsRot {
+			at = s.behindRot(at)
+			continue
+		}
+		if err == nil && r.Length == 0 {
+			err = fmt.Errorf("the log has changed at %d: %w", at, log.ErrOffsetOutOfRange)
+		}
+		return r, err
 	}
-	return r, err
+	return log.Range{Base: s.end, End: s.end}, nil
+}
+
+// behindRot is where reading goes on: at the end, if nobody knows how far the rot reaches.
+func (s source) behindRot(at kafka.Offset) kafka.Offset {
+	for _, w := range s.l.Wounds() {
+		if w.To > at {
+			return w.To
+		}
+	}
+	return s.end
 }
 
 // checkRoom fails with vfs.ErrNoSpace where a copy would go into the reserve.
-func (d *Dir) checkRoom(l *log.Log, from, end kafka.Offset) error {
+func (d *Dir) checkRoom(s source, from kafka.Offset) error {
 	free, _, err := d.o.Env.FS.Space(d.o.Dir)
 	if err != nil {
 		return err
 	}
 	room := free - d.reserve()
-	if l.Size() <= room {
+	if s.l.Size() <= room {
 		return nil
 	}
-	for at, size := from, int64(0); at < end; {
-		r, err := readSome(l, at, end, keepStep)
-		if err != nil {
+	for at, size := from, int64(0); at < s.end; {
+		r, err := s.read(at, keepStep)
+		if err != nil || r.Source == nil {
 			return err
 		}
 		r.Source.Release()
@@ -159,11 +187,11 @@ func (d *Dir) checkRoom(l *log.Log, from, end kafka.Offset) error {
 	return nil
 }
 
-func copyBatches(f vfs.File, l *log.Log, from, end kafka.Offset) error {
+func copyBatches(f vfs.File, s source, from kafka.Offset) error {
 	var buf []byte
-	for at, written := from, int64(0); at < end; {
-		r, err := readSome(l, at, end, keepStep)
-		if err != nil {
+	for at, written := from, int64(0); at < s.end; {
+		r, err := s.read(at, keepStep)
+		if err != nil || r.Source == nil {
 			return err
 		}
 		if int64(cap(buf)) < r.Length {

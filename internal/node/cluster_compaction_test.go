@@ -220,3 +220,42 @@ func TestCompaction_WaitsForTheFeatureLevel(t *testing.T) {
 		k.want("a=3")
 	})
 }
+
+// TestCompaction_RotInAReplicaThatMustBeginAnew: the segment that it was writing cannot be repaired, because
+// it is not committed there. The old copy has what can be read.
+func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000")
+		defer k.close()
+		lag := func(ms string) {
+			set := []kadm.AlterConfig{{Name: "max.compaction.lag.ms", Value: &ms}}
+			if r, err := kadm.NewClient(k.c).AlterTopicConfigs(t.Context(), set, "kv"); err != nil || r[0].Err != nil {
+				t.Fatal(err, r)
+			}
+			<-time.After(time.Second)
+		}
+		lag("86400000")
+		k.put("a=1", "b=1")
+		<-time.After(5 * time.Minute)
+		away := k.follower()
+		c := k.client(kgo.DisableIdempotentWrite())
+		defer c.Close()
+		if err := c.ProduceSync(t.Context(), &kgo.Record{Topic: "kv", Key: []byte("c"), Value: []byte("1")}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		away.kill(1) // before it has stored the high watermark
+		if err := away.ground.Disk.FlipBit(path.Join(dataDir, "kv-0", fmt.Sprintf("%020d.log", 0)), record.HeaderSize+5); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(20 * time.Second)
+		lag("1000")
+		k.put("a", "b=2")
+		k.put()
+		k.startAll()
+		k.awaitISR(k.c, "kv", 0, 3)
+		if kept := away.files("", "-damaged"); len(kept) != 1 || !slices.Equal(away.pairs(kept[0]), []string{"b=1", "c=1"}) {
+			t.Errorf("the old copy is in %v", kept)
+		}
+		k.want("c=1", "b=2")
+	})
+}

@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -122,4 +123,33 @@ func TestScenario_WaitsAgainForWhoBeginsAnew(t *testing.T) {
 	b.wantHolds("")
 	b.ask()
 	everywhere(0)
+}
+
+// TestScenario_InterruptedCopyIsReplaced: the disk has room for one and a half copies, and a leader epoch
+// begins while a replica that has to begin anew sets its old one aside.
+func TestScenario_InterruptedCopyIsReplaced(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a)
+	for range 40 {
+		a.produce(strings.Repeat("x", 100_000))
+	}
+	c.catchUp(b)
+	a.produce("m")
+	a.flush()
+	a.reap(41)
+	free, total, err := b.ground.Disk.Space("/data")
+	c.must(err)
+	capacity := (total - free + b.Log().Size()*3/2) * 8 / 7 // an eighth is the reserve
+	b.kill()
+	b.ground.Disk.SetCapacity(capacity)
+	b.start()
+	b.gate.keeping = func() { b.gate.keeping = nil; c.elect(a, a) }
+	for range 20 {
+		err = b.ask().arrive()
+		b.flush()
+	}
+	if b.Log().End() != a.Log().End() {
+		t.Errorf("the replica stays at %d of %d: %v", b.Log().End(), a.Log().End(), err)
+	}
 }

@@ -140,6 +140,9 @@ func (g *gate) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err
 	if err := g.flush(); err != nil {
 		return nil, err
 	}
+	if g.keeping != nil {
+		g.keeping()
+	}
 	return g.Dir.Renew(l, epoch)
 }
 
