@@ -153,3 +153,27 @@ func TestScenario_InterruptedCopyIsReplaced(t *testing.T) {
 		t.Errorf("the replica stays at %d of %d: %v", b.Log().End(), a.Log().End(), err)
 	}
 }
+
+// TestScenario_EmptyElectableReplicaInherits: a replica in the ELR finds its log empty, and asks before its
+// leader knows. When it leads later, a replica that has missed the tombstone still begins anew.
+func TestScenario_EmptyElectableReplicaInherits(t *testing.T) {
+	c := newCluster(t, "ABC", 1)
+	a, b, away := c.nodes[0], c.nodes[1], c.nodes[2]
+	c.elect(a, a)
+	a.produce("value")
+	c.catchUp(away)
+	a.produce("tombstone")
+	a.produce("other")
+	a.flush()
+	a.clean(2)
+	c.must(a.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Inherit(3, 2) }))
+	term := c.leadership()
+	term.ELR = []kafka.BrokerID{b.id}
+	a.Lead(term)
+	b.fetch()
+	a.Lead(c.leadership())
+	c.catchUp(b)
+	c.elect(b, b)
+	c.catchUp(away)
+	away.wantHolds("other@1")
+}

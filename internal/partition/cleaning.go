@@ -142,7 +142,8 @@ func (p *Partition) readTold(r ReadRequest) ReadResult {
 type standing uint8
 
 const (
-	// perhapsElectable: it has started again, and may have lost records. It waits until the metadata says.
+	// perhapsElectable: it has started again and may have lost records, or it asks for committed
+	// ones. It waits until the metadata says.
 	perhapsElectable standing = iota + 1
 	electable
 )
@@ -151,7 +152,8 @@ const (
 func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 	result.Told.Everywhere = p.everywhereLocked()
 	if t := p.mu.term; slices.Contains(t.ISR, r.Replica) || slices.Contains(t.ELR, r.Replica) {
-		if result.standing = perhapsElectable; slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}) {
+		result.standing = perhapsElectable
+		if r.From >= p.highLocked() && slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}) {
 			result.standing = electable
 		}
 	}
