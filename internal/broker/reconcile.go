@@ -120,7 +120,6 @@ func (b *Broker) reconcile(ctx context.Context) {
 	if image.FeatureLevel() >= meta.LevelReplacement {
 		b.o.Dir.AllowReplacing()
 	}
-	b.compacts.Store(image.FeatureLevel() >= meta.LevelCompaction)
 	b.repairAll(ctx, image, changed)
 	old := b.table.Load()
 	next := old.clone()
@@ -148,6 +147,8 @@ func (b *Broker) reconcile(ctx context.Context) {
 	b.assumeAll(ready)
 	b.noteCached(fresh)
 	b.assumeAll(fresh)
+	// Not before: an operator who keeps a topic's history changes its policy, and then the level.
+	b.compacts.Store(image.FeatureLevel() >= meta.LevelCompaction)
 	if candidates {
 		b.refreshCandidates(image)
 	}
