@@ -33,11 +33,13 @@ type compacting struct {
 	conn   *Conn
 	caller audit.Caller
 	until  time.Time // estimates end
-	left   int       // estimates that share the time until then
+	seen   map[*partition.Partition]bool
+	left   int // estimates that share the time until then
 }
 
 func (a *API) newCompacting(r *Request, q *wire.DeleteRecordsRequest) *compacting {
-	c := &compacting{a: a, conn: r.Conn, caller: r.caller(), until: r.Received.Add(estimateMax)}
+	c := &compacting{a: a, conn: r.Conn, caller: r.caller(), until: r.Received.Add(estimateMax),
+		seen: map[*partition.Partition]bool{}}
 	for i := range q.Topics {
 		for _, p := range q.Topics[i].Partitions {
 			if p.Offset == wire.OffsetEstimate {
@@ -64,6 +66,10 @@ func (c *compacting) answer(ctx context.Context, topic string, in wire.DeleteRec
 	if code == kafka.ErrNone {
 		p, code = c.a.o.Broker.ByName(topic, kafka.PartitionIndex(in.Partition))
 	}
+	if code == kafka.ErrNone && c.seen[p] { // a report is much larger than the question
+		code = kafka.ErrInvalidRequest
+	}
+	c.seen[p] = true
 	switch {
 	case code != kafka.ErrNone:
 		out.ErrorCode = int16(code)

@@ -229,17 +229,23 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 		return false
 	}
 	c.counts.looks.Add(1)
-	// Nobody tells when a log is closed, or how far a replica has come that is not in sync.
+	next := x.plan.Next
+	if err != nil {
+		next = compaction.Never
+	}
+	// Nobody tells when a log is closed, or how far a replica has come that is not in sync. The look
+	// waits for its time: the end of every round would cause one at all such replicas.
 	if err != nil || x.behind != kafka.NoBroker {
-		e.Changed(partition.Altered)
+		next = min(next, c.now()+kafka.Timestamp(job.Settings.Backoff.Milliseconds()/2))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.mu.timed, e)
-	if e.next, e.ratio = x.plan.Next, x.plan.Ratio(); err == nil && e.next != compaction.Never {
+	if e.next, e.ratio = next, x.plan.Ratio(); e.next != compaction.Never {
 		c.mu.timed[e], c.mu.next = struct{}{}, min(c.mu.next, e.next)
 	}
-	switch due := err == nil && x.plan.Run != ""; {
+	// A segment that cannot be closed makes the round fail, so that it is seen.
+	switch due := err == nil && x.plan.Run != "" || errors.Is(err, errNotClosed); {
 	case due && e.since.IsZero():
 		e.since, c.mu.due[e] = c.o.Env.Clock.Now(), struct{}{}
 	case !due && !e.running:

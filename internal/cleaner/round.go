@@ -85,11 +85,13 @@ func (j *Job) prepare(p Replica) (look, error) {
 	if err != nil || !x.plan.Roll {
 		return x, err
 	}
-	if err := p.CloseSegment(writes); err != nil {
-		return x, err
+	if err := p.CloseSegment(writes); err != nil && x.plan.Run == "" { // else the closed ones are worth a round
+		return x, fmt.Errorf("%w: %w", errNotClosed, err)
 	}
 	return j.look(p, everything)
 }
+
+var errNotClosed = errors.New("cannot close the segment that is being written")
 
 // Round is one round of compaction. It is one caller's. Between its steps it holds nothing but memory.
 type Round struct {

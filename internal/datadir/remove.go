@@ -186,7 +186,7 @@ func (d *Dir) moveAway(list []doomed) error {
 	for i := range list {
 		list[i].trash = d.beside(list[i].dir, trashSuffix)
 		if list[i].keep {
-			list[i].trash = d.damagedName(list[i].key, "")
+			list[i].trash = d.damagedName(list[i].key)
 		}
 		err := fsys.Rename(list[i].dir, list[i].trash)
 		if list[i].keep && errors.Is(err, fs.ErrNotExist) {
@@ -262,8 +262,8 @@ func (d *Dir) DropDamaged(done func(id kafka.TopicIDPartition, renewed kafka.Lea
 }
 
 // damagedName is a new name for a directory that stays until DropDamaged.
-func (d *Dir) damagedName(key journal.Key, mark string) string {
-	return d.beside(path.Join(d.o.Dir, fmt.Sprintf("%s-%d", key.TopicID, key.Partition)), mark+damagedSuffix)
+func (d *Dir) damagedName(key journal.Key) string {
+	return d.beside(path.Join(d.o.Dir, fmt.Sprintf("%s-%d", key.TopicID, key.Partition)), damagedSuffix)
 }
 
 // renewedMark and a leader epoch follow the word in the name of what Renew has kept.

@@ -256,6 +256,7 @@ func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 		if kept := away.files("", "-damaged"); len(kept) != 1 || !slices.Equal(away.pairs(kept[0]), []string{"b=1", "c=1"}) {
 			t.Errorf("the old copy is in %v", kept)
 		}
+		k.put()
 		k.want("c=1", "b=2")
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
 	"holdfast/internal/logcheck"
+	"holdfast/internal/vfs"
 	"holdfast/internal/wire"
 )
 
@@ -175,6 +177,48 @@ func TestCompaction_IdlePartitionsAreLeftAlone(t *testing.T) {
 		// One look is for its append, and one for its commit.
 		if looks := r.metrics()["holdfast_cleaner_looks_total"] - before; before < 100 || looks < 1 || looks > 2 {
 			t.Errorf("%v looks at first, and %v for one write in ten minutes", before, looks)
+		}
+	})
+}
+
+// TestCompaction_SegmentThatCannotBeClosedIsLate: the failure is seen, and the round runs when it is over.
+func TestCompaction_SegmentThatCannotBeClosedIsLate(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, "admin.listen", adminAddress)
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		r.createTopic(c, "kv", 1, "cleanup.policy", "compact", "max.compaction.lag.ms", "10000")
+		r.writeKeys(c, "kv", "a", "a")
+		heal := r.ground.Disk.Inject(vfs.Fault{Op: vfs.OpOpen, Path: path.Join(dataDir, "kv-0", "*2.log"), Err: syscall.EMFILE})
+		<-time.After(time.Minute)
+		if _, body := r.get("/v1/status"); !strings.Contains(body, "cannot close the segment") {
+			t.Errorf("status: %s", body)
+		}
+		heal()
+		<-time.After(15 * time.Minute)
+		r.wantPairs("kv", "1:a=v")
+	})
+}
+
+// TestCompaction_EachPartitionIsAnsweredOnce: a small request cannot ask for many reports.
+func TestCompaction_EachPartitionIsAnsweredOnce(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1)
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		r.createTopic(c, "kv", 1, "cleanup.policy", "compact")
+		q := kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "kv",
+			Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: wire.OffsetCompact}, {Offset: wire.OffsetCompact}}}}}
+		answer, err := q.RequestWith(t.Context(), c.Broker(1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p := answer.Topics[0].Partitions; p[0].ErrorCode != 0 || kafka.ErrorCode(p[1].ErrorCode) != kafka.ErrInvalidRequest {
+			t.Errorf("answered %+v", p)
 		}
 	})
 }
