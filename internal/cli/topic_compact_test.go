@@ -15,7 +15,7 @@ func TestTopicCompact(t *testing.T) {
 	at("no key\n", "produce", "prices", "-p", "1").want(t, 0)
 	at("", "topic", "compact", "prices").want(t, 1, "is not compacted", "--set cleanup.policy=compact")
 	at("", "topic", "compact", "prices", "--dry-run").want(t, 0, "2 of 5 record(s) have a newer one with the same key; 1 have no key")
-	at("", "topic", "compact", "prices", "--dry-run", "-p", "2").want(t, 2, "has 2 partitions")
+	at("", "topic", "compact", "prices", "--dry-run", "-p", "2").want(t, 2, "has 2 partition(s)")
 	at("", "topic", "compact", "price").want(t, 1, "price")
 	c := newCall("no\n")
 	c.inTTY = true
