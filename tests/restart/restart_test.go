@@ -18,10 +18,11 @@ import (
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
 // The demands. A start reads what was written since the last checkpoint, however long the logs are.
-// A checkpoint is due after 256 MiB, and writes go on while it runs.
+// A checkpoint is due after 256 MiB, and writes go on while it runs. Each byte is read three times: to
+// compare it with the journal, to verify its batch, and to write it again.
 const (
 	readyMax = 3 * time.Second
-	readMax  = 512 << 20
+	readMax  = 3 * 512 << 20
 )
 
 // start is what starts have cost at most.
@@ -37,7 +38,7 @@ func (s start) String() string {
 // TestRestartTime fills a broker in two steps, kills it after each, and times
 // three starts: the tail is dirty in every partition each time.
 func TestRestartTime(t *testing.T) {
-	partitions, total := int32(200), int64(1<<30)
+	partitions, total := int32(200), int64(2<<30)
 	if rig.Full() {
 		partitions, total = 1000, 10<<30
 	}
@@ -49,8 +50,7 @@ func TestRestartTime(t *testing.T) {
 	deep := rig.Topic{Name: "deep", Partitions: 4}
 	rig.CreateTopics(t, rig.NewClient(t, place.Addr), wide, deep)
 
-	// More than a start has to read again of any log, so that both have as much.
-	little := max(total/10, 300<<20)
+	const little = 250 << 20 // just before a checkpoint is due
 	fill(t, place.Addr, deep, little)
 	proc, short := restarts(t, target, place, proc, wide)
 	fill(t, place.Addr, deep, total-little)
