@@ -356,7 +356,9 @@ func (l *Log) assemble(v *survey, r *Report) error {
 func (l *Log) recoverEpochs(v *survey, r *Report) error {
 	stored, ok := v.storedEpochs()
 	if !ok && v.end > v.bounds.Start {
-		r.Rebuilt = append(r.Rebuilt, logfile.NameEpochs)
+		if never := v.noted && v.note.Point == 0; !never { // the first checkpoint writes it
+			r.Rebuilt = append(r.Rebuilt, logfile.NameEpochs)
+		}
 		var err error
 		if stored, err = l.rebuildEpochs(v); err != nil {
 			return err

@@ -15,6 +15,9 @@ import (
 // move and easily forgotten.
 func (n *Node) throttledReplicas() (list []string) {
 	image, settings, self := n.quorum.Image(), n.broker.Settings(), n.dir.Identity().NodeID
+	if settings.LeaderThrottle == math.MaxInt64 && settings.FollowerThrottle == math.MaxInt64 {
+		return nil
+	}
 	var leads, follows []string
 	for t, state := range image.Unsettled() {
 		p, _ := n.broker.ByID(t.ID, state.Index)
