@@ -302,12 +302,12 @@ func TestTopic_LifeOfOne(t *testing.T) {
 	if r := hf(t, "", b("topic", "describe", "t")...); strings.Contains(r.out, "retention.ms") {
 		t.Errorf("a default is shown: %s", r.out)
 	}
-	hf(t, "", b("topic", "trim", "t", "-p", "1", "-o", "2", "--dry-run")...).want(t, 0, "offsets 0 to 2, about 2 records")
+	hf(t, "", b("topic", "trim", "t", "-p", "1", "-o", "2", "--dry-run")...).want(t, 0, "offsets 0 to 2, at most 2 records")
 	hf(t, "", b("topic", "trim", "t", "-p", "1", "-o", "9", "--yes")...).want(t, 2, "ends at offset 3")
 	hf(t, "", b("topic", "trim", "t", "-p", "1", "-o", "2", "--yes")...).want(t, 0, "t/1: trimmed (begins at 2)")
 	hf(t, "", b("consume", "t", "-o", ":end", "-f", `%p %o %v\n`)...).want(t, 0, "1 2 three\n")
 	hf(t, "", b("topic", "add-partitions", "t", "-n", "1", "--dry-run")...).want(t, 0, "t: would-alter (partitions: 4 -> 5)")
-	hf(t, "", b("topic", "delete", "t", "--dry-run")...).want(t, 0, "4 partitions, about 1 records")
+	hf(t, "", b("topic", "delete", "t", "--dry-run")...).want(t, 0, "4 partitions, at most 1 records")
 	c := newCall("no\n")
 	c.inTTY = true
 	if code := c.run(t, b("topic", "delete", "t")...); code != 1 || !strings.Contains(c.err.String(), "nothing was changed") {

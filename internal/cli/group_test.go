@@ -294,12 +294,14 @@ func TestTopicAlter_SaysWhatRetentionWillDelete(t *testing.T) {
 		return hf(t, "", line...).want(t, 0, "would-alter").err
 	}
 	hf(t, "", "topic", "create", "plain", "-c", "retention.bytes=5000", "-b", addr).want(t, 0)
+	hf(t, "", "topic", "create", "endless", "-b", addr).want(t, 0)
 	hf(t, "", "topic", "create", "keyed", "-c", "cleanup.policy=compact", "-b", addr).want(t, 0)
 	for _, c := range []struct{ topic, set, says string }{
 		{"plain", "retention.ms=3", "warning: plain: retention.ms=3: records older than 3ms are permanently deleted"},
 		{"plain", "retention.ms=86400000", "records older than 24h0m0s are"},
 		{"plain", "retention.bytes=2048", "warning: plain: retention.bytes=2048: the oldest records of a partition above 2.0 KiB are permanently deleted"},
-		{"keyed", "retention.bytes=2048", "above 2.0 KiB"}, // it had no limit
+		{"endless", "retention.bytes=2048", "above 2.0 KiB"}, // it had no limit
+		{"keyed", "retention.bytes=2048", "retention.bytes has no effect while cleanup.policy is compact"},
 		{"keyed", "cleanup.policy=compact,delete", "warning: keyed: cleanup.policy=compact,delete: records beyond retention.ms"},
 	} {
 		if got := alter(c.topic, c.set); !strings.Contains(got, c.says) {

@@ -35,6 +35,8 @@ missing.`,
 	a.outputFlag(check)
 	var o dumpOptions
 	dump := &cobra.Command{Use: "dump FILE|DIR...", Short: "Print the batches of segments", Args: words(1, noMost),
+		Long: "Print the batches of segments. The newest small ones may be only in the broker's journal, and are\n" +
+			"then left out. They reach their segments within 30 s, at an orderly stop, or at the start after a crash.",
 		Example: "  holdfast log dump orders-0/00000000000000000000.log\n  holdfast log dump orders-0 --records -O jsonl | jq -r '.records[].value'",
 		RunE:    run(func(_ *cobra.Command, args []string) error { return a.dumpLogs(args, o) })}
 	f := dump.Flags()

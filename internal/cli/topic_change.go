@@ -115,6 +115,9 @@ func (a *app) alterTopics(ctx context.Context, adm *kadm.Client, names []string,
 	same := map[string][]kadm.AlterConfig{}
 	for _, name := range names {
 		same[name] = changes
+		if o.partitions > before[name].partitions {
+			a.warnMovedKeys(name, before[name])
+		}
 	}
 	if err := a.allowLosses(ctx, adm, before, same, o.yes || o.dryRun); err != nil {
 		return err
@@ -261,6 +264,10 @@ func (a *app) addPartitions(ctx context.Context, adm *kadm.Client, names []strin
 	if err != nil {
 		return err
 	}
+	settings, _ := settingsBefore(ctx, adm, names, topicAlter{}) // only for a warning
+	for _, name := range names {
+		a.warnMovedKeys(name, settings[name])
+	}
 	grow := adm.CreatePartitions
 	done := "altered"
 	if o.dryRun {
@@ -376,6 +383,7 @@ func recordsIn(ctx context.Context, adm *kadm.Client, names []string) (plan []to
 	if err != nil {
 		return nil, 0, err
 	}
+	settings, _ := settingsBefore(ctx, adm, names, topicAlter{}) // only for a word
 	for _, name := range names {
 		var records int64
 		counted := 0
@@ -387,7 +395,7 @@ func recordsIn(ctx context.Context, adm *kadm.Client, names []string) (plan []to
 			}
 		}
 		total += records
-		detail := fmt.Sprintf("%d partitions, about %d records", len(details[name].Partitions), records)
+		detail := fmt.Sprintf("%d partitions, %s %d records", len(details[name].Partitions), settings[name].about(), records)
 		if silent := len(details[name].Partitions) - counted; silent > 0 {
 			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", silent)
 		}
@@ -434,7 +442,8 @@ func (a *app) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 		return err
 	}
 	var plan []topicResult
-	offsets := kadm.Offsets{}
+	settings, _ := settingsBefore(ctx, adm, []string{topic}, topicAlter{}) // only for a word
+	offsets, about := kadm.Offsets{}, settings[topic].about()
 	var lost int64
 	for _, t := range targets {
 		start, ok := starts.Lookup(topic, t.Partition)
@@ -448,12 +457,13 @@ func (a *app) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 		lost += t.Offset - start.Offset
 		offsets.AddOffset(topic, t.Partition, t.Offset, -1)
 		plan = append(plan, topicResult{Topic: topic, Partition: &t.Partition, Result: "would-trim",
-			Detail: fmt.Sprintf("offsets %d to %d, about %d records", start.Offset, t.Offset, t.Offset-start.Offset)})
+			Detail: fmt.Sprintf("offsets %d to %d, %s %d records", start.Offset, t.Offset, about, t.Offset-start.Offset)})
 	}
 	if o.dryRun || len(offsets) == 0 {
 		return a.resultsHere(plan, nil)
 	}
-	if err := a.confirm(o.yes, fmt.Sprintf("Deleting about %d record(s) of %s on %s cannot be undone.", lost, topic, a.target)); err != nil {
+	question := fmt.Sprintf("Deleting %s %d record(s) of %s on %s cannot be undone.", about, lost, topic, a.target)
+	if err := a.confirm(o.yes, question); err != nil {
 		return err
 	}
 	resp, err := adm.DeleteRecords(ctx, offsets)

@@ -65,3 +65,26 @@ func TestUpgrade_NamesTheTopicsThatShrink(t *testing.T) {
 		}
 	}
 }
+
+// Warnings do not take the offsets that compaction has emptied for records, nor retention for something
+// that applies to every topic.
+func TestTopicAlter_OfACompactedTopic(t *testing.T) {
+	addr := broker(t)
+	at := func(input string, args ...string) result { return hf(t, input, append(args, "-b", addr)...) }
+	at("", "topic", "create", "kv", "--set", "cleanup.policy=compact").want(t, 0)
+	at("a 1\na 2\nb 1\na 3\n", "produce", "kv", "-f", `%k %v\n`).want(t, 0)
+	at("", "topic", "compact", "kv").want(t, 0, "2 live key(s)")
+	for not, settings := range map[string][]string{
+		"This permanently deletes": {"--set", "cleanup.policy=compact,delete"},
+		"records older than":       {"--set", "retention.ms=1"},
+		"records beyond":           {"--set", "cleanup.policy=delete", "--set", "retention.ms=-1", "--set", "retention.bytes=-1"},
+	} {
+		if got := at("", append([]string{"topic", "alter", "kv", "--dry-run"}, settings...)...).want(t, 0); strings.Contains(got.err, not) {
+			t.Errorf("%v: %s", settings, got.err)
+		}
+	}
+	at("", "topic", "alter", "kv", "--dry-run", "--set", "cleanup.policy=delete", "--set", "retention.ms=0").want(t, 0, "at most 2 record(s)")
+	at("", "topic", "trim", "kv", "-o", "end", "--dry-run").want(t, 0, "at most 4 records")
+	at("", "topic", "alter", "kv", "--dry-run", "-p", "2").want(t, 0, "more partitions move keys")
+	at("", "topic", "add-partitions", "kv", "--dry-run", "-n", "1").want(t, 0, "more partitions move keys")
+}

@@ -17,6 +17,7 @@ import (
 // lossOf is what a change of settings deletes of the records that a topic has now.
 type lossOf struct {
 	topic   string
+	about   string // see settingsOf.about
 	records int64
 	unread  []unreadBy // the groups that have not read all of them, the farthest behind first
 }
@@ -29,7 +30,7 @@ type unreadBy struct {
 
 func (l lossOf) String() string {
 	const shown = 5
-	text := fmt.Sprintf("about %d record(s) of %s that exist now", l.records, clean(l.topic))
+	text := fmt.Sprintf("%s %d record(s) of %s that exist now", l.about, l.records, clean(l.topic))
 	var groups []string
 	for _, g := range l.unread[:min(shown, len(l.unread))] {
 		groups = append(groups, fmt.Sprintf("%d unread by group %s", g.records, clean(g.group)))
@@ -52,6 +53,12 @@ func (a *app) allowLosses(ctx context.Context, adm *kadm.Client, before map[stri
 		for _, text := range texts {
 			a.talk("warning: %s: %s", clean(topic), text)
 		}
+		onlyCompacted := before[topic].after(changes[topic])("cleanup.policy") == "compact"
+		for _, c := range changes[topic] {
+			if onlyCompacted && c.Op == kadm.SetConfig && strings.HasPrefix(c.Name, "retention.") {
+				a.talk("warning: %s: %s has no effect while cleanup.policy is compact; use compact,delete", clean(topic), clean(c.Name))
+			}
+		}
 		if before[topic].becomesCompacted(changes[topic]) {
 			a.talk("warning: %s: cleanup.policy=compact: only the newest record of each key is kept. Records without a key stay, "+
 				"but new ones are refused", clean(topic))
@@ -62,7 +69,7 @@ func (a *app) allowLosses(ctx context.Context, adm *kadm.Client, before map[stri
 		if len(texts) == 0 {
 			continue
 		}
-		if l := a.lossNow(ctx, adm, topic, before[topic].after(changes[topic])); l.records > 0 {
+		if l := a.lossNow(ctx, adm, topic, before[topic], changes[topic]); l.records > 0 {
 			all = append(all, l.String())
 		}
 	}
@@ -77,6 +84,27 @@ func (a *app) allowLosses(ctx context.Context, adm *kadm.Client, before map[stri
 	}
 }
 
+func (s settingsOf) isCompacted() bool {
+	return strings.Contains(s.values["cleanup.policy"], "compact")
+}
+
+// about is the word before a number of records that is counted by offsets. Compaction leaves offsets
+// without a record.
+func (s settingsOf) about() string {
+	if s.isCompacted() {
+		return "at most"
+	}
+	return "about"
+}
+
+// warnMovedKeys comes before a topic gets more partitions.
+func (a *app) warnMovedKeys(topic string, s settingsOf) {
+	if s.isCompacted() {
+		a.talk("warning: %s is compacted, and more partitions move keys: a new value or a tombstone does not remove "+
+			"the old value in another partition", clean(topic))
+	}
+}
+
 // becomesCompacted reports whether the changes add compact to the cleanup.policy of a topic that exists.
 func (s settingsOf) becomesCompacted(changes []kadm.AlterConfig) bool {
 	was, known := s.values["cleanup.policy"]
@@ -85,6 +113,11 @@ func (s settingsOf) becomesCompacted(changes []kadm.AlterConfig) bool {
 
 // losses says which records the changes delete, soon and for ever.
 func (s settingsOf) losses(changes []kadm.AlterConfig) (list []string) {
+	after := s.after(changes)
+	isLimit := func(key string) bool { return !strings.HasPrefix(after(key), "-") }
+	if after("cleanup.policy") == "compact" || !isLimit("retention.ms") && !isLimit("retention.bytes") {
+		return nil
+	}
 	for _, c := range changes {
 		value, known := s.newValue(c)
 		was, err := strconv.ParseInt(s.values[c.Name], 10, 64)
@@ -138,8 +171,8 @@ func (s settingsOf) newValue(c kadm.AlterConfig) (string, bool) {
 
 // lossNow counts the records that retention takes under the new settings. Whole segments
 // go, so that it is about so many. What cannot be asked is not counted.
-func (a *app) lossNow(ctx context.Context, adm *kadm.Client, topic string, value func(key string) string) lossOf {
-	l := lossOf{topic: topic}
+func (a *app) lossNow(ctx context.Context, adm *kadm.Client, topic string, s settingsOf, changes []kadm.AlterConfig) lossOf {
+	l, value := lossOf{topic: topic, about: s.about()}, s.after(changes)
 	if !strings.Contains(value("cleanup.policy"), "delete") {
 		return l
 	}
@@ -147,7 +180,12 @@ func (a *app) lossNow(ctx context.Context, adm *kadm.Client, topic string, value
 	if err != nil {
 		return l
 	}
-	var old kadm.ListedOffsets
+	var old, first kadm.ListedOffsets
+	if s.isCompacted() { // its first offsets may have no records
+		short, cancel := context.WithTimeout(ctx, offsetsMax)
+		first, _ = adm.ListOffsetsAfterMilli(short, 0, topic)
+		cancel()
+	}
 	if ms, err := strconv.ParseInt(value("retention.ms"), 10, 64); err == nil && ms >= 0 {
 		if until := a.Streams.Clock.Now().UnixMilli() - ms; until > 0 {
 			short, cancel := context.WithTimeout(ctx, offsetsMax)
@@ -170,6 +208,9 @@ func (a *app) lossNow(ctx context.Context, adm *kadm.Client, topic string, value
 		start, ok := starts.Lookup(topic, p)
 		if !ok || cmpOr(start.Err, end.Err) != nil {
 			continue
+		}
+		if o, ok := first.Lookup(topic, p); ok && o.Err == nil && o.Offset < end.Offset {
+			start.Offset = max(start.Offset, o.Offset)
 		}
 		cut := start.Offset
 		if o, ok := old.Lookup(topic, p); ok && o.Err == nil {

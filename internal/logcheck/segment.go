@@ -25,12 +25,11 @@ func (c *check) segment(i int) error {
 		c.next = base
 	}
 	if base != c.next {
-		severity := Fault
-		if c.unsealed && base > c.next && c.noted && c.next >= c.note.Point { // the journal may have the rest
-			severity = Warning
+		severity, err := Fault, fmt.Errorf("begins at %d, the log before ends at %d: %w", base, c.next, logfile.ErrOrder)
+		if c.unsealed && base > c.next && c.noted && c.next >= c.note.Point {
+			severity, err = Warning, fmt.Errorf("%w; the next start takes what is missing from the journal", err)
 		}
-		c.add(KindGap, severity, name.File(logfile.SuffixLog), 0,
-			fmt.Errorf("begins at %d, the log before ends at %d: %w", base, c.next, logfile.ErrOrder))
+		c.add(KindGap, severity, name.File(logfile.SuffixLog), 0, err)
 		c.next = base
 	}
 	f, err := c.fsys.OpenFile(name.Path(c.dir, logfile.SuffixLog), 0)

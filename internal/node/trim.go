@@ -11,9 +11,9 @@ import (
 // many partitions that is most of what they cost.
 const (
 	trimEvery = 2 * time.Second
-	trimLogs  = 1000     // with fewer, it is not worth a collection
-	quietMost = 1 << 20  // bytes allocated in trimEvery by a broker that nobody uses
-	trimLeast = 4 << 20  // bytes to be gained
+	trimLogs  = 1000    // with fewer, it is not worth a collection
+	quietMost = 1 << 20 // bytes allocated in trimEvery by a broker that nobody uses
+	trimLeast = 4 << 20 // bytes to be gained
 )
 
 // heapUse is what the process has allocated so far, and what its heap takes of the machine.
