@@ -13,9 +13,9 @@ import (
 //
 // It begins with the first batch that has a record at or above from, in another segment if need be:
 // some clients ask for the same offset again after an answer without such a record. Where none
-// follows below upTo, the Range stays: clients learn from it where they are. It ends with a record,
-// and before two batches without records that follow each other: one client takes the second for a
-// record. from, upTo, maxBytes and minOne are those of the Read.
+// follows below upTo, the Range stays: clients learn from it where they are. Where the record has no
+// room, it is empty. It ends with a record, and before two batches without records that follow each
+// other: one client takes the second for a record. from, upTo, maxBytes and minOne are those of the Read.
 func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne bool) Range {
 	next, compacted := rng, l.Told().Used
 	for next.Source != nil && (next.sparse || next.Base < compacted) {
@@ -25,6 +25,10 @@ func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne
 		more, err := l.Read(next.End, upTo, maxBytes, minOne)
 		if next.Source != rng.Source {
 			next.Source.Release()
+		}
+		if err == nil && more.Source == nil && !minOne && next.End < upTo { // the record has no room
+			rng.Source.Release()
+			return Range{Base: from, End: from}
 		}
 		if err != nil || more.Source == nil {
 			return rng

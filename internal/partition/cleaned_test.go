@@ -177,3 +177,24 @@ func TestScenario_EmptyElectableReplicaInherits(t *testing.T) {
 	c.catchUp(away)
 	away.wantHolds("other@1")
 }
+
+// TestRead_NoEmptyBatchWithoutItsRecord: a reply that other partitions have nearly filled has room for an
+// empty batch, and not for the record behind it. Old versions of kafka-python fail on that alone.
+func TestRead_NoEmptyBatchWithoutItsRecord(t *testing.T) {
+	c := newCluster(t, "A", 1)
+	a := c.nodes[0]
+	c.elect(a, a)
+	a.produce("old")
+	a.produce(strings.Repeat("x", 1000))
+	a.flush()
+	a.clean(1)
+	for room, want := range map[int]kafka.Offset{500: 0, 1100: 2, 2000: 2} {
+		got := a.Read(partition.ReadRequest{MaxBytes: room, CurrentEpoch: 1, LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker})
+		if r := got.Range; got.Code != kafka.ErrNone || r.End != want || (r.Source == nil) != (want == 0) || !got.More {
+			t.Errorf("room for %d bytes: %d bytes up to %d, expected up to %d (%v)", room, r.Length, r.End, want, got.Code)
+		}
+		if got.Range.Source != nil {
+			got.Range.Source.Release()
+		}
+	}
+}
