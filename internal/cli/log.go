@@ -222,7 +222,8 @@ func (s *starts) read(dir string) checkedLog {
 	}
 	for _, key := range missing {
 		severity, cause := logcheck.Fault, fmt.Sprintf(
-			"partition %d of the topic with the id %s contained acknowledged data, but its directory is missing", key.Partition, key.TopicID)
+			"partition %d of the topic with the id %s contained acknowledged data, but its directory is missing", key.Partition,
+			key.TopicID)
 		if !certain {
 			severity, cause = logcheck.Warning, cause+"; this is harmless if it was deleted or moved shortly before the broker was killed"
 		}

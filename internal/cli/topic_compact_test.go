@@ -83,7 +83,8 @@ func TestTopicAlter_OfACompactedTopic(t *testing.T) {
 			t.Errorf("%v: %s", settings, got.err)
 		}
 	}
-	at("", "topic", "alter", "kv", "--dry-run", "--set", "cleanup.policy=delete", "--set", "retention.ms=0").want(t, 0, "at most 2 record(s)")
+	at("", "topic", "alter", "kv", "--dry-run", "--set", "cleanup.policy=delete", "--set", "retention.ms=0").want(t, 0,
+		"at most 2 record(s)")
 	at("", "topic", "trim", "kv", "-o", "end", "--dry-run").want(t, 0, "at most 4 records")
 	at("", "topic", "alter", "kv", "--dry-run", "-p", "2").want(t, 0, "more partitions move keys")
 	at("", "topic", "add-partitions", "kv", "--dry-run", "-n", "1").want(t, 0, "more partitions move keys")

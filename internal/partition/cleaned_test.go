@@ -189,7 +189,8 @@ func TestRead_NoEmptyBatchWithoutItsRecord(t *testing.T) {
 	a.flush()
 	a.clean(1)
 	for room, want := range map[int]kafka.Offset{500: 0, 1100: 2, 2000: 2} {
-		got := a.Read(partition.ReadRequest{MaxBytes: room, CurrentEpoch: 1, LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker})
+		got := a.Read(partition.ReadRequest{MaxBytes: room, CurrentEpoch: 1, LastFetchedEpoch: kafka.NoLeaderEpoch,
+			Replica: kafka.NoBroker})
 		if r := got.Range; got.Code != kafka.ErrNone || r.End != want || (r.Source == nil) != (want == 0) || !got.More {
 			t.Errorf("room for %d bytes: %d bytes up to %d, expected up to %d (%v)", room, r.Length, r.End, want, got.Code)
 		}
