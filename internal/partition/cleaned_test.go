@@ -154,8 +154,8 @@ func TestScenario_InterruptedCopyIsReplaced(t *testing.T) {
 	}
 }
 
-// TestScenario_EmptyElectableReplicaInherits: a replica in the ELR finds its log empty, and asks before its
-// leader knows. When it leads later, a replica that has missed the tombstone still begins anew.
+// TestScenario_EmptyElectableReplicaInherits: a replica in the ELR finds its log empty, and its leader is
+// never told. It catches up. When it leads later, a replica that has missed the tombstone still begins anew.
 func TestScenario_EmptyElectableReplicaInherits(t *testing.T) {
 	c := newCluster(t, "ABC", 1)
 	a, b, away := c.nodes[0], c.nodes[1], c.nodes[2]
@@ -170,9 +170,8 @@ func TestScenario_EmptyElectableReplicaInherits(t *testing.T) {
 	term := c.leadership()
 	term.ELR = []kafka.BrokerID{b.id}
 	a.Lead(term)
-	b.fetch()
-	a.Lead(c.leadership())
 	c.catchUp(b)
+	b.wantHolds("other@1")
 	c.elect(b, b)
 	c.catchUp(away)
 	away.wantHolds("other@1")

@@ -142,8 +142,7 @@ func (p *Partition) readTold(r ReadRequest) ReadResult {
 type standing uint8
 
 const (
-	// perhapsElectable: it has started again and may have lost records, or it asks for committed
-	// ones. It waits until the metadata says.
+	// perhapsElectable: it has started again, and may have lost records. It waits until the metadata says.
 	perhapsElectable standing = iota + 1
 	electable
 )
@@ -152,8 +151,10 @@ const (
 func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 	result.Told.Everywhere = p.everywhereLocked()
 	if t := p.mu.term; slices.Contains(t.ISR, r.Replica) || slices.Contains(t.ELR, r.Replica) {
-		result.standing = perhapsElectable
-		if r.From >= p.highLocked() && slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}) {
+		switch {
+		case !slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}):
+			result.standing = perhapsElectable
+		case r.From >= p.highLocked(): // else it has lost committed records, perhaps without knowing, and copies as any other
 			result.standing = electable
 		}
 	}
