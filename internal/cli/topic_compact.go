@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -65,8 +64,8 @@ func (a *app) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 		return err
 	}
 	isPlain := func(name string) bool {
-		policy, known := settings[name].values["cleanup.policy"]
-		return known && !strings.Contains(policy, "compact") && !o.dryRun
+		_, known := settings[name].values["cleanup.policy"]
+		return known && !settings[name].isCompacted() && !o.dryRun
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return !isPlain(name) }) { // a pattern chooses compacted topics only
 		names = slices.DeleteFunc(names, func(name string) bool { return isPlain(name) && !slices.Contains(named, name) })

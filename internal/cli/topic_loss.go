@@ -107,8 +107,8 @@ func (a *app) warnMovedKeys(topic string, s settingsOf) {
 
 // becomesCompacted reports whether the changes add compact to the cleanup.policy of a topic that exists.
 func (s settingsOf) becomesCompacted(changes []kadm.AlterConfig) bool {
-	was, known := s.values["cleanup.policy"]
-	return known && !strings.Contains(was, "compact") && strings.Contains(s.after(changes)("cleanup.policy"), "compact")
+	_, known := s.values["cleanup.policy"]
+	return known && !s.isCompacted() && strings.Contains(s.after(changes)("cleanup.policy"), "compact")
 }
 
 // losses says which records the changes delete, soon and for ever.

@@ -3,10 +3,10 @@ package log
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"path"
 	"slices"
 
+	"holdfast/internal/bin"
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
@@ -263,8 +263,8 @@ func (l *Log) writeIndexes(s *Segment, index []logfile.IndexEntry, times []logfi
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s.indexWritten, s.timesWritten, s.indexTrimmed = len(index), len(times), true
-	s.indexCRC = crc32.Update(s.indexCRC, castagnoli, indexBytes)
-	s.timesCRC = crc32.Update(s.timesCRC, castagnoli, timesBytes)
+	s.indexCRC = bin.UpdateCRC32C(s.indexCRC, indexBytes)
+	s.timesCRC = bin.UpdateCRC32C(s.timesCRC, timesBytes)
 	return nil
 }
 
@@ -399,7 +399,7 @@ func (l *Log) missingSums(s *Segment) (sums []uint32, rot *CorruptionError, err 
 		if err := s.readFull(block, int64(i)*logfile.BlockSize); err != nil {
 			return nil, nil, err
 		}
-		sums[i] = crc32.Checksum(block, castagnoli)
+		sums[i] = bin.CRC32C(block)
 	}
 	return sums, nil, nil
 }

@@ -3,10 +3,10 @@ package log
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
 
+	"holdfast/internal/bin"
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
 	"holdfast/internal/vfs"
@@ -70,7 +70,7 @@ func readChecked(fsys vfs.FS, name string, crc uint32) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read index: %w", err)
 	}
-	if crc32.Checksum(b, castagnoli) != crc {
+	if bin.CRC32C(b) != crc {
 		return nil, nil
 	}
 	return b, nil

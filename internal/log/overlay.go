@@ -3,10 +3,10 @@ package log
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"sort"
 
+	"holdfast/internal/bin"
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
@@ -161,7 +161,7 @@ func checkExtent(o *overlay, name string, e journal.Entry) error {
 			}
 			return fmt.Errorf("read segment %s at %d: %w", name, at, err)
 		}
-		crc = crc32.Update(crc, castagnoli, p)
+		crc = bin.UpdateCRC32C(crc, p)
 		at += int64(n)
 	}
 	if crc != e.Checksum {

@@ -1,14 +1,10 @@
 package log
 
 import (
-	"hash/crc32"
-
 	"holdfast/internal/bin"
 	"holdfast/internal/logfile"
 	"holdfast/internal/record"
 )
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // blockSums are the checksums of the blocks of a segment that is being written.
 type blockSums struct {
@@ -35,7 +31,7 @@ func (b *blockSums) cut(size int64, rest []byte) {
 	}
 	b.full = b.full[:blocks-b.missing]
 	b.ignore = 0
-	b.partial, b.filled = crc32.Checksum(rest, castagnoli), len(rest)
+	b.partial, b.filled = bin.CRC32C(rest), len(rest)
 }
 
 func (b *blockSums) add(p []byte) {
@@ -45,7 +41,7 @@ func (b *blockSums) add(p []byte) {
 	}
 	for len(p) > 0 {
 		n := min(len(p), logfile.BlockSize-b.filled)
-		b.partial = crc32.Update(b.partial, castagnoli, p[:n])
+		b.partial = bin.UpdateCRC32C(b.partial, p[:n])
 		b.filled += n
 		p = p[n:]
 		if b.filled == logfile.BlockSize {
