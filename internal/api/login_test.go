@@ -221,7 +221,12 @@ func TestLogin_StopsNoWrite(t *testing.T) {
 				t.Fatalf("answer %d: %v", i, err)
 			}
 		}
-		<-time.After(500 * time.Millisecond)
+		// That login was read before the write was done or after it. This one ends at a known time.
+		<-time.After(2 * time.Second)
+		for _, q := range again {
+			x.say(q)
+		}
+		<-time.After(2500 * time.Millisecond)
 		x.send(write) // the login ends before this is answered
 		<-time.After(1100 * time.Millisecond)
 		x.send(metadataRequest())
