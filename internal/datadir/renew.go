@@ -42,5 +42,12 @@ func (d *Dir) keepOld(l *log.Log, epoch kafka.LeaderEpoch, start, end kafka.Offs
 			}
 		}
 	}
-	return d.keepIn(path.Join(d.o.Dir, fmt.Sprint(same, epoch, damagedSuffix)), source{l: l, end: end, skipsRot: true}, start)
+	first, last := end, start // of what is left out
+	skip := func(from, to kafka.Offset) { first, last = min(first, from), max(last, to) }
+	file, err = d.keepIn(path.Join(d.o.Dir, fmt.Sprint(same, epoch, damagedSuffix)), source{l: l, end: end, skip: skip}, start)
+	if err == nil && first < last {
+		d.o.Log.Warn("the old copy lacks records between these offsets, because this replica's log is damaged there; check the disk",
+			"topic", l.Topic(), "partition", l.Key().Partition, "from", first, "to", last, "file", file)
+	}
+	return file, err
 }

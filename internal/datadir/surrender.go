@@ -131,9 +131,10 @@ func (d *Dir) keepIn(dir string, s source, from kafka.Offset) (name string, err 
 
 // source is a log that is copied up to an end.
 type source struct {
-	l        *log.Log
-	end      kafka.Offset
-	skipsRot bool
+	l   *log.Log
+	end kafka.Offset
+	// skip hears of the offsets that are left out because of rot. Without it, rot is an error.
+	skip func(from, to kafka.Offset)
 }
 
 // read is Read of at least one batch. It fails where the log was cut meanwhile, and returns no batch
@@ -141,8 +142,10 @@ type source struct {
 func (s source) read(at kafka.Offset, maxBytes int) (log.Range, error) {
 	for at < s.end {
 		r, err := s.l.Read(at, s.end, maxBytes, true)
-		if _, rot := errors.AsType[*log.CorruptionError](err); rot && s.skipsRot {
+		if _, rot := errors.AsType[*log.CorruptionError](err); rot && s.skip != nil {
+			from := at
 			at = s.behindRot(at)
+			s.skip(from, at)
 			continue
 		}
 		if err == nil && r.Length == 0 {

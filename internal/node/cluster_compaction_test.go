@@ -256,6 +256,9 @@ func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 		if kept := away.files("", "-damaged"); len(kept) != 1 || !slices.Equal(away.pairs(kept[0]), []string{"b=1", "c=1"}) {
 			t.Errorf("the old copy is in %v", kept)
 		}
+		if said := fmt.Sprint(away.said); !strings.Contains(said, "the old copy lacks records") || !strings.Contains(said, "from=0 to=1") {
+			t.Errorf("the broker does not say what the old copy lacks:\n%s", said)
+		}
 		k.put()
 		k.want("c=1", "b=2")
 	})
