@@ -373,7 +373,7 @@ func (a *app) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 		}
 	}
 	if n := int(w.Partitions); n > len(has.Partitions) {
-		a.warnMovedKeys(w.Topic, settingsFrom(configs))
+		a.warnMovedKeys(w.Topic, settingsFrom(configs), changes)
 		steps = append(steps, applyStep{text: fmt.Sprintf("partitions: %d -> %d", len(has.Partitions), n), do: func(ctx context.Context, check bool) (string, error) {
 			grow := adm.UpdatePartitions
 			if check {

@@ -116,7 +116,7 @@ func (a *app) alterTopics(ctx context.Context, adm *kadm.Client, names []string,
 	for _, name := range names {
 		same[name] = changes
 		if o.partitions > before[name].partitions {
-			a.warnMovedKeys(name, before[name])
+			a.warnMovedKeys(name, before[name], changes)
 		}
 	}
 	if err := a.allowLosses(ctx, adm, before, same, o.yes || o.dryRun); err != nil {
@@ -266,7 +266,7 @@ func (a *app) addPartitions(ctx context.Context, adm *kadm.Client, names []strin
 	}
 	settings, _ := settingsBefore(ctx, adm, names, topicAlter{}) // only for a warning
 	for _, name := range names {
-		a.warnMovedKeys(name, settings[name])
+		a.warnMovedKeys(name, settings[name], nil)
 	}
 	grow := adm.CreatePartitions
 	done := "altered"

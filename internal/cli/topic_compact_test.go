@@ -77,6 +77,8 @@ func TestTopicAlter_OfACompactedTopic(t *testing.T) {
 	for not, settings := range map[string][]string{
 		"This permanently deletes": {"--set", "cleanup.policy=compact,delete"},
 		"records older than":       {"--set", "retention.ms=1"},
+		"move keys":                {"--set", "cleanup.policy=delete", "-p", "2"},
+		"at most":                  {"--set", "cleanup.policy=delete", "--set", "retention.bytes=1"},
 		"records beyond":           {"--set", "cleanup.policy=delete", "--set", "retention.ms=-1", "--set", "retention.bytes=-1"},
 	} {
 		if got := at("", append([]string{"topic", "alter", "kv", "--dry-run"}, settings...)...).want(t, 0); strings.Contains(got.err, not) {
@@ -88,4 +90,6 @@ func TestTopicAlter_OfACompactedTopic(t *testing.T) {
 	at("", "topic", "trim", "kv", "-o", "end", "--dry-run").want(t, 0, "at most 4 records")
 	at("", "topic", "alter", "kv", "--dry-run", "-p", "2").want(t, 0, "more partitions move keys")
 	at("", "topic", "add-partitions", "kv", "--dry-run", "-n", "1").want(t, 0, "more partitions move keys")
+	at("", "topic", "create", "plain").want(t, 0)
+	at("", "topic", "alter", "plain", "--dry-run", "--set", "cleanup.policy=compact", "-p", "20").want(t, 0, "more partitions move keys")
 }

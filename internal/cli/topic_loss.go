@@ -98,8 +98,8 @@ func (s settingsOf) about() string {
 }
 
 // warnMovedKeys comes before a topic gets more partitions.
-func (a *app) warnMovedKeys(topic string, s settingsOf) {
-	if s.isCompacted() {
+func (a *app) warnMovedKeys(topic string, s settingsOf, changes []kadm.AlterConfig) {
+	if strings.Contains(s.after(changes)("cleanup.policy"), "compact") {
 		a.talk("warning: %s is compacted, and more partitions move keys: a new value or a tombstone does not remove "+
 			"the old value in another partition", clean(topic))
 	}
@@ -207,6 +207,7 @@ func (a *app) lossNow(ctx context.Context, adm *kadm.Client, topic string, s set
 	for p, end := range ends[topic] {
 		start, ok := starts.Lookup(topic, p)
 		if !ok || cmpOr(start.Err, end.Err) != nil {
+			l.about = "about"
 			continue
 		}
 		if o, ok := first.Lookup(topic, p); ok && o.Err == nil && o.Offset < end.Offset {
@@ -220,6 +221,7 @@ func (a *app) lossNow(ctx context.Context, adm *kadm.Client, topic string, s set
 			i := slices.IndexFunc(t.Partitions, func(d describedPartition) bool { return d.Partition == p })
 			if size := t.Partitions[i].Bytes; size != nil && *size > most {
 				share := float64(*size-most) / float64(*size)
+				l.about = "about" // the oldest records may be smaller than the others
 				cut = max(cut, start.Offset+int64(share*float64(end.Offset-start.Offset)))
 			}
 		}

@@ -27,7 +27,7 @@ func (c *check) segment(i int) error {
 	if base != c.next {
 		severity, err := Fault, fmt.Errorf("begins at %d, the log before ends at %d: %w", base, c.next, logfile.ErrOrder)
 		if c.unsealed && base > c.next && c.noted && c.next >= c.note.Point {
-			severity, err = Warning, fmt.Errorf("%w; the next start takes what is missing from the journal", err)
+			severity, err = Warning, fmt.Errorf("%w; the journal may have what is missing", err)
 		}
 		c.add(KindGap, severity, name.File(logfile.SuffixLog), 0, err)
 		c.next = base
