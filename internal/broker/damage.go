@@ -24,11 +24,27 @@ func (b *Broker) noteOpened(p *partition.Partition, state meta.Partition) {
 		return
 	}
 	if err.HighWatermark == kafka.NoOffset {
-		b.o.Log.Warn("a replica may be missing records, and copies them from the leader", "topic", p.Topic(), "partition", p.ID().Partition, "cause", err)
+		b.o.Log.Warn("a replica may be missing records, and copies them from the leader", "topic", p.Topic(),
+			"partition", p.ID().Partition, "cause", err)
 	} else {
 		b.o.Log.Error("a replica has lost records", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
 	}
 	b.proposals.poke() // the same goroutine tells
+}
+
+// noteMissed takes down that a follower here lacks committed records. It never waits.
+func (b *Broker) noteMissed(p *partition.Partition, below kafka.Offset) {
+	_, state, ok := b.stateOf(p.ID())
+	if !ok {
+		return
+	}
+	b.mu.Lock()
+	err := b.mu.damaged.Missed(b.o.Self, p, state, below)
+	b.mu.Unlock()
+	if err != nil {
+		b.o.Log.Error("a replica has lost records", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
+		b.proposals.poke() // the same goroutine tells
+	}
 }
 
 // noteFailed keeps why a log did not open. One that is damaged is made anew where another

@@ -87,6 +87,17 @@ func (s Damages) Opened(id kafka.TopicIDPartition, state meta.Partition, lacks *
 	}
 }
 
+// Missed notes that a follower has learned from its leader that it lacks committed records below an offset. It
+// returns the loss if that is news, and if elections count on the replica.
+func (s Damages) Missed(self kafka.BrokerID, p *partition.Partition, state meta.Partition, below kafka.Offset) *LostError {
+	if s[p.ID()] != nil || !isElectable(state, self) {
+		return nil
+	}
+	lacks := &LostError{HighWatermark: below, End: p.Log().End()}
+	s.Opened(p.ID(), state, lacks)
+	return lacks
+}
+
 // Closed notes a log that does not open. It reports whether the log is damaged and can be made
 // anew from another replica's copy; any other reason may go away by itself.
 func (s Damages) Closed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition, image *meta.Image, err error) bool {

@@ -38,7 +38,7 @@ func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *me
 		p.Suspend(s.Isolated && (len(state.ISR)+len(state.ELR) > 1 || p.Proposes()))
 	default:
 		p.Follow(partition.Following{Epoch: state.LeaderEpoch, Leader: leader, PartitionEpoch: state.PartitionEpoch,
-			InSync: state.InSync(s.Self), Surrender: surrender(state, s.Self)})
+			InSync: state.InSync(s.Self), Electable: isElectable(state, s.Self), Surrender: surrender(state, s.Self)})
 		fetching.Follow(p, leader)
 	}
 }
@@ -49,10 +49,14 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 		ISR: state.ISR, ELR: state.ELR, Candidates: candidates(image, state), MinISR: state.MinISR}
 }
 
+func isElectable(state meta.Partition, self kafka.BrokerID) bool {
+	return state.InSync(self) || slices.Contains(state.ELR, self)
+}
+
 // surrender is what the last forced recovery lets a replica cut off. Who is in the ISR or
 // the ELR has matched since, and gives up nothing: a log without a record could not tell.
 func surrender(state meta.Partition, self kafka.BrokerID) isr.Surrender {
-	if state.Forced == nil || state.InSync(self) || slices.Contains(state.ELR, self) {
+	if state.Forced == nil || isElectable(state, self) {
 		return isr.Surrender{}
 	}
 	return isr.Surrender{Epoch: state.Forced.LeaderEpoch, Cut: state.Forced.Cut}

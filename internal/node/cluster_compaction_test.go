@@ -263,3 +263,46 @@ func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 		k.want("c=1", "b=2")
 	})
 }
+
+// TestCompaction_ElectableReplicaWithAnOlderLog: somebody has put older files of a partition back into a
+// replica of the ELR. The controller learns of that before the replica empties its log.
+func TestCompaction_ElectableReplicaWithAnOlderLog(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000")
+		defer k.close()
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		k.put("a=1", "b=1")
+		old := k.follower()
+		must(old.stop())
+		before, files := old.copyDisk(), append(old.files("kv-0", ""), "holdfast.points")
+		k.startAll()
+		k.awaitISR(k.c, "kv", 0, 3)
+		k.put("a", "b=2")
+		k.want("b=2")
+		must(k.boxes[6-int(old.id+k.leader(k.c, "kv", 0).id)-1].stop())
+		must(old.stop())
+		for _, name := range old.files("kv-0", "") {
+			must(old.ground.Disk.Remove(path.Join(dataDir, name)))
+		}
+		for _, name := range files {
+			content, err := vfs.ReadFile(before, path.Join(dataDir, name), 1<<24)
+			must(err)
+			must(vfs.WriteFile(old.ground.Disk, path.Join(dataDir, name), content))
+		}
+		must(old.start(t.Context()))
+		<-time.After(time.Minute)
+		said := old.said.String()
+		if lost := strings.Index(said, "a replica has lost records"); lost < 0 || strings.Index(said, "copies its partition anew") < lost {
+			t.Errorf("expected that the replica reports its loss, and then begins anew:\n%s", said)
+		}
+		k.startAll()
+		k.awaitISR(k.c, "kv", 0, 3)
+		k.put()
+		k.want("b=2")
+	})
+}

@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -197,4 +198,70 @@ func TestRead_NoEmptyBatchWithoutItsRecord(t *testing.T) {
 			got.Range.Source.Release()
 		}
 	}
+}
+
+// TestScenario_ElectableReplicaIsNotEmptied: it has lost a tombstone without knowing. As long as it can be
+// elected, it keeps what it has.
+func TestScenario_ElectableReplicaIsNotEmptied(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	b.fenced = true
+	c.elect(a, a)
+	a.produce("value")
+	c.catchUp(b)
+	a.produce("tombstone")
+	a.produce("other")
+	a.flush()
+	a.clean(2)
+	a.reap(2)
+	b.fenced = false
+	term := c.leadership()
+	term.ELR = []kafka.BrokerID{b.id}
+	a.Lead(term)
+	b.Follow(partition.Following{Epoch: c.epoch, Leader: a.id, Electable: true})
+	if err := b.ask().arrive(); !errors.Is(err, partition.ErrStillElectable) || b.missed != 2 {
+		t.Errorf("%v, and the broker hears of offset %d", err, b.missed)
+	}
+	b.wantHolds("value@1")
+	c.tell()
+	b.fetch()
+	c.catchUp(b)
+	b.wantHolds("other@1")
+}
+
+// TestScenario_HighWatermarkBelowWhatWasCleaned: a power cut has taken the leader's high watermark back. A replica
+// of the ELR that ends there has lost committed records, and hears which tombstones are gone.
+func TestScenario_HighWatermarkBelowWhatWasCleaned(t *testing.T) {
+	c := newCluster(t, "ABC", 2)
+	a, b, d := c.nodes[0], c.nodes[1], c.nodes[2]
+	b.fenced = true
+	c.elect(a, a, d)
+	a.produce("value")
+	c.catchUp(b, d)
+	a.produce("tombstone")
+	a.produce("other")
+	a.flush()
+	d.fetch()
+	d.flush()
+	a.produce("uncommitted")
+	a.flush()
+	if code := d.report(); code != kafka.ErrNone {
+		t.Fatal(code)
+	}
+	c.setISR(a)
+	a.clean(2, 3)
+	c.must(a.Log().ChangeLedger(func(compaction.Ledger) compaction.Ledger { return compaction.Ledger{Cleaned: 3, Used: 3, Reaped: 2} }))
+	a.powerCut()
+	a.open()
+	b.fenced = false
+	c.elect(a, a)
+	if high := a.Offsets().HighWatermark; high != 1 {
+		t.Fatalf("the high watermark is %d: the test needs one that has gone back to 1", high)
+	}
+	term := c.leadership()
+	term.ELR = []kafka.BrokerID{b.id, d.id}
+	a.Lead(term)
+	b.fetch()
+	c.catchUp(b)
+	b.wantHolds("other@1 uncommitted@1")
 }

@@ -154,7 +154,9 @@ func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 		switch {
 		case !slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}):
 			result.standing = perhapsElectable
-		case r.From >= p.highLocked(): // else it has lost committed records, perhaps without knowing, and copies as any other
+		// What was cleaned here is committed, also where a crash has taken the high watermark back. A follower
+		// that asks for less has lost records, perhaps without knowing, and hears what any other does.
+		case r.From >= max(p.highLocked(), p.log.Ledger().Cleaned):
 			result.standing = electable
 		}
 	}
@@ -220,6 +222,23 @@ func (p *Partition) prepare(r Replicated) (anew bool, err error) {
 		return false, nil
 	}
 	return false, p.log.ChangeLedger(inherited)
+}
+
+// ErrStillElectable says that a follower has to begin anew, and that elections still count on its copy.
+var ErrStillElectable = errors.New("this replica has missed deleted keys, and copies its partition anew " +
+	"as soon as the controller knows that it cannot lead")
+
+// beginAnew empties the log of a follower that has missed tombstones. One that can be elected keeps what it has
+// until the metadata says otherwise: as a leader it would have nothing. The caller has the turn.
+func (p *Partition) beginAnew(r Replicated, a *after) error {
+	p.mu.Lock()
+	electable := p.mu.following.electable
+	p.mu.Unlock()
+	if electable {
+		a.missed = r.Told.Reaped
+		return ErrStillElectable
+	}
+	return p.giveUp(func() (func() error, error) { return p.storage.Renew(p.log, r.Epoch) })
 }
 
 // hearLocked notes what the leader has told with its records.

@@ -83,6 +83,9 @@ type Options struct {
 	// Unreadable, when set, is told why stored records could not be read. It runs
 	// without any lock of the partition, must not wait, and may come again and again.
 	Unreadable func(*Partition, error)
+	// Missed, when set, is told that a follower which can be elected lacks committed records below an
+	// offset. It runs without any lock of the partition, must not wait, and may come again and again.
+	Missed func(*Partition, kafka.Offset)
 
 	// SendThrottle and CopyThrottle, when set, bound what leaders here send to, and
 	// followers here copy as, throttled replicas that are not in sync.
@@ -165,6 +168,7 @@ type outward struct {
 	ticks      func(*Partition)
 	starved    func(*Partition)
 	unreadable func(*Partition, error)
+	missed     func(*Partition, kafka.Offset)
 }
 
 // waitList holds produces in the order of the offsets that they wait for.
@@ -223,7 +227,8 @@ const lagMaxDefault = 30 * time.Second
 // others with. These must not be changed afterwards.
 func (o Options) Shared() Options {
 	if o.shared == nil {
-		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable}
+		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
+			missed: o.Missed}
 	}
 	return o
 }

@@ -15,7 +15,8 @@ import (
 // following is the state of a follower in the present epoch.
 type following struct {
 	leader kafka.BrokerID
-	inSync bool // as the metadata says
+	// inSync and electable are as the metadata says.
+	inSync, electable bool
 	// cutting: the log is being cut, outside of the lock.
 	cutting bool
 	rules   isr.Follower
@@ -135,8 +136,8 @@ type DivergedBelowHighWatermarkError = isr.DivergedBelowHighWatermarkError
 // of what an operator has given up lets others change the role meanwhile.
 //
 // *DivergedBelowHighWatermarkError: see there. ErrUnfit, *isr.NotDivergingError: the
-// answer is wrong. log.ErrNoSpace: asking again later may help. A kafka.ErrorCode is
-// the one of the answer. After any other error the log is offline.
+// answer is wrong. log.ErrNoSpace, ErrStillElectable: asking again later may help. A
+// kafka.ErrorCode is the one of the answer. After any other error the log is offline.
 func (p *Partition) Replicate(r Replicated) error {
 	var a after
 	p.takeTurn()
@@ -177,7 +178,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 	if anew, err := p.prepare(r); err != nil {
 		return err
 	} else if anew {
-		return p.giveUp(func() (func() error, error) { return p.storage.Renew(p.log, r.Epoch) })
+		return p.beginAnew(r, a)
 	}
 	if err := r.clip(); err != nil {
 		return p.unfit(r.From, err)

@@ -68,6 +68,7 @@ type node struct {
 	down      bool
 	proposals []isr.Proposal
 	progress  atomic.Int64 // how often Progressed was called
+	missed    kafka.Offset // what Missed was told last
 	early     bool         // planted: a flush is reported before it happens
 	surrender isr.Surrender
 	cuts      bool // planted: it cuts to its high watermark when it opens
@@ -197,6 +198,7 @@ func (n *node) open() {
 	n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: l, Storage: n.gate, Clock: n.c.clock, Config: &n.c.settings,
 		HighWatermark: d.HighWatermark(l.Key()), LagMax: lagMax,
 		ISR:        func(_ *partition.Partition, p isr.Proposal) { n.proposals = append(n.proposals, p) },
+		Missed:     func(_ *partition.Partition, below kafka.Offset) { n.missed = below },
 		Progressed: func(*partition.Partition) { n.progress.Add(1) }})
 }
 

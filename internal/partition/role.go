@@ -50,6 +50,7 @@ type Following struct {
 	Leader         kafka.BrokerID
 	PartitionEpoch kafka.PartitionEpoch
 	InSync         bool // this replica is in the ISR
+	Electable      bool // it is in the ISR or the ELR
 	// Surrender is the last forced recovery of the partition; zero: there was none.
 	Surrender isr.Surrender
 }
@@ -61,6 +62,8 @@ type after struct {
 	progressed bool
 	starved    bool // records were refused for want of space
 	ticks      bool // time may change what the leader wants, see Partition.Tick
+	// missed is what Options.Missed is told; 0 for nothing.
+	missed kafka.Offset
 	// change is what subscribers are told.
 	change      Change
 	subscribers []Subscriber
@@ -79,6 +82,9 @@ func (p *Partition) finish(a *after) {
 	}
 	if a.starved && p.outward.starved != nil {
 		p.outward.starved(p)
+	}
+	if a.missed > 0 && p.outward.missed != nil {
+		p.outward.missed(p, a.missed)
 	}
 	if a.ticks && p.outward.ticks != nil {
 		p.outward.ticks(p)
@@ -187,7 +193,7 @@ func (p *Partition) Follow(f Following) {
 			p.forgiveLocked()
 		}
 	}
-	p.mu.following.leader, p.mu.following.inSync = f.Leader, f.InSync
+	p.mu.following.leader, p.mu.following.inSync, p.mu.following.electable = f.Leader, f.InSync, f.Electable
 	p.noticeLocked(&a)
 	p.mu.Unlock()
 	p.endTurn()

@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/datadir"
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
+	"holdfast/internal/partition"
 )
 
 // tellDamage tells the controller which replicas here have lost records, or do not open.
@@ -24,6 +25,15 @@ func (n *node) tellDamage() {
 		}
 		n.heard()
 	})
+}
+
+// noteMissed takes down that a follower here lacks committed records. The next tick tells the controller.
+func (n *node) noteMissed(p *partition.Partition, below kafka.Offset) {
+	if state, ok := n.quorum.Image().Partition(p.ID()); ok {
+		if lacks := n.damage.Missed(n.id, p, state, below); lacks != nil {
+			n.w.note("%s-%d: %v", n, p.ID().Partition, lacks)
+		}
+	}
 }
 
 // isTold reports whether the controller knows of all damage here.

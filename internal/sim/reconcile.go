@@ -135,6 +135,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 	r.p = partition.New(partition.Options{Topic: t.Name, ID: id, Self: n.id, Log: l, Storage: n.gate, Clock: n.clock, Config: settings, OldProducers: t.OldProducers,
 		HighWatermark: n.dir.HighWatermark(l.Key()), LagMax: lagMax, Faults: n.w.plant.partition,
 		ISR:        func(_ *partition.Partition, change isr.Proposal) { r.propose(change) },
+		Missed:     n.noteMissed,
 		Progressed: n.fetcher.Progressed})
 	n.w.note("%s opens at %d, high watermark %d (%s %s)", r, l.End(), n.dir.HighWatermark(l.Key()), report.Case, report.Action)
 	n.replicas[id] = r
