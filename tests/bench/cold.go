@@ -19,8 +19,14 @@ import (
 // historyRecords of 1 KiB are more than most disks read during a measurement.
 const historyRecords = 8_000_000
 
-// coldReads runs the load twice: alone, and while a consumer reads what is not in memory.
+// coldReads runs the load alone, and while a consumer reads what is not in memory. Writing the history can
+// disturb the machine for a while, so the load runs alone before that and after it, and the better run counts.
 func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
+	args := r.timed(f.o)
+	first, err := f.load(ctx, s, topic+"-first", r.partitions, args)
+	if err != nil {
+		return measurement{}, err
+	}
 	history, total := topic+"-history", strconv.Itoa(historyRecords)
 	// One replica is enough: only the leader is read.
 	remove, err := s.makeTopic(ctx, rig.Topic{Name: history, Partitions: int32(r.partitions), Replicas: 1})
@@ -37,12 +43,14 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 		return measurement{}, err
 	}
 	f.freed = time.Now()
-	args := r.timed(f.o)
 	line, err := f.load(ctx, s, topic+"-alone", r.partitions, args)
 	if err != nil {
 		return measurement{}, err
 	}
 	alone := parse(line)
+	if before := parse(first); before.values["produce.p99"] < alone.values["produce.p99"] {
+		alone = before
+	}
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	passes := make(chan reader, 1)
