@@ -5,6 +5,7 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -32,6 +33,14 @@ func (c *coldFS) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
 
 func (coldFile) Cached(int64) bool      { return false }
 func (f coldFile) DropCache(_, n int64) { f.fs.dropped.Add(n) }
+
+// ReadAt takes its time for the last byte of a piece.
+func (f coldFile) ReadAt(b []byte, off int64) (int, error) {
+	if len(b) == 1 {
+		<-time.After(3 * time.Millisecond)
+	}
+	return f.File.ReadAt(b, off)
+}
 
 func (f coldFile) ReadAhead(_, n int64) {
 	if f.fs.ahead.Add(n); n > 256<<10 {
@@ -76,6 +85,49 @@ func TestHistory_IsReadInPiecesAndDropped(t *testing.T) {
 		if ahead < 20 || ahead > 26 || dropped != 20 || disk.tooLarge.Load() > 0 {
 			t.Errorf("of 20 MiB of history %d were read ahead, in %d pieces that are too large, and %d were dropped",
 				ahead, disk.tooLarge.Load(), dropped)
+		}
+	})
+}
+
+// TestHistory_GivesWayToWrites: a consumer that waits for the disk pauses while records are written, and only then.
+func TestHistory_GivesWayToWrites(t *testing.T) {
+	const records, history = 168, 32
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1)
+		r.ground.FS = &coldFS{FS: r.ground.FS}
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client(kgo.ProducerLinger(0))
+		defer c.Close()
+		r.createTopic(c, "t", 1)
+		r.createTopic(c, "other", 1)
+		write := func(topic string, size int) {
+			if err := c.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: make([]byte, size)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write("other", 1)
+		for range records {
+			write("t", 512<<10)
+		}
+		read := func() time.Duration {
+			reader := r.client(kgo.ConsumeTopics("t"), kgo.FetchMaxPartitionBytes(4<<20))
+			defer reader.Close()
+			began := time.Now()
+			for n := 0; n < history; {
+				n += reader.PollFetches(t.Context()).NumRecords()
+			}
+			return time.Since(began)
+		}
+		alone := read()
+		done := make(chan time.Duration, 1)
+		go func() { done <- read() }()
+		for len(done) == 0 {
+			write("other", 1)
+			<-time.After(time.Millisecond)
+		}
+		if beside := <-done; alone == 0 || beside < 2*alone || beside > 4*alone {
+			t.Errorf("reading takes %v alone and %v beside writes, expected about three times as long", alone, beside)
 		}
 	})
 }

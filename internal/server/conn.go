@@ -63,6 +63,8 @@ type conn struct {
 	once   sync.Once
 	stop   atomic.Bool
 	unread atomic.Int64 // bytes of replies that are ready and have not left
+	// appended is what Options.Appended said when a piece of history last had to be waited for.
+	appended atomic.Int64
 	// handling: the reader has a request whose answer is neither owed nor written yet.
 	handling atomic.Bool
 

@@ -102,6 +102,8 @@ type Options struct {
 	// Admits reports whether another connection may come from an address now, and counts it;
 	// nil: always. It never waits.
 	Admits func(ip string) bool
+	// Appended is a count that grows while records are written; nil: readers of history never give way.
+	Appended func() int64
 }
 
 func (o *Options) connections() (open, perIP int) {
