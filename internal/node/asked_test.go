@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/coverage"
 	"slices"
 	"testing"
 	"time"
@@ -14,16 +15,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// askedVariable is what package tests/visits says to TestRequestsBesideIdlePartitions: how many
-// partitions nobody uses, and how many rounds of requests there are. It counts what the brokers do.
-const askedVariable = "HOLDFAST_ASKED"
+// asked is what package tests/visits says to TestRequestsBesideIdlePartitions: how many partitions
+// nobody uses, how many rounds of requests there are, and where to write what the brokers did in them.
+var asked string
+
+func TestMain(m *testing.M) {
+	m.Run()
+	// Package coverage can clear and write the counters of a test only after a first run has ended.
+	if asked = os.Getenv("HOLDFAST_ASKED"); asked != "" {
+		m.Run()
+	}
+}
 
 // TestRequestsBesideIdlePartitions asks three brokers, once a second, what clients and operators
 // ask every day. No request is about the idle partitions, each of which is a topic.
 func TestRequestsBesideIdlePartitions(t *testing.T) {
-	partitions, rounds := 10, 2
-	if order := os.Getenv(askedVariable); order != "" {
-		if _, err := fmt.Sscan(order, &partitions, &rounds); err != nil {
+	partitions, rounds, counts := 10, 2, ""
+	if asked != "" {
+		if _, err := fmt.Sscanf(asked, "%d %d %q", &partitions, &rounds, &counts); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -31,7 +40,7 @@ func TestRequestsBesideIdlePartitions(t *testing.T) {
 		f := newFlock(t, 1, 3, "leader.imbalance.check.interval.seconds", "1", "offsets.topic.num.partitions", "3")
 		f.doors = true
 		f.startAll()
-		defer func() { // a clean stop hands every partition over, in steps whose number varies
+		defer func() { // a clean stop would hand every partition over, which takes long
 			for _, b := range f.boxes {
 				b.kill(1)
 			}
@@ -50,11 +59,27 @@ func TestRequestsBesideIdlePartitions(t *testing.T) {
 			}
 		}
 		<-time.After(time.Minute)
+		if counts != "" {
+			defer countVisits(t, counts)()
+		}
 		for round := range rounds {
 			f.askEverything(c, round)
 			<-time.After(time.Second)
 		}
 	})
+}
+
+// countVisits counts how often each block of code runs until stop, which writes that to dir. What came
+// before is left out: the work of creating many partitions varies by more than all rounds may cost.
+func countVisits(t *testing.T, dir string) (stop func()) {
+	if err := coverage.ClearCounters(); err != nil {
+		t.Fatal(err)
+	}
+	return func() {
+		if err := errors.Join(coverage.WriteMetaDir(dir), coverage.WriteCountersDir(dir)); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 func (f *flock) askEverything(c *kgo.Client, round int) {

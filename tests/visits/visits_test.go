@@ -32,14 +32,7 @@ func TestRequestsLeaveIdlePartitionsAlone(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	inRounds := func(partitions int) map[string]int {
-		all := count(t, program, partitions, rounds)
-		for place, n := range count(t, program, partitions, 0) { // starts and stops
-			all[place] -= n
-		}
-		return all
-	}
-	before, after := inRounds(few), inRounds(many)
+	before, after := count(t, program, few), count(t, program, many)
 	if slices.Max(slices.Collect(maps.Values(before))) < rounds {
 		t.Fatal("nothing was counted")
 	}
@@ -53,14 +46,16 @@ func TestRequestsLeaveIdlePartitionsAlone(t *testing.T) {
 	t.Logf("no block runs more than %d times more in a round", most)
 }
 
-// count says how often each block of code ran.
-func count(t *testing.T, program string, partitions, rounds int) map[string]int {
+// count says how often each block of code ran during the rounds.
+func count(t *testing.T, program string, partitions int) map[string]int {
 	t.Helper()
-	profile := filepath.Join(t.TempDir(), "profile")
-	run := exec.Command(program, "-test.run", "^TestRequestsBesideIdlePartitions$", "-test.coverprofile", profile)
-	run.Env = append(os.Environ(), fmt.Sprintf("HOLDFAST_ASKED=%d %d", partitions, rounds))
-	if out, err := run.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	counts, profile := t.TempDir(), filepath.Join(t.TempDir(), "profile")
+	run := exec.Command(program, "-test.run", "^TestRequestsBesideIdlePartitions$")
+	run.Env = append(os.Environ(), fmt.Sprintf("HOLDFAST_ASKED=%d %d %q", partitions, rounds, counts))
+	for _, c := range []*exec.Cmd{run, exec.Command("go", "tool", "covdata", "textfmt", "-i", counts, "-o", profile)} {
+		if out, err := c.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
 	}
 	text, err := os.ReadFile(profile)
 	if err != nil {
