@@ -88,6 +88,10 @@ func (s settingsOf) isCompacted() bool {
 	return strings.Contains(s.values["cleanup.policy"], "compact")
 }
 
+func (s settingsOf) isCompactedAfter(changes []kadm.AlterConfig) bool {
+	return strings.Contains(s.after(changes)("cleanup.policy"), "compact")
+}
+
 // about is the word before a number of records that is counted by offsets. Compaction leaves offsets
 // without a record.
 func (s settingsOf) about() string {
@@ -99,7 +103,7 @@ func (s settingsOf) about() string {
 
 // warnMovedKeys comes before a topic gets more partitions.
 func (a *app) warnMovedKeys(topic string, s settingsOf, changes []kadm.AlterConfig) {
-	if strings.Contains(s.after(changes)("cleanup.policy"), "compact") {
+	if s.isCompactedAfter(changes) {
 		a.talk("warning: %s is compacted, and more partitions move keys: a new value or a tombstone does not remove "+
 			"the old value in another partition", clean(topic))
 	}
@@ -108,7 +112,7 @@ func (a *app) warnMovedKeys(topic string, s settingsOf, changes []kadm.AlterConf
 // becomesCompacted reports whether the changes add compact to the cleanup.policy of a topic that exists.
 func (s settingsOf) becomesCompacted(changes []kadm.AlterConfig) bool {
 	_, known := s.values["cleanup.policy"]
-	return known && !s.isCompacted() && strings.Contains(s.after(changes)("cleanup.policy"), "compact")
+	return known && !s.isCompacted() && s.isCompactedAfter(changes)
 }
 
 // losses says which records the changes delete, soon and for ever.
