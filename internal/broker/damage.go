@@ -20,6 +20,11 @@ func (b *Broker) noteOpened(p *partition.Partition, state meta.Partition) {
 	b.mu.Lock()
 	b.mu.damaged.Opened(p.ID(), state, err)
 	b.mu.Unlock()
+	b.announce(p, err)
+}
+
+// announce logs what a replica lacks, if anything, and has the controller told.
+func (b *Broker) announce(p *partition.Partition, err *LostError) {
 	if err == nil {
 		return
 	}
@@ -41,10 +46,7 @@ func (b *Broker) noteMissed(p *partition.Partition, below kafka.Offset) {
 	b.mu.Lock()
 	err := b.mu.damaged.Missed(b.o.Self, p, state, below)
 	b.mu.Unlock()
-	if err != nil {
-		b.o.Log.Error("a replica has lost records", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
-		b.proposals.poke() // the same goroutine tells
-	}
+	b.announce(p, err)
 }
 
 // noteFailed keeps why a log did not open. One that is damaged is made anew where another
@@ -67,10 +69,10 @@ func (b *Broker) staysClosed(id kafka.TopicIDPartition, state meta.Partition) bo
 	return b.mu.damaged.StayClosed(b.o.Self, id, state)
 }
 
-func (b *Broker) mayNotLead(id kafka.TopicIDPartition, state meta.Partition) bool {
+func (b *Broker) mayNotLead(id kafka.TopicIDPartition, state meta.Partition, image *meta.Image) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.mu.damaged.MayNotLead(id, state)
+	return b.mu.damaged.MayNotLead(id, state, image)
 }
 
 // Damaged lists the replicas here that have lost records and are not whole again,

@@ -43,14 +43,23 @@ func (d *damage) replica(id kafka.TopicIDPartition) controller.DamagedReplica {
 	return controller.DamagedReplica{ID: id, Followed: d.epoch}
 }
 
+// isKnownTo reports whether the metadata has what the controller made of a loss.
+func (d *damage) isKnownTo(image *meta.Image) bool { return d.told && image.Offset() >= d.toldAt }
+
 // LostError says that a log was found to end below what was known to be committed.
 type LostError struct {
 	HighWatermark kafka.Offset // NoOffset: how much is missing is not known, and perhaps nothing is
 	End           kafka.Offset
+	// Reaped is set where the leader has removed tombstones up to this offset, which is above End.
+	Reaped kafka.Offset
 }
 
 // Error says how much is missing.
 func (e *LostError) Error() string {
+	if e.Reaped > 0 {
+		return fmt.Sprintf("the log ends at %d, and its leader has removed tombstones up to %d: "+
+			"the replica has lost records or has just fallen out of sync; it counts as empty until it has caught up", e.End, e.Reaped)
+	}
 	if e.HighWatermark == kafka.NoOffset {
 		return fmt.Sprintf("the topic was in page-cache mode when this broker died: "+
 			"acknowledged records may be missing after offset %d; the replica counts as empty until it has caught up", e.End)
@@ -93,7 +102,7 @@ func (s Damages) Missed(self kafka.BrokerID, p *partition.Partition, state meta.
 	if s[p.ID()] != nil || !isElectable(state, self) {
 		return nil
 	}
-	lacks := &LostError{HighWatermark: below, End: p.Log().End()}
+	lacks := &LostError{HighWatermark: kafka.NoOffset, End: p.Log().End(), Reaped: below}
 	s.Opened(p.ID(), state, lacks)
 	return lacks
 }
@@ -125,10 +134,10 @@ func (s Damages) StayClosed(self kafka.BrokerID, id kafka.TopicIDPartition, stat
 }
 
 // MayNotLead reports whether a partition must not be led here: it has lost records, and the
-// controller did not know when it chose.
-func (s Damages) MayNotLead(id kafka.TopicIDPartition, state meta.Partition) bool {
+// controller may not have known when it chose.
+func (s Damages) MayNotLead(id kafka.TopicIDPartition, state meta.Partition, image *meta.Image) bool {
 	d := s[id]
-	return d != nil && !d.closed && state.LeaderEpoch <= d.epoch
+	return d != nil && !d.closed && (state.LeaderEpoch <= d.epoch || !d.isKnownTo(image))
 }
 
 // Report is what the controller does not know of, or can do something about with this metadata.
@@ -171,7 +180,7 @@ func (s Damages) Look(self kafka.BrokerID, image *meta.Image) (ready []kafka.Top
 	for id, d := range s {
 		state, ok := image.Partition(id)
 		switch {
-		case !ok || !state.HasReplica(self), !d.closed && d.told && state.InSync(self):
+		case !ok || !state.HasReplica(self), !d.closed && d.isKnownTo(image) && state.InSync(self):
 			delete(s, id)
 		case !d.closed:
 		case !d.replica(id).CanBeMadeAnew(self, state):

@@ -44,8 +44,7 @@ func (b *Broker) assumeMoved(image *meta.Image, moved map[kafka.TopicIDPartition
 			state.HasReplica(b.o.Self) != t.hosted[i] || t.hosted[i] != (t.partitions[i] != nil) {
 			changed[id.TopicID] = struct{}{}
 		} else if p := t.partitions[i]; p != nil && t.states[i] != state.PartitionRecord {
-			t.states[i] = state.PartitionRecord
-			b.assume(p, state, image)
+			t.states[i] = b.assume(p, state, image)
 		}
 	}
 }

@@ -417,15 +417,19 @@ func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening)
 	if b.o.Configured != nil {
 		b.o.Configured(p)
 	}
-	o.entry.states[state.Index] = state.PartitionRecord
-	b.assume(p, state, o.image)
+	o.entry.states[state.Index] = b.assume(p, state, o.image)
 }
 
-// assume gives a partition the role that the metadata says.
-func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *meta.Image) {
+// assume gives a partition the role that the metadata says, and returns what needs no second look. That is
+// nil while a loss keeps it from leading: the controller's answer may allow that with the same metadata.
+func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *meta.Image) *meta.PartitionRecord {
 	b.proposals.settle(p.ID(), state)
-	standing := Standing{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state)}
+	standing := Standing{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state, image)}
 	standing.Assume(p, state, image, b.o.Followers)
+	if standing.Lost && state.Leader == b.o.Self {
+		return nil
+	}
+	return state.PartitionRecord
 }
 
 // refreshCandidates tells the partitions that are led here who may be in sync now,

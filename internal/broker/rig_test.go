@@ -415,6 +415,14 @@ func (c *memController) release() {
 	c.back = nil
 }
 
+// releaseOne tells the broker the oldest metadata that was held back.
+func (c *memController) releaseOne() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.back[0]()
+	c.back = c.back[1:]
+}
+
 var errUnanswered = errors.New("no answer")
 
 // Submit implements broker.Controller.

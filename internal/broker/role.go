@@ -14,7 +14,7 @@ type Standing struct {
 	Self kafka.BrokerID
 	// Isolated: nothing was heard of the controller for a session, and others may lead by now.
 	Isolated bool
-	// Lost: the replica has lost records, and the controller did not know when it chose.
+	// Lost: the replica has lost records, and the controller may not have known when it chose.
 	Lost bool
 }
 

@@ -175,7 +175,7 @@ func (r *replica) retire() {
 func (r *replica) assume(state meta.Partition, image *meta.Image) {
 	n := r.n
 	n.proposals.Settle(r.id, state)
-	standing := broker.Standing{Self: n.id, Isolated: n.isolated, Lost: n.damage.MayNotLead(r.id, state)}
+	standing := broker.Standing{Self: n.id, Isolated: n.isolated, Lost: n.damage.MayNotLead(r.id, state, image)}
 	standing.Assume(r.p, state, image, r)
 }
 
