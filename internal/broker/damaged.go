@@ -165,8 +165,9 @@ func (s Damages) Told(report controller.ReportLost, at kafka.Offset) []kafka.Top
 	for _, r := range report.Damaged {
 		list = append(list, r.ID)
 	}
-	for _, id := range list {
-		if d := s[id]; d != nil {
+	for i, id := range list {
+		// A log may have opened, or been set aside, while the report was under way.
+		if d := s[id]; d != nil && d.closed == (i >= len(report.Replicas)) {
 			d.tell, d.told, d.toldAt = !d.closed, !d.closed, at
 		}
 	}

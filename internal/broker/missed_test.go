@@ -6,9 +6,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"holdfast/internal/broker"
 	"holdfast/internal/compaction"
 	"holdfast/internal/controller"
 	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
 	"holdfast/internal/partition"
 )
 
@@ -88,4 +90,15 @@ func TestMissed_ElectedAfterTheReport(t *testing.T) {
 			t.Errorf("expected that it leads: %+v, damaged %v", o, r.Damaged())
 		}
 	})
+}
+
+// The answer about a log that did not open says nothing of a loss that was found in it since.
+func TestTold_OnlyOfWhatWasReported(t *testing.T) {
+	id := kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}
+	damages := broker.Damages{}
+	damages.Opened(id, meta.Partition{PartitionRecord: &meta.PartitionRecord{}}, &broker.LostError{HighWatermark: 5, End: 1})
+	damages.Told(controller.ReportLost{Damaged: []controller.DamagedReplica{{ID: id}}}, 7)
+	if report := damages.Report(nil); len(report.Replicas) != 1 {
+		t.Errorf("expected that the loss is still to be reported, got %+v", report)
+	}
 }

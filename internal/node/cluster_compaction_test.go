@@ -297,7 +297,8 @@ func TestCompaction_ElectableReplicaWithAnOlderLog(t *testing.T) {
 		must(old.start(t.Context()))
 		<-time.After(time.Minute)
 		said := old.said.String()
-		if lost := strings.Index(said, "its leader has removed tombstones"); lost < 0 || strings.Index(said, "copies its partition anew") < lost {
+		lost := strings.Index(said, "its leader has removed tombstones")
+		if lost < 0 || strings.Index(said, "copies its partition anew") < lost {
 			t.Errorf("expected that the replica reports its loss, and then begins anew:\n%s", said)
 		}
 		k.startAll()
