@@ -68,7 +68,7 @@ type FeatureLevel uint16
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelCompaction
+	FeatureLevelMax FeatureLevel = LevelDeletion
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -95,6 +95,10 @@ const LevelQuotas FeatureLevel = 7
 // LevelCompaction allows topics to be compacted: every replica knows what to do when it has missed
 // a tombstone.
 const LevelCompaction FeatureLevel = 8
+
+// LevelDeletion allows the metadata to say what may be deleted, and what was: one policy for all
+// brokers, and a ledger of losses.
+const LevelDeletion FeatureLevel = 9
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:
