@@ -121,21 +121,17 @@ func checkFormats(t *tree) (found []finding) {
 	return found
 }
 
-// manualMax is how many bytes the pages directly in docs/ may have together: what a new
-// engineer reads in an hour. Pages to look things up in have directories of their own.
-const manualMax = 80_000
+// pageMax is how many bytes a page directly in docs/ may have: what can be read in one sitting.
+const pageMax = 20_000
 
-func checkManual(t *tree) []finding {
-	size := 0
-	for name, text := range t.markdown {
-		if path.Dir(name) == "docs" {
-			size += len(text)
+func checkManual(t *tree) (found []finding) {
+	for _, name := range sortedKeys(t.markdown) {
+		if size := len(t.markdown[name]); path.Dir(name) == "docs" && size > pageMax {
+			found = append(found, finding{name, 0, "the page has " + strconv.Itoa(size) + " bytes, at most " + strconv.Itoa(pageMax) +
+				": shorten it, or give one of its topics a page of its own"})
 		}
 	}
-	if size <= manualMax {
-		return nil
-	}
-	return []finding{{"docs", 0, "the pages directly in docs/ have " + strconv.Itoa(size) + " bytes, at most " + strconv.Itoa(manualMax) + ": shorten them, or move what is looked up to a directory below"}}
+	return found
 }
 
 const houseMap = "docs/ARCHITECTURE.md"

@@ -124,7 +124,7 @@ var plants = map[string]planted{
 	"link to a heading":             {checkLinks, "docs/a.md", "# One heading, `code`\nsee [b](#one-heading-code)", ""},
 	"link to the world":             {checkLinks, "docs/a.md", "see [b](https://example.com/x)", ""},
 	"link in code":                  {checkLinks, "docs/a.md", "`a[i](b)`\n```\n[x](y)\n```", ""},
-	"manual too long":               {checkManual, "docs/a.md", strings.Repeat("word ", 16_001), "at most 80000"},
+	"manual too long":               {checkManual, "docs/a.md", strings.Repeat("word ", 4_001), "at most 20000"},
 	"file that is gone":             {checkHouseMap, "docs/ARCHITECTURE.md", "| `log` | segments | `append.go` |", "has a file append.go"},
 	"open mark in a document":       {checkOpenMarks, "docs/a.md", "TO" + "DO", "do it, or file an issue"},
 	"document without open marks":   {checkOpenMarks, "docs/a.md", "a list of things to do", ""},
