@@ -130,6 +130,8 @@ type Reply struct {
 	MoreACLs    bool          `json:",omitzero"`
 	Users       []UserResult  `json:",omitzero"` // of AlterCredentials, in the order in which it first names them
 	Quotas      []QuotaResult `json:",omitzero"` // of AlterQuotas, in the order of the command
+
+	Confirmed *Confirmation `json:",omitzero"` // of Confirm, see Reply.Confirmation
 }
 
 // TopicResult is the outcome for one topic. Code is ErrNone where it was done, or

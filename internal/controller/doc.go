@@ -84,6 +84,7 @@
 //	recovery.go          RecoverPartitions, ForceRecovery
 //	producer_ids.go      AllocateProducerIDs
 //	codec.go             commands and replies on the wire
+//	confirm.go           the command that only asks what is committed
 //	errors.go            refusals
 //	mutant/              wrong deciders that the models and the seeded world refute
 //

@@ -234,8 +234,7 @@ func (c *Coordinator) awaitCurrent(ctx context.Context) error {
 	if c.o.Submit == nil {
 		return nil
 	}
-	// A command that changes nothing: its reply names what is committed.
-	reply, err := c.o.Submit(ctx, controller.CreateTopics{ValidateOnly: true})
+	reply, err := c.o.Submit(ctx, controller.Confirm())
 	if err != nil {
 		return err
 	}

@@ -43,6 +43,8 @@ type core struct {
 	waiting map[uint64][]*submission
 	pulls   []*pull
 
+	confirmations confirmations
+
 	change  *change // of members; nil: none that this leader began
 	confAt  uint64  // index of the change that was proposed and not applied, 0: none
 	holding bool    // nothing is decided, so that the change can be proposed
@@ -74,6 +76,8 @@ func openCore(o *Options) (*core, error) {
 	}
 	c := &core{o: o, id: RaftID(o.DirectoryID), store: store, image: snap.image, hint: kafka.NoBroker, announced: kafka.NoLeaderEpoch,
 		waiting: map[uint64][]*submission{}, publish: func(*meta.Image) {}, memory: memory{life: o.Env.Rand.Uint64(), of: map[uint64]recollection{}, vouched: map[uint64]bool{}}}
+	c.confirmations.settings = snap.image.Offset()
+	c.subscribers = append(c.subscribers, c.confirmations.noteSettings)
 	c.node, err = raft.NewRawNode(raftConfig(c.id, store, logger{o.Log}))
 	if err != nil {
 		err = fmt.Errorf("start raft: %w", err)
@@ -251,6 +255,7 @@ func (c *core) handle(rd *raft.Ready) error {
 			return err
 		}
 	}
+	c.noteAcknowledged(rd.ReadStates)
 	return nil
 }
 

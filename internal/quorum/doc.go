@@ -49,6 +49,7 @@
 //	step.go       the same without a goroutine, for simulations
 //	core.go       one step at a time: tick, message, proposals, Ready
 //	propose.go    commands to entries; who waits for which entry
+//	confirm.go    what is committed, by the word of a leader that a majority has just acknowledged
 //	apply.go      committed entries to images
 //	secrets.go    which entries nobody should see
 //	storage.go    what Raft reads: entries in memory, backed by the log

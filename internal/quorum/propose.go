@@ -48,6 +48,8 @@ func (c *core) propose(batch []*submission) {
 			s.answer(controller.Reply{}, context.Cause(s.ctx))
 		case c.tip == nil:
 			s.answer(controller.Reply{}, &NotLeaderError{Leader: c.leaderNode()})
+		case controller.IsConfirm(s.command):
+			c.confirm(s)
 		case c.stalled != nil: // what the library says of its role was not looked at since
 			s.answer(controller.Reply{}, ErrNoSpace)
 		default:
@@ -165,4 +167,5 @@ func (c *core) failWaiting(err error) {
 		}
 	}
 	clear(c.waiting)
+	c.failConfirmations(err)
 }

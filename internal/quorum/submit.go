@@ -100,7 +100,7 @@ func (a *asking) again(ctx context.Context, err error) bool {
 	if errors.Is(err, ErrNotSent) {
 		return true
 	}
-	if _, local := errors.AsType[*CorruptionError](err); local || !controller.IsRepeatable(a.command) {
+	if _, local := errors.AsType[*CorruptionError](err); local || !controller.IsRepeatable(a.command) && !controller.IsConfirm(a.command) {
 		return false
 	}
 	a.doubt = err
