@@ -57,6 +57,7 @@ type applier struct {
 	ids       bool
 	security  bool
 	quotas    bool
+	incidents bool
 	rules     *access.Edit // nil: none changed
 }
 
@@ -75,6 +76,9 @@ func (a *applier) apply(r Record) error {
 	}
 	level := a.next.cluster.FeatureLevel
 	if r.Kind() >= KindAccessRule && level < LevelSecurity || r.Kind() >= KindQuota && level < LevelQuotas {
+		return fmt.Errorf("at feature level %d: %w", level, errLevel)
+	}
+	if r.Kind() > KindQuota && level < LevelDeletion {
 		return fmt.Errorf("at feature level %d: %w", level, errLevel)
 	}
 	switch r := r.(type) {
@@ -110,6 +114,10 @@ func (a *applier) apply(r Record) error {
 		return a.applyRemoveCredential(r)
 	case *Quota:
 		return a.applyQuota(r)
+	case *Incident:
+		return a.applyIncident(r)
+	case *Acceptance:
+		return a.applyAcceptance(r)
 	}
 	return fmt.Errorf("record of type %T: %w", r, errUnknown)
 }
@@ -452,6 +460,7 @@ func (a *applier) finish() error {
 
 func (a *applier) delta() Delta {
 	d := Delta{from: a.old, to: a.next, configs: a.configs, cluster: a.cluster, producerIDs: a.ids, security: a.security, quotas: a.quotas}
+	d.incidents = a.incidents
 	d.topics = slices.SortedFunc(maps.Keys(a.changed), compareTopicIDs)
 	for _, id := range d.topics {
 		for _, index := range a.changed[id] {

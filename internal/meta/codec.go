@@ -35,6 +35,8 @@ var versions = map[Kind]uint8{
 	KindPartitionChange: 3, KindRemoveTopic: 1, KindConfig: 1, KindProducerIDs: 1, KindRemoveBroker: 1,
 	KindLeaderEpochs: 1, KindAccessRule: 1, KindRemoveAccessRule: 1, KindCredential: 1, KindRemoveCredential: 1,
 	KindQuota: 1,
+
+	KindIncident: 1, KindAcceptance: 1,
 }
 
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
@@ -157,6 +159,10 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return &RemoveCredential{User: text(r, textMax), Mechanism: mechanism(r)}
 	case KindQuota:
 		return decodeQuota(r)
+	case KindIncident:
+		return decodeIncident(r)
+	case KindAcceptance:
+		return decodeAcceptance(r)
 	default: // KindProducerIDs; decodeFrame let nothing else pass
 		return &ProducerIDs{Next: kafka.ProducerID(natural(r)), Broker: kafka.BrokerID(r.Varint()), Epoch: kafka.BrokerEpoch(r.Varlong())}
 	}

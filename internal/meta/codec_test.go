@@ -99,6 +99,7 @@ func TestCodec_GoldenBytes(t *testing.T) {
 	golden(t, "v2", samplesV2())
 	golden(t, "v3", samplesV3())
 	golden(t, "v4", samplesV4())
+	golden(t, "incidents", incidentSamples())
 }
 
 func golden(t *testing.T, version string, samples map[string]meta.Record) {
@@ -188,6 +189,9 @@ func FuzzDecodeRecords(f *testing.F) {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	for _, r := range samplesV4() {
+		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
+	}
+	for _, r := range incidentSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	f.Add(meta.AppendRecords(nil, all))

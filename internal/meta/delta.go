@@ -20,6 +20,7 @@ type Delta struct {
 	producerIDs bool
 	security    bool
 	quotas      bool
+	incidents   bool
 }
 
 func comparePartitions(a, b kafka.TopicIDPartition) int {
@@ -37,7 +38,8 @@ func (d Delta) To() *Image { return d.to }
 
 // IsEmpty reports whether nothing but the offset moved.
 func (d Delta) IsEmpty() bool {
-	return len(d.topics) == 0 && len(d.brokers) == 0 && !d.configs && !d.cluster && !d.producerIDs && !d.security && !d.quotas
+	return len(d.topics) == 0 && len(d.brokers) == 0 && !d.configs && !d.cluster && !d.producerIDs && !d.security && !d.quotas &&
+		!d.incidents
 }
 
 // TopicIDs lists the topics that were made, removed or changed in a partition or
@@ -110,6 +112,7 @@ func (i *Image) Partition(tp kafka.TopicIDPartition) (p Partition, ok bool) {
 func Difference(from, to *Image) Delta {
 	d := Delta{from: from, to: to, cluster: from.cluster != to.cluster, producerIDs: from.producers != to.producers}
 	d.security, d.quotas = !isSameSecurity(from, to), !isSameQuotas(from, to)
+	d.incidents = !isSameIncidents(from, to)
 	d.configs = !maps.EqualFunc(from.configs, to.configs, maps.Equal[map[string]string, map[string]string])
 	for t := range from.topicsByID.Values() {
 		d.addTopic(t, to.TopicByID(t.ID))

@@ -31,6 +31,8 @@
 //	codec_partition.go  bodies of partitions and their changes
 //	security.go         access rules and credentials
 //	quota.go            quotas
+//	incident.go         the loss ledger: incidents in two rings
+//	codec_incident.go   their bodies
 //	image.go            Image and look-ups; an image as records
 //	index.go            what an image keeps ready: partitions that are not settled
 //	apply.go            records into an image

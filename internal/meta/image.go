@@ -34,6 +34,7 @@ type Image struct {
 	rules        *access.Rules
 	credentials  ordered.Map[credentialKey, *Credential]
 	quotas       *quota.Limits
+	incidents    incidents
 }
 
 // Topic is a topic with its partitions, which are 0 to n-1 without a gap.
@@ -226,6 +227,9 @@ func (i *Image) Records() []Record {
 				out = append(out, &Quota{Of: of, Limits: kind, Value: values[kind]})
 			}
 		}
+	}
+	for _, x := range i.Incidents() {
+		out = append(out, x)
 	}
 	return out
 }

@@ -57,6 +57,9 @@ func (i *Image) String() string {
 			}
 		}
 	}
+	for _, x := range i.Incidents() {
+		fmt.Fprintf(&b, "%s\n", x)
+	}
 	return b.String()
 }
 

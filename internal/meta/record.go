@@ -29,6 +29,9 @@ const (
 	KindCredential       Kind = 14
 	KindRemoveCredential Kind = 15
 	KindQuota            Kind = 16 // for LevelQuotas
+
+	KindIncident   Kind = 19 // for LevelDeletion
+	KindAcceptance Kind = 20 // for LevelDeletion
 )
 
 var kindNames = map[Kind]string{
@@ -39,6 +42,8 @@ var kindNames = map[Kind]string{
 	KindAccessRule: "access-rule", KindRemoveAccessRule: "remove-access-rule",
 	KindCredential: "credential", KindRemoveCredential: "remove-credential",
 	KindQuota: "quota",
+
+	KindIncident: "incident", KindAcceptance: "acceptance",
 }
 
 // String is the kind's name as pictures and errors print it.
