@@ -60,6 +60,10 @@ type ownMember struct {
 }
 
 var ownMembers = map[string]ownMember{
+	"ElectLeadersRequest.AcceptLosses": {AcceptLossesTag, 0},
+	"ElectLeadersRequest.AcceptReason": {AcceptReasonTag, 0},
+	"ElectLeadersResponse.Message":     {MessageTag, 0},
+
 	"FetchRequestTopicPartition.DurableEnd":               {100, -1},
 	"FetchResponseTopicPartition.ProgressCode":            {100, 0},
 	"DeleteRecordsRequestTopicPartition.CompactBelow":     {100, 0},
@@ -81,6 +85,12 @@ func setPrivate(dst, src reflect.Value, own ownMember) {
 		case dst.Kind() == reflect.String:
 			_, n := binary.Uvarint(value)
 			dst.SetString(string(value[n:]))
+		case dst.Kind() == reflect.Slice:
+			count, n := binary.Uvarint(value)
+			dst.Set(reflect.MakeSlice(dst.Type(), int(count)-1, int(count)-1))
+			if _, err := binary.Decode(value[n:], binary.BigEndian, dst.Interface()); err != nil {
+				panic(err)
+			}
 		default:
 			if _, err := binary.Decode(value, binary.BigEndian, dst.Addr().Interface()); err != nil {
 				panic(err)

@@ -10,6 +10,8 @@ import (
 // ElectLeadersRequest is the request of key 43 (ElectLeaders), versions 0 to 2.
 type ElectLeadersRequest struct {
 	Topics        []ElectLeadersRequestTopic // nil is null
+	AcceptLosses  []int64                    // tag 110
+	AcceptReason  string                     // tag 111
 	TimeoutMillis int32
 	ElectionType  int8 // since version 1
 }
@@ -59,8 +61,23 @@ func (v *ElectLeadersRequest) decode(r *bin.Reader, version int16, flex bool) {
 		}
 	}
 	v.TimeoutMillis = r.Int32()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 110:
+			v.AcceptLosses = int64List(r, flex, r.Count(flex, 8))
+			r.CloseTag(rest)
+		case 111:
+			v.AcceptReason = r.String(flex)
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -73,8 +90,33 @@ func (v *ElectLeadersRequest) append(dst []byte, version int16, flex bool) []byt
 		dst = v.Topics[i].append(dst, version, flex)
 	}
 	dst = bin.AppendInt32(dst, v.TimeoutMillis)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasAcceptLosses := len(v.AcceptLosses) > 0
+	if hasAcceptLosses {
+		n++
+	}
+	hasAcceptReason := v.AcceptReason != ""
+	if hasAcceptReason {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasAcceptLosses {
+		dst = append(dst, 110)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.AcceptLosses), flex)
+		for i := range v.AcceptLosses {
+			dst = bin.AppendInt64(dst, v.AcceptLosses[i])
+		}
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasAcceptReason {
+		dst = append(dst, 111)
+		mark := len(dst)
+		dst = bin.AppendString(dst, v.AcceptReason, flex)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -119,6 +161,7 @@ func (v *ElectLeadersRequestTopic) append(dst []byte, version int16, flex bool) 
 // ElectLeadersResponse is the response of key 43 (ElectLeaders), versions 0 to 2.
 type ElectLeadersResponse struct {
 	Topics         []ElectLeadersResponseTopic
+	Message        string // tag 110
 	ThrottleMillis int32
 	ErrorCode      int16 // since version 1
 }
@@ -171,8 +214,20 @@ func (v *ElectLeadersResponse) decode(r *bin.Reader, version int16, flex bool) {
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 110:
+			v.Message = r.String(flex)
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -185,8 +240,20 @@ func (v *ElectLeadersResponse) append(dst []byte, version int16, flex bool) []by
 	for i := range v.Topics {
 		dst = v.Topics[i].append(dst, version, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasMessage := v.Message != ""
+	if hasMessage {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasMessage {
+		dst = append(dst, 110)
+		mark := len(dst)
+		dst = bin.AppendString(dst, v.Message, flex)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
