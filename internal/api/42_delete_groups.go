@@ -17,7 +17,7 @@ func (a *API) deleteGroups(r *Request) (*Reply, Pending) {
 	}
 	g := a.newGrouped(r, len(q.Groups), groupWait)
 	tickets := a.once(r, g.waiter, q.Groups, func(i int) *coord.Ticket {
-		return a.o.Coord.DeleteGroup(g.waiter, q.Groups[i])
+		return g.inTime(r, func() *coord.Ticket { return a.o.Coord.DeleteGroup(g.waiter, q.Groups[i]) })
 	})
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		out := wire.NewDeleteGroupsResponse()

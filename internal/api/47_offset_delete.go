@@ -27,7 +27,7 @@ func (a *API) offsetDelete(r *Request) (*Reply, Pending) {
 			out.Topics = append(out.Topics, refused...)
 		}
 		return out
-	}, a.o.Coord.DeleteOffsets(g.waiter, known))
+	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.DeleteOffsets(g.waiter, known) }))
 }
 
 // deletableOffsets parts the request into what the coordinator decides on and

@@ -118,10 +118,12 @@ func (c *Conn) software() string {
 type Request struct {
 	Conn     *Conn
 	Received time.Time
-	Header   wire.RequestHeader
-	body     []byte // valid during Begin only
-	bare     bool   // body is a message of a login, and there is no header
-	work     *work  // nil: the client has no quotas
+	// Waited is how long a change has waited for earlier requests before that. It counts against its time.
+	Waited time.Duration
+	Header wire.RequestHeader
+	body   []byte // valid during Begin only
+	bare   bool   // body is a message of a login, and there is no header
+	work   *work  // nil: the client has no quotas
 }
 
 // Parse reads the request header of a frame. The body stays in the frame.

@@ -37,6 +37,7 @@
 //	door_own.go       hellos with this broker's own id
 //	private.go        what brokers ask beside the API of clients
 //	table.go          the table of APIs: key, versions, handler
+//	order.go          which requests of a connection wait for which
 //	reply.go          replies: bytes and file ranges
 //	run.go            requests that wait for the controller or a disk
 //	acls.go           what requests about access rules have in common

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,8 +12,8 @@ import (
 )
 
 // background is a request that waits for the controller or for a disk. The work
-// runs on a goroutine of its own, so that other connections and later requests
-// of this one go on.
+// runs on a goroutine of its own, so that the reader goes on as far as
+// the order of requests allows.
 type background struct {
 	reply    atomic.Pointer[Reply]
 	deadline time.Time
@@ -38,7 +39,7 @@ func later(r *Request, limit time.Duration, work func(context.Context) wire.Mess
 	}
 	// The frame is gone when work runs: keep what the reply needs.
 	kept := &Request{Conn: r.Conn, Received: r.Received, Header: r.Header}
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), limit-r.Waited)
 	b := &background{cancel: cancel, deadline: r.Received.Add(backgroundMax + limit)}
 	go func() {
 		defer cancel()
@@ -88,6 +89,9 @@ const appliedWait = 5 * time.Second
 // topic here. What takes this broker longer is no failure of the change, which is
 // committed: clients meet a retriable error until it is done, as with Kafka.
 func (a *API) submit(ctx context.Context, command controller.Command) (controller.Reply, error) {
+	if err := ctx.Err(); err != nil {
+		return controller.Reply{}, fmt.Errorf("the request ended before it could be carried out: %w", err)
+	}
 	asking, cancel := context.WithTimeout(ctx, controllerWait)
 	defer cancel()
 	reply, err := a.o.Quorum.Submit(asking, command)

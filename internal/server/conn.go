@@ -40,6 +40,7 @@ type conn struct {
 	// The reader's own: bytes [start, end) of buf are read and not used yet.
 	buf        [smallFrame]byte
 	start, end int
+	sequence   sequence
 
 	// Times in nanoseconds, 0 for none, for the watch.
 	acceptedAt int64
@@ -89,6 +90,7 @@ type conn struct {
 type entry struct {
 	reply   *api.Reply
 	pending api.Pending
+	order   api.Order
 	held    int64 // memory that stays reserved until the reply
 	from    pool  // where held was taken
 	asked   int   // bytes of the request
@@ -115,6 +117,7 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 		more: make(chan struct{}, 1), retire: make(chan struct{})}
 	c.alarm = s.o.Clock.AfterFunc(time.Hour, c.poke)
 	c.alarm.Stop() // until somebody sets it
+	c.sequence.wake = make(chan struct{}, 1)
 	c.acceptedAt = s.ticks.Now()
 	c.lastFrame.Store(c.acceptedAt)
 	c.api = api.Conn{Listener: listener.Name, Login: listener.Login, Principal: kafka.Anonymous,
@@ -124,6 +127,7 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 
 // poke tells the goroutine that drains the queue to look again. It never waits.
 func (c *conn) poke() {
+	c.sequence.poke()
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -144,12 +148,8 @@ func (c *conn) serve() {
 		if timedOut(err) && c.stop.Load() {
 			break // the server is stopping: what is owed may still leave
 		}
-		if err == io.EOF {
-			c.finish()
-			return
-		}
 		if err != nil {
-			c.explain(err)
+			c.endReading(err)
 			return
 		}
 		if c.api.OnlyProof && !c.isProven() && !c.mayProve(&f) {
@@ -173,7 +173,7 @@ func (c *conn) serve() {
 			return
 		}
 		reply, pending, err := c.begin(&f, now)
-		e := entry{reply: reply, pending: pending, asked: len(f.bytes), since: c.lastFrame.Load()}
+		e := entry{reply: reply, pending: pending, order: f.turn.order, asked: len(f.bytes), since: c.lastFrame.Load()}
 		if pending != nil && pending.Holds() {
 			e.held, e.from = c.hold(&f)
 		}
@@ -201,6 +201,18 @@ func (c *conn) serve() {
 	}
 }
 
+// endReading ends a connection from which no request can be read any more.
+func (c *conn) endReading(err error) {
+	c.explain(err)
+	switch err {
+	case io.EOF:
+		c.finish()
+	case errLeft:
+		c.finish()
+		c.leave() // its requests are unread
+	}
+}
+
 // finish lets what is owed leave to a client that sends nothing more and perhaps
 // still reads. What waits for something to happen is answered as it is, and changes
 // that are not made yet are given up.
@@ -219,7 +231,7 @@ func (c *conn) finish() {
 }
 
 func (c *conn) begin(f *frame, now time.Time) (*api.Reply, api.Pending, error) {
-	r := api.Request{Conn: &c.api, Received: now}
+	r := api.Request{Conn: &c.api, Received: now, Waited: f.turn.waited}
 	if err := r.Parse(f.bytes); err != nil {
 		return nil, nil, &badFrame{err.Error()}
 	}
@@ -283,6 +295,8 @@ func (c *conn) explain(err error) {
 		c.s.stats.BadFrames.Add(1)
 		who, _ := c.api.Peer()
 		c.s.o.Log.Warn("closing a broker's connection: "+err.Error(), "broker", who.Broker, "client", c.api.Client, "listener", c.api.Listener)
+	case err == errLeft:
+		c.s.o.Log.Info("closing connection", "client", c.api.Client, "listener", c.api.Listener, "reason", err)
 	case errors.Is(err, io.ErrUnexpectedEOF) && !c.stop.Load():
 		c.s.stats.BadFrames.Add(1)
 		c.s.o.Log.Info("connection ended in the middle of a request", "client", c.api.Client, "listener", c.api.Listener)

@@ -36,6 +36,9 @@
 //  7. An answer that was written arrives, also if the connection ends behind it while the
 //     client sends on.
 //
+//  8. A request begins when the earlier ones have taken effect that it waits for (api.Order).
+//     A change that has waited does not begin once its client has closed the connection.
+//
 // Deviations from Apache Kafka:
 //   - Each request has a largest size of its own, from 64 KiB to 100 MiB
 //     (wire.Limits). socket.request.max.bytes can only lower it.
@@ -55,6 +58,7 @@
 //
 //	server.go   listeners, accept, limits, stop
 //	conn.go     one connection: frames in, replies out
+//	order.go    a request that waits for earlier ones
 //	tls.go      the first byte on a listener with TLS, and who a certificate names
 //	handshakes.go  their number, their time and their share of the processor
 //	turns.go    which of them is next

@@ -61,6 +61,7 @@ type frame struct {
 	pooled   *[]byte
 	reserved int64
 	from     pool // where reserved was taken
+	turn     turn
 }
 
 func (c *conn) release(f *frame) {
@@ -89,7 +90,8 @@ func (c *conn) readFrame() (frame, error) {
 		return frame{}, err
 	}
 	size := int(int32(binary.BigEndian.Uint32(c.buf[c.start:])))
-	c.frameSince.Store(c.s.ticks.Now())
+	now := c.s.ticks.Now()
+	c.frameSince.Store(now)
 	most := c.s.o.Limits.FrameBytes
 	if c.isBroker() {
 		most = brokerFrame // what clients may send is a setting; what brokers say is not
@@ -106,24 +108,31 @@ func (c *conn) readFrame() (frame, error) {
 	if size < least || size > most {
 		return frame{}, &badFrame{fmt.Sprintf("frame of %d bytes, a request has %d to %d", size, least, most)}
 	}
-	if 4+size <= smallFrame {
-		if err := c.need(4 + size); err != nil {
-			return frame{}, err
-		}
-		f := frame{bytes: c.buf[c.start+4 : c.start+4+size]}
+	small, head := 4+size <= smallFrame, 4+frameHeaderMin
+	if small {
+		head = 4 + size
+	}
+	if err := c.need(head); err != nil {
+		return frame{}, err
+	}
+	t, err := c.awaitTurn(now)
+	if err != nil {
+		return frame{}, err
+	}
+	if small {
+		f := frame{bytes: c.buf[c.start+4 : c.start+4+size], turn: t}
 		c.start += 4 + size
 		return f, nil
 	}
-	return c.readLarge(size)
+	f, err := c.readLarge(size)
+	f.turn = t
+	return f, err
 }
 
 // readLarge reads a frame that does not fit the connection's buffer. Its key is
 // looked at first, because each kind of request has its own largest size, and
 // its cost is reserved before a byte is allocated.
 func (c *conn) readLarge(size int) (frame, error) {
-	if err := c.need(4 + frameHeaderMin); err != nil {
-		return frame{}, err
-	}
 	key := kafka.APIKey(binary.BigEndian.Uint16(c.buf[c.start+4:]))
 	frameMax, factor := c.s.o.Handler.Limits(&c.api, key)
 	if size > frameMax {
@@ -176,6 +185,7 @@ func (c *conn) need(n int) error {
 	for c.end < n {
 		got, err := c.stream.Read(c.buf[c.end:])
 		c.end += got
+		c.sequence.fresh = true
 		if err != nil {
 			if err == io.EOF && c.end > 0 {
 				return io.ErrUnexpectedEOF

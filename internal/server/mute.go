@@ -11,6 +11,7 @@ func (c *conn) sitOut() error {
 		if left == 0 || c.stop.Load() || c.isBroker() {
 			return nil
 		}
+		c.sequence.fresh = true // the time of a change does not run while its client has to be silent
 		t := c.s.o.Clock.NewTimer(left)
 		select {
 		case <-t.C():

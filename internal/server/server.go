@@ -29,6 +29,8 @@ type Handler interface {
 	// Limits tells the largest frame of the API with this key that may come on this
 	// connection, and the memory that decoding may take per byte of it.
 	Limits(c *api.Conn, key kafka.APIKey) (frameMax, decodeFactor int)
+	// Order tells which earlier requests of the connection one with this key waits for.
+	Order(c *api.Conn, key kafka.APIKey) api.Order
 }
 
 // Limits bound what strangers can cost. All but BrokerReserve are positive.

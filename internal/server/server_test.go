@@ -33,6 +33,8 @@ type echo struct {
 	mu    sync.Mutex
 	held  []*held
 	begun atomic.Int64
+	// waited is the Waited of the last request that was answered at once.
+	waited atomic.Int64
 	// patience is how long version 1 requests may wait; 0: a minute.
 	patience time.Duration
 	// racing lets them go on another goroutine while they are being parked, and late right
@@ -51,6 +53,7 @@ type held struct {
 	deadline time.Time
 	given    atomic.Bool // up
 	late     bool
+	revoked  atomic.Bool
 }
 
 func (h *held) Finish(expired bool) (*api.Reply, bool) {
@@ -74,6 +77,11 @@ func (h *held) Idle() bool          { return false }
 
 func (e *echo) Limits(*api.Conn, kafka.APIKey) (int, int) { return 64 << 10, 2 }
 
+// Order goes by the key: see ordered.
+func (e *echo) Order(_ *api.Conn, key kafka.APIKey) api.Order {
+	return cmp.Or(orderOfKey[key], api.Overlaps)
+}
+
 func (e *echo) Begin(r *api.Request) (*api.Reply, api.Pending) {
 	if r.Header.Version == 1 {
 		h := &held{request: *r, deadline: r.Received.Add(cmp.Or(e.patience, time.Minute)), late: e.late}
@@ -87,6 +95,7 @@ func (e *echo) Begin(r *api.Request) (*api.Reply, api.Pending) {
 		return nil, h
 	}
 	e.begun.Add(1)
+	e.waited.Store(int64(r.Waited))
 	if e.asks != nil {
 		e.asks(r.Conn)
 	}

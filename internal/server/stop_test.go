@@ -43,6 +43,7 @@ type slowBegin struct {
 }
 
 func (*slowBegin) Limits(*api.Conn, kafka.APIKey) (int, int) { return 64 << 10, 2 }
+func (*slowBegin) Order(*api.Conn, kafka.APIKey) api.Order   { return api.Overlaps }
 func (s *slowBegin) Begin(r *api.Request) (*api.Reply, api.Pending) {
 	if s.n.Add(1) == s.at {
 		<-time.After(10 * time.Millisecond)

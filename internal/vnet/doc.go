@@ -24,6 +24,7 @@
 //
 //	vnet.go      the interface; TCP
 //	errors_*.go  how a system says that a connection was refused or cut
+//	ended*.go    whether the other side has closed, behind unread bytes
 //	mem.go       Mem: hosts, links, relays, listening and dialling
 //	mem_conn.go  Mem: connections
 //	stream.go    Mem: one direction of a connection
