@@ -95,6 +95,15 @@ func principals(users []string) (list []kafka.Principal, err error) {
 	return list, nil
 }
 
+// userArgument is what principals reads as that principal.
+func userArgument(p kafka.Principal) string {
+	short := strings.TrimPrefix(string(p), "User:")
+	if short == "" || strings.HasPrefix(short, "-") || strings.HasPrefix(short, "User:") {
+		return string(p)
+	}
+	return short
+}
+
 // aclRow is a rule as the commands print it, and what became of it.
 type aclRow struct {
 	Principal  string `json:"principal"`

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/admin"
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
+	"holdfast/internal/shell"
 )
 
 const aclReportLong = `List who would be refused if access rules were enforced, and how to let them in. Each broker
@@ -187,14 +188,16 @@ func isImplied(needs map[refusedKey]*refusedNeed, n *refusedNeed) bool {
 
 // grants are the commands that let somebody in: one for all resources that need the same.
 func grants(u refusedUser) (steps []string) {
+	if why := noRuleFor("user", strings.TrimPrefix(string(u.Principal), "User:")); why != "" {
+		return []string{why}
+	}
 	type place struct{ resource, name string }
 	operations := map[place][]string{}
 	var order []place
 	for _, n := range u.Needs {
 		p := place{n.Resource, n.Name}
-		if p.name == access.Wildcard {
-			steps = with(steps, fmt.Sprintf("rename the %s whose name is *: a rule for it would be one for every %s", n.Resource,
-				n.Resource))
+		if why := noRuleFor(p.resource, p.name); why != "" {
+			steps = with(steps, why)
 			continue
 		}
 		if operations[p] == nil {
@@ -202,28 +205,34 @@ func grants(u refusedUser) (steps []string) {
 		}
 		operations[p] = append(operations[p], n.Operation)
 	}
-	flags := map[string]string{}
+	flags := map[string][]any{}
 	var sets []string
 	for _, p := range order {
 		set := strings.Join(operations[p], ",")
-		if flags[set] == "" {
+		if flags[set] == nil {
 			sets = append(sets, set)
 		}
-		if p.resource == "cluster" {
-			flags[set] += " --cluster"
-			continue
+		flags[set] = append(flags[set], "--"+p.resource)
+		if p.resource != "cluster" {
+			flags[set] = append(flags[set], access.Name{Pattern: access.Literal, Text: p.name})
 		}
-		name := access.Name{Pattern: access.Literal, Text: p.name}
-		flags[set] += " --" + p.resource + " " + bashWord(name.String())
-	}
-	user := string(u.Principal)
-	if short := strings.TrimPrefix(user, "User:"); short != "" && !strings.HasPrefix(short, "-") && !strings.HasPrefix(short, "User:") {
-		user = short
 	}
 	for _, set := range sets {
-		steps = append(steps, "holdfast acl create "+bashWord(user)+" --allow "+set+flags[set])
+		steps = append(steps, shell.Holdfast("acl create", userArgument(u.Principal)).With("--allow", set).With(flags[set]...).String())
 	}
 	return steps
+}
+
+// noRuleFor says what to do about a name for which no command makes a rule; "" for any other.
+// The name itself is left out, because people paste these lines.
+func noRuleFor(what, name string) string {
+	switch {
+	case name == access.Wildcard:
+		return fmt.Sprintf("# rename the %s whose name is *: a rule for it would be one for every %s", what, what)
+	case name == "", !shell.CanPass(name), strings.ContainsRune(name, utf8.RuneError): // JSON has that for bytes that are not UTF-8
+		return fmt.Sprintf("# rename each %s whose name is empty, has a NUL or is not UTF-8: no command can name it", what)
+	}
+	return ""
 }
 
 // loginSteps say how a client without a login gets one. A rule for everybody who does not log
@@ -235,15 +244,6 @@ func loginSteps(logins []string) []string {
 	}
 	return []string{"create a user for each program: `holdfast user create NAME`",
 		"let it connect with that login to " + strings.Join(logins, " or ")}
-}
-
-// bashWord is shellWord for texts of strangers, which may have control characters.
-func bashWord(text string) string {
-	if clean(text) == text {
-		return shellWord(text)
-	}
-	escaped := strings.ReplaceAll(strconv.Quote(text), `\"`, `"`)
-	return "$'" + strings.ReplaceAll(escaped[1:len(escaped)-1], "'", `\'`) + "'"
 }
 
 func (a *app) printAccessReport(r accessReport) error {

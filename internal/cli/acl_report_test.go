@@ -24,6 +24,9 @@ func TestACLReport_SaysHowToLetThemIn(t *testing.T) {
 	add("User:bob", "READ", "GROUP", "it's; rm *")
 	add("User:bob", "READ", "GROUP", "a\nb")
 	add("User:bob", "READ", "GROUP", "*")
+	add("User:bob", "READ", "GROUP", "*\x00")
+	add("User:bob", "READ", "GROUP", "\xff")
+	add("User:*", "READ", "TOPIC", "orders")
 	add("User:bob", "DESCRIBE_CONFIGS", "CLUSTER", "kafka-cluster")
 	add(kafka.Anonymous, "READ", "TOPIC", "orders")
 	addr := s.start(t)
@@ -31,7 +34,7 @@ func TestACLReport_SaysHowToLetThemIn(t *testing.T) {
 		"  holdfast acl create ann --allow write --topic audit --topic orders\n",
 		`  holdfast acl create bob --allow read --group $'a\nb' --group 'it'\''s; rm \*'`+"\n",
 		"  holdfast acl create bob --allow describe-configs --cluster\n",
-		"rename the group whose name is *",
+		"rename the group whose name is *", "rename the user whose name is *", "no command can name it",
 		"Clients that do not log in need a login first:", "holdfast user create NAME", "SASL_SSL://h:9094", "10.0.0.7")
 	if strings.Contains(r.out, "create ANONYMOUS") || strings.Contains(r.out, "idempotent") || strings.Contains(r.out, "describe  ") {
 		t.Errorf("too much: %s", r.out)

@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/client"
 	"holdfast/internal/clock"
 	"holdfast/internal/kafka"
+	"holdfast/internal/shell"
 	"holdfast/internal/vnet"
 )
 
@@ -348,7 +349,7 @@ func explainSecured(ctx context.Context, c clientConfig, err error) error {
 		if c.withheld != "" {
 			last.Fix += fmt.Sprintf("\nThe login of profile %s was not used, because its brokers are others; --profile %s uses it.",
 				c.withheld,
-				c.withheld)
+				shell.Word(c.withheld))
 		}
 		return withFix(notLetIn(last.Detail), "%s", last.Fix)
 	}

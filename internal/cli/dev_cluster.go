@@ -22,6 +22,7 @@ import (
 
 	"holdfast/internal/client"
 	"holdfast/internal/config"
+	"holdfast/internal/shell"
 )
 
 // The bounds of dev.
@@ -216,8 +217,9 @@ func (d *devCluster) portsAreFree() error {
 			}
 			l, err := net.Listen("tcp", address)
 			if errors.Is(err, syscall.EADDRINUSE) {
-				return fmt.Errorf("%s is in use, perhaps by brokers that are already running (see `%s cluster info -b %s`): stop them, or choose other ports with --listeners and --admin-listen",
-					address, d.a.name(), b.Listener)
+				return fmt.Errorf("%s is in use, perhaps by brokers that are already running (see `%s`): "+
+					"stop them, or choose other ports with --listeners and --admin-listen",
+					address, shell.Program(d.a.name(), "cluster info").With("-b", b.Listener))
 			}
 			if err != nil {
 				return fmt.Errorf("broker %d: %w", b.ID, err)
@@ -261,9 +263,9 @@ func (d *devCluster) giveArguments(o serverOptions) {
 		for _, kv := range o.set {
 			b.args = append(b.args, "--set", kv)
 		}
-		words := []string{shellWord(d.a.name())}
+		words := []string{shell.Word(d.a.name())}
 		for _, w := range b.args {
-			words = append(words, shellWord(w))
+			words = append(words, shell.Word(w))
 		}
 		b.Command = strings.Join(words, " ")
 	}
@@ -538,11 +540,13 @@ func (d *devCluster) welcome(e devEvent) error {
 			return err
 		}
 	} else if d.brokers[0].Listener != defaultBroker {
-		flag = " -b " + d.brokers[0].Listener
-		anyOf = " -b " + d.brokers[0].Listener + "," + d.brokers[n-1].Listener
+		flag = " -b " + shell.Word(d.brokers[0].Listener)
+		anyOf = " -b " + shell.Word(d.brokers[0].Listener+","+d.brokers[n-1].Listener)
 	}
 	if len(e.Single) > 0 {
-		fmt.Fprintf(a.Streams.Out, "\nThese topics still have a single copy, from the time with one broker: %s\nTo copy them to the other brokers: %s topic alter NAME --replicas %d%s\n", someNames(e.Single), shellWord(a.name()), min(n, 3), flag)
+		fmt.Fprintf(a.Streams.Out, "\nThese topics still have a single copy, from the time with one broker: %s\n"+
+			"To copy them to the other brokers: %s topic alter NAME --replicas %d%s\n",
+			someNames(e.Single), shell.Word(a.name()), min(n, 3), flag)
 	}
 	_, err := fmt.Fprintf(a.Streams.Out, `
 survives  %s
@@ -556,7 +560,7 @@ Next, in another terminal:
   %[3]s consume hello -o :end%[4]s
 
 Ctrl-C stops all of them.
-`, survives(n), flag, shellWord(a.name()), anyOf)
+`, survives(n), flag, shell.Word(a.name()), anyOf)
 	return err
 }
 

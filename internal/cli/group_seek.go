@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/shell"
 )
 
 type groupSeek struct {
@@ -169,7 +171,8 @@ func refuseMembers(ctx context.Context, adm *kadm.Client, group string) (known b
 		who = append(who[:shown], "...")
 	}
 	return true, withFix(fmt.Errorf("group %s is %s with %d member(s): %s", group, g.State, len(g.Members), strings.Join(who, ", ")),
-		"Stop its consumers first; a consumer that was killed leaves the group after its session timeout. `holdfast group describe %s` shows them.", group)
+		"Stop its consumers first; a consumer that was killed leaves the group after its session timeout. `%s` shows them.",
+		shell.Holdfast("group describe", group))
 }
 
 // seekPlan decides where each partition goes.

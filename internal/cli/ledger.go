@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"holdfast/internal/clock"
+	"holdfast/internal/shell"
 )
 
 // ledger keeps input in a file until it is acknowledged.
@@ -80,7 +81,7 @@ type stateHeader struct {
 func createLedger(path string, o inputOptions, c clock.Clock) (*ledger, error) {
 	if st, err := os.Stat(path); err == nil && st.Size() > 0 {
 		return nil, withFix(fmt.Errorf("--unacked-file %s: it still holds %d bytes of unacknowledged input from an earlier run", path, st.Size()),
-			"Send them with `holdfast produce --resume %s`, or choose another file.", path)
+			"Send them with `%s`, or choose another file.", shell.Holdfast("produce").With("--resume", path))
 	}
 	l, err := openLedger(path, c)
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
+
+	"holdfast/internal/shell"
 )
 
 // The output formats.
@@ -197,15 +199,8 @@ func (a *app) paragraphs(rows [][]any, width int) error {
 // talk prints a line for people, on stderr.
 func (a *app) talk(format string, args ...any) { fmt.Fprintf(a.Streams.Err, format+"\n", args...) }
 
-// clean makes text of strangers fit for a terminal: control characters are shown
-// as Go escapes.
-func clean(text string) string {
-	if strings.IndexFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f || r >= 0x80 && r < 0xa0 }) < 0 {
-		return text
-	}
-	quoted := fmt.Sprintf("%q", text)
-	return quoted[1 : len(quoted)-1]
-}
+// clean makes a name of strangers fit for one line of a terminal.
+func clean(text string) string { return shell.Visible(text) }
 
 // confirm asks before something is destroyed. Without a terminal, only --yes
 // will do.

@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"holdfast/internal/shell"
 )
 
 // isPattern reports whether a name of a topic is one: no topic has these
@@ -18,7 +20,7 @@ func matching(names, all []string, what string) (chosen []string, err error) {
 	for _, name := range names {
 		before := len(chosen)
 		for _, x := range all {
-			if ok, err := path.Match(name, x); err != nil {
+			if ok, err := path.Match(name, x); err != nil && !slices.Contains(all, name) {
 				return nil, usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
 			} else if (ok || x == name) && !slices.Contains(chosen, x) {
 				chosen = append(chosen, x)
@@ -28,7 +30,7 @@ func matching(names, all []string, what string) (chosen []string, err error) {
 		case !isPattern(name) && !slices.Contains(chosen, name):
 			chosen = append(chosen, name)
 		case isPattern(name) && len(chosen) == before && !slices.ContainsFunc(chosen, matches(name)):
-			return nil, withFix(fmt.Errorf("no %s matches %s", what, clean(name)), "`holdfast %s list` shows what exists.", what)
+			return nil, withFix(fmt.Errorf("no %s matches %s", what, clean(name)), "`%s` shows what exists.", shell.Holdfast(what+" list"))
 		}
 	}
 	return chosen, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/clock"
+	"holdfast/internal/shell"
 )
 
 // producing is one run of produce. One goroutine reads and sends; promises of
@@ -409,7 +410,8 @@ func (p *producing) settle(complete bool, refusals int64) error {
 		if refusals > 0 {
 			condition = "once the reason for the refusal is fixed, "
 		}
-		p.app.talk("%d bytes of input were not acknowledged and are in %s; %s`%s produce --resume %s` sends them", left, p.keep.path, condition, p.app.name(), p.keep.path)
+		p.app.talk("%d bytes of input were not acknowledged and are in %s; %s`%s` sends them", left, p.keep.path, condition,
+			shell.Program(p.app.name(), "produce").With("--resume", p.keep.path))
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
+
+	"holdfast/internal/shell"
 )
 
 // profiles is the configuration file of the client's commands.
@@ -250,9 +252,11 @@ func (a *app) profileUseCommand() *cobra.Command {
 // changes something next would change it elsewhere.
 func (a *app) tellOutranked(current string) {
 	if brokers := a.Streams.env("HOLDFAST_BROKERS"); brokers != "" {
-		a.talk("warning: HOLDFAST_BROKERS is set and takes precedence: commands use %s. Run `unset HOLDFAST_BROKERS`, or use --profile %s", clean(brokers), clean(current))
+		a.talk("warning: HOLDFAST_BROKERS is set and takes precedence: commands use %s. Run `unset HOLDFAST_BROKERS`, or use --profile %s",
+			clean(brokers), shell.Word(current))
 	} else if name := a.Streams.env("HOLDFAST_PROFILE"); name != "" && name != current {
-		a.talk("warning: HOLDFAST_PROFILE is set and takes precedence: commands use profile %s. Run `unset HOLDFAST_PROFILE`, or use --profile %s", clean(name), clean(current))
+		a.talk("warning: HOLDFAST_PROFILE is set and takes precedence: commands use profile %s. "+
+			"Run `unset HOLDFAST_PROFILE`, or use --profile %s", clean(name), shell.Word(current))
 	}
 }
 

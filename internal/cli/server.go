@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/config"
+	"holdfast/internal/shell"
 	"holdfast/internal/vfs"
 )
 
@@ -420,7 +421,7 @@ func (a *app) welcome(b *config.Broker, r Running, took time.Duration) {
 	listener := strings.Join(r.Listeners(), ", ")
 	flag := ""
 	if listener != defaultBroker {
-		flag = " -b " + strings.Split(listener, ", ")[0]
+		flag = " -b " + shell.Word(strings.Split(listener, ", ")[0])
 	}
 	fmt.Fprintf(a.Streams.Out, `Holdfast %s is ready after %d ms.
 
@@ -437,18 +438,7 @@ Next, in another terminal:
   %[7]s consume hello -o :end%[6]s
 
 Ctrl-C stops it.
-`, a.version(), took.Milliseconds(), listener, b.DataDir, adminText(b, r.Admin()), flag, shellWord(a.name()))
-}
-
-// shellWord is a word as a shell reads it.
-func shellWord(word string) string {
-	plain := func(r rune) bool {
-		return r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || strings.ContainsRune("/._-+@%:,=", r)
-	}
-	if word != "" && strings.TrimFunc(word, plain) == "" && strings.IndexFunc(word, func(r rune) bool { return !plain(r) }) < 0 {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+`, a.version(), took.Milliseconds(), listener, b.DataDir, adminText(b, r.Admin()), flag, shell.Word(a.name()))
 }
 
 // adminText is where the metrics of a broker are that listens there.

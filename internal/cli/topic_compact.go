@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/clock"
+	"holdfast/internal/shell"
 	"holdfast/internal/wire"
 )
 
@@ -77,7 +78,8 @@ func (a *app) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 		if isPlain(name) {
 			policy := clean(settings[name].values["cleanup.policy"])
 			return withFix(fmt.Errorf("topic %s is not compacted: its cleanup.policy is %s", name, policy),
-				"`holdfast topic alter %s --set cleanup.policy=compact` changes that; --dry-run says how many records would go.", name)
+				"`%s` changes that; --dry-run says how many records would go.",
+				shell.Holdfast("topic alter", name).With("--set", "cleanup.policy=compact"))
 		}
 	}
 	a.silence.Stop()
@@ -134,7 +136,7 @@ func (a *app) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 	for _, p := range d.Partitions.Sorted() {
 		end, ok := ends.Lookup(d.Topic, p.Partition)
 		if !ok || end.Err != nil {
-			return "", "", fmt.Errorf("no broker serves partition %d now; see `holdfast topic describe %s`", p.Partition, d.Topic)
+			return "", "", fmt.Errorf("no broker serves partition %d now; see `%s`", p.Partition, shell.Holdfast("topic describe", d.Topic))
 		}
 		for _, broker := range p.Replicas {
 			if slices.Contains(p.ISR, broker) {
@@ -169,7 +171,7 @@ func (a *app) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 		case len(ask) == 0:
 			return "compacted", sum.String(), nil
 		case !wait:
-			return "compacting", fmt.Sprintf("`holdfast topic describe %s` shows how far it is", d.Topic), nil
+			return "compacting", fmt.Sprintf("`%s` shows how far it is", shell.Holdfast("topic describe", d.Topic)), nil
 		case !told && a.Streams.Clock.Since(began) > patience:
 			told = true
 			a.talk("%s: waiting for %d replica(s); they go on after Ctrl-C", d.Topic, len(ask))

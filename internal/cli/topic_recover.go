@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/shell"
 	"holdfast/internal/wire"
 )
 
@@ -195,7 +196,8 @@ func (a *app) printRecovery(r recovery, o topicRecover) error {
 		}
 		switch {
 		case r.Executed:
-			fmt.Fprintf(out, "\nDone: broker %d leads. `holdfast topic describe %s` shows whether writes wait for more replicas.\n", o.from, r.Topic)
+			fmt.Fprintf(out, "\nDone: broker %d leads. `%s` shows whether writes wait for more replicas.\n", o.from,
+				shell.Holdfast("topic describe", r.Topic))
 		case r.From != nil:
 			fmt.Fprintln(out, "\nNothing was changed: add --reason TEXT --execute to do it.")
 		default:

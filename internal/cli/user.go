@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/shell"
 )
 
 func (a *app) userCommand() *cobra.Command {
@@ -164,7 +165,7 @@ func (a *app) userCreateCommand() *cobra.Command {
 				}
 				if len(has) > 0 {
 					return withFix(fmt.Errorf("user %s exists", clean(args[0])),
-						"`holdfast user alter %s` changes the password.", shellWord(args[0]))
+						"`%s` changes the password.", shell.Holdfast("user alter", args[0]))
 				}
 				if err := (newPassword{args[0], password, o.iterations, want, nil}).set(ctx, adm); err != nil {
 					return err
@@ -309,10 +310,10 @@ func (a *app) warnOfRules(ctx context.Context, names []string) {
 	}
 	var users []string
 	for _, r := range rules {
-		users = append(users, shellWord(strings.TrimPrefix(string(r.Principal), "User:")))
+		users = append(users, userArgument(r.Principal))
 	}
 	a.talk("warning: %d access rule(s) for deleted users remain, and apply to the next users with these names; "+
-		"`holdfast acl delete %s` deletes them", len(rules), strings.Join(slices.Compact(users), " "))
+		"`%s` deletes them", len(rules), shell.Holdfast("acl delete", slices.Compact(users)...))
 }
 
 // userResults prints what became of several users, and fails when one of them failed.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/shell"
 )
 
 // Broker holds the settings of one broker. It is immutable: a change of dynamic
@@ -382,11 +383,12 @@ func (b *Broker) checkCluster() []*ValueError {
 		}
 	}
 	if text := b.layers.static[VotersKey]; text != "" { // in a file it would have no effect
-		return []*ValueError{{Key: VotersKey, Value: clip(text), Cause: "the whole cluster shares this list: change it with `holdfast cluster controllers --set " + clip(text) + "` while the cluster is running"}}
+		return []*ValueError{{Key: VotersKey, Value: clip(text), Cause: "the whole cluster shares this list: change it with `" +
+			shell.Holdfast("cluster controllers").With("--set", clip(text)).String() + "` while the cluster is running"}}
 	}
 	if text := b.layers.static[SecurityModeKey]; text != "" {
-		return []*ValueError{{Key: SecurityModeKey, Value: clip(text), Cause: "the whole cluster shares it: run " +
-			"`holdfast cluster config set " + SecurityModeKey + "=" + clip(text) + "` while the cluster is running"}}
+		return []*ValueError{{Key: SecurityModeKey, Value: clip(text), Cause: "the whole cluster shares it: run `" +
+			shell.Holdfast("cluster config set", SecurityModeKey+"="+clip(text)).String() + "` while the cluster is running"}}
 	}
 	if b.Role == kafka.RoleBroker && len(b.Bootstrap) == 0 {
 		return []*ValueError{{Key: "process.roles", Value: b.Role.String(), Cause: "a broker that is not a controller needs other members: list them in bootstrap=HOST:PORT,..."}}

@@ -23,6 +23,7 @@
 //	layers_test.go     imports, and allowed imports that nothing uses
 //	purity_test.go     pure packages
 //	calls_test.go      banned calls and imports, each with its replacement
+//	commands_test.go   command lines in messages are quoted
 //	budgets_test.go    lengths, parameters, placement of goroutines
 //	docs_test.go       comments, names, links and formats
 //	filemap_test.go    maps like this one

@@ -23,6 +23,7 @@ var rules = []rule{
 	{"edges", checkEdges},
 	{"purity", checkPurity},
 	{"calls", checkCalls},
+	{"commands", checkCommands},
 	{"sleep", checkTestSleep},
 	{"goroutines", checkGoroutines},
 	{"budgets", checkBudgets},

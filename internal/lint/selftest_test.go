@@ -38,6 +38,9 @@ var plants = map[string]planted{
 	"module of its user":            {checkLayers, "internal/quorum/a.go", `import "go.etcd.io/raft/v3"`, ""},
 	"module that nobody knows":      {checkLayers, "internal/quorum/a.go", `import "example.com/x"`, "not a module that shipped code may use"},
 
+	"name in a command":   {checkCommands, "internal/log/a.go", "var s = \"`holdfast topic \" + \"delete %s`\"", "shell.Holdfast"},
+	"number in a command": {checkCommands, "internal/log/a.go", "var s = \"`holdfast cluster unregister %d` ends %s\"", ""},
+
 	"import that nothing uses": {checkEdges, "internal/log/a.go", `import "holdfast/internal/vfs"`, "log does not import kafka"},
 	"module that nothing uses": {checkEdges, "internal/quorum/a.go", ``, "quorum does not import go.etcd.io/raft/v3"},
 

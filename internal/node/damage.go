@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/shell"
 	"holdfast/internal/verdict"
 )
 
@@ -20,7 +21,8 @@ func (n *Node) unopened(failed map[kafka.TopicIDPartition]error) string {
 		}
 		text := fmt.Sprintf("%s-%d: %v", t.Name, id.Partition, err)
 		if state, ok := image.Partition(id); ok && state.Leader == self {
-			text += fmt.Sprintf(" (`holdfast topic recover %s -p %d` shows what is missing, and can continue without it)", t.Name, id.Partition)
+			text += fmt.Sprintf(" (`%s` shows what is missing, and can continue without it)",
+				shell.Holdfast("topic recover", t.Name).With("-p", id.Partition))
 		}
 		places = append(places, text)
 	}
@@ -37,7 +39,8 @@ func (n *Node) corrupt(segments int) string {
 			text += " " + log.Lost{From: u.From, To: u.To}.String()
 		}
 		if u.Nowhere {
-			text += fmt.Sprintf(" (no replica has a good copy: `holdfast topic recover %s -p %d` can continue without them)", u.Topic, u.ID.Partition)
+			text += fmt.Sprintf(" (no replica has a good copy: `%s` can continue without them)",
+				shell.Holdfast("topic recover", u.Topic).With("-p", u.ID.Partition))
 		} else {
 			text += " (another replica's copy is being fetched)"
 		}

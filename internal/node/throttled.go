@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
+	"holdfast/internal/shell"
 	"holdfast/internal/verdict"
 )
 
@@ -53,6 +54,6 @@ func throttleText(self kafka.BrokerID, side string, rate int64, replicas []strin
 	}
 	slices.Sort(replicas)
 	key := side + ".replication.throttled.rate"
-	return []string{fmt.Sprintf("%s=%d bytes per second slows down replicas that are not in sync: %s. `holdfast cluster config set "+
-		"%s=RATE --broker %d` raises it", key, rate, verdict.Some(replicas), key, self)}
+	return []string{fmt.Sprintf("%s=%d bytes per second slows down replicas that are not in sync: %s. `%s` raises it",
+		key, rate, verdict.Some(replicas), shell.Holdfast("cluster config set", key+"=RATE").With("--broker", self))}
 }

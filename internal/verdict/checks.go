@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
+	"holdfast/internal/shell"
 )
 
 // FewerCopies warns of partitions that have fewer copies than before the cluster was founded
@@ -46,8 +47,8 @@ func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 		}
 	}
 	if len(names) > 0 {
-		c.Reason = fmt.Sprintf("the default is %d, but these topics have fewer replicas, so their number is used instead: %s. `holdfast "+
-			"topic alter %s -r %d` adds a replica", byDefault.MinISR, someOf(names, count), names[0], byDefault.MinISR)
+		c.Reason = fmt.Sprintf("the default is %d, but these topics have fewer replicas, so their number is used instead: %s. `%s` "+
+			"adds a replica", byDefault.MinISR, someOf(names, count), shell.Holdfast("topic alter", names[0]).With("-r", byDefault.MinISR))
 	}
 	return c
 }
@@ -68,8 +69,8 @@ func BadNames(image *meta.Image, taken []kafka.TopicIDPartition) Check {
 	if len(names) > 0 {
 		slices.Sort(names)
 		names = slices.Compact(names)
-		c.Reason = fmt.Sprintf("not served, because the directory with that name contains another log: %s. Delete each (`holdfast topic "+
-			"delete %s`) and create it again under another name", Some(names), names[0])
+		c.Reason = fmt.Sprintf("not served, because the directory with that name contains another log: %s. Delete each (`%s`) "+
+			"and create it again under another name", Some(names), shell.Holdfast("topic delete", names[0]))
 	}
 	return c
 }
