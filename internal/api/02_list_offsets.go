@@ -8,7 +8,8 @@ package api
 //	11 earliest not yet tiered (KIP-1023)
 //
 // Deviations from Apache Kafka:
-//   - A replica id of 0 or above closes a client's connection.
+//   - The replica id does not count: everybody is answered as a consumer, by the
+//     leader. kafka-python 3.0.0 to 3.0.11 leaves it at 0.
 //   - Version 0, which Kafka 4 has removed, is answered: consumers of librdkafka
 //     before 1.6 ask in it where a partition begins. It returns the offset of
 //     version 1, and the log start if more than one is wanted, not the first
@@ -25,10 +26,6 @@ func (a *API) listOffsets(r *Request) (*Reply, Pending) {
 	q := wire.NewListOffsetsRequest()
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
-	}
-	if q.ReplicaID >= 0 {
-		a.fail(r)
-		return dropReply(), nil
 	}
 	out := wire.NewListOffsetsResponse()
 	for i := range q.Topics {

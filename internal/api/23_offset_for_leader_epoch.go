@@ -5,7 +5,7 @@ package api
 // KIP-320).
 //
 // Deviations from Apache Kafka:
-//   - A replica id of 0 or above closes a client's connection.
+//   - The replica id does not count: everybody needs the rights of a consumer.
 
 import (
 	"holdfast/internal/kafka"
@@ -16,10 +16,6 @@ func (a *API) offsetForLeaderEpoch(r *Request) (*Reply, Pending) {
 	q := wire.NewOffsetForLeaderEpochRequest()
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
-	}
-	if r.Header.Version >= 3 && q.ReplicaID >= 0 {
-		a.fail(r)
-		return dropReply(), nil
 	}
 	out := wire.NewOffsetForLeaderEpochResponse()
 	for i := range q.Topics {

@@ -17,9 +17,9 @@
 //     copied.
 //  2. Unknown keys and versions close the connection, except ApiVersions, which
 //     is answered in version 0 (KIP-511).
-//  3. Replica ids of 0 and above and broker-internal keys are refused on a client
-//     connection. A connection becomes a broker's by proof only (package auth),
-//     and a broker speaks for itself only.
+//  3. A replica's Fetch and broker-internal keys are refused on a client connection;
+//     other requests with a replica id are answered as a consumer's. A connection
+//     becomes a broker's by proof only (package auth), and a broker speaks for itself only.
 //
 // Deviations from Apache Kafka:
 //   - A broker's request with bytes after its end closes the connection. A client's

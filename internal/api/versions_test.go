@@ -123,7 +123,7 @@ func TestBodiesOfAnotherLength(t *testing.T) {
 	})
 }
 
-// TestReplicaIDsAreRefused: whoever claims to be a replica is no client.
+// TestReplicaIDsAreRefused: whoever fetches as a replica is no client.
 func TestReplicaIDsAreRefused(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t)
@@ -139,11 +139,7 @@ func TestReplicaIDsAreRefused(t *testing.T) {
 			}
 			all = append(all, q)
 		}
-		lo := kmsg.NewPtrListOffsetsRequest()
-		lo.Version, lo.ReplicaID = 7, 2
-		ep := kmsg.NewPtrOffsetForLeaderEpochRequest()
-		ep.Version, ep.ReplicaID = 4, 1
-		for _, q := range append(all, lo, ep) {
+		for _, q := range all {
 			x := l.dial()
 			x.send(q)
 			if _, err := x.answer(q); !errors.Is(err, errClosed) {
