@@ -27,6 +27,7 @@ package api
 
 import (
 	"runtime"
+	"strings"
 	"time"
 
 	"holdfast/internal/config"
@@ -94,7 +95,7 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	p.flush(q.Acks)
 	r.waits(false)
 	if closeConn {
-		return dropReply(), nil
+		return p.drop(q.Acks), nil
 	}
 	if q.Acks == 0 {
 		return silentReply(), nil
@@ -104,6 +105,24 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	}
 	r.Conn.inOrder.begin(p)
 	return nil, p
+}
+
+const refusedUnheard = "a write with acks=0 is refused, and its client can learn that in no other way"
+
+// drop closes the connection instead of an answer, and names the first batch that was refused.
+func (p *producing) drop(acks int16) *Reply {
+	why := refusedUnheard
+	if acks != 0 {
+		why = "too many of its batches wait to be sent again"
+	}
+	for _, t := range p.response.Topics {
+		for _, x := range t.Partitions {
+			if code := kafka.ErrorCode(x.ErrorCode); code != kafka.ErrNone {
+				return p.request.drop(why, "topic", strings.Clone(t.Topic), "partition", x.Partition, "code", code.Error())
+			}
+		}
+	}
+	return p.request.drop(why)
 }
 
 // flush has the round begun that makes the records durable. A client that sends nothing
@@ -375,7 +394,7 @@ func (a *API) produceRefused(r *Request, q *wire.ProduceRequest, code kafka.Erro
 	a.fail(r)
 	a.complain(r, code, "", "the whole request")
 	if q.Acks == 0 {
-		return dropReply()
+		return r.drop(refusedUnheard, "code", code.Error())
 	}
 	var out wire.ProduceResponse
 	for i := range q.Topics {

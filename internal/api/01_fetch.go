@@ -25,6 +25,8 @@ package api
 //     broker's id on a broker's.
 //   - A consumer that names its rack is sent to an in-sync follower there without
 //     replica.selector.class.
+//   - A reply that has records and leaves committed ones behind does not wait for
+//     fetch.min.bytes, whichever limit has cut it short.
 //   - A request waits for at most 5 minutes.
 //   - Sessions make room only when they have not been used for 2 minutes; until
 //     then new requests are answered without a session (session.go).
@@ -86,10 +88,9 @@ func (a *API) fetch(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	if !f.identify() {
-		a.o.Log.Warn("closing connection: a client claims to be a replica", "client", r.Conn.Client, "principal", r.Conn.Principal,
-			"replica", max(f.q.ReplicaID, f.q.ReplicaState.ID))
 		a.fail(r)
-		return dropReply(), nil
+		claimed := max(f.q.ReplicaID, f.q.ReplicaState.ID)
+		return r.drop("a client claims to be a replica", "principal", r.Conn.Principal, "replica", claimed), nil
 	}
 	wait := min(time.Duration(max(0, f.q.MaxWaitMillis))*time.Millisecond, fetchWaitMax)
 	f.wait = session.NewWait(r.Received, wait, f.reader.isReplica())

@@ -21,15 +21,13 @@ func (a *API) privateOfAPI(r *Request, from auth.Identity, q wire.Request) *Repl
 	case *wire.ReportUsageRequest:
 		return a.reportUsage(r, from, q)
 	}
-	a.o.Log.Warn("closing connection: a broker sent an unexpected request", "broker", from.Broker, "key", int16(r.Header.Key))
-	return dropReply()
+	return r.drop("a broker sent an unexpected request", "broker", from.Broker)
 }
 
 func (a *API) replicaProgress(r *Request, from auth.Identity, q *wire.ReplicaProgressRequest) *Reply {
 	out := wire.NewReplicaProgressResponse()
 	if kafka.BrokerID(q.BrokerID) != from.Broker {
-		a.o.Log.Warn("closing connection: a broker sent a request in the name of another one", "broker", from.Broker, "for", q.BrokerID)
-		return dropReply()
+		return r.drop("a broker sent a request in the name of another one", "broker", from.Broker, "for", q.BrokerID)
 	}
 	out.Topics = make([]wire.ReplicaProgressResponseTopic, len(q.Topics))
 	for i := range q.Topics {

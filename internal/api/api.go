@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -324,12 +325,11 @@ func (a *API) Begin(r *Request) (*Reply, Pending) {
 		if r.Header.Key == wire.KeyApiVersions {
 			return a.unsupportedApiVersions(r), nil
 		}
-		more := []any{"client", r.Conn.Client, "client_id", r.clientID(), "key", int16(r.Header.Key), "version", r.Header.Version}
+		var more []any
 		if h != nil && (h.key == wire.KeyProduce || h.key == wire.KeyFetch) && r.Header.Version < h.min {
 			more = append(more, "reason", "the client uses the message format of Kafka before 0.11: set its protocol version (Config.Version in sarama) to 0.11 or newer")
 		}
-		a.o.Log.Warn("closing connection: unsupported request", more...)
-		return dropReply(), nil
+		return r.drop("unsupported request", more...), nil
 	}
 	if int(r.Header.Key) < apiKeys {
 		a.stats.requests[r.Header.Key].Add(1)
@@ -344,9 +344,14 @@ func (a *API) Begin(r *Request) (*Reply, Pending) {
 // nothing after it can be trusted either.
 func (a *API) malformed(r *Request, err error) *Reply {
 	a.fail(r)
-	a.o.Log.Warn("closing connection: malformed request", "client", r.Conn.Client,
-		"key", int16(r.Header.Key), "version", r.Header.Version, "error", err)
-	return dropReply()
+	return r.drop("malformed request", "error", err.Error())
+}
+
+// drop is dropFor, and says which request it was.
+func (r *Request) drop(why string, details ...any) *Reply {
+	id := r.clientID()
+	id = strings.Clone(id[:min(len(id), clientIDMax)]) // the line is written when the frame is gone
+	return dropFor(why, append([]any{"client_id", id, "key", int16(r.Header.Key), "version", r.Header.Version}, details...)...)
 }
 
 func (a *API) fail(r *Request) {
@@ -367,9 +372,7 @@ func respond(r *Request, m wire.Message) *Reply {
 	}
 	reply.buf = m.Append(reply.buf, r.Header.Version)
 	if int64(len(reply.buf)) > replyMax {
-		drop := dropReply()
-		drop.why = "the answer is too large for the protocol: ask for less at once"
-		return drop
+		return r.drop("the answer is too large for the protocol: ask for less at once")
 	}
 	return reply
 }

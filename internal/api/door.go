@@ -93,9 +93,7 @@ func (d *Door) Begin(r *Request) (*Reply, Pending) {
 
 // refuse closes a connection that asks for what only brokers may.
 func (d *Door) refuse(r *Request, why string) *Reply {
-	d.o.Log.Warn("closing connection: "+why, "client", r.Conn.Client, "listener", r.Conn.Listener,
-		"key", int16(r.Header.Key), "request", wire.Name(r.Header.Key))
-	return dropReply()
+	return r.drop("a request between brokers is refused", "request", wire.Name(r.Header.Key), "reason", why)
 }
 
 // hello begins the handshake.

@@ -85,6 +85,12 @@ type answered struct {
 	progress  kafka.ErrorCode // of a follower: why its progress was not taken
 }
 
+// leavesRecords reports whether committed records follow what was read from an offset on: a read
+// ends with its segment, before what compaction has emptied, and where there is no more room.
+func (a *answered) leavesRecords(from kafka.Offset) bool {
+	return a.Code == kafka.ErrNone && max(from, a.Range.End) < a.Offsets.LastStable
+}
+
 // look reads one partition, of the session if s is set.
 func (f *fetching) look(b *building, w session.Want, s *session.Partition) answered {
 	out := answered{preferred: kafka.NoBroker, hint: noHint, progress: f.refused[w.Key.ID]}
@@ -123,6 +129,7 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 	b.found.Open = b.found.Open || res.Offsets.HighWatermark < res.Offsets.LogEnd
 	b.found.Bytes += n
 	b.left -= n
+	b.found.Short = b.found.Short || res.leavesRecords(w.From)
 	failed := res.Code != kafka.ErrNone || res.Diverging != nil || res.preferred != kafka.NoBroker
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
 	if s != nil {
@@ -290,6 +297,7 @@ func (b *building) records(res partition.ReadResult) {
 	if err != nil {
 		// The header says n bytes follow: nothing true can be sent any more.
 		b.reply.dropped = true
+		b.reply.Because("records cannot be read", "error", err)
 	}
 }
 

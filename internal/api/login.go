@@ -73,10 +73,10 @@ func (a *API) admit(r *Request) *Reply {
 	case c.IsStranger():
 		a.complain(r, kafka.ErrSaslAuthenticationFailed, "",
 			"clients have to log in on listener "+c.Listener+": set security.protocol and sasl.mechanism in the client")
-		return dropReply()
+		return r.drop("the client has not logged in")
 	case !s.until.IsZero() && !r.Received.Before(s.until):
 		a.stats.LoginsExpired.Add(1)
-		return dropReply()
+		return r.drop("its login has expired, and the client did not log in again", "principal", c.Principal)
 	}
 	s.asked = true
 	return nil
@@ -237,7 +237,7 @@ func (a *API) refuse(r *Request, reply *Reply, err error) (*Reply, Pending) {
 		reply.Release()
 		reply = dropReply()
 	}
-	reply.MakeLast()
+	reply.Because("its login has failed").MakeLast()
 	return nil, &verdict{reply: reply, at: r.Received.Add(a.login(r.Conn).FailureDelay)}
 }
 

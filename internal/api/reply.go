@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"sync"
@@ -18,7 +19,8 @@ type Reply struct {
 	dropped bool   // nothing is sent and the connection is closed
 	reset   bool   // the client learns that as a reset, not as an end
 	last    bool   // the connection is closed behind it
-	why     string // the connection is closed, where nobody has said it yet
+	why     string // the connection is closed
+	details []any  // of why, for the log
 }
 
 // FilePart is a run of bytes of a segment. Its source is retained until the
@@ -70,9 +72,14 @@ func silentReply() *Reply { return &Reply{silent: true} }
 // dropReply closes the connection.
 func dropReply() *Reply { return &Reply{dropped: true} }
 
+// dropFor is dropReply with what the log is to say, see Because.
+func dropFor(why string, details ...any) *Reply { return dropReply().Because(why, details...) }
+
 // awayReply resets the connection, as if nobody were here: clients try again, there
 // or elsewhere. Some of them give up after an end before the first answer.
-func awayReply() *Reply { return &Reply{dropped: true, reset: true} }
+func awayReply() *Reply {
+	return &Reply{dropped: true, reset: true, why: "the broker is still starting"}
+}
 
 // Append adds bytes to the body.
 func (r *Reply) Append(b []byte) { r.buf = append(r.buf, b...) }
@@ -97,8 +104,17 @@ func (r *Reply) Last() bool { return r.last }
 // Reset reports whether a dropped connection is to be reset.
 func (r *Reply) Reset() bool { return r.reset }
 
-// Why is the reason for closing the connection, empty where it was said already.
-func (r *Reply) Why() string { return r.why }
+// Because gives the reason for closing the connection, which the server logs. why is a constant:
+// lines are bounded by it. What differs goes into details, as keys and values.
+func (r *Reply) Because(why string, details ...any) *Reply {
+	r.why, r.details = why, details
+	return r
+}
+
+// Why is the reason for closing the connection. It is never empty.
+func (r *Reply) Why() (why string, details []any) {
+	return cmp.Or(r.why, "its request is refused"), r.details
+}
 
 // Plain reports whether the reply is bytes only.
 func (r *Reply) Plain() bool { return len(r.files) == 0 }
@@ -149,6 +165,7 @@ func (r *Reply) Release() {
 	if r.silent || r.dropped || cap(r.buf) > replyKeep {
 		return
 	}
+	r.why, r.details = "", nil
 	invariant.Spoil(r.buf)
 	replies.Put(r)
 }

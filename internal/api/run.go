@@ -57,7 +57,7 @@ func (b *background) Finish(expired bool) (*Reply, bool) {
 	}
 	if expired { // work did not end with its context: nothing true can be said
 		b.cancel()
-		return dropReply(), true
+		return dropFor("a request has not ended although its time is up"), true
 	}
 	return nil, false
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -56,7 +57,8 @@ type conn struct {
 	finishSince atomic.Int64
 	// leaving: the connection ends, and its reader sees to it that the last answers arrive.
 	leaving atomic.Bool
-	half    bool // leave has told the client; to be read after close
+	said    atomic.Bool // the log has heard why it ends
+	half    bool        // leave has told the client; to be read after close
 
 	wake   chan struct{} // capacity 1: something that the head of the queue waits for has happened
 	room   chan struct{} // capacity 1: the queue has become shorter
@@ -290,20 +292,28 @@ func (c *conn) explain(err error) {
 	switch {
 	case isBad:
 		c.s.stats.BadFrames.Add(1)
-		c.s.o.Log.Warn("closing connection: bad request", "client", c.api.Client, "listener", c.api.Listener, "reason", bad.reason)
+		c.say(slog.LevelWarn, "bad request", "reason", bad.reason)
 	case errors.Is(err, auth.ErrAltered):
 		c.s.stats.BadFrames.Add(1)
 		who, _ := c.api.Peer()
-		c.s.o.Log.Warn("closing a broker's connection: "+err.Error(), "broker", who.Broker, "client", c.api.Client, "listener", c.api.Listener)
+		c.say(slog.LevelWarn, auth.ErrAltered.Error(), "broker", who.Broker)
 	case err == errLeft:
-		c.s.o.Log.Info("closing connection", "client", c.api.Client, "listener", c.api.Listener, "reason", err)
+		c.say(slog.LevelInfo, errLeft.Error())
 	case errors.Is(err, io.ErrUnexpectedEOF) && !c.stop.Load():
 		c.s.stats.BadFrames.Add(1)
-		c.s.o.Log.Info("connection ended in the middle of a request", "client", c.api.Client, "listener", c.api.Listener)
+		c.say(slog.LevelInfo, "it ended in the middle of a request")
 	case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), c.stop.Load():
-	default:
+	case isNetworks(err):
 		c.s.o.Log.Debug("connection ended", "client", c.api.Client, "error", err)
+	default:
+		c.say(slog.LevelWarn, "its requests cannot be read", "error", err)
 	}
+}
+
+// isNetworks reports whether err says that the other side, or the way there, has ended the connection.
+func isNetworks(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op != "local error" // which is what TLS calls a record that it refuses
 }
 
 // answer owes the client one more reply. What is ready and first in line is

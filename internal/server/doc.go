@@ -39,6 +39,9 @@
 //  8. A request begins when the earlier ones have taken effect that it waits for (api.Order).
 //     A change that has waited does not begin once its client has closed the connection.
 //
+//  9. No connection is closed from this side without a line in the log, or a count where there
+//     would be too many.
+//
 // Deviations from Apache Kafka:
 //   - Each request has a largest size of its own, from 64 KiB to 100 MiB
 //     (wire.Limits). socket.request.max.bytes can only lower it.
@@ -67,6 +70,7 @@
 //	quiet*.go   whether more has come than was read
 //	frame.go    reading frames, memory admission, buffer pools
 //	leave.go    the end of a connection
+//	closings.go what the log says of it
 //	write.go    writing replies: plain or with sendfile
 //	ahead.go    records that are not in memory, piece by piece
 //	pack.go     the same where bytes have to be copied

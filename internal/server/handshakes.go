@@ -3,6 +3,7 @@ package server
 import (
 	"container/list"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"runtime"
@@ -142,7 +143,7 @@ func (all *handshakes) trim(now int64, most int) {
 	}
 	all.mu.Unlock()
 	for _, h := range waiting[:max(0, len(waiting)-most)] {
-		h.c.close()
+		h.c.closeFor(slog.LevelWarn, "its TLS handshake is slow, and others need its place")
 	}
 }
 

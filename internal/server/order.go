@@ -21,7 +21,7 @@ const lookEvery = 50 * time.Millisecond
 
 // errLeft ends a connection whose client has closed its side while a change was involved. It may have
 // asked another broker since and built upon that: done now, the change would undo what followed.
-var errLeft = errors.New("the client closed the connection while requests waited for earlier ones; they are not carried out")
+var errLeft = errors.New("the client left while requests waited for earlier ones; they are not carried out")
 
 // sequence is what a connection knows about the order of its requests. It is the reader's own, but
 // for waits and wake.

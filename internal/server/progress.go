@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"container/list"
+	"log/slog"
 	"slices"
 	"time"
 )
@@ -68,15 +69,17 @@ func (c *conn) expire(now int64) {
 		c.refuseClient()
 	case c.isStuck(now):
 		c.s.stats.ClosedSlow.Add(1)
-		c.s.o.Log.Warn("closing connection: its request does not arrive", "client", c.api.Client, "within", l.Frame)
+		c.say(slog.LevelWarn, "its request does not arrive", "within", l.Frame)
 	case c.isStillUnknown(now):
 	case over(c.writeSince.Load(), l.Write):
 		c.s.stats.ClosedSlow.Add(1)
-		c.s.o.Log.Warn("closing connection: the client does not read replies", "client", c.api.Client, "after", l.Write)
+		c.say(slog.LevelWarn, "the client does not read replies", "after", l.Write)
 	case over(c.finishSince.Load(), l.Write):
 		c.s.stats.ClosedSlow.Add(1)
+		c.say(slog.LevelInfo, "the client has closed its side, and its replies are still not ready", "after", l.Write)
 	case over(c.lastFrame.Load(), l.Idle) && !c.busy() && !c.isBroker():
 		c.s.stats.ClosedIdle.Add(1)
+		c.say(slog.LevelInfo, "it is idle", "connections.max.idle.ms", l.Idle.Milliseconds())
 		if c.listener.TLS != nil && !c.bare.Load() && c.requests.Load() > 0 {
 			c.stopReading() // the reader says goodbye
 			return
@@ -127,9 +130,8 @@ func (s *Server) makeRoom(now int64, all []*conn) {
 		}
 		wanted -= x.c.frameHeld.Load()
 		s.stats.ClosedSlow.Add(1)
-		s.o.Log.Warn("closing connection: its request arrives slowly, and others need the memory", "client", x.c.api.Client,
+		x.c.closeFor(slog.LevelWarn, "its request arrives slowly, and others need the memory",
 			"bytes", x.c.frameSize.Load(), "bytes_per_second", int64(x.rate))
-		x.c.close()
 	}
 }
 

@@ -144,6 +144,7 @@ type Server struct {
 	strangers pool // of clients that have not logged in
 	unread    unread
 	stats     Stats
+	closings  closings
 	ctx       context.Context
 	cancel    context.CancelFunc
 	group     sync.WaitGroup
@@ -169,6 +170,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{o: o, ticks: clock.NewTicks(o.Clock), memory: newPool(o.Limits.ClientMemory), brokers: newPool(o.Limits.BrokerMemory),
 		strangers: newPool(strangersMemory), handshakes: newHandshakes()}
+	s.closings.since = s.ticks.Now()
 	s.unread.max = o.Limits.ReplyMemory
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.mu.conns = make(map[*conn]struct{})
@@ -248,11 +250,7 @@ func (s *Server) admit(nc net.Conn, listener *Listener) *conn {
 	s.mu.Unlock()
 	if dismissed != nil {
 		s.stats.ClosedIdle.Add(1)
-		if s.handshakes.isNew(refusal{dismissed.ip, "dismissed"}, s.ticks.Now()) {
-			s.o.Log.Info("closing connection: it never sent anything or has not logged in, and others need its place",
-				"client", dismissed.api.Client)
-		}
-		dismissed.close()
+		dismissed.closeFor(slog.LevelInfo, "it never sent anything or has not logged in, and others need its place")
 	}
 	if refused != "" {
 		s.stats.Refused.Add(1)
@@ -308,6 +306,7 @@ func (s *Server) watch() {
 		s.handshakes.trim(now, s.o.Limits.Handshakes)
 		s.makeRoom(now, all)
 		s.shed()
+		s.closings.sumUp(s.o.Log, now, closingsEvery)
 	}
 }
 
@@ -331,7 +330,11 @@ func (s *Server) Stop(ctx context.Context) {
 	for _, l := range listeners {
 		_ = l.Close()
 	}
-	for _, c := range s.connections() {
+	open := s.connections()
+	if len(open) > 0 {
+		s.o.Log.Info("closing all connections: the broker stops", "connections", len(open))
+	}
+	for _, c := range open {
 		c.stopReading()
 	}
 	s.awaitDrained(ctx)
@@ -341,6 +344,7 @@ func (s *Server) Stop(ctx context.Context) {
 		c.hurry()
 	}
 	s.group.Wait()
+	s.closings.sumUp(s.o.Log, s.ticks.Now(), 0)
 }
 
 func (s *Server) awaitDrained(ctx context.Context) {

@@ -349,8 +349,10 @@ func TestServer_ClosesBadAndSlowConnections(t *testing.T) {
 				}
 				if tc.says != "" {
 					w.saidOnce(t, tc.says, c)
-				} else if idle := w.server.Stats().ClosedIdle.Load(); idle != 1 || w.said.Len() > 0 {
-					t.Errorf("%d closed as idle, want 1; said: %s", idle, w.said.String())
+				} else if idle := w.server.Stats().ClosedIdle.Load(); idle != 1 {
+					t.Errorf("%d closed as idle, want 1", idle)
+				} else {
+					w.saidOnce(t, "it is idle", c)
 				}
 			})
 		})

@@ -2,6 +2,7 @@ package server
 
 import (
 	"io"
+	"log/slog"
 	"time"
 )
 
@@ -51,7 +52,6 @@ func (c *conn) isStillUnknown(now int64) bool {
 		return false
 	}
 	c.s.stats.ClosedSlow.Add(1)
-	c.s.o.Log.Info("closing connection: the client has not logged in", "client", c.api.Client, "listener", c.api.Listener, "within",
-		loginLimit)
+	c.say(slog.LevelInfo, "the client has not logged in", "within", loginLimit)
 	return true
 }

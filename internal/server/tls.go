@@ -98,7 +98,9 @@ func (c *conn) nameBy(shown *x509.Certificate) bool {
 func (c *conn) refuse(why string) {
 	if c.s.handshakes.isNew(refusal{c.ip, why}, c.s.ticks.Now()) {
 		c.s.o.Log.Warn("connection refused", "client", c.api.Client, "listener", c.api.Listener, "reason", why)
+		return
 	}
+	c.s.closings.leaveOut("refused before the first request")
 }
 
 // refuseClient ends a connection on which only a broker may speak.

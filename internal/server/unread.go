@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -89,7 +90,6 @@ func (s *Server) shed() {
 		}
 		over -= h.bytes
 		s.stats.ClosedSlow.Add(1)
-		s.o.Log.Warn("closing connection: replies that clients do not read take too much memory, and it has the most of them", "client", h.c.api.Client, "bytes", h.bytes)
-		h.c.close()
+		h.c.closeFor(slog.LevelWarn, "replies that clients do not read take too much memory, and it has the most of them", "bytes", h.bytes)
 	}
 }

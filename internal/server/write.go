@@ -3,6 +3,7 @@ package server
 import (
 	"crypto/tls"
 	"errors"
+	"log/slog"
 	"net"
 	"sync"
 
@@ -46,8 +47,8 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 			continue
 		}
 		reset, last = r.Reset(), r.Dropped() || r.Last()
-		if r.Why() != "" {
-			c.s.o.Log.Warn("closing connection", "client", c.api.Client, "listener", c.api.Listener, "reason", r.Why())
+		if last {
+			c.sayLast(r)
 		}
 		if r.Dropped() || r.Silent() {
 			continue
@@ -57,7 +58,7 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 			plain = append(plain, r.Bytes())
 			continue
 		}
-		alive = c.writePlain(plain) == nil && c.writeParts(r) == nil
+		alive = c.writePlain(plain) == nil && c.writeRecords(r)
 		plain = nil
 	}
 	alive = alive && c.writePlain(plain) == nil
@@ -75,6 +76,28 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 		c.leave()
 	}
 	return alive && !last
+}
+
+// sayLast tells the log why the connection ends with this reply.
+func (c *conn) sayLast(r *api.Reply) {
+	level := slog.LevelWarn
+	if r.Reset() { // the broker is not there yet, and nobody is at fault
+		level = slog.LevelInfo
+	}
+	why, details := r.Why()
+	c.say(level, why, details...)
+}
+
+// writeRecords is writeParts, and tells the log of a failure that is this broker's.
+func (c *conn) writeRecords(r *api.Reply) bool {
+	err := c.writeParts(r)
+	switch {
+	case err == nil || c.isGone():
+	case isNetworks(err) || vnet.HasEnded(c.nc):
+	default:
+		c.say(slog.LevelWarn, "records cannot be sent", "error", err)
+	}
+	return err == nil
 }
 
 func (c *conn) writePlain(b net.Buffers) (err error) {

@@ -52,6 +52,7 @@ type Look struct {
 	Bytes  int  // of records
 	Failed bool // there is an error to tell
 	Open   bool // there are records that are not committed yet
+	Short  bool // there are committed records that the reply does not take, however long it waits
 	news   bool // a follower learns of something
 	later  bool // of a high watermark, which may wait for records to come
 }
@@ -69,7 +70,7 @@ func (w *Wait) Found(l *Look, p *Partition, a Answer) (known bool) {
 // Enough reports whether the fetch is answered after a look: with so many bytes of records at
 // least, or with something that cannot wait.
 func (w *Wait) Enough(l *Look, least int) bool {
-	if l.Bytes >= least || l.Failed || l.news || w.deadline.Equal(w.received) {
+	if l.Bytes >= least || l.Short && l.Bytes > 0 || l.Failed || l.news || w.deadline.Equal(w.received) {
 		return true
 	}
 	if !l.later && !l.Open { // no high watermark moves before there are records
