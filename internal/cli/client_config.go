@@ -169,16 +169,22 @@ func (a *app) propertiesIn(name string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the client properties: %w", err)
 	}
+	hasEffect := func(key string) bool {
+		_, secures := client.Find(key)
+		return secures || slices.ContainsFunc(clientOptions, func(o clientOption) bool { return o.name == key })
+	}
 	settings, err := config.ParseProperties(data)
+	if err == nil {
+		settings, err = config.ResolveClient(config.Sources{File: settings, Env: a.Streams.Env, ReadFile: readProvided}, hasEffect)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read the client properties in %s: %w", name, err)
 	}
 	var known, unused []string
 	for _, s := range settings {
-		_, secures := client.Find(s.Key)
-		if secures || slices.ContainsFunc(clientOptions, func(o clientOption) bool { return o.name == s.Key }) {
+		if hasEffect(s.Key) {
 			known = append(known, s.Key+"="+strings.TrimSpace(s.Value))
-		} else {
+		} else if !strings.HasPrefix(s.Key, "config.providers") {
 			unused = append(unused, s.Key)
 		}
 	}

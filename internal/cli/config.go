@@ -59,6 +59,13 @@ func (s Streams) readInput(name string, most int64) ([]byte, error) {
 	if name == "-" {
 		return io.ReadAll(io.LimitReader(s.In, most))
 	}
+	return readAtMost(name, most)
+}
+
+// readProvided reads a file that a placeholder names.
+func readProvided(name string) ([]byte, error) { return readAtMost(name, config.PropertiesMax+1) }
+
+func readAtMost(name string, most int64) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
@@ -81,7 +88,8 @@ func (a *app) checkConfig(name string) error {
 	if err != nil {
 		return err
 	}
-	found := judgeTogether(append(config.Check(settings), a.checkCertificates(settings)...))
+	s := config.Sources{File: settings, Env: a.Streams.Env, ReadFile: readProvided, Hostname: "localhost"}
+	found := judgeTogether(append(config.CheckSources(s), a.checkCertificates(s)...))
 	counts, misspelt := map[config.Verdict]int{}, false
 	list := []checkedSetting{}
 	var rows []any

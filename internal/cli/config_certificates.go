@@ -12,8 +12,8 @@ import (
 
 // checkCertificates opens the files that the listeners encrypt with, as a broker does at its start.
 // Where the settings are refused as they are, there is nothing to open.
-func (a *app) checkCertificates(settings []config.Setting) (found []config.Finding) {
-	b, _, err := config.Load(config.Sources{File: settings, Hostname: "localhost"})
+func (a *app) checkCertificates(s config.Sources) (found []config.Finding) {
+	b, _, err := config.LoadFile(s)
 	if err != nil {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (a *app) checkCertificates(settings []config.Setting) (found []config.Findi
 		}
 		source, err := certs.Open(certs.Options{Name: l.Name, TLS: *l.TLS, FS: vfs.OS{}, Clock: a.Streams.Clock,
 			Log: slog.New(slog.DiscardHandler)})
-		f := settingOf(settings, l.Name, err)
+		f := settingOf(s.File, l.Name, err)
 		switch {
 		case err != nil:
 			f.Verdict, f.Text = config.VerdictRefused, fmt.Sprintf("listener %s: %v", l.Name, err)

@@ -118,7 +118,7 @@ func (a *app) devCommand() *cobra.Command {
 
 // brokerConfig merges flags, environment and file.
 func (a *app) brokerConfig(o serverOptions) (*config.Broker, []config.Warning, error) {
-	s := config.Sources{Env: a.Streams.Env, Holds: holdsBroker}
+	s := config.Sources{Env: a.Streams.Env, Holds: holdsBroker, ReadFile: readProvided}
 	var err error
 	if s.Hostname, err = os.Hostname(); err != nil {
 		s.Hostname = ""

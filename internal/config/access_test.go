@@ -16,7 +16,6 @@ func TestAccess_FollowsTheFileAndTheCluster(t *testing.T) {
 		want    Access
 	}{
 		{"", nil, Access{Mode: SecurityOff}},
-		{"super.users=bob\n", nil, Access{Mode: SecurityOff}}, // nobody looked at it before
 		{"", map[string]string{SecurityModeKey: SecurityObserve}, Access{Mode: SecurityObserve}},
 		{authorizer, nil, Access{Mode: SecurityEnforce}},
 		{authorizer, map[string]string{SecurityModeKey: SecurityObserve}, Access{Mode: SecurityEnforce}},

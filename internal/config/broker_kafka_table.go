@@ -135,7 +135,6 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 		noTuning},
 	{"sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", Long, "100", "oauthbearer jwks endpoint retry backoff ms of SASL logins", noTuning},
 	{"sasl.oauthbearer.jwt.retriever.class", Class, "", "oauthbearer jwt retriever class of SASL logins", ownSecret},
-	{"sasl.oauthbearer.jwt.validator.class", Class, "", "oauthbearer jwt validator class of SASL logins", noJVM},
 	{"sasl.oauthbearer.scope", String, "", "oauthbearer scope of SASL logins", ownSecret},
 	{"sasl.oauthbearer.scope.claim.name", String, "scope", "oauthbearer scope claim name of SASL logins",
 		"the scope of a token is not read"},

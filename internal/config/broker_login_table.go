@@ -15,8 +15,8 @@ var brokerLoginTable = perListener([]Key{
 	{Name: "sasl.server.max.receive.size", Type: Int, Default: "65536", Most: loginMessageMax, Importance: Medium,
 		Doc: "The largest message before a client has logged in, from 4 KiB to 512 KiB."},
 	{Name: "sasl.server.callback.handler.class", Type: Class, NoDefault: true, Importance: Low,
-		Doc: "Kafka's class that checks passwords or tokens. Only the one for OAUTHBEARER is accepted, which says what happens here " +
-			"anyway."},
+		Doc: "Kafka's class that checks passwords or tokens. Only Kafka's own for the mechanism is accepted, which says what " +
+			"happens here anyway."},
 	{Name: "connections.max.reauth.ms", Type: Long, Default: "0", Importance: Medium,
 		Doc: "How long a login is valid. Clients that know of it log in again on the same connection before it ends; others are " +
 			"disconnected. 0 means as long as the connection."},
@@ -34,7 +34,10 @@ var brokerLoginTable = perListener([]Key{
 		Doc: "How far the clocks of this broker and of the issuer may be apart."},
 	{Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Type: Long, Default: "3600000", Importance: Low,
 		Doc: "How often the keys of OAUTHBEARER are read again, once a minute at most."},
-}, nil)
+}, []ignoredKey{
+	{principalKey, Class, "", "the user of a connection", onlyKafkas},
+	{validatorKey, Class, "", "the class that checks tokens", onlyKafkas},
+})
 
 const plainInClear = "sasl.plain.without.encryption"
 

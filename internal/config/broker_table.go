@@ -63,6 +63,9 @@ var brokerTable = []Key{
 		Importance: Low,
 		Doc: "Kafka's setting for access control. With its StandardAuthorizer, this broker always enforces the access rules, " +
 			"whatever security.mode is."},
+	{Name: providersKey, Type: List, NoDefault: true, Importance: Low,
+		Doc: "Names of providers that fill in placeholders such as ${file:PATH:KEY} at the start. config.providers.NAME.class is " +
+			"Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider."},
 	{Name: "super.users", Type: String, Importance: Medium,
 		Doc: "Who may do everything without an access rule: User:alice;User:bob."},
 	{Name: "allow.everyone.if.no.acl.found", Type: Bool, Default: "false", Importance: Medium,
@@ -211,7 +214,6 @@ var brokerLaterTable = keysOf(Low, []ignoredKey{
 	{"controller.quorum.fetch.timeout.ms", Int, "2000", "when a voter gives its leader up", notReplicated},
 	{"controller.quorum.request.timeout.ms", Int, "2000", "the timeout between controllers", notReplicated},
 	{"security.inter.broker.protocol", String, "PLAINTEXT", "the protocol between brokers", ownSecret},
-	{"principal.builder.class", Class, "", "the user of a connection", noJVM},
 	{"metadata.log.dir", String, "", "where the metadata log is stored", "it is in the data directory"},
 	{"metadata.log.segment.bytes", Int, "1073741824", "the segment size of the metadata log", metadataLog},
 	{"metadata.log.segment.ms", Long, "604800000", "the segment age of the metadata log", metadataLog},
@@ -253,7 +255,6 @@ var brokerIgnoredTable = keysOf(Low, []ignoredKey{
 	{"metrics.recording.level", String, "INFO", "which metrics are kept", "/metrics of admin.listen has them"},
 	{"create.topic.policy.class.name", Class, "", "a class that refuses topics", noJVM},
 	{"alter.config.policy.class.name", Class, "", "a class that refuses changes", noJVM},
-	{"config.providers", List, "", "classes that read secrets", noJVM},
 	{"kafka.metrics.reporters", List, "", "classes that report metrics", "/metrics of admin.listen has them"},
 	{"kafka.metrics.polling.interval.secs", Int, "10", "how often metrics are reported", "/metrics of admin.listen has them"},
 	{"compression.buffer.size", Int, "", "buffers of compression", noJVM},

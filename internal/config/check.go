@@ -31,7 +31,13 @@ type Finding struct {
 // Check judges every setting of a file, in the file's order. A setting may have
 // two findings: that it is ignored and that it is unsafe, for example.
 func Check(settings []Setting) []Finding {
-	_, warnings, err := Load(Sources{File: settings, Hostname: "localhost"})
+	return CheckSources(Sources{File: settings, Hostname: "localhost"})
+}
+
+// CheckSources is Check for the file of s, whose placeholders may name files and variables.
+func CheckSources(s Sources) []Finding {
+	settings := s.File
+	_, warnings, err := LoadFile(s)
 	refused := refusals(err)
 	idle := map[string]string{}
 	for _, w := range warnings {

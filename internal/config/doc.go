@@ -20,6 +20,7 @@
 //  6. Sensitive values appear in no error, warning or description.
 //
 // Deviations from Apache Kafka:
+//   - A placeholder that cannot be filled is refused; one in a dynamic setting is text.
 //   - segment.bytes is at least 1,024, and max.message.bytes at most 100 MiB.
 //   - A listener that controller.listener.names names is opened only with
 //     process.roles=controller.
@@ -40,6 +41,8 @@
 //	tls_table.go     the settings of it
 //	login.go         how clients log in
 //	broker_login_table.go  the settings of that
+//	admission.go     ignored settings that would decide who gets in
+//	provider.go      placeholders, filled from files and the environment
 //	jaas.go          users in Java's login configuration
 //	load.go          flags over environment over file; known, ignored, unknown
 //	environment.go   settings from environment variables
@@ -53,6 +56,6 @@
 //	describe.go      what DescribeConfigs answers
 //	check.go         what is unsafe and what it costs
 //
-// KIPs: 226 (dynamic broker settings), 339 (incremental changes), 390
+// KIPs: 226 (dynamic broker settings), 421 (providers), 339 (incremental changes), 390
 // (compression levels), 937 (timestamp bounds).
 package config

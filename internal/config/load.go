@@ -23,6 +23,8 @@ type Sources struct {
 	Hostname string
 	// Holds reports whether a broker's files are at exactly that path. Nil: nowhere.
 	Holds func(path string) bool
+	// ReadFile reads a file that a placeholder names, up to one byte more than PropertiesMax. Nil: none can be read.
+	ReadFile func(path string) ([]byte, error)
 }
 
 // Warning is something that the operator should know and that stops nothing.
@@ -41,22 +43,46 @@ func (w Warning) String() string {
 
 // Load merges the sources into a broker's settings. The error joins one
 // *ValueError for every value that was refused.
-func Load(s Sources) (*Broker, []Warning, error) {
-	static, warnings, origins := merge(s)
+func Load(s Sources) (*Broker, []Warning, error) { return load(s, s.Env) }
+
+// load takes settings from the variables in env.
+func load(s Sources, env []string) (*Broker, []Warning, error) {
+	static, warnings, origins := merge(Sources{File: s.File, Env: env, Flags: s.Flags})
+	resolved, refused := resolveProviders(static, s)
+	if len(refused) > 0 { // the other settings would be judged by the texts of placeholders
+		return nil, warnings, joinRefusals(refused, origins)
+	}
 	l := layers{static: static, host: s.Hostname}
 	b, refused := build(l)
+	if b != nil {
+		refused = b.checkAdmission()
+	}
 	misread, taken := checkPaths(static, s.Holds)
 	refused, warnings = append(refused, misread...), slices.Concat(warnings, taken, l.idleListenerSettings(origins))
 	if len(refused) == 0 {
 		return b, warnings, nil
 	}
+	for _, e := range refused {
+		e.explain(static[e.Key])
+		if p, ok := resolved[e.Key]; ok {
+			p.hideIn(e)
+		}
+	}
+	return nil, warnings, joinRefusals(refused, origins)
+}
+
+// LoadFile is Load for the file alone: the environment only serves its placeholders.
+func LoadFile(s Sources) (*Broker, []Warning, error) {
+	return load(s, nil)
+}
+
+func joinRefusals(refused []*ValueError, origins map[string]string) error {
 	errs := make([]error, 0, len(refused))
 	for _, e := range refused {
 		e.Origin = origins[e.Key]
-		e.explain(static[e.Key])
 		errs = append(errs, e)
 	}
-	return nil, warnings, errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
 // merge lays the sources over each other and sorts out what is not known.
@@ -75,7 +101,7 @@ func merge(s Sources) (static map[string]string, warnings []Warning, origins map
 				warned[set.Key] = true
 				warnings = append(warnings, Warning{Key: set.Key, Origin: set.Origin, Text: c.Warning})
 			}
-			if c.Fate == Accepted || (c.Fate == Ignored && c.Known) {
+			if c.Fate == Accepted || (c.Fate == Ignored && c.Known) || isListenersLimit(set.Key) {
 				static[set.Key], origins[set.Key] = set.Value, set.Origin
 			}
 		}
@@ -122,16 +148,23 @@ func soundsSecret(name string) bool {
 	})
 }
 
+// rowOf finds the row of a setting, also where it is set for one listener or mechanism.
+func rowOf(name string) (k Key, ok bool) {
+	if k, ok = brokerIndex.find(name); ok {
+		return k, true
+	}
+	if _, k, ok = ofListener(name); ok {
+		return k, true
+	}
+	return ofMechanism(name)
+}
+
 // Classify tells what becomes of a broker setting. It does not check the value.
 func Classify(s Setting) Classified {
-	k, ok := brokerIndex.find(s.Key)
-	if !ok {
-		_, k, ok = ofListener(s.Key)
+	if isOfProvider(s.Key) {
+		return Classified{Sensitive: !strings.HasSuffix(s.Key, ".class")}
 	}
-	if !ok {
-		k, ok = ofMechanism(s.Key)
-	}
-	if ok {
+	if k, ok := rowOf(s.Key); ok {
 		if isForNobody(s.Key) {
 			k.Ignored = "name the mechanism: listener.name.LISTENER.plain.sasl.jaas.config"
 		}

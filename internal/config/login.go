@@ -40,8 +40,9 @@ func (p Passwords) String() string { return fmt.Sprintf("(passwords of %d users)
 // GoString hides them.
 func (p Passwords) GoString() string { return p.String() }
 
-// tokenHandler is the one class of Java that says no more than its mechanism does.
-const tokenHandler = "OAuthBearerValidatorCallbackHandler"
+// handlers are the classes of Kafka that say no more than their mechanism does.
+var handlers = map[string]string{kafka.Plain: "PlainServerCallbackHandler", kafka.ScramSHA256: "ScramServerCallbackHandler",
+	kafka.ScramSHA512: "ScramServerCallbackHandler", kafka.OAuthBearer: "OAuthBearerValidatorCallbackHandler"}
 
 // cutMechanism takes the name of a mechanism from the end of a name: listener.name.internal.plain.
 func cutMechanism(name string) (rest, mechanism string) {
@@ -186,7 +187,7 @@ func (l layers) allow(on Listener, mechanism string) *ValueError {
 			"SASL_SSL or SCRAM, or accept it with sasl.plain.without.encryption=true", on.Name))
 	}
 	name, text = l.forMechanism(on.Name, mechanism, "sasl.server.callback.handler.class")
-	if class := className(text); class != "" && (mechanism != kafka.OAuthBearer || class != tokenHandler) {
+	if !isKafkas(text, handlers[mechanism]) {
 		return &ValueError{Key: name, Value: clip(text), Cause: "classes of Java cannot be loaded; remove the setting, and create the " +
 			"users with `holdfast user create`"}
 	}
@@ -212,9 +213,14 @@ func (l layers) passwords(on Listener, mechanism string) (Passwords, *ValueError
 	if err != nil {
 		return nil, &ValueError{Key: name, Cause: err.Error()}
 	}
-	if className(m.class) != modules[mechanism] {
+	if m.class == "" || !isKafkas(m.class, modules[mechanism]) {
 		return nil, &ValueError{Key: name, Cause: fmt.Sprintf("login module %q cannot be loaded; for %s only %s is known",
 			clip(m.class), mechanism, modules[mechanism])}
+	}
+	if _, handler := l.forMechanism(on.Name, mechanism, "sasl.server.callback.handler.class"); handler == "" {
+		if m.options["unsecuredValidatorRequiredScope"] != "" {
+			return nil, &ValueError{Key: name, Cause: "the scope of a token is not read; remove unsecuredValidatorRequiredScope to accept that"}
+		}
 	}
 	passwords := Passwords{}
 	for option, value := range m.options {

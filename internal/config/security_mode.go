@@ -1,6 +1,7 @@
 package config
 
 import (
+	"regexp"
 	"strings"
 
 	"holdfast/internal/kafka"
@@ -35,6 +36,8 @@ type Access struct {
 	OpenUnruled bool // everybody may use what no rule names
 }
 
+var commaBetweenUsers = regexp.MustCompile(`,\s*User:`)
+
 func (b *Broker) fillAccess(v map[string]Value) []*ValueError {
 	b.Access = Access{Mode: v[SecurityModeKey].Text, OpenUnruled: v["allow.everyone.if.no.acl.found"].Bool}
 	strict := v["authorizer.class.name"].Text != ""
@@ -45,11 +48,11 @@ func (b *Broker) fillAccess(v map[string]Value) []*ValueError {
 		if user = strings.TrimSpace(user); user == "" {
 			continue
 		}
-		if kind, name, ok := strings.Cut(user, ":"); ok && kind != "" && name != "" {
-			b.Access.SuperUsers = append(b.Access.SuperUsers, kafka.Principal(user))
-		} else if strict { // else Kafka would start, too
+		// With a comma, User:a,User:b is one user that nobody is.
+		if name, ok := strings.CutPrefix(user, "User:"); !ok || name == "" || commaBetweenUsers.MatchString(name) {
 			return []*ValueError{{Key: "super.users", Value: clip(user), Cause: "expected User:NAME, separated by semicolons"}}
 		}
+		b.Access.SuperUsers = append(b.Access.SuperUsers, kafka.Principal(user))
 	}
 	return nil
 }

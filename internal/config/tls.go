@@ -194,7 +194,7 @@ func (l layers) tls(listener Listener) (*TLS, *ValueError) {
 		t.ClientAuth = ClientAuthNone // who logs in needs no certificate, unless this listener says so
 	}
 	switch k := t.Keystore; {
-	case get("ssl.engine.factory.class") != "":
+	case !isKafkas(get("ssl.engine.factory.class"), "DefaultSslEngineFactory"):
 		return refuse("ssl.engine.factory.class", "Java classes cannot be loaded; name the certificate in ssl.keystore.location")
 	case k.Location != "" && k.Key != "":
 		return refuse("ssl.keystore.key", "ssl.keystore.location names a private key as well; remove one of them")

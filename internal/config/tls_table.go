@@ -47,7 +47,7 @@ var tlsTable = perListener([]Key{
 	{Name: "ssl.cipher.suites", Type: List, NoDefault: true, Importance: Low,
 		Doc: "The suites that may be used, of those with authenticated encryption. Unset: all of them."},
 	{Name: "ssl.engine.factory.class", Type: Class, NoDefault: true, Importance: Low,
-		Doc: "A Java class that encrypts. It is refused on a listener with TLS, because it cannot be loaded."},
+		Doc: "A Java class that encrypts. On a listener with TLS only Kafka's default is accepted, because no class can be loaded."},
 }, []ignoredKey{
 	{"ssl.protocol", String, "TLSv1.3", "the version of TLS that clients begin with", "ssl.enabled.protocols says what is spoken"},
 	{"ssl.provider", String, "", "the provider of TLS", javaTLS},

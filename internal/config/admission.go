@@ -1,0 +1,117 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Of Kafka's settings without effect here, some decide who gets in, or as whom. A broker that
+// ignored one would admit whom the operator meant to keep out. They are accepted only with a value
+// that says what happens here anyway.
+
+const (
+	securityPackage = "org.apache.kafka.common.security."
+	principalKey    = "principal.builder.class"
+	validatorKey    = "sasl.oauthbearer.jwt.validator.class"
+	trustKey        = "ssl.trustmanager.algorithm"
+	overridesKey    = "max.connections.per.ip.overrides"
+	onlyKafkas      = "Kafka's default does what happens here anyway, and another class is refused"
+)
+
+// isKafkas reports whether a class is unset, or one of these of Kafka's own. A class of the same
+// name in another package may do anything.
+func isKafkas(class string, names ...string) bool {
+	class = strings.TrimSpace(class)
+	ours := strings.HasPrefix(class, securityPackage) || !strings.Contains(class, ".")
+	return class == "" || ours && slices.Contains(names, className(class))
+}
+
+// checkAdmission refuses what would decide about clients in Kafka, and cannot here.
+func (b *Broker) checkAdmission() (refused []*ValueError) {
+	l := b.layers
+	refuse := func(key, cause string) {
+		if !slices.ContainsFunc(refused, func(e *ValueError) bool { return e.Key == key }) {
+			refused = append(refused, &ValueError{Key: key, Value: clip(l.static[key]), Cause: cause})
+		}
+	}
+	for _, on := range b.Listeners {
+		if class, key := l.forListener(on.Name, principalKey); !isKafkas(class, "DefaultKafkaPrincipalBuilder") {
+			refuse(key, "classes of Java cannot be loaded, and without this one clients would have other names than the access rules "+
+				"expect; remove it, and use ssl.principal.mapping.rules or sasl.oauthbearer.sub.claim.name")
+		}
+		key, class := l.forMechanism(on.Name, "OAUTHBEARER", validatorKey)
+		if b.logins[on.Name].Tokens.Keys != "" && !isKafkas(class, "DefaultJwtValidator", "BrokerJwtValidator") {
+			refuse(key, "classes of Java cannot be loaded, and without this one tokens would be accepted that it refuses; remove it "+
+				"to accept every token with the right signature, issuer and audience")
+		}
+		algorithm, key := l.forListener(on.Name, trustKey)
+		standard := slices.Contains([]string{"", "PKIX", "SUNPKIX", "SUNX509", "X509", "X.509"}, strings.ToUpper(algorithm))
+		if on.TLS != nil && on.TLS.ClientAuth != ClientAuthNone && !standard {
+			refuse(key, "certificates of clients are verified by PKIX only; remove it to accept every one that the truststore vouches for")
+		}
+		key = listenerPrefix + strings.ToLower(on.Name) + ".max.connections"
+		if isZero(l.static[key]) {
+			refuse(key, "a limit for one listener has no effect, so it would be open; remove the listener from listeners instead")
+		}
+	}
+	if ShutsOut(overridesKey, l.static[overridesKey]) {
+		refuse(overridesKey, NoShuttingOut)
+	}
+	return append(refused, l.misspeltForListeners(b.Listeners)...)
+}
+
+// NoShuttingOut is why a value is refused of which ShutsOut is true.
+const NoShuttingOut = "limits for single addresses have no effect, so an address with 0 would get in; " +
+	"deny it with an access rule (`holdfast acl create --help`) or a firewall"
+
+// ShutsOut reports whether Kafka would refuse every connection of an address by that value.
+func ShutsOut(key, value string) bool {
+	return key == overridesKey && slices.ContainsFunc(splitList(value), func(item string) bool {
+		return isZero(item[strings.LastIndexByte(item, ':')+1:])
+	})
+}
+
+func isZero(text string) bool {
+	n, err := strconv.Atoi(strings.TrimSpace(text))
+	return err == nil && n == 0
+}
+
+func isListenersLimit(key string) bool {
+	return strings.HasPrefix(key, listenerPrefix) && strings.HasSuffix(key, ".max.connections")
+}
+
+// admitting are the settings of a listener without which more clients get in, or others.
+var admitting = []string{"ssl.client.auth", "ssl.principal.mapping.rules", "ssl.truststore.location", "ssl.truststore.certificates",
+	"sasl.enabled.mechanisms", "connections.max.reauth.ms", "sasl.server.callback.handler.class", "sasl.oauthbearer.jwks.endpoint.url",
+	"sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.sub.claim.name",
+	principalKey, validatorKey}
+
+// misspeltForListeners refuses such settings that were meant for a listener and miss it:
+// listener.name.CLIENT.ssl.client.auth, or sasl.ssl for SASL_SSL from a variable with one underscore.
+func (l layers) misspeltForListeners(listeners []Listener) (refused []*ValueError) {
+	loosely := strings.NewReplacer("_", ".", "-", ".")
+	for _, key := range slices.Sorted(maps.Keys(l.static)) {
+		written, k, ok := ofListener(key)
+		if !ok || !slices.Contains(admitting, k.Name) {
+			continue
+		}
+		meant := slices.IndexFunc(listeners, func(on Listener) bool { return strings.EqualFold(on.Name, written) })
+		if meant < 0 {
+			meant = slices.IndexFunc(listeners, func(on Listener) bool {
+				return strings.EqualFold(loosely.Replace(on.Name), loosely.Replace(written))
+			})
+		}
+		if meant < 0 || k.Name != principalKey && !k.readBy(listeners[meant]) {
+			continue
+		}
+		right := strings.ToLower(listenerPrefix + listeners[meant].Name + key[len(listenerPrefix)+len(written):])
+		if _, set := l.static[right]; !set {
+			refused = append(refused, &ValueError{Key: key, Cause: fmt.Sprintf(
+				"written like this it would have no effect on listener %s; write %s", listeners[meant].Name, right)})
+		}
+	}
+	return refused
+}
