@@ -112,6 +112,7 @@ type Broker struct {
 		// closed are in-sync replicas here whose logs do not open.
 		closed map[kafka.TopicIDPartition]struct{}
 	}
+	confirmer Confirmer
 	proposals proposals
 	ticking   ticking
 	scrubbed  atomic.Int64 // bytes
@@ -166,6 +167,7 @@ func New(o Options) *Broker {
 		o.Followers = nobody{}
 	}
 	b := &Broker{o: o, kick: make(chan struct{}, 1)}
+	b.confirmer.b = b
 	b.proposals.kick = make(chan struct{}, 1)
 	b.mend.kick = make(chan struct{}, 1)
 	b.proposals.mu.of = Proposals{}

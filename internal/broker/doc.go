@@ -48,6 +48,7 @@
 //	deleted.go    directories of deleted topics and replicas, and of unknown ones
 //	applied.go    how far the partitions are
 //	upkeep.go     retention, expiry and lagging replicas, on timers
+//	confirm.go    when settings may be deleted by: the time, and the word of the controller
 //	vanished.go   files that somebody has deleted
 //	scrub.go      closed segments compared with their checksums
 //	directory.go  the data directory, described

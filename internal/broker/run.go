@@ -69,10 +69,9 @@ func (b *Broker) runScrub(ctx context.Context) {
 // runUpkeep is the goroutine that looks after the logs. It waits for the disk, and a
 // change of leaders must not wait for it.
 func (b *Broker) runUpkeep(ctx context.Context) {
-	var c clock.Calendar
-	c.Look(b.o.Env.Clock)
+	b.confirmer.Now() // a leap is seen from the first look on
 	for wait := min(upkeepFirst, b.Settings().RetentionCheckInterval); b.pause(ctx, wait); wait = b.Settings().RetentionCheckInterval {
-		b.upkeep(ctx, &c)
+		b.upkeep(ctx)
 	}
 }
 

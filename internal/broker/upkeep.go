@@ -6,33 +6,63 @@ import (
 	"sync"
 	"time"
 
-	"holdfast/internal/clock"
 	"holdfast/internal/kafka"
 	"holdfast/internal/partition"
 )
 
 // upkeep applies retention and forgets producers that have been silent for too
 // long, one partition after the other.
-func (b *Broker) upkeep(ctx context.Context, c *clock.Calendar) {
-	_, believed, leapt := c.Look(b.o.Env.Clock)
-	now := kafka.Timestamp(believed.UnixMilli())
-	if leapt > 0 {
-		b.o.Log.Warn("the system clock was set forward: retention ignores the new time for a day; correct the clock, or restart this broker if it is correct now",
-			"ahead", leapt.Round(time.Second), "for", clock.LeapTrust)
-	}
+func (b *Broker) upkeep(ctx context.Context) {
+	now := b.confirmer.Now()
 	b.dropAside()
+	var due []expiring
 	for p := range b.slowly(ctx) {
 		if b.o.Dir.Err() != nil {
 			return
 		}
 		done, err := p.Maintain(now)
-		if here, _ := b.ByID(p.ID().TopicID, p.ID().Partition); err != nil && here == p { // otherwise it was deleted meanwhile
-			b.o.Log.Error("retention failed", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
-		}
-		for _, d := range done.Deleted {
-			b.o.Log.Info("retention deleted a segment", "topic", p.Topic(), "partition", p.ID().Partition, "base", d.Base, "end", d.End, "bytes", d.Size, "reason", d.Reason.String())
+		b.sayUpkeep(p, done, err)
+		if done.Due > 0 {
+			due = append(due, expiring{p, done.Due})
 		}
 		p.ExpireProducers(now, b.Settings().ProducerIDExpiration)
+	}
+	if len(due) > 0 {
+		b.expire(ctx, now, due)
+	}
+}
+
+// expiring is a partition whose records below an offset are due, by settings that are not confirmed yet.
+type expiring struct {
+	p     *partition.Partition
+	below kafka.Offset
+}
+
+// expire deletes what was due at a time, as far as the newest settings agree.
+func (b *Broker) expire(ctx context.Context, at kafka.Timestamp, due []expiring) {
+	confirmed, err := b.confirmer.Confirm(ctx, at)
+	if err != nil {
+		if ctx.Err() == nil {
+			b.o.Log.Warn("retention deletes nothing until the next check", "partitions", len(due), "error", err)
+		}
+		return
+	}
+	for _, x := range due {
+		if ctx.Err() != nil || b.o.Dir.Err() != nil {
+			return
+		}
+		done, err := x.p.Expire(confirmed, x.below)
+		b.sayUpkeep(x.p, done, err)
+	}
+}
+
+func (b *Broker) sayUpkeep(p *partition.Partition, done partition.Upkeep, err error) {
+	if here, _ := b.ByID(p.ID().TopicID, p.ID().Partition); err != nil && here == p { // otherwise it was deleted meanwhile
+		b.o.Log.Error("retention failed", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
+	}
+	for _, d := range done.Deleted {
+		b.o.Log.Info("retention deleted a segment", "topic", p.Topic(), "partition", p.ID().Partition, "base", d.Base, "end", d.End,
+			"bytes", d.Size, "reason", d.Reason.String())
 	}
 }
 

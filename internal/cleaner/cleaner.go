@@ -2,6 +2,7 @@ package cleaner
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -9,13 +10,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"holdfast/internal/clock"
 	"holdfast/internal/compaction"
 	"holdfast/internal/config"
 	"holdfast/internal/env"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
 	"holdfast/internal/partition"
+	"holdfast/internal/permit"
 )
 
 // Disk is where the logs lie; *datadir.Dir is the real one.
@@ -35,13 +36,15 @@ type Options struct {
 	Settings func() config.Cleaner
 	// Allowed reports whether the feature level allows compaction. Once it is true, it stays so.
 	Allowed func() bool
+	// Now and Confirm are those of broker.Confirmer.
+	Now     func() kafka.Timestamp
+	Confirm func(context.Context, kafka.Timestamp) (permit.Confirmed, error)
 	Faults  Faults
 }
 
 // Cleaner compacts the replicas that it is told of. Its methods are safe for concurrent use.
 type Cleaner struct {
 	o          Options
-	calendar   clock.Calendar
 	kick       chan struct{}
 	counts     counts
 	estimating chan struct{} // the turn of Estimate
@@ -176,10 +179,7 @@ func (c *Cleaner) wake() {
 	}
 }
 
-func (c *Cleaner) now() kafka.Timestamp {
-	_, believed, _ := c.calendar.Look(c.o.Env.Clock)
-	return kafka.Timestamp(believed.UnixMilli())
-}
+func (c *Cleaner) now() kafka.Timestamp { return c.o.Now() }
 
 func (c *Cleaner) job(asked kafka.Offset) Job {
 	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, Spare: c.o.Disk.Spare, Asked: asked,

@@ -83,7 +83,7 @@ func (w written) Next() ([]byte, *record.Header, error) {
 
 // replace makes the exchange, unless a reason against it has come up since the round began.
 func (r *Round) replace(rewrite *log.Rewrite) error {
-	now, err := r.job.look(r.p, everything)
+	now, err := r.lookAgain()
 	if err != nil {
 		return err
 	}

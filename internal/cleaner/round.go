@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
 	"holdfast/internal/partition"
+	"holdfast/internal/permit"
 	"holdfast/internal/record"
 )
 
@@ -30,6 +31,9 @@ type Job struct {
 	Rand     env.Rand
 	// Now is the time that retention believes.
 	Now func() kafka.Timestamp
+	// Confirm is called when a round has chosen its range, with the time at which it did. While it says
+	// permit.ErrUnconfirmed the round does not move, and its next Step calls it again.
+	Confirm func(kafka.Timestamp) (permit.Confirmed, error)
 	// Spare is how many bytes may be written.
 	Spare func() (int64, error)
 	// Pace is told of bytes that were read or written. It may wait, and its error ends the round.
@@ -50,8 +54,9 @@ var (
 // look is a replica at one moment, and what is to be done with it.
 type look struct {
 	compaction.View
-	plan   compaction.Plan
-	behind kafka.BrokerID // see partition.Cleanable
+	settings compaction.Settings
+	plan     compaction.Plan
+	behind   kafka.BrokerID // see partition.Cleanable
 }
 
 // look makes the plan for the segments that begin at or below an offset.
@@ -70,8 +75,9 @@ func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
 		x.Segments = x.Segments[:i]
 	}
 	x.behind, x.Asked = marks.Behind, min(x.Asked, x.Segments[len(x.Segments)-1].End)
-	x.plan = compaction.Decide(x.View, compaction.Settings{MinLag: c.MinCompactionLagMs, MaxLag: c.MaxCompactionLagMs,
-		DeleteRetention: c.DeleteRetentionMs, SegmentAge: c.SegmentMs, Ratio: c.MinDirtyRatio})
+	x.settings = compaction.Settings{MinLag: c.MinCompactionLagMs, MaxLag: c.MaxCompactionLagMs,
+		DeleteRetention: c.DeleteRetentionMs, SegmentAge: c.SegmentMs, Ratio: c.MinDirtyRatio}
+	x.plan = compaction.Decide(x.View, x.settings)
 	return x, held
 }
 
@@ -105,6 +111,8 @@ type Round struct {
 	cleaning log.Cleaning
 	began    look
 	todo     []compaction.Segment
+	// confirmed allows nothing until Job.Confirm has answered.
+	confirmed permit.Confirmed
 	// Records in [began.plan.Dirty, cleaned) were noted, and those below used were relied on.
 	cleaned, used kafka.Offset
 	// Tombstones below reapBelow go.
@@ -248,8 +256,11 @@ func (r *Round) reapOnlyBelow(offset kafka.Offset) {
 }
 
 // Step cleans the next few segments. After the last ones it notes the round in the ledger, and says
-// done. After an error the round is over, and what it has replaced stays.
+// done. After an error other than permit.ErrUnconfirmed the round is over, and what it has replaced stays.
 func (r *Round) Step() (done bool, err error) {
+	if err := r.confirm(); err != nil {
+		return false, err
+	}
 	if err := r.piece(); err != nil || len(r.todo) > 0 {
 		return false, explain(r.p, err)
 	}
@@ -262,6 +273,33 @@ func (r *Round) Step() (done bool, err error) {
 		return x.After(r.Summary, r.cleaned, r.reapBelow, r.receipt.Waiting)
 	})
 	return err == nil, err
+}
+
+// confirm makes sure, once, that the range was chosen by the newest settings.
+func (r *Round) confirm() error {
+	if _, err := r.confirmed.Time(); err == nil {
+		return nil
+	}
+	confirmed, err := r.job.Confirm(r.began.Now)
+	if err != nil {
+		return err
+	}
+	if _, err := confirmed.Time(); err != nil {
+		return err
+	}
+	r.confirmed = confirmed
+	_, err = r.lookAgain()
+	return err
+}
+
+// lookAgain is a look that fails where the settings keep more now than when the round began.
+func (r *Round) lookAgain() (look, error) {
+	now, err := r.job.look(r.p, everything)
+	was := r.began.settings
+	if err == nil && (now.settings.MinLag > was.MinLag || now.settings.DeleteRetention > was.DeleteRetention) {
+		err = fmt.Errorf("min.compaction.lag.ms or delete.retention.ms was raised: %w", log.ErrChanged)
+	}
+	return now, err
 }
 
 // explain has damage that a round has met repaired, and gives what others have changed one name.

@@ -8,7 +8,9 @@ import (
 
 	"holdfast/internal/clock"
 	"holdfast/internal/compaction"
+	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/permit"
 )
 
 // awaitedEvery is how often the cleaner looks while somebody waits for a round that is not due yet,
@@ -59,6 +61,7 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 		turns.giveWay(ctx)
 		return c.pace(ctx, bytes)
 	}
+	job.Confirm = func(at kafka.Timestamp) (permit.Confirmed, error) { return c.awaitConfirmed(ctx, e, at) }
 	r, err := Begin(e.p, job)
 	for done := r == nil; !done && err == nil; {
 		done, err = r.Step()
@@ -85,6 +88,25 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 			"removed", s.Removed, "removed_tombstones", s.Reaped, "took", time.Duration(s.Millis)*time.Millisecond)
 	}
 	c.ended(e, err, interrupted)
+}
+
+// confirmPause is how long a round waits before it asks the controller again.
+const confirmPause = time.Second
+
+// awaitConfirmed asks until a controller answers. No other round could go on without one, and this one has read its keys.
+func (c *Cleaner) awaitConfirmed(ctx context.Context, e *entry, at kafka.Timestamp) (permit.Confirmed, error) {
+	for first := true; ; first = false {
+		confirmed, err := c.o.Confirm(ctx, at)
+		if err == nil || ctx.Err() != nil {
+			return confirmed, err
+		}
+		if first {
+			c.o.Log.Warn("compaction waits", "topic", e.p.Topic(), "partition", e.p.ID().Partition, "error", err)
+		}
+		if !clock.Wait(ctx, c.o.Env.Clock, confirmPause, nil) {
+			return permit.Confirmed{}, ctx.Err()
+		}
+	}
 }
 
 // paceBurst is how much unused time the throttle remembers, and paceStep how long a round waits

@@ -41,8 +41,6 @@ type Coordinator struct {
 	o      Options
 	shards atomic.Pointer[shards]
 	began  time.Time // when the coordinator was made
-	// calendar is the time that offsets expire by.
-	calendar clock.Calendar
 	// armed is when the runner wakes up by itself, in milliseconds.
 	armed atomic.Int64
 	kick  chan struct{}
@@ -77,7 +75,6 @@ const loadsAtOnce = 4
 // New makes a coordinator without groups. Start begins its work.
 func New(o Options) *Coordinator {
 	c := &Coordinator{o: o, began: o.Clock.Now(), kick: make(chan struct{}, 1), loads: make(chan struct{}, loadsAtOnce)}
-	c.calendar.Look(o.Clock)
 	c.shards.Store(&shards{})
 	c.mu.dirty = make(map[*shard]struct{})
 	return c

@@ -15,6 +15,14 @@ func (c *Coordinator) Start() {
 	c.Reconciled() // the partitions may have moved meanwhile
 	c.group.Go(func() { c.run(ctx) })
 	c.group.Go(func() { c.runClean(ctx) })
+	c.group.Go(func() { c.runExpire(ctx) })
+}
+
+// runExpire is the goroutine that lets offsets expire. It waits for the controller, and groups must not.
+func (c *Coordinator) runExpire(ctx context.Context) {
+	for c.sleep(ctx, c.o.Broker.Settings().OffsetsRetentionCheck) == nil {
+		c.expire(ctx)
+	}
 }
 
 // runClean cleans one partition after the other, again and again.

@@ -69,6 +69,8 @@ type shard struct {
 		// current: the metadata here is as new as everything that was loaded. Before
 		// that, a topic that it does not know may be one that it has not heard of.
 		current bool
+		// confirmed is the time that offsets expire by, see expire; 0: none yet.
+		confirmed kafka.Timestamp
 		// touched are the keys that were written since a cleaning began; nil while
 		// there is none.
 		touched map[string]struct{}
@@ -113,10 +115,10 @@ func (s *shard) unlock() {
 }
 
 // timeLocked is the machine's time now; the machine is told the wall clock's.
-// A clock that was set ahead dates commits and expires none: they would not come back.
+// Offsets expire by the time that was confirmed last, and by none before.
 func (s *shard) timeLocked() kafka.Timestamp {
-	wall, believed, _ := s.c.calendar.Look(s.c.o.Clock)
-	s.mu.machine.SetWall(kafka.Timestamp(wall.UnixMilli()), kafka.Timestamp(believed.UnixMilli()))
+	wall := s.c.wall()
+	s.mu.machine.SetWall(wall, min(wall, s.mu.confirmed)) // a clock that was set back counts at once
 	s.mu.now = max(s.mu.now, s.c.now())
 	return s.mu.now
 }

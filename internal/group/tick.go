@@ -2,6 +2,7 @@ package group
 
 import (
 	"slices"
+	"time"
 
 	"holdfast/internal/kafka"
 )
@@ -66,6 +67,15 @@ func (o *operation) fire(t *timer) {
 func (m *Machine) DeleteTopics(now kafka.Timestamp, topics []TopicRef) Effects {
 	o := m.begin(now)
 	m.doomed = append(m.doomed, topics...)
+	o.runSweep()
+	return o.finish()
+}
+
+// Expire begins to look for expired offsets now, with this offsets.retention.minutes from here on. Their age is told
+// by SetWall. What does not fit into one batch is done by Tick.
+func (m *Machine) Expire(now kafka.Timestamp, retention time.Duration) Effects {
+	o := m.begin(now)
+	m.settings.OffsetRetention, m.nextCheck = retention, now
 	o.runSweep()
 	return o.finish()
 }

@@ -65,6 +65,17 @@ func (l *Log) Retain(now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted
 	return l.retain(new(l.settings()), now, highWatermark)
 }
 
+// Due is the end of what Retain would take out, 0 where that is nothing.
+func (l *Log) Due(now kafka.Timestamp, highWatermark kafka.Offset) kafka.Offset {
+	c := l.settings()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if list := l.expendableLocked(&c, now, highWatermark); len(list) > 0 {
+		return list[len(list)-1].End
+	}
+	return 0
+}
+
 func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
 	l.mu.Lock()
 	some, err := len(l.expendableLocked(c, now, highWatermark)) > 0, l.usableLocked()
@@ -96,8 +107,7 @@ func (l *Log) SweepIsDue(now kafka.Timestamp) bool {
 	return slices.ContainsFunc(l.mu.dying, func(d dyingFile) bool { return d.due <= now })
 }
 
-// DropBelowStart is Retain of a follower: it takes only the segments below the log
-// start, which its leader decides.
+// DropBelowStart is Retain that goes by no setting: it takes only the segments below the log start.
 func (l *Log) DropBelowStart(now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
 	return l.retain(&Config{RetentionMs: -1, RetentionBytes: -1}, now, highWatermark)
 }

@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/kafka"
 	"holdfast/internal/lifecycle"
 	"holdfast/internal/meta"
+	"holdfast/internal/permit"
 	"holdfast/internal/quorum"
 	"holdfast/internal/server"
 	"holdfast/internal/vfs"
@@ -206,7 +207,11 @@ func (n *Node) build(background context.Context) {
 		Data:    func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, dataPurpose) },
 		Control: func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
 	n.cleaner = cleaner.New(cleaner.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
-		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() }})
+		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },
+		Now: func() kafka.Timestamp { return n.broker.Confirmer().Now() },
+		Confirm: func(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, error) {
+			return n.broker.Confirmer().Confirm(ctx, at)
+		}})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {

@@ -6,19 +6,19 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/permit"
 )
 
 // Upkeep is what one look after a partition did.
 type Upkeep struct {
-	Deleted []log.Deleted // segments that retention no longer wants
+	Deleted []log.Deleted // segments that are no longer part of the log
 	Swept   int           // files whose bytes were given back
+	Due     kafka.Offset  // retention no longer wants the records below it, see Expire; 0: it wants all
 }
 
-// Maintain rolls a segment that is old enough, deletes what the topic's
-// retention no longer wants (never at or above the high watermark) and gives the
-// bytes of files back that were deleted long enough ago. A follower deletes what
-// is below the log start that its leader told, and nothing of its own accord. It
-// waits for the disk.
+// Maintain rolls a segment that is old enough, deletes the segments below the log start, and gives the bytes of files
+// back that were deleted long enough ago. It deletes nothing by the topic's retention, but a leader says what is due.
+// It waits for the disk.
 func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 	p.mu.Lock()
 	role, hw := p.mu.role, p.highLocked()
@@ -31,20 +31,43 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 		_, rollErr = p.log.RollExpired(now, hw)
 	}
 	p.mu.Unlock()
-	retain := p.log.Retain
-	if role == follows {
-		retain = p.log.DropBelowStart
+	deleted, dropErr := p.log.DropBelowStart(now, hw)
+	done, sweepErr := p.sweep(now, deleted)
+	if role == leads {
+		done.Due = p.log.Due(now, hw)
 	}
-	deleted, retainErr := retain(now, hw)
+	return done, errors.Join(rollErr, dropErr, sweepErr)
+}
+
+// Expire deletes what the topic's retention no longer wants at a confirmed time, and never at or above the high
+// watermark. below is what Maintain found due before the confirmation: records that came since must not push others
+// over retention.bytes. A follower deletes nothing of its own accord. It waits for the disk.
+func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset) (Upkeep, error) {
+	at, err := confirmed.Time()
+	if err != nil {
+		return Upkeep{}, err
+	}
+	p.mu.Lock()
+	mayExpire, hw := p.mu.role == leads && p.mu.failed == nil, p.highLocked()
+	p.mu.Unlock()
+	if !mayExpire {
+		return Upkeep{}, nil
+	}
+	deleted, retainErr := p.log.Retain(at, min(hw, below))
+	done, sweepErr := p.sweep(at, deleted)
+	return done, errors.Join(retainErr, sweepErr)
+}
+
+// sweep follows the deletion of segments.
+func (p *Partition) sweep(now kafka.Timestamp, deleted []log.Deleted) (done Upkeep, err error) {
 	if len(deleted) > 0 {
 		p.tell(0) // the log starts later
 	}
-	done := Upkeep{Deleted: deleted}
-	var sweepErr error
+	done.Deleted = deleted
 	if p.log.SweepIsDue(now) {
-		done.Swept, sweepErr = p.log.Sweep(now)
+		done.Swept, err = p.log.Sweep(now)
 	}
-	return done, errors.Join(rollErr, retainErr, sweepErr)
+	return done, err
 }
 
 // CloseSegment begins a new segment where the one with this file name is being written.

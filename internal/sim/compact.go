@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
 	"holdfast/internal/partition"
+	"holdfast/internal/permit"
 	"holdfast/internal/record"
 )
 
@@ -76,7 +77,9 @@ func (n *node) clean() {
 func (n *node) job() cleaner.Job {
 	return cleaner.Job{Settings: config.Cleaner{KeyMemory: compaction.KeyBytes * 60, ReadBytes: 16 << 10, ReplicaWait: replicaWait},
 		Rand: n.rand, Now: func() kafka.Timestamp { return kafka.Timestamp(n.clock.Now().UnixMilli()) },
-		Spare: n.dir.Spare, Pace: func(int) error { return nil }, Faults: n.w.plant.cleaner}
+		Spare: n.dir.Spare, Pace: func(int) error { return nil }, Faults: n.w.plant.cleaner,
+		// The settings of compaction never change in this world.
+		Confirm: func(at kafka.Timestamp) (permit.Confirmed, error) { return permit.Confirm(at, 0, 0) }}
 }
 
 // Renew implements partition.Storage.
