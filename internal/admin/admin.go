@@ -88,19 +88,26 @@ func (s *Server) routes(look, summary func() View) http.Handler {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
-	mux := http.NewServeMux()
+	mux := reportRoutes(look, summary)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: scrapesInFlight}))
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { ready(w, summary(), false) })
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { ready(w, summary(), true) })
-	mux.HandleFunc("GET /v1/status", status(summary))
-	mux.HandleFunc("GET /v1/partitions", partitions(look))
-	mux.HandleFunc("GET /v1/access", accessStatus(summary))
 	mux.HandleFunc("/debug/pprof/", s.profile(pprof.Index))
 	mux.HandleFunc("/debug/pprof/cmdline", s.profile(cmdline))
 	mux.HandleFunc("/debug/pprof/profile", s.profile(pprof.Profile))
 	mux.HandleFunc("/debug/pprof/symbol", s.profile(pprof.Symbol))
 	mux.HandleFunc("/debug/pprof/trace", s.profile(pprof.Trace))
+	return mux
+}
+
+// reportRoutes are those that Reports answers, too. They only read.
+func reportRoutes(look, summary func() View) *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /v1/status", status(summary))
+	mux.HandleFunc("GET /v1/partitions", partitions(look))
+	mux.HandleFunc("GET /v1/weak-acks", weakAckStatus(look))
+	mux.HandleFunc("GET /v1/access", accessStatus(summary))
 	return mux
 }
 

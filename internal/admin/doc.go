@@ -13,6 +13,7 @@
 //	GET /v1/status      this broker and the cluster as it sees it, in JSON
 //	GET /v1/partitions  its replicas, and what leaders know of followers, in JSON
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
+//	GET /v1/weak-acks   who has written with less than acks=all, in JSON
 //	    /debug/pprof    profiles, for programs of this machine unless admin.profiles says otherwise
 //
 // /livez and /readyz are open to everybody. Who may read the others, the Gate says.
@@ -21,10 +22,12 @@
 //
 //	view.go     what there is to see
 //	admin.go    the HTTP server
+//	reports.go  the routes below /v1, for the port of clients
 //	gate.go     who may read
 //	operator.go the login of whoever can read the broker's secret
 //	status.go   the View as JSON
 //	access.go   what access rules would refuse
+//	weak_acks.go who writes with less than acks=all
 //	metrics.go  the View as Prometheus metrics, metrics_groups.go its consumer groups
 //	metrics_cleaner.go  those of compaction
 //	disk.go     what the system counts of the process's disk traffic

@@ -17,6 +17,8 @@ type BrokerStatus struct {
 	Fenced    bool           `json:"fenced"`
 	Checks    []CheckStatus  `json:"checks"`
 	Quorum    QuorumStatus   `json:"quorum"`
+	Topics    int            `json:"topics,omitempty"`  // of the cluster
+	Members   []Member       `json:"members,omitempty"` // none while it starts
 }
 
 // CheckStatus is one condition of readiness.
@@ -103,6 +105,7 @@ func status(look func() View) http.HandlerFunc {
 		for _, c := range v.Checks {
 			s.Checks = append(s.Checks, CheckStatus(c))
 		}
+		s.Topics, s.Members = v.Topics, v.Members
 		q := v.Quorum
 		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, End: q.LogEnd, Voters: append([]kafka.BrokerID{}, q.Voters...)}
 		answer(w, s)

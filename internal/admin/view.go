@@ -17,6 +17,7 @@ type View struct {
 	Fenced     bool // it may not lead, nor be in sync, until it is told otherwise
 	Topics     int
 	Brokers    int
+	Members    []Member
 	Partitions []Partition
 	// Leaderless are the cluster's partitions without a leader, hosted here or not:
 	// the active controller lists them. Of their logs nothing is said.
@@ -41,6 +42,16 @@ type View struct {
 	GroupsHidden int
 	// Access tells what access rules would refuse; nil while the broker starts.
 	Access func() AccessStatus
+}
+
+// Member is a broker or a controller that is registered.
+type Member struct {
+	ID      kafka.BrokerID `json:"id"`
+	Address string         `json:"address,omitempty"` // for other brokers; empty: a founder that has not come yet
+	Broker  bool           `json:"broker"`            // it holds partitions
+	MayVote bool           `json:"may_vote"`
+	Fenced  bool           `json:"fenced"`
+	Level   int            `json:"newest_feature_level"`
 }
 
 // QuotaWait is for how long clients had to wait because of a kind of quota.
@@ -216,10 +227,14 @@ type Quorum struct {
 // WeakClient counts the batches of one client for one topic that asked for less
 // than acks=all.
 type WeakClient struct {
-	Topic, ClientID string
-	Acks            int16
-	Batches         int64
+	Topic    string `json:"topic"`
+	ClientID string `json:"client_id"`
+	Acks     int16  `json:"acks"`
+	Batches  int64  `json:"batches"`
 }
 
 // WeakAcks counts produce requests that asked for less than acks=all.
-type WeakAcks struct{ Zero, One int64 }
+type WeakAcks struct {
+	Zero int64 `json:"acks_0"`
+	One  int64 `json:"acks_1"`
+}

@@ -7,6 +7,7 @@ package api
 // Deviations from Apache Kafka:
 //   - Authorised operations on the cluster do not include ClusterAction, which only
 //     brokers perform.
+//   - With a tag of ours it answers how a member is (report.go).
 
 import (
 	"holdfast/internal/kafka"
@@ -23,6 +24,9 @@ func (a *API) describeCluster(r *Request) (*Reply, Pending) {
 	q := wire.NewDescribeClusterRequest()
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
+	}
+	if q.Route != "" && a.o.Reporter != nil {
+		return a.report(r, &q)
 	}
 	out := wire.NewDescribeClusterResponse()
 	switch q.EndpointType {

@@ -232,6 +232,8 @@ type Options struct {
 	Operator func(listener string, at auth.Connection) *auth.OperatorServer
 	// Audit hears of refused access, failed logins and changes. Nil: nobody does.
 	Audit audit.Log
+	// Reporter tells how members are. Nil: nobody does.
+	Reporter Reporter
 }
 
 // API answers requests. It is safe for concurrent use.

@@ -100,7 +100,7 @@ var rights = []right{
 	{wire.KeyAlterUserSCRAMCredentials, "", access.Alter, access.Cluster, security},
 	{wire.KeyDescribeQuorum, "", access.Describe, access.Cluster, 0},
 	{wire.KeyUpdateFeatures, "", access.Alter, access.Cluster, 0},
-	{wire.KeyDescribeCluster, "", access.Describe, access.Cluster, 0}, // for what it says about rights only
+	{wire.KeyDescribeCluster, "", access.Describe, access.Cluster, 0}, // for reports, and what it says about rights
 	{wire.KeyDescribeProducers, "Topics", access.Read, access.Topic, 0},
 	{wire.KeyUnregisterBroker, "", access.Alter, access.Cluster, 0},
 	{wire.KeyDescribeTransactions, "TransactionalIDs", access.Describe, access.TransactionalID, 0},

@@ -37,7 +37,11 @@ func (a *app) aclReportCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.printAccessReport(r)
+				if err := a.printAccessReport(r); err != nil || len(r.Unasked) == 0 {
+					return err
+				}
+				return withFix(fmt.Errorf("the report is incomplete: %s", clean(firstReason(r.Unasked))),
+					"Do not enforce the rules yet. `holdfast cluster health` says what is wrong with that broker.")
 			})
 		})}
 	a.outputFlag(cmd)
@@ -82,7 +86,7 @@ func (a *app) accessReport(ctx context.Context, adm *kadm.Client) (accessReport,
 	for _, b := range m.Brokers {
 		unasked[b.NodeID] = "it has no admin listener"
 	}
-	askDoors(ctx, a.doors(ctx, adm, m.Brokers), "/v1/access", func(d door, body []byte, why string) {
+	askDoors(ctx, withUnlisted(a.doors(ctx, adm, m.Brokers)), "/v1/access", func(d door, body []byte, why string) {
 		var s admin.AccessStatus
 		if why == "" && json.Unmarshal(body, &s) != nil {
 			why = "its admin listener answers something else"

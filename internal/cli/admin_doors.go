@@ -17,20 +17,30 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/admin"
 	"holdfast/internal/auth"
 	"holdfast/internal/verdict"
 )
 
-// door is the admin listener of one broker, or why it cannot be asked.
+// door is the way to the routes of one member's admin listener, or why there is none.
 type door struct {
-	broker  int32
-	address string // HOST:PORT; empty: why says why not
-	why     string
+	broker int32
+	why    string
+	// via is the broker on whose port for clients the member is asked. Nil: at its admin listener.
+	via *kgo.Broker
+	// older: it runs a version that answers only at its admin listener.
+	older   bool
+	address string // HOST:PORT of that listener
 	// encrypted: it speaks TLS.
 	encrypted bool
 	login     doorLogin
+	// members are who is registered, as it has told when the door was found.
+	members []admin.Member
+	// unlisted is set for a member that clients are not told of: it is fenced, only a controller, or
+	// lacks their listener.
+	unlisted *admin.Member
 }
 
 // The bounds of asking brokers for what Kafka's protocol does not tell. A broker
@@ -38,36 +48,91 @@ type door struct {
 const (
 	doorAnswerMax      = 1500 * time.Millisecond
 	doorAnswerBytesMax = 64 << 20
+	// reportMax is for one that has just answered, and may have to ask another.
+	reportMax = 2 * doorAnswerMax
 )
 
-// doors asks every broker where its admin listener is: that is the setting
-// admin.listen. Brokers without such a setting are left out.
-func doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails) (list []door) {
+const statusRoute = "/v1/status"
+
+// doors finds the way to each of the brokers. Those that are not Holdfast's are left out.
+func (a *app) doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails) []door {
 	ctx, cancel := context.WithTimeout(ctx, doorAnswerMax)
 	defer cancel()
-	configs, refused := adm.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...) // who does not answer is not in it
-	for _, b := range brokers {
-		if errors.Is(refused, kerr.ClusterAuthorizationFailed) {
-			list = append(list, door{broker: b.NodeID, why: notAllowed})
-			continue
+	login := a.doorLogin()
+	found := make([]*door, len(brokers))
+	var wg sync.WaitGroup
+	for i, b := range brokers {
+		wg.Go(func() { found[i] = findDoor(ctx, adm, a.client.Broker(int(b.NodeID)), b) })
+	}
+	wg.Wait()
+	var list []door
+	for _, d := range found {
+		if d != nil {
+			d.login = login
+			list = append(list, *d)
 		}
-		resource, err := configs.On(fmt.Sprint(b.NodeID), nil)
-		if err == nil {
-			err = resource.Err
-		}
-		if err != nil {
-			list = append(list, door{broker: b.NodeID, why: verdict.Paused})
-			continue
-		}
-		at := slices.IndexFunc(resource.Configs, func(c kadm.Config) bool { return c.Key == "admin.listen" })
-		if at < 0 || resource.Configs[at].Value == nil {
-			continue
-		}
-		d := door{broker: b.NodeID, encrypted: strings.HasPrefix(*resource.Configs[at].Value, "https://")}
-		d.address, d.why = doorAddress(*resource.Configs[at].Value, b.Host, func(host string) bool { return isHere(ctx, host) })
-		list = append(list, d)
 	}
 	return list
+}
+
+// findDoor tries the port for clients, and then looks for the admin listener.
+func findDoor(ctx context.Context, adm *kadm.Client, port *kgo.Broker, b kadm.BrokerDetail) *door {
+	body, why := askPort(ctx, port, b.NodeID, statusRoute)
+	switch why {
+	case "":
+		status, why := statusOf(b.NodeID, body)
+		return &door{broker: b.NodeID, via: port, why: why, members: status.Members}
+	case olderVersion, verdict.Paused: // a broker of another make may not know the request at all
+		d := listenerOf(ctx, adm, b)
+		if d != nil {
+			d.older = why == olderVersion
+		}
+		return d
+	}
+	return &door{broker: b.NodeID, why: why}
+}
+
+// listenerOf asks a broker where its admin listener is: that is the setting admin.listen. It is nil
+// for a broker without such a setting.
+func listenerOf(ctx context.Context, adm *kadm.Client, b kadm.BrokerDetail) *door {
+	configs, refused := adm.DescribeBrokerConfigs(ctx, b.NodeID) // who does not answer is not in it
+	if errors.Is(refused, kerr.ClusterAuthorizationFailed) {
+		return &door{broker: b.NodeID, why: notAllowed}
+	}
+	resource, err := configs.On(fmt.Sprint(b.NodeID), nil)
+	if err != nil || resource.Err != nil {
+		return &door{broker: b.NodeID, why: verdict.Paused}
+	}
+	at := slices.IndexFunc(resource.Configs, func(c kadm.Config) bool { return c.Key == "admin.listen" })
+	if at < 0 || resource.Configs[at].Value == nil {
+		return nil
+	}
+	listen := *resource.Configs[at].Value
+	d := &door{broker: b.NodeID, encrypted: strings.HasPrefix(listen, "https://")}
+	d.address, d.why = doorAddress(listen, b.Host, func(host string) bool { return isHere(ctx, host) })
+	return d
+}
+
+// isFenced is why a member is not asked.
+const isFenced = "it is down, or has not caught up"
+
+// withUnlisted adds a door for every other member that one of the brokers knows. That broker passes
+// the questions on.
+func withUnlisted(list []door) []door {
+	all := slices.Clone(list)
+	for _, through := range list {
+		for _, m := range through.members {
+			if slices.ContainsFunc(all, func(d door) bool { return d.broker == int32(m.ID) }) {
+				continue
+			}
+			d := door{broker: int32(m.ID), via: through.via, unlisted: &m}
+			if m.Fenced {
+				d.why = isFenced
+			}
+			all = append(all, d)
+		}
+	}
+	return all
 }
 
 // doorAddress is where a client reaches an admin listener that is bound to listen,
@@ -99,8 +164,6 @@ func isLoopback(host string) bool {
 // askDoors asks all doors at once for a path and gives each answer to take, one
 // after another: the answer as JSON, or why there is none.
 func askDoors(ctx context.Context, list []door, path string, take func(d door, body []byte, why string)) {
-	ctx, cancel := context.WithTimeout(ctx, doorAnswerMax)
-	defer cancel()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	for _, d := range list {
@@ -118,6 +181,13 @@ func askDoors(ctx context.Context, list []door, path string, take func(d door, b
 }
 
 func askDoor(ctx context.Context, d door, path string) (body []byte, why string) {
+	if d.via != nil {
+		ctx, cancel := context.WithTimeout(ctx, reportMax)
+		defer cancel()
+		return askPort(ctx, d.via, d.broker, path)
+	}
+	ctx, cancel := context.WithTimeout(ctx, doorAnswerMax)
+	defer cancel()
 	address, scheme := d.address, "http://"
 	if d.encrypted {
 		scheme = "https://"
@@ -149,10 +219,10 @@ func askDoor(ctx context.Context, d door, path string) (body []byte, why string)
 // brokerStatuses asks each broker how it is.
 func brokerStatuses(ctx context.Context, list []door) (all map[int32]admin.BrokerStatus, silent map[int32]string) {
 	all, silent = map[int32]admin.BrokerStatus{}, map[int32]string{}
-	askDoors(ctx, list, "/v1/status", func(d door, body []byte, why string) {
+	askDoors(ctx, list, statusRoute, func(d door, body []byte, why string) {
 		var s admin.BrokerStatus
-		if why == "" && json.Unmarshal(body, &s) != nil {
-			why = "its admin listener answers something else"
+		if why == "" {
+			s, why = statusOf(d.broker, body)
 		}
 		if why != "" {
 			silent[d.broker] = why
@@ -161,6 +231,20 @@ func brokerStatuses(ctx context.Context, list []door) (all map[int32]admin.Broke
 		all[d.broker] = s
 	})
 	return all, silent
+}
+
+// anyBroker, and the numbers below it, stand for whoever is at an address.
+const anyBroker = -1
+
+// statusOf reads the status of a member. At an address on loopback, another one may have answered.
+func statusOf(member int32, body []byte) (s admin.BrokerStatus, why string) {
+	if json.Unmarshal(body, &s) != nil || len(s.Checks) == 0 {
+		return admin.BrokerStatus{}, "its admin listener answers something else"
+	}
+	if member > anyBroker && int32(s.Broker) != member {
+		return admin.BrokerStatus{}, fmt.Sprintf("broker %d answers in its place", s.Broker)
+	}
+	return s, ""
 }
 
 // replicaStatuses asks each broker for its replicas of the topics.

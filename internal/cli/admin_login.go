@@ -10,8 +10,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"holdfast/internal/auth"
 	"holdfast/internal/env"
 )
@@ -34,15 +32,6 @@ func (a *app) doorLogin() (l doorLogin) {
 	l.tls = c.secured.tls
 	l.user, l.password, l.inClear = c.security.Basic()
 	return l
-}
-
-// doors is where the admin listeners are, and how they are read.
-func (a *app) doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails) []door {
-	list, login := doors(ctx, adm, brokers), a.doorLogin()
-	for i := range list {
-		list[i].login = login
-	}
-	return list
 }
 
 // do sends a request to an admin listener.

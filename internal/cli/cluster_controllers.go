@@ -26,9 +26,9 @@ const controllersLong = `List the voters: the controllers that decide on metadat
 A majority of them must be running.
 
 The cluster chooses one, three or five voters: members with process.roles=controller, and
-brokers too if there are fewer than three of these. A voter that is down for five minutes is
-replaced. With --set you choose the voters yourself: new ones join as soon as they have caught
-up, the others leave, and the cluster keeps working.`
+brokers too if there are fewer than three of these. A voter that is removed, or is down for
+five minutes, is replaced. With --set you choose the voters yourself: new ones join as soon as
+they have caught up, the others leave, and the cluster keeps working.`
 
 func (a *app) clusterControllersCommand() *cobra.Command {
 	var set string

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/clock"
 	"holdfast/internal/verdict"
@@ -29,15 +28,25 @@ type health struct {
 	Leaderless      int `json:"leaderless_partitions"`
 	Refusing        int `json:"refusing_partitions"`
 	UnderReplicated int `json:"under_replicated_partitions"`
+	// mayPass: what was found may come from answers of different moments.
+	mayPass bool
 }
 
-const healthLong = `Check every broker and partition. The exit status is 0 if all is well, 10 if there is a
-problem (each is printed), and 1 if no broker could be asked.
+const healthLong = `Check every broker, controller and partition. The exit status is 0 if all is well, 10 if there
+is a problem (each is printed), and 1 if no broker could be asked.
 
-Problems are: no controller; a registered broker that is down, is not ready or has corrupt
-records; a partition that has no leader or refuses writes; a replica that is not in sync.
---wait checks again until all is well or the time is up.
+Status 0 guarantees that:
+  - every registered broker and controller has answered for itself, and none has corrupt records
+  - every partition has a leader, takes writes, and has all its replicas in sync
+  - every voter is up, and any one broker may be stopped, apart from the pauses that
+    upgrade-check lists
+  - every consumer group is loaded and has room, and logins can work
+  - nothing is in doubt: every policy resolves, and every loss has been accepted
 
+Lines that begin with "!" are warnings, and do not change the status. --wait checks again until
+all is well or the time is up.
+
+The command needs only the port for clients, and the right to describe the cluster.
 On a broker's machine, whoever can read the broker's secret needs no login.`
 
 func (a *app) clusterHealthCommand() *cobra.Command {
@@ -97,8 +106,8 @@ func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Dur
 	began := a.Streams.Clock.Now()
 	for {
 		h, err := a.judge(ctx, adm)
-		for look := 0; look < refusalLooks && err == nil && h.Refusing > 0 && clock.Wait(ctx, a.Streams.Clock, healthEvery, nil); look++ {
-			// The in-sync sets are older than the settings, or of a broker that learns later.
+		for look := 0; look < refusalLooks && err == nil && h.mayPass && clock.Wait(ctx, a.Streams.Clock, healthEvery, nil); look++ {
+			// The in-sync sets are older than the settings, or of a broker that learns later, or a topic has just been deleted.
 			h, err = a.judge(ctx, adm)
 		}
 		if err != nil && a.Streams.Clock.Since(began) >= wait {
@@ -141,33 +150,18 @@ func (a *app) metadata(ctx context.Context, adm *kadm.Client) (kadm.Metadata, er
 	return m, err
 }
 
-// notAllowed is why a broker does not tell where its admin listener is.
-const notAllowed = "this login may not ask"
-
 // judge asks everybody once.
 func (a *app) judge(ctx context.Context, adm *kadm.Client) (health, error) {
-	silent := a.leaveSilent(ctx)
-	m, err := a.metadata(ctx, adm)
+	s, m, err := a.survey(ctx, adm)
 	if err != nil {
 		return health{}, err
 	}
-	c, open := a.members(ctx, adm, m, silent)
-	if slices.ContainsFunc(open, func(d door) bool { return d.why == notAllowed }) {
-		return health{}, withFix(&answered{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
-			"Log in as an administrator, with --command-config FILE or --profile NAME.")
-	}
-	c.Partitions = a.partitions(ctx, adm, m)
-	v := c.Health()
-	if !v.Well() { // the leaders know more than the metadata
-		leadersSay(ctx, open, c.Partitions)
-		v = c.Health()
-	}
-	if err := ctx.Err(); err != nil { // who has not answered may not even have been asked
-		return health{}, err
-	}
-	return health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem), Warnings: v.Of(verdict.Warning), Brokers: len(m.Brokers),
-		Topics: len(m.Topics), Partitions: len(c.Partitions), Leaderless: v.Leaderless, Refusing: v.Refusing,
-		UnderReplicated: v.UnderReplicated}, nil
+	v := s.Judge()
+	return health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
+		Brokers: len(m.Brokers), Topics: max(len(m.Topics), s.topics()), Partitions: len(s.Partitions), Leaderless: v.Leaderless,
+		Refusing: v.Refusing, UnderReplicated: v.UnderReplicated,
+		mayPass: v.Refusing > 0 || slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
+	}, nil
 }
 
 func (a *app) printHealth(h health) error {

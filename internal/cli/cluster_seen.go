@@ -1,13 +1,16 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/admin"
@@ -58,10 +61,23 @@ func (a *app) leaveSilent(ctx context.Context) (silent []string) {
 	return silent
 }
 
-// members asks the brokers and the controllers how they are. More can be asked at the doors.
-func (a *app) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) (*verdict.Cluster, []door) {
-	c := &verdict.Cluster{NoController: m.Controller < 0}
-	for _, b := range a.registered(ctx) {
+// survey is what the members of a cluster have said when each was asked once.
+type survey struct {
+	verdict.Cluster
+	doors    []door // more can be asked there
+	statuses map[int32]admin.BrokerStatus
+}
+
+// members asks the brokers and the controllers how they are.
+func (a *app) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) *survey {
+	s := &survey{Cluster: verdict.Cluster{NoController: m.Controller < 0}}
+	s.doors = withUnlisted(a.listedDoors(ctx, adm, m.Brokers, silent))
+	s.Foreign = len(s.doors) == 0 && len(m.Brokers) > 0
+	registered, err := a.askRegistered(ctx)
+	if err != nil && !s.Foreign && !slices.ContainsFunc(s.doors, func(d door) bool { return len(d.members) > 0 }) {
+		s.Unanswered = append(s.Unanswered, "the cluster has not said which brokers are registered: "+clean(err.Error()))
+	}
+	for _, b := range registered {
 		if !b.IsFenced {
 			continue // it is among the others
 		}
@@ -70,10 +86,34 @@ func (a *app) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, si
 			x.Address = address(b.Host, b.Port)
 			x.Listens = listens(x.Address)
 		}
-		c.Brokers = append(c.Brokers, x)
+		s.Brokers = append(s.Brokers, x)
 	}
+	var why map[int32]string
+	s.statuses, why = brokerStatuses(ctx, s.doors)
+	for _, b := range m.Brokers {
+		x := s.said(b.NodeID, why[b.NodeID])
+		x.Address = address(b.Host, b.Port)
+		if x.Silent != "" {
+			x.Listens = listens(x.Address)
+		}
+		if x.Silent != "" && !x.Listens {
+			x.Instead = a.unnamed(ctx, m.Brokers)
+		}
+		s.Brokers = append(s.Brokers, x)
+	}
+	s.addUnlisted(why)
+	s.Controllers = a.voters(ctx)
+	if !s.Foreign && s.doubtsVoters() && clock.Wait(ctx, a.Streams.Clock, electionRest, nil) {
+		s.Controllers = a.voters(ctx)
+	}
+	s.Strand(s.idleMembers())
+	return s
+}
+
+// listedDoors are those of the brokers that clients are told of.
+func (a *app) listedDoors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, silent []string) []door {
 	var quiet []door
-	answering := slices.DeleteFunc(slices.Clone(m.Brokers), func(b kadm.BrokerDetail) bool {
+	answering := slices.DeleteFunc(slices.Clone(brokers), func(b kadm.BrokerDetail) bool {
 		is := slices.Contains(silent, address(b.Host, b.Port))
 		if is {
 			quiet = append(quiet, door{broker: b.NodeID, why: verdict.Paused})
@@ -84,27 +124,67 @@ func (a *app) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, si
 	if slices.ContainsFunc(open, func(d door) bool { return d.why == verdict.Paused }) {
 		open = a.doors(ctx, adm, answering) // it may have been busy
 	}
-	open = append(open, quiet...)
-	statuses, why := brokerStatuses(ctx, open)
-	for _, b := range m.Brokers {
-		x := verdict.Broker{}
-		if s, ok := statuses[b.NodeID]; ok {
-			x = ofItself(s)
-		}
-		x.ID, x.Address, x.Silent = kafka.BrokerID(b.NodeID), address(b.Host, b.Port), why[b.NodeID]
-		if x.Silent != "" {
-			x.Listens = listens(x.Address)
-		}
-		if x.Silent != "" && !x.Listens {
-			x.Instead = a.unnamed(ctx, m.Brokers)
-		}
-		c.Brokers = append(c.Brokers, x)
+	return append(open, quiet...)
+}
+
+// said is what a member has said of itself; silent is why it has said nothing.
+func (s *survey) said(id int32, silent string) (x verdict.Broker) {
+	if status, ok := s.statuses[id]; ok {
+		x = ofItself(status)
 	}
-	c.Controllers = a.voters(ctx)
-	if len(c.Absent()) > 0 && clock.Wait(ctx, a.Streams.Clock, electionRest, nil) {
-		c.Controllers = a.voters(ctx)
+	x.ID, x.Silent = kafka.BrokerID(id), silent
+	x.Older = silent == olderVersion || slices.ContainsFunc(s.doors, func(d door) bool { return d.broker == id && d.older })
+	return x
+}
+
+// addUnlisted adds the members that only other brokers have named.
+func (s *survey) addUnlisted(silent map[int32]string) {
+	for _, d := range s.doors {
+		m := d.unlisted
+		if m == nil || s.member(m.ID) != nil {
+			continue
+		}
+		x := s.said(d.broker, silent[d.broker])
+		x.Address, x.Fenced, x.Unlisted, x.OnlyController = clean(m.Address), m.Fenced, true, !m.Broker
+		s.Brokers = append(s.Brokers, x)
 	}
-	return c, open
+}
+
+func (s *survey) member(id kafka.BrokerID) *verdict.Broker {
+	if at := slices.IndexFunc(s.Brokers, func(b verdict.Broker) bool { return b.ID == id }); at >= 0 {
+		return &s.Brokers[at]
+	}
+	return nil
+}
+
+// doubtsVoters reports whether another look is worth the time: a new leader of the quorum takes a
+// moment to hear of everybody.
+func (s *survey) doubtsVoters() bool {
+	if len(s.Controllers) == 0 {
+		return verdict.NoController(s.Brokers) == "" && len(s.statuses) > 0
+	}
+	return slices.ContainsFunc(s.Controllers, func(x verdict.Controller) bool {
+		b := s.member(x.ID)
+		return (!x.Up || x.Behind) && x.Address != "" && (b == nil || !b.Fenced && b.Silent == "")
+	})
+}
+
+// idleMembers counts the live members that could vote and do not. Of an older version's brokers it
+// is not known whether they may.
+func (s *survey) idleMembers() (idle int) {
+	neverVotes := map[kafka.BrokerID]bool{}
+	for _, status := range s.statuses {
+		for _, m := range status.Members {
+			neverVotes[m.ID] = !m.MayVote
+		}
+	}
+	for _, b := range s.Brokers {
+		votes := slices.ContainsFunc(s.Controllers, func(x verdict.Controller) bool { return x.ID == b.ID })
+		if !b.Fenced && !votes && !neverVotes[b.ID] {
+			idle++
+		}
+	}
+	return idle
 }
 
 // ofItself is what a broker says of itself.
@@ -130,30 +210,88 @@ func (a *app) partitions(ctx context.Context, adm *kadm.Client, m kadm.Metadata)
 	return list
 }
 
+// survey asks everybody once, for all that a verdict goes by.
+func (a *app) survey(ctx context.Context, adm *kadm.Client) (*survey, kadm.Metadata, error) {
+	silent := a.leaveSilent(ctx)
+	m, err := a.metadata(ctx, adm)
+	if err != nil {
+		return nil, m, err
+	}
+	s := a.members(ctx, adm, m, silent)
+	if slices.ContainsFunc(s.doors, func(d door) bool { return d.why == notAllowed }) {
+		return nil, m, withFix(&answered{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
+			"Log in as an administrator, with --command-config FILE or --profile NAME.")
+	}
+	if len(m.Brokers) == 0 {
+		s.Unanswered = append(s.Unanswered, "the cluster names no broker to its clients")
+	}
+	for _, t := range m.Topics.Sorted() {
+		if t.Err != nil {
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("topic %s has not been described: %v", clean(t.Topic), t.Err))
+		}
+	}
+	s.Partitions = a.partitions(ctx, adm, m)
+	hidden := s.topics() > len(m.Topics) // this login may not see them, or they are new
+	if v := s.Judge(); hidden || !v.Well() {
+		s.leadersSay(ctx, hidden)
+	}
+	return s, m, ctx.Err() // who has not answered may not even have been asked
+}
+
+// topics is how many the brokers say there are; 0: they do not say.
+func (s *survey) topics() (most int) {
+	for _, status := range s.statuses {
+		most = max(most, status.Topics)
+	}
+	return most
+}
+
 // leadersSay adds what only the leaders know: which partitions take no writes, and the min ISR
-// in force. It is lower than the setting while partitions are getting more copies.
-func leadersSay(ctx context.Context, open []door, partitions []verdict.Partition) {
+// in force. It is lower than the setting while partitions are getting more copies. With hidden
+// it also adds the partitions that the metadata has left out.
+func (s *survey) leadersSay(ctx context.Context, hidden bool) {
 	said := map[kafka.TopicPartition]admin.PartitionStatus{}
-	statuses, _ := replicaStatuses(ctx, open, nil)
+	statuses, silent := replicaStatuses(ctx, s.doors, nil)
 	for _, list := range statuses {
 		for _, p := range list {
-			if p.Leading {
-				said[kafka.TopicPartition{Topic: clean(p.Topic), Partition: p.Index}] = p
+			if key := (kafka.TopicPartition{Topic: clean(p.Topic), Partition: p.Index}); !said[key].Leading {
+				said[key] = p
 			}
 		}
 	}
-	for i := range partitions {
-		p := &partitions[i]
-		if s, ok := said[p.TopicPartition]; ok {
-			p.Suspended, p.MinISR = s.Suspended, min(p.MinISR, s.MinISR)
+	for i := range s.Partitions {
+		p := &s.Partitions[i]
+		if x := said[p.TopicPartition]; x.Leading {
+			p.Suspended, p.MinISR = x.Suspended, min(cmp.Or(p.MinISR, x.MinISR), x.MinISR)
+		}
+		delete(said, p.TopicPartition)
+	}
+	if !hidden {
+		return
+	}
+	for _, b := range s.Brokers {
+		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced {
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its partitions are: %s", b.ID, why))
 		}
 	}
+	for key, x := range said {
+		s.Partitions = append(s.Partitions, verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR,
+			MinISR: x.MinISR, Suspended: x.Suspended})
+	}
+	slices.SortFunc(s.Partitions, func(p, q verdict.Partition) int {
+		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
+	})
 }
 
 // registered are all brokers, those that are away too; none where the cluster does not tell.
 func (a *app) registered(ctx context.Context) []kmsg.DescribeClusterResponseBroker {
+	list, _ := a.askRegistered(ctx) // a broker that does not know the question names those that it has
+	return list
+}
+
+func (a *app) askRegistered(ctx context.Context) ([]kmsg.DescribeClusterResponseBroker, error) {
 	if a.client == nil {
-		return nil
+		return nil, errors.New("there is no connection")
 	}
 	ctx, cancel := context.WithTimeout(ctx, doorAnswerMax)
 	defer cancel()
@@ -161,9 +299,9 @@ func (a *app) registered(ctx context.Context) []kmsg.DescribeClusterResponseBrok
 	r.IncludeFencedBrokers, r.EndpointType = true, 1
 	answer, err := r.RequestWith(ctx, a.client)
 	if err != nil {
-		return nil // a broker that does not know the question names those that it has
+		return nil, err
 	}
-	return answer.Brokers
+	return answer.Brokers, kerr.ErrorForCode(answer.ErrorCode)
 }
 
 // minISRs are the min.insync.replicas of the topics, as far as brokers tell.

@@ -52,8 +52,7 @@ func (a *app) troubles(ctx context.Context) []string {
 	if err != nil {
 		return a.startingBrokers(ctx, c.brokers)
 	}
-	cluster, _ := asks.members(ctx, adm, m, silent)
-	h := cluster.Health()
+	h := asks.members(ctx, adm, m, silent).Health()
 	list := h.Of(verdict.Problem)
 	if more := len(list) - troublesShown; more > 0 {
 		return append(list[:troublesShown], fmt.Sprintf("and %d more: `%s cluster health`", more, a.name()))
@@ -114,7 +113,7 @@ func (a *app) startingBrokers(ctx context.Context, brokers []string) []string {
 	add := func(address string) {
 		if address != "" && !slices.ContainsFunc(list, func(d door) bool { return d.address == address }) && listens(address) &&
 			probe(address, secured{}) == spokenHTTP {
-			list = append(list, door{broker: int32(len(list)), address: address})
+			list = append(list, door{broker: anyBroker - int32(len(list)), address: address})
 		}
 	}
 	add(a.Streams.env("HOLDFAST_ADMIN"))
@@ -133,7 +132,7 @@ func (a *app) startingBrokers(ctx context.Context, brokers []string) []string {
 	}
 	var all []string
 	statuses, _ := brokerStatuses(ctx, list)
-	for _, i := range slices.Sorted(maps.Keys(statuses)) {
+	for _, i := range slices.Backward(slices.Sorted(maps.Keys(statuses))) {
 		for _, c := range statuses[i].Checks {
 			if !c.OK {
 				all = append(all, fmt.Sprintf("broker %d is not ready: %s", statuses[i].Broker, clean(c.Reason)))

@@ -25,6 +25,8 @@ type sick struct {
 	registered []kmsg.DescribeClusterResponseBroker // those that are fenced
 	voters     []kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 	topics     []kmsg.MetadataResponseTopic
+	// onPort answers on the port for clients; nil: the brokers are of an older version.
+	onPort func(*kmsg.DescribeClusterRequest, *kmsg.DescribeClusterResponse)
 }
 
 func (s *sick) start(t *testing.T) string {
@@ -56,8 +58,11 @@ func (s *sick) start(t *testing.T) string {
 		m.ClusterID, m.ControllerID, m.Topics = &id, s.controller, s.topics
 		m.Brokers = []kmsg.MetadataResponseBroker{{NodeID: 0, Host: host, Port: port}}
 	})
-	control(kmsg.DescribeCluster, func(_ kmsg.Request, out kmsg.Response) {
+	control(kmsg.DescribeCluster, func(req kmsg.Request, out kmsg.Response) {
 		out.(*kmsg.DescribeClusterResponse).Brokers = s.registered
+		if q := req.(*kmsg.DescribeClusterRequest); s.onPort != nil && q.UnknownTags.Len() > 0 {
+			s.onPort(q, out.(*kmsg.DescribeClusterResponse))
+		}
 	})
 	control(kmsg.DescribeConfigs, func(req kmsg.Request, out kmsg.Response) {
 		for _, r := range req.(*kmsg.DescribeConfigsRequest).Resources {
@@ -144,6 +149,7 @@ func TestGolden_Health(t *testing.T) {
 	quorum := admin.QuorumStatus{Leader: 0, Voters: []kafka.BrokerID{0, 1, 2}}
 	well := sick{
 		status: admin.BrokerStatus{Quorum: quorum, Checks: []admin.CheckStatus{{Name: "serving", OK: true}}},
+		voters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{voter(0, 90_000)},
 		topics: []kmsg.MetadataResponseTopic{topicOf("orders",
 			kmsg.MetadataResponseTopicPartition{Replicas: []int32{0, 0}, ISR: []int32{0, 0}})},
 	}

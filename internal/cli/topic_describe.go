@@ -156,7 +156,7 @@ func (a *app) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 			admins = append(admins, d.address)
 		}
 	}
-	a.weakAcks(ctx, admins, list)
+	a.weakAcks(ctx, open, admins, list)
 	if err := a.rates(ctx, adm, list, o.over); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/admin"
 	"holdfast/internal/vnet"
 )
 
@@ -140,20 +142,20 @@ func (a *app) rates(ctx context.Context, adm *kadm.Client, list []describedTopic
 	return nil
 }
 
-// weakAcks asks brokers' metrics who writes with less than acks=all: each counts
-// what came to it.
-func (a *app) weakAcks(ctx context.Context, admins []string, list []describedTopic) {
-	if len(admins) == 0 {
+// weakAcks asks brokers who writes with less than acks=all: each counts what came to it. Those
+// that do not tell on the port for clients have it in the metrics of their admin listeners.
+func (a *app) weakAcks(ctx context.Context, open []door, admins []string, list []describedTopic) {
+	open = slices.DeleteFunc(slices.Clone(open), func(d door) bool { return d.via == nil })
+	if len(open)+len(admins) == 0 {
 		for i := range list {
 			list[i].WeakWhy = "use --admin HOST:PORT with the broker's admin listener, which counts them (holdfast_partition_weak_acks_total)"
 		}
 		return
 	}
 	asked := map[string]bool{} // brokers: one may be named under two addresses
-	for _, admin := range admins {
-		broker, counts, err := scrapeWeakAcks(ctx, a.doorLogin(), admin)
+	add := func(broker string, counts map[string]weakRequests, err error) {
 		if err == nil && asked[broker] {
-			continue
+			return
 		}
 		asked[broker] = err == nil
 		for i := range list {
@@ -168,6 +170,32 @@ func (a *app) weakAcks(ctx context.Context, admins []string, list []describedTop
 			list[i].Weak = &w
 		}
 	}
+	askDoors(ctx, open, "/v1/weak-acks", func(d door, body []byte, why string) { add(reportedWeakAcks(d, body, why)) })
+	for _, admin := range admins {
+		add(scrapeWeakAcks(ctx, a.doorLogin(), admin))
+	}
+}
+
+// reportedWeakAcks is scrapeWeakAcks for the answer of a door.
+func reportedWeakAcks(d door, body []byte, why string) (broker string, counts map[string]weakRequests, err error) {
+	if why != "" {
+		return "", nil, fmt.Errorf("broker %d: %s", d.broker, why)
+	}
+	var s admin.WeakAckStatus
+	if err := json.Unmarshal(body, &s); err != nil {
+		return "", nil, fmt.Errorf("broker %d: %w", d.broker, err)
+	}
+	counts = map[string]weakRequests{}
+	for topic, w := range s.Topics {
+		counts[topic] = weakRequests{Zero: w.Zero, One: w.One}
+	}
+	slices.SortStableFunc(s.Clients, func(a, b admin.WeakClient) int { return cmp.Compare(b.Batches, a.Batches) })
+	for _, c := range s.Clients {
+		w := counts[c.Topic]
+		w.Clients = append(w.Clients, weakClient{ClientID: c.ClientID, Acks: fmt.Sprint(c.Acks), Batches: c.Batches})
+		counts[c.Topic] = w
+	}
+	return fmt.Sprint(s.Broker), counts, nil
 }
 
 // addClients adds up what clients wrote to several brokers.

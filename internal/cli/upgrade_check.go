@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,12 +13,11 @@ import (
 
 	"holdfast/internal/clock"
 	"holdfast/internal/kafka"
-	"holdfast/internal/verdict"
 )
 
-const upgradeCheckLong = `Say whether each broker can be stopped now, to start another version. It can if, without it,
-every partition keeps its min.insync.replicas and the controllers keep their majority. Replace
-one broker at a time, and ask again before the next one.
+const upgradeCheckLong = `Say whether each broker and controller can be stopped now, to start another version. It can if
+the others answer and, without it, every partition keeps its min.insync.replicas and the
+controllers keep their majority. Replace one at a time, and ask again before the next one.
 
 It also says whether a new feature level waits to be finalised with "holdfast cluster upgrade",
 what the level brings, and whether brokers can still go back to the older version.
@@ -91,7 +91,7 @@ func (a *app) upgradeCheck(ctx context.Context, adm *kadm.Client, wait time.Dura
 
 func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState, error) {
 	s := upgradeState{Replaceable: true, Brokers: []replaceableBroker{}, Brings: []string{}}
-	m, err := a.metadata(ctx, adm)
+	cluster, _, err := a.survey(ctx, adm)
 	if err != nil {
 		return s, err
 	}
@@ -103,24 +103,26 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 		return s, err
 	}
 	s.shrinks = a.shrinking(ctx, adm, levels)
-	cluster := &verdict.Cluster{Controllers: a.voters(ctx), Partitions: a.partitions(ctx, adm, m)}
-	statuses, _ := brokerStatuses(ctx, a.doors(ctx, adm, m.Brokers))
-	add := func(id int32, away bool) {
-		v := cluster.Replace(kafka.BrokerID(id))
-		b := replaceableBroker{ID: id, Version: statuses[id].Version, Level: levels.known[id], Away: away, Replaceable: len(v.Reasons) == 0,
+	for _, member := range cluster.Brokers {
+		id, v := int32(member.ID), cluster.Replace(member.ID)
+		b := replaceableBroker{ID: id, Version: cluster.statuses[id].Version, Level: cmp.Or(levels.known[id], cluster.levelOf(id)),
+			Away: member.Fenced, Replaceable: len(v.Reasons) == 0,
 			Reasons: append([]string{}, v.Reasons...), Pauses: append([]string{}, v.Pauses...)}
 		s.Brokers, s.Replaceable = append(s.Brokers, b), s.Replaceable && b.Replaceable
 	}
-	for _, b := range m.Brokers {
-		add(b.NodeID, false)
-	}
-	for _, b := range a.registered(ctx) {
-		if b.IsFenced && !slices.Contains(m.Brokers.NodeIDs(), b.NodeID) {
-			add(b.NodeID, true)
-		}
-	}
+	s.Replaceable = s.Replaceable && len(s.Brokers) > 0
 	slices.SortFunc(s.Brokers, func(x, y replaceableBroker) int { return int(x.ID) - int(y.ID) })
 	return s, nil
+}
+
+// levelOf is the newest feature level that a member has registered which clients cannot ask; 0 for others.
+func (s *survey) levelOf(id int32) int {
+	for _, d := range s.doors {
+		if d.broker == id && d.unlisted != nil {
+			return d.unlisted.Level
+		}
+	}
+	return 0
 }
 
 // levelState fills in what is about feature levels.

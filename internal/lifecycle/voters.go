@@ -107,7 +107,7 @@ func nextVoters(have []quorum.Replica, image *meta.Image, gone func(kafka.Broker
 		if b != nil {
 			c.Rack, c.Role = b.Rack, b.Role
 		}
-		c.Gone = c.Away && gone(v.Node)
+		c.Gone = b == nil || c.Away && gone(v.Node) // founders are registered from the start: it was removed
 		all = append(all, c)
 	}
 	for _, b := range image.Brokers() {

@@ -22,6 +22,7 @@
 //	metricsport.go  the listener for metrics and health
 //	full_start.go   a start on a full disk
 //	view.go         what it shows
+//	reporter.go     the same for clients of any broker
 //	trail.go        the audit log
 //	access.go       what access rules would refuse
 //	compaction.go what the admin listener says of the cleaner

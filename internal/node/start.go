@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/admin"
 	"holdfast/internal/api"
 	"holdfast/internal/broker"
 	"holdfast/internal/cleaner"
@@ -327,7 +328,8 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
-		Audit: n.auditLog(), Cleaner: n.cleaner})
+		Audit: n.auditLog(), Cleaner: n.cleaner,
+		Reporter: reporter{admin.NewReports(n.view, n.summary), n.peers}})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)

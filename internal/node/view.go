@@ -24,7 +24,8 @@ func (n *Node) summary() admin.View {
 	image := n.quorum.Image()
 	id := n.dir.Identity()
 	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
-		Topics: image.TopicCount(), Brokers: len(image.Hosts()), Checks: n.checks(), Access: n.accessStatus}
+		Topics: image.TopicCount(), Brokers: len(image.Hosts()), Checks: n.checks(), Access: n.accessStatus,
+		Members: membersOf(image, n.addressOf)}
 	d := n.quorum.Describe()
 	v.Quorum = admin.Quorum{Leader: d.Leader, Vote: d.Vote, Term: int64(d.Term), HighWatermark: d.HighWatermark, LogEnd: d.LogEnd,
 		IsLeader: d.Leader == id.NodeID}

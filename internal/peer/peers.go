@@ -26,9 +26,10 @@ const (
 	Control                // heartbeats, progress, probes, reports: answered at once
 	Command                // commands for the controller: answered when committed
 	Pull                   // metadata for observers; may be parked
+	Report                 // how a member is, for operators; answers may be large
 )
 
-var purposeNames = [...]string{"data", "raft", "control", "command", "pull"}
+var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report"}
 
 // String is the purpose's name in the log.
 func (p Purpose) String() string { return purposeNames[p] }

@@ -9,8 +9,8 @@
 //
 // # Invariants
 //
-//  1. What is not known is never called well: it is a warning, or a reason against replacing
-//     a broker.
+//  1. What is not known is never called well: it is a reason against health and against replacing
+//     a broker. Only of an older version is it a warning.
 //  2. Each reason names what it is about, its cause and, where there is one, the command that
 //     helps.
 //  3. A reason is one line, however many partitions it is about.

@@ -21,16 +21,16 @@ type Health struct {
 	full []kafka.BrokerID
 }
 
-// Well reports whether there is no problem.
+// Well reports whether there is no problem, and no answer is missing.
 func (h *Health) Well() bool {
-	return !slices.ContainsFunc(h.Reasons, func(r Reason) bool { return r.Severity == Problem })
+	return !slices.ContainsFunc(h.Reasons, func(r Reason) bool { return r.Severity != Warning })
 }
 
-// Of are the texts of one severity; never nil.
-func (h *Health) Of(s Severity) []string {
+// Of are the texts of some severities; never nil.
+func (h *Health) Of(severities ...Severity) []string {
 	list := []string{}
 	for _, r := range h.Reasons {
-		if r.Severity == s {
+		if slices.Contains(severities, r.Severity) {
 			list = append(list, r.Text)
 		}
 	}
@@ -39,6 +39,34 @@ func (h *Health) Of(s Severity) []string {
 
 func (h *Health) add(s Severity, format string, args ...any) {
 	h.Reasons = append(h.Reasons, Reason{s, fmt.Sprintf(format, args...)})
+}
+
+// Judge is the whole verdict: nothing is wrong, nothing is unknown, and any one broker may be stopped.
+func (c *Cluster) Judge() Health {
+	h := c.Health()
+	for _, text := range c.Unanswered {
+		h.add(Unknown, "%s", text)
+	}
+	switch {
+	case c.Foreign:
+		h.add(Warning, "these brokers are not Holdfast's: only their partitions were checked")
+	case h.Well(): // else there is a reason already, and these would repeat it
+		h.nextStop(c)
+	}
+	return h
+}
+
+// nextStop names each reason against stopping a member once, with the first member that it is against.
+func (h *Health) nextStop(c *Cluster) {
+	said := map[string]bool{}
+	for _, b := range c.Brokers {
+		for _, reason := range c.Replace(b.ID).Reasons {
+			if !said[reason] {
+				h.add(Problem, "%s may not be stopped yet: %s", b.name(), reason)
+			}
+			said[reason] = true
+		}
+	}
 }
 
 // Health judges the brokers, the controllers, and then each topic.
@@ -59,12 +87,14 @@ func (c *Cluster) Health() (h Health) {
 }
 
 func (h *Health) broker(b Broker) {
-	gone := !b.Fenced && b.Silent != "" && !b.Listens
+	gone := !b.Fenced && b.Silent != "" && !b.Listens && !b.Unlisted
 	if gone {
 		h.gone = append(h.gone, b.ID)
 	}
 	switch {
 	case b.Fenced && b.Address == "": // the controller says which founders it waits for
+	case b.Fenced && b.Unlisted:
+		h.add(Problem, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
 	case b.Fenced && b.Listens:
 		h.add(Problem, "broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it",
 			b.ID, b.Address)
@@ -73,10 +103,12 @@ func (h *Health) broker(b Broker) {
 	case gone:
 		h.add(Problem, "broker %d tells clients to connect to %s, but nothing answers there. If it is the broker at %s, set its "+
 			"advertised.listeners to an address that clients can reach; if not, it is down", b.ID, b.Address, b.Instead)
-	case b.Silent == Paused:
+	case b.Silent == Paused && !b.Unlisted:
 		h.add(Problem, "broker %d (%s) accepts connections but does not answer: it is paused or overloaded", b.ID, b.Address)
+	case b.Silent != "" && b.Older:
+		h.add(Warning, "the state of %s is unknown: %s", b.name(), b.Silent)
 	case b.Silent != "":
-		h.add(Warning, "the state of broker %d is unknown: %s", b.ID, b.Silent)
+		h.add(Unknown, "%s has not said how it is: %s", b.name(), b.Silent)
 	}
 	for _, c := range b.Checks {
 		if !c.OK && c.Name == "disk space" {
@@ -84,9 +116,9 @@ func (h *Health) broker(b Broker) {
 		}
 		switch {
 		case !c.OK, c.Damage:
-			h.add(Problem, "broker %d, %s: %s", b.ID, c.Name, c.Reason)
+			h.add(Problem, "%s, %s: %s", b.name(), c.Name, c.Reason)
 		case c.Reason != "":
-			h.add(Warning, "broker %d, %s: %s", b.ID, c.Name, c.Reason)
+			h.add(Warning, "%s, %s: %s", b.name(), c.Name, c.Reason)
 		}
 	}
 }
@@ -124,22 +156,29 @@ func (h *Health) controllers(c *Cluster) {
 	} else if c.NoController {
 		h.add(Problem, "no controller is known: %s; topics and leaders cannot change", majority(0))
 	}
-	for _, x := range c.Absent() {
-		if x.Address == "" {
+	if c.Foreign {
+		return
+	}
+	for _, x := range c.Controllers {
+		at := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == x.ID })
+		switch {
+		case x.Up && at < 0 && x.Address != "":
+			h.add(Warning, "the state of controller %d is unknown: the brokers run an older version", x.ID)
+		case at >= 0 && c.Brokers[at].isAway(): // which its own line says
+		case x.Stranded:
 			h.add(Warning, "controller %d was removed, but keeps its vote until another member can take it or `holdfast cluster "+
 				"controllers --set` names the voters", x.ID)
-		} else {
+		case x.Address == "" && at < 0:
+			h.add(Problem, "controller %d was removed, and has not handed over its vote yet", x.ID)
+		case !x.Up:
 			h.add(Problem, "controller %d (%s) is down: the others do not hear from it", x.ID, x.Address)
 		}
 	}
 }
 
-// Absent are the controllers that are silent and no brokers, which are judged otherwise. A new
-// leader of the quorum takes a moment to hear of everybody.
-func (c *Cluster) Absent() []Controller {
-	return slices.DeleteFunc(slices.Clone(c.Controllers), func(x Controller) bool {
-		return x.Up || slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == x.ID })
-	})
+// isAway reports whether it is known not to take part.
+func (b Broker) isAway() bool {
+	return b.Fenced || !b.Unlisted && (b.Silent == Paused || b.Silent != "" && !b.Listens)
 }
 
 // topic judges the partitions of a topic; each kind of trouble is one line.

@@ -81,7 +81,7 @@ func TestHealth_Brokers(t *testing.T) {
 				"advertised.listeners to an address that clients can reach; if not, it is down"}}},
 		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused, Listens: true}, []verdict.Reason{{problem,
 			"broker 4 (b:4) accepts connections but does not answer: it is paused or overloaded"}}},
-		{verdict.Broker{ID: 4, Silent: "it has no admin listener", Listens: true}, []verdict.Reason{{warning,
+		{verdict.Broker{ID: 4, Silent: "it has no admin listener", Listens: true, Older: true}, []verdict.Reason{{warning,
 			"the state of broker 4 is unknown: it has no admin listener"}}},
 		{check(verdict.Check{Name: "x", OK: true}), nil},
 		{check(verdict.Check{Name: "disk", Reason: "full"}), []verdict.Reason{{problem, "broker 4, disk: full"}}},
@@ -101,8 +101,8 @@ func TestHealth_Brokers(t *testing.T) {
 
 // TestHealth_Controllers: one that is a broker too is judged as a broker.
 func TestHealth_Controllers(t *testing.T) {
-	cluster := verdict.Cluster{NoController: true, Brokers: []verdict.Broker{{ID: 1}}, Controllers: []verdict.Controller{{ID: 1},
-		{ID: 2, Up: true}, {ID: 3, Address: "c:3"}, {ID: 4}}}
+	cluster := verdict.Cluster{NoController: true, Brokers: []verdict.Broker{{ID: 1, Fenced: true}, {ID: 2}},
+		Controllers: []verdict.Controller{{ID: 1}, {ID: 2, Address: "c:2", Up: true}, {ID: 3, Address: "c:3"}, {ID: 4, Stranded: true}}}
 	want := []verdict.Reason{
 		{verdict.Problem, "no controller is known: a majority of the voters is needed; topics and leaders cannot change"},
 		{verdict.Problem, "controller 3 (c:3) is down: the others do not hear from it"},

@@ -21,6 +21,12 @@ const topicsShown = 5
 // Replace judges one broker, under the condition that the others stay as they are.
 func (c *Cluster) Replace(id kafka.BrokerID) (v Replacement) {
 	v.quorum(id, c.Controllers)
+	v.Reasons = append(v.Reasons, c.Unanswered...)
+	for _, b := range c.Brokers {
+		if b.ID != id && !b.Fenced && b.Silent != "" && (!b.Older || b.isAway()) { // the metadata may still count on it
+			v.Reasons = append(v.Reasons, fmt.Sprintf("%s has not said how it is: %s", b.name(), b.Silent))
+		}
+	}
 	var reasons, pauses findings
 	for _, p := range c.Partitions {
 		if !slices.Contains(p.Replicas, id) {
@@ -52,11 +58,14 @@ func (c *Cluster) Replace(id kafka.BrokerID) (v Replacement) {
 }
 
 func (v *Replacement) quorum(id kafka.BrokerID, controllers []Controller) {
-	up, votes := 0, false
+	up, stranded, votes := 0, 0, false
 	for _, c := range controllers {
 		votes = votes || c.ID == id
 		if c.Up && !c.Behind && c.ID != id {
 			up++
+		}
+		if c.Stranded && !c.Up && c.ID != id {
+			stranded++
 		}
 	}
 	need := len(controllers)/2 + 1
@@ -64,11 +73,25 @@ func (v *Replacement) quorum(id kafka.BrokerID, controllers []Controller) {
 	case len(controllers) == 0:
 		v.Reasons = append(v.Reasons, "no controller leads, or the cluster does not say which ones vote")
 	case !votes || up >= need:
-	case up == len(controllers)-1:
+	case up+stranded == len(controllers)-1: // nobody else is to come
 		v.Pauses = append(v.Pauses, fmt.Sprintf("topics, settings and leaders cannot change: %d of %d controllers would run, %d are "+
 			"needed", up, len(controllers), need))
 	default:
 		v.Reasons = append(v.Reasons, fmt.Sprintf("%d of %d controllers would run, %d are needed", up, len(controllers), need))
+	}
+}
+
+// Strand marks the voters that were removed and whose vote nobody can take. idle is how many live
+// members could vote and do not. Of five or more voters two leave instead, so that none is stranded.
+func (c *Cluster) Strand(idle int) {
+	const fewest = 3
+	for i := range c.Controllers {
+		x := &c.Controllers[i]
+		expected := slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == x.ID }) // a founder has no address either
+		if x.Address == "" && !expected && len(c.Controllers) <= fewest {
+			x.Stranded = idle <= 0
+			idle--
+		}
 	}
 }
 

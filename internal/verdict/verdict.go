@@ -11,8 +11,10 @@ import (
 type Severity int
 
 const (
-	// Warning: it stops nothing yet, or nobody could be asked.
+	// Warning: it stops nothing yet, or a broker of an older version could not be asked.
 	Warning Severity = iota
+	// Unknown: an answer is missing, so the cluster is not known to be healthy.
+	Unknown
 	// Problem: the cluster is not healthy.
 	Problem
 )
@@ -38,6 +40,10 @@ type Cluster struct {
 	// NoController: the cluster names none to its clients.
 	NoController bool
 	Partitions   []Partition
+	// Unanswered says what the cluster was asked and has not told, each as a sentence.
+	Unanswered []string
+	// Foreign: the brokers are not Holdfast's, and tell only of their partitions.
+	Foreign bool
 }
 
 // Broker is a broker from outside, and what it says of itself.
@@ -47,6 +53,11 @@ type Broker struct {
 	Fenced  bool   // the controller does not count on it
 	Silent  string // why it does not say how it is; empty: it does
 	Listens bool   // somebody takes connections at its address; asked of those that are fenced or silent
+	Older   bool   // it runs a version that may be out of reach for no fault of its own
+	// Unlisted: clients are not told of it, so that only other brokers can reach it.
+	Unlisted bool
+	// OnlyController: it holds no partitions.
+	OnlyController bool
 	// Instead is an address where somebody answers that no broker names; asked where nobody
 	// listens at its own.
 	Instead string
@@ -54,6 +65,14 @@ type Broker struct {
 	// NoController: it knows nobody who leads the metadata quorum, which has so many voters.
 	NoController bool
 	Voters       int
+}
+
+// name is what a reason calls it.
+func (b Broker) name() string {
+	if b.OnlyController {
+		return fmt.Sprintf("controller %d", b.ID)
+	}
+	return fmt.Sprintf("broker %d", b.ID)
 }
 
 // Paused is why a broker is silent that takes connections, if at all, and does not answer.
@@ -65,6 +84,8 @@ type Controller struct {
 	Address string // empty: it was removed
 	Up      bool
 	Behind  bool // it has not caught up
+	// Stranded: it was removed, and no other member can take its vote.
+	Stranded bool
 }
 
 // Partition is what is known of a partition. Where nobody tells, fields stay empty.

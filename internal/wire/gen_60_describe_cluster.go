@@ -9,6 +9,8 @@ import (
 
 // DescribeClusterRequest is the request of key 60 (DescribeCluster), versions 0 to 2.
 type DescribeClusterRequest struct {
+	Route                              string // tag 100
+	Member                             int32  // tag 101, default -1
 	IncludeClusterAuthorizedOperations bool
 	EndpointType                       int8 // since version 1, default 1
 	IncludeFencedBrokers               bool // since version 2
@@ -22,7 +24,7 @@ func NewDescribeClusterRequest() (v DescribeClusterRequest) {
 
 // Default sets every field to its default.
 func (v *DescribeClusterRequest) Default() {
-	*v = DescribeClusterRequest{EndpointType: 1}
+	*v = DescribeClusterRequest{EndpointType: 1, Member: -1}
 }
 
 // Key returns KeyDescribeCluster.
@@ -32,7 +34,7 @@ func (*DescribeClusterRequest) isRequest() {}
 
 // Decode replaces v with the message in body, see Message.
 func (v *DescribeClusterRequest) Decode(body []byte, version int16) error {
-	r, err := begin(KeyDescribeCluster, version, body, 2)
+	r, err := begin(KeyDescribeCluster, version, body, 8)
 	if err != nil {
 		return err
 	}
@@ -55,8 +57,23 @@ func (v *DescribeClusterRequest) decode(r *bin.Reader, version int16, flex bool)
 	if version >= 2 {
 		v.IncludeFencedBrokers = r.Bool()
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Route = r.String(flex)
+			r.CloseTag(rest)
+		case 101:
+			v.Member = r.Int32()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -68,8 +85,30 @@ func (v *DescribeClusterRequest) append(dst []byte, version int16, flex bool) []
 	if version >= 2 {
 		dst = bin.AppendBool(dst, v.IncludeFencedBrokers)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasRoute := v.Route != ""
+	if hasRoute {
+		n++
+	}
+	hasMember := v.Member != -1
+	if hasMember {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasRoute {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendString(dst, v.Route, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasMember {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendInt32(dst, v.Member)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -79,6 +118,7 @@ type DescribeClusterResponse struct {
 	ErrorMessage                *string // nil is null
 	ClusterID                   string
 	Brokers                     []DescribeClusterResponseBroker
+	Report                      []byte // tag 100
 	ThrottleMillis              int32
 	ControllerID                int32 // default -1
 	ClusterAuthorizedOperations int32 // default -2147483648
@@ -139,8 +179,20 @@ func (v *DescribeClusterResponse) decode(r *bin.Reader, version int16, flex bool
 		}
 	}
 	v.ClusterAuthorizedOperations = r.Int32()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Report = r.Bytes(flex)
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -158,8 +210,20 @@ func (v *DescribeClusterResponse) append(dst []byte, version int16, flex bool) [
 		dst = v.Brokers[i].append(dst, version, flex)
 	}
 	dst = bin.AppendInt32(dst, v.ClusterAuthorizedOperations)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasReport := len(v.Report) > 0
+	if hasReport {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasReport {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.Report, flex)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

@@ -1,0 +1,54 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+)
+
+// Reports answers the routes below /v1 without a listener: a broker serves them on its port for
+// clients, too. Who may read them is the caller's business. It is safe for concurrent use.
+type Reports struct {
+	routes *http.ServeMux
+	turns  chan struct{} // as many at once as scrapes: each costs a whole View
+}
+
+// NewReports takes the Look and the Summary of Options.
+func NewReports(look, summary func() View) *Reports {
+	return &Reports{routes: reportRoutes(look, summary), turns: make(chan struct{}, scrapesInFlight)}
+}
+
+// Get is what GET answers for a route, which may have a query.
+func (r *Reports) Get(ctx context.Context, route string) ([]byte, error) {
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, route, nil)
+	if err != nil {
+		return nil, fmt.Errorf("read the route: %w", err)
+	}
+	select {
+	case r.turns <- struct{}{}:
+	case <-ctx.Done():
+		return nil, fmt.Errorf("too many reports are asked for at once: %w", ctx.Err())
+	}
+	defer func() { <-r.turns }()
+	got := recorded{header: http.Header{}, status: http.StatusOK}
+	r.routes.ServeHTTP(&got, q)
+	if got.status != http.StatusOK {
+		return nil, fmt.Errorf("status %d: %s", got.status, strings.TrimSpace(got.String()))
+	}
+	return got.Bytes(), nil
+}
+
+// recorded keeps an answer in memory.
+type recorded struct {
+	bytes.Buffer
+	header http.Header
+	status int
+}
+
+// Header implements http.ResponseWriter.
+func (r *recorded) Header() http.Header { return r.header }
+
+// WriteHeader implements http.ResponseWriter.
+func (r *recorded) WriteHeader(status int) { r.status = status }

@@ -1,0 +1,79 @@
+package cli_test
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/admin"
+	"holdfast/internal/kafka"
+	"holdfast/internal/wire"
+)
+
+// reporting is a cluster of broker 0 and controller 7, which have no admin listener. other is what the
+// controller answers: a status, or an error.
+func reporting(other any) *sick {
+	well := admin.BrokerStatus{Checks: []admin.CheckStatus{{Name: "serving", OK: true}},
+		Members: []admin.Member{{ID: 0, Broker: true}, {ID: 7, Address: "c:1", MayVote: true, Level: 9}}}
+	s := &sick{status: well, voters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 0, LogEndOffset: 9}}}
+	s.onPort = func(q *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse) {
+		route, member := "", int32(0)
+		q.UnknownTags.Each(func(tag uint32, value []byte) {
+			if r := (&kbin.Reader{Src: value}); tag == wire.RouteTag {
+				route = r.CompactString()
+			} else {
+				member = r.Int32()
+			}
+		})
+		answer := map[string]any{"/v1/status": s.status, "/v1/access": s.access,
+			"/v1/partitions": admin.PartitionStatuses{Partitions: s.partitions}}[route]
+		if failed, is := other.(*kerr.Error); is && member == 7 {
+			out.ErrorCode, out.ErrorMessage = failed.Code, &failed.Message
+			return
+		}
+		if member == 7 && route == "/v1/status" {
+			answer = other
+		}
+		body, _ := json.Marshal(answer) // of plain structures
+		out.UnknownTags.Set(wire.ReportTag, kbin.AppendCompactBytes(nil, body))
+	}
+	return s
+}
+
+// TestHealth_EveryMemberAnswersForItself: also one that clients cannot reach. Only an older version may be silent.
+func TestHealth_EveryMemberAnswersForItself(t *testing.T) {
+	t.Parallel()
+	says := func(id kafka.BrokerID, c admin.CheckStatus) admin.BrokerStatus {
+		return admin.BrokerStatus{Broker: id, Checks: []admin.CheckStatus{c}}
+	}
+	serves := admin.CheckStatus{Name: "serving", OK: true}
+	for _, x := range []struct {
+		other any
+		code  int
+		want  string
+	}{
+		{says(7, serves), 0, "healthy"},
+		{says(7, admin.CheckStatus{Name: "storage", Reason: "EIO"}), 10, "- controller 7, storage: EIO"},
+		{says(0, serves), 10, "- controller 7 has not said how it is: broker 0 answers in its place"},
+		{struct{}{}, 10, "- controller 7 has not said how it is"},
+		{kerr.RequestTimedOut, 10, "- controller 7 has not said how it is: its report failed"},
+		{kerr.UnsupportedVersion, 0, "! the state of controller 7 is unknown: it runs an older version"},
+	} {
+		hf(t, "", "cluster", "health", "-b", reporting(x.other).start(t)).want(t, x.code, x.want)
+	}
+	silent := reporting(kerr.RequestTimedOut).start(t)
+	hf(t, "", "upgrade-check", "-b", silent).want(t, 10, "broker 0, not now: controller 7 has not said how it is")
+	hf(t, "", "acl", "report", "-b", silent).want(t, 1, "the report is incomplete: broker 7")
+}
+
+// TestHealth_TopicsThatTheLoginMayNotSee are judged by what their brokers say.
+func TestHealth_TopicsThatTheLoginMayNotSee(t *testing.T) {
+	t.Parallel()
+	s := reporting(admin.BrokerStatus{Broker: 7, Checks: []admin.CheckStatus{{Name: "serving", OK: true}}})
+	s.status.Topics = 1
+	s.partitions = []admin.PartitionStatus{{Topic: "hidden", Leader: kafka.NoBroker, Replicas: []kafka.BrokerID{0}, MinISR: 1}}
+	hf(t, "", "cluster", "health", "-b", s.start(t)).want(t, 10, "topic hidden, partition 0: no leader")
+}

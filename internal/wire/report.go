@@ -1,0 +1,10 @@
+package wire
+
+// The tagged fields of DescribeCluster by which a client reads a route of a member's admin listener on
+// the port for clients. Apache Kafka, and older versions of this program, skip them: their answer has no
+// report.
+const (
+	RouteTag  = 100 // of the request: a compact string such as /v1/status
+	MemberTag = 101 // of the request: the int32 id of who shall answer
+	ReportTag = 100 // of the response: compact bytes, what the route answers
+)
