@@ -80,6 +80,8 @@ type Broker struct {
 	table atomic.Pointer[table]
 	// settings are the broker's, dynamic ones included.
 	settings atomic.Pointer[config.Broker]
+	// Doubted are the topics whose settings cannot be obeyed as they are written.
+	Doubted Doubted
 
 	mu struct {
 		sync.Mutex

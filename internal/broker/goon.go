@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/config"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
 	"holdfast/internal/meta"
@@ -46,10 +45,7 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, reason str
 		return "", ErrNothingMissing
 	}
 	topic := image.TopicByID(id.TopicID).Name
-	settings, err := config.ResolveTopic(b.Settings(), image.TopicConfig(topic))
-	if err != nil {
-		return "", err
-	}
+	settings, _ := b.Settings().TopicInForce(image.TopicConfig(topic)) // reconcile reports the doubts
 	kept := log.Decision(b.o.Env.Clock.Now(), reason)
 	lost, err := b.o.Dir.Salvage(topic, id, logConfig(&settings), kept, false)
 	if err == nil {

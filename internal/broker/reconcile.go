@@ -164,11 +164,9 @@ func (b *Broker) reconcile(ctx context.Context) {
 
 // resettle takes the dynamic broker settings over.
 func (b *Broker) resettle(image *meta.Image) {
-	next, err := b.o.Config.WithDynamic(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(b.o.Self)))
-	if err != nil {
-		b.o.Log.Error("dynamic broker settings are invalid; the previous ones stay in effect", "error", err)
-		b.settings.Store(b.Settings().WithSecurityMode(image.Config(meta.ClusterResource()))) // nobody gets in by a wrong setting
-		return
+	next := b.o.Config.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(b.o.Self)))
+	for _, d := range next.Doubts() {
+		b.o.Log.Error("a dynamic broker setting is invalid", "error", d.String())
 	}
 	b.settings.Store(next)
 }
@@ -180,6 +178,7 @@ func (b *Broker) removeTopics(next *table, image *meta.Image, ids []kafka.TopicI
 		if t == nil || image.TopicByID(id) != nil {
 			continue
 		}
+		b.Doubted.note(id, nil)
 		next.byID = next.byID.Delete(id)
 		if named, _ := next.byName.Get(t.name); named == t {
 			next.byName = next.byName.Delete(t.name)
@@ -261,10 +260,9 @@ func (b *Broker) beginTopics(image *meta.Image, ids []kafka.TopicID, all bool) (
 
 // beginTopic makes the table's entry for t with the partitions that are open.
 func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening {
-	settings, err := config.ResolveTopic(b.Settings(), image.TopicConfig(t.Name))
-	if err != nil {
-		b.o.Log.Error("topic settings are invalid; using the defaults", "topic", t.Name, "error", err)
-		settings, _ = config.ResolveTopic(b.Settings(), nil)
+	settings, doubts := b.Settings().TopicInForce(t.Configs)
+	if b.Doubted.note(t.ID, doubts) {
+		b.o.Log.Warn("a topic's settings cannot be obeyed as they are written", "topic", t.Name, "error", doubts[0].String())
 	}
 	n := len(t.Partitions)
 	e := &topic{name: t.Name, id: t.ID, partitions: make([]*partition.Partition, n), hosted: make([]bool, n), states: make([]*meta.PartitionRecord, n), configs: t.Configs}

@@ -27,6 +27,8 @@ type Broker struct {
 
 	layers layers
 	logins map[string]Login // by listener
+	doubts []Doubt          // see InForce
+	held   string           // see Holding
 }
 
 // Identity says who the broker is and where it lives.
@@ -132,6 +134,8 @@ type layers struct {
 	cluster map[string]string // dynamic, of every broker
 	static  map[string]string // flags, environment and file, already merged
 	host    string
+	// agreed outranks all of them, and stored is only shown: see WithPolicy.
+	agreed, stored map[string]string
 }
 
 // lookup returns the strongest value that somebody has set.
@@ -151,6 +155,10 @@ func (l layers) lookup(name string) (string, Source, bool) {
 // topicDefault is the value that a topic setting has on this broker when the
 // topic does not set it. b may be nil.
 func (b *Broker) topicDefault(k Key) (string, bool) {
+	if b != nil && b.layers.agrees(k) {
+		text, set := b.layers.agreed[k.Broker[0].Name]
+		return text, set
+	}
 	if b != nil {
 		for _, s := range k.Broker {
 			if text, _, ok := b.layers.lookup(s.Name); ok {
@@ -241,6 +249,19 @@ func copyOf(m map[string]string) map[string]string {
 // build makes the typed settings. It reports every refused value: what does not parse,
 // in the order of names, then what the rules refuse.
 func build(l layers) (*Broker, []*ValueError) {
+	b, errs := assemble(l)
+	if len(errs) > 0 {
+		return nil, errs
+	}
+	// The defaults of topic settings may contradict each other.
+	if _, doubts := resolveTopic(b, nil); len(doubts) > 0 {
+		return nil, []*ValueError{doubts[0].Err}
+	}
+	return b, nil
+}
+
+// assemble is build without a look at what the settings mean for topics.
+func assemble(l layers) (*Broker, []*ValueError) {
 	values := make(map[string]Value, len(brokerIndex.keys))
 	var errs []*ValueError
 	for _, k := range brokerIndex.keys {
@@ -273,12 +294,6 @@ func build(l layers) (*Broker, []*ValueError) {
 	for _, err := range rules {
 		if !slices.ContainsFunc(errs, func(e *ValueError) bool { return e.Key == err.Key }) {
 			errs = append(errs, err)
-		}
-	}
-	if len(errs) == 0 {
-		// The defaults of topic settings may contradict each other.
-		if _, err := ResolveTopic(b, nil); err != nil {
-			errs = append(errs, err.(*ValueError))
 		}
 	}
 	if len(errs) > 0 {
@@ -316,7 +331,7 @@ func (b *Broker) fill(v map[string]Value) {
 		OffsetsPartitions:        int(v["offsets.topic.num.partitions"].Int),
 		OffsetsReplicationFactor: int(v["offsets.topic.replication.factor"].Int),
 		OffsetsSegmentBytes:      v["offsets.topic.segment.bytes"].Int,
-		OffsetsRetention:         time.Duration(v["offsets.retention.minutes"].Int) * time.Minute,
+		OffsetsRetention:         minutesOf(v[OffsetsRetentionKey].Int),
 		OffsetsRetentionCheck:    millis(v["offsets.retention.check.interval.ms"].Int),
 		OffsetsCommitTimeout:     millis(v["offsets.commit.timeout.ms"].Int),
 		OffsetMetadataMax:        int(v["offset.metadata.max.bytes"].Int),
@@ -389,6 +404,10 @@ func (b *Broker) checkCluster() []*ValueError {
 	if text := b.layers.static[SecurityModeKey]; text != "" {
 		return []*ValueError{{Key: SecurityModeKey, Value: clip(text), Cause: "the whole cluster shares it: run `" +
 			shell.Holdfast("cluster config set", SecurityModeKey+"="+clip(text)).String() + "` while the cluster is running"}}
+	}
+	if text := b.layers.static[DeletionPausedKey]; text != "" {
+		return []*ValueError{{Key: DeletionPausedKey, Value: clip(text), Cause: "the whole cluster shares it: run " +
+			"`holdfast cluster config set deletion.paused=true` while the cluster is running"}}
 	}
 	if b.Role == kafka.RoleBroker && len(b.Bootstrap) == 0 {
 		return []*ValueError{{Key: "process.roles", Value: b.Role.String(), Cause: "a broker that is not a controller needs other members: list them in bootstrap=HOST:PORT,..."}}

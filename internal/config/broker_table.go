@@ -41,6 +41,8 @@ var brokerTable = []Key{
 		Importance: High, Dynamic: true,
 		Doc: "Whether access rules count, for the whole cluster: off, observe (everything is allowed; `holdfast acl report` " +
 			"lists what would be refused) or enforce."},
+	{Name: DeletionPausedKey, Type: Bool, Default: "false", Importance: Medium, Dynamic: true,
+		Doc: "Stops retention, compaction and the expiry of offsets, for the whole cluster."},
 	{Name: "log.dirs", Type: List, NoDefault: true, Importance: High,
 		Doc: "The data directory. Only one is allowed."},
 	{Name: "log.dir", Type: String, NoDefault: true, Importance: High,

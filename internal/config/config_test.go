@@ -180,7 +180,6 @@ func TestValidateTopic_RefusesInPlainWords(t *testing.T) {
 		{"retention.ms", "soon", "whole number"},
 		{"segment.bytes", "3000000000", "whole number from -2147483648 to 2147483647"},
 		{"segment.bytes", "100", "at least 1024"},
-		{"cleanup.policy", "", "at least one of delete, compact"},
 		{"cleanup.policy", "delete,shred", "one of delete, compact"},
 		{"min.insync.replicas", "0", "at least 1"},
 		{"compression.gzip.level", "0", "from 1 to 9"},

@@ -46,6 +46,9 @@ func (b *Broker) DescribeTopic(overrides map[string]string, replicationFactor in
 			competing = append(competing, Competing{Name: k.Name, Value: &text, Source: SourceTopic})
 		}
 		for _, s := range k.Broker {
+			if agreed, found := b.outranking(s.Name, derived[k.Name]); found {
+				competing = append(competing, agreed)
+			}
 			competing = append(competing, b.competing(s.Name)...)
 		}
 		if k.Deprecated && len(competing) == 0 {
@@ -103,7 +106,7 @@ func (b *Broker) DescribeBroker(brokers int) []Described {
 		if text, ok := k.fallback(derived); ok {
 			competing = append(competing, Competing{Name: k.Name, Value: &text, Source: SourceDefault})
 		}
-		list = append(list, k.describe(competing, !k.Dynamic))
+		list = append(list, k.describe(b.withAgreed(k.Name, derived[k.Name], competing), !k.Dynamic))
 	}
 	return list
 }

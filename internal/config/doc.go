@@ -18,6 +18,7 @@
 //  5. Flags outrank the environment, which outranks the file. Setting one key
 //     leaves the default of every other as it is.
 //  6. Sensitive values appear in no error, warning or description.
+//  7. A stored setting that is invalid takes no other with it, and nothing is deleted where it applies.
 //
 // Deviations from Apache Kafka:
 //   - A placeholder that cannot be filled is refused; one in a dynamic setting is text.
@@ -36,6 +37,8 @@
 //	cleaner.go       Cleaner: the settings of compaction
 //	topic.go         Topic, ResolveTopic
 //	broker.go        Broker, dynamic settings
+//	in_force.go      stored settings that are invalid or contradict each other; holding deletion
+//	policy.go        the settings that the cluster agrees on
 //	listener.go      listeners and what they advertise
 //	tls.go           what a listener encrypts with, and settings of one listener
 //	tls_table.go     the settings of it

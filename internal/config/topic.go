@@ -70,7 +70,9 @@ type Topic struct {
 	// MinISRBounded: it is a default, and a topic with fewer replicas needs those only.
 	MinISRBounded bool
 
-	Compact, Delete bool // cleanup.policy; at least one is true
+	Compact, Delete bool // cleanup.policy; with neither, everything is kept
+	// Held: nothing may be deleted for now, whatever was set. The limits below say so, too.
+	Held bool
 
 	MinCompactionLagMs, MaxCompactionLagMs int64
 	DeleteRetentionMs                      int64
@@ -167,31 +169,12 @@ func ValidateTopic(overrides map[string]string) error {
 
 // ResolveTopic returns the settings of a topic with these overrides on this
 // broker. A nil broker stands for the defaults. The error is a *ValueError, the
-// same one for the same input.
+// same one for the same input. It judges what somebody asks for; brokers obey TopicInForce.
 func ResolveTopic(b *Broker, overrides map[string]string) (Topic, error) {
-	values := make(map[string]Value, len(topicIndex.keys))
-	for _, k := range topicIndex.keys {
-		text, set := overrides[k.Name]
-		if !set {
-			if text, set = b.topicDefault(k); !set {
-				continue
-			}
-		}
-		v, err := k.Parse(text)
-		if err != nil {
-			return Topic{}, err
-		}
-		values[k.Name] = v
+	t, doubts := resolveTopic(b, overrides)
+	if len(doubts) > 0 {
+		return Topic{}, doubts[0].Err
 	}
-	if err := onlyKnown(topicIndex, "topic", overrides); err != nil {
-		return Topic{}, err
-	}
-	if low, high := values["min.compaction.lag.ms"].Int, values["max.compaction.lag.ms"].Int; low > high {
-		return Topic{}, &ValueError{Key: "min.compaction.lag.ms", Value: fmt.Sprint(low), Cause: fmt.Sprintf("larger than max.compaction.lag.ms=%d", high)}
-	}
-	t := typedTopic(values)
-	_, own := overrides["min.insync.replicas"]
-	t.MinISRBounded = t.MinISR > 0 && !own
 	return t, nil
 }
 

@@ -22,7 +22,7 @@ var topicTable = []Key{
 	{Name: "acks.policy", Type: String, Default: "upgrade", Rule: oneOf("upgrade", "warn", "allow", "reject"), Importance: High, Broker: one("acks.policy"),
 		Doc: "What acks=0 and acks=1 mean: upgrade treats acks=1 as acks=all, allow does what Kafka does, warn does the same and logs it, reject refuses both."},
 	{Name: "cleanup.policy", Type: List, Default: "delete", Rule: someOf("delete", "compact"), Importance: Medium, Broker: one("log.cleanup.policy"),
-		Doc: "Whether old segments are deleted by retention, compacted by key, or both."},
+		Doc: "Whether old segments are deleted by retention, compacted by key, or both. Empty keeps everything."},
 	{Name: "compression.gzip.level", Type: Int, Default: "-1", Rule: Rule{Text: "-1 or from 1 to 9", Check: gzipLevel}, Broker: one("compression.gzip.level"),
 		Doc: "The gzip level if compression.type is gzip; -1 means the codec's default."},
 	{Name: "compression.lz4.level", Type: Int, Default: "9", Rule: between(1, 17), Broker: one("compression.lz4.level"),

@@ -154,10 +154,7 @@ func oneOf(words ...string) Rule {
 func someOf(words ...string) Rule {
 	text := strings.Join(words, ", ")
 	one := oneOf(words...)
-	return Rule{Text: "one or more of " + text, Check: func(v Value) error {
-		if len(v.List) == 0 {
-			return fmt.Errorf("expected at least one of %s", text)
-		}
+	return Rule{Text: "none or more of " + text, Check: func(v Value) error {
 		for _, item := range v.List {
 			if err := one.Check(Value{Text: item}); err != nil {
 				return err

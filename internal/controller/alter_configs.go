@@ -197,9 +197,9 @@ func listOf(text string) []string {
 
 func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) *Error {
 	t := d.image.TopicByName(r.Name)
-	settings, err := config.ResolveTopic(d.settings(), after)
+	settings, err := d.checkTopicSettings(before, after)
 	if err != nil {
-		return refusedSetting(err)
+		return err
 	}
 	if err := checkInternal(r.Name, settings); err != nil {
 		return err
@@ -210,27 +210,18 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 		}
 	}
 	d.emitDifference(r, before, after)
-	d.emitMinISR(t, settings)
+	if _, err := obeyed(d.settings(), after); err == nil { // otherwise min ISR stays as it was
+		d.emitMinISR(t, settings)
+	}
 	return nil
 }
 
 func (d *decision) alterBroker(r meta.Resource, before, after map[string]string) *Error {
-	if err := config.ValidateBroker(after); err != nil {
-		return refusedSetting(err)
-	}
-	if err := d.checkTogether(r, before, after); err != nil {
+	if err := d.checkBrokerSettings(r, before, after); err != nil {
 		return err
 	}
 	if before[config.VotersKey] != after[config.VotersKey] {
 		if err := d.checkVoters(r, after); err != nil {
-			return err
-		}
-	}
-	if before[config.SecurityModeKey] != after[config.SecurityModeKey] {
-		if !r.IsCluster() {
-			return refuse(kafka.ErrInvalidConfig, "%s applies to the whole cluster: set it for all brokers", config.SecurityModeKey)
-		}
-		if err := d.needLevel(meta.LevelSecurity, config.SecurityModeKey); err != nil {
 			return err
 		}
 	}
@@ -242,23 +233,6 @@ func (d *decision) alterBroker(r meta.Resource, before, after map[string]string)
 		return refuse(kafka.ErrInvalidConfig, "%s cannot be set for a single broker, because it would change with the leader; set it for the topic or for all brokers", minISRKey)
 	}
 	return d.alterClusterMinISR(r, before, after)
-}
-
-// checkTogether refuses settings that contradict each other: brokers could use none of them.
-// Where they do already, others can still be changed.
-func (d *decision) checkTogether(r meta.Resource, before, after map[string]string) *Error {
-	with := func(settings map[string]string) error {
-		cluster, own := settings, map[string]string(nil)
-		if !r.IsCluster() {
-			cluster, own = d.image.Config(meta.ClusterResource()), settings
-		}
-		_, err := d.in.Config.WithDynamic(cluster, own)
-		return err
-	}
-	if err := with(after); err != nil && with(before) == nil {
-		return refusedSetting(err)
-	}
-	return nil
 }
 
 // checkVoters refuses voters that could not be given a vote.
@@ -290,7 +264,7 @@ func (d *decision) checkVoters(r meta.Resource, settings map[string]string) *Err
 func (d *decision) alterClusterMinISR(r meta.Resource, before, after map[string]string) *Error {
 	// Of all settings of a topic only min ISR counts here, and the topics that are
 	// looked at have none of their own: one resolution serves them all.
-	settings, err := config.ResolveTopic(d.settingsWith(after), nil)
+	settings, err := obeyed(d.settingsWith(after), nil)
 	if err != nil {
 		return refusedSetting(err)
 	}

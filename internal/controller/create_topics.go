@@ -86,9 +86,9 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	if err != nil {
 		return err
 	}
-	settings, resolveErr := config.ResolveTopic(d.settings(), overrides)
-	if resolveErr != nil {
-		return refuse(kafka.ErrInvalidConfig, "%v", resolveErr)
+	settings, err := d.checkTopicSettings(nil, overrides)
+	if err != nil {
+		return err
 	}
 	if err := checkInternal(t.Name, settings); err != nil {
 		return err

@@ -95,13 +95,7 @@ func (d *decision) settings() *config.Broker {
 // settingsWith is settings with other defaults of the cluster.
 func (d *decision) settingsWith(cluster map[string]string) *config.Broker {
 	own := d.image.Config(meta.BrokerResource(d.in.Config.NodeID))
-	b, err := d.in.Config.WithDynamic(cluster, own)
-	if err != nil {
-		// What was accepted once is refused now: another version of the program
-		// decided it. The node's own settings are the safe ones.
-		return d.in.Config
-	}
-	return b
+	return d.in.Config.InForce(cluster, own)
 }
 
 // checkCount refuses more partitions than one command may add.

@@ -280,7 +280,6 @@ func TestAlterConfigs(t *testing.T) {
 		"min isr of a broker": {change(meta.BrokerResource(1), controller.ConfigSet, "min.insync.replicas", "1"), kafka.ErrInvalidConfig},
 		"cluster min isr":     {change(cluster, controller.ConfigSet, "min.insync.replicas", "2"), kafka.ErrNone}, // topic b has one replica, which bounds it there
 		"topic min isr":       {change(meta.TopicResource("b"), controller.ConfigSet, "min.insync.replicas", "2"), kafka.ErrInvalidConfig},
-		"empty policy":        {change(a, controller.ConfigSubtract, "cleanup.policy", "delete"), kafka.ErrInvalidConfig},
 		"fine":                {change(a, controller.ConfigSet, "retention.ms", "1"), kafka.ErrNone},
 		"delete what is not":  {change(a, controller.ConfigDelete, "retention.ms", ""), kafka.ErrNone},
 	}

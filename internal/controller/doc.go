@@ -69,6 +69,7 @@
 //	placement.go         which brokers get a partition
 //	open_files.go        how many partitions the brokers can keep open
 //	alter_configs.go     AlterConfigs
+//	check_settings.go    which settings are refused, and which only below a feature level
 //	alter_acls.go        AlterACLs: access rules
 //	alter_credentials.go AlterCredentials: users and their passwords
 //	alter_quotas.go      AlterQuotas

@@ -344,10 +344,10 @@ func (d *decision) needLevel(need meta.FeatureLevel, what string) *Error {
 // topicSettings are the settings of a topic in force.
 func (d *decision) topicSettings(t *meta.Topic) (config.Topic, error) {
 	if len(t.Configs) > 0 {
-		return config.ResolveTopic(d.settings(), t.Configs)
+		return obeyed(d.settings(), t.Configs)
 	}
 	if d.defaults == nil {
-		settings, err := config.ResolveTopic(d.settings(), nil)
+		settings, err := obeyed(d.settings(), nil)
 		d.defaults = &settings
 		d.defaultsErr = err
 	}

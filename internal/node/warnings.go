@@ -47,6 +47,9 @@ func (n *Node) warnings() (list []admin.Check) {
 	say("compaction", n.lateCompaction(), false)
 	say("audit log", n.unaudited(), false)
 	take(verdict.BoundedMinISR(n.broker.Settings(), image))
+	for _, c := range verdict.Policy(n.broker.Settings(), image, n.broker.Doubted.All()) {
+		take(c)
+	}
 	return list
 }
 

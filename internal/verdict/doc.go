@@ -23,6 +23,7 @@
 //	health.go    whether a cluster is well
 //	writes.go    what the writes to one partition wait for
 //	checks.go    what a broker finds in the metadata
+//	policy.go    settings that cannot be obeyed; deletion that is held
 //	replace.go   whether the cluster can go without a broker
 //	levels.go    what each feature level brings
 package verdict

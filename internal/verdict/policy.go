@@ -1,0 +1,48 @@
+package verdict
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/config"
+	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
+)
+
+// Policy says which settings cannot be obeyed as they are written, and whether deletion is held. An invalid
+// setting is a problem; the rest are warnings.
+func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.TopicID][]config.Doubt) (list []Check) {
+	for _, d := range settings.Doubts() {
+		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: d.String()})
+	}
+	invalid, contradicting := map[string]config.Doubt{}, map[string]config.Doubt{}
+	for id, doubts := range ofTopics {
+		switch t := image.TopicByID(id); {
+		case t == nil:
+		case doubts[0].Resolved: // contradictions come last
+			contradicting[t.Name] = doubts[0]
+		default:
+			invalid[t.Name] = doubts[0]
+		}
+	}
+	if len(invalid) > 0 {
+		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: firstDoubt(invalid)})
+	}
+	if len(contradicting) > 0 {
+		list = append(list, Check{Name: "contradicting settings", OK: true, Reason: firstDoubt(contradicting)})
+	}
+	if why := settings.Held(); why != "" {
+		list = append(list, Check{Name: "deletion", OK: true, Reason: "retention, compaction and the expiry of offsets are paused: " + why})
+	}
+	return list
+}
+
+// firstDoubt names the topics, and says what is wrong with the first one.
+func firstDoubt(byTopic map[string]config.Doubt) string {
+	names := slices.Sorted(maps.Keys(byTopic))
+	if len(names) == 1 {
+		return fmt.Sprintf("topic %s: %s", names[0], byTopic[names[0]])
+	}
+	return fmt.Sprintf("topics %s. %s: %s", Some(names), names[0], byTopic[names[0]])
+}
