@@ -23,6 +23,8 @@ type Services struct {
 	// Raft takes an encoded message of another member of the quorum. It never waits
 	// and keeps nothing of the bytes.
 	Raft func(from auth.Identity, message []byte) error
+	// Recall answers a question about the age of a data directory; it is Quorum.Recall.
+	Recall func(ctx context.Context, question []byte) ([]byte, error)
 	// Submit has the controller decide on an encoded command; it is
 	// Quorum.SubmitEncoded.
 	Submit func(ctx context.Context, command []byte) (reply []byte, err error)
@@ -71,6 +73,9 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 	case *wire.FoundingProbeRequest:
 		return d.probe(r, from, q), nil
 	case *wire.RaftMessagesRequest:
+		if len(q.Question) > 0 {
+			return nil, d.recall(r, q)
+		}
 		return d.raft(r, from, q), nil
 	case *wire.SubmitCommandRequest:
 		return nil, d.submit(r, q)

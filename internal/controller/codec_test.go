@@ -135,6 +135,9 @@ func fill(t *testing.T, rng *rand.Rand, v reflect.Value, at string) {
 			if !v.Type().Field(i).IsExported() {
 				t.Fatalf("%s.%s is not exported", at, v.Type().Field(i).Name)
 			}
+			if v.Type().Field(i).Type == reflect.TypeFor[Arrival]() {
+				continue // the receiver fills it in
+			}
 			fill(t, rng, v.Field(i), at+"."+v.Type().Field(i).Name)
 		}
 	default:

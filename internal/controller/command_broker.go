@@ -35,6 +35,7 @@ type RegisterBroker struct {
 	// the first one.
 	Features meta.FeatureLevel
 	Role     kafka.Role `json:",omitzero"`
+	Arrival  Arrival    `json:"-"`
 }
 
 // Heartbeat says that an incarnation is alive, how far it is, and what it wants.

@@ -76,6 +76,7 @@
 //	min_isr.go           what a change of min ISR means for partitions
 //	transition.go        one partition on its way to its next state: elections, ELR
 //	register_broker.go   RegisterBroker
+//	succession.go        when a new incarnation may replace one that is not fenced
 //	founders.go          brokers that are expected before they register
 //	feature_level.go     FinalizeLevel; the level that a registration brings
 //	heartbeat.go         Heartbeat, FenceBroker, UnregisterBroker, ReportLost

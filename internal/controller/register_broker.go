@@ -148,6 +148,9 @@ func (c RegisterBroker) checkIdentity(image *meta.Image, old *meta.Broker) error
 		}
 		return nil
 	}
+	if err := c.checkRival(image); err != nil {
+		return err
+	}
 	if c.Starts <= old.Starts {
 		return refuse(kafka.ErrStaleBrokerEpoch, "start %d of broker %d's data directory is already registered, but this is start %d: the directory is a copy, or was restored from a backup",
 			old.Starts, c.ID, c.Starts)

@@ -14,7 +14,8 @@ import (
 )
 
 // twinsMax is how many sessions registration waits for when a broker of the same id
-// seems to live: the one before this one may not be known as dead yet.
+// seems to live: the one before this one may not be known as dead yet. If one controller
+// has not fenced it for so long, it has heard it.
 const twinsMax = 3
 
 // registerPause is how long registration waits before it tries again.
@@ -35,6 +36,7 @@ func (l *Lifecycle) Register(ctx context.Context) (kafka.BrokerEpoch, error) {
 func (l *Lifecycle) register(ctx context.Context) (controller.Reply, error) {
 	registration := l.o.Registration
 	var refused time.Time // first: before that there may have been no quorum for long
+	term := kafka.NoLeaderEpoch
 	for {
 		asked := l.o.Env.Clock.Now()
 		reply, err := l.o.Quorum.Submit(ctx, registration)
@@ -45,8 +47,10 @@ func (l *Lifecycle) register(ctx context.Context) (controller.Reply, error) {
 			continue
 		}
 		now := l.o.Env.Clock.Now()
-		if !refused.IsZero() && now.Sub(asked) > l.o.Settings().SessionTimeout {
-			refused = now // nobody could end the old session meanwhile
+		was := term
+		term = l.o.Quorum.Describe().Term
+		if !refused.IsZero() && (term != was || now.Sub(asked) > l.o.Settings().SessionTimeout) {
+			refused = now // nobody could end the old session meanwhile, or a new controller has given it a fresh one
 		}
 		if !errors.Is(err, kafka.ErrDuplicateBrokerRegistration) || !refused.IsZero() && now.Sub(refused) > twinsMax*l.o.Settings().SessionTimeout {
 			return reply, err

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"holdfast/internal/clock"
+	"holdfast/internal/controller"
 	"holdfast/internal/kafka"
 	"holdfast/internal/quorum"
 )
@@ -19,8 +19,11 @@ const sayBootstrap = "start it with --bootstrap and the addresses of the other b
 // clusterPause is how often an older copy asks whether the cluster works without it.
 const clusterPause = 500 * time.Millisecond
 
-// awaitCluster waits until another broker says who leads the metadata quorum, and
-// returns found. An older copy gives its place up only to a cluster that works without
+// deposedAfter is when a controller that has lost its majority has noticed that: two election timeouts, and some more.
+const deposedAfter = 4 * time.Second
+
+// awaitCluster ends this member, waits until a majority without it has confirmed a leader,
+// and returns found. An older copy gives its place up only to a cluster that works without
 // it: where every directory was restored from backups of different moments, each is
 // older than another recalls, and if all left, nobody would be left who knows the
 // cluster.
@@ -28,26 +31,46 @@ func (n *Node) awaitCluster(ctx context.Context, found error) error {
 	if len(n.o.Config.Bootstrap) == 0 {
 		return fmt.Errorf("%w; nothing was changed: %s, and it rejoins as a new member", found, sayBootstrap)
 	}
-	self := n.dir.Identity().NodeID
-	members := n.peers.Members(func(quorum.Message, bool) {})
-	reason := "this data directory is an older copy of itself, and no other broker confirms that the cluster works without it"
-	for began := n.o.Env.Clock.Now(); ; {
-		for _, b := range n.otherBrokers() {
-			// Nothing is committed there: the answer only names the leader.
-			p, err := members.Pull(ctx, b, math.MaxInt64)
-			if leader := p.Leader(); err == nil && leader != kafka.NoBroker && leader != self {
-				n.waits.Store(nil)
-				return found
-			}
+	_ = n.quorum.Close() // or the leader could be one that its own vote keeps; what failed is in found
+	stopped := n.o.Env.Clock.Now()
+	reason := "this data directory is an older copy of itself, and no other broker confirms that the cluster works without it; " + sayRecover
+	for said := stopped; ; {
+		// An older controller answers without asking the voters.
+		late := n.o.Env.Clock.Since(stopped) > deposedAfter
+		if c, ok := confirmAtAny(ctx, n.o.Env.Clock, n.peers.Members(nil), n.otherBrokers()); ok && (c.ByMajority || late) {
+			n.waits.Store(nil)
+			return found
 		}
-		if n.waits.Swap(&reason) == nil || n.o.Env.Clock.Since(began) > sayAfter {
-			began = n.o.Env.Clock.Now()
+		if n.waits.Swap(&reason) == nil || n.o.Env.Clock.Since(said) > sayAfter {
+			said = n.o.Env.Clock.Now()
 			n.o.Log.Warn("waiting: " + reason)
 		}
 		if !clock.Wait(ctx, n.o.Env.Clock, clusterPause, nil) {
 			return errors.Join(found, context.Cause(ctx))
 		}
 	}
+}
+
+// confirmWait bounds one question to one broker.
+const confirmWait = 2 * time.Second
+
+// confirmAtAny asks one broker after the other, and the leader that each names, until a controller confirms that it leads.
+func confirmAtAny(ctx context.Context, c clock.Clock, via quorum.Forwarder, brokers []kafka.BrokerID) (controller.Confirmation, bool) {
+	at := func(b kafka.BrokerID) (controller.Confirmation, error) {
+		ctx, cancel := clock.Within(ctx, c, confirmWait)
+		defer cancel()
+		return quorum.ConfirmAt(ctx, via, b)
+	}
+	for _, b := range brokers {
+		confirmed, err := at(b)
+		if other, ok := errors.AsType[*quorum.NotLeaderError](err); ok && other.Leader != kafka.NoBroker {
+			confirmed, err = at(other.Leader)
+		}
+		if err == nil {
+			return confirmed, true
+		}
+	}
+	return controller.Confirmation{}, false
 }
 
 // otherBrokers are those that the metadata here knows, or that have answered.

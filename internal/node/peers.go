@@ -160,6 +160,12 @@ func (n *Node) services() api.Services {
 			}
 			return nil // as a network that loses it
 		},
+		Recall: func(ctx context.Context, question []byte) ([]byte, error) {
+			if p := n.present.Load(); p != nil {
+				return p.quorum.Recall(ctx, question)
+			}
+			return nil, kafka.ErrBrokerNotAvailable
+		},
 		Submit: func(ctx context.Context, command []byte) ([]byte, error) {
 			p := n.present.Load()
 			if p == nil {

@@ -170,6 +170,7 @@ func (n *Node) comeIn(ctx context.Context) error {
 		}
 	})
 	o.Transport, o.Forward, o.Puller = members, members, members
+	o.ComparesFirst, o.InPlace = true, n.succession().inPlace
 	for broker := range n.peers.Learned() {
 		o.Sources = append(o.Sources, broker)
 	}
@@ -289,6 +290,9 @@ func (n *Node) register(ctx, background context.Context) (kafka.BrokerEpoch, err
 		n.group.Go(func() { n.sayWaits(ctx) })
 	} else {
 		defer n.o.Env.Clock.AfterFunc(startLimit, func() { cancel(context.DeadlineExceeded) }).Stop()
+	}
+	if err := n.quorum.Compare(ctx, n.peers.Members(nil).Recall); err != nil {
+		return 0, fmt.Errorf("compare the data directory with what the voters recall: %w", err)
 	}
 	epoch, err := n.life.Register(ctx)
 	if errors.Is(err, kafka.ErrStaleBrokerEpoch) {

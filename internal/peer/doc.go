@@ -26,6 +26,7 @@
 //	link.go        one link: connect, write, lose, connect again
 //	connection.go  one connection: the proof, who waits, reading
 //	members.go     the metadata quorum's way to its other members
+//	recall.go      a starting broker's question to the voters
 //	errors.go      what can go wrong
 //	run.go         the goroutines
 package peer

@@ -75,7 +75,7 @@ func openCore(o *Options) (*core, error) {
 		o.Log.Warn("cannot reserve disk space for metadata", "error", err)
 	}
 	c := &core{o: o, id: RaftID(o.DirectoryID), store: store, image: snap.image, hint: kafka.NoBroker, announced: kafka.NoLeaderEpoch,
-		waiting: map[uint64][]*submission{}, publish: func(*meta.Image) {}, memory: memory{life: o.Env.Rand.Uint64(), of: map[uint64]recollection{}, vouched: map[uint64]bool{}}}
+		waiting: map[uint64][]*submission{}, publish: func(*meta.Image) {}, memory: newMemory(o)}
 	c.confirmations.settings = snap.image.Offset()
 	c.subscribers = append(c.subscribers, c.confirmations.noteSettings)
 	c.node, err = raft.NewRawNode(raftConfig(c.id, store, logger{o.Log}))

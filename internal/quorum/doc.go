@@ -62,6 +62,7 @@
 //	remains.go    a majority that is lost for good: reading, founding anew, joining with the old records
 //	election.go   when a member campaigns; proofs of death; handing over
 //	recall.go     whether a directory is an older copy of itself
+//	compare.go    the same before a registration; who a new incarnation may replace
 //	memory.go     what this member recalls of others, and its file
 //	change.go     changes of the voters
 //	pull.go       what observers pull, and how they take it

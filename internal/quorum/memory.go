@@ -24,6 +24,9 @@ type memory struct {
 	// proven: a majority of the voters has compared, and none recalls more.
 	proven  bool
 	vouched map[uint64]bool
+	// comparing: this start has not tried to register yet. answered are the voters that have answered Compare.
+	comparing bool
+	answered  map[uint64]bool
 	// enough is the tick from which a majority had compared, 0 before.
 	enough uint64
 	// unsaved: of has changed since it was written down. behind is the tick since which
@@ -34,6 +37,11 @@ type memory struct {
 	saving chan error
 	told   uint64    // what tell said last
 	heard  time.Time // when the last message of another member came, by the wall clock
+}
+
+func newMemory(o *Options) memory {
+	return memory{life: o.Env.Rand.Uint64(), of: map[uint64]recollection{}, vouched: map[uint64]bool{}, answered: map[uint64]bool{},
+		comparing: o.ComparesFirst && o.Starts > 1} // nobody recalls anything of a first start
 }
 
 // note remembers what a message says about its sender. Entries count that are

@@ -56,12 +56,16 @@ type Options struct {
 	// stable storage; it never falls. It never waits. Nil: it is not compared with what
 	// others know of it.
 	Rounds func() uint64
+	// ComparesFirst: the broker does not register before Compare has returned.
+	ComparesFirst bool
 	// Sources are nodes to pull from before the metadata names the voters.
 	Sources []kafka.BrokerID
 
 	Transport Transport // nil: NoTransport
 	Forward   Forwarder // nil: commands are decided here or refused
 	Puller    Puller    // nil: a member without a vote hears nothing
+	// InPlace reports whether a broker that registers with these endpoints answers where its rival was. Nil: none does.
+	InPlace func(ctx context.Context, rival *meta.Broker, newcomer []meta.Endpoint) bool
 	// Led is called when this member begins to decide on commands, and when it
 	// ends, with the term. It must not wait. Nil: nobody is told.
 	Led func(leading bool, term kafka.LeaderEpoch)

@@ -61,7 +61,7 @@ func (c *core) has() recollection {
 }
 
 // isOlder reports whether somebody recalls more than is there. The start that others
-// recall may be this one: it registers before it is compared.
+// recall may be this one, once it has tried to register.
 func (r recollection) isOlder(recalled recollection) bool {
 	return r.term < recalled.term || r.last < recalled.last || r.starts != 0 && r.starts < recalled.starts || r.rounds < recalled.rounds
 }
@@ -130,17 +130,21 @@ func (c *core) ask() {
 	if c.memory.proven {
 		return
 	}
-	var list []Message
+	if list := c.questions(c.memory.vouched); len(list) > 0 {
+		c.o.Transport.Send(list)
+	}
+	c.prove() // time has passed, or there is nobody else to ask any more
+}
+
+// questions are for the other voters that are not done.
+func (c *core) questions(done map[uint64]bool) (list []Message) {
 	for _, x := range c.store.membership.members {
-		if x.raftID != c.id && x.roles&(roleVoter|roleOutgoing) != 0 && !c.memory.vouched[x.raftID] {
+		if x.raftID != c.id && x.roles&(roleVoter|roleOutgoing) != 0 && !done[x.raftID] {
 			q := recall{kind: recallAsk, to: x.raftID, from: c.id, node: c.o.Self, life: c.memory.life, has: c.has()}
 			list = append(list, Message{To: x.node, Bytes: q.encode(), raftID: x.raftID})
 		}
 	}
-	if len(list) > 0 {
-		c.o.Transport.Send(list)
-	}
-	c.prove() // time has passed, or there is nobody else to ask any more
+	return list
 }
 
 // tell has the voters recall how far this directory's journal is: at once when it has
@@ -178,29 +182,41 @@ func (c *core) registered(raftID uint64) *meta.Broker {
 }
 
 func (c *core) answerRecall(q *recall) {
+	c.o.Transport.Send([]Message{{To: q.node, Bytes: c.recallFor(q).encode(), raftID: q.from}})
+}
+
+// recallFor is the answer to a question.
+func (c *core) recallFor(q *recall) recall {
 	r := c.memory.of[q.from]
 	if b := c.registered(q.from); b != nil && b.ID == q.node {
 		r.starts = b.Starts
 	}
-	a := recall{kind: recallAnswer, to: q.from, from: c.id, node: c.o.Self, life: q.life, has: r}
-	c.o.Transport.Send([]Message{{To: q.node, Bytes: a.encode(), raftID: q.from}})
+	return recall{kind: recallAnswer, to: q.from, from: c.id, node: c.o.Self, life: q.life, has: r}
 }
 
 func (c *core) noteRecall(a *recall) {
-	if c.memory.proven || a.life != c.memory.life {
-		return
+	if !c.memory.proven && c.bearsOut(a) {
+		c.memory.vouched[a.from] = true
+		c.prove()
 	}
+}
+
+// bearsOut reports whether an answer is a voter's, to this life, and recalls no more than is here. If it recalls more,
+// the member fails.
+func (c *core) bearsOut(a *recall) bool {
 	x, member := c.store.membership.find(a.from)
-	if !member || x.roles&(roleVoter|roleOutgoing) == 0 {
-		return
+	if a.life != c.memory.life || !member || x.roles&(roleVoter|roleOutgoing) == 0 {
+		return false
 	}
-	if has := c.has(); has.isOlder(a.has) {
-		c.failed = c.rolledBack(fmt.Errorf("node %d recalls term %d, entry %d, start %d and journal round %d of it, and it has term %d, entry %d, start %d and round %d",
+	has := c.has()
+	taken := c.memory.comparing && a.has.starts == has.starts // by another copy: this one has not registered yet
+	if taken || has.isOlder(a.has) {
+		c.failed = c.rolledBack(fmt.Errorf("node %d recalls term %d, entry %d, start %d and journal round %d of it, "+
+			"and it has term %d, entry %d, start %d and round %d",
 			a.node, a.has.term, a.has.last, a.has.starts, a.has.rounds, has.term, has.last, has.starts, has.rounds))
-		return
+		return false
 	}
-	c.memory.vouched[a.from] = true
-	c.prove()
+	return true
 }
 
 // recallTicks is how long a member waits, once a majority has compared, for those that
@@ -211,37 +227,41 @@ const recallTicks = 50
 
 // prove looks whether enough have compared.
 func (c *core) prove() {
-	silent := false
-	for _, role := range [...]roles{roleVoter, roleOutgoing} {
-		voters, vouched := c.vouched(role)
-		if voters == 0 && role == roleVoter || vouched <= voters/2 && voters > 0 {
-			return
-		}
-		silent = silent || vouched < voters
+	majority, all := c.majority(c.memory.vouched)
+	if !majority {
+		return
 	}
 	if c.memory.enough == 0 {
 		c.memory.enough = max(c.ticks, 1)
 	}
-	if silent && c.ticks < c.memory.enough+recallTicks {
+	if !all && c.ticks < c.memory.enough+recallTicks {
 		return
 	}
 	c.memory.proven = true
 	c.begin()
 }
 
-// vouched counts the voters with that role, and those that have compared; this member
-// has where it votes.
-func (c *core) vouched(role roles) (voters, vouched int) {
-	for _, x := range c.store.membership.members {
-		if x.roles&role == 0 {
-			continue
+// majority reports whether these are a majority of the voters, the outgoing ones too, and whether they are all of them.
+// This member counts where it votes.
+func (c *core) majority(of map[uint64]bool) (majority, all bool) {
+	all = true
+	for _, role := range [...]roles{roleVoter, roleOutgoing} {
+		voters, counted := 0, 0
+		for _, x := range c.store.membership.members {
+			if x.roles&role == 0 {
+				continue
+			}
+			voters++
+			if x.raftID == c.id || of[x.raftID] {
+				counted++
+			}
 		}
-		voters++
-		if x.raftID == c.id || c.memory.vouched[x.raftID] {
-			vouched++
+		if voters == 0 && role == roleVoter || counted <= voters/2 && voters > 0 {
+			return false, false
 		}
+		all = all && counted == voters
 	}
-	return voters, vouched
+	return true, all
 }
 
 // rolledBack is the error of a directory that is older than it was.

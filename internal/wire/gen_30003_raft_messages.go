@@ -10,7 +10,8 @@ import (
 // RaftMessagesRequest is the request of key 30003 (RaftMessages), versions 0 to 0.
 type RaftMessagesRequest struct {
 	Messages []RaftMessagesRequestMessage
-	BrokerID int32 // default -1
+	Question []byte // tag 0, nil is null
+	BrokerID int32  // default -1
 }
 
 // NewRaftMessagesRequest returns the defaults.
@@ -55,8 +56,20 @@ func (v *RaftMessagesRequest) decode(r *bin.Reader, version int16, flex bool) {
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.Question = r.NullableBytes(flex)
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -66,8 +79,20 @@ func (v *RaftMessagesRequest) append(dst []byte, version int16, flex bool) []byt
 	for i := range v.Messages {
 		dst = v.Messages[i].append(dst, version, flex)
 	}
-	if flex {
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasQuestion := v.Question != nil
+	if hasQuestion {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasQuestion {
 		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendNullableBytes(dst, v.Question, flex)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -106,6 +131,7 @@ func (v *RaftMessagesRequestMessage) append(dst []byte, version int16, flex bool
 // RaftMessagesResponse is the response of key 30003 (RaftMessages), versions 0 to 0.
 type RaftMessagesResponse struct {
 	ErrorMessage *string // nil is null
+	Answer       []byte  // tag 0, nil is null
 	ErrorCode    int16
 }
 
@@ -145,16 +171,40 @@ func (v *RaftMessagesResponse) Append(dst []byte, version int16) []byte {
 func (v *RaftMessagesResponse) decode(r *bin.Reader, version int16, flex bool) {
 	v.ErrorCode = r.Int16()
 	v.ErrorMessage = r.NullableString(flex)
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.Answer = r.NullableBytes(flex)
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
 func (v *RaftMessagesResponse) append(dst []byte, version int16, flex bool) []byte {
 	dst = bin.AppendInt16(dst, v.ErrorCode)
 	dst = bin.AppendNullableString(dst, v.ErrorMessage, flex)
-	if flex {
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasAnswer := v.Answer != nil
+	if hasAnswer {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasAnswer {
 		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendNullableBytes(dst, v.Answer, flex)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
