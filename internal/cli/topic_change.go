@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -442,7 +443,10 @@ func (a *app) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 		return err
 	}
 	var plan []topicResult
-	settings, _ := settingsBefore(ctx, adm, []string{topic}, topicAlter{}) // only for a word
+	settings, _ := settingsBefore(ctx, adm, []string{topic}, topicAlter{}) // only for words: the broker decides
+	if settings[topic].values["cleanup.policy"] == "compact" {
+		return fmt.Errorf("%s cannot be trimmed: %s", clean(topic), trimNeedsDelete)
+	}
 	offsets, about := kadm.Offsets{}, settings[topic].about()
 	var lost int64
 	for _, t := range targets {
@@ -452,6 +456,9 @@ func (a *app) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 		}
 		if !ok || t.Offset <= start.Offset {
 			plan = append(plan, topicResult{Topic: topic, Partition: &t.Partition, Result: "nothing-to-do", Detail: fmt.Sprintf("already starts at %d", start.Offset)})
+			if ok && t.Offset > 0 { // an earlier trim may have reached only the leader
+				offsets.AddOffset(topic, t.Partition, t.Offset, -1)
+			}
 			continue
 		}
 		lost += t.Offset - start.Offset
@@ -463,7 +470,7 @@ func (a *app) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 		return a.resultsHere(plan, nil)
 	}
 	question := fmt.Sprintf("Deleting %s %d record(s) of %s on %s cannot be undone.", about, lost, topic, a.target)
-	if err := a.confirm(o.yes, question); err != nil {
+	if err := a.confirm(o.yes || lost == 0, question); err != nil {
 		return err
 	}
 	resp, err := adm.DeleteRecords(ctx, offsets)
@@ -472,18 +479,30 @@ func (a *app) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	}
 	var firstErr error
 	for i, r := range plan {
-		if r.Result != "would-trim" {
-			continue
+		switch done := resp[topic][*r.Partition]; {
+		case done.Err != nil:
+			plan[i], firstErr = failed(topic, done.Err, whyNotTrimmed(done.Err)), cmpOr(firstErr, done.Err)
+			plan[i].Partition = r.Partition
+		case r.Result == "would-trim":
+			plan[i].Result, plan[i].Detail = "trimmed", fmt.Sprintf("begins at %d", done.LowWatermark)
 		}
-		done := resp[topic][*r.Partition]
-		if done.Err != nil {
-			f := failed(topic, done.Err, "")
-			f.Partition, plan[i], firstErr = r.Partition, f, cmpOr(firstErr, done.Err)
-			continue
-		}
-		plan[i].Result, plan[i].Detail = "trimmed", fmt.Sprintf("begins at %d", done.LowWatermark)
 	}
 	return a.resultsHere(plan, firstErr)
+}
+
+const trimNeedsDelete = "with cleanup.policy=compact the oldest records may be the newest of their keys; set compact,delete first"
+
+// whyNotTrimmed explains an answer to DeleteRecords, which has no room for a message.
+func whyNotTrimmed(err error) string {
+	switch {
+	case errors.Is(err, kerr.PolicyViolation):
+		return trimNeedsDelete
+	case errors.Is(err, kerr.NotEnoughReplicasAfterAppend):
+		return "the leader has deleted the records, but a replica that may lead next still has them; trim again when the replicas are in sync"
+	case errors.Is(err, kerr.RequestTimedOut):
+		return "some replicas may have deleted the records, and others not; trim again"
+	}
+	return ""
 }
 
 // trimTargets finds the first offset that stays, by partition.

@@ -87,7 +87,7 @@ func TestTopicAlter_OfACompactedTopic(t *testing.T) {
 	}
 	at("", "topic", "alter", "kv", "--dry-run", "--set", "cleanup.policy=delete", "--set", "retention.ms=0").want(t, 0,
 		"at most 2 record(s)")
-	at("", "topic", "trim", "kv", "-o", "end", "--dry-run").want(t, 0, "at most 4 records")
+	at("", "topic", "trim", "kv", "-o", "end", "--dry-run").want(t, 1, "kv cannot be trimmed", "compact,delete")
 	at("", "topic", "alter", "kv", "--dry-run", "-p", "2").want(t, 0, "more partitions move keys")
 	at("", "topic", "add-partitions", "kv", "--dry-run", "-n", "1").want(t, 0, "more partitions move keys")
 	at("", "topic", "create", "plain").want(t, 0)

@@ -23,6 +23,21 @@ import (
 // has of that record: epochs have one leader, whose log had all that was
 // committed before, and followers match before they append.
 
+// StartedLog is a report, and where its log starts.
+type StartedLog struct {
+	LogReport
+	Start kafka.Offset
+}
+
+// LaterStartsFirst orders reports for RecoverPartitions. Of equal logs the first one is elected, so it
+// has every trim that one of them has. Controllers of every release understand an order.
+func LaterStartsFirst(logs []StartedLog) (reports []LogReport) {
+	for _, l := range slices.SortedStableFunc(slices.Values(logs), func(a, b StartedLog) int { return cmp.Compare(b.Start, a.Start) }) {
+		reports = append(reports, l.LogReport)
+	}
+	return reports
+}
+
 func (c RecoverPartitions) decide(d *decision) (Reply, error) {
 	reports := map[kafka.TopicIDPartition][]*LogReport{}
 	for i := range c.Reports {
@@ -75,7 +90,7 @@ func (d *decision) recoverPartition(t *meta.Topic, p meta.Partition, reports []*
 		text := fmt.Sprintf("%d of %d replicas have reported and %d must, because min ISR was as low as %d", len(counted), len(p.Replicas), need, p.LowestMinISR)
 		return refuse(kafka.ErrEligibleLeadersNotAvailable, "%s", strings.Join(append([]string{text}, out...), "; "))
 	}
-	x.become(slices.MaxFunc(counted, compareLogs).Broker)
+	x.become(slices.MaxFunc(counted, compareLogs).Broker) // the first of equal ones
 	x.settle()
 	return nil
 }

@@ -69,20 +69,12 @@ func (l *leader) apply(a *answer, flushes bool) {
 		a.later = &r
 		return
 	}
-	if a.n.p.MustPrepare(r) {
+	if a.n.p.MustPrepare(r) || r.Code == kafka.ErrNone && r.LogStart > a.asked.LogStart {
 		r.Records, r.Later = bytes.Clone(r.Records), false
 		a.later = &r
 		return
 	}
-	trim := r.LogStart
-	if r.Code == kafka.ErrNone && trim > a.asked.LogStart {
-		r.LogStart = a.asked.LogStart
-	}
 	a.err = a.n.p.Replicate(r)
-	if a.err == nil && r.LogStart != trim {
-		r.LogStart, r.Records = trim, nil
-		a.later = &r
-	}
 }
 
 // toldIn is what an answer says about compaction.
@@ -210,14 +202,6 @@ func (l *leader) runCuts() {
 
 // runCut takes one answer over.
 func (l *leader) runCut(c *cut) error {
-	if c.r.Code == kafka.ErrNone && c.r.Diverging == nil && len(c.r.Records) == 0 {
-		// The records that came along are in the log: only the start is left to move.
-		pos, ok := c.n.p.FetchPosition()
-		if !ok || pos.Epoch != c.r.Epoch {
-			return nil
-		}
-		c.r.From = pos.From
-	}
 	before := c.n.p.Log().End()
 	err := c.n.p.Replicate(c.r)
 	if after := c.n.p.Log().End(); err == nil && after < before && c.r.Diverging != nil {

@@ -64,6 +64,8 @@
 //     that reported it and for the leader epoch in which it did.
 //  7. A follower reports as durable only what it has matched with this leader in
 //     this epoch, and cuts nothing below its own high watermark.
+//  8. A trim holds only when everybody whom an election may choose has it, and nobody
+//     joins without it.
 //
 // What the controller must keep for this to be sound: the partition epoch grows
 // with every change of a partition and is the compare-and-swap token of ISR
@@ -86,6 +88,7 @@
 //	leader.go    the leader's state, beginning of a term, what may be asked
 //	events.go    what happens to a leader: progress, time, metadata, answers
 //	propose.go   who is in sync, who joins, who leaves
+//	trim.go      when a deletion of the oldest records may be acknowledged
 //	rest.go      when a leader needs no ticks, and no fetches of idle followers
 //	follower.go  what a follower cuts, accepts and reports
 //	mutants.go   wrong rules that tests must refute

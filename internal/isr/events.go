@@ -75,6 +75,7 @@ type Fetch struct {
 	Replica kafka.BrokerID
 	Epoch   kafka.BrokerEpoch
 	From    kafka.Offset
+	Start   kafka.Offset // of the follower's log, on stable storage
 }
 
 // Fetched tells of a fetch. One by a stranger, by another incarnation than the
@@ -84,6 +85,7 @@ func (l *Leader) Fetched(f Fetch, now time.Time) Effects {
 	if r == nil {
 		return Effects{}
 	}
+	r.start = max(r.start, f.Start)
 	r.fetch.moved(f.From, l.end, now)
 	return l.settle(now, false)
 }

@@ -51,8 +51,11 @@ type replica struct {
 	proposed  bool
 	holdUntil time.Time // it counts for the high watermark until then; zero: no hold
 	restUntil time.Time // no hold begins before
-	fetch     trail
-	durable   trail
+	// start is where its log starts at least, durably. The leader's own is that of the last trim,
+	// or of the beginning of the term: an earlier leader may have acknowledged that one.
+	start   kafka.Offset
+	fetch   trail
+	durable trail
 }
 
 // trail is an end that grows, and when it was last at the leader's end.
@@ -115,6 +118,7 @@ type Term struct {
 	ISR            []kafka.BrokerID // committed; contains Self
 	Candidates     []Candidate      // any order; replicas only count
 	MinISR         int              // min.insync.replicas, at least 1
+	Start          kafka.Offset     // of the own log
 	End            kafka.Offset     // the own log's end, where this epoch starts
 	Durable        kafka.Offset     // the own durable end, at most End
 	// HighWatermark is the highest value this replica has ever known. The term
@@ -142,6 +146,7 @@ func NewLeader(t Term) Leader {
 			r.fetch.caughtUp, r.durable.caughtUp = t.Now, t.Now
 		}
 		if r.id == l.self {
+			r.start = t.Start
 			r.fetch.moved(t.End, t.End, t.Now)
 			r.durable.moved(t.Durable, t.End, t.Now)
 		}
@@ -204,6 +209,7 @@ func (l *Leader) assign(replicas, isr []kafka.BrokerID, candidates []Candidate, 
 func (r *replica) forget() {
 	r.fetch, r.durable = trail{end: kafka.NoOffset}, trail{end: kafka.NoOffset}
 	r.holdUntil, r.restUntil = time.Time{}, time.Time{}
+	r.start = 0
 }
 
 // withdraw makes what was asked for equal to what holds.

@@ -42,7 +42,7 @@ func (r *rig) append(end kafka.Offset) Effects {
 }
 
 func (r *rig) fetch(id kafka.BrokerID, from kafka.Offset) Effects {
-	return r.l.Fetched(Fetch{id, 7, from}, r.s)
+	return r.l.Fetched(Fetch{id, 7, from, 0}, r.s)
 }
 
 func (r *rig) report(id kafka.BrokerID, end kafka.Offset) Effects {
@@ -124,13 +124,13 @@ func TestLeader_HighWatermarkWaitsForTheWholeISR(t *testing.T) {
 func TestLeader_PageCacheCountsWhatIsNotDurable(t *testing.T) {
 	l := NewLeader(Term{Self: 0, Replicas: ids(0, 1), ISR: ids(0, 1), Candidates: candidates(7, 0, 1), MinISR: 1, LagMax: lagMax, Now: now, PageCache: true})
 	l.Appended(4, now)
-	if e := l.Fetched(Fetch{1, 7, 3}, now); !e.Moved || l.HighWatermark() != 3 {
+	if e := l.Fetched(Fetch{1, 7, 3, 0}, now); !e.Moved || l.HighWatermark() != 3 {
 		t.Errorf("high watermark %d", l.HighWatermark())
 	}
 	if l.Changed(Change{Replicas: ids(0, 1), ISR: ids(0, 1), Candidates: candidates(7, 0, 1), MinISR: 1}, now); l.HighWatermark() != 3 {
 		t.Errorf("out of page-cache mode: %d", l.HighWatermark())
 	}
-	if l.Fetched(Fetch{1, 7, 4}, now); l.HighWatermark() != 3 {
+	if l.Fetched(Fetch{1, 7, 4, 0}, now); l.HighWatermark() != 3 {
 		t.Errorf("out of page-cache mode a fetch counts: %d", l.HighWatermark())
 	}
 }
@@ -160,7 +160,7 @@ func TestLeader_StrangersOldIncarnationsAndImpossibleEndsCountForNothing(t *test
 	r.report(1, -1)
 	r.fetch(1, 13)
 	r.fetch(1, -1)
-	r.l.Fetched(Fetch{1, 6, 12}, r.s)
+	r.l.Fetched(Fetch{1, 6, 12, 0}, r.s)
 	r.wantHighWatermark(10)
 	if s := r.l.Describe()[1]; s.FetchEnd != kafka.NoOffset || s.DurableEnd != 10 {
 		t.Errorf("%+v", s)
@@ -526,7 +526,7 @@ func BenchmarkLeader_Append(b *testing.B) {
 		end := kafka.Offset(11 + k)
 		r.l.Appended(end, now)
 		r.l.Flushed(end, now)
-		r.l.Fetched(Fetch{1, 7, end}, now)
+		r.l.Fetched(Fetch{1, 7, end, 0}, now)
 		r.l.Reported(Report{1, 7, end}, now)
 		r.l.Reported(Report{2, 7, end}, now)
 	}

@@ -104,6 +104,9 @@ func (l *Leader) joins(r *replica, now time.Time) bool {
 	if r.committed || r.fetch.end < 0 || r.fetch.behind(l.end, now, l.joinMax()) || l.trailOf(r).behind(l.end, now, l.joinMax()) {
 		return false
 	}
+	if l.lacksTrim(r) {
+		return false
+	}
 	// The high watermark of a new leader may lie below what was committed before it;
 	// the start of its epoch does not (KAFKA-7128).
 	if l.held(r) >= max(l.highWatermark, l.epochStart) {

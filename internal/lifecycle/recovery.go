@@ -70,7 +70,8 @@ func (l *Lifecycle) ReplicaLogs(ctx context.Context, id kafka.TopicIDPartition) 
 }
 
 // askAll asks brokers side by side what their replicas hold.
-func (l *Lifecycle) askAll(ctx context.Context, ask questions) (reports []controller.LogReport) {
+func (l *Lifecycle) askAll(ctx context.Context, ask questions) []controller.LogReport {
+	var reports []controller.StartedLog
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, upkeepWait)
 	defer cancel()
 	var mu sync.Mutex
@@ -90,11 +91,11 @@ func (l *Lifecycle) askAll(ctx context.Context, ask questions) (reports []contro
 		defer mu.Unlock()
 		reports = append(reports, reportsOf(id, &response)...)
 	})
-	return reports
+	return controller.LaterStartsFirst(reports)
 }
 
 // reportsOf are the replicas that could tell.
-func reportsOf(id kafka.BrokerID, r *wire.ReplicaLogsResponse) (reports []controller.LogReport) {
+func reportsOf(id kafka.BrokerID, r *wire.ReplicaLogsResponse) (reports []controller.StartedLog) {
 	if r.ErrorCode != int16(kafka.ErrNone) {
 		return nil
 	}
@@ -103,10 +104,11 @@ func reportsOf(id kafka.BrokerID, r *wire.ReplicaLogsResponse) (reports []contro
 			if p.ErrorCode != int16(kafka.ErrNone) {
 				continue
 			}
-			reports = append(reports, controller.LogReport{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition),
+			report := controller.LogReport{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition),
 				Broker: id, BrokerEpoch: kafka.BrokerEpoch(r.BrokerEpoch), Directory: r.DirectoryID,
 				LeaderEpoch: kafka.LeaderEpoch(p.LeaderEpoch), LastEpoch: kafka.LeaderEpoch(p.LastEpoch), End: kafka.Offset(p.DurableEnd),
-				HighWatermark: kafka.Offset(p.HighWatermark)})
+				HighWatermark: kafka.Offset(p.HighWatermark)}
+			reports = append(reports, controller.StartedLog{LogReport: report, Start: kafka.Offset(p.LogStart)})
 		}
 	}
 	return reports

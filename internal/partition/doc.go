@@ -45,6 +45,7 @@
 //	repeated.go   whether a batch with known numbers is a retry
 //	read.go       the fetch walk of consumers and followers, look-ups, waiting for data
 //	replica.go    a follower: what to fetch, what to take over, what to report
+//	trim.go       deleting the oldest records, so that no election brings them back
 //	cleaning.go   compaction: what every replica has, and who begins anew
 //	throttle.go   how fast replicas copy that are not in sync
 //	tell.go       who is told of changes

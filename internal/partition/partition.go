@@ -132,9 +132,6 @@ type Partition struct {
 		epoch kafka.LeaderEpoch
 		term  *Leadership // of the leadership, as the metadata tells it; never nil, and not changed in place
 		lead  isr.Leader
-		// starts are the log starts of followers that are not 0, as they have said in this
-		// epoch.
-		starts map[kafka.BrokerID]kafka.Offset
 		// following is the state of a follower.
 		following following
 		lastCut   *Cut     // since the partition was opened; nil without one

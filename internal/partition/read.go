@@ -2,7 +2,6 @@ package partition
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"holdfast/internal/compaction"
@@ -242,8 +241,7 @@ func (p *Partition) matchLocked(r ReadRequest, now time.Time, a *after) ReadResu
 		if result.Diverging == nil && r.From > p.log.End() {
 			result.Code = kafka.ErrOffsetOutOfRange
 		} else if result.Diverging == nil {
-			p.noteStartLocked(r.Replica, r.LogStart)
-			p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.ReplicaEpoch, From: r.From}, now), a)
+			p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.ReplicaEpoch, From: r.From, Start: r.LogStart}, now), a)
 		}
 	}
 	result.Offsets = p.offsetsLocked()
@@ -367,49 +365,4 @@ func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kaf
 	}
 	e, end := p.log.EpochEnd(epoch)
 	return EpochEnd{Epoch: e, End: end}, kafka.ErrNone
-}
-
-func (p *Partition) noteStartLocked(replica kafka.BrokerID, start kafka.Offset) {
-	if p.mu.starts[replica] == start {
-		return
-	}
-	if p.mu.starts == nil {
-		p.mu.starts = make(map[kafka.BrokerID]kafka.Offset)
-	}
-	p.mu.starts[replica] = start
-}
-
-// StartsAt reports whether every in-sync replica's log starts at start or later: whoever
-// leads next does not bring back what was deleted below it. The code says where this
-// replica does not lead.
-func (p *Partition) StartsAt(start kafka.Offset) (bool, kafka.ErrorCode) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.mu.role != leads {
-		return false, kafka.ErrNotLeaderOrFollower
-	}
-	return !slices.ContainsFunc(p.mu.term.ISR, func(id kafka.BrokerID) bool { return id != p.self && p.mu.starts[id] < start }), kafka.ErrNone
-}
-
-// DeleteRecords raises the log start offset to before, exclusive, never above
-// the high watermark; before -1 means the high watermark. It waits until the new
-// start is durable here; StartsAt says when it is everywhere.
-func (p *Partition) DeleteRecords(before kafka.Offset) (kafka.Offset, kafka.ErrorCode) {
-	o := p.snapshot()
-	switch {
-	case !o.Leading:
-		return kafka.NoOffset, kafka.ErrNotLeaderOrFollower
-	case before == kafka.NoOffset:
-		before = o.HighWatermark
-	case before < 0 || before > o.HighWatermark:
-		return kafka.NoOffset, kafka.ErrOffsetOutOfRange
-	}
-	if err := p.log.SetStart(before); err != nil {
-		return kafka.NoOffset, kafka.ErrKafkaStorageError
-	}
-	var a after
-	p.mu.Lock()
-	a.wake = p.mu.fetchers.TakeAll(a.wake) // the followers hear of it at once
-	p.release(&a)
-	return p.log.Start(), kafka.ErrNone
 }

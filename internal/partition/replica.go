@@ -186,17 +186,21 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 	if err := p.examine(r); err != nil {
 		return err
 	}
+	// Before the records: a log that lacks a trim must not grow longer than those that have it,
+	// or a recovery election would prefer it. And a full disk, which takes no records, needs it most.
+	if err := p.followStart(r); err != nil {
+		return err
+	}
 	p.mu.Lock()
 	err := p.takeOverLocked(r, a)
-	start := min(r.LogStart, p.highLocked())
 	p.mu.Unlock()
 	if cap(p.received) > receivedKeep {
 		p.received = nil
 	}
-	if err == nil && start > p.log.Start() {
-		err = p.log.SetStart(start)
+	if err != nil {
+		return err
 	}
-	return err
+	return p.followStart(r) // it may lie inside of the first batch
 }
 
 // receivedKeep is how many headers are kept room for between two answers: there may

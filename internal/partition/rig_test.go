@@ -347,7 +347,7 @@ func (n *node) askOf(leader *node, incarnation kafka.BrokerEpoch) fetching {
 		n.c.t.Fatalf("%s has nothing to fetch", n.name)
 	}
 	r := leader.Read(partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch,
-		Replica: n.id, ReplicaEpoch: incarnation})
+		Replica: n.id, ReplicaEpoch: incarnation, LogStart: at.LogStart})
 	a := partition.Replicated{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging, HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}
 	a.Told = r.Told
 	if r.Range.Source != nil {

@@ -157,11 +157,11 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 	}
 	p.assignLocked(t)
 	c, end := p.config.Load(), p.log.End()
-	p.mu.term, p.mu.role, p.mu.starts = &t, leads, nil
+	p.mu.term, p.mu.role = &t, leads
 	high := max(p.mu.high, p.log.Start())
 	p.mu.lead = isr.NewLeader(isr.Term{Self: p.self, Epoch: t.Epoch, PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
 		Candidates: t.Candidates, MinISR: t.MinISR, End: end, Durable: min(p.mu.durable, end), HighWatermark: high,
-		LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c)})
+		Start: p.log.Start(), LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c)})
 	p.watchTimeLocked(a)
 }
 

@@ -128,7 +128,7 @@ func (n *node) replaceVoters(image *meta.Image) {
 
 // inquiry asks live replicas of partitions without a leader for what they hold.
 type inquiry struct {
-	reports []controller.LogReport
+	reports []controller.StartedLog
 }
 
 func (n *node) inquire(image *meta.Image) {
@@ -155,7 +155,7 @@ func (n *node) inquire(image *meta.Image) {
 		if len(x.reports) == 0 || !n.quorum.Decides() {
 			return
 		}
-		n.note(n.quorum.Submit(controller.RecoverPartitions{Reports: x.reports}, func(r controller.Reply, err error) {
+		n.note(n.quorum.Submit(controller.RecoverPartitions{Reports: controller.LaterStartsFirst(x.reports)}, func(r controller.Reply, err error) {
 			n.w.note("%s recovers: %+v %v of %+v", n, r.Partitions, err, x.reports)
 		}))
 	})
@@ -168,11 +168,11 @@ func (n *node) inquireOf(m *node, id kafka.TopicIDPartition, x *inquiry) {
 		}
 		return
 	}
-	ask(n.w, rpc[controller.LogReport]{from: n, to: m, limit: 150 * time.Millisecond, handle: func(reply func(controller.LogReport)) {
+	ask(n.w, rpc[controller.StartedLog]{from: n, to: m, limit: 150 * time.Millisecond, handle: func(reply func(controller.StartedLog)) {
 		if r, ok := m.holds(id); ok {
 			reply(r)
 		}
-	}, done: func(r controller.LogReport, ok bool) {
+	}, done: func(r controller.StartedLog, ok bool) {
 		if ok {
 			x.reports = append(x.reports, r)
 		}
@@ -180,7 +180,7 @@ func (n *node) inquireOf(m *node, id kafka.TopicIDPartition, x *inquiry) {
 }
 
 // holds tells what the replica here has, while it is what the metadata says.
-func (n *node) holds(id kafka.TopicIDPartition) (r controller.LogReport, ok bool) {
+func (n *node) holds(id kafka.TopicIDPartition) (r controller.StartedLog, ok bool) {
 	image := n.quorum.Image()
 	state, known := image.Partition(id)
 	have := n.replicas[id]
@@ -191,6 +191,8 @@ func (n *node) holds(id kafka.TopicIDPartition) (r controller.LogReport, ok bool
 	if err != nil {
 		return r, false
 	}
-	return controller.LogReport{TopicID: id.TopicID, Partition: id.Partition, Broker: n.id, BrokerEpoch: n.epoch,
-		Directory: n.dir.Identity().DirectoryID, LeaderEpoch: state.LeaderEpoch, LastEpoch: held.LastEpoch, End: held.End, HighWatermark: held.HighWatermark}, true
+	r.LogReport = controller.LogReport{TopicID: id.TopicID, Partition: id.Partition, Broker: n.id, BrokerEpoch: n.epoch,
+		Directory: n.dir.Identity().DirectoryID, LeaderEpoch: state.LeaderEpoch, LastEpoch: held.LastEpoch, End: held.End, HighWatermark: held.HighWatermark}
+	r.Start = have.p.Log().Start()
+	return r, true
 }
