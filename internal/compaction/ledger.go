@@ -76,6 +76,14 @@ func (l Ledger) Ending(end kafka.Offset) Ledger {
 	return l.Dirtied(end)
 }
 
+// Orphaned is the ledger of a log that goes on from end, although records above it were given up that had
+// superseded others. It may lack keys that an older replica still has, even one that ends at end, too.
+// So they count as reaped up to the next record, and every copy from before begins anew.
+func (l Ledger) Orphaned(end kafka.Offset) Ledger {
+	l.Used, l.Reaped = end+1, end+1
+	return l.Dirtied(end)
+}
+
 // After is the ledger when a round has ended. It has cleaned up to cleaned, has removed the
 // tombstones below reaped, and has met those of fresh for the first time.
 func (l Ledger) After(s Summary, cleaned, reaped kafka.Offset, fresh Wait) Ledger {

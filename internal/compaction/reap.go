@@ -32,7 +32,15 @@ type Copy struct {
 	Start, End kafka.Offset
 	// Began is where the first records came from, if this process has seen that.
 	Began Source
+	// Used is that of its Ledger.
+	Used kafka.Offset
+	// Overtaken: its ledger may be from before a forced recovery.
+	Overtaken bool
 }
+
+// LacksKeys reports whether values may be missing for the sake of later records that it was still to
+// copy, and that a forced recovery has given up. Its new leader may have those values.
+func (c Copy) LacksKeys() bool { return c.Overtaken && c.End < c.Used }
 
 // MustBeginAnew reports whether a follower may hold a value whose tombstone its leader has reaped.
 func (c Copy) MustBeginAnew(leader Told, epoch kafka.LeaderEpoch) bool {

@@ -149,6 +149,9 @@ func (f *Follower) Surrenders(own History) bool {
 	return f.given != (Surrender{}) && own.Last().Epoch < f.given.Epoch
 }
 
+// Forced is the epoch that the decision began.
+func (f *Follower) Forced() kafka.LeaderEpoch { return f.given.Epoch }
+
 // Reopens is for a log without a record, which has no epoch that could be compared. Where
 // such a log from before the decision starts above what was kept, and above the leader's
 // start, the leader has written other records there since: it has to begin at to.

@@ -379,7 +379,8 @@ func TestLeader_PageCacheTopicsAskForNoFlush(t *testing.T) {
 	if s := r.l.Describe()[1]; !s.LagSince.Equal(r.s) {
 		t.Errorf("%+v", s)
 	}
-	r.wantProposal(r.fetch(2, r.l.end), 0, 1, 2)
+	r.wantProposal(r.fetch(2, r.l.end))
+	r.wantProposal(r.report(2, 0), 0, 1, 2) // it has accepted an answer, and flushed nothing
 }
 
 func TestLeader_JoinerIsHeldAndLetGo(t *testing.T) {

@@ -104,7 +104,9 @@ func (l *Leader) joins(r *replica, now time.Time) bool {
 	if r.committed || r.fetch.end < 0 || r.fetch.behind(l.end, now, l.joinMax()) || l.trailOf(r).behind(l.end, now, l.joinMax()) {
 		return false
 	}
-	if l.lacksTrim(r) {
+	// Also in page-cache mode only a report says that it has accepted the leader's first answer. That
+	// may have told it to begin anew.
+	if r.durable.end < 0 || l.lacksTrim(r) {
 		return false
 	}
 	// The high watermark of a new leader may lie below what was committed before it;

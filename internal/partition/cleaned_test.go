@@ -90,6 +90,8 @@ func TestScenario_ElectableReplicasKeepTheirCopies(t *testing.T) {
 		b.fetch()
 		b.wantHolds(map[bool]string{true: "m0@1", false: "m0@1 m1@1"}[b.fenced])
 	}
+	d.kill() // what it has reported so far would take it into the ISR
+	d.start()
 	d.fetch()
 	d.wantHolds("")
 }

@@ -19,6 +19,10 @@ type reaping struct {
 	behind     map[kafka.BrokerID]laggard
 	// began is where a follower's copy came from.
 	began compaction.Source
+	// inherited is the last epoch in which a follower has taken over its leader's ledger.
+	inherited kafka.LeaderEpoch
+	// orphaned is the Reaped that a leader tells at least, if its ledger could not be stored.
+	orphaned kafka.Offset
 }
 
 // laggard is where a replica fetches that is not in sync, and since when. That goes back when it begins
@@ -30,7 +34,7 @@ type laggard struct {
 
 func (p *Partition) reapingLocked() *reaping {
 	if p.mu.reaping == nil {
-		p.mu.reaping = &reaping{epoch: kafka.NoLeaderEpoch}
+		p.mu.reaping = &reaping{epoch: kafka.NoLeaderEpoch, inherited: kafka.NoLeaderEpoch}
 	}
 	return p.mu.reaping
 }
@@ -123,6 +127,7 @@ func (p *Partition) readTold(r ReadRequest) ReadResult {
 			}
 			continue
 		}
+		told.Reaped = max(told.Reaped, result.orphaned)
 		switch {
 		case result.Code != kafka.ErrNone || told.Used == 0 || result.standing == electable:
 		case result.standing == perhapsElectable && r.From < told.Reaped:
@@ -161,6 +166,7 @@ func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 		}
 	}
 	if x := p.mu.reaping; x != nil {
+		result.orphaned = x.orphaned
 		if l, behind := x.behind[r.Replica]; behind && l.at != r.From {
 			x.behind[r.Replica] = laggard{r.From, p.clock.Now()}
 		}
@@ -170,42 +176,59 @@ func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 // ownLedger comes before a replica leads. After a forced recovery its copy may end below what it has
 // inherited; the records that follow are new. The caller has the turn.
 func (p *Partition) ownLedger() {
-	if end := p.log.End(); p.log.Told().Used > end {
-		// If the disk is full, replicas that come back begin anew without need.
-		_ = p.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Ending(end) })
+	end := p.log.End()
+	if p.log.Told().Used <= end {
+		return
+	}
+	if err := p.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Orphaned(end) }); err != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		r := p.reapingLocked()
+		r.orphaned = max(r.orphaned, end+1) // the disk is full
 	}
 }
 
+// isCompacted reports whether the leader's compaction or this replica's matters for an answer.
+func (p *Partition) isCompacted(r Replicated) bool {
+	return r.From < r.Told.Used || r.From < p.log.Told().Used
+}
+
 func (p *Partition) copyLocked() compaction.Copy {
-	return compaction.Copy{Start: p.log.Start(), End: p.log.End(), Began: p.reapingLocked().began}
+	r, rules := p.reapingLocked(), &p.mu.following.rules
+	return compaction.Copy{Start: p.log.Start(), End: p.log.End(), Began: r.began, Used: p.log.Told().Used,
+		Overtaken: rules.Surrenders(history{p.log}) && r.inherited < rules.Forced()}
 }
 
 // MustPrepare reports whether Replicate has to wait for the disk before it takes these records,
-// because the leader has compacted them.
+// because of compaction.
 func (p *Partition) MustPrepare(r Replicated) bool {
-	if r.Code != kafka.ErrNone || r.From >= r.Told.Used {
+	if r.Code != kafka.ErrNone || !p.isCompacted(r) {
 		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	anew, inherited := p.copyRules(p.copyLocked(), r)
+	anew, inherited := p.copyRulesLocked(p.copyLocked(), r)
 	own := p.log.Ledger()
 	return anew || !inherited(own).Equal(own)
 }
 
-// copyRules says whether a copy has to begin anew, and what it inherits if not. Planted faults edit both.
-func (p *Partition) copyRules(c compaction.Copy, r Replicated) (anew bool, inherited func(compaction.Ledger) compaction.Ledger) {
-	anew = c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped
+// copyRulesLocked says whether a copy has to begin anew, and what it inherits if not. Planted faults edit both.
+func (p *Partition) copyRulesLocked(c compaction.Copy, r Replicated) (anew bool, inherited func(compaction.Ledger) compaction.Ledger) {
+	anew = c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped || c.LacksKeys()
+	if _, matched := p.mu.following.rules.Progress(0); matched && c.End >= r.HighWatermark {
+		anew = false // by what it has reported, the leader may be taking it into the ISR at this moment
+	}
 	if p.planted.InheritNothing {
 		r.Told.Reaped = 0
 	}
 	return anew, func(own compaction.Ledger) compaction.Ledger { return c.Inherited(own, r.Told) }
 }
 
-// prepare comes before a follower takes records that its leader has compacted. anew: it may hold a
-// value whose tombstone is gone, and has to begin with nothing. The caller has the turn.
+// prepare comes before a follower takes records of a log that is compacted. anew: it may hold a
+// value whose tombstone is gone, or lack one that its leader has, and has to begin with nothing. The
+// caller has the turn.
 func (p *Partition) prepare(r Replicated) (anew bool, err error) {
-	if r.From >= r.Told.Used {
+	if !p.isCompacted(r) {
 		return false, nil
 	}
 	p.mu.Lock()
@@ -213,13 +236,13 @@ func (p *Partition) prepare(r Replicated) (anew bool, err error) {
 	if c.Start == c.End {
 		p.mu.reaping.began = r.Told.Source(r.Epoch)
 	}
-	p.mu.Unlock()
-	anew, inherited := p.copyRules(c, r)
-	if anew {
-		return true, nil
+	anew, inherited := p.copyRulesLocked(c, r)
+	if !anew {
+		p.mu.reaping.inherited = r.Epoch
 	}
-	if own := p.log.Ledger(); inherited(own).Equal(own) {
-		return false, nil
+	p.mu.Unlock()
+	if own := p.log.Ledger(); anew || inherited(own).Equal(own) {
+		return anew, nil
 	}
 	return false, p.log.ChangeLedger(inherited)
 }

@@ -57,6 +57,7 @@ type ReadResult struct {
 	// Told is for followers, and for who mends.
 	Told     compaction.Told
 	standing standing
+	orphaned kafka.Offset // see reaping
 }
 
 // EpochEnd names the end of the largest epoch at or below a requested one.
