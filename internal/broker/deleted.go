@@ -95,7 +95,7 @@ func (b *Broker) deleteAll(ctx context.Context, removed []*topic, deleted map[ka
 
 func appendRemovals(list []datadir.Removal, id kafka.TopicID, was deletedTopic, t *topic) []datadir.Removal {
 	for i := range was.partitions {
-		r := datadir.Removal{Topic: was.name, ID: kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(i)}}
+		r := datadir.Removal{Topic: was.name, ID: kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(i)}, Deleted: true}
 		if t != nil && i < len(t.partitions) && t.partitions[i] != nil {
 			r.Log = t.partitions[i].Log()
 		}

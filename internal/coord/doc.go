@@ -52,6 +52,7 @@
 //	calls.go    the requests
 //	load.go     replay
 //	clean.go    what keeps the internal topic small
+//	removed.go  the trace that removed offsets leave
 //	expire.go   offsets expire, by settings that the controller has confirmed
 //	weight.go   the bound of what all groups hold
 //	summary.go  what metrics show of groups

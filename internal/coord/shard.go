@@ -221,6 +221,7 @@ func (s *shard) doLocked(e group.Effects) {
 			s.dropLocked("append: " + code.Error())
 			return
 		}
+		recordRemoved(s.c.o.Log, e.Removed)
 	}
 	for _, r := range e.Replies {
 		if t := s.mu.calls[r.Call]; t != nil {

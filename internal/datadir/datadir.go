@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/permit"
 	"holdfast/internal/vfs"
 )
 
@@ -153,8 +154,9 @@ type Dir struct {
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
 	// functions.
 	forLogs  log.Options
-	exported export // of the checkpoint goroutine
-	taken    *group // the round that has begun; stepped only
+	permits  *permit.Scope // of whole directories
+	exported export        // of the checkpoint goroutine
+	taken    *group        // the round that has begun; stepped only
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -240,7 +242,8 @@ func Open(o Options) (*Dir, error) {
 	d.mu.held, d.changed.of = make(map[*logState]struct{}), make(map[*log.Log]struct{})
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
-		Believed: d.believed, MayReserve: d.mayReserve}
+		Believed: d.believed, MayReserve: d.mayReserve, Log: o.Log}
+	d.permits = permit.NewScope(o.Env.FS, o.Log)
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)
 	d.mu.forgotten = make(map[journal.Key]forgottenPoints)
@@ -474,6 +477,7 @@ func (d *Dir) Close() error {
 	d.mu.Unlock()
 	d.cancel()
 	d.group.Wait()
+	d.permits.End()
 	if err = errors.Join(err, d.Err()); err == nil {
 		err = d.closeLogs()
 	}

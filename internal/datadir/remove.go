@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/vfs"
 )
 
@@ -34,6 +35,37 @@ type Removal struct {
 	Log   *log.Log // nil: it is not open; its directory goes if it is this topic's
 	// Keep sets the directory aside, until DropDamaged: what is in it may be needed yet.
 	Keep bool
+	// Deleted: the whole topic goes, and not only its replica here.
+	Deleted bool
+}
+
+// named is the removal as its permit has it.
+func (r *Removal) named() permit.Removal {
+	x := wholeDirectory(r.Topic, r.ID, permit.ReplicaRemoved)
+	if r.Log != nil {
+		x.From, x.To = r.Log.Start(), r.Log.End()
+	}
+	switch {
+	case r.Keep:
+		x.Cause = permit.SetAside
+	case r.Deleted:
+		x.Cause = permit.TopicDeleted
+	}
+	return x
+}
+
+func wholeDirectory(topic string, id kafka.TopicIDPartition, cause permit.Cause) permit.Removal {
+	return permit.Removal{Topic: topic, ID: id, From: kafka.NoOffset, To: kafka.NoOffset, Cause: cause}
+}
+
+// dropCopy deletes a directory that was set aside.
+func (d *Dir) dropCopy(name string) error {
+	id, _ := parseDamaged(name) // the caller has chosen it by its name
+	allowed, err := d.permits.Grant(wholeDirectory("", id, permit.CopyDropped))
+	if err != nil {
+		return err
+	}
+	return allowed.DeleteAll(path.Join(d.o.Dir, name))
 }
 
 // doomed is a directory that is being deleted.
@@ -42,6 +74,20 @@ type doomed struct {
 	dir   string      // empty: it was lost, and only what is known of it goes
 	trash string
 	keep  bool
+	// named is what its permit says; zero: a replica of key, whose log is not open.
+	named   permit.Removal
+	allowed permit.Permit
+}
+
+func (d *Dir) grant(x doomed) (permit.Permit, error) {
+	if x.named.Cause == "" {
+		x.named = wholeDirectory("", idOf(x.key), permit.ReplicaRemoved)
+	}
+	return d.permits.Grant(x.named)
+}
+
+func idOf(key journal.Key) kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: key.TopicID, Partition: key.Partition}
 }
 
 // Remove deletes logs: their journal entries are fenced, their directories moved
@@ -65,7 +111,7 @@ func (d *Dir) Remove(ctx context.Context, list []Removal) error {
 	)
 	for i := range list {
 		x, found, err := d.doom(&list[i])
-		x.keep = list[i].Keep
+		x.keep, x.named = list[i].Keep, list[i].named()
 		if err != nil {
 			failed = append(failed, err)
 			continue
@@ -147,7 +193,13 @@ func (d *Dir) discard(list []doomed) error {
 	if len(list) == 0 {
 		return nil
 	}
-	for _, x := range list {
+	for i, x := range list {
+		if x.dir != "" {
+			var err error
+			if list[i].allowed, err = d.grant(x); err != nil {
+				return fmt.Errorf("delete %s: %w", x.dir, err)
+			}
+		}
 		if err := d.keepUnread(x); err != nil {
 			return fmt.Errorf("set %s aside: %w", x.dir, err)
 		}
@@ -188,7 +240,7 @@ func (d *Dir) moveAway(list []doomed) error {
 		if list[i].keep {
 			list[i].trash = d.damagedName(list[i].key)
 		}
-		err := fsys.Rename(list[i].dir, list[i].trash)
+		err := list[i].allowed.Move(list[i].dir, list[i].trash)
 		if list[i].keep && errors.Is(err, fs.ErrNotExist) {
 			continue // the directory is what is missing
 		}
@@ -253,7 +305,7 @@ func (d *Dir) DropDamaged(done func(id kafka.TopicIDPartition, renewed kafka.Lea
 		if !e.IsDir || !kept || !done(id, renewed) {
 			continue
 		}
-		if err := d.o.Env.FS.RemoveAll(path.Join(d.o.Dir, e.Name)); err != nil {
+		if err := d.dropCopy(e.Name); err != nil {
 			return fmt.Errorf("delete %s: %w", e.Name, err)
 		}
 		d.o.Log.Info("deleting a damaged log that was set aside", "dir", e.Name)
@@ -305,11 +357,11 @@ func (d *Dir) empty(list []doomed) error {
 	for i := range list[1:] {
 		places <- struct{}{}
 		all.Go(func() {
-			errs[i+1] = d.o.Env.FS.RemoveAll(list[i+1].trash)
+			errs[i+1] = list[i+1].allowed.DeleteAll(list[i+1].trash)
 			<-places
 		})
 	}
-	errs[0] = d.o.Env.FS.RemoveAll(list[0].trash)
+	errs[0] = list[0].allowed.DeleteAll(list[0].trash)
 	all.Wait()
 	return errors.Join(errs...)
 }
@@ -365,7 +417,7 @@ func (d *Dir) clear(key journal.Key, dir string) error {
 	d.mu.Unlock()
 	if deleted {
 		d.o.Log.Warn("deleting a partition directory of a topic that was deleted", "dir", dir, "topic_id", key.TopicID)
-		return d.discard([]doomed{{key: key, dir: dir}})
+		return d.discard([]doomed{{key: key, dir: dir, named: wholeDirectory("", idOf(key), permit.TopicDeleted)}})
 	}
 	// Nothing says that this topic was deleted: perhaps the metadata is older than
 	// the data. Its journal entries stay, for whoever puts it back.

@@ -37,7 +37,7 @@ func (d *Dir) keepOld(l *log.Log, epoch kafka.LeaderEpoch, start, end kafka.Offs
 	}
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name, same) {
-			if err := d.o.Env.FS.RemoveAll(path.Join(d.o.Dir, e.Name)); err != nil {
+			if err := d.dropCopy(e.Name); err != nil {
 				return "", err
 			}
 		}

@@ -35,7 +35,33 @@ type Effects struct {
 	Seq     Seq // number of Records; 0 when there are none
 	Records []Record
 	Replies []Reply
+	Removed []Removed // the offsets that Records delete
 }
+
+// Removed is a committed offset that goes.
+type Removed struct {
+	Of        RemovedOf
+	Partition kafka.PartitionIndex
+	Offset    kafka.Offset
+}
+
+// RemovedOf says whose offsets go, and why.
+type RemovedOf struct {
+	Group string
+	Topic TopicRef
+	Cause Cause
+}
+
+// Cause is why an offset goes, as the broker's log says it.
+type Cause string
+
+// The causes.
+const (
+	Expired        Cause = "expired"
+	TopicDeleted   Cause = "topic deleted"
+	GroupDeleted   Cause = "group deleted"
+	OffsetsDeleted Cause = "offsets deleted"
+)
 
 // Read is a reply that could be computed at once; it may be sent when the
 // records numbered After are committed.

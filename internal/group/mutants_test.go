@@ -131,7 +131,7 @@ var mutants = map[string]func(d *driver){
 				m.nextCheck = now + 8000
 				o := m.begin(now)
 				for _, tp := range g.partitions() {
-					o.tombstone(g, tp)
+					o.tombstone(g, tp, Expired)
 				}
 				return o.finish()
 			}

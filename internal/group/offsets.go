@@ -180,7 +180,7 @@ func (o *operation) deleteOffsets(g *group, topics []wire.OffsetDeleteRequestTop
 				code = kafka.ErrCoordinatorLoadInProgress // come again for the rest
 			}
 			if code == kafka.ErrNone {
-				o.tombstone(g, tp)
+				o.tombstone(g, tp, OffsetsDeleted)
 			}
 			t.Partitions = append(t.Partitions, wire.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
 		}
@@ -190,9 +190,11 @@ func (o *operation) deleteOffsets(g *group, topics []wire.OffsetDeleteRequestTop
 }
 
 // tombstone deletes an offset, if there is one.
-func (o *operation) tombstone(g *group, tp kafka.TopicPartition) {
+func (o *operation) tombstone(g *group, tp kafka.TopicPartition, cause Cause) {
 	if t := g.offsets[tp.Topic]; t != nil {
-		if _, there := t.partitions[tp.Partition]; there {
+		if c, there := t.partitions[tp.Partition]; there {
+			of := RemovedOf{Group: g.name, Topic: TopicRef{Name: tp.Topic, ID: c.topicID}, Cause: cause}
+			o.effects.Removed = append(o.effects.Removed, Removed{Of: of, Partition: tp.Partition, Offset: c.offset})
 			o.record(encodeOffsetKey(g.name, tp), nil)
 			g.forget(tp)
 		}
@@ -223,7 +225,7 @@ func (o *operation) deleteGroup(g *group) kafka.ErrorCode {
 		if o.full() {
 			return kafka.ErrCoordinatorLoadInProgress
 		}
-		o.tombstone(g, tp)
+		o.tombstone(g, tp, GroupDeleted)
 	}
 	for _, id := range slices.Sorted(maps.Keys(g.pending)) {
 		o.withdraw(g, id)

@@ -113,8 +113,11 @@ func (o *operation) sweepGroup(g *group) bool {
 			return false
 		}
 		c := g.offsets[tp.Topic].partitions[tp.Partition]
-		if isDoomed(o.sweep.doomed[tp.Topic], c) || o.sweep.expire && o.expired(g, c) {
-			o.tombstone(g, tp)
+		switch {
+		case isDoomed(o.sweep.doomed[tp.Topic], c):
+			o.tombstone(g, tp, TopicDeleted)
+		case o.sweep.expire && o.expired(g, c):
+			o.tombstone(g, tp, Expired)
 		}
 	}
 	if o.sweep.expire && g.phase == empty && len(g.offsets)+len(g.pending) == 0 {

@@ -24,6 +24,7 @@ var rules = []rule{
 	{"purity", checkPurity},
 	{"calls", checkCalls},
 	{"commands", checkCommands},
+	{"removals", checkRemovals},
 	{"sleep", checkTestSleep},
 	{"goroutines", checkGoroutines},
 	{"budgets", checkBudgets},

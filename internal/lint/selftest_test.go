@@ -67,6 +67,16 @@ var plants = map[string]planted{
 	"Error method":                    {checkExportedDocs, "internal/isr/a.go", "// T is.\ntype T int\n\nfunc (t T) Error() string { return \"\" }", ""},
 	"undocumented function elsewhere": {checkExportedDocs, "internal/log/a.go", `func F() {}`, ""},
 
+	"removal without a permit":   {checkRemovals, "internal/log/a.go", `func f() { l.fsys.Remove(name) }`, "with a permit.Permit"},
+	"removal beside a permit":    {checkRemovals, "internal/datadir/a.go", `func f(p permit.Permit) { x.RemoveAll(d) }`, "with a permit"},
+	"cut without a permit":       {checkRemovals, "internal/broker/a.go", `func f() { file.Truncate(0) }`, "with a permit.Permit"},
+	"removal with a permit":      {checkRemovals, "internal/log/a.go", `func f(p permit.Permit) { p.Delete(name) }`, ""},
+	"removal of other files":     {checkRemovals, "internal/trail/a.go", `func f() { fsys.Remove(name) }`, ""},
+	"log start without a permit": {checkRemovals, "internal/log/a.go", `func f() { l.storeBounds(b) }`, "has no permit.Permit"},
+	"log start with a permit":    {checkRemovals, "internal/log/a.go", `func f() { l.grant(c, 0, 1); l.storeBounds(b) }`, ""},
+	"unconfirmed retention":      {checkRemovals, "internal/partition/a.go", `func f() { l.Retain(now, hw) }`, "has no permit.Confirmed"},
+	"confirmed retention":        {checkRemovals, "internal/partition/a.go", `func f(c permit.Confirmed) { l.Retain(now, hw) }`, ""},
+
 	"function that nothing calls":  {checkUses, "internal/log/a.go", `func f() {}`, "nothing calls f"},
 	"method that nothing calls":    {checkUses, "internal/log/a.go", "type t int; func (t) m() {}", "nothing calls t.m"},
 	"function that is called":      {checkUses, "internal/log/a.go", "func f() {}; var _ = f", ""},

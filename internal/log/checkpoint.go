@@ -451,6 +451,7 @@ func (l *Log) close(anew bool) error {
 	l.mu.closed = true
 	segments := l.mu.segments
 	l.mu.Unlock()
+	l.fsys.End()
 	for _, s := range segments {
 		s.retire()
 	}

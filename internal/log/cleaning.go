@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/compaction"
 	"holdfast/internal/kafka"
+	"holdfast/internal/permit"
 )
 
 // Layout fills in what the log knows of a view: its start, segments and ledger. It is an error for
@@ -70,7 +71,7 @@ func (c Cleaning) Check() error {
 // used have superseded them, and reaped is the end of the highest tombstone or marker among them, 0
 // without one. Both are durable first.
 func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
-	return r.replace(reaped > 0, func() error {
+	return r.replace(permit.Compaction, reaped > 0, func() error {
 		if err := c.Check(); err != nil {
 			return err
 		}

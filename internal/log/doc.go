@@ -53,6 +53,7 @@
 //     log when it is wrong, and so does the manifest where the files leave a doubt.
 //  7. A producer table on disk reflects synced batches only.
 //  8. A replacement counts as a whole or not at all, and no file that was replaced counts again.
+//  9. A log that is closed touches no path any more: the next one may have the same.
 //
 // # Locks
 //
@@ -90,6 +91,7 @@
 //	places.go      where the newest batches begin and the latest reads ended
 //	lookup.go      by timestamp
 //	exchange.go    which segments make up the log, and the end of those that do not any more
+//	grant.go       the permit that every removal of records takes
 //	retain.go      retention, DeleteRecords
 //	truncate.go    TruncateSuffix
 //	restart.go     TruncatePrefix, RestartBelow

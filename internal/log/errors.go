@@ -5,6 +5,7 @@ import (
 	"io/fs"
 
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/vfs"
 )
 
@@ -28,7 +29,7 @@ var (
 	// ErrNotYet: a segment was to be replaced while older programs may have to open the log.
 	ErrNotYet = errors.New("segments can be replaced once the upgrade of the cluster is finalised (holdfast cluster upgrade)")
 	// ErrClosed: Close was called.
-	ErrClosed = errors.New("log is closed")
+	ErrClosed = permit.ErrClosed
 )
 
 // What package logfile defines, and callers of this one meet.

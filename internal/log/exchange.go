@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 )
 
 // Which segments make up a log changes in one way only: some take the place of others. Retention
@@ -38,14 +39,15 @@ func (l *Log) openNew(base kafka.Offset) (*Segment, error) {
 
 // dyingFile is a file that was renamed and is removed later.
 type dyingFile struct {
-	name string
-	due  kafka.Timestamp
+	name    string
+	due     kafka.Timestamp
+	allowed permit.Permit
 }
 
 // buryAll is bury of several, in their order. The caller has the turn.
-func (l *Log) buryAll(gone []*Segment, due kafka.Timestamp) error {
+func (l *Log) buryAll(allowed permit.Permit, gone []*Segment, due kafka.Timestamp) error {
 	for _, s := range gone {
-		if err := l.bury(s, due); err != nil {
+		if err := l.bury(allowed, s, due); err != nil {
 			return err
 		}
 	}
@@ -55,7 +57,7 @@ func (l *Log) buryAll(gone []*Segment, due kafka.Timestamp) error {
 // bury renames the files of a segment that is no longer part of the log and
 // remembers to remove them. Whoever holds it keeps reading: its file is opened
 // before the name goes.
-func (l *Log) bury(s *Segment, due kafka.Timestamp) error {
+func (l *Log) bury(allowed permit.Permit, s *Segment, due kafka.Timestamp) error {
 	s.gone.Store(true)
 	if s.holders.Load() > 0 {
 		if _, err := s.open(); err == nil { // else the holder's read fails
@@ -64,7 +66,7 @@ func (l *Log) bury(s *Segment, due kafka.Timestamp) error {
 	}
 	for _, suffix := range logfile.SegmentSuffixes {
 		name := s.file(suffix)
-		err := l.fsys.Rename(name, name+logfile.SuffixDeleted)
+		err := allowed.Move(name, name+logfile.SuffixDeleted)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -72,7 +74,7 @@ func (l *Log) bury(s *Segment, due kafka.Timestamp) error {
 			return fmt.Errorf("delete segment: %w", err)
 		}
 		l.mu.Lock()
-		l.mu.dying = append(l.mu.dying, dyingFile{name + logfile.SuffixDeleted, due})
+		l.mu.dying = append(l.mu.dying, dyingFile{name + logfile.SuffixDeleted, due, allowed})
 		l.mu.Unlock()
 	}
 	s.retire()
@@ -105,7 +107,7 @@ func (l *Log) Sweep(now kafka.Timestamp) (int, error) {
 	l.mu.dying = later
 	l.mu.Unlock()
 	for i, d := range due {
-		if err := l.fsys.Remove(d.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := d.allowed.Delete(d.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			l.mu.Lock()
 			l.mu.dying = append(l.mu.dying, due[i:]...)
 			l.mu.Unlock()

@@ -2,6 +2,7 @@ package log
 
 import (
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"holdfast/internal/journal"
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/producer"
 	"holdfast/internal/turn"
 	"holdfast/internal/vfs"
@@ -58,6 +60,8 @@ type Options struct {
 	Key    journal.Key
 	Topic  string
 	Config Config
+	// Log, when set, gets a line for every removal of records.
+	Log *slog.Logger
 	// Failed, when set, is told when a write or a sync has taken the log offline. It must
 	// not wait.
 	Failed func(error)
@@ -106,7 +110,7 @@ type Replay struct {
 // three wait for the disk, and nothing may be appended meanwhile. Everything
 // else may be called at any time by anybody.
 type Log struct {
-	fsys       vfs.FS
+	fsys       *permit.Scope    // ends with the log
 	failed     func(error)      // see Options
 	mayReplace func() bool      // likewise
 	mayReserve func(int64) bool // likewise
@@ -165,8 +169,8 @@ type Log struct {
 }
 
 func newLog(o Options) *Log {
-	l := &Log{fsys: o.FS, failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock, dir: o.Dir, key: o.Key,
-		believed: o.Believed, mayReserve: o.MayReserve, topic: o.Topic}
+	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
+		dir: o.Dir, key: o.Key, believed: o.Believed, mayReserve: o.MayReserve, topic: o.Topic}
 	l.SetConfig(o.Config)
 	l.disk.bounds = logfile.Bounds{Cut: kafka.NoOffset}
 	l.mu.changed = true
@@ -310,7 +314,7 @@ func (l *Log) fail(err error) {
 }
 
 func (l *Log) failLocked(err error) {
-	if l.mu.failed == nil {
+	if l.mu.failed == nil && !l.mu.closed { // what comes too late fails, and says nothing about the disk
 		l.mu.failed = fmt.Errorf("%w: %w", ErrOffline, err)
 		if l.failed != nil {
 			l.failed(err)

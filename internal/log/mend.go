@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -272,6 +273,11 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 	gap, healed := holdsGap(fits), fits
 	if gap && s == l.active() {
 		return fmt.Errorf("mend segment %s: %w", s.name, ErrOpen)
+	}
+	if gap {
+		if _, err := l.grant(permit.GivenUp, w.From, next); err != nil {
+			return err
+		}
 	}
 	// A bad sector can only be written as a whole. What is before, nobody needs.
 	if whole := max(w.Position, position/vfs.BlockSize*vfs.BlockSize); whole < position {

@@ -64,6 +64,7 @@ func (l *Log) Discard() {
 	closed, segments := l.mu.closed, l.mu.segments
 	l.mu.closed = true
 	l.mu.Unlock()
+	l.fsys.End()
 	if closed {
 		return
 	}

@@ -7,17 +7,18 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/vfs"
 )
 
 // cutFile cuts the .log file of s to size bytes, durably, and opens it for
 // writing.
-func (l *Log) cutFile(s *Segment, size int64) error {
+func (l *Log) cutFile(allowed permit.Permit, s *Segment, size int64) error {
 	if err := s.reopenForWriting(); err != nil {
 		return err
 	}
 	f := s.writer()
-	if err := f.Truncate(size); err != nil {
+	if err := allowed.Cut(f, size); err != nil {
 		return fmt.Errorf("cut segment %s: %w", s.name, err)
 	}
 	if err := s.SyncData(); err != nil {
@@ -116,10 +117,10 @@ func (s *Segment) reopenForWriting() error {
 }
 
 // goOnBehind ends s at the cut and goes on in a new file.
-func (l *Log) goOnBehind(s *Segment, position int64, end kafka.Offset) error {
+func (l *Log) goOnBehind(allowed permit.Permit, s *Segment, position int64, end kafka.Offset) error {
 	if position == 0 {
 		// The new file may have the name of the old one.
-		if err := l.bury(s, kafka.Timestamp(l.clock.Now().UnixMilli())); err != nil {
+		if err := l.bury(allowed, s, kafka.Timestamp(l.clock.Now().UnixMilli())); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/producer"
 )
 
@@ -23,13 +24,17 @@ func (l *Log) RestartBelow(to kafka.Offset) error {
 	l.mu.Unlock()
 	invariant.Check(to >= 0 && to < start, "log %s begins anew at %d, below its start %d", l.dir, to, start)
 	if to >= segments[0].base {
-		if err := l.truncateSuffix(segments, to); err != nil {
+		if err := l.truncateSuffix(permit.FromScratch, segments, to); err != nil {
 			return fmt.Errorf("truncate log %s to %d: %w", l.dir, to, err)
 		}
 		return nil
 	}
+	allowed, err := l.grant(permit.FromScratch, start, l.End())
+	if err != nil {
+		return err
+	}
 	l.disk.cutAge = 0
-	err := l.restartAt(logfile.Bounds{Start: to, Cut: to, Cutting: true}, kafka.Timestamp(l.clock.Now().UnixMilli()))
+	err = l.restartAt(allowed, logfile.Bounds{Start: to, Cut: to, Cutting: true}, kafka.Timestamp(l.clock.Now().UnixMilli()))
 	if err == nil {
 		l.disk.cutAge = 0
 		err = l.storeBounds(logfile.Bounds{Start: to, Cut: to})
@@ -69,13 +74,17 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 	}
 	l.mu.Unlock()
 	now := kafka.Timestamp(l.clock.Now().UnixMilli())
-	switch {
-	case to <= start:
+	if to <= start {
 		return nil
-	case to <= end:
-		return l.dropPrefix(to, n, now)
 	}
-	if err := l.restartAt(logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}, now); err != nil {
+	allowed, err := l.grant(permit.StartRaised, start, min(to, end))
+	if err != nil {
+		return err
+	}
+	if to <= end {
+		return l.dropPrefix(allowed, n, now)
+	}
+	if err := l.restartAt(allowed, logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}, now); err != nil {
 		l.restartFailed(to, err)
 		return fmt.Errorf("truncate log %s up to %d: %w", l.dir, to, err)
 	}
@@ -84,7 +93,7 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 
 // restartAt drops everything and begins anew at the start that b says, which is above
 // End or below every segment.
-func (l *Log) restartAt(b logfile.Bounds, now kafka.Timestamp) error {
+func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Timestamp) error {
 	to := b.Start
 	if err := l.dirty(0); err != nil {
 		return err
@@ -102,7 +111,7 @@ func (l *Log) restartAt(b logfile.Bounds, now kafka.Timestamp) error {
 	l.mu.epochs, l.mu.table, l.mu.windows = nil, producer.NewAt(to), nil
 	l.forgetPlacesLocked()
 	l.mu.Unlock()
-	if err := l.buryAll(gone, now); err != nil {
+	if err := l.buryAll(allowed, gone, now); err != nil {
 		return err
 	}
 	if err := l.storeManifest(); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 )
 
 // Reason is why Retain deleted a segment.
@@ -21,6 +22,10 @@ const (
 // String names the setting or request behind the reason.
 func (r Reason) String() string {
 	return [...]string{"", "log start", "retention.ms", "retention.bytes"}[r%4]
+}
+
+func (r Reason) cause() permit.Cause {
+	return [...]permit.Cause{BelowStart: permit.BelowStart, TooOld: permit.RetentionMs, TooMuch: permit.RetentionBytes}[r]
 }
 
 // Deleted is a segment that Retain took out of the log.
@@ -90,13 +95,22 @@ func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset)
 	}
 	l.mu.Lock()
 	deleted := l.expendableLocked(c, now, highWatermark)
-	start := l.mu.start
 	l.mu.Unlock()
-	if len(deleted) == 0 {
-		return nil, nil
+	for from := 0; from < len(deleted); { // one permit for each run of one reason
+		to := from + 1
+		for to < len(deleted) && deleted[to].Reason == deleted[from].Reason {
+			to++
+		}
+		allowed, err := l.grant(deleted[from].Reason.cause(), deleted[from].Base, deleted[to-1].End)
+		if err == nil {
+			err = l.dropPrefix(allowed, to-from, now)
+		}
+		if err != nil {
+			return deleted[:from], err
+		}
+		from = to
 	}
-	start = max(start, deleted[len(deleted)-1].End)
-	return deleted, l.dropPrefix(start, len(deleted), now)
+	return deleted, nil
 }
 
 // SweepIsDue reports whether Sweep would remove anything. Unlike that, it leaves a checkpoint that
@@ -139,9 +153,10 @@ func (l *Log) expendableLocked(c *Config, now kafka.Timestamp, highWatermark kaf
 	return out
 }
 
-// dropPrefix raises the log start, durably, and takes the first n segments out.
+// dropPrefix raises the log start to the end of a permit, durably, and takes the first n segments out.
 // The caller has the turn.
-func (l *Log) dropPrefix(start kafka.Offset, n int, now kafka.Timestamp) error {
+func (l *Log) dropPrefix(allowed permit.Permit, n int, now kafka.Timestamp) error {
+	start := max(l.Start(), allowed.To)
 	if start > l.disk.bounds.Start {
 		if err := l.storeBounds(logfile.Bounds{Start: start, Cut: l.disk.bounds.Cut}); err != nil {
 			return l.broken(err)
@@ -151,7 +166,7 @@ func (l *Log) dropPrefix(start kafka.Offset, n int, now kafka.Timestamp) error {
 	gone := l.exchangeLocked(0, n)
 	l.raiseStartLocked(start)
 	l.mu.Unlock()
-	err := l.buryAll(gone, now+kafka.Timestamp(l.settings().FileDeleteDelay.Milliseconds()))
+	err := l.buryAll(allowed, gone, now+kafka.Timestamp(l.settings().FileDeleteDelay.Milliseconds()))
 	if err == nil {
 		err = l.storeManifest()
 	}
@@ -192,6 +207,9 @@ func (l *Log) SetStart(to kafka.Offset) error {
 	}
 	if to > end {
 		return fmt.Errorf("set start of log %s to %d, which ends at %d: %w", l.dir, to, end, ErrOffsetOutOfRange)
+	}
+	if _, err := l.grant(permit.StartRaised, start, to); err != nil {
+		return err
 	}
 	if err := l.storeBounds(logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}); err != nil {
 		return l.broken(err)

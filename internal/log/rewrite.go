@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/record"
 )
 
@@ -263,7 +264,7 @@ func (r *Rewrite) Written() (io.Reader, error) {
 // segment go on in the new one. After an error the old ones are in their place, or the log is
 // offline; the Rewrite is over in any case.
 func (r *Rewrite) Replace() error {
-	return r.replace(r.donor.Reaped > 0, func() error {
+	return r.replace(permit.Repaired, r.donor.Reaped > 0, func() error {
 		// What is added may have the values of tombstones that have gone since.
 		if now := r.l.Told(); now.Reaped != r.own.Reaped || now.Reapings != r.own.Reapings {
 			return fmt.Errorf("replace segments of log %s: %w", r.l.dir, ErrChanged)
@@ -277,7 +278,7 @@ func (r *Rewrite) Replace() error {
 
 // replace calls prepare with the turn, when only the exchange is left to do. reaps: tombstones or
 // markers may leave the log with it.
-func (r *Rewrite) replace(reaps bool, prepare func() error) error {
+func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) error {
 	defer r.Abandon()
 	if _, err := r.Written(); err != nil {
 		return err
@@ -299,6 +300,10 @@ func (r *Rewrite) replace(reaps bool, prepare func() error) error {
 		return err
 	} else if err != nil {
 		return l.broken(err)
+	}
+	allowed, err := l.grant(cause, r.old[0].base, r.to)
+	if err != nil {
+		return err
 	}
 	if err := l.beginManifest(); err != nil {
 		return l.broken(err)
@@ -325,7 +330,7 @@ func (r *Rewrite) replace(reaps bool, prepare func() error) error {
 	}
 	l.mu.Unlock()
 	// At once, and durably: what is below a later cut must not look like a part of the log.
-	err := l.buryAll(gone, atOnce)
+	err = l.buryAll(allowed, gone, atOnce)
 	if err == nil {
 		err = l.fsys.SyncDir(l.dir)
 	}
@@ -350,7 +355,8 @@ func (r *Rewrite) placeLocked() int {
 	return at
 }
 
-// Abandon removes what was made, and lets the old segments go. After Replace it does nothing.
+// Abandon removes what was made, and lets the old segments go. After Replace it does nothing, and of a closed log it
+// removes nothing.
 func (r *Rewrite) Abandon() {
 	for _, s := range r.made {
 		s.retire()

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -129,6 +130,9 @@ func (x *salvage) bridge(to kafka.Offset) error {
 	if !x.do {
 		return nil
 	}
+	if _, err := x.l.grant(permit.GivenUp, from, to); err != nil {
+		return err
+	}
 	if !x.kept { // the oldest are missing
 		return x.l.storeBounds(logfile.Bounds{Start: to, Cut: x.v.bounds.Cut})
 	}
@@ -239,13 +243,17 @@ func (x *salvage) over(p *piece, s *logfile.Scan, limit kafka.Offset) (goesOn bo
 		if err := x.keep(p, s.Position, r.at); err != nil {
 			return false, err
 		}
+		allowed, err := x.l.grant(permit.GivenUp, s.Next, r.from)
+		if err != nil {
+			return false, err
+		}
 		if !goesOn {
-			return false, x.write(p.seg.name, func(f vfs.File) error { return f.Truncate(s.Position) })
+			return false, x.write(p.seg.name, func(f vfs.File) error { return allowed.Cut(f, s.Position) })
 		}
 		gap, err := record.AppendGap(nil, record.Gap{Base: s.Next, End: r.from, Epoch: max(s.Epoch, 0), Reason: x.reason,
 			Size: int(r.at - s.Position)})
 		if errors.Is(err, record.ErrGapSize) {
-			return false, x.split(p, s, r, limit)
+			return false, x.split(allowed, p, s, r, limit)
 		}
 		if err == nil {
 			err = x.write(p.seg.name, func(f vfs.File) error {

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/record"
 	"holdfast/internal/vfs"
 )
@@ -124,7 +125,7 @@ func (x *rest) behindWrong(position int64, next kafka.Offset) (int64, bool) {
 // split puts what a segment goes on with into a file of its own, because the wrong bytes
 // before it have no room for a gap. A crash in between leaves both, and the next attempt
 // takes the file.
-func (x *salvage) split(p *piece, s *logfile.Scan, r run, limit kafka.Offset) error {
+func (x *salvage) split(allowed permit.Permit, p *piece, s *logfile.Scan, r run, limit kafka.Offset) error {
 	next := &piece{SegmentName: logfile.SegmentName{Base: r.from}, end: kafka.NoOffset, exists: true, size: s.Size - r.at,
 		seg: newSegment(x.l, r.from)}
 	if err := x.forget(next.SegmentName); err != nil {
@@ -132,11 +133,11 @@ func (x *salvage) split(p *piece, s *logfile.Scan, r run, limit kafka.Offset) er
 	}
 	unfinished := next.seg.name + logfile.SuffixTmp
 	if err := x.write(unfinished, func(f vfs.File) error {
-		return errors.Join(f.Truncate(next.size), copyBytes(f, p.over, r.at, s.Size))
+		return errors.Join(allowed.Cut(f, next.size), copyBytes(f, p.over, r.at, s.Size))
 	}); err != nil {
 		return err
 	}
-	if err := x.l.fsys.Rename(unfinished, next.seg.name); err != nil {
+	if err := allowed.Move(unfinished, next.seg.name); err != nil {
 		return err
 	}
 	if err := x.l.fsys.SyncDir(x.l.dir); err != nil {
@@ -145,7 +146,7 @@ func (x *salvage) split(p *piece, s *logfile.Scan, r run, limit kafka.Offset) er
 	if err := x.unlist(r.from); err != nil { // before p ends earlier: the file counts from here on
 		return err
 	}
-	if err := x.write(p.seg.name, func(f vfs.File) error { return f.Truncate(s.Position) }); err != nil {
+	if err := x.write(p.seg.name, func(f vfs.File) error { return allowed.Cut(f, s.Position) }); err != nil {
 		return err
 	}
 	if err := x.bridge(r.from); err != nil {

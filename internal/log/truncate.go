@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/logfile"
+	"holdfast/internal/permit"
 	"holdfast/internal/vfs"
 )
 
@@ -41,7 +42,7 @@ func (l *Log) TruncateSuffix(to kafka.Offset) error {
 	if to < start || to < segments[0].base {
 		return fmt.Errorf("truncate log %s to %d, which starts at %d: %w", l.dir, to, start, ErrOffsetOutOfRange)
 	}
-	if err := l.truncateSuffix(segments, to); err != nil {
+	if err := l.truncateSuffix(permit.Truncated, segments, to); err != nil {
 		return fmt.Errorf("truncate log %s to %d: %w", l.dir, to, err)
 	}
 	return nil
@@ -68,9 +69,13 @@ func (l *Log) Boundary(to kafka.Offset) (kafka.Offset, error) {
 	return end, nil
 }
 
-func (l *Log) truncateSuffix(segments []*Segment, to kafka.Offset) error {
+func (l *Log) truncateSuffix(cause permit.Cause, segments []*Segment, to kafka.Offset) error {
 	s := floorSegment(segments, to)
 	position, end, err := l.boundary(s, to)
+	if err != nil {
+		return err
+	}
+	allowed, err := l.grant(cause, end, l.End())
 	if err != nil {
 		return err
 	}
@@ -81,7 +86,7 @@ func (l *Log) truncateSuffix(segments []*Segment, to kafka.Offset) error {
 	if err := l.storeBounds(logfile.Bounds{Start: min(l.disk.bounds.Start, end), Cut: end, Cutting: true}); err != nil {
 		return l.broken(err)
 	}
-	if err := l.finishSuffix(s, position, end); err != nil {
+	if err := l.finishSuffix(allowed, s, position, end); err != nil {
 		l.fail(err) // whatever it is: memory and disk differ now
 		return err
 	}
@@ -89,18 +94,18 @@ func (l *Log) truncateSuffix(segments []*Segment, to kafka.Offset) error {
 }
 
 // finishSuffix does what the bounds on disk promise.
-func (l *Log) finishSuffix(s *Segment, position int64, end kafka.Offset) error {
+func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, end kafka.Offset) error {
 	s.complete.Store(false)
 	l.disk.cutAge, l.disk.pointSaved = 0, false
-	gone, ends := l.publishCut(s, position, end)
-	if err := l.removeSuffixFiles(gone, s, end); err != nil {
+	gone, ends := l.publishCut(allowed, s, position)
+	if err := l.removeSuffixFiles(allowed, gone, s, end); err != nil {
 		return err
 	}
-	if err := l.cutFile(s, position); err != nil {
+	if err := l.cutFile(allowed, s, position); err != nil {
 		return err
 	}
 	if ends {
-		if err := l.goOnBehind(s, position, end); err != nil {
+		if err := l.goOnBehind(allowed, s, position, end); err != nil {
 			return err
 		}
 	}
@@ -185,7 +190,8 @@ func (l *Log) tryBoundary(s *Segment, to kafka.Offset) (int64, kafka.Offset, err
 // publishCut makes the cut visible. It returns the segments after s, and whether s ends with
 // the cut: somebody holds bytes of it, or it has taken the place of others, and those are
 // never appended to.
-func (l *Log) publishCut(s *Segment, position int64, end kafka.Offset) (gone []*Segment, ends bool) {
+func (l *Log) publishCut(allowed permit.Permit, s *Segment, position int64) (gone []*Segment, ends bool) {
+	end := allowed.From
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	gone = l.exchangeLocked(slices.Index(l.mu.segments, s)+1, len(l.mu.segments))
@@ -231,10 +237,10 @@ func (s *segmentState) cutLocked(position int64, end kafka.Offset) {
 
 // removeSuffixFiles removes, newest first, the files that speak of what was cut
 // away: later segments, the sidecar of s, producer tables above end.
-func (l *Log) removeSuffixFiles(gone []*Segment, s *Segment, end kafka.Offset) error {
+func (l *Log) removeSuffixFiles(allowed permit.Permit, gone []*Segment, s *Segment, end kafka.Offset) error {
 	gone = slices.Clone(gone)
 	slices.Reverse(gone)
-	if err := l.buryAll(gone, kafka.Timestamp(l.clock.Now().UnixMilli())); err != nil {
+	if err := l.buryAll(allowed, gone, kafka.Timestamp(l.clock.Now().UnixMilli())); err != nil {
 		return err
 	}
 	if err := removeIfThere(l.fsys, s.file(logfile.SuffixSidecar)); err != nil {
