@@ -8,6 +8,7 @@ package api
 import (
 	"holdfast/internal/auth"
 	"holdfast/internal/kafka"
+	"holdfast/internal/partition"
 	"holdfast/internal/wire"
 )
 
@@ -34,8 +35,11 @@ func (a *API) replicaProgress(r *Request, from auth.Identity, q *wire.ReplicaPro
 		t := &q.Topics[i]
 		w := wire.ReplicaProgressResponseTopic{TopicID: t.TopicID, Partitions: make([]wire.ReplicaProgressResponseTopicPartition, len(t.Partitions))}
 		for j, p := range t.Partitions {
-			code := a.replicaDurable(reader{replica: from.Broker, epoch: kafka.BrokerEpoch(q.BrokerEpoch)}, t.TopicID, p.Partition,
-				kafka.LeaderEpoch(p.LeaderEpoch), kafka.Offset(p.DurableEnd))
+			part, code := a.byID(t.TopicID, p.Partition)
+			if code == kafka.ErrNone {
+				code = part.ReplicaProgress(from.Broker, kafka.BrokerEpoch(q.BrokerEpoch), partition.Progress{
+					Epoch: kafka.LeaderEpoch(p.LeaderEpoch), Durable: kafka.Offset(p.DurableEnd), Ripe: kafka.Offset(p.Ripe)})
+			}
 			w.Partitions[j] = wire.ReplicaProgressResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)}
 		}
 		out.Topics[i] = w

@@ -134,7 +134,7 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
 	if s != nil {
 		answer := session.Answer{HighWatermark: res.Offsets.HighWatermark, LogStart: res.Offsets.LogStart, Code: res.Code, Bytes: n,
-			Special: failed || res.progress != kafka.ErrNone, More: res.More, Everywhere: res.Told.Everywhere}
+			Special: failed || res.progress != kafka.ErrNone, More: res.More, Everywhere: res.Told.Everywhere, Wanted: res.Told.Wanted}
 		told := !f.wait.Found(&b.found, s, answer) || f.full
 		if b.seen = append(b.seen, session.Seen{Partition: s, Answer: answer, Told: told}); !told {
 			return
@@ -339,12 +339,23 @@ func (b *building) partitionTags(res answered) {
 	}
 	if t := res.Told; t != (compaction.Told{}) {
 		b.uv(compactionTag)
-		b.uv(3*8 + 4 + 1)
+		size := 3*8 + 4 + 1
+		if t.Wanted != 0 {
+			size += 2 + 8
+		}
+		b.uv(size)
 		b.i64(int64(t.Everywhere))
 		b.i64(int64(t.Used))
 		b.i64(int64(t.Reaped))
 		b.i32(t.Reapings)
+		if t.Wanted == 0 {
+			b.uv(0)
+			return
+		}
+		b.uv(1) // one tag: 0, of 8 bytes
 		b.uv(0)
+		b.uv(8)
+		b.i64(int64(t.Wanted))
 	}
 }
 

@@ -105,6 +105,7 @@ func (r *replica) reopen(disk *vfs.Mem) log.Report {
 func (r *replica) Log() *log.Log             { return r.log }
 func (r *replica) Config() *config.Topic     { return &r.topic }
 func (r *replica) CloseSegment(string) error { return r.log.Roll() }
+func (r *replica) Ripen(kafka.Timestamp)     {}
 func (r *replica) Unreadable(err error)      { r.unreadable = err }
 
 func (r *replica) Cleanable(time.Duration) (partition.Cleanable, error) {

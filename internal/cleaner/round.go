@@ -20,6 +20,7 @@ import (
 type Replica interface {
 	Log() *log.Log
 	Config() *config.Topic
+	Ripen(now kafka.Timestamp)
 	Cleanable(patience time.Duration) (partition.Cleanable, error)
 	CloseSegment(file string) error
 	Unreadable(error)
@@ -65,9 +66,11 @@ func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
 	if !c.Compact {
 		return x, ErrNotCompacted
 	}
+	now := j.Now()
+	p.Ripen(now)
 	marks, held := p.Cleanable(j.Settings.ReplicaWait)
-	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: j.Now(), Asked: j.Asked,
-		Full: j.Full, Everywhere: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
+	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, Asked: j.Asked,
+		Wanted: marks.Wanted, Full: j.Full, Everywhere: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
 	if err := p.Log().Layout(&x.View); err != nil {
 		return x, err
 	}

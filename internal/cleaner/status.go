@@ -54,9 +54,9 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 func (x *look) waitsFor(ratio float64) string {
 	switch p := &x.plan; {
 	case p.Unreaped && x.behind != kafka.NoBroker:
-		return fmt.Sprintf("tombstones stay until broker %d has them", x.behind)
+		return fmt.Sprintf("tombstones stay until broker %d has compacted up to them, and delete.retention.ms more", x.behind)
 	case p.Unreaped:
-		return "tombstones stay until every replica has them"
+		return "tombstones stay until every replica has compacted up to them, and delete.retention.ms more"
 	case p.DirtyBytes > 0:
 		return fmt.Sprintf("%.0f %% are dirty, and min.cleanable.dirty.ratio is %.0f %%", 100*p.Ratio(), 100*ratio)
 	case p.HeldBytes > 0:

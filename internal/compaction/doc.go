@@ -15,7 +15,7 @@
 // # Invariants
 //
 //  1. For each key, the committed record with the highest offset below the limit stays, or is a
-//     tombstone that every replica has and whose time is over.
+//     tombstone that every replica has and whose time is over on each.
 //  2. Records of aborted transactions and control records supersede nothing.
 //  3. Records without a key stay.
 //  4. What producers may still repeat is recognised: of each, the headers of its last five
@@ -34,6 +34,7 @@
 //	estimate.go      about what a round would remove, from a sample
 //	report.go        what a replica says of its compaction
 //	ledger.go        what a log remembers of its rounds
+//	ripe.go          when a tombstone has had its time on every replica
 //	reap.go          what a leader tells its followers, and who has to begin anew
 //
 // KIPs: KIP-98 (producers), KIP-280 (compaction by offset), KIP-354 (longest lag).

@@ -27,9 +27,9 @@ type View struct {
 	Start    kafka.Offset
 	Segments []Segment // ascending; the last one is being written
 	Ledger   Ledger
-	// Everywhere: see Told.
-	HighWatermark, LastStable, Everywhere kafka.Offset
-	Now                                   kafka.Timestamp
+	// Everywhere and Wanted: see Told.
+	HighWatermark, LastStable, Everywhere, Wanted kafka.Offset
+	Now                                           kafka.Timestamp
 	// Asked: somebody wants everything below it cleaned now, whatever the ratio.
 	Asked kafka.Offset
 	// Full: the disk takes no appends, so whatever can be freed is worth a round.
@@ -84,7 +84,8 @@ func (p *Plan) over(t, now kafka.Timestamp) bool {
 func Decide(v View, s Settings) Plan {
 	p := Plan{Next: Never, Dirty: max(v.Ledger.Cleaned, v.Start)}
 	if active := v.Segments[len(v.Segments)-1]; active.Size > 0 {
-		p.Roll = v.Full || active.Base < v.Asked && v.Asked <= active.End || p.over(later(active.Begun, min(s.MaxLag, s.SegmentAge)), v.Now)
+		holds := func(end kafka.Offset) bool { return active.Base < end && end <= active.End }
+		p.Roll = v.Full || holds(v.Asked) || holds(v.Wanted) || p.over(later(active.Begun, min(s.MaxLag, s.SegmentAge)), v.Now)
 	}
 	oldest := p.measure(&v, s)
 	tombstones := p.planReaping(&v, s)
@@ -98,6 +99,8 @@ func Decide(v View, s Settings) Plan {
 		p.Run = "min.cleanable.dirty.ratio"
 	case p.DirtyBytes > 0 && p.over(later(oldest, s.MaxLag), v.Now):
 		p.Run = "max.compaction.lag.ms"
+	case p.DirtyBytes > 0 && p.Dirty < v.Wanted && v.Wanted <= p.Limit:
+		p.Run = "tombstones wait for this replica"
 	case tombstones:
 		p.Run = "delete.retention.ms"
 	}
@@ -135,7 +138,7 @@ func (p *Plan) measure(v *View, s Settings) (oldest kafka.Timestamp) {
 // planReaping decides which tombstones may go, and reports whether they are worth a round.
 //
 // One goes only when an earlier round has removed the values that it deletes, delete.retention.ms
-// has passed since, and every replica has it. The last record of a log stays: some clients wait
+// has passed since, and that is so on every replica. The last record of a log stays: some clients wait
 // until they have read it. Nothing goes while a replica copies what lies below Reaped, because it
 // would have to begin anew.
 func (p *Plan) planReaping(v *View, s Settings) (due bool) {

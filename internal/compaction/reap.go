@@ -8,8 +8,11 @@ import "holdfast/internal/kafka"
 // Told is what a replica says with the records that another one copies. It is of the same moment
 // as the records. The zero value is that of a log that was never cleaned.
 type Told struct {
-	// Everywhere: every replica that the leader waits for has everything below it on its disk.
+	// Everywhere: every replica that the leader waits for has everything below it on its disk, and
+	// is ripe so far (Ledger.Ripe).
 	Everywhere kafka.Offset
+	// Wanted is Ledger.Wanted of the leader.
+	Wanted kafka.Offset
 	// Used and Reaped are those of the Ledger.
 	Used, Reaped kafka.Offset
 	// Reapings counts how often tombstones or markers have left the log since it was opened.
@@ -32,8 +35,8 @@ type Copy struct {
 	Start, End kafka.Offset
 	// Began is where the first records came from, if this process has seen that.
 	Began Source
-	// Used is that of its Ledger.
-	Used kafka.Offset
+	// Cleaned, Used and Reaped are those of its Ledger.
+	Cleaned, Used, Reaped kafka.Offset
 	// Overtaken: its ledger may be from before a forced recovery.
 	Overtaken bool
 }
@@ -45,6 +48,12 @@ func (c Copy) LacksKeys() bool { return c.Overtaken && c.End < c.Used }
 // MustBeginAnew reports whether a follower may hold a value whose tombstone its leader has reaped.
 func (c Copy) MustBeginAnew(leader Told, epoch kafka.LeaderEpoch) bool {
 	return c.End > c.Start && c.End < leader.Reaped && c.Began != leader.Source(epoch)
+}
+
+// ServesDeleted reports whether a follower may still have a value whose tombstone its leader has reaped
+// without waiting for it. It has the tombstone, too, but a reader that moves to the leader would miss it.
+func (c Copy) ServesDeleted(leader Told) bool {
+	return c.End >= leader.Reaped && max(c.Start, c.Cleaned, c.Reaped) < leader.Reaped
 }
 
 // Inherited is the ledger that has to be durable before the follower appends what the leader has

@@ -81,7 +81,7 @@ func (l *leader) apply(a *answer, flushes bool) {
 func toldIn(p *wire.FetchResponseTopicPartition) compaction.Told {
 	c := &p.Compaction
 	return compaction.Told{Everywhere: kafka.Offset(c.Everywhere), Used: kafka.Offset(c.Used), Reaped: kafka.Offset(c.Reaped),
-		Reapings: c.Reapings}
+		Reapings: c.Reapings, Wanted: kafka.Offset(c.Wanted)}
 }
 
 // noteSession says where the followers of an answer to the session go from here.

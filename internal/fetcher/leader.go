@@ -33,12 +33,13 @@ type follower struct {
 	listed bool // in leader.waiting
 	// due is when a waiting follower is fetched again; the session takes a calm one
 	// before its time.
-	due      time.Time
-	calm     bool
-	failures int  // in a row
-	quick    int  // answers with records in a row, beside the session
-	dirty    bool // in leader.dirty
-	cached   bool // in page-cache mode, and in leader.cached
+	due       time.Time
+	calm      bool
+	failures  int  // in a row
+	quick     int  // answers with records in a row, beside the session
+	dirty     bool // in leader.dirty
+	cached    bool // in page-cache mode, and in leader.cached
+	confirmed confirmed
 	// again is when what the leader was not ready to hear is told again, zero: it is not.
 	again time.Time
 	// sent is the position that the session asked for last. registered says that the

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/kafka"
+	"holdfast/internal/partition"
 	"holdfast/internal/peer"
 	"holdfast/internal/wire"
 )
@@ -38,11 +39,24 @@ func (l *leader) carryLocked(list []wanted) {
 		if !w.n.dirty {
 			continue
 		}
-		if p, ok := w.n.p.Progress(); ok && p.Epoch == w.pos.Epoch {
+		if p, ok := w.n.p.Progress(); ok && p.Epoch == w.pos.Epoch && w.n.isRipeKnown(p) {
 			w.durable, w.n.dirty = p.Durable, false
 		}
 	}
 	l.mu.dirty = slices.DeleteFunc(l.mu.dirty, func(n *follower) bool { return !n.dirty })
+}
+
+// isRipeKnown reports whether the leader has confirmed what is ripe. A fetch has no room for that:
+// reports that travel by themselves come in order, and the last one counts.
+func (n *follower) isRipeKnown(p partition.Progress) bool {
+	return p.Ripe == kafka.NoOffset || n.confirmed == confirmed{p.Epoch, p.Ripe, true}
+}
+
+// confirmed is what a leader has heard of what is ripe.
+type confirmed struct {
+	epoch kafka.LeaderEpoch
+	ripe  kafka.Offset
+	known bool
 }
 
 // speakLocked ends what hush began: the rest is reported by itself.
@@ -99,6 +113,7 @@ type reported struct {
 	n       *follower
 	epoch   kafka.LeaderEpoch
 	durable kafka.Offset
+	ripe    kafka.Offset
 }
 
 // next implements steps.
@@ -140,7 +155,10 @@ func (s *progress) compose(now time.Time) (wait time.Duration, ok bool) {
 			continue
 		}
 		if p, ok := n.p.Progress(); ok {
-			s.list = append(s.list, reported{n, p.Epoch, p.Durable})
+			s.list = append(s.list, reported{n, p.Epoch, p.Durable, p.Ripe})
+			if !n.isRipeKnown(p) {
+				n.confirmed = confirmed{} // until the answer, the leader may have either
+			}
 		}
 	}
 	clear(l.mu.dirty)
@@ -166,7 +184,7 @@ func (s *progress) compose(now time.Time) (wait time.Duration, ok bool) {
 		}
 		t := &topics[len(topics)-1]
 		t.Partitions = append(t.Partitions, wire.ReplicaProgressRequestTopicPartition{Partition: int32(r.n.id.Partition),
-			LeaderEpoch: int32(r.epoch), DurableEnd: int64(r.durable)})
+			LeaderEpoch: int32(r.epoch), DurableEnd: int64(r.durable), Ripe: int64(r.ripe)})
 	}
 	s.request.Topics = topics
 	return 0, true
@@ -183,6 +201,9 @@ func (s *progress) settle() {
 	l := s.l
 	s.again = s.again[:0]
 	l.mu.Lock()
+	for _, r := range s.list {
+		r.n.confirmed = confirmed{r.epoch, r.ripe, true}
+	}
 	for i := range s.response.Topics {
 		t := &s.response.Topics[i]
 		for k := range t.Partitions {
@@ -191,7 +212,7 @@ func (s *progress) settle() {
 				continue
 			}
 			if n := l.mu.followers[kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}]; n != nil {
-				s.again = append(s.again, n)
+				s.again, n.confirmed = append(s.again, n), confirmed{}
 			}
 		}
 	}

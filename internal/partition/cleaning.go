@@ -13,10 +13,12 @@ import (
 
 // reaping is what a replica knows of tombstones beyond its own log. Most partitions have none.
 type reaping struct {
-	// everywhere is compaction.Told's: counted here by a leader, and heard by a follower.
-	everywhere kafka.Offset
-	epoch      kafka.LeaderEpoch // in which it was counted
-	behind     map[kafka.BrokerID]laggard
+	// everywhere and wanted are compaction.Told's: counted here by a leader, and heard by a follower.
+	everywhere, wanted kafka.Offset
+	epoch              kafka.LeaderEpoch // in which they were counted
+	ripe               kafka.Offset      // of this replica, at the cleaner's last look; NoOffset before the first
+	ripes              map[kafka.BrokerID]ripeIn
+	behind             map[kafka.BrokerID]laggard
 	// began is where a follower's copy came from.
 	began compaction.Source
 	// inherited is the last epoch in which a follower has taken over its leader's ledger.
@@ -34,7 +36,7 @@ type laggard struct {
 
 func (p *Partition) reapingLocked() *reaping {
 	if p.mu.reaping == nil {
-		p.mu.reaping = &reaping{epoch: kafka.NoLeaderEpoch, inherited: kafka.NoLeaderEpoch}
+		p.mu.reaping = &reaping{epoch: kafka.NoLeaderEpoch, inherited: kafka.NoLeaderEpoch, ripe: kafka.NoOffset}
 	}
 	return p.mu.reaping
 }
@@ -46,6 +48,13 @@ func (p *Partition) everywhereLocked() kafka.Offset {
 	return p.mu.reaping.everywhere
 }
 
+func (p *Partition) wantedLocked() kafka.Offset {
+	if p.mu.reaping == nil {
+		return 0
+	}
+	return p.mu.reaping.wanted
+}
+
 // Reasons for which a replica is not cleaned now.
 var (
 	ErrNoRole      = errors.New("the partition has no leader")
@@ -55,6 +64,8 @@ var (
 // Cleanable is what the cleaner has to know of a replica besides its log.
 type Cleanable struct {
 	HighWatermark, LastStable, Everywhere kafka.Offset
+	// Wanted is how far the leader wants this replica to be compacted.
+	Wanted kafka.Offset
 	// Behind is the replica that has least, where a leader waits for one; otherwise NoBroker.
 	Behind kafka.BrokerID
 }
@@ -80,34 +91,50 @@ func (p *Partition) Cleanable(patience time.Duration) (Cleanable, error) {
 		}
 	}
 	c.Everywhere = min(p.everywhereLocked(), o.HighWatermark)
+	if p.mu.role == follows {
+		c.Wanted = p.wantedLocked()
+	}
 	return c, nil
 }
 
-// countLocked finds out what every replica has, and returns the one that has least.
+// countLocked finds out below where every replica lets tombstones go, and returns the one that holds them up.
 func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka.BrokerID {
 	r, now, slowest := p.reapingLocked(), p.clock.Now(), kafka.NoBroker
 	before := r.behind
 	if r.epoch != p.mu.epoch {
 		before = nil
 	}
-	r.everywhere, r.epoch, r.behind = high, p.mu.epoch, nil
+	r.everywhere, r.wanted, r.epoch, r.behind = high, p.log.Ledger().Wanted(), p.mu.epoch, nil
+	if own := p.ripeLocked(); own != kafka.NoOffset {
+		r.everywhere = min(high, own)
+	}
 	for _, x := range p.mu.lead.Describe() {
-		if x.InSync { // it has all that is committed
+		if x.ID == p.self {
 			continue
 		}
-		l, known := before[x.ID]
-		if !known {
-			l = laggard{x.FetchEnd, now}
+		patient := true
+		if !x.InSync { // else it has all that is committed
+			l, known := before[x.ID]
+			if !known {
+				l = laggard{x.FetchEnd, now}
+			}
+			end := min(l.at, x.FetchEnd)
+			if !p.IsPageCached() {
+				end = min(end, x.DurableEnd)
+			}
+			if r.behind == nil {
+				r.behind = make(map[kafka.BrokerID]laggard)
+			}
+			r.behind[x.ID], patient = l, now.Sub(l.since) < patience
+			if patient && end < r.everywhere {
+				r.everywhere, slowest = max(end, 0), x.ID
+			}
 		}
-		end := min(l.at, x.FetchEnd)
-		if !p.IsPageCached() {
-			end = min(end, x.DurableEnd)
-		}
-		if r.behind == nil {
-			r.behind = make(map[kafka.BrokerID]laggard)
-		}
-		if r.behind[x.ID] = l; end < r.everywhere && now.Sub(l.since) < patience {
-			r.everywhere, slowest = max(end, 0), x.ID
+		if ripe, counts := p.ripeOfLocked(x); counts && ripe < r.everywhere && (patient || p.mayLeadLocked(x)) {
+			r.everywhere = ripe
+			if ripe < r.wanted { // else no tombstone waits for it
+				slowest = x.ID
+			}
 		}
 	}
 	return slowest
@@ -154,7 +181,7 @@ const (
 
 // hearFollowerLocked notes where a follower is, and adds to the answer what the leader knows of compaction.
 func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
-	result.Told.Everywhere = p.everywhereLocked()
+	result.Told.Everywhere, result.Told.Wanted = p.everywhereLocked(), p.wantedLocked()
 	if t := p.mu.term; slices.Contains(t.ISR, r.Replica) || slices.Contains(t.ELR, r.Replica) {
 		switch {
 		case !slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}):
@@ -190,12 +217,12 @@ func (p *Partition) ownLedger() {
 
 // isCompacted reports whether the leader's compaction or this replica's matters for an answer.
 func (p *Partition) isCompacted(r Replicated) bool {
-	return r.From < r.Told.Used || r.From < p.log.Told().Used
+	return r.Told.Used > 0 || r.From < p.log.Told().Used
 }
 
 func (p *Partition) copyLocked() compaction.Copy {
-	r, rules := p.reapingLocked(), &p.mu.following.rules
-	return compaction.Copy{Start: p.log.Start(), End: p.log.End(), Began: r.began, Used: p.log.Told().Used,
+	r, rules, own := p.reapingLocked(), &p.mu.following.rules, p.log.Ledger()
+	return compaction.Copy{Start: p.log.Start(), End: p.log.End(), Began: r.began, Cleaned: own.Cleaned, Used: own.Used, Reaped: own.Reaped,
 		Overtaken: rules.Surrenders(history{p.log}) && r.inherited < rules.Forced()}
 }
 
@@ -214,7 +241,8 @@ func (p *Partition) MustPrepare(r Replicated) bool {
 
 // copyRulesLocked says whether a copy has to begin anew, and what it inherits if not. Planted faults edit both.
 func (p *Partition) copyRulesLocked(c compaction.Copy, r Replicated) (anew bool, inherited func(compaction.Ledger) compaction.Ledger) {
-	anew = c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped || c.LacksKeys()
+	anew = c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped || c.LacksKeys() ||
+		c.ServesDeleted(r.Told) && !p.mu.following.electable
 	if _, matched := p.mu.following.rules.Progress(0); matched && c.End >= r.HighWatermark {
 		anew = false // by what it has reported, the leader may be taking it into the ISR at this moment
 	}
@@ -266,8 +294,9 @@ func (p *Partition) beginAnew(r Replicated, a *after) error {
 
 // hearLocked notes what the leader has told with its records.
 func (p *Partition) hearLocked(told compaction.Told) {
-	if told.Everywhere == 0 && p.mu.reaping == nil {
+	if told.Everywhere == 0 && told.Wanted == 0 && p.mu.reaping == nil {
 		return
 	}
-	p.reapingLocked().everywhere = told.Everywhere
+	r := p.reapingLocked()
+	r.everywhere, r.wanted = told.Everywhere, told.Wanted
 }

@@ -47,6 +47,7 @@
 //	replica.go    a follower: what to fetch, what to take over, what to report
 //	trim.go       deleting the oldest records, so that no election brings them back
 //	cleaning.go   compaction: what every replica has, and who begins anew
+//	ripe.go       compaction: where tombstones have had their time
 //	throttle.go   how fast replicas copy that are not in sync
 //	tell.go       who is told of changes
 //	followers.go  what the leader knows of its followers

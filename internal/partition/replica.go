@@ -468,6 +468,8 @@ func (p *Partition) beginAt(start kafka.Offset) error {
 type Progress struct {
 	Epoch   kafka.LeaderEpoch
 	Durable kafka.Offset
+	// Ripe is compaction.Ledger.Ripe; NoOffset where the topic is not compacted.
+	Ripe kafka.Offset
 }
 
 // Progress says what to report to the leader. It is false where there is nothing:
@@ -481,7 +483,7 @@ func (p *Partition) Progress() (Progress, bool) {
 	// Never more than that, whatever this replica knows of the topic's mode: the leader may
 	// know better, and counts fetches where that is enough.
 	end, ok := p.bendProgressLocked(p.mu.following.rules.Progress(p.mu.durable))
-	return Progress{Epoch: p.mu.epoch, Durable: end}, ok
+	return Progress{Epoch: p.mu.epoch, Durable: end, Ripe: p.ripeLocked()}, ok
 }
 
 // Holding is what this replica brings into a recovery election.

@@ -391,18 +391,35 @@ func (p *Partition) ReplicaDurable(replica kafka.BrokerID, brokerEpoch kafka.Bro
 	var a after
 	now := p.clock.Now()
 	p.mu.Lock()
-	code := p.checkReplicaLocked(replica, leaderEpoch)
+	defer p.release(&a)
+	return p.reportedLocked(isr.Report{Replica: replica, Epoch: brokerEpoch, Durable: end}, leaderEpoch, now, &a)
+}
+
+// ReplicaProgress is ReplicaDurable of a report that travels by itself, and so also says what is ripe.
+func (p *Partition) ReplicaProgress(replica kafka.BrokerID, brokerEpoch kafka.BrokerEpoch, x Progress) kafka.ErrorCode {
+	var a after
+	now := p.clock.Now()
+	p.mu.Lock()
+	defer p.release(&a)
+	code := p.reportedLocked(isr.Report{Replica: replica, Epoch: brokerEpoch, Durable: x.Durable}, x.Epoch, now, &a)
+	if code == kafka.ErrNone {
+		p.hearRipeLocked(replica, x.Ripe, &a)
+	}
+	return code
+}
+
+func (p *Partition) reportedLocked(r isr.Report, leaderEpoch kafka.LeaderEpoch, now time.Time, a *after) kafka.ErrorCode {
+	code := p.checkReplicaLocked(r.Replica, leaderEpoch)
 	switch {
 	case code != kafka.ErrNone:
-	case !slices.Contains(p.mu.term.Candidates, isr.Candidate{ID: replica, Epoch: brokerEpoch}):
+	case !slices.Contains(p.mu.term.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.Epoch}):
 		code = kafka.ErrStaleBrokerEpoch
-	case end < 0 || end > p.log.End():
+	case r.Durable < 0 || r.Durable > p.log.End():
 		code = kafka.ErrInvalidRequest // matched with this leader, which has no such offset
 	default:
-		p.applyLocked(p.mu.lead.Reported(isr.Report{Replica: replica, Epoch: brokerEpoch, Durable: end}, now), &a)
+		p.applyLocked(p.mu.lead.Reported(r, now), a)
 		p.noteLocked()
 	}
-	p.release(&a)
 	return code
 }
 

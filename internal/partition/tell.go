@@ -32,11 +32,11 @@ const (
 
 // face is what the answer to a fetch depends on, and what subscribers were told of last.
 type face struct {
-	start, high, end kafka.Offset
-	everywhere       kafka.Offset
-	epoch            kafka.LeaderEpoch
-	role             role
-	failed           bool
+	start, high, end   kafka.Offset
+	everywhere, wanted kafka.Offset
+	epoch              kafka.LeaderEpoch
+	role               role
+	failed             bool
 }
 
 // Subscribe has s told of every change from here on. Who reads after it misses none.
@@ -59,7 +59,7 @@ func (p *Partition) Unsubscribe(s Subscriber) {
 
 func (p *Partition) faceLocked() face {
 	return face{start: p.log.Start(), high: p.highLocked(), end: p.log.End(), everywhere: p.everywhereLocked(),
-		role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil}
+		wanted: p.wantedLocked(), role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil}
 }
 
 // release ends a change of the partition: it unlocks mu and tells everybody who waits for what

@@ -99,7 +99,7 @@ type Want struct {
 // Answer is what there is to say of a partition.
 type Answer struct {
 	HighWatermark, LogStart kafka.Offset
-	Everywhere              kafka.Offset // for a follower of a compacted partition: what every replica has
+	Everywhere, Wanted      kafka.Offset // for a follower of a compacted partition: see compaction.Told
 	Code                    kafka.ErrorCode
 	Bytes                   int  // of records
 	Special                 bool // there is more to say than the above: it is always told
@@ -134,7 +134,7 @@ type Source interface {
 // all of it except a high watermark that has moved.
 func (p *Partition) Knows(a Answer) (all, butHighWatermark bool) {
 	known := p.told && a.Bytes == 0 && a.Code == kafka.ErrNone && !a.Special && p.last.Code == kafka.ErrNone && p.last.LogStart == a.LogStart
-	return known && p.last.HighWatermark == a.HighWatermark && p.last.Everywhere == a.Everywhere, known
+	return known && p.last.HighWatermark == a.HighWatermark && p.last.Everywhere == a.Everywhere && p.last.Wanted == a.Wanted, known
 }
 
 // AsksAgain reports whether the last answer had the records that are asked for. Who asks for

@@ -170,12 +170,12 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found ses
 		row.Partition, row.ErrorCode, row.ProgressCode = int32(w.Key.ID.Partition), int16(x.Code), int16(f.refused[w.Key.ID])
 		row.HighWatermark, row.LogStartOffset = int64(x.Offsets.HighWatermark), int64(x.Offsets.LogStart)
 		row.Compaction = wire.FetchResponseTopicPartitionCompaction{Everywhere: int64(x.Told.Everywhere), Used: int64(x.Told.Used),
-			Reaped: int64(x.Told.Reaped), Reapings: x.Told.Reapings}
+			Reaped: int64(x.Told.Reaped), Reapings: x.Told.Reapings, Wanted: int64(x.Told.Wanted)}
 		if x.Diverging != nil {
 			row.DivergingEpoch.Epoch, row.DivergingEpoch.EndOffset = int32(x.Diverging.Epoch), int64(x.Diverging.End)
 		}
 		answer := session.Answer{HighWatermark: x.Offsets.HighWatermark, LogStart: x.Offsets.LogStart, Code: x.Code, Bytes: len(row.RecordBatches),
-			Special: x.Diverging != nil || row.ProgressCode != 0, More: x.More, Everywhere: x.Told.Everywhere}
+			Special: x.Diverging != nil || row.ProgressCode != 0, More: x.More, Everywhere: x.Told.Everywhere, Wanted: x.Told.Wanted}
 		found.Bytes += answer.Bytes
 		found.Failed = found.Failed || x.Code != kafka.ErrNone || answer.Special
 		found.Open = found.Open || x.Offsets.HighWatermark < x.Offsets.LogEnd
@@ -219,7 +219,11 @@ func (n *node) hearProgress(body []byte, reply func([]byte)) {
 		row := wire.ReplicaProgressResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
-			code := n.progressOf(id, kafka.BrokerID(q.BrokerID), kafka.BrokerEpoch(q.BrokerEpoch), kafka.LeaderEpoch(p.LeaderEpoch), kafka.Offset(p.DurableEnd))
+			code := kafka.ErrNotLeaderOrFollower
+			if r := n.replicas[id]; r != nil {
+				code = r.p.ReplicaProgress(kafka.BrokerID(q.BrokerID), kafka.BrokerEpoch(q.BrokerEpoch), partition.Progress{
+					Epoch: kafka.LeaderEpoch(p.LeaderEpoch), Durable: kafka.Offset(p.DurableEnd), Ripe: kafka.Offset(p.Ripe)})
+			}
 			row.Partitions = append(row.Partitions, wire.ReplicaProgressResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
 		}
 		out.Topics = append(out.Topics, row)

@@ -864,6 +864,7 @@ type FetchResponseTopicPartitionCompaction struct {
 	Everywhere int64
 	Used       int64
 	Reaped     int64
+	Wanted     int64 // tag 0
 	Reapings   int32
 }
 
@@ -883,8 +884,20 @@ func (v *FetchResponseTopicPartitionCompaction) decode(r *bin.Reader, version in
 	v.Used = r.Int64()
 	v.Reaped = r.Int64()
 	v.Reapings = r.Int32()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.Wanted = r.Int64()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -893,8 +906,20 @@ func (v *FetchResponseTopicPartitionCompaction) append(dst []byte, version int16
 	dst = bin.AppendInt64(dst, v.Used)
 	dst = bin.AppendInt64(dst, v.Reaped)
 	dst = bin.AppendInt32(dst, v.Reapings)
-	if flex {
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasWanted := v.Wanted != 0
+	if hasWanted {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasWanted {
 		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.Wanted)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

@@ -121,6 +121,7 @@ func (v *ReplicaProgressRequestTopic) append(dst []byte, version int16, flex boo
 // ReplicaProgressRequestTopicPartition is one element of ReplicaProgressRequestTopic.Partitions.
 type ReplicaProgressRequestTopicPartition struct {
 	DurableEnd  int64 // default -1
+	Ripe        int64 // tag 0, default -1
 	Partition   int32
 	LeaderEpoch int32 // default -1
 }
@@ -133,7 +134,7 @@ func NewReplicaProgressRequestTopicPartition() (v ReplicaProgressRequestTopicPar
 
 // Default sets every field to its default.
 func (v *ReplicaProgressRequestTopicPartition) Default() {
-	*v = ReplicaProgressRequestTopicPartition{LeaderEpoch: -1, DurableEnd: -1}
+	*v = ReplicaProgressRequestTopicPartition{LeaderEpoch: -1, DurableEnd: -1, Ripe: -1}
 }
 
 func (v *ReplicaProgressRequestTopicPartition) decode(r *bin.Reader, version int16, flex bool) {
@@ -141,8 +142,20 @@ func (v *ReplicaProgressRequestTopicPartition) decode(r *bin.Reader, version int
 	v.Partition = r.Int32()
 	v.LeaderEpoch = r.Int32()
 	v.DurableEnd = r.Int64()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.Ripe = r.Int64()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -150,8 +163,20 @@ func (v *ReplicaProgressRequestTopicPartition) append(dst []byte, version int16,
 	dst = bin.AppendInt32(dst, v.Partition)
 	dst = bin.AppendInt32(dst, v.LeaderEpoch)
 	dst = bin.AppendInt64(dst, v.DurableEnd)
-	if flex {
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasRipe := v.Ripe != -1
+	if hasRipe {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasRipe {
 		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.Ripe)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
