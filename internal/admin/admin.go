@@ -108,6 +108,7 @@ func reportRoutes(look, summary func() View) *http.ServeMux {
 	mux.HandleFunc("GET /v1/partitions", partitions(look))
 	mux.HandleFunc("GET /v1/weak-acks", weakAckStatus(look))
 	mux.HandleFunc("GET /v1/access", accessStatus(summary))
+	mux.HandleFunc("GET "+LossesRoute, lossLedger(summary))
 	return mux
 }
 

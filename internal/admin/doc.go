@@ -13,6 +13,7 @@
 //	GET /v1/status      this broker and the cluster as it sees it, in JSON
 //	GET /v1/partitions  its replicas, and what leaders know of followers, in JSON
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
+//	GET /v1/losses      the loss ledger, in JSON
 //	GET /v1/weak-acks   who has written with less than acks=all, in JSON
 //	    /debug/pprof    profiles, for programs of this machine unless admin.profiles says otherwise
 //
@@ -28,6 +29,7 @@
 //	status.go   the View as JSON
 //	access.go   what access rules would refuse
 //	weak_acks.go who writes with less than acks=all
+//	losses.go   the loss ledger, and its metrics
 //	metrics.go  the View as Prometheus metrics, metrics_groups.go its consumer groups
 //	metrics_cleaner.go  those of compaction
 //	disk.go     what the system counts of the process's disk traffic

@@ -26,6 +26,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e.cleaner(&v.Cleaner)
 	e.network(&v)
 	e.quorum(&v)
+	e.losses(&v)
 	for i := range v.Partitions {
 		e.replica(&v.Partitions[i])
 		// One that has just got a leader may still be among those without: a name that came

@@ -42,6 +42,8 @@ type View struct {
 	GroupsHidden int
 	// Access tells what access rules would refuse; nil while the broker starts.
 	Access func() AccessStatus
+	// Losses tells the loss ledger; nil while the broker starts.
+	Losses func() LossLedger
 }
 
 // Member is a broker or a controller that is registered.

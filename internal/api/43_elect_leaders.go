@@ -34,6 +34,9 @@ func (a *API) electLeaders(r *Request) (*Reply, Pending) {
 	if q.ElectionType == wire.ElectionGoOn {
 		return a.goOn(r, &q)
 	}
+	if q.ElectionType == wire.ElectionAccept {
+		return a.acceptLosses(r, &q)
+	}
 	command := controller.ElectLeaders{Kind: controller.ElectionKind(q.ElectionType)}
 	code, why := kafka.ErrNone, ""
 	switch {

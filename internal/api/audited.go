@@ -39,7 +39,7 @@ func (a *API) submitFor(ctx context.Context, r *Request, command controller.Comm
 	if err := a.mayMutate(r, command); err != nil {
 		return controller.Reply{}, err
 	}
-	reply, err := a.submit(ctx, command)
+	reply, err := a.submit(ctx, controller.WithPrincipal(command, r.Conn.Principal, a.o.Quorum.Image().FeatureLevel()))
 	for _, change := range changesBy(command, &reply, codeOf(err)) {
 		change.Caller = r.caller()
 		a.o.Audit.Changed(change)
@@ -106,6 +106,8 @@ func changesBy(command controller.Command, reply *controller.Reply, failed kafka
 			detail := fmt.Sprintf("leader=%d reason=%s", c.Broker, c.Reason)
 			add(audit.Cluster, "force recovery", fmt.Sprintf("%s-%d", c.TopicID, c.Partition), detail, partitionCode(reply, 0))
 		}
+	case controller.AcceptLosses:
+		add(audit.Cluster, "accept losses", fmt.Sprint(c.Numbers), "reason="+c.Reason, kafka.ErrNone)
 	case controller.FinalizeLevel:
 		if !c.ValidateOnly {
 			add(audit.Cluster, "raise feature level", ownFeature, fmt.Sprintf("level=%d", c.Level), kafka.ErrNone)

@@ -57,6 +57,7 @@
 //	report.go    DescribeCluster that asks how a member is
 //	compact.go   DeleteRecords that asks for compaction, or for an estimate
 //	go_on.go          leading on without records that no replica has
+//	accept_losses.go  an operator accepts entries of the loss ledger
 //	transactions.go   refused
 //	acks.go           acks.policy
 //	configs.go        what changes of settings have in common

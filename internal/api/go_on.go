@@ -26,7 +26,7 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 	}
 	id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(q.Topics[0].Partitions[0])}
 	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
-		what, err := a.o.Broker.GoOn(ctx, id, f.Reason, !f.ValidateOnly)
+		what, err := a.o.Broker.GoOn(ctx, id, broker.Decision{By: r.Conn.Principal, Reason: f.Reason}, !f.ValidateOnly)
 		code := kafka.ErrNone
 		switch {
 		case errors.Is(err, broker.ErrNothingMissing):

@@ -54,7 +54,11 @@ func (b *Broker) noteCached(openings []*opening) {
 // forgetCached takes the partitions off the list whose records are all synced again. It is of
 // the goroutine that reconciles: what that has noted is not yet so.
 func (b *Broker) forgetCached() {
-	untold := b.untold().Replicas
+	report := b.untold()
+	untold := report.Replicas
+	for _, c := range report.Short {
+		untold = append(untold, c.ID)
+	}
 	topics := b.table.Load()
 	err := b.o.Dir.ForgetCached(func(id kafka.TopicIDPartition) bool {
 		t := topics.topic(id.TopicID)

@@ -141,6 +141,9 @@ func (b *Broker) tellDamage(ctx context.Context) (again bool) {
 		b.o.Log.Warn("cannot tell the controller which replicas have lost records; trying again", "replicas", report.Count(), "error", err)
 		return true
 	}
+	if err := b.closeLosses(report.Short); err != nil {
+		b.o.Log.Warn("cannot note that losses were reported; the next start may report them again", "error", err)
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.againLocked(b.mu.damaged.Told(report, reply.Offset))

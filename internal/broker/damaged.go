@@ -37,6 +37,8 @@ type damage struct {
 	epoch kafka.LeaderEpoch
 	// served is the last epoch in which the leader was seen to have its log.
 	served kafka.LeaderEpoch
+	// short is set for the only replica of a partition: it is not marked, and goes on.
+	short *controller.ShortCopy
 }
 
 func (d *damage) replica(id kafka.TopicIDPartition) controller.DamagedReplica {
@@ -74,7 +76,7 @@ func compareIDs(x, y kafka.TopicIDPartition) int {
 
 // Lacks returns what a replica that was opened has lost, nil for nothing. mayLack says that it may
 // have lost its tail, and counts as long as the metadata has not marked it. A replica without
-// others is left as it is: nobody could take its place.
+// others is not marked, because nobody could take its place: see shortCopy.
 func Lacks(self kafka.BrokerID, p *partition.Partition, state meta.Partition, mayLack bool) *LostError {
 	high, lost := p.Lost()
 	if !lost && !slices.Contains(state.Lost, self) { // else the controller knows
@@ -149,12 +151,15 @@ func (s Damages) Report(image *meta.Image) (report controller.ReportLost) {
 		case !d.tell, d.told, d.closed && !known:
 		case d.closed:
 			report.Damaged = append(report.Damaged, d.replica(id))
+		case d.short != nil:
+			report.Short = append(report.Short, *d.short)
 		default:
 			report.Replicas = append(report.Replicas, id)
 		}
 	}
 	slices.SortFunc(report.Replicas, compareIDs)
 	slices.SortFunc(report.Damaged, func(x, y controller.DamagedReplica) int { return compareIDs(x.ID, y.ID) })
+	slices.SortFunc(report.Short, func(x, y controller.ShortCopy) int { return compareIDs(x.ID, y.ID) })
 	return report
 }
 
@@ -162,12 +167,16 @@ func (s Damages) Report(image *meta.Image) (report controller.ReportLost) {
 // returns the replicas to look at once more: that metadata may have come before the answer.
 func (s Damages) Told(report controller.ReportLost, at kafka.Offset) []kafka.TopicIDPartition {
 	list := slices.Clone(report.Replicas)
+	for _, c := range report.Short {
+		list = append(list, c.ID)
+	}
+	open := len(list)
 	for _, r := range report.Damaged {
 		list = append(list, r.ID)
 	}
 	for i, id := range list {
 		// A log may have opened, or been set aside, while the report was under way.
-		if d := s[id]; d != nil && d.closed == (i >= len(report.Replicas)) {
+		if d := s[id]; d != nil && d.closed == (i >= open) {
 			d.tell, d.told, d.toldAt = !d.closed, !d.closed, at
 		}
 	}

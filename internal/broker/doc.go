@@ -45,6 +45,7 @@
 //	mend.go       rot in open logs: another replica's copy in its place
 //	remake.go     the same for a whole segment, where the copies differ
 //	goon.go       going on without records that nobody has
+//	losses.go     what goes into the loss ledger before a leader goes on
 //	elsewhere.go  who else may have what a closed log lacks
 //	deleted.go    directories of deleted topics and replicas, and of unknown ones
 //	applied.go    how far the partitions are

@@ -20,8 +20,8 @@ import (
 var ErrNothingMissing = errors.New("nothing is missing here")
 
 // GoOn says what a partition that is led here lacks, and with do goes on without it. The
-// reason is kept in the log.
-func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, reason string, do bool) (string, error) {
+// decision goes into the loss ledger first, and its reason is kept in the log.
+func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision Decision, do bool) (string, error) {
 	image, state, ok := b.stateOf(id)
 	switch {
 	case !ok:
@@ -34,9 +34,10 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, reason str
 			return "", err
 		}
 	}
+	g, reason := &givingUp{b: b, id: id, level: image.FeatureLevel(), Decision: decision}, decision.Reason
 	p, _ := b.ByID(id.TopicID, id.Partition)
 	if p != nil {
-		return b.giveUp(ctx, p, state, reason, do)
+		return b.giveUp(ctx, p, state, g, do)
 	}
 	b.mu.Lock()
 	cause := b.mu.failed[id]
@@ -57,6 +58,9 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, reason str
 		}
 	}
 	if err == nil && do {
+		if err := g.note(ctx, lost); err != nil {
+			return "", err
+		}
 		lost, err = b.o.Dir.Salvage(topic, id, logConfig(&settings), kept, true)
 	}
 	if err != nil {
@@ -116,12 +120,9 @@ func (*OlderBrokersError) Unwrap() error { return kafka.ErrUnsupportedVersion }
 
 // giveUp puts gaps in the place of corrupt records that no replica has. One that does not
 // answer may have them.
-func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.Partition, reason string, do bool) (string, error) {
+func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.Partition, g *givingUp, do bool) (string, error) {
 	b.mendNow(ctx, p)
-	var lost log.Losses
-	for _, w := range p.Log().Wounds() {
-		lost = append(lost, log.Lost{From: w.From, To: w.To})
-	}
+	lost, reason := woundsOf(p), g.Reason
 	if len(lost) == 0 {
 		return "", ErrNothingMissing
 	}
@@ -145,6 +146,12 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 			if b.fill(ctx, p, w) == nil || ctx.Err() != nil { // no time to ask is no answer
 				continue
 			}
+		}
+		if !g.covers(log.Lost{From: wounds[0].From, To: wounds[0].To}) {
+			if err := g.note(ctx, woundsOf(p)); err != nil {
+				return text, err
+			}
+			continue // the wounds may have changed while the controller was asked
 		}
 		gap, err := p.Log().Gap(&wounds[0], kept)
 		if err == nil {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"holdfast/internal/broker"
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
 )
@@ -26,7 +27,9 @@ func TestGoOn_WaitsForOlderBrokers(t *testing.T) {
 		}
 		<-time.After(30 * time.Second)
 		synctest.Wait()
-		goOn := func(do bool) (string, error) { return r.GoOn(context.Background(), id, "burnt", do) }
+		goOn := func(do bool) (string, error) {
+			return r.GoOn(context.Background(), id, broker.Decision{Reason: "burnt"}, do)
+		}
 		missing, err := goOn(false)
 		if err != nil || missing == "" {
 			t.Fatalf("missing: %q, %v", missing, err)

@@ -404,6 +404,7 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 	options.HighWatermark, options.LagMax = b.o.Dir.HighWatermark(l.Key()), b.Settings().ReplicaLagMax
 	p := partition.New(options)
 	b.noteOpened(p, state)
+	b.noteShort(p, state, o.image)
 	b.adopt(p, state, o)
 	return p
 }

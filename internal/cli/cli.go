@@ -144,7 +144,7 @@ func (a *app) root() *cobra.Command {
 	for id, list := range map[string][]*cobra.Command{
 		"broker": {a.devCommand(), a.serverCommand()},
 		"client": {a.topicCommand(), a.produceCommand(), a.consumeCommand(), a.groupCommand(), a.aclCommand(), a.clusterCommand(),
-			a.upgradeCheckCommand(), a.apiCommand(), a.userCommand(), a.quotaCommand()},
+			a.upgradeCheckCommand(), a.apiCommand(), a.userCommand(), a.quotaCommand(), a.lossCommand()},
 		"tools": {a.logCommand(), a.simCommand(), a.configCommand(), a.profileCommand(), a.doctorCommand(), a.versionCommand()},
 	} {
 		for _, c := range list {

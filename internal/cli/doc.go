@@ -90,6 +90,7 @@
 //	feature_levels.go  the feature levels that brokers know, and the one in force
 //	cluster_recover.go cluster recover
 //	cluster_troubles.go  what health knows, for the other commands
+//	loss.go            loss list and loss accept: the loss ledger
 //	advertised.go      brokers that tell clients a wrong address
 //	operator.go        a login with the broker's secret, for commands that manage users and rights
 //	quota.go           how much clients may use

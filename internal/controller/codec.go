@@ -33,6 +33,7 @@ const (
 
 // decoders has the types that a command can have, by name.
 var decoders = map[string]func(json.RawMessage) (Command, error){
+	"AcceptLosses":        decodeBody[AcceptLosses],
 	"AllocateProducerIDs": decodeBody[AllocateProducerIDs],
 	"AlterACLs":           decodeBody[AlterACLs],
 	"AlterConfigs":        decodeBody[AlterConfigs],
@@ -50,6 +51,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"FenceBroker":         decodeBody[FenceBroker],
 	"FinalizeLevel":       decodeBody[FinalizeLevel],
 	"ForceRecovery":       decodeBody[ForceRecovery],
+	"GiveUpRecords":       decodeBody[GiveUpRecords],
 	"Heartbeat":           decodeBody[Heartbeat],
 	"LeaveISR":            decodeBody[LeaveISR],
 	"RecoverPartitions":   decodeBody[RecoverPartitions],

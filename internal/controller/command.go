@@ -46,6 +46,7 @@ type Setting struct {
 // DeleteTopics removes topics.
 type DeleteTopics struct {
 	Topics []TopicRef
+	By     kafka.Principal `json:",omitzero"` // see WithPrincipal
 }
 
 // TopicRef names a topic by its name or by its id, and not by both.
@@ -76,6 +77,7 @@ type AlterConfigs struct {
 	// settings (the older AlterConfigs request); others are removed.
 	Replace      bool
 	ValidateOnly bool
+	By           kafka.Principal `json:",omitzero"` // see WithPrincipal
 }
 
 // ResourceChange lists the changes of one resource.

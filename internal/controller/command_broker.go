@@ -92,10 +92,12 @@ type ReportLost struct {
 	Replicas []kafka.TopicIDPartition
 	// Damaged is named from LevelRoles on.
 	Damaged []DamagedReplica `json:",omitzero"`
+	// Short are not marked, but put into the loss ledger. They are named from LevelDeletion on.
+	Short []ShortCopy `json:",omitzero"`
 }
 
 // Count is how many replicas the report names.
-func (r ReportLost) Count() int { return len(r.Replicas) + len(r.Damaged) }
+func (r ReportLost) Count() int { return len(r.Replicas) + len(r.Damaged) + len(r.Short) }
 
 // DamagedReplica has a log that does not open, though its records were durable. It is
 // marked only where somebody else could lead.

@@ -149,6 +149,8 @@ type ForceRecovery struct {
 	Reports      []LogReport    // of Broker at least, of all that can be reached
 	Reason       string         // for people: who, and why; needed unless ValidateOnly
 	ValidateOnly bool
+
+	By kafka.Principal `json:",omitzero"` // see WithPrincipal
 }
 
 // RelieveLeaders has others lead what brokers lead that refuse writes, because their

@@ -42,6 +42,7 @@ func Decide(image *meta.Image, in Inputs, command Command) ([]meta.Record, Reply
 	if err != nil {
 		return nil, Reply{}, err
 	}
+	d.noteIncidents(principalOf(command))
 	reply.Offset = image.Offset()
 	invariant.Expensive(func() error { return readable(image, d.records) })
 	return d.records, reply, nil

@@ -84,6 +84,8 @@
 //	elect_leaders.go     ElectLeaders, BalanceLeaders, RelieveLeaders
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
 //	recovery.go          RecoverPartitions, ForceRecovery
+//	incidents.go         what the records of a decision put into the loss ledger
+//	losses.go            losses that brokers report; GiveUpRecords, AcceptLosses
 //	producer_ids.go      AllocateProducerIDs
 //	codec.go             commands and replies on the wire
 //	confirm.go           the command that only asks what is committed

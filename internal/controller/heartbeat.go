@@ -143,6 +143,12 @@ func (c ReportLost) decide(d *decision) (Reply, error) {
 	if refusal != nil {
 		return Reply{}, refusal
 	}
+	if len(c.Short) > 0 {
+		if refusal := d.needLevel(meta.LevelDeletion, theLedger); refusal != nil {
+			return Reply{}, refusal
+		}
+		d.noteShortCopies(b, c.Short)
+	}
 	seen := map[kafka.TopicIDPartition]bool{}
 	each := func(tp kafka.TopicIDPartition, change func(x *transition, p meta.Partition)) {
 		if p, ok := d.image.Partition(tp); ok && !seen[tp] { // else deleted meanwhile

@@ -53,6 +53,7 @@
 //	logs.go       opening logs
 //	salvage.go    repairing a log that does not open
 //	surrender.go  what logs had to give up, kept aside
+//	lower.go      high watermarks of logs that go on after a loss
 //	renew.go      the old copy of a replica that has missed tombstones
 //	create.go     many new logs together
 //	open_files.go how many logs may be open

@@ -111,6 +111,12 @@ func (r Range) String() string {
 	return fmt.Sprintf("%s-%d offsets %d to %d", r.Topic, r.Partition, r.From, r.To-1)
 }
 
+// Add counts one more partition, and names it.
+func (x *Incident) Add(r Range) {
+	x.Partitions++
+	x.Ranges = append(x.Ranges, r)
+}
+
 // IsOpen reports whether the incident is a loss that waits for an operator to accept it.
 func (x *Incident) IsOpen() bool { return x.Cause.needsAcceptance() && x.Accepted == nil }
 

@@ -25,6 +25,7 @@
 //	reporter.go     the same for clients of any broker
 //	trail.go        the audit log
 //	access.go       what access rules would refuse
+//	losses.go       the loss ledger, for the admin listener
 //	compaction.go what the admin listener says of the cleaner
 //	warnings.go     what an operator should do, though the broker serves
 //	founders.go     brokers of the first start that have not come yet

@@ -26,6 +26,10 @@ func (n *Node) summary() admin.View {
 	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
 		Topics: image.TopicCount(), Brokers: len(image.Hosts()), Checks: n.checks(), Access: n.accessStatus,
 		Members: membersOf(image, n.addressOf)}
+	v.Losses = func() admin.LossLedger { return lossLedger(image) }
+	if c := verdict.OpenLosses(image); c.Damage {
+		v.Checks = append(v.Checks, c)
+	}
 	d := n.quorum.Describe()
 	v.Quorum = admin.Quorum{Leader: d.Leader, Vote: d.Vote, Term: int64(d.Term), HighWatermark: d.HighWatermark, LogEnd: d.LogEnd,
 		IsLeader: d.Leader == id.NodeID}

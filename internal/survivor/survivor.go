@@ -119,6 +119,9 @@ func Decide(image *meta.Image, o Options) (*Plan, error) {
 	// The lost brokers may have made topics that nobody here has heard of.
 	d.emit(&meta.LeaderEpochs{Next: max(image.FirstLeaderEpoch(), o.Founding.FirstLeaderEpoch()) + 1})
 	d.emit(&meta.ProducerIDs{Next: max(image.ProducerIDs().Next+1, o.Founding.FirstProducerID()), Broker: o.Self, Epoch: own.Epoch})
+	if image.FeatureLevel() >= meta.LevelDeletion {
+		d.emit(incident(image, o, d.plan))
+	}
 	return d.plan, nil
 }
 

@@ -25,5 +25,6 @@
 //	checks.go    what a broker finds in the metadata
 //	policy.go    settings that cannot be obeyed; deletion that is held
 //	replace.go   whether the cluster can go without a broker
+//	losses.go    losses that nobody has accepted
 //	levels.go    what each feature level brings
 package verdict

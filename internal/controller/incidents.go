@@ -1,0 +1,112 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
+)
+
+// The incidents of a decision are read off its records, and are committed with them. So a new
+// command that deletes a topic or forces a recovery cannot forget the ledger.
+
+// WithPrincipal returns the command with who asked for it, where the ledger may want to know. Below
+// LevelDeletion it stays as it is: an older controller would refuse the field.
+func WithPrincipal(command Command, by kafka.Principal, level meta.FeatureLevel) Command {
+	if level < meta.LevelDeletion {
+		return command
+	}
+	by = kafka.Principal(strings.ToValidUTF8(string(by), "?")) // JSON carries nothing else
+	switch c := command.(type) {
+	case DeleteTopics:
+		c.By = by
+		return c
+	case AlterConfigs:
+		c.By = by
+		return c
+	case ForceRecovery:
+		c.By = by
+		return c
+	case GiveUpRecords:
+		c.By = by
+		return c
+	case AcceptLosses:
+		c.By = by
+		return c
+	}
+	return command
+}
+
+// principalOf is what WithPrincipal has set.
+func principalOf(command Command) kafka.Principal {
+	switch c := command.(type) {
+	case DeleteTopics:
+		return c.By
+	case AlterConfigs:
+		return c.By
+	case ForceRecovery:
+		return c.By
+	}
+	return ""
+}
+
+// incidentsOf lists what the records destroy: at most one incident for each cause, however many
+// partitions there are. One for each partition would let a single command flush a ring.
+func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
+	deleted, forced := meta.Incident{Cause: meta.TopicDeleted}, meta.Incident{Cause: meta.RecoveryForced}
+	var replaced meta.Incident
+	for _, r := range records {
+		switch r := r.(type) {
+		case *meta.RemoveTopic:
+			t := image.TopicByID(r.ID)
+			deleted.Partitions += len(t.Partitions)
+			deleted.Ranges = append(deleted.Ranges, meta.WholeTopic(t.Name))
+		case *meta.PartitionChange:
+			if r.Fields&meta.SetForced != 0 && r.Forced != nil {
+				forced.Reason = r.Forced.Reason
+				forced.Add(meta.Range{Topic: image.TopicByID(r.TopicID).Name, Partition: r.Index, From: r.Forced.Cut, To: kafka.NoOffset})
+			}
+		case *meta.Broker:
+			if old := image.Broker(r.ID); old != nil && len(old.Directories) > 0 && !slices.ContainsFunc(r.Directories, old.HasDirectory) {
+				replaced = replacedDirectory(image, old, r)
+			}
+		}
+	}
+	if topics := len(deleted.Ranges); topics > 1 { // not all names may fit
+		deleted.Reason = fmt.Sprintf("%d topics in one request", topics)
+	}
+	var list []meta.Incident
+	for _, x := range []meta.Incident{deleted, forced, replaced} {
+		if x.Partitions > 0 || x.Cause == meta.DirectoryReplaced {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// replacedDirectory is no loss: its replicas are copied again, or wait for an operator.
+func replacedDirectory(image *meta.Image, old, next *meta.Broker) meta.Incident {
+	x := meta.Incident{Cause: meta.DirectoryReplaced}
+	x.Reason = fmt.Sprintf("broker %d has data directory %s in place of %s", next.ID, next.Directories[0], old.Directories[0])
+	for t := range image.EachTopic() {
+		for _, p := range t.Partitions {
+			if p.HasReplica(next.ID) {
+				x.Add(meta.Range{Topic: t.Name, Partition: p.Index, From: kafka.NoOffset, To: kafka.NoOffset})
+			}
+		}
+	}
+	return x
+}
+
+// noteIncidents ends a decision.
+func (d *decision) noteIncidents(by kafka.Principal) {
+	if d.image.FeatureLevel() < meta.LevelDeletion {
+		return
+	}
+	for _, x := range incidentsOf(d.image, d.records) {
+		x.At, x.By = d.in.Now, by
+		d.emit(x.Fitted())
+	}
+}
