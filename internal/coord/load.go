@@ -35,7 +35,7 @@ func (s *shard) load(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		s.c.o.Log.Error("cannot load consumer groups; they are offline", "partition", s.part.ID().Partition, "error", err)
+		s.c.o.Log.Error("cannot load consumer groups; they are offline, and the load is tried again", "partition", s.part.ID().Partition, "error", err)
 		s.failLoad(err)
 		return
 	}
@@ -74,7 +74,8 @@ func (s *shard) replay(ctx context.Context, m *group.Machine, from kafka.Offset)
 }
 
 // eachRecord calls fn with every record of [from, to), in order. fn may keep
-// what it gets.
+// what it gets. Corruption that it meets is repaired from another replica: no client
+// reads this log, and the scrub leaves the open segment out.
 func (s *shard) eachRecord(ctx context.Context, from, to kafka.Offset, fn func(record.Record) error) error {
 	for from < to {
 		if ctx.Err() != nil {
@@ -82,6 +83,7 @@ func (s *shard) eachRecord(ctx context.Context, from, to kafka.Offset, fn func(r
 		}
 		batches, end, err := s.readBatches(from, to)
 		if err != nil {
+			s.part.Unreadable(err)
 			return err
 		}
 		for len(batches) > 0 {
@@ -115,7 +117,7 @@ func eachOf(b []byte, h record.Header, fn func(record.Record) error) error {
 // readBatches reads whole batches of [from, to) from one segment. The bytes are
 // fresh: who gets them may keep parts.
 func (s *shard) readBatches(from, to kafka.Offset) ([]byte, kafka.Offset, error) {
-	rng, err := s.part.Log().Read(from, to, loadChunk, true)
+	rng, err := s.part.Log().ReadVerified(from, to, loadChunk, true)
 	if err != nil {
 		return nil, from, err
 	}
