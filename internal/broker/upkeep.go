@@ -16,10 +16,12 @@ func (b *Broker) upkeep(ctx context.Context) {
 	now := b.confirmer.Now()
 	b.dropAside()
 	var due []expiring
+	patience := b.o.Env.Clock.Now().Add(rollPatience)
 	for p := range b.slowly(ctx) {
 		if b.o.Dir.Err() != nil {
 			return
 		}
+		b.o.Dir.Files().AwaitRoom(ctx, b.o.Env.Clock, patience)
 		done, err := p.Maintain(now)
 		b.sayUpkeep(p, done, err)
 		if done.Due > 0 {
@@ -31,6 +33,10 @@ func (b *Broker) upkeep(ctx context.Context) {
 		b.expire(ctx, now, due)
 	}
 }
+
+// rollPatience is how long one pass waits for checkpoints to close the files of the segments that it has rolled.
+// Segments that find no room after that roll in the next pass.
+const rollPatience = time.Minute
 
 // expiring is a partition whose records below an offset are due, by settings that are not confirmed yet.
 type expiring struct {

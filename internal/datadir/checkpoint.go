@@ -231,6 +231,7 @@ func (d *Dir) states(upTo uint64, all bool) []*logState {
 	var list []dated
 	var changed map[*log.Log]struct{}
 	if all {
+		d.rolled.logs.take() // they have changed, too
 		changed = d.changed.take()
 	}
 	d.mu.Lock()

@@ -151,6 +151,7 @@ type Dir struct {
 	lostDue bool
 	// changed are logs for which a checkpoint has something to do.
 	changed changedLogs
+	rolled  *rolledLogs
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
 	// functions.
 	forLogs  log.Options
@@ -241,8 +242,9 @@ func Open(o Options) (*Dir, error) {
 	d.mu.logs, d.mu.byKey = make(map[*log.Log]*logState), make(map[journal.Key]*logState)
 	d.mu.held, d.changed.of = make(map[*logState]struct{}), make(map[*log.Log]struct{})
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
+	d.rolled = newRolledLogs(o.Env.FS)
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
-		Believed: d.believed, MayReserve: d.mayReserve, Log: o.Log}
+		Believed: d.believed, MayReserve: d.mayReserve, Log: o.Log, Files: d.rolled.files}
 	d.permits = permit.NewScope(o.Env.FS, o.Log)
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)

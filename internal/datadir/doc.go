@@ -57,6 +57,7 @@
 //	renew.go      the old copy of a replica that has missed tombstones
 //	create.go     many new logs together
 //	open_files.go how many logs may be open
+//	rolled.go     checkpoints that close the files of segments that have rolled
 //	remove.go     deleting the logs of deleted topics; what belongs to no topic
 //	settle.go     journal entries that nobody claims
 //	fence.go      what a fence leaves of entries

@@ -79,6 +79,11 @@ func (d *Dir) runCheckpoint() {
 		case <-d.ctx.Done():
 			return
 		case <-d.wanted:
+		case <-d.rolled.many:
+			if !d.rolled.seal(d) {
+				t.Reset(checkpointRetry)
+			}
+			continue
 		case done := <-d.asks:
 			done <- d.upkeep(true)
 			continue

@@ -132,10 +132,14 @@ func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp) (
 	if !full {
 		return s, nil
 	}
+	// A segment that is larger than it should be is better than an append that
+	// fails for want of a file descriptor, or takes the last one.
+	fits := s.position.size+size <= logfile.SegmentBytesMax && headers[len(headers)-1].End()-1-s.base <= math.MaxInt32
+	if fits && !l.files.mayRoll() {
+		return s, nil
+	}
 	if err := l.roll(); err != nil {
-		// A segment that is larger than it should be is better than an append that
-		// fails for want of a file descriptor.
-		if harmless(err) && s.position.size+size <= logfile.SegmentBytesMax && headers[len(headers)-1].End()-1-s.base <= math.MaxInt32 {
+		if harmless(err) && fits {
 			return s, nil
 		}
 		return nil, err
@@ -379,7 +383,7 @@ func (l *Log) RollExpired(now kafka.Timestamp, highWatermark kafka.Offset) (bool
 	s := l.activeLocked()
 	due := s.size > 0 && (s.oldLocked(&c, now) || (s.expiredLocked(&c, now) && s.end <= highWatermark))
 	l.mu.Unlock()
-	if !due {
+	if !due || !l.files.mayRoll() {
 		return false, nil
 	}
 	return true, l.Roll()
@@ -402,6 +406,7 @@ func (l *Log) roll() error {
 	invariant.Check(old.end == end && old.base < end, "roll %s at %d, where segment %d ends at %d", l.dir, end, old.base, old.end)
 	old.noteTime()
 	old.closed = true
+	l.files.noteRolled(l, old)
 	l.exchangeLocked(len(l.mu.segments), len(l.mu.segments), next)
 	l.encodeWindowLocked(true)
 	l.changedLocked()

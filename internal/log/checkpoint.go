@@ -374,6 +374,7 @@ func (l *Log) seal(s *Segment, all logfile.Epochs) error {
 	}
 	l.mu.Unlock()
 	s.complete.Store(true)
+	s.endWriting()
 	return nil
 }
 

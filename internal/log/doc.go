@@ -114,6 +114,7 @@
 //	salvage_rest.go what of a segment is right behind wrong bytes
 //	mend.go        another replica's copy in their place
 //	remake.go      a whole segment made anew of another replica's batches
+//	files.go       Files: how many closed segments have their file open
 //	segment.go     Segment: a reference-counted file
 //	survey.go      recovery: looking
 //	listing.go     the directory as recovery has listed it

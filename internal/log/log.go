@@ -76,6 +76,8 @@ type Options struct {
 	Believed func(journal.Key) kafka.Offset
 	// MayReserve, when set, is asked before blocks are reserved ahead of an append. It must not wait.
 	MayReserve func(bytes int64) bool
+	// Files, when set, bounds the open files of closed segments.
+	Files *Files
 
 	mutant mutant // a planted fault; tests only
 }
@@ -114,7 +116,8 @@ type Log struct {
 	failed     func(error)      // see Options
 	mayReplace func() bool      // likewise
 	mayReserve func(int64) bool // likewise
-	told       func(*Log)       // Options.Changed
+	files      *Files
+	told       func(*Log) // Options.Changed
 	believed   func(journal.Key) kafka.Offset
 	clock      clock.Clock
 	dir        string
@@ -170,7 +173,7 @@ type Log struct {
 
 func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
-		dir: o.Dir, key: o.Key, believed: o.Believed, mayReserve: o.MayReserve, topic: o.Topic}
+		dir: o.Dir, key: o.Key, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic}
 	l.SetConfig(o.Config)
 	l.disk.bounds = logfile.Bounds{Cut: kafka.NoOffset}
 	l.mu.changed = true

@@ -94,6 +94,9 @@ func (l *Log) recountTimestamp(s *Segment) error {
 func (s *Segment) reopenForWriting() error {
 	s.handle.Lock()
 	writable := s.handle.writable
+	if writable {
+		s.countLocked(uncounted) // a cut may have made it the one that is written again
+	}
 	s.handle.Unlock()
 	if writable {
 		return nil
@@ -109,6 +112,7 @@ func (s *Segment) reopenForWriting() error {
 		old = nil
 	}
 	s.handle.file, s.handle.writable = &lazyFile{File: f}, true
+	s.countLocked(uncounted)
 	s.handle.Unlock()
 	if old != nil {
 		return old.Close()

@@ -24,6 +24,8 @@ type Segment struct {
 	dir  string
 	name string
 	fsys vfs.FS
+	// files counts its file while it is not the one that the log writes.
+	files *Files
 	// failed hears of the first failed write or sync.
 	failed func(error)
 
@@ -39,6 +41,7 @@ type Segment struct {
 		sync.Mutex // a leaf; no I/O happens under it, but closing a file that nobody syncs
 		file       vfs.File
 		writable   bool
+		use        fileUse
 		retired    bool // no longer part of the log: close when the last holder goes
 		users      int  // calls that are using file outside of the mutex
 		// superseded were replaced by a writable one while somebody read from them.
@@ -107,7 +110,7 @@ func newSegment(l *Log, base kafka.Offset) *Segment {
 
 func newNamed(l *Log, of logfile.SegmentName) *Segment {
 	base := of.Base
-	s := &Segment{base: base, id: of.ID, dir: l.dir, name: of.Path(l.dir, logfile.SuffixLog), fsys: l.fsys, failed: l.fail}
+	s := &Segment{base: base, id: of.ID, dir: l.dir, name: of.Path(l.dir, logfile.SuffixLog), fsys: l.fsys, files: l.files, failed: l.fail}
 	s.segmentState = segmentState{origin: base, end: base, firstAppend: kafka.NoTimestamp, lastAppend: kafka.NoTimestamp,
 		maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
 	return s
@@ -258,6 +261,7 @@ func (s *Segment) open() (vfs.File, error) {
 		return f, mine.Close()
 	}
 	h.file = f
+	s.countLocked(spare)
 	h.users++
 	h.Unlock()
 	return f, nil
@@ -271,15 +275,17 @@ func (s *Segment) done() {
 	s.closeIfRetired()
 }
 
+// closeIfRetired also closes a spare file where there are too many.
 func (s *Segment) closeIfRetired() {
 	h := &s.handle
 	h.Lock()
 	var files []vfs.File
 	if h.users == 0 && s.holders.Load() == 0 {
 		files, h.superseded = h.superseded, nil
-		if h.retired && h.file != nil {
+		if h.file != nil && (h.retired || h.use == spare && s.files.hasTooManySpare()) {
 			files = append(files, h.file)
 			h.file = nil
+			s.countLocked(uncounted)
 		}
 	}
 	h.Unlock()
@@ -307,6 +313,7 @@ func (s *Segment) idle() error {
 	var f vfs.File
 	if h.users == 0 && s.holders.Load() == 0 {
 		f, h.file, h.writable = h.file, nil, false
+		s.countLocked(uncounted)
 	}
 	h.Unlock()
 	if f == nil {
@@ -320,6 +327,7 @@ func (s *Segment) install(f vfs.File) {
 	s.handle.Lock()
 	old := s.handle.file
 	s.handle.file, s.handle.writable = &lazyFile{File: f}, true
+	s.countLocked(uncounted)
 	s.handle.Unlock()
 	invariant.Check(old == nil, "segment %s is open already", s.name)
 }

@@ -87,6 +87,8 @@ func (l *Log) putBack(s *Segment) (whole bool, err error) {
 	l.mu.Lock()
 	size := s.size
 	l.mu.Unlock()
+	s.Retain() // or a spare file could be closed
+	defer s.Release()
 	s.handle.Lock()
 	whole = s.handle.file != nil
 	s.handle.Unlock()
@@ -125,6 +127,7 @@ func (s *Segment) moveOver() error {
 		return s.reopenForWriting()
 	}
 	old := h.file
+	s.countLocked(uncounted)
 	if h.file = nil; old != nil && (h.users > 0 || s.holders.Load() > 0) {
 		h.superseded = append(h.superseded, old)
 		old = nil
