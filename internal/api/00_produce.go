@@ -268,13 +268,16 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 		p.a.noteWeakAcks(&p.request, part.Topic(), acks, rule.warn)
 	}
 	request := partition.AppendRequest{Records: in.Records, Asked: acks, Later: p.later, Owner: p.owner, Wait: rule.wait, Waiter: p.waiter}
+	if order := &p.request.Conn.inOrder; order.some.Load() {
+		request.Behind = order.check(p.placeOf(t, in.Partition), originOf(in.Records)) != kafka.ErrNone
+	}
 	res := p.appendPatiently(part, request)
 	if res.Code == kafka.ErrOutOfOrderSequenceNumber {
 		if code := p.mustWait(t, part, in); code != kafka.ErrNone {
 			out.ErrorCode = int16(code)
 			return out, appendWait{atLeast: rule.atLeast}
 		}
-		request.First = true
+		request.First, request.Behind = true, false
 		res = part.Append(request)
 	}
 	if res.Code != kafka.ErrNone {

@@ -37,7 +37,7 @@ func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *me
 		p.Lead(Leadership(state, image))
 		p.Suspend(s.Isolated && (len(state.ISR)+len(state.ELR) > 1 || p.Proposes()))
 	default:
-		p.Follow(partition.Following{Epoch: state.LeaderEpoch, Leader: leader, PartitionEpoch: state.PartitionEpoch,
+		p.Follow(partition.Following{Epoch: state.LeaderEpoch, Leader: leader, PartitionEpoch: state.PartitionEpoch, Copies: len(state.ISR),
 			InSync: state.InSync(s.Self), Electable: isElectable(state, s.Self), Surrender: surrender(state, s.Self)})
 		fetching.Follow(p, leader)
 	}

@@ -1,28 +1,47 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"strings"
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/log"
+	"holdfast/internal/vfs"
 )
+
+// copiesEnough replicas in sync make an old copy needless. One does not: its disk may have a fault that
+// nobody has met yet, and then the old copy has the only good record.
+const copiesEnough = 2
 
 // Renew is for a replica that has to copy its partition anew, because it has missed tombstones that
 // compaction has removed since. It returns what empties the log. The records are first copied to
 // a directory that stays until DropDamaged, which can take long. Whoever cuts has seen that nothing
 // was appended meanwhile. epoch is that of the leader.
-func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err error) {
+//
+// inSync is how many other replicas are in sync. Where there is no room for the old copy and they are
+// enough, it is not kept: the log is a beginning of theirs, so each has all that is still valid of it.
+func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
 	start, end := l.Start(), l.End()
 	if start < end && l.Told().Reaped <= end { // else it is only the beginning of a new copy
 		file, err := d.keepOld(l, epoch, start, end)
-		if err != nil {
+		const missed = "this replica has missed tombstones that compaction has removed, and copies its partition anew; "
+		switch full := errors.Is(err, vfs.ErrNoSpace); {
+		case err == nil:
+			d.o.Log.Warn(missed+"the old copy is kept until it is in sync", "topic", l.Topic(), "partition", l.Key().Partition,
+				"end", end, "file", file)
+		case full && inSync >= copiesEnough:
+			d.o.Log.Warn(missed+"there is no room to keep the old copy, and the replicas in sync have its records", "topic", l.Topic(),
+				"partition", l.Key().Partition, "end", end, "in_sync", inSync)
+		case full:
+			return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside, and "+
+				"stays while fewer than %d other replicas are in sync; free %d bytes, or bring another replica back: %w",
+				l.Dir(), copiesEnough, l.Size(), err)
+		default:
 			return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside: %w",
 				l.Dir(), err)
 		}
-		d.o.Log.Warn("this replica has missed tombstones that compaction has removed, and copies its partition anew; "+
-			"the old copy is kept until it is in sync", "topic", l.Topic(), "partition", l.Key().Partition, "end", end, "file", file)
 	}
 	return func() error { return d.giveUp(l, start) }, nil
 }

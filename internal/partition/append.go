@@ -29,8 +29,12 @@ type AppendRequest struct {
 	// Later says that the caller has the flush round begun that makes the batch durable.
 	Later bool
 	// First says that nothing of the producer for this partition is under way before the
-	// batch: it may begin with any sequence if the producer is older than the topic.
+	// batch: it may begin with any sequence if the producer is older than the topic, or if
+	// compaction may have removed the batches before it.
 	First bool
+	// Behind says that an earlier batch of the producer was refused and will come again. This one is
+	// not taken on trust, even where the partition may have forgotten the producer.
+	Behind bool
 	// Owner is who writes, where a producer's epoch belongs to somebody; else the zero one.
 	Owner producer.Owner
 	// Wait says what the acknowledgement stands for.
@@ -141,12 +145,8 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 	if r.Own && r.Epoch != p.mu.lead.Epoch() {
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the leader epoch has ended"}
 	}
-	var old kafka.ProducerID
-	if r.First {
-		old = p.oldProducers
-	}
 	producers := p.producersLocked()
-	verdict, err := producers.Check(h, old)
+	verdict, err := checkSequence(producers, h, &r, p.oldProducers, p.log.Told().Used)
 	switch {
 	case verdict.Duplicate:
 		return p.repeatedLocked(r, c, h, verdict)

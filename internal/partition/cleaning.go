@@ -283,13 +283,13 @@ var ErrStillElectable = errors.New("this replica has missed deleted keys, and co
 // until the metadata says otherwise: as a leader it would have nothing. The caller has the turn.
 func (p *Partition) beginAnew(r Replicated, a *after) error {
 	p.mu.Lock()
-	electable := p.mu.following.electable
+	electable, copies := p.mu.following.electable, p.mu.following.copies
 	p.mu.Unlock()
 	if electable {
 		a.missed = r.Told.Reaped
 		return ErrStillElectable
 	}
-	return p.giveUp(func() (func() error, error) { return p.storage.Renew(p.log, r.Epoch) })
+	return p.giveUp(func() (func() error, error) { return p.storage.Renew(p.log, r.Epoch, copies) })
 }
 
 // hearLocked notes what the leader has told with its records.

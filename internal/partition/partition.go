@@ -40,7 +40,7 @@ type Storage interface {
 	Surrender(l *log.Log, to kafka.Offset) (cut func() error, err error)
 	// Renew is Surrender of everything, for a replica that has missed tombstones. The records are
 	// kept until the replica is in sync again.
-	Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err error)
+	Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error)
 	// Restart empties the log and lets it begin at start, which is above its end.
 	// It waits for the disk, as Cut does.
 	Restart(l *log.Log, start kafka.Offset) error

@@ -45,7 +45,9 @@ func (h *held) Cut(l *log.Log, to kafka.Offset) error { return l.TruncateSuffix(
 func (h *held) Surrender(*log.Log, kafka.Offset) (func() error, error) {
 	return nil, errors.New("a partition alone has nobody to surrender to")
 }
-func (h *held) Renew(l *log.Log, _ kafka.LeaderEpoch) (func() error, error) { return h.Surrender(l, 0) }
+func (h *held) Renew(l *log.Log, _ kafka.LeaderEpoch, _ int) (func() error, error) {
+	return h.Surrender(l, 0)
+}
 func (h *held) Restart(l *log.Log, start kafka.Offset) error {
 	return l.TruncatePrefix(start)
 }

@@ -17,6 +17,7 @@ type following struct {
 	leader kafka.BrokerID
 	// inSync and electable are as the metadata says.
 	inSync, electable bool
+	copies            int // Following.Copies
 	// cutting: the log is being cut, outside of the lock.
 	cutting bool
 	rules   isr.Follower

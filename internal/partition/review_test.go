@@ -27,7 +27,7 @@ func (lazy) Err() error                                                         
 func (lazy) Note(*log.Log, kafka.Offset)                                        {}
 func (lazy) Cut(*log.Log, kafka.Offset) error                                   { return nil }
 func (lazy) Surrender(*log.Log, kafka.Offset) (func() error, error)             { return nil, nil }
-func (lazy) Renew(*log.Log, kafka.LeaderEpoch) (func() error, error)            { return nil, nil }
+func (lazy) Renew(*log.Log, kafka.LeaderEpoch, int) (func() error, error)       { return nil, nil }
 func (lazy) Restart(*log.Log, kafka.Offset) error                               { return nil }
 func (lazy) Full() bool                                                         { return false }
 

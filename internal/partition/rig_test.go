@@ -137,14 +137,14 @@ func (g *gate) Surrender(l *log.Log, to kafka.Offset) (cut func() error, err err
 	return g.Dir.Surrender(l, to)
 }
 
-func (g *gate) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err error) {
+func (g *gate) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
 	if err := g.flush(); err != nil {
 		return nil, err
 	}
 	if g.keeping != nil {
 		g.keeping()
 	}
-	return g.Dir.Renew(l, epoch)
+	return g.Dir.Renew(l, epoch, inSync)
 }
 
 func (g *gate) Restart(l *log.Log, start kafka.Offset) error {
@@ -255,7 +255,8 @@ func (c *cluster) tell() {
 			n.Lead(c.leadership())
 		default:
 			n.believes = c.leader
-			n.Follow(partition.Following{Epoch: c.epoch, Leader: c.leader.id, PartitionEpoch: c.partitionEpoch, Surrender: n.surrender})
+			n.Follow(partition.Following{Epoch: c.epoch, Leader: c.leader.id, PartitionEpoch: c.partitionEpoch, Surrender: n.surrender,
+				Copies: len(c.isr)})
 		}
 	}
 }

@@ -51,6 +51,7 @@ type Following struct {
 	PartitionEpoch kafka.PartitionEpoch
 	InSync         bool // this replica is in the ISR
 	Electable      bool // it is in the ISR or the ELR
+	Copies         int  // how many replicas are in the ISR
 	// Surrender is the last forced recovery of the partition; zero: there was none.
 	Surrender isr.Surrender
 }
@@ -194,6 +195,7 @@ func (p *Partition) Follow(f Following) {
 		}
 	}
 	p.mu.following.leader, p.mu.following.inSync, p.mu.following.electable = f.Leader, f.InSync, f.Electable
+	p.mu.following.copies = f.Copies
 	p.noticeLocked(&a)
 	p.mu.Unlock()
 	p.endTurn()

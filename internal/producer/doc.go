@@ -40,7 +40,8 @@
 // continues something that this partition has forgotten, or never had. Kafka
 // accepts it always. Here it is accepted, and counted, only where something
 // that could be it was forgotten: by expiry, by eviction, by DropBefore, or
-// because the table does not reach back to the start of the partition. Else
+// because the table does not reach back to the start of the partition, or was made
+// from a log in which compaction has removed batches (see also MayHaveMissed). Else
 // it is OUT_OF_ORDER_SEQUENCE_NUMBER, as it is for a transactional producer of
 // Kafka 4: an earlier batch of that producer is missing, and accepting this one
 // would hide it.
@@ -56,8 +57,8 @@
 //  2. Every remembered batch was in the log when it was applied; the caller
 //     reloads the table when it cuts the log. A verdict "duplicate" never names
 //     an offset at or above End.
-//  3. Within one epoch the remembered batches of a producer are consecutive:
-//     each begins at the sequence after the previous one's last.
+//  3. Within one epoch the remembered batches of a producer are consecutive, unless
+//     compaction has removed some: each begins at the sequence after the previous one's last.
 //  4. Apply of a batch below End does nothing: a scan may start anywhere below
 //     a snapshot.
 //  5. The number of producers is bounded. The one that was silent for longest is
@@ -65,7 +66,7 @@
 //
 // Deviations from Apache Kafka:
 //   - An unknown producer may begin with a sequence other than 0 only if the table
-//     may have forgotten it, or if it is older than the topic. Otherwise the answer
+//     may have forgotten or missed it, or if it is older than the topic. Otherwise the answer
 //     is OUT_OF_ORDER_SEQUENCE_NUMBER.
 //   - A silent producer is forgotten by the broker's clock, not by the timestamps
 //     of its batches.

@@ -127,6 +127,22 @@ func (t *Table) Check(h record.Header, older kafka.ProducerID) (Verdict, error) 
 	return Verdict{}, nil
 }
 
+// Knows reports whether the producer is remembered. Of any other, Check may take a batch on trust.
+func (t *Table) Knows(id kafka.ProducerID) bool { return t.get(id) != nil }
+
+// MayHaveMissed reports whether a batch that Check finds out of order may follow one that this table never
+// saw. Compaction keeps the headers of the producers that its replica remembers. Of one that had expired
+// there, a new copy may get batch 3, which still has a record, and nothing of batches 4 to 9. compacted is
+// the offset below which batches may be gone.
+func (t *Table) MayHaveMissed(h record.Header, compacted kafka.Offset) bool {
+	e := t.get(h.ProducerID)
+	if e == nil || t.forgotten != forgottenAll || e.count == 0 || e.txnFirst != kafka.NoOffset {
+		return false
+	}
+	follows := h.ProducerEpoch > e.epoch || h.ProducerEpoch == e.epoch && isLater(h.BaseSequence, e.nextSequence())
+	return follows && e.batches[e.count-1].lastOffset+1 < compacted
+}
+
 // CheckEndTxn decides whether a coordinator may write a marker in a batch with
 // header h. Errors are kafka.ErrorCode: INVALID_PRODUCER_EPOCH or
 // TRANSACTION_COORDINATOR_FENCED.
@@ -189,6 +205,9 @@ func (t *Table) advance(h record.Header) bool {
 		return false
 	}
 	t.end = h.End()
+	if h.IsFiller() || h.IsGap() { // nobody knows who wrote what was there
+		t.ForgetUnknown()
+	}
 	return h.HasProducer()
 }
 

@@ -35,7 +35,7 @@ func wantCheck(t *testing.T, table *producer.Table, h record.Header, want error)
 func TestCheck_EveryRule(t *testing.T) {
 	transactional := func(h record.Header) record.Header { h.Attributes = 0x10; return h }
 	fill := func(table *producer.Table) {
-		add(table, record.Header{ProducerID: -1, BaseSequence: -1, LastOffsetDelta: 99}, 0) // offsets 0-99: somebody else
+		add(table, record.Header{ProducerID: -1, BaseSequence: -1, LastOffsetDelta: 99, Count: 100}, 0) // offsets 0-99: somebody else
 		for i := range 7 {
 			add(table, data(5, 3, kafka.Sequence(i*10), 10), 0) // offsets 100+10i
 		}
@@ -129,7 +129,7 @@ func TestTransaction_OpensAndEnds(t *testing.T) {
 	table := producer.New()
 	h := data(1, 0, 0, 2)
 	h.Attributes = 0x10
-	add(table, record.Header{ProducerID: -1, LastOffsetDelta: 9}, 0)
+	add(table, record.Header{ProducerID: -1, LastOffsetDelta: 9, Count: 10}, 0)
 	add(table, h, 0)
 	if first, ok := table.FirstOpenTxn(); !ok || first != 10 {
 		t.Fatalf("open transaction at %d, %v; want 10", first, ok)

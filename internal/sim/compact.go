@@ -83,9 +83,9 @@ func (n *node) job() cleaner.Job {
 }
 
 // Renew implements partition.Storage.
-func (g *gate) Renew(l *log.Log, epoch kafka.LeaderEpoch) (cut func() error, err error) {
+func (g *gate) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
 	g.letGo()
-	empty, err := g.Dir.Renew(l, epoch)
+	empty, err := g.Dir.Renew(l, epoch, inSync)
 	return func() error {
 		at := place{g.n.id, kafka.TopicIDPartition{TopicID: l.Key().TopicID, Partition: l.Key().Partition}}
 		g.n.w.count("replica begun anew")
