@@ -3,6 +3,7 @@ package api_test
 import (
 	"bytes"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/config"
 	"holdfast/internal/kafka"
 )
 
@@ -80,6 +82,26 @@ func TestClosed_TheLogSaysWhy(t *testing.T) {
 			if err != errClosed || !strings.Contains(said.String(), want) {
 				t.Errorf("%T: %v, and the log lacks %q: %s", q, err, want, &said)
 			}
+		}
+	})
+}
+
+// TestRefusedBatch_HoldsBackTheNextOfAForgottenProducer: the partition would take any sequence of it.
+func TestRefusedBatch_HoldsBackTheNextOfAForgottenProducer(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l := startLive(t, config.Setting{Key: "producer.id.expiration.ms", Value: "1000"},
+			config.Setting{Key: "log.retention.check.interval.ms", Value: "1000"})
+		defer l.stop()
+		p, younger := l.idempotent(), l.idempotent()
+		refused := p.send("t", 0, 0)
+		l.dial().createTopic("t", 1)
+		if code := younger.send("t", 0, 0); code != kafka.ErrNone {
+			t.Fatal(code)
+		}
+		<-time.After(5 * time.Second) // it expires, and any id below it may have
+		got := []kafka.ErrorCode{p.send("t", 0, 1), p.send("t", 0, 0), p.send("t", 0, 1)}
+		if want := []kafka.ErrorCode{refused, kafka.ErrNone, kafka.ErrNone}; !slices.Equal(got, want) {
+			t.Errorf("sequences 1, 0, 1 are answered with %v, want %v", got, want)
 		}
 	})
 }
