@@ -2,10 +2,12 @@ package cli_test
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/admin"
@@ -76,4 +78,20 @@ func TestHealth_TopicsThatTheLoginMayNotSee(t *testing.T) {
 	s.status.Topics = 1
 	s.partitions = []admin.PartitionStatus{{Topic: "hidden", Leader: kafka.NoBroker, Replicas: []kafka.BrokerID{0}, MinISR: 1}}
 	hf(t, "", "cluster", "health", "-b", s.start(t)).want(t, 10, "topic hidden, partition 0: no leader")
+}
+
+// TestHealth_AddressesOfDifferentClusters: each is well, and their clients lose sight of records.
+func TestHealth_AddressesOfDifferentClusters(t *testing.T) {
+	t.Parallel()
+	var addresses []string
+	for _, id := range []string{"one", "another"} {
+		c, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.ClusterID(id))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(c.Close)
+		addresses = append(addresses, c.ListenAddrs()...)
+	}
+	hf(t, "", "cluster", "health", "-b", strings.Join(addresses[:2], ",")).want(t, 0)
+	hf(t, "", "cluster", "health", "-b", strings.Join(addresses[1:3], ",")).want(t, 10, "belong to different clusters")
 }

@@ -225,6 +225,9 @@ func (a *app) survey(ctx context.Context, adm *kadm.Client) (*survey, kadm.Metad
 	if len(m.Brokers) == 0 {
 		s.Unanswered = append(s.Unanswered, "the cluster names no broker to its clients")
 	}
+	if several := a.severalClusters(ctx); several != "" {
+		s.Unanswered = append(s.Unanswered, several)
+	}
 	for _, t := range m.Topics.Sorted() {
 		if t.Err != nil {
 			s.Unanswered = append(s.Unanswered, fmt.Sprintf("topic %s has not been described: %v", clean(t.Topic), t.Err))

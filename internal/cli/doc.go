@@ -97,6 +97,7 @@
 //	user.go            user create, list, alter, delete
 //	user_password.go   where a password comes from
 //	client_probe.go    who speaks at an address
+//	cluster_strangers.go addresses that lead to different clusters
 //	admin_doors.go     what the brokers' admin listeners tell
 //	client_port.go     the same on the port for clients
 //	admin_login.go     who reads them

@@ -98,6 +98,7 @@ type Cluster struct {
 	Role              kafka.Role
 	Bootstrap         []string // HOST:PORT; empty: this broker alone
 	BootstrapAbsent   []string // of these founding does not wait for
+	SuggestOthers     []string // keys of the file, the environment or the flags that suggest other brokers
 	SecretFile        string   // empty: the one of this user, on loopback only
 	NetworkTrusted    bool
 	ReplicaLagMax     time.Duration

@@ -48,6 +48,7 @@
 //	provider.go      placeholders, filled from files and the environment
 //	jaas.go          users in Java's login configuration
 //	load.go          flags over environment over file; known, ignored, unknown
+//	alone.go         settings that suggest other brokers
 //	environment.go   settings from environment variables
 //	synonyms.go      settings that say the same under two names
 //	as_written.go    comments and quotes that became part of a value

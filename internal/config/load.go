@@ -60,6 +60,7 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 	misread, taken := checkPaths(static, s.Holds)
 	refused, warnings = append(refused, misread...), slices.Concat(warnings, taken, l.idleListenerSettings(origins))
 	if len(refused) == 0 {
+		b.SuggestOthers = suggestingOthers(slices.Concat([][]Setting{s.File}, fromEnv(env), [][]Setting{s.Flags}))
 		return b, warnings, nil
 	}
 	for _, e := range refused {

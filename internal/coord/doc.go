@@ -39,7 +39,8 @@
 //
 // Deviations from Apache Kafka:
 //   - All groups of a broker hold at most 128 MiB of members and 1 GiB of offsets.
-//     Who would add more is answered with COORDINATOR_LOAD_IN_PROGRESS.
+//     A commit that would add more is answered with INVALID_COMMIT_OFFSET_SIZE, a join
+//     with GROUP_MAX_SIZE_REACHED.
 //   - A coordinator that has lost its state answers NOT_COORDINATOR, which sends
 //     every client back to FindCoordinator.
 //   - __consumer_offsets is not compacted in place: what is still valid is appended
@@ -56,6 +57,7 @@
 //	expire.go   offsets expire, by settings that the controller has confirmed
 //	weight.go   the bound of what all groups hold
 //	summary.go  what metrics show of groups
+//	state.go    what health says of them
 //	ticket.go   a call that waits for its reply
 //	faults.go   a planted fault, for proving the rigs
 //	run.go      the goroutines

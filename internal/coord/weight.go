@@ -3,8 +3,8 @@ package coord
 import "holdfast/internal/group"
 
 // most is what all groups of this broker may hold in memory; package group says
-// how it is counted. Above it calls that would add something are told to come
-// again. Members go with their sessions, half an hour after they were heard of at
+// how it is counted. Above it calls that would add something are
+// refused. Members go with their sessions, half an hour after they were heard of at
 // the latest; offsets with their retention, their topic or their group.
 var most = group.Weight{Members: 128 << 20, Offsets: 1 << 30}
 
@@ -37,7 +37,7 @@ func (s *shard) warnLocked() {
 	if n == s.mu.crowded || now < last+warnEvery || !s.c.warned.CompareAndSwap(last, now) {
 		return
 	}
-	s.c.o.Log.Warn("consumer groups have reached their memory limit: requests that need more get a retriable error", "partition", s.part.ID().Partition,
+	s.c.o.Log.Warn("consumer groups have reached their memory limit: requests that need more are refused", "partition", s.part.ID().Partition,
 		"turned_away", n-s.mu.crowded, "members_bytes", s.c.members.Load(), "members_max", most.Members, "offsets_bytes", s.c.offsets.Load(), "offsets_max", most.Offsets)
 	s.mu.crowded = n
 }

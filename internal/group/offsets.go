@@ -18,7 +18,7 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 	o := m.begin(now)
 	g, code := o.checkCommit(&r)
 	if code == kafka.ErrNone && o.crowds(g.commitWeight(&r)) {
-		code = kafka.ErrCoordinatorLoadInProgress
+		code = kafka.ErrInvalidCommitOffsetSize
 	}
 	if code == kafka.ErrNone {
 		o.reply(call, o.commit(g, &r))

@@ -31,9 +31,11 @@ var NoLimit = Weight{Members: math.MaxInt64, Offsets: math.MaxInt64}
 func (m *Machine) Weight() Weight { return m.weight }
 
 // Limit sets what the machine may hold from now on. A call that would take it
-// above is answered COORDINATOR_LOAD_IN_PROGRESS, which makes clients come again
-// after a pause, and changes nothing. What needs no more than there is goes on:
-// heartbeats, commits of what was committed before, members that join again.
+// above changes nothing. A commit gets INVALID_COMMIT_OFFSET_SIZE and a join
+// GROUP_MAX_SIZE_REACHED, which clients report: room may not come for days. An
+// assignment is of members that are in already, and is told to come again. What
+// needs no more than there is goes on: heartbeats, commits of what was committed
+// before, members that join again.
 func (m *Machine) Limit(w Weight) { m.limit = w }
 
 // Crowded counts the calls that were turned away because of the limit.
@@ -92,7 +94,7 @@ func (g *group) change(m *member, do func()) {
 const groupShare = 16
 
 // weighJoin refuses a JoinGroup that would take too much: for g, perhaps nil, what
-// no record of it could have; for the machine, its limit. Only the latter passes.
+// no record of it could have; for the machine, its limit.
 func (o *operation) weighJoin(g *group, r *JoinRequest) kafka.ErrorCode {
 	most, held := int64(o.settings.MaxBatchBytes), int64(0)
 	if g != nil {
@@ -101,10 +103,8 @@ func (o *operation) weighJoin(g *group, r *JoinRequest) kafka.ErrorCode {
 	more := o.joinWeight(r)
 	tooLarge := slices.ContainsFunc(r.Protocols, func(p wire.JoinGroupRequestProtocol) bool { return int64(len(p.Metadata)) > most })
 	switch {
-	case tooLarge, more.Members > 0 && held+more.Members > groupShare*most:
+	case tooLarge, more.Members > 0 && held+more.Members > groupShare*most, o.crowds(more):
 		return kafka.ErrGroupMaxSizeReached
-	case o.crowds(more):
-		return kafka.ErrCoordinatorLoadInProgress
 	}
 	return kafka.ErrNone
 }

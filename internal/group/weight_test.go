@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -103,7 +104,8 @@ func TestWeight_NoCrowdTakesMoreThanTheLimit(t *testing.T) {
 		}
 		for i := 1; i <= calls; i++ {
 			e := c.call(m, 1000, i)
-			if len(e.Replies) == 1 && refusal(e.Replies[0].Response) == kafka.ErrCoordinatorLoadInProgress {
+			if len(e.Replies) == 1 && slices.Contains([]kafka.ErrorCode{kafka.ErrGroupMaxSizeReached, kafka.ErrInvalidCommitOffsetSize},
+				refusal(e.Replies[0].Response)) {
 				refused++
 			}
 		}
@@ -176,12 +178,12 @@ func TestWeight_WhoIsThereGoesOn(t *testing.T) {
 	more := commitRequest("m", joined.Generation, 2)
 	more.Topics[0].Topic = "another"
 	r.commit(more)
-	if code := refusal(r.answers[r.calls]); code != kafka.ErrCoordinatorLoadInProgress {
+	if code := refusal(r.answers[r.calls]); code != kafka.ErrInvalidCommitOffsetSize {
 		t.Errorf("a commit of something new: %v", code)
 	}
 	q.MemberID, q.NewMemberID = "", "n"
 	r.join(q)
-	if code := refusal(r.answers[r.calls]); code != kafka.ErrCoordinatorLoadInProgress {
+	if code := refusal(r.answers[r.calls]); code != kafka.ErrGroupMaxSizeReached {
 		t.Errorf("a new member: %v", code)
 	}
 	leave := wire.NewLeaveGroupRequest()
@@ -235,7 +237,7 @@ func TestJoin_HasBoundsForMemory(t *testing.T) {
 	r.m.Limit(Weight{Members: limit, Offsets: limit})
 	refused = 0
 	for i := range 1000 {
-		if got := code(fmt.Sprint("g", i), fmt.Sprint("m", i), 3, 200<<10); got == kafka.ErrCoordinatorLoadInProgress {
+		if got := code(fmt.Sprint("g", i), fmt.Sprint("m", i), 3, 200<<10); got == kafka.ErrGroupMaxSizeReached {
 			refused++
 		}
 	}
@@ -248,7 +250,7 @@ func TestJoin_HasBoundsForMemory(t *testing.T) {
 	}
 	refused = 0
 	for i := range 100_000 {
-		if code("g", fmt.Sprint(strings.Repeat("c", 100), i), 9, 0) == kafka.ErrCoordinatorLoadInProgress {
+		if code("g", fmt.Sprint(strings.Repeat("c", 100), i), 9, 0) == kafka.ErrGroupMaxSizeReached {
 			refused++
 		}
 	}

@@ -66,6 +66,13 @@ func (k *Keys) Now() login.KeySet {
 	return k.mu.set
 }
 
+// IsFailing reports whether the last look at the source has failed. It never waits.
+func (k *Keys) IsFailing() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.mu.failed > 0
+}
+
 // Newer returns the keys in force after another look, which it asks for and awaits, because a token
 // has a key that is not known. It does not wait when the last look is too young or gone is closed:
 // even so there may be other keys than those that the caller had.

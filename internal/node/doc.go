@@ -16,6 +16,8 @@
 //	trim.go         gives memory back when many partitions rest
 //	logins.go       what the logins of clients are made of
 //	secret.go       the secret that brokers share
+//	secret_proof.go whether it works after a change
+//	usable.go       checks of groups, logins and bootstrap
 //	peers.go        what other brokers ask, and what they are asked
 //	oldercopy.go    a directory that may be an older copy of itself
 //	tls.go          certificates of the listeners, and who may use them without one

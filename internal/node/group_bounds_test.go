@@ -68,7 +68,7 @@ func TestBounds_MembersOfAMegabyte(t *testing.T) {
 			code := kafka.ErrorCode(ask[*kmsg.JoinGroupResponse](l, heavyJoin(fmt.Sprint("hostile-", i), "", 1<<20)).ErrorCode)
 			switch code {
 			case kafka.ErrNone:
-			case kafka.ErrCoordinatorLoadInProgress:
+			case kafka.ErrGroupMaxSizeReached:
 				refused++
 			default:
 				t.Fatal(code)
@@ -76,6 +76,11 @@ func TestBounds_MembersOfAMegabyte(t *testing.T) {
 		}
 		if held := heapNow() - before; refused < 100 || held > groupsMax+32<<20 {
 			t.Errorf("250 members of a megabyte hold %d MiB, %d were turned away", held>>20, refused)
+		}
+		c := r.client()
+		defer c.Close()
+		if got := checkOf(t, c, r.node.Identity().NodeID, "group memory"); !got.Damage {
+			t.Errorf("health says %+v", got)
 		}
 		if code := kafka.ErrorCode(ask[*kmsg.HeartbeatResponse](good, beatAs("good", j)).ErrorCode); code != kafka.ErrNone {
 			t.Errorf("heartbeat: %v", code)

@@ -71,7 +71,15 @@ func TestGroups_RequestsDuringALoadAreToldToWait(t *testing.T) {
 		if code := r.deleteGroup(l, "g"); code != loading {
 			t.Errorf("delete: %v", code)
 		}
+		c := r.client()
+		defer c.Close()
+		if got := checkOf(t, c, r.node.Identity().NodeID, "groups"); !got.Damage {
+			t.Errorf("health while they load: %+v", got)
+		}
 		<-time.After(10 * time.Second)
+		if got := checkOf(t, c, r.node.Identity().NodeID, "groups"); got.Reason != "" {
+			t.Errorf("health when they are loaded: %+v", got)
+		}
 		l.wantOffset("g", "t", 7)
 	})
 }

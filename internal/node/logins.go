@@ -25,6 +25,7 @@ func (n *Node) loginOptions(ctx context.Context) (api.LoginOptions, error) {
 		all[l.Name] = keys
 		n.group.Go(func() { keys.Run(ctx) })
 	}
+	n.tokenKeys = all
 	return api.LoginOptions{Rand: n.o.Env.Rand, Key: n.loginKey(),
 		TokenKeys: func(listener string) api.TokenKeys { return all[listener] }}, nil
 }

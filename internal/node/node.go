@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/datadir"
 	"holdfast/internal/env"
 	"holdfast/internal/fetcher"
+	"holdfast/internal/jwks"
 	"holdfast/internal/lifecycle"
 	"holdfast/internal/meta"
 	"holdfast/internal/peer"
@@ -95,6 +96,9 @@ type Node struct {
 	adminDoor server.Listener
 	// trail is the audit log; nil: there is none.
 	trail *trail.Trail
+	// tokenKeys are those of the listeners that take tokens, by their names.
+	tokenKeys map[string]*jwks.Keys
+	proof     *secretProof
 }
 
 // Bound is a listener with the address it got.

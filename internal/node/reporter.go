@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"holdfast/internal/admin"
 	"holdfast/internal/kafka"
@@ -19,8 +20,31 @@ type reporter struct {
 }
 
 // Report implements api.Reporter.
-func (r reporter) Report(ctx context.Context, _ kafka.BrokerID, route string) ([]byte, error) {
+func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string) ([]byte, error) {
+	if route == handshakeRoute {
+		return []byte("ok"), r.peers.Handshake(asker)
+	}
 	return r.own.Get(ctx, route)
+}
+
+// handshakeRoute has a broker make a new connection to the one that asks. Clients cannot ask for it.
+const handshakeRoute = "handshake"
+
+// handshakeWait is more than the other one takes to connect and to prove itself.
+const handshakeWait = 5 * time.Second
+
+// handshakes makes a new connection to a member, and has it make one back: each proves itself with its
+// own first secret, so one direction may work and the other not. An older version tries only the first.
+func (r reporter) handshakes(ctx context.Context, member kafka.BrokerID) error {
+	if err := r.peers.Handshake(member); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeWait)
+	defer cancel()
+	if _, err := r.ReportOf(ctx, member, handshakeRoute); err != nil && !errors.Is(err, kafka.ErrUnsupportedVersion) {
+		return fmt.Errorf("from there to here: %w", err)
+	}
+	return nil
 }
 
 // ReportOf implements api.Reporter.

@@ -90,12 +90,15 @@ func (n *Node) watchSecret(ctx context.Context) {
 				n.o.Log.Warn("the broker secret cannot be read; the one before stays in use", "error", err)
 			}
 			said = err.Error()
+			n.proof.read(err)
 			continue
 		case !secret.Equal(n.secretNow()):
 			n.secret.Store(&secret)
+			n.proof.changed()
 			n.o.Log.Info("the broker secret was changed", "file", n.secretFile, "accepted", len(secret.Accepted()))
 		}
 		said = ""
+		n.proof.read(nil)
 	}
 }
 

@@ -49,6 +49,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	if err := n.loadSecret(ctx); err != nil {
 		return err
 	}
+	n.proof = newSecretProof()
 	n.group.Go(func() { n.watchSecret(background) })
 	if err := n.openDirectory(); err != nil {
 		return err
@@ -330,15 +331,21 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	if err != nil {
 		return err
 	}
+	reports := reporter{admin.NewReports(n.view, n.summary), n.peers}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner,
-		Reporter: reporter{admin.NewReports(n.view, n.summary), n.peers}})
+		Reporter: reports})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)
 	}
+	if c := alone(n, n.quorum.Image()); c.Reason != "" {
+		n.o.Log.Warn(c.Reason)
+	}
 	n.door.Open(n.api)
+	others := func() []kafka.BrokerID { return liveOthers(n.quorum.Image(), id.NodeID) }
+	n.group.Go(func() { n.proof.prove(background, n.o.Env.Clock, others, reports) })
 	n.group.Go(func() { n.life.Run(background) })
 	n.group.Go(func() { n.tellUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })

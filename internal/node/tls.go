@@ -31,21 +31,21 @@ func (n *Node) encrypt(background context.Context, door *server.Listener, l conf
 
 const replaceFile = "replace the file that ssl.keystore.location names"
 
-// oldCertificates are warnings of certificates that clients refuse, or soon will.
-func (n *Node) oldCertificates() (list []string) {
+// oldCertificates tells of certificates that clients refuse, and of those that they soon will.
+func (n *Node) oldCertificates() (expired, aged []string) {
 	now := n.o.Env.Clock.Now()
 	for _, c := range n.certificates {
 		ends := c.Expires()
 		when := ends.UTC().Format("2006-01-02 15:04 MST")
 		switch {
 		case !now.Before(ends):
-			list = append(list, fmt.Sprintf("listener %s: clients refuse its certificate, which expired on %s; %s",
+			expired = append(expired, fmt.Sprintf("listener %s: clients refuse its certificate, which expired on %s; %s",
 				c.Name(), when, replaceFile))
 		case c.Aged(now):
-			list = append(list, fmt.Sprintf("listener %s: the certificate expires on %s; %s", c.Name(), when, replaceFile))
+			aged = append(aged, fmt.Sprintf("listener %s: the certificate expires on %s; %s", c.Name(), when, replaceFile))
 		}
 	}
-	return list
+	return expired, aged
 }
 
 // missingListeners names the listeners that live brokers have and this one has not.

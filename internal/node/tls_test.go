@@ -39,11 +39,11 @@ func TestTLS_ClientsAndTheAgeOfTheCertificate(t *testing.T) {
 			_, body := r.get("/v1/status")
 			return strings.Contains(body, text)
 		}
-		if !says("the certificate expires on") {
+		if !says("the certificate expires on") || says(`"damage":true`) {
 			t.Error("five minutes before its end nobody is told")
 		}
 		<-time.After(6 * time.Minute)
-		if !says("which expired on") {
+		if !says("which expired on") || !says(`"damage":true`) {
 			t.Error("nobody is told of its end")
 		}
 		got := r.families()["holdfast_certificate_expiry_time_seconds"]

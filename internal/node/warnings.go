@@ -37,7 +37,11 @@ func (n *Node) warnings() (list []admin.Check) {
 	for _, reason := range n.throttledReplicas() {
 		say("replication throttle", reason, false)
 	}
-	for _, reason := range n.oldCertificates() {
+	expired, aged := n.oldCertificates()
+	for _, reason := range expired {
+		say("certificate", reason, true)
+	}
+	for _, reason := range aged {
 		say("certificate", reason, false)
 	}
 	for _, reason := range n.openListeners() {

@@ -181,6 +181,21 @@ func (p *Peers) Refused(broker kafka.BrokerID) (bool, error) {
 	return false, nc.Close()
 }
 
+// Handshake connects to the broker anew, proves both ends, and closes the connection. It waits
+// for the network, a few seconds at most.
+func (p *Peers) Handshake(broker kafka.BrokerID) error {
+	at := p.Address(broker)
+	if at == "" {
+		return ErrUnknown
+	}
+	c, err := newLink(p, linkKey{broker: broker, purpose: Report}).open(at, false)
+	if err != nil {
+		return err
+	}
+	c.fail(ErrClosed)
+	return nil
+}
+
 // learn notes at which address a broker has proved itself, and whether it was looked for
 // elsewhere first. It reports whether that is news worth a line.
 func (p *Peers) learn(broker kafka.BrokerID, address string, guessed bool) (news bool) {

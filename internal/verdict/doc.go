@@ -24,6 +24,7 @@
 //	writes.go    what the writes to one partition wait for
 //	checks.go    what a broker finds in the metadata
 //	policy.go    settings that cannot be obeyed; deletion that is held
+//	clients.go   what it finds of groups, logins and its settings
 //	replace.go   whether the cluster can go without a broker
 //	losses.go    losses that nobody has accepted
 //	levels.go    what each feature level brings

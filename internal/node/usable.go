@@ -1,0 +1,49 @@
+package node
+
+import (
+	"maps"
+	"slices"
+
+	"holdfast/internal/coord"
+	"holdfast/internal/jwks"
+	"holdfast/internal/meta"
+	"holdfast/internal/verdict"
+)
+
+// usable are the checks of what clients need besides partitions, as far as they have something to say.
+func usable(n *Node) []verdict.Check {
+	image := n.quorum.Image()
+	list := []verdict.Check{alone(n, image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
+	if n.o.Config.Role.HoldsPartitions() {
+		list = slices.Concat(list, groupChecks(n, image), tokenChecks(n.tokenKeys))
+	}
+	return slices.DeleteFunc(list, func(c verdict.Check) bool { return c.Reason == "" })
+}
+
+func groupChecks(n *Node, image *meta.Image) []verdict.Check {
+	if image.TopicByName(coord.OffsetsTopic) == nil {
+		return []verdict.Check{verdict.UnmadeGroups(n.broker.Settings().OffsetsReplicationFactor, len(image.Hosts()))}
+	}
+	s := n.coord.State(n.dir.Identity().NodeID)
+	return []verdict.Check{
+		verdict.UnloadedGroups(s.Unloaded),
+		verdict.GroupRoom("committed offsets", s.Held.Offsets, s.Most.Offsets),
+		verdict.GroupRoom("members of groups", s.Held.Members, s.Most.Members),
+	}
+}
+
+func tokenChecks(byListener map[string]*jwks.Keys) (list []verdict.Check) {
+	for _, listener := range slices.Sorted(maps.Keys(byListener)) {
+		keys := byListener[listener]
+		list = append(list, verdict.TokenKeys(listener, keys.Now().Len(), keys.IsFailing()))
+	}
+	return list
+}
+
+// alone says nothing once others have joined: the first broker of a cluster needs no bootstrap.
+func alone(n *Node, image *meta.Image) verdict.Check {
+	if len(n.o.Config.Bootstrap) > 0 || len(image.Brokers()) > 1 {
+		return verdict.Check{}
+	}
+	return verdict.Alone(n.o.Config.SuggestOthers)
+}
