@@ -72,7 +72,8 @@ type survey struct {
 func (a *app) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) *survey {
 	s := &survey{Cluster: verdict.Cluster{NoController: m.Controller < 0}}
 	s.doors = withUnlisted(a.listedDoors(ctx, adm, m.Brokers, silent))
-	s.Foreign = len(s.doors) == 0 && len(m.Brokers) > 0
+	answered := slices.ContainsFunc(s.doors, func(d door) bool { return d.why != verdict.Paused })
+	s.Foreign = !answered && len(s.doors) < len(m.Brokers)
 	registered, err := a.askRegistered(ctx)
 	if err != nil && !s.Foreign && !slices.ContainsFunc(s.doors, func(d door) bool { return len(d.members) > 0 }) {
 		s.Unanswered = append(s.Unanswered, "the cluster has not said which brokers are registered: "+clean(err.Error()))
@@ -91,6 +92,9 @@ func (a *app) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, si
 	var why map[int32]string
 	s.statuses, why = brokerStatuses(ctx, s.doors)
 	for _, b := range m.Brokers {
+		if s.member(kafka.BrokerID(b.NodeID)) != nil {
+			continue // it has been fenced since
+		}
 		x := s.said(b.NodeID, why[b.NodeID])
 		x.Address = address(b.Host, b.Port)
 		if x.Silent != "" {
@@ -131,6 +135,8 @@ func (a *app) listedDoors(ctx context.Context, adm *kadm.Client, brokers kadm.Br
 func (s *survey) said(id int32, silent string) (x verdict.Broker) {
 	if status, ok := s.statuses[id]; ok {
 		x = ofItself(status)
+	} else if silent == "" && !s.Foreign {
+		silent = "it does not answer as a Holdfast broker does"
 	}
 	x.ID, x.Silent = kafka.BrokerID(id), silent
 	x.Older = silent == olderVersion || slices.ContainsFunc(s.doors, func(d door) bool { return d.broker == id && d.older })

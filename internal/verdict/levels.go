@@ -24,6 +24,12 @@ func Brings(level int) []string {
 		return []string{"quotas"}
 	case 8:
 		return []string{"topics with cleanup.policy=compact are compacted: they lose all but the newest record of each key"}
+	case 9:
+		return []string{
+			"all brokers delete by one policy, which the metadata holds",
+			"losses and destructive changes are recorded: `holdfast loss list`",
+			"access rules for networks, and an empty cleanup.policy",
+		}
 	}
 	return nil
 }
