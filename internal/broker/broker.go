@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/meta"
 	"holdfast/internal/ordered"
 	"holdfast/internal/partition"
+	"holdfast/internal/walltime"
 )
 
 // Options are what a broker is made of. The first group is set.
@@ -34,6 +35,8 @@ type Options struct {
 	// Epoch is the incarnation that this broker is registered with, below 0 while it
 	// is not. It never waits. Nil with Controller.
 	Epoch func() kafka.BrokerEpoch
+	// Time is what age is measured by; nil: this broker's own clock.
+	Time *walltime.Clock
 	// Followers fetches for the partitions that follow; nil: nobody does.
 	Followers Followers
 	// Logs asks the live replicas of a partition what they hold; nil: there are no others.
@@ -114,7 +117,6 @@ type Broker struct {
 		// closed are in-sync replicas here whose logs do not open.
 		closed map[kafka.TopicIDPartition]struct{}
 	}
-	confirmer Confirmer
 	proposals proposals
 	ticking   ticking
 	scrubbed  atomic.Int64 // bytes
@@ -168,8 +170,10 @@ func New(o Options) *Broker {
 	if o.Followers == nil {
 		o.Followers = nobody{}
 	}
+	if o.Time == nil {
+		o.Time = walltime.New(o.Env.Clock, o.Log, func() bool { return false })
+	}
 	b := &Broker{o: o, kick: make(chan struct{}, 1)}
-	b.confirmer.b = b
 	b.proposals.kick = make(chan struct{}, 1)
 	b.mend.kick = make(chan struct{}, 1)
 	b.proposals.mu.of = Proposals{}
@@ -178,7 +182,7 @@ func New(o Options) *Broker {
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,
 		ISR: b.propose, Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
-		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying}.Shared()
+		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp}.Shared()
 	b.table.Store(&table{
 		byName: ordered.New[string, *topic](cmp.Compare[string]),
 		byID:   ordered.New[kafka.TopicID, *topic](compareTopicIDs),

@@ -16,27 +16,20 @@ const confirmLimit = 10 * time.Second
 
 // Confirmer says when retention, compaction and the expiry of offsets may act. Each of them reads Now, then calls
 // Confirm with that time, and only then looks at the settings that it deletes by. It is safe for concurrent use.
-type Confirmer struct {
-	b        *Broker
-	calendar clock.Calendar
-}
+type Confirmer struct{ b *Broker }
 
 // Confirmer is the one of this broker.
-func (b *Broker) Confirmer() *Confirmer { return &b.confirmer }
+func (b *Broker) Confirmer() Confirmer { return Confirmer{b} }
 
-// Now is the time that age is measured by.
-func (c *Confirmer) Now() kafka.Timestamp {
-	_, believed, leapt := c.calendar.Look(c.b.o.Env.Clock)
-	if leapt > 0 {
-		c.b.o.Log.Warn("the system clock was set forward: retention ignores the new time for a day; "+
-			"correct the clock, or restart this broker if it is correct now", "ahead", leapt.Round(time.Second), "for", clock.LeapTrust)
-	}
-	return kafka.Timestamp(believed.UnixMilli())
-}
+// Now is the time that age is measured by. With an error nothing may be deleted by it.
+func (c Confirmer) Now() (kafka.Timestamp, error) { return c.b.o.Time.Now() }
+
+// Stamp is the time that is stored with what is written now, and that its age will count from.
+func (c Confirmer) Stamp() kafka.Timestamp { return c.b.o.Time.Stamp(c.b.o.Env.Clock.Now()) }
 
 // Confirm asks the controller for its newest change of settings, and waits until that is in effect here. Its errors
 // wrap permit.ErrUnconfirmed.
-func (c *Confirmer) Confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, error) {
+func (c Confirmer) Confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, error) {
 	if c.b.o.Controller == nil {
 		return permit.Confirmed{}, permit.ErrUnconfirmed
 	}

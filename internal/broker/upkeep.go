@@ -13,8 +13,12 @@ import (
 // upkeep applies retention and forgets producers that have been silent for too
 // long, one partition after the other.
 func (b *Broker) upkeep(ctx context.Context) {
-	now := b.confirmer.Now()
 	b.dropAside()
+	now, err := b.Confirmer().Now()
+	if err != nil {
+		b.o.Log.Info("retention waits until the next check", "reason", err)
+		return
+	}
 	var due []expiring
 	patience := b.o.Env.Clock.Now().Add(rollPatience)
 	for p := range b.slowly(ctx) {
@@ -46,7 +50,7 @@ type expiring struct {
 
 // expire deletes what was due at a time, as far as the newest settings agree.
 func (b *Broker) expire(ctx context.Context, at kafka.Timestamp, due []expiring) {
-	confirmed, err := b.confirmer.Confirm(ctx, at)
+	confirmed, err := b.Confirmer().Confirm(ctx, at)
 	if err != nil {
 		if ctx.Err() == nil {
 			b.o.Log.Warn("retention deletes nothing until the next check", "partitions", len(due), "error", err)

@@ -36,10 +36,16 @@ type Options struct {
 	Settings func() config.Cleaner
 	// Allowed reports whether the feature level allows compaction. Once it is true, it stays so.
 	Allowed func() bool
-	// Now and Confirm are those of broker.Confirmer.
-	Now     func() kafka.Timestamp
-	Confirm func(context.Context, kafka.Timestamp) (permit.Confirmed, error)
-	Faults  Faults
+	// Confirmer returns what says when a round may act.
+	Confirmer func() Confirmer
+	Faults    Faults
+}
+
+// Confirmer has the time, and the word of the controller; broker.Confirmer is the real one.
+type Confirmer interface {
+	Now() (kafka.Timestamp, error)
+	Stamp() kafka.Timestamp
+	Confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, error)
 }
 
 // Cleaner compacts the replicas that it is told of. Its methods are safe for concurrent use.
@@ -179,11 +185,14 @@ func (c *Cleaner) wake() {
 	}
 }
 
-func (c *Cleaner) now() kafka.Timestamp { return c.o.Now() }
+func (c *Cleaner) now() kafka.Timestamp {
+	now, _ := c.o.Confirmer().Now() // Run begins no round before there is a time, and then it stays
+	return now
+}
 
 func (c *Cleaner) job(asked kafka.Offset) Job {
 	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, Spare: c.o.Disk.Spare, Asked: asked,
-		Full: c.o.Disk.Full(), Faults: c.o.Faults}
+		Stamp: c.o.Confirmer().Stamp, Full: c.o.Disk.Full(), Faults: c.o.Faults}
 }
 
 // takeStirred returns the replicas whose plan may have changed.

@@ -32,6 +32,8 @@ type Job struct {
 	Rand     env.Rand
 	// Now is the time that retention believes.
 	Now func() kafka.Timestamp
+	// Stamp is the time from which the tombstones of a round wait; nil: Now.
+	Stamp func() kafka.Timestamp
 	// Confirm is called when a round has chosen its range, with the time at which it did. While it says
 	// permit.ErrUnconfirmed the round does not move, and its next Step calls it again.
 	Confirm func(kafka.Timestamp) (permit.Confirmed, error)
@@ -269,6 +271,9 @@ func (r *Round) Step() (done bool, err error) {
 	}
 	r.Summary.At, r.Summary.Tally, r.Summary.Stands = r.job.Now(), r.receipt.Tally, !r.job.Faults.NoReceipt
 	r.Summary.Millis = int64(r.Summary.At - r.began.Now)
+	if r.job.Stamp != nil {
+		r.Summary.At = r.job.Stamp()
+	}
 	if r.skipped {
 		return false, ErrNoRoom
 	}

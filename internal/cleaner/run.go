@@ -17,6 +17,9 @@ import (
 // because the last records are not committed here.
 const awaitedEvery = 50 * time.Millisecond
 
+// timePause is how often the cleaner looks whether the time of the cluster is known.
+const timePause = 250 * time.Millisecond
+
 // Run compacts until ctx ends, and waits for the rounds that this interrupts.
 func (c *Cleaner) Run(ctx context.Context) {
 	var rounds sync.WaitGroup
@@ -25,6 +28,10 @@ func (c *Cleaner) Run(ctx context.Context) {
 		stopped := c.stopped()
 		if errors.Is(stopped, ErrNotAllowed) {
 			c.forgetClosed()
+			continue
+		}
+		if _, err := c.o.Confirmer().Now(); err != nil {
+			wait = min(wait, timePause)
 			continue
 		}
 		for _, e := range c.takeStirred() {
@@ -96,7 +103,7 @@ const confirmPause = time.Second
 // awaitConfirmed asks until a controller answers. No other round could go on without one, and this one has read its keys.
 func (c *Cleaner) awaitConfirmed(ctx context.Context, e *entry, at kafka.Timestamp) (permit.Confirmed, error) {
 	for first := true; ; first = false {
-		confirmed, err := c.o.Confirm(ctx, at)
+		confirmed, err := c.o.Confirmer().Confirm(ctx, at)
 		if err == nil || ctx.Err() != nil {
 			return confirmed, err
 		}

@@ -129,8 +129,8 @@ func (c *Coordinator) now() kafka.Timestamp {
 	return kafka.Timestamp(c.began.Add(c.o.Clock.Since(c.began)).UnixMilli())
 }
 
-// wall is what the wall clock says.
-func (c *Coordinator) wall() kafka.Timestamp { return kafka.Timestamp(c.o.Clock.Now().UnixMilli()) }
+// wall is the time that commits are dated by.
+func (c *Coordinator) wall() kafka.Timestamp { return c.o.Broker.Confirmer().Stamp() }
 
 // TopicCommand makes the internal topic as the broker's settings want it.
 func TopicCommand(settings *config.Broker) controller.CreateTopics {

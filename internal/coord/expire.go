@@ -13,8 +13,11 @@ func (c *Coordinator) expire(ctx context.Context) {
 	if !slices.ContainsFunc(c.Shards(), func(s *shard) bool { return s != nil }) {
 		return
 	}
-	confirmer := c.o.Broker.Confirmer()
-	confirmed, err := confirmer.Confirm(ctx, confirmer.Now())
+	var confirmed permit.Confirmed
+	now, err := c.o.Broker.Confirmer().Now()
+	if err == nil {
+		confirmed, err = c.o.Broker.Confirmer().Confirm(ctx, now)
+	}
 	if err != nil {
 		if ctx.Err() == nil {
 			c.o.Log.Warn("no offsets expire until the next check", "error", err)

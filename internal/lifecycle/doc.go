@@ -47,6 +47,7 @@
 //	member.go     this broker: registering, heartbeats, leaving
 //	pulse.go      whom heartbeats go to, and what their answers say: values
 //	sessions.go   the controller's side: heartbeats, fencing
+//	clocks.go     readings of the clocks, and their median, on heartbeats
 //	contacts.go   who was heard when, and whose session is over: a value
 //	death.go      proof of death, on both sides
 //	witness.go    what one broker has seen of the ends of others: a value

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
 	"holdfast/internal/quorum"
+	"holdfast/internal/walltime"
 	"holdfast/internal/wire"
 )
 
@@ -70,6 +71,8 @@ type Options struct {
 	QuietGroups func() []kafka.TopicPartition
 	// Settings are those of the moment.
 	Settings func() *config.Broker
+	// Time is read for every heartbeat, and hears the median of all clocks. Nil: this broker tells nothing.
+	Time *walltime.Clock
 }
 
 // Lifecycle is one broker's part in its cluster.
@@ -78,6 +81,7 @@ type Lifecycle struct {
 	self     kafka.BrokerID
 	epoch    atomic.Int64 // of this incarnation; -1: not registered
 	sessions sessions
+	clocks   clocks
 	deaths   deaths
 	marks    marks
 	leaving  atomic.Bool
@@ -95,6 +99,7 @@ func New(o Options) *Lifecycle {
 	signal := func() chan struct{} { return make(chan struct{}, 1) }
 	l := &Lifecycle{o: o, self: o.Registration.ID, kick: signal(), wake: signal(), failed: make(chan struct{})}
 	l.epoch.Store(-1)
+	l.clocks.o = &l.o
 	l.sessions.init()
 	l.deaths.init(signal)
 	l.marks.wanted = make(map[kafka.TopicIDPartition]time.Time)

@@ -163,15 +163,17 @@ func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h control
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
 	defer cancel()
 	if leader == l.self {
+		l.clocks.here()
 		return l.hear(ctx, h, l.o.DiskFull())
 	}
 	request := wire.NewReportHeartbeatRequest()
 	request.BrokerID, request.BrokerEpoch, request.MetadataOffset = int32(h.Broker), int64(h.Epoch), int64(h.Applied)
 	request.WantFence, request.WantShutdown, request.DiskFull = h.WantFence, h.WantShutdown, l.o.DiskFull()
-	response := wire.NewReportHeartbeatResponse()
+	response, sent := wire.NewReportHeartbeatResponse(), l.clocks.tell(&request)
 	if err := l.o.Peers.Do(ctx, leader, wire.KeyReportHeartbeat, &request, &response); err != nil {
 		return notHeard(kafka.NoBroker, err)
 	}
+	l.clocks.take(&response, sent)
 	return Heard{controller.HeartbeatResult{Fenced: response.IsFenced, CaughtUp: response.IsCaughtUp, MayShutDown: response.MayShutDown},
 		kafka.BrokerID(response.LeaderID), failure(response.ErrorCode, response.ErrorMessage)}
 }

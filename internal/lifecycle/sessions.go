@@ -54,8 +54,12 @@ func (l *Lifecycle) hear(ctx context.Context, h controller.Heartbeat, full bool)
 func (l *Lifecycle) Heartbeat(ctx context.Context, from auth.Identity, q *wire.ReportHeartbeatRequest) *wire.ReportHeartbeatResponse {
 	h := controller.Heartbeat{Broker: from.Broker, Epoch: kafka.BrokerEpoch(q.BrokerEpoch), Applied: kafka.Offset(q.MetadataOffset),
 		WantFence: q.WantFence, WantShutdown: q.WantShutdown}
-	a := l.hear(ctx, h, q.DiskFull)
 	out := wire.NewReportHeartbeatResponse()
+	l.clocks.answer(from.Broker, q, &out)
+	if q.OnlyClock {
+		return &out
+	}
+	a := l.hear(ctx, h, q.DiskFull)
 	out.LeaderID = int32(a.Hint)
 	out.IsFenced, out.IsCaughtUp, out.MayShutDown = a.Result.Fenced, a.Result.CaughtUp, a.Result.MayShutDown
 	out.ErrorCode, out.ErrorMessage = answer(a.Err)

@@ -28,6 +28,7 @@ import (
 	"holdfast/internal/quorum"
 	"holdfast/internal/server"
 	"holdfast/internal/trail"
+	"holdfast/internal/walltime"
 )
 
 // Options are what a node is made of. Env, Config and Log are set.
@@ -69,6 +70,7 @@ type Node struct {
 	quorum     *quorum.Quorum
 	broker     *broker.Broker
 	cleaner    *cleaner.Cleaner
+	time       *walltime.Clock
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
 	api        *api.API

@@ -22,10 +22,10 @@ import (
 	"holdfast/internal/kafka"
 	"holdfast/internal/lifecycle"
 	"holdfast/internal/meta"
-	"holdfast/internal/permit"
 	"holdfast/internal/quorum"
 	"holdfast/internal/server"
 	"holdfast/internal/vfs"
+	"holdfast/internal/walltime"
 	"holdfast/internal/wire"
 )
 
@@ -77,6 +77,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.life.AskTime(ctx)
 	n.broker.Start(ctx, n.quorum.Image())
 	n.sayOpenFiles()
 	n.dir.Settle()
@@ -209,20 +210,19 @@ func (n *Node) build(background context.Context) {
 	n.fetcher = fetcher.New(fetcher.Options{Self: id.NodeID, Epoch: n.brokerEpoch, Clock: n.o.Env.Clock, Log: n.o.Log, Flusher: n.dir,
 		Data:    func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, dataPurpose) },
 		Control: func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
+	n.time = walltime.New(n.o.Env.Clock, n.o.Log, func() bool { return n.quorum.Image().FeatureLevel() >= meta.LevelDeletion })
 	n.cleaner = cleaner.New(cleaner.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
 		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },
-		Now: func() kafka.Timestamp { return n.broker.Confirmer().Now() },
-		Confirm: func(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, error) {
-			return n.broker.Confirmer().Confirm(ctx, at)
-		}})
+		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
-		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
+		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch, Time: n.time,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
 			return n.life.ReplicaLogs(ctx, id)
 		}})
 	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log, Faults: n.plant.coord(), Submit: n.quorum.Submit})
 	// Their parts are there before anything is reconciled.
 	n.life = lifecycle.New(lifecycle.Options{Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Peers: n.others(), Registration: n.registration(),
+		Time:    n.time,
 		Applied: n.broker.Applied, DiskFull: n.dir.Full, Stopped: func() bool { return n.dir.Err() != nil }, Isolated: n.broker.Isolate, Logs: n.replicaLogs, QuietGroups: n.coord.Quiet, Settings: n.broker.Settings})
 	for _, b := range n.quorum.Image().Brokers() {
 		n.locate(b)

@@ -49,6 +49,7 @@ func (n *Node) warnings() (list []admin.Check) {
 	}
 	say("listeners", missingListeners(image, n.dir.Identity().NodeID), false)
 	say("compaction", n.lateCompaction(), false)
+	say("clock", n.time.Warning(), false)
 	say("audit log", n.unaudited(), false)
 	take(verdict.BoundedMinISR(n.broker.Settings(), image))
 	for _, c := range verdict.Policy(n.broker.Settings(), image, n.broker.Doubted.All()) {

@@ -87,6 +87,9 @@ type Options struct {
 	// offset. It runs without any lock of the partition, must not wait, and may come again and again.
 	Missed func(*Partition, kafka.Offset)
 
+	// Stamp, when set, turns what Clock says into the append time. It must not wait.
+	Stamp func(time.Time) kafka.Timestamp
+
 	// SendThrottle and CopyThrottle, when set, bound what leaders here send to, and
 	// followers here copy as, throttled replicas that are not in sync.
 	SendThrottle, CopyThrottle *Throttle
@@ -166,6 +169,15 @@ type outward struct {
 	starved    func(*Partition)
 	unreadable func(*Partition, error)
 	missed     func(*Partition, kafka.Offset)
+	stamp      func(time.Time) kafka.Timestamp
+}
+
+// appendTime is the time that the age of what is appended now counts from.
+func (o *outward) appendTime(now time.Time) kafka.Timestamp {
+	if o.stamp == nil {
+		return kafka.Timestamp(now.UnixMilli())
+	}
+	return o.stamp(now)
 }
 
 // waitList holds produces in the order of the offsets that they wait for.
@@ -225,7 +237,7 @@ const lagMaxDefault = 30 * time.Second
 func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
-			missed: o.Missed}
+			missed: o.Missed, stamp: o.Stamp}
 	}
 	return o
 }

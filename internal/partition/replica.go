@@ -272,7 +272,7 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 	if len(p.received) > 0 && p.storage.Full() {
 		return fmt.Errorf("replicate %s-%d: the disk is below its reserve: %w", p.topic, p.id.Partition, log.ErrNoSpace)
 	}
-	c, now := p.config.Load(), kafka.Timestamp(p.clock.Now().UnixMilli())
+	c, now := p.config.Load(), p.outward.appendTime(p.clock.Now())
 	data := r.Records
 	for headers := p.received; len(headers) > 0; {
 		n, size := 1, headers[0].Size()

@@ -11,10 +11,13 @@ import (
 type ReportHeartbeatRequest struct {
 	BrokerEpoch    int64 // default -1
 	MetadataOffset int64 // default -1
+	ClockShown     int64 // tag 1, default -1
+	ClockBelieved  int64 // tag 2, default -1
 	BrokerID       int32 // default -1
 	WantFence      bool
 	WantShutdown   bool
 	DiskFull       bool // tag 0
+	OnlyClock      bool // tag 3
 }
 
 // NewReportHeartbeatRequest returns the defaults.
@@ -25,7 +28,7 @@ func NewReportHeartbeatRequest() (v ReportHeartbeatRequest) {
 
 // Default sets every field to its default.
 func (v *ReportHeartbeatRequest) Default() {
-	*v = ReportHeartbeatRequest{BrokerID: -1, BrokerEpoch: -1, MetadataOffset: -1}
+	*v = ReportHeartbeatRequest{BrokerID: -1, BrokerEpoch: -1, MetadataOffset: -1, ClockShown: -1, ClockBelieved: -1}
 }
 
 // Key returns KeyReportHeartbeat.
@@ -67,6 +70,15 @@ func (v *ReportHeartbeatRequest) decode(r *bin.Reader, version int16, flex bool)
 		case 0:
 			v.DiskFull = r.Bool()
 			r.CloseTag(rest)
+		case 1:
+			v.ClockShown = r.Int64()
+			r.CloseTag(rest)
+		case 2:
+			v.ClockBelieved = r.Int64()
+			r.CloseTag(rest)
+		case 3:
+			v.OnlyClock = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -87,11 +99,41 @@ func (v *ReportHeartbeatRequest) append(dst []byte, version int16, flex bool) []
 	if hasDiskFull {
 		n++
 	}
+	hasClockShown := v.ClockShown != -1
+	if hasClockShown {
+		n++
+	}
+	hasClockBelieved := v.ClockBelieved != -1
+	if hasClockBelieved {
+		n++
+	}
+	hasOnlyClock := v.OnlyClock
+	if hasOnlyClock {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasDiskFull {
 		dst = append(dst, 0)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.DiskFull)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasClockShown {
+		dst = append(dst, 1)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.ClockShown)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasClockBelieved {
+		dst = append(dst, 2)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.ClockBelieved)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasOnlyClock {
+		dst = append(dst, 3)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.OnlyClock)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
@@ -100,7 +142,10 @@ func (v *ReportHeartbeatRequest) append(dst []byte, version int16, flex bool) []
 // ReportHeartbeatResponse is the response of key 30007 (ReportHeartbeat), versions 0 to 0.
 type ReportHeartbeatResponse struct {
 	ErrorMessage *string // nil is null
+	TimeToJudge  int64   // tag 0, default -1
+	TimeToStamp  int64   // tag 1, default -1
 	LeaderID     int32   // default -1
+	TimeOfBroker int32   // tag 2, default -1
 	ErrorCode    int16
 	IsFenced     bool // default true
 	IsCaughtUp   bool
@@ -115,7 +160,7 @@ func NewReportHeartbeatResponse() (v ReportHeartbeatResponse) {
 
 // Default sets every field to its default.
 func (v *ReportHeartbeatResponse) Default() {
-	*v = ReportHeartbeatResponse{LeaderID: -1, IsFenced: true}
+	*v = ReportHeartbeatResponse{LeaderID: -1, IsFenced: true, TimeToJudge: -1, TimeToStamp: -1, TimeOfBroker: -1}
 }
 
 // Key returns KeyReportHeartbeat.
@@ -147,8 +192,26 @@ func (v *ReportHeartbeatResponse) decode(r *bin.Reader, version int16, flex bool
 	v.IsFenced = r.Bool()
 	v.IsCaughtUp = r.Bool()
 	v.MayShutDown = r.Bool()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.TimeToJudge = r.Int64()
+			r.CloseTag(rest)
+		case 1:
+			v.TimeToStamp = r.Int64()
+			r.CloseTag(rest)
+		case 2:
+			v.TimeOfBroker = r.Int32()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -159,8 +222,40 @@ func (v *ReportHeartbeatResponse) append(dst []byte, version int16, flex bool) [
 	dst = bin.AppendBool(dst, v.IsFenced)
 	dst = bin.AppendBool(dst, v.IsCaughtUp)
 	dst = bin.AppendBool(dst, v.MayShutDown)
-	if flex {
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasTimeToJudge := v.TimeToJudge != -1
+	if hasTimeToJudge {
+		n++
+	}
+	hasTimeToStamp := v.TimeToStamp != -1
+	if hasTimeToStamp {
+		n++
+	}
+	hasTimeOfBroker := v.TimeOfBroker != -1
+	if hasTimeOfBroker {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasTimeToJudge {
 		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.TimeToJudge)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasTimeToStamp {
+		dst = append(dst, 1)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.TimeToStamp)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasTimeOfBroker {
+		dst = append(dst, 2)
+		mark := len(dst)
+		dst = bin.AppendInt32(dst, v.TimeOfBroker)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
