@@ -1,10 +1,6 @@
 package access
 
 import (
-	"net/netip"
-	"strconv"
-	"strings"
-
 	"holdfast/internal/kafka"
 )
 
@@ -15,6 +11,8 @@ type Question struct {
 	Operation Operation
 	Resource  Resource
 	Name      string
+	// Networks: rules for networks count. Brokers of older versions let them match nobody, and all must agree.
+	Networks bool
 }
 
 // Answer is what the rules say.
@@ -46,7 +44,7 @@ func (r *Rules) DecideAnywhere(q Question) Answer {
 	if answer == Allowed {
 		return Allowed
 	}
-	from := hosts(q.Host)
+	from := r.originOf(q)
 	for _, principal := range []kafka.Principal{q.Principal, Everybody} {
 		first := subject{place: place{resource: q.Resource}, principal: principal}
 		for about, s := range r.byPrincipal.From(first) {
@@ -81,13 +79,13 @@ func (r *Rules) deniesAll(q Question, p place) bool {
 type collector struct {
 	rules *Rules
 	who   [2]kafka.Principal
-	from  spellings
+	from  origin
 	said  said
 	ruled bool // there is a rule about the resource, for whomever
 }
 
 func (r *Rules) collector(q Question) collector {
-	return collector{rules: r, who: [2]kafka.Principal{q.Principal, Everybody}, from: hosts(q.Host)}
+	return collector{rules: r, who: [2]kafka.Principal{q.Principal, Everybody}, from: r.originOf(q)}
 }
 
 // few is how many subjects of a place are looked at before they are looked up.
@@ -109,11 +107,29 @@ func (c *collector) add(p place) {
 	}
 	about := subject{place: p}
 	for _, about.principal = range c.who {
-		for _, about.host = range c.from {
+		for _, about.host = range c.from.spellings {
 			if about.host == "" {
 				continue
 			}
 			s, _ := c.rules.byResource.Get(about)
+			c.said.allowed |= s.allowed
+			c.said.denied |= s.denied
+		}
+		if c.from.address.IsValid() {
+			c.addNetworks(p, about.principal)
+		}
+	}
+}
+
+// addNetworks counts a principal's rules of a place for networks that the question comes from.
+func (c *collector) addNetworks(p place, principal kafka.Principal) {
+	at := c.rules.byResource.Seek(subject{place: p, principal: principal})
+	for {
+		about, s, ok := at.Next()
+		if !ok || about.place != p || about.principal != principal {
+			return
+		}
+		if c.from.isIn(about.host) {
 			c.said.allowed |= s.allowed
 			c.said.denied |= s.denied
 		}
@@ -164,46 +180,4 @@ func implying(op Operation) uint16 {
 		return AlterConfigs.bit()
 	}
 	return 0
-}
-
-// spellings are the ways in which a rule can name an address; "" is none.
-type spellings [3]string
-
-func (s spellings) has(host string) bool {
-	return host != "" && (host == s[0] || host == s[1] || host == s[2])
-}
-
-// hosts are Wildcard, the address, and for IPv6 its other spelling.
-func hosts(address string) spellings {
-	s := spellings{Wildcard, address}
-	if !strings.Contains(address, ":") {
-		return s
-	}
-	ip, err := netip.ParseAddr(address)
-	if err != nil {
-		return s
-	}
-	ip = ip.Unmap()
-	s[1] = ip.String()
-	if ip.Is6() {
-		s[2] = javas(ip)
-	}
-	return s
-}
-
-// javas is an IPv6 address as Java writes it, and so rules that come from Apache Kafka:
-// 0:0:0:0:0:0:0:1.
-func javas(ip netip.Addr) string {
-	b := ip.As16()
-	var text strings.Builder
-	for i := 0; i < len(b); i += 2 {
-		if i > 0 {
-			text.WriteByte(':')
-		}
-		text.WriteString(strconv.FormatUint(uint64(b[i])<<8|uint64(b[i+1]), 16))
-	}
-	if zone := ip.Zone(); zone != "" {
-		text.WriteString("%" + zone)
-	}
-	return text.String()
 }

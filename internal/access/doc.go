@@ -10,6 +10,7 @@
 //     have rules. How many other rules there are hardly counts.
 //  5. Text is compared as it is. Only IPv6 addresses have two spellings: Java's, which is
 //     in rules that come from Apache Kafka, and the short one, which people write.
+//     A network is compared by its bits.
 //
 // Files:
 //
@@ -17,8 +18,11 @@
 //	names.go    the names of kinds, patterns, operations and permissions
 //	rules.go    a set of rules
 //	decide.go   who may do what
+//	host.go     addresses and networks
+//	idle.go     rules that can match nothing
 //	role.go     what producers, consumers, Kafka Streams and administrators need
 //	filter.go   choosing rules by what they have in common
 //
-// KIPs: 11 (access rules), 290 (prefixes), 679 (who can write anywhere may use idempotence).
+// KIPs: 11 (access rules), 290 (prefixes), 679 (who can write anywhere may use idempotence),
+// 1276 (networks).
 package access

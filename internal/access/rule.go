@@ -81,7 +81,7 @@ type Rule struct {
 	Pattern    Pattern // Literal or Prefixed
 	Name       string
 	Principal  kafka.Principal // with its type: User:alice
-	Host       string          // an address, or Wildcard
+	Host       string          // an address, a network, or Wildcard
 	Operation  Operation
 	Permission Permission
 }

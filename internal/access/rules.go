@@ -14,9 +14,10 @@ import (
 type Rules struct {
 	// The same facts in two orders: by resource for decisions, and by principal for what
 	// somebody may do anywhere.
-	byResource  ordered.Map[subject, said]
-	byPrincipal ordered.Map[subject, said]
-	count       int
+	byResource     ordered.Map[subject, said]
+	byPrincipal    ordered.Map[subject, said]
+	count          int
+	idle, networks int // of count
 }
 
 // subject is what several rules have in common that differ in the operation alone.
@@ -146,13 +147,14 @@ func (e *Edit) Rules() *Rules {
 		return e.from
 	}
 	changes := make([]ordered.Change[subject, said], 0, len(e.touched))
-	count := e.from.count
+	next := *e.from
 	for about, s := range e.touched {
 		before, _ := e.from.byResource.Get(about)
-		count += s.size() - before.size()
+		next.tally(about, s.size()-before.size())
 		changes = append(changes, ordered.Change[subject, said]{Key: about, Value: s, Gone: s == said{}})
 	}
-	return &Rules{byResource: e.from.byResource.With(changes), byPrincipal: e.from.byPrincipal.With(changes), count: count}
+	next.byResource, next.byPrincipal = next.byResource.With(changes), next.byPrincipal.With(changes)
+	return &next
 }
 
 func (r Rule) subject() subject {

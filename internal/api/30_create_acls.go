@@ -7,6 +7,8 @@ package api
 // Deviations from Apache Kafka:
 //   - Below the feature level that has access rules: SECURITY_DISABLED for each.
 //   - A rule with a value that only filters have, or without a host, is INVALID_REQUEST.
+//   - So is a new rule that can match nothing: for a host name, another type of principal than
+//     User, or a name that no topic can have.
 //   - More than 1,000 rules of one request are added in several steps.
 
 import (

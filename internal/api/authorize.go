@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/audit"
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
 )
 
 // may reports whether the client may do what the table of rights says about a field of a
@@ -107,7 +108,9 @@ func (a *API) ruled(q access.Question, decide func(*access.Rules, access.Questio
 	if slices.Contains(s.SuperUsers, q.Principal) {
 		return true
 	}
-	answer := decide(a.o.Quorum.Image().Rules(), q)
+	image := a.o.Quorum.Image()
+	q.Networks = image.FeatureLevel() >= meta.LevelDeletion
+	answer := decide(image.Rules(), q)
 	return answer == access.Allowed || answer == access.Unruled && s.OpenUnruled
 }
 

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/controller"
 	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
 )
 
 // clearances are the rights on topics that a connection turned out to have. A fetch of a
@@ -21,6 +22,7 @@ type clearances struct {
 	who      kafka.Principal
 	rules    *access.Rules
 	settings *config.Broker
+	level    meta.FeatureLevel // decides whether rules for networks count
 	known    map[clearance]struct{}
 	all      *atomic.Int64 // of all connections
 	closed   bool
@@ -39,13 +41,14 @@ func (a *API) cleared(c *Conn, x *right, name string) bool {
 	if x.resource != access.Topic {
 		return a.satisfied(question(c, x.op, x.resource, name), x.extra)
 	}
-	settings, rules := a.settings(), a.o.Quorum.Image().Rules()
+	settings, image := a.settings(), a.o.Quorum.Image()
+	rules, level := image.Rules(), image.FeatureLevel()
 	has := &c.clearances
 	has.mu.Lock()
 	defer has.mu.Unlock()
-	if has.rules != rules || has.settings != settings || has.who != c.Principal {
+	if has.rules != rules || has.settings != settings || has.who != c.Principal || has.level != level {
 		has.forgetLocked()
-		has.rules, has.settings, has.who, has.all = rules, settings, c.Principal, &a.clearances
+		has.rules, has.settings, has.who, has.level, has.all = rules, settings, c.Principal, level, &a.clearances
 	}
 	if _, known := has.known[clearance{x, name}]; known {
 		return true

@@ -43,7 +43,7 @@ func aclQuestions() []question {
 	const anyKind = kmsg.ACLResourceTypeAny
 	everything := describe(anyKind, anyPattern, nil, nil, anyOf, either)
 	elsewhere := rule(topic, literal, "t", "User:a", read, allow)
-	elsewhere.Host = "not an address"
+	elsewhere.Host = "192.0.2.1"
 	return []question{
 		{name: "none", q: everything},
 		{name: "create none", q: create()},
@@ -74,7 +74,7 @@ func aclQuestions() []question {
 			rule(topic, literal, "odd", "User:a", kmsg.ACLOperationIdempotentWrite, allow),
 		)},
 		{name: "a user", q: create(rule(kmsg.ACLResourceTypeUser, literal, "u", "User:a", kmsg.ACLOperationCreateTokens, allow))},
-		{name: "a host that is none", q: create(elsewhere)},
+		{name: "another host", q: create(elsewhere)},
 		{name: "a good one among bad ones", q: create(
 			rule(topic, literal, "", "User:a", read, allow),
 			rule(topic, literal, "good", "User:a", read, allow),

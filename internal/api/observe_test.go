@@ -48,7 +48,7 @@ func TestObserving_LetsPassAndTells(t *testing.T) {
 		if s := l.access(); s.Mode != "off" || len(s.Refusals) != 0 {
 			t.Errorf("while access is open: %+v", s)
 		}
-		guest := l.dialFrom("guest")
+		guest := l.dialFrom("10.0.0.7")
 		defer guest.c.Close()
 		limit := func() kafka.ErrorCode {
 			p := ask[*kmsg.AlterClientQuotasResponse](guest, alterQuotas(quotaOf("user=x", quotaSet("producer_byte_rate", 1))))
@@ -72,7 +72,7 @@ func TestObserving_LetsPassAndTells(t *testing.T) {
 		if s.Mode != "observe" || len(s.Refusals) != 1 || s.Since.IsZero() {
 			t.Fatalf("%+v", s)
 		}
-		if r := s.Refusals[0]; r.Host != "guest" || r.Operation != "WRITE" || r.Resource != "TOPIC" || r.Name != "t" || r.Count != 1 {
+		if r := s.Refusals[0]; r.Host != "10.0.0.7" || r.Operation != "WRITE" || r.Resource != "TOPIC" || r.Name != "t" || r.Count != 1 {
 			t.Errorf("%+v", r)
 		}
 		mode := "off"
@@ -100,7 +100,7 @@ func TestObserving_LetsPassAndTells(t *testing.T) {
 			t.Errorf("the watch did not begin anew: %+v", s.Refusals)
 		}
 		_ = write()
-		grant(boss, "User:ANONYMOUS", "guest", []right{onTopic(mayWrite, "t")})
+		grant(boss, "User:ANONYMOUS", "10.0.0.7", []right{onTopic(mayWrite, "t")})
 		if s := l.access(); len(s.Refusals) != 0 {
 			t.Errorf("what a rule allows by now is listed: %+v", s.Refusals)
 		}

@@ -296,7 +296,7 @@ func TestRightsAreKafkas(t *testing.T) {
 		defer admin.c.Close()
 		w := prepareRights(admin)
 		for i, x := range rights() {
-			grant(admin, "User:ANONYMOUS", fmt.Sprintf("c%d", i), x.rights)
+			grant(admin, "User:ANONYMOUS", fmt.Sprintf("10.0.0.%d", i), x.rights)
 		}
 		admin.setSecurity("enforce")
 		versions, used := kafkasVersions(t), make([]bool, len(unlike))
@@ -306,7 +306,7 @@ func TestRightsAreKafkas(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := rightsFacts(t, w, x, versions, func(entitled bool) *conn {
-				c := l.dialFrom(map[bool]string{true: fmt.Sprintf("c%d", i), false: "c99"}[entitled])
+				c := l.dialFrom(map[bool]string{true: fmt.Sprintf("10.0.0.%d", i), false: "10.0.1.0"}[entitled])
 				ask[*kmsg.ApiVersionsResponse](c, apiVersions()) // librdkafka, which says nothing, has errors of its own
 				return c
 			})

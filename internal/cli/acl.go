@@ -250,6 +250,11 @@ func (a *app) listACLs(ctx context.Context, who []kafka.Principal, places []aclP
 	rules = slices.DeleteFunc(rules, func(r access.Rule) bool {
 		return len(who) > 0 && r.Principal != access.Everybody && !slices.Contains(who, r.Principal)
 	})
+	for _, r := range rules {
+		if why := r.WhyIdle(); why != "" {
+			a.talk("warning: the rule that %s can match no request: %s", r, why)
+		}
+	}
 	return a.printACLs(aclRows(rules, ""))
 }
 

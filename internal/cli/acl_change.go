@@ -29,7 +29,7 @@ func (a *app) aclRuleFlags(cmd *cobra.Command, o *aclRules) {
 	f.StringSliceVar(&o.allow, "allow", nil,
 		"operations to allow: "+operationsHelp)
 	f.StringSliceVar(&o.deny, "deny", nil, "operations to forbid, whatever other rules allow")
-	f.StringArrayVar(&o.hosts, "host", nil, "only from this IP address; may be repeated")
+	f.StringArrayVar(&o.hosts, "host", nil, "only from this IP address or network (10.0.0.0/8); may be repeated")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the rules, but change nothing")
 	for _, name := range []string{"allow", "deny"} {
 		_ = cmd.RegisterFlagCompletionFunc(name, completeOperations)

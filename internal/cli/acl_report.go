@@ -22,14 +22,14 @@ import (
 )
 
 const aclReportLong = `List who would be refused if access rules were enforced, and how to let them in. Each broker
-watches its own clients while security.mode is observe, and forgets what it saw when it stops.`
+watches its own clients while security.mode is observe, and forgets what it saw when it stops.
+Once the rules are enforced, the audit log of each broker has who is refused.`
 
 func (a *app) aclReportCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "report", Short: "List who would be refused if the rules were enforced", Long: aclReportLong,
 		Args:              words(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast cluster config set security.mode=observe\n" +
-			"  holdfast acl report\n" +
+		Example: "  holdfast acl report\n" +
 			"  holdfast acl report -O json",
 		RunE: run(func(cmd *cobra.Command, _ []string) error {
 			return a.ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
@@ -119,6 +119,9 @@ func joinAccess(all []admin.AccessStatus) accessReport {
 	for _, s := range all {
 		r.Lost += s.Lost
 		logins = append(logins, s.Logins...)
+		if s.Mode == config.SecurityEnforce && r.Mode == config.SecurityOff {
+			r.Mode = s.Mode
+		}
 		if s.Mode == config.SecurityObserve && s.Since.After(r.Since) {
 			r.Mode, r.Since = s.Mode, s.Since
 		}
@@ -258,6 +261,11 @@ func (a *app) printAccessReport(r accessReport) error {
 		a.talk("warning: %d refusals are not listed: let in who is, and look again", r.Lost)
 	}
 	return a.print(listing{value: r, text: func(bool) error {
+		if r.Mode == config.SecurityEnforce {
+			fmt.Fprintln(a.Streams.Out, "The rules are enforced. Each broker writes whom it refuses to its audit log: "+
+				"audit.log in its data directory, or audit.log.file.")
+			return nil
+		}
 		if r.Mode != config.SecurityObserve {
 			fmt.Fprintf(a.Streams.Out, "Nobody watches: security.mode is %s. "+
 				"To begin: holdfast cluster config set security.mode=observe\n", r.Mode)

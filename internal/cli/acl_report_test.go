@@ -41,6 +41,10 @@ func TestACLReport_SaysHowToLetThemIn(t *testing.T) {
 	}
 	s.access = admin.AccessStatus{Mode: "observe", Since: time.Now()}
 	hf(t, "", "acl", "report", "-b", addr).want(t, 0, "nobody did")
+	s.access = admin.AccessStatus{Mode: "enforce"}
+	if r := hf(t, "", "acl", "report", "-b", addr).want(t, 0, "audit log"); strings.Contains(r.out, "observe") {
+		t.Errorf("it advises to open the cluster: %s", r.out)
+	}
 	s.access = admin.AccessStatus{Mode: "off"}
 	hf(t, "", "acl", "report", "-b", addr).want(t, 0, "cluster config set security.mode=observe")
 }

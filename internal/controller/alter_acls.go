@@ -63,7 +63,7 @@ func (c AlterACLs) decide(d *decision) (Reply, error) {
 	count := d.image.Rules().Len() - len(reply.RemovedACLs)
 	for _, rule := range c.Add {
 		result := ACLResult{}
-		switch err := checkACL(rule); {
+		switch err := d.checkNewACL(rule); {
 		case err != nil:
 			result.Code, result.Message = err.Code, err.Message
 		case !rules.Add(rule): // it is there
@@ -97,6 +97,20 @@ func (d *decision) removeACLs(rules *access.Edit, filters []access.Filter) (remo
 		}
 	}
 	return removed, false
+}
+
+// checkNewACL refuses a rule that would not count. One that is stored stays as good as it was.
+func (d *decision) checkNewACL(r access.Rule) *Error {
+	if err := checkACL(r); err != nil || d.image.Rules().Has(r) {
+		return err
+	}
+	if why := r.WhyIdle(); why != "" {
+		return refuse(kafka.ErrInvalidRequest, "the access rule could match no request: %s", why)
+	}
+	if r.IsForNetwork() {
+		return d.needLevel(meta.LevelDeletion, "an access rule for a network")
+	}
+	return nil
 }
 
 // checkACL refuses a rule that says nothing.

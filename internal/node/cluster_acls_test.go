@@ -46,7 +46,7 @@ func TestACLs_AreTheSameEverywhere(t *testing.T) {
 		for s := range steps {
 			q := kmsg.NewPtrCreateACLsRequest()
 			for i := range step {
-				q.Creations = append(q.Creations, kmsg.CreateACLsRequestCreation{ResourceType: 2, ResourcePatternType: 3,
+				q.Creations = append(q.Creations, kmsg.CreateACLsRequestCreation{ResourceType: 3, ResourcePatternType: 3,
 					ResourceName: fmt.Sprintf("%s-%d", strings.Repeat("t", 900), s*step+i), Principal: "User:a", Host: "*", Operation: 3,
 					PermissionType: 3})
 			}
@@ -77,7 +77,7 @@ func TestACLs_AreTheSameEverywhere(t *testing.T) {
 			b.powerCut(uint64(i))
 			q := kmsg.NewPtrDeleteACLsRequest()
 			name, _, _ := strings.Cut(want[0], " ")
-			q.Filters = []kmsg.DeleteACLsRequestFilter{{ResourceType: 2, ResourceName: &name, ResourcePatternType: 3, Operation: 1,
+			q.Filters = []kmsg.DeleteACLsRequestFilter{{ResourceType: 3, ResourceName: &name, ResourcePatternType: 3, Operation: 1,
 				PermissionType: 1}}
 			if r := request[*kmsg.DeleteACLsResponse](t, c, q).Results[0]; r.ErrorCode != 0 || len(r.MatchingACLs) != 1 {
 				t.Fatalf("delete without broker %d: %d, %d rules", b.id, r.ErrorCode, len(r.MatchingACLs))

@@ -29,6 +29,7 @@
 //	access.go       what access rules would refuse
 //	losses.go       the loss ledger, for the admin listener
 //	compaction.go what the admin listener says of the cleaner
+//	rules.go      access rules that do not count
 //	warnings.go     what an operator should do, though the broker serves
 //	founders.go     brokers of the first start that have not come yet
 //	throttled.go    replicas that a throttle keeps out of sync

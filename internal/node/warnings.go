@@ -47,6 +47,9 @@ func (n *Node) warnings() (list []admin.Check) {
 	for _, reason := range n.openListeners() {
 		say("open listener", reason, false)
 	}
+	for _, reason := range idleRules(image, n.broker.Settings().Access.Mode) {
+		say("access rules", reason, false)
+	}
 	say("listeners", missingListeners(image, n.dir.Identity().NodeID), false)
 	say("compaction", n.lateCompaction(), false)
 	say("clock", n.time.Warning(), false)

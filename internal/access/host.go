@@ -1,0 +1,110 @@
+package access
+
+import (
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
+)
+
+// origin is where a question comes from, in every form in which a rule can name it.
+type origin struct {
+	spellings spellings
+	address   netip.Addr // zero: rules for networks do not count, or there is none
+}
+
+func (r *Rules) originOf(q Question) origin {
+	o := origin{spellings: hosts(q.Host)}
+	if !q.Networks || r.networks == 0 {
+		return o
+	}
+	if ip, err := netip.ParseAddr(q.Host); err == nil {
+		o.address = ip.Unmap().WithZone("")
+	}
+	return o
+}
+
+// has reports whether the host of a rule names the origin.
+func (o *origin) has(host string) bool { return o.spellings.has(host) || o.isIn(host) }
+
+func (o *origin) isIn(host string) bool {
+	if !o.address.IsValid() || !isNetwork(host) {
+		return false
+	}
+	network, err := netip.ParsePrefix(host)
+	return err == nil && network.Contains(o.address)
+}
+
+func isNetwork(host string) bool { return strings.Contains(host, "/") }
+
+// IsForNetwork reports whether the rule's host is written as a network: 10.0.0.0/8.
+func (r Rule) IsForNetwork() bool { return isNetwork(r.Host) }
+
+// whyNoHost says why no client can come from the host of a rule; "" where one can.
+func whyNoHost(host string) string {
+	if host == Wildcard {
+		return ""
+	}
+	if isNetwork(host) {
+		network, err := netip.ParsePrefix(host)
+		switch {
+		case err != nil:
+			return "its host is not a network such as 10.0.0.0/8 or 2001:db8::/32"
+		case network.Addr().Is4In6():
+			return "clients with IPv4 are known by that address: write the network as 10.0.0.0/8"
+		}
+		return ""
+	}
+	ip, err := netip.ParseAddr(host)
+	switch {
+	case err != nil:
+		return "its host is not an IP address, a network such as 10.0.0.0/8, or *; names are not looked up"
+	case ip.IsUnspecified():
+		return "no client has the address " + host + "; * stands for every host"
+	case !hosts(host).has(host):
+		return fmt.Sprintf("its host has to be written as %s", ip.Unmap())
+	}
+	return ""
+}
+
+// spellings are the ways in which a rule can name an address; "" is none.
+type spellings [3]string
+
+func (s spellings) has(host string) bool {
+	return host != "" && (host == s[0] || host == s[1] || host == s[2])
+}
+
+// hosts are Wildcard, the address, and for IPv6 its other spelling.
+func hosts(address string) spellings {
+	s := spellings{Wildcard, address}
+	if !strings.Contains(address, ":") {
+		return s
+	}
+	ip, err := netip.ParseAddr(address)
+	if err != nil {
+		return s
+	}
+	ip = ip.Unmap()
+	s[1] = ip.String()
+	if ip.Is6() {
+		s[2] = javas(ip)
+	}
+	return s
+}
+
+// javas is an IPv6 address as Java writes it, and so rules that come from Apache Kafka:
+// 0:0:0:0:0:0:0:1.
+func javas(ip netip.Addr) string {
+	b := ip.As16()
+	var text strings.Builder
+	for i := 0; i < len(b); i += 2 {
+		if i > 0 {
+			text.WriteByte(':')
+		}
+		text.WriteString(strconv.FormatUint(uint64(b[i])<<8|uint64(b[i+1]), 16))
+	}
+	if zone := ip.Zone(); zone != "" {
+		text.WriteString("%" + zone)
+	}
+	return text.String()
+}

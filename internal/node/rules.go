@@ -1,0 +1,24 @@
+package node
+
+import (
+	"fmt"
+
+	"holdfast/internal/config"
+	"holdfast/internal/meta"
+)
+
+// idleRules tells of access rules that do not count: whoever made them believes that they do.
+func idleRules(image *meta.Image, mode string) (reasons []string) {
+	rules := image.Rules()
+	if n := rules.Len(); n > 0 && mode != config.SecurityEnforce {
+		reasons = append(reasons, fmt.Sprintf("%d are not enforced, because security.mode is %s: every client may read and write "+
+			"everything. `holdfast cluster config set security.mode=enforce` makes them count", n, mode))
+	}
+	if n := rules.ForNetworks(); n > 0 && image.FeatureLevel() < meta.LevelDeletion {
+		reasons = append(reasons, fmt.Sprintf("%d are for networks, and match nobody until `holdfast cluster upgrade`", n))
+	}
+	if n := rules.Idle(); n > 0 {
+		reasons = append(reasons, fmt.Sprintf("%d can match no request; `holdfast acl list` says which, and why", n))
+	}
+	return reasons
+}

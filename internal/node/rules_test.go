@@ -1,0 +1,39 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/internal/access"
+	"holdfast/internal/config"
+	"holdfast/internal/controller"
+	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
+)
+
+func TestIdleRules_AreToldOf(t *testing.T) {
+	for _, c := range []struct {
+		level            meta.FeatureLevel
+		mode, host, want string
+	}{
+		{meta.LevelDeletion, config.SecurityOff, "", ""},
+		{meta.LevelDeletion, config.SecurityEnforce, "10.0.0.0/8", ""},
+		{meta.LevelDeletion, config.SecurityOff, "*", "not enforced"},
+		{meta.LevelDeletion, config.SecurityObserve, "*", "not enforced"},
+		{meta.LevelDeletion, config.SecurityEnforce, "localhost", "match no request"},
+		{meta.LevelDeletion - 1, config.SecurityEnforce, "10.0.0.0/8", "cluster upgrade"},
+	} {
+		records := controller.Found(kafka.ClusterID{1}, c.level)
+		if c.host != "" {
+			records = append(records, &meta.AccessRule{Rule: access.Rule{Resource: access.Topic, Pattern: access.Literal, Name: "t",
+				Principal: "User:a", Host: c.host, Operation: access.Read, Permission: access.Deny}})
+		}
+		image, _, err := meta.Empty().Apply(meta.Empty().Offset()+1, records)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(idleRules(image, c.mode), "; "); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
