@@ -6,8 +6,8 @@ package api
 //	2  flexible
 //
 // A failed login is answered after connection.failed.authentication.delay.ms, and its connection
-// is closed. Who has tried too many passwords gets no answer, as if the connection had broken:
-// clients with the right one try again then.
+// is closed. Repeated wrong passwords wait longer (login.Tries.Hold). Who has tried too many gets
+// no answer, as if the connection had broken: clients with the right one try again then.
 
 import (
 	"errors"

@@ -44,6 +44,8 @@ type Conn struct {
 	// Wake tells the connection's writer that a Pending may be ready. It never
 	// waits and is safe to call at any time.
 	Wake func()
+	// End closes the connection at once, and tells the log why. It is safe to call at any time.
+	End func(why string, details ...any)
 	// Gone is closed when the connection is.
 	Gone <-chan struct{}
 	// Quiet reports whether nothing more has come on the connection than what is being
@@ -101,6 +103,7 @@ func (c *Conn) Host() string {
 func (c *Conn) Close() {
 	c.inOrder.close()
 	c.clearances.close()
+	c.admission.leave(c)
 	c.endSession()
 }
 

@@ -31,7 +31,9 @@ type admission struct {
 	asked     bool           // something else than how to log in was asked
 	began     time.Time      // when the last login began on a connection that had one
 	until     time.Time      // when the login ends; zero: with the connection
-	in        atomic.Bool    // the client has logged in
+	among     *loggedIn      // knows the connection under user; nil: it is not of a user of the cluster
+	user      string
+	in        atomic.Bool // the client has logged in
 }
 
 // IsStranger reports whether the client has yet to log in. It may be called at any time.
@@ -204,6 +206,11 @@ func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err err
 			c.Principal, who.Principal),
 			Why: "the client logged in again as somebody else"}
 	}
+	if who.Credential != nil {
+		if err := a.logins.connections.add(c, who.Credential, a.o.Quorum.Image); err != nil {
+			return nil, false, err
+		}
+	}
 	s.exchange, s.bare = nil, false
 	s.until = until(a.o.Clock.Now(), a.login(c).Lifetimes[s.mechanism], who.Until)
 	if !s.in.Load() { // other goroutines read it from now on
@@ -237,8 +244,12 @@ func (a *API) refuse(r *Request, reply *Reply, err error) (*Reply, Pending) {
 		reply.Release()
 		reply = dropReply()
 	}
+	delay := a.login(r.Conn).FailureDelay
+	if ok && refused.Wrong {
+		delay = max(delay, guard{a, r.Conn.Host()}.hold(refused.User))
+	}
 	reply.Because("its login has failed").MakeLast()
-	return nil, &verdict{reply: reply, at: r.Received.Add(a.login(r.Conn).FailureDelay)}
+	return nil, &verdict{reply: reply, at: r.Received.Add(delay)}
 }
 
 // noteFailed counts a failed login, and tells the logs why, if that is known.
@@ -290,6 +301,8 @@ type logins struct {
 	tries login.Tries
 	decoy login.Decoy
 	liked time.Time // when decoy was made like the credentials that there are
+
+	connections loggedIn
 }
 
 const (
@@ -378,6 +391,14 @@ func (g guard) Begin(user string) bool {
 	defer l.mu.Unlock()
 	_, ok := l.tries.Begin(g.host, user, g.a.o.Clock.Now())
 	return ok
+}
+
+// hold is how long the answer to a wrong password waits.
+func (g guard) hold(user string) time.Duration {
+	l := g.a.logins
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.tries.Hold(g.host, user, g.a.o.Clock.Now())
 }
 
 // Succeeded implements login.Guard.

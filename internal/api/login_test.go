@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -260,11 +261,16 @@ func TestLogin_Guessing(t *testing.T) {
 			x.say(handshake(1, "PLAIN"))
 			return x.say(authenticate(1, message))
 		}
+		var guessers sync.WaitGroup // none waits for the answer of another
+		defer guessers.Wait()
 		for i := range 10 {
-			if got := try("\x00alice\x00guess"); !strings.HasPrefix(got, "58") {
-				t.Errorf("guess %d: %s", i, got)
-			}
+			guessers.Go(func() {
+				if got := try("\x00alice\x00guess"); !strings.HasPrefix(got, "58") {
+					t.Errorf("guess %d: %s", i, got)
+				}
+			})
 		}
+		<-time.After(time.Second)
 		if got := try(asAlice) + ", " + try(asBob); got != "closed, 0" {
 			t.Errorf("after ten guesses: %s", got)
 		}

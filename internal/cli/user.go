@@ -278,7 +278,7 @@ func (a *app) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 		return a.userResults(list)
 	}
 	who := clean(strings.Join(names, ", "))
-	question := fmt.Sprintf("Deleting %s on %s: clients can no longer log in as this user.", who, a.target)
+	question := fmt.Sprintf("Deleting %s on %s: clients can no longer log in as this user, and their connections end.", who, a.target)
 	if err := a.confirm(yes, question); err != nil {
 		return err
 	}

@@ -22,6 +22,8 @@ type Identity struct {
 	Principal kafka.Principal
 	// Until is when what proved it ends; zero: never.
 	Until time.Time
+	// Credential is what the password was checked against; nil: the user is not one of the cluster.
+	Credential *meta.Credential
 }
 
 // RefusedError ends a login.
@@ -33,6 +35,8 @@ type RefusedError struct {
 	Why string
 	// Limited: too many passwords were tried, and this one was not looked at.
 	Limited bool
+	// Wrong: the password was looked at, and counts as a failed try.
+	Wrong bool
 	// User is who the client said it is, as far as it came; nobody has proved it.
 	User string
 }
@@ -75,7 +79,7 @@ func (u *Users) compare(user string, isRight func() bool) error {
 			"not looked at for some seconds"}
 	}
 	if !isRight() {
-		return &RefusedError{User: user, Why: "unknown user or wrong password"}
+		return &RefusedError{User: user, Wrong: true, Why: "unknown user or wrong password"}
 	}
 	if u.Guard != nil {
 		u.Guard.Succeeded(user)

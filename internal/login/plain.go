@@ -15,9 +15,10 @@ import (
 // PlainLogin is a login by RFC 4616: the client sends its password. Step computes for some
 // milliseconds.
 type PlainLogin struct {
-	users Users
-	name  string
-	over  bool
+	users  Users
+	name   string
+	over   bool
+	proved *meta.Credential
 }
 
 // NewPlain begins a login.
@@ -82,6 +83,7 @@ func (p *PlainLogin) isRight(name string, password []byte) bool {
 		fits(c, password)
 		return false
 	}
+	p.proved = c
 	if p.users.Known == nil {
 		return fits(c, password)
 	}
@@ -107,4 +109,4 @@ func fits(c *meta.Credential, password []byte) bool {
 }
 
 // Who implements Exchange.
-func (p *PlainLogin) Who() Identity { return Identity{Principal: user(p.name)} }
+func (p *PlainLogin) Who() Identity { return Identity{Principal: user(p.name), Credential: p.proved} }

@@ -17,7 +17,7 @@ import (
 type SCRAM struct {
 	users Users
 	talk  *scram.ServerConversation
-	known bool // the user exists
+	known *meta.Credential // nil: the user does not exist
 	name  string
 	step  int
 }
@@ -34,7 +34,7 @@ func NewSCRAM(users Users, m meta.Mechanism, nonce string) *SCRAM {
 	s := &SCRAM{users: users}
 	server, err := scram.HashGeneratorFcn(hashOf(m)).NewServer(func(name string) (scram.StoredCredentials, error) {
 		c := users.Credential(name, m)
-		if s.known = c != nil; !s.known {
+		if s.known = c; c == nil {
 			c = users.Decoy.credential(name, m)
 		}
 		return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: c.Iterations},
@@ -60,7 +60,7 @@ func (s *SCRAM) Step(message []byte) (reply []byte, done bool, err error) {
 		err := s.users.compare(s.name, func() bool {
 			var err error
 			text, err = s.talk.Step(string(message))
-			return err == nil && s.talk.Valid() && s.known
+			return err == nil && s.talk.Valid() && s.known != nil
 		})
 		return []byte(text), err == nil, err
 	}
@@ -101,6 +101,6 @@ func otherAuthorizationID(name string) *RefusedError {
 }
 
 // Who implements Exchange.
-func (s *SCRAM) Who() Identity { return Identity{Principal: user(s.name)} }
+func (s *SCRAM) Who() Identity { return Identity{Principal: user(s.name), Credential: s.known} }
 
 var _ Exchange = (*SCRAM)(nil)

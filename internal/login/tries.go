@@ -10,6 +10,10 @@ import (
 const (
 	triesAtOnce = 10
 	triesEvery  = 5 * time.Second
+	// triesFree is how many wrong passwords are answered at once, and holdMax how long a later one
+	// may have to wait: Java's clients give a request 30 s.
+	triesFree = 3
+	holdMax   = 25 * time.Second
 	// triesUsers is how many users of one address are told apart. Whoever tries more of them
 	// is guessing names, and the rest share one limit.
 	triesUsers = 50
@@ -58,6 +62,15 @@ func (t *Tries) Begin(address, user string, now time.Time) (in time.Duration, ok
 func (t *Tries) Succeeded(address, user string, now time.Time) {
 	a := t.of(address).of(user, now)
 	a.used, a.at = max(0, a.now(now)-1), now
+}
+
+// Hold is how long the answer to a wrong password waits: until all but triesFree tries are
+// forgiven. A client that repeats an old password waits for each answer, so it takes one try in
+// triesEvery and leaves the rest to those at its address who have the new one. With SCRAM nobody
+// can tell its tries from guesses. Who does not wait meets the limit of Begin.
+func (t *Tries) Hold(address, user string, now time.Time) time.Duration {
+	over := t.of(address).of(user, now).now(now) - triesFree
+	return min(time.Duration(max(over, 0)*float64(triesEvery)), holdMax)
 }
 
 // of finds what is remembered of an address, or begins to remember.

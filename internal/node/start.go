@@ -233,6 +233,9 @@ func (n *Node) build(background context.Context) {
 		n.broker.Changed(delta, image)
 		n.coord.Changed(delta, image)
 		n.life.Changed(delta, image)
+		if delta.Security() && n.built.Load() {
+			n.api.UsersChanged(image)
+		}
 	})
 	n.openTrail(background)
 	n.group.Go(func() { n.watchEnd(background) })
