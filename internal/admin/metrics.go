@@ -57,10 +57,22 @@ func (e emitter) put(kind prometheus.ValueType, name, help string, value float64
 // label is s as the value of a label: strangers choose the names of groups and
 // clients, and Prometheus takes nothing but UTF-8. Different names stay different.
 func label(s string) string {
-	if utf8.ValidString(s) {
-		return s
+	if needsQuotes(s) {
+		return strconv.Quote(s)
 	}
-	return strconv.Quote(s)
+	return s
+}
+
+// needsQuotes is true of what is not UTF-8, and of a name that reads like the label of another.
+func needsQuotes(s string) bool {
+	for utf8.ValidString(s) {
+		inner, err := strconv.Unquote(s)
+		if err != nil || strconv.Quote(inner) != s {
+			return false
+		}
+		s = inner
+	}
+	return true
 }
 
 func (e emitter) gauge(name, help string, value float64, labels ...string) {

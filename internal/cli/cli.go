@@ -45,6 +45,7 @@ func Run(ctx context.Context, p Program, args []string) int {
 		return code
 	}
 	a := &app{Program: p}
+	a.Streams.Out, a.Streams.Err = visibly{p.Streams.Out}, visibly{p.Streams.Err}
 	root := a.root()
 	root.SetArgs(args)
 	root.SetIn(p.Streams.In)

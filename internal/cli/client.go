@@ -250,7 +250,7 @@ func (a *app) complete(cmd *cobra.Command, toComplete string, ask func(context.C
 	}
 	var names []string
 	for _, name := range all {
-		if strings.HasPrefix(name, toComplete) {
+		if strings.HasPrefix(name, toComplete) && clean(name) == name { // the shell reads a name a line, and shows it
 			names = append(names, name)
 		}
 	}

@@ -138,7 +138,7 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	if err := o.check(span); err != nil {
 		return err
 	}
-	c := &consuming{app: a, o: o, out: bufio.NewWriterSize(a.Streams.Out, 64<<10), left: o.number}
+	c := &consuming{app: a, o: o, out: bufio.NewWriterSize(verbatim(a.Streams.Out), 64<<10), left: o.number}
 	if o.number == 0 {
 		c.left = -1
 	}

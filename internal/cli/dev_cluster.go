@@ -280,7 +280,7 @@ func (d *devCluster) launch(ctx context.Context, b *devBroker) error {
 	b.cmd = exec.CommandContext(context.WithoutCancel(ctx), self, b.args...)
 	b.cmd.Env = d.a.Streams.Env
 	b.cmd.SysProcAttr = childOfDev()
-	b.said = &prefixed{prefix: fmt.Sprintf("broker %d: ", b.ID), to: d.a.Streams.Err}
+	b.said = &prefixed{prefix: fmt.Sprintf("broker %d: ", b.ID), to: verbatim(d.a.Streams.Err)}
 	b.cmd.Stdout, b.cmd.Stderr = b.said, b.said
 	if err := d.a.orphans.start(b.cmd); err != nil {
 		return fmt.Errorf("start broker %d: %w", b.ID, err)
@@ -495,7 +495,7 @@ func (d *devCluster) kill() {
 // tell says what has happened, to a person or to a program.
 func (d *devCluster) tell(e devEvent) error {
 	if d.a.format != formatText {
-		enc := json.NewEncoder(d.a.Streams.Out)
+		enc := json.NewEncoder(verbatim(d.a.Streams.Out))
 		enc.SetEscapeHTML(false)
 		return enc.Encode(e)
 	}

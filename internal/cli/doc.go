@@ -32,6 +32,7 @@
 //	exit.go            exit statuses, errors with cause and fix
 //	usage.go           what a wrong flag or format is answered
 //	output.go          -O, tables, confirmation
+//	visible.go         names stay text: in a terminal, in JSON and in YAML
 //	client.go          the flags of a client, the admin client, completion of topic names
 //	client_config.go   -b, -X, properties files, environment and profile, put together
 //	client_security.go connections with TLS and a login

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/shell"
 	"holdfast/internal/vnet"
 )
 
@@ -69,9 +70,9 @@ func report(s Streams, err error) int {
 	if s.colour() {
 		prefix = "\x1b[31merror:\x1b[0m "
 	}
-	fmt.Fprintln(s.Err, prefix+strings.ReplaceAll(err.Error(), "\n", "\n  "))
+	fmt.Fprintln(s.Err, prefix+strings.ReplaceAll(shell.Lines(err.Error()), "\n", "\n  "))
 	if f.fix != "" {
-		fmt.Fprintln(s.Err, "  "+strings.ReplaceAll(f.fix, "\n", "\n  "))
+		fmt.Fprintln(s.Err, "  "+strings.ReplaceAll(shell.Lines(f.fix), "\n", "\n  "))
 	}
 	return f.code
 }

@@ -131,10 +131,10 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 	for _, name := range names {
 		l := lags[name]
 		if err := l.Error(); err != nil {
-			return fmt.Errorf("describe group %s: %w", name, err)
+			return fmt.Errorf("describe group %s: %w", clean(name), err)
 		}
 		if l.State == "Dead" && len(l.Members) == 0 && len(l.Lag) == 0 {
-			return fmt.Errorf("describe group %s: %w", name, kerr.GroupIDNotFound)
+			return fmt.Errorf("describe group %s: %w", clean(name), kerr.GroupIDNotFound)
 		}
 		list = append(list, describeGroup(l))
 	}
@@ -441,12 +441,12 @@ func groupPlan(ctx context.Context, adm *kadm.Client, names []string) (plan []gr
 		g := groups[name]
 		committed, err := adm.FetchOffsets(ctx, name)
 		if err = cmpOr(g.Err, err); err != nil {
-			return nil, 0, fmt.Errorf("group %s: %w", name, err)
+			return nil, 0, fmt.Errorf("group %s: %w", clean(name), err)
 		}
 		n := 0
 		committed.Each(func(kadm.OffsetResponse) { n++ })
 		if g.State == "Dead" && n == 0 {
-			return nil, 0, fmt.Errorf("group %s: %w", name, kerr.GroupIDNotFound)
+			return nil, 0, fmt.Errorf("group %s: %w", clean(name), kerr.GroupIDNotFound)
 		}
 		offsets += n
 		plan = append(plan, groupResult{Group: name, Result: "would-delete", Detail: fmt.Sprintf("%s, %d members, %d committed offsets", strings.ToLower(g.State), len(g.Members), n)})
@@ -486,7 +486,7 @@ func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 func offsetPlan(ctx context.Context, adm *kadm.Client, group string, topics []string) ([]groupResult, error) {
 	committed, err := adm.FetchOffsetsForTopics(ctx, group, topics...)
 	if err != nil {
-		return nil, fmt.Errorf("group %s: %w", group, err)
+		return nil, fmt.Errorf("group %s: %w", clean(group), err)
 	}
 	var plan []groupResult
 	for _, p := range committed.Sorted() {
@@ -495,7 +495,7 @@ func offsetPlan(ctx context.Context, adm *kadm.Client, group string, topics []st
 		}
 	}
 	if len(plan) == 0 {
-		return nil, fmt.Errorf("group %s has committed nothing for %s", group, strings.Join(topics, ", "))
+		return nil, fmt.Errorf("group %s has committed nothing for %s", clean(group), strings.Join(topics, ", "))
 	}
 	return plan, nil
 }

@@ -265,7 +265,7 @@ func (a *app) logProgress(what string, i, n int, name string) {
 	if !a.Streams.ErrTTY || n < 2 {
 		return
 	}
-	fmt.Fprint(a.Streams.Err, "\r\x1b[K")
+	fmt.Fprint(verbatim(a.Streams.Err), "\r\x1b[K")
 	if what != "" {
 		fmt.Fprintf(a.Streams.Err, "%s %d of %d: %s", what, i+1, n, name)
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -166,7 +165,7 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 	if err != nil {
 		return fmt.Errorf("log dump: %w", err)
 	}
-	out := bufio.NewWriterSize(a.Streams.Out, 64<<10)
+	out := bufio.NewWriterSize(verbatim(a.Streams.Out), 64<<10)
 	all := []dumpedBatch{}
 	emit := func(d dumpedBatch) error {
 		switch a.format {
@@ -174,9 +173,7 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 			all = append(all, d)
 			return nil
 		case formatJSONL:
-			enc := json.NewEncoder(out)
-			enc.SetEscapeHTML(false)
-			return enc.Encode(d)
+			return writeJSON(out, d, "")
 		}
 		return d.text(out)
 	}

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -10,7 +8,6 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"holdfast/internal/shell"
 )
@@ -56,19 +53,14 @@ func (a *app) print(l listing) error {
 	out := a.Streams.Out
 	switch a.format {
 	case formatJSON:
-		enc := json.NewEncoder(out)
-		enc.SetEscapeHTML(false)
-		enc.SetIndent("", "  ")
-		return enc.Encode(l.value)
+		return writeJSON(out, l.value, "  ")
 	case formatJSONL:
 		rows := l.rows
 		if rows == nil {
 			rows = []any{l.value}
 		}
-		enc := json.NewEncoder(out)
-		enc.SetEscapeHTML(false)
 		for _, r := range rows {
-			if err := enc.Encode(r); err != nil {
+			if err := writeJSON(out, r, ""); err != nil {
 				return err
 			}
 		}
@@ -98,7 +90,7 @@ func printOutcomes[T any](a *app, list []T, tell func(T) outcome) (refused bool,
 			if o.failure != "" {
 				continue
 			}
-			text := o.name + ": " + o.result
+			text := clean(o.name) + ": " + o.result
 			if o.detail != "" {
 				text += " (" + o.detail + ")"
 			}
@@ -116,41 +108,11 @@ func printOutcomes[T any](a *app, list []T, tell func(T) outcome) (refused bool,
 	}
 	for _, r := range list {
 		if o := tell(r); o.failure != "" {
-			a.talk("error: %s: %s", o.name, o.failure)
+			a.talk("error: %s: %s", clean(o.name), o.failure)
 			refused = true
 		}
 	}
 	return refused, nil
-}
-
-// writeYAML goes through JSON so that both formats have the same names.
-func writeYAML(out interface{ Write([]byte) (int, error) }, value any) error {
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(value); err != nil {
-		return err
-	}
-	var node yaml.Node
-	if err := yaml.Unmarshal(buf.Bytes(), &node); err != nil {
-		return err
-	}
-	plain(&node)
-	y := yaml.NewEncoder(out)
-	y.SetIndent(2)
-	if err := y.Encode(&node); err != nil {
-		return err
-	}
-	return y.Close()
-}
-
-// plain takes JSON's flow style off a tree of YAML nodes; the depth is that of
-// our own values.
-func plain(n *yaml.Node) {
-	n.Style = 0
-	for _, c := range n.Content {
-		plain(c)
-	}
 }
 
 // grid prints rows under a header, without lines, as kubectl does.
@@ -162,7 +124,13 @@ func (a *app) grid(header []any, rows [][]any) error {
 	t.SetStyle(style)
 	t.AppendHeader(table.Row(header))
 	for _, r := range rows {
-		t.AppendRow(table.Row(r))
+		row := slices.Clone(r)
+		for i, cell := range row {
+			if text, ok := cell.(string); ok {
+				row[i] = clean(text) // a line break would forge a row
+			}
+		}
+		t.AppendRow(row)
 	}
 	var text strings.Builder
 	for line := range strings.Lines(t.Render() + "\n") {

@@ -255,7 +255,7 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 	p.mu.Unlock()
 	if f == acknowledged && p.ackFormat != nil {
 		// Promises run one after another, so that lines do not mix.
-		if _, err := p.app.Streams.Out.Write(p.ackFormat.AppendRecord(nil, r)); err != nil {
+		if _, err := verbatim(p.app.Streams.Out).Write(p.ackFormat.AppendRecord(nil, r)); err != nil {
 			p.mu.Lock()
 			p.outErr = cmpOr(p.outErr, err)
 			p.mu.Unlock()
@@ -451,7 +451,8 @@ func (g *progress) beat(ctx context.Context, begun bool) {
 	}
 	if g.p.app.Streams.ErrTTY && begun {
 		g.shown = true
-		fmt.Fprintf(g.p.app.Streams.Err, "\r\x1b[Kacknowledged %d, pending %d, failed %d", counts[acknowledged], pending, counts[refused])
+		fmt.Fprintf(verbatim(g.p.app.Streams.Err), "\r\x1b[Kacknowledged %d, pending %d, failed %d",
+			counts[acknowledged], pending, counts[refused])
 	}
 }
 
@@ -474,7 +475,7 @@ func (g *progress) pause(waited time.Duration) time.Duration {
 
 func (g *progress) clear() {
 	if g.shown {
-		fmt.Fprint(g.p.app.Streams.Err, "\r\x1b[K")
+		fmt.Fprint(verbatim(g.p.app.Streams.Err), "\r\x1b[K")
 		g.shown = false
 	}
 }

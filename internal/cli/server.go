@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -406,7 +405,7 @@ func (a *app) logger(o serverOptions) (*slog.Logger, error) {
 		level = slog.LevelDebug
 	}
 	options := &slog.HandlerOptions{Level: level}
-	var w io.Writer = a.Streams.Err
+	w := verbatim(a.Streams.Err)
 	switch o.logFormat {
 	case "text":
 		return slog.New(slog.NewTextHandler(w, options)), nil

@@ -95,7 +95,7 @@ func (a *app) typedPassword() (string, error) {
 	terminal := term.NewTerminal(struct {
 		io.Reader
 		io.Writer
-	}{f, a.Streams.Err}, "")
+	}{f, verbatim(a.Streams.Err)}, "")
 	first, err := terminal.ReadPassword("Password: ")
 	if err == nil {
 		var second string
@@ -104,7 +104,7 @@ func (a *app) typedPassword() (string, error) {
 		}
 	}
 	if errors.Is(err, io.EOF) {
-		a.talk("\r") // the cursor stands behind the question
+		fmt.Fprint(verbatim(a.Streams.Err), "\r\n") // the cursor stands behind the question
 		return "", errors.New("no password was given: nothing was changed")
 	}
 	return first, err

@@ -49,7 +49,7 @@ func (a *app) watch(cmd *cobra.Command, f func(ctx context.Context, adm *kadm.Cl
 			return nil
 		}
 		if a.Streams.OutTTY {
-			fmt.Fprint(out, home)
+			fmt.Fprint(verbatim(out), home)
 		}
 		if f, ok := errors.AsType[*failure](err); err != nil && !(ok && f.silent) { // a verdict that is bad is no failure
 			a.talk("%s: %v; asking again", a.Streams.Clock.Now().Format("15:04:05"), explain(c.brokers, err))
