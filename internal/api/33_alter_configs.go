@@ -8,6 +8,8 @@ package api
 // Deviations from Apache Kafka:
 //   - A resource that is named twice is INVALID_REQUEST both times. Kafka does not
 //     answer within a minute.
+//   - For a broker or the cluster, security.mode stays although it is not named, and so does a
+//     setting without which less would be kept.
 //   - Groups have no settings of their own: INVALID_CONFIG.
 
 import (

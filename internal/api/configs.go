@@ -82,6 +82,9 @@ func (a *API) change(ctx context.Context, r *Request, changes *configChanges) {
 			changes.results[i] = configOutcome{codeOf(err), err.Error()}
 		default:
 			changes.results[i] = configOutcome{reply.Configs[n].Code, reply.Configs[n].Message}
+			if x := reply.Configs[n]; x.Warning != "" && !changes.command.ValidateOnly {
+				a.o.Log.Warn("settings were changed: "+x.Warning, "resource", x.Resource.String(), "principal", r.Conn.Principal)
+			}
 		}
 	}
 }
@@ -97,8 +100,9 @@ func (a *API) configFields(replace bool, kind wire.ConfigResourceType, name stri
 			guarded++
 		}
 	}
-	if replace && name == "" { // what is not named goes
-		for key := range a.o.Quorum.Image().Config(meta.ClusterResource()) {
+	// An older controller removes what is not named.
+	if image := a.o.Quorum.Image(); replace && name == "" && image.FeatureLevel() < meta.LevelDeletion {
+		for key := range image.Config(meta.ClusterResource()) {
 			if config.IsSecurity(key) {
 				fields = []string{"Security"}
 			}

@@ -85,6 +85,7 @@ type Broker struct {
 	settings atomic.Pointer[config.Broker]
 	// Doubted are the topics whose settings cannot be obeyed as they are written.
 	Doubted Doubted
+	stater  stater
 
 	mu struct {
 		sync.Mutex
@@ -178,6 +179,7 @@ func New(o Options) *Broker {
 	b.mend.kick = make(chan struct{}, 1)
 	b.proposals.mu.of = Proposals{}
 	b.settings.Store(o.Config)
+	b.stater.o, b.stater.kick = &b.o, make(chan struct{}, 1)
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,

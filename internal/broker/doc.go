@@ -34,6 +34,7 @@
 //	broker.go     the table, look-ups
 //	reconcile.go  metadata deltas into open, lead, follow, configure, delete
 //	moved.go      the same for single partitions of a topic that stays as it is
+//	stater.go     tells the controller what the file says of retention and the like
 //	doubted.go    topics whose settings cannot be obeyed as they are written
 //	role.go       the role that the metadata gives a partition: a value
 //	proposed.go   changes of ISRs that partitions want: values

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/meta"
 	"holdfast/internal/ordered"
 	"holdfast/internal/partition"
+	"holdfast/internal/policy"
 	"holdfast/internal/vfs"
 )
 
@@ -72,6 +73,7 @@ func (b *Broker) againLocked(ids []kafka.TopicIDPartition) {
 
 // Start reconciles the first image before the doors open: every topic.
 func (b *Broker) Start(ctx context.Context, image *meta.Image) {
+	b.stater.state(ctx, image) // so that the first client sees what the file says; Run tries again
 	b.mu.Lock()
 	// The metadata may have moved on since the caller looked.
 	if b.mu.next == nil || b.mu.next.Offset() < image.Offset() {
@@ -162,13 +164,14 @@ func (b *Broker) reconcile(ctx context.Context) {
 	b.finishReconcile(image)
 }
 
-// resettle takes the dynamic broker settings over.
+// resettle takes the dynamic broker settings and the cluster's defaults over.
 func (b *Broker) resettle(image *meta.Image) {
-	next := b.o.Config.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(b.o.Self)))
+	next := policy.Settings(b.o.Config, b.o.Self, image)
 	for _, d := range next.Doubts() {
 		b.o.Log.Error("a dynamic broker setting is invalid", "error", d.String())
 	}
 	b.settings.Store(next)
+	b.stater.look(image)
 }
 
 // removeTopics takes topics that no longer exist out of the table.

@@ -25,6 +25,7 @@ func (b *Broker) Run(ctx context.Context) {
 	group.Go(func() { b.runTicks(ctx) })
 	if b.o.Controller != nil {
 		group.Go(func() { b.runProposals(ctx) })
+		group.Go(func() { b.stater.run(ctx) })
 	}
 	b.runReconcile(ctx)
 	// Not deferred: a failed assertion has to end the process, and nobody waits for that.

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -20,26 +21,27 @@ func (c AlterConfigs) decide(d *decision) (Reply, error) {
 	var reply Reply
 	for _, r := range c.Resources {
 		result := ConfigResult{Resource: r.Resource}
-		err := d.alter(r, c.Replace, asked[r.Resource] > 1)
+		kept, err := d.alter(r, c.Replace, asked[r.Resource] > 1)
 		if err != nil {
 			result.Code, result.Message = err.Code, err.Message
 		} else {
-			result.Warning = d.warnOf(r)
+			result.Warning = cmp.Or(kept, d.warnOf(r))
 		}
 		reply.Configs = append(reply.Configs, result)
 	}
+	d.storeAfter()
 	if c.ValidateOnly {
 		d.records = nil
 	}
 	return reply, nil
 }
 
-// warnOf is what the operator should know about a topic whose min ISR was set.
+// warnOf is what the operator should know about a change that was made.
 func (d *decision) warnOf(r ResourceChange) string {
-	t := d.image.TopicByName(r.Resource.Name)
-	if r.Resource.Type != meta.ResourceTopic || t == nil {
-		return ""
+	if r.Resource.Type != meta.ResourceTopic {
+		return warnOfOneBroker(r)
 	}
+	t := d.image.TopicByName(r.Resource.Name)
 	for _, c := range r.Changes {
 		if c.Key == minISRKey && c.Op == ConfigSet && c.Value != nil && *c.Value == "1" {
 			return warnOfMinISR(config.Topic{MinISR: 1}, t.Partitions[0].TargetReplicas)
@@ -48,26 +50,29 @@ func (d *decision) warnOf(r ResourceChange) string {
 	return ""
 }
 
-// alter decides on one resource.
-func (d *decision) alter(r ResourceChange, replace, twice bool) *Error {
+// alter decides on one resource. kept is the warning of keepUnnamed.
+func (d *decision) alter(r ResourceChange, replace, twice bool) (kept string, err *Error) {
 	if twice {
-		return refuse(kafka.ErrInvalidRequest, "%s is listed twice", clip(r.Resource.String()))
+		return "", refuse(kafka.ErrInvalidRequest, "%s is listed twice", clip(r.Resource.String()))
 	}
 	if err := d.checkResource(r.Resource); err != nil {
-		return err
+		return "", err
 	}
 	before := d.image.Config(r.Resource)
 	after, err := changed(r, before, replace)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if len(after) > SettingsMax {
-		return refuse(kafka.ErrInvalidConfig, "%d settings, at most %d", len(after), SettingsMax)
+		return "", refuse(kafka.ErrInvalidConfig, "%d settings, at most %d", len(after), SettingsMax)
 	}
 	if r.Resource.Type == meta.ResourceTopic {
-		return d.alterTopic(r.Resource, before, after)
+		return "", d.alterTopic(r.Resource, before, after)
 	}
-	return d.alterBroker(r.Resource, before, after)
+	if replace {
+		kept = d.keepUnnamed(r.Resource, before, after)
+	}
+	return kept, d.alterBroker(r.Resource, before, after)
 }
 
 func (d *decision) checkResource(r meta.Resource) *Error {

@@ -58,6 +58,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"RegisterBroker":      decodeBody[RegisterBroker],
 	"RelieveLeaders":      decodeBody[RelieveLeaders],
 	"ReportLost":          decodeBody[ReportLost],
+	"StateDefaults":       decodeBody[StateDefaults],
 	"UnregisterBroker":    decodeBody[UnregisterBroker],
 }
 

@@ -5,6 +5,7 @@ import (
 	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
+	"holdfast/internal/policy"
 )
 
 // Limits of one command and of the cluster. They keep an entry of the metadata
@@ -96,7 +97,9 @@ func (d *decision) settings() *config.Broker {
 // settingsWith is settings with other defaults of the cluster.
 func (d *decision) settingsWith(cluster map[string]string) *config.Broker {
 	own := d.image.Config(meta.BrokerResource(d.in.Config.NodeID))
-	return d.in.Config.InForce(cluster, own)
+	defaults := policy.Read(d.image)
+	defaults.Cluster = config.PolicyIn(cluster)
+	return defaults.Over(d.in.Config.InForce(cluster, own))
 }
 
 // checkCount refuses more partitions than one command may add.

@@ -53,6 +53,8 @@
 //     to include one with every acknowledged record.
 //   - Another data directory under the id of a live broker is refused until that
 //     broker's session ends.
+//   - Replacing the settings of a broker or of the cluster keeps security.mode, and what keeps more than
+//     would be in force without it.
 //   - __consumer_offsets cannot be deleted or get more partitions, and keeps
 //     cleanup.policy=compact and durability=fsync.
 //
@@ -70,6 +72,8 @@
 //	open_files.go        how many partitions the brokers can keep open
 //	alter_configs.go     AlterConfigs
 //	check_settings.go    which settings are refused, and which only below a feature level
+//	replace_configs.go   what the old AlterConfigs request leaves as it is
+//	state_defaults.go    StateDefaults: what files say, and the stored defaults
 //	alter_acls.go        AlterACLs: access rules
 //	alter_credentials.go AlterCredentials: users and their passwords
 //	alter_quotas.go      AlterQuotas

@@ -112,6 +112,10 @@ func (a *applier) apply(r Record) error {
 		return a.applyCredential(r)
 	case *RemoveCredential:
 		return a.applyRemoveCredential(r)
+	case *StatedDefaults:
+		return a.applyStated(r)
+	case *StoredDefaults:
+		return a.applyStored(r)
 	case *Quota:
 		return a.applyQuota(r)
 	case *Incident:
@@ -171,6 +175,7 @@ func (a *applier) applyRemoveBroker(r *RemoveBroker) error {
 		return fmt.Errorf("broker %d: %w", r.ID, errUnknown)
 	}
 	a.next.brokers = a.next.brokers.Delete(r.ID)
+	a.next.defaults = a.next.defaults.without(r.ID)
 	a.brokers = append(a.brokers, r.ID)
 	return nil
 }
@@ -469,5 +474,6 @@ func (a *applier) delta() Delta {
 	}
 	slices.Sort(a.brokers)
 	d.brokers = slices.Compact(a.brokers)
+	d.configs = d.configs || d.movesDefaults()
 	return d
 }

@@ -34,7 +34,7 @@ var versions = map[Kind]uint8{
 	KindCluster: 1, KindFeatureLevel: 1, KindBroker: 3, KindTopic: 2, KindPartition: 3,
 	KindPartitionChange: 3, KindRemoveTopic: 1, KindConfig: 1, KindProducerIDs: 1, KindRemoveBroker: 1,
 	KindLeaderEpochs: 1, KindAccessRule: 1, KindRemoveAccessRule: 1, KindCredential: 1, KindRemoveCredential: 1,
-	KindQuota: 1,
+	KindQuota: 1, KindStatedDefaults: 1, KindStoredDefaults: 1,
 
 	KindIncident: 1, KindAcceptance: 1,
 }
@@ -157,6 +157,10 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return decodeCredential(r)
 	case KindRemoveCredential:
 		return &RemoveCredential{User: text(r, textMax), Mechanism: mechanism(r)}
+	case KindStatedDefaults:
+		return &StatedDefaults{Broker: kafka.BrokerID(bounded(r, math.MaxInt32)), Values: decodeValues(r)}
+	case KindStoredDefaults:
+		return &StoredDefaults{Values: decodeValues(r)}
 	case KindQuota:
 		return decodeQuota(r)
 	case KindIncident:

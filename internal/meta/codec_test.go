@@ -99,6 +99,7 @@ func TestCodec_GoldenBytes(t *testing.T) {
 	golden(t, "v2", samplesV2())
 	golden(t, "v3", samplesV3())
 	golden(t, "v4", samplesV4())
+	golden(t, "defaults", defaultsSamples())
 	golden(t, "incidents", incidentSamples())
 }
 
@@ -186,6 +187,9 @@ func FuzzDecodeRecords(f *testing.F) {
 		all = append(all, r)
 	}
 	for _, r := range samplesV2() {
+		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
+	}
+	for _, r := range defaultsSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	for _, r := range samplesV4() {

@@ -55,7 +55,7 @@ func (d Delta) Partitions() []kafka.TopicIDPartition { return d.partitions }
 func (d Delta) Brokers() []kafka.BrokerID { return d.brokers }
 
 // ConfigsOfBrokers reports whether a setting of a broker, or of all of them,
-// changed.
+// changed, or something else that the defaults in force depend on.
 func (d Delta) ConfigsOfBrokers() bool { return d.configs }
 
 // Security reports whether an access rule or a credential changed.
@@ -135,6 +135,7 @@ func Difference(from, to *Image) Delta {
 		}
 	}
 	slices.Sort(d.brokers)
+	d.configs = d.configs || d.movesDefaults()
 	return d
 }
 

@@ -30,6 +30,7 @@
 //	codec.go            frames, lists of records, most bodies
 //	codec_partition.go  bodies of partitions and their changes
 //	security.go         access rules and credentials
+//	defaults.go         the defaults that brokers state, and that the cluster stores
 //	quota.go            quotas
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies

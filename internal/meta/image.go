@@ -28,6 +28,7 @@ type Image struct {
 	dotted     ordered.Map[string, string]                 // names with a dot, by their Folded form
 	brokers    ordered.Map[kafka.BrokerID, *Broker]
 	configs    map[string]map[string]string // of brokers, by resource name; "" is the cluster
+	defaults   defaults
 	producers  ProducerIDs
 	// leaderEpochs is LeaderEpochs.Next.
 	leaderEpochs kafka.LeaderEpoch
@@ -198,6 +199,7 @@ func (i *Image) Records() []Record {
 	for b := range i.brokers.Values() {
 		out = append(out, b)
 	}
+	out = i.defaults.appendRecords(out)
 	for _, r := range i.BrokerResources() {
 		out = appendConfigs(out, r, i.configs[r.Name])
 	}

@@ -22,6 +22,7 @@ func (i *Image) String() string {
 	for _, x := range i.Brokers() {
 		b.WriteString(x.String() + "\n")
 	}
+	i.defaults.picture(&b)
 	for _, r := range i.BrokerResources() {
 		fmt.Fprintf(&b, "%s: %s\n", r, settings(i.configs[r.Name]))
 	}

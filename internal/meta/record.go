@@ -30,6 +30,9 @@ const (
 	KindRemoveCredential Kind = 15
 	KindQuota            Kind = 16 // for LevelQuotas
 
+	KindStatedDefaults Kind = 17 // for LevelDeletion
+	KindStoredDefaults Kind = 18 // for LevelDeletion
+
 	KindIncident   Kind = 19 // for LevelDeletion
 	KindAcceptance Kind = 20 // for LevelDeletion
 )
@@ -41,7 +44,7 @@ var kindNames = map[Kind]string{
 	KindRemoveBroker: "remove-broker", KindLeaderEpochs: "leader-epochs",
 	KindAccessRule: "access-rule", KindRemoveAccessRule: "remove-access-rule",
 	KindCredential: "credential", KindRemoveCredential: "remove-credential",
-	KindQuota: "quota",
+	KindQuota: "quota", KindStatedDefaults: "stated-defaults", KindStoredDefaults: "stored-defaults",
 
 	KindIncident: "incident", KindAcceptance: "acceptance",
 }

@@ -31,8 +31,8 @@ func FewerCopies(image *meta.Image) Check {
 // BoundedMinISR names the topics with fewer copies than the default of min.insync.replicas.
 func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 	c := Check{Name: "min.insync.replicas", OK: true}
-	byDefault, err := config.ResolveTopic(settings, nil)
-	if err != nil || !byDefault.MinISRBounded {
+	byDefault, _ := settings.TopicInForce(nil) // Policy reports the doubts
+	if !byDefault.MinISRBounded {
 		return c
 	}
 	count := image.TopicsBelow(byDefault.MinISR)

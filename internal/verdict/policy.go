@@ -8,10 +8,11 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
+	"holdfast/internal/policy"
 )
 
-// Policy says which settings cannot be obeyed as they are written, and whether deletion is held. An invalid
-// setting is a problem; the rest are warnings.
+// Policy says which settings cannot be obeyed as they are written, whether deletion is held, and on which
+// defaults the brokers differ. An invalid setting is a problem; the rest are warnings.
 func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.TopicID][]config.Doubt) (list []Check) {
 	for _, d := range settings.Doubts() {
 		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: d.String()})
@@ -34,6 +35,11 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 	}
 	if why := settings.Held(); why != "" {
 		list = append(list, Check{Name: "deletion", OK: true, Reason: "retention, compaction and the expiry of offsets are paused: " + why})
+	}
+	if defaults := policy.Read(image); defaults.Stored != nil { // before that, the command line asks each broker
+		for _, line := range defaults.Differences() {
+			list = append(list, Check{Name: "defaults", OK: true, Reason: line})
+		}
 	}
 	return list
 }
