@@ -100,9 +100,8 @@ func (a *API) configFields(replace bool, kind wire.ConfigResourceType, name stri
 			guarded++
 		}
 	}
-	// An older controller removes what is not named.
-	if image := a.o.Quorum.Image(); replace && name == "" && image.FeatureLevel() < meta.LevelDeletion {
-		for key := range image.Config(meta.ClusterResource()) {
+	if replace && name == "" { // an older controller removes what is not named
+		for key := range a.o.Quorum.Image().Config(meta.ClusterResource()) {
 			if config.IsSecurity(key) {
 				fields = []string{"Security"}
 			}

@@ -85,6 +85,11 @@ func (r *rig) open() {
 			r.register(id + 1)
 		}
 	}
+	for _, b := range r.controller.Image().Brokers() {
+		if b.ID != self && r.controller.Image().FeatureLevel() >= meta.LevelDeletion {
+			r.must(controller.StateDefaults{Broker: b.ID, Epoch: b.Epoch})
+		}
+	}
 	interval := "10000"
 	r.must(controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.ClusterResource(),
 		Changes: []controller.ConfigChange{{Key: "scrub.interval.ms", Value: &interval}}}}})

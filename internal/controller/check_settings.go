@@ -99,6 +99,11 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 	if err := config.ValidateBroker(set); err != nil {
 		return refusedSetting(err)
 	}
+	for _, key := range slices.Sorted(maps.Keys(set)) {
+		if config.ShutsOut(key, set[key]) {
+			return refuse(kafka.ErrInvalidConfig, "%s: %s", key, config.NoShuttingOut)
+		}
+	}
 	for _, key := range []string{config.SecurityModeKey, config.DeletionPausedKey} {
 		if _, is := set[key]; is && !r.IsCluster() {
 			return refuse(kafka.ErrInvalidConfig, "%s applies to the whole cluster: set it for all brokers", key)
