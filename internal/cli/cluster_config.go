@@ -105,6 +105,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 func (a *app) clusterConfigSetCommand() *cobra.Command {
 	var brokers []int32
 	var del []string
+	var yes bool
 	cmd := &cobra.Command{Use: "set KEY=VALUE...", Short: "Change settings of running brokers", ValidArgsFunction: brokerSettingNames("="),
 		Long:    "Change settings of all brokers while they run, or of some with --broker.\n`holdfast config keys -O json` marks the settings that can be changed this way. The others\nbelong in each broker's configuration file, and need a restart.",
 		Example: "  holdfast cluster config set scrub.bytes.per.second=1048576\n  holdfast cluster config set max.connections=500 --broker 2\n  holdfast cluster config set --delete max.connections",
@@ -114,16 +115,17 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 				return usagef("expected KEY=VALUE, such as max.connections=500, or --delete KEY")
 			}
 			return a.ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
-				return a.setClusterConfig(ctx, adm, changes, brokers)
+				return a.setClusterConfig(ctx, adm, changes, brokers, yes)
 			})
 		})}
 	cmd.Flags().Int32SliceVar(&brokers, "broker", nil, "only these brokers")
 	cmd.Flags().StringSliceVarP(&del, "delete", "d", nil, "remove KEY, so that the file or the default applies again")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a default that deletes records")
 	a.clientFlags(cmd)
 	return cmd
 }
 
-func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, brokers []int32) error {
+func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, brokers []int32, yes bool) error {
 	if len(brokers) > 0 {
 		known, err := adm.ListBrokers(ctx)
 		if err != nil {
@@ -134,6 +136,9 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 				return fmt.Errorf("--broker %d: no such broker is running; these are: %s", b, ids(known.NodeIDs()))
 			}
 		}
+	}
+	if err := a.allowDefaults(ctx, adm, changes, brokers, yes); err != nil {
+		return err
 	}
 	answers, err := adm.AlterBrokerConfigs(ctx, changes, brokers...)
 	if err != nil {

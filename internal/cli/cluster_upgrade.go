@@ -55,6 +55,9 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 	if text := a.shrinking(ctx, adm, l).text(false); text != "" {
 		a.talk("%s", text)
 	}
+	if text := a.firstDefaults(ctx, adm, l); text != "" {
+		a.talk("%s", text)
+	}
 	if dryRun {
 		a.talk("nothing was changed")
 		return nil

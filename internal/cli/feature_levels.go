@@ -89,11 +89,18 @@ func (a *app) finalizeLevel(ctx context.Context, level int, check bool) (refusal
 	return nil, nil
 }
 
-// levelWarning is the line of cluster health about an upgrade that is not finalised; none:
-// there is no such upgrade, or nobody tells.
+// levelWarning has the lines of cluster health about an upgrade that is not finalised, and about files
+// that differ until it is; none: there is no such upgrade, or nobody tells.
 func (a *app) levelWarning(ctx context.Context, adm *kadm.Client) []string {
 	l, err := a.featureLevels(ctx, adm)
-	if err != nil || !l.waits() {
+	if err != nil {
+		return nil
+	}
+	return append(a.fileDifferences(ctx, adm, l), a.unfinishedUpgrade(ctx, adm, l)...)
+}
+
+func (a *app) unfinishedUpgrade(ctx context.Context, adm *kadm.Client, l featureLevels) []string {
+	if !l.waits() {
 		return nil
 	}
 	switch refusal, err := a.refusal(ctx, l); {

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
 )
 
 type topicAlter struct {
@@ -173,9 +175,15 @@ func settingsFrom(configs []kadm.Config) settingsOf {
 		if s.values[c.Key] = "unset"; c.Value != nil {
 			s.values[c.Key] = *c.Value
 		}
+		if c.Key == "retention.ms" { // its built-in default is not among the synonyms
+			s.defaults[c.Key] = config.BuiltIn(config.RetentionMsKey)
+		}
 		for _, other := range c.Synonyms { // the one that counts first
 			if other.Source != kmsg.ConfigSourceDynamicTopicConfig && other.Value != nil {
 				s.defaults[c.Key] = *other.Value
+				if ms, is := config.PolicyIn(map[string]string{other.Key: *other.Value})[config.RetentionMsKey]; is { // from hours
+					s.defaults[c.Key] = ms
+				}
 				break
 			}
 		}

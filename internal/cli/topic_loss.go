@@ -73,15 +73,19 @@ func (a *app) allowLosses(ctx context.Context, adm *kadm.Client, before map[stri
 			all = append(all, l.String())
 		}
 	}
-	switch question := fmt.Sprintf("This permanently deletes %s on %s.", strings.Join(all, "; "), a.target); {
-	case len(all) == 0:
+	if len(all) == 0 {
 		return nil
-	case yes, !a.Streams.InTTY:
+	}
+	return a.allow(yes, fmt.Sprintf("This permanently deletes %s on %s.", strings.Join(all, "; "), a.target))
+}
+
+// allow asks a person. A script is warned, and goes on.
+func (a *app) allow(yes bool, question string) error {
+	if yes || !a.Streams.InTTY {
 		a.talk("warning: %s", question)
 		return nil
-	default:
-		return a.confirm(false, question)
 	}
+	return a.confirm(false, question)
 }
 
 func (s settingsOf) isCompacted() bool {
@@ -119,7 +123,9 @@ func (s settingsOf) becomesCompacted(changes []kadm.AlterConfig) bool {
 func (s settingsOf) losses(changes []kadm.AlterConfig) (list []string) {
 	after := s.after(changes)
 	isLimit := func(key string) bool { return !strings.HasPrefix(after(key), "-") }
-	if after("cleanup.policy") == "compact" || !isLimit("retention.ms") && !isLimit("retention.bytes") {
+	_, described := s.values["cleanup.policy"]
+	keepsAll := described && after("cleanup.policy") == ""
+	if keepsAll || after("cleanup.policy") == "compact" || !isLimit("retention.ms") && !isLimit("retention.bytes") {
 		return nil
 	}
 	for _, c := range changes {

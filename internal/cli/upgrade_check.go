@@ -59,6 +59,8 @@ type upgradeState struct {
 	// WayBack: brokers can go back to a version that knows no higher level than the one in force.
 	WayBack bool `json:"way_back_open"`
 	shrinks
+	// Differences are defaults on which the brokers' files differ, while each goes by its own.
+	Differences []string `json:"defaults_that_differ,omitempty"`
 }
 
 type replaceableBroker struct {
@@ -103,6 +105,7 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 		return s, err
 	}
 	s.shrinks = a.shrinking(ctx, adm, levels)
+	s.Differences = a.fileDifferences(ctx, adm, levels)
 	for _, member := range cluster.Brokers {
 		id, v := int32(member.ID), cluster.Replace(member.ID)
 		b := replaceableBroker{ID: id, Version: cluster.statuses[id].Version, Level: cmp.Or(levels.known[id], cluster.levelOf(id)),
@@ -181,6 +184,9 @@ func (a *app) printUpgradeState(s upgradeState) error {
 		}
 		for _, n := range notes {
 			fmt.Fprintln(a.Streams.Out, n)
+		}
+		for _, d := range s.Differences {
+			fmt.Fprintln(a.Streams.Out, "  ! "+clean(d))
 		}
 		if text := s.levelText(); text != "" {
 			fmt.Fprintln(a.Streams.Out, "\n"+text)

@@ -1,0 +1,145 @@
+package cli_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/env"
+	"holdfast/internal/meta"
+	"holdfast/internal/node"
+)
+
+// trio is three brokers in this process, whose files differ in one line.
+type trio struct {
+	t         *testing.T
+	dir       string
+	addresses []string
+	lines     []config.Setting
+	nodes     [3]*node.Node
+}
+
+// startTrio founds a cluster at a feature level that only the last broker is held to.
+func startTrio(t *testing.T, level meta.FeatureLevel, lines ...config.Setting) *trio {
+	c := &trio{t: t, dir: t.TempDir(), lines: lines, addresses: []string{freeAddress(t), freeAddress(t), freeAddress(t)}}
+	if err := os.WriteFile(filepath.Join(c.dir, "secret"), []byte(strings.Repeat("5a", 32)+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var all sync.WaitGroup
+	for i, knows := range []meta.FeatureLevel{0, 0, level} {
+		all.Go(func() { c.start(i, knows) })
+	}
+	all.Wait()
+	t.Cleanup(func() {
+		for i := range c.nodes {
+			c.stop(i, 0)
+		}
+	})
+	if t.Failed() {
+		t.FailNow()
+	}
+	return c
+}
+
+func (c *trio) start(i int, knows meta.FeatureLevel) {
+	settings, _, err := config.Load(config.Sources{Hostname: "broker", File: c.lines[i : i+1], Flags: []config.Setting{
+		{Key: "node.id", Value: fmt.Sprint(i + 1)}, {Key: "listeners", Value: "PLAINTEXT://" + c.addresses[i]}, {Key: "admin.listen"},
+		{Key: "bootstrap", Value: strings.Join(c.addresses, ",")}, {Key: "broker.secret.file", Value: filepath.Join(c.dir, "secret")}}})
+	if err == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+		defer cancel()
+		c.nodes[i], err = node.Start(ctx, node.Options{Env: env.NewReal(), Config: settings, DataDir: filepath.Join(c.dir, fmt.Sprint(i)),
+			Version: "test", Log: slog.New(slog.DiscardHandler), Level: knows})
+	}
+	if err != nil {
+		c.t.Error(err)
+	}
+}
+
+// stop gives a broker that long to hand its work over.
+func (c *trio) stop(i int, patience time.Duration) {
+	if c.nodes[i] == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	_ = c.nodes[i].Stop(ctx) // without patience it complains, and stops all the same
+	c.nodes[i] = nil
+}
+
+// await runs a command until it says all of the parts, whatever its status.
+func (c *trio) await(line string, parts ...string) {
+	c.t.Helper()
+	for until := time.Now().Add(time.Minute); ; <-time.After(100 * time.Millisecond) {
+		r := hf(c.t, "", append(strings.Fields(line), "-b", c.addresses[0])...)
+		missing := ""
+		for _, part := range parts {
+			if !strings.Contains(r.out+r.err, part) {
+				missing = part
+			}
+		}
+		if missing == "" {
+			return
+		}
+		if time.Now().After(until) {
+			c.t.Fatalf("%s does not say %q:\n%s%s", line, missing, r.out, r.err)
+		}
+	}
+}
+
+func TestDefaults_AnUpgradeNamesWhatDiffersAndWhatItStores(t *testing.T) {
+	c := startTrio(t, meta.LevelCompaction, config.Setting{Key: "log.retention.hours", Value: "1"},
+		config.Setting{Key: "log.retention.ms", Value: "-1"}, config.Setting{Key: "log.retention.bytes", Value: "5"})
+	const differs = "log.retention.ms differs: 3600000 on broker 1; -1 on broker 2; 604800000 on broker 3. "
+	c.await("cluster health", differs+"Each broker goes by its own", "log.retention.bytes differs: -1 on brokers 1, 2; 5 on broker 3")
+	c.await("upgrade-check", differs)
+	c.stop(2, time.Minute)
+	c.start(2, 0)
+	c.await("cluster upgrade --dry-run", "- log.retention.ms: -1", "- log.retention.bytes: -1", "- log.cleanup.policy: delete")
+	c.await("cluster upgrade --yes", "the cluster uses feature level 9")
+	c.await("cluster health", differs+"In force is -1, as on broker 2")
+	c.await("cluster config get log.retention.ms", "-1", "all")
+}
+
+func TestDefaults_ALowerOneIsCountedAndConfirmed(t *testing.T) {
+	addr, _ := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
+		config.Setting{Key: "log.retention.minutes", Value: "0"}, config.Setting{Key: "log.retention.check.interval.ms", Value: "3600000"})
+	at := func(input, line string) result { return hf(t, input, append(strings.Fields(line), "-b", addr)...) }
+	at("", "cluster config set log.retention.ms=-1").want(t, 0)
+	at("", "topic create t -p 1").want(t, 0)
+	at("", "topic create own -p 1 -s retention.ms=-1").want(t, 0)
+	at("k 1\nk 2\nk 3\n", "produce t -f %k\\x20%v\\n").want(t, 0)
+	at("a\n", "produce own").want(t, 0)
+	// refused runs a command on a terminal, where the answer is no. Without a count, nothing must be asked.
+	refused := func(line, count string) {
+		t.Helper()
+		c := newCall("no\n")
+		c.inTTY = true
+		code := c.run(t, append(strings.Fields(line), "-b", addr)...)
+		said := c.err.String()
+		if (code == 0) != (count == "") || !strings.Contains(said, count) || strings.Contains(said, "; about") {
+			t.Errorf("%s: status %d, want %q: %s", line, code, count, said)
+		}
+	}
+	const three = "This permanently deletes about 3 record(s) of t that exist now on"
+	refused("cluster config set log.retention.ms=0", three)
+	refused("cluster config set --delete log.retention.ms", three)
+	refused("cluster config set log.cleanup.policy=compact", "This permanently deletes")
+	refused("cluster config set log.retention.ms=0 --broker 1", "") // the cluster's keeps more
+	refused("cluster config set log.retention.ms=3600000", "")      // nothing is that old
+	refused("cluster config set deletion.paused=true", "")
+	at("", "cluster config set log.retention.ms=-1 --broker 1").want(t, 0, "counts like a line in its file")
+	refused("cluster config set log.retention.ms=0", "") // now the broker's keeps more
+	refused("cluster config set --delete log.retention.ms --broker 1", three)
+	at("", "cluster config set --delete log.retention.ms --broker 1").want(t, 0, "warning: "+three)
+	refused("cluster config set --delete deletion.paused", three)
+	refused("cluster config set --delete log.retention.ms", "")
+	refused("topic alter own --delete retention.ms", "about 1 record(s) of own")
+}
