@@ -152,6 +152,7 @@ type Dir struct {
 	// changed are logs for which a checkpoint has something to do.
 	changed changedLogs
 	rolled  *rolledLogs
+	eraser  eraser
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
 	// functions.
 	forLogs  log.Options
@@ -243,8 +244,9 @@ func Open(o Options) (*Dir, error) {
 	d.mu.held, d.changed.of = make(map[*logState]struct{}), make(map[*log.Log]struct{})
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
 	d.rolled = newRolledLogs(o.Env.FS)
+	d.eraser.d, d.eraser.asked = d, signal()
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
-		Believed: d.believed, MayReserve: d.mayReserve, Log: o.Log, Files: d.rolled.files}
+		Erased: d.eraser.ask, Believed: d.believed, MayReserve: d.mayReserve, Log: o.Log, Files: d.rolled.files}
 	d.permits = permit.NewScope(o.Env.FS, o.Log)
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)
@@ -486,6 +488,9 @@ func (d *Dir) Close() error {
 	d.mu.Lock()
 	whole := len(d.mu.unread) == 0 || d.mu.settled
 	d.mu.Unlock()
+	if err == nil && whole {
+		err = d.eraser.finish()
+	}
 	err = errors.Join(err, d.journal.Close(err == nil && whole))
 	if err == nil && whole {
 		// No goroutine is left that could touch the map.

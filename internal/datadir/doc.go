@@ -68,6 +68,7 @@
 //	bulk.go       the lane of what is synced in its segments
 //	writeback.go  having the disk write segments early
 //	checkpoint.go giving journal space back
+//	erase.go      what compaction has removed leaves the journal
 //	points.go     recovery points
 //	points_lost.go which logs lack theirs
 //	export.go     the same in Kafka's checkpoint files

@@ -73,6 +73,8 @@ const shortMost = 64
 func (d *Dir) runCheckpoint() {
 	t := d.o.Env.Clock.NewTimer(checkpointEvery)
 	defer t.Stop()
+	erase := d.o.Env.Clock.NewTimer(eraseAfter)
+	defer erase.Stop()
 	for {
 		all := false
 		select {
@@ -86,6 +88,12 @@ func (d *Dir) runCheckpoint() {
 			continue
 		case done := <-d.asks:
 			done <- d.upkeep(true)
+			continue
+		case <-d.eraser.asked:
+			erase.Reset(eraseAfter)
+			continue
+		case <-erase.C():
+			d.eraser.erase()
 			continue
 		case <-t.C():
 			all = true

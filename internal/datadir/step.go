@@ -41,9 +41,12 @@ func (d *Dir) EndRound() {
 }
 
 // Upkeep looks at the ring once, as the goroutine of checkpoints does. With all,
-// every log is checkpointed.
+// every log is checkpointed, and the journal is erased if that is due.
 func (d *Dir) Upkeep(all bool) bool {
 	d.mustStep()
+	if all {
+		d.eraser.erase()
+	}
 	ok := d.upkeep(all)
 	if ok && all && d.Err() == nil {
 		d.exportPoints()

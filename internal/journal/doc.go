@@ -21,9 +21,10 @@
 //  5. A change of the superblock ends with both copies saying the same: no single
 //     damaged block brings an older state back.
 //  6. After a crash the last round is written again before anything follows it.
+//  7. Erase touches only what is released, and never where a round is being written.
 //
 // Locks: mu guards the list of live rounds and is never held across I/O. Commit
-// is called by one goroutine, Release and Grow by one other.
+// is called by one goroutine, Release, Grow and Erase by one other.
 //
 // The bytes are drawn in docs/format/journal.md.
 //
@@ -32,6 +33,7 @@
 //	entry.go    what a round holds; its encoding
 //	round.go    building a round in an aligned buffer
 //	journal.go  the ring: commit, release, grow
+//	erase.go    zeroes over released rounds
 //	super.go    the superblock: version, tail, size
 //	open.go     creating, opening, finding the live rounds
 //	aside.go    a file for entries that nobody can take over now

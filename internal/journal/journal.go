@@ -53,6 +53,10 @@ type Journal struct {
 	busy   atomic.Bool // a round is being written
 	// growPause counts calls of Grow that do nothing, after the disk was full.
 	growPause int
+	// remains is what Erase has to do, but for where the rounds from unseen on have been written since.
+	// Both belong to whoever calls Release.
+	remains remains
+	unseen  uint64
 
 	mu struct {
 		sync.Mutex
@@ -66,6 +70,9 @@ type Journal struct {
 		used    int64 // bytes of live rounds
 		rounds  int64
 		written int64
+		// writing is where a round is being written. erased is closed when erasing is done with.
+		writing, erasing span
+		erased           chan struct{}
 	}
 }
 
@@ -90,7 +97,12 @@ func (j *Journal) Commit(r *Round) (seq uint64, err error) {
 	if pos != j.mu.head {
 		info.lap++
 	}
+	j.mu.writing = span{pos, pos + length}
+	inTheWay, erased := j.mu.writing.overlaps(j.mu.erasing), j.mu.erased
 	j.mu.Unlock()
+	if inTheWay {
+		<-erased
+	}
 
 	b := r.seal(info, j.id)
 	if err := j.write(b, pos); err != nil {
@@ -100,6 +112,7 @@ func (j *Journal) Commit(r *Round) (seq uint64, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.mu.next++
+	j.mu.writing = span{}
 	j.mu.head, j.mu.lap = pos+length, info.lap
 	j.mu.live = append(j.mu.live, liveRound{seq: info.seq, pos: pos, end: pos + length})
 	j.mu.used += length
@@ -182,6 +195,7 @@ func (j *Journal) Release(upTo uint64) error {
 	defer j.mu.Unlock()
 	for _, l := range j.mu.live[:n] {
 		j.mu.used -= l.end - l.pos
+		j.remains.mark(span{l.pos, l.end}, true)
 	}
 	j.mu.live = append(j.mu.live[:0], j.mu.live[n:]...)
 	j.mu.tail = tail
@@ -253,8 +267,8 @@ func (j *Journal) Usage() Usage {
 func (j *Journal) Direct() bool { return j.direct }
 
 // Close closes the file. clean says that everything is on stable storage in its
-// segments: the next Open has nothing to read. Nobody may be in Commit, Release
-// or Grow.
+// segments: the next Open has nothing to read. Nobody may be in Commit, Release,
+// Grow or Erase.
 func (j *Journal) Close(clean bool) error {
 	j.mu.Lock()
 	failed := j.mu.failed

@@ -27,6 +27,7 @@ const ringName = "/d/journal"
 
 // ring is the model: what must be there.
 type ring struct {
+	freed    int // releases; every other one is followed by an erasure
 	disk     *vfs.Mem
 	rand     *rand.Rand
 	mutant   mutant
@@ -171,6 +172,9 @@ func (r *ring) upkeep(j *Journal, full bool) error {
 		return err
 	}
 	r.rounds, r.freeing = slices.Clone(r.rounds[n:]), 0
+	if r.freed++; r.freed%2 == 0 {
+		return eraseAll(j)
+	}
 	return nil
 }
 

@@ -192,6 +192,7 @@ func (j *Journal) open() (Replayed, error) {
 	}
 	r, err := j.look()
 	if err == nil {
+		j.remains.mark(span{ringStart, j.mu.size}, true) // nobody remembers what was erased
 		err = j.settle()
 	}
 	if err != nil || j.o.mutant == mutantCleanStays {

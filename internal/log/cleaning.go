@@ -71,6 +71,7 @@ func (c Cleaning) Check() error {
 // used have superseded them, and reaped is the end of the highest tombstone or marker among them, 0
 // without one. Both are durable first.
 func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
+	defer c.l.tellErased() // also after an error: the exchange may have happened
 	return r.replace(permit.Compaction, reaped > 0, func() error {
 		if err := c.Check(); err != nil {
 			return err
@@ -79,6 +80,12 @@ func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
 		x.Last.Stands = false
 		return c.l.storeLedger(x)
 	})
+}
+
+func (l *Log) tellErased() {
+	if l.erased != nil {
+		l.erased()
+	}
 }
 
 // Finish notes what the round has achieved, durably.

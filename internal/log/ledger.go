@@ -27,6 +27,7 @@ func (l *Log) recoverLedger(r *Report) error {
 	if !l.disk.identity.Compacted {
 		return nil
 	}
+	l.tellErased() // the last process may have ended before the journal was erased
 	x, err := logfile.ReadLedger(l.fsys, l.dir, l.key)
 	if _, lost := errors.AsType[*CorruptionError](err); lost {
 		r.Rebuilt = append(r.Rebuilt, logfile.NameLedger)

@@ -71,6 +71,9 @@ type Options struct {
 	// Changed, when set, is told that the next checkpoint has something to do, once until that
 	// begins. Whoever has just opened the log knows. It must not wait, nor call the log.
 	Changed func(*Log)
+	// Erased, when set, is told that compaction has removed records, of which the journal may have
+	// copies; also by Open, if it has ever. It must not wait, nor call the log.
+	Erased func()
 	// Believed, when set, returns the highest recovery point that the next Open may be given. A
 	// cut is remembered as long as that speaks of what is gone. It must not call the log.
 	Believed func(journal.Key) kafka.Offset
@@ -118,6 +121,7 @@ type Log struct {
 	mayReserve func(int64) bool // likewise
 	files      *Files
 	told       func(*Log) // Options.Changed
+	erased     func()     // see Options
 	believed   func(journal.Key) kafka.Offset
 	clock      clock.Clock
 	dir        string
@@ -173,7 +177,7 @@ type Log struct {
 
 func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
-		dir: o.Dir, key: o.Key, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic}
+		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic}
 	l.SetConfig(o.Config)
 	l.disk.bounds = logfile.Bounds{Cut: kafka.NoOffset}
 	l.mu.changed = true
