@@ -241,9 +241,11 @@ func (p *Partition) MustPrepare(r Replicated) bool {
 
 // copyRulesLocked says whether a copy has to begin anew, and what it inherits if not. Planted faults edit both.
 func (p *Partition) copyRulesLocked(c compaction.Copy, r Replicated) (anew bool, inherited func(compaction.Ledger) compaction.Ledger) {
-	anew = c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped || c.LacksKeys() ||
-		c.ServesDeleted(r.Told) && !p.mu.following.electable
-	if _, matched := p.mu.following.rules.Progress(0); matched && c.End >= r.HighWatermark {
+	_, matched := p.mu.following.rules.Progress(0)
+	// Only when it comes back: a leader of release 0.1.0 reaps behind a copy that is under way, which would never end.
+	returns := !matched && !p.mu.following.electable
+	anew = c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped || c.LacksKeys() || returns && c.ServesDeleted(r.Told)
+	if matched && c.End >= r.HighWatermark {
 		anew = false // by what it has reported, the leader may be taking it into the ISR at this moment
 	}
 	if p.planted.InheritNothing {
