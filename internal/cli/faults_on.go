@@ -21,8 +21,16 @@ import (
 // holds "cut". HOLDFAST_CUTS names a file whose lines are "to HOST:PORT" (what is
 // written to connections that were dialled there is lost) and "from HOST:PORT"
 // (what they answer does not come). It is read all the time; no file is no cut.
+//
+// With "clock", the wall clock is off by the duration in HOLDFAST_CLOCK.
 func plantedEnv(e env.Env) env.Env {
-	if file := os.Getenv("HOLDFAST_CUTS"); file != "" && strings.Contains(","+os.Getenv("HOLDFAST_FAULT")+",", ",cut,") {
+	planted := func(name string) bool { return strings.Contains(","+os.Getenv("HOLDFAST_FAULT")+",", ","+name+",") }
+	if skew, err := time.ParseDuration(os.Getenv("HOLDFAST_CLOCK")); err == nil && planted("clock") {
+		wrong := &clock.Wall{}
+		wrong.Set(skew)
+		e.Clock = wrong
+	}
+	if file := os.Getenv("HOLDFAST_CUTS"); file != "" && planted("cut") {
 		e.Net = &cutNet{Net: e.Net, file: file, clock: e.Clock}
 	}
 	return e

@@ -36,6 +36,8 @@ type Replica struct {
 	Topic         string         `json:"topic"`
 	Index         int32          `json:"partition"`
 	Leading       bool           `json:"leading"`
+	MinISR        int            `json:"min_insync_replicas"`
+	Start         int64          `json:"log_start"`
 	HighWatermark int64          `json:"high_watermark"`
 	Durable       int64          `json:"durable_end"`
 	End           int64          `json:"end"`
@@ -60,32 +62,42 @@ type Follower struct {
 func (c *Cluster) WaitVoters(limit time.Duration) error {
 	want := min(3, len(c.Nodes)+len(c.Nodes)%2-1)
 	return c.Await(limit, func(ctx context.Context) error {
-		boss, err := c.Controller(ctx)
-		if err != nil {
-			return err
+		voters, err := c.Voters(ctx)
+		if err == nil && len(voters) != want {
+			return fmt.Errorf("the quorum has %d voters, want %d", len(voters), want)
 		}
-		r := kmsg.NewPtrDescribeQuorumRequest()
-		t, p := kmsg.NewDescribeQuorumRequestTopic(), kmsg.NewDescribeQuorumRequestTopicPartition()
-		t.Topic, t.Partitions = "__cluster_metadata", append(t.Partitions, p)
-		r.Topics = append(r.Topics, t)
-		answer, err := request(ctx, c.Node(boss), r)
-		if err != nil {
-			return err
-		}
-		for _, t := range answer.(*kmsg.DescribeQuorumResponse).Topics {
-			for _, p := range t.Partitions {
-				if p.ErrorCode != 0 || len(p.CurrentVoters) != want {
-					return fmt.Errorf("the quorum answers %d and has %d voters, want %d", p.ErrorCode, len(p.CurrentVoters), want)
+		return err
+	})
+}
+
+// Voters lists who votes on metadata. It is an error that one lacks what is committed.
+func (c *Cluster) Voters(ctx context.Context) (ids []kafka.BrokerID, err error) {
+	boss, err := c.Controller(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := kmsg.NewPtrDescribeQuorumRequest()
+	t, p := kmsg.NewDescribeQuorumRequestTopic(), kmsg.NewDescribeQuorumRequestTopicPartition()
+	t.Topic, t.Partitions = "__cluster_metadata", append(t.Partitions, p)
+	r.Topics = append(r.Topics, t)
+	answer, err := request(ctx, c.Node(boss), r)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range answer.(*kmsg.DescribeQuorumResponse).Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 {
+				return nil, fmt.Errorf("the quorum answers %d", p.ErrorCode)
+			}
+			for _, v := range p.CurrentVoters {
+				if v.LogEndOffset < p.HighWatermark {
+					return nil, fmt.Errorf("voter %d has %d of %d in the metadata log", v.ReplicaID, v.LogEndOffset, p.HighWatermark)
 				}
-				for _, v := range p.CurrentVoters {
-					if v.LogEndOffset < p.HighWatermark {
-						return fmt.Errorf("voter %d has %d of %d in the metadata log", v.ReplicaID, v.LogEndOffset, p.HighWatermark)
-					}
-				}
+				ids = append(ids, kafka.BrokerID(v.ReplicaID))
 			}
 		}
-		return nil
-	})
+	}
+	return ids, nil
 }
 
 // metadata asks one broker, without topics.

@@ -70,6 +70,7 @@ var suites = []suite{
 		args: []string{"-p", "3"}, env: []string{"GOGC=1600", "GOMEMLIMIT=2GiB"}},
 	{name: "compact-hour", pkg: "./tests/compact", tags: "rig", full: 80 * time.Minute, ci: 10 * time.Minute,
 		args: []string{"-run", anHour}},
+	{name: "operator", pkg: "./tests/operator", tags: "rig", full: time.Hour, ci: 15 * time.Minute, parallel: 2},
 	{name: "cluster", pkg: "./tests/cluster", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 3},
 	{name: "groups", pkg: "./tests/groups", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 2, args: []string{"-skip", manyMembers}},
 	{name: "powercut", pkg: "./tests/powercut", tags: "rig", full: 30 * time.Minute, ci: 15 * time.Minute, parallel: 2},

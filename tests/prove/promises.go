@@ -59,6 +59,12 @@ var promises = []promise{
 		suites: "cluster-tls,groups-tls,accident-tls,kill9-tls,powercut-tls",
 	},
 	{
+		text: "Only what an operator's settings ask for is deleted, and a cluster that is called healthy serves, " +
+			"whatever is set, moved, copied, removed or taken back to the release before",
+		suites: "operator",
+		tests:  "TestOperatorDeletesNothingByAccident TestOperatorGoesBackBeforeFinalising",
+	},
+	{
 		text:   "Writes survive random faults in simulated clusters",
 		suites: "world",
 		tests:  "TestNothingIsLostInManyWorlds",
@@ -224,10 +230,11 @@ var promises = []promise{
 	},
 	{
 		text:   "The tests above notice a broker that breaks these promises: each planted fault is caught",
-		suites: "cluster,groups,powercut,compat,compat3,world,kill9,compact",
+		suites: "cluster,groups,powercut,compat,compat3,world,kill9,compact,operator",
 		tests: "TestKillCatchesPlantedFaults TestKillCatchesACommitAnsweredTooEarly TestPowerCutCatchesPlantedFaults " +
 			"TestPowerCutCatchesStrawman TestPowerCutOfThreeCatchesPlantedFaults TestSurviveCatchesAPlantedFault " +
-			"TestWorldCatchesAPlantedFault TestEveryPlantedFaultIsFound TestKillCatchesStrawman TestCleaningCatchesPlantedFaults",
+			"TestWorldCatchesAPlantedFault TestEveryPlantedFaultIsFound TestKillCatchesStrawman TestCleaningCatchesPlantedFaults " +
+			"TestOperatorFindsTheFaultsOfTheReleaseBefore",
 	},
 	{
 		text:   "For comparison: Apache Kafka with its defaults, when all brokers lose power",

@@ -54,7 +54,7 @@ func TestPageOfPromises(t *testing.T) {
 		"| `cluster,kill9` | 235,567 writes acknowledged, 0 lost, 0 stored twice, 500 rounds |",
 		"**FAILED**: cluster TestRollingRestart |",
 		"| leader killed: p50 45ms |",
-		"| 1 faults caught<br>**not run**: cluster, groups, powercut, compat, compat3, world, compact |",
+		"| 1 faults caught<br>**not run**: cluster, groups, powercut, compat, compat3, world, compact, operator |",
 		"NOT SHOWN: TestPowerCutNothingIsLost: no loop device",
 		"| `restart` | **not tried** in this run |",
 		"6,247 tests pass, 0 fail",

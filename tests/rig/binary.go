@@ -75,23 +75,32 @@ func FaultyBinary(tb testing.TB) string {
 	return mustBuild(tb, "./cmd/holdfast", "faults")
 }
 
-// Released is the version that clusters run when they meet the one under test.
-const Released = "187405bf8be17b243a878b2c6ee8cc4f131f4a3a"
+// The versions that clusters run when they meet the one under test: the first release, and the last.
+const (
+	Released     = "187405bf8be17b243a878b2c6ee8cc4f131f4a3a"
+	ReleasedLast = "7f1e9ce200ad1ccc44aee6df16bc32498bc1adc3"
+)
 
-// ReleasedBinary is the broker of the commit Released. It is built once for each user, not
-// for each process: its source never changes.
+// ReleasedBinary is the broker of the commit Released.
 func ReleasedBinary(tb testing.TB) string {
+	tb.Helper()
+	return BinaryOf(tb, Released)
+}
+
+// BinaryOf is the broker of a commit. It is built once for each user, not for each process:
+// its source never changes.
+func BinaryOf(tb testing.TB, commit string) string {
 	tb.Helper()
 	caches, err := os.UserCacheDir()
 	if err != nil {
 		tb.Fatal(err)
 	}
-	path := filepath.Join(caches, "holdfast", "released", Released)
+	path := filepath.Join(caches, "holdfast", "released", commit)
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
-	if err := buildCommit(Released, path); err != nil {
-		tb.Fatalf("build the broker of commit %s, which needs the whole history (git fetch --unshallow): %v", Released, err)
+	if err := buildCommit(commit, path); err != nil {
+		tb.Fatalf("build the broker of commit %s, which needs the whole history (git fetch --unshallow): %v", commit, err)
 	}
 	return path
 }

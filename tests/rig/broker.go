@@ -59,6 +59,8 @@ const (
 	FaultAckEarly = "ack-before-high-watermark"
 	// FaultCut lies about nothing: it lets Place.Cuts cut links between brokers.
 	FaultCut = "cut"
+	// FaultClock sets the machine's clock off by the duration in the variable HOLDFAST_CLOCK.
+	FaultClock = "clock"
 )
 
 // NewPlace chooses ports and file names below dir.
