@@ -48,7 +48,7 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 	topic := image.TopicByID(id.TopicID).Name
 	settings, _ := b.Settings().TopicInForce(image.TopicConfig(topic)) // reconcile reports the doubts
 	kept := log.Decision(b.o.Env.Clock.Now(), reason)
-	lost, err := b.o.Dir.Salvage(topic, id, logConfig(&settings), kept, false)
+	lost, err := b.o.Dir.Salvage(topic, id, LogConfig(&settings), kept, false)
 	if err == nil {
 		switch e := b.elsewhere(ctx, id, state, lost); {
 		case e != nil && do:
@@ -61,7 +61,7 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 		if err := g.note(ctx, lost); err != nil {
 			return "", err
 		}
-		lost, err = b.o.Dir.Salvage(topic, id, logConfig(&settings), kept, true)
+		lost, err = b.o.Dir.Salvage(topic, id, LogConfig(&settings), kept, true)
 	}
 	if err != nil {
 		return "", fmt.Errorf("%w; the log cannot be opened: %w", err, cause)

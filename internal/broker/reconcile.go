@@ -339,7 +339,7 @@ func (b *Broker) createAll(openings []*opening) {
 	}
 	var list []datadir.NewLog
 	for _, o := range openings {
-		c := logConfig(o.settings)
+		c := LogConfig(o.settings)
 		for i := range o.topic.Partitions {
 			if o.entry.partitions[i] == nil && o.entry.hosted[i] && !b.staysClosed(o.id(i), o.topic.Partitions[i]) {
 				list = append(list, datadir.NewLog{Topic: o.topic.Name, ID: o.id(i), Config: c})
@@ -374,7 +374,7 @@ func (b *Broker) openTopic(group *errgroup.Group, o *opening) {
 // open opens one log. It returns nil when the log does not open; the reason is kept and shown.
 func (b *Broker) open(o *opening, state meta.Partition) *log.Log {
 	t, id := o.topic, kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: state.Index}
-	l, report, err := b.o.Dir.OpenLog(t.Name, id, logConfig(o.settings))
+	l, report, err := b.o.Dir.OpenLog(t.Name, id, LogConfig(o.settings))
 	if err != nil {
 		b.noteFailed(id, state, err)
 		say := b.o.Log.Error
@@ -414,7 +414,7 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 
 // adopt makes an open partition what the metadata says.
 func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening) {
-	p.Log().SetConfig(logConfig(o.settings))
+	p.Log().SetConfig(LogConfig(o.settings))
 	p.SetConfig(o.settings)
 	if b.o.Configured != nil {
 		b.o.Configured(p)
@@ -510,8 +510,8 @@ func (b *Broker) finishReconcile(image *meta.Image) {
 	}
 }
 
-// logConfig is the part of a topic's settings that its logs obey.
-func logConfig(c *config.Topic) log.Config {
+// LogConfig is the part of a topic's settings that its logs obey.
+func LogConfig(c *config.Topic) log.Config {
 	retention := c.RetentionMs
 	bytes := c.RetentionBytes
 	if !c.Delete {

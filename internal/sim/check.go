@@ -19,6 +19,7 @@ type checker struct {
 	committed map[kafka.TopicIDPartition]*history
 	leaders   map[term]kafka.BrokerID
 	producers map[kafka.ProducerID]*account
+	retention *retention
 
 	newest *meta.Image             // of all that any node has applied
 	images map[kafka.Offset]uint64 // digests of the images
@@ -38,7 +39,8 @@ type term struct {
 }
 
 func newChecker(w *World) *checker {
-	return &checker{w: w, shadows: map[place]*shadow{}, committed: map[kafka.TopicIDPartition]*history{}, leaders: map[term]kafka.BrokerID{},
+	return &checker{w: w, retention: newRetention(w),
+		shadows: map[place]*shadow{}, committed: map[kafka.TopicIDPartition]*history{}, leaders: map[term]kafka.BrokerID{},
 		producers: map[kafka.ProducerID]*account{}, newest: meta.Empty(), images: map[kafka.Offset]uint64{}, deeds: map[kafka.LeaderEpoch]kafka.BrokerID{}}
 }
 
@@ -138,6 +140,7 @@ func (c *checker) applied(n *node, image *meta.Image) {
 	c.images[image.Offset()] = sum
 	if image.Offset() > c.newest.Offset() {
 		c.newest = image
+		c.retention.applied(image)
 		c.w.note("metadata %d, by %s", image.Offset(), n)
 		if c.w.o.Trace != nil {
 			for _, t := range image.Topics() {

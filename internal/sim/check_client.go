@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"time"
+
 	"holdfast/internal/kafka"
 	"holdfast/internal/partition"
 	"holdfast/internal/record"
@@ -18,6 +20,7 @@ type dispatch struct {
 	bytes []byte
 	count int32
 	crc   uint32
+	at    time.Duration
 	acked kafka.Offset // NoOffset: not acknowledged
 }
 
@@ -28,7 +31,7 @@ func (c *checker) sent(p *producer, b *batch) {
 		a = &account{partition: p.partition, sent: map[kafka.Sequence]*dispatch{}}
 		c.producers[p.pid] = a
 	}
-	a.sent[b.sequence] = &dispatch{bytes: b.bytes, count: b.count, crc: b.crc, acked: kafka.NoOffset}
+	a.sent[b.sequence] = &dispatch{bytes: b.bytes, count: b.count, crc: b.crc, at: c.w.now, acked: kafka.NoOffset}
 }
 
 // account: what is committed was sent, as it was sent, in order, without a gap and
@@ -48,6 +51,7 @@ func (c *checker) account(r *replica, x span) {
 		c.w.find("%s commits %s, which is not what the producer sent", r, x)
 	}
 	a.next = x.sequence.Add(x.count)
+	c.retention.of(r.id).book.Add("", epochOfWorld.Add(d.at).UnixMilli(), int64(len(d.bytes)))
 }
 
 // acked: what is acknowledged is committed, where the acknowledgement says.

@@ -27,6 +27,7 @@ type span struct {
 // shadow is a replica's log as it was seen last.
 type shadow struct {
 	spans    []span
+	start    kafka.Offset // spans begin at 0: below it they are those of the history
 	durable  kafka.Offset
 	high     kafka.Offset // of this process
 	verified int          // so many spans are those of the committed history
@@ -146,6 +147,7 @@ func (c *checker) opened(r *replica) {
 // look follows what became of a log since the last look.
 func (c *checker) look(r *replica) {
 	s, h, o := c.shadowOf(r), c.historyOf(r.id), r.p.Offsets()
+	c.retention.look(r, s, h)
 	switch end := s.end(); {
 	case o.LogEnd < end:
 		s.cut(o.LogEnd)
@@ -223,6 +225,9 @@ func (c *checker) readFrom(r *replica, from, to kafka.Offset) []span {
 
 // tryReadFrom gives the batches as they were written, also where they are compacted.
 func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, err error) {
+	if list = c.historyOf(r.id).before(from, min(to, r.l.Start())); len(list) > 0 {
+		from = list[len(list)-1].end
+	}
 	err = eachBatch(r.l, from, to, func(h record.Header, b []byte) error {
 		was := []span{spanOf(h, b)}
 		if h.BaseOffset < r.l.Told().Used {

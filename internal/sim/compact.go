@@ -37,6 +37,9 @@ var compactedTopic = []controller.Setting{{Key: "cleanup.policy", Value: new("co
 // keyed gives a record a key, and makes some a tombstone. The keys in use move on with time, so that
 // old ones stay as they are.
 func (w *World) keyed(value []byte) (key, kept []byte) {
+	if w.plan.isOperated() { // a topic that is set to compact wants one; no cleaner runs there
+		return []byte("k"), value
+	}
 	if !w.plan.compacted {
 		return nil, value
 	}

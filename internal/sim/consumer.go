@@ -49,7 +49,9 @@ func (c *consumer) poll() {
 			if ok && len(a.records) > 0 {
 				c.at = w.check.read(c, to, at, a.records)
 			}
-			if ok && a.code == kafka.ErrOffsetOutOfRange {
+			if ok && a.code == kafka.ErrOffsetOutOfRange && at < a.offsets.LogStart {
+				c.at = a.offsets.LogStart // checker.retention has seen whether it may start there
+			} else if ok && a.code == kafka.ErrOffsetOutOfRange {
 				w.find("a consumer of %d at offset %d is told by %s that it is out of range: %+v", c.id.Partition, at, to, a.offsets)
 			}
 			again()

@@ -41,6 +41,8 @@
 // every start, and is what its log says. In peace: every producer answered, every
 // consumer at the end, every ISR full, every log equal. Where the topic is compacted, logs are
 // compared as they were written, and each has the newest value of every key and no deleted one.
+// Where there is an operator, a log starts later only as far as package operator allows, and no
+// leader starts before an acknowledged trim.
 //
 // # File map
 //
@@ -66,11 +68,14 @@
 //	shortcut.go     the network is interrupted for moments, and everybody knows who leads
 //	rot.go          bits that rot, and who finds them
 //	compact.go      a compacted topic: keys, rounds, and what each replica has left
+//	operate.go      an operator: settings, files, clocks, trims, cancelled moves
+//	expire.go       what brokers do there: state their files, and apply retention
 //	plant.go        faults that are built in and must be found
 //	plant_vote.go   one of them: votes in the log of the metadata
 //	check.go        metadata, and who may be elected
 //	check_log.go    logs
 //	check_client.go what clients are told
+//	check_retention.go what may be gone from the beginning of a log, and what must
 //	report.go       sums
 //	run.go          simulations to run in parallel
 package sim

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/config"
 	"holdfast/internal/controller"
 	"holdfast/internal/kafka"
 	"holdfast/internal/lifecycle"
@@ -20,6 +19,7 @@ type plan struct {
 	minISRLeast                            int  // no fault sets less
 	pageCache                              bool // the topic counts what is not on stable storage
 	compacted                              bool
+	actions                                []string // of the operator; none: there is none
 	producers, batchRecords                int
 	writeEvery                             time.Duration
 	segmentBytes                           int
@@ -31,7 +31,6 @@ type plan struct {
 	minorityAway                           bool // when everything heals, a majority does first
 	shortCuts                              bool // when everything has healed, the network is interrupted for moments
 	absentFounder                          bool // some founders come late
-	config                                 *config.Broker
 }
 
 // fault is one kind of fault. every is the mean time between two of them.
@@ -88,6 +87,7 @@ func allFaults() []fault {
 		{shortCut, 0, nil, true},
 		{absentFounder, 0, nil, true},
 		{compacting, 0, nil, true},
+		{operating, 0, nil, true},
 	}
 }
 
@@ -98,7 +98,7 @@ func (w *World) choose() plan {
 		writeEvery: w.between(20*time.Millisecond, 120*time.Millisecond), segmentBytes: []int{8 << 10, 32 << 10, 1 << 20}[r.IntN(3)],
 		reconcileMax: []time.Duration{time.Millisecond, 20 * time.Millisecond, 200 * time.Millisecond}[r.IntN(3)],
 		proofs:       w.chance(2), downMax: w.between(300*time.Millisecond, 2*time.Second),
-		faultMin: 400 * time.Millisecond, faultMax: 1500 * time.Millisecond, config: config.Default()}
+		faultMin: 400 * time.Millisecond, faultMax: 1500 * time.Millisecond}
 	if w.chance(5) {
 		p.nodes, p.replication = 4+r.IntN(2), 2+r.IntN(2)
 	}
@@ -110,8 +110,11 @@ func (w *World) choose() plan {
 	p.minorityAway = p.has(minorityAway)
 	p.shortCuts, p.absentFounder = p.has(shortCut), p.has(absentFounder)
 	p.compacted = p.has(compacting)
+	if p.has(operating) && !p.compacted {
+		p.actions, p.segmentBytes = usualActions, min(p.segmentBytes, 8<<10)
+	}
 	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
-		return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name)
+		return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name) || p.isOperated() && slices.Contains(notOperated, f.name)
 	})
 	p.pageCache = w.chance(8)
 	if w.plant.shape != nil {
@@ -138,7 +141,7 @@ func (w *World) chooseFaults() (list []fault) {
 			r = later
 		}
 		chosen := r.IntN(2) == 0 && !(f.added && w.o.Planted != "")
-		if f.name == compacting { // these worlds take longer, and have no rot
+		if f.name == compacting || f.name == operating { // these worlds take longer, and have no rot
 			chosen = chosen && r.IntN(2) == 0
 		}
 		if wanted := w.wantedFaults(); wanted != nil {
@@ -212,6 +215,8 @@ func (p *plan) has(kind string) bool {
 	return slices.ContainsFunc(p.faults, func(f fault) bool { return f.name == kind })
 }
 
+func (p *plan) isOperated() bool { return len(p.actions) > 0 }
+
 // downtime draws how long a process stays away.
 func (p *plan) downtime(w *World) time.Duration {
 	return w.between(50*time.Millisecond, p.downMax)
@@ -221,6 +226,10 @@ func (p *plan) downtime(w *World) time.Duration {
 func (w *World) armFaults() {
 	if w.plan.compacted {
 		w.count(compacting)
+	}
+	if w.plan.isOperated() {
+		w.count(operating)
+		w.armOperator()
 	}
 	for _, f := range w.plan.faults {
 		var again func()

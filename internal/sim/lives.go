@@ -116,11 +116,15 @@ func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
 	}
 	h := controller.Heartbeat{Broker: n.id, Epoch: n.epoch, Applied: n.applied, WantShutdown: n.farewell != nil}
 	to := n.w.node(r.To)
-	ask(n.w, rpc[lifecycle.Heard]{from: n, to: to, limit: patience, handle: func(reply func(lifecycle.Heard)) {
-		to.hear(h, reply)
-	}, done: func(a lifecycle.Heard, ok bool) {
+	reading, sent := n.time.Read(), n.clock.Now()
+	ask(n.w, rpc[timed]{from: n, to: to, limit: patience, handle: func(reply func(timed)) {
+		to.hear(h, func(a lifecycle.Heard) { reply(timed{a, to.median(n.id, reading)}) })
+	}, done: func(t timed, ok bool) {
+		a := t.Heard
 		if !ok {
 			a = none
+		} else if t.median != nil {
+			n.time.Heard(*t.median, sent)
 		}
 		if r.Follow(a.Hint) {
 			n.say(r, done)

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/broker"
 	"holdfast/internal/cleaner"
 	"holdfast/internal/clock"
+	"holdfast/internal/config"
 	"holdfast/internal/datadir"
 	"holdfast/internal/env"
 	"holdfast/internal/fetcher"
@@ -18,6 +19,7 @@ import (
 	"holdfast/internal/partition"
 	"holdfast/internal/quorum"
 	"holdfast/internal/vfs"
+	"holdfast/internal/walltime"
 )
 
 // node is one broker: its disk, which outlives it, and the process of the moment.
@@ -36,8 +38,9 @@ type node struct {
 	full        bool // the disk has hardly any space
 	faulty      bool // a sync of the disk has failed, or will
 	skew        time.Duration
-	away        bool        // left behind by a majority: down for good, or cut off from everybody
-	votes       *votesInLog // planted
+	away        bool           // left behind by a majority: down for good, or cut off from everybody
+	votes       *votesInLog    // planted
+	nextFile    *config.Broker // what its next process starts with
 
 	process
 }
@@ -45,6 +48,10 @@ type node struct {
 // process is what a death takes away.
 type process struct {
 	presence
+	file        *config.Broker
+	time        *walltime.Clock
+	readings    walltime.Readings // of all clocks, where the quorum is led
+	stating     bool              // what the file says is on its way to the controller
 	dir         *datadir.Dir
 	gate        *gate
 	quorum      *quorum.Stepped
@@ -86,7 +93,12 @@ var theCluster = kafka.ClusterID{1, 2, 3}
 
 func newNode(w *World, id kafka.BrokerID) *node {
 	seed := w.o.Seed<<8 + uint64(id)
-	return &node{w: w, id: id, disk: vfs.NewMem(seed), clock: clock.NewSim(epochOfWorld), rand: env.NewSeededRand(seed)}
+	n := &node{w: w, id: id, disk: vfs.NewMem(seed), clock: clock.NewSim(epochOfWorld), rand: env.NewSeededRand(seed)}
+	n.nextFile = config.Default()
+	if w.plan.isOperated() {
+		n.nextFile = w.drawFile()
+	}
+	return n
 }
 
 func (n *node) String() string { return string(rune('A' - 1 + n.id)) }
@@ -157,7 +169,8 @@ func (n *node) openDir() error {
 	n.running = true
 	n.process = process{epoch: -1, applied: kafka.NoOffset, replicas: map[kafka.TopicIDPartition]*replica{}, damage: broker.Damages{},
 		sessions: map[kafka.BrokerID]*openSession{}, proposals: broker.Proposals{}, asksISR: n.loop(n.sendProposals)}
-	n.presence = n.newPresence()
+	n.presence, n.file = n.newPresence(), n.nextFile
+	n.time = walltime.New(n.clock, n.log(), func() bool { return true })
 	n.incarnation = kafka.NewUUID(n.rand)
 	var err error
 	o := datadir.Options{Env: n.ground(), Dir: dataDir, NodeID: n.id, ClusterID: theCluster,
@@ -181,7 +194,7 @@ func (n *node) openQuorum(voters []quorum.Voter) error {
 		ground.FS = n.votesInLog()
 	}
 	o := quorum.Options{Env: ground, Dir: dataDir, Self: n.id, ClusterID: id.ClusterID, DirectoryID: id.DirectoryID, Founded: id.Founded, Starts: id.Starts,
-		Config: n.w.plan.config, Log: n.log(), Voters: voters, Founders: voters, Join: n.wiped, Transport: n, Led: n.led}
+		Config: n.file, Log: n.log(), Voters: voters, Founders: voters, Join: n.wiped, Transport: n, Led: n.led}
 	for _, m := range n.w.nodes {
 		if m != n {
 			o.Sources = append(o.Sources, m.id)
@@ -213,6 +226,9 @@ func (n *node) begin() {
 	if n.w.plan.compacted {
 		n.every(cleanEvery, n.clean)
 	}
+	if n.w.plan.isOperated() {
+		n.every(expireEvery, n.expire)
+	}
 	if n.wiped {
 		n.every(50*time.Millisecond, n.pull)
 	}
@@ -234,6 +250,7 @@ func (n *node) tick() {
 		r.p.Tick(now)
 	}
 	n.tellDamage()
+	n.state()
 	n.endSessions()
 	n.lookWhetherIsolated()
 }

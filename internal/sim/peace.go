@@ -47,8 +47,11 @@ func (n *node) heal() {
 	n.makeRoom()
 	// All to one time, and none back: these clocks have no monotonic reading, and whoever
 	// waits for a moment would wait for an hour.
-	n.clock.Jump(skewMax - n.skew)
-	n.skew, n.pausedUntil, n.slow = skewMax, 0, false
+	if !n.w.plan.isOperated() { // or everything would expire
+		n.clock.Jump(skewMax - n.skew)
+		n.skew = skewMax
+	}
+	n.pausedUntil, n.slow = 0, false
 	if n.isDown() {
 		n.rise(n.w.upTo(time.Second))
 	}

@@ -28,6 +28,7 @@ type plant struct {
 	ignoreFences, voteInLog, oneWord, forgetCached                    bool
 	serveKnown, neverForgive                                          bool
 	takeLateAnswer, ackByOffset, forgetChange                         bool
+	ownFile, unconfirmed, ownClock, ackTrimAlone                      bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -102,10 +103,17 @@ var plants = map[string]plant{
 	"inherit-nothing":  {text: "a replica forgets that its leader had removed tombstones", seeds: 100, faults: awayFromTombstones, partition: partition.Faults{InheritNothing: true}},
 	"receipt-from-map": {text: "the receipt of a round sees the keys as the round does", seeds: 10, faults: []string{compacting}, cleaner: cleaner.Faults{Collide: true, ReceiptFromMap: true}},
 	"forget-batches":   {text: "compaction removes batches that their producer may send again", seeds: 100, faults: []string{compacting}, shape: func(p *plan) { p.batchRecords, p.producers = 1, 5 }, cleaner: cleaner.Faults{ForgetBatches: true}},
+	"own-file":         {text: "each broker deletes by its own file", seeds: 100, faults: []string{operating, "kill"}, ownFile: true},
+	"unconfirmed":      {text: "retention deletes by the settings that its broker has, however old", seeds: 400, faults: []string{operating, "pause", "leader cut off"}, shape: only(newSetting), unconfirmed: true},
+	"own-clock":        {text: "retention goes by the clock of its own machine", seeds: 100, faults: []string{operating, "kill"}, shape: only(wrongClock), ownClock: true},
+	"ack-trim-alone":   {text: "a trim is acknowledged when the leader alone has it", seeds: 100, faults: []string{operating, "kill", "cut"}, shape: only(trimming), ackTrimAlone: true},
 	"elect-first":      {text: "the controller elects the first live replica of the list", seeds: 100, from: 75, decide: electFirst},
 }
 
 var awayFromTombstones = []string{compacting, "kill", "cut", "controlled shutdown"}
+
+// only leaves the operator one action.
+func only(action string) func(*plan) { return func(p *plan) { p.actions = []string{action} } }
 
 // forRecovery makes worlds in which those who have everything are often away while
 // others and the quorum are there.

@@ -40,6 +40,18 @@ func (l *workload) load() (busy, answered bool) {
 	return answered || slices.ContainsFunc(l.producers, func(p *producer) bool { return len(p.window) > 0 }), answered
 }
 
+// underWay counts the bytes for a partition that have not been acknowledged.
+func (l *workload) underWay(index kafka.PartitionIndex) (bytes int64) {
+	for _, p := range l.producers {
+		for _, b := range p.window {
+			if p.partition == index {
+				bytes += int64(len(b.bytes))
+			}
+		}
+	}
+	return bytes
+}
+
 // makeTopic asks for the topic until it is there, then clients come.
 func (l *workload) makeTopic() {
 	n := l.w.someNode()
@@ -59,6 +71,9 @@ func (l *workload) makeTopic() {
 	}
 	if l.w.plan.compacted {
 		configs = append(configs, compactedTopic...)
+	}
+	if l.w.plan.isOperated() {
+		configs = append(configs, operatedTopic...)
 	}
 	n.submit(controller.CreateTopics{Topics: []controller.NewTopic{{Name: topicName, Partitions: l.w.plan.partitions, ReplicationFactor: l.w.plan.replication,
 		Configs: configs}}}, func(r controller.Reply, err error) {

@@ -35,10 +35,7 @@ func (n *node) reconcile() {
 	}
 	n.repair(image)
 	for _, t := range image.Topics() {
-		settings, err := config.ResolveTopic(n.w.plan.config, t.Configs)
-		if err != nil {
-			n.w.find("the settings of topic %s do not resolve: %v", t.Name, err)
-		}
+		settings := n.policyOf(image, t)
 		for _, p := range t.Partitions {
 			n.reconcilePartition(image, t, p, &settings)
 		}
@@ -103,8 +100,9 @@ func (n *node) forgetCached() {
 }
 
 func logConfig(c *config.Topic) log.Config {
-	return log.Config{SegmentBytes: c.SegmentBytes, SegmentIndexBytes: c.SegmentIndexBytes, IndexIntervalBytes: c.IndexIntervalBytes,
-		RetentionMs: -1, RetentionBytes: -1, Journaled: c.Durability != config.DurabilityPageCache}
+	settings := broker.LogConfig(c)
+	settings.FileDeleteDelay = 0 // a world is over before a minute is
+	return settings
 }
 
 // open opens a log and makes a partition of it; nil when it does not open.
@@ -136,6 +134,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 		HighWatermark: n.dir.HighWatermark(l.Key()), LagMax: lagMax, Faults: n.w.plant.partition,
 		ISR:        func(_ *partition.Partition, change isr.Proposal) { r.propose(change) },
 		Missed:     n.noteMissed,
+		Stamp:      n.time.Stamp,
 		Progressed: n.fetcher.Progressed})
 	n.w.note("%s opens at %d, high watermark %d (%s %s)", r, l.End(), n.dir.HighWatermark(l.Key()), report.Case, report.Action)
 	n.replicas[id] = r

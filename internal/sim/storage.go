@@ -113,5 +113,6 @@ func (g *gate) Surrender(l *log.Log, to kafka.Offset) (cut func() error, err err
 // Restart implements partition.Storage.
 func (g *gate) Restart(l *log.Log, start kafka.Offset) error {
 	g.letGo()
+	g.n.w.check.cutting(place{g.n.id, kafka.TopicIDPartition{TopicID: l.Key().TopicID, Partition: l.Key().Partition}}, 0)
 	return errors.Join(g.Dir.Restart(l, start), g.Dir.Err())
 }

@@ -17,14 +17,14 @@ import (
 	"holdfast/tests/cluster"
 )
 
-// spared are the settings that are never drawn: after them the operator could not work on.
-var spared = []string{
+// menus leave out the settings after which the operator could not work on.
+var menus = model.Menus(
 	"node.id", "broker.id", // another broker
-	"security.mode", "max.connections", "max.connections.per.ip", // lock the operator out
+	"security.mode", "max.connections", // lock the operator out
 	"broker.session.timeout.ms", "broker.heartbeat.interval.ms", "replica.lag.time.max.ms", // how long a dead broker is waited for
 	"controlled.shutdown.max.wait.ms", "offsets.commit.timeout.ms", "queued.max.request.bytes", "connections.max.idle.ms",
 	"offsets.topic.replication.factor", // one copy is not promised to survive a lost disk
-}
+)
 
 // forbidding are the ends of names of settings that may forbid writes, reads or commits. They
 // stand for a moment, and are removed before the cluster has to serve.
@@ -125,7 +125,7 @@ func (r *Run) alter(p place) error {
 			}
 			continue
 		}
-		s := model.Draw(r.rng, p.level, spared)
+		s := menus[p.level].Draw(r.rng)
 		if err := r.set(p, s.Key, &s.Value); err != nil {
 			return err
 		}
@@ -171,7 +171,7 @@ func (r *Run) drawFile() model.Values {
 			delete(file, "log.retention.ms")
 		}
 		for range 2 {
-			if s := model.Draw(r.rng, model.File, spared); !forbids(s.Key) && s.Value != "" {
+			if s := menus[model.File].Draw(r.rng); !forbids(s.Key) && s.Value != "" {
 				file[s.Key] = s.Value
 			}
 		}

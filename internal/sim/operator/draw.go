@@ -26,28 +26,60 @@ var numbers = []string{"-1", "0", "1", "2", "3", "0.01", "100", "1024", "3000", 
 var ofPolicy = []string{"retention.ms", "retention.bytes", "cleanup.policy", "min.compaction.lag.ms", "max.compaction.lag.ms",
 	"delete.retention.ms", "min.insync.replicas", "durability"}
 
-// Draw returns a setting that is valid by itself; beside others it may be refused. Half of the
-// draws decide what is kept, and most others have an effect. Spared are names that are never drawn.
-func Draw(r *rand.Rand, level Level, spared []string) config.Setting {
-	keys := slices.DeleteFunc(keysAt(level), func(k config.Key) bool { return slices.Contains(spared, k.Name) })
-	switch n := r.IntN(10); {
-	case n < 5:
-		keys = slices.DeleteFunc(keys, func(k config.Key) bool { return !decidesWhatIsKept(k.Name) })
-	case n < 9:
-		keys = slices.DeleteFunc(keys, func(k config.Key) bool { return k.Ignored != "" })
-	}
-	k := keys[r.IntN(len(keys))]
-	values := validValues(k)
-	return config.Setting{Key: k.Name, Value: values[r.IntN(len(values))]}
+// Menu has the settings that are drawn at one level.
+type Menu struct {
+	policy    []choice // those that decide what is kept
+	effective []choice // those that have any effect
+	all       []choice
 }
 
-// keysAt lists the settings of a level for which values can be made up: no paths, addresses or names.
-func keysAt(level Level) []config.Key {
+type choice struct {
+	key    string
+	values []string
+}
+
+// newMenu takes the settings of a level for which values can be made up: no paths, addresses or
+// names. It leaves out those whose names contain one of the spared texts.
+func newMenu(level Level, spared []string) *Menu {
 	keys := config.BrokerKeys()
 	if level == Topic {
 		keys = config.TopicKeys()
 	}
-	return slices.DeleteFunc(keys, func(k config.Key) bool { return level == Dynamic && !k.Dynamic || len(validValues(k)) == 0 })
+	m := &Menu{}
+	for _, k := range keys {
+		c := choice{k.Name, validValues(k)}
+		isSpared := slices.ContainsFunc(spared, func(text string) bool { return strings.Contains(k.Name, text) })
+		if isSpared || len(c.values) == 0 || level == Dynamic && !k.Dynamic {
+			continue
+		}
+		m.all = append(m.all, c)
+		if k.Ignored == "" {
+			m.effective = append(m.effective, c)
+		}
+		if decidesWhatIsKept(k.Name) {
+			m.policy = append(m.policy, c)
+		}
+	}
+	return m
+}
+
+// Draw returns a setting that is valid by itself; beside others it may be refused. Half of the
+// draws decide what is kept, and most others have an effect.
+func (m *Menu) Draw(r *rand.Rand) config.Setting {
+	list := m.all
+	switch n := r.IntN(10); {
+	case n < 5:
+		list = m.policy
+	case n < 9:
+		list = m.effective
+	}
+	c := list[r.IntN(len(list))]
+	return config.Setting{Key: c.key, Value: c.values[r.IntN(len(c.values))]}
+}
+
+// Menus returns the menu of each level, by Level.
+func Menus(spared ...string) []*Menu {
+	return []*Menu{Topic: newMenu(Topic, spared), Dynamic: newMenu(Dynamic, spared), File: newMenu(File, spared)}
 }
 
 func decidesWhatIsKept(name string) bool {

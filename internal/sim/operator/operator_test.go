@@ -12,15 +12,13 @@ import (
 // A new setting with a number, a switch or a choice of words is drawn without anybody adding it here.
 func TestDraw_ReachesEverySetting(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	for _, level := range []Level{Topic, Dynamic} {
+	for level, menu := range Menus() {
 		missing := map[string]bool{}
-		for _, k := range keysAt(level) {
-			if k.Ignored == "" {
-				missing[k.Name] = true
-			}
+		for _, c := range menu.effective {
+			missing[c.key] = true
 		}
 		for i := 0; i < 5000 && len(missing) > 0; i++ {
-			delete(missing, Draw(r, level, nil).Key)
+			delete(missing, menu.Draw(r).Key)
 		}
 		if len(missing) > 0 {
 			t.Errorf("level %d: never drawn: %v", level, missing)

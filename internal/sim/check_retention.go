@@ -1,0 +1,126 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/config"
+	"holdfast/internal/isr"
+	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
+	"holdfast/internal/sim/operator"
+)
+
+// retention checks that logs lose their beginnings only as far as an operator has allowed, and
+// that no acknowledged trim is undone.
+type retention struct {
+	w        *World
+	settings operator.Settings
+	// files are those that brokers have had, by what they state to the controller. A file counts
+	// from when the metadata has its statement.
+	files map[string]operator.Values
+	books map[kafka.PartitionIndex]*kept
+}
+
+// kept is what is known of one partition. The book has an entry for each committed batch.
+type kept struct {
+	book  operator.Book
+	trims []isr.Trim // acknowledged
+}
+
+func newRetention(w *World) *retention {
+	x := &retention{w: w, files: map[string]operator.Values{}, books: map[kafka.PartitionIndex]*kept{}}
+	x.settings.Files = map[kafka.BrokerID]operator.Values{}
+	return x
+}
+
+func (x *retention) of(id kafka.TopicIDPartition) *kept {
+	if x.books[id.Partition] == nil {
+		x.books[id.Partition] = &kept{}
+	}
+	return x.books[id.Partition]
+}
+
+func (x *retention) know(file *config.Broker, lines operator.Values) {
+	x.files[fmt.Sprint(file.Stated())] = lines
+}
+
+// applied follows the newest metadata. The settings before it have been in force until now.
+func (x *retention) applied(image *meta.Image) {
+	x.pass()
+	s := &x.settings
+	s.Topics = map[string]operator.Values{topicName: image.TopicConfig(topicName)}
+	s.Cluster, s.Brokers = image.Config(meta.ClusterResource()), map[kafka.BrokerID]operator.Values{}
+	for _, b := range image.Brokers() {
+		s.Brokers[b.ID] = image.Config(meta.BrokerResource(b.ID))
+		if stated := image.Stated(b.ID); stated != nil {
+			s.Files[b.ID] = x.files[fmt.Sprint(stated.Values)]
+		}
+	}
+	if !s.IsFinal() && image.Stored() != nil {
+		s.Finalise()
+	}
+	s.Settle()
+}
+
+// pass notes what may have gone until now. Nothing may before the first defaults are stored.
+func (x *retention) pass() {
+	if !x.settings.IsFinal() || x.w.load == nil {
+		return
+	}
+	for index, k := range x.books {
+		allowed := x.settings.Allows(topicName)
+		allowed.Bytes -= x.w.load.underWay(index) // they count in the size of a leader's log
+		k.book.Pass(epochOfWorld.Add(x.w.now).UnixMilli(), allowed)
+	}
+}
+
+// look is told where a replica's log starts.
+func (x *retention) look(r *replica, s *shadow, h *history) {
+	o := r.p.Offsets()
+	k := x.of(r.id)
+	if o.LogStart > s.start {
+		x.pass()
+		last := slices.IndexFunc(h.spans, func(b span) bool { return b.end >= o.LogStart })
+		if last < 0 || !k.book.MayBeGone(last) {
+			x.w.find("GONE: %s starts at %d, and nobody has allowed that; the settings allow %+v: %+v", r, o.LogStart,
+				x.settings.Allows(topicName), x.settings)
+		}
+	}
+	s.start = o.LogStart
+	for _, t := range k.trims {
+		if o.Leading && o.Epoch >= t.Epoch && o.LogStart < t.Start {
+			x.w.find("BACK: %s leads in epoch %d from offset %d, after a trim to %d in epoch %d", r, o.Epoch, o.LogStart, t.Start, t.Epoch)
+		}
+	}
+}
+
+func (x *retention) trimmed(r *replica, t isr.Trim) {
+	x.w.note("%s acknowledges a trim to %d", r, t.Start)
+	k := x.of(r.id)
+	k.trims = append(k.trims, t)
+}
+
+// beyondRetries counts the committed batches that lie before the last ones of every producer.
+func (c *checker) beyondRetries(id kafka.TopicIDPartition) int {
+	spans := c.historyOf(id).spans
+	count, seen := len(spans), map[kafka.ProducerID]int{}
+	for i, x := range slices.Backward(spans) {
+		if seen[x.producer]++; seen[x.producer] <= windowMax {
+			count = i
+		}
+	}
+	return count
+}
+
+// before returns the committed batches from an offset up to where a log starts.
+func (h *history) before(from, start kafka.Offset) (list []span) {
+	for from < start {
+		x, ok := h.at(from)
+		if !ok || x.end > start {
+			break
+		}
+		list, from = append(list, x), x.end
+	}
+	return list
+}

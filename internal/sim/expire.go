@@ -1,0 +1,108 @@
+package sim
+
+import (
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/controller"
+	"holdfast/internal/kafka"
+	"holdfast/internal/lifecycle"
+	"holdfast/internal/meta"
+	"holdfast/internal/permit"
+	"holdfast/internal/policy"
+	"holdfast/internal/walltime"
+)
+
+// expireEvery is how often retention looks, where the world has an operator.
+const expireEvery = 250 * time.Millisecond
+
+// state tells the controller what the file says, while the metadata does not.
+func (n *node) state() {
+	if n.epoch < 0 || n.stating || !policy.Due(n.file, n.id, n.quorum.Image()) {
+		return
+	}
+	n.stating = true
+	n.submit(controller.StateDefaults{Broker: n.id, Epoch: n.epoch, Values: n.file.Stated()}, func(controller.Reply, error) { n.stating = false })
+}
+
+// policyOf is what this broker goes by for a topic.
+func (n *node) policyOf(image *meta.Image, t *meta.Topic) config.Topic {
+	if n.w.plant.ownFile {
+		own := n.file.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(n.id)))
+		settings, _ := own.TopicInForce(t.Configs) // a doubt holds deletion
+		return settings
+	}
+	return policy.Of(n.file, n.id, image, t)
+}
+
+// timed is the answer to a heartbeat, with the time of the cluster where that is known.
+type timed struct {
+	lifecycle.Heard
+	median *walltime.Median
+}
+
+// median takes what a broker's clock says, where the quorum is led. Without an operator, any
+// number of clocks jump and nothing goes by them.
+func (n *node) median(from kafka.BrokerID, reading walltime.Reading) *walltime.Median {
+	if !n.w.plan.isOperated() || n.quorum.Leader() != n.id {
+		return nil
+	}
+	var live []kafka.BrokerID
+	for _, b := range n.quorum.Image().Brokers() {
+		if b.IsLive() {
+			live = append(live, b.ID)
+		}
+	}
+	n.readings.Note(from, reading, n.w.moment())
+	if m, ok := n.readings.Median(live, len(n.quorum.Describe().Voters), sessionTimeout, n.w.moment()); ok {
+		return &m
+	}
+	return nil
+}
+
+// expire is a pass of retention: it fixes the time, finds what is due, has the settings confirmed, and deletes.
+func (n *node) expire() {
+	at, err := n.time.Now()
+	if n.w.plant.ownClock {
+		at, err = kafka.Timestamp(n.clock.Now().UnixMilli()), nil
+	}
+	if err != nil {
+		return
+	}
+	for _, r := range n.order {
+		done, err := r.p.Maintain(at)
+		n.mayNotFail(r, err)
+		// A producer's last batches stay: a replica that has never seen one would store its retry.
+		if old := n.w.check.beyondRetries(r.id); done.Due > 0 && old > 0 {
+			r.confirmAndExpire(at, min(done.Due, n.w.check.historyOf(r.id).spans[old-1].end))
+		}
+	}
+}
+
+func (r *replica) confirmAndExpire(at kafka.Timestamp, below kafka.Offset) {
+	n := r.n
+	expire := func(settings kafka.Offset) {
+		confirmed, err := permit.Confirm(at, settings, n.applied)
+		if err != nil || n.replicas[r.id] != r {
+			return // in the next pass
+		}
+		done, err := r.p.Expire(confirmed, below)
+		n.mayNotFail(r, err)
+		n.w.result.Faults["segment expired"] += len(done.Deleted)
+	}
+	if n.w.plant.unconfirmed {
+		expire(n.applied)
+		return
+	}
+	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
+		if err == nil {
+			n.after(0, func() { expire(reply.Confirmation().Settings) })
+		}
+	})
+}
+
+func (n *node) mayNotFail(r *replica, err error) {
+	if err != nil && !n.disk.Crashed() && !n.w.mayFail(n, err) {
+		n.w.find("retention of %s fails: %v", r, err)
+	}
+}

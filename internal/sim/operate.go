@@ -1,0 +1,178 @@
+package sim
+
+import (
+	"sync"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/controller"
+	"holdfast/internal/isr"
+	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
+	"holdfast/internal/sim/operator"
+)
+
+// operating is the kind of "fault" that gives the world an operator, and the brokers retention.
+const operating = "operator"
+
+// notOperated is left out there. The world repairs no log that has lost its beginning, and
+// the operator sets the clocks.
+var notOperated = []string{"bit rot", "unreadable sector", "clock jump"}
+
+// operatedTopic takes writes whatever the clock of its leader says.
+var operatedTopic = []controller.Setting{{Key: "message.timestamp.after.max.ms", Value: new("9223372036854775807")}}
+
+// The operator's actions.
+const (
+	newSetting  = "setting"
+	otherFile   = "other file"
+	trimming    = "trim"
+	cancelled   = "cancelled move"
+	wrongClock  = "wrong clock"
+	clockOffBy  = 30 * 24 * time.Hour
+	trimPollAt  = 20 * time.Millisecond
+	trimLimit   = time.Second
+	actionEvery = 300 * time.Millisecond
+)
+
+var actions = map[string]func(*World){newSetting: (*World).alterSetting, otherFile: (*World).changeFile, trimming: (*World).trim,
+	cancelled: (*World).cancelMove, wrongClock: (*World).bootWithWrongClock}
+
+// usualActions has each as often as it is drawn.
+var usualActions = []string{newSetting, newSetting, newSetting, newSetting, otherFile, trimming, trimming, cancelled, wrongClock}
+
+// armOperator has the operator act until the liveness phase.
+func (w *World) armOperator() {
+	if w.healing {
+		return
+	}
+	w.after(w.upTo(2*actionEvery), func() {
+		if !w.healing && !w.load.topic.IsZero() {
+			actions[w.plan.actions[w.r.IntN(len(w.plan.actions))]](w)
+		}
+		w.armOperator()
+	})
+}
+
+// menus leave out the settings that change batches or refuse them, which the world's clients do
+// not survive, and those that faults of their own change.
+var menus = sync.OnceValue(func() []*operator.Menu {
+	return operator.Menus("message.", "compression.type", "segment.bytes", "min.insync.replicas", "durability", "node.id", "broker.id")
+})
+
+// alterSetting sets or removes something for the topic, the cluster or one broker.
+func (w *World) alterSetting() {
+	n := w.someNode()
+	if n == nil {
+		return
+	}
+	resource, level := meta.TopicResource(topicName), operator.Topic
+	switch w.r.IntN(3) {
+	case 0:
+		resource, level = meta.ClusterResource(), operator.Dynamic
+	case 1:
+		resource, level = meta.BrokerResource(n.id), operator.Dynamic
+	}
+	s := menus()[level].Draw(w.r)
+	change := controller.ConfigChange{Key: s.Key, Op: controller.ConfigSet, Value: &s.Value}
+	if _, set := w.check.newest.Config(resource)[s.Key]; set && w.chance(2) {
+		change.Op, change.Value, s.Value = controller.ConfigDelete, nil, "(removed)"
+	}
+	w.happened(newSetting, "%+v: %s=%s", resource, s.Key, s.Value)
+	command := controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: resource, Changes: []controller.ConfigChange{change}}}}
+	n.submit(command, func(r controller.Reply, err error) { w.note("%s: %+v %v", s.Key, r.Configs, err) })
+}
+
+// drawFile makes a file of up to three lines that a broker starts with.
+func (w *World) drawFile() *config.Broker {
+	for {
+		var lines []config.Setting
+		values := operator.Values{}
+		for range w.r.IntN(4) {
+			if s := menus()[operator.File].Draw(w.r); s.Value != "" {
+				lines, values[s.Key] = append(lines, s), s.Value
+			}
+		}
+		if file, _, err := config.Load(config.Sources{File: lines}); err == nil {
+			w.check.retention.know(file, values)
+			return file
+		}
+	}
+}
+
+// changeFile restarts a broker with another file. At times all others get it too, for their next starts.
+func (w *World) changeFile() {
+	n := w.someNode()
+	if n == nil || !w.mayEnd(n) {
+		return
+	}
+	n.nextFile = w.drawFile()
+	if w.chance(2) {
+		for _, m := range w.nodes {
+			m.nextFile = n.nextFile
+		}
+	}
+	w.happened(otherFile, "%s, %v", n, n.nextFile.Stated())
+	n.die(death{kind: processEnd, back: w.upTo(200 * time.Millisecond)})
+}
+
+// bootWithWrongClock restarts the last broker with its clock a month off, or right again. It is
+// always the same one: nothing helps against a majority of wrong clocks.
+func (w *World) bootWithWrongClock() {
+	n := w.nodes[len(w.nodes)-1]
+	if n.isDown() || n.away || !w.mayEnd(n) {
+		return
+	}
+	skew := time.Duration(w.r.IntN(3)-1) * clockOffBy
+	w.happened(wrongClock, "%s, off by %s", n, skew)
+	n.die(death{kind: processEnd, back: w.upTo(200 * time.Millisecond)})
+	n.clock.Jump(skew - n.skew)
+	n.skew = skew
+}
+
+// cancelMove begins a reassignment, and a little later cancels those that are under way.
+func (w *World) cancelMove() {
+	w.reassign()
+	w.after(w.upTo(300*time.Millisecond), func() {
+		p, ok := w.somePartition()
+		n := w.someNode()
+		if !ok || n == nil || !p.IsReassigning() {
+			return
+		}
+		w.happened(cancelled, "partition %d", p.Index)
+		n.submit(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: topicName, Partition: p.Index}}},
+			func(r controller.Reply, err error) { w.note("%s: %+v %v", cancelled, r.Partitions, err) })
+	})
+}
+
+// trim asks whoever is believed to lead a partition to delete its oldest batches.
+func (w *World) trim() {
+	id := kafka.TopicIDPartition{TopicID: w.load.topic, Partition: kafka.PartitionIndex(w.r.IntN(w.plan.partitions))}
+	n, _ := w.load.believed(id)
+	old := w.check.beyondRetries(id)
+	if n == nil || n.isDown() || old == 0 {
+		return
+	}
+	count := max(1, old-w.r.IntN(10))
+	before := w.check.historyOf(id).spans[count-1].end
+	w.happened(trimming, "partition %d to %d, at %s", id.Partition, before, n)
+	w.check.retention.of(id).book.Trim(count)
+	n.after(0, func() {
+		if r := n.replicas[id]; r != nil {
+			if t, code := r.p.Trim(before); code == kafka.ErrNone {
+				r.awaitTrim(t, w.now+trimLimit)
+			}
+		}
+	})
+}
+
+func (r *replica) awaitTrim(t isr.Trim, until time.Duration) {
+	w := r.n.w
+	switch code := r.p.TrimOutcome(t); {
+	case code == kafka.ErrNone || w.plant.ackTrimAlone:
+		w.count("trim acknowledged")
+		w.check.retention.trimmed(r, t)
+	case code == kafka.ErrRequestTimedOut && w.now < until:
+		r.n.after(trimPollAt, func() { r.awaitTrim(t, until) })
+	}
+}
