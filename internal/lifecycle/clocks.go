@@ -48,13 +48,18 @@ func (c *clocks) answer(from kafka.BrokerID, q *wire.ReportHeartbeatRequest, out
 	c.mu.readings.Note(from, walltime.Reading{Shown: kafka.Timestamp(q.ClockShown), Believed: kafka.Timestamp(q.ClockBelieved)}, now)
 	if m, ok := c.mu.readings.Median(live, voters, session, now); ok {
 		out.TimeToJudge, out.TimeToStamp, out.TimeOfBroker = int64(m.Judge), int64(m.Stamp), int32(m.Of)
+	} else if q.OnlyClock && c.o.Time != nil { // just after an election this is the last controller's median
+		out.TimeToStamp = int64(c.o.Time.Stamp(now))
 	}
 }
 
 // take hears the median, where an answer has one.
 func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
-	if c.o.Time != nil && r.TimeToJudge >= 0 && r.TimeToStamp >= 0 {
-		judge, stamp := kafka.Timestamp(r.TimeToJudge), kafka.Timestamp(r.TimeToStamp)
+	switch judge, stamp := kafka.Timestamp(r.TimeToJudge), kafka.Timestamp(r.TimeToStamp); {
+	case c.o.Time == nil || stamp < 0:
+	case judge < 0:
+		c.o.Time.HeardOne(stamp, sent)
+	default:
 		c.o.Time.Heard(walltime.Median{Judge: judge, Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}, sent)
 	}
 }

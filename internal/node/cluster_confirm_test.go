@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/config"
 )
 
 // alterBehindItsBack cuts a broker off from the others, which then change a setting of a topic.
@@ -83,5 +85,39 @@ func TestCompaction_AReplicaThatIsCutOffWaitsForTheController(t *testing.T) {
 		if got := away.pairs("kv-0"); !slices.Equal(got, []string{"a=1", "a=2", "b=1"}) {
 			t.Errorf("it has %v of a topic that is not compacted any more", got)
 		}
+	})
+}
+
+// The group was loaded when offsets were kept for a minute.
+func TestOffsets_ExpireByTheNewestSettings(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 74, 3, "offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "5000",
+			"offsets.topic.num.partitions", "1")
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		f.createTopic(c, "orders", 1, 3)
+		f.commitOffset(c, "idle", "orders", 2)
+		adm := kadm.NewClient(c)
+		want := func(topics int, after time.Duration, when string) {
+			<-time.After(after)
+			if got, _ := adm.FetchOffsets(t.Context(), "idle"); len(got) != topics { // a group that is gone may be an error
+				t.Fatalf("%s the group has %+v", when, got)
+			}
+		}
+		pause := func(op kadm.IncrementalOp) {
+			set, err := adm.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Op: op, Name: config.DeletionPausedKey, Value: new("true")}})
+			if err != nil || set[0].Err != nil {
+				t.Fatalf("pause: %+v, %v", set, err)
+			}
+		}
+		other := f.boxes[int(f.coordinator(c, "idle").id)%3]
+		other.bootWith(0, func() { other.extra = []config.Setting{setting("offsets.retention.minutes", "2")} })
+		want(1, 80*time.Second, "when another broker's file says two minutes")
+		pause(kadm.SetConfig)
+		want(1, time.Minute, "while deletion is paused")
+		pause(kadm.DeleteConfig)
+		want(0, 10*time.Second, "after the pause")
 	})
 }

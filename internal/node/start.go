@@ -215,7 +215,8 @@ func (n *Node) build(background context.Context) {
 		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },
 		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
-		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch, Time: n.time,
+		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
+		Time: n.time,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
 			return n.life.ReplicaLogs(ctx, id)
 		}})

@@ -3,11 +3,13 @@ package quorum
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"holdfast/internal/controller"
+	"holdfast/internal/env"
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
 )
@@ -81,5 +83,26 @@ func TestConfirm_AnOlderControllerNamesEverything(t *testing.T) {
 	reply, err := decodeOutcome(append([]byte{outcomeDone}, `{"Offset":17}`...))
 	if got, want := reply.Confirmation(), (controller.Confirmation{Committed: 17, Settings: 17}); err != nil || got != want {
 		t.Errorf("%+v, %v, want %+v", got, err, want)
+	}
+}
+
+// Retention is what frees the disk for the entry that waits.
+func TestConfirm_TheOnlyVoterAnswersOnAFullDisk(t *testing.T) {
+	g := env.NewTest(1)
+	g.Disk.SetCapacity(64 << 20)
+	r, err := openRig(t, g)
+	must(t, err)
+	r.must(register(1))
+	must(t, r.store.reserve.release())
+	for n := range 3 {
+		r.propose([]*submission{newSubmission(create(fmt.Sprint("wide", n), 1000))})
+	}
+	fill(t, g)
+	must(t, r.drain())
+	if r.stalled == nil {
+		t.Fatal("the entries were written")
+	}
+	if got := r.must(controller.Confirm()).Confirmation(); !got.ByMajority || got.Committed != r.image.Offset() {
+		t.Errorf("%+v at %d", got, r.image.Offset())
 	}
 }

@@ -30,6 +30,7 @@ type Clock struct {
 	began    time.Time
 	calendar clock.Calendar
 	last     atomic.Pointer[answer] // nil: no median yet
+	other    atomic.Pointer[answer] // see HeardOne
 }
 
 // answer is a median that was true at some moment between sent and received.
@@ -59,6 +60,11 @@ func (c *Clock) Read() Reading {
 // Heard takes the controller's answer to what was sent at a time.
 func (c *Clock) Heard(m Median, sent time.Time) { c.last.Store(&answer{m, sent, c.clock.Now()}) }
 
+// HeardOne takes the Stamp of one other broker. Until there is a median, the later of the two stamps.
+func (c *Clock) HeardOne(stamp kafka.Timestamp, sent time.Time) {
+	c.other.Store(&answer{Median: Median{Stamp: stamp}, sent: sent})
+}
+
 // Now is the time that age is measured by. With ErrNoMedian it is this broker's own, and nothing may be deleted by it.
 func (c *Clock) Now() (kafka.Timestamp, error) {
 	own, a := c.Read().Believed, c.last.Load()
@@ -76,6 +82,9 @@ func (c *Clock) Stamp(now time.Time) kafka.Timestamp {
 	own := kafka.Timestamp(now.UnixMilli())
 	if a := c.last.Load(); a != nil {
 		return nearest(own, a.Stamp+millis(now.Sub(a.sent))) // a slow answer makes it later
+	}
+	if a := c.other.Load(); a != nil {
+		return max(own, nearest(own, a.Stamp+millis(now.Sub(a.sent))))
 	}
 	return own
 }

@@ -91,3 +91,17 @@ func TestClock_ALeapStampsAtOnceAndJudgesAfterADay(t *testing.T) {
 		}
 	})
 }
+
+func TestClock_WithoutAMedianTheLaterOfTwoStamps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wall := &clock.Wall{}
+		own := kafka.Timestamp(wall.Now().UnixMilli())
+		for _, other := range []kafka.Timestamp{own - month, own + month} {
+			c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return true })
+			c.HeardOne(other, wall.Now())
+			if _, err := c.Now(); err == nil || c.Stamp(wall.Now()) != max(own, other) {
+				t.Errorf("own %d, other %d: stamp %d, %v", own, other, c.Stamp(wall.Now()), err)
+			}
+		}
+	})
+}
