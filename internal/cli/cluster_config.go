@@ -114,13 +114,17 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 			if err != nil {
 				return usagef("expected KEY=VALUE, such as max.connections=500, or --delete KEY")
 			}
-			return a.ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
+			ask := a.ask
+			if a.Streams.InTTY { // a person may take longer than a broker
+				ask = a.askAfter
+			}
+			return ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				return a.setClusterConfig(ctx, adm, changes, brokers, yes)
 			})
 		})}
 	cmd.Flags().Int32SliceVar(&brokers, "broker", nil, "only these brokers")
 	cmd.Flags().StringSliceVarP(&del, "delete", "d", nil, "remove KEY, so that the file or the default applies again")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a default that deletes records")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a default that deletes records, or a lower security.mode")
 	a.clientFlags(cmd)
 	return cmd
 }
@@ -138,6 +142,9 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 		}
 	}
 	if err := a.allowDefaults(ctx, adm, changes, brokers, yes); err != nil {
+		return err
+	}
+	if err := a.allowOpening(ctx, adm, changes, yes); err != nil {
 		return err
 	}
 	answers, err := adm.AlterBrokerConfigs(ctx, changes, brokers...)

@@ -85,6 +85,7 @@
 //	cluster_config.go  cluster config
 //	cluster_defaults.go  the defaults of all brokers: where they differ, and what an upgrade stores
 //	cluster_loss.go    what a change of a default deletes
+//	security_mode.go   cluster config set: the question before access is opened
 //	cluster_controllers.go  cluster controllers
 //	cluster_health.go  cluster health
 //	cluster_seen.go    what cluster health and upgrade-check ask for their verdicts

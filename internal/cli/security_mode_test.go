@@ -1,0 +1,36 @@
+package cli_test
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/internal/config"
+)
+
+// TestSecurityMode_LoweringIsSaid: a person is asked, a script is warned, and raising it is silent.
+func TestSecurityMode_LoweringIsSaid(t *testing.T) {
+	addr, _ := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
+		config.Setting{Key: "super.users", Value: "User:ANONYMOUS"})
+	for _, step := range []struct {
+		args, typed string // nothing typed: a script
+		code        int
+		said        bool
+		after       string
+	}{
+		{"security.mode=observe", "no\n", 0, false, "observe"},
+		{"security.mode=enforce", "no\n", 0, false, "enforce"},
+		{"security.mode=observe", "no\n", 1, true, "enforce"},
+		{"--delete security.mode", "no\n", 1, true, "enforce"},
+		{"security.mode=observe", "yes\n", 0, true, "observe"},
+		{"security.mode=off", "", 0, true, "off"},
+		{"security.mode=off", "", 0, false, "off"},
+	} {
+		c := newCall(step.typed)
+		c.inTTY = step.typed != ""
+		code := c.run(t, append([]string{"cluster", "config", "set", "-b", addr}, strings.Fields(step.args)...)...)
+		if code != step.code || strings.Contains(c.err.String(), "access rules do not count") != step.said {
+			t.Errorf("%+v: status %d: %s", step, code, c.err)
+		}
+		hf(t, "", "cluster", "config", "get", "security.mode", "-b", addr).want(t, 0, step.after)
+	}
+}
