@@ -15,7 +15,8 @@ import (
 // FuzzPrint_NamesStayText: JSON and YAML give a name back, a table keeps it in its row, and nothing
 // of it acts on a terminal.
 func FuzzPrint_NamesStayText(f *testing.F) {
-	for _, name := range []string{"", "a", "\x1b[2J", "\x7f", "\u0085", "\u009b", "\u2028", "\u202e", "\ufeff", "\uffff", "\U000e0001", "\x00",
+	for _, name := range []string{"", "a", "\x1b[2J", "\x7f", "\u0085", "\u009b", "\u2028", "\u202e", "\ufeff", "\uffff",
+		"\U000e0001", "\x00",
 		"\xff", "😀", "a\nb", "\n a\n", "\t", "\r", " a ", "null", "~", "no", "1:30", "0x1f", "1e3", "<<", "=", "- a", "a: b", "#", `\u0041`,
 		"2026-01-01", "!!binary", "*a", strings.Repeat("\u202e long ", 300)} {
 		f.Add(name)

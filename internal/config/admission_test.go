@@ -9,7 +9,8 @@ import (
 // TestAdmission_ObeyedOrRefused: a line that would decide who gets in stops the start, and config
 // check names it. Kafka's defaults do not.
 func TestAdmission_ObeyedOrRefused(t *testing.T) {
-	const base = "listeners=CLIENT://127.0.0.1:9092,SASL_SSL://127.0.0.1:9093\nlistener.security.protocol.map=CLIENT:SSL,SASL_SSL:SASL_SSL\n" +
+	const base = "listeners=CLIENT://127.0.0.1:9092,SASL_SSL://127.0.0.1:9093\n" +
+		"listener.security.protocol.map=CLIENT:SSL,SASL_SSL:SASL_SSL\n" +
 		"ssl.keystore.location=/k\nssl.truststore.location=/t\nssl.client.auth=required\nsasl.enabled.mechanisms=OAUTHBEARER,PLAIN\n" +
 		"sasl.oauthbearer.jwks.endpoint.url=file:///j\nsasl.oauthbearer.expected.audience=a\nsasl.oauthbearer.expected.issuer=i\n"
 	const bearer, plain = "listener.name.sasl_ssl.oauthbearer.", "listener.name.sasl_ssl.plain."

@@ -219,7 +219,8 @@ func (l layers) passwords(on Listener, mechanism string) (Passwords, *ValueError
 	}
 	if _, handler := l.forMechanism(on.Name, mechanism, "sasl.server.callback.handler.class"); handler == "" {
 		if m.options["unsecuredValidatorRequiredScope"] != "" {
-			return nil, &ValueError{Key: name, Cause: "the scope of a token is not read; remove unsecuredValidatorRequiredScope to accept that"}
+			return nil, &ValueError{Key: name,
+				Cause: "the scope of a token is not read; remove unsecuredValidatorRequiredScope to accept that"}
 		}
 	}
 	passwords := Passwords{}

@@ -14,11 +14,13 @@ const withProviders = "config.providers=file,dir,env,classless\n" +
 const plainListener = "listeners=SASL_PLAINTEXT://127.0.0.1:9092\nsasl.enabled.mechanisms=PLAIN\nsasl.plain.without.encryption=true\n"
 
 func adminsPassword(text string) string {
-	return plainListener + "listener.name.sasl_plaintext.plain.sasl.jaas.config=" + `PlainLoginModule required user_admin="` + text + `";` + "\n"
+	return plainListener + "listener.name.sasl_plaintext.plain.sasl.jaas.config=" +
+		`PlainLoginModule required user_admin="` + text + `";` + "\n"
 }
 
 func providedSources(file []Setting) Sources {
-	files := map[string]string{"/s/a.properties": "admin=old\nadmin=hunter2\nagain=${env:PW}\n", "/s/admin": "hunter2", "/s2/admin": "hunter2"}
+	files := map[string]string{"/s/a.properties": "admin=old\nadmin=hunter2\nagain=${env:PW}\n",
+		"/s/admin": "hunter2", "/s2/admin": "hunter2"}
 	return Sources{File: file, Env: []string{"PW=hunter2", "N=7"}, ReadFile: func(name string) ([]byte, error) {
 		if text, ok := files[name]; ok {
 			return []byte(text), nil

@@ -80,7 +80,8 @@ func TestVisible_NothingActsOnATerminal(t *testing.T) {
 	acts := []string{"\x1b", "\r", "\x7f", "\u009b", "\u202e", "\u2028", "\xff"}
 	for _, name := range randomNames(3000) {
 		one, lines := Visible(name), Lines(name)
-		if slices.ContainsFunc(acts, func(c string) bool { return strings.Contains(one+" "+lines, c) }) || strings.ContainsAny(one, "\n\t") {
+		isLeft := func(c string) bool { return strings.Contains(one+" "+lines, c) }
+		if slices.ContainsFunc(acts, isLeft) || strings.ContainsAny(one, "\n\t") {
 			t.Errorf("%q is shown as %q and %q", name, one, lines)
 		}
 		if Lines(lines) != lines || Visible(one) != one {
