@@ -96,7 +96,6 @@ func (a *API) created(c *Conn, t *controller.TopicResult) wire.CreateTopicsRespo
 	if t.Warning != "" { // clients show it, or do not look
 		warning := t.Warning
 		out.ErrorMessage = &warning
-		a.o.Log.Warn("topic created with weak durability settings", "topic", t.Name, "warning", warning)
 	}
 	out.TopicID, out.NumPartitions, out.ReplicationFactor = t.ID, int32(t.Partitions), int16(t.ReplicationFactor)
 	out.Configs = []wire.CreateTopicsResponseTopicConfig{}

@@ -1,6 +1,10 @@
 package api
 
 // CreatePartitions, key 37, versions 0 to 3 (KIP-195).
+//
+// Deviations from Apache Kafka:
+//   - A topic that is less safe than it could be has a warning as its error
+//     message, with error code 0.
 
 import (
 	"context"
@@ -52,6 +56,8 @@ func (a *API) createPartitions(r *Request) (*Reply, Pending) {
 			w := wire.CreatePartitionsResponseTopic{Topic: t.Name, ErrorCode: int16(t.Code)}
 			if t.Code != kafka.ErrNone {
 				w.ErrorMessage = &t.Message
+			} else if t.Warning != "" {
+				w.ErrorMessage = &t.Warning
 			}
 			out.Topics = append(out.Topics, w)
 		}

@@ -9,7 +9,10 @@ package api
 // partition has is answered as done.
 //
 // Deviations from Apache Kafka:
-//   - A reassignment is not cancelled while no in-sync replica would remain.
+//   - A reassignment is not cancelled, or given another target, while no in-sync
+//     replica would remain, or fewer complete copies than min.insync.replicas.
+//   - A target that is less safe than it could be has a warning as its error
+//     message, with error code 0.
 
 import (
 	"context"

@@ -59,6 +59,7 @@
 //	compact.go   DeleteRecords that asks for compaction, or for an estimate
 //	go_on.go          leading on without records that no replica has
 //	accept_losses.go  an operator accepts entries of the loss ledger
+//	few_copies.go     logs warnings of topics with too few copies
 //	transactions.go   refused
 //	acks.go           acks.policy
 //	configs.go        what changes of settings have in common

@@ -98,6 +98,7 @@ func (a *API) submit(ctx context.Context, command controller.Command) (controlle
 	if err != nil {
 		return reply, err
 	}
+	logFewCopies(a.o.Log, command, &reply)
 	ctx, cancel = context.WithTimeout(ctx, appliedWait)
 	defer cancel()
 	_ = a.o.Broker.AwaitApplied(ctx, reply.Offset)

@@ -95,6 +95,8 @@
 //	cluster_recover.go cluster recover
 //	cluster_troubles.go  what health knows, for the other commands
 //	loss.go            loss list and loss accept: the loss ledger
+//	group_seek_file.go the file of group seek --from-file
+//	topic_few_copies.go  warnings of topics with too few copies
 //	advertised.go      brokers that tell clients a wrong address
 //	operator.go        a login with the broker's secret, for commands that manage users and rights
 //	quota.go           how much clients may use

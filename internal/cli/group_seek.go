@@ -1,13 +1,11 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -41,7 +39,8 @@ Choose one of:
                          milliseconds since 1970, or a duration ago: @-24h
   --shift N              N records after the committed offset, or before it with -N
   --from-file FILE       lines TOPIC,PARTITION,OFFSET (- is stdin), as --export and
-                         Kafka's own tool write them
+                         Kafka's own tool write them. Of lines that begin with a
+                         GROUP, only those of this group count
   --to-group GROUP       the offsets that another group has committed
 
 An offset outside the partition becomes its first or last offset, as in Kafka. Without
@@ -177,7 +176,7 @@ func refuseMembers(ctx context.Context, adm *kadm.Client, group string) (known b
 
 // seekPlan decides where each partition goes.
 func (a *app) seekPlan(ctx context.Context, adm *kadm.Client, group string, o groupSeek, committed kadm.OffsetResponses) ([]seekRow, error) {
-	wanted, err := a.seekTargets(ctx, adm, o, committed)
+	wanted, err := a.seekTargets(ctx, adm, group, o, committed)
 	if err != nil {
 		return nil, err
 	}
@@ -221,12 +220,13 @@ func (a *app) seekPlan(ctx context.Context, adm *kadm.Client, group string, o gr
 
 // seekTargets are the offsets that were asked for, before they are brought into
 // the partitions' bounds.
-func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, committed kadm.OffsetResponses) (map[string]map[int32]int64, error) {
+func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, group string, o groupSeek, committed kadm.OffsetResponses) (
+	map[string]map[int32]int64, error) {
 	var found map[string]map[int32]int64
 	switch {
 	case o.fromFile != "":
 		var err error
-		if found, err = a.readOffsets(o.fromFile); err != nil {
+		if found, err = a.readOffsets(o.fromFile, group); err != nil {
 			return nil, err
 		}
 	case o.toGroup != "":
@@ -282,35 +282,16 @@ func (a *app) seekTo(ctx context.Context, adm *kadm.Client, o groupSeek, committ
 	return all.resolve(ctx, adm, r.from, topics)
 }
 
-// readOffsets reads lines TOPIC,PARTITION,OFFSET.
-func (a *app) readOffsets(name string) (map[string]map[int32]int64, error) {
+// readOffsets reads the offsets that a file has for a group.
+func (a *app) readOffsets(name, group string) (map[string]map[int32]int64, error) {
 	const most = 64 << 20
 	data, err := a.Streams.readText(name, most)
 	if err != nil {
 		return nil, fmt.Errorf("--from-file: %w", err)
 	}
-	found := map[string]map[int32]int64{}
-	for i, line := range strings.Split(string(bytes.TrimSpace(data)), "\n") {
-		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") || i == 0 && strings.HasPrefix(line, "sep=") {
-			continue
-		}
-		// A spreadsheet separates columns as its country does.
-		fields := strings.FieldsFunc(strings.ReplaceAll(line, `"`, ""), func(r rune) bool { return strings.ContainsRune(csvCommas, r) })
-		if len(fields) == 4 { // Kafka's tool puts the group first where several are exported
-			fields = fields[1:]
-		}
-		if len(fields) != 3 {
-			return nil, usagef("--from-file %s line %d: expected TOPIC,PARTITION,OFFSET", name, i+1)
-		}
-		if i == 0 && strings.EqualFold(strings.TrimSpace(fields[1]), "partition") {
-			continue // the names of the columns
-		}
-		partition, err := strconv.ParseInt(strings.TrimSpace(fields[1]), 10, 32)
-		at, err2 := strconv.ParseInt(strings.TrimSpace(fields[2]), 10, 64)
-		if err = cmpOr(err, err2); err != nil || partition < 0 || at < 0 {
-			return nil, usagef("--from-file %s line %d: partition and offset must be numbers", name, i+1)
-		}
-		put(found, strings.TrimSpace(fields[0]), int32(partition), at)
+	found, err := offsetsOfGroup(string(data), group)
+	if err != nil {
+		return nil, usagef("--from-file %s %v", name, err)
 	}
 	return found, nil
 }

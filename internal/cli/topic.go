@@ -194,11 +194,7 @@ func (a *app) createTopics(ctx context.Context, adm *kadm.Client, names []string
 		return err
 	}
 	a.warnCosts(settings)
-	if o.factor == 1 {
-		if brokers, err := adm.ListBrokers(ctx); err == nil {
-			a.warnOneCopy(len(brokers))
-		}
-	}
+	warner := copiesWarner{a: a, adm: adm}
 	create := adm.CreateTopics
 	done := "created"
 	if o.dryRun {
@@ -212,6 +208,7 @@ func (a *app) createTopics(ctx context.Context, adm *kadm.Client, names []string
 	var firstErr error
 	for _, name := range names {
 		r := resp[name]
+		warner.created(ctx, r, o.factor, settings)
 		switch {
 		case errors.Is(r.Err, kerr.TopicAlreadyExists) && o.ifNotExists:
 			list = append(list, topicResult{Topic: name, Result: "exists"})

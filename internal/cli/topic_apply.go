@@ -341,6 +341,9 @@ func (a *app) createStep(adm *kadm.Client, w wantedTopic) applyStep {
 			create = adm.ValidateCreateTopics
 		}
 		resp, err := create(ctx, partitions, factor, settings, w.Topic)
+		if check && err == nil { // every step is checked before any is made
+			(&copiesWarner{a: a, adm: adm}).created(ctx, resp[w.Topic], factor, settings)
+		}
 		return resp[w.Topic].ErrMessage, cmpOr(err, resp[w.Topic].Err)
 	}}
 }
@@ -360,6 +363,9 @@ func (a *app) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 		steps = append(steps, s)
 	}
 	if had > 0 {
+		if w.Replicas == 1 {
+			a.warnOneCopy(len(spread.live))
+		}
 		s := applyStep{text: fmt.Sprintf("replicas: %d -> %d", had, w.Replicas), do: func(ctx context.Context, check bool) (string, error) {
 			if check {
 				return "", nil // Kafka's protocol has no such question
@@ -380,6 +386,9 @@ func (a *app) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 				grow = adm.ValidateUpdatePartitions
 			}
 			resp, err := grow(ctx, n, w.Topic)
+			if check && had == 0 { // otherwise the answer is about the replicas of before
+				warnOfGrown(a, resp[w.Topic])
+			}
 			return resp[w.Topic].ErrMessage, cmpOr(err, resp[w.Topic].Err)
 		}})
 	}

@@ -145,6 +145,7 @@ func (a *app) alterTopics(ctx context.Context, adm *kadm.Client, names []string,
 			return err
 		}
 		for _, r := range resp.Sorted() {
+			warnOfGrown(a, r)
 			if r.Err != nil {
 				errs[r.Topic] = failed(r.Topic, r.Err, r.ErrMessage)
 				firstErr = cmpOr(firstErr, r.Err)

@@ -51,6 +51,7 @@ func (d *decision) addPartitions(m *MorePartitions, asked int, result *TopicResu
 	minISR := first.MinISR
 	if settings, err := d.topicSettings(t); err == nil {
 		minISR = settings.EffectiveMinISR(factor)
+		result.Warning = d.warnOfCopies(settings, factor)
 	}
 	for index := len(t.Partitions); index < m.Count; index++ {
 		var replicas []kafka.BrokerID

@@ -87,6 +87,7 @@
 //	alter_isr.go         AlterISR
 //	elect_leaders.go     ElectLeaders, BalanceLeaders, RelieveLeaders
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
+//	few_copies.go        warnings of too few copies; what a reassignment may not drop
 //	recovery.go          RecoverPartitions, ForceRecovery
 //	incidents.go         what the records of a decision put into the loss ledger
 //	losses.go            losses that brokers report; GiveUpRecords, AcceptLosses

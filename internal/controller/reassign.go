@@ -22,6 +22,9 @@ func (c AlterReassignments) decide(d *decision) (Reply, error) {
 			result = resultOf(t, p, d.cancelReassignment(t, p))
 		default:
 			result = resultOf(t, p, d.reassign(t, p, r.Replicas, c.KeepFactor, false))
+			if settings, err := d.topicSettings(t); err == nil && result.Code == kafka.ErrNone {
+				result.Message = d.warnOfCopies(settings, len(r.Replicas))
+			}
 		}
 		reply.Partitions = append(reply.Partitions, result)
 	}
@@ -54,7 +57,7 @@ func (c CancelReassignments) decide(d *decision) (Reply, error) {
 // The replicas of before stay until every one of the target is in the ISR. Those
 // that an earlier target was adding, and that nobody wants any more, leave at
 // once: that is the only way in which a replica of the ISR may leave a partition
-// early, and somebody of the ISR has to remain.
+// early, and somebody of the ISR has to remain. See also checkDropped.
 func (d *decision) reassign(t *meta.Topic, p meta.Partition, target []kafka.BrokerID, keepFactor, regrow bool) *Error {
 	if err := d.checkAssignment(target); err != nil {
 		return err
@@ -101,6 +104,9 @@ func (x *transition) aim(replicas, removing []kafka.BrokerID) *Error {
 		remains := func(id kafka.BrokerID) bool { return slices.Contains(replicas, id) && x.d.isLive(id) }
 		if !slices.ContainsFunc(x.old.ISR, remains) {
 			return refuse(kafka.ErrEligibleLeadersNotAvailable, "of the in-sync replicas %v none would remain that can lead: wait until one of %v is in sync", x.old.ISR, replicas)
+		}
+		if refusal := x.checkDropped(stays); refusal != nil {
+			return refusal
 		}
 		x.retain(stays)
 	}

@@ -548,6 +548,14 @@ var killMoves = slices.Concat(
 var moveMoves = slices.Concat(lifeOf(4), reassign("move to 2, 3, 4", []kafka.BrokerID{2, 3, 4}), reassign("move to 3, 4", []kafka.BrokerID{3, 4}),
 	reassign("cancel the move", nil))
 
+var lossOfTheFourth = once("broker 4 loses everything and says so", func(w *replicaWorld, s *replicas) bool {
+	if len(s.logs[4]) == 0 || !w.die(s, 4) {
+		return false
+	}
+	s.logs[4] = nil
+	return w.start(s, 4, true)
+})
+
 // replicaWorlds are the kinds of worlds. Each has what it needs to go wrong.
 func replicaWorlds(t *testing.T, decide decider) map[string]*replicaWorld {
 	return map[string]*replicaWorld{ //lint:table
@@ -563,6 +571,10 @@ func replicaWorlds(t *testing.T, decide decider) map[string]*replicaWorld {
 			before: []string{"the leader drops 3 from the isr", "the leader writes", "replica 2 fetches"}},
 		"moves back": {t: t, decide: decide, brokers: 4, depth: replicaDepth + 1, moves: moveMoves, before: []string{"the leader drops 3 from the isr",
 			"the leader writes", "replica 2 fetches", "move to 3, 4", "replica 4 fetches", "the leader adds 4 to the isr"}},
+		// Brokers 1 and 4 have acknowledged a write, and 4 has lost it: nothing forbids the cancel that leaves one copy.
+		"moves back alone": {t: t, decide: decide, brokers: 4, depth: 4, moves: slices.Concat(moveMoves, lossOfTheFourth),
+			before: []string{"the leader drops 3 from the isr", "move to 3, 4", "replica 4 fetches", "the leader adds 4 to the isr",
+				"the leader drops 2 from the isr", "the leader writes", "replica 4 fetches", "broker 4 loses everything and says so"}},
 	}
 }
 
@@ -679,7 +691,7 @@ var replicaMutants = []struct {
 		}
 	})},
 	{"a reassignment completed before the whole target set is in the isr", "moves", mutant.CompleteEarly},
-	{"a cancelled reassignment forgets who leaves", "moves back", onPartition(func(_ *meta.Image, p meta.Partition, c *meta.PartitionChange) {
+	{"a cancelled reassignment forgets who leaves", "moves back alone", onPartition(func(_ *meta.Image, p meta.Partition, c *meta.PartitionChange) {
 		if c.Fields&meta.SetReplicas != 0 && len(c.Replicas) < len(p.Replicas) {
 			c.Fields &^= meta.SetMinISR
 		}
