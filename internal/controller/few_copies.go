@@ -3,6 +3,7 @@ package controller
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
@@ -10,10 +11,15 @@ import (
 
 // warnOfCopies is what an operator should know about partitions that get so many replicas.
 func (d *decision) warnOfCopies(settings config.Topic, factor int) string {
+	var warnings []string
 	if hosts := len(d.image.Hosts()); factor == 1 && hosts > 1 {
-		return fmt.Sprintf("each partition has a single copy on one of %d brokers; losing its disk loses acknowledged records", hosts)
+		const single = "each partition has a single copy on one of %d brokers; losing its disk loses acknowledged records"
+		warnings = append(warnings, fmt.Sprintf(single, hosts))
 	}
-	return warnOfMinISR(settings, factor)
+	if text := warnOfMinISR(settings, factor); text != "" {
+		warnings = append(warnings, text)
+	}
+	return strings.Join(warnings, "; ")
 }
 
 // checkDropped refuses to drop complete copies at once where fewer than min ISR would stay. With

@@ -284,11 +284,11 @@ func TestPlacement_AwayBrokers(t *testing.T) {
 	}
 }
 
-// TestMinISR_Warnings: min ISR 1 beside several replicas is allowed and said.
+// TestMinISR_Warnings: min ISR 1 beside several replicas is allowed and said, and so is a single copy.
 func TestMinISR_Warnings(t *testing.T) {
 	w := newWorld(t, 3)
 	r := w.mustDo(create(topic("weak", 1, 3, "min.insync.replicas", "1"), topic("good", 1, 3), topic("alone", 1, 1)))
-	for n, want := range []bool{true, false, false} {
+	for n, want := range []bool{true, false, true} {
 		if got := r.Topics[n].Warning != ""; got != want {
 			t.Errorf("%s: %q", r.Topics[n].Name, r.Topics[n].Warning)
 		}
