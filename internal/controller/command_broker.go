@@ -79,6 +79,7 @@ type FenceBroker struct {
 // nothing. (KIP-500)
 type UnregisterBroker struct {
 	Broker kafka.BrokerID
+	By     kafka.Principal `json:",omitzero"` // see WithPrincipal
 }
 
 // ReportLost says which replicas of the broker have lost records that were

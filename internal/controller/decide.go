@@ -43,7 +43,9 @@ func Decide(image *meta.Image, in Inputs, command Command) ([]meta.Record, Reply
 	if err != nil {
 		return nil, Reply{}, err
 	}
-	d.noteIncidents(principalOf(command))
+	if err := d.noteIncidents(principalOf(command)); err != nil {
+		return nil, Reply{}, err
+	}
 	reply.Offset = image.Offset()
 	invariant.Expensive(func() error { return readable(image, d.records) })
 	return d.records, reply, nil

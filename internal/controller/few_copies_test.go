@@ -21,7 +21,9 @@ func (w *world) moveFirst(topic string, target ...kafka.BrokerID) controller.Par
 }
 
 func TestReassign_KeepsMinISRCopies(t *testing.T) {
-	cancelAll := func(w *world) controller.PartitionResult { return w.mustDo(controller.CancelReassignments{}).Partitions[0] }
+	cancelAll := func(w *world) controller.PartitionResult {
+		return w.mustDo(controller.CancelReassignments{}).Partitions[0]
+	}
 	to := func(target ...kafka.BrokerID) func(*world) controller.PartitionResult {
 		return func(w *world) controller.PartitionResult { return w.moveFirst("a", target...) }
 	}

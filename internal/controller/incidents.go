@@ -1,12 +1,14 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
+	"holdfast/internal/policy"
 )
 
 // The incidents of a decision are read off its records, and are committed with them. So a new
@@ -29,6 +31,9 @@ func WithPrincipal(command Command, by kafka.Principal, level meta.FeatureLevel)
 	case ForceRecovery:
 		c.By = by
 		return c
+	case UnregisterBroker: // the default in force may have been that of its file
+		c.By = by
+		return c
 	case GiveUpRecords:
 		c.By = by
 		return c
@@ -47,6 +52,8 @@ func principalOf(command Command) kafka.Principal {
 	case AlterConfigs:
 		return c.By
 	case ForceRecovery:
+		return c.By
+	case UnregisterBroker:
 		return c.By
 	}
 	return ""
@@ -100,13 +107,60 @@ func replacedDirectory(image *meta.Image, old, next *meta.Broker) meta.Incident 
 	return x
 }
 
-// noteIncidents ends a decision.
-func (d *decision) noteIncidents(by kafka.Principal) {
-	if d.image.FeatureLevel() < meta.LevelDeletion {
-		return
+// mayShorten reports whether the record can change the policy of a topic that exists. Most cannot,
+// and comparing policies means looking at every topic.
+func mayShorten(image *meta.Image, r meta.Record) bool {
+	switch r := r.(type) {
+	case *meta.Config:
+		return r.Resource.Type != meta.ResourceTopic || image.TopicByName(r.Resource.Name) != nil
+	case *meta.StatedDefaults, *meta.StoredDefaults, *meta.RemoveBroker:
+		return true
 	}
-	for _, x := range incidentsOf(d.image, d.records) {
+	return false
+}
+
+// shortenedPolicy compares what is in force before and after the records, wherever it comes from:
+// a topic, the cluster, or the brokers' files. It lists one incident, or none.
+func (d *decision) shortenedPolicy() ([]meta.Incident, error) {
+	if !slices.ContainsFunc(d.records, func(r meta.Record) bool { return mayShorten(d.image, r) }) {
+		return nil, nil
+	}
+	after, _, err := d.image.Apply(d.image.Offset()+1, d.records)
+	if err != nil {
+		return nil, fmt.Errorf("compare policies: %w", err)
+	}
+	var changes, topics []string
+	for _, s := range policy.Shortened(d.in.Config, d.in.Config.NodeID, d.image, after) {
+		changes = append(changes, fmt.Sprintf("%s from %s to %s", s.Key, cmp.Or(s.From, "nothing"), s.To))
+		topics = append(topics, s.Topics...)
+	}
+	if len(changes) == 0 {
+		return nil, nil
+	}
+	x := meta.Incident{Cause: meta.PolicyShortened}
+	slices.Sort(topics)
+	for _, name := range slices.Compact(topics) {
+		x.Partitions += len(after.TopicByName(name).Partitions)
+		x.Ranges = append(x.Ranges, meta.WholeTopic(name))
+	}
+	if x.Reason = strings.Join(changes, "; "); len(x.Ranges) > 1 { // not all names may fit
+		x.Reason = fmt.Sprintf("%d topics: %s", len(x.Ranges), x.Reason)
+	}
+	return []meta.Incident{x}, nil
+}
+
+// noteIncidents ends a decision.
+func (d *decision) noteIncidents(by kafka.Principal) error {
+	if d.image.FeatureLevel() < meta.LevelDeletion {
+		return nil
+	}
+	shortened, err := d.shortenedPolicy()
+	if err != nil {
+		return err
+	}
+	for _, x := range append(incidentsOf(d.image, d.records), shortened...) {
 		x.At, x.By = d.in.Now, by
 		d.emit(x.Fitted())
 	}
+	return nil
 }

@@ -117,3 +117,33 @@ func TestIncidents_NoneBeforeTheLevel(t *testing.T) {
 	w.asAlice(remove)
 	w.wantIncident(0)
 }
+
+// TestIncidents_APolicyThatDeletesMore, whichever setting it comes from; one that keeps more is none.
+func TestIncidents_APolicyThatDeletesMore(t *testing.T) {
+	w := newWorld(t, 2)
+	state := func(id int, retention string) {
+		w.mustDo(controller.StateDefaults{Broker: kafka.BrokerID(id), Epoch: w.epoch(id),
+			Values: map[string]string{"log.retention.ms": retention}})
+	}
+	state(1, "9000")
+	state(2, "8000")
+	w.mustDo(create(topic("a", 2, 1), topic("b", 3, 1), topic("own", 1, 1, "retention.ms", "5")))
+	set := func(r meta.Resource, key, value string) controller.AlterConfigs {
+		return change(r, controller.ConfigSet, key, value)
+	}
+	w.asAlice(set(meta.TopicResource("own"), "retention.ms", "-1"))
+	w.asAlice(set(meta.TopicResource("a"), "max.message.bytes", "5000"))
+	check := set(meta.TopicResource("a"), "retention.ms", "1")
+	check.ValidateOnly = true
+	w.asAlice(check)
+	w.wantIncident(0)
+
+	state(1, "7000")
+	w.wantIncident(1, `policy-shortened at 1000 by "": "2 topics: retention.ms from 9000 to 8000", 5 partitions [a b]`)
+	w.asAlice(set(meta.ClusterResource(), "log.retention.ms", "6000"))
+	w.wantIncident(2, `by "User:alice": "2 topics: retention.ms from 8000 to 6000"`)
+	w.asAlice(change(meta.TopicResource("own"), controller.ConfigDelete, "retention.ms", ""))
+	w.wantIncident(3, `by "User:alice": "retention.ms from -1 to 6000", 1 partitions [own]`)
+	w.asAlice(set(meta.TopicResource("b"), "cleanup.policy", "compact"))
+	w.wantIncident(4, "cleanup.policy from delete to compact")
+}
