@@ -117,6 +117,8 @@ func (h *Health) broker(b Broker) {
 		switch {
 		case !c.OK, c.Damage:
 			h.add(Problem, "%s, %s: %s", b.name(), c.Name, c.Reason)
+		case c.isOfCluster():
+			h.warnOnce(c)
 		case c.Reason != "":
 			h.add(Warning, "%s, %s: %s", b.name(), c.Name, c.Reason)
 		}

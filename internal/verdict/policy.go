@@ -52,3 +52,13 @@ func firstDoubt(byTopic map[string]config.Doubt) string {
 	}
 	return fmt.Sprintf("topics %s. %s: %s", Some(names), names[0], byTopic[names[0]])
 }
+
+// isOfCluster reports whether every broker would say the same, because the check goes by the metadata alone.
+func (c Check) isOfCluster() bool { return c.Name == "defaults" }
+
+// warnOnce adds the warning of such a check unless another broker has given it.
+func (h *Health) warnOnce(c Check) {
+	if r := (Reason{Warning, c.Name + ": " + c.Reason}); !slices.Contains(h.Reasons, r) {
+		h.Reasons = append(h.Reasons, r)
+	}
+}
