@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
+	"holdfast/internal/policy"
 )
 
 func (c AlterConfigs) decide(d *decision) (Reply, error) {
@@ -59,7 +60,7 @@ func (d *decision) alter(r ResourceChange, replace, twice bool) (kept string, er
 		return "", err
 	}
 	before := d.image.Config(r.Resource)
-	after, err := changed(r, before, replace)
+	after, err := d.changed(r, before, replace)
 	if err != nil {
 		return "", err
 	}
@@ -99,7 +100,7 @@ func (d *decision) checkResource(r meta.Resource) *Error {
 }
 
 // changed returns the settings of the resource after its changes.
-func changed(r ResourceChange, before map[string]string, replace bool) (map[string]string, *Error) {
+func (d *decision) changed(r ResourceChange, before map[string]string, replace bool) (map[string]string, *Error) {
 	after := maps.Clone(before)
 	if after == nil || replace {
 		after = map[string]string{}
@@ -112,6 +113,10 @@ func changed(r ResourceChange, before map[string]string, replace bool) (map[stri
 		seen[c.Key] = true
 		if replace && c.Op != ConfigSet {
 			return nil, refuse(kafka.ErrInvalidRequest, "settings can only be replaced by whole values")
+		}
+		if _, set := after[c.Key]; !set && (c.Op == ConfigAppend || c.Op == ConfigSubtract) && isCleanupPolicy(c.Key) {
+			byDefault, _ := d.settings().TopicInForce(nil) // doubts leave the cleanup policy as it is
+			after[c.Key] = policy.CleanupOf(byDefault)
 		}
 		if err := c.apply(r.Resource.Type, after); err != nil {
 			return nil, err

@@ -27,13 +27,17 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 		if err := d.needLevel(dynamicSince[key], key); err != nil {
 			return err
 		}
-		if (key == "cleanup.policy" || key == config.CleanupPolicyKey) && len(listOf(set[key])) == 0 {
+		if isCleanupPolicy(key) && len(listOf(set[key])) == 0 {
 			if err := d.needLevel(meta.LevelDeletion, "an empty "+key); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+func isCleanupPolicy(key string) bool {
+	return key == "cleanup.policy" || key == config.CleanupPolicyKey
 }
 
 // newlySet are the settings that get another value. Only they are judged: whatever is stored can be removed, and

@@ -53,6 +53,8 @@
 //     to include one with every acknowledged record.
 //   - Another data directory under the id of a live broker is refused until that
 //     broker's session ends.
+//   - Adding to or taking from a cleanup policy that is not set begins with the default in force, not
+//     with the built-in one.
 //   - Replacing the settings of a broker or of the cluster keeps security.mode, and what keeps more than
 //     would be in force without it.
 //   - __consumer_offsets cannot be deleted or get more partitions, and keeps

@@ -3,6 +3,7 @@ package controller_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/internal/config"
 	"holdfast/internal/controller"
@@ -160,6 +161,38 @@ func TestReplace_KeepsWhatProtects(t *testing.T) {
 		}
 		if replace(cluster, "log.retention.ms=1"); w.image.Config(cluster)["log.retention.ms"] != "1" {
 			t.Errorf("level %d: what is named does not change", level)
+		}
+	}
+}
+
+func TestStateDefaults_OffsetsLastAsLongOnEveryBroker(t *testing.T) {
+	w := newWorld(t, 2)
+	brief := fileOf(t, "offsets.retention.minutes=1")
+	w.state(1, "offsets.retention.minutes=1")
+	if got := policy.Settings(brief, 1, w.image).OffsetsRetention; got != config.Unbounded {
+		t.Errorf("before broker 2 has stated: %s", got)
+	}
+	w.state(2, "offsets.retention.minutes=90")
+	if got := policy.Settings(brief, 1, w.image).OffsetsRetention; got != 90*time.Minute {
+		t.Errorf("after it: %s", got)
+	}
+}
+
+// A topic that is compacted by default must not get the built-in "delete" by a change that does not name it.
+func TestAlterConfigs_AListBeginsWithTheDefaultInForce(t *testing.T) {
+	for op, want := range map[controller.ConfigOp]string{controller.ConfigAppend: "compact", controller.ConfigSubtract: ""} {
+		for key, r := range map[string]meta.Resource{"cleanup.policy": meta.TopicResource("t"), "log.cleanup.policy": meta.ClusterResource()} {
+			w := newWorld(t, 3)
+			w.plainTopic("t")
+			for id := range 3 {
+				w.state(id+1, "log.cleanup.policy=compact")
+			}
+			c := changesOf(r, key+"=compact")
+			c.Resources[0].Changes[0].Op = op
+			w.mustDo(c)
+			if got, set := w.image.Config(r)[key]; !set || got != want {
+				t.Errorf("operation %d on %s: %q, want %q", op, key, got, want)
+			}
 		}
 	}
 }

@@ -23,7 +23,7 @@ type Change struct {
 func DeletesMore(before, after config.Topic) (list []Change) {
 	expires := func(t config.Topic) bool { return t.Delete && (t.RetentionMs >= 0 || t.RetentionBytes >= 0) }
 	if expires(after) && !before.Delete || after.Compact && !before.Compact {
-		list = append(list, Change{"cleanup.policy", cleanupText(before), cleanupText(after)})
+		list = append(list, Change{"cleanup.policy", CleanupOf(before), CleanupOf(after)})
 	}
 	lower := func(key string, from, to int64) {
 		if uint64(to) < uint64(from) { // -1 is beyond every limit
@@ -41,7 +41,8 @@ func DeletesMore(before, after config.Topic) (list []Change) {
 	return list
 }
 
-func cleanupText(t config.Topic) string {
+// CleanupOf is the value of a topic's cleanup.policy.
+func CleanupOf(t config.Topic) string {
 	var words []string
 	if t.Compact {
 		words = append(words, "compact")
