@@ -32,6 +32,8 @@ type Inputs struct {
 	IgnoresCase bool
 	// OpenFiles is how many files a broker's process may have open; 0: without limit.
 	OpenFiles int
+	// Recalls reports whether the node that decides recalls how far the journal of a directory was; nil: of none.
+	Recalls func(kafka.DirectoryID) bool
 }
 
 // Decide returns the records that carry the command out, and the reply for when

@@ -21,9 +21,9 @@
 //  6. A leadership that may have recovered its log is a new leadership: the
 //     registration of another incarnation raises the leader epoch of what the
 //     broker leads, or somebody else leads.
-//  7. A replica whose directory is gone, or that has reported lost records, is
-//     marked lost, leaves ISR and ELR in the same record, and counts as empty
-//     until it is in the ISR again.
+//  7. A replica whose directory is gone, or that has reported lost records, leaves
+//     ISR and ELR in the same record, and counts as empty until it is in the ISR
+//     again, or the directory is back and has been compared.
 //  8. Producer id blocks do not overlap, and none is handed out twice.
 //  9. What is decided can be read back: every text and count is below the bounds
 //     of the format.
@@ -83,6 +83,7 @@
 //	transition.go        one partition on its way to its next state: elections, ELR
 //	register_broker.go   RegisterBroker
 //	succession.go        when a new incarnation may replace one that is not fenced
+//	former.go            data directories that a broker had before, and that may come back
 //	founders.go          brokers that are expected before they register
 //	feature_level.go     FinalizeLevel; the level that a registration brings
 //	heartbeat.go         Heartbeat, FenceBroker, UnregisterBroker, ReportLost

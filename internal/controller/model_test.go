@@ -205,7 +205,8 @@ func (m *model) checkPartition(before, after *state, t *meta.Topic, p meta.Parti
 	for _, id := range p.Replicas {
 		at := slices.Index(p.Replicas, id)
 		gone := !after.image.Broker(id).HasDirectory(p.Directories[at])
-		if gone && (p.InSync(id) || slices.Contains(p.ELR, id) || p.Leader == id || !slices.Contains(p.Lost, id)) {
+		noted := slices.Contains(p.Lost, id) || after.image.Broker(id).HadDirectory(p.Directories[at])
+		if gone && (p.InSync(id) || slices.Contains(p.ELR, id) || p.Leader == id || !noted) {
 			return fmt.Errorf("the directory of replica %d is gone", id)
 		}
 	}
@@ -330,11 +331,18 @@ var modelMutants = map[string]decider{
 		}
 	}),
 	"a wiped replica stays in sync": onChange(func(c *meta.PartitionChange) {
-		if c.Fields&meta.SetLost != 0 {
-			c.Fields &^= meta.SetLost | meta.SetISR | meta.SetELR | meta.SetLeader
+		if c.Fields&meta.SetISR != 0 && len(c.ISR) == 0 || c.Fields&meta.SetELR != 0 && len(c.ELR) == 0 && c.Fields&meta.SetMinISR == 0 {
+			c.Fields &^= meta.SetISR | meta.SetELR | meta.SetLeader
 		}
 	}),
-	"a wiped replica is not marked": onChange(func(c *meta.PartitionChange) { c.Fields &^= meta.SetLost }),
+	"the directory of a wiped replica is forgotten": changing(func(r meta.Record) meta.Record {
+		if b, ok := r.(*meta.Broker); ok {
+			forgetful := *b
+			forgetful.Former = nil
+			return &forgetful
+		}
+		return r
+	}),
 	"the elr survives another min isr": onChange(func(c *meta.PartitionChange) {
 		if c.Fields&meta.SetMinISR != 0 {
 			c.Fields &^= meta.SetELR

@@ -215,6 +215,9 @@ func (c ForceRecovery) losses(d *decision, p meta.Partition, own *LogReport) str
 	}
 	if slices.Contains(p.Lost, c.Broker) {
 		text += fmt.Sprintf("; broker %d has lost records before", c.Broker)
+	} else if known := p.Directories[slices.Index(p.Replicas, c.Broker)]; !known.IsZero() && known != own.Directory {
+		text += fmt.Sprintf("; broker %d was last in sync in another data directory, %s: if that one can come back, start the broker on it",
+			c.Broker, known)
 	}
 	return text
 }

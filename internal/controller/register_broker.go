@@ -34,13 +34,14 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 	if old != nil && old.Incarnation == c.Incarnation {
 		// The answer to an earlier registration was lost, or an address changed: the
 		// same incarnation keeps its epoch and its leaderships.
-		next.Epoch, next.Fenced, next.ShuttingDown = old.Epoch, old.Fenced, old.ShuttingDown
+		next.Epoch, next.Fenced, next.ShuttingDown, next.Former = old.Epoch, old.Fenced, old.ShuttingDown, old.Former
 		if !sameRegistration(old, next) {
 			d.putBroker(next)
 		}
 		return Reply{BrokerEpoch: old.Epoch}, nil
 	}
 	next.Fenced = !isOnlyBroker(d.image, c.ID)
+	next.Former = d.formerDirectories(old, next)
 	d.putBroker(next)
 	how := stopUnclean
 	switch {
@@ -142,18 +143,19 @@ func (c RegisterBroker) checkIdentity(image *meta.Image, old *meta.Broker) error
 		return nil
 	}
 	if !slices.ContainsFunc(c.Directories, old.HasDirectory) {
-		// Taking it would mark as lost what a live broker holds.
+		// Taking it would take out of every ISR what a live broker holds.
 		if !old.Fenced && !isOnlyBroker(image, c.ID) {
 			return refuse(code, "broker %d is running with another data directory: two brokers have this id, or its directory was replaced and its session has not expired yet", c.ID)
 		}
-		return nil
 	}
 	if err := c.checkRival(image); err != nil {
 		return err
 	}
-	if c.Starts <= old.Starts {
-		return refuse(kafka.ErrStaleBrokerEpoch, "start %d of broker %d's data directory is already registered, but this is start %d: the directory is a copy, or was restored from a backup",
-			old.Starts, c.ID, c.Starts)
+	for _, id := range c.Directories {
+		if starts, known := old.StartsOf(id); known && c.Starts <= starts {
+			return refuse(kafka.ErrStaleBrokerEpoch, "start %d of broker %d's data directory is already registered, but this is start %d: "+
+				"the directory is a copy, or was restored from a backup", starts, c.ID, c.Starts)
+		}
 	}
 	return nil
 }
@@ -189,8 +191,9 @@ func (d *decision) restartPartitions(b *meta.Broker, how stop) {
 	}
 }
 
-// restart is what the new incarnation means for its replica. A replica whose
-// directory is gone is empty. One whose records the last incarnation had left to
+// restart is what the new incarnation means for its replica. A replica in another
+// directory counts for nothing, but the one that the partition names may come back
+// (see former.go). One whose records the last incarnation had left to
 // the page cache may have lost the newest of them, unless it stopped in order
 // (R10); with a single replica there is nobody who has more. Where only the process
 // has ended, nothing should be missing: it counts in a recovery election, where the log
@@ -203,7 +206,9 @@ func (d *decision) restartPartitions(b *meta.Broker, how stop) {
 func (x *transition) restart(b *meta.Broker, how stop, cached bool) {
 	known := x.next.Directories[slices.Index(x.next.Replicas, b.ID)]
 	switch {
-	case !known.IsZero() && !b.HasDirectory(known):
+	case !known.IsZero() && !b.HasDirectory(known) && b.HadDirectory(known):
+		x.doubt(b.ID)
+	case !known.IsZero() && (!b.HasDirectory(known) || x.d.returnsUncompared(b.ID, known)):
 		x.lose(b.ID)
 	case cached && how == stopUnclean && len(x.next.Replicas) > 1:
 		x.lose(b.ID)

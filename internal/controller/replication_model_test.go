@@ -51,6 +51,8 @@ type replicas struct {
 	disk   [modelBrokers + 1]int               // which one of its disks the broker has
 	marker [modelBrokers + 1]kafka.BrokerEpoch // of the last clean stop; -1
 	killed [modelBrokers + 1]bool              // only the process has ended
+	spare  [modelBrokers + 1]volume            // the disk that is not mounted
+	backup bool                                // the directory that registers is one, and the controller does not recall it
 	acked  []entry
 	flight *controller.AlterISR
 	writes byte
@@ -84,7 +86,9 @@ func (w *replicaWorld) partition(s *replicas) meta.Partition {
 
 // run decides and applies; what is refused changes nothing.
 func (w *replicaWorld) run(s *replicas, c controller.Command) (controller.Reply, error) {
-	records, reply, err := w.decide(s.image, w.rig.inputs(), c)
+	in := w.rig.inputs()
+	in.Recalls = func(kafka.DirectoryID) bool { return !s.backup }
+	records, reply, err := w.decide(s.image, in, c)
 	if err != nil || len(records) == 0 {
 		return reply, err
 	}
@@ -104,7 +108,7 @@ func (w *replicaWorld) run(s *replicas, c controller.Command) (controller.Reply,
 	if r, killed := c.(controller.RegisterBroker); killed && r.CacheKept {
 		return reply, nil
 	}
-	if id := givenUp(before.TopicByName("a").Partitions[0], w.partition(s)); id != kafka.NoBroker {
+	if id := givenUp(before.TopicByName("a").Partitions[0], w.partition(s)); id != kafka.NoBroker && !w.isElsewhere(s, id) {
 		w.err = fmt.Errorf("nobody leads, and replica %d, which has everything, is given up", id)
 	}
 	return reply, nil
@@ -330,12 +334,13 @@ func (w *replicaWorld) key(s *replicas) string {
 	}
 	log(s.acked)
 	for n, id := range p.Replicas {
-		b = append(b, flagOf(p.Directories[n][2] == byte(s.disk[id])))
+		b = append(b, flagOf(p.Directories[n][2] == byte(s.disk[id])), flagOf(p.Directories[n][2] == byte(s.spare[id].disk)))
 	}
 	for id := 1; id <= w.brokers; id++ {
 		r := s.image.Broker(kafka.BrokerID(id))
 		b = append(b, flagOf(s.up[id]), flagOf(r.Fenced), flagOf(s.marker[id] == r.Epoch), flagOf(s.killed[id] && !s.up[id]), flagOf(r.Directories[0][2] == byte(s.disk[id])))
 		log(s.logs[id])
+		log(s.spare[id].log)
 	}
 	if c := s.flight; c != nil {
 		b = append(b, flagOf(c.Changes[0].PartitionEpoch == p.PartitionEpoch), byte(c.Broker))
@@ -559,7 +564,9 @@ var lossOfTheFourth = once("broker 4 loses everything and says so", func(w *repl
 // replicaWorlds are the kinds of worlds. Each has what it needs to go wrong.
 func replicaWorlds(t *testing.T, decide decider) map[string]*replicaWorld {
 	return map[string]*replicaWorld{ //lint:table
-		"disks":   {t: t, decide: decide, brokers: 3, depth: replicaDepth, moves: append(lifeOf(3), diskMoves...)},
+		"disks": {t: t, decide: decide, brokers: 3, depth: replicaDepth, moves: append(lifeOf(3), diskMoves...)},
+		"volumes": {t: t, decide: decide, brokers: 3, depth: replicaDepth - 1, moves: append(lifeOf(3), volumeMoves...),
+			before: []string{"the leader drops 3 from the isr", "the leader writes", "replica 2 fetches"}},
 		"min isr": {t: t, decide: decide, brokers: 3, depth: replicaDepth + 2, moves: slices.Concat(lifeOf(3), minISR("1"), minISR("2"))},
 		// Broker 1 comes back with a log that is longer and older than what was
 		// acknowledged without it.
@@ -639,6 +646,7 @@ var replicaMutants = []struct {
 	})},
 	{"counting a wiped replica", "disks", mutant.CountWiped},
 	{"a wiped replica that rejoined as learner counts as back", "disks", mutant.CountLearners},
+	{"a backup is taken for the directory that was away", "volumes", recallsEverything},
 	{"a replica that lost its tail says nothing", "disks", func(i *meta.Image, in controller.Inputs, c controller.Command) ([]meta.Record, controller.Reply, error) {
 		if _, ok := c.(controller.ReportLost); ok {
 			return nil, controller.Reply{}, nil
@@ -773,7 +781,7 @@ func TestReplicationModel_Walks(t *testing.T) {
 		seed := *walkSeed + n
 		random := rand.New(rand.NewPCG(seed, 0))
 		w := &replicaWorld{t: t, decide: controller.Decide, brokers: 4, writes: 200, pageCache: n%4 == 3,
-			moves: slices.Concat(lifeOf(4), moveMoves, diskMoves, flightMoves, cleanMoves, killMoves, minISR("1"), minISR("2"), minISR("3"))}
+			moves: slices.Concat(lifeOf(4), moveMoves, diskMoves, volumeMoves, flightMoves, cleanMoves, killMoves, minISR("1"), minISR("2"), minISR("3"))}
 		for range len(w.moves) / 12 {
 			w.moves = append(w.moves, move{"all is calm", calm}, move{"an operator forces a recovery", force})
 		}

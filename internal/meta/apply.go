@@ -153,6 +153,9 @@ func (a *applier) applyBroker(r *Broker) error {
 	if r.ID < 0 {
 		return fmt.Errorf("broker id %d: %w", r.ID, errValue)
 	}
+	if level := a.next.cluster.FeatureLevel; len(r.Former) > 0 && level < LevelDeletion {
+		return fmt.Errorf("at feature level %d: %w", level, errLevel)
+	}
 	b := *r
 	if b.Epoch == EpochOfEntry {
 		b.Epoch = kafka.BrokerEpoch(a.next.offset)

@@ -31,7 +31,7 @@ const frameHead = 3 // kind and version
 
 // versions holds the newest known version of each kind.
 var versions = map[Kind]uint8{
-	KindCluster: 1, KindFeatureLevel: 1, KindBroker: 3, KindTopic: 2, KindPartition: 3,
+	KindCluster: 1, KindFeatureLevel: 1, KindBroker: 4, KindTopic: 2, KindPartition: 3,
 	KindPartitionChange: 3, KindRemoveTopic: 1, KindConfig: 1, KindProducerIDs: 1, KindRemoveBroker: 1,
 	KindLeaderEpochs: 1, KindAccessRule: 1, KindRemoveAccessRule: 1, KindCredential: 1, KindRemoveCredential: 1,
 	KindQuota: 1, KindStatedDefaults: 1, KindStoredDefaults: 1,
@@ -189,6 +189,8 @@ func (t *TopicRecord) version() uint8 {
 
 func (b *Broker) version() uint8 {
 	switch {
+	case len(b.Former) > 0:
+		return 4
 	case b.Role != kafka.RoleBoth:
 		return 3
 	case b.ShuttingDown || b.Features > 0:
@@ -224,6 +226,9 @@ func (b *Broker) body(dst []byte) []byte {
 	if b.version() >= 3 {
 		dst = append(dst, byte(b.Role))
 	}
+	if b.version() >= 4 {
+		dst = appendFormer(dst, b.Former)
+	}
 	return dst
 }
 
@@ -242,9 +247,12 @@ func decodeBroker(version uint8, r *bin.Reader) *Broker {
 	}
 	if version >= 3 {
 		b.Role = kafka.Role(r.Int8())
-		if b.Role == kafka.RoleBoth || b.Role > kafka.RoleController {
+		if b.Role == kafka.RoleBoth && version == 3 || b.Role > kafka.RoleController {
 			r.Fail(errValue)
 		}
+	}
+	if version >= 4 {
+		b.Former = decodeFormer(r)
 	}
 	return b
 }

@@ -100,6 +100,7 @@ func TestCodec_GoldenBytes(t *testing.T) {
 	golden(t, "v3", samplesV3())
 	golden(t, "v4", samplesV4())
 	golden(t, "defaults", defaultsSamples())
+	golden(t, "former", formerSamples())
 	golden(t, "incidents", incidentSamples())
 }
 

@@ -31,6 +31,7 @@
 //	codec_partition.go  bodies of partitions and their changes
 //	security.go         access rules and credentials
 //	defaults.go         the defaults that brokers state, and that the cluster stores
+//	former.go           data directories that a broker had before
 //	quota.go            quotas
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies

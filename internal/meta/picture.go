@@ -84,6 +84,9 @@ func (b *Broker) String() string {
 	if b.Role != kafka.RoleBoth {
 		s += " only " + b.Role.String()
 	}
+	for _, f := range b.Former {
+		s += fmt.Sprintf(" formerly %s start %d", f.ID, f.Starts)
+	}
 	if b.Fenced {
 		s += " fenced"
 	}

@@ -152,6 +152,8 @@ type Broker struct {
 	// FeatureLevelMin.
 	Features FeatureLevel
 	Role     kafka.Role
+	// Former are directories that it had before, and that partitions still name; from LevelDeletion on.
+	Former []FormerDirectory
 }
 
 // IsLive reports whether the broker may lead and be admitted to an ISR.

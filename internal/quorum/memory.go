@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"holdfast/internal/bin"
+	"holdfast/internal/kafka"
 	"holdfast/internal/vfs"
 )
 
@@ -185,8 +186,9 @@ func (c *core) saveMemory() error {
 		return nil
 	}
 	for id := range m.of {
-		if _, member := c.store.membership.find(id); !member && c.registered(id) == nil {
-			delete(m.of, id) // it left; a directory has one life
+		_, member := c.store.membership.find(id)
+		if node, _ := c.lastStart(id); !member && node == kafka.NoBroker {
+			delete(m.of, id) // it left, and no partition counts on it
 		}
 	}
 	if !m.heard.IsZero() && len(m.of) < membersMax {

@@ -122,7 +122,7 @@ func (c *core) inputs() controller.Inputs {
 	return controller.Inputs{
 		Now:    kafka.Timestamp(c.o.Env.Clock.Now().UnixMilli()),
 		NewID:  func() kafka.UUID { return kafka.NewUUID(c.o.Env.Rand) },
-		Config: c.o.Config, IgnoresCase: c.store.ignoresCase, OpenFiles: c.openFiles(),
+		Config: c.o.Config, IgnoresCase: c.store.ignoresCase, OpenFiles: c.openFiles(), Recalls: c.recalls,
 	}
 }
 

@@ -181,6 +181,25 @@ func (c *core) registered(raftID uint64) *meta.Broker {
 	return nil
 }
 
+// lastStart is the node whose directory is called so here, or was and may come back, and the last start that it has
+// registered. NoBroker: there is none.
+func (c *core) lastStart(raftID uint64) (node kafka.BrokerID, starts uint64) {
+	if b := c.registered(raftID); b != nil {
+		return b.ID, b.Starts
+	}
+	for _, b := range c.image.Brokers() {
+		if at := slices.IndexFunc(b.Former, func(f meta.FormerDirectory) bool { return RaftID(f.ID) == raftID }); at >= 0 {
+			return b.ID, b.Former[at].Starts
+		}
+	}
+	return kafka.NoBroker, 0
+}
+
+// recalls is controller.Inputs.Recalls. This member's own directory was compared before it could lead.
+func (c *core) recalls(directory kafka.DirectoryID) bool {
+	return directory == c.o.DirectoryID || c.memory.of[RaftID(directory)].rounds > 0
+}
+
 func (c *core) answerRecall(q *recall) {
 	c.o.Transport.Send([]Message{{To: q.node, Bytes: c.recallFor(q).encode(), raftID: q.from}})
 }
@@ -188,8 +207,8 @@ func (c *core) answerRecall(q *recall) {
 // recallFor is the answer to a question.
 func (c *core) recallFor(q *recall) recall {
 	r := c.memory.of[q.from]
-	if b := c.registered(q.from); b != nil && b.ID == q.node {
-		r.starts = b.Starts
+	if node, starts := c.lastStart(q.from); node == q.node {
+		r.starts = starts
 	}
 	return recall{kind: recallAnswer, to: q.from, from: c.id, node: c.o.Self, life: q.life, has: r}
 }

@@ -106,7 +106,9 @@ func CountLearners(i *meta.Image, in controller.Inputs, c controller.Command) ([
 	out := slices.Clone(records)
 	for _, t := range i.Topics() {
 		for _, p := range t.Partitions {
-			if !slices.Contains(p.Lost, h.Broker) || changed(p) {
+			at := slices.Index(p.Replicas, h.Broker)
+			elsewhere := at >= 0 && i.Broker(h.Broker).HadDirectory(p.Directories[at])
+			if !slices.Contains(p.Lost, h.Broker) && !elsewhere || changed(p) {
 				continue
 			}
 			back := &meta.PartitionChange{Fields: meta.SetLost | meta.SetDirectories}
