@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -11,9 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"holdfast/internal/auth"
 	"holdfast/internal/env"
 	"holdfast/internal/kafka"
 	"holdfast/internal/rescue"
+	"holdfast/internal/shell"
 	"holdfast/internal/survivor"
 )
 
@@ -22,7 +26,8 @@ const clusterRecoverLong = `Bring a cluster back after the disks of most of its 
 If a majority of the controllers can still come back, wait for them: then nothing is lost.
 Otherwise choose the surviving data directory whose broker was connected last, stop that
 broker, and run this command on its machine. It shows what can be recovered and what may be
-missing, and changes nothing until you confirm.
+missing, and changes nothing until you confirm. First it asks every broker that the directory
+knows, and refuses while a majority of the controllers works.
 
 The cluster keeps its id, topics, groups and settings. The other brokers are excluded: one that
 is still running stops as soon as it learns of the recovery, even if it is healthy, and one that
@@ -30,12 +35,17 @@ returns with its old directory is refused. With an empty directory it can join. 
 directories survive, too, name their brokers with --survivors, and add them with --join
 afterwards, so that their records are used.
 
+To read a backup or rehearse a restore, use --as-copy. The directory then becomes a cluster of
+its own, with a new id and without the addresses of the original, and deletes nothing by itself.
+
 From then on, every server of the cluster needs this version or a newer one.`
 
 type recoverOptions struct {
 	survivors string
 	remake    bool
 	join      string
+	asCopy    bool
+	secret    string // file
 	yes       bool
 	dryRun    bool
 }
@@ -46,7 +56,8 @@ func (a *app) clusterRecoverCommand() *cobra.Command {
 		Args: words(1, 1),
 		Example: "  holdfast cluster recover /var/lib/holdfast --dry-run           show what can be recovered, and what may be missing\n" +
 			"  holdfast cluster recover /var/lib/holdfast --survivors 4,5     brokers 4 and 5 still have their disks\n" +
-			"  holdfast cluster recover /var/lib/holdfast --join 1-0123456789ab   afterwards, on brokers 4 and 5",
+			"  holdfast cluster recover /var/lib/holdfast --join 1-0123456789ab   afterwards, on brokers 4 and 5\n" +
+			"  holdfast cluster recover /tmp/restored --as-copy               a backup becomes a cluster of its own",
 		RunE: run(func(cmd *cobra.Command, args []string) error {
 			if err := unixOnly("a broker's data directory"); err != nil {
 				return err
@@ -54,19 +65,21 @@ func (a *app) clusterRecoverCommand() *cobra.Command {
 			if o.join != "" && (o.remake || o.survivors != "") {
 				return usagef("--join adds this directory to a cluster that was already recovered: use --survivors and --remake-lost only with the first directory")
 			}
-			return a.recoverCluster(args[0], o)
+			return a.recoverCluster(cmd.Context(), args[0], o)
 		})}
 	f := cmd.Flags()
 	f.StringVar(&o.survivors, "survivors", "", "ids of other brokers whose data directories survive and will be added afterwards")
 	f.BoolVar(&o.remake, "remake-lost", false, "recreate, empty, the partitions that have no surviving copy")
 	f.StringVar(&o.join, "join", "", "add this directory, with its records, to the cluster that was recovered from another one")
+	f.BoolVar(&o.asCopy, "as-copy", false, "make a separate cluster that cannot disturb the original, with deletion paused")
+	f.StringVar(&o.secret, "broker-secret-file", "", "file with the brokers' secret, to ask those that still run (HOLDFAST_BROKER_SECRET_FILE)")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the plan and change nothing")
 	a.outputFlag(cmd)
 	return cmd
 }
 
-func (a *app) recoverCluster(dir string, o recoverOptions) error {
+func (a *app) recoverCluster(ctx context.Context, dir string, o recoverOptions) error {
 	whole, err := filepath.Abs(dir)
 	if err != nil {
 		return err
@@ -84,7 +97,36 @@ func (a *app) recoverCluster(dir string, o recoverOptions) error {
 	if o.join != "" {
 		return a.joinRecovered(d, whole, o)
 	}
-	return a.foundAnew(d, whole, o)
+	if o.asCopy {
+		if err := d.AsCopy(); err != nil {
+			return fmt.Errorf("recover: %w", err)
+		}
+	}
+	return a.foundAnew(ctx, d, whole, o)
+}
+
+// copyPrefix marks the founding of a copy in --join: a forgotten flag must not leave a directory in the original's cluster.
+const copyPrefix = "copy-"
+
+// askOthers refuses a recovery while the cluster works, and returns the brokers that did not answer.
+func (a *app) askOthers(ctx context.Context, d *rescue.Directory, o recoverOptions) (silent []kafka.BrokerID, err error) {
+	if d.IsCopy() || d.Identity().Recovering != "" { // it excludes nobody; there is no way back
+		return nil, nil
+	}
+	secrets, err := a.brokerSecrets(clientConfig{secretFile: o.secret})
+	if err != nil && o.secret != "" { // otherwise only a broker that runs needs one, and Needless says so
+		return nil, fmt.Errorf("recover: %w", err)
+	}
+	answers := d.Ask(ctx, slices.DeleteFunc(secrets, auth.Secret.IsZero))
+	if err := errors.Join(context.Cause(ctx), survivor.Needless(answers)); err != nil {
+		return nil, fmt.Errorf("recover: nothing was changed: %w", err)
+	}
+	for _, x := range answers {
+		if x.State == survivor.Silent && x.Broker != d.Identity().NodeID {
+			silent = append(silent, x.Broker)
+		}
+	}
+	return silent, nil
 }
 
 // parseSurvivors reads a list of ids.
@@ -102,7 +144,7 @@ func parseSurvivors(text string) (ids []kafka.BrokerID, err error) {
 	return ids, nil
 }
 
-func (a *app) foundAnew(d *rescue.Directory, dir string, o recoverOptions) error {
+func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o recoverOptions) error {
 	var plan *survivor.Plan
 	if d.Remains() == nil || !d.IsDecided() {
 		others, err := parseSurvivors(o.survivors)
@@ -112,7 +154,11 @@ func (a *app) foundAnew(d *rescue.Directory, dir string, o recoverOptions) error
 		if plan, err = d.Plan(others, o.remake); err != nil {
 			return fmt.Errorf("recover: %w", err)
 		}
-		if err := a.printRecoveryPlan(d, plan, others); err != nil {
+		silent, err := a.askOthers(ctx, d, o)
+		if err != nil {
+			return err
+		}
+		if err := a.printRecoveryPlan(d, plan, others, silent); err != nil {
 			return err
 		}
 	}
@@ -121,27 +167,53 @@ func (a *app) foundAnew(d *rescue.Directory, dir string, o recoverOptions) error
 		return nil
 	}
 	if plan != nil {
-		if err := a.confirm(o.yes, fmt.Sprintf("Exclude %s, and recover the cluster from %s?", brokersText(plan.Lost), dir)); err != nil {
+		question := fmt.Sprintf("Exclude %s, and recover the cluster from %s?", brokersText(plan.Lost), dir)
+		if d.IsCopy() {
+			question = fmt.Sprintf("Make %s a cluster of its own? It can never rejoin the original.", dir)
+		}
+		if err := a.confirm(o.yes, question); err != nil {
+			return err
+		}
+	}
+	if plan != nil && !o.yes { // brokers may have come back while the question stood
+		if _, err := a.askOthers(ctx, d, o); err != nil {
 			return err
 		}
 	}
 	if err := d.Found(plan); err != nil {
 		return withFix(fmt.Errorf("recover: %w", err), "Run the command again: it continues where it stopped.")
 	}
-	a.talk("done. Start broker %d as before; clients can come back as soon as it runs.", d.Identity().NodeID)
+	join := d.Founding().String()
+	if d.IsCopy() {
+		join = copyPrefix + join
+		a.talk("done. Start broker %d at addresses of its own, and without the original's brokers in --bootstrap.", d.Identity().NodeID)
+		a.talk("deletion is paused until `holdfast cluster config set --delete deletion.paused`")
+	} else {
+		a.talk("done. Start broker %d as before; clients can come back as soon as it runs.", d.Identity().NodeID)
+	}
 	if o.survivors != "" {
-		a.talk("then add each of the other survivors, on its own machine:\n  holdfast cluster recover DIR --join %s", d.Founding())
+		a.talk("then add each of the other survivors, on its own machine:\n  %s", shell.Holdfast("cluster recover DIR").With("--join", join))
 	}
 	a.talk("the old metadata is kept in %s", filepath.Join(dir, rescue.Kept(d.Founding())))
 	return nil
 }
 
 func (a *app) joinRecovered(d *rescue.Directory, dir string, o recoverOptions) error {
-	founding, err := kafka.ParseFounding(strings.TrimSpace(o.join))
+	text, ofCopy := strings.CutPrefix(strings.TrimSpace(o.join), copyPrefix)
+	founding, err := kafka.ParseFounding(text)
 	if err != nil || founding == 0 {
 		return usagef("--join %s: expected what `holdfast cluster recover` printed on the first survivor, such as 1-0123456789ab", clean(o.join))
 	}
-	a.talk("broker %d joins founding %s of cluster %s. It keeps its records and takes the metadata of that cluster.", d.Identity().NodeID, founding, d.Identity().ClusterID)
+	if o.asCopy && !ofCopy {
+		return usagef("--join %s is no copy: with --as-copy, the first directory prints a value that begins with %s", clean(o.join), copyPrefix)
+	}
+	if ofCopy {
+		if err := d.AsCopy(); err != nil {
+			return fmt.Errorf("recover: %w", err)
+		}
+	}
+	a.talk("broker %d joins founding %s of cluster %s. It keeps its records and takes the metadata of that cluster.",
+		d.Identity().NodeID, founding, d.Cluster(founding))
 	if o.dryRun {
 		a.talk("nothing was changed")
 		return nil
@@ -167,6 +239,8 @@ type recoveryPlan struct {
 	Survivors  []int32            `json:"survivors"`
 	Settings   []string           `json:"settings_removed"`
 	Partitions []plannedPartition `json:"partitions"`
+	Silent     []int32            `json:"silent_brokers"`
+	CopyOf     string             `json:"copy_of,omitempty"` // the original's cluster id
 }
 
 type plannedPartition struct {
@@ -176,10 +250,14 @@ type plannedPartition struct {
 	Held      []int32 `json:"replicas_before"`
 }
 
-func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others []kafka.BrokerID) error {
+func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others, silent []kafka.BrokerID) error {
 	id := d.Identity()
-	v := recoveryPlan{Cluster: id.ClusterID.String(), Broker: int32(id.NodeID), Founding: d.Founding().String(), Lost: plainIDs(plan.Lost), Survivors: plainIDs(others),
+	v := recoveryPlan{Cluster: d.Cluster(d.Founding()).String(), Broker: int32(id.NodeID), Founding: d.Founding().String(),
+		Lost: plainIDs(plan.Lost), Survivors: plainIDs(others), Silent: plainIDs(silent),
 		Settings: append([]string{}, plan.Settings...), Partitions: []plannedPartition{}}
+	if d.IsCopy() {
+		v.CopyOf = d.Remains().Image.ClusterID().String()
+	}
 	if heard := d.Remains().Heard; !heard.IsZero() {
 		v.Heard = heard.UnixMilli()
 	}
@@ -190,7 +268,15 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 		var b strings.Builder
 		fmt.Fprintf(&b, "Cluster %s would be recovered from broker %d. Nothing has been changed yet.\n\n", v.Cluster, v.Broker)
 		fmt.Fprintf(&b, "%s\n", heardText(v.Heard, a.Streams.Clock.Now()))
-		fmt.Fprintf(&b, "Excluded: %s. If one of these disks may come back, wait for it.\n", brokersText(plan.Lost))
+		if d.IsCopy() {
+			fmt.Fprintf(&b, "It is a copy of cluster %s, which is not touched. Left out: %s.\n", v.CopyOf, brokersText(plan.Lost))
+		} else {
+			fmt.Fprintf(&b, "Excluded: %s. If one of these disks may come back, wait for it.\n", brokersText(plan.Lost))
+		}
+		if len(silent) > 0 {
+			fmt.Fprintf(&b, "No answer from %s. That proves nothing: make sure that they do not run elsewhere, or behind a firewall.\n",
+				brokersText(silent))
+		}
 		for _, s := range v.Settings {
 			fmt.Fprintf(&b, "Removed, because it refers to them: %s\n", clean(s))
 		}

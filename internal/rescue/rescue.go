@@ -27,6 +27,7 @@ type Directory struct {
 	held     *datadir.Held
 	remains  *quorum.Remains // nil: the directory was on its way into another founding
 	founding kafka.Founding  // the next one
+	asCopy   bool            // it begins a cluster with another id
 }
 
 // Open locks the directory and reads what it knows of the cluster. Nothing is changed.
@@ -61,7 +62,40 @@ func (d *Directory) read() error {
 	}
 	var err error
 	d.remains, err = quorum.ReadRemains(d.quorum())
+	if id.Recovering != datadir.RecoverFound {
+		return err
+	}
+	if errors.Is(err, quorum.ErrForeign) { // a copy has its new id before it has its new metadata
+		original := d.quorum()
+		original.ClusterID = survivor.CopyID(id.ClusterID, d.founding)
+		d.remains, err = quorum.ReadRemains(original)
+	}
+	if err == nil {
+		d.asCopy = d.remains.Image.ClusterID() != id.ClusterID || survivor.IsCopy(d.remains.Image, id.NodeID)
+	}
 	return err
+}
+
+// AsCopy makes what Found or Join leads to a cluster of its own (survivor.Copy). An interrupted recovery stays what it was.
+func (d *Directory) AsCopy() error {
+	if d.Identity().Recovering == datadir.RecoverFound && !d.asCopy {
+		return fmt.Errorf("data directory %s: a recovery of the cluster itself was interrupted here, and cannot become a copy: "+
+			"restore the directory again, or finish without --as-copy", d.o.Dir)
+	}
+	d.asCopy = true
+	return nil
+}
+
+// IsCopy reports whether the directory is on its way into a cluster of its own.
+func (d *Directory) IsCopy() bool { return d.asCopy }
+
+// Cluster is the id that the directory has in a founding.
+func (d *Directory) Cluster(founding kafka.Founding) kafka.ClusterID {
+	id := d.Identity()
+	if d.asCopy && id.Founding != founding { // otherwise it has that id already
+		return survivor.CopyID(id.ClusterID, founding)
+	}
+	return id.ClusterID
 }
 
 // Close lets a broker have the directory.
@@ -93,7 +127,8 @@ func (d *Directory) Plan(others []kafka.BrokerID, remake bool) (*survivor.Plan, 
 	if id := d.Identity(); id.Recovering == datadir.RecoverJoin {
 		return nil, fmt.Errorf("data directory %s is already joining founding %s of its cluster: finish that first, with --join %s", d.o.Dir, id.Founding, id.Founding)
 	}
-	if v := d.remains.Voters; len(v) == 1 && v[0].Directory == d.Identity().DirectoryID && len(others) == 0 && !remake {
+	v := d.remains.Voters
+	if len(v) == 1 && v[0].Directory == d.Identity().DirectoryID && len(others) == 0 && !remake && !d.asCopy {
 		return nil, fmt.Errorf("data directory %s: the metadata of its cluster is complete without other brokers: there is no need to recover, start this broker", d.o.Dir)
 	}
 	journal, err := datadir.Rehearse(d.o.Env.FS, d.o.Dir)
@@ -111,7 +146,11 @@ func (d *Directory) Found(plan *survivor.Plan) error {
 	image := d.remains.Image
 	if !d.IsDecided() {
 		var err error
-		if image, _, err = image.Apply(d.founding.FirstMetadataOffset(), plan.Records); err != nil {
+		image, _, err = image.Apply(d.founding.FirstMetadataOffset(), plan.Records)
+		if err == nil && d.asCopy {
+			image, err = survivor.Copy(image, d.Cluster(d.founding))
+		}
+		if err != nil {
 			return fmt.Errorf("found the cluster anew: %w", err)
 		}
 	}
@@ -144,7 +183,7 @@ func (d *Directory) enter(founding kafka.Founding, how datadir.Recovery, change 
 		if err := d.keep(founding); err != nil {
 			return err
 		}
-		id.Founding, id.Recovering, id.Proposal = founding, how, ""
+		id.ClusterID, id.Founding, id.Recovering, id.Proposal = d.Cluster(founding), founding, how, ""
 		if err := d.held.Store(id); err != nil {
 			return err
 		}

@@ -1,0 +1,46 @@
+//go:build unix
+
+package cli_test
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"holdfast/internal/config"
+	"holdfast/internal/env"
+	"holdfast/internal/node"
+)
+
+// A copy of the directory of a broker that runs.
+func TestClusterRecover_BesideTheCluster(t *testing.T) {
+	home := t.TempDir()
+	original, restored, secret := filepath.Join(home, "original"), filepath.Join(home, "restored"), filepath.Join(home, "secret")
+	c, _, err := config.Load(config.Sources{Hostname: "localhost",
+		Flags: []config.Setting{{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"}, {Key: "admin.listen", Value: ""}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := node.Start(t.Context(), node.Options{Env: env.NewReal(), Config: c, DataDir: original, UserSecret: secret,
+		Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := n.Stop(context.Background()); err != nil {
+			t.Error(err)
+		}
+	}()
+	if err := os.CopyFS(restored, os.DirFS(original)); err != nil {
+		t.Fatal(err)
+	}
+	run := func(args ...string) result {
+		return hf(t, "", append([]string{"cluster", "recover", restored, "--yes"}, args...)...)
+	}
+	run("--remake-lost", "--broker-secret-file", secret).want(t, 1, "nothing was changed", "the cluster works")
+	run("--broker-secret-file", secret+".missing", "--remake-lost").want(t, 1, "secret.missing")
+	run("--as-copy", "--join", "1-0123456789ab").want(t, 2, "is no copy")
+	run("--as-copy").want(t, 0, "It is a copy of cluster "+n.Identity().ClusterID.String(), "deletion is paused")
+}
