@@ -146,7 +146,8 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Dou
 	t.MinISRBounded = t.MinISR > 0 && !own
 	if t.MinCompactionLagMs > t.MaxCompactionLagMs {
 		doubts = append(doubts, Doubt{Resolved: true, Err: &ValueError{Key: "min.compaction.lag.ms",
-			Value: strconv.FormatInt(t.MinCompactionLagMs, 10), Cause: fmt.Sprintf("larger than max.compaction.lag.ms=%d", t.MaxCompactionLagMs)}})
+			Value: strconv.FormatInt(t.MinCompactionLagMs, 10),
+			Cause: fmt.Sprintf("larger than max.compaction.lag.ms=%d", t.MaxCompactionLagMs)}})
 		t.MaxCompactionLagMs = t.MinCompactionLagMs
 	}
 	return t, doubts

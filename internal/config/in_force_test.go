@@ -31,7 +31,8 @@ func TestInForce_AContradictionKeepsTheOtherSettings(t *testing.T) {
 	if len(doubts) != 1 || !doubts[0].Resolved || got.Held {
 		t.Errorf("held %t, doubts %v", got.Held, doubts)
 	}
-	b = brokerWith(t, pairs{config.MinCompactionLagKey: "9"}).InForce(pairs{config.MaxCompactionLagKey: "5", config.RetentionMsKey: "-1"}, nil)
+	b = brokerWith(t, pairs{config.MinCompactionLagKey: "9"})
+	b = b.InForce(pairs{config.MaxCompactionLagKey: "5", config.RetentionMsKey: "-1"}, nil)
 	if got, _ = b.TopicInForce(nil); got.RetentionMs != -1 || got.MaxCompactionLagMs != 9 {
 		t.Errorf("a default that contradicts the file: %+v", got)
 	}

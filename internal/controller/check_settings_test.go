@@ -85,7 +85,8 @@ func TestSettings_NewOnesWaitForTheirLevel(t *testing.T) {
 	w.wantChange(kafka.ErrUnsupportedVersion, topic, "cleanup.policy= , ")
 	empty := controller.NewTopic{Name: "e", Partitions: 1, ReplicationFactor: 1,
 		Configs: []controller.Setting{{Key: "cleanup.policy", Value: new("")}}}
-	if reply, _ := w.do(controller.CreateTopics{Topics: []controller.NewTopic{empty}}); reply.Topics[0].Code != kafka.ErrUnsupportedVersion {
+	reply, err := w.do(controller.CreateTopics{Topics: []controller.NewTopic{empty}})
+	if err != nil || reply.Topics[0].Code != kafka.ErrUnsupportedVersion {
 		t.Errorf("a new topic with an empty policy: %+v", reply.Topics)
 	}
 	w.mustDo(controller.FinalizeLevel{Level: meta.LevelDeletion})

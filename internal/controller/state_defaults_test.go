@@ -181,7 +181,8 @@ func TestStateDefaults_OffsetsLastAsLongOnEveryBroker(t *testing.T) {
 // A topic that is compacted by default must not get the built-in "delete" by a change that does not name it.
 func TestAlterConfigs_AListBeginsWithTheDefaultInForce(t *testing.T) {
 	for op, want := range map[controller.ConfigOp]string{controller.ConfigAppend: "compact", controller.ConfigSubtract: ""} {
-		for key, r := range map[string]meta.Resource{"cleanup.policy": meta.TopicResource("t"), "log.cleanup.policy": meta.ClusterResource()} {
+		for key, r := range map[string]meta.Resource{"cleanup.policy": meta.TopicResource("t"),
+			"log.cleanup.policy": meta.ClusterResource()} {
 			w := newWorld(t, 3)
 			w.plainTopic("t")
 			for id := range 3 {

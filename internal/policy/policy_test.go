@@ -53,7 +53,8 @@ func TestDefaults_Rollouts(t *testing.T) {
 		key   string
 		steps []string
 	}{
-		"the file gets lost": {retention, []string{"-1 -1 -1 -> -1", "none -1 -1 -> -1", "none none none -> -1", "5 5 none -> -1", "5 5 5 -> 5"}},
+		"the file gets lost": {retention, []string{"-1 -1 -1 -> -1", "none -1 -1 -> -1", "none none none -> -1",
+			"5 5 none -> -1", "5 5 5 -> 5"}},
 		"an hour is removed": {retention, []string{"60 60 60 -> 60", "none 60 60 -> 60", "none none none -> " + week}},
 		"raised, and undone": {retention, []string{"none none -> " + week, "-1 none -> -1", "none none -> " + week}},
 		"first values":       {retention, []string{"5 none 7 -> " + week, "5 6 7 -> 7"}},
@@ -169,7 +170,8 @@ func TestDeletesMore(t *testing.T) {
 		{"retention.ms=-1", "", "retention.ms"}, {"", "retention.ms=-1", ""}, {"", "retention.bytes=0", "retention.bytes"},
 		{"cleanup.policy=compact", "cleanup.policy=compact retention.ms=1", ""}, {"cleanup.policy=", "", "cleanup.policy"},
 		{"cleanup.policy=", "retention.ms=-1", ""}, {"", "cleanup.policy=compact", "cleanup.policy"}, {"", "cleanup.policy=", ""},
-		{"", "delete.retention.ms=1", ""}, {"cleanup.policy=compact min.compaction.lag.ms=1", "cleanup.policy=compact", "min.compaction.lag.ms"},
+		{"", "delete.retention.ms=1", ""},
+		{"cleanup.policy=compact min.compaction.lag.ms=1", "cleanup.policy=compact", "min.compaction.lag.ms"},
 	} {
 		var keys []string
 		for _, change := range policy.DeletesMore(topic(c[0]), topic(c[1])) {

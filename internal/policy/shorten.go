@@ -71,7 +71,8 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 	}
 	if is.OffsetsRetention < was.OffsetsRetention {
 		minutes := func(d time.Duration) string { return strconv.FormatInt(int64(d/time.Minute), 10) }
-		list = append(list, Shortening{Change: Change{config.OffsetsRetentionKey, minutes(was.OffsetsRetention), minutes(is.OffsetsRetention)}})
+		c := Change{config.OffsetsRetentionKey, minutes(was.OffsetsRetention), minutes(is.OffsetsRetention)}
+		list = append(list, Shortening{Change: c})
 	}
 	changes := func(from, to map[string]string) []Change {
 		x, _ := was.TopicInForce(from) // a doubt shows in the limits
