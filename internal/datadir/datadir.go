@@ -42,6 +42,9 @@ type Flushable interface {
 
 // Options say which directory, and how it behaves. Env, Dir and Log are set.
 type Options struct {
+	// Stamp is log.Options.Stamp.
+	Stamp func(time.Time) kafka.Timestamp
+
 	Env env.Env
 	Dir string
 	// NodeID and ClusterID are what the caller believes: NoBroker and zero mean
@@ -246,7 +249,7 @@ func Open(o Options) (*Dir, error) {
 	d.rolled = newRolledLogs(o.Env.FS)
 	d.eraser.d, d.eraser.asked = d, signal()
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
-		Erased: d.eraser.ask, Believed: d.believed, MayReserve: d.mayReserve, Log: o.Log, Files: d.rolled.files}
+		Erased: d.eraser.ask, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
 	d.permits = permit.NewScope(o.Env.FS, o.Log)
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)

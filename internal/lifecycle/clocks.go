@@ -48,8 +48,16 @@ func (c *clocks) answer(from kafka.BrokerID, q *wire.ReportHeartbeatRequest, out
 	c.mu.readings.Note(from, walltime.Reading{Shown: kafka.Timestamp(q.ClockShown), Believed: kafka.Timestamp(q.ClockBelieved)}, now)
 	if m, ok := c.mu.readings.Median(live, voters, session, now); ok {
 		out.TimeToJudge, out.TimeToStamp, out.TimeOfBroker = int64(m.Judge), int64(m.Stamp), int32(m.Of)
-	} else if q.OnlyClock && c.o.Time != nil { // just after an election this is the last controller's median
+		return
+	}
+	if !q.OnlyClock || c.o.Time == nil {
+		return
+	}
+	// A start cannot wait for all: after a power cut, brokers that are down count as live for a session.
+	if from != c.o.Registration.ID { // just after an election this is the last controller's median
 		out.TimeToStamp = int64(c.o.Time.Stamp(now))
+	} else if m, ok := c.mu.readings.Median(nil, voters, session, now); ok {
+		out.TimeToStamp = int64(m.Stamp)
 	}
 }
 
@@ -65,27 +73,48 @@ func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
 }
 
 // here is the whole exchange on the node that leads.
-func (c *clocks) here() {
-	q, out := wire.NewReportHeartbeatRequest(), wire.NewReportHeartbeatResponse()
+func (c *clocks) here(q wire.ReportHeartbeatRequest) wire.ReportHeartbeatResponse {
+	out := wire.NewReportHeartbeatResponse()
 	sent := c.tell(&q)
 	c.answer(c.o.Registration.ID, &q, &out)
 	c.take(&out, sent)
+	return out
 }
 
-// AskTime tries once to hear the median before the first heartbeat is due. A broker begins to copy before that, and
-// would stamp those segments by its own clock.
+// askPause is how long a start waits before it asks for the time again.
+const askPause = 10 * time.Millisecond
+
+// AskTime waits, for a session at most, until this broker has heard a time besides its own. It opens its logs and
+// begins to copy before its first heartbeat, and both date segments.
 func (l *Lifecycle) AskTime(ctx context.Context) {
-	switch leader := l.o.Quorum.Leader(); {
-	case leader == l.self:
-		l.clocks.here()
-	case leader != kafka.NoBroker && l.o.Quorum.Image().FeatureLevel() >= meta.LevelDeletion: // an older one would take it for a heartbeat
-		ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
-		defer cancel()
-		q, out := wire.NewReportHeartbeatRequest(), wire.NewReportHeartbeatResponse()
-		q.BrokerID, q.OnlyClock = int32(l.self), true
-		sent := l.clocks.tell(&q)
-		if l.o.Peers.Do(ctx, leader, wire.KeyReportHeartbeat, &q, &out) == nil { // else a heartbeat brings it
-			l.clocks.take(&out, sent)
+	if l.o.Quorum.Image().FeatureLevel() < meta.LevelDeletion { // an older controller would take it for a heartbeat
+		return
+	}
+	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.o.Settings().SessionTimeout)
+	defer cancel()
+	for !l.askTime(ctx) {
+		if !l.pause(ctx, askPause, nil) {
+			l.o.Log.Warn("no other broker has told the time: this broker goes by its own clock until one does")
+			return
 		}
 	}
+}
+
+func (l *Lifecycle) askTime(ctx context.Context) (told bool) {
+	q, out := wire.NewReportHeartbeatRequest(), wire.NewReportHeartbeatResponse()
+	q.BrokerID, q.OnlyClock = int32(l.self), true
+	switch leader := l.o.Quorum.Leader(); leader {
+	case kafka.NoBroker:
+	case l.self:
+		out = l.clocks.here(q)
+	default:
+		ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
+		defer cancel()
+		sent := l.clocks.tell(&q)
+		if l.o.Peers.Do(ctx, leader, wire.KeyReportHeartbeat, &q, &out) != nil {
+			return false
+		}
+		l.clocks.take(&out, sent)
+	}
+	return out.TimeToStamp >= 0
 }

@@ -163,7 +163,7 @@ func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h control
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
 	defer cancel()
 	if leader == l.self {
-		l.clocks.here()
+		l.clocks.here(wire.NewReportHeartbeatRequest())
 		return l.hear(ctx, h, l.o.DiskFull())
 	}
 	request := wire.NewReportHeartbeatRequest()

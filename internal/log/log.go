@@ -60,6 +60,8 @@ type Options struct {
 	Key    journal.Key
 	Topic  string
 	Config Config
+	// Stamp, when set, turns what Clock says into an append time. Recovery dates by it what has lost its own.
+	Stamp func(time.Time) kafka.Timestamp
 	// Log, when set, gets a line for every removal of records.
 	Log *slog.Logger
 	// Failed, when set, is told when a write or a sync has taken the log offline. It must
@@ -124,6 +126,7 @@ type Log struct {
 	erased     func()     // see Options
 	believed   func(journal.Key) kafka.Offset
 	clock      clock.Clock
+	stamp      func(time.Time) kafka.Timestamp
 	dir        string
 	key        journal.Key
 	topic      string
@@ -178,10 +181,19 @@ type Log struct {
 func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic}
+	l.stamp = o.Stamp
 	l.SetConfig(o.Config)
 	l.disk.bounds = logfile.Bounds{Cut: kafka.NoOffset}
 	l.mu.changed = true
 	return l
+}
+
+// now is the append time of the moment.
+func (l *Log) now() kafka.Timestamp {
+	if l.stamp == nil {
+		return kafka.Timestamp(l.clock.Now().UnixMilli())
+	}
+	return l.stamp(l.clock.Now())
 }
 
 // SetConfig replaces the settings. They count from the next append or Retain on.

@@ -31,7 +31,7 @@ func (l *Log) reloadTable(end kafka.Offset) error {
 
 // applyHeaders applies the batches in [table.End(), end) to the table.
 func (l *Log) applyHeaders(table *producer.Table, segments []*Segment, end kafka.Offset) error {
-	t := rebuild{table, kafka.Timestamp(l.clock.Now().UnixMilli())}
+	t := rebuild{table, l.now()}
 	for _, s := range segments {
 		l.mu.Lock()
 		size, segmentEnd := s.size, s.end

@@ -305,7 +305,7 @@ func (v *survey) orphans() []string {
 
 // assemble makes the log's state in memory.
 func (l *Log) assemble(v *survey, r *Report) error {
-	now := kafka.Timestamp(l.clock.Now().UnixMilli())
+	now := l.now()
 	for i, p := range v.pieces[:v.used] {
 		k := &p.seg.segmentState
 		if p.side == nil {

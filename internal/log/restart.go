@@ -34,7 +34,7 @@ func (l *Log) RestartBelow(to kafka.Offset) error {
 		return err
 	}
 	l.disk.cutAge = 0
-	err = l.restartAt(allowed, logfile.Bounds{Start: to, Cut: to, Cutting: true}, kafka.Timestamp(l.clock.Now().UnixMilli()))
+	err = l.restartAt(allowed, logfile.Bounds{Start: to, Cut: to, Cutting: true}, l.now())
 	if err == nil {
 		l.disk.cutAge = 0
 		err = l.storeBounds(logfile.Bounds{Start: to, Cut: to})
@@ -73,7 +73,7 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 		}
 	}
 	l.mu.Unlock()
-	now := kafka.Timestamp(l.clock.Now().UnixMilli())
+	now := l.now()
 	if to <= start {
 		return nil
 	}

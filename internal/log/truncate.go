@@ -240,7 +240,7 @@ func (s *segmentState) cutLocked(position int64, end kafka.Offset) {
 func (l *Log) removeSuffixFiles(allowed permit.Permit, gone []*Segment, s *Segment, end kafka.Offset) error {
 	gone = slices.Clone(gone)
 	slices.Reverse(gone)
-	if err := l.buryAll(allowed, gone, kafka.Timestamp(l.clock.Now().UnixMilli())); err != nil {
+	if err := l.buryAll(allowed, gone, l.now()); err != nil {
 		return err
 	}
 	if err := removeIfThere(l.fsys, s.file(logfile.SuffixSidecar)); err != nil {

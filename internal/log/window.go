@@ -131,7 +131,7 @@ func (l *Log) prune(list []kafka.Offset, suffix string, keep func([]kafka.Offset
 // the first segment: all of it has to be read. Kafka's .snapshot files would save
 // that, and lack the batches before the last one, whose retries would be refused.
 func (l *Log) loadTable(limit, first kafka.Offset) (t *producer.Table, unreadable []string) {
-	now := kafka.Timestamp(l.clock.Now().UnixMilli())
+	now := l.now()
 	for i := len(l.disk.windows) - 1; i >= 0; i-- {
 		end := l.disk.windows[i]
 		if end > limit || end < first {

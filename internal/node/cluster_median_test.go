@@ -94,3 +94,27 @@ func TestClocks_ABrokerCopiesAMonthBehind(t *testing.T) {
 		}
 	})
 }
+
+// Recovery dates the records that no checkpoint has seen. Each broker is the wrong one once, so the controller is too.
+func TestClocks_ABrokerRecoversAMonthBehind(t *testing.T) {
+	for id := range int32(3) {
+		bubble(t, func(t *testing.T) {
+			f, c := newClocked(t)
+			defer f.stopAll()
+			defer c.Close()
+			wrong := f.boxes[id]
+			f.createOn(c, "late", 1, "2", id+1, (id+1)%3+1, (id+2)%3+1)
+			f.produce(c, "late", 0, 0, 3)
+			for _, b := range f.boxes {
+				b.powerCut(1)
+			}
+			wall := &clock.Wall{}
+			wall.Set(-month)
+			wrong.ground.Clock = wall
+			f.startAll()
+			if start := f.startWhenLedBy(c, wrong, "late"); start != 0 {
+				t.Errorf("broker %d: the log starts at %d", wrong.id, start)
+			}
+		})
+	}
+}

@@ -94,8 +94,9 @@ func (n *Node) openDirectory() (err error) {
 		return err
 	}
 	n.makeRoom()
+	n.time = walltime.New(n.o.Env.Clock, n.o.Log, func() bool { return n.quorum.Image().FeatureLevel() >= meta.LevelDeletion })
 	n.dir, err = datadir.Open(datadir.Options{Env: n.o.Env, Dir: n.o.DataDir, NodeID: c.NodeID, ClusterID: cluster,
-		Undecided: len(c.Bootstrap) > 0, OlderCopy: n.olderCopy, Log: n.o.Log})
+		Undecided: len(c.Bootstrap) > 0, OlderCopy: n.olderCopy, Stamp: n.time.Stamp, Log: n.o.Log})
 	return n.explainFull(err)
 }
 
@@ -210,7 +211,6 @@ func (n *Node) build(background context.Context) {
 	n.fetcher = fetcher.New(fetcher.Options{Self: id.NodeID, Epoch: n.brokerEpoch, Clock: n.o.Env.Clock, Log: n.o.Log, Flusher: n.dir,
 		Data:    func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, dataPurpose) },
 		Control: func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
-	n.time = walltime.New(n.o.Env.Clock, n.o.Log, func() bool { return n.quorum.Image().FeatureLevel() >= meta.LevelDeletion })
 	n.cleaner = cleaner.New(cleaner.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
 		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },
 		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})

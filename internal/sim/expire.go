@@ -60,6 +60,16 @@ func (n *node) median(from kafka.BrokerID, reading walltime.Reading) *walltime.M
 	return nil
 }
 
+// askTime is what a start does before it opens logs: it hears another broker's time, which counts until there is a median.
+func (n *node) askTime() {
+	for _, m := range n.w.nodes {
+		if m != n && m.running && n.w.plan.isOperated() {
+			n.time.HeardOne(m.time.Stamp(m.clock.Now()), n.clock.Now())
+			return
+		}
+	}
+}
+
 // expire is a pass of retention: it fixes the time, finds what is due, has the settings confirmed, and deletes.
 func (n *node) expire() {
 	at, err := n.time.Now()

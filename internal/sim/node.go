@@ -174,7 +174,7 @@ func (n *node) openDir() error {
 	n.incarnation = kafka.NewUUID(n.rand)
 	var err error
 	o := datadir.Options{Env: n.ground(), Dir: dataDir, NodeID: n.id, ClusterID: theCluster,
-		JournalBytes: journalBytes, ReserveBytes: reserveBytes, Log: n.log(), Stepped: true}
+		JournalBytes: journalBytes, ReserveBytes: reserveBytes, Log: n.log(), Stepped: true, Stamp: n.time.Stamp}
 	if n.w.plant.ignoreFences {
 		o.IgnoreFences()
 	}

@@ -110,6 +110,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 	if n.damage.StayClosed(n.id, id, state) {
 		return nil
 	}
+	n.askTime()
 	l, report, err := n.dir.OpenLog(t.Name, id, logConfig(settings))
 	if err != nil {
 		n.w.note("%s-%d does not open: %v", n, id.Partition, err)
