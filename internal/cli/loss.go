@@ -166,6 +166,9 @@ func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Inci
 	var silent []string
 	askDoors(ctx, a.doors(ctx, adm, brokers), admin.LossesRoute, func(d door, body []byte, why string) {
 		var ledger admin.LossLedger
+		if why != "" && d.older {
+			why = "it runs an older version, which has none"
+		}
 		if why == "" && (json.Unmarshal(body, &ledger) != nil || ledger.Entries == nil) {
 			why = "it answers something else"
 		}
