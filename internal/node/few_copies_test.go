@@ -38,7 +38,8 @@ func TestFewCopies_TheLogWarns(t *testing.T) {
 			t.Errorf("a check: %+v, %v", r, err)
 		}
 		for topic, want := range map[string]int{"auto": 1, "__consumer_offsets": 1, "moved": 2, "checked": 0} {
-			lines := regexp.MustCompile(`level=WARN .* topic=`+topic+` warning="each partition has a single copy`).FindAllString(said.String(), -1)
+			line := regexp.MustCompile(`level=WARN .* topic=` + topic + ` warning="each partition has a single copy`)
+			lines := line.FindAllString(said.String(), -1)
 			if len(lines) != want {
 				t.Errorf("%s: %q, want %d lines", topic, lines, want)
 			}
