@@ -72,7 +72,8 @@ func (a *app) clusterRecoverCommand() *cobra.Command {
 	f.BoolVar(&o.remake, "remake-lost", false, "recreate, empty, the partitions that have no surviving copy")
 	f.StringVar(&o.join, "join", "", "add this directory, with its records, to the cluster that was recovered from another one")
 	f.BoolVar(&o.asCopy, "as-copy", false, "make a separate cluster that cannot disturb the original, with deletion paused")
-	f.StringVar(&o.secret, "broker-secret-file", "", "file with the brokers' secret, to ask those that still run (HOLDFAST_BROKER_SECRET_FILE)")
+	f.StringVar(&o.secret, "broker-secret-file", "",
+		"file with the brokers' secret, to ask those that still run (HOLDFAST_BROKER_SECRET_FILE)")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the plan and change nothing")
 	a.outputFlag(cmd)
@@ -205,7 +206,8 @@ func (a *app) joinRecovered(d *rescue.Directory, dir string, o recoverOptions) e
 		return usagef("--join %s: expected what `holdfast cluster recover` printed on the first survivor, such as 1-0123456789ab", clean(o.join))
 	}
 	if o.asCopy && !ofCopy {
-		return usagef("--join %s is no copy: with --as-copy, the first directory prints a value that begins with %s", clean(o.join), copyPrefix)
+		return usagef("--join %s is no copy: with --as-copy, the first directory prints a value that begins with %s",
+			clean(o.join), copyPrefix)
 	}
 	if ofCopy {
 		if err := d.AsCopy(); err != nil {

@@ -781,7 +781,8 @@ func TestReplicationModel_Walks(t *testing.T) {
 		seed := *walkSeed + n
 		random := rand.New(rand.NewPCG(seed, 0))
 		w := &replicaWorld{t: t, decide: controller.Decide, brokers: 4, writes: 200, pageCache: n%4 == 3,
-			moves: slices.Concat(lifeOf(4), moveMoves, diskMoves, volumeMoves, flightMoves, cleanMoves, killMoves, minISR("1"), minISR("2"), minISR("3"))}
+			moves: slices.Concat(lifeOf(4), moveMoves, diskMoves, volumeMoves, flightMoves, cleanMoves, killMoves,
+				minISR("1"), minISR("2"), minISR("3"))}
 		for range len(w.moves) / 12 {
 			w.moves = append(w.moves, move{"all is calm", calm}, move{"an operator forces a recovery", force})
 		}

@@ -37,5 +37,6 @@ func (c RegisterBroker) checkRival(image *meta.Image) error {
 		return nil
 	}
 	return refuse(kafka.ErrDuplicateBrokerRegistration, "broker %d still has a session, and this process does not answer at its address: "+
-		"if this data directory is a copy, do not start it beside the original; a broker that has moved is accepted when the session ends", c.ID)
+		"if this data directory is a copy, do not start it beside the original; a broker that has moved is accepted when the session ends",
+		c.ID)
 }

@@ -70,7 +70,8 @@ func (f *flock) followers() (list []*box) {
 	c := f.client()
 	defer c.Close()
 	q := kmsg.NewDescribeQuorumRequest()
-	q.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.MetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
+	first := make([]kmsg.DescribeQuorumRequestTopicPartition, 1)
+	q.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.MetadataTopic, Partitions: first}}
 	got, err := q.RequestWith(context.Background(), c)
 	if err != nil {
 		f.t.Fatal(err)

@@ -100,8 +100,8 @@ func TestRecover_ACopyIsAClusterOfItsOwn(t *testing.T) {
 		defer c.Close()
 		drill := &flock{t: t, world: f.world, secret: f.secret, extra: []config.Setting{setting("log.retention.check.interval.ms", "1000")}}
 		defer drill.stopAll()
-		admin := kadm.NewClient(c)
-		if _, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("1000")}}, "orders"); err != nil {
+		short := []kadm.AlterConfig{{Name: "retention.ms", Value: new("1000")}}
+		if _, err := kadm.NewClient(c).AlterTopicConfigs(t.Context(), short, "orders"); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(100 * time.Millisecond)
@@ -178,5 +178,34 @@ func TestRecover_ACopyStaysOneAfterACrash(t *testing.T) {
 				t.Fatalf("crash %d: %+v, of %+v", k, id, original)
 			}
 		}
+	})
+}
+
+// The brokers are stopped for their backups one after the other, and the copy begins from the newest. It knows later starts
+// of the others than their backups do, and topics that they lack.
+func TestRecover_ACopyFromBackupsOfDifferentMoments(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := written(t, 3340)
+		defer f.stopAll()
+		drill := &flock{t: t, world: f.world, secret: f.secret}
+		defer drill.stopAll()
+		for _, b := range f.boxes {
+			f.write(fmt.Sprint("before", b.id), 0, 5)
+			if err := b.stop(); err != nil {
+				t.Fatal(err)
+			}
+			drill.boxes = append(drill.boxes, b.copyTo(drill, fmt.Sprint("drill", b.id)))
+			f.startAll()
+		}
+		founding, err := drill.boxes[2].foundCopy(true, 1, 2)
+		for _, b := range drill.boxes[:2] {
+			err = errors.Join(err, b.offline(func(d *rescue.Directory) error { return errors.Join(d.AsCopy(), d.Join(founding)) }))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		drill.startAll()
+		wantValues(t, drill.readAll("orders", 0, 10), numbers(0, 10))
+		wantValues(t, drill.readAll("before3", 0, 5), numbers(0, 5))
 	})
 }

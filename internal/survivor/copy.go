@@ -28,6 +28,7 @@ func Copy(image *meta.Image, id kafka.ClusterID) (*meta.Image, error) {
 		case *meta.Broker:
 			nowhere := *r
 			nowhere.Endpoints = nil
+			nowhere.Starts = min(r.Starts, 1) // its backup may be from before its last start, and is all there is
 			records[i] = &nowhere
 		}
 	}

@@ -42,14 +42,16 @@ func Needless(answers []Answer) error {
 			most = a
 		}
 	}
-	const rejoin = "Start this broker with --bootstrap instead, and it copies what it lacks. To read a backup beside the cluster, use --as-copy"
+	const rejoin = "Start this broker with --bootstrap instead, and it copies what it lacks. " +
+		"To read a backup beside the cluster, use --as-copy"
 	at := fmt.Sprintf("the broker at %s", most.Address)
 	switch most.State {
 	case Leads:
 		return refuse("the cluster works: broker %d at %s leads a majority of its controllers, and a recovery would exclude them. %s",
 			most.Leader, most.Address, rejoin)
 	case Recovered:
-		return refuse("the cluster was already recovered from another directory, and %s runs it: add this one with --join %s", at, most.Founding)
+		return refuse("the cluster was already recovered from another directory, and %s runs it: add this one with --join %s",
+			at, most.Founding)
 	case Follows:
 		return refuse("the cluster may work: %s says that broker %d leads its controllers. %s. If broker %d is lost for good, stop %s first",
 			at, most.Leader, rejoin, most.Leader, at)
