@@ -49,7 +49,7 @@ func (l *Lifecycle) changeVoters(ctx context.Context, image *meta.Image) {
 	if named := config.Voters(image.Config(meta.ClusterResource())); len(named) > 0 {
 		want = namedVoters(have, image, named)
 	} else {
-		want = nextVoters(have, image, gone)
+		want = NextVoters(have, image, gone)
 	}
 	same := slices.EqualFunc(have, want, func(x quorum.Replica, y quorum.Voter) bool { return x.Node == y.Node && x.Directory == y.Directory })
 	if same && len(d.Observers) == 0 { // nobody is left from a change that was given up
@@ -98,8 +98,8 @@ func namedVoters(have []quorum.Replica, image *meta.Image, named []kafka.BrokerI
 	return want
 }
 
-// nextVoters chooses the voters among those that there are and the live members.
-func nextVoters(have []quorum.Replica, image *meta.Image, gone func(kafka.BrokerID) bool) (want []quorum.Voter) {
+// NextVoters chooses the voters among those that there are and the live members.
+func NextVoters(have []quorum.Replica, image *meta.Image, gone func(kafka.BrokerID) bool) (want []quorum.Voter) {
 	var all []founding.Candidate
 	for _, v := range have {
 		at, b := current(v, image), image.Broker(v.Node)

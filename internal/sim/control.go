@@ -2,10 +2,12 @@ package sim
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"holdfast/internal/controller"
 	"holdfast/internal/kafka"
+	"holdfast/internal/lifecycle"
 	"holdfast/internal/meta"
 	"holdfast/internal/quorum"
 )
@@ -65,11 +67,7 @@ func (n *node) register() {
 		return
 	}
 	n.asking = true
-	id := n.dir.Identity()
-	command := controller.RegisterBroker{ID: n.id, Incarnation: n.incarnation, Starts: id.Starts, Directories: []kafka.DirectoryID{id.DirectoryID},
-		PreviousEpoch: n.dir.PreviousEpoch(), CacheKept: n.dir.CacheKept(), Features: meta.FeatureLevelMax,
-		Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: n.String(), Port: 9092}}}
-	n.submit(command, func(reply controller.Reply, err error) {
+	n.submit(n.registration(), func(reply controller.Reply, err error) {
 		n.asking = false
 		if err == nil {
 			n.w.note("%s is registered with epoch %d", n, reply.BrokerEpoch)
@@ -77,6 +75,13 @@ func (n *node) register() {
 			n.heard()
 		}
 	})
+}
+
+func (n *node) registration() controller.RegisterBroker {
+	id := n.dir.Identity()
+	return controller.RegisterBroker{ID: n.id, Incarnation: n.incarnation, Starts: id.Starts, Directories: []kafka.DirectoryID{id.DirectoryID},
+		PreviousEpoch: n.dir.PreviousEpoch(), CacheKept: n.dir.CacheKept(), Features: meta.FeatureLevelMax,
+		Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: n.String(), Port: 9092}}}
 }
 
 // endSessions fences brokers that were silent for too long.
@@ -110,11 +115,16 @@ func (n *node) controllerUpkeep() {
 	}
 }
 
-// replaceVoters gives a voter whose directory was replaced its vote back.
+// replaceVoters gives a voter whose directory was replaced its vote back, and takes that of a removed one.
 func (n *node) replaceVoters(image *meta.Image) {
+	have := n.quorum.Describe().Voters
+	if slices.ContainsFunc(have, func(v quorum.Replica) bool { return image.Broker(v.Node) == nil }) && !n.w.plant.keepVote {
+		n.note(n.quorum.ChangeVoters(n.w.context, lifecycle.NextVoters(have, image, func(kafka.BrokerID) bool { return false })))
+		return
+	}
 	var want []quorum.Voter
 	changed := false
-	for _, v := range n.quorum.Describe().Voters {
+	for _, v := range have {
 		next := quorum.Voter{Node: v.Node, Directory: v.Directory}
 		if b := image.Broker(v.Node); b != nil && !b.HasDirectory(v.Directory) && !b.Fenced {
 			next.Directory, changed = b.Directories[0], true

@@ -42,7 +42,7 @@
 // consumer at the end, every ISR full, every log equal. Where the topic is compacted, logs are
 // compared as they were written, and each has the newest value of every key and no deleted one.
 // Where there is an operator, a log starts later only as far as package operator allows, and no
-// leader starts before an acknowledged trim.
+// leader starts before an acknowledged trim; a cluster that is called healthy serves without one broker.
 //
 // # File map
 //
@@ -70,6 +70,7 @@
 //	compact.go      a compacted topic: keys, rounds, and what each replica has left
 //	operate.go      an operator: settings, files, clocks, trims, cancelled moves
 //	expire.go       what brokers do there: state their files, and apply retention
+//	routine.go      the same without faults: health, a copy of a directory, a removed broker
 //	plant.go        faults that are built in and must be found
 //	plant_vote.go   one of them: votes in the log of the metadata
 //	check.go        metadata, and who may be elected

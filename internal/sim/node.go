@@ -229,7 +229,7 @@ func (n *node) begin() {
 	if n.w.plan.isOperated() {
 		n.every(expireEvery, n.expire)
 	}
-	if n.wiped {
+	if n.wiped || n.w.plan.isOperated() { // there a voter may lose its vote
 		n.every(50*time.Millisecond, n.pull)
 	}
 	n.heard()

@@ -21,6 +21,10 @@ func (w *World) heal() {
 		n.heal()
 	}
 	w.restoreMinISR()
+	if w.plan.isOperated() && !w.plan.pageCache {
+		w.trap = false
+		w.stopWhenHealthy().heal()
+	}
 	began, why := w.now, ""
 	for w.now-began < peaceMax {
 		look := w.now + 100*time.Millisecond
@@ -32,6 +36,9 @@ func (w *World) heal() {
 			w.check.rest()
 			if w.plan.shortCuts {
 				w.interrupt()
+			}
+			if w.plan.isOperated() && !w.plan.shortCuts {
+				w.routine()
 			}
 			return
 		}

@@ -28,7 +28,7 @@ type plant struct {
 	ignoreFences, voteInLog, oneWord, forgetCached                    bool
 	serveKnown, neverForgive                                          bool
 	takeLateAnswer, ackByOffset, forgetChange                         bool
-	ownFile, unconfirmed, ownClock, ackTrimAlone                      bool
+	ownFile, unconfirmed, ownClock, ackTrimAlone, takeCopy, keepVote  bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -107,6 +107,8 @@ var plants = map[string]plant{
 	"unconfirmed":      {text: "retention deletes by the settings that its broker has, however old", seeds: 400, faults: []string{operating, "pause", "leader cut off"}, shape: only(newSetting), unconfirmed: true},
 	"own-clock":        {text: "retention goes by the clock of its own machine", seeds: 100, faults: []string{operating, "kill"}, shape: only(wrongClock), ownClock: true},
 	"ack-trim-alone":   {text: "a trim is acknowledged when the leader alone has it", seeds: 100, faults: []string{operating, "kill", "cut"}, shape: only(trimming), ackTrimAlone: true},
+	"take-copy":        {text: "a copy of a directory registers in the place of its running broker", seeds: 1, faults: []string{operating}, shape: only(trimming), takeCopy: true},
+	"keep-vote":        {text: "a removed broker keeps its vote, and health does not mind", seeds: 20, faults: []string{operating}, shape: func(p *plan) { p.nodes, p.actions = 4, []string{trimming} }, keepVote: true},
 	"elect-first":      {text: "the controller elects the first live replica of the list", seeds: 100, from: 75, decide: electFirst},
 }
 

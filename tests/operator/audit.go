@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,6 +14,8 @@ import (
 	"holdfast/tests/cluster"
 	"holdfast/tests/rig"
 )
+
+const readLimit = 20 * time.Second
 
 // holding is what a replica gives to consumers.
 type holding struct {
@@ -90,6 +93,9 @@ func read(ctx context.Context, n *cluster.Node, w *writer, end int64) (holding, 
 		return h, err
 	}
 	defer client.Close()
+	// A fetch ends with its segment, and with segment.ms=1 there are thousands.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
+	defer cancel()
 	for at := h.start; at < end; {
 		records, next, err := fetch(ctx, client.SeedBrokers()[0], w, at)
 		if err != nil {

@@ -1,0 +1,175 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/controller"
+	"holdfast/internal/kafka"
+	"holdfast/internal/meta"
+	"holdfast/internal/verdict"
+)
+
+// What an operator does when no fault interferes.
+const (
+	stopOne    = "stop when healthy"
+	startCopy  = "copy of a directory"
+	removeOne  = "removed broker"
+	routineGap = 20 * time.Millisecond // between two looks
+)
+
+// await lets the world run until nothing is lacking.
+func (w *World) await(what string, lacking func() string) {
+	for began := w.now; lacking() != ""; {
+		if w.now-began > peaceMax {
+			w.find("%s: after %s, %s", what, peaceMax, lacking())
+		}
+		for look := w.now + routineGap; w.now < look; {
+			w.step()
+		}
+	}
+}
+
+// unhealthy is the first problem that `cluster health` would print; empty: it returns 0.
+func (w *World) unhealthy() string {
+	at := slices.IndexFunc(w.nodes, func(n *node) bool { return !n.isDown() && n.quorum.Decides() })
+	if at < 0 || w.load.topic.IsZero() {
+		return "no controller is known"
+	}
+	boss, c := w.nodes[at], verdict.Cluster{}
+	image := boss.quorum.Image()
+	for _, b := range image.Brokers() {
+		c.Brokers = append(c.Brokers, w.node(b.ID).status(b))
+	}
+	for _, v := range boss.quorum.Describe().Voters {
+		n, b := w.node(v.Node), image.Broker(v.Node)
+		x := verdict.Controller{ID: n.id, Up: !n.isDown() && n.dir.Identity().DirectoryID == v.Directory}
+		x.Behind = x.Up && n.quorum.Image().Offset() < image.Offset()
+		if b != nil {
+			x.Address = n.String()
+		}
+		if b != nil || !w.plant.keepVote {
+			c.Controllers = append(c.Controllers, x)
+		}
+	}
+	for _, p := range image.TopicByID(w.load.topic).Partitions {
+		c.Partitions = append(c.Partitions, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: topicName, Partition: p.Index},
+			Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR})
+	}
+	c.Strand(0)
+	if h := c.Judge(); !h.Well() {
+		return h.Of(verdict.Problem, verdict.Unknown)[0]
+	}
+	return ""
+}
+
+// status is what a broker says of itself.
+func (n *node) status(b *meta.Broker) verdict.Broker {
+	s := verdict.Broker{ID: n.id, Address: n.String(), Fenced: b.Fenced, Listens: !n.isDown()}
+	if n.isDown() {
+		s.Silent = "nothing answers"
+		return s
+	}
+	s.NoController = n.quorum.Leader() == kafka.NoBroker
+	s.Checks = []verdict.Check{{Name: "admitted", OK: n.epoch == b.Epoch && !n.isolated}, {Name: "serving", OK: n.farewell == nil},
+		{Name: "logs", OK: len(n.damage) == 0}}
+	return s
+}
+
+// stopWhenHealthy kills a broker at the first moment of health, and wants a write acknowledged and
+// read in every partition that has a copy to spare. It returns that broker, which is away.
+func (w *World) stopWhenHealthy() *node {
+	w.await("the cluster does not become healthy", w.unhealthy)
+	n := w.someNode()
+	w.happened(stopOne, "%s", n)
+	n.die(death{kind: processEnd, back: -1})
+	n.away = true
+	for _, p := range w.load.producers {
+		if len(p.window) < windowMax {
+			p.window = append(p.window, p.build())
+			p.pump()
+		}
+	}
+	spares := func(id kafka.TopicIDPartition) bool {
+		p, _ := w.check.newest.Partition(id)
+		return !p.HasReplica(n.id) || p.TargetReplicas > p.MinISR
+	}
+	w.await("UNWELL: the cluster was called healthy and does not serve without "+n.String(), func() string {
+		for _, p := range w.load.producers {
+			if len(p.window) > 0 && spares(p.id()) {
+				return "a producer waits for its acknowledgement"
+			}
+		}
+		for _, c := range w.load.consumers {
+			if c.at != w.check.historyOf(c.id).end() && spares(c.id) {
+				return "a consumer has not read everything"
+			}
+		}
+		return ""
+	})
+	return n
+}
+
+// routine ends a world that is at rest: a copy of a directory is started, and a broker is removed
+// where the replicas fit on the others.
+func (w *World) routine() {
+	w.startCopy()
+	if len(w.nodes) > 3 {
+		w.removeBroker(w.someNode())
+		w.stopWhenHealthy()
+	}
+}
+
+// startCopy has a snapshot of a running broker's directory register from another address.
+func (w *World) startCopy() {
+	n := w.someNode()
+	w.happened(startCopy, "%s", n)
+	command, epoch := n.registration(), n.epoch
+	command.Incarnation, command.Starts, command.PreviousEpoch = kafka.NewUUID(n.rand), command.Starts+1, -1
+	command.Endpoints[0].Host = "elsewhere"
+	command.Arrival.Forwarded = !w.plant.takeCopy
+	answered := false
+	n.after(0, func() { n.submit(command, func(controller.Reply, error) { answered = true }) })
+	w.await("a copy registers", func() string { return unless(answered, "it has no answer") })
+	if b := w.check.newest.Broker(n.id); b.Epoch != epoch {
+		w.find("DISPLACED: a copy of its directory has taken the place of %s, which runs", n)
+	}
+}
+
+// removeBroker moves a broker's replicas away, stops it and unregisters it.
+func (w *World) removeBroker(n *node) {
+	w.happened(removeOne, "%s", n)
+	var moves controller.AlterReassignments
+	for _, p := range w.check.newest.TopicByID(w.load.topic).Partitions {
+		if at := slices.Index(p.Replicas, n.id); at >= 0 {
+			to := slices.Clone(p.Replicas)
+			to[at] = w.nodes[slices.IndexFunc(w.nodes, func(m *node) bool { return !p.HasReplica(m.id) })].id
+			moves.Reassignments = append(moves.Reassignments, controller.Reassignment{Topic: topicName, Partition: p.Index, Replicas: to})
+		}
+	}
+	w.insist(moves, func() bool {
+		return !slices.ContainsFunc(w.check.newest.TopicByID(w.load.topic).Partitions, func(p meta.Partition) bool { return p.HasReplica(n.id) })
+	})
+	n.die(death{kind: processEnd, back: -1})
+	n.away = true
+	w.insist(controller.UnregisterBroker{Broker: n.id}, func() bool { return w.check.newest.Broker(n.id) == nil })
+}
+
+// insist gives a command again and again until it has had its effect.
+func (w *World) insist(command controller.Command, done func() bool) {
+	next := w.now
+	w.await("an operator's command", func() string {
+		if n := w.someNode(); w.now >= next && !done() {
+			next = w.now + commandLimit
+			n.after(0, func() { n.submit(command, func(_ controller.Reply, err error) { w.note("%T: %v", command, err) }) })
+		}
+		return unless(done(), "it has not had its effect")
+	})
+}
+
+func unless(ok bool, lacking string) string {
+	if ok {
+		return ""
+	}
+	return lacking
+}
