@@ -128,7 +128,7 @@ func (o lossAccept) choose(entries []admin.Incident) (chosen []admin.Incident, e
 	for _, number := range slices.Compact(slices.Sorted(slices.Values(o.numbers))) {
 		at := slices.IndexFunc(entries, func(x admin.Incident) bool { return x.Number == number })
 		if at < 0 {
-			return nil, fmt.Errorf("the loss ledger has no entry %d, and nothing was accepted: `holdfast loss list` shows the numbers", number)
+			return nil, fmt.Errorf("the loss ledger has no entry %d, so nothing was accepted: see `holdfast loss list`", number)
 		}
 		chosen = append(chosen, entries[at])
 	}

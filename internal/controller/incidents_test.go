@@ -79,7 +79,7 @@ func TestIncidents_ReportedAndAccepted(t *testing.T) {
 	id := kafka.TopicIDPartition{TopicID: w.first("orders").TopicID}
 	report := controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortCopy{
 		{ID: id, Missing: controller.Span{From: 5, To: 9}},
-		{ID: kafka.TopicIDPartition{TopicID: id.TopicID, Partition: 1}, Missing: controller.Span{From: 3, To: kafka.NoOffset}, Cached: true},
+		{ID: kafka.TopicIDPartition{TopicID: id.TopicID, Partition: 1}, Missing: controller.Span{From: 3, To: -1}, Cached: true},
 		{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID{7}}}}}
 	w.mustDo(report)
 	w.mustDo(report) // the first answer got lost

@@ -107,7 +107,8 @@ func TestIncidents_Refusals(t *testing.T) {
 func TestIncidents_FitIntoOneKB(t *testing.T) {
 	long := meta.Statement{At: math.MinInt64, By: kafka.Principal(strings.Repeat("ü", 999)), Reason: "\xff" + strings.Repeat("€", 999)}
 	for _, name := range []string{"t", strings.Repeat("t", 249)} {
-		x := meta.Incident{Number: math.MaxInt64, Cause: meta.EarlierLosses, Statement: long, Partitions: math.MaxInt32, Folded: math.MaxInt64}
+		x := meta.Incident{Number: math.MaxInt64, Cause: meta.EarlierLosses, Statement: long, Partitions: math.MaxInt32,
+			Folded: math.MaxInt64}
 		for range 1000 {
 			x.Ranges = append(x.Ranges, meta.Range{Topic: name, Partition: math.MaxInt32, From: math.MaxInt64, To: math.MaxInt64})
 		}
