@@ -37,11 +37,12 @@ func (n *Node) awaitCluster(ctx context.Context, found error) error {
 	for said := stopped; ; {
 		// An older controller answers without asking the voters.
 		late := n.o.Env.Clock.Since(stopped) > deposedAfter
-		if c, ok := confirmAtAny(ctx, n.o.Env.Clock, n.peers.Members(nil), n.otherBrokers()); ok && (c.ByMajority || late) {
+		c, led := confirmAtAny(ctx, n.o.Env.Clock, n.peers.Members(nil), n.otherBrokers())
+		if led && (c.ByMajority || late) {
 			n.waits.Store(nil)
 			return found
 		}
-		if n.waits.Swap(&reason) == nil || n.o.Env.Clock.Since(said) > sayAfter {
+		if !led && (n.waits.Swap(&reason) == nil || n.o.Env.Clock.Since(said) > sayAfter) {
 			said = n.o.Env.Clock.Now()
 			n.o.Log.Warn("waiting: " + reason)
 		}
