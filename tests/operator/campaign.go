@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,9 +35,11 @@ type Campaign struct {
 	// Binary is the broker and its tools; Before is the release to go back to. With Before the
 	// cluster is founded by that release and upgraded, and finalising is one of the actions.
 	Binary, Before string
-	Actions        []Action // each once in a drawn order, then again
-	Rounds         int
-	Deadline       time.Time // ends it between two rounds; zero: never
+	// Retentions are log.retention.ms in the first file of each broker; none: four brokers keep everything.
+	Retentions []string
+	Actions    []Action // each once in a drawn order, then again
+	Rounds     int
+	Deadline   time.Time // ends it between two rounds; zero: never
 	// Patience is how long a healthy cluster may take to serve; 0: a minute.
 	Patience time.Duration
 }
@@ -89,9 +92,7 @@ var topics = []rig.Topic{
 // Go runs the campaign until its end or its first finding.
 func (c Campaign) Go(tb testing.TB) (Outcome, error) {
 	r := &Run{Campaign: c, tb: tb, rng: rand.New(rand.NewPCG(c.Seed, 0x6f70)), outcome: Outcome{Actions: map[string]int{}}}
-	if r.Patience == 0 {
-		r.Patience = time.Minute
-	}
+	r.Patience = cmp.Or(r.Patience, time.Minute)
 	err := r.begin()
 	if r.load != nil {
 		defer r.load.stop()
@@ -111,12 +112,15 @@ func (c Campaign) Go(tb testing.TB) (Outcome, error) {
 }
 
 func (r *Run) begin() error {
-	r.cluster = cluster.New(r.tb, cluster.Options{Brokers: brokers, Dir: rig.TempDir(r.tb), Binary: r.Binary})
+	r.cluster = cluster.New(r.tb, cluster.Options{Brokers: cmp.Or(len(r.Retentions), brokers), Dir: rig.TempDir(r.tb), Binary: r.Binary})
 	r.settings = model.Settings{Topics: map[string]model.Values{}, Cluster: model.Values{}, Brokers: map[kafka.BrokerID]model.Values{},
 		Files: map[kafka.BrokerID]model.Values{}}
-	for _, n := range r.cluster.Nodes {
-		r.settings.Files[n.ID] = maps.Clone(everyFile)
-		n.Place.Set = lines(everyFile)
+	for i, n := range r.cluster.Nodes {
+		file := maps.Clone(everyFile)
+		if r.Retentions != nil {
+			file["log.retention.ms"] = r.Retentions[i]
+		}
+		r.settings.Files[n.ID], n.Place.Set = file, lines(file)
 		if r.Before != "" {
 			n.Place.Binary = r.Before
 		}
@@ -176,7 +180,7 @@ func (r *Run) check() error {
 // awaitHealth returns as soon as `cluster health` returns 0.
 func (r *Run) awaitHealth() error {
 	for deadline := time.Now().Add(healthLimit); ; {
-		out, err := r.tool("cluster", "health", "--wait", "5s")
+		out, err := r.Tool("cluster", "health", "--wait", "5s")
 		for _, n := range r.members() {
 			if !n.Alive() {
 				return fmt.Errorf("%w: broker %d\n%s", ErrEnded, n.ID, n.Process().Tail(2000))
@@ -212,8 +216,8 @@ func (r *Run) ask(limit time.Duration, question func(context.Context, *kadm.Clie
 	})
 }
 
-// tool runs a command of the product, and returns what it printed.
-func (r *Run) tool(args ...string) (string, error) {
+// Tool runs a command of the product, and returns what it printed.
+func (r *Run) Tool(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), healthLimit)
 	defer cancel()
 	args = append(args, "-b", r.cluster.Addr())

@@ -205,7 +205,7 @@ func removeBroker(r *Run) error {
 	file := r.settings.Files[n.ID]
 	err = r.change(func(s *model.Settings) { delete(s.Files, n.ID) }, func() error {
 		return r.cluster.Await(healthLimit, func(context.Context) error {
-			_, err := r.tool("cluster", "unregister", fmt.Sprint(n.ID))
+			_, err := r.Tool("cluster", "unregister", fmt.Sprint(n.ID))
 			return err
 		})
 	})
@@ -355,7 +355,7 @@ func finalise(r *Run) error {
 		return nil
 	}
 	return r.change((*model.Settings).Finalise, func() error {
-		out, err := r.tool("cluster", "upgrade", "--yes")
+		out, err := r.Tool("cluster", "upgrade", "--yes")
 		r.say("%s", out)
 		return err
 	})

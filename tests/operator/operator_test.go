@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,14 +18,20 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
-// holds runs a campaign that must find nothing. A full one goes on for the given time.
-func holds(t *testing.T, c operator.Campaign, full time.Duration, what string) {
+// drawn is a campaign of a few rounds, or in a full run of as many as fit into a time.
+func drawn(t *testing.T, actions []operator.Action, few int, full time.Duration) operator.Campaign {
+	t.Helper()
+	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Actions: actions, Rounds: rig.Rounds(t, few, math.MaxInt)}
+	if rig.Full() {
+		c.Deadline = time.Now().Add(full)
+	}
+	return c
+}
+
+// holds runs a campaign that must find nothing.
+func holds(t *testing.T, c operator.Campaign, what string) {
 	t.Helper()
 	began := time.Now()
-	c.Seed, c.Binary, c.Rounds = rig.Seed(t), rig.Binary(t), rig.Rounds(t, c.Rounds, math.MaxInt)
-	if rig.Full() {
-		c.Deadline = began.Add(full)
-	}
 	got, err := c.Go(t)
 	if err != nil {
 		t.Error(err)
@@ -40,7 +47,7 @@ func holds(t *testing.T, c operator.Campaign, full time.Duration, what string) {
 func TestOperatorDeletesNothingByAccident(t *testing.T) {
 	t.Parallel()
 	actions := slices.Concat(operator.Settings, operator.Chores)
-	holds(t, operator.Campaign{Actions: actions, Rounds: 6}, 30*time.Minute, "an operator's actions in a drawn order, under load")
+	holds(t, drawn(t, actions, 6, 30*time.Minute), "an operator's actions in a drawn order, under load")
 }
 
 // Finalising is one action in seventeen, so that most of the others come before it.
@@ -48,8 +55,24 @@ func TestOperatorGoesBackBeforeFinalising(t *testing.T) {
 	t.Parallel()
 	actions := slices.Concat(slices.Repeat(operator.Settings, 3), slices.Repeat([]operator.Action{operator.GoBackAndUp}, 4),
 		[]operator.Action{operator.FinaliseLevel})
-	c := operator.Campaign{Before: rig.BinaryOf(t, rig.ReleasedLast), Actions: actions, Rounds: 4}
-	holds(t, c, 5*time.Minute, "settings and files change after an upgrade, and brokers go back to the release before")
+	c := drawn(t, actions, 4, 5*time.Minute)
+	c.Before = rig.BinaryOf(t, rig.ReleasedLast)
+	holds(t, c, "settings and files change after an upgrade, and brokers go back to the release before")
+}
+
+func TestOperatorUpgradesBrokersWhoseFilesDiffer(t *testing.T) {
+	t.Parallel()
+	const shortest = 2 * time.Second
+	finalise := operator.Action{Name: "finalise", Do: func(r *operator.Run) error {
+		if out, err := r.Tool("cluster", "health", "--wait", "1m"); err != nil || !strings.Contains(out, "log.retention.ms differs") {
+			return fmt.Errorf("health does not name the difference (%v): %s", err, out)
+		}
+		defer time.Sleep(3 * shortest) // so that the shorter ones would have deleted
+		return operator.FinaliseLevel.Do(r)
+	}}
+	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Before: rig.BinaryOf(t, rig.ReleasedLast), Rounds: 1,
+		Retentions: []string{fmt.Sprint(shortest.Milliseconds()), "-1", "3000"}, Actions: []operator.Action{finalise}}
+	holds(t, c, "three brokers of the release before, with different retention in their files, are upgraded under load")
 }
 
 // The release before has none of the fixes, so the checks have to fail on it.

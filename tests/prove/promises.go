@@ -62,7 +62,7 @@ var promises = []promise{
 		text: "Only what an operator's settings ask for is deleted, and a cluster that is called healthy serves, " +
 			"whatever is set, moved, copied, removed or taken back to the release before",
 		suites: "operator",
-		tests:  "TestOperatorDeletesNothingByAccident TestOperatorGoesBackBeforeFinalising",
+		tests:  "TestOperatorDeletesNothingByAccident TestOperatorGoesBackBeforeFinalising TestOperatorUpgradesBrokersWhoseFilesDiffer",
 	},
 	{
 		text:   "Writes survive random faults in simulated clusters",
