@@ -1,0 +1,15 @@
+//go:build unix
+
+package cli_test
+
+import "testing"
+
+// A client chooses the id of its group, and an operator pastes the advice.
+func TestGroupSeek_QuotesTheGroupInItsAdvice(t *testing.T) {
+	const group = "g$(id)"
+	addr := broker(t)
+	hf(t, "", "topic", "create", "t", "-p", "1", "-b", addr).want(t, 0)
+	hf(t, "x\n", "produce", "t", "-b", addr).want(t, 0)
+	member(t, addr, group, "t", 1)
+	hf(t, "", "group", "seek", group, "--to", "start", "-b", addr).want(t, 1, "holdfast group describe 'g$(id)'")
+}
