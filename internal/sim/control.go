@@ -66,6 +66,10 @@ func (n *node) register() {
 	if n.asking {
 		return
 	}
+	if !n.quorum.MayRegister() {
+		n.compare()
+		return
+	}
 	n.asking = true
 	n.submit(n.registration(), func(reply controller.Reply, err error) {
 		n.asking = false
@@ -75,6 +79,23 @@ func (n *node) register() {
 			n.heard()
 		}
 	})
+}
+
+// compare asks the voters what they recall of this directory. No copy is ever started on a disk here, so a
+// member that is told that it is an older one ends the world.
+func (n *node) compare() {
+	for _, m := range n.quorum.Questions() {
+		to := n.w.node(m.To)
+		ask(n.w, rpc[[]byte]{from: n, to: to, limit: commandLimit, handle: func(reply func([]byte)) {
+			if answer, err := to.quorum.Recall(m.Bytes); err == nil {
+				reply(answer)
+			}
+		}, done: func(answer []byte, ok bool) {
+			if ok {
+				n.note(n.quorum.TakeAnswer(answer))
+			}
+		}})
+	}
 }
 
 func (n *node) registration() controller.RegisterBroker {

@@ -195,6 +195,9 @@ func (n *node) openQuorum(voters []quorum.Voter) error {
 	}
 	o := quorum.Options{Env: ground, Dir: dataDir, Self: n.id, ClusterID: id.ClusterID, DirectoryID: id.DirectoryID, Founded: id.Founded, Starts: id.Starts,
 		Config: n.file, Log: n.log(), Voters: voters, Founders: voters, Join: n.wiped, Transport: n, Led: n.led}
+	if n.w.plan.isOperated() {
+		o.ComparesFirst, o.Rounds = true, func() uint64 { return n.dir.Usage().Next - 1 }
+	}
 	for _, m := range n.w.nodes {
 		if m != n {
 			o.Sources = append(o.Sources, m.id)
