@@ -38,7 +38,7 @@ func TestClosed_WaitsForOlderBrokers(t *testing.T) {
 		}
 		r.register(2)
 		r.heartbeat(1, 2, 3)
-		r.finalize()
+		r.must(controller.FinalizeLevel{Level: meta.LevelRemade}) // the first whose controllers know the command
 		<-time.After(10 * time.Second)
 		synctest.Wait()
 		if now := r.state(id).Leader; told != 1 || now == self || now == kafka.NoBroker {

@@ -64,6 +64,10 @@ var ownMembers = map[string]ownMember{
 	"ElectLeadersRequest.AcceptReason": {AcceptReasonTag, 0},
 	"ElectLeadersResponse.Message":     {MessageTag, 0},
 
+	"DescribeClusterRequest.Route":   {100, 0},
+	"DescribeClusterRequest.Member":  {101, -1},
+	"DescribeClusterResponse.Report": {100, 0},
+
 	"FetchRequestTopicPartition.DurableEnd":               {100, -1},
 	"FetchResponseTopicPartition.ProgressCode":            {100, 0},
 	"DeleteRecordsRequestTopicPartition.CompactBelow":     {100, 0},
@@ -91,12 +95,25 @@ func setPrivate(dst, src reflect.Value, own ownMember) {
 			if _, err := binary.Decode(value[n:], binary.BigEndian, dst.Interface()); err != nil {
 				panic(err)
 			}
+		case dst.Type() == reflect.TypeFor[FetchResponseTopicPartitionCompaction]():
+			dst.Set(reflect.ValueOf(compactionIn(value)))
 		default:
 			if _, err := binary.Decode(value, binary.BigEndian, dst.Addr().Interface()); err != nil {
 				panic(err)
 			}
 		}
 	})
+}
+
+// compactionIn reads four numbers and a count of tags; with one tag, that, its size and its number follow.
+func compactionIn(b []byte) FetchResponseTopicPartitionCompaction {
+	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
+	c := FetchResponseTopicPartitionCompaction{Everywhere: number(0), Used: number(8), Reaped: number(16)}
+	c.Reapings = int32(binary.BigEndian.Uint32(b[24:]))
+	if b[28] == 1 {
+		c.Wanted = number(31)
+	}
+	return c
 }
 
 // translate copies src, a structure of the other codec, into dst, the one of the
