@@ -19,6 +19,8 @@ type BrokerStatus struct {
 	Quorum    QuorumStatus   `json:"quorum"`
 	Topics    int            `json:"topics,omitempty"`  // of the cluster
 	Members   []Member       `json:"members,omitempty"` // none while it starts
+	// Access has the settings on access in its file, to be compared with those of others. Users are a digest.
+	Access map[string]string `json:"access_settings,omitempty"`
 }
 
 // CheckStatus is one condition of readiness.
@@ -105,7 +107,7 @@ func status(look func() View) http.HandlerFunc {
 		for _, c := range v.Checks {
 			s.Checks = append(s.Checks, CheckStatus(c))
 		}
-		s.Topics, s.Members = v.Topics, v.Members
+		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings
 		q := v.Quorum
 		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, End: q.LogEnd, Voters: append([]kafka.BrokerID{}, q.Voters...)}
 		answer(w, s)

@@ -24,6 +24,8 @@ type View struct {
 	Leaderless []Partition
 	Requests   []Requests
 	Network    Network
+	// AccessSettings are those of BrokerStatus.
+	AccessSettings map[string]string
 	// Certificates are those that listeners with TLS use.
 	Certificates []Certificate
 	Logins       Logins

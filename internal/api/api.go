@@ -44,6 +44,9 @@ type Conn struct {
 	// Wake tells the connection's writer that a Pending may be ready. It never
 	// waits and is safe to call at any time.
 	Wake func()
+	// Owes counts bytes of replies that a Pending keeps ready; with a negative number, that it keeps no
+	// longer. It is safe to call at any time. Nil: nobody counts.
+	Owes func(bytes int)
 	// End closes the connection at once, and tells the log why. It is safe to call at any time.
 	End func(why string, details ...any)
 	// Gone is closed when the connection is.
@@ -59,6 +62,7 @@ type Conn struct {
 	// vain is when the last such wait ended; nil: there was none.
 	vain atomic.Pointer[time.Time]
 
+	unsent atomic.Int64 // what Owes was told, in all
 	muted  atomic.Pointer[mute]
 	spends atomic.Pointer[spending] // the last one: a client id hardly ever changes
 

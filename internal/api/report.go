@@ -1,7 +1,7 @@
 package api
 
 // Reports: DescribeCluster with a route of the admin listener in a tag (decisions/0021). The member
-// that is named answers for itself; any other passes the question on.
+// that is named answers for itself; any other passes the question on. If none is named, whoever is asked answers.
 
 import (
 	"context"
@@ -27,6 +27,8 @@ const (
 	reportWait = 2500 * time.Millisecond
 	// clientRoutes begins the routes that clients may ask for.
 	clientRoutes = "/v1/"
+	// reportsKeptMax is how many bytes of finished replies a connection may have in line and still get a report.
+	reportsKeptMax = 16 << 20
 )
 
 func (a *API) report(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
@@ -38,25 +40,30 @@ func (a *API) report(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pendin
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "", ""))
 	case !ofBroker && !strings.HasPrefix(route, clientRoutes):
 		return refuse(kafka.ErrInvalidRequest, "a route begins with "+clientRoutes)
-	case member == a.o.Self:
-		return nil, a.later(r, reportWait, func(ctx context.Context) wire.Message {
-			return reported(a.o.Reporter.Report(ctx, asker.Broker, route))
-		})
+	case member == a.o.Self, member == kafka.NoBroker:
+		return nil, laterReport(r, func(ctx context.Context) ([]byte, error) { return a.o.Reporter.Report(ctx, asker.Broker, route) })
 	case ofBroker, a.o.Quorum.Image().Broker(member) == nil: // a question is passed on once at most
 		return refuse(kafka.ErrBrokerIDNotRegistered, fmt.Sprintf("broker %d does not know a member %d", a.o.Self, member))
 	}
-	return nil, a.later(r, reportWait, func(ctx context.Context) wire.Message {
-		return reported(a.o.Reporter.ReportOf(ctx, member, route))
-	})
+	return nil, laterReport(r, func(ctx context.Context) ([]byte, error) { return a.o.Reporter.ReportOf(ctx, member, route) })
 }
 
-func reported(report []byte, err error) wire.Message {
-	if err != nil {
-		return noReport(codeOf(err), err.Error())
-	}
-	out := wire.NewDescribeClusterResponse()
-	out.Report = report
-	return &out
+// laterReport answers with what get returns. A request of 40 bytes can ask for megabytes, and all of a
+// connection's may have begun before the first is finished: so the bound is looked at afterwards.
+func laterReport(r *Request, get func(context.Context) ([]byte, error)) Pending {
+	conn := r.Conn
+	return later(r, reportWait, func(ctx context.Context) wire.Message {
+		report, err := get(ctx)
+		switch {
+		case err != nil:
+			return noReport(codeOf(err), err.Error())
+		case conn.unsent.Load() >= reportsKeptMax:
+			return noReport(kafka.ErrRequestTimedOut, "too many replies wait on this connection: read them, and ask again")
+		}
+		out := wire.NewDescribeClusterResponse()
+		out.Report = report
+		return &out
+	})
 }
 
 func noReport(code kafka.ErrorCode, why string) wire.Message {

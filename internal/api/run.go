@@ -16,6 +16,7 @@ import (
 // the order of requests allows.
 type background struct {
 	reply    atomic.Pointer[Reply]
+	unsent   unsent
 	deadline time.Time
 	cancel   context.CancelFunc
 }
@@ -40,10 +41,11 @@ func later(r *Request, limit time.Duration, work func(context.Context) wire.Mess
 	// The frame is gone when work runs: keep what the reply needs.
 	kept := &Request{Conn: r.Conn, Received: r.Received, Header: r.Header}
 	ctx, cancel := context.WithTimeout(context.Background(), limit-r.Waited)
-	b := &background{cancel: cancel, deadline: r.Received.Add(backgroundMax + limit)}
+	b := &background{unsent: unsent{conn: r.Conn}, cancel: cancel, deadline: r.Received.Add(backgroundMax + limit)}
 	go func() {
 		defer cancel()
 		reply := respond(kept, work(ctx))
+		b.unsent.count(reply)
 		b.reply.Store(reply)
 		kept.Conn.Wake()
 	}()
@@ -53,10 +55,11 @@ func later(r *Request, limit time.Duration, work func(context.Context) wire.Mess
 // Finish implements Pending.
 func (b *background) Finish(expired bool) (*Reply, bool) {
 	if reply := b.reply.Load(); reply != nil {
+		b.unsent.settle()
 		return reply, true
 	}
 	if expired { // work did not end with its context: nothing true can be said
-		b.cancel()
+		b.Abandon()
 		return dropFor("a request has not ended although its time is up"), true
 	}
 	return nil, false
@@ -66,7 +69,10 @@ func (b *background) Finish(expired bool) (*Reply, bool) {
 func (b *background) Deadline() time.Time { return b.deadline }
 
 // Abandon implements Pending.
-func (b *background) Abandon() { b.cancel() }
+func (b *background) Abandon() {
+	b.cancel()
+	b.unsent.settle()
+}
 
 // Revoke implements Revocable.
 func (b *background) Revoke() { b.cancel() }

@@ -27,6 +27,7 @@
 //	reporter.go     the same for clients of any broker
 //	trail.go        the audit log
 //	access.go       what access rules would refuse
+//	access_settings.go  what its file says on access, for comparison
 //	losses.go       the loss ledger, for the admin listener
 //	compaction.go what the admin listener says of the cleaner
 //	rules.go      access rules that do not count

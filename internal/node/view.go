@@ -25,7 +25,7 @@ func (n *Node) summary() admin.View {
 	id := n.dir.Identity()
 	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
 		Topics: image.TopicCount(), Brokers: len(image.Hosts()), Checks: n.checks(), Access: n.accessStatus,
-		Members: membersOf(image, n.addressOf)}
+		Members: membersOf(image, n.addressOf), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
 	v.Losses = func() admin.LossLedger { return lossLedger(image) }
 	if c := verdict.OpenLosses(image); c.Damage {
 		v.Checks = append(v.Checks, c)

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"holdfast/internal/api"
 	"holdfast/internal/server"
 )
 
@@ -73,4 +74,22 @@ func (w *world) serves(t *testing.T, within time.Duration) {
 	if took := time.Since(began); took > within {
 		t.Errorf("the one that reads waited %v, want at most %v", took, within)
 	}
+}
+
+// TestServer_RepliesThatAHandlerKeepsCount, as those in the queue do.
+func TestServer_RepliesThatAHandlerKeepsCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, func(l *server.Limits) { l.ReplyMemory = longReply })
+		defer w.stop()
+		w.echo.asks = func(c *api.Conn) { c.Owes(2 * longReply) }
+		c := w.dial(t)
+		defer c.Close()
+		if _, err := c.Write(request(0, 1, 0)); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(2 * time.Second)
+		if w.server.Stats().ClosedSlow.Load() == 0 {
+			t.Error("the connection stays open")
+		}
+	})
 }
