@@ -16,6 +16,7 @@ import (
 
 	"holdfast/internal/access"
 	"holdfast/internal/admin"
+	"holdfast/internal/clock"
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
 	"holdfast/internal/shell"
@@ -34,14 +35,13 @@ func (a *app) aclReportCommand() *cobra.Command {
 		RunE: run(func(cmd *cobra.Command, _ []string) error {
 			return a.ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				r, err := a.accessReport(ctx, adm)
+				if err == nil && len(r.Open) > 0 && clock.Wait(ctx, a.Streams.Clock, healthEvery, nil) {
+					r, err = a.accessReport(ctx, adm) // the mode may just have been changed
+				}
 				if err != nil {
 					return err
 				}
-				if err := a.printAccessReport(r); err != nil || len(r.Unasked) == 0 {
-					return err
-				}
-				return withFix(fmt.Errorf("the report is incomplete: %s", clean(firstReason(r.Unasked))),
-					"Do not enforce the rules yet. `holdfast cluster health` says what is wrong with that broker.")
+				return cmp.Or(a.printAccessReport(r), r.failure())
 			})
 		})}
 	a.outputFlag(cmd)
@@ -56,6 +56,21 @@ type accessReport struct {
 	Refused []refusedUser    `json:"refused"`
 	Lost    int64            `json:"lost,omitempty"` // refusals that brokers had no room for
 	Unasked map[int32]string `json:"unasked,omitempty"`
+	// Open are the brokers that do not enforce the rules although others do. Mode is theirs then.
+	Open []int32 `json:"open_brokers,omitempty"`
+}
+
+// failure is why the report must not be relied on; nil: it may.
+func (r accessReport) failure() error {
+	switch {
+	case len(r.Open) > 0:
+		return withFix(fmt.Errorf("only some brokers enforce the rules: %s open to every client", areText(r.Open)),
+			"A broker with authorizer.class.name in its file always enforces them. Set it in every file or in none.")
+	case len(r.Unasked) > 0:
+		return withFix(fmt.Errorf("the report is incomplete: %s", clean(firstReason(r.Unasked))),
+			"Do not enforce the rules yet. `holdfast cluster health` says what is wrong with that broker.")
+	}
+	return nil
 }
 
 // refusedUser is somebody who would be refused something.
@@ -116,10 +131,14 @@ func joinAccess(all []admin.AccessStatus) accessReport {
 	r := accessReport{Mode: all[0].Mode, Refused: []refusedUser{}}
 	users := map[kafka.Principal]map[refusedKey]*refusedNeed{}
 	var logins []string
+	enforcing := slices.ContainsFunc(all, func(s admin.AccessStatus) bool { return s.Mode == config.SecurityEnforce })
 	for _, s := range all {
 		r.Lost += s.Lost
 		logins = append(logins, s.Logins...)
-		if s.Mode == config.SecurityEnforce && r.Mode == config.SecurityOff {
+		if s.Mode != config.SecurityEnforce && enforcing {
+			r.Open = append(r.Open, int32(s.Broker))
+		}
+		if r.Mode == config.SecurityEnforce {
 			r.Mode = s.Mode
 		}
 		if s.Mode == config.SecurityObserve && s.Since.After(r.Since) {
@@ -144,6 +163,7 @@ func joinAccess(all []admin.AccessStatus) accessReport {
 		}
 	}
 	slices.Sort(logins)
+	slices.Sort(r.Open)
 	for _, principal := range slices.Sorted(maps.Keys(users)) {
 		u := refusedUser{Principal: principal}
 		for _, need := range users[principal] {

@@ -36,6 +36,8 @@ type door struct {
 	// encrypted: it speaks TLS.
 	encrypted bool
 	login     doorLogin
+	// impostor is who else has answered at its address for clients.
+	impostor string
 	// members are who is registered, as it has told when the door was found.
 	members []admin.Member
 	// unlisted is set for a member that clients are not told of: it is fenced, only a controller, or
@@ -62,7 +64,7 @@ func (a *app) doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDe
 	found := make([]*door, len(brokers))
 	var wg sync.WaitGroup
 	for i, b := range brokers {
-		wg.Go(func() { found[i] = findDoor(ctx, adm, a.client.Broker(int(b.NodeID)), b) })
+		wg.Go(func() { found[i] = findDoor(ctx, adm, a.client.Broker(int(b.NodeID)), b, a.askedAs(ctx, b)) })
 	}
 	wg.Wait()
 	var list []door
@@ -75,12 +77,26 @@ func (a *app) doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDe
 	return list
 }
 
+// askedAs is the member that a question to a listed broker names. If it named that broker, another one
+// at its address would pass the question on, and hide that clients cannot reach it. Only the login with
+// the secret needs just that: it goes to a broker of this machine in place of those elsewhere.
+func (a *app) askedAs(ctx context.Context, b kadm.BrokerDetail) int32 {
+	if a.secret.IsZero() || isHere(ctx, b.Host) && listens(address(b.Host, b.Port)) {
+		return anyBroker
+	}
+	return b.NodeID
+}
+
 // findDoor tries the port for clients, and then looks for the admin listener.
-func findDoor(ctx context.Context, adm *kadm.Client, port *kgo.Broker, b kadm.BrokerDetail) *door {
-	body, why := askPort(ctx, port, b.NodeID, statusRoute)
+func findDoor(ctx context.Context, adm *kadm.Client, port *kgo.Broker, b kadm.BrokerDetail, member int32) *door {
+	body, why := askPort(ctx, port, member, statusRoute)
 	switch why {
 	case "":
-		status, why := statusOf(b.NodeID, body)
+		status, why := statusOf(anyBroker, body)
+		if why == "" && int32(status.Broker) != b.NodeID {
+			impostor := fmt.Sprintf("broker %d", status.Broker)
+			return &door{broker: b.NodeID, why: impostor + " answers at its address", impostor: impostor}
+		}
 		return &door{broker: b.NodeID, via: port, why: why, members: status.Members}
 	case olderVersion, verdict.Paused: // a broker of another make may not know the request at all
 		d := listenerOf(ctx, adm, b)

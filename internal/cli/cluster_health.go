@@ -158,8 +158,8 @@ func (a *app) judge(ctx context.Context, adm *kadm.Client) (health, error) {
 	}
 	v := s.Judge()
 	return health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
-		Brokers: len(m.Brokers), Topics: max(len(m.Topics), s.topics()), Partitions: len(s.Partitions), Leaderless: v.Leaderless,
-		Refusing: v.Refusing, UnderReplicated: v.UnderReplicated,
+		Brokers: len(m.Brokers) + s.lackingListener(), Topics: max(len(m.Topics), s.topics()), Partitions: len(s.Partitions),
+		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated,
 		mayPass: v.Refusing > 0 || slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}, nil
 }

@@ -96,7 +96,7 @@ func (a *app) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, si
 			continue // it has been fenced since
 		}
 		x := s.said(b.NodeID, why[b.NodeID])
-		x.Address = address(b.Host, b.Port)
+		x.Address, x.Impostor = address(b.Host, b.Port), s.impostor(b.NodeID, m.Cluster)
 		if x.Silent != "" {
 			x.Listens = listens(x.Address)
 		}
@@ -106,6 +106,9 @@ func (a *app) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, si
 		s.Brokers = append(s.Brokers, x)
 	}
 	s.addUnlisted(why)
+	if err == nil {
+		s.markLackingListener(registered)
+	}
 	s.Controllers = a.voters(ctx)
 	if !s.Foreign && s.doubtsVoters() && clock.Wait(ctx, a.Streams.Clock, electionRest, nil) {
 		s.Controllers = a.voters(ctx)
@@ -156,6 +159,38 @@ func (s *survey) addUnlisted(silent map[int32]string) {
 	}
 }
 
+// impostor is who else answers at the address of a listed broker; empty: nobody.
+func (s *survey) impostor(id int32, cluster string) string {
+	at := slices.IndexFunc(s.doors, func(d door) bool { return d.broker == id })
+	if at < 0 {
+		return ""
+	}
+	if said := s.statuses[id].ClusterID; s.doors[at].via != nil && said != "" && said != cluster {
+		return "a broker of another cluster"
+	}
+	return s.doors[at].impostor
+}
+
+// markLackingListener marks the running brokers that have no address on the listener that was asked.
+// registered are those that have one: a broker that has just been unfenced is unlisted, too.
+func (s *survey) markLackingListener(registered []kmsg.DescribeClusterResponseBroker) {
+	for i := range s.Brokers {
+		b := &s.Brokers[i]
+		has := slices.ContainsFunc(registered, func(r kmsg.DescribeClusterResponseBroker) bool { return r.NodeID == int32(b.ID) })
+		b.LacksListener = b.Unlisted && !b.OnlyController && !b.Fenced && !has
+	}
+}
+
+// lackingListener counts them.
+func (s *survey) lackingListener() (count int) {
+	for _, b := range s.Brokers {
+		if b.LacksListener {
+			count++
+		}
+	}
+	return count
+}
+
 func (s *survey) member(id kafka.BrokerID) *verdict.Broker {
 	if at := slices.IndexFunc(s.Brokers, func(b verdict.Broker) bool { return b.ID == id }); at >= 0 {
 		return &s.Brokers[at]
@@ -195,7 +230,7 @@ func (s *survey) idleMembers() (idle int) {
 
 // ofItself is what a broker says of itself.
 func ofItself(s admin.BrokerStatus) verdict.Broker {
-	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters)}
+	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
 	for _, c := range s.Checks {
 		c.Reason = clean(c.Reason)
 		b.Checks = append(b.Checks, verdict.Check(c))
@@ -270,7 +305,11 @@ func (s *survey) leadersSay(ctx context.Context, hidden bool) {
 	}
 	for i := range s.Partitions {
 		p := &s.Partitions[i]
-		if x := said[p.TopicPartition]; x.Leading {
+		x, known := said[p.TopicPartition]
+		if leader := s.member(x.Leader); known && p.Leader == kafka.NoBroker && leader != nil && leader.LacksListener {
+			p.Leader = x.Leader // the metadata names no leader that the client cannot reach
+		}
+		if x.Leading {
 			p.Suspended, p.MinISR = x.Suspended, min(cmp.Or(p.MinISR, x.MinISR), x.MinISR)
 		}
 		delete(said, p.TopicPartition)

@@ -23,6 +23,7 @@
 //	health.go    whether a cluster is well
 //	writes.go    what the writes to one partition wait for
 //	checks.go    what a broker finds in the metadata
+//	access.go    settings on access that differ between brokers
 //	policy.go    settings that cannot be obeyed; deletion that is held
 //	clients.go   what it finds of groups, logins and its settings
 //	replace.go   whether the cluster can go without a broker

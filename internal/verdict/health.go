@@ -74,6 +74,7 @@ func (c *Cluster) Health() (h Health) {
 	for _, b := range c.Brokers {
 		h.broker(b)
 	}
+	h.accessSettings(c.Brokers)
 	h.controllers(c)
 	for rest := c.Partitions; len(rest) > 0; {
 		n := slices.IndexFunc(rest, func(p Partition) bool { return p.Topic != rest[0].Topic })
@@ -103,12 +104,19 @@ func (h *Health) broker(b Broker) {
 	case gone:
 		h.add(Problem, "broker %d tells clients to connect to %s, but nothing answers there. If it is the broker at %s, set its "+
 			"advertised.listeners to an address that clients can reach; if not, it is down", b.ID, b.Address, b.Instead)
+	case b.Impostor != "":
+		h.add(Problem, "broker %d tells clients to connect to %s, but %s answers there, so they cannot reach the partitions that it "+
+			"leads. Correct its advertised.listeners, or the port mapping", b.ID, b.Address, b.Impostor)
 	case b.Silent == Paused && !b.Unlisted:
 		h.add(Problem, "broker %d (%s) accepts connections but does not answer: it is paused or overloaded", b.ID, b.Address)
 	case b.Silent != "" && b.Older:
 		h.add(Warning, "the state of %s is unknown: %s", b.name(), b.Silent)
 	case b.Silent != "":
 		h.add(Unknown, "%s has not said how it is: %s", b.name(), b.Silent)
+	}
+	if b.LacksListener {
+		h.add(Problem, "broker %d does not have the listener that this command uses, so clients of this port cannot reach the "+
+			"partitions that it leads. If the listener is being closed, ask at another one (-b, HOLDFAST_BROKERS)", b.ID)
 	}
 	for _, c := range b.Checks {
 		if !c.OK && c.Name == "disk space" {

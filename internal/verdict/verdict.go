@@ -56,6 +56,12 @@ type Broker struct {
 	Older   bool   // it runs a version that may be out of reach for no fault of its own
 	// Unlisted: clients are not told of it, so that only other brokers can reach it.
 	Unlisted bool
+	// LacksListener: it is unlisted because it does not have the listener where the cluster was asked.
+	LacksListener bool
+	// Impostor is who else answers at its address; empty: nobody.
+	Impostor string
+	// Access has the settings on access in its file; none: it does not tell.
+	Access map[string]string
 	// OnlyController: it holds no partitions.
 	OnlyController bool
 	// Instead is an address where somebody answers that no broker names; asked where nobody

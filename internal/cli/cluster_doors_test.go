@@ -1,0 +1,96 @@
+package cli_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/admin"
+	"holdfast/internal/kafka"
+	"holdfast/internal/wire"
+)
+
+// pair is a cluster of brokers 0 and 7. Clients are told of broker 0 alone.
+type pair struct {
+	sick
+	receiver int32 // who is at the address of broker 0
+	statuses map[int32]*admin.BrokerStatus
+	modes    map[int32]string
+}
+
+func newPair(other admin.Member) *pair {
+	p := &pair{statuses: map[int32]*admin.BrokerStatus{}, modes: map[int32]string{}}
+	p.voters = []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 0, LogEndOffset: 9}}
+	other.ID = 7
+	for _, id := range []int32{0, 7} {
+		p.statuses[id] = &admin.BrokerStatus{Broker: kafka.BrokerID(id), ClusterID: "cluster",
+			Checks: []admin.CheckStatus{{Name: "serving", OK: true}}, Members: []admin.Member{{ID: 0, Broker: true}, other}}
+	}
+	p.onPort = func(q *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse) {
+		route, member := "", int32(-1)
+		q.UnknownTags.Each(func(tag uint32, value []byte) {
+			if r := (&kbin.Reader{Src: value}); tag == wire.RouteTag {
+				route = r.CompactString()
+			} else {
+				member = r.Int32()
+			}
+		})
+		if member < 0 {
+			member = p.receiver
+		}
+		body, _ := json.Marshal(map[string]any{"/v1/status": p.statuses[member], // of plain structures
+			"/v1/access":     admin.AccessStatus{Broker: kafka.BrokerID(member), Mode: p.modes[member]},
+			"/v1/partitions": admin.PartitionStatuses{Partitions: p.partitions}}[route])
+		out.UnknownTags.Set(wire.ReportTag, kbin.AppendCompactBytes(nil, body))
+	}
+	return p
+}
+
+func TestHealth_AnAddressThatLeadsToAnotherBroker(t *testing.T) {
+	t.Parallel()
+	p := newPair(admin.Member{})
+	p.receiver = 7
+	hf(t, "", "cluster", "health", "-b", p.start(t)).want(t, 10, "- broker 0 tells clients to connect to", "but broker 7 answers there")
+	p = newPair(admin.Member{})
+	p.statuses[0].ClusterID = "another"
+	hf(t, "", "cluster", "health", "-b", p.start(t)).want(t, 10, "but a broker of another cluster answers there")
+}
+
+func TestHealth_ABrokerWithoutTheListener(t *testing.T) {
+	t.Parallel()
+	p := newPair(admin.Member{Broker: true})
+	p.topics = []kmsg.MetadataResponseTopic{topicOf("t",
+		kmsg.MetadataResponseTopicPartition{Leader: -1, Replicas: []int32{7, 0}, ISR: []int32{7, 0}})}
+	p.partitions = []admin.PartitionStatus{{Topic: "t", Leader: 7, Leading: true, MinISR: 2}}
+	r := hf(t, "", "cluster", "health", "-b", p.start(t)).want(t, 10, "2 broker", "0 without a leader",
+		"- broker 7 does not have the listener that this command uses")
+	if strings.Contains(r.out, "no leader") {
+		t.Errorf("the partition has a leader: %s", r.out)
+	}
+}
+
+func TestHealth_NamesFilesThatDifferOnAccess(t *testing.T) {
+	t.Parallel()
+	p := newPair(admin.Member{})
+	p.statuses[0].Access = map[string]string{"super.users": "digest-a", "authorizer.class.name": "set"}
+	p.statuses[7].Access = map[string]string{"super.users": "digest-b", "authorizer.class.name": "set"}
+	r := hf(t, "", "cluster", "health", "-b", p.start(t)).want(t, 0,
+		"! access settings: the brokers' files differ in super.users: one value on broker 0, another on broker 7")
+	if strings.Contains(r.out, "digest") || strings.Contains(r.out, "authorizer") {
+		t.Errorf("too much: %s", r.out)
+	}
+}
+
+func TestACLReport_FailsWhereOnlySomeBrokersEnforce(t *testing.T) {
+	t.Parallel()
+	for open, modes := range map[string]map[int32]string{"broker 7 is": {0: "enforce", 7: "off"}, "broker 0 is": {0: "observe", 7: "enforce"}} {
+		p := newPair(admin.Member{Broker: true})
+		p.modes = modes
+		if r := hf(t, "", "acl", "report", "-b", p.start(t)).want(t, 1, open+" open"); strings.Contains(r.out, "are enforced") {
+			t.Errorf("%v: %s", modes, r.out)
+		}
+	}
+}
