@@ -24,7 +24,8 @@ const copiesEnough = 2
 // enough, it is not kept: the log is a beginning of theirs, so each has all that is still valid of it.
 func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
 	start, end := l.Start(), l.End()
-	if start < end && l.Told().Reaped <= end { // else it is only the beginning of a new copy
+	// Further below Reaped it is only the beginning of a new copy. One below, it may be complete: see compaction.Ledger.Orphaned.
+	if start < end && l.Told().Reaped <= end+1 {
 		file, err := d.keepOld(l, epoch, start, end)
 		const missed = "this replica has missed tombstones that compaction has removed, and copies its partition anew; "
 		switch full := errors.Is(err, vfs.ErrNoSpace); {
@@ -49,7 +50,11 @@ func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func()
 // keepOld copies what can be read of a log, in the place of what earlier attempts have copied of the
 // same records. Damage is left out: it cannot be repaired before the replica follows its leader again.
 func (d *Dir) keepOld(l *log.Log, epoch kafka.LeaderEpoch, start, end kafka.Offset) (file string, err error) {
-	same := fmt.Sprintf("%s-%d.%d_%d%s", l.Key().TopicID, l.Key().Partition, l.LastEpoch(), end, renewedMark)
+	same := fmt.Sprintf("%s-%d.%d_%d", l.Key().TopicID, l.Key().Partition, l.LastEpoch(), end)
+	if l.Told().Reaped > end { // a copy from before the forced recovery may end here, too, and have more keys
+		same += "r"
+	}
+	same += renewedMark
 	entries, err := d.o.Env.FS.ReadDir(d.o.Dir)
 	if err != nil {
 		return "", err

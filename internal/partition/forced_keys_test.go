@@ -109,3 +109,28 @@ func TestForced_WhoMayBeProposedDoesNotBeginAnew(t *testing.T) {
 	older.fetch()
 	older.wantHolds("other@1")
 }
+
+// The chosen copy tells that all is reaped up to the record after its end, and a complete follower inherits that.
+func TestForced_ACompleteCopyIsKeptWhenItBeginsAnew(t *testing.T) {
+	c, older, partial := halfCopied(t)
+	c.force(partial)
+	c.catchUp(older)
+	older.flush()
+	copies := func() (names []string) {
+		entries, err := older.ground.Disk.ReadDir("/data")
+		c.must(err)
+		for _, e := range entries {
+			names = append(names, e.Name)
+		}
+		return names
+	}
+	older.kill()
+	older.start()
+	c.elect(partial, partial)
+	before := copies()
+	older.fetch()
+	older.wantHolds("")
+	if after := copies(); len(after) != len(before)+1 { // the one with "old" stays
+		t.Errorf("the log was emptied, and its copy was not added to %v: %v", before, after)
+	}
+}
