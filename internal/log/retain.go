@@ -65,7 +65,8 @@ func (s *segmentState) expiredLocked(c *Config, now kafka.Timestamp) bool {
 // those older than retention.ms and as many as retention.bytes demands. It never
 // takes the active segment (see RollExpired) nor one that reaches above
 // highWatermark. The log start is durable before anything goes; the files are
-// renamed, and Sweep removes them. It waits for the disk.
+// renamed, and Sweep removes them. With an error, too, it returns what is gone.
+// It waits for the disk.
 func (l *Log) Retain(now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
 	return l.retain(new(l.settings()), now, highWatermark)
 }
@@ -103,10 +104,13 @@ func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset)
 		}
 		allowed, err := l.grant(deleted[from].Reason.cause(), deleted[from].Base, deleted[to-1].End)
 		if err == nil {
-			err = l.dropPrefix(allowed, to-from, now)
+			err = l.storeStart(allowed)
 		}
 		if err != nil {
 			return deleted[:from], err
+		}
+		if err := l.takeOut(allowed, to-from, now); err != nil {
+			return deleted[:to], err
 		}
 		from = to
 	}
@@ -156,15 +160,27 @@ func (l *Log) expendableLocked(c *Config, now kafka.Timestamp, highWatermark kaf
 // dropPrefix raises the log start to the end of a permit, durably, and takes the first n segments out.
 // The caller has the turn.
 func (l *Log) dropPrefix(allowed permit.Permit, n int, now kafka.Timestamp) error {
-	start := max(l.Start(), allowed.To)
-	if start > l.disk.bounds.Start {
+	if err := l.storeStart(allowed); err != nil {
+		return err
+	}
+	return l.takeOut(allowed, n, now)
+}
+
+// storeStart is the first half of dropPrefix. After an error the log is as it was.
+func (l *Log) storeStart(allowed permit.Permit) error {
+	if start := max(l.Start(), allowed.To); start > l.disk.bounds.Start {
 		if err := l.storeBounds(logfile.Bounds{Start: start, Cut: l.disk.bounds.Cut}); err != nil {
 			return l.broken(err)
 		}
 	}
+	return nil
+}
+
+// takeOut is the second half. Also after an error the segments are no longer part of the log.
+func (l *Log) takeOut(allowed permit.Permit, n int, now kafka.Timestamp) error {
 	l.mu.Lock()
 	gone := l.exchangeLocked(0, n)
-	l.raiseStartLocked(start)
+	l.raiseStartLocked(allowed.To)
 	l.mu.Unlock()
 	err := l.buryAll(allowed, gone, now+kafka.Timestamp(l.settings().FileDeleteDelay.Milliseconds()))
 	if err == nil {
