@@ -54,6 +54,7 @@ type Cleaner struct {
 	kick       chan struct{}
 	counts     counts
 	estimating chan struct{} // the turn of Estimate
+	known      atomic.Int64  // see now
 
 	mu struct {
 		sync.Mutex // never held while a partition is called
@@ -62,6 +63,7 @@ type Cleaner struct {
 		timed      map[*entry]struct{} // have a plan that time changes
 		next       kafka.Timestamp     // none of those before then
 		due        map[*entry]struct{} // wait for a round, or are in one
+		unrolled   map[*entry]struct{} // wait for room to close a segment
 		full       bool                // the disk was, at the last look
 		running    int
 		settings   config.Cleaner // when the cleaner was last woken for them
@@ -94,7 +96,7 @@ type state struct {
 func New(o Options) *Cleaner {
 	c := &Cleaner{o: o, kick: make(chan struct{}, 1), estimating: make(chan struct{}, 1)}
 	c.mu.all, c.mu.timed, c.mu.due = map[*partition.Partition]*entry{}, map[*entry]struct{}{}, map[*entry]struct{}{}
-	c.mu.next = compaction.Never
+	c.mu.unrolled, c.mu.next = map[*entry]struct{}{}, compaction.Never
 	return c
 }
 
@@ -185,8 +187,14 @@ func (c *Cleaner) wake() {
 	}
 }
 
+// now is the time that age is measured by. While that is not known it is the last one that was, and at first 0,
+// by which nothing is old.
 func (c *Cleaner) now() kafka.Timestamp {
-	now, _ := c.o.Confirmer().Now() // Run begins no round before there is a time, and then it stays
+	now, err := c.o.Confirmer().Now()
+	if err != nil {
+		return kafka.Timestamp(c.known.Load())
+	}
+	c.known.Store(int64(now))
 	return now
 }
 
@@ -249,6 +257,9 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if delete(c.mu.unrolled, e); x.rollWaits {
+		c.mu.unrolled[e] = struct{}{}
+	}
 	delete(c.mu.timed, e)
 	if e.next, e.ratio = next, x.plan.Ratio(); e.next != compaction.Never {
 		c.mu.timed[e], c.mu.next = struct{}{}, min(c.mu.next, e.next)
@@ -267,6 +278,30 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 	return e.asked > 0 && err == nil && e.since.IsZero()
 }
 
+// rollWaiting closes the segments that wait for room, as far as there is some, and reports whether any is left.
+// The bound is one for all logs, so a pass without room costs one look, however many wait.
+func (c *Cleaner) rollWaiting() (left bool) {
+	for e := c.anyUnrolled(); e != nil; e = c.anyUnrolled() {
+		if !e.p.Log().MayRoll() {
+			return true
+		}
+		if c.consider(e) {
+			e.Changed(0)
+			c.wake()
+		}
+	}
+	return false
+}
+
+func (c *Cleaner) anyUnrolled() *entry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for e := range c.mu.unrolled {
+		return e
+	}
+	return nil
+}
+
 // forget drops a replica that is closed, or not compacted any more.
 func (c *Cleaner) forget(e *entry) bool {
 	closed := errors.Is(e.p.Log().Layout(&compaction.View{}), log.ErrClosed)
@@ -277,6 +312,7 @@ func (c *Cleaner) forget(e *entry) bool {
 	}
 	delete(c.mu.all, e.p)
 	delete(c.mu.timed, e)
+	delete(c.mu.unrolled, e)
 	delete(c.mu.due, e)
 	c.mu.Unlock()
 	e.p.Unsubscribe(e)

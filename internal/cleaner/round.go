@@ -60,6 +60,8 @@ type look struct {
 	settings compaction.Settings
 	plan     compaction.Plan
 	behind   kafka.BrokerID // see partition.Cleanable
+	// rollWaits: the segment that is being written is due, and too many closed ones have their files open.
+	rollWaits bool
 }
 
 // look makes the plan for the segments that begin at or below an offset.
@@ -95,6 +97,9 @@ func (j *Job) prepare(p Replica) (look, error) {
 	x, err := j.look(p, everything)
 	if err != nil || !x.plan.Roll {
 		return x, err
+	}
+	if x.rollWaits = !p.Log().MayRoll(); x.rollWaits {
+		return x, nil
 	}
 	if err := p.CloseSegment(writes); err != nil && x.plan.Run == "" { // else the closed ones are worth a round
 		return x, fmt.Errorf("%w: %w", errNotClosed, err)

@@ -14,7 +14,7 @@ import (
 )
 
 // awaitedEvery is how often the cleaner looks while somebody waits for a round that is not due yet,
-// because the last records are not committed here.
+// because the last records are not committed here, and while a segment waits for room to be closed.
 const awaitedEvery = 50 * time.Millisecond
 
 // timePause is how often the cleaner looks whether the time of the cluster is known.
@@ -39,6 +39,9 @@ func (c *Cleaner) Run(ctx context.Context) {
 				e.Changed(0)
 				wait = min(wait, awaitedEvery)
 			}
+		}
+		if c.rollWaiting() {
+			wait = min(wait, awaitedEvery)
 		}
 		if stopped == nil {
 			for _, e := range c.takeDue() {

@@ -32,9 +32,11 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	if stopped := c.stopped(); stopped != nil {
 		held = stopped
 	}
-	switch {
+	switch _, unknown := c.o.Confirmer().Now(); {
 	case held != nil:
 		s.Stuck, s.State = true, held.Error()
+	case unknown != nil: // for a moment after each start; health warns if it lasts
+		s.Busy, s.State = true, "compaction waits: "+unknown.Error()
 	case e.running:
 		s.Busy, s.State = true, "a round is running"
 	case e.failure != nil:

@@ -41,6 +41,9 @@ func NewFiles(most int, rolled func(l *Log, urgent bool)) *Files {
 // beyond segment.bytes or segment.ms.
 func (f *Files) mayRoll() bool { return f == nil || f.open[unsynced].Load() < f.most }
 
+// MayRoll reports whether the bound on open files leaves room for a Roll that can be put off.
+func (l *Log) MayRoll() bool { return l.files.mayRoll() }
+
 // roomPause is the time between two looks of AwaitRoom.
 const roomPause = 5 * time.Millisecond
 
