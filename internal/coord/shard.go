@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"holdfast/internal/config"
 	"holdfast/internal/group"
 	"holdfast/internal/invariant"
 	"holdfast/internal/kafka"
@@ -69,7 +70,7 @@ type shard struct {
 		// current: the metadata here is as new as everything that was loaded. Before
 		// that, a topic that it does not know may be one that it has not heard of.
 		current bool
-		// confirmed is the time that offsets expire by, see expire; 0: none yet.
+		// confirmed is the time that offsets expire by, see expire; 0: none yet, or none since a pause.
 		confirmed kafka.Timestamp
 		// touched are the keys that were written since a cleaning began; nil while
 		// there is none.
@@ -117,6 +118,9 @@ func (s *shard) unlock() {
 // timeLocked is the machine's time now; the machine is told the wall clock's.
 // Offsets expire by the time that was confirmed last, and by none before.
 func (s *shard) timeLocked() kafka.Timestamp {
+	if s.c.o.Broker.Settings().OffsetsRetention == config.Unbounded {
+		s.mu.confirmed = 0 // the machine sweeps by itself, too, and some offsets have a retention of their own
+	}
 	wall := s.c.wall()
 	s.mu.machine.SetWall(wall, min(wall, s.mu.confirmed)) // a clock that was set back counts at once
 	s.mu.now = max(s.mu.now, s.c.now())
