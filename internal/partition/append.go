@@ -96,7 +96,7 @@ func (p *Partition) Append(r AppendRequest) AppendResult {
 func (p *Partition) append(r AppendRequest) AppendResult {
 	c, at := p.config.Load(), p.clock.Now()
 	now := p.outward.appendTime(at)
-	rules := p.rules(c, now)
+	rules := p.rules(c, p.outward.rulesTime(at))
 	if r.Own {
 		rules.MaxBytes, rules.BeforeMax, rules.AfterMax = 0, record.NoBound, record.NoBound
 	}

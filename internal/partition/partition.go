@@ -89,6 +89,8 @@ type Options struct {
 
 	// Stamp, when set, turns what Clock says into the append time. It must not wait.
 	Stamp func(time.Time) kafka.Timestamp
+	// RecordTime, when set, turns it into record.Rules.Now. It must not wait.
+	RecordTime func(time.Time) kafka.Timestamp
 
 	// SendThrottle and CopyThrottle, when set, bound what leaders here send to, and
 	// followers here copy as, throttled replicas that are not in sync.
@@ -170,6 +172,7 @@ type outward struct {
 	unreadable func(*Partition, error)
 	missed     func(*Partition, kafka.Offset)
 	stamp      func(time.Time) kafka.Timestamp
+	recordTime func(time.Time) kafka.Timestamp
 }
 
 // appendTime is the time that the age of what is appended now counts from.
@@ -178,6 +181,14 @@ func (o *outward) appendTime(now time.Time) kafka.Timestamp {
 		return kafka.Timestamp(now.UnixMilli())
 	}
 	return o.stamp(now)
+}
+
+// rulesTime is the time that new records are checked against, and their LogAppendTime.
+func (o *outward) rulesTime(now time.Time) kafka.Timestamp {
+	if o.recordTime == nil {
+		return kafka.Timestamp(now.UnixMilli())
+	}
+	return o.recordTime(now)
 }
 
 // waitList holds produces in the order of the offsets that they wait for.
@@ -237,7 +248,7 @@ const lagMaxDefault = 30 * time.Second
 func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
-			missed: o.Missed, stamp: o.Stamp}
+			missed: o.Missed, stamp: o.Stamp, recordTime: o.RecordTime}
 	}
 	return o
 }

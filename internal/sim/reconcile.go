@@ -136,6 +136,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 		ISR:        func(_ *partition.Partition, change isr.Proposal) { r.propose(change) },
 		Missed:     n.noteMissed,
 		Stamp:      n.time.Stamp,
+		RecordTime: n.time.RecordTime,
 		Progressed: n.fetcher.Progressed})
 	n.w.note("%s opens at %d, high watermark %d (%s %s)", r, l.End(), n.dir.HighWatermark(l.Key()), report.Case, report.Action)
 	n.replicas[id] = r

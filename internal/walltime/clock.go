@@ -89,6 +89,18 @@ func (c *Clock) Stamp(now time.Time) kafka.Timestamp {
 	return own
 }
 
+// RecordTime is what the timestamps of new records are checked against, and their LogAppendTime: this broker's own
+// time, as far as it lies between the two middle clocks. By Stamp, one clock of two that is a month ahead would make
+// the other broker refuse correct producers. now is what the clock has just said.
+func (c *Clock) RecordTime(now time.Time) kafka.Timestamp {
+	own, a := kafka.Timestamp(now.UnixMilli()), c.last.Load()
+	if a == nil {
+		return own
+	}
+	earliest, latest := a.Judge+millis(now.Sub(a.received)), a.Stamp+millis(now.Sub(a.sent))
+	return nearest(own, min(max(own, earliest), latest))
+}
+
 func nearest(own, median kafka.Timestamp) kafka.Timestamp {
 	if max(own-median, median-own) < millis(alike) {
 		return own
