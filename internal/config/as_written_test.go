@@ -146,9 +146,9 @@ func TestBroker_Unsafe(t *testing.T) {
 	if got := fmt.Sprint(b.Unsafe()); strings.Count(got, "=") != 2 || !strings.Contains(got, "min.insync.replicas=1: a write is") || !strings.Contains(got, "temporary") {
 		t.Error(got)
 	}
-	b, err := b.WithDynamic(map[string]string{"min.insync.replicas": "2", "acks.policy": "allow"}, nil)
-	if err != nil {
-		t.Fatal(err)
+	b = b.InForce(map[string]string{"min.insync.replicas": "2", "acks.policy": "allow"}, nil)
+	if doubts := b.Doubts(); len(doubts) > 0 {
+		t.Fatal(doubts)
 	}
 	if got := fmt.Sprint(b.Unsafe()); strings.Contains(got, "min.insync") || !strings.Contains(got, "acks.policy=allow") {
 		t.Error(got)

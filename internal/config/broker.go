@@ -12,7 +12,7 @@ import (
 )
 
 // Broker holds the settings of one broker. It is immutable: a change of dynamic
-// settings makes a new one (WithDynamic).
+// settings makes a new one (InForce).
 type Broker struct {
 	Identity
 	Doors
@@ -199,23 +199,6 @@ func (b *Broker) FoundingID() (kafka.ClusterID, error) {
 	return kafka.ClusterID(id), nil
 }
 
-// WithDynamic returns the broker with other dynamic settings: those of every
-// broker and its own. The error is a *ValueError.
-func (b *Broker) WithDynamic(cluster, own map[string]string) (*Broker, error) {
-	for _, settings := range []map[string]string{cluster, own} {
-		if err := ValidateBroker(settings); err != nil {
-			return nil, err
-		}
-	}
-	l := b.layers
-	l.cluster, l.own = copyOf(cluster), copyOf(own)
-	next, errs := build(l)
-	if len(errs) > 0 {
-		return nil, errs[0]
-	}
-	return next, nil
-}
-
 // ValidateBroker checks settings that somebody wants to give to a running
 // broker: known, changeable and allowed. The error is a *ValueError.
 func ValidateBroker(settings map[string]string) error {
@@ -237,14 +220,6 @@ func ValidateBroker(settings map[string]string) error {
 		}
 	}
 	return nil
-}
-
-func copyOf(m map[string]string) map[string]string {
-	c := make(map[string]string, len(m))
-	for k, v := range m {
-		c[k] = v
-	}
-	return c
 }
 
 // build makes the typed settings. It reports every refused value: what does not parse,

@@ -404,9 +404,9 @@ func TestListeners_SeveralNamedOnes(t *testing.T) {
 
 func TestDescribeTopic_SourcesAndSynonyms(t *testing.T) {
 	b, _ := load(t, config.Sources{File: set("log.retention.hours=1")})
-	b, err := b.WithDynamic(map[string]string{"log.retention.ms": "50"}, map[string]string{"log.retention.ms": "40"})
-	if err != nil {
-		t.Fatal(err)
+	b = b.InForce(map[string]string{"log.retention.ms": "50"}, map[string]string{"log.retention.ms": "40"})
+	if doubts := b.Doubts(); len(doubts) > 0 {
+		t.Fatal(doubts)
 	}
 	list := b.DescribeTopic(map[string]string{"retention.ms": "30", "message.format.version": "3.0"}, 5)
 	find := func(name string) *config.Described {
@@ -477,17 +477,17 @@ func TestDescribeBroker_DefaultsOfOurs(t *testing.T) {
 	}
 }
 
-func TestWithDynamic_OnlyWhatMayChange(t *testing.T) {
+func TestDynamic_OnlyWhatMayChange(t *testing.T) {
 	b := config.Default()
-	if _, err := b.WithDynamic(nil, map[string]string{"log.dirs": "/etc"}); err == nil {
+	if err := config.ValidateBroker(map[string]string{"log.dirs": "/etc"}); err == nil {
 		t.Error("log.dirs was changed over the wire")
 	}
-	if _, err := b.WithDynamic(map[string]string{"nonsense": "1"}, nil); err == nil {
+	if err := config.ValidateBroker(map[string]string{"nonsense": "1"}); err == nil {
 		t.Error("an unknown setting was accepted over the wire")
 	}
-	next, err := b.WithDynamic(map[string]string{"acks.policy": "reject"}, nil)
-	if err != nil {
-		t.Fatal(err)
+	next := b.InForce(map[string]string{"acks.policy": "reject"}, nil)
+	if doubts := next.Doubts(); len(doubts) > 0 {
+		t.Fatal(doubts)
 	}
 	topic, _ := config.ResolveTopic(next, nil)
 	before, _ := config.ResolveTopic(b, nil)

@@ -14,7 +14,7 @@
 //     asked for (an authorizer, a TLS listener) is silently ignored: it is refused.
 //  3. No setting that can be changed over the wire names a file, a class, an
 //     address or a URL.
-//  4. A Broker never changes; WithDynamic makes another one.
+//  4. A Broker never changes; InForce makes another one.
 //  5. Flags outrank the environment, which outranks the file. Setting one key
 //     leaves the default of every other as it is.
 //  6. Sensitive values appear in no error, warning or description.

@@ -35,8 +35,9 @@ var strictest = map[string]string{
 	"acks.policy": "upgrade", "durability": "fsync", "delete.topic.enable": "false", SecurityModeKey: SecurityEnforce,
 }
 
-// InForce is WithDynamic for settings that were stored, perhaps by another version, and cannot be refused
-// any more. One that is invalid takes no other with it: see Doubts.
+// InForce returns the broker with other dynamic settings: those of every broker and its own. They were stored,
+// perhaps by another version, and cannot be refused any more. One that is invalid takes no other with it:
+// see Doubts.
 func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 	l := b.layers
 	var ofCluster, ofOwn []Doubt
@@ -116,7 +117,6 @@ func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []Doubt) {
 
 // hold lifts every limit. cleanup.policy stays, because it also says which records are accepted.
 func (t *Topic) hold() {
-	t.Held = true
 	t.RetentionMs, t.RetentionBytes = -1, -1
 	t.MinCompactionLagMs, t.MaxCompactionLagMs, t.DeleteRetentionMs = math.MaxInt64, math.MaxInt64, math.MaxInt64
 }

@@ -28,8 +28,8 @@ func TestInForce_AContradictionKeepsTheOtherSettings(t *testing.T) {
 	if got.Delete || !got.Compact || got.RetentionMs != -1 || got.MinCompactionLagMs != 86400000 || got.MaxCompactionLagMs != 86400000 {
 		t.Errorf("%+v", got)
 	}
-	if len(doubts) != 1 || !doubts[0].Resolved || got.Held {
-		t.Errorf("held %t, doubts %v", got.Held, doubts)
+	if len(doubts) != 1 || !doubts[0].Resolved || got.DeleteRetentionMs == math.MaxInt64 {
+		t.Errorf("delete.retention.ms=%d, doubts %v", got.DeleteRetentionMs, doubts)
 	}
 	b = brokerWith(t, pairs{config.MinCompactionLagKey: "9"})
 	b = b.InForce(pairs{config.MaxCompactionLagKey: "5", config.RetentionMsKey: "-1"}, nil)
@@ -59,7 +59,8 @@ func TestInForce_WhatIsInvalidStopsDeletionWhereItApplies(t *testing.T) {
 		got, _ := b.TopicInForce(c.topic)
 		keepsAll := got.RetentionMs == -1 && got.RetentionBytes == -1 && got.MinCompactionLagMs == math.MaxInt64 &&
 			got.DeleteRetentionMs == math.MaxInt64
-		if got.Held != c.held || keepsAll != c.held || (b.OffsetsRetention == config.Unbounded) != c.offsetsHeld {
+		held := got.DeleteRetentionMs == math.MaxInt64
+		if held != c.held || keepsAll != c.held || (b.OffsetsRetention == config.Unbounded) != c.offsetsHeld {
 			t.Errorf("%s: offsets are kept for %s, topic %+v", name, b.OffsetsRetention, got)
 		}
 	}

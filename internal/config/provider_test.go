@@ -65,9 +65,9 @@ func TestProviders_NeverForAClient(t *testing.T) {
 	if err != nil || b.Partitions != 7 {
 		t.Fatal(b, err)
 	}
-	next, err := b.WithDynamic(map[string]string{overridesKey: "${env:PW}"}, nil)
-	if err != nil {
-		t.Fatal(err)
+	next := b.InForce(map[string]string{overridesKey: "${env:PW}"}, nil)
+	if doubts := next.Doubts(); len(doubts) > 0 {
+		t.Fatal(doubts)
 	}
 	if text, _, _ := next.layers.lookup(overridesKey); text != "${env:PW}" {
 		t.Errorf("a client's placeholder became %q", text)

@@ -71,8 +71,6 @@ type Topic struct {
 	MinISRBounded bool
 
 	Compact, Delete bool // cleanup.policy; with neither, everything is kept
-	// Held: nothing may be deleted for now, whatever was set. The limits below say so, too.
-	Held bool
 
 	MinCompactionLagMs, MaxCompactionLagMs int64
 	DeleteRetentionMs                      int64

@@ -20,43 +20,40 @@ func WithPrincipal(command Command, by kafka.Principal, level meta.FeatureLevel)
 	if level < meta.LevelDeletion {
 		return command
 	}
-	by = kafka.Principal(strings.ToValidUTF8(string(by), "?")) // JSON carries nothing else
-	switch c := command.(type) {
-	case DeleteTopics:
-		c.By = by
-		return c
-	case AlterConfigs:
-		c.By = by
-		return c
-	case ForceRecovery:
-		c.By = by
-		return c
-	case UnregisterBroker: // the default in force may have been that of its file
-		c.By = by
-		return c
-	case GiveUpRecords:
-		c.By = by
-		return c
-	case AcceptLosses:
-		c.By = by
-		return c
-	}
+	command, _ = swapPrincipal(command, kafka.Principal(strings.ToValidUTF8(string(by), "?"))) // JSON carries nothing else
 	return command
 }
 
 // principalOf is what WithPrincipal has set.
 func principalOf(command Command) kafka.Principal {
+	_, by := swapPrincipal(command, "")
+	return by
+}
+
+// swapPrincipal returns a copy of the command with another principal, and the one that it had. It is the one list of
+// the commands that have one.
+func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Principal) {
 	switch c := command.(type) {
 	case DeleteTopics:
-		return c.By
+		c.By, old = by, c.By
+		return c, old
 	case AlterConfigs:
-		return c.By
+		c.By, old = by, c.By
+		return c, old
 	case ForceRecovery:
-		return c.By
-	case UnregisterBroker:
-		return c.By
+		c.By, old = by, c.By
+		return c, old
+	case UnregisterBroker: // the default in force may have been that of its file
+		c.By, old = by, c.By
+		return c, old
+	case GiveUpRecords:
+		c.By, old = by, c.By
+		return c, old
+	case AcceptLosses:
+		c.By, old = by, c.By
+		return c, old
 	}
-	return ""
+	return command, ""
 }
 
 // incidentsOf lists what the records destroy: at most one incident for each cause, however many
@@ -108,7 +105,7 @@ func replacedDirectory(image *meta.Image, old, next *meta.Broker) meta.Incident 
 }
 
 // mayShorten reports whether the record can change the policy of a topic that exists. Most cannot,
-// and comparing policies means looking at every topic.
+// and comparing policies may mean looking at every topic.
 func mayShorten(image *meta.Image, r meta.Record) bool {
 	switch r := r.(type) {
 	case *meta.Config:
@@ -125,12 +122,12 @@ func (d *decision) shortenedPolicy() ([]meta.Incident, error) {
 	if !slices.ContainsFunc(d.records, func(r meta.Record) bool { return mayShorten(d.image, r) }) {
 		return nil, nil
 	}
-	after, _, err := d.image.Apply(d.image.Offset()+1, d.records)
+	after, delta, err := d.image.Apply(d.image.Offset()+1, d.records)
 	if err != nil {
 		return nil, fmt.Errorf("compare policies: %w", err)
 	}
 	var changes, topics []string
-	for _, s := range policy.Shortened(d.in.Config, d.in.Config.NodeID, d.image, after) {
+	for _, s := range policy.Shortened(d.in.Config, d.in.Config.NodeID, d.image, after, delta.TopicIDs()) {
 		changes = append(changes, fmt.Sprintf("%s from %s to %s", s.Key, cmp.Or(s.From, "nothing"), s.To))
 		topics = append(topics, s.Topics...)
 	}

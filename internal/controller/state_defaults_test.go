@@ -1,6 +1,8 @@
 package controller_test
 
 import (
+	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +39,11 @@ func (w *world) policyOf(topic string) config.Topic {
 	return policy.Of(fileOf(w.t, "log.retention.ms=1", "durability=page-cache"), 99, w.image, w.image.TopicByName(topic))
 }
 
+// isHeld reports whether neither retention nor compaction removes anything.
+func isHeld(t config.Topic) bool {
+	return t.RetentionMs == -1 && t.RetentionBytes == -1 && t.MinCompactionLagMs == math.MaxInt64 && t.DeleteRetentionMs == math.MaxInt64
+}
+
 func TestStateDefaults_NothingIsDeletedUntilAllHaveStated(t *testing.T) {
 	w := worldBelow(t, meta.LevelCompaction)
 	w.plainTopic("t")
@@ -45,12 +52,12 @@ func TestStateDefaults_NothingIsDeletedUntilAllHaveStated(t *testing.T) {
 	}
 	w.mustDo(controller.FinalizeLevel{Level: meta.LevelDeletion})
 	for id, line := range []string{"log.retention.hours=1", "log.retention.ms=5", "log.retention.minutes=61"} {
-		if got := w.policyOf("t"); !got.Held || got.RetentionMs != -1 {
+		if got := w.policyOf("t"); !isHeld(got) || got.RetentionMs != -1 {
 			t.Errorf("after %d of 3 have stated: %+v", id, got)
 		}
 		w.state(id+1, line)
 	}
-	if got := w.policyOf("t"); got.Held || got.RetentionMs != 61*60_000 || got.Durability != config.DurabilityFsync {
+	if got := w.policyOf("t"); isHeld(got) || got.RetentionMs != 61*60_000 || got.Durability != config.DurabilityFsync {
 		t.Errorf("after all have stated: %+v", got)
 	}
 	at := w.image.Offset()
@@ -58,7 +65,7 @@ func TestStateDefaults_NothingIsDeletedUntilAllHaveStated(t *testing.T) {
 		t.Error("the same statement was written again")
 	}
 	longer := fileOf(t, "log.retention.ms=-1")
-	if !policy.Due(longer, 2, w.image) || !policy.Of(longer, 2, w.image, w.image.TopicByName("t")).Held {
+	if !policy.Due(longer, 2, w.image) || !isHeld(policy.Of(longer, 2, w.image, w.image.TopicByName("t"))) {
 		t.Error("a broker that was started with another file deletes before it has stated it")
 	}
 	for _, c := range []controller.StateDefaults{{Broker: 1, Epoch: w.epoch(1) - 1},
@@ -121,11 +128,11 @@ func TestStateDefaults_OneBrokersValueCountsAsItsFile(t *testing.T) {
 	if got := w.policyOf("t").RetentionMs; got != 5 || reply.Configs[0].Warning == "" {
 		t.Errorf("retention.ms=%d, %+v", got, reply.Configs)
 	}
-	list := policy.Shortened(defaults, 1, before, w.image)
+	list := policy.Shortened(defaults, 1, before, w.image, nil)
 	if len(list) != 1 || list[0].Change != (policy.Change{Key: "retention.ms", From: "-1", To: "5"}) || list[0].Topics[0] != "t" {
 		t.Errorf("shortened: %+v", list)
 	}
-	if list := policy.Shortened(defaults, 1, w.image, before); len(list) > 0 {
+	if list := policy.Shortened(defaults, 1, w.image, before, nil); len(list) > 0 {
 		t.Errorf("the way back shortens: %+v", list)
 	}
 }
@@ -195,5 +202,23 @@ func TestAlterConfigs_AListBeginsWithTheDefaultInForce(t *testing.T) {
 				t.Errorf("operation %d on %s: %q, want %q", op, key, got, want)
 			}
 		}
+	}
+}
+
+// A tool that alters N topics one by one must not cost N times all topics.
+func TestShortened_UnderTheSameDefaultsLooksOnlyAtTouchedTopics(t *testing.T) {
+	w := newWorld(t, 1)
+	w.state(1, "log.retention.ms=-1")
+	names := []string{"c", "b", "a"}
+	for _, name := range names {
+		w.mustDo(controller.CreateTopics{Topics: []controller.NewTopic{{Name: name, Partitions: 1, ReplicationFactor: 1}}})
+	}
+	before := w.image
+	for _, name := range names {
+		w.mustDo(changesOf(meta.TopicResource(name), "retention.ms=5"))
+	}
+	touched := []kafka.TopicID{w.image.TopicByName("c").ID, {0xff}, w.image.TopicByName("a").ID}
+	if list := policy.Shortened(defaults, 1, before, w.image, touched); len(list) != 1 || !slices.Equal(list[0].Topics, []string{"a", "c"}) {
+		t.Errorf("shortened: %+v", list)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // Of is the policy of a topic, with its other settings, as a broker with that file obeys it. For many topics,
 // call Settings once and TopicInForce for each.
 func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Topic) config.Topic {
-	settings, _ := Settings(file, self, image).TopicInForce(t.Configs) // a doubt shows as Held
+	settings, _ := Settings(file, self, image).TopicInForce(t.Configs) // a doubt shows in the limits
 	return settings
 }
 

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -60,8 +61,9 @@ type Shortening struct {
 }
 
 // Shortened lists what deletes more in the later image, of the topics that both have. A change during a pause
-// counts when it is made. The first stored defaults shorten nothing.
-func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Image) (list []Shortening) {
+// counts when it is made. The first stored defaults shorten nothing. touched has at least the topics whose own
+// settings differ; under the same defaults no other is looked at.
+func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Image, touched []kafka.TopicID) (list []Shortening) {
 	if before.Stored() == nil && after.Stored() != nil {
 		return nil
 	}
@@ -82,7 +84,11 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 	plain := changes(nil, nil)
 	sameDefaults := maps.Equal(defaultsOf(was), defaultsOf(is))
 	at := map[Change]int{}
-	for t := range after.EachTopic() {
+	topics := after.EachTopic()
+	if sameDefaults {
+		topics = byName(after, touched)
+	}
+	for t := range topics {
 		old := before.TopicByID(t.ID)
 		if old == nil || sameDefaults && maps.Equal(old.Configs, t.Configs) {
 			continue
@@ -99,6 +105,18 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 		}
 	}
 	return list
+}
+
+// byName goes over those of the topics that exist, in the order of their names.
+func byName(image *meta.Image, ids []kafka.TopicID) iter.Seq[*meta.Topic] {
+	var list []*meta.Topic
+	for _, id := range ids {
+		if t := image.TopicByID(id); t != nil {
+			list = append(list, t)
+		}
+	}
+	slices.SortFunc(list, func(x, y *meta.Topic) int { return strings.Compare(x.Name, y.Name) })
+	return slices.Values(list)
 }
 
 // defaultsOf is equal for two settings under which every topic has the same policy.

@@ -29,15 +29,8 @@ type confirmation struct {
 	s     *submission
 }
 
-// Confirm returns what was committed before the call, by the word of a controller that a majority has acknowledged
-// since. It waits, retries and fails as Submit does.
-func (q *Quorum) Confirm(ctx context.Context) (controller.Confirmation, error) {
-	reply, err := q.Submit(ctx, controller.Confirm())
-	return reply.Confirmation(), err
-}
-
-// ConfirmAt is one try of Confirm at one node, for a caller whose own member does not run. *NotLeaderError says
-// whom to ask instead.
+// ConfirmAt returns what was committed before the call, by the word of a controller that a majority has acknowledged
+// since. It is one try at one node, for a caller whose own member does not run. *NotLeaderError says whom to ask instead.
 func ConfirmAt(ctx context.Context, via Forwarder, node kafka.BrokerID) (controller.Confirmation, error) {
 	command, err := controller.EncodeCommand(controller.Confirm())
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 func (m *mate) confirm(limit time.Duration) (controller.Confirmation, error) {
 	ctx, cancel := context.WithTimeout(m.team.t.Context(), limit)
 	defer cancel()
-	return m.Confirm(ctx)
+	reply, err := m.Quorum.Submit(ctx, controller.Confirm())
+	return reply.Confirmation(), err
 }
 
 func setRetention(resource meta.Resource, key string) controller.AlterConfigs {
