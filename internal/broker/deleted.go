@@ -166,6 +166,10 @@ func (b *Broker) reportStrays() {
 		if x.Dir == quorum.LogDirectory || !x.Aside && b.known(image, x.Name) {
 			continue
 		}
+		if x.Aside && x.Name.Topic == kafka.MetadataTopic {
+			b.o.Log.Warn("the metadata of an older copy of this directory is still kept; remove it by hand", "dir", x.Dir)
+			continue
+		}
 		strays++
 		b.o.Log.Warn("a partition directory does not belong to any replica of this broker; it is kept: check it with 'holdfast log dump' and remove it by hand",
 			"dir", x.Dir, "topic", x.Name.Topic, "partition", x.Name.Partition, "set_aside", x.Aside)

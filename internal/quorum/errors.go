@@ -51,6 +51,9 @@ type CorruptionError struct {
 
 // Error says where and why.
 func (e *CorruptionError) Error() string {
+	if errors.Is(e.Cause, ErrOlderCopy) { // every byte is as it was written
+		return fmt.Sprintf("metadata in %s: %v", e.File, e.Cause)
+	}
 	return fmt.Sprintf("metadata file %s is damaged at %d: %v", e.File, e.Position, e.Cause)
 }
 

@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -24,7 +25,11 @@ func (q *Quorum) run() {
 	q.core.beside = func(f func()) { go f() }
 	err := q.loop()
 	if err != nil {
-		q.core.o.Log.Error("the metadata quorum has stopped", "error", err)
+		level := slog.LevelError
+		if errors.Is(err, ErrOlderCopy) { // expected after a restore; the caller says what follows
+			level = slog.LevelInfo
+		}
+		q.core.o.Log.Log(ctx, level, "the metadata quorum has stopped", "error", err)
 		q.failure.Store(&err)
 	}
 	cancel()
