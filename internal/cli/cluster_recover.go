@@ -27,7 +27,7 @@ If a majority of the controllers can still come back, wait for them: then nothin
 Otherwise choose the surviving data directory whose broker was connected last, stop that
 broker, and run this command on its machine. It shows what can be recovered and what may be
 missing, and changes nothing until you confirm. First it asks every broker that the directory
-knows, and refuses while a majority of the controllers works.
+knows, and refuses while a majority of the controllers runs.
 
 The cluster keeps its id, topics, groups and settings. The other brokers are excluded: one that
 is still running stops as soon as it learns of the recovery, even if it is healthy, and one that
@@ -109,26 +109,32 @@ func (a *app) recoverCluster(ctx context.Context, dir string, o recoverOptions) 
 // copyPrefix marks the founding of a copy in --join: a forgotten flag must not leave a directory in the original's cluster.
 const copyPrefix = "copy-"
 
-// askOthers refuses a recovery while the cluster works, and returns the brokers that did not answer.
-func (a *app) askOthers(ctx context.Context, d *rescue.Directory, o recoverOptions) (silent []kafka.BrokerID, err error) {
+// askOthers refuses a recovery while the cluster works, and returns who runs and who did not answer.
+func (a *app) askOthers(ctx context.Context, d *rescue.Directory, o recoverOptions) (found brokersFound, err error) {
 	if d.IsCopy() || d.Identity().Recovering != "" { // it excludes nobody; there is no way back
-		return nil, nil
+		return found, nil
 	}
 	secrets, err := a.brokerSecrets(clientConfig{secretFile: o.secret})
 	if err != nil && o.secret != "" { // otherwise only a broker that runs needs one, and Needless says so
-		return nil, fmt.Errorf("recover: %w", err)
+		return found, fmt.Errorf("recover: %w", err)
 	}
 	answers := d.Ask(ctx, slices.DeleteFunc(secrets, auth.Secret.IsZero))
-	if err := errors.Join(context.Cause(ctx), survivor.Needless(answers)); err != nil {
-		return nil, fmt.Errorf("recover: nothing was changed: %w", err)
+	if err := errors.Join(context.Cause(ctx), survivor.Needless(answers, len(d.Remains().Voters))); err != nil {
+		return found, fmt.Errorf("recover: nothing was changed: %w", err)
 	}
 	for _, x := range answers {
-		if x.State == survivor.Silent && x.Broker != d.Identity().NodeID {
-			silent = append(silent, x.Broker)
+		switch {
+		case x.State != survivor.Silent:
+			found.running = append(found.running, x.Broker)
+		case x.Broker != d.Identity().NodeID:
+			found.silent = append(found.silent, x.Broker)
 		}
 	}
-	return silent, nil
+	return found, nil
 }
+
+// brokersFound are the brokers of the old metadata. Those that run are no majority.
+type brokersFound struct{ running, silent []kafka.BrokerID }
 
 // parseSurvivors reads a list of ids.
 func parseSurvivors(text string) (ids []kafka.BrokerID, err error) {
@@ -155,11 +161,11 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 		if plan, err = d.Plan(others, o.remake); err != nil {
 			return fmt.Errorf("recover: %w", err)
 		}
-		silent, err := a.askOthers(ctx, d, o)
+		found, err := a.askOthers(ctx, d, o)
 		if err != nil {
 			return err
 		}
-		if err := a.printRecoveryPlan(d, plan, others, silent); err != nil {
+		if err := a.printRecoveryPlan(d, plan, others, found, o); err != nil {
 			return err
 		}
 	}
@@ -242,6 +248,7 @@ type recoveryPlan struct {
 	Settings   []string           `json:"settings_removed"`
 	Partitions []plannedPartition `json:"partitions"`
 	Silent     []int32            `json:"silent_brokers"`
+	Running    []int32            `json:"running_brokers"`
 	CopyOf     string             `json:"copy_of,omitempty"` // the original's cluster id
 }
 
@@ -252,10 +259,11 @@ type plannedPartition struct {
 	Held      []int32 `json:"replicas_before"`
 }
 
-func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others, silent []kafka.BrokerID) error {
+func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others []kafka.BrokerID, found brokersFound,
+	o recoverOptions) error {
 	id := d.Identity()
 	v := recoveryPlan{Cluster: d.Cluster(d.Founding()).String(), Broker: int32(id.NodeID), Founding: d.Founding().String(),
-		Lost: plainIDs(plan.Lost), Survivors: plainIDs(others), Silent: plainIDs(silent),
+		Lost: plainIDs(plan.Lost), Survivors: plainIDs(others), Silent: plainIDs(found.silent), Running: plainIDs(found.running),
 		Settings: append([]string{}, plan.Settings...), Partitions: []plannedPartition{}}
 	if d.IsCopy() {
 		v.CopyOf = d.Remains().Image.ClusterID().String()
@@ -268,21 +276,33 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 	}
 	return a.print(listing{value: v, text: func(wide bool) error {
 		var b strings.Builder
-		fmt.Fprintf(&b, "Cluster %s would be recovered from broker %d. Nothing has been changed yet.\n\n", v.Cluster, v.Broker)
-		fmt.Fprintf(&b, "%s\n", heardText(v.Heard, a.Streams.Clock.Now()))
+		if o.yes && !o.dryRun {
+			fmt.Fprintf(&b, "Recovering cluster %s from broker %d.\n\n", v.Cluster, v.Broker)
+		} else {
+			fmt.Fprintf(&b, "Cluster %s would be recovered from broker %d. Nothing has been changed yet.\n\n", v.Cluster, v.Broker)
+		}
 		if d.IsCopy() {
+			fmt.Fprintf(&b, "%s\n", backupText(v.Heard, a.Streams.Clock.Now()))
 			fmt.Fprintf(&b, "It is a copy of cluster %s, which is not touched. Left out: %s.\n", v.CopyOf, brokersText(plan.Lost))
 		} else {
+			fmt.Fprintf(&b, "%s\n", heardText(v.Heard, a.Streams.Clock.Now()))
 			fmt.Fprintf(&b, "Excluded: %s. If one of these disks may come back, wait for it.\n", brokersText(plan.Lost))
 		}
-		if len(silent) > 0 {
+		if len(found.running) > 0 {
+			fmt.Fprintf(&b, "Still running, without a leader: %s. A broker that is excluded stops, and may have newer records.\n",
+				brokersText(found.running))
+		}
+		if len(found.silent) > 0 {
 			fmt.Fprintf(&b, "No answer from %s. That proves nothing: make sure that they do not run elsewhere, or behind a firewall.\n",
-				brokersText(silent))
+				brokersText(found.silent))
 		}
 		for _, s := range v.Settings {
 			fmt.Fprintf(&b, "Removed, because it refers to them: %s\n", clean(s))
 		}
 		for _, f := range fates {
+			if d.IsCopy() && f.fate == survivor.Behind {
+				f.text = behindInCopy
+			}
 			if n := plan.Count(f.fate); n > 0 {
 				fmt.Fprintf(&b, "\n%d partitions %s\n%s", n, f.text, partitionLines(plan, f.fate, wide || f.always))
 			}
@@ -306,6 +326,9 @@ var fates = []struct {
 	{survivor.Remade, "have no copy on any survivor, and are recreated, empty. Their records are lost.", true},
 }
 
+// behindInCopy is the text of survivor.Behind for a backup. The metadata does not tell a stop from a replica that lagged.
+const behindInCopy = "continue with what was acknowledged until this broker left their ISR: when it was stopped, or earlier if it lagged."
+
 // listedMost is how many partitions are named without -O wide.
 const listedMost = 20
 
@@ -323,6 +346,16 @@ func partitionLines(plan *survivor.Plan, fate survivor.Fate, list bool) string {
 		fmt.Fprintf(&b, "  %s-%d\n", clean(p.Topic), p.Index)
 	}
 	return b.String()
+}
+
+// backupText says how new a copy is. A broker that was alone has heard nobody.
+func backupText(heard int64, now time.Time) string {
+	const has = "Where this broker was in sync, the copy has what was acknowledged until "
+	if heard == 0 {
+		return has + "the backup was taken."
+	}
+	at := time.UnixMilli(heard)
+	return fmt.Sprintf("%sat least %s UTC, %s ago.", has, at.UTC().Format(time.DateTime), max(0, now.Sub(at)).Round(time.Second))
 }
 
 func heardText(heard int64, now time.Time) string {

@@ -42,5 +42,7 @@ func TestClusterRecover_BesideTheCluster(t *testing.T) {
 	run("--remake-lost", "--broker-secret-file", secret).want(t, 1, "nothing was changed", "the cluster works")
 	run("--broker-secret-file", secret+".missing", "--remake-lost").want(t, 1, "secret.missing")
 	run("--as-copy", "--join", "1-0123456789ab").want(t, 2, "is no copy")
-	run("--as-copy").want(t, 0, "It is a copy of cluster "+n.Identity().ClusterID.String(), "deletion is paused")
+	run("--as-copy", "--dry-run").want(t, 0, "Nothing has been changed yet")
+	run("--as-copy").want(t, 0, "Recovering cluster", "the copy has what was acknowledged until",
+		"It is a copy of cluster "+n.Identity().ClusterID.String(), "deletion is paused")
 }

@@ -171,7 +171,12 @@ func (n *Node) services() api.Services {
 			if p == nil {
 				return nil, &quorum.NotLeaderError{Leader: kafka.NoBroker}
 			}
-			return p.quorum.SubmitEncoded(ctx, command)
+			select {
+			case <-p.quorum.Stopped(): // it would tell the role that it had last
+				return nil, kafka.ErrBrokerNotAvailable
+			default:
+				return p.quorum.SubmitEncoded(ctx, command)
+			}
 		},
 		Pull: func(ctx context.Context, from kafka.Offset, maxBytes int) (quorum.Pulled, error) {
 			p := n.present.Load()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -35,10 +34,7 @@ func TestRecover_AsksWhetherTheClusterWorks(t *testing.T) {
 		restored := f.boxes[0].copyTo(f, "elsewhere")
 		want := func(refusal string, secrets ...auth.Secret) {
 			t.Helper()
-			err := restored.offline(func(d *rescue.Directory) error { return survivor.Needless(d.Ask(context.Background(), secrets)) })
-			if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
-				t.Errorf("%v, want %q", err, refusal)
-			}
+			restored.wantRefusal(t, refusal, secrets...)
 		}
 		other := auth.NewSecret(f.world.Rand)
 		want("the cluster works", other, f.secret)

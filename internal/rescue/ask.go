@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"holdfast/internal/auth"
@@ -49,7 +51,7 @@ func (d *Directory) Ask(ctx context.Context, secrets []auth.Secret) []survivor.A
 
 func (d *Directory) askWithAny(ctx context.Context, address string, secrets []auth.Secret) (a survivor.Answer) {
 	for _, secret := range secrets {
-		if a = d.askAt(ctx, address, secret); a.State != survivor.Locked {
+		if a = d.askAt(ctx, address, secret); a.State != survivor.Locked && a.State != survivor.Refuses {
 			break
 		}
 	}
@@ -74,10 +76,31 @@ func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secre
 		a.State, a.Founding = survivor.Recovered, refused.Founding
 	case isRefusal && refused.Code == kafka.ErrSaslAuthenticationFailed:
 		a.State = survivor.Locked
+	case isRefusal && refused.Code == kafka.ErrInconsistentClusterID && !isForeign(refused, id.ClusterID):
+		a.State, a.Reason = survivor.Refuses, refused.Reason
 	case err == nil && who.State.ClusterID == id.ClusterID:
-		a.State, a.Leader = whoLeads(ctx, peers, kafka.BrokerID(who.State.BrokerID))
+		voter := quorum.Voter{Node: kafka.BrokerID(who.State.BrokerID), Directory: who.State.DirectoryID}
+		a.State, a.Leader = whoLeads(ctx, peers, voter.Node)
+		if d.mayVote(voter) {
+			a.Vote = voter.Directory
+		}
 	}
 	return a
+}
+
+// isForeign reports whether a refusal comes from another cluster, which a recovery does not harm. Its code is that of
+// another founding too, so only the words tell. Unknown words count as this cluster's.
+func isForeign(refused *auth.RefusedError, own kafka.ClusterID) bool {
+	return strings.Contains(refused.Reason, "belongs to cluster "+own.String()+", and this is broker ")
+}
+
+// mayVote reports whether a directory has a vote. While the voters were being changed, any registered one may.
+func (d *Directory) mayVote(v quorum.Voter) bool {
+	if d.remains.Voters != nil {
+		return slices.Contains(d.remains.Voters, v)
+	}
+	b := d.remains.Image.Broker(v.Node)
+	return b != nil && b.HasDirectory(v.Directory)
 }
 
 func whoLeads(ctx context.Context, peers *peer.Peers, broker kafka.BrokerID) (survivor.State, kafka.BrokerID) {
@@ -86,6 +109,8 @@ func whoLeads(ctx context.Context, peers *peer.Peers, broker kafka.BrokerID) (su
 	switch {
 	case err == nil:
 		return survivor.Leads, broker
+	case errors.Is(err, kafka.ErrBrokerNotAvailable):
+		return survivor.Waiting, kafka.NoBroker
 	case doesNotLead && other.Leader == kafka.NoBroker:
 		return survivor.Leaderless, kafka.NoBroker
 	case doesNotLead:

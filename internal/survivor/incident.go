@@ -2,14 +2,15 @@ package survivor
 
 import (
 	"fmt"
+	"slices"
 
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
 )
 
 // incident is the founding as the loss ledger has it. Every partition that goes on counts: the lost
-// brokers may have acknowledged records that the metadata here knows nothing of. Those that lack
-// records for certain are named first.
+// brokers may have acknowledged records that the metadata here knows nothing of. Users' topics are
+// named first, and among them those that lack records for certain.
 func incident(image *meta.Image, o Options, plan *Plan) *meta.Incident {
 	cuts := map[kafka.TopicPartition]kafka.Offset{}
 	for _, r := range plan.Records {
@@ -28,5 +29,6 @@ func incident(image *meta.Image, o Options, plan *Plan) *meta.Incident {
 			}
 		}
 	}
+	slices.SortStableFunc(x.Ranges, func(p, q meta.Range) int { return UsersFirst(p.Topic, q.Topic) })
 	return x.Fitted()
 }

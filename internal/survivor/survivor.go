@@ -3,6 +3,7 @@ package survivor
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
@@ -58,7 +59,7 @@ type Plan struct {
 	// Records lead from the old image to the next one, as one entry at the first metadata
 	// offset of the founding.
 	Records    []meta.Record
-	Partitions []Partition // in the order of topics and indexes
+	Partitions []Partition // in the order of topics and indexes, the internal topics last
 	// Lost are the brokers that are given up, Named those of them that stay registered
 	// because a partition of which no copy is left names them.
 	Lost, Named []kafka.BrokerID
@@ -114,6 +115,7 @@ func Decide(image *meta.Image, o Options) (*Plan, error) {
 			}
 		}
 	}
+	slices.SortStableFunc(d.plan.Partitions, func(p, q Partition) int { return UsersFirst(p.Topic, q.Topic) })
 	d.brokers(named)
 	d.settings()
 	// The lost brokers may have made topics that nobody here has heard of.
@@ -123,6 +125,17 @@ func Decide(image *meta.Image, o Options) (*Plan, error) {
 		d.emit(incident(image, o, d.plan))
 	}
 	return d.plan, nil
+}
+
+// UsersFirst orders the topics of users before internal ones, whose many partitions would fill every short list.
+func UsersFirst(x, y string) int {
+	rank := func(topic string) int {
+		if strings.HasPrefix(topic, "__") {
+			return 1
+		}
+		return 0
+	}
+	return rank(x) - rank(y)
 }
 
 type decision struct {
