@@ -35,6 +35,8 @@ type brokerSetting struct {
 	Value  *string `json:"value"`
 	Source string  `json:"source"`
 	Broker []int32 `json:"brokers"`
+	// InForce is there for the settings of the policy, which another name or another broker may decide.
+	InForce valueInForce `json:"in_force,omitzero"`
 }
 
 func (a *app) clusterConfigGetCommand() *cobra.Command {
@@ -69,12 +71,15 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 			if len(keys) > 0 && !slices.Contains(keys, c.Key) || len(keys) == 0 && c.Source == kmsg.ConfigSourceDefaultConfig {
 				continue
 			}
-			source := strings.ToLower(strings.TrimSuffix(c.Source.String(), "_CONFIG"))
+			source, inForce := sourceName(c.Source), inForceOf(c.Key, resource.Configs)
 			same := slices.IndexFunc(list, func(s brokerSetting) bool {
-				return s.Key == c.Key && s.Source == source && deref(s.Value) == deref(c.Value)
+				return s.Key == c.Key && s.Source == source && deref(s.Value) == deref(c.Value) && s.InForce.Value == inForce.Value
 			})
 			if same < 0 {
-				same, list = len(list), append(list, brokerSetting{Key: c.Key, Value: c.Value, Source: source})
+				same, list = len(list), append(list, brokerSetting{Key: c.Key, Value: c.Value, Source: source, InForce: inForce})
+			}
+			if list[same].InForce != inForce { // the brokers have it from different places
+				list[same].InForce = valueInForce{Key: inForce.Key, Value: inForce.Value, Source: sourceAgreed}
 			}
 			list[same].Broker = append(list[same].Broker, b)
 		}
@@ -85,27 +90,35 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 		}
 	}
 	slices.SortStableFunc(list, func(x, y brokerSetting) int { return strings.Compare(x.Key, y.Key) })
+	ofPolicy := slices.ContainsFunc(list, func(s brokerSetting) bool { return s.InForce.Key != "" })
+	if ofPolicy {
+		noteHolds(ctx, a, all, brokers.NodeIDs())
+	}
 	rows := make([]any, len(list))
 	for i := range list {
 		rows[i] = list[i]
 	}
 	return a.print(listing{value: list, rows: rows, text: func(bool) error {
+		header := []any{"SETTING", "VALUE", "SOURCE", "BROKERS"}
+		if ofPolicy {
+			header = append(header, "IN FORCE")
+		}
 		var grid [][]any
 		for _, s := range list {
 			who := "all"
 			if len(s.Broker) < answered {
 				who = ids(s.Broker)
 			}
-			grid = append(grid, []any{s.Key, clean(dash(deref(s.Value))), s.Source, who})
+			grid = append(grid, []any{s.Key, clean(dash(deref(s.Value))), s.Source, who, s.InForce.String()}[:len(header)])
 		}
-		return a.grid([]any{"SETTING", "VALUE", "SOURCE", "BROKERS"}, grid)
+		return a.grid(header, grid)
 	}})
 }
 
 func (a *app) clusterConfigSetCommand() *cobra.Command {
 	var brokers []int32
 	var del []string
-	var yes bool
+	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "set KEY=VALUE...", Short: "Change settings of running brokers", ValidArgsFunction: brokerSettingNames("="),
 		Long:    "Change settings of all brokers while they run, or of some with --broker.\n`holdfast config keys -O json` marks the settings that can be changed this way. The others\nbelong in each broker's configuration file, and need a restart.",
 		Example: "  holdfast cluster config set scrub.bytes.per.second=1048576\n  holdfast cluster config set max.connections=500 --broker 2\n  holdfast cluster config set --delete max.connections",
@@ -119,17 +132,25 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 				ask = a.askAfter
 			}
 			return ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
-				return a.setClusterConfig(ctx, adm, changes, brokers, yes)
+				return a.setClusterConfig(ctx, adm, changes, configSet{brokers: brokers, yes: yes, dryRun: dryRun})
 			})
 		})}
 	cmd.Flags().Int32SliceVar(&brokers, "broker", nil, "only these brokers")
 	cmd.Flags().StringSliceVarP(&del, "delete", "d", nil, "remove KEY, so that the file or the default applies again")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a default that deletes records, or a lower security.mode")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "check the request and count what would be deleted, but change nothing")
 	a.clientFlags(cmd)
 	return cmd
 }
 
-func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, brokers []int32, yes bool) error {
+// configSet are the flags of `cluster config set`.
+type configSet struct {
+	brokers     []int32
+	yes, dryRun bool
+}
+
+func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, o configSet) error {
+	brokers, yes := o.brokers, o.yes || o.dryRun
 	if len(brokers) > 0 {
 		known, err := adm.ListBrokers(ctx)
 		if err != nil {
@@ -147,13 +168,17 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 	if err := a.allowOpening(ctx, adm, changes, yes); err != nil {
 		return err
 	}
-	answers, err := adm.AlterBrokerConfigs(ctx, changes, brokers...)
+	alter := adm.AlterBrokerConfigs
+	if o.dryRun {
+		alter = adm.ValidateAlterBrokerConfigs
+	}
+	answers, err := alter(ctx, changes, brokers...)
 	if err != nil {
 		return err
 	}
 	for _, r := range answers {
 		if r.Err != nil {
-			return fmt.Errorf("%s", detailed(r.Err, r.ErrMessage))
+			return adviseDynamic(fmt.Errorf("%s", detailed(r.Err, r.ErrMessage)), changes)
 		}
 	}
 	where := "on " + a.target
@@ -161,9 +186,14 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 		where = fmt.Sprintf("for broker(s) %s %s", ids(brokers), where)
 	}
 	for _, c := range changes {
-		if c.Op == kadm.DeleteConfig {
+		switch {
+		case o.dryRun && c.Op == kadm.DeleteConfig:
+			a.talk("%s: the value would be removed %s; nothing was changed", c.Name, where)
+		case o.dryRun:
+			a.talk("%s=%s would be set %s; nothing was changed", c.Name, clean(*c.Value), where)
+		case c.Op == kadm.DeleteConfig:
 			a.talk("%s: the value was removed %s", c.Name, where)
-		} else {
+		default:
 			a.talk("%s=%s %s", c.Name, clean(*c.Value), where)
 		}
 	}

@@ -64,6 +64,9 @@ func (s defaultsSeen) change(changes []kadm.AlterConfig, brokers []int32) defaul
 			continue // it only seems so, for a broker that is down
 		}
 		name := config.TopicKeyOf(key)
+		if name == "" {
+			continue // offsets.retention.minutes, which the brokers take only from their files
+		}
 		for i, h := range after.Hosts { // until defaults are stored, the broker that keeps least may lead
 			l := lowered{s.UsedBy(s.Hosts[i], key), after.UsedBy(h, key)}
 			least, found := x.lowered[name]

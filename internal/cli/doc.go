@@ -83,6 +83,7 @@
 //	api.go             api
 //	cluster.go         cluster info
 //	cluster_config.go  cluster config
+//	cluster_in_force.go  which value of a policy setting counts, and where it comes from
 //	cluster_defaults.go  the defaults of all brokers: where they differ, and what an upgrade stores
 //	cluster_loss.go    what a change of a default deletes
 //	security_mode.go   cluster config set: the question before access is opened

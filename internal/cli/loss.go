@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/admin"
+	"holdfast/internal/survivor"
 	"holdfast/internal/wire"
 )
 
@@ -25,7 +26,8 @@ const lossLong = `Show and accept the entries of the loss ledger.
 
 The cluster records every time that a partition continued without acknowledged records, and every
 destructive change: deleted topics, settings that keep less, replaced data directories. It keeps
-the newest 500 losses and the newest 500 changes.
+the newest 500 losses and the newest 500 changes. Retention, compaction and "topic trim" are not
+recorded here, but in the brokers' logs.
 
 A loss that nobody decided on is "open": "cluster health" fails until an operator accepts it.
 Forced recoveries, and losses of topics in page-cache mode, need no acceptance.`
@@ -39,6 +41,8 @@ func (a *app) lossCommand() *cobra.Command {
 func (a *app) lossListCommand() *cobra.Command {
 	var onlyOpen bool
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List losses, forced decisions and destructive changes",
+		Long: "List losses, forced decisions and destructive changes.\n" +
+			"Retention, compaction and `topic trim` are not recorded here, but in the brokers' logs.",
 		Args: words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast loss list\n  holdfast loss list --open -O json",
 		RunE: run(func(cmd *cobra.Command, _ []string) error {
@@ -49,6 +53,12 @@ func (a *app) lossListCommand() *cobra.Command {
 				}
 				if onlyOpen {
 					entries = openLosses(entries)
+				}
+				switch {
+				case len(entries) == 0 && onlyOpen:
+					a.talk("no loss is open on %s", a.target)
+				case len(entries) == 0:
+					a.talk("the loss ledger of %s has no entries", a.target)
 				}
 				return printIncidents(a, entries)
 			})
@@ -260,7 +270,10 @@ func acceptanceText(s *admin.Statement) string {
 // whereOf is "orders-0 offsets 7 to 9, pay-1 from offset 5, ...".
 func whereOf(x admin.Incident, most int) string {
 	var parts []string
-	for _, r := range x.Ranges[:min(len(x.Ranges), most)] {
+	ranges := slices.SortedStableFunc(slices.Values(x.Ranges), func(p, q admin.IncidentRange) int {
+		return survivor.UsersFirst(p.Topic, q.Topic)
+	})
+	for _, r := range ranges[:min(len(x.Ranges), most)] {
 		parts = append(parts, r.Text)
 	}
 	ofTopics := len(x.Ranges) > 0 && x.Ranges[0].Partition < 0 // the reason says how many there were
