@@ -120,6 +120,7 @@ func (c UnregisterBroker) decide(d *decision) (Reply, error) {
 	case slices.Contains(config.Voters(d.image.Config(meta.ClusterResource())), c.Broker):
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "%s contains broker %d: change or clear it first", config.VotersKey, c.Broker)
 	}
+	d.keepDefaultsOf(c.Broker)
 	if b.IsExpected() {
 		if refusal := d.giveUp(c.Broker); refusal != nil {
 			return Reply{}, refusal

@@ -31,6 +31,9 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 	if level > d.image.FeatureLevel() {
 		d.emit(&meta.FeatureLevelRecord{Level: level})
 	}
+	if !c.Role.HoldsPartitions() {
+		d.keepDefaultsOf(c.ID)
+	}
 	if old != nil && old.Incarnation == c.Incarnation {
 		// The answer to an earlier registration was lost, or an address changed: the
 		// same incarnation keeps its epoch and its leaderships.

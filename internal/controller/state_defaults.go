@@ -52,6 +52,13 @@ func (d *decision) store(next policy.Defaults) bool {
 	return true
 }
 
+// keepDefaultsOf has the cluster keep as much as now, although the broker's file will not count any more.
+func (d *decision) keepDefaultsOf(id kafka.BrokerID) {
+	for _, r := range policy.Leaving(d.image, id) {
+		d.emit(r)
+	}
+}
+
 // followMinISR gives the default min ISR of these settings to the partitions that have another.
 func (d *decision) followMinISR(b *config.Broker) {
 	settings, err := obeyed(b, nil)

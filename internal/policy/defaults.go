@@ -42,6 +42,8 @@ type Defaults struct {
 	Cluster Values // dynamic
 	Hosts   []Host
 	Stored  Values // nil: none yet, and each broker has its own defaults
+	// changed are the settings of which a broker has stated another value than before, since Read or Settled.
+	changed []string
 }
 
 // Read takes them from an image.
@@ -74,9 +76,21 @@ func (d Defaults) WithDynamic(id kafka.BrokerID, settings map[string]string) Def
 func (d Defaults) withHost(id kafka.BrokerID, change func(*Host)) Defaults {
 	d.Hosts = slices.Clone(d.Hosts)
 	if i := slices.IndexFunc(d.Hosts, func(h Host) bool { return h.ID == id }); i >= 0 {
+		before := d.Hosts[i]
 		change(&d.Hosts[i])
+		d.changed = slices.Concat(d.changed, d.Hosts[i].changedSince(before))
 	}
 	return d
+}
+
+// changedSince lists the settings of which the broker states another value. Its first statement changes nothing:
+// a broker that joins in place of a lost one must not finish what the loss began.
+func (h Host) changedSince(before Host) []string {
+	return slices.DeleteFunc(config.PolicyKeys(), func(key string) bool {
+		was, wasSet := before.states(key)
+		is, isSet := h.states(key)
+		return before.Unheard || was == is && wasSet == isSet
+	})
 }
 
 // Unheard lists the brokers that have not stated their files.
@@ -117,7 +131,7 @@ func (d Defaults) inForce(key string) string {
 		}
 		return d.Stored[key]
 	case !set:
-		return safest(key, append(d.stated(key), d.stored(key)))
+		return d.fromFiles(key)
 	}
 	values := []string{dynamic}
 	for _, h := range d.Hosts {
@@ -126,6 +140,11 @@ func (d Defaults) inForce(key string) string {
 		}
 	}
 	return safest(key, values)
+}
+
+// fromFiles is the default where the cluster has no dynamic one, of a setting other than min ISR.
+func (d Defaults) fromFiles(key string) string {
+	return safest(key, append(d.stated(key), d.stored(key)))
 }
 
 // stored keeps everything where a value is missing.
@@ -150,13 +169,13 @@ func (d Defaults) Settled(minISR string) Defaults {
 		return d
 	}
 	if d.Stored == nil {
-		d.Stored = d.first(minISR)
+		d.Stored, d.changed = d.first(minISR), config.PolicyKeys()
 	}
 	next := Values{}
 	for _, key := range config.PolicyKeys() {
 		put(next, key, d.next(key))
 	}
-	d.Stored = next
+	d.Stored, d.changed = next, nil
 	return d
 }
 
@@ -185,6 +204,8 @@ func (d Defaults) next(key string) string {
 		return d.stored(key)
 	case key == config.MinISRKey && slices.Min(stated) != slices.Max(stated):
 		return d.stored(key) // one file with a 3 would stop all writes at the next restart of a broker
+	case !slices.Contains(d.changed, key): // all state a value only because another broker has left
+		return safest(key, append(stated, d.stored(key)))
 	}
 	return safest(key, stated)
 }

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
+	"holdfast/internal/shell"
 )
 
 // Differences has a line for each setting on which brokers disagree, and for each stored default in force that
@@ -21,6 +22,12 @@ func (d Defaults) Differences() (lines []string) {
 		}
 		_, overridden := d.Cluster[key]
 		switch {
+		case d.isLeftOver(key) && len(values) > 1:
+			lines = append(lines, fmt.Sprintf("%s differs: %s. In force is %s, the stored default. %s", key, strings.Join(parts, "; "),
+				Text(key, d.stored(key)), advice(key, safest(key, values))))
+		case d.isLeftOver(key):
+			lines = append(lines, fmt.Sprintf("%s is %s, a stored default that no file states any more (%s). %s", key,
+				Text(key, d.stored(key)), parts[0], advice(key, values[0])))
 		case len(values) > 1:
 			lines = append(lines, fmt.Sprintf("%s differs: %s. %s", key, strings.Join(parts, "; "), d.outcome(key, who)))
 		case len(values) == 1 && d.Stored != nil && !overridden && d.inForce(key) != values[0]:
@@ -29,6 +36,29 @@ func (d Defaults) Differences() (lines []string) {
 		}
 	}
 	return lines
+}
+
+// isLeftOver reports whether a stored default is in force that keeps more than any broker would alone, as after
+// the one that stated it has left.
+func (d Defaults) isLeftOver(key string) bool {
+	values, _ := d.opinions(key)
+	if d.Stored == nil || len(values) == 0 || d.inForce(key) != d.stored(key) || slices.Contains(values, d.stored(key)) {
+		return false
+	}
+	alone := safest(key, values)
+	return alone != d.stored(key) && Safer(key, alone, d.stored(key)) == d.stored(key)
+}
+
+// advice says how to keep such a default, and how to lower it to what the brokers would use.
+func advice(key, alone string) string {
+	lower := "state a value in every file, and change it in at least one"
+	if k, _ := config.BrokerKey(key); k.Dynamic && (key != config.MinISRKey || alone != "") {
+		lower = fmt.Sprintf("run `%s`", shell.Holdfast("cluster config set", key+"="+alone))
+		if key != config.MinISRKey && key != config.DurabilityKey {
+			lower += ", which first counts the records that would go"
+		}
+	}
+	return "To keep it, set it in every broker's file. To lower it, " + lower
 }
 
 // opinions are the values that brokers would use alone, in the order of the brokers, and who would.

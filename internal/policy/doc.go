@@ -10,7 +10,8 @@
 //     the metadata knows what the file says.
 //  2. The default from files is the safest of the stored one and of what the brokers state. Min ISR is the
 //     stored one.
-//  3. The stored default becomes less safe only when every broker states a value.
+//  3. The stored default becomes less safe only when a broker changes its value and every broker then states one.
+//     A member that leaves or joins never makes the cluster keep less.
 //  4. Until the first defaults are stored, nothing is deleted. They are the safest that any broker used.
 //  5. One broker's dynamic value counts as its file, and outranks the cluster's if it keeps more.
 //  6. Members that hold no partitions do not count.
@@ -19,6 +20,7 @@
 //
 //	safer.go      which of two values keeps more
 //	defaults.go   what brokers state, what is stored, and what is in force
+//	leave.go      what stays when a member leaves
 //	resolve.go    the settings of a broker and of a topic, from an image
 //	shorten.go    whether a change deletes more
 //	differ.go     files that differ, for people

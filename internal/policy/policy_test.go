@@ -31,6 +31,17 @@ func hosts(key string, files ...string) (list []policy.Host) {
 	return list
 }
 
+// restarted returns d after brokers 1, 2, ... have stated these files.
+func restarted(d policy.Defaults, key string, files ...string) policy.Defaults {
+	if d.Hosts == nil {
+		d.Hosts = hosts(key, files...)
+	}
+	for _, h := range hosts(key, files...) {
+		d = d.WithFile(h.ID, h.File)
+	}
+	return d
+}
+
 func TestSafer(t *testing.T) {
 	for _, c := range [][4]string{
 		{retention, "5", "10", "10"}, {retention, "-1", "9223372036854775807", "-1"}, {retention, "0", "soon", "-1"},
@@ -67,7 +78,7 @@ func TestDefaults_Rollouts(t *testing.T) {
 		var d policy.Defaults
 		for _, step := range c.steps {
 			files, want, _ := strings.Cut(step, " -> ")
-			d.Hosts = hosts(c.key, strings.Fields(files)...)
+			d = restarted(d, c.key, strings.Fields(files)...)
 			if d = d.Settled(""); d.InForce()[c.key] != want || !d.IsSettled() {
 				t.Errorf("%s, %s: in force is %q, settled: %t", name, step, d.InForce()[c.key], d.IsSettled())
 			}
@@ -91,8 +102,7 @@ func TestDefaults_Model(t *testing.T) {
 	var walk func(d policy.Defaults, files []string, depth int)
 	walk = func(d policy.Defaults, files []string, depth int) {
 		before := d.Stored
-		d.Hosts = hosts(retention, files...)
-		d = d.Settled("")
+		d = restarted(d, retention, files...).Settled("")
 		now := kept(d.InForce()[retention])
 		for _, file := range files {
 			if (file != none || before == nil) && now < kept(file) {
@@ -142,6 +152,7 @@ func TestDifferences_NameTheValueInForce(t *testing.T) {
 		"-1 on broker 1; 5 on brokers 2, 3. Each broker goes by its own": first,
 		"In force is -1, as on broker 1":                                 stored,
 		"In force is -1, the stored default":                             with(stored, none, "5"),
+		"`holdfast cluster config set log.retention.ms=5`":               with(stored, "5", "5"),
 		"In force is 9, the cluster's dynamic default":                   dynamic,
 		"is -1, a stored default that no file states":                    with(stored, none, none),
 		"": with(stored, "-1", "-1"),

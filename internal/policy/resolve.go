@@ -43,7 +43,7 @@ func (d Defaults) Over(b *config.Broker) *config.Broker {
 }
 
 // Due reports whether a broker has to state its file: the metadata has another or none, or the stored defaults
-// are behind, as after a broker was removed.
+// are behind, as after an unheard broker was removed.
 func Due(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
 	if image.FeatureLevel() < meta.LevelDeletion || !isHost(image, self) {
 		return false

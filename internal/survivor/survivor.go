@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
 	"holdfast/internal/meta"
+	"holdfast/internal/policy"
 )
 
 // Options say who survives. Self, Directory, Founding, At are set.
@@ -118,6 +119,7 @@ func Decide(image *meta.Image, o Options) (*Plan, error) {
 	slices.SortStableFunc(d.plan.Partitions, func(p, q Partition) int { return UsersFirst(p.Topic, q.Topic) })
 	d.brokers(named)
 	d.settings()
+	d.plan.Records = append(d.plan.Records, policy.Leaving(image, d.plan.Lost...)...)
 	// The lost brokers may have made topics that nobody here has heard of.
 	d.emit(&meta.LeaderEpochs{Next: max(image.FirstLeaderEpoch(), o.Founding.FirstLeaderEpoch()) + 1})
 	d.emit(&meta.ProducerIDs{Next: max(image.ProducerIDs().Next+1, o.Founding.FirstProducerID()), Broker: o.Self, Epoch: own.Epoch})
