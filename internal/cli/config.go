@@ -16,12 +16,21 @@ import (
 )
 
 func (a *app) configCommand() *cobra.Command {
-	check := &cobra.Command{Use: "check FILE", Short: "Check a server.properties for ignored, unknown and unsafe settings", Args: words(1, 1),
+	var withEnv bool
+	check := &cobra.Command{Use: "check FILE", Short: "Check a server.properties for ignored, unknown and unsafe settings",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if withEnv {
+				return words(0, 1)(cmd, args)
+			}
+			return words(1, 1)(cmd, args)
+		},
 		Long: "Check every setting of a server.properties (- is stdin), and say what each unsafe one can\n" +
 			"cost. The files with certificates are opened, too. The exit status is 10 if a setting is\n" +
 			"unsafe, probably misspelt, or would keep the broker from starting.",
-		Example: "  holdfast config check /etc/kafka/server.properties\n  holdfast config check server.properties -O json",
-		RunE:    run(func(_ *cobra.Command, args []string) error { return a.checkConfig(args[0]) })}
+		Example: "  holdfast config check /etc/kafka/server.properties\n  holdfast config check server.properties -O json\n" +
+			"  holdfast config check --env",
+		RunE: run(func(_ *cobra.Command, args []string) error { return a.checkConfig(args, withEnv) })}
+	check.Flags().BoolVar(&withEnv, "env", false, "check KAFKA_ and HOLDFAST_ variables too, as a broker reads them; FILE is then optional")
 	a.outputFlag(check)
 	keys := &cobra.Command{Use: "keys", Short: "List every setting with its default and meaning", Example: "  holdfast config keys\n  holdfast config keys --topic -O json", Args: words(0, 0), ValidArgsFunction: cobra.NoFileCompletions}
 	var topic bool
@@ -83,13 +92,30 @@ type checkedSetting struct {
 	Nearest string `json:"nearest,omitempty"`
 }
 
-func (a *app) checkConfig(name string) error {
-	settings, err := readProperties(a.Streams, name)
+// findings judges the file, if one is named, and with withEnv the variables that are settings.
+func (a *app) findings(files []string, withEnv bool) (found []config.Finding, err error) {
+	s := config.Sources{Env: a.Streams.Env, ReadFile: readProvided, Hostname: "localhost"}
+	if len(files) > 0 {
+		if s.File, err = readProperties(a.Streams, files[0]); err != nil {
+			return nil, err
+		}
+	}
+	variables := config.FromEnv(s.Env)
+	if withEnv {
+		return append(config.CheckWithEnv(s), a.checkCertificates(s, config.Load, slices.Concat(s.File, variables))...), nil
+	}
+	if len(variables) > 0 {
+		a.talk("a broker would also read variables such as %s; --env checks them too", clean(variables[0].Origin))
+	}
+	return append(config.CheckSources(s), a.checkCertificates(s, config.LoadFile, s.File)...), nil
+}
+
+func (a *app) checkConfig(files []string, withEnv bool) error {
+	found, err := a.findings(files, withEnv)
 	if err != nil {
 		return err
 	}
-	s := config.Sources{File: settings, Env: a.Streams.Env, ReadFile: readProvided, Hostname: "localhost"}
-	found := judgeTogether(append(config.CheckSources(s), a.checkCertificates(s)...))
+	found = judgeTogether(found)
 	counts, misspelt := map[config.Verdict]int{}, false
 	list := []checkedSetting{}
 	var rows []any
@@ -111,7 +137,7 @@ func (a *app) checkConfig(name string) error {
 					text += "=" + clean(row.Value)
 				}
 				if row.Origin != "" {
-					text += "  (" + row.Origin + ")"
+					text += "  (" + clean(row.Origin) + ")"
 				}
 				if row.Text != "" {
 					text += "\n          " + clean(row.Text)

@@ -12,8 +12,8 @@ import (
 
 // checkCertificates opens the files that the listeners encrypt with, as a broker does at its start.
 // Where the settings are refused as they are, there is nothing to open.
-func (a *app) checkCertificates(s config.Sources) (found []config.Finding) {
-	b, _, err := config.LoadFile(s)
+func (a *app) checkCertificates(s config.Sources, load loader, settings []config.Setting) (found []config.Finding) {
+	b, _, err := load(s)
 	if err != nil {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (a *app) checkCertificates(s config.Sources) (found []config.Finding) {
 		}
 		source, err := certs.Open(certs.Options{Name: l.Name, TLS: *l.TLS, FS: vfs.OS{}, Clock: a.Streams.Clock,
 			Log: slog.New(slog.DiscardHandler)})
-		f := settingOf(s.File, l.Name, err)
+		f := settingOf(settings, l.Name, err)
 		switch {
 		case err != nil:
 			f.Verdict, f.Text = config.VerdictRefused, fmt.Sprintf("listener %s: %v", l.Name, err)
@@ -42,6 +42,9 @@ func (a *app) checkCertificates(s config.Sources) (found []config.Finding) {
 	}
 	return found
 }
+
+// loader is config.Load or config.LoadFile.
+type loader func(config.Sources) (*config.Broker, []config.Warning, error)
 
 // settingOf is the setting that is to blame: an error names it first, and a listener may have its
 // own.

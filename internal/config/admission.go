@@ -1,8 +1,6 @@
 package config
 
 import (
-	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,7 +28,7 @@ func isKafkas(class string, names ...string) bool {
 }
 
 // checkAdmission refuses what would decide about clients in Kafka, and cannot here.
-func (b *Broker) checkAdmission() (refused []*ValueError) {
+func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueError) {
 	l := b.layers
 	refuse := func(key, cause string) {
 		if !slices.ContainsFunc(refused, func(e *ValueError) bool { return e.Key == key }) {
@@ -60,7 +58,7 @@ func (b *Broker) checkAdmission() (refused []*ValueError) {
 	if ShutsOut(overridesKey, l.static[overridesKey]) {
 		refuse(overridesKey, NoShuttingOut)
 	}
-	return append(refused, l.misspeltForListeners(b.Listeners)...)
+	return append(refused, b.misspeltForListeners(origins)...)
 }
 
 // NoShuttingOut is why a value is refused of which ShutsOut is true.
@@ -81,37 +79,4 @@ func isZero(text string) bool {
 
 func isListenersLimit(key string) bool {
 	return strings.HasPrefix(key, listenerPrefix) && strings.HasSuffix(key, ".max.connections")
-}
-
-// admitting are the settings of a listener without which more clients get in, or others.
-var admitting = []string{"ssl.client.auth", "ssl.principal.mapping.rules", "ssl.truststore.location", "ssl.truststore.certificates",
-	"sasl.enabled.mechanisms", "connections.max.reauth.ms", "sasl.server.callback.handler.class", "sasl.oauthbearer.jwks.endpoint.url",
-	"sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.sub.claim.name",
-	principalKey, validatorKey}
-
-// misspeltForListeners refuses such settings that were meant for a listener and miss it:
-// listener.name.CLIENT.ssl.client.auth, or sasl.ssl for SASL_SSL from a variable with one underscore.
-func (l layers) misspeltForListeners(listeners []Listener) (refused []*ValueError) {
-	loosely := strings.NewReplacer("_", ".", "-", ".")
-	for _, key := range slices.Sorted(maps.Keys(l.static)) {
-		written, k, ok := ofListener(key)
-		if !ok || !slices.Contains(admitting, k.Name) {
-			continue
-		}
-		meant := slices.IndexFunc(listeners, func(on Listener) bool { return strings.EqualFold(on.Name, written) })
-		if meant < 0 {
-			meant = slices.IndexFunc(listeners, func(on Listener) bool {
-				return strings.EqualFold(loosely.Replace(on.Name), loosely.Replace(written))
-			})
-		}
-		if meant < 0 || k.Name != principalKey && !k.readBy(listeners[meant]) {
-			continue
-		}
-		right := strings.ToLower(listenerPrefix + listeners[meant].Name + key[len(listenerPrefix)+len(written):])
-		if _, set := l.static[right]; !set {
-			refused = append(refused, &ValueError{Key: key, Cause: fmt.Sprintf(
-				"written like this it would have no effect on listener %s; write %s", listeners[meant].Name, right)})
-		}
-	}
-	return refused
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -35,9 +36,14 @@ func Check(settings []Setting) []Finding {
 }
 
 // CheckSources is Check for the file of s, whose placeholders may name files and variables.
-func CheckSources(s Sources) []Finding {
-	settings := s.File
-	_, warnings, err := LoadFile(s)
+func CheckSources(s Sources) []Finding { return check(s, nil) }
+
+// CheckWithEnv is CheckSources with the variables that are settings, as a broker takes them.
+func CheckWithEnv(s Sources) []Finding { return check(s, s.Env) }
+
+func check(s Sources, env []string) []Finding {
+	settings := slices.Concat(s.File, FromEnv(env))
+	_, warnings, err := load(s, env)
 	refused := refusals(err)
 	idle := map[string]string{}
 	for _, w := range warnings {
@@ -56,11 +62,14 @@ func CheckSources(s Sources) []Finding {
 		return ""
 	}
 	var list []Finding
-	lost := outranked(settings)
+	lost := outrankedIn(settings, Sources{File: s.File, Env: env})
 	for i, s := range settings {
 		f := judge(s)
 		if last[s.Key] != i {
 			f.Text = "set again further down; the last value applies"
+			if by := settings[last[s.Key]].Origin; isVariable(by) {
+				f.Text = "set again by " + by + ", which applies"
+			}
 			list = append(list, f)
 			continue
 		}
@@ -92,6 +101,22 @@ func CheckSources(s Sources) []Finding {
 		}
 	}
 	return list
+}
+
+// outrankedIn is outranked for the settings of several places, of which a stronger one wins under any name.
+func outrankedIn(settings []Setting, s Sources) map[string]string {
+	static, _, _ := merge(s)
+	stays := func(name string) bool {
+		_, set := static[name]
+		return set
+	}
+	lost := outranked(slices.DeleteFunc(slices.Clone(settings), func(set Setting) bool { return !stays(set.Key) }))
+	for _, set := range settings {
+		if by := slices.IndexFunc(synonyms[set.Key], stays); by >= 0 && !stays(set.Key) {
+			lost[set.Key] = synonyms[set.Key][by]
+		}
+	}
+	return lost
 }
 
 func judge(s Setting) Finding {

@@ -44,6 +44,7 @@
 //	tls_table.go     the settings of it
 //	login.go         how clients log in
 //	broker_login_table.go  the settings of that
+//	misspelt.go      settings that miss their listener
 //	admission.go     ignored settings that would decide who gets in
 //	provider.go      placeholders, filled from files and the environment
 //	jaas.go          users in Java's login configuration

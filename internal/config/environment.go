@@ -55,6 +55,19 @@ func envKey(rest string) string {
 	return strings.ToLower(envReplacer.Replace(rest))
 }
 
+var variableReplacer = strings.NewReplacer("-", "___", "_", "__", ".", "_")
+
+// spelledAs is how a setting is written at the place of another one: as a variable, if that origin is one.
+func spelledAs(origin, key string) string {
+	if !isVariable(origin) {
+		return key
+	}
+	return prefixes[prefixOf(origin)] + strings.ToUpper(variableReplacer.Replace(key))
+}
+
+// isVariable tells the origin KAFKA_NODE_ID from KAFKA_1.properties:12.
+func isVariable(origin string) bool { return prefixOf(origin) >= 0 && !strings.Contains(origin, ":") }
+
 // serviceLink is the end of the variables that Kubernetes sets for a service, of which the
 // name may go on behind the prefix: KAFKA_HEADLESS_SERVICE_HOST.
 var serviceLink = regexp.MustCompile(`^(.+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$`)

@@ -55,7 +55,7 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 	l := layers{static: static, host: s.Hostname}
 	b, refused := build(l)
 	if b != nil {
-		refused = b.checkAdmission()
+		refused = b.checkAdmission(origins)
 	}
 	misread, taken := checkPaths(static, s.Holds)
 	refused, warnings = append(refused, misread...), slices.Concat(warnings, taken, l.idleListenerSettings(origins))

@@ -153,6 +153,9 @@ func (l layers) idleListenerSettings(origins map[string]string) (warnings []Warn
 		if !named {
 			why = "listeners names none that is called " + clip(listener)
 		}
+		if read && name != strings.ToLower(name) {
+			read, why = false, "listeners and mechanisms are written in lower case here: "+clip(strings.ToLower(name))
+		}
 		if !read {
 			warnings = append(warnings, Warning{Key: name, Origin: origins[name], Text: WithoutEffect + why})
 		}

@@ -1,0 +1,120 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/kafka"
+)
+
+// A setting can be meant for a listener and miss it: listener.name.CLIENT.ssl.client.auth, or sasl.ssl for
+// SASL_SSL from a variable with one underscore. Kafka ignores it, too, and many Compose files have one. So it is
+// refused only where more clients would get in than it says, or as somebody else.
+
+// meant is what such a setting was written for.
+type meant struct {
+	on        Listener
+	mechanism string // empty: all of the listener's
+	setting   string
+}
+
+// key is the spelling that has an effect.
+func (m meant) key() string {
+	words := slices.DeleteFunc([]string{m.on.Name, m.mechanism, m.setting}, func(word string) bool { return word == "" })
+	return listenerPrefix + strings.ToLower(strings.Join(words, "."))
+}
+
+// meantBy prefers a listener whose name differs only in case.
+func meantBy(key string, listeners []Listener) (meant, bool) {
+	_, k, ok := ofListener(key)
+	if isListenersLimit(key) {
+		k, ok = Key{Name: "max.connections"}, true
+	}
+	if !ok {
+		return meant{}, false
+	}
+	for _, loosely := range []*strings.Replacer{strings.NewReplacer(), strings.NewReplacer("_", ".", "-", ".")} {
+		for _, on := range listeners {
+			for _, mechanism := range append([]string{""}, kafka.Mechanisms()...) {
+				if m := (meant{on, mechanism, k.Name}); strings.EqualFold(loosely.Replace(m.key()), loosely.Replace(key)) {
+					return m, true
+				}
+			}
+		}
+	}
+	return meant{}, false
+}
+
+// misspeltForListeners refuses those that would admit more.
+func (b *Broker) misspeltForListeners(origins map[string]string) (refused []*ValueError) {
+	static := b.layers.static
+	for _, key := range slices.Sorted(maps.Keys(static)) {
+		m, ok := meantBy(key, b.Listeners)
+		if !ok {
+			continue
+		}
+		if _, set := static[m.key()]; !set && m.admitsMore(b, strings.TrimSpace(static[key])) {
+			refused = append(refused, &ValueError{Key: key, Cause: fmt.Sprintf(
+				"written like this it would have no effect on listener %s; write %s", m.on.Name, spelledAs(origins[key], m.key()))})
+		}
+	}
+	return refused
+}
+
+// admitsMore reports whether the listener lets in somebody whom the value would keep out, or name otherwise.
+func (m meant) admitsMore(b *Broker, value string) bool {
+	switch {
+	case m.setting == "max.connections":
+		return isZero(value)
+	case m.setting == principalKey:
+		return !isKafkas(value, "DefaultKafkaPrincipalBuilder")
+	case strings.HasPrefix(m.setting, "ssl."):
+		has, _ := b.layers.forListener(m.on.Name, m.setting)
+		return m.on.TLS != nil && tlsAdmitsMore(m.on.TLS, m.setting, has, value)
+	}
+	return slices.ContainsFunc(b.logins[m.on.Name].Mechanisms, func(mechanism string) bool {
+		_, has := b.layers.forMechanism(m.on.Name, mechanism, m.setting)
+		return (m.mechanism == "" || m.mechanism == mechanism) && loginAdmitsMore(mechanism, m.setting, strings.TrimSpace(has), value)
+	})
+}
+
+func tlsAdmitsMore(t *TLS, setting, has, value string) bool {
+	switch setting {
+	case "ssl.client.auth":
+		strictest := []ClientAuth{ClientAuthRequired, ClientAuthRequested, ClientAuthNone} // an unknown value is -1
+		return slices.Index(strictest, ClientAuth(strings.ToLower(value))) < slices.Index(strictest, t.ClientAuth)
+	case "ssl.enabled.protocols", "ssl.cipher.suites":
+		return !isWithin(splitList(strings.ToUpper(has)), splitList(strings.ToUpper(value)))
+	case "ssl.principal.mapping.rules", "ssl.truststore.location", "ssl.truststore.certificates":
+		return t.ClientAuth != ClientAuthNone && has != value
+	}
+	return false
+}
+
+func loginAdmitsMore(mechanism, setting, has, value string) bool {
+	switch setting {
+	case "sasl.enabled.mechanisms":
+		return !slices.Contains(splitList(strings.ToUpper(value)), mechanism)
+	case "connections.max.reauth.ms": // 0 is for ever
+		is, _ := strconv.ParseInt(has, 10, 64) // the listener has been built with it
+		wanted, err := strconv.ParseInt(value, 10, 64)
+		return err != nil || wanted > 0 && (is <= 0 || is > wanted)
+	case "sasl.server.callback.handler.class":
+		return !isKafkas(value, handlers[mechanism])
+	case validatorKey:
+		return mechanism == kafka.OAuthBearer && !isKafkas(value, "DefaultJwtValidator", "BrokerJwtValidator")
+	case "sasl.oauthbearer.expected.audience":
+		return mechanism == kafka.OAuthBearer && !isWithin(splitList(has), splitList(value))
+	case "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.sub.claim.name":
+		return mechanism == kafka.OAuthBearer && has != value
+	}
+	return false
+}
+
+// isWithin reports whether a list allows nothing that another does not. An empty one allows everything.
+func isWithin(list, other []string) bool {
+	return len(other) == 0 || len(list) > 0 && !slices.ContainsFunc(list, func(item string) bool { return !slices.Contains(other, item) })
+}
