@@ -11,8 +11,12 @@ import (
 func idleRules(image *meta.Image, mode string) (reasons []string) {
 	rules := image.Rules()
 	if n := rules.Len(); n > 0 && mode != config.SecurityEnforce {
+		next := "`holdfast cluster config set security.mode=enforce` makes them count"
+		if mode == config.SecurityOff { // to enforce at once would lock out whom the rules have forgotten
+			next = "Begin with `holdfast cluster config set security.mode=observe`; `holdfast acl report` then shows whom they would refuse"
+		}
 		reasons = append(reasons, fmt.Sprintf("%d are not enforced, because security.mode is %s: every client may read and write "+
-			"everything. `holdfast cluster config set security.mode=enforce` makes them count", n, mode))
+			"everything. %s", n, mode, next))
 	}
 	if n := rules.ForNetworks(); n > 0 && image.FeatureLevel() < meta.LevelDeletion {
 		reasons = append(reasons, fmt.Sprintf("%d are for networks, and match nobody until `holdfast cluster upgrade`", n))

@@ -19,6 +19,7 @@ func TestIdleRules_AreToldOf(t *testing.T) {
 		{meta.LevelDeletion, config.SecurityOff, "", ""},
 		{meta.LevelDeletion, config.SecurityEnforce, "10.0.0.0/8", ""},
 		{meta.LevelDeletion, config.SecurityOff, "*", "not enforced"},
+		{meta.LevelDeletion, config.SecurityOff, "*", "security.mode=observe"},
 		{meta.LevelDeletion, config.SecurityObserve, "*", "not enforced"},
 		{meta.LevelDeletion, config.SecurityEnforce, "localhost", "match no request"},
 		{meta.LevelDeletion - 1, config.SecurityEnforce, "10.0.0.0/8", "cluster upgrade"},

@@ -122,13 +122,16 @@ func (h *Health) broker(b Broker) {
 		if !c.OK && c.Name == "disk space" {
 			h.full = append(h.full, b.ID)
 		}
+		severity := Warning
+		if !c.OK || c.Damage {
+			severity = Problem
+		}
 		switch {
-		case !c.OK, c.Damage:
-			h.add(Problem, "%s, %s: %s", b.name(), c.Name, c.Reason)
+		case severity == Warning && c.Reason == "":
 		case c.isOfCluster():
-			h.warnOnce(c)
-		case c.Reason != "":
-			h.add(Warning, "%s, %s: %s", b.name(), c.Name, c.Reason)
+			h.addOnce(severity, c)
+		default:
+			h.add(severity, "%s, %s: %s", b.name(), c.Name, c.Reason)
 		}
 	}
 }
@@ -177,7 +180,7 @@ func (h *Health) controllers(c *Cluster) {
 		case at >= 0 && c.Brokers[at].isAway(): // which its own line says
 		case x.Stranded:
 			h.add(Warning, "controller %d was removed, but keeps its vote until another member can take it or `holdfast cluster "+
-				"controllers --set` names the voters", x.ID)
+				"controllers --set` names the voters. Until then, stopping another voter stops writes and commits", x.ID)
 		case x.Address == "" && at < 0:
 			h.add(Problem, "controller %d was removed, and has not handed over its vote yet", x.ID)
 		case !x.Up:

@@ -107,7 +107,7 @@ func TestHealth_Controllers(t *testing.T) {
 		{verdict.Problem, "no controller is known: a majority of the voters is needed; topics and leaders cannot change"},
 		{verdict.Problem, "controller 3 (c:3) is down: the others do not hear from it"},
 		{verdict.Warning, "controller 4 was removed, but keeps its vote until another member can take it or `holdfast cluster " +
-			"controllers --set` names the voters"},
+			"controllers --set` names the voters. Until then, stopping another voter stops writes and commits"},
 	}
 	if h := cluster.Health(); !slices.Equal(h.Reasons, want) || h.Well() {
 		t.Errorf("%+v, want\n%+v", h.Reasons, want)

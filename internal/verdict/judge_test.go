@@ -69,7 +69,8 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 		{"a vote that another can take", 3, 2, removed(1), false, "controller 9 was removed, and has not handed over its vote yet"},
 		{"one of five votes", 4, 4, removed(0), false, "controller 9 was removed, and has not handed over its vote yet"},
 		{"a vote that nobody can take", 2, 2, removed(0), true, "controller 9 was removed, but keeps its vote until another " +
-			"member can take it or `holdfast cluster controllers --set` names the voters"},
+			"member can take it or `holdfast cluster controllers --set` names the voters. Until then, stopping another voter stops " +
+			"writes and commits"},
 	} {
 		c := wellOf(x.brokers, x.voters)
 		x.change(c)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"holdfast/internal/config"
 	"holdfast/internal/kafka"
@@ -54,11 +55,19 @@ func firstDoubt(byTopic map[string]config.Doubt) string {
 }
 
 // isOfCluster reports whether every broker would say the same, because the check goes by the metadata alone.
-func (c Check) isOfCluster() bool { return c.Name == "defaults" }
+func (c Check) isOfCluster() bool {
+	switch c.Name {
+	case "defaults", "access rules", "losses":
+		return true
+	case "deletion":
+		return !strings.Contains(c.Reason, "this broker")
+	}
+	return false
+}
 
-// warnOnce adds the warning of such a check unless another broker has given it.
-func (h *Health) warnOnce(c Check) {
-	if r := (Reason{Warning, c.Name + ": " + c.Reason}); !slices.Contains(h.Reasons, r) {
+// addOnce adds the reason of such a check unless another broker has given it.
+func (h *Health) addOnce(s Severity, c Check) {
+	if r := (Reason{s, c.Name + ": " + c.Reason}); !slices.Contains(h.Reasons, r) {
 		h.Reasons = append(h.Reasons, r)
 	}
 }

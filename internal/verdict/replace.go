@@ -61,11 +61,12 @@ func (v *Replacement) quorum(id kafka.BrokerID, controllers []Controller) {
 	up, stranded, votes := 0, 0, false
 	for _, c := range controllers {
 		votes = votes || c.ID == id
-		if c.Up && !c.Behind && c.ID != id {
-			up++
-		}
-		if c.Stranded && !c.Up && c.ID != id {
+		switch {
+		case c.ID == id:
+		case c.Stranded: // for some seconds after its last fetch it still looks up
 			stranded++
+		case c.Up && !c.Behind:
+			up++
 		}
 	}
 	need := len(controllers)/2 + 1
@@ -74,8 +75,8 @@ func (v *Replacement) quorum(id kafka.BrokerID, controllers []Controller) {
 		v.Reasons = append(v.Reasons, "no controller leads, or the cluster does not say which ones vote")
 	case !votes || up >= need:
 	case up+stranded == len(controllers)-1: // nobody else is to come
-		v.Pauses = append(v.Pauses, fmt.Sprintf("topics, settings and leaders cannot change: %d of %d controllers would run, %d are "+
-			"needed", up, len(controllers), need))
+		v.Pauses = append(v.Pauses, fmt.Sprintf("writes and commits stop, and topics, settings and leaders cannot change: %d of %d "+
+			"controllers would run, %d are needed", up, len(controllers), need))
 	default:
 		v.Reasons = append(v.Reasons, fmt.Sprintf("%d of %d controllers would run, %d are needed", up, len(controllers), need))
 	}
