@@ -55,7 +55,8 @@ func (a *API) updateFeatures(r *Request) (*Reply, Pending) {
 		return &out
 	}
 	refuse := func(code kafka.ErrorCode, why string) *wire.UpdateFeaturesResponse { return answer(code, &why) }
-	if !a.may(r.Conn, wire.KeyUpdateFeatures, "", "") {
+	operatorChecks := q.ValidateOnly && r.Conn.IsOperator() // as upgrade-check does; it changes nothing
+	if !operatorChecks && !a.may(r.Conn, wire.KeyUpdateFeatures, "", "") {
 		return respond(r, refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyUpdateFeatures, "", ""))), nil
 	}
 	var level meta.FeatureLevel

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/wire"
 )
 
-// acceptLosses answers wire.ElectionAccept. It needs the same right as giving records up.
+// acceptLosses answers wire.ElectionAccept. It needs the same right as giving records up, or the broker's
+// secret: it changes no record.
 func (a *API) acceptLosses(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 	answer := func(code kafka.ErrorCode, why string) *wire.ElectLeadersResponse {
 		out := wire.NewElectLeadersResponse()
@@ -18,7 +19,7 @@ func (a *API) acceptLosses(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pen
 		return &out
 	}
 	switch {
-	case !a.may(r.Conn, wire.KeyElectLeaders, "", ""):
+	case !r.Conn.IsOperator() && !a.may(r.Conn, wire.KeyElectLeaders, "", ""):
 		return respond(r, answer(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyElectLeaders, "", ""))), nil
 	case len(q.AcceptLosses) == 0 || len(q.AcceptLosses) > meta.RingSize:
 		return respond(r, answer(kafka.ErrInvalidRequest, fmt.Sprintf("name 1 to %d losses to accept", meta.RingSize))), nil

@@ -94,3 +94,11 @@ func TestACLReport_FailsWhereOnlySomeBrokersEnforce(t *testing.T) {
 		}
 	}
 }
+
+// TestHealth_CountsABrokerThatHasJustJoined: the metadata is older than what the members say.
+func TestHealth_CountsABrokerThatHasJustJoined(t *testing.T) {
+	t.Parallel()
+	p := newPair(admin.Member{Broker: true})
+	p.registered = []kmsg.DescribeClusterResponseBroker{{NodeID: 7, Host: "127.0.0.1", Port: 1}}
+	hf(t, "", "cluster", "health", "-b", p.start(t)).want(t, 0, "healthy: 2 broker")
+}

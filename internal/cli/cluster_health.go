@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/clock"
 	"holdfast/internal/verdict"
@@ -38,10 +40,11 @@ is a problem (each is printed), and 1 if no broker could be asked.
 Status 0 guarantees that:
   - every registered broker and controller has answered for itself, and none has corrupt records
   - every partition has a leader, takes writes, and has all its replicas in sync
-  - every voter is up, and any one broker may be stopped, apart from the pauses that
-    upgrade-check lists
+  - every voter is up (but for a removed one whose vote nobody can take), and any one broker
+    may be stopped, apart from the pauses that upgrade-check lists
   - every consumer group is loaded and has room, and logins can work
-  - nothing is in doubt: every policy resolves, and every loss has been accepted
+  - nothing is in doubt: every setting of retention and compaction is valid, and every loss
+    has been accepted
 
 Lines that begin with "!" are warnings, and do not change the status. --wait checks again until
 all is well or the time is up.
@@ -74,10 +77,14 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 // healthWithin waits for a cluster that is about to start, too: until then its brokers do
 // not listen, or end connections without an answer.
 func (a *app) healthWithin(cmd *cobra.Command, wait time.Duration) error {
-	if _, err := a.clientConfig(); err != nil {
+	c, err := a.clientConfig()
+	if err != nil {
 		return err
 	}
 	began := a.Streams.Clock.Now()
+	if err := a.awaitStart(cmd.Context(), c, wait); err != nil {
+		return err
+	}
 	for {
 		left, answered := max(0, wait-a.Streams.Clock.Since(began)), false
 		err := a.askFor(cmd, left, func(ctx context.Context, adm *kadm.Client) error {
@@ -94,6 +101,35 @@ func (a *app) healthWithin(cmd *cobra.Command, wait time.Duration) error {
 			return err
 		}
 	}
+}
+
+// awaitStart waits while all the brokers start, for at most so long. A client that fails to connect tries
+// TLS to find out why, and a broker without TLS would warn of that in its log.
+func (a *app) awaitStart(ctx context.Context, c clientConfig, wait time.Duration) error {
+	ctx, cancel := a.interruptible(ctx)
+	defer cancel()
+	began := a.Streams.Clock.Now()
+	mayServe := func(address string) bool { return !isStarting(ctx, address) }
+	for !c.security.Encrypts() && a.Streams.Clock.Since(began) < wait && !slices.ContainsFunc(c.brokers, mayServe) {
+		if !clock.Wait(ctx, a.Streams.Clock, healthEvery, nil) {
+			break
+		}
+	}
+	return ctx.Err()
+}
+
+// isStarting reports whether nobody listens at an address yet, or a request is answered with a reset.
+func isStarting(ctx context.Context, address string) bool {
+	conn, err := (&net.Dialer{Timeout: probeMax}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return vnet.IsRefused(err) || vnet.IsReset(err)
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(clock.Real{}.Now().Add(probeMax)); err != nil {
+		return false
+	}
+	_, err = exchange[*kmsg.ApiVersionsResponse](conn, kmsg.NewPtrApiVersionsRequest())
+	return vnet.IsReset(err)
 }
 
 // healthEvery is the pause between two questions of --wait.
@@ -158,9 +194,10 @@ func (a *app) judge(ctx context.Context, adm *kadm.Client) (health, error) {
 	}
 	v := s.Judge()
 	return health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
-		Brokers: len(m.Brokers) + s.lackingListener(), Topics: max(len(m.Topics), s.topics()), Partitions: len(s.Partitions),
+		Brokers: s.liveBrokers(), Topics: max(len(m.Topics), s.topics()), Partitions: len(s.Partitions),
 		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated,
-		mayPass: v.Refusing > 0 || slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
+		mayPass: v.Refusing > 0 || s.hasNewcomer() ||
+			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}, nil
 }
 

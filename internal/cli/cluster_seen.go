@@ -181,14 +181,21 @@ func (s *survey) markLackingListener(registered []kmsg.DescribeClusterResponseBr
 	}
 }
 
-// lackingListener counts them.
-func (s *survey) lackingListener() (count int) {
+// liveBrokers counts those that are not fenced, whether or not clients were told of them.
+func (s *survey) liveBrokers() (count int) {
 	for _, b := range s.Brokers {
-		if b.LacksListener {
+		if !b.Fenced && !b.OnlyController {
 			count++
 		}
 	}
 	return count
+}
+
+// hasNewcomer reports whether a broker has joined since the metadata was read. Its own address has not been tried.
+func (s *survey) hasNewcomer() bool {
+	return slices.ContainsFunc(s.Brokers, func(b verdict.Broker) bool {
+		return b.Unlisted && !b.Fenced && !b.OnlyController && !b.LacksListener
+	})
 }
 
 func (s *survey) member(id kafka.BrokerID) *verdict.Broker {

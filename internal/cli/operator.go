@@ -66,11 +66,11 @@ func (a *app) connectFor(ctx context.Context, cmd *cobra.Command, c clientConfig
 	return operator, nil
 }
 
-// showsCluster reports whether a command shows how the cluster is, and changes nothing. An operator
-// may see that; where everybody may, no secret is needed.
+// showsCluster reports whether a command shows how the cluster is, or accepts the losses that it
+// shows. An operator may do that; where everybody may, no secret is needed.
 func showsCluster(cmd *cobra.Command) bool {
 	switch strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") {
-	case "cluster health", "cluster config get":
+	case "cluster health", "cluster config get", "upgrade-check", "loss list", "loss accept":
 		return true
 	case "cluster controllers":
 		return !cmd.Flags().Changed("set")
