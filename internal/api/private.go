@@ -200,6 +200,7 @@ func (d *Door) pull(r *Request, q *wire.PullMetadataRequest) Pending {
 			return &out
 		}
 		out.Snapshot, out.Entries, out.Committed = got.Snapshot, got.Entries, int64(got.Committed)
+		out.Start = got.Start
 		return &out
 	})
 }

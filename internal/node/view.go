@@ -31,6 +31,9 @@ func (n *Node) summary() admin.View {
 		v.Checks = append(v.Checks, c)
 	}
 	d := n.quorum.Describe()
+	if d.Fork != "" {
+		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})
+	}
 	v.Quorum = admin.Quorum{Leader: d.Leader, Vote: d.Vote, Term: int64(d.Term), HighWatermark: d.HighWatermark, LogEnd: d.LogEnd,
 		IsLeader: d.Leader == id.NodeID}
 	for _, x := range d.Voters {

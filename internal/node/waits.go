@@ -34,6 +34,11 @@ const sayAfter = 3 * time.Second
 func (n *Node) sayWaits(ctx context.Context) {
 	for n.wait(ctx, sayAfter) == nil {
 		d := n.quorum.Describe()
+		if d.Fork != "" {
+			n.waits.Store(&d.Fork)
+			n.o.Log.Warn("waiting: " + d.Fork)
+			continue
+		}
 		if own := n.dir.Identity(); d.Leader == own.NodeID && !slices.ContainsFunc(d.Voters, func(v quorum.Replica) bool { return v.Directory == own.DirectoryID }) {
 			// A command for the leader would come back to this process.
 			reason := fmt.Sprintf("two brokers have this id: a broker %d with another data directory leads the metadata quorum", own.NodeID)

@@ -126,5 +126,5 @@ func (m *Members) Pull(ctx context.Context, node kafka.BrokerID, from kafka.Offs
 	if err := refusal(out.ErrorCode, out.ErrorMessage); err != nil {
 		return quorum.Pulled{}, err
 	}
-	return quorum.Pulled{Snapshot: out.Snapshot, Entries: out.Entries, Committed: kafka.Offset(out.Committed)}, nil
+	return quorum.Pulled{Snapshot: out.Snapshot, Entries: out.Entries, Committed: kafka.Offset(out.Committed), Start: out.Start}, nil
 }

@@ -32,6 +32,7 @@ type core struct {
 	hint    kafka.BrokerID // who leads by the word of another node, where leader is not known
 	pace    pace
 	memory  memory
+	lineage lineage
 	// beside runs f without waiting for it; nil: it is run at once. For simulations.
 	beside func(f func())
 	// announced: Options.Led has heard that this member decides.
@@ -139,10 +140,10 @@ func (c *core) tick() error {
 // step takes a message of another member. Messages that do not fit are dropped:
 // networks repeat and delay, and a node whose directory was replaced still gets
 // those of the member that it was. So are those that come while the disk is full: the
-// library would keep an answer to each. How a snapshot went is said once, and always taken.
+// library would keep an answer to each. So are those of another history. How a snapshot went is said once, and always taken.
 func (c *core) step(m *pb.Message) {
 	if m.GetType() != pb.MsgSnapStatus {
-		if c.stalled == nil && m.GetTo() == c.id && c.heard(m) && c.believes(m) {
+		if c.stalled == nil && c.lineage.fork == "" && m.GetTo() == c.id && c.heard(m) && c.believes(m) {
 			_ = c.node.Step(m)
 			c.memory.note(m, c.node.BasicStatus())
 			c.memory.heard = c.o.Env.Clock.Now()

@@ -35,6 +35,8 @@
 //     of its directory with what it has.
 //  13. New voters have what is committed, but for a few entries, before they get a vote;
 //     all of them get it in one joint change.
+//  14. An observer takes nothing from a start of the only voter before it has looked for
+//     its own committed entries there.
 //
 // # Lock order
 //
@@ -66,6 +68,8 @@
 //	memory.go     what this member recalls of others, and its file
 //	change.go     changes of the voters
 //	pull.go       what observers pull, and how they take it
+//	lineage.go    whether the only voter has what an observer has committed
+//	lineage_run.go  how the two ask each other
 //	reserve.go    disk space set aside
 //	member.go     who takes part
 //	transport.go  messages to and from other members

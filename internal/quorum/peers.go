@@ -40,6 +40,8 @@ type Pulled struct {
 	// behind it begin where it was asked. There may be none.
 	Entries   []byte
 	Committed kafka.Offset // at the voter that answers, every entry below is committed
+	// Start is a number that the node has drawn at its start; -1 from an older version.
+	Start int64
 }
 
 // PullBytesMax is how much an observer asks for at once. A single entry, or a

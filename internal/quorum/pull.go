@@ -90,7 +90,7 @@ func (c *core) answerPulls() error {
 // pulled is the answer to p.
 func (c *core) pulled(p *pull) (Pulled, error) {
 	applied := uint64(c.image.Offset())
-	out := Pulled{Committed: c.image.Offset() + 1}
+	out := Pulled{Committed: c.image.Offset() + 1, Start: int64(c.memory.life >> 1)}
 	if c.store.snapIndex == 0 { // joining itself: it has nothing to tell
 		return out, nil
 	}
@@ -99,7 +99,11 @@ func (c *core) pulled(p *pull) (Pulled, error) {
 		return out, nil
 	}
 	out.Entries = binary.BigEndian.AppendUint64([]byte{pulledVersion}, c.node.BasicStatus().GetTerm())
-	out.Entries = binary.BigEndian.AppendUint32(out.Entries, uint32(c.leaderNode()))
+	leader := c.leaderNode()
+	if c.stalled != nil && c.leading && c.tip == nil {
+		leader = kafka.NoBroker // it has not applied all that is committed, and would pass for an older copy
+	}
+	out.Entries = binary.BigEndian.AppendUint32(out.Entries, uint32(leader))
 	if uint64(p.from) > applied {
 		return out, nil
 	}
@@ -124,6 +128,21 @@ func (p Pulled) Leader() kafka.BrokerID {
 	return max(kafka.BrokerID(binary.BigEndian.Uint32(p.Entries[9:])), kafka.NoBroker)
 }
 
+// decode reads the entries of an answer without a snapshot. The error wraps errPulled.
+func (p Pulled) decode(from kafka.Offset) ([]*pb.Entry, error) {
+	if len(p.Entries) == 0 {
+		return nil, fmt.Errorf("the node has no metadata itself: %w", errPulled)
+	}
+	if len(p.Entries) < pulledHead || p.Entries[0] != pulledVersion {
+		return nil, fmt.Errorf("an answer of %d bytes: %w", len(p.Entries), errPulled)
+	}
+	entries, err := decodeEntries(nil, p.Entries[pulledHead:], from)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errPulled, err)
+	}
+	return entries, nil
+}
+
 // observing reports whether this member gets what is committed by pulling it:
 // nobody sends it entries, nobody has for long, or a member does whom it does not
 // know yet and cannot answer.
@@ -143,18 +162,12 @@ func (c *core) takePulled(from kafka.Offset, p Pulled) error {
 	if p.Snapshot != nil {
 		return c.takePulledSnapshot(p.Snapshot)
 	}
-	if len(p.Entries) == 0 {
-		return fmt.Errorf("the node has no metadata itself: %w", errPulled)
-	}
-	if len(p.Entries) < pulledHead || p.Entries[0] != pulledVersion {
-		return fmt.Errorf("an answer of %d bytes: %w", len(p.Entries), errPulled)
+	entries, err := p.decode(from)
+	if err != nil {
+		return err
 	}
 	term := binary.BigEndian.Uint64(p.Entries[1:])
 	c.hint = p.Leader()
-	entries, err := decodeEntries(nil, p.Entries[pulledHead:], from)
-	if err != nil {
-		return fmt.Errorf("%w: %w", errPulled, err)
-	}
 	if len(entries) == 0 {
 		return nil
 	}

@@ -173,8 +173,8 @@ func (q *Quorum) Image() *meta.Image { return q.image.Load() }
 func (q *Quorum) Describe() Description { return *q.view.Load() }
 
 // IsCompared reports whether enough of the voters have compared what they recall of
-// this directory with what it has. Before that nobody may count on it: it sends no
-// heartbeat, so that it is neither elected nor in sync.
+// this directory with what it has, and an observer has compared the log of its only voter.
+// Before that nobody may count on it: it sends no heartbeat, so that it is neither elected nor in sync.
 func (q *Quorum) IsCompared() bool { return q.view.Load().compared }
 
 // Leader is the node that leads the quorum, NoBroker when none is known.

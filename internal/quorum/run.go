@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -16,10 +17,14 @@ import (
 // run is the loop that owns the core.
 func (q *Quorum) run() {
 	ctx, cancel := context.WithCancel(context.Background())
+	opened := kafka.Offset(q.core.store.last())
 	go func() {
 		defer close(q.observed)
 		if q.o.Puller != nil {
+			var group sync.WaitGroup
+			group.Go(func() { q.askObservers(ctx, opened) })
 			q.observe(ctx)
+			group.Wait()
 		}
 	}()
 	q.core.beside = func(f func()) { go f() }
@@ -87,26 +92,27 @@ type sight struct {
 	needed bool
 	from   kafka.Offset
 	nodes  []kafka.BrokerID // to ask, the leader first
+	// guarded: there is one voter, whose log is compared first (lineage.go).
+	guarded bool
 }
 
 // observe pulls what is committed while nobody sends it.
 func (q *Quorum) observe(ctx context.Context) {
 	pause := observePauseMin
+	var trusted source
 	for turn := 0; ctx.Err() == nil; {
 		var s sight
 		if q.call(ctx, func(c *core) { s = c.sight() }) != nil {
 			return
 		}
 		if !s.needed || len(s.nodes) == 0 {
+			trusted = source{}
 			q.wait(ctx, observeIdle)
 			continue
 		}
 		node := s.nodes[turn%len(s.nodes)]
-		p, err := q.o.Puller.Pull(ctx, node, s.from)
-		if err == nil {
-			err = q.take(ctx, s.from, p)
-		}
-		if err == nil {
+		var err error
+		if trusted, err = q.pullFrom(ctx, node, s, trusted); err == nil {
 			pause = observePauseMin
 			continue
 		}
@@ -135,7 +141,7 @@ func (q *Quorum) wait(ctx context.Context, d time.Duration) {
 
 // sight tells what to pull: everything behind what is applied.
 func (c *core) sight() sight {
-	s := sight{needed: !c.leading && c.observing(), from: c.image.Offset() + 1}
+	s := sight{needed: !c.leading && c.observing(), from: c.image.Offset() + 1, guarded: c.guardedVoter() != kafka.NoBroker}
 	if !s.needed {
 		return s
 	}
