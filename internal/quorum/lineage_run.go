@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/kafka"
 )
 
-// source is one start of a node that answers pulls. The zero value is none.
-type source struct {
+// origin is one start of a node that answers pulls. The zero value is none.
+type origin struct {
 	node  kafka.BrokerID
 	start int64 // see Pulled.Start
 	known bool
@@ -20,26 +20,26 @@ type source struct {
 
 var errOtherStart = errors.New("the node has started again since its log was compared")
 
-// pullFrom pulls once, and takes the answer. trusted is the source whose log is known to hold what is committed here; so is
+// pullFrom pulls once, and takes the answer. trusted is the origin whose log is known to hold what is committed here; so is
 // the result. After an error there is none: of an older version, a broken connection is all that shows a new start.
-func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted source) (source, error) {
+func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin) (origin, error) {
 	if s.guarded && (!trusted.known || trusted.node != node) {
 		var err error
-		if trusted, err = q.checkSource(ctx, node); err != nil {
-			return source{}, err
+		if trusted, err = q.checkOrigin(ctx, node); err != nil {
+			return origin{}, err
 		}
 	}
 	p, err := q.o.Puller.Pull(ctx, node, s.from)
 	if err != nil {
-		return source{}, err
+		return origin{}, err
 	}
 	if s.guarded && p.Start != trusted.start {
-		return source{}, errOtherStart
+		return origin{}, errOtherStart
 	}
 	if err := q.take(ctx, s.from, p); err != nil {
-		return source{}, err
+		return origin{}, err
 	}
-	return source{node: node, start: p.Start, known: s.guarded}, nil
+	return origin{node: node, start: p.Start, known: s.guarded}, nil
 }
 
 func (q *Quorum) holdings(ctx context.Context) (h holdings, err error) {
@@ -49,32 +49,32 @@ func (q *Quorum) holdings(ctx context.Context) (h holdings, err error) {
 	return h, err
 }
 
-// checkSource finds out whether the node's log holds what is committed here, and tells the loop.
-func (q *Quorum) checkSource(ctx context.Context, node kafka.BrokerID) (source, error) {
+// checkOrigin finds out whether the node's log holds what is committed here, and tells the loop.
+func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID) (origin, error) {
 	h, err := q.holdings(ctx)
 	if err != nil {
-		return source{}, err
+		return origin{}, err
 	}
-	var s source
+	var s origin
 	byEntries := false
 	for _, from := range h.places() {
 		p, err := q.o.Puller.Pull(ctx, node, from)
 		if err != nil {
-			return source{}, err
+			return origin{}, err
 		}
 		if s.known && p.Start != s.start {
-			return source{}, errOtherStart
+			return origin{}, errOtherStart
 		}
-		s = source{node: node, start: p.Start, known: true}
+		s = origin{node: node, start: p.Start, known: true}
 		byEntries = byEntries || p.Snapshot == nil
 		if err := h.within(node, from, p); isFork(err) {
-			return source{}, errors.Join(err, q.call(ctx, func(c *core) { c.noteFork(node, err) }))
+			return origin{}, errors.Join(err, q.call(ctx, func(c *core) { c.noteFork(node, err) }))
 		} else if err != nil {
-			return source{}, err
+			return origin{}, err
 		}
 	}
 	if callErr := q.call(ctx, func(c *core) { err = c.noteLineage(byEntries) }); callErr != nil {
-		return source{}, callErr
+		return origin{}, callErr
 	}
 	return s, err
 }

@@ -99,14 +99,14 @@ type sight struct {
 // observe pulls what is committed while nobody sends it.
 func (q *Quorum) observe(ctx context.Context) {
 	pause := observePauseMin
-	var trusted source
+	var trusted origin
 	for turn := 0; ctx.Err() == nil; {
 		var s sight
 		if q.call(ctx, func(c *core) { s = c.sight() }) != nil {
 			return
 		}
 		if !s.needed || len(s.nodes) == 0 {
-			trusted = source{}
+			trusted = origin{}
 			q.wait(ctx, observeIdle)
 			continue
 		}
