@@ -56,11 +56,6 @@ func TestCopies_TheOnlyVoterStopsWhenAnObserverHasMore(t *testing.T) {
 			voter.restore(backup)
 			for range 3 { // as a supervisor would
 				err := startFor(time.Minute, voter)[0]
-				if err == nil {
-					<-time.After(time.Second)
-					err = voter.node.Err()
-					voter.kill(2)
-				}
 				if err == nil || !strings.Contains(err.Error(), "broker 2 has committed metadata") {
 					t.Fatalf("backup of a stopped broker %t: the voter says %v", stopped, err)
 				}
@@ -95,6 +90,9 @@ func TestCopies_AnObserverRefusesAnotherHistory(t *testing.T) {
 			go func() { gaveUp <- startFor(10*time.Second, observer)[0] }()
 			<-time.After(8 * time.Second)
 			_, said := f.get(observer, "/readyz")
+			if _, trouble := f.get(voter, "/v1/status"); !strings.Contains(trouble, "older copy") {
+				t.Errorf("%+v: the voter says %q", x, trouble)
+			}
 			if err := <-gaveUp; err == nil || !strings.Contains(said, "older copy") {
 				t.Fatalf("%+v: the observer's start ends with %v, and it says %q", x, err, said)
 			}

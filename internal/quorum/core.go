@@ -33,6 +33,7 @@ type core struct {
 	pace    pace
 	memory  memory
 	lineage lineage
+	canvass canvass
 	// beside runs f without waiting for it; nil: it is run at once. For simulations.
 	beside func(f func())
 	// announced: Options.Led has heard that this member decides.

@@ -21,7 +21,7 @@ type Description struct {
 	Snapshot      kafka.Offset // the last entry that the snapshot covers
 	Voters        []Replica    // in the order of node ids
 	Observers     []Replica
-	// Fork says why this observer takes nothing from the only voter, and what to do. Empty: it does.
+	// Fork says that the only voter lacks what an observer has committed, and what to do. Empty: nothing is known of that.
 	Fork string
 
 	compared bool // see IsCompared
@@ -39,9 +39,9 @@ func (c *core) describe() *Description {
 	d := &Description{
 		Leader: c.store.membership.node(basic.Lead), Vote: c.store.membership.node(basic.GetVote()), Term: kafka.LeaderEpoch(basic.GetTerm()),
 		HighWatermark: kafka.Offset(basic.GetCommit()) + 1, LogStart: c.store.disk.l.Start(), LogEnd: c.store.durable,
-		Snapshot: kafka.Offset(c.store.snapIndex), Fork: c.lineage.fork,
+		Snapshot: kafka.Offset(c.store.snapIndex), Fork: cmp.Or(c.lineage.fork, c.canvass.fork()),
 	}
-	d.compared = c.memory.proven && (c.lineage.checked || c.guardedVoter() == kafka.NoBroker)
+	d.compared = c.memory.proven && !c.canvass.waits && (c.lineage.checked || c.guardedVoter() == kafka.NoBroker)
 	ends := map[uint64]kafka.Offset{c.id: c.store.durable}
 	if basic.RaftState == raft.StateLeader {
 		c.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {

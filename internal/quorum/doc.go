@@ -69,7 +69,8 @@
 //	change.go     changes of the voters
 //	pull.go       what observers pull, and how they take it
 //	lineage.go    whether the only voter has what an observer has committed
-//	lineage_run.go  how the two ask each other
+//	origin.go     the pulls by which an observer finds that out
+//	canvass.go    those by which the voter does
 //	reserve.go    disk space set aside
 //	member.go     who takes part
 //	transport.go  messages to and from other members

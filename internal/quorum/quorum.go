@@ -58,7 +58,7 @@ type Options struct {
 	Rounds func() uint64
 	// ComparesFirst: the broker does not register before Compare has returned.
 	ComparesFirst bool
-	// Sources are nodes to pull from before the metadata names the voters.
+	// Sources are nodes to pull from before the metadata names the voters. They have answered during this start.
 	Sources []kafka.BrokerID
 
 	Transport Transport // nil: NoTransport
@@ -173,7 +173,7 @@ func (q *Quorum) Image() *meta.Image { return q.image.Load() }
 func (q *Quorum) Describe() Description { return *q.view.Load() }
 
 // IsCompared reports whether enough of the voters have compared what they recall of
-// this directory with what it has, and an observer has compared the log of its only voter.
+// this directory with what it has, and the only voter and its observers have compared their logs.
 // Before that nobody may count on it: it sends no heartbeat, so that it is neither elected nor in sync.
 func (q *Quorum) IsCompared() bool { return q.view.Load().compared }
 
