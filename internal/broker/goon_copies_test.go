@@ -36,7 +36,8 @@ func TestGoOn_AsksForEveryCopy(t *testing.T) {
 			t.Fatalf("%+v, %v: %v is known to be wrong", rng, err, p.Log().Wounds())
 		}
 		rng.Source.Release()
-		if what, err := r.GoOn(context.Background(), id, broker.Decision{Reason: "burnt"}, true); !errors.Is(err, broker.ErrNothingMissing) {
+		burnt := broker.Decision{Reason: "burnt"}
+		if what, err := r.GoOn(context.Background(), id, burnt, true); !errors.Is(err, broker.ErrNothingMissing) {
 			t.Errorf("it goes on without %s, %v", what, err)
 		}
 		if now := content(t, p); !slices.EqualFunc(now, was, bytes.Equal) {

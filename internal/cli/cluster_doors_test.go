@@ -86,7 +86,8 @@ func TestHealth_NamesFilesThatDifferOnAccess(t *testing.T) {
 
 func TestACLReport_FailsWhereOnlySomeBrokersEnforce(t *testing.T) {
 	t.Parallel()
-	for open, modes := range map[string]map[int32]string{"broker 7 is": {0: "enforce", 7: "off"}, "broker 0 is": {0: "observe", 7: "enforce"}} {
+	cases := map[string]map[int32]string{"broker 7 is": {0: "enforce", 7: "off"}, "broker 0 is": {0: "observe", 7: "enforce"}}
+	for open, modes := range cases {
 		p := newPair(admin.Member{Broker: true})
 		p.modes = modes
 		if r := hf(t, "", "acl", "report", "-b", p.start(t)).want(t, 1, open+" open"); strings.Contains(r.out, "are enforced") {

@@ -199,7 +199,8 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 		a.talk("done. Start broker %d as before; clients can come back as soon as it runs.", d.Identity().NodeID)
 	}
 	if o.survivors != "" {
-		a.talk("then add each of the other survivors, on its own machine:\n  %s", shell.Holdfast("cluster recover DIR").With("--join", join))
+		a.talk("then add each of the other survivors, on its own machine:\n  %s",
+			shell.Holdfast("cluster recover DIR").With("--join", join))
 	}
 	a.talk("the old metadata is kept in %s", filepath.Join(dir, rescue.Kept(d.Founding())))
 	return nil

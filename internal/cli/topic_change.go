@@ -507,7 +507,8 @@ func whyNotTrimmed(err error) string {
 	case errors.Is(err, kerr.PolicyViolation):
 		return trimNeedsDelete
 	case errors.Is(err, kerr.NotEnoughReplicasAfterAppend):
-		return "the leader has deleted the records, but a replica that may lead next still has them; trim again when the replicas are in sync"
+		return "the leader has deleted the records, but a replica that may lead next still has them; " +
+			"trim again when the replicas are in sync"
 	case errors.Is(err, kerr.RequestTimedOut):
 		return "some replicas may have deleted the records, and others not; trim again"
 	}

@@ -699,7 +699,8 @@ var replicaMutants = []struct {
 		}
 	})},
 	{"a reassignment completed before the whole target set is in the isr", "moves", mutant.CompleteEarly},
-	{"a cancelled reassignment forgets who leaves", "moves back alone", onPartition(func(_ *meta.Image, p meta.Partition, c *meta.PartitionChange) {
+	{"a cancelled reassignment forgets who leaves", "moves back alone", onPartition(func(_ *meta.Image, p meta.Partition,
+		c *meta.PartitionChange) {
 		if c.Fields&meta.SetReplicas != 0 && len(c.Replicas) < len(p.Replicas) {
 			c.Fields &^= meta.SetMinISR
 		}

@@ -218,7 +218,8 @@ func TestShortened_UnderTheSameDefaultsLooksOnlyAtTouchedTopics(t *testing.T) {
 		w.mustDo(changesOf(meta.TopicResource(name), "retention.ms=5"))
 	}
 	touched := []kafka.TopicID{w.image.TopicByName("c").ID, {0xff}, w.image.TopicByName("a").ID}
-	if list := policy.Shortened(defaults, 1, before, w.image, touched); len(list) != 1 || !slices.Equal(list[0].Topics, []string{"a", "c"}) {
+	if list := policy.Shortened(defaults, 1, before, w.image, touched); len(list) != 1 ||
+		!slices.Equal(list[0].Topics, []string{"a", "c"}) {
 		t.Errorf("shortened: %+v", list)
 	}
 }

@@ -35,7 +35,8 @@ func (s *shard) load(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		s.c.o.Log.Error("cannot load consumer groups; they are offline, and the load is tried again", "partition", s.part.ID().Partition, "error", err)
+		s.c.o.Log.Error("cannot load consumer groups; they are offline, and the load is tried again",
+			"partition", s.part.ID().Partition, "error", err)
 		s.failLoad(err)
 		return
 	}

@@ -37,7 +37,8 @@ func (s *shard) warnLocked() {
 	if n == s.mu.crowded || now < last+warnEvery || !s.c.warned.CompareAndSwap(last, now) {
 		return
 	}
-	s.c.o.Log.Warn("consumer groups have reached their memory limit: requests that need more are refused", "partition", s.part.ID().Partition,
+	s.c.o.Log.Warn("consumer groups have reached their memory limit: requests that need more are refused",
+		"partition", s.part.ID().Partition,
 		"turned_away", n-s.mu.crowded, "members_bytes", s.c.members.Load(), "members_max", most.Members, "offsets_bytes", s.c.offsets.Load(), "offsets_max", most.Offsets)
 	s.mu.crowded = n
 }

@@ -94,7 +94,8 @@ func TestPermits_EachRemovalIsALine(t *testing.T) {
 	must(t, l.TruncateSuffix(75))
 	must(t, l.TruncatePrefix(200))
 	must(t, l.TruncateSuffix(200)) // removes nothing
-	line := regexp.MustCompile(`"removing records" topic=\S+ topic_id=` + regexp.QuoteMeta(kafka.UUID(o.Key.TopicID).String()) + ` \S+ (.*)`)
+	line := regexp.MustCompile(`"removing records" topic=\S+ topic_id=` +
+		regexp.QuoteMeta(kafka.UUID(o.Key.TopicID).String()) + ` \S+ (.*)`)
 	var got []string
 	for _, match := range line.FindAllStringSubmatch(said.String(), -1) {
 		got = append(got, match[1])

@@ -185,7 +185,8 @@ func TestApply_Refusals(t *testing.T) {
 	if _, _, err := i.Apply(5, nil); err == nil {
 		t.Error("an offset was applied twice")
 	}
-	if _, _, err := meta.Empty().Apply(0, []meta.Record{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: meta.FeatureLevelMax + 1}}); !strings.Contains(fmt.Sprint(err), "newer version") {
+	newer := &meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: meta.FeatureLevelMax + 1}
+	if _, _, err := meta.Empty().Apply(0, []meta.Record{newer}); !strings.Contains(fmt.Sprint(err), "newer version") {
 		t.Errorf("newer feature level: %v", err)
 	}
 	if _, _, err := meta.Empty().Apply(0, []meta.Record{newBroker(1, 1)}); err == nil {

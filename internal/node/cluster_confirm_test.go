@@ -72,7 +72,8 @@ func TestCompaction_AReplicaThatIsCutOffWaitsForTheController(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0)
 		defer k.close()
-		lags := []kadm.AlterConfig{{Name: "min.compaction.lag.ms", Value: new("40000")}, {Name: "max.compaction.lag.ms", Value: new("40000")}}
+		lags := []kadm.AlterConfig{{Name: "min.compaction.lag.ms", Value: new("40000")},
+			{Name: "max.compaction.lag.ms", Value: new("40000")}}
 		if got, err := kadm.NewClient(k.c).AlterTopicConfigs(context.Background(), lags, "kv"); err != nil || got[0].Err != nil {
 			t.Fatal(got, err)
 		}
@@ -107,7 +108,8 @@ func TestOffsets_ExpireByTheNewestSettings(t *testing.T) {
 			}
 		}
 		pause := func(op kadm.IncrementalOp) {
-			set, err := adm.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Op: op, Name: config.DeletionPausedKey, Value: new("true")}})
+			set, err := adm.AlterBrokerConfigs(t.Context(),
+				[]kadm.AlterConfig{{Op: op, Name: config.DeletionPausedKey, Value: new("true")}})
 			if err != nil || set[0].Err != nil {
 				t.Fatalf("pause: %+v, %v", set, err)
 			}

@@ -33,7 +33,8 @@ func (n *Node) awaitCluster(ctx context.Context, found error) error {
 	}
 	_ = n.quorum.Close() // or the leader could be one that its own vote keeps; what failed is in found
 	stopped := n.o.Env.Clock.Now()
-	reason := "this data directory is an older copy of itself, and no other broker confirms that the cluster works without it; " + sayRecover
+	reason := "this data directory is an older copy of itself, and no other broker confirms that the cluster works without it; " +
+		sayRecover
 	for said := stopped; ; {
 		// An older controller answers without asking the voters.
 		late := n.o.Env.Clock.Since(stopped) > deposedAfter

@@ -79,7 +79,7 @@ func TestTrim_NobodyJoinsWithoutIt(t *testing.T) {
 		away.fenced = false
 		c.tell()
 		lost := away.ask()
-		c.leader.ReplicaDurable(away.id, away.epoch, c.epoch, lost.asked.From)
+		_ = c.leader.ReplicaDurable(away.id, away.epoch, c.epoch, lost.asked.From) // what it leads to is checked
 		if p := c.leader.proposals; len(p) > 0 {
 			t.Errorf("fail-over %v: C starts at 0 and is proposed: %v", failOver, p)
 		}

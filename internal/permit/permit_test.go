@@ -79,7 +79,8 @@ func TestOffsets_AllAreSaidInBoundedLines(t *testing.T) {
 	}
 	var said strings.Builder
 	o.Record(slog.New(slog.NewTextHandler(&said, nil)))
-	if text := said.String(); strings.Count(text, "\n") != 2 || !strings.Contains(text, ",99:7 ") || !strings.Contains(text, "offsets=100:7 ") {
+	if text := said.String(); strings.Count(text, "\n") != 2 || !strings.Contains(text, ",99:7 ") ||
+		!strings.Contains(text, "offsets=100:7 ") {
 		t.Error(text)
 	}
 }

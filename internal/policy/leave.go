@@ -41,7 +41,8 @@ func Leaving(image *meta.Image, ids ...kafka.BrokerID) (records []meta.Record) {
 // mayKeepMore reports whether the first stored defaults may keep less without these brokers. A founder that
 // never came has kept nothing.
 func mayKeepMore(image *meta.Image, d Defaults, ids []kafka.BrokerID) bool {
-	if slices.ContainsFunc(d.Unheard(), func(id kafka.BrokerID) bool { return slices.Contains(ids, id) && !image.Broker(id).IsExpected() }) {
+	leaves := func(id kafka.BrokerID) bool { return slices.Contains(ids, id) && !image.Broker(id).IsExpected() }
+	if slices.ContainsFunc(d.Unheard(), leaves) {
 		return true
 	}
 	with := d.except(func(h Host) bool { return h.Unheard })

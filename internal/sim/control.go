@@ -100,7 +100,8 @@ func (n *node) compare() {
 
 func (n *node) registration() controller.RegisterBroker {
 	id := n.dir.Identity()
-	return controller.RegisterBroker{ID: n.id, Incarnation: n.incarnation, Starts: id.Starts, Directories: []kafka.DirectoryID{id.DirectoryID},
+	return controller.RegisterBroker{ID: n.id, Incarnation: n.incarnation, Starts: id.Starts,
+		Directories:   []kafka.DirectoryID{id.DirectoryID},
 		PreviousEpoch: n.dir.PreviousEpoch(), CacheKept: n.dir.CacheKept(), Features: meta.FeatureLevelMax,
 		Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: n.String(), Port: 9092}}}
 }
@@ -186,7 +187,8 @@ func (n *node) inquire(image *meta.Image) {
 		if len(x.reports) == 0 || !n.quorum.Decides() {
 			return
 		}
-		n.note(n.quorum.Submit(controller.RecoverPartitions{Reports: controller.LaterStartsFirst(x.reports)}, func(r controller.Reply, err error) {
+		command := controller.RecoverPartitions{Reports: controller.LaterStartsFirst(x.reports)}
+		n.note(n.quorum.Submit(command, func(r controller.Reply, err error) {
 			n.w.note("%s recovers: %+v %v of %+v", n, r.Partitions, err, x.reports)
 		}))
 	})
@@ -223,7 +225,8 @@ func (n *node) holds(id kafka.TopicIDPartition) (r controller.StartedLog, ok boo
 		return r, false
 	}
 	r.LogReport = controller.LogReport{TopicID: id.TopicID, Partition: id.Partition, Broker: n.id, BrokerEpoch: n.epoch,
-		Directory: n.dir.Identity().DirectoryID, LeaderEpoch: state.LeaderEpoch, LastEpoch: held.LastEpoch, End: held.End, HighWatermark: held.HighWatermark}
+		Directory: n.dir.Identity().DirectoryID, LeaderEpoch: state.LeaderEpoch, LastEpoch: held.LastEpoch, End: held.End,
+		HighWatermark: held.HighWatermark}
 	r.Start = have.p.Log().Start()
 	return r, true
 }

@@ -22,7 +22,8 @@ func (n *node) state() {
 		return
 	}
 	n.stating = true
-	n.submit(controller.StateDefaults{Broker: n.id, Epoch: n.epoch, Values: n.file.Stated()}, func(controller.Reply, error) { n.stating = false })
+	command := controller.StateDefaults{Broker: n.id, Epoch: n.epoch, Values: n.file.Stated()}
+	n.submit(command, func(controller.Reply, error) { n.stating = false })
 }
 
 // policyOf is what this broker goes by for a topic.

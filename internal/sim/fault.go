@@ -114,7 +114,8 @@ func (w *World) choose() plan {
 		p.actions, p.segmentBytes = usualActions, min(p.segmentBytes, 8<<10)
 	}
 	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
-		return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name) || p.isOperated() && slices.Contains(notOperated, f.name)
+		return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name) ||
+			p.isOperated() && slices.Contains(notOperated, f.name)
 	})
 	p.pageCache = w.chance(8)
 	if w.plant.shape != nil {

@@ -147,9 +147,8 @@ func (w *World) removeBroker(n *node) {
 			moves.Reassignments = append(moves.Reassignments, controller.Reassignment{Topic: topicName, Partition: p.Index, Replicas: to})
 		}
 	}
-	w.insist(moves, func() bool {
-		return !slices.ContainsFunc(w.check.newest.TopicByID(w.load.topic).Partitions, func(p meta.Partition) bool { return p.HasReplica(n.id) })
-	})
+	isThere := func(p meta.Partition) bool { return p.HasReplica(n.id) }
+	w.insist(moves, func() bool { return !slices.ContainsFunc(w.check.newest.TopicByID(w.load.topic).Partitions, isThere) })
 	n.die(death{kind: processEnd, back: -1})
 	n.away = true
 	w.insist(controller.UnregisterBroker{Broker: n.id}, func() bool { return w.check.newest.Broker(n.id) == nil })

@@ -62,7 +62,8 @@ func Needless(answers []Answer, voters int) error {
 		return refuse("the cluster was already recovered from another directory, and %s runs it: add this one with --join %s",
 			at, most.Founding)
 	case Follows:
-		return refuse("the cluster may work: %s says that broker %d leads its controllers. %s. If broker %d is lost for good, stop %s first",
+		return refuse("the cluster may work: %s says that broker %d leads its controllers. %s. "+
+			"If broker %d is lost for good, stop %s first",
 			at, most.Leader, rejoin, most.Leader, at)
 	case Refuses:
 		return refuse("the cluster may have been recovered from another directory, and a second recovery would end it: %s answers %q. "+

@@ -89,8 +89,8 @@ func TestOperatorFindsTheFaultsOfTheReleaseBefore(t *testing.T) {
 	} {
 		t.Run(c.action.Name, func(t *testing.T) {
 			t.Parallel()
-			campaign := operator.Campaign{Seed: rig.Seed(t), Binary: rig.BinaryOf(t, rig.ReleasedLast), Actions: []operator.Action{c.action},
-				Rounds: 8, Patience: 15 * time.Second}
+			campaign := operator.Campaign{Seed: rig.Seed(t), Binary: rig.BinaryOf(t, rig.ReleasedLast),
+				Actions: []operator.Action{c.action}, Rounds: 8, Patience: 15 * time.Second}
 			got, err := campaign.Go(t)
 			if !errors.Is(err, c.want) || got.Rounds == 0 {
 				t.Errorf("after %d rounds: %v, want %q", got.Rounds, err, c.want)

@@ -88,7 +88,8 @@ func (r *Run) serves(ctx context.Context, w *writer, from int, down kafka.Broker
 
 // needs reports whether the partition has the broker among its replicas, and none to spare.
 func needs(p cluster.Partition, id kafka.BrokerID) bool {
-	return slices.Contains(p.Replicas, id) && slices.ContainsFunc(p.Held, func(h cluster.Replica) bool { return h.MinISR >= len(p.Replicas) })
+	needsAll := func(h cluster.Replica) bool { return h.MinISR >= len(p.Replicas) }
+	return slices.Contains(p.Replicas, id) && slices.ContainsFunc(p.Held, needsAll)
 }
 
 // commits reads the group's offset and commits the next one. It returns the offset that it has
