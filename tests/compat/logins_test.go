@@ -169,9 +169,19 @@ func TestTokens(t *testing.T) {
 	if err := d.proc.Terminate(20 * time.Second); err != nil {
 		t.Error(err)
 	}
-	d.proc = rig.RunBroker(t, rig.Holdfast{}, d.place)
+	d.proc = rig.StartBroker(t, rig.Holdfast{}, d.place)
+	taken("a password, while the provider is away", func() (err error) {
+		for until := time.Now().Add(time.Minute); time.Now().Before(until); { // the broker starts
+			if err = b.copies(t, s, d.addr(), d.with("SCRAM-SHA-512")); err == nil {
+				break
+			}
+		}
+		return err
+	})
+	if rig.WaitReady(rig.Holdfast{}, d.place, d.proc, time.Second) == nil {
+		t.Error("a broker without the keys of tokens is ready")
+	}
 	refused("a token, at a broker that has never seen the provider", as(func(l *login) { l.Token = good }), "")
-	taken("a password, while the provider is away", func() error { return b.copies(t, s, d.addr(), d.with("SCRAM-SHA-512")) })
 	d.openID.start()
 	err := errors.New("not tried")
 	for until := time.Now().Add(time.Minute); err != nil && time.Now().Before(until); {
