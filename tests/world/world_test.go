@@ -23,14 +23,14 @@ func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
 // least is what a run must have shown. It goes on until it has.
 type least struct {
-	worlds               int
+	worlds, operated     int // all, and those with an operator
 	faults, each         int // injected, and of each kind
 	acknowledged, loaded int // records; hundredths of the time
 }
 
 var (
-	small = least{worlds: 100, faults: 1000, each: 3, acknowledged: 200_000, loaded: 80}
-	full  = least{worlds: 2000, faults: 100_000, each: 300, acknowledged: 10_000_000, loaded: 80}
+	small = least{worlds: 100, operated: 10, faults: 1000, each: 3, acknowledged: 200_000, loaded: 80}
+	full  = least{worlds: 2000, operated: 1000, faults: 100_000, each: 300, acknowledged: 10_000_000, loaded: 80}
 )
 
 // A run takes worlds by the hundred, and so many hundreds at most.
@@ -72,6 +72,9 @@ func (t *totals) add(o totals) {
 func (t *totals) lacks(want least) string {
 	if t.Worlds < want.worlds || t.Injected < want.faults || t.Acknowledged < want.acknowledged || t.Loaded < want.loaded {
 		return fmt.Sprintf("%d worlds, %d faults, %d records acknowledged, %d %% under load: want %+v", t.Worlds, t.Injected, t.Acknowledged, t.Loaded, want)
+	}
+	if got := t.Faults["operator"]; got < want.operated {
+		return fmt.Sprintf("%d worlds had an operator, want %d or more", got, want.operated)
 	}
 	for _, kind := range sim.Faults() {
 		if t.Faults[kind] < want.each {
