@@ -61,6 +61,14 @@ func (s *shadow) compare(h *history) {
 	}
 }
 
+// forgetBelowStart puts the history in the place of what nobody can read any more. A leader cannot tell a follower
+// that their logs part below its own start, so the follower may keep other records there.
+func (s *shadow) forgetBelowStart(h *history) {
+	rest := slices.DeleteFunc(s.spans, func(x span) bool { return x.end <= s.start })
+	s.spans, s.verified = append(h.before(0, s.start), rest...), 0
+	s.compare(h)
+}
+
 // cut drops what is at or above to.
 func (s *shadow) cut(to kafka.Offset) {
 	for len(s.spans) > 0 && s.spans[len(s.spans)-1].end > to {
@@ -130,6 +138,9 @@ func (c *checker) opened(r *replica) {
 	}
 	s.spans = append(s.spans, c.readFrom(r, s.end(), o.LogEnd)...)
 	s.durable = o.Durable
+	if before.start = o.LogStart; before.verifiedEnd() < before.start {
+		before.forgetBelowStart(c.historyOf(r.id))
+	}
 	if !before.rotten {
 		for i, had := range before.spans {
 			if had.end > before.durable {
@@ -185,6 +196,9 @@ func (c *checker) led(r *replica, epoch kafka.LeaderEpoch) {
 // replica claims they are one; above it the log may be of another opinion still.
 func (c *checker) verify(r *replica, s *shadow, h *history) {
 	s.compare(h)
+	if s.verifiedEnd() < s.start {
+		s.forgetBelowStart(h)
+	}
 	if at := s.verifiedEnd(); at < min(s.high, h.end()) {
 		c.w.find("%s has the high watermark %d, and at offset %d it holds %s where %s was committed", r, s.high, at, s.next(), h.spans[s.verified])
 	}
