@@ -122,7 +122,7 @@ func adviseDynamic(refusal error, changes []kadm.AlterConfig) error {
 			continue
 		}
 		if value, valid := config.PolicyValue(key, config.PolicyIn(map[string]string{c.Name: deref(c.Value)})[key]); valid {
-			return withFix(refusal, fmt.Sprintf("Or set %s=%s, which means the same and works at once.", key, value))
+			return withFix(refusal, "Or set %s=%s, which means the same and works at once.", key, value)
 		}
 	}
 	return refusal
