@@ -33,7 +33,7 @@ var (
 type Campaign struct {
 	Seed uint64
 	// Binary is the broker and its tools; Before is the release to go back to. With Before the
-	// cluster is founded by that release and upgraded, and finalising is one of the actions.
+	// cluster is founded by that release and upgraded, and the last round finalises the upgrade.
 	Binary, Before string
 	// Retentions are log.retention.ms in the first file of each broker; none: four brokers keep everything.
 	Retentions []string
@@ -104,6 +104,9 @@ func (c Campaign) Go(tb testing.TB) (Outcome, error) {
 		}
 		err = r.round(c.Actions[due[0]])
 		due = due[1:]
+	}
+	if err == nil && !r.settings.IsFinal() {
+		err = r.round(FinaliseLevel)
 	}
 	if r.load != nil {
 		r.outcome.Acknowledged = r.load.acknowledged()

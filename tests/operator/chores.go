@@ -18,7 +18,7 @@ import (
 	"holdfast/tests/rig"
 )
 
-// The actions that have once deleted records or stopped a cluster.
+// Actions that tests name.
 var (
 	ShortFile     = Action{"one file with a short retention", shortFile}
 	TrimAlone     = Action{"trim without the follower", trimAlone}
@@ -332,9 +332,6 @@ func (r *Run) upgradeAll() error {
 
 // goBack has one broker lead with the release before, with whatever was set meanwhile.
 func goBack(r *Run) error {
-	if r.settings.IsFinal() {
-		return nil
-	}
 	n := r.someBroker()
 	r.say("broker %d goes back", n.ID)
 	if err := r.replace(n, r.Before); err != nil {
@@ -351,9 +348,6 @@ func goBack(r *Run) error {
 }
 
 func finalise(r *Run) error {
-	if r.settings.IsFinal() {
-		return nil
-	}
 	return r.change((*model.Settings).Finalise, func() error {
 		out, err := r.Tool("cluster", "upgrade", "--yes")
 		r.say("%s", out)

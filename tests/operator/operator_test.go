@@ -50,12 +50,10 @@ func TestOperatorDeletesNothingByAccident(t *testing.T) {
 	holds(t, drawn(t, actions, 6, 30*time.Minute), "an operator's actions in a drawn order, under load")
 }
 
-// Finalising is one action in seventeen, so that most of the others come before it.
 func TestOperatorGoesBackBeforeFinalising(t *testing.T) {
 	t.Parallel()
-	actions := slices.Concat(slices.Repeat(operator.Settings, 3), slices.Repeat([]operator.Action{operator.GoBackAndUp}, 4),
-		[]operator.Action{operator.FinaliseLevel})
-	c := drawn(t, actions, 4, 5*time.Minute)
+	actions := slices.Concat(operator.Settings, []operator.Action{operator.GoBackAndUp})
+	c := drawn(t, actions, len(actions), 5*time.Minute)
 	c.Before = rig.BinaryOf(t, rig.ReleasedLast)
 	holds(t, c, "settings and files change after an upgrade, and brokers go back to the release before")
 }
