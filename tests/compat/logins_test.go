@@ -170,14 +170,14 @@ func TestTokens(t *testing.T) {
 		t.Error(err)
 	}
 	d.proc = rig.StartBroker(t, rig.Holdfast{}, d.place)
-	taken("a password, while the provider is away", func() (err error) {
-		for until := time.Now().Add(time.Minute); time.Now().Before(until); { // the broker starts
-			if err = b.copies(t, s, d.addr(), d.with("SCRAM-SHA-512")); err == nil {
-				break
-			}
-		}
-		return err
-	})
+	serves := func() bool { // /readyz does not tell here
+		_, sinceStop, _ := strings.Cut(d.proc.Tail(1<<20), "msg=stopped")
+		return strings.Contains(sinceStop, "msg=ready")
+	}
+	for until := time.Now().Add(time.Minute); !serves() && time.Now().Before(until); {
+		time.Sleep(10 * time.Millisecond)
+	}
+	taken("a password, while the provider is away", func() error { return b.copies(t, s, d.addr(), d.with("SCRAM-SHA-512")) })
 	if rig.WaitReady(rig.Holdfast{}, d.place, d.proc, time.Second) == nil {
 		t.Error("a broker without the keys of tokens is ready")
 	}
