@@ -26,6 +26,9 @@ var bans = []ban{
 		nil, "use the typed atomics (atomic.Int64)"},
 }
 
+// dialers may build a net.Dialer or a net.ListenConfig.
+var dialers = []string{"vnet", "cli", "tests"}
+
 // secretKeepers are the packages that compare passwords, keys and proofs, and secretBans are for them
 // alone.
 var (
@@ -80,7 +83,7 @@ func bannedNode(f *file, imports map[string]string, n ast.Node) (what, instead s
 			return id.Name, "write to slog"
 		}
 	case *ast.CompositeLit:
-		if from, name := member(imports, n.Type); from == "net" && isOneOf(name, "Dialer", "ListenConfig") && !isOneOf(f.top(), "vnet", "cli", "tests") {
+		if from, name := member(imports, n.Type); from == "net" && isOneOf(name, "Dialer", "ListenConfig") && !isOneOf(f.top(), dialers...) {
 			return "net." + name, "use vnet.Net"
 		}
 	case *ast.FuncDecl:

@@ -43,7 +43,7 @@ func checkDeviations(t *tree) (found []finding) {
 	listed := map[string]bool{}
 	for _, f := range t.files {
 		for _, c := range f.ast.Comments {
-			if !strings.Contains(c.Text(), strings.TrimSpace(deviationsMark)) || f.top() == "lint" {
+			if !strings.Contains(c.Text(), strings.TrimSpace(deviationsMark)) || f.top() == "tools" {
 				continue
 			}
 			if len(deviations(c.Text())) == 0 {

@@ -11,12 +11,12 @@
 //  1. Every rule has a planted source that it must find (selftest_test.go); a
 //     rule that cannot fail is not a rule.
 //  2. exemptions.txt only shrinks: an entry that nothing needs fails the test.
-//  3. A package that does not exist yet is no finding; a package that layers.txt
-//     does not know is one.
+//  3. layers.txt is the one list of packages. A package without a line is a finding, and
+//     so is a name, there or in a rule, that no package has.
 //
 // # File map
 //
-//	layers.txt         which package may import which, and who may use which module
+//	layers.txt         where each package is, whether it is pure, what it may import, and who may use which module
 //	exemptions.txt     findings that are let through, each with its reason
 //	lint_test.go       runs every rule over the repository
 //	tree_test.go       the parsed repository

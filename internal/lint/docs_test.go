@@ -88,6 +88,9 @@ func checkOpenMarks(t *tree) (found []finding) {
 
 var storageName = regexp.MustCompile(`^([nN]ame|[sS]uffix)[A-Z]|(Name|Suffix|Directory)$`)
 
+// formatPackages write to a data directory.
+var formatPackages = []string{"datadir", "log", "logfile", "journal", "quorum"}
+
 // checkFormats wants every name that is written to a data directory in docs/format.
 func checkFormats(t *tree) (found []finding) {
 	var code strings.Builder
@@ -102,7 +105,7 @@ func checkFormats(t *tree) (found []finding) {
 		}
 	}
 	for _, f := range t.shipped() {
-		if !isOneOf(f.top(), "datadir", "log", "logfile", "journal", "quorum") {
+		if !isOneOf(f.top(), formatPackages...) {
 			continue
 		}
 		f.inspect(func(n ast.Node, _ string) {
@@ -150,7 +153,7 @@ func checkHouseMap(t *tree) (found []finding) {
 		}
 		packages := packageSpan.FindAllStringSubmatch(line, -1)
 		for _, f := range fileSpan.FindAllStringSubmatch(line, -1) {
-			exists := func(pkg []string) bool { return t.exists("internal/" + pkg[1] + "/" + f[2]) }
+			exists := func(pkg []string) bool { return t.exists(t.layers.folder(pkg[1]) + "/" + f[2]) }
 			if f[1] != "" && !exists(f) || !slices.ContainsFunc(packages, exists) {
 				found = append(found, finding{houseMap + "#" + f[0], i + 1, "no package of this row has a file " + f[2]})
 			}

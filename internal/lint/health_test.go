@@ -53,6 +53,8 @@ func checkHealthLines(t *tree) (found []finding) {
 	return found
 }
 
+var healthPackages = []string{"node", "verdict"}
+
 // healthChecks are the names of the checks of packages node and verdict: in a literal of type Check, or
 // the first argument of its small functions add and say.
 func (t *tree) healthChecks() map[string]*file {
@@ -65,7 +67,7 @@ func (t *tree) healthChecks() map[string]*file {
 		}
 	}
 	for _, f := range t.shipped() {
-		if !isOneOf(f.top(), "node", "verdict") {
+		if !isOneOf(f.top(), healthPackages...) {
 			continue
 		}
 		f.inspect(func(n ast.Node, _ string) {

@@ -1,20 +1,26 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 )
 
 // layers is layers.txt.
 type layers struct {
-	allowed map[string][]string // by package
+	paths   map[string]string   // of the packages, by name: the last element
+	pure    map[string]bool     // by name
+	allowed map[string][]string // by name
 	modules map[string][]string // users by module
 	lines   map[string]int      // where the line of a package or module is
 }
 
 func parseLayers(text string) (layers, error) {
-	l := layers{allowed: map[string][]string{}, modules: map[string][]string{}, lines: map[string]int{}}
+	l := layers{paths: map[string]string{}, pure: map[string]bool{}, allowed: map[string][]string{},
+		modules: map[string][]string{}, lines: map[string]int{}}
 	for i, line := range strings.Split(text, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		if line = strings.TrimSpace(line); line == "" {
@@ -27,6 +33,10 @@ func parseLayers(text string) (layers, error) {
 		into := l.allowed
 		if module, is := strings.CutPrefix(name, "module "); is {
 			name, into = module, l.modules
+		} else {
+			pkg, pure := strings.CutPrefix(name, "pure ")
+			name = path.Base(pkg)
+			l.paths[name], l.pure[name] = pkg, pure
 		}
 		if into[name] != nil {
 			return l, fmt.Errorf("layers.txt:%d: %s has two lines", i+1, name)
@@ -40,11 +50,45 @@ func parseLayers(text string) (layers, error) {
 			}
 		}
 	}
-	return l, l.acyclic()
+	for module, users := range l.modules {
+		for _, user := range users {
+			if l.allowed[user] == nil {
+				return l, fmt.Errorf("layers.txt: %s may be used by %s, which has no line", module, user)
+			}
+		}
+	}
+	return l, cmp.Or(acyclic(l.allowed), acyclic(l.folders()))
 }
 
-// acyclic refuses a file whose edges do not all go down.
-func (l layers) acyclic() error {
+// nameOf is the name of the line that counts for a package: its own, or that of the nearest package above it.
+func (l layers) nameOf(pkg string) string {
+	for ; pkg != "."; pkg = path.Dir(pkg) {
+		if name := path.Base(pkg); l.paths[name] == pkg {
+			return name
+		}
+	}
+	return ""
+}
+
+// folder is where the package with that name is, from the root of the repository.
+func (l layers) folder(name string) string { return "internal/" + l.paths[name] }
+
+// folders says which other folders the packages of each folder may import.
+func (l layers) folders() map[string][]string {
+	edges := map[string][]string{}
+	for name, list := range l.allowed {
+		from := folderOf(l.paths[name])
+		for _, other := range list {
+			if to := folderOf(l.paths[other]); other != "*" && to != from {
+				edges["folder "+from] = append(edges["folder "+from], "folder "+to)
+			}
+		}
+	}
+	return edges
+}
+
+// acyclic refuses edges that do not all go down.
+func acyclic(edges map[string][]string) error {
 	const visiting, done = 1, 2
 	state := map[string]int{}
 	var visit func(name string) error
@@ -56,7 +100,7 @@ func (l layers) acyclic() error {
 			return nil
 		}
 		state[name] = visiting
-		for _, to := range l.allowed[name] {
+		for _, to := range edges[name] {
 			if to == "*" {
 				continue
 			}
@@ -67,7 +111,7 @@ func (l layers) acyclic() error {
 		state[name] = done
 		return nil
 	}
-	for name := range l.allowed {
+	for name := range edges {
 		if err := visit(name); err != nil {
 			return err
 		}
@@ -79,12 +123,12 @@ func (l layers) acyclic() error {
 func checkLayers(t *tree) (found []finding) {
 	known := map[string]bool{}
 	for _, f := range t.files {
-		if !known[f.top()] && t.layers.allowed[f.top()] == nil {
-			known[f.top()] = true
-			found = append(found, f.at(f.ast.Package, "package", "package %s is not in internal/lint/layers.txt: add it there, in its storey, with what it may import", f.top()))
-			continue
+		if f.top() == "" && !known[f.pkg] {
+			known[f.pkg] = true
+			found = append(found, f.at(f.ast.Package, "package",
+				"package %s is not in internal/lint/layers.txt: add it there, with what it may import", f.pkg))
 		}
-		if f.isTest() || f.top() == "tools" {
+		if f.isTest() || isOneOf(f.top(), "", "tools") {
 			continue
 		}
 		for _, spec := range f.ast.Imports {
@@ -108,7 +152,7 @@ func checkEdges(t *tree) (found []finding) {
 		for _, spec := range f.ast.Imports {
 			importPath, _ := strconv.Unquote(spec.Path.Value)
 			if isOurs(importPath) {
-				used[[2]string{f.top(), topOf(strings.TrimPrefix(strings.TrimPrefix(importPath, modulePath+"/"), "internal/"))}] = true
+				used[[2]string{f.top(), t.layers.nameOf(packageOf(importPath))}] = true
 				continue
 			}
 			for module := range t.layers.modules {
@@ -141,17 +185,17 @@ func (l layers) refuses(pkg, importPath string) string {
 		return "" // the standard library
 	}
 	if !isOurs(importPath) {
-		return l.refusesModule(topOf(pkg), importPath)
+		return l.refusesModule(l.nameOf(pkg), importPath)
 	}
-	target := strings.TrimPrefix(strings.TrimPrefix(importPath, modulePath+"/"), "internal/")
-	if strings.HasSuffix(target, "test") && !strings.HasSuffix(pkg, "test") && topOf(pkg) != "tests" {
+	target := packageOf(importPath)
+	if strings.HasSuffix(target, "test") && !strings.HasSuffix(pkg, "test") && l.nameOf(pkg) != "tests" {
 		return fmt.Sprintf("%s serves tests, and this is not one", target)
 	}
-	if topOf(target) == topOf(pkg) {
+	if l.nameOf(target) == l.nameOf(pkg) {
 		return ""
 	}
-	for _, allowed := range l.allowed[topOf(pkg)] {
-		if allowed == "*" || allowed == topOf(target) {
+	for _, allowed := range l.allowed[l.nameOf(pkg)] {
+		if allowed == "*" || allowed == l.nameOf(target) {
 			return ""
 		}
 	}
@@ -173,4 +217,25 @@ func (l layers) refusesModule(top, importPath string) string {
 		return fmt.Sprintf("only %s may use %s (internal/lint/layers.txt)", strings.Join(users, ", "), module)
 	}
 	return fmt.Sprintf("%s is not a module that shipped code may use: it needs a decision note and a line in internal/lint/layers.txt", importPath)
+}
+
+// checkKnownNames wants a package behind each line of layers.txt, and a line for each package that a rule names.
+// Otherwise a package that moves or is renamed would switch its rules off in silence.
+func checkKnownNames(t *tree) (found []finding) {
+	const list = "internal/lint/layers.txt#"
+	for _, name := range sortedKeys(t.layers.paths) {
+		if !slices.ContainsFunc(t.files, func(f *file) bool { return f.top() == name }) {
+			found = append(found, finding{list + name, t.layers.lines[name], "there is no package " + t.layers.paths[name]})
+		}
+	}
+	named := slices.Concat(goroutinePackages, keepers, secretKeepers, formatPackages, healthPackages, dialers, []string{"record", "wire"})
+	for _, b := range slices.Concat(bans, bannedImports) {
+		named = append(named, b.allowed...)
+	}
+	for _, name := range named {
+		if t.layers.paths[name] == "" {
+			found = append(found, finding{list + name, 0, "a rule names " + name + ", which has no line"})
+		}
+	}
+	return found
 }

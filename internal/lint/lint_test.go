@@ -21,6 +21,7 @@ var rules = []rule{
 	{"parse", func(t *tree) []finding { return t.broken }},
 	{"layers", checkLayers},
 	{"edges", checkEdges},
+	{"known-names", checkKnownNames},
 	{"purity", checkPurity},
 	{"calls", checkCalls},
 	{"commands", checkCommands},
@@ -69,7 +70,7 @@ func parseExemptions(text string) (list []*exemption, err error) {
 
 // judge sorts what the rules find into what fails and what is exempt, and
 // reports exemptions that nothing needed.
-func judge(t *tree, exemptions []*exemption) (failures []string) {
+func judge(t *tree, rules []rule, exemptions []*exemption) (failures []string) {
 	for _, r := range rules {
 		for _, f := range r.check(t) {
 			if !exempt(exemptions, r.name, f.key) {
@@ -116,7 +117,7 @@ func TestRepository_KeepsTheHouseRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, failure := range judge(repository, exemptions) {
+	for _, failure := range judge(repository, rules, exemptions) {
 		t.Error(failure)
 	}
 	for _, w := range warnings(repository) {

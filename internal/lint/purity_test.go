@@ -10,14 +10,6 @@ import (
 // wellKnownMethods have the contract of the interface that they satisfy.
 var wellKnownMethods = []string{"Error", "Unwrap", "Is", "String"}
 
-// purePackages decide and encode. Whoever calls them brings the time, the bytes
-// and the randomness, so that every run can be repeated.
-var purePackages = []string{
-	"kafka", "bin", "record", "wire", "producer", "meta", "controller", "config",
-	"isr", "session", "founding", "upgrade", "group", "auth", "subject", "login", "invariant", "observed",
-	"audit", "compaction",
-}
-
 var impureImports = map[string]string{
 	"os": "take the bytes as a parameter", "io/ioutil": "take the bytes as a parameter", "os/exec": "no",
 	"net": "leave addresses as strings", "net/http": "no", "syscall": "return a typed error",
@@ -28,7 +20,12 @@ var impureImports = map[string]string{
 
 var clockCalls = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick"}
 
-func isPure(f *file) bool { return isOneOf(f.pkg, purePackages...) }
+// isPure tells whether layers.txt marks the package so. Pure packages decide and encode. Whoever calls them brings
+// the time, the bytes and the randomness, so that every run can be repeated. A program or a helper for tests below one
+// is not held to that.
+func isPure(f *file) bool {
+	return f.tree.layers.pure[f.top()] && !f.isCommand() && !strings.HasSuffix(f.pkg, "test")
+}
 
 // checkPurity keeps the outside world and concurrency out of pure packages.
 // Generated files are held to it as well.
@@ -39,7 +36,7 @@ func checkPurity(t *tree) (found []finding) {
 		}
 		for _, spec := range f.ast.Imports {
 			importPath, _ := strconv.Unquote(spec.Path.Value)
-			if f.pkg == "record" && importPath == "sync" {
+			if f.top() == "record" && importPath == "sync" {
 				continue // pools of codecs; impurity lets nothing else of sync pass
 			}
 			if instead, banned := impureImports[importPath]; banned {

@@ -28,7 +28,8 @@ type tree struct {
 // file is one Go file.
 type file struct {
 	path      string // from the root of the repository
-	pkg       string // as in layers.txt, with the elements below: "vfs", "wire/gen", "cmd/holdfast"
+	pkg       string // its folder, without internal/: "platform/vfs", "protocol/wire/gen", "cmd/holdfast"
+	tree      *tree
 	lines     int
 	ast       *ast.File
 	generated bool
@@ -48,12 +49,18 @@ func (f *file) isTest() bool { return strings.HasSuffix(f.path, "_test.go") }
 // isCommand tells whether the file belongs to a program of its own.
 func (f *file) isCommand() bool { return f.ast.Name.Name == "main" }
 
-// top is the part of the package's name that layers.txt knows.
-func (f *file) top() string { return topOf(f.pkg) }
+// top is the name under which layers.txt and the rules know the file's package; "" if it has no line.
+func (f *file) top() string { return f.tree.layers.nameOf(f.pkg) }
 
-func topOf(pkg string) string {
-	top, _, _ := strings.Cut(pkg, "/")
-	return top
+// folderOf is the entry of internal/, or of the root, that holds a package.
+func folderOf(pkg string) string {
+	folder, _, _ := strings.Cut(pkg, "/")
+	return folder
+}
+
+// packageOf turns an import path of ours into the form of file.pkg.
+func packageOf(importPath string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(importPath, modulePath+"/"), "internal/")
 }
 
 func isOneOf(name string, list ...string) bool {
@@ -79,7 +86,7 @@ func (f *file) at(pos token.Pos, what, format string, args ...any) finding {
 func (t *tree) shipped() []*file {
 	var list []*file
 	for _, f := range t.files {
-		if !f.isTest() && !f.generated && !isOneOf(f.top(), "tools", "lint") {
+		if !f.isTest() && !f.generated && f.top() != "tools" {
 			list = append(list, f)
 		}
 	}
@@ -94,7 +101,7 @@ func (t *tree) addGo(name string, source []byte) {
 	}
 	pkg := strings.TrimPrefix(path.Dir(name), "internal/")
 	t.files = append(t.files, &file{
-		path: name, pkg: pkg, lines: bytes.Count(source, []byte("\n")), ast: parsed,
+		path: name, pkg: pkg, tree: t, lines: bytes.Count(source, []byte("\n")), ast: parsed,
 		generated: ast.IsGenerated(parsed), fset: t.fset,
 	})
 }
@@ -102,6 +109,7 @@ func (t *tree) addGo(name string, source []byte) {
 // plant makes a tree of sources by path, for self-tests.
 func plant(sources map[string]string) *tree {
 	t := &tree{fset: token.NewFileSet(), markdown: map[string]string{}}
+	t.layers, _ = parseLayers(plantedLayers) // TestLayers_FileIsChecked reads it too
 	t.exists = func(name string) bool {
 		for known := range sources {
 			if known == name || strings.HasPrefix(known, name+"/") {

@@ -24,7 +24,7 @@ func checkUses(t *tree) (found []finding) {
 	}
 	for _, f := range t.shipped() {
 		f.eachFunc(func(d *ast.FuncDecl) {
-			free := d.Name.IsExported() || f.pkg == "wire" || isOneOf(d.Name.Name, "main", "init", "_")
+			free := d.Name.IsExported() || f.top() == "wire" || isOneOf(d.Name.Name, "main", "init", "_")
 			if !free && !used[name{f.pkg, d.Name.Name}] {
 				found = append(found, f.at(d.Pos(), funcName(d), "nothing calls %s but tests, if at all", funcName(d)))
 			}
