@@ -22,6 +22,7 @@
 //	idle.go     rules that can match nothing
 //	role.go     what producers, consumers, Kafka Streams and administrators need
 //	filter.go   choosing rules by what they have in common
+//	observed.go what rules would have refused while they were only watched: each question once, and bounded
 //
 // KIPs: 11 (access rules), 290 (prefixes), 679 (who can write anywhere may use idempotence),
 // 1276 (networks).

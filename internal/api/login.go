@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/auth"
 	"holdfast/internal/config"
+	"holdfast/internal/credential"
 	"holdfast/internal/kafka"
 	"holdfast/internal/login"
 	"holdfast/internal/meta"
@@ -143,11 +144,13 @@ func (a *API) nonce() string {
 // users are what the passwords of a connection are checked against.
 func (a *API) users(c *Conn) login.Users {
 	return login.Users{
-		Credential: func(user string, m meta.Mechanism) *meta.Credential { return a.o.Quorum.Image().Credential(user, m) },
-		Decoy:      a.logins.decoyNow(a),
-		Passwords:  a.login(c).Passwords,
-		Known:      known{a.logins},
-		Guard:      guard{a, c.Host()},
+		Credential: func(user string, m meta.Mechanism) *credential.Credential {
+			return a.o.Quorum.Image().Credential(user, m).Stored()
+		},
+		Decoy:     a.logins.decoyNow(a),
+		Passwords: a.login(c).Passwords,
+		Known:     known{a.logins},
+		Guard:     guard{a, c.Host()},
 	}
 }
 
@@ -207,7 +210,7 @@ func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err err
 			Why: "the client logged in again as somebody else"}
 	}
 	if who.Credential != nil {
-		if err := a.logins.connections.add(c, who.Credential, a.o.Quorum.Image); err != nil {
+		if err := a.logins.connections.add(c, (*meta.Credential)(who.Credential), a.o.Quorum.Image); err != nil {
 			return nil, false, err
 		}
 	}
@@ -356,7 +359,11 @@ func (l *logins) decoyNow(a *API) login.Decoy {
 	defer l.mu.Unlock()
 	if now := a.o.Clock.Now(); l.liked.IsZero() || now.Sub(l.liked) >= decoyEvery {
 		l.liked = now
-		l.decoy.Like(a.o.Quorum.Image().Credentials())
+		var all []*credential.Credential
+		for _, c := range a.o.Quorum.Image().Credentials() {
+			all = append(all, c.Stored())
+		}
+		l.decoy.Like(all)
 	}
 	return l.decoy
 }
@@ -365,14 +372,14 @@ func (l *logins) decoyNow(a *API) login.Decoy {
 type known struct{ l *logins }
 
 // Knows reports whether a password was right before.
-func (k known) Knows(c *meta.Credential, password []byte) bool {
+func (k known) Knows(c *credential.Credential, password []byte) bool {
 	k.l.mu.Lock()
 	defer k.l.mu.Unlock()
 	return k.l.known.Knows(c, password)
 }
 
 // Learn remembers that a password was right.
-func (k known) Learn(c *meta.Credential, password []byte) {
+func (k known) Learn(c *credential.Credential, password []byte) {
 	k.l.mu.Lock()
 	defer k.l.mu.Unlock()
 	k.l.known.Learn(c, password)

@@ -6,7 +6,6 @@ import (
 
 	"holdfast/internal/access"
 	"holdfast/internal/config"
-	"holdfast/internal/observed"
 )
 
 // watch is what would have been refused while security.mode is observe. This broker knows
@@ -14,13 +13,13 @@ import (
 type watch struct {
 	on atomic.Bool
 	mu sync.Mutex
-	of *observed.Log // nil while nothing is watched
+	of *access.Observed // nil while nothing is watched
 }
 
 // logLocked begins the watch where none is under way.
-func (w *watch) logLocked(a *API) *observed.Log {
+func (w *watch) logLocked(a *API) *access.Observed {
 	if w.of == nil {
-		w.of = observed.New(a.o.Clock.Now())
+		w.of = access.NewObserved(a.o.Clock.Now())
 		w.on.Store(true)
 	}
 	return w.of
@@ -38,7 +37,7 @@ func (w *watch) end() {
 
 // observe notes that the client would have been refused.
 func (a *API) observe(c *Conn, x *right, name string) {
-	asked := observed.Asked{Question: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.Listener}
+	asked := access.Asked{Question: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.Listener}
 	now := a.o.Clock.Now()
 	a.watch.mu.Lock()
 	defer a.watch.mu.Unlock()
@@ -47,7 +46,7 @@ func (a *API) observe(c *Conn, x *right, name string) {
 
 // Observed is what this broker has seen while security.mode is observe, and the mode. The log
 // is nil in other modes. What rules allow by now is left out.
-func (a *API) Observed() (mode string, log *observed.Log, refusals []observed.Refusal) {
+func (a *API) Observed() (mode string, log *access.Observed, refusals []access.Refusal) {
 	if mode = a.settings().Access.Mode; mode != config.SecurityObserve {
 		a.watch.end()
 		return mode, nil, nil

@@ -4,7 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 
-	"holdfast/internal/meta"
+	"holdfast/internal/credential"
 )
 
 // Decoy makes credentials for users that do not exist. They look like those of real ones and
@@ -24,7 +24,7 @@ const (
 )
 
 // Like sets the form of the decoys to what most of the credentials have.
-func (d *Decoy) Like(all []*meta.Credential) {
+func (d *Decoy) Like(all []*credential.Credential) {
 	type form struct{ iterations, salt int }
 	count := map[form]int{}
 	best, most := form{usualIterations, usualSalt}, 0
@@ -38,8 +38,8 @@ func (d *Decoy) Like(all []*meta.Credential) {
 }
 
 // credential is what a user that does not exist seems to have. No password fits it.
-func (d *Decoy) credential(name string, m meta.Mechanism) *meta.Credential {
-	c := &meta.Credential{User: name, Mechanism: m, Iterations: d.Iterations}
+func (d *Decoy) credential(name string, m credential.Mechanism) *credential.Credential {
+	c := &credential.Credential{User: name, Mechanism: m, Iterations: d.Iterations}
 	if c.Iterations == 0 {
 		c.Iterations = usualIterations
 	}
@@ -53,7 +53,7 @@ func (d *Decoy) credential(name string, m meta.Mechanism) *meta.Credential {
 	return c
 }
 
-func (d *Decoy) derive(what, name string, m meta.Mechanism, size int) []byte {
+func (d *Decoy) derive(what, name string, m credential.Mechanism, size int) []byte {
 	var out []byte
 	for block := byte(0); len(out) < size; block++ {
 		mac := hmac.New(sha256.New, d.Key[:])

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"holdfast/internal/credential"
 	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
 )
 
 // Exchange is one login under way.
@@ -23,7 +23,7 @@ type Identity struct {
 	// Until is when what proved it ends; zero: never.
 	Until time.Time
 	// Credential is what the password was checked against; nil: the user is not one of the cluster.
-	Credential *meta.Credential
+	Credential *credential.Credential
 }
 
 // RefusedError ends a login.
@@ -50,15 +50,15 @@ var errOver = errors.New("the login is over")
 // Users are what passwords are checked against.
 type Users struct {
 	// Credential returns a user's credential for a mechanism, nil if there is none.
-	Credential func(user string, m meta.Mechanism) *meta.Credential
+	Credential func(user string, m credential.Mechanism) *credential.Credential
 	// Decoy stands in for the credentials of users that do not exist.
 	Decoy Decoy
 	// Passwords are those that the configuration has for PLAIN, by user.
 	Passwords map[string]string
 	// Known remembers passwords that were right. Nil: nobody does.
 	Known interface {
-		Knows(c *meta.Credential, password []byte) bool
-		Learn(c *meta.Credential, password []byte)
+		Knows(c *credential.Credential, password []byte) bool
+		Learn(c *credential.Credential, password []byte)
 	}
 	// Guard limits how often a password may be guessed. Nil: nobody does.
 	Guard Guard

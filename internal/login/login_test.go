@@ -16,16 +16,16 @@ import (
 
 	"github.com/xdg-go/scram"
 
+	"holdfast/internal/credential"
 	"holdfast/internal/login"
-	"holdfast/internal/meta"
 )
 
 const testNonce = "3rfcNHYJY1ZVvWVs7j"
 
-// credential is what a password is stored as.
-func credential(user, password string, m meta.Mechanism, salt []byte) *meta.Credential {
-	h := map[meta.Mechanism]func() hash.Hash{meta.SCRAMSHA256: sha256.New, meta.SCRAMSHA512: sha512.New}[m]
-	c := &meta.Credential{User: user, Mechanism: m, Iterations: 4096, Salt: salt}
+// stored is what a password is stored as.
+func stored(user, password string, m credential.Mechanism, salt []byte) *credential.Credential {
+	h := map[credential.Mechanism]func() hash.Hash{credential.SCRAMSHA256: sha256.New, credential.SCRAMSHA512: sha512.New}[m]
+	c := &credential.Credential{User: user, Mechanism: m, Iterations: 4096, Salt: salt}
 	salted, err := pbkdf2.Key(h, password, salt, c.Iterations, h().Size())
 	if err != nil {
 		panic(err)
@@ -47,12 +47,12 @@ const strange = "=,\n\" ü"
 // needs care.
 func users() login.Users {
 	salt := []byte("abcdefghijklmnopqrstuvwxyz")
-	all := []*meta.Credential{
-		credential("alice", "right", meta.SCRAMSHA256, salt), credential("alice", "right", meta.SCRAMSHA512, salt),
-		credential("bob", "right", meta.SCRAMSHA512, salt), credential(strange, "right", meta.SCRAMSHA256, salt),
+	all := []*credential.Credential{
+		stored("alice", "right", credential.SCRAMSHA256, salt), stored("alice", "right", credential.SCRAMSHA512, salt),
+		stored("bob", "right", credential.SCRAMSHA512, salt), stored(strange, "right", credential.SCRAMSHA256, salt),
 	}
 	u := login.Users{Passwords: map[string]string{"carol": "right", "alice": "written"},
-		Credential: func(user string, m meta.Mechanism) *meta.Credential {
+		Credential: func(user string, m credential.Mechanism) *credential.Credential {
 			for _, c := range all {
 				if c.User == user && c.Mechanism == m {
 					return c
@@ -76,10 +76,10 @@ func mustStep(t *testing.T, x login.Exchange, message string) (reply string, don
 // TestSCRAM_RFC7677 is the example of RFC 7677.
 func TestSCRAM_RFC7677(t *testing.T) {
 	salt, _ := base64.StdEncoding.DecodeString("W22ZaJ0SNY7soEsUEjb6gQ==")
-	u := login.Users{Credential: func(string, meta.Mechanism) *meta.Credential {
-		return credential("user", "pencil", meta.SCRAMSHA256, salt)
+	u := login.Users{Credential: func(string, credential.Mechanism) *credential.Credential {
+		return stored("user", "pencil", credential.SCRAMSHA256, salt)
 	}}
-	x := login.NewSCRAM(u, meta.SCRAMSHA256, "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0")
+	x := login.NewSCRAM(u, credential.SCRAMSHA256, "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0")
 	reply, done := mustStep(t, x, "n,,n=user,r=rOprNGfwEbeRWgbNEkqO")
 	if reply != "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096" || done {
 		t.Fatalf("first: %q, %v", reply, done)
@@ -119,9 +119,9 @@ func TestSCRAM_RFC5802(t *testing.T) {
 }
 
 // scramTry logs in as a real client does, with what change makes of each of its messages.
-func scramTry(u login.Users, m meta.Mechanism, user, password string, change func(step int, message string) string) (first string,
+func scramTry(u login.Users, m credential.Mechanism, user, password string, change func(step int, message string) string) (first string,
 	who string, err error) {
-	hashes := map[meta.Mechanism]scram.HashGeneratorFcn{meta.SCRAMSHA256: scram.SHA256, meta.SCRAMSHA512: scram.SHA512}
+	hashes := map[credential.Mechanism]scram.HashGeneratorFcn{credential.SCRAMSHA256: scram.SHA256, credential.SCRAMSHA512: scram.SHA512}
 	client, err := hashes[m].NewClientUnprepped(user, password, "")
 	if err != nil {
 		return "", "", err
@@ -153,13 +153,13 @@ func TestSCRAM_Users(t *testing.T) {
 	u := users()
 	for _, c := range []struct {
 		user, password string
-		m              meta.Mechanism
+		m              credential.Mechanism
 		ok             bool
 	}{
-		{"alice", "right", meta.SCRAMSHA256, true}, {"alice", "right", meta.SCRAMSHA512, true}, {strange, "right", meta.SCRAMSHA256, true},
-		{"alice", "wrong", meta.SCRAMSHA256, false}, {"alice", "written", meta.SCRAMSHA256, false},
-		{"bob", "right", meta.SCRAMSHA256, false},
-		{"eve", "right", meta.SCRAMSHA512, false}, {"carol", "right", meta.SCRAMSHA256, false},
+		{"alice", "right", credential.SCRAMSHA256, true}, {"alice", "right", credential.SCRAMSHA512, true}, {strange, "right", credential.SCRAMSHA256, true},
+		{"alice", "wrong", credential.SCRAMSHA256, false}, {"alice", "written", credential.SCRAMSHA256, false},
+		{"bob", "right", credential.SCRAMSHA256, false},
+		{"eve", "right", credential.SCRAMSHA512, false}, {"carol", "right", credential.SCRAMSHA256, false},
 	} {
 		_, who, err := scramTry(u, c.m, c.user, c.password, nil)
 		if c.ok != (err == nil) || c.ok && who != "User:"+c.user {
@@ -174,7 +174,7 @@ func TestSCRAM_NobodyLearnsWhoExists(t *testing.T) {
 	u := users()
 	answers := map[string]string{}
 	for _, user := range []string{"alice", "eve", "mallory", "eve"} {
-		first, _, err := scramTry(u, meta.SCRAMSHA256, user, "wrong", nil)
+		first, _, err := scramTry(u, credential.SCRAMSHA256, user, "wrong", nil)
 		refused, ok := errors.AsType[*login.RefusedError](err)
 		if !ok || refused.User != user || refused.Say != "" {
 			t.Fatalf("%s: %v", user, err)
@@ -211,7 +211,7 @@ func TestSCRAM_Refused(t *testing.T) {
 		"channel binding": func(_ int, m string) string { return strings.Replace(m, "n,,", "p=tls-unique,,", 1) },
 		"nothing":         func(int, string) string { return "" },
 	} {
-		_, who, err := scramTry(users(), meta.SCRAMSHA256, "alice", "right", change)
+		_, who, err := scramTry(users(), credential.SCRAMSHA256, "alice", "right", change)
 		refused, ok := errors.AsType[*login.RefusedError](err)
 		if !ok || strings.Contains(err.Error(), "p=") {
 			t.Errorf("%s: %q, %v", what, who, err)
@@ -263,7 +263,7 @@ func TestMemory(t *testing.T) {
 	u := users()
 	u.Known = login.NewMemory([32]byte{1})
 	old, looked := u.Credential, 0
-	u.Credential = func(user string, m meta.Mechanism) *meta.Credential {
+	u.Credential = func(user string, m credential.Mechanism) *credential.Credential {
 		c := *old(user, m)
 		if looked++; looked > 2 { // the hash can no longer be made anew
 			c.Iterations = 0
@@ -275,7 +275,9 @@ func TestMemory(t *testing.T) {
 		return done
 	}
 	old256 := old
-	old = func(user string, m meta.Mechanism) *meta.Credential { return old256(user, meta.SCRAMSHA512) }
+	old = func(user string, m credential.Mechanism) *credential.Credential {
+		return old256(user, credential.SCRAMSHA512)
+	}
 	for range 3 {
 		if !try("right") {
 			t.Error("a password that was right is not known")
@@ -284,8 +286,8 @@ func TestMemory(t *testing.T) {
 	if try("wrong") {
 		t.Error("a wrong password is known")
 	}
-	old = func(string, meta.Mechanism) *meta.Credential {
-		return credential("bob", "new", meta.SCRAMSHA512, []byte("another salt"))
+	old = func(string, credential.Mechanism) *credential.Credential {
+		return stored("bob", "new", credential.SCRAMSHA512, []byte("another salt"))
 	}
 	if try("right") {
 		t.Error("the old password is taken after a change")
@@ -341,8 +343,8 @@ func TestTries_ByAddressAndUser(t *testing.T) {
 
 func FuzzStep(f *testing.F) {
 	u := users()
-	u.Credential = func(user string, m meta.Mechanism) *meta.Credential { // no costly keys
-		return &meta.Credential{User: user, Mechanism: m, Iterations: 1, Salt: []byte("s"), StoredKey: make([]byte, 32),
+	u.Credential = func(user string, m credential.Mechanism) *credential.Credential { // no costly keys
+		return &credential.Credential{User: user, Mechanism: m, Iterations: 1, Salt: []byte("s"), StoredKey: make([]byte, 32),
 			ServerKey: make([]byte, 32)}
 	}
 	for _, seed := range [][2]string{
@@ -354,7 +356,7 @@ func FuzzStep(f *testing.F) {
 		f.Add([]byte(seed[0]), []byte(seed[1]))
 	}
 	f.Fuzz(func(t *testing.T, first, second []byte) {
-		for _, x := range []login.Exchange{login.NewSCRAM(u, meta.SCRAMSHA256, testNonce), login.NewPlain(u)} {
+		for _, x := range []login.Exchange{login.NewSCRAM(u, credential.SCRAMSHA256, testNonce), login.NewPlain(u)} {
 			given := bytes.Clone(first)
 			_, done, err := x.Step(first)
 			if err == nil && !done {

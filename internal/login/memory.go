@@ -4,7 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 
-	"holdfast/internal/meta"
+	"holdfast/internal/credential"
 )
 
 // Memory knows passwords that were right. To compare one with a credential takes milliseconds, and
@@ -23,7 +23,7 @@ const memoryMax = 10_000
 func NewMemory(key [32]byte) *Memory { return &Memory{key: key, known: make(map[[32]byte]struct{})} }
 
 // sum is the hash of a password for a credential.
-func (m *Memory) sum(c *meta.Credential, password []byte) (sum [32]byte) {
+func (m *Memory) sum(c *credential.Credential, password []byte) (sum [32]byte) {
 	inner := sha256.Sum256(password)
 	mac := hmac.New(sha256.New, m.key[:])
 	mac.Write(inner[:]) // of fixed length, as the next one is for its mechanism
@@ -34,13 +34,13 @@ func (m *Memory) sum(c *meta.Credential, password []byte) (sum [32]byte) {
 }
 
 // Knows reports whether the password was right for this credential before.
-func (m *Memory) Knows(c *meta.Credential, password []byte) bool {
+func (m *Memory) Knows(c *credential.Credential, password []byte) bool {
 	_, ok := m.known[m.sum(c, password)]
 	return ok
 }
 
 // Learn remembers a right password. A full memory begins anew.
-func (m *Memory) Learn(c *meta.Credential, password []byte) {
+func (m *Memory) Learn(c *credential.Credential, password []byte) {
 	if len(m.known) >= memoryMax {
 		clear(m.known)
 	}

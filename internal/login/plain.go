@@ -9,7 +9,7 @@ import (
 	"errors"
 	"unicode/utf8"
 
-	"holdfast/internal/meta"
+	"holdfast/internal/credential"
 )
 
 // PlainLogin is a login by RFC 4616: the client sends its password. Step computes for some
@@ -18,7 +18,7 @@ type PlainLogin struct {
 	users  Users
 	name   string
 	over   bool
-	proved *meta.Credential
+	proved *credential.Credential
 }
 
 // NewPlain begins a login.
@@ -71,13 +71,13 @@ func (p *PlainLogin) isRight(name string, password []byte) bool {
 			return true
 		}
 	}
-	c := p.users.Credential(name, meta.SCRAMSHA256)
+	c := p.users.Credential(name, credential.SCRAMSHA256)
 	if c == nil {
-		c = p.users.Credential(name, meta.SCRAMSHA512)
+		c = p.users.Credential(name, credential.SCRAMSHA512)
 	}
 	known := c != nil
 	if !known {
-		c = p.users.Decoy.credential(name, meta.SCRAMSHA256)
+		c = p.users.Decoy.credential(name, credential.SCRAMSHA256)
 	}
 	if !known || isWritten {
 		fits(c, password)
@@ -95,7 +95,7 @@ func (p *PlainLogin) isRight(name string, password []byte) bool {
 }
 
 // fits reports whether a password is the one that a credential was made of.
-func fits(c *meta.Credential, password []byte) bool {
+func fits(c *credential.Credential, password []byte) bool {
 	h := hashOf(c.Mechanism)
 	salted, err := pbkdf2.Key(h, string(password), c.Salt, c.Iterations, h().Size())
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/xdg-go/scram"
 
-	"holdfast/internal/meta"
+	"holdfast/internal/credential"
 )
 
 // SCRAM is a login by RFC 5802: client and server prove to each other that they know the
@@ -17,20 +17,20 @@ import (
 type SCRAM struct {
 	users Users
 	talk  *scram.ServerConversation
-	known *meta.Credential // nil: the user does not exist
+	known *credential.Credential // nil: the user does not exist
 	name  string
 	step  int
 }
 
-func hashOf(m meta.Mechanism) func() hash.Hash {
-	if m == meta.SCRAMSHA512 {
+func hashOf(m credential.Mechanism) func() hash.Hash {
+	if m == credential.SCRAMSHA512 {
 		return sha512.New
 	}
 	return sha256.New
 }
 
 // NewSCRAM begins a login. nonce is random, printable and without commas.
-func NewSCRAM(users Users, m meta.Mechanism, nonce string) *SCRAM {
+func NewSCRAM(users Users, m credential.Mechanism, nonce string) *SCRAM {
 	s := &SCRAM{users: users}
 	server, err := scram.HashGeneratorFcn(hashOf(m)).NewServer(func(name string) (scram.StoredCredentials, error) {
 		c := users.Credential(name, m)

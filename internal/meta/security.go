@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/access"
 	"holdfast/internal/bin"
+	"holdfast/internal/credential"
 	"holdfast/internal/kafka"
 )
 
@@ -18,41 +19,23 @@ type AccessRule struct{ access.Rule }
 // RemoveAccessRule ends one.
 type RemoveAccessRule struct{ access.Rule }
 
-// Mechanism is a way to prove a password. The numbers are the protocol's.
-type Mechanism int8
+// Mechanism is a way to prove a password.
+type Mechanism = credential.Mechanism
 
 // The mechanisms.
 const (
-	SCRAMSHA256 Mechanism = 1
-	SCRAMSHA512 Mechanism = 2
+	SCRAMSHA256 = credential.SCRAMSHA256
+	SCRAMSHA512 = credential.SCRAMSHA512
 )
 
-// String is the mechanism's name in SASL.
-func (m Mechanism) String() string {
-	switch m {
-	case SCRAMSHA256:
-		return kafka.ScramSHA256
-	case SCRAMSHA512:
-		return kafka.ScramSHA512
-	}
-	return fmt.Sprintf("mechanism %d", int8(m))
-}
+// Credential sets a user's credential for one mechanism.
+type Credential credential.Credential
 
-// Credential is what a password is checked against (RFC 5802). A user has one for each
-// mechanism. It never holds the password.
-type Credential struct {
-	User       string
-	Mechanism  Mechanism
-	Iterations int
-	Salt       []byte
-	StoredKey  []byte
-	ServerKey  []byte
-}
+// Stored is what passwords are checked against; nil for nil.
+func (c *Credential) Stored() *credential.Credential { return (*credential.Credential)(c) }
 
 // String leaves out what would help to guess the password.
-func (c *Credential) String() string {
-	return fmt.Sprintf("%s of user %q, %d iterations", c.Mechanism, c.User, c.Iterations)
-}
+func (c *Credential) String() string { return c.Stored().String() }
 
 // GoString is String: %#v prints no key either.
 func (c *Credential) GoString() string { return c.String() }

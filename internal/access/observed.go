@@ -1,17 +1,15 @@
-package observed
+package access
 
 import (
 	"cmp"
 	"slices"
 	"strings"
 	"time"
-
-	"holdfast/internal/access"
 )
 
 // Asked is a question that the rules answered with no.
 type Asked struct {
-	access.Question
+	Question
 	// Clusterwide: the same operation on the cluster would have been as good.
 	Clusterwide bool
 	Listener    string // that the client came in through
@@ -31,25 +29,25 @@ const (
 	bytesMax    = 4 << 20
 )
 
-// Log keeps refusals. It is not safe for concurrent use.
-type Log struct {
+// Observed keeps refusals. It is not safe for concurrent use.
+type Observed struct {
 	since time.Time
 	by    map[Asked]*Refusal
 	bytes int
 	lost  int64
 }
 
-// New returns the log of somebody who begins to watch.
-func New(since time.Time) *Log { return &Log{since: since, by: map[Asked]*Refusal{}} }
+// NewObserved returns the log of somebody who begins to watch.
+func NewObserved(since time.Time) *Observed { return &Observed{since: since, by: map[Asked]*Refusal{}} }
 
 // Since is when the watch began.
-func (l *Log) Since() time.Time { return l.since }
+func (l *Observed) Since() time.Time { return l.since }
 
 // Lost is how many refusals did not fit.
-func (l *Log) Lost() int64 { return l.lost }
+func (l *Observed) Lost() int64 { return l.lost }
 
 // Add notes a refusal. Texts that are kept are copied.
-func (l *Log) Add(a Asked, software string, now time.Time) {
+func (l *Observed) Add(a Asked, software string, now time.Time) {
 	r := l.by[a]
 	if r == nil {
 		size := len(a.Principal) + len(a.Host) + len(a.Name) + len(a.Listener)
@@ -67,7 +65,7 @@ func (l *Log) Add(a Asked, software string, now time.Time) {
 }
 
 // Refusals lists what was noted, by who asked and for what.
-func (l *Log) Refusals() []Refusal {
+func (l *Observed) Refusals() []Refusal {
 	list := make([]Refusal, 0, len(l.by))
 	for _, r := range l.by {
 		list = append(list, *r)

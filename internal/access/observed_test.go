@@ -1,21 +1,19 @@
-package observed
+package access
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 	"time"
-
-	"holdfast/internal/access"
 )
 
 func ask(name string) Asked {
-	return Asked{Question: access.Question{Principal: "User:a", Host: "h", Operation: access.Read, Resource: access.Topic, Name: name}}
+	return Asked{Question: Question{Principal: "User:a", Host: "h", Operation: Read, Resource: Topic, Name: name}}
 }
 
-func TestLog_TheSameQuestionIsKeptOnce(t *testing.T) {
+func TestObserved_TheSameQuestionIsKeptOnce(t *testing.T) {
 	begin := time.Unix(1000, 0)
-	l := New(begin)
+	l := NewObserved(begin)
 	for i := range 3 {
 		l.Add(ask("t"), fmt.Sprint("v", i), begin.Add(time.Duration(i)*time.Second))
 	}
@@ -27,8 +25,8 @@ func TestLog_TheSameQuestionIsKeptOnce(t *testing.T) {
 	}
 }
 
-func TestLog_IsBounded(t *testing.T) {
-	l := New(time.Time{})
+func TestObserved_IsBounded(t *testing.T) {
+	l := NewObserved(time.Time{})
 	for i := range refusalsMax + 5 {
 		l.Add(ask(fmt.Sprint(i)), "", time.Time{})
 	}
@@ -36,7 +34,7 @@ func TestLog_IsBounded(t *testing.T) {
 	if n := len(l.Refusals()); n != refusalsMax || l.Lost() != 5 {
 		t.Errorf("%d kept, %d lost", n, l.Lost())
 	}
-	l = New(time.Time{})
+	l = NewObserved(time.Time{})
 	for i := range 100 {
 		l.Add(ask(strings.Repeat("x", bytesMax/10)+fmt.Sprint(i)), "", time.Time{})
 	}
