@@ -25,27 +25,27 @@ dev: build ## build and start three durable brokers, with nothing to configure; 
 test: ## the whole suite in one process each: unit, model, scenario, crash at every write, fuzz seeds (under 3 minutes)
 	GOGC=1600 GOMEMLIMIT=2GiB go test -p 3 -timeout 1h -vet=off -ldflags='-s -w' $(GOTESTFLAGS) ./...
 
-# Packages of one goroutine: internal/lint sees to it that the pure ones start none, and a world of sim has one.
+# Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
 PURE := auth|bin|config|controller|founding|group|isr|kafka|lint|logfile|meta|producer|record|sim|wire
 
 race: ## the same under the race detector, where there is more than one goroutine
-	GOTESTFLAGS='$(GOTESTFLAGS)' ./.ci/race $$(go list ./... | grep -vE '/internal/($(PURE))(/|$$)')
+	GOTESTFLAGS='$(GOTESTFLAGS)' ./.ci/race $$(go list ./... | grep -vE '/($(PURE))(/|$$)')
 
 vet: ## go vet, with the rigs and the planted faults too
 	go vet ./...
 	go vet -tags rig ./tests/...
 	go vet -tags faults ./...
-	cd tests/bench/kbench && go vet .
+	cd tests/performance/bench/kbench && go vet .
 
 fmt: ## gofmt everything
 	gofmt -w $$(git ls-files '*.go')
 
 lint: ## the house rules (layers, purity, budgets, links), and golangci-lint on new code
-	go test -count 1 ./internal/lint/...
+	go test -count 1 ./tools/lint/...
 	.ci/lint
 
 gen: ## regenerate generated code
-	go run ./internal/wire/gen
+	go run ./internal/protocol/wire/gen
 
 fuzz: ## every fuzz target for FUZZTIME (default 10s)
 	@set -e; for pkg in $$(go list ./...); do \
@@ -57,7 +57,7 @@ check: ## what CI runs: .ci/run
 	./.ci/run
 
 accident: ## the classic accident with three real brokers: it happens where it is allowed, and does not by default (under 60 s)
-	@go test -count 1 -tags rig -v -run '^TestAccident$$' ./tests/accident
+	@go test -count 1 -tags rig -v -run '^TestAccident$$' ./tests/faults/accident
 
 rigs: ## small counts of every rig: one broker and three, killed, paused, cut off, without power; clients, bad input, quick start
 	go run ./tests/prove -ci $(PROVEFLAGS)
@@ -66,7 +66,7 @@ prove: ## full counts of every rig, about two hours; writes docs/PROOF.md, docs/
 	go run ./tests/prove $(PROVEFLAGS)
 
 bench: ## against Apache Kafka and the limit brokers; writes docs/PERFORMANCE.md (two hours on a quiet machine)
-	go run ./tests/bench $(BENCHFLAGS)
+	go run ./tests/performance/bench $(BENCHFLAGS)
 
 dist: ## a release in dist/, the same bytes each time: archives, .deb, .rpm, container image, components, checksums; PLATFORMS=linux/amd64 makes less
 	cd tools/dist && GOFLAGS=-buildvcs=false go run -trimpath . -out ../../dist -platforms "$(PLATFORMS)"

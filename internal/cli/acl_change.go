@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/access"
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 // aclRules are rules as flags say them.

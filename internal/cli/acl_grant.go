@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/access"
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 const aclRolesHelp = `  producer  writes to the topics

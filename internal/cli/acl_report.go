@@ -14,12 +14,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/access"
-	"holdfast/internal/admin"
-	"holdfast/internal/clock"
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+	"holdfast/internal/serving/admin"
 )
 
 const aclReportLong = `List who would be refused if access rules were enforced, and how to let them in. Each broker

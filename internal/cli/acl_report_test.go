@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
 )
 
 // TestACLReport_SaysHowToLetThemIn: the commands are enough, and as few as can be. Nobody is told

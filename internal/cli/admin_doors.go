@@ -19,9 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/auth"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/security/auth"
+	"holdfast/internal/serving/admin"
 )
 
 // door is the way to the routes of one member's admin listener, or why there is none.

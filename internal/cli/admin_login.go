@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"strings"
 
-	"holdfast/internal/auth"
-	"holdfast/internal/env"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/security/auth"
 )
 
 // doorLogin is how admin listeners are read: with the login and the authorities that the

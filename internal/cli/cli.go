@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/auth"
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/security/auth"
 )
 
 // Program is what the command line is made of.

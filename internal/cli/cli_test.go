@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli"
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 // call is one command line run in this process.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/vnet"
+	"holdfast/internal/platform/vnet"
 )
 
 const (

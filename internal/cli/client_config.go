@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/client"
+	"holdfast/internal/cli/client"
 	"holdfast/internal/config"
 )
 

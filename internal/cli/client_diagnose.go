@@ -16,11 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/client"
-	"holdfast/internal/clock"
-	"holdfast/internal/kafka"
-	"holdfast/internal/shell"
-	"holdfast/internal/vnet"
+	"holdfast/internal/cli/client"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/kafka"
 )
 
 // A connection can fail at the name, the port, TLS, the login or the protocol. The client

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"holdfast/internal/certs/certstest"
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/security/certs/certstest"
 )
 
 // frozen takes connections and never answers, as a broker does that was stopped.

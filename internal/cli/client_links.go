@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 // links are the connections of a client, by the broker's address. They know which broker

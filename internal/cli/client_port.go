@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/verdict"
-	"holdfast/internal/wire"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/wire"
 )
 
 // Why a member gives no report on the port for clients, besides verdict.Paused.

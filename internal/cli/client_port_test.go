@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/kafka"
-	"holdfast/internal/wire"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
 )
 
 // reporting is a cluster of broker 0 and controller 7, which have no admin listener. other is what the

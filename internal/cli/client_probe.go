@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 // spoken is what an address answers to a first question.

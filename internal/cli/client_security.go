@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"holdfast/internal/client"
-	"holdfast/internal/vfs"
+	"holdfast/internal/cli/client"
+	"holdfast/internal/platform/vfs"
 )
 
 // secured is how the connections to brokers are encrypted, and how they log in. The zero

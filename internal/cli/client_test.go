@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 // A command that looks on for a minute (topic describe --rate 1m) has its whole

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/kafka"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
 )
 
 // votersSetting is what --set changes.

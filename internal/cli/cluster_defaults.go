@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/policy"
+	"holdfast/internal/protocol/kafka"
 )
 
 // defaultsSeen are the defaults of a cluster as far as its running brokers tell them. Older versions tell

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/env"
-	"holdfast/internal/meta"
 	"holdfast/internal/node"
+	"holdfast/internal/platform/env"
 )
 
 // trio is three brokers in this process, whose files differ in one line.

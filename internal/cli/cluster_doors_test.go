@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/kafka"
-	"holdfast/internal/wire"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
 )
 
 // pair is a cluster of brokers 0 and 7. Clients are told of broker 0 alone.

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/verdict"
-	"holdfast/internal/vnet"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vnet"
 )
 
 // health is the verdict over a cluster.

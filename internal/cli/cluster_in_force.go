@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
-	"holdfast/internal/policy"
 )
 
 // valueInForce is the default that topics without a value of their own go by.

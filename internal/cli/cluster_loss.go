@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
-	"holdfast/internal/policy"
+	"holdfast/internal/protocol/kafka"
 )
 
 // Counting takes a few requests for each topic, and a question has to stay readable.

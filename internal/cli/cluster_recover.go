@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/auth"
-	"holdfast/internal/env"
-	"holdfast/internal/kafka"
-	"holdfast/internal/rescue"
-	"holdfast/internal/shell"
-	"holdfast/internal/survivor"
+	"holdfast/internal/cluster/rescue"
+	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/auth"
 )
 
 const clusterRecoverLong = `Bring a cluster back after the disks of most of its controllers were lost for good.

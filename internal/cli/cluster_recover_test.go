@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"holdfast/internal/config"
-	"holdfast/internal/env"
 	"holdfast/internal/node"
+	"holdfast/internal/platform/env"
 )
 
 // A copy of the directory of a broker that runs.

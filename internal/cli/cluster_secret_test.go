@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"holdfast/internal/admin"
 	"holdfast/internal/config"
-	"holdfast/internal/vnet"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/serving/admin"
 )
 
 func TestOperator_ChecksAnUpgradeAndSeesLosses(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/clock"
-	"holdfast/internal/kafka"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
 )
 
 // leaveSilent finds the brokers that are down, or take connections and answer nothing, and has the

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
 )
 
 // severalClusters says that the given addresses do not all lead to one cluster; empty: those that answer

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
 )
 
 // Whatever a command shows or waits for, it may be a broker that is the trouble. What

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
 )
 
 const clusterUpgradeLong = `Finalise an upgrade: let the cluster use features that need the new version on every broker.

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"strings"
 
-	"holdfast/internal/certs"
 	"holdfast/internal/config"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/security/certs"
 )
 
 // checkCertificates opens the files that the listeners encrypt with, as a broker does at its start.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/certs/certstest"
+	"holdfast/internal/security/certs/certstest"
 )
 
 // What a broker would find in the files that its configuration names.

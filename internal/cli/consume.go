@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/vnet"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vnet"
 )
 
 type consumeOptions struct {

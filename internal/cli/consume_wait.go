@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 // presence knows whether the broker answers, and what it refuses. It is a hook and

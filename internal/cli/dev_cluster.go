@@ -20,9 +20,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/client"
+	"holdfast/internal/cli/client"
 	"holdfast/internal/config"
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/shell"
 )
 
 // The bounds of dev.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/access"
-	"holdfast/internal/client"
+	"holdfast/internal/cli/client"
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 // The users of dev --secure, and the profile that logs in as its administrator.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/shell"
-	"holdfast/internal/vnet"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/vnet"
 )
 
 // The exit statuses of every command.

@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/env"
-	"holdfast/internal/vnet"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vnet"
 )
 
 // plantedEnv lets the links of this broker to others be cut, when HOLDFAST_FAULT

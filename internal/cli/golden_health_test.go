@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
 )
 
 // sick is a fake cluster whose brokers say what a test wants.

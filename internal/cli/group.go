@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 func (a *app) groupCommand() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/shell"
 )
 
 type groupSeek struct {

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
 )
 
 // ledger keeps input in a file until it is acknowledged.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 func TestSpans_ModelOfABitmap(t *testing.T) {

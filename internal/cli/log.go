@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/datadir"
-	"holdfast/internal/log"
-	"holdfast/internal/logcheck"
-	"holdfast/internal/logfile"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/datadir"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logcheck"
+	"holdfast/internal/storage/logfile"
 )
 
 func (a *app) logCommand() *cobra.Command {

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/datadir"
-	"holdfast/internal/env"
-	"holdfast/internal/kafka"
-	"holdfast/internal/log"
-	"holdfast/internal/record"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/datadir"
+	"holdfast/internal/storage/log"
 )
 
 // flushed hears nothing of its flush rounds.
@@ -195,7 +195,7 @@ func cut(t *testing.T, dir, name string, size int64) {
 }
 
 // TestLogCheck_FindsWhatRecoveryKnows plants what the rows of the recovery table and the
-// traps of internal/log are about. What the next start makes good is no fault; where it
+// traps of internal/storage/log are about. What the next start makes good is no fault; where it
 // would stop there is one, and so there is where it would not look.
 func TestLogCheck_FindsWhatRecoveryKnows(t *testing.T) {
 	const (
@@ -212,7 +212,7 @@ func TestLogCheck_FindsWhatRecoveryKnows(t *testing.T) {
 	}
 	for _, tc := range []struct {
 		name   string
-		row    string // of internal/log/decide.go
+		row    string // of internal/storage/log/decide.go
 		stops  bool   // the broker stopped in order
 		story  func(*storing)
 		damage func(dir string)

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/logcheck"
-	"holdfast/internal/quorum"
-	"holdfast/internal/record"
-	"holdfast/internal/vfs"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/logcheck"
 )
 
 type dumpOptions struct {

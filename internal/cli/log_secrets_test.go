@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/record"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 )
 
 // TestLogDump_ShowsNoPasswords: the metadata log can be dumped, without what would help to

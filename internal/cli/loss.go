@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/survivor"
-	"holdfast/internal/wire"
+	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
 )
 
 const lossLong = `Show and accept the entries of the loss ledger.

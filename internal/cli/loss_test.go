@@ -12,11 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/bin"
 	"holdfast/internal/config"
-	"holdfast/internal/env"
 	"holdfast/internal/node"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/serving/admin"
 )
 
 // withBrokerIn runs commands against a broker with the data in dir. It has no admin listener.

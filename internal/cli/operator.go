@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/auth"
-	"holdfast/internal/clock"
-	"holdfast/internal/env"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/security/auth"
 )
 
 // managesAccess reports whether a command manages users, access rules, quotas or security settings.

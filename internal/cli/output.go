@@ -9,7 +9,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/shell"
 )
 
 // The output formats.

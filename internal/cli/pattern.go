@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/shell"
 )
 
 // isPattern reports whether a name of a topic is one: no topic has these

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 // A leader that is frozen takes connections and never answers. The cluster replaces it

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
 )
 
 // producing is one run of produce. One goroutine reads and sends; promises of

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 // stored reads every value of a topic that the broker has.

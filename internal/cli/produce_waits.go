@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/vnet"
+	"holdfast/internal/platform/vnet"
 )
 
 // waits remembers the last trouble that the client had, so that a wait can be

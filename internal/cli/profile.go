@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/shell"
 )
 
 // profiles is the configuration file of the client's commands.

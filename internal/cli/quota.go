@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/quota"
+	"holdfast/internal/security/quota"
 )
 
 func (a *app) quotaCommand() *cobra.Command {

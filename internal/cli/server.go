@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/config"
-	"holdfast/internal/shell"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/vfs"
 )
 
 // serverOptions are the flags of server and dev.

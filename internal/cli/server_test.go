@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"holdfast/internal/cli"
-	"holdfast/internal/kafka"
-	"holdfast/internal/record"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 )
 
 // pretend is a broker that only remembers how it was started and stopped.

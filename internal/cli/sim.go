@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/sim"
 )
 

@@ -6,8 +6,8 @@ import (
 	"os"
 
 	"holdfast/internal/config"
-	"holdfast/internal/env"
 	"holdfast/internal/node"
+	"holdfast/internal/platform/env"
 )
 
 // BrokerOptions are what a broker is started with. All fields are set.

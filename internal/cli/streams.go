@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 // Streams are what a command has of the outside world apart from files and the

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 func (a *app) topicCommand() *cobra.Command {

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/shell"
-	"holdfast/internal/wire"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/wire"
 )
 
 const topicCompactLong = `Compact topics now, whatever min.cleanable.dirty.ratio says. Every replica closes the segment that

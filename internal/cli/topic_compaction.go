@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/compaction"
-	"holdfast/internal/wire"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/storage/compaction"
 )
 
 // exchange sends a request with members that only our own codec knows to one broker. carrier is the

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/kafka"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
 )
 
 // describedTopic is everything that topic describe says of a topic.

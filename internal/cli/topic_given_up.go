@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/log"
+	"holdfast/internal/serving/admin"
+	"holdfast/internal/storage/log"
 )
 
 // mergeGivenUp drops what another replica tells as well. One that has only copied the

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"holdfast/internal/admin"
+	"holdfast/internal/serving/admin"
 )
 
 // A decision is told once, by the replica that knows most of it.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/wire"
+	"holdfast/internal/protocol/wire"
 )
 
 // missingRecords is what a partition that has a leader lacks, and what was done.

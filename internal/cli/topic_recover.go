@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/shell"
-	"holdfast/internal/wire"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/wire"
 )
 
 type topicRecover struct {

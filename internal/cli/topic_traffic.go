@@ -17,8 +17,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/vnet"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/serving/admin"
 )
 
 // traffic is what a topic weighs and how it is written to. Pointers are nil

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/kafka"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
 )
 
 const upgradeCheckLong = `Say whether each broker and controller can be stopped now, to start another version. It can if

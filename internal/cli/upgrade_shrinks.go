@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
 )
 
 // shrinking is a topic that has asked for compaction, and has kept every record so far.

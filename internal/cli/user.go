@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
 )
 
 func (a *app) userCommand() *cobra.Command {

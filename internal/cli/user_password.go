@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"holdfast/internal/env"
+	"holdfast/internal/platform/env"
 )
 
 // passwordMax bounds a password in bytes.

@@ -18,10 +18,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"holdfast/internal/certs/certstest"
 	"holdfast/internal/config"
-	"holdfast/internal/env"
 	"holdfast/internal/node"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/security/certs/certstest"
 )
 
 // realBroker starts a broker with a secret in this process and returns its address and the

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"holdfast/internal/cli"
-	"holdfast/internal/clock"
+	"holdfast/internal/platform/clock"
 )
 
 // TestVersion_IsThatOfTheRelease: a program that nobody gave another version says the one

@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/shell"
 )
 
 // visibly writes what a terminal would act on as escapes. Commands write through one, so that a

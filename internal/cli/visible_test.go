@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/shell"
 )
 
 // FuzzPrint_NamesStayText: JSON and YAML give a name back, a table keeps it in its row, and nothing

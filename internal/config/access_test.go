@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 // A broker whose file names Kafka's authorizer enforces the rules, whatever the cluster says.

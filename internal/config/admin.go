@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 // AdminListener is the name of the admin listener in settings of single listeners:

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/shell"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
 )
 
 // Broker holds the settings of one broker. It is immutable: a change of dynamic

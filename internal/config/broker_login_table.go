@@ -1,6 +1,6 @@
 package config
 
-import "holdfast/internal/kafka"
+import "holdfast/internal/protocol/kafka"
 
 // brokerLoginTable is how clients of listeners with SASL log in. All of it may be said for one
 // listener alone.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 func roles(v Value) error {

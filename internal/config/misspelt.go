@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 // A setting can be meant for a listener and miss it: listener.name.CLIENT.ssl.client.auth, or sasl.ssl for

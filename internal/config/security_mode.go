@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 // SecurityModeKey is the setting of the whole cluster that makes access rules count.

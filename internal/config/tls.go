@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/subject"
+	"holdfast/internal/config/subject"
 )
 
 // TLS is what a listener encrypts with, and which certificates of clients it believes.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/subject"
+	"holdfast/internal/config/subject"
 )
 
 const javaTLS = "it chooses among implementations for Java"

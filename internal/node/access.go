@@ -4,7 +4,7 @@ import (
 	"net"
 	"strconv"
 
-	"holdfast/internal/admin"
+	"holdfast/internal/serving/admin"
 )
 
 // accessStatus is what this broker knows about access rules and the clients that they would

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 // accessSettings is what a broker's file says on access, in a form that is the same where the effect is.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/kafka"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
 )
 
 // lateCompaction names the replicas whose rounds have failed or been due for too long, and says why

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/log"
-	"holdfast/internal/shell"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
 )
 
 // unopened names the partitions whose logs do not open, and what can be done.

@@ -3,10 +3,10 @@
 package node
 
 import (
-	"holdfast/internal/cleaner"
-	"holdfast/internal/coord"
-	"holdfast/internal/partition"
-	"holdfast/internal/vfs"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/partition"
 )
 
 // planted are the faults that this process was asked to have. This build has

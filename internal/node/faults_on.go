@@ -5,10 +5,10 @@ package node
 import (
 	"strings"
 
-	"holdfast/internal/cleaner"
-	"holdfast/internal/coord"
-	"holdfast/internal/partition"
-	"holdfast/internal/vfs"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/partition"
 )
 
 // planted are the faults that Options.Faults names, separated by commas:

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
-	"holdfast/internal/datadir"
-	"holdfast/internal/quorum"
-	"holdfast/internal/vfs"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/datadir"
 )
 
 // startBytes is the free space that a start can do with: it counts itself, elects and

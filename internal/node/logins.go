@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"holdfast/internal/api"
-	"holdfast/internal/jwks"
+	"holdfast/internal/security/login/jwks"
+	"holdfast/internal/serving/api"
 )
 
 // loginOptions are what the logins of clients are made of. The keys of tokens are read until

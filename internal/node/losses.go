@@ -3,8 +3,8 @@ package node
 import (
 	"time"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/meta"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/serving/admin"
 )
 
 // lossLedger is the loss ledger of an image, for the admin door.

@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"time"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/api"
-	"holdfast/internal/clock"
-	"holdfast/internal/kafka"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/api"
 )
 
 const (

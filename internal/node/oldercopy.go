@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/quorum"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
 )
 
 // sayBootstrap is what a new member needs.

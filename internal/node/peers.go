@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/api"
-	"holdfast/internal/auth"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/cluster/lifecycle/founding"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/config"
-	"holdfast/internal/founding"
-	"holdfast/internal/kafka"
-	"holdfast/internal/lifecycle"
-	"holdfast/internal/meta"
-	"holdfast/internal/peer"
-	"holdfast/internal/quorum"
-	"holdfast/internal/wire"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/auth"
+	"holdfast/internal/serving/api"
 )
 
 const (

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/peer"
-	"holdfast/internal/wire"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
 )
 
 // reporter lets a client of any broker ask every member how it is.

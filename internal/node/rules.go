@@ -3,8 +3,8 @@ package node
 import (
 	"fmt"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/meta"
 )
 
 // idleRules tells of access rules that do not count: whoever made them believes that they do.

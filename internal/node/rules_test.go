@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/access"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 func TestIdleRules_AreToldOf(t *testing.T) {

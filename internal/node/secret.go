@@ -8,9 +8,9 @@ import (
 	"path"
 	"time"
 
-	"holdfast/internal/auth"
-	"holdfast/internal/clock"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/security/auth"
 )
 
 const (

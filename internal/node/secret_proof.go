@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"sync"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
 )
 
 // secretProof finds out whether a changed secret works. Connections that are open stay open, so a wrong

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 func TestStart_NobodyIsSentToARecoveryWhileAControllerLeads(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/shell"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
 )
 
 // throttledReplicas names the replicas that are not in sync and copy no faster than a

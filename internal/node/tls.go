@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/certs"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/server"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/certs"
+	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/server"
 )
 
 // encrypt gives a door its certificate, which is looked after until background ends.

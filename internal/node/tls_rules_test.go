@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
+	"holdfast/internal/protocol/kafka"
 )
 
 func TestMissingListeners(t *testing.T) {

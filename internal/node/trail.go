@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"path"
 
-	"holdfast/internal/admin"
-	"holdfast/internal/audit"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/meta"
-	"holdfast/internal/trail"
+	"holdfast/internal/security/audit"
+	"holdfast/internal/security/audit/trail"
+	"holdfast/internal/serving/admin"
 )
 
 // auditName is the audit log's file in the data directory, where nothing else is set: every

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/clock"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/wire"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 )
 
 // refuseTwin asks where the metadata has this broker, and where it says itself that it is,

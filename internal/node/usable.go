@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"holdfast/internal/coord"
-	"holdfast/internal/jwks"
-	"holdfast/internal/meta"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/security/login/jwks"
 )
 
 // usable are the checks of what clients need besides partitions, as far as they have something to say.

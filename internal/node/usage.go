@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/meta"
-	"holdfast/internal/peer"
-	"holdfast/internal/wire"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/protocol/wire"
 )
 
 // usageEvery is how often brokers tell each other what clients get of their quotas.

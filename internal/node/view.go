@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/admin"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
-	"holdfast/internal/isr"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/partition"
-	"holdfast/internal/quota"
-	"holdfast/internal/verdict"
-	"holdfast/internal/wire"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/security/quota"
+	"holdfast/internal/serving/admin"
 )
 
 // summary is a picture of the broker for the admin door, without its partitions and groups. What

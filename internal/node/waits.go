@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/kafka"
-	"holdfast/internal/lifecycle"
-	"holdfast/internal/peer"
-	"holdfast/internal/quorum"
-	"holdfast/internal/wire"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 )
 
 // sayRecover is the way on where those who are missing never come back.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 
-	"holdfast/internal/admin"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
-	"holdfast/internal/datadir"
-	"holdfast/internal/kafka"
-	"holdfast/internal/verdict"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+	"holdfast/internal/storage/datadir"
 )
 
 // warnings are checks that hold and have something to say: the broker serves, and its

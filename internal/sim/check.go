@@ -4,8 +4,8 @@ import (
 	"hash/fnv"
 	"slices"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
 )
 
 // checker looks after every step whether what was promised still holds. What it

@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/partition"
-	"holdfast/internal/record"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
 )
 
 // account is what is known of one producer: what it sent, and how much of that is

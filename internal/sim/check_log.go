@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/bin"
-	"holdfast/internal/kafka"
-	"holdfast/internal/log"
-	"holdfast/internal/logfile"
-	"holdfast/internal/record"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logfile"
 )
 
 // span is one batch as it lies in a log.

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/isr"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/isr"
 	"holdfast/internal/sim/operator"
 )
 

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/cleaner"
-	"holdfast/internal/compaction"
+	"holdfast/internal/cluster/controller"
 	"holdfast/internal/config"
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/log"
-	"holdfast/internal/partition"
-	"holdfast/internal/permit"
-	"holdfast/internal/record"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/permit"
 )
 
 // compacting is the kind of "fault" that makes the topic a compacted one: records have keys, some

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/partition"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
 )
 
 // consumer reads one partition from its beginning, below the high watermark, now

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/lifecycle"
-	"holdfast/internal/meta"
-	"holdfast/internal/quorum"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/protocol/kafka"
 )
 
 // led is told by the quorum.

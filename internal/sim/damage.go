@@ -3,11 +3,11 @@ package sim
 import (
 	"time"
 
-	"holdfast/internal/controller"
-	"holdfast/internal/datadir"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/partition"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/datadir"
 )
 
 // tellDamage tells the controller which replicas here have lost records, or do not open.

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
 )
 
 // deathKind is what goes with a process.

@@ -10,7 +10,7 @@
 // Sessions, Witness and Farewell; roles and changes of ISRs are broker's Standing and Proposals.
 // Only what is done about damaged replicas is a copy of what package broker does. Consumer groups
 // are not in the world either: package group enumerates what a coordinator decides, package node
-// kills coordinators inside one process, and tests/groups kills real ones.
+// kills coordinators inside one process, and tests/faults/groups kills real ones.
 //
 // In some worlds a minority of the founders comes late; a second after the last one every
 // broker has to know who leads the quorum. Then there is a safety phase, in which the kinds

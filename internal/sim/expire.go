@@ -3,14 +3,14 @@ package sim
 import (
 	"time"
 
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
+	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/lifecycle"
-	"holdfast/internal/meta"
-	"holdfast/internal/permit"
-	"holdfast/internal/policy"
-	"holdfast/internal/walltime"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/permit"
 )
 
 // expireEvery is how often retention looks, where the world has an operator.

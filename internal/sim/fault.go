@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/lifecycle"
-	"holdfast/internal/meta"
-	"holdfast/internal/vfs"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
 )
 
 // plan is what the seed has chosen before the world begins.

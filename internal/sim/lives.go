@@ -4,10 +4,10 @@ import (
 	"errors"
 	"time"
 
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/lifecycle"
-	"holdfast/internal/meta"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
 )
 
 // presence is how a process says that it lives, and what it has seen of the ends of others. What it

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 // minorityAway is the kind of fault that outlasts the others: a majority of the brokers

@@ -4,11 +4,11 @@ import (
 	"sync"
 	"time"
 
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/controller"
-	"holdfast/internal/isr"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/isr"
 	"holdfast/internal/sim/operator"
 )
 

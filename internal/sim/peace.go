@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
 )
 
 // heal ends the safety phase: everything is mended, and the world has to come to

@@ -4,14 +4,14 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/cleaner"
-	"holdfast/internal/controller"
-	"holdfast/internal/controller/mutant"
-	"holdfast/internal/isr"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/partition"
-	"holdfast/internal/quorum"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/controller/mutant"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/partition"
 )
 
 // plant is a fault built into the brokers: the checkers must find it.

@@ -4,8 +4,8 @@ import (
 	"path"
 	"strings"
 
-	"holdfast/internal/quorum"
-	"holdfast/internal/vfs"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/platform/vfs"
 )
 
 // votesInLog is a planted fault of the quorum's disk: a vote is as if it were an entry

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/partition"
-	"holdfast/internal/purgatory"
-	"holdfast/internal/record"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
 )
 
 const topicName = "user_access_log_topic"

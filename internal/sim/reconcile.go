@@ -5,16 +5,16 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/broker"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/controller"
-	"holdfast/internal/isr"
-	"holdfast/internal/kafka"
-	"holdfast/internal/lifecycle"
-	"holdfast/internal/log"
-	"holdfast/internal/meta"
-	"holdfast/internal/partition"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/broker"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/log"
 )
 
 // heard notes that the metadata has moved; the partitions follow a little later.

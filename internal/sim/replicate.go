@@ -3,10 +3,10 @@ package sim
 import (
 	"time"
 
-	"holdfast/internal/fetcher"
-	"holdfast/internal/kafka"
-	"holdfast/internal/partition"
-	"holdfast/internal/wire"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/fetcher"
+	"holdfast/internal/replication/partition"
 )
 
 // Times of a follower.

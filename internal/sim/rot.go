@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/log"
-	"holdfast/internal/record"
-	"holdfast/internal/vfs"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/log"
 )
 
 // rot flips a bit of a closed segment, where all of it is committed and every other

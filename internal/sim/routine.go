@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/controller"
-	"holdfast/internal/kafka"
-	"holdfast/internal/meta"
-	"holdfast/internal/verdict"
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
 )
 
 // What an operator does when no fault interferes.

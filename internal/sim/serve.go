@@ -5,11 +5,11 @@ import (
 	"io"
 	"time"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/log"
-	"holdfast/internal/partition"
-	"holdfast/internal/session"
-	"holdfast/internal/wire"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/serving/session"
+	"holdfast/internal/storage/log"
 )
 
 // serving is the fetch of a follower at its leader, as package api answers it.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 // shortCut is the kind of fault that comes when all others are over: brokers cannot reach

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/datadir"
-	"holdfast/internal/kafka"
-	"holdfast/internal/log"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/datadir"
+	"holdfast/internal/storage/log"
 )
 
 // gate is a data directory whose flush rounds take their time, while more is

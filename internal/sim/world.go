@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/clock"
-	"holdfast/internal/env"
-	"holdfast/internal/kafka"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
 )
 
 // Options say which world.

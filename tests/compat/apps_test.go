@@ -17,8 +17,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/tests/cluster"
-	"holdfast/tests/rig"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
 )
 
 // app is a program built on a client: it copies a topic (testdata/programs/README.md).

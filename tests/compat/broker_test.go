@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/cluster"
-	"holdfast/tests/rig"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
 )
 
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }

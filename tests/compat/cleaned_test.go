@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/compact"
-	"holdfast/tests/rig"
+	"holdfast/tests/faults/compact"
+	"holdfast/tests/harness/rig"
 )
 
 // TestCleanedTopics lets every client read topics of each shape up to their end offsets.

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/tests/compat/table"
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // report writes one cell of docs/reference/clients.md.

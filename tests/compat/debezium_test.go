@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // TestDebezium lets Kafka Connect copy the changes of a PostgreSQL table to a compacted topic.

@@ -17,9 +17,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/kafka"
-	"holdfast/tests/cluster"
-	"holdfast/tests/rig"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
 )
 
 // TestKafkaDumpTool lets Apache Kafka's own tool read the segments, indexes and

@@ -13,9 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/kafka"
-	"holdfast/tests/history"
-	"holdfast/tests/rig"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/history"
+	"holdfast/tests/harness/rig"
 )
 
 var codecs = []struct {

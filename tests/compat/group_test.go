@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 const groupPartitions = 4

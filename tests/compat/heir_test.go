@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/tests/cluster"
-	"holdfast/tests/rig"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
 )
 
 // TestCoordinatorsHeir kills the coordinator of members that have joined and have not got

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // kcatVersion is the version of the library, which does the talking.

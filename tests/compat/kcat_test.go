@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 func kcat(t *testing.T, stdin string, args ...string) string {

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // kgoExceptions are the tests of franz-go's own suite that are left out.

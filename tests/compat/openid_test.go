@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // openID is an OpenID provider on this machine: testdata/openid has its clients.

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/kafka"
-	"holdfast/internal/record"
-	"holdfast/tests/rig"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/tests/harness/rig"
 )
 
 // TestTakenProducers: after a start of the broker, somebody else is the first to write in the name of

@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // client is somebody else's Kafka client: a program below testdata/clients that speaks

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // The quotas of TestQuota_OfLibrdkafka. What a client does not use for ten seconds is saved for it,

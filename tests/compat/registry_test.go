@@ -16,7 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // TestRegistryStarts starts a program again and again that reads its topic from the first offset

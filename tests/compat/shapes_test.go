@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // shape is a kind of log that compaction leaves, and that clients have stumbled over.

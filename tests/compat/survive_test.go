@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/tests/cluster"
-	"holdfast/tests/rig"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
 )
 
 // TestSurvive lets every client write with its own default acks while the

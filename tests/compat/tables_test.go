@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // counter is a program that counts words in a table with a changelog (testdata/programs/README.md).

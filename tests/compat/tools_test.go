@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/cluster"
-	"holdfast/tests/rig"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
 )
 
-const toolsVersion = "4.3.0" // see tests/rig/testdata/kafka.xml
+const toolsVersion = "4.3.0" // see tests/harness/rig/testdata/kafka.xml
 
 // tools stands for Apache Kafka's tools in the table.
 var tools = client{name: "Apache Kafka's tools"}

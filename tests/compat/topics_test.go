@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // topics are what clients do with topics that come and go.

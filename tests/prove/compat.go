@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/tests/compat/table"
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // writeCompatibility makes docs/reference/clients.md of what the tests of

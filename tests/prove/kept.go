@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // kept is what a suite gave with full counts on a commit, so that a full run can be

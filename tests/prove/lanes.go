@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // names are those of all suites.

@@ -28,7 +28,7 @@ import (
 	"syscall"
 	"time"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // suite is one package of process tests.
@@ -68,39 +68,39 @@ var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 var suites = []suite{
 	{name: "unit", pkg: "./...", full: time.Hour, alone: true, // as make test has it
 		args: []string{"-p", "3"}, env: []string{"GOGC=1600", "GOMEMLIMIT=2GiB"}},
-	{name: "compact-hour", pkg: "./tests/compact", tags: "rig", full: 80 * time.Minute, ci: 10 * time.Minute,
+	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute, ci: 10 * time.Minute,
 		args: []string{"-run", anHour}},
-	{name: "operator", pkg: "./tests/operator", tags: "rig", full: time.Hour, ci: 15 * time.Minute, parallel: 2},
-	{name: "cluster", pkg: "./tests/cluster", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 3},
-	{name: "groups", pkg: "./tests/groups", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 2, args: []string{"-skip", manyMembers}},
-	{name: "powercut", pkg: "./tests/powercut", tags: "rig", full: 30 * time.Minute, ci: 15 * time.Minute, parallel: 2},
-	{name: "compact", pkg: "./tests/compact", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 4,
+	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, ci: 15 * time.Minute, parallel: 2},
+	{name: "cluster", pkg: "./tests/faults/cluster", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 3},
+	{name: "groups", pkg: "./tests/faults/groups", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 2, args: []string{"-skip", manyMembers}},
+	{name: "powercut", pkg: "./tests/faults/powercut", tags: "rig", full: 30 * time.Minute, ci: 15 * time.Minute, parallel: 2},
+	{name: "compact", pkg: "./tests/faults/compact", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 4,
 		args: []string{"-skip", anHour}},
 	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, ci: 10 * time.Minute, parallel: 4, args: []string{"-skip", manyBrokers}},
 	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", oneBroker},
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}},
-	{name: "accident", pkg: "./tests/accident", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 3},
-	{name: "world", pkg: "./tests/world", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
-	{name: "kill9", pkg: "./tests/kill9", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
-	{name: "idle", pkg: "./tests/idle", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
-	{name: "visits", pkg: "./tests/visits", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
-	{name: "badinput", pkg: "./tests/badinput", tags: "rig", full: 20 * time.Minute, ci: 10 * time.Minute},
-	{name: "cluster-tls", pkg: "./tests/cluster", tags: "rig", full: 15 * time.Minute, parallel: 3, once: true, env: overTLS,
+	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 3},
+	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
+	{name: "kill9", pkg: "./tests/faults/kill9", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
+	{name: "idle", pkg: "./tests/performance/idle", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
+	{name: "visits", pkg: "./tests/performance/visits", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
+	{name: "badinput", pkg: "./tests/input/badinput", tags: "rig", full: 20 * time.Minute, ci: 10 * time.Minute},
+	{name: "cluster-tls", pkg: "./tests/faults/cluster", tags: "rig", full: 15 * time.Minute, parallel: 3, once: true, env: overTLS,
 		args: []string{"-run", "^(TestKillNothingIsLost|TestKillAllNothingIsLost|TestPausesAndCutsNothingIsLost|TestRollingRestart)$"}},
-	{name: "groups-tls", pkg: "./tests/groups", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
+	{name: "groups-tls", pkg: "./tests/faults/groups", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
 		args: []string{"-run", "NoCommitIsLost$"}},
-	{name: "accident-tls", pkg: "./tests/accident", tags: "rig", full: 20 * time.Minute, parallel: 3, once: true, env: overTLS},
-	{name: "kill9-tls", pkg: "./tests/kill9", tags: "rig", full: 10 * time.Minute, once: true, env: overTLS,
+	{name: "accident-tls", pkg: "./tests/faults/accident", tags: "rig", full: 20 * time.Minute, parallel: 3, once: true, env: overTLS},
+	{name: "kill9-tls", pkg: "./tests/faults/kill9", tags: "rig", full: 10 * time.Minute, once: true, env: overTLS,
 		args: []string{"-run", "^TestKillNothingIsLost$"}},
-	{name: "powercut-tls", pkg: "./tests/powercut", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
+	{name: "powercut-tls", pkg: "./tests/faults/powercut", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
 		args: []string{"-run", "NothingIsLost$"}},
-	{name: "install", pkg: "./tests/install", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute, parallel: 1},
-	{name: "quickstart", pkg: "./tests/quickstart", tags: "rig", full: 10 * time.Minute, ci: 5 * time.Minute, alone: true},
-	{name: "members", pkg: "./tests/groups", tags: "rig", full: 5 * time.Minute, ci: 5 * time.Minute, alone: true, args: []string{"-run", manyMembers}},
-	{name: "failover", pkg: "./tests/failover", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, alone: true, parallel: 2},
-	{name: "hostile", pkg: "./tests/hostile", tags: "rig", full: 20 * time.Minute, ci: 10 * time.Minute, alone: true},
-	{name: "cuts", pkg: "./tests/cuts", tags: "rig", full: 40 * time.Minute, ci: 10 * time.Minute, alone: true},
-	{name: "restart", pkg: "./tests/restart", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, alone: true},
+	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute, parallel: 1},
+	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, ci: 5 * time.Minute, alone: true},
+	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, ci: 5 * time.Minute, alone: true, args: []string{"-run", manyMembers}},
+	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, alone: true, parallel: 2},
+	{name: "hostile", pkg: "./tests/input/hostile", tags: "rig", full: 20 * time.Minute, ci: 10 * time.Minute, alone: true},
+	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, ci: 10 * time.Minute, alone: true},
+	{name: "restart", pkg: "./tests/performance/restart", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, alone: true},
 }
 
 // options of the command line.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // promise is a row of docs/PROOF.md: what holds, and the tests that try to break it.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 // proof is what a run gave: docs/PROOF.md has its promises, the report each of its tests.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/rig"
+	"holdfast/tests/harness/rig"
 )
 
 func TestProofNamesWhatWasNotShown(t *testing.T) {

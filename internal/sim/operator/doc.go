@@ -1,5 +1,5 @@
 // Package operator is an operator for the rigs: it draws settings that are valid, and says
-// which records these settings allow to be gone. The seeded world and tests/operator use it.
+// which records these settings allow to be gone. The seeded world and tests/faults/operator use it.
 //
 // What it is not: the broker's own resolution. It reads names, types and rules from the tables
 // of package config, and works out the rest from what the manual promises, so that a fault in

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 // A new setting with a number, a switch or a choice of words is drawn without anybody adding it here.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"holdfast/internal/config"
-	"holdfast/internal/kafka"
+	"holdfast/internal/protocol/kafka"
 )
 
 // Values are the settings of one place, by name.

@@ -1,0 +1,57 @@
+package client
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// setJAAS takes the user, or what fetches a token, from a login module of Java.
+func setJAAS(s *Settings, text string) error {
+	class, options, err := config.ParseJAAS(text)
+	if err != nil {
+		return err
+	}
+	module := class[strings.LastIndexByte(class, '.')+1:]
+	switch module {
+	case "PlainLoginModule", "ScramLoginModule":
+		s.user, s.password, s.delegated = options["username"], options["password"], strings.EqualFold(options["tokenauth"], "true")
+		if s.user == "" || s.password == "" {
+			return fmt.Errorf("%s needs username=\"USER\" and password=\"PASSWORD\"", module)
+		}
+		if s.mechanism == "" && module == "PlainLoginModule" {
+			s.mechanism = kafka.Plain
+		}
+	case "OAuthBearerLoginModule":
+		if s.mechanism == "" {
+			s.mechanism = kafka.OAuthBearer
+		}
+		s.setTokenOptions(options)
+	default:
+		return fmt.Errorf("the login module %q is not supported; expected PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule",
+			module)
+	}
+	return nil
+}
+
+// setTokenOptions takes what an OAuthBearerLoginModule is given.
+func (s *Settings) setTokenOptions(options map[string]string) {
+	for key, to := range map[string]*string{"clientId": &s.oauth.clientID, "clientSecret": &s.oauth.secret, "scope": &s.oauth.scope} {
+		if v, ok := options[key]; ok {
+			*to = v
+		}
+	}
+	extensions := maps.Clone(s.oauth.extensions)
+	for key, v := range options {
+		if name, ok := strings.CutPrefix(key, "extension_"); ok && name != "" {
+			if extensions == nil {
+				extensions = map[string]string{}
+			}
+			extensions[name] = v
+		}
+	}
+	s.oauth.extensions = extensions
+}

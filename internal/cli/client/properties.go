@@ -1,0 +1,252 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Property is one that this package understands.
+type Property struct {
+	Name string
+	Doc  string // empty: accepted without effect, because programs of others need it
+	// Secret: its value is shown to nobody.
+	Secret bool
+	// File: its value names a file.
+	File bool
+
+	set func(s *Settings, value string) error
+}
+
+// Properties are all of them by name.
+func Properties() []Property { return properties }
+
+func find(name string) (Property, bool) {
+	i, ok := slices.BinarySearchFunc(properties, name, func(p Property, name string) int { return strings.Compare(p.Name, name) })
+	if !ok {
+		return Property{}, false
+	}
+	return properties[i], true
+}
+
+// Find returns the property of that name.
+func Find(name string) (Property, bool) { return find(name) }
+
+// Hidden is what is shown for a secret.
+const Hidden = "(hidden)"
+
+// Show is KEY=VALUE as others may read it.
+func Show(option string) string {
+	name, _, ok := strings.Cut(option, "=")
+	if p, known := find(name); ok && known && p.Secret {
+		return name + "=" + Hidden
+	}
+	return option
+}
+
+// Table of all properties; the names of Java come first where two say the same.
+var properties = sorted(
+	Property{Name: "security.protocol", Doc: "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", set: func(s *Settings, v string) (err error) {
+		s.protocol, err = oneOf(v, Protocols)
+		return err
+	}},
+
+	Property{Name: "sasl.mechanism", Doc: "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 (default) or OAUTHBEARER", set: setMechanism},
+	Property{Name: "sasl.mechanisms", Doc: "the same as sasl.mechanism", set: setMechanism},
+	Property{Name: "sasl.jaas.config", Doc: "login module with user and password, as in Kafka's client.properties", Secret: true,
+		set: setJAAS},
+	Property{Name: "sasl.username", Doc: "user who logs in", set: func(s *Settings, v string) error {
+		s.user, s.delegated = v, false
+		return nil
+	}},
+	Property{Name: "sasl.password", Doc: "password of that user", Secret: true, set: func(s *Settings, v string) error {
+		s.password = v
+		return nil
+	}},
+
+	Property{Name: "sasl.oauthbearer.token", Doc: "OAUTHBEARER: a token that is used as it is", Secret: true,
+		set: func(s *Settings, v string) error {
+			s.oauth.token = v
+			return nil
+		}},
+	Property{Name: "sasl.oauthbearer.token.endpoint.url", Doc: "OAUTHBEARER: where tokens are fetched; file:///PATH reads one from a file",
+		set: func(s *Settings, v string) error {
+			s.oauth.endpoint, s.oauth.token = v, ""
+			return checkEndpoint(v)
+		}},
+	Property{Name: "sasl.oauthbearer.client.id", Doc: "OAUTHBEARER: client id for the token endpoint", set: setClientID},
+	Property{Name: "sasl.oauthbearer.client.credentials.client.id", Doc: "the same as sasl.oauthbearer.client.id", set: setClientID},
+	Property{Name: "sasl.oauthbearer.client.secret", Doc: "OAUTHBEARER: client secret for the token endpoint", Secret: true,
+		set: setClientSecret},
+	Property{Name: "sasl.oauthbearer.client.credentials.client.secret", Doc: "the same as sasl.oauthbearer.client.secret", Secret: true,
+		set: setClientSecret},
+	Property{Name: "sasl.oauthbearer.scope", Doc: "OAUTHBEARER: scope to ask the token endpoint for",
+		set: func(s *Settings, v string) error {
+			s.oauth.scope = v
+			return nil
+		}},
+	Property{Name: "sasl.oauthbearer.extensions", Doc: "OAUTHBEARER: KEY=VALUE to send with the token, separated by commas",
+		set: setExtensions},
+	Property{Name: "https.ca.location", Doc: "OAUTHBEARER: PEM file with the authorities of the token endpoint; default: the system's",
+		File: true, set: func(s *Settings, v string) error {
+			s.oauth.authorities = source{file: v, property: "https.ca.location"}
+			return nil
+		}},
+
+	Property{Name: "ssl.truststore.location", Doc: "file with the certificate authorities to trust; default: the system's", File: true,
+		set: func(s *Settings, v string) error {
+			s.authorities = source{file: v, password: s.authorities.password, property: "ssl.truststore.location"}
+			return nil
+		}},
+	Property{Name: "ssl.truststore.password", Doc: "password of that file", Secret: true, set: func(s *Settings, v string) error {
+		s.authorities.password = v
+		return nil
+	}},
+	Property{Name: "ssl.truststore.certificates", Doc: "certificate authorities to trust, as PEM text",
+		set: func(s *Settings, v string) error {
+			s.authorities = source{text: v, property: "ssl.truststore.certificates"}
+			return nil
+		}},
+	Property{Name: "ssl.ca.location", Doc: "the same as ssl.truststore.location", File: true, set: func(s *Settings, v string) error {
+		s.authorities = source{file: v, property: "ssl.ca.location"}
+		if v == "probe" {
+			s.authorities = source{}
+		}
+		return nil
+	}},
+	Property{Name: "ssl.ca.pem", Doc: "the same as ssl.truststore.certificates", set: func(s *Settings, v string) error {
+		s.authorities = source{text: v, property: "ssl.ca.pem"}
+		return nil
+	}},
+
+	Property{Name: "ssl.keystore.location", Doc: "file with the client's own certificate and key", File: true,
+		set: func(s *Settings, v string) error {
+			s.chain, s.key = source{file: v, password: s.chain.password, property: "ssl.keystore.location"},
+				source{password: s.key.password}
+			return nil
+		}},
+	Property{Name: "ssl.keystore.password", Doc: "password of that file", Secret: true, set: func(s *Settings, v string) error {
+		s.chain.password = v
+		return nil
+	}},
+	Property{Name: "ssl.keystore.certificate.chain", Doc: "the client's own certificate, as PEM text",
+		set: chainText("ssl.keystore.certificate.chain")},
+	Property{Name: "ssl.certificate.pem", Doc: "the same as ssl.keystore.certificate.chain", set: chainText("ssl.certificate.pem")},
+	Property{Name: "ssl.certificate.location", Doc: "PEM file with the client's own certificate", File: true,
+		set: func(s *Settings, v string) error {
+			s.chain = source{file: v, property: "ssl.certificate.location"}
+			return nil
+		}},
+	Property{Name: "ssl.keystore.key", Doc: "key of the client's certificate, as PEM text", Secret: true, set: keyText("ssl.keystore.key")},
+	Property{Name: "ssl.key.pem", Doc: "the same as ssl.keystore.key", Secret: true, set: keyText("ssl.key.pem")},
+	Property{Name: "ssl.key.location", Doc: "PEM file with the key of the client's certificate", File: true,
+		set: func(s *Settings, v string) error {
+			s.key = source{file: v, password: s.key.password, property: "ssl.key.location"}
+			return nil
+		}},
+	Property{Name: "ssl.key.password", Doc: "password of that key", Secret: true, set: func(s *Settings, v string) error {
+		s.key.password = v
+		return nil
+	}},
+
+	Property{Name: "ssl.endpoint.identification.algorithm",
+		Doc: "https (default) verifies the broker's name in its certificate; empty or none does not",
+		set: func(s *Settings, v string) error {
+			s.anyName = v == "" || strings.EqualFold(v, "none")
+			if !s.anyName && !strings.EqualFold(v, "https") {
+				return errors.New("expected https, none or nothing")
+			}
+			return nil
+		}},
+	Property{Name: "enable.ssl.certificate.verification", Doc: "false accepts any certificate: for tests only",
+		set: func(s *Settings, v string) error {
+			verify, err := strconv.ParseBool(v)
+			if err != nil {
+				return errors.New("expected true or false")
+			}
+			s.unverified = !verify
+			return nil
+		}},
+	Property{Name: "ssl.enabled.protocols", Doc: "TLS versions to offer, of TLSv1.2 and TLSv1.3; default both",
+		set: func(s *Settings, v string) error {
+			s.versions = nil
+			for name := range strings.SplitSeq(v, ",") {
+				if name = strings.TrimSpace(name); tlsVersions[name] != 0 {
+					s.versions = append(s.versions, name)
+				}
+			}
+			if len(s.versions) == 0 {
+				return errors.New("expected TLSv1.2 or TLSv1.3")
+			}
+			return nil
+		}},
+
+	// How Java finds the classes that do all this, and what a file's content says by itself.
+	Property{Name: "ssl.truststore.type"}, Property{Name: "ssl.keystore.type"}, Property{Name: "ssl.protocol"},
+	Property{Name: "ssl.provider"},
+	Property{Name: "ssl.keymanager.algorithm"}, Property{Name: "ssl.trustmanager.algorithm"},
+	Property{Name: "ssl.secure.random.implementation"},
+	Property{Name: "sasl.login.callback.handler.class"}, Property{Name: "sasl.client.callback.handler.class"},
+	Property{Name: "sasl.login.class"},
+	Property{Name: "sasl.oauthbearer.jwt.retriever.class"}, Property{Name: "sasl.oauthbearer.method"},
+)
+
+func sorted(list ...Property) []Property {
+	slices.SortFunc(list, func(a, b Property) int { return strings.Compare(a.Name, b.Name) })
+	return list
+}
+
+func oneOf(value string, known []string) (string, error) {
+	if value = strings.ToUpper(value); slices.Contains(known, value) {
+		return value, nil
+	}
+	return "", fmt.Errorf("expected one of %s", strings.Join(known, ", "))
+}
+
+func setMechanism(s *Settings, v string) (err error) {
+	if strings.EqualFold(v, "GSSAPI") {
+		return fmt.Errorf("no login by Kerberos is supported; expected one of %s", strings.Join(kafka.Mechanisms(), ", "))
+	}
+	s.mechanism, err = oneOf(v, kafka.Mechanisms())
+	return err
+}
+
+func setClientID(s *Settings, v string) error {
+	s.oauth.clientID = v
+	return nil
+}
+
+func setClientSecret(s *Settings, v string) error {
+	s.oauth.secret = v
+	return nil
+}
+
+func setExtensions(s *Settings, v string) error {
+	s.oauth.extensions = map[string]string{}
+	for item := range strings.SplitSeq(v, ",") {
+		key, value, ok := strings.Cut(strings.TrimSpace(item), "=")
+		if !ok || key == "" {
+			return errors.New("expected KEY=VALUE, separated by commas")
+		}
+		s.oauth.extensions[key] = value
+	}
+	return nil
+}
+
+func chainText(property string) func(*Settings, string) error {
+	return func(s *Settings, v string) error {
+		s.chain = source{text: v, property: property}
+		return nil
+	}
+}
+
+func keyText(property string) func(*Settings, string) error {
+	return func(s *Settings, v string) error {
+		s.key = source{text: v, password: s.key.password, property: property}
+		return nil
+	}
+}

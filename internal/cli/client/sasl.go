@@ -1,0 +1,31 @@
+package client
+
+import (
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+)
+
+// SASL returns the mechanisms of the login, the preferred one first; none where there is no
+// login.
+func (s Settings) SASL(fs vfs.FS) ([]sasl.Mechanism, error) {
+	if err := s.Check(); err != nil || !s.LogsIn() {
+		return nil, err
+	}
+	password := scram.Auth{User: s.user, Pass: s.password, IsToken: s.delegated}
+	switch s.mechanism {
+	case kafka.Plain:
+		return []sasl.Mechanism{plain.Auth{User: s.user, Pass: s.password}.AsMechanism()}, nil
+	case kafka.ScramSHA256:
+		return []sasl.Mechanism{password.AsSha256Mechanism()}, nil
+	case kafka.ScramSHA512:
+		return []sasl.Mechanism{password.AsSha512Mechanism()}, nil
+	case kafka.OAuthBearer:
+		m, err := s.oauth.mechanism(fs)
+		return []sasl.Mechanism{m}, err
+	}
+	return []sasl.Mechanism{password.AsSha512Mechanism(), password.AsSha256Mechanism()}, nil
+}

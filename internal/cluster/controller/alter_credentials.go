@@ -1,0 +1,199 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Limits of users.
+const (
+	CredentialStep = 1_000   // changes of one command
+	CredentialsMax = 100_000 // of the cluster; a user has up to two
+	UserBytesMax   = 255     // of a name
+	IterationsMin  = 4_096
+	IterationsMax  = 16_384 // each login costs as much, on a client and for PLAIN here
+	saltBytesMax   = 1_024
+)
+
+// AlterCredentials sets and deletes what passwords are checked against. Each user is decided
+// by himself: all of his changes or none.
+type AlterCredentials struct {
+	Set    []NewCredential
+	Delete []CredentialRef
+}
+
+// NewCredential replaces what the user had for the mechanism.
+type NewCredential struct {
+	User       string
+	Mechanism  meta.Mechanism
+	Iterations int
+	Salt       Hidden
+	StoredKey  Hidden
+	ServerKey  Hidden
+}
+
+// CredentialRef names a user's credential for one mechanism.
+type CredentialRef struct {
+	User      string
+	Mechanism meta.Mechanism
+}
+
+// Hidden are bytes that would help to guess a password. They are for the codec only: no log
+// and no error shows them.
+type Hidden []byte
+
+// String tells how many there are.
+func (h Hidden) String() string { return fmt.Sprintf("(%d bytes)", len(h)) }
+
+// GoString is String.
+func (h Hidden) GoString() string { return h.String() }
+
+// Format is String for every verb: %x and %d print no byte either.
+func (h Hidden) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(h.String())) }
+
+// UserResult is the outcome for one user.
+type UserResult struct {
+	User    string
+	Code    kafka.ErrorCode
+	Message string
+}
+
+func (c AlterCredentials) decide(d *decision) (Reply, error) {
+	if err := d.needLevel(meta.LevelSecurity, "a user's password"); err != nil {
+		return Reply{}, err
+	}
+	if n := len(c.Set) + len(c.Delete); n > CredentialStep {
+		return Reply{}, refuse(kafka.ErrPolicyViolation, "%d changes of users in one request, at most %d", n, CredentialStep)
+	}
+	users, count := c.byUser(), d.image.CredentialCount()
+	var reply Reply
+	for _, u := range users {
+		result := UserResult{User: u.name}
+		records, more, err := d.alterUser(u, count)
+		if err != nil {
+			result.Code, result.Message = err.Code, err.Message
+		} else {
+			count += more
+			d.emit(records...)
+		}
+		reply.Users = append(reply.Users, result)
+	}
+	return reply, nil
+}
+
+// userChange is what a command wants of one user.
+type userChange struct {
+	name   string
+	set    []*NewCredential
+	delete []meta.Mechanism
+}
+
+// byUser sorts the changes by user, in the order in which the users are first named.
+func (c AlterCredentials) byUser() (users []*userChange) {
+	known := map[string]*userChange{}
+	of := func(name string) *userChange {
+		if known[name] == nil {
+			known[name] = &userChange{name: name}
+			users = append(users, known[name])
+		}
+		return known[name]
+	}
+	for _, x := range c.Delete {
+		u := of(x.User)
+		u.delete = append(u.delete, x.Mechanism)
+	}
+	for i := range c.Set {
+		u := of(c.Set[i].User)
+		u.set = append(u.set, &c.Set[i])
+	}
+	return users
+}
+
+// alterUser returns the records of one user's changes and how many credentials there are more.
+func (d *decision) alterUser(u *userChange, count int) (records []meta.Record, more int, refused *Error) {
+	if refused := checkUserName(u.name, len(u.set) > 0); refused != nil {
+		return nil, 0, refused
+	}
+	var named []meta.Mechanism
+	for _, m := range u.delete {
+		if refused := checkMechanism(m, &named); refused != nil {
+			return nil, 0, refused
+		}
+		if d.image.Credential(u.name, m) == nil {
+			return nil, 0, refuse(kafka.ErrResourceNotFound, "user %q has no password for %s", clip(u.name), m)
+		}
+		records = append(records, &meta.RemoveCredential{User: u.name, Mechanism: m})
+		more--
+	}
+	for _, c := range u.set {
+		if refused := checkMechanism(c.Mechanism, &named); refused != nil {
+			return nil, 0, refused
+		}
+		if refused := c.check(); refused != nil {
+			return nil, 0, refused
+		}
+		if d.image.Credential(u.name, c.Mechanism) == nil {
+			more++
+		}
+		records = append(records, &meta.Credential{User: u.name, Mechanism: c.Mechanism, Iterations: c.Iterations,
+			Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey})
+	}
+	if more > 0 && count+more > CredentialsMax {
+		return nil, 0, refuse(kafka.ErrPolicyViolation, "the cluster has %d passwords of users, at most %d", count, CredentialsMax)
+	}
+	return records, more, nil
+}
+
+// checkUserName refuses names under which nobody could log in. One that is to be deleted may
+// have any.
+func checkUserName(name string, set bool) *Error {
+	const code = kafka.ErrUnacceptableCredential
+	switch {
+	case name == "":
+		return refuse(code, "the name of the user is missing")
+	case !set:
+		return nil
+	case len(name) > UserBytesMax:
+		return refuse(code, "the name of the user has %d bytes, at most %d", len(name), UserBytesMax)
+	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
+		return refuse(code, "the user name %q has a line break or another control character, with which clients cannot log in",
+			clip(name))
+	case "User:"+name == string(kafka.Anonymous):
+		return refuse(code, "%s stands for all clients that have not logged in", name)
+	}
+	return nil
+}
+
+// checkMechanism refuses what is unknown, and what the command changes twice for a user.
+func checkMechanism(m meta.Mechanism, named *[]meta.Mechanism) *Error {
+	if m != meta.SCRAMSHA256 && m != meta.SCRAMSHA512 {
+		return refuse(kafka.ErrUnsupportedSaslMechanism, "%s is unknown; expected %s or %s", m, meta.SCRAMSHA256, meta.SCRAMSHA512)
+	}
+	if slices.Contains(*named, m) {
+		return refuse(kafka.ErrDuplicateResource, "one request can change the password for %s only once", m)
+	}
+	*named = append(*named, m)
+	return nil
+}
+
+func (c *NewCredential) check() *Error {
+	const code = kafka.ErrUnacceptableCredential
+	size := map[meta.Mechanism]int{meta.SCRAMSHA256: 32, meta.SCRAMSHA512: 64}[c.Mechanism]
+	switch {
+	case c.Iterations < IterationsMin:
+		return refuse(code, "%d iterations are too few; expected %d to %d", c.Iterations, IterationsMin, IterationsMax)
+	case c.Iterations > IterationsMax:
+		return refuse(code, "%d iterations are too many; expected %d to %d", c.Iterations, IterationsMin, IterationsMax)
+	case len(c.Salt) == 0 || len(c.Salt) > saltBytesMax:
+		return refuse(code, "the salt has %d bytes; expected 1 to %d", len(c.Salt), saltBytesMax)
+	case len(c.StoredKey) != size || len(c.ServerKey) != size:
+		return refuse(code, "the keys for %s have %d and %d bytes; expected %d", c.Mechanism, len(c.StoredKey), len(c.ServerKey), size)
+	}
+	return nil
+}

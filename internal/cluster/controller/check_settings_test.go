@@ -1,0 +1,128 @@
+package controller_test
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// worldBelow is a cluster of three brokers of this version that has not been finalised beyond a level.
+func worldBelow(t testing.TB, level meta.FeatureLevel) *world {
+	w := &world{t: t, image: meta.Empty(), config: defaults}
+	w.apply(controller.Found(kafka.ClusterID{1}, level))
+	for id := range 3 {
+		r := registration(id+1, 1)
+		r.Features = meta.FeatureLevelMax
+		w.join(r)
+	}
+	return w
+}
+
+// changesOf reads KEY=VALUE as a change, and KEY as a removal.
+func changesOf(r meta.Resource, words ...string) controller.AlterConfigs {
+	change := controller.ResourceChange{Resource: r}
+	for _, word := range words {
+		c := controller.ConfigChange{Key: word, Op: controller.ConfigDelete}
+		if key, value, set := strings.Cut(word, "="); set {
+			c = controller.ConfigChange{Key: key, Value: &value}
+		}
+		change.Changes = append(change.Changes, c)
+	}
+	return controller.AlterConfigs{Resources: []controller.ResourceChange{change}}
+}
+
+func (w *world) wantChange(want kafka.ErrorCode, r meta.Resource, words ...string) {
+	w.t.Helper()
+	reply, err := w.do(changesOf(r, words...))
+	if err != nil || reply.Configs[0].Code != want {
+		w.t.Errorf("%s %v: %+v, %v; want %s", r, words, reply.Configs, err, want)
+	}
+}
+
+func (w *world) plainTopic(name string) meta.Resource {
+	w.mustDo(controller.CreateTopics{Topics: []controller.NewTopic{{Name: name, Partitions: 1, ReplicationFactor: 3}}})
+	return meta.TopicResource(name)
+}
+
+// The file lists what the release of level 3 takes over the wire. Whatever has come since needs a level.
+func TestSettings_NewOnesWaitForTheirLevel(t *testing.T) {
+	text, err := os.ReadFile("testdata/settings-level3.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	released := strings.Split(string(text), "\n")
+	w := worldBelow(t, meta.LevelReleased)
+	topic := w.plainTopic("t")
+	try := func(kind string, r meta.Resource, k config.Key) {
+		value := cmp.Or(k.Default, "1")
+		if strings.HasSuffix(k.Name, "cleanup.policy") {
+			value = ""
+		}
+		if !slices.Contains(released, strings.TrimSpace(fmt.Sprintln(kind, k.Name, k.Type, k.Rule.Text))) {
+			w.wantChange(kafka.ErrUnsupportedVersion, r, k.Name+"="+value)
+		}
+	}
+	for _, k := range config.TopicKeys() {
+		try("T", topic, k)
+	}
+	for _, k := range config.BrokerKeys() {
+		if k.Dynamic {
+			try("B", meta.ClusterResource(), k)
+		}
+	}
+	w.wantChange(kafka.ErrUnsupportedVersion, meta.BrokerResource(2), "log.cleaner.enable=false")
+	w.mustDo(controller.FinalizeLevel{Level: meta.LevelCompaction})
+	w.wantChange(kafka.ErrNone, meta.ClusterResource(), "log.cleaner.enable=false")
+	w.wantChange(kafka.ErrUnsupportedVersion, meta.ClusterResource(), "deletion.paused=true")
+	w.wantChange(kafka.ErrUnsupportedVersion, topic, "cleanup.policy= , ")
+	empty := controller.NewTopic{Name: "e", Partitions: 1, ReplicationFactor: 1,
+		Configs: []controller.Setting{{Key: "cleanup.policy", Value: new("")}}}
+	reply, err := w.do(controller.CreateTopics{Topics: []controller.NewTopic{empty}})
+	if err != nil || reply.Topics[0].Code != kafka.ErrUnsupportedVersion {
+		t.Errorf("a new topic with an empty policy: %+v", reply.Topics)
+	}
+	w.mustDo(controller.FinalizeLevel{Level: meta.LevelDeletion})
+	w.mustDo(controller.CreateTopics{Topics: []controller.NewTopic{empty}})
+	w.wantChange(kafka.ErrNone, topic, "cleanup.policy=")
+	w.wantChange(kafka.ErrNone, meta.ClusterResource(), "deletion.paused=true")
+	w.wantChange(kafka.ErrInvalidConfig, meta.BrokerResource(2), "deletion.paused=true")
+}
+
+func TestSettings_WhatIsStoredCanBeRemovedAndBlocksNothing(t *testing.T) {
+	w := worldBelow(t, meta.LevelReleased)
+	topic, cluster := w.plainTopic("t"), meta.ClusterResource()
+	w.wantChange(kafka.ErrNone, topic, "min.insync.replicas=3")
+	w.apply([]meta.Record{&meta.Config{Resource: cluster, Key: "log.cleaner.enable", Value: new("false")},
+		&meta.Config{Resource: cluster, Key: "unheard.of", Value: new("1")},
+		&meta.Config{Resource: topic, Key: "min.insync.replicas", Value: new("all")}})
+	w.wantChange(kafka.ErrNone, cluster, "log.retention.ms=-1")
+	w.wantChange(kafka.ErrNone, cluster, "log.cleaner.enable")
+	w.wantChange(kafka.ErrNone, topic, "retention.ms=-1")
+	w.join(func() controller.RegisterBroker { r := registration(2, 2); r.Features = meta.FeatureLevelMax; return r }())
+	if got := w.first("t").MinISR; got != 3 {
+		t.Errorf("an invalid min ISR gave way to %d", got)
+	}
+}
+
+func TestSettings_NoContradictionWhileAnOlderReleaseMayReturn(t *testing.T) {
+	w := worldBelow(t, meta.LevelCompaction)
+	topic, other, cluster := w.plainTopic("t"), w.plainTopic("u"), meta.ClusterResource()
+	w.wantChange(kafka.ErrNone, topic, "min.compaction.lag.ms=100")
+	w.wantChange(kafka.ErrInvalidConfig, cluster, "log.cleaner.max.compaction.lag.ms=50")
+	w.wantChange(kafka.ErrInvalidConfig, meta.BrokerResource(2), "log.cleaner.max.compaction.lag.ms=50")
+	w.wantChange(kafka.ErrNone, meta.BrokerResource(2), "log.cleaner.max.compaction.lag.ms=200")
+	w.wantChange(kafka.ErrInvalidConfig, other, "min.compaction.lag.ms=300")
+	w.wantChange(kafka.ErrInvalidConfig, cluster, "log.cleaner.min.compaction.lag.ms=300")
+	w.mustDo(controller.FinalizeLevel{Level: meta.LevelDeletion})
+	w.wantChange(kafka.ErrNone, cluster, "log.cleaner.max.compaction.lag.ms=50")
+	w.wantChange(kafka.ErrNone, topic, "retention.ms=-1")
+	w.wantChange(kafka.ErrInvalidConfig, other, "min.compaction.lag.ms=300")
+}

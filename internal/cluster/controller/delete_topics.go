@@ -1,0 +1,87 @@
+package controller
+
+import (
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+func (c DeleteTopics) decide(d *decision) (Reply, error) {
+	var reply Reply
+	asked := map[kafka.TopicID]int{}
+	for _, ref := range c.Topics {
+		if t := d.find(ref); t != nil {
+			asked[t.ID]++
+		}
+	}
+	next := d.image.FirstLeaderEpoch()
+	for _, ref := range c.Topics {
+		result := TopicResult{Name: ref.Name, ID: ref.ID}
+		if t, err := d.deletable(ref, asked); err != nil {
+			result.Code, result.Message = err.Code, err.Message
+		} else {
+			d.emit(&meta.RemoveTopic{ID: t.ID})
+			for _, p := range t.Partitions {
+				next = max(next, p.LeaderEpoch+1)
+			}
+			result = TopicResult{Name: t.Name, ID: t.ID}
+		}
+		reply.Topics = append(reply.Topics, result)
+	}
+	if next > d.image.FirstLeaderEpoch() && d.image.FeatureLevel() >= meta.LevelRemade {
+		d.emit(&meta.LeaderEpochs{Next: next})
+	}
+	return reply, nil
+}
+
+func (d *decision) find(ref TopicRef) *meta.Topic {
+	if ref.Name != "" {
+		return d.image.TopicByName(ref.Name)
+	}
+	return d.image.TopicByID(ref.ID)
+}
+
+func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.Topic, *Error) {
+	switch {
+	case ref.Name != "" && !ref.ID.IsZero():
+		return nil, refuse(kafka.ErrInvalidRequest, "give either the name or the id of a topic")
+	case ref.Name == "" && ref.ID.IsZero():
+		return nil, refuse(kafka.ErrInvalidRequest, "the name or id of the topic is missing")
+	}
+	t := d.find(ref)
+	switch {
+	case t == nil && ref.Name != "":
+		return nil, refuse(kafka.ErrUnknownTopicOrPartition, "there is no topic %s", clip(ref.Name))
+	case t == nil:
+		return nil, refuse(kafka.ErrUnknownTopicID, "there is no topic with id %s", ref.ID)
+	case asked[t.ID] > 1:
+		return nil, refuse(kafka.ErrInvalidRequest, "topic %s is listed twice", t.Name)
+	case internal(t.Name):
+		return nil, refuse(kafka.ErrPolicyViolation, "%s contains the offsets of consumer groups, and cannot be deleted", t.Name)
+	case !d.settings().DeleteTopics:
+		return nil, refuse(kafka.ErrTopicDeletionDisabled, "the deletion of topics is disabled (delete.topic.enable)")
+	}
+	return t, nil
+}
+
+// internalTopics hold what the brokers themselves remember.
+var internalTopics = []string{offsetsTopic, "__transaction_state"}
+
+func internal(name string) bool { return slices.Contains(internalTopics, name) }
+
+// checkInternal refuses settings under which what the brokers remember would be
+// forgotten. Kafka takes them, and the groups' positions go with the next
+// retention.
+func checkInternal(name string, settings config.Topic) *Error {
+	switch {
+	case !internal(name):
+		return nil
+	case !settings.Compact || settings.Delete:
+		return refuse(kafka.ErrPolicyViolation, "%s contains the offsets of consumer groups: its cleanup.policy must be compact", name)
+	case settings.Durability == config.DurabilityPageCache:
+		return refuse(kafka.ErrPolicyViolation, "%s contains the offsets of consumer groups: its durability must be fsync", name)
+	}
+	return nil
+}

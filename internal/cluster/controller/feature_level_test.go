@@ -1,0 +1,135 @@
+package controller_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// levelled is a cluster that began at a level, of brokers that know these levels.
+func levelled(t *testing.T, begins meta.FeatureLevel, known ...meta.FeatureLevel) *world {
+	w := &world{t: t, image: meta.Empty(), config: defaults}
+	w.apply(controller.Found(kafka.ClusterID{1}, begins))
+	for i, level := range known {
+		w.join(knows(i+1, level))
+	}
+	return w
+}
+
+func knows(id int, level meta.FeatureLevel) controller.RegisterBroker {
+	r := registration(id, 1)
+	r.Features = level
+	return r
+}
+
+// TestFeatureLevel_OfOldPrograms: levels that every released program knows come into force
+// by themselves, when the last broker knows them, and what they gate waits for that.
+func TestFeatureLevel_OfOldPrograms(t *testing.T) {
+	w := levelled(t, 1, 0, meta.FeatureLevelMax)
+	w.mustDo(create(topic("a", 1, 1)))
+	if level := w.image.FeatureLevel(); level != 1 {
+		t.Errorf("level %d with an old broker", level)
+	}
+	for name, c := range map[string]controller.Command{
+		"shutdown": controller.Heartbeat{Broker: 2, Epoch: w.epoch(2), WantShutdown: true},
+		"reassignment": controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: "a",
+			Replicas: []kafka.BrokerID{2}}}},
+		"force":      controller.ForceRecovery{TopicID: w.first("a").TopicID},
+		"unregister": controller.UnregisterBroker{Broker: 2},
+	} {
+		if _, err := w.do(c); !errors.Is(err, kafka.ErrUnsupportedVersion) {
+			t.Errorf("%s at level 1: %v", name, err)
+		}
+	}
+	if reply := w.mustDo(controller.EnsureReplication{}); len(reply.Partitions) > 0 {
+		t.Errorf("%+v", reply)
+	}
+	first := w.epoch(1)
+	if r := w.mustDo(knows(1, 99)); r.BrokerEpoch != first || w.image.FeatureLevel() != 1 {
+		t.Errorf("level %d while broker 2 was registered at level 1: %+v", w.image.FeatureLevel(), r)
+	}
+	w.mustDo(knows(2, meta.FeatureLevelMax))
+	if level := w.image.FeatureLevel(); level != 1 {
+		t.Errorf("level %d before broker 1 says again what it knows", level)
+	}
+	w = levelled(t, 1, 99)
+	if level := w.image.FeatureLevel(); level != meta.LevelReleased || w.image.Broker(1).Fenced {
+		t.Errorf("level %d\n%s", level, w.image)
+	}
+}
+
+// TestFeatureLevel_WaitsForTheOperator: no registration and no removal raises the level
+// beyond what released programs know. A broker of the last release can take over until it is
+// finalised, and no longer.
+func TestFeatureLevel_WaitsForTheOperator(t *testing.T) {
+	const old, newest = meta.LevelReleased, meta.FeatureLevelMax
+	w := levelled(t, old, old, newest, old)
+	finalize := func(want ...string) {
+		t.Helper()
+		for _, check := range []bool{true, false} {
+			_, err := w.do(controller.FinalizeLevel{Level: newest, ValidateOnly: check})
+			if len(want) == 0 && err != nil || len(want) > 0 && !errors.Is(err, kafka.ErrInvalidUpdateVersion) {
+				t.Errorf("finalise (only a check: %t): %v", check, err)
+			}
+			for _, text := range want {
+				if !strings.Contains(err.Error(), text) {
+					t.Errorf("the refusal does not say %q: %v", text, err)
+				}
+			}
+			if after := w.image.FeatureLevel(); (after == newest) != (len(want) == 0 && !check) {
+				t.Errorf("level %d after finalising (only a check: %t)", after, check)
+			}
+		}
+	}
+	restart := func(id int, level meta.FeatureLevel) error {
+		r := knows(id, level)
+		r.Starts = w.image.Broker(kafka.BrokerID(id)).Starts + 1
+		r.Incarnation = kafka.UUID{byte(id), byte(r.Starts)}
+		_, err := w.do(r)
+		return err
+	}
+	finalize("broker 1 runs an older version", "broker 3 runs an older version", "cluster unregister")
+	w.mustDo(controller.FenceBroker{Broker: 3, Epoch: w.epoch(3), Reason: "test"})
+	w.mustDo(controller.UnregisterBroker{Broker: 3})
+	for _, level := range []meta.FeatureLevel{newest, old} { // upgraded, and back
+		if err := restart(1, level); err != nil || w.image.FeatureLevel() != old {
+			t.Fatalf("restart with a program of level %d: %v, the cluster is at level %d", level, err, w.image.FeatureLevel())
+		}
+	}
+	finalize("broker 1 runs an older version")
+	if err := restart(1, newest); err != nil || w.image.FeatureLevel() != old {
+		t.Fatalf("every broker is upgraded: %v, the cluster is at level %d", err, w.image.FeatureLevel())
+	}
+	finalize()
+	again, err := w.do(controller.FinalizeLevel{Level: newest})
+	if err != nil {
+		t.Errorf("finalise what is in force: %+v, %v", again, err)
+	}
+	if err := restart(1, old); !errors.Is(err, kafka.ErrUnsupportedVersion) || !strings.Contains(err.Error(),
+		"start broker 1 with a newer version") {
+		t.Errorf("an older version comes back after that: %v", err)
+	}
+	for _, level := range []meta.FeatureLevel{0, old, newest + 1} {
+		if _, err := w.do(controller.FinalizeLevel{Level: level}); !errors.Is(err, kafka.ErrInvalidUpdateVersion) {
+			t.Errorf("finalise level %d: %v", level, err)
+		}
+	}
+}
+
+// TestFeatureLevel_FoundersCount: one that has not joined yet may run an older version.
+func TestFeatureLevel_FoundersCount(t *testing.T) {
+	w := &world{t: t, image: meta.Empty(), config: defaults}
+	w.apply(slices.Concat(controller.Found(kafka.ClusterID{1}, meta.LevelReleased), []meta.Record{controller.Expect(2, directory(2))}))
+	w.join(registration(1, 1))
+	if _, err := w.do(controller.FinalizeLevel{Level: meta.FeatureLevelMax}); err == nil || !strings.Contains(err.Error(),
+		"broker 2 has not joined") {
+		t.Errorf("finalise while a founder is missing: %v", err)
+	}
+	w.join(registration(2, 1))
+	w.mustDo(controller.FinalizeLevel{Level: meta.FeatureLevelMax})
+}

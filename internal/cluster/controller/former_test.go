@@ -1,0 +1,119 @@
+package controller_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// volume is a disk of the replication model while another one is mounted.
+type volume struct {
+	disk, starts int
+	log          []entry
+}
+
+// swap kills a broker and mounts its other disk, which is empty at first.
+func (w *replicaWorld) swap(s *replicas, id int) bool {
+	if !w.die(s, id) {
+		return false
+	}
+	w.fence(s, id)
+	next := s.spare[id]
+	if next.starts == 0 {
+		next.disk = 128 // no empty disk of a walk gets that far
+	}
+	s.spare[id] = volume{s.disk[id], s.starts[id], s.logs[id]}
+	s.disk[id], s.starts[id], s.logs[id] = next.disk, next.starts, next.log
+	return true
+}
+
+// isElsewhere reports whether a replica is in another directory than the one that its partition names.
+func (w *replicaWorld) isElsewhere(s *replicas, id kafka.BrokerID) bool {
+	p := w.partition(s)
+	return !s.image.Broker(id).HasDirectory(p.Directories[slices.Index(p.Replicas, id)])
+}
+
+var volumeMoves = slices.Concat(
+	each("broker %d starts on its other disk", 3, func(w *replicaWorld, s *replicas, id int) bool {
+		return w.swap(s, id) && w.start(s, id, false)
+	}),
+	each("broker %d starts on a backup of its other disk", 3, func(w *replicaWorld, s *replicas, id int) bool {
+		if len(s.spare[id].log) == 0 || !w.swap(s, id) {
+			return false
+		}
+		s.logs[id], s.backup = nil, true
+		defer func() { s.backup = false }()
+		return w.start(s, id, false)
+	}),
+)
+
+func recallsEverything(i *meta.Image, in controller.Inputs, c controller.Command) ([]meta.Record, controller.Reply, error) {
+	in.Recalls = func(kafka.DirectoryID) bool { return true }
+	return controller.Decide(i, in, c)
+}
+
+// onDisk is a start of broker 1 on one of its disks; disk 1 is the one that it began with.
+func onDisk(disk, start int) controller.RegisterBroker {
+	r := registration(1, start)
+	r.Incarnation[2] = byte(disk)
+	r.Directories = []kafka.DirectoryID{{0xd1, 1, byte(disk - 1)}}
+	return r
+}
+
+// withoutVolume is a world in which broker 1, with the only replica of "a", has started once on an empty directory.
+func withoutVolume(t *testing.T, level meta.FeatureLevel) *world {
+	w := &world{t: t, image: meta.Empty(), config: defaults}
+	w.apply(controller.Found(kafka.ClusterID{1}, level))
+	w.join(onDisk(1, 5))
+	w.mustDo(create(topic("a", 1, 1)))
+	w.join(registration(2, 1))
+	w.fence(1)
+	w.join(onDisk(2, 1))
+	w.fence(1)
+	return w
+}
+
+func TestFormer_TheVolumeComesBack(t *testing.T) {
+	for _, x := range []struct {
+		name     string
+		level    meta.FeatureLevel
+		recalled bool
+		leader   kafka.BrokerID
+	}{
+		{"compared", meta.LevelDeletion, true, 1},
+		{"not recalled", meta.LevelDeletion, false, kafka.NoBroker},
+		{"below the level", meta.LevelDeletion - 1, true, kafka.NoBroker},
+	} {
+		w := withoutVolume(t, x.level)
+		in := w.inputs()
+		in.Recalls = func(id kafka.DirectoryID) bool { return x.recalled && id == directory(1) }
+		records, _, err := controller.Decide(w.image, in, onDisk(1, 6))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.apply(records)
+		w.heartbeat(1)
+		p := w.first("a")
+		w.mustDo(controller.RecoverPartitions{Reports: []controller.LogReport{{TopicID: p.TopicID, Broker: 1, BrokerEpoch: w.epoch(1),
+			Directory: directory(1), LeaderEpoch: p.LeaderEpoch, End: 100}}})
+		if p = w.first("a"); p.Leader != x.leader || w.image.Broker(1).Former != nil {
+			t.Errorf("%s: want leader %d, and no former directory:\n%s", x.name, x.leader, w.image)
+		}
+	}
+}
+
+func TestFormer_AnEarlierStartOfTheVolumeIsRefused(t *testing.T) {
+	w := withoutVolume(t, meta.LevelDeletion)
+	for disk := 3; disk < 3+2*meta.FormerMax; disk++ { // every start of a pod has another empty directory
+		w.join(onDisk(disk, 1))
+		w.join(onDisk(disk, 1)) // the answer was lost
+		w.fence(1)
+	}
+	if _, err := w.do(onDisk(1, 5)); !errors.Is(err, kafka.ErrStaleBrokerEpoch) {
+		t.Errorf("%v\n%s", err, w.image)
+	}
+}

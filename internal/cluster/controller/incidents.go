@@ -1,0 +1,163 @@
+package controller
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
+	"holdfast/internal/protocol/kafka"
+)
+
+// The incidents of a decision are read off its records, and are committed with them. So a new
+// command that deletes a topic or forces a recovery cannot forget the ledger.
+
+// WithPrincipal returns the command with who asked for it, where the ledger may want to know. Below
+// LevelDeletion it stays as it is: an older controller would refuse the field.
+func WithPrincipal(command Command, by kafka.Principal, level meta.FeatureLevel) Command {
+	if level < meta.LevelDeletion {
+		return command
+	}
+	command, _ = swapPrincipal(command, kafka.Principal(strings.ToValidUTF8(string(by), "?"))) // JSON carries nothing else
+	return command
+}
+
+// principalOf is what WithPrincipal has set.
+func principalOf(command Command) kafka.Principal {
+	_, by := swapPrincipal(command, "")
+	return by
+}
+
+// swapPrincipal returns a copy of the command with another principal, and the one that it had. It is the one list of
+// the commands that have one.
+func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Principal) {
+	switch c := command.(type) {
+	case DeleteTopics:
+		c.By, old = by, c.By
+		return c, old
+	case AlterConfigs:
+		c.By, old = by, c.By
+		return c, old
+	case ForceRecovery:
+		c.By, old = by, c.By
+		return c, old
+	case UnregisterBroker: // the default in force may have been that of its file
+		c.By, old = by, c.By
+		return c, old
+	case GiveUpRecords:
+		c.By, old = by, c.By
+		return c, old
+	case AcceptLosses:
+		c.By, old = by, c.By
+		return c, old
+	}
+	return command, ""
+}
+
+// incidentsOf lists what the records destroy: at most one incident for each cause, however many
+// partitions there are. One for each partition would let a single command flush a ring.
+func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
+	deleted, forced := meta.Incident{Cause: meta.TopicDeleted}, meta.Incident{Cause: meta.RecoveryForced}
+	var replaced meta.Incident
+	for _, r := range records {
+		switch r := r.(type) {
+		case *meta.RemoveTopic:
+			t := image.TopicByID(r.ID)
+			deleted.Partitions += len(t.Partitions)
+			deleted.Ranges = append(deleted.Ranges, meta.WholeTopic(t.Name))
+		case *meta.PartitionChange:
+			if r.Fields&meta.SetForced != 0 && r.Forced != nil {
+				forced.Reason = r.Forced.Reason
+				forced.Add(meta.Range{Topic: image.TopicByID(r.TopicID).Name, Partition: r.Index, From: r.Forced.Cut, To: kafka.NoOffset})
+			}
+		case *meta.Broker:
+			if old := image.Broker(r.ID); old != nil && len(old.Directories) > 0 && !slices.ContainsFunc(r.Directories, old.HasDirectory) {
+				replaced = replacedDirectory(image, old, r)
+			}
+		}
+	}
+	if topics := len(deleted.Ranges); topics > 1 { // not all names may fit
+		deleted.Reason = fmt.Sprintf("%d topics in one request", topics)
+	}
+	var list []meta.Incident
+	for _, x := range []meta.Incident{deleted, forced, replaced} {
+		if x.Partitions > 0 || x.Cause == meta.DirectoryReplaced {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// replacedDirectory is no loss: its replicas are copied again, or wait for an operator.
+func replacedDirectory(image *meta.Image, old, next *meta.Broker) meta.Incident {
+	x := meta.Incident{Cause: meta.DirectoryReplaced}
+	x.Reason = fmt.Sprintf("broker %d has data directory %s in place of %s", next.ID, next.Directories[0], old.Directories[0])
+	for t := range image.EachTopic() {
+		for _, p := range t.Partitions {
+			if p.HasReplica(next.ID) {
+				x.Add(meta.Range{Topic: t.Name, Partition: p.Index, From: kafka.NoOffset, To: kafka.NoOffset})
+			}
+		}
+	}
+	return x
+}
+
+// mayShorten reports whether the record can change the policy of a topic that exists. Most cannot,
+// and comparing policies may mean looking at every topic.
+func mayShorten(image *meta.Image, r meta.Record) bool {
+	switch r := r.(type) {
+	case *meta.Config:
+		return r.Resource.Type != meta.ResourceTopic || image.TopicByName(r.Resource.Name) != nil
+	case *meta.StatedDefaults, *meta.StoredDefaults, *meta.RemoveBroker:
+		return true
+	}
+	return false
+}
+
+// shortenedPolicy compares what is in force before and after the records, wherever it comes from:
+// a topic, the cluster, or the brokers' files. It lists one incident, or none.
+func (d *decision) shortenedPolicy() ([]meta.Incident, error) {
+	if !slices.ContainsFunc(d.records, func(r meta.Record) bool { return mayShorten(d.image, r) }) {
+		return nil, nil
+	}
+	after, delta, err := d.image.Apply(d.image.Offset()+1, d.records)
+	if err != nil {
+		return nil, fmt.Errorf("compare policies: %w", err)
+	}
+	var changes, topics []string
+	for _, s := range policy.Shortened(d.in.Config, d.in.Config.NodeID, d.image, after, delta.TopicIDs()) {
+		changes = append(changes, fmt.Sprintf("%s from %s to %s", s.Key, cmp.Or(s.From, "nothing"), s.To))
+		topics = append(topics, s.Topics...)
+	}
+	if len(changes) == 0 {
+		return nil, nil
+	}
+	x := meta.Incident{Cause: meta.PolicyShortened}
+	slices.Sort(topics)
+	for _, name := range slices.Compact(topics) {
+		x.Partitions += len(after.TopicByName(name).Partitions)
+		x.Ranges = append(x.Ranges, meta.WholeTopic(name))
+	}
+	if x.Reason = strings.Join(changes, "; "); len(x.Ranges) > 1 { // not all names may fit
+		x.Reason = fmt.Sprintf("%d topics: %s", len(x.Ranges), x.Reason)
+	}
+	return []meta.Incident{x}, nil
+}
+
+// noteIncidents ends a decision.
+func (d *decision) noteIncidents(by kafka.Principal) error {
+	if d.image.FeatureLevel() < meta.LevelDeletion {
+		return nil
+	}
+	shortened, err := d.shortenedPolicy()
+	if err != nil {
+		return err
+	}
+	for _, x := range append(incidentsOf(d.image, d.records), shortened...) {
+		x.At, x.By = d.in.Now, by
+		d.emit(x.Fitted())
+	}
+	return nil
+}

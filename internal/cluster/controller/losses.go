@@ -1,0 +1,126 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Losses that only a broker sees, and their acceptance.
+
+// Span is the offsets [From, To). To is NoOffset where nobody knows it.
+type Span struct{ From, To kafka.Offset }
+
+// ShortCopy is the only replica of a partition, whose log ends before what was acknowledged.
+// Nobody could lead in its place, so it goes on once the ledger has the loss.
+type ShortCopy struct {
+	ID      kafka.TopicIDPartition
+	Missing Span
+	// Cached: the topic was in page-cache mode when the broker died.
+	Cached bool
+}
+
+// GiveUpRecords puts into the ledger that a leader is about to go on without records that no
+// replica can read. It needs LevelDeletion.
+type GiveUpRecords struct {
+	Broker  kafka.BrokerID
+	Epoch   kafka.BrokerEpoch
+	ID      kafka.TopicIDPartition
+	Missing []Span
+	Reason  string
+	By      kafka.Principal
+}
+
+// AcceptLosses says that an operator has seen these incidents. Those that are not open stay as
+// they are; a number that the ledger does not have refuses all.
+type AcceptLosses struct {
+	Numbers []int64
+	Reason  string
+	By      kafka.Principal
+}
+
+const theLedger = "the loss ledger"
+
+// noteShortCopies makes one incident of the copies in page-cache mode, and one of the others.
+func (d *decision) noteShortCopies(b *meta.Broker, copies []ShortCopy) {
+	lost, cached := meta.Incident{Cause: meta.RecordsLost}, meta.Incident{Cause: meta.CacheLost}
+	lost.Reason = fmt.Sprintf("at start %d of broker %d, the only copy ended before what was acknowledged", b.Starts, b.ID)
+	cached.Reason = fmt.Sprintf("before start %d of broker %d, the only copy may have lost what was in the page cache", b.Starts, b.ID)
+	for _, c := range copies {
+		t := d.image.TopicByID(c.ID.TopicID)
+		if t == nil { // deleted meanwhile
+			continue
+		}
+		x := &lost
+		if c.Cached {
+			x = &cached
+		}
+		x.Add(meta.Range{Topic: t.Name, Partition: c.ID.Partition, From: c.Missing.From, To: c.Missing.To})
+	}
+	for _, x := range []meta.Incident{lost, cached} {
+		if x.Partitions > 0 {
+			d.noteOnce(x)
+		}
+	}
+}
+
+// noteOnce emits a loss unless the ledger has it: a broker whose answer got lost reports again.
+func (d *decision) noteOnce(loss meta.Incident) {
+	loss.At = d.in.Now
+	x := loss.Fitted()
+	same := func(old *meta.Incident) bool {
+		return old.Cause == x.Cause && old.By == x.By && old.Reason == x.Reason && old.Partitions == x.Partitions &&
+			slices.Equal(old.Ranges, x.Ranges)
+	}
+	if !slices.ContainsFunc(d.image.Losses(), same) {
+		d.emit(x)
+	}
+}
+
+func (c GiveUpRecords) decide(d *decision) (Reply, error) {
+	if refusal := d.needLevel(meta.LevelDeletion, theLedger); refusal != nil {
+		return Reply{}, refusal
+	}
+	if _, refusal := d.incarnation(c.Broker, c.Epoch); refusal != nil {
+		return Reply{}, refusal
+	}
+	p, ok := d.image.Partition(c.ID)
+	switch {
+	case !ok:
+		return Reply{}, refuse(kafka.ErrUnknownTopicID, "there is no such partition")
+	case p.Leader != c.Broker:
+		return Reply{}, refuse(kafka.ErrNotLeaderOrFollower, "broker %d does not lead the partition any more: ask again", c.Broker)
+	}
+	x := meta.Incident{Cause: meta.RecordsGivenUp, Statement: meta.Statement{By: c.By, Reason: c.Reason}, Partitions: 1}
+	for _, s := range c.Missing {
+		x.Ranges = append(x.Ranges, meta.Range{Topic: d.image.TopicByID(c.ID.TopicID).Name, Partition: p.Index, From: s.From, To: s.To})
+	}
+	x.At = d.in.Now
+	d.emit(x.Fitted())
+	return Reply{}, nil
+}
+
+func (c AcceptLosses) decide(d *decision) (Reply, error) {
+	if refusal := d.needLevel(meta.LevelDeletion, theLedger); refusal != nil {
+		return Reply{}, refusal
+	}
+	if len(c.Reason) > meta.AcceptReasonMax {
+		return Reply{}, refuse(kafka.ErrInvalidRequest, "the reason has %d bytes, at most %d", len(c.Reason), meta.AcceptReasonMax)
+	}
+	known := map[int64]*meta.Incident{}
+	for _, x := range d.image.Incidents() {
+		known[x.Number] = x
+	}
+	for _, number := range slices.Compact(slices.Sorted(slices.Values(c.Numbers))) {
+		x := known[number]
+		if x == nil {
+			return Reply{}, refuse(kafka.ErrInvalidRequest, "%s has no entry %d: `holdfast loss list` shows the numbers", theLedger, number)
+		}
+		if x.IsOpen() {
+			d.emit(meta.Acceptance{Number: number, Statement: meta.Statement{At: d.in.Now, By: c.By, Reason: c.Reason}}.Fitted())
+		}
+	}
+	return Reply{}, nil
+}

@@ -1,0 +1,42 @@
+package controller
+
+import (
+	"fmt"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+const minISRKey = "min.insync.replicas"
+
+// emitMinISR changes the partitions of a topic to the min ISR of its settings.
+func (d *decision) emitMinISR(t *meta.Topic, settings config.Topic) {
+	for _, p := range t.Partitions {
+		x := d.transition(t, p)
+		x.applySettings(settings)
+		x.settle()
+	}
+}
+
+// checkTopicReplication refuses a min ISR that no ISR of the topic could reach.
+func checkTopicReplication(t *meta.Topic, settings config.Topic) *Error {
+	for _, p := range t.Partitions {
+		// Both before and after a reassignment.
+		if err := settings.CheckReplication(max(p.Regrow, len(p.Replicas)-max(len(p.Adding), len(p.Removing)))); err != nil {
+			return refuse(kafka.ErrInvalidConfig, "topic %s: %v", t.Name, err)
+		}
+	}
+	return nil
+}
+
+// warnOfMinISR tells an operator when a promise is weaker than it looks.
+func warnOfMinISR(settings config.Topic, factor int) string {
+	if settings.MinISRBounded && settings.MinISR > factor {
+		return fmt.Sprintf("%s=%d is the default, but a topic with %d replicas cannot have that many in sync: %d is used instead", minISRKey, settings.MinISR, factor, factor)
+	}
+	if factor > 1 && settings.EffectiveMinISR(factor) == 1 {
+		return fmt.Sprintf("%s=1: a write can be acknowledged when only one of %d replicas has it, and is lost if that one is lost", minISRKey, factor)
+	}
+	return ""
+}

@@ -1,0 +1,33 @@
+package controller
+
+import (
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// offsetsTopic is made at the first request of a group. It must find room then.
+const offsetsTopic = "__consumer_offsets"
+
+// checkOpenFiles refuses partitions that the brokers could not keep open. The limit is that
+// of the node that decides; brokers are taken to be alike, and one that can open fewer
+// leaves the rest closed and says so. Replicas are spread evenly, so that the sum counts.
+func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
+	hosts, most := len(d.image.Hosts()), config.LogsMax(d.in.OpenFiles)
+	if most == 0 || hosts == 0 || internal(topic) {
+		return nil
+	}
+	if d.replicas == 0 {
+		d.replicas = d.image.ReplicaCount()
+	}
+	replicas := d.replicas + partitions*factor
+	if d.image.TopicByName(offsetsTopic) == nil {
+		s := d.settings()
+		replicas += s.OffsetsPartitions * max(1, s.OffsetsReplicationFactor, s.EffectiveReplicationFactor(hosts))
+	}
+	if replicas > most*hosts {
+		return refuse(kafka.ErrPolicyViolation, "the cluster would have %d replicas on %d broker(s), with those of the groups' own topic, but a broker keeps at most %d open, because %s",
+			replicas, hosts, most, config.RaiseOpenFiles(d.in.OpenFiles))
+	}
+	d.replicas += partitions * factor
+	return nil
+}

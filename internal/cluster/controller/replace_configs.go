@@ -1,0 +1,76 @@
+package controller
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
+	"holdfast/internal/config"
+)
+
+// keepUnnamed puts back what a replacement of a broker's or the cluster's settings would remove in passing,
+// where that opens the cluster or keeps less. A refusal would break a tool that knows only its own setting
+// for good. It returns a warning that says what was kept.
+func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string) string {
+	var kept []string
+	for _, key := range slices.Sorted(maps.Keys(before)) {
+		if _, named := after[key]; !named && d.protects(r, before, key) {
+			after[key] = before[key]
+			kept = append(kept, key+"="+clip(before[key]))
+		}
+	}
+	if len(kept) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("AlterConfigs replaces all settings, but these were kept although it does not name them: %s. "+
+		"IncrementalAlterConfigs removes them", strings.Join(kept, ", "))
+}
+
+// protects reports whether something would be less safe without one of a resource's settings.
+func (d *decision) protects(r meta.Resource, settings map[string]string, key string) bool {
+	switch {
+	case key == config.SecurityModeKey:
+		return true
+	case key == config.DeletionPausedKey:
+		return policy.Pauses(settings)
+	case key == "log.cleaner.enable" || key == "log.cleaner.threads":
+		return config.Default().InForce(map[string]string{key: settings[key]}, nil).Cleaner.Threads == 0
+	case !config.IsPolicy(key):
+		return false
+	}
+	with := policy.Read(d.image)
+	if with.Stored == nil {
+		with = with.WithFile(d.in.Config.NodeID, d.in.Config.Stated())
+		if len(with.Unheard()) > 0 { // any file may keep less
+			return true
+		}
+	}
+	rest := maps.Clone(settings)
+	delete(rest, key)
+	without := with
+	if r.IsCluster() {
+		without.Cluster = config.PolicyIn(rest)
+	}
+	for _, h := range with.Hosts {
+		if meta.BrokerResource(h.ID) == r {
+			without = with.WithDynamic(h.ID, rest)
+		}
+	}
+	if without.Stored != nil {
+		without = without.Settled("")
+	}
+	return slices.Contains(policy.Weakened(with, without), key)
+}
+
+// warnOfOneBroker is what the operator should know about a policy that was set for a single broker.
+func warnOfOneBroker(r ResourceChange) string {
+	for _, c := range r.Changes {
+		if c.Op != ConfigDelete && config.IsPolicy(c.Key) && !r.Resource.IsCluster() {
+			return policy.OfOneBroker(c.Key)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,234 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// twinsMax is how many sessions registration waits for when a broker of the same id
+// seems to live: the one before this one may not be known as dead yet. If one controller
+// has not fenced it for so long, it has heard it.
+const twinsMax = 3
+
+// registerPause is how long registration waits before it tries again.
+const registerPause = 100 * time.Millisecond
+
+// Register tells the controller that this incarnation is here, and waits until the
+// partitions here are what the metadata said at that moment, or later. It tries until
+// ctx ends, except where the controller refuses this broker.
+func (l *Lifecycle) Register(ctx context.Context) (kafka.BrokerEpoch, error) {
+	reply, err := l.register(ctx)
+	if err != nil {
+		return -1, fmt.Errorf("register broker %d: %w", l.self, err)
+	}
+	l.epoch.Store(int64(reply.BrokerEpoch))
+	return reply.BrokerEpoch, nil
+}
+
+func (l *Lifecycle) register(ctx context.Context) (controller.Reply, error) {
+	registration := l.o.Registration
+	var refused time.Time // first: before that there may have been no quorum for long
+	term := kafka.NoLeaderEpoch
+	for {
+		asked := l.o.Env.Clock.Now()
+		reply, err := l.o.Quorum.Submit(ctx, registration)
+		if registration.CacheKept && errors.Is(err, kafka.ErrInvalidRequest) {
+			// The controller's program is older and does not know the field. The feature level
+			// would say so, but is not known before there is a quorum.
+			registration.CacheKept = false
+			continue
+		}
+		now := l.o.Env.Clock.Now()
+		was := term
+		term = l.o.Quorum.Describe().Term
+		if !refused.IsZero() && (term != was || now.Sub(asked) > l.o.Settings().SessionTimeout) {
+			refused = now // nobody could end the old session meanwhile, or a new controller has given it a fresh one
+		}
+		if !errors.Is(err, kafka.ErrDuplicateBrokerRegistration) || !refused.IsZero() && now.Sub(refused) > twinsMax*l.o.Settings().SessionTimeout {
+			return reply, err
+		}
+		if refused.IsZero() {
+			l.o.Log.Warn("registration was refused; trying again for a while", "error", err)
+			refused = now
+		}
+		if !l.pause(ctx, registerPause, nil) {
+			return reply, errors.Join(context.Cause(ctx), err)
+		}
+	}
+}
+
+// runHeartbeats says that this broker lives until ctx ends.
+func (l *Lifecycle) runHeartbeats(ctx context.Context) {
+	alone := l.o.Env.Clock.AfterFunc(l.o.Settings().SessionTimeout, func() { l.isolate(true) })
+	defer alone.Stop()
+	pulse := NewPulse(l.self)
+	for {
+		if last := l.left.Swap(nil); last != nil {
+			l.contact(alone, last.leader, last.sent)
+		}
+		if l.Epoch() >= 0 && !l.leaving.Load() { // whoever leaves says so itself
+			sent, leader := l.o.Env.Clock.Now(), l.o.Quorum.Leader()
+			if to, ask := pulse.Whom(leader); to != kafka.NoBroker && (!ask || l.hears(ctx, to)) {
+				_, err := l.beat(ctx, to, false)
+				if pulse.Told(leader, err); err == nil {
+					l.contact(alone, leader, sent)
+				}
+			}
+		}
+		if !l.pause(ctx, l.o.Settings().HeartbeatInterval, l.kick) {
+			return
+		}
+	}
+}
+
+// beaten is a heartbeat that was answered.
+type beaten struct {
+	leader kafka.BrokerID
+	sent   time.Time
+}
+
+// contact notes that the controller has answered what was sent at a time.
+func (l *Lifecycle) contact(alone clock.Timer, leader kafka.BrokerID, sent time.Time) {
+	if leader == l.self {
+		sent = l.majorityHeard(sent)
+	}
+	left := l.o.Settings().SessionTimeout - l.o.Env.Clock.Since(sent)
+	alone.Reset(max(0, left))
+	if left > 0 {
+		l.isolate(false)
+	}
+}
+
+// majorityHeard is MajorityHeard of this node.
+func (l *Lifecycle) majorityHeard(now time.Time) time.Time {
+	return MajorityHeard(l.self, l.o.Quorum.Describe().Voters, l.o.Quorum.Heard, now)
+}
+
+// hears reports whether the node answers at all.
+func (l *Lifecycle) hears(ctx context.Context, node kafka.BrokerID) bool {
+	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
+	defer cancel()
+	probe, answer := wire.NewFoundingProbeRequest(), wire.NewFoundingProbeResponse()
+	probe.State.BrokerID = int32(l.self)
+	return l.o.Peers.Do(ctx, node, wire.KeyFoundingProbe, &probe, &answer) == nil
+}
+
+// patience is Patience by the settings of the moment.
+func (l *Lifecycle) patience() time.Duration {
+	return Patience(l.o.Settings().SessionTimeout, l.o.Settings().HeartbeatInterval)
+}
+
+// isolate tells whether the session of this broker may have ended. The timer of the session
+// and a heartbeat's answer can come in the same moment: what was told last is what is true.
+func (l *Lifecycle) isolate(isolated bool) {
+	l.telling.Lock()
+	defer l.telling.Unlock()
+	if isolated && IsAlone(l.o.Quorum.Image(), l.self) || l.isolated.Swap(isolated) == isolated {
+		return
+	}
+	if isolated {
+		l.o.Log.Warn("no contact with the controller for a whole session: other brokers may have taken over this broker's partitions",
+			"session", l.o.Settings().SessionTimeout)
+	} else {
+		l.o.Log.Info("contact with the controller is back")
+	}
+	l.o.Isolated(isolated)
+}
+
+// errNoLeader: nobody leads the quorum, as far as is known here.
+var errNoLeader = errors.New("no leader of the metadata quorum is known")
+
+// beat sends one heartbeat to who leads, and to whom that one names instead.
+func (l *Lifecycle) beat(ctx context.Context, leader kafka.BrokerID, leave bool) (controller.HeartbeatResult, error) {
+	heartbeat := controller.Heartbeat{Broker: l.self, Epoch: l.Epoch(), Applied: l.o.Applied(), WantShutdown: leave || l.o.Stopped() && l.o.Quorum.Image().FeatureLevel() >= meta.LevelReplication}
+	for r := (Round{To: leader}); r.To != kafka.NoBroker; {
+		a := l.beatTo(ctx, r.To, heartbeat)
+		if !r.Follow(a.Hint) {
+			return a.Result, l.judge(a.Err)
+		}
+	}
+	return controller.HeartbeatResult{Fenced: true}, errNoLeader
+}
+
+// beatTo sends it to one node.
+func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h controller.Heartbeat) Heard {
+	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
+	defer cancel()
+	if leader == l.self {
+		l.clocks.here(wire.NewReportHeartbeatRequest())
+		return l.hear(ctx, h, l.o.DiskFull())
+	}
+	request := wire.NewReportHeartbeatRequest()
+	request.BrokerID, request.BrokerEpoch, request.MetadataOffset = int32(h.Broker), int64(h.Epoch), int64(h.Applied)
+	request.WantFence, request.WantShutdown, request.DiskFull = h.WantFence, h.WantShutdown, l.o.DiskFull()
+	response, sent := wire.NewReportHeartbeatResponse(), l.clocks.tell(&request)
+	if err := l.o.Peers.Do(ctx, leader, wire.KeyReportHeartbeat, &request, &response); err != nil {
+		return notHeard(kafka.NoBroker, err)
+	}
+	l.clocks.take(&response, sent)
+	return Heard{controller.HeartbeatResult{Fenced: response.IsFenced, CaughtUp: response.IsCaughtUp, MayShutDown: response.MayShutDown},
+		kafka.BrokerID(response.LeaderID), failure(response.ErrorCode, response.ErrorMessage)}
+}
+
+// failure is the error that an answer carries.
+func failure(code int16, message *string) error {
+	switch {
+	case code == int16(kafka.ErrNone):
+		return nil
+	case message == nil:
+		return kafka.ErrorCode(code)
+	}
+	return fmt.Errorf("%s: %w", *message, kafka.ErrorCode(code))
+}
+
+// judge ends this incarnation when the controller knows another one.
+func (l *Lifecycle) judge(err error) error {
+	if !errors.Is(err, kafka.ErrStaleBrokerEpoch) && !errors.Is(err, kafka.ErrBrokerIDNotRegistered) {
+		return err
+	}
+	if b := l.o.Quorum.Image().Broker(l.self); b != nil && b.Epoch > l.Epoch() {
+		l.fail(fmt.Errorf("another process has registered as broker %d: two brokers have this id, or a copy of this directory was started", l.self))
+	}
+	return err
+}
+
+// Leave is a controlled shutdown: leaderships move, and the broker leaves the ISRs.
+// It returns when this broker may stop, or when ctx ends, or when the quorum does not
+// answer; the error says what was not waited for.
+func (l *Lifecycle) Leave(ctx context.Context) error {
+	if l.Epoch() < 0 || IsAlone(l.o.Quorum.Image(), l.self) {
+		return nil
+	}
+	l.leaving.Store(true)
+	farewell := NewFarewell(l.o.Env.Clock.Now())
+	for {
+		last := &beaten{leader: l.o.Quorum.Leader(), sent: l.o.Env.Clock.Now()}
+		result, err := l.beat(ctx, last.leader, true)
+		if err == nil {
+			l.left.Store(last) // it still leads what nobody else can, and must not take itself for cut off
+		}
+		now := l.o.Env.Clock.Now()
+		majority := now
+		if l.o.Quorum.Leader() == l.self {
+			majority = l.majorityHeard(now)
+		}
+		again, over, why := farewell.Judge(result, err, now, majority)
+		switch {
+		case why != nil:
+			return fmt.Errorf("controlled shutdown: %w", why)
+		case over:
+			return nil
+		}
+		if !l.pause(ctx, again, nil) {
+			return fmt.Errorf("controlled shutdown: leaders have not moved in time: %w", errors.Join(context.Cause(ctx), err))
+		}
+	}
+}

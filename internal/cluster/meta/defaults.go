@@ -1,0 +1,148 @@
+package meta
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+)
+
+// StatedDefaults is what a broker's file says of the policy of topics. It replaces what the broker stated
+// before, and ends with its registration.
+type StatedDefaults struct {
+	Broker kafka.BrokerID
+	Values map[string]string // by the names of broker settings; nil: the file says nothing
+}
+
+// StoredDefaults are the defaults that the cluster remembers, whatever becomes of the files.
+type StoredDefaults struct {
+	Values map[string]string
+}
+
+// DefaultsMax bounds the values of one of these records.
+const DefaultsMax = 100
+
+// defaults is what an image keeps of them.
+type defaults struct {
+	stated map[kafka.BrokerID]*StatedDefaults
+	stored *StoredDefaults
+}
+
+// Stated is what a broker has stated last, nil when it never has.
+func (i *Image) Stated(id kafka.BrokerID) *StatedDefaults { return i.defaults.stated[id] }
+
+// Stored is nil until the first defaults are stored.
+func (i *Image) Stored() *StoredDefaults { return i.defaults.stored }
+
+// Kind implements Record.
+func (*StatedDefaults) Kind() Kind { return KindStatedDefaults }
+
+// Kind implements Record.
+func (*StoredDefaults) Kind() Kind { return KindStoredDefaults }
+
+func (*StatedDefaults) version() uint8 { return 1 }
+func (*StoredDefaults) version() uint8 { return 1 }
+
+func (s *StatedDefaults) body(dst []byte) []byte {
+	return appendValues(bin.AppendUvarint(dst, uint32(s.Broker)), s.Values)
+}
+
+func (s *StoredDefaults) body(dst []byte) []byte { return appendValues(dst, s.Values) }
+
+func appendValues(dst []byte, values map[string]string) []byte {
+	dst = bin.AppendUvarint(dst, uint32(len(values)))
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		dst = bin.AppendString(bin.AppendString(dst, key, true), values[key], true)
+	}
+	return dst
+}
+
+func decodeValues(r *bin.Reader) (values map[string]string) {
+	last := ""
+	for range count(r, DefaultsMax, 2) {
+		key, value := text(r, textMax), text(r, textMax)
+		if r.OK() && key <= last {
+			r.Fail(fmt.Errorf("setting %q after %q: %w", key, last, errOrder))
+		}
+		if values == nil {
+			values = map[string]string{}
+		}
+		values[key], last = value, key
+	}
+	return values
+}
+
+func (a *applier) applyStated(r *StatedDefaults) error {
+	if a.next.Broker(r.Broker) == nil {
+		return fmt.Errorf("broker %d: %w", r.Broker, errUnknown)
+	}
+	stated := map[kafka.BrokerID]*StatedDefaults{}
+	maps.Copy(stated, a.next.defaults.stated)
+	stated[r.Broker] = r
+	a.next.defaults.stated = stated
+	return nil
+}
+
+func (a *applier) applyStored(r *StoredDefaults) error {
+	a.next.defaults.stored = r
+	return nil
+}
+
+// without forgets what a broker has stated.
+func (d defaults) without(id kafka.BrokerID) defaults {
+	if d.stated[id] == nil {
+		return d
+	}
+	d.stated = maps.Clone(d.stated)
+	if delete(d.stated, id); len(d.stated) == 0 {
+		d.stated = nil
+	}
+	return d
+}
+
+func (d defaults) appendRecords(out []Record) []Record {
+	for _, id := range slices.Sorted(maps.Keys(d.stated)) {
+		out = append(out, d.stated[id])
+	}
+	if d.stored != nil {
+		out = append(out, d.stored)
+	}
+	return out
+}
+
+func (d defaults) picture(b *strings.Builder) {
+	for _, id := range slices.Sorted(maps.Keys(d.stated)) {
+		fmt.Fprintf(b, "broker %d states [%s]\n", id, settings(d.stated[id].Values))
+	}
+	if d.stored != nil {
+		fmt.Fprintf(b, "stored defaults [%s]\n", settings(d.stored.Values))
+	}
+}
+
+// isSameDefaults compares what is stated and stored, and whether the level goes by it.
+func isSameDefaults(from, to *Image) bool {
+	if from.FeatureLevel() < LevelDeletion || to.FeatureLevel() < LevelDeletion {
+		return from.FeatureLevel() < LevelDeletion && to.FeatureLevel() < LevelDeletion
+	}
+	x, y := from.defaults, to.defaults
+	if (x.stored == nil) != (y.stored == nil) || x.stored != y.stored && !maps.Equal(x.stored.Values, y.stored.Values) {
+		return false
+	}
+	return maps.EqualFunc(x.stated, y.stated, func(s, t *StatedDefaults) bool { return s == t || maps.Equal(s.Values, t.Values) })
+}
+
+// isSameHosts reports whether the same brokers hold partitions, of those that are named.
+func isSameHosts(from, to *Image, changed []kafka.BrokerID) bool {
+	hosts := func(i *Image, id kafka.BrokerID) bool {
+		return i.Broker(id) != nil && i.Broker(id).Role.HoldsPartitions()
+	}
+	return !slices.ContainsFunc(changed, func(id kafka.BrokerID) bool { return hosts(from, id) != hosts(to, id) })
+}
+
+// movesDefaults reports whether the defaults in force may be others after the delta.
+func (d Delta) movesDefaults() bool {
+	return !isSameDefaults(d.from, d.to) || d.to.FeatureLevel() >= LevelDeletion && !isSameHosts(d.from, d.to, d.brokers)
+}

@@ -1,0 +1,245 @@
+package meta
+
+import (
+	"bytes"
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+
+	"holdfast/internal/platform/ordered"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+	"holdfast/internal/security/quota"
+)
+
+// Image is the whole metadata at one offset of the metadata log. It never
+// changes: Apply returns another one and shares the rest. What its methods
+// return belongs to the image and must not be changed either.
+type Image struct {
+	offset     kafka.Offset
+	cluster    Cluster
+	topics     ordered.Map[string, *Topic]
+	topicsByID ordered.Map[kafka.TopicID, *Topic]
+	partitions int
+	unsettled  ordered.Map[kafka.TopicPartition, struct{}] // see Unsettled
+	factors    []int                                       // topics by replication factor, see TopicsBelow
+	shares     map[kafka.BrokerID]Share                    // see ShareOf
+	dotted     ordered.Map[string, string]                 // names with a dot, by their Folded form
+	brokers    ordered.Map[kafka.BrokerID, *Broker]
+	configs    map[string]map[string]string // of brokers, by resource name; "" is the cluster
+	defaults   defaults
+	producers  ProducerIDs
+	// leaderEpochs is LeaderEpochs.Next.
+	leaderEpochs kafka.LeaderEpoch
+	rules        *access.Rules
+	credentials  ordered.Map[credentialKey, *Credential]
+	quotas       *quota.Limits
+	incidents    incidents
+}
+
+// Topic is a topic with its partitions, which are 0 to n-1 without a gap.
+type Topic struct {
+	ID         kafka.TopicID
+	Name       string
+	Partitions []Partition
+	Configs    map[string]string // only what was set; nil when nothing was
+	// OldProducers is what TopicRecord says.
+	OldProducers kafka.ProducerID
+}
+
+// Partition is one partition of an image. Copying it copies a pointer: the record
+// behind it never changes, so that changing one of many partitions costs little.
+type Partition struct {
+	*PartitionRecord
+}
+
+// Partition returns the partition of that index; ok is false when the topic has
+// no such one.
+func (t *Topic) Partition(index kafka.PartitionIndex) (p Partition, ok bool) {
+	if index < 0 || int(index) >= len(t.Partitions) {
+		return Partition{}, false
+	}
+	return t.Partitions[index], true
+}
+
+// Empty returns the image before the first record, at NoOffset.
+func Empty() *Image {
+	return &Image{
+		offset:     kafka.NoOffset,
+		topics:     ordered.New[string, *Topic](cmp.Compare[string]),
+		topicsByID: ordered.New[kafka.TopicID, *Topic](compareTopicIDs),
+		brokers:    ordered.New[kafka.BrokerID, *Broker](cmp.Compare[kafka.BrokerID]),
+		producers:  ProducerIDs{Broker: kafka.NoBroker, Epoch: EpochOfEntry},
+		rules:      access.None(),
+		unsettled:  ordered.New[kafka.TopicPartition, struct{}](compareNames),
+		dotted:     ordered.New[string, string](cmp.Compare[string]),
+
+		credentials: ordered.New[credentialKey, *Credential](credentialKey.compare),
+		quotas:      quota.None(),
+	}
+}
+
+func compareTopicIDs(a, b kafka.TopicID) int { return bytes.Compare(a[:], b[:]) }
+
+// Offset is the offset of the last entry that was applied, NoOffset in Empty.
+func (i *Image) Offset() kafka.Offset { return i.offset }
+
+// ClusterID names the cluster; zero before its first record.
+func (i *Image) ClusterID() kafka.ClusterID { return i.cluster.ID }
+
+// FeatureLevel is the level in force; 0 before the first record.
+func (i *Image) FeatureLevel() FeatureLevel { return i.cluster.FeatureLevel }
+
+// TopicByName returns the topic, nil when there is none.
+func (i *Image) TopicByName(name string) *Topic {
+	t, _ := i.topics.Get(name)
+	return t
+}
+
+// TopicByID returns the topic, nil when there is none.
+func (i *Image) TopicByID(id kafka.TopicID) *Topic {
+	t, _ := i.topicsByID.Get(id)
+	return t
+}
+
+// Topics lists the topics in the order of their names.
+func (i *Image) Topics() []*Topic {
+	return slices.AppendSeq(make([]*Topic, 0, i.topics.Len()), i.topics.Values())
+}
+
+// EachTopic goes over the topics in the order of their names.
+func (i *Image) EachTopic() iter.Seq[*Topic] { return i.topics.Values() }
+
+// TopicCount is the number of topics.
+func (i *Image) TopicCount() int { return i.topics.Len() }
+
+// PartitionCount is the number of partitions of all topics.
+func (i *Image) PartitionCount() int { return i.partitions }
+
+// TopicConfig is what was set for the topic; nil when nothing was, or when there
+// is no such topic.
+func (i *Image) TopicConfig(name string) map[string]string {
+	if t := i.TopicByName(name); t != nil {
+		return t.Configs
+	}
+	return nil
+}
+
+// Config is what was set for a resource; nil when nothing was.
+func (i *Image) Config(r Resource) map[string]string {
+	if r.Type == ResourceTopic {
+		return i.TopicConfig(r.Name)
+	}
+	return i.configs[r.Name]
+}
+
+// BrokerResources lists the brokers, and the cluster, for which something was
+// set, in the order of their names.
+func (i *Image) BrokerResources() []Resource {
+	var list []Resource
+	for _, name := range slices.Sorted(maps.Keys(i.configs)) {
+		list = append(list, Resource{ResourceBroker, name})
+	}
+	return list
+}
+
+// Broker returns the registration, nil when there is none.
+func (i *Image) Broker(id kafka.BrokerID) *Broker {
+	b, _ := i.brokers.Get(id)
+	return b
+}
+
+// Brokers lists the registrations in the order of their ids.
+func (i *Image) Brokers() []*Broker {
+	return slices.AppendSeq(make([]*Broker, 0, i.brokers.Len()), i.brokers.Values())
+}
+
+// Hosts are the brokers that hold partitions: all but those that are only controllers.
+func (i *Image) Hosts() []*Broker {
+	return slices.DeleteFunc(i.Brokers(), func(b *Broker) bool { return !b.Role.HoldsPartitions() })
+}
+
+// ProducerIDs says how far producer ids were handed out.
+func (i *Image) ProducerIDs() ProducerIDs { return i.producers }
+
+// FirstLeaderEpoch is the one in which new partitions begin: above those of every topic that
+// was deleted.
+func (i *Image) FirstLeaderEpoch() kafka.LeaderEpoch { return i.leaderEpochs }
+
+// Rules say who may do what.
+func (i *Image) Rules() *access.Rules { return i.rules }
+
+// Credential returns what a user's password is checked against, nil when the user has none
+// for the mechanism.
+func (i *Image) Credential(user string, mechanism Mechanism) *Credential {
+	c, _ := i.credentials.Get(credentialKey{user, mechanism})
+	return c
+}
+
+// CredentialCount is how many there are.
+func (i *Image) CredentialCount() int { return i.credentials.Len() }
+
+// Credentials lists all of them in the order of user and mechanism.
+func (i *Image) Credentials() []*Credential {
+	return slices.AppendSeq(make([]*Credential, 0, i.credentials.Len()), i.credentials.Values())
+}
+
+// Quotas say how much clients may use.
+func (i *Image) Quotas() *quota.Limits { return i.quotas }
+
+// Records is the image as records: applying them to Empty as one entry at Offset
+// gives an equal image. Equal images give equal records.
+func (i *Image) Records() []Record {
+	var out []Record
+	if !i.cluster.ID.IsZero() {
+		c := i.cluster
+		out = append(out, &c)
+	}
+	for b := range i.brokers.Values() {
+		out = append(out, b)
+	}
+	out = i.defaults.appendRecords(out)
+	for _, r := range i.BrokerResources() {
+		out = appendConfigs(out, r, i.configs[r.Name])
+	}
+	for t := range i.topics.Values() {
+		out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers})
+		for _, p := range t.Partitions {
+			out = append(out, p.PartitionRecord)
+		}
+		out = appendConfigs(out, TopicResource(t.Name), t.Configs)
+	}
+	if i.producers.Next > 0 {
+		p := i.producers
+		out = append(out, &p)
+	}
+	if i.leaderEpochs > 0 {
+		out = append(out, &LeaderEpochs{Next: i.leaderEpochs})
+	}
+	for rule := range i.rules.All() {
+		out = append(out, &AccessRule{Rule: rule})
+	}
+	for c := range i.credentials.Values() {
+		out = append(out, c)
+	}
+	for of, values := range i.quotas.All() {
+		for _, kind := range quota.Kinds() {
+			if values[kind] > 0 {
+				out = append(out, &Quota{Of: of, Limits: kind, Value: values[kind]})
+			}
+		}
+	}
+	for _, x := range i.Incidents() {
+		out = append(out, x)
+	}
+	return out
+}
+
+func appendConfigs(out []Record, r Resource, settings map[string]string) []Record {
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
+		value := settings[key]
+		out = append(out, &Config{Resource: r, Key: key, Value: &value})
+	}
+	return out
+}

@@ -1,0 +1,169 @@
+package meta
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/internal/platform/ordered"
+	"holdfast/internal/protocol/kafka"
+)
+
+// MinISRKey is the setting of a topic that says how many replicas a write needs.
+const MinISRKey = "min.insync.replicas"
+
+// isSettled reports whether a partition is as it is meant to be: every replica is in sync, the
+// preferred one leads, and none comes or goes.
+func (p *PartitionRecord) isSettled() bool {
+	return len(p.ISR) == len(p.Replicas) && p.Leader == p.Replicas[0] && !p.IsReassigning() && p.Regrow == 0
+}
+
+// Unsettled goes over the partitions of which something is not as it is meant to be, in the
+// order of topic names and indexes: a replica is not in sync, comes or goes, another than the
+// preferred one leads, or none, or there are fewer copies than before the cluster was recovered.
+// It costs nothing for the others.
+func (i *Image) Unsettled() iter.Seq2[*Topic, Partition] {
+	return func(yield func(*Topic, Partition) bool) {
+		for at := range i.unsettled.All() {
+			t := i.TopicByName(at.Topic)
+			if !yield(t, t.Partitions[at.Partition]) {
+				return
+			}
+		}
+	}
+}
+
+// TopicsBelow is how many topics have a replication factor below the given one, and no
+// min.insync.replicas of their own.
+func (i *Image) TopicsBelow(factor int) (n int) {
+	for _, topics := range i.factors[:max(0, min(factor, len(i.factors)))] {
+		n += topics
+	}
+	return n
+}
+
+// Share is what is assigned to a broker.
+type Share struct {
+	Replicas  int
+	Preferred int // partitions of which it is the first replica
+}
+
+// ShareOf says that of one broker.
+func (i *Image) ShareOf(id kafka.BrokerID) Share { return i.shares[id] }
+
+// ReplicaCount is the number of replicas of all partitions.
+func (i *Image) ReplicaCount() (n int) {
+	for _, s := range i.shares {
+		n += s.Replicas
+	}
+	return n
+}
+
+// Folded is what the names of two topics must not have in common: metrics write both '.' and
+// '_' as '_'.
+func Folded(name string) string { return strings.ReplaceAll(name, ".", "_") }
+
+// TopicLike returns the topic whose name has the same Folded form, nil when there is none.
+func (i *Image) TopicLike(name string) *Topic {
+	if other, ok := i.dotted.Get(Folded(name)); ok {
+		return i.TopicByName(other)
+	}
+	return i.TopicByName(Folded(name))
+}
+
+func compareNames(a, b kafka.TopicPartition) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
+// index brings what the methods above say up to date with the changed topics.
+func (a *applier) index() {
+	for id, indexes := range a.changed { // each partition counts once
+		slices.Sort(indexes)
+		a.changed[id] = slices.Compact(indexes)
+	}
+	a.next.shares = map[kafka.BrokerID]Share{}
+	maps.Copy(a.next.shares, a.old.shares)
+	gone := map[kafka.TopicPartition]bool{} // false: it is there, and not settled
+	each := func(topic func(kafka.TopicID) *Topic, do func(kafka.TopicPartition, *PartitionRecord)) {
+		for id, indexes := range a.changed {
+			t := topic(id)
+			for _, n := range indexes {
+				if t != nil && int(n) < len(t.Partitions) {
+					do(kafka.TopicPartition{Topic: t.Name, Partition: n}, t.Partitions[n].PartitionRecord)
+				}
+			}
+		}
+	}
+	each(a.old.TopicByID, func(at kafka.TopicPartition, p *PartitionRecord) {
+		a.share(p, -1)
+		if !p.isSettled() {
+			gone[at] = true
+		}
+	})
+	each(func(id kafka.TopicID) *Topic { return a.topics[id] }, func(at kafka.TopicPartition, p *PartitionRecord) {
+		a.share(p, 1)
+		if !p.isSettled() {
+			gone[at] = false
+		}
+	})
+	if len(gone) > 0 {
+		changes := make([]ordered.Change[kafka.TopicPartition, struct{}], 0, len(gone))
+		for at, is := range gone {
+			changes = append(changes, ordered.Change[kafka.TopicPartition, struct{}]{Key: at, Gone: is})
+		}
+		a.next.unsettled = a.next.unsettled.With(changes)
+	}
+	a.next.factors = slices.Clone(a.next.factors)
+	for id, t := range a.topics {
+		a.count(a.old.TopicByID(id), -1)
+		a.count(t, 1)
+	}
+	a.indexNames()
+}
+
+// share counts the replicas of a partition, or counts them no more.
+func (a *applier) share(p *PartitionRecord, n int) {
+	for at, id := range p.Replicas {
+		s := a.next.shares[id]
+		if s.Replicas += n; at == 0 {
+			s.Preferred += n
+		}
+		a.next.shares[id] = s
+	}
+}
+
+// indexNames is for TopicLike. One entry may remove a topic and make one with a like name.
+func (a *applier) indexNames() {
+	names := map[string]string{} // empty: gone
+	for name, t := range a.names {
+		switch was := a.old.TopicByName(name) != nil; {
+		case !strings.Contains(name, "."):
+		case t != nil && !was:
+			names[Folded(name)] = name
+		case t == nil && was && names[Folded(name)] == "":
+			names[Folded(name)] = ""
+		}
+	}
+	var changes []ordered.Change[string, string]
+	for folded, name := range names {
+		changes = append(changes, ordered.Change[string, string]{Key: folded, Value: name, Gone: name == ""})
+	}
+	a.next.dotted = a.next.dotted.With(changes)
+}
+
+// count counts a topic, or counts it no more.
+func (a *applier) count(t *Topic, n int) {
+	if t == nil {
+		return
+	}
+	if _, own := t.Configs[MinISRKey]; own {
+		return
+	}
+	factor := max(0, t.Partitions[0].TargetReplicas)
+	if more := factor + 1 - len(a.next.factors); more > 0 {
+		a.next.factors = append(a.next.factors, make([]int, more)...)
+	}
+	a.next.factors[factor] += n
+}

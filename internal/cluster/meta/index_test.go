@@ -1,0 +1,98 @@
+package meta_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// TestIndex_SaysWhatAWalkSays: after every entry of a random history, what the image keeps ready
+// is what a look at everything finds.
+func TestIndex_SaysWhatAWalkSays(t *testing.T) {
+	unsettled, below := 0, 0
+	rapid.Check(t, func(t *rapid.T) {
+		h := &history{t: t, image: meta.Empty()}
+		for n := range rapid.IntRange(1, 40).Draw(t, "entries") {
+			h.image, _ = mustApply(t, h.image, kafka.Offset(n), h.entry()...)
+			got, want := []string{}, []string{}
+			for topic, p := range h.image.Unsettled() {
+				got = append(got, fmt.Sprintf("%s %s", topic.Name, p))
+			}
+			shares, replicas := map[kafka.BrokerID]meta.Share{}, 0
+			factors := map[int]int{}
+			for _, topic := range h.image.Topics() {
+				for _, p := range topic.Partitions {
+					for at, id := range p.Replicas {
+						s := shares[id]
+						if s.Replicas++; at == 0 {
+							s.Preferred++
+						}
+						shares[id], replicas = s, replicas+1
+					}
+					if p.Leader != p.Replicas[0] || len(p.ISR) < len(p.Replicas) || p.IsReassigning() || p.Regrow > 0 {
+						want = append(want, fmt.Sprintf("%s %s", topic.Name, p))
+					}
+				}
+				if _, own := topic.Configs[meta.MinISRKey]; !own {
+					factors[topic.Partitions[0].TargetReplicas]++
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Fatalf("not settled are\n%q\nthe image says\n%q", want, got)
+			}
+			for id := range kafka.BrokerID(10) {
+				if got := h.image.ShareOf(id); got != shares[id] || h.image.ReplicaCount() != replicas {
+					t.Fatalf("broker %d has %+v of %d replicas, the image says %+v of %d",
+						id, shares[id], replicas, got, h.image.ReplicaCount())
+				}
+			}
+			unsettled += len(want)
+			for factor, sum := -1, 0; factor < 6; factor++ {
+				if got := h.image.TopicsBelow(factor); got != sum {
+					t.Fatalf("%d topics have a factor below %d, the image says %d", sum, factor, got)
+				}
+				sum += factors[factor]
+				below += sum
+			}
+		}
+	})
+	if unsettled == 0 || below == 0 {
+		t.Errorf("%d partitions were not settled, %d topics had a low factor", unsettled, below)
+	}
+}
+
+func TestIndex_FindsLikeNames(t *testing.T) {
+	h := &history{image: meta.Empty()}
+	image, _ := mustApply(t, h.image, 0, h.entry()...)
+	create := func(n int, name string) []meta.Record {
+		return []meta.Record{&meta.TopicRecord{ID: topicID(n), Name: name}, newPartition(topicID(n), 0)}
+	}
+	remove := func(n int) []meta.Record { return []meta.Record{&meta.RemoveTopic{ID: topicID(n)}} }
+	for n, step := range []struct {
+		entry []meta.Record
+		want  string
+	}{
+		{create(1, "a.b_c"), "a.b_c"},
+		{append(remove(1), create(2, "a_b.c")...), "a_b.c"},
+		{append(remove(2), create(3, "a_b.c")...), "a_b.c"},
+		{append(create(4, "a.b.c"), remove(4)...), "a_b.c"},
+		{append(remove(3), create(5, "a_b_c")...), "a_b_c"},
+		{append(remove(5), create(6, "a.b-c")...), ""},
+	} {
+		image, _ = mustApply(t, image, kafka.Offset(n+1), step.entry...)
+		for _, name := range []string{"a.b.c", "a_b_c", "a.b_c"} {
+			got := ""
+			if topic := image.TopicLike(name); topic != nil {
+				got = topic.Name
+			}
+			if got != step.want {
+				t.Errorf("step %d: %s is like %q, want %q", n, name, got, step.want)
+			}
+		}
+	}
+}

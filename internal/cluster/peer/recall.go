@@ -1,0 +1,18 @@
+package peer
+
+import (
+	"context"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Recall is a quorum.Asker. It goes the way of commands, because the answer may wait for the voter's disk.
+func (m *Members) Recall(ctx context.Context, voter kafka.BrokerID, question []byte) ([]byte, error) {
+	q, out := m.request(), wire.NewRaftMessagesResponse()
+	q.Question = question
+	if err := m.p.For(voter, Command).Do(ctx, wire.KeyRaftMessages, 0, q, &out); err != nil {
+		return nil, err
+	}
+	return out.Answer, refusal(out.ErrorCode, out.ErrorMessage)
+}

@@ -1,0 +1,217 @@
+package policy
+
+import (
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Values are settings by the names in config.PolicyKeys, as config.PolicyIn writes them.
+type Values = map[string]string
+
+// Host is what one broker says.
+type Host struct {
+	ID      kafka.BrokerID
+	Unheard bool   // it has not stated its file yet
+	File    Values // with flags and environment
+	Dynamic Values // set over the wire for it alone
+}
+
+// states is the value that counts as that of the broker's file.
+func (h Host) states(key string) (string, bool) {
+	if value, set := h.Dynamic[key]; set {
+		return value, true
+	}
+	value, set := h.File[key]
+	return value, set
+}
+
+// alone is the value that the broker would use if the cluster had no default.
+func (h Host) alone(key string) string {
+	if value, set := h.states(key); set {
+		return value
+	}
+	return config.BuiltIn(key)
+}
+
+// Defaults is all that decides the policy of a topic that sets none.
+type Defaults struct {
+	Cluster Values // dynamic
+	Hosts   []Host
+	Stored  Values // nil: none yet, and each broker has its own defaults
+	// changed are the settings of which a broker has stated another value than before, since Read or Settled.
+	changed []string
+}
+
+// Read takes them from an image.
+func Read(image *meta.Image) Defaults {
+	d := Defaults{Cluster: config.PolicyIn(image.Config(meta.ClusterResource()))}
+	if stored := image.Stored(); stored != nil {
+		d.Stored = Values{}
+		maps.Copy(d.Stored, stored.Values)
+	}
+	for _, b := range image.Hosts() {
+		h := Host{ID: b.ID, Unheard: true, Dynamic: config.PolicyIn(image.Config(meta.BrokerResource(b.ID)))}
+		if stated := image.Stated(b.ID); stated != nil {
+			h.Unheard, h.File = false, stated.Values
+		}
+		d.Hosts = append(d.Hosts, h)
+	}
+	return d
+}
+
+// WithFile returns d after a broker has stated its file.
+func (d Defaults) WithFile(id kafka.BrokerID, file Values) Defaults {
+	return d.withHost(id, func(h *Host) { h.Unheard, h.File = false, file })
+}
+
+// WithDynamic returns d after a broker has got other dynamic settings of its own.
+func (d Defaults) WithDynamic(id kafka.BrokerID, settings map[string]string) Defaults {
+	return d.withHost(id, func(h *Host) { h.Dynamic = config.PolicyIn(settings) })
+}
+
+func (d Defaults) withHost(id kafka.BrokerID, change func(*Host)) Defaults {
+	d.Hosts = slices.Clone(d.Hosts)
+	if i := slices.IndexFunc(d.Hosts, func(h Host) bool { return h.ID == id }); i >= 0 {
+		before := d.Hosts[i]
+		change(&d.Hosts[i])
+		d.changed = slices.Concat(d.changed, d.Hosts[i].changedSince(before))
+	}
+	return d
+}
+
+// changedSince lists the settings of which the broker states another value. Its first statement changes nothing:
+// a broker that joins in place of a lost one must not finish what the loss began.
+func (h Host) changedSince(before Host) []string {
+	return slices.DeleteFunc(config.PolicyKeys(), func(key string) bool {
+		was, wasSet := before.states(key)
+		is, isSet := h.states(key)
+		return before.Unheard || was == is && wasSet == isSet
+	})
+}
+
+// Unheard lists the brokers that have not stated their files.
+func (d Defaults) Unheard() (ids []kafka.BrokerID) {
+	for _, h := range d.Hosts {
+		if h.Unheard {
+			ids = append(ids, h.ID)
+		}
+	}
+	return ids
+}
+
+// stated are the values of the brokers that state one.
+func (d Defaults) stated(key string) (values []string) {
+	for _, h := range d.Hosts {
+		if value, set := h.states(key); set {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// InForce are the defaults that every broker obeys once some are stored. A derived min ISR is left out.
+func (d Defaults) InForce() Values {
+	values := Values{}
+	for _, key := range config.PolicyKeys() {
+		put(values, key, d.inForce(key))
+	}
+	return values
+}
+
+func (d Defaults) inForce(key string) string {
+	dynamic, set := d.Cluster[key]
+	switch {
+	case key == config.MinISRKey:
+		if _, valid := config.PolicyValue(key, dynamic); valid {
+			return dynamic
+		}
+		return d.Stored[key]
+	case !set:
+		return d.fromFiles(key)
+	}
+	values := []string{dynamic}
+	for _, h := range d.Hosts {
+		if own, set := h.Dynamic[key]; set {
+			values = append(values, own)
+		}
+	}
+	return safest(key, values)
+}
+
+// fromFiles is the default where the cluster has no dynamic one, of a setting other than min ISR.
+func (d Defaults) fromFiles(key string) string {
+	return safest(key, append(d.stated(key), d.stored(key)))
+}
+
+// stored keeps everything where a value is missing.
+func (d Defaults) stored(key string) string {
+	if value, set := d.Stored[key]; set || key == config.MinISRKey {
+		return value
+	}
+	return keepsAll(key)
+}
+
+func put(values Values, key, value string) {
+	if key != config.MinISRKey || value != "" {
+		values[key] = value
+	}
+}
+
+// Settled returns d with the defaults that are to be stored now. Nothing changes while a broker is unheard:
+// its file may keep more. minISR is that of the controller's file, or empty; it was in force before the first
+// defaults.
+func (d Defaults) Settled(minISR string) Defaults {
+	if len(d.Hosts) == 0 || len(d.Unheard()) > 0 {
+		return d
+	}
+	if d.Stored == nil {
+		d.Stored, d.changed = d.first(minISR), config.PolicyKeys()
+	}
+	next := Values{}
+	for _, key := range config.PolicyKeys() {
+		put(next, key, d.next(key))
+	}
+	d.Stored, d.changed = next, nil
+	return d
+}
+
+// first are the safest values that any broker uses.
+func (d Defaults) first(minISR string) Values {
+	values := Values{}
+	for _, key := range config.PolicyKeys() {
+		var used []string
+		for _, h := range d.Hosts {
+			used = append(used, h.alone(key))
+		}
+		if key == config.MinISRKey {
+			used = []string{minISR}
+		}
+		put(values, key, safest(key, used))
+	}
+	return values
+}
+
+func (d Defaults) next(key string) string {
+	stated := d.stated(key)
+	switch {
+	case len(stated) == 0:
+		return Safer(key, d.stored(key), config.BuiltIn(key))
+	case len(stated) < len(d.Hosts):
+		return d.stored(key)
+	case key == config.MinISRKey && slices.Min(stated) != slices.Max(stated):
+		return d.stored(key) // one file with a 3 would stop all writes at the next restart of a broker
+	case !slices.Contains(d.changed, key): // all state a value only because another broker has left
+		return safest(key, append(stated, d.stored(key)))
+	}
+	return safest(key, stated)
+}
+
+// IsSettled reports whether Settled would store nothing new.
+func (d Defaults) IsSettled() bool {
+	next := d.Settled("").Stored
+	return (next == nil) == (d.Stored == nil) && maps.Equal(next, d.Stored)
+}

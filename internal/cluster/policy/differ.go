@@ -1,0 +1,125 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Differences has a line for each setting on which brokers disagree, and for each stored default in force that
+// none of them states. It names the value in force, and whose it is.
+func (d Defaults) Differences() (lines []string) {
+	for _, key := range config.PolicyKeys() {
+		values, who := d.opinions(key)
+		var parts []string
+		for _, value := range values {
+			parts = append(parts, fmt.Sprintf("%s on %s", Text(key, value), brokersText(who[value])))
+		}
+		_, overridden := d.Cluster[key]
+		switch {
+		case d.isLeftOver(key) && len(values) > 1:
+			lines = append(lines, fmt.Sprintf("%s differs: %s. In force is %s, the stored default. %s", key, strings.Join(parts, "; "),
+				Text(key, d.stored(key)), advice(key, safest(key, values))))
+		case d.isLeftOver(key):
+			lines = append(lines, fmt.Sprintf("%s is %s, a stored default that no file states any more (%s). %s", key,
+				Text(key, d.stored(key)), parts[0], advice(key, values[0])))
+		case len(values) > 1:
+			lines = append(lines, fmt.Sprintf("%s differs: %s. %s", key, strings.Join(parts, "; "), d.outcome(key, who)))
+		case len(values) == 1 && d.Stored != nil && !overridden && d.inForce(key) != values[0]:
+			lines = append(lines, fmt.Sprintf("%s is %s, a stored default that no file states any more. Set it in every broker's file, "+
+				"to this value or another", key, Text(key, d.inForce(key))))
+		}
+	}
+	return lines
+}
+
+// isLeftOver reports whether a stored default is in force that keeps more than any broker would alone, as after
+// the one that stated it has left.
+func (d Defaults) isLeftOver(key string) bool {
+	values, _ := d.opinions(key)
+	if d.Stored == nil || len(values) == 0 || d.inForce(key) != d.stored(key) || slices.Contains(values, d.stored(key)) {
+		return false
+	}
+	alone := safest(key, values)
+	return alone != d.stored(key) && Safer(key, alone, d.stored(key)) == d.stored(key)
+}
+
+// advice says how to keep such a default, and how to lower it to what the brokers would use.
+func advice(key, alone string) string {
+	lower := "state a value in every file, and change it in at least one"
+	if k, _ := config.BrokerKey(key); k.Dynamic && (key != config.MinISRKey || alone != "") {
+		lower = fmt.Sprintf("run `%s`", shell.Holdfast("cluster config set", key+"="+alone))
+		if key != config.MinISRKey && key != config.DurabilityKey {
+			lower += ", which first counts the records that would go"
+		}
+	}
+	return "To keep it, set it in every broker's file. To lower it, " + lower
+}
+
+// opinions are the values that brokers would use alone, in the order of the brokers, and who would.
+func (d Defaults) opinions(key string) (values []string, who map[string][]kafka.BrokerID) {
+	who = map[string][]kafka.BrokerID{}
+	for _, h := range d.Hosts {
+		if h.Unheard {
+			continue
+		}
+		value := h.alone(key)
+		if !slices.Contains(values, value) {
+			values = append(values, value)
+		}
+		who[value] = append(who[value], h.ID)
+	}
+	return values, who
+}
+
+// outcome says what becomes of a difference.
+func (d Defaults) outcome(key string, who map[string][]kafka.BrokerID) string {
+	dynamic, overridden := d.Cluster[key]
+	value := d.inForce(key)
+	switch {
+	case overridden && value == dynamic && !slices.ContainsFunc(d.used(key), func(v string) bool { return v != dynamic }):
+		return fmt.Sprintf("In force is %s, the cluster's dynamic default", Text(key, dynamic))
+	case d.Stored == nil && key == config.MinISRKey:
+		return "In force is the controller's, which can change with it"
+	case d.Stored == nil:
+		return "Each broker goes by its own value until the upgrade is finalised, and a leader deletes for all"
+	case len(who[value]) > 0:
+		return fmt.Sprintf("In force is %s, as on %s", Text(key, value), brokersText(who[value]))
+	case value == d.stored(key):
+		return fmt.Sprintf("In force is %s, the stored default", Text(key, value))
+	}
+	return fmt.Sprintf("In force is %s, which keeps what any of them keeps", Text(key, value))
+}
+
+// Text is a value for people.
+func Text(key, value string) string {
+	switch {
+	case value != "":
+		return value
+	case key == config.MinISRKey:
+		return "a majority of the replicas"
+	}
+	return "empty (keep everything)"
+}
+
+func brokersText(ids []kafka.BrokerID) string {
+	var words []string
+	for _, id := range ids {
+		words = append(words, strconv.Itoa(int(id)))
+	}
+	if len(ids) == 1 {
+		return "broker " + words[0]
+	}
+	return "brokers " + strings.Join(words, ", ")
+}
+
+// OfOneBroker is the warning for a policy setting that is changed for a single broker.
+func OfOneBroker(key string) string {
+	return key + " of a single broker counts like a line in its file, and concerns every replica of its topics: set it for all " +
+		"brokers, or for a topic"
+}

@@ -1,0 +1,62 @@
+package policy
+
+import (
+	"fmt"
+	"maps"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Of is the policy of a topic, with its other settings, as a broker with that file obeys it. For many topics,
+// call Settings once and TopicInForce for each.
+func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Topic) config.Topic {
+	settings, _ := Settings(file, self, image).TopicInForce(t.Configs) // a doubt shows in the limits
+	return settings
+}
+
+// Settings are those of a broker with that file, once it has applied the image.
+func Settings(file *config.Broker, self kafka.BrokerID, image *meta.Image) *config.Broker {
+	d := Read(image)
+	b := d.Over(file.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(self))))
+	switch {
+	case image.FeatureLevel() < meta.LevelDeletion:
+		return b
+	case d.Stored == nil && len(d.Unheard()) > 0:
+		return b.Holding(fmt.Sprintf("the cluster has not heard yet what the file of %s keeps. Start it, or remove it with "+
+			"`holdfast cluster unregister`", brokersText(d.Unheard())))
+	case d.Stored == nil:
+		return b.Holding("the cluster has not stored its defaults yet")
+	case isUnstated(file, self, image):
+		return b.Holding("the cluster has not heard yet what this broker's file keeps")
+	}
+	return b
+}
+
+// Over returns a broker's settings with the defaults in force in place of its own, if any are stored.
+func (d Defaults) Over(b *config.Broker) *config.Broker {
+	if d.Stored == nil {
+		return b
+	}
+	return b.WithPolicy(d.InForce(), d.Stored)
+}
+
+// Due reports whether a broker has to state its file: the metadata has another or none, or the stored defaults
+// are behind, as after an unheard broker was removed.
+func Due(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
+	if image.FeatureLevel() < meta.LevelDeletion || !isHost(image, self) {
+		return false
+	}
+	return isUnstated(file, self, image) || !Read(image).IsSettled()
+}
+
+func isUnstated(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
+	stated := image.Stated(self)
+	return isHost(image, self) && (stated == nil || !maps.Equal(stated.Values, file.Stated()))
+}
+
+func isHost(image *meta.Image, id kafka.BrokerID) bool {
+	b := image.Broker(id)
+	return b != nil && b.Role.HoldsPartitions()
+}

@@ -1,0 +1,98 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// origin is one start of a node that answers pulls. The zero value is none.
+type origin struct {
+	node  kafka.BrokerID
+	start int64 // see Pulled.Start
+	known bool
+}
+
+var errOtherStart = errors.New("the node has started again since its log was compared")
+
+// pullFrom pulls once, and takes the answer. trusted is the origin whose log is known to hold what is committed here; so is
+// the result. After an error there is none: of an older version, a broken connection is all that shows a new start.
+func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin) (origin, error) {
+	if s.guarded && (!trusted.known || trusted.node != node) {
+		var err error
+		if trusted, err = q.checkOrigin(ctx, node); err != nil {
+			return origin{}, err
+		}
+	}
+	p, err := q.o.Puller.Pull(ctx, node, s.from)
+	if err != nil {
+		return origin{}, err
+	}
+	if s.guarded && p.Start != trusted.start {
+		return origin{}, errOtherStart
+	}
+	if err := q.take(ctx, s.from, p); err != nil {
+		return origin{}, err
+	}
+	return origin{node: node, start: p.Start, known: s.guarded}, nil
+}
+
+func (q *Quorum) holdings(ctx context.Context) (h holdings, err error) {
+	if callErr := q.call(ctx, func(c *core) { h, err = c.holdings() }); callErr != nil {
+		return holdings{}, callErr
+	}
+	return h, err
+}
+
+// checkOrigin finds out whether the node's log holds what is committed here, and tells the loop.
+func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID) (origin, error) {
+	h, err := q.holdings(ctx)
+	if err != nil {
+		return origin{}, err
+	}
+	var s origin
+	byEntries := false
+	for _, from := range h.places() {
+		p, err := q.o.Puller.Pull(ctx, node, from)
+		if err != nil {
+			return origin{}, err
+		}
+		if s.known && p.Start != s.start {
+			return origin{}, errOtherStart
+		}
+		s = origin{node: node, start: p.Start, known: true}
+		byEntries = byEntries || p.Snapshot == nil
+		if err := h.within(node, from, p); isFork(err) {
+			return origin{}, errors.Join(err, q.call(ctx, func(c *core) { c.noteFork(node, err) }))
+		} else if err != nil {
+			return origin{}, err
+		}
+	}
+	if callErr := q.call(ctx, func(c *core) { err = c.noteLineage(byEntries) }); callErr != nil {
+		return origin{}, callErr
+	}
+	return s, err
+}
+
+func (c *core) noteFork(voter kafka.BrokerID, why error) {
+	said := c.lineage.fork != ""
+	c.lineage.fork = fmt.Sprintf("broker %d, the only controller, runs on an older copy of its directory (%v), "+
+		"so this broker takes no metadata from it. %s", voter, why, sayWayOut(voter, c.o.Self))
+	if !said {
+		c.o.Log.Error(c.lineage.fork)
+	}
+}
+
+// noteLineage takes a comparison that has found nothing. A snapshot hides much, so only entries take a refusal back.
+func (c *core) noteLineage(byEntries bool) error {
+	if c.lineage.fork != "" {
+		if !byEntries {
+			return forkError(c.lineage.fork)
+		}
+		c.o.Log.Info("the controller has the metadata of this broker again")
+	}
+	c.lineage = lineage{checked: true}
+	return nil
+}

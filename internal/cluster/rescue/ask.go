@@ -1,0 +1,120 @@
+package rescue
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/auth"
+)
+
+const (
+	// askWait bounds the questions to one address.
+	askWait = 5 * time.Second
+	// askerID is the broker id under which they are asked. Under the directory's own one, its original would not answer.
+	askerID = kafka.BrokerID(math.MaxInt32)
+)
+
+// Ask looks for the cluster at every address that the metadata here knows, this broker's own too: the directory may be a
+// copy. Secrets are those that the brokers may share. The answers are in the order of broker ids, one for each.
+func (d *Directory) Ask(ctx context.Context, secrets []auth.Secret) []survivor.Answer {
+	if len(secrets) == 0 {
+		secrets = []auth.Secret{auth.NewSecret(d.o.Env.Rand)} // a wrong one still shows who runs
+	}
+	brokers := d.remains.Image.Brokers()
+	answers := make([]survivor.Answer, len(brokers))
+	sideBySide(len(brokers), func(i int) {
+		b := brokers[i]
+		found := make([]survivor.Answer, len(b.Endpoints))
+		sideBySide(len(found), func(n int) {
+			found[n] = d.askWithAny(ctx, config.Endpoint{Host: b.Endpoints[n].Host, Port: int(b.Endpoints[n].Port)}.String(), secrets)
+		})
+		for n, a := range found {
+			if n == 0 || a.State > answers[i].State {
+				answers[i] = a
+			}
+		}
+		answers[i].Broker = b.ID
+	})
+	return answers
+}
+
+func (d *Directory) askWithAny(ctx context.Context, address string, secrets []auth.Secret) (a survivor.Answer) {
+	for _, secret := range secrets {
+		if a = d.askAt(ctx, address, secret); a.State != survivor.Locked && a.State != survivor.Refuses {
+			break
+		}
+	}
+	return a
+}
+
+func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secret) survivor.Answer {
+	ctx, cancel := clock.Within(ctx, d.o.Env.Clock, askWait)
+	defer cancel()
+	id := d.Identity()
+	self := auth.Identity{Broker: askerID, Cluster: id.ClusterID, Founding: id.Founding}
+	peers := peer.New(peer.Options{Env: d.o.Env, Log: d.o.Log, Secret: func() auth.Secret { return secret },
+		Self: func() auth.Identity { return self }})
+	defer peers.Close()
+
+	a := survivor.Answer{Address: address}
+	probe, who := wire.NewFoundingProbeRequest(), wire.NewFoundingProbeResponse()
+	err := peers.At(address).Do(ctx, wire.KeyFoundingProbe, 0, &probe, &who)
+	refused, isRefusal := errors.AsType[*auth.RefusedError](err)
+	switch {
+	case isRefusal && refused.Founding.Number() > id.Founding.Number():
+		a.State, a.Founding = survivor.Recovered, refused.Founding
+	case isRefusal && refused.Code == kafka.ErrSaslAuthenticationFailed:
+		a.State = survivor.Locked
+	case isRefusal && refused.Code == kafka.ErrInconsistentClusterID && !isForeign(refused, id.ClusterID):
+		a.State, a.Reason = survivor.Refuses, refused.Reason
+	case err == nil && who.State.ClusterID == id.ClusterID:
+		voter := quorum.Voter{Node: kafka.BrokerID(who.State.BrokerID), Directory: who.State.DirectoryID}
+		a.State, a.Leader = whoLeads(ctx, peers, voter.Node)
+		if d.mayVote(voter) {
+			a.Vote = voter.Directory
+		}
+	}
+	return a
+}
+
+// isForeign reports whether a refusal comes from another cluster, which a recovery does not harm. Its code is that of
+// another founding too, so only the words tell. Unknown words count as this cluster's.
+func isForeign(refused *auth.RefusedError, own kafka.ClusterID) bool {
+	return strings.Contains(refused.Reason, "belongs to cluster "+own.String()+", and this is broker ")
+}
+
+// mayVote reports whether a directory has a vote. While the voters were being changed, any registered one may.
+func (d *Directory) mayVote(v quorum.Voter) bool {
+	if d.remains.Voters != nil {
+		return slices.Contains(d.remains.Voters, v)
+	}
+	b := d.remains.Image.Broker(v.Node)
+	return b != nil && b.HasDirectory(v.Directory)
+}
+
+func whoLeads(ctx context.Context, peers *peer.Peers, broker kafka.BrokerID) (survivor.State, kafka.BrokerID) {
+	_, err := quorum.ConfirmAt(ctx, peers.Members(nil), broker)
+	other, doesNotLead := errors.AsType[*quorum.NotLeaderError](err)
+	switch {
+	case err == nil:
+		return survivor.Leads, broker
+	case errors.Is(err, kafka.ErrBrokerNotAvailable):
+		return survivor.Waiting, kafka.NoBroker
+	case doesNotLead && other.Leader == kafka.NoBroker:
+		return survivor.Leaderless, kafka.NoBroker
+	case doesNotLead:
+		return survivor.Follows, other.Leader
+	}
+	return survivor.Follows, broker // only a leader takes long or fails otherwise; one without a majority steps down in time
+}

@@ -1,0 +1,34 @@
+package survivor
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// incident is the founding as the loss ledger has it. Every partition that goes on counts: the lost
+// brokers may have acknowledged records that the metadata here knows nothing of. Users' topics are
+// named first, and among them those that lack records for certain.
+func incident(image *meta.Image, o Options, plan *Plan) *meta.Incident {
+	cuts := map[kafka.TopicPartition]kafka.Offset{}
+	for _, r := range plan.Records {
+		if c, ok := r.(*meta.PartitionChange); ok && c.Forced != nil {
+			cuts[kafka.TopicPartition{Topic: image.TopicByID(c.TopicID).Name, Partition: c.Index}] = c.Forced.Cut
+		}
+	}
+	x := meta.Incident{Cause: meta.ClusterRecovered}
+	x.At = o.At
+	x.Reason = fmt.Sprintf("the cluster was founded anew (%s) from broker %d, without brokers %v", o.Founding, o.Self, plan.Lost)
+	for _, fate := range []Fate{Remade, Behind, Waits, Whole} {
+		for _, p := range plan.Partitions {
+			if p.Fate == fate {
+				cut := cuts[kafka.TopicPartition{Topic: p.Topic, Partition: p.Index}]
+				x.Add(meta.Range{Topic: p.Topic, Partition: p.Index, From: cut, To: kafka.NoOffset})
+			}
+		}
+	}
+	slices.SortStableFunc(x.Ranges, func(p, q meta.Range) int { return UsersFirst(p.Topic, q.Topic) })
+	return x.Fitted()
+}

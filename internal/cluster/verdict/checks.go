@@ -1,0 +1,90 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// FewerCopies warns of partitions that have fewer copies than before the cluster was founded
+// anew.
+func FewerCopies(image *meta.Image) Check {
+	c := Check{Name: "copies", OK: true}
+	short := 0
+	for _, p := range image.Unsettled() {
+		if p.Regrow > len(p.Replicas)-len(p.Adding) {
+			short++
+		}
+	}
+	if short > 0 {
+		c.Reason = fmt.Sprintf("%d partitions have fewer copies than before the cluster was recovered, and get them back as new "+
+			"brokers join; until then a write needs only one in-sync broker, whatever min.insync.replicas says", short)
+	}
+	return c
+}
+
+// BoundedMinISR names the topics with fewer copies than the default of min.insync.replicas.
+func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
+	c := Check{Name: "min.insync.replicas", OK: true}
+	byDefault, _ := settings.TopicInForce(nil) // Policy reports the doubts
+	if !byDefault.MinISRBounded {
+		return c
+	}
+	count := image.TopicsBelow(byDefault.MinISR)
+	var names []string
+	for t := range image.EachTopic() {
+		if len(names) == min(count, namedMost) {
+			break
+		}
+		_, own := t.Configs[meta.MinISRKey]
+		if copies := t.Partitions[0].TargetReplicas; !own && copies < byDefault.MinISR {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) > 0 {
+		c.Reason = fmt.Sprintf("the default is %d, but these topics have fewer replicas, so their number is used instead: %s. `%s` "+
+			"adds a replica", byDefault.MinISR, someOf(names, count), shell.Holdfast("topic alter", names[0]).With("-r", byDefault.MinISR))
+	}
+	return c
+}
+
+// BadNames names the topics that are not served for their names: taken are partitions whose
+// directory holds another log.
+func BadNames(image *meta.Image, taken []kafka.TopicIDPartition) Check {
+	c := Check{Name: "topic names", OK: true, Damage: true}
+	var names []string
+	if image.TopicByName(kafka.MetadataTopic) != nil {
+		names = append(names, kafka.MetadataTopic)
+	}
+	for _, id := range taken {
+		if t := image.TopicByID(id.TopicID); t != nil {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) > 0 {
+		slices.Sort(names)
+		names = slices.Compact(names)
+		c.Reason = fmt.Sprintf("not served, because the directory with that name contains another log: %s. Delete each (`%s`) "+
+			"and create it again under another name", Some(names), shell.Holdfast("topic delete", names[0]))
+	}
+	return c
+}
+
+// namedMost is how many names a reason lists.
+const namedMost = 5
+
+// Some lists the first names and counts the others.
+func Some(names []string) string { return someOf(names, len(names)) }
+
+// someOf is Some where the first names are enough, and their number is known.
+func someOf(names []string, count int) string {
+	if more := count - namedMost; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:namedMost], ", "), more)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,71 @@
+package verdict
+
+import (
+	"fmt"
+	"strings"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// UnloadedGroups names the partitions of __consumer_offsets whose groups get no answer.
+func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
+	c := Check{Name: "groups", OK: true, Damage: true}
+	if len(partitions) > 0 {
+		c.Reason = line("__consumer_offsets", partitions, "its groups are not loaded, so they cannot join or commit; "+
+			"if this stays, the broker's log says why")
+	}
+	return c
+}
+
+// UnmadeGroups warns that __consumer_offsets, which does not exist yet, cannot be created.
+func UnmadeGroups(copies, brokers int) Check {
+	c := Check{Name: "groups", OK: true}
+	if copies > brokers {
+		c.Reason = fmt.Sprintf("no consumer group can work: offsets.topic.replication.factor is %d, and the cluster has %d "+
+			"broker(s); start more, or remove the setting", copies, brokers)
+	}
+	return c
+}
+
+// GroupRoom judges the memory, in bytes, that the groups of a broker hold of what. A request is refused
+// when it does not fit, which is before the last byte is used: of 1 GiB, 16 MiB count as no room.
+func GroupRoom(what string, held, most int64) Check {
+	c := Check{Name: "group memory", OK: true}
+	const fix = "delete groups that nobody uses (`holdfast group list`)"
+	switch free := most - held; {
+	case free < most/64:
+		c.Damage = true
+		c.Reason = fmt.Sprintf("full: %s take %d of %d MiB, so new ones are refused; %s", what, held>>20, most>>20, fix)
+	case free < most/8:
+		c.Reason = fmt.Sprintf("%s take %d of %d MiB, and new ones are refused at the limit; %s", what, held>>20, most>>20, fix)
+	}
+	return c
+}
+
+// TokenKeys judges the keys by which a listener checks tokens: how many are known, and whether the
+// last attempt to read them has failed. /readyz shows the reason to everybody, so it names no address.
+func TokenKeys(listener string, known int, failing bool) Check {
+	c := Check{Name: "token keys", OK: known > 0}
+	const fix = "check sasl.oauthbearer.jwks.endpoint.url and the provider; the broker's log has the error"
+	switch {
+	case known == 0 && !failing:
+		c.Reason = fmt.Sprintf("listener %s has no keys yet, so nobody can log in with OAUTHBEARER", listener)
+	case known == 0:
+		c.Reason = fmt.Sprintf("listener %s cannot read its keys, so nobody can log in with OAUTHBEARER: %s", listener, fix)
+	case failing:
+		c.Reason = fmt.Sprintf("listener %s cannot read its keys; those that it knows count until a restart: %s", listener, fix)
+	}
+	return c
+}
+
+// Alone warns that a broker is a cluster of its own, although some settings suggest other brokers.
+func Alone(settings []string) Check {
+	c := Check{Name: "bootstrap", OK: true}
+	if len(settings) > 0 {
+		keys := strings.Join(settings, ", ")
+		c.Reason = fmt.Sprintf("this broker is a cluster of its own, although its settings (%s) suggest other brokers. Brokers "+
+			"find each other only by bootstrap=HOST:PORT,HOST:PORT,...: set it on each, and start all but one on an empty "+
+			"directory. If this broker is meant to be alone, remove %s", keys, keys)
+	}
+	return c
+}

@@ -1,0 +1,115 @@
+package verdict_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+)
+
+// part is partition 0 of topic t on brokers 1 to 3, with min.insync.replicas=2.
+func part(leader kafka.BrokerID, isr ...kafka.BrokerID) verdict.Partition {
+	return verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Leader: leader, Replicas: []kafka.BrokerID{1, 2, 3},
+		ISR: isr, MinISR: 2}
+}
+
+// numbered gives partitions their places in the topic.
+func numbered(list ...verdict.Partition) []verdict.Partition {
+	for i := range list {
+		list[i].Partition = kafka.PartitionIndex(i)
+	}
+	return list
+}
+
+// TestHealth_Partitions: each kind of trouble is one line that names the topic, the partitions
+// and the cause, and none is told of what is well.
+func TestHealth_Partitions(t *testing.T) {
+	suspended := part(1, 1, 2, 3)
+	suspended.Suspended = true
+	unknown := part(1, 1)
+	unknown.MinISR = 0
+	gone := []verdict.Broker{{ID: 2, Address: "b:2", Silent: verdict.Paused}, {ID: 3, Address: "b:3", Silent: verdict.Paused}}
+	full := []verdict.Broker{{ID: 1, Checks: []verdict.Check{{Name: "disk space", Reason: "the broker takes no writes"}}}}
+	for _, c := range []struct {
+		name                                  string
+		brokers                               []verdict.Broker
+		partitions                            []verdict.Partition
+		leaderless, refusing, underReplicated int
+		want                                  string // behind what is said of the brokers
+	}{
+		{"well", nil, numbered(part(1, 1, 2, 3)), 0, 0, 0, ""},
+		{"behind", nil, numbered(part(1, 1, 2), part(2, 1, 2, 3), part(2, 2, 3)), 0, 0, 2,
+			"topic t, partition 0,2: a replica is not in sync; writes go on"},
+		{"too few", nil, numbered(part(1, 1)), 0, 1, 1,
+			"topic t, partition 0: writes are refused: in sync 1 of 1,2,3, min.insync.replicas is 2"},
+		{"min ISR unknown", nil, numbered(unknown), 0, 0, 1, "topic t, partition 0: a replica is not in sync; writes go on"},
+		{"no leader", nil, numbered(part(kafka.NoBroker, 1)), 1, 0, 1, "topic t, partition 0: no leader, writes and reads wait"},
+		{"suspended, whatever the metadata says of the ISR", nil, numbered(suspended), 0, 1, 0, "topic t, partition 0: writes are " +
+			"refused: the leader has no contact with the controller, and another leader may have been elected"},
+		{"without a controller the metadata goes on naming brokers that are gone", gone, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)),
+			1, 1, 2, "topic t, partition 1: no leader, writes and reads wait; " +
+				"topic t, partition 0: writes are refused: in sync 1 of 1,2,3, min.insync.replicas is 2"},
+		{"a full disk has a line of its own", full, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)), 0, 1, 0, ""},
+	} {
+		cluster := verdict.Cluster{Brokers: c.brokers, Partitions: c.partitions}
+		h := cluster.Health()
+		got := strings.Join(h.Of(verdict.Problem)[len(c.brokers):], "; ")
+		if got != c.want || h.Leaderless != c.leaderless || h.Refusing != c.refusing || h.UnderReplicated != c.underReplicated {
+			t.Errorf("%s: %q %+v\nwant %+v", c.name, got, h, c)
+		}
+	}
+}
+
+// TestHealth_Brokers: what is seen of a broker from outside, and what it says of itself.
+func TestHealth_Brokers(t *testing.T) {
+	const problem, warning = verdict.Problem, verdict.Warning
+	check := func(c verdict.Check) verdict.Broker { return verdict.Broker{ID: 4, Checks: []verdict.Check{c}} }
+	for _, c := range []struct {
+		broker verdict.Broker
+		want   []verdict.Reason
+	}{
+		{verdict.Broker{ID: 4, Fenced: true}, nil},
+		{verdict.Broker{ID: 4, Fenced: true, Address: "b:4"}, []verdict.Reason{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
+		{verdict.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []verdict.Reason{{problem,
+			"broker 4 (b:4) is running, but fenced: it has not caught up yet, or the controller does not hear from it"}}},
+		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused}, []verdict.Reason{{problem,
+			"broker 4 (b:4) is down: nothing answers there"}}},
+		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused, Instead: "c:4"}, []verdict.Reason{{problem,
+			"broker 4 tells clients to connect to b:4, but nothing answers there. If it is the broker at c:4, set its " +
+				"advertised.listeners to an address that clients can reach; if not, it is down"}}},
+		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused, Listens: true}, []verdict.Reason{{problem,
+			"broker 4 (b:4) accepts connections but does not answer: it is paused or overloaded"}}},
+		{verdict.Broker{ID: 4, Silent: "it has no admin listener", Listens: true, Older: true}, []verdict.Reason{{warning,
+			"the state of broker 4 is unknown: it has no admin listener"}}},
+		{check(verdict.Check{Name: "x", OK: true}), nil},
+		{check(verdict.Check{Name: "disk", Reason: "full"}), []verdict.Reason{{problem, "broker 4, disk: full"}}},
+		{check(verdict.Check{Name: "logs", OK: true, Reason: "rot"}), []verdict.Reason{{warning, "broker 4, logs: rot"}}},
+		{check(verdict.Check{Name: "data", OK: true, Damage: true, Reason: "corrupt"}), []verdict.Reason{{problem,
+			"broker 4, data: corrupt"}}},
+		{verdict.Broker{ID: 4, NoController: true, Voters: 3}, []verdict.Reason{{problem, "broker 4 knows of no controller: 2 of the 3 " +
+			"voters must be up and reach each other (if their disks are lost for good: `holdfast cluster recover`); topics and leaders " +
+			"cannot change"}}},
+	} {
+		cluster := verdict.Cluster{Brokers: []verdict.Broker{c.broker}}
+		if h := cluster.Health(); !slices.Equal(h.Reasons, c.want) {
+			t.Errorf("%+v:\n%+v, want\n%+v", c.broker, h.Reasons, c.want)
+		}
+	}
+}
+
+// TestHealth_Controllers: one that is a broker too is judged as a broker.
+func TestHealth_Controllers(t *testing.T) {
+	cluster := verdict.Cluster{NoController: true, Brokers: []verdict.Broker{{ID: 1, Fenced: true}, {ID: 2}},
+		Controllers: []verdict.Controller{{ID: 1}, {ID: 2, Address: "c:2", Up: true}, {ID: 3, Address: "c:3"}, {ID: 4, Stranded: true}}}
+	want := []verdict.Reason{
+		{verdict.Problem, "no controller is known: a majority of the voters is needed; topics and leaders cannot change"},
+		{verdict.Problem, "controller 3 (c:3) is down: the others do not hear from it"},
+		{verdict.Warning, "controller 4 was removed, but keeps its vote until another member can take it or `holdfast cluster " +
+			"controllers --set` names the voters. Until then, stopping another voter stops writes and commits"},
+	}
+	if h := cluster.Health(); !slices.Equal(h.Reasons, want) || h.Well() {
+		t.Errorf("%+v, want\n%+v", h.Reasons, want)
+	}
+}

@@ -1,0 +1,40 @@
+package verdict
+
+import "holdfast/internal/cluster/meta"
+
+// Brings says what a metadata feature level allows, for people. It is empty for a level that
+// this version does not know.
+func Brings(level int) []string {
+	switch level {
+	case 2:
+		return []string{"a cluster can have more than one broker"}
+	case 3:
+		return []string{"a member can be only a broker, or only a controller (process.roles)"}
+	case 4:
+		return []string{
+			"idempotent producers go on writing to a topic that is deleted and created again",
+			"topics with durability=page-cache elect a leader by themselves after all brokers were killed",
+			"`holdfast topic recover` can go on without records that no replica has",
+		}
+	case 5:
+		return []string{"users, access rules and security.mode"}
+	case 6:
+		return []string{"closed segments of a log can be replaced"}
+	case 7:
+		return []string{"quotas"}
+	case 8:
+		return []string{"topics with cleanup.policy=compact are compacted: they lose all but the newest record of each key"}
+	case 9:
+		return []string{
+			"all brokers delete by one policy, which the metadata holds",
+			"losses and destructive changes are recorded: `holdfast loss list`",
+			"access rules for networks, and an empty cleanup.policy",
+		}
+	}
+	return nil
+}
+
+// BringsCompaction reports whether topics begin to be compacted between two levels.
+func BringsCompaction(from, to int) bool {
+	return from < int(meta.LevelCompaction) && int(meta.LevelCompaction) <= to
+}

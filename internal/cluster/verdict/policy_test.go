@@ -1,0 +1,32 @@
+package verdict_test
+
+import (
+	"slices"
+	"testing"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+func TestPolicy_AnInvalidSettingIsAProblemAndAPauseAWarning(t *testing.T) {
+	for key, well := range map[string]bool{config.RetentionMsKey: false, config.DeletionPausedKey: true} {
+		checks := verdict.Policy(config.Default().InForce(map[string]string{key: "true"}, nil), meta.Empty(), nil)
+		h := (&verdict.Cluster{Brokers: []verdict.Broker{{ID: 1, Checks: checks}}}).Health()
+		if len(checks) != 1 || h.Well() != well {
+			t.Errorf("%s=true: %+v", key, h.Reasons)
+		}
+	}
+}
+
+func TestPolicy_FilesThatDifferAreNamedOnce(t *testing.T) {
+	var c verdict.Cluster
+	for id := range kafka.BrokerID(3) {
+		c.Brokers = append(c.Brokers, verdict.Broker{ID: id, Checks: []verdict.Check{{Name: "defaults", OK: true, Reason: "they differ"}}})
+	}
+	h := c.Health()
+	if got := h.Of(verdict.Warning); !slices.Equal(got, []string{"defaults: they differ"}) {
+		t.Errorf("%q", got)
+	}
+}

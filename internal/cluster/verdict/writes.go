@@ -1,0 +1,102 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Writes says what a write to the partition waits for, or why it is refused; empty: writes
+// flow, or no broker tells of its replica.
+func (p *Partition) Writes() string {
+	down := func(r Replica) bool { return r.Down }
+	switch {
+	case len(p.States) == 0:
+		return ""
+	case p.Leader == kafka.NoBroker:
+		who := slices.Clone(p.ISR)
+		for _, id := range p.Electable {
+			if !slices.Contains(who, id) {
+				who = append(who, id)
+			}
+		}
+		text := "no leader: writes and reads wait"
+		if len(who) > 0 {
+			text += " for broker " + joined(who, " or ") + ", which may lead"
+		}
+		return text
+	case len(p.ISR) < p.MinISR:
+		return fmt.Sprintf("writes are refused (NOT_ENOUGH_REPLICAS): %d in sync, min.insync.replicas is %d%s", len(p.ISR), p.MinISR,
+			p.because(func(r Replica) bool { return !r.InSync }))
+	case slices.ContainsFunc(p.States, func(r Replica) bool { return r.Broker == p.Leader && r.Down }):
+		return "writes and reads wait: the leader is down, and no other has been elected yet" + p.because(down)
+	case p.Suspended:
+		return fmt.Sprintf("writes are refused (NOT_LEADER_OR_FOLLOWER): broker %d has no contact with the controller, and another "+
+			"leader may have been elected%s", p.Leader, p.because(down))
+	case p.Waiting > 0:
+		slowest := Replica{}
+		for _, r := range p.States {
+			if r.InSync && r.Lacks > slowest.Lacks {
+				slowest = r
+			}
+		}
+		if slowest.Lacks > 0 {
+			return fmt.Sprintf("%d write(s) wait: %s", p.Waiting, slowest.condition())
+		}
+		return fmt.Sprintf("%d write(s) wait", p.Waiting)
+	}
+	return ""
+}
+
+// Trouble is the same in fewer words, and also tells of replicas that keep nobody waiting.
+// failed is what the cluster answers when it is asked for the offsets.
+func (p *Partition) Trouble(failed string) string {
+	headless, behind := "", ""
+	if p.Leader == kafka.NoBroker {
+		headless = "no leader"
+	}
+	missing := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return slices.Contains(p.ISR, id) })
+	if len(missing) > 0 {
+		behind = fmt.Sprintf("broker %s is not in sync", joined(missing, ", "))
+	}
+	return cmp.Or(p.Writes(), headless, failed, behind)
+}
+
+// Unsafe says how the settings of the partition break the promise; empty: they keep it.
+func (p *Partition) Unsafe() string {
+	if p.MinISR == 1 && len(p.Replicas) > 1 {
+		return "UNSAFE: with min.insync.replicas=1 the last in-sync broker acknowledges alone; if it is lost, so are those records"
+	}
+	return ""
+}
+
+// because says how the replicas are that are the cause, behind what they cause.
+func (p *Partition) because(isCause func(Replica) bool) string {
+	text, sep := "", "; "
+	for _, r := range p.States {
+		if isCause(r) {
+			text, sep = text+sep+r.condition(), ", "
+		}
+	}
+	return text
+}
+
+// condition is how a replica is, for a sentence.
+func (r Replica) condition() string {
+	text := fmt.Sprintf("broker %d", r.Broker)
+	switch {
+	case r.Fault != "":
+		text += " does not serve it: " + r.Fault
+	case r.Down:
+		text += " is down"
+	case r.Lacks > 0:
+		text += fmt.Sprintf(" lacks %d record(s)", r.Lacks)
+	case r.Silent != "":
+		text += ": " + r.Silent
+	case !r.InSync:
+		text += " has everything, but is not in sync yet"
+	}
+	return text
+}

@@ -1,0 +1,130 @@
+package walltime
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// alike is how near to the median a broker goes by its own clock, which is the smoother one: the median moves
+	// with the delay of every heartbeat.
+	alike = time.Second
+	// apart is from which difference an operator is warned, and for how long a broker may wait for its first median.
+	apart = time.Minute
+)
+
+// ErrNoMedian says why nothing may expire by age.
+var ErrNoMedian = errors.New("the controller has not heard the clocks of all live brokers yet")
+
+// Clock is a broker's view of the time of the cluster. It is safe for concurrent use.
+type Clock struct {
+	clock    clock.Clock
+	log      *slog.Logger
+	required func() bool
+	began    time.Time
+	calendar clock.Calendar
+	last     atomic.Pointer[answer] // nil: no median yet
+	other    atomic.Pointer[answer] // see HeardOne
+}
+
+// answer is a median that was true at some moment between sent and received.
+type answer struct {
+	Median
+	sent, received time.Time
+}
+
+// New makes a clock that has heard no median. required reports whether every broker tells what its clock says.
+// Until then a broker without a median goes by its own.
+func New(c clock.Clock, log *slog.Logger, required func() bool) *Clock {
+	t := &Clock{clock: c, log: log, required: required, began: c.Now()}
+	t.Read() // a leap is seen from the first look on
+	return t
+}
+
+// Read is what this broker tells the controller.
+func (c *Clock) Read() Reading {
+	shown, believed, leapt := c.calendar.Look(c.clock)
+	if leapt > 0 {
+		c.log.Warn("the system clock was set forward: retention ignores the new time for a day; "+
+			"correct the clock, or restart this broker if it is correct now", "ahead", leapt.Round(time.Second), "for", clock.LeapTrust)
+	}
+	return Reading{Shown: kafka.Timestamp(shown.UnixMilli()), Believed: kafka.Timestamp(believed.UnixMilli())}
+}
+
+// Heard takes the controller's answer to what was sent at a time.
+func (c *Clock) Heard(m Median, sent time.Time) { c.last.Store(&answer{m, sent, c.clock.Now()}) }
+
+// HeardOne takes the Stamp of one other broker. Until there is a median, the later of the two stamps.
+func (c *Clock) HeardOne(stamp kafka.Timestamp, sent time.Time) {
+	c.other.Store(&answer{Median: Median{Stamp: stamp}, sent: sent})
+}
+
+// Now is the time that age is measured by. With ErrNoMedian it is this broker's own, and nothing may be deleted by it.
+func (c *Clock) Now() (kafka.Timestamp, error) {
+	own, a := c.Read().Believed, c.last.Load()
+	switch {
+	case a != nil:
+		return nearest(own, a.Judge+millis(c.clock.Since(a.received))), nil // a slow answer makes it earlier
+	case c.required():
+		return own, ErrNoMedian
+	}
+	return own, nil
+}
+
+// Stamp is the time that is stored with what is written now. now is what the clock has just said.
+func (c *Clock) Stamp(now time.Time) kafka.Timestamp {
+	own := kafka.Timestamp(now.UnixMilli())
+	if a := c.last.Load(); a != nil {
+		return nearest(own, a.Stamp+millis(now.Sub(a.sent))) // a slow answer makes it later
+	}
+	if a := c.other.Load(); a != nil {
+		return max(own, nearest(own, a.Stamp+millis(now.Sub(a.sent))))
+	}
+	return own
+}
+
+// RecordTime is what the timestamps of new records are checked against, and their LogAppendTime: this broker's own
+// time, as far as it lies between the two middle clocks. By Stamp, one clock of two that is a month ahead would make
+// the other broker refuse correct producers. now is what the clock has just said.
+func (c *Clock) RecordTime(now time.Time) kafka.Timestamp {
+	own, a := kafka.Timestamp(now.UnixMilli()), c.last.Load()
+	if a == nil {
+		return own
+	}
+	earliest, latest := a.Judge+millis(now.Sub(a.received)), a.Stamp+millis(now.Sub(a.sent))
+	return nearest(own, min(max(own, earliest), latest))
+}
+
+func nearest(own, median kafka.Timestamp) kafka.Timestamp {
+	if max(own-median, median-own) < millis(alike) {
+		return own
+	}
+	return median
+}
+
+// Warning says what an operator has to know of this broker's clock; it is empty where that is nothing.
+func (c *Clock) Warning() string {
+	now, err := c.Now()
+	a := c.last.Load()
+	if a == nil {
+		if err != nil && c.clock.Since(c.began) > apart {
+			return "nothing expires and nothing is compacted here: " + err.Error()
+		}
+		return ""
+	}
+	off, side := time.Duration(c.Read().Shown-now)*time.Millisecond, "ahead of"
+	if off < 0 {
+		off, side = -off, "behind"
+	}
+	if off < apart {
+		return ""
+	}
+	return fmt.Sprintf("this broker's clock is %v %s the time that retention goes by, %s, which is that of broker %d",
+		off.Round(time.Second), side, time.UnixMilli(int64(now)).UTC().Format(time.RFC3339), a.Of)
+}

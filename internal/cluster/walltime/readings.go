@@ -1,0 +1,64 @@
+package walltime
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Reading is what a broker's clock shows, and what clock.Calendar believes of that.
+type Reading struct{ Shown, Believed kafka.Timestamp }
+
+// Median is the time of the cluster.
+type Median struct {
+	Judge kafka.Timestamp // how old something is
+	Stamp kafka.Timestamp // when something is written
+	Of    kafka.BrokerID  // whose clock Judge is
+}
+
+// Readings are the newest reading of each broker. The zero value has none. It has no clock and no lock.
+type Readings struct{ of map[kafka.BrokerID]heard }
+
+type heard struct {
+	Reading
+	broker kafka.BrokerID
+	at     time.Time
+}
+
+// Note takes a reading that has come now. Only differences of such times count, so the controller's own clock does not.
+func (r *Readings) Note(broker kafka.BrokerID, reading Reading, now time.Time) {
+	if r.of == nil {
+		r.of = map[kafka.BrokerID]heard{}
+	}
+	r.of[broker] = heard{reading, broker, now}
+}
+
+// Median is that of the brokers that were heard within a session. It is false until all live ones are among
+// them, and as many as make a majority of the voters.
+func (r *Readings) Median(live []kafka.BrokerID, voters int, session time.Duration, now time.Time) (Median, bool) {
+	maps.DeleteFunc(r.of, func(_ kafka.BrokerID, h heard) bool { return now.Sub(h.at) > session })
+	unheard := func(id kafka.BrokerID) bool {
+		_, ok := r.of[id]
+		return !ok
+	}
+	if len(r.of) <= voters/2 || slices.ContainsFunc(live, unheard) {
+		return Median{}, false
+	}
+	all := make([]heard, 0, len(r.of))
+	for _, h := range r.of {
+		passed := millis(now.Sub(h.at))
+		h.Reading = Reading{Shown: h.Shown + passed, Believed: h.Believed + passed}
+		all = append(all, h)
+	}
+	slices.SortFunc(all, func(x, y heard) int {
+		return cmp.Or(cmp.Compare(x.Believed, y.Believed), cmp.Compare(x.broker, y.broker))
+	})
+	earlier := all[(len(all)-1)/2]
+	slices.SortFunc(all, func(x, y heard) int { return cmp.Compare(x.Shown, y.Shown) })
+	return Median{Judge: earlier.Believed, Stamp: all[len(all)/2].Shown, Of: earlier.broker}, true
+}
+
+func millis(d time.Duration) kafka.Timestamp { return kafka.Timestamp(d.Milliseconds()) }

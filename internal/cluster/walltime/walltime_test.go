@@ -1,0 +1,107 @@
+package walltime_test
+
+import (
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/cluster/walltime"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	right   = kafka.Timestamp(1_000_000_000_000)
+	month   = kafka.Timestamp(30 * 24 * 3600 * 1000)
+	session = 3 * time.Second
+)
+
+// Every cluster of up to five brokers, each of them right, a month behind or a month ahead.
+func TestMedian_WrongClocksCostNothingUnlessTheyAreMost(t *testing.T) {
+	now := time.Unix(0, 0)
+	for n, worlds := 1, 3; n <= 5; n, worlds = n+1, worlds*3 {
+		for world := range worlds {
+			var readings walltime.Readings
+			var live []kafka.BrokerID
+			count, says := map[kafka.Timestamp]int{}, map[kafka.BrokerID]kafka.Timestamp{}
+			for id, rest := kafka.BrokerID(0), world; int(id) < n; id, rest = id+1, rest/3 {
+				says[id] = right + month*kafka.Timestamp(rest%3-1)
+				count[says[id]]++
+				readings.Note(id, walltime.Reading{Shown: says[id], Believed: says[id]}, now)
+				live = append(live, id)
+			}
+			m, ok := readings.Median(live, n, session, now)
+			ahead, behind := count[right+month], count[right-month]
+			switch {
+			case !ok || says[m.Of] != m.Judge:
+				t.Errorf("%v: %+v, %v", says, m, ok)
+			case 2*ahead <= n && m.Judge > right, 2*behind <= n && m.Stamp < right:
+				t.Errorf("%v: records go early by %+v", says, m)
+			case 2*ahead < n && 2*behind < n && (m.Judge != right || m.Stamp != right):
+				t.Errorf("%v: a minority moves the time to %+v", says, m)
+			}
+		}
+	}
+}
+
+func TestMedian_WaitsUntilEnoughAreHeard(t *testing.T) {
+	var readings walltime.Readings
+	now := time.Unix(0, 0)
+	want := func(judge kafka.Timestamp, known bool, live ...kafka.BrokerID) {
+		t.Helper()
+		if m, ok := readings.Median(live, 3, session, now); ok != known || m.Judge != judge {
+			t.Errorf("%+v, %v, want %d, %v", m, ok, judge, known)
+		}
+	}
+	readings.Note(1, walltime.Reading{Shown: right + month, Believed: right + month}, now)
+	want(0, false, 1) // the only live one, of three voters
+	readings.Note(2, walltime.Reading{Shown: right, Believed: right}, now)
+	want(0, false, 1, 2, 3)
+	now = now.Add(time.Second)
+	want(right+1000, true, 1)
+	now = now.Add(session)
+	want(0, false, 1)
+}
+
+func TestClock_ALeapStampsAtOnceAndJudgesAfterADay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wall := &clock.Wall{}
+		c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return true })
+		if _, err := c.Now(); !errors.Is(err, walltime.ErrNoMedian) || c.Warning() != "" {
+			t.Errorf("at the start: %v, %q", err, c.Warning())
+		}
+		<-time.After(2 * time.Minute)
+		if !strings.Contains(c.Warning(), "nothing expires") {
+			t.Errorf("without a median for long: %q", c.Warning())
+		}
+		wall.Set(30 * 24 * time.Hour)
+		for _, lag := range []kafka.Timestamp{month, 0} {
+			var readings walltime.Readings
+			readings.Note(1, c.Read(), wall.Now())
+			m, _ := readings.Median(nil, 1, session, wall.Now())
+			c.Heard(m, wall.Now())
+			shown := kafka.Timestamp(wall.Now().UnixMilli())
+			if now, err := c.Now(); err != nil || now != shown-lag || c.Stamp(wall.Now()) != shown || (c.Warning() != "") != (lag > 0) {
+				t.Errorf("the clock shows %d: now %d, %v, stamp %d, warning %q", shown, now, err, c.Stamp(wall.Now()), c.Warning())
+			}
+			<-time.After(clock.LeapTrust)
+		}
+	})
+}
+
+func TestClock_WithoutAMedianTheLaterOfTwoStamps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wall := &clock.Wall{}
+		own := kafka.Timestamp(wall.Now().UnixMilli())
+		for _, other := range []kafka.Timestamp{own - month, own + month} {
+			c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return true })
+			c.HeardOne(other, wall.Now())
+			if _, err := c.Now(); err == nil || c.Stamp(wall.Now()) != max(own, other) {
+				t.Errorf("own %d, other %d: stamp %d, %v", own, other, c.Stamp(wall.Now()), err)
+			}
+		}
+	})
+}

@@ -1,0 +1,32 @@
+package coord
+
+import (
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/protocol/kafka"
+)
+
+// State is how the groups of one broker are.
+type State struct {
+	// Unloaded are the partitions of OffsetsTopic that the metadata has this broker lead, and whose
+	// groups get no answer: they are loading, or cannot be loaded.
+	Unloaded []kafka.PartitionIndex
+	// Held is the memory that all groups take, and Most its limit.
+	Held, Most group.Weight
+}
+
+// State tells how the groups of this broker, self, are.
+func (c *Coordinator) State(self kafka.BrokerID) State {
+	state := State{Held: group.Weight{Members: c.members.Load(), Offsets: c.offsets.Load()}, Most: most}
+	topic := c.o.Image().TopicByName(OffsetsTopic)
+	if topic == nil {
+		return state
+	}
+	shards := c.shards.Load()
+	for _, p := range topic.Partitions {
+		s := shards.byID[int32(p.Index)]
+		if p.Leader == self && (shards.topic != topic.ID || s == nil || !s.isActive()) {
+			state.Unloaded = append(state.Unloaded, p.Index)
+		}
+	}
+	return state
+}

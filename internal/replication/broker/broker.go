@@ -1,0 +1,274 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/walltime"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/ordered"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/datadir"
+)
+
+// Options are what a broker is made of. The first group is set.
+type Options struct {
+	Self   kafka.BrokerID
+	Env    env.Env
+	Dir    *datadir.Dir
+	Config *config.Broker
+	Log    *slog.Logger
+
+	// Controller decides on what this broker asks for: another ISR, a mark on a
+	// replica. Nil: there is nobody to ask.
+	Controller Controller
+	// Epoch is the incarnation that this broker is registered with, below 0 while it
+	// is not. It never waits. Nil with Controller.
+	Epoch func() kafka.BrokerEpoch
+	// Time is what age is measured by; nil: this broker's own clock.
+	Time *walltime.Clock
+	// Followers fetches for the partitions that follow; nil: nobody does.
+	Followers Followers
+	// Logs asks the live replicas of a partition what they hold; nil: there are no others.
+	Logs   func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport
+	Faults partition.Faults
+	// Reconciled, when set, hears of every image that the partitions here have
+	// become. It must not wait.
+	Reconciled func()
+	// Configured, when set, hears of a partition that was opened or may have other settings. It must
+	// not wait.
+	Configured func(*partition.Partition)
+}
+
+// Controller takes commands; *quorum.Quorum is the real one.
+type Controller interface {
+	Submit(ctx context.Context, command controller.Command) (controller.Reply, error)
+}
+
+// Followers keeps partitions that follow up to date; *fetcher.Fetcher is the real
+// one. Its methods never wait.
+type Followers interface {
+	Fetching
+	// Progressed tells that more of the partition is durable here.
+	Progressed(p *partition.Partition)
+	// Copy reads committed batches of a partition from any replica. Unlike the others it
+	// waits.
+	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, compaction.Told,
+		error)
+}
+
+// nobody follows nobody.
+type nobody struct{}
+
+func (nobody) Follow(*partition.Partition, kafka.BrokerID) {}
+func (nobody) Forget(*partition.Partition)                 {}
+func (nobody) Progressed(*partition.Partition)             {}
+func (nobody) Copy(context.Context, kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, compaction.Told, error) {
+	return nil, compaction.Told{}, errNoReplica
+}
+
+// Broker is the set of partitions hosted here. Look-ups are safe at any time.
+type Broker struct {
+	o     Options
+	table atomic.Pointer[table]
+	// settings are the broker's, dynamic ones included.
+	settings atomic.Pointer[config.Broker]
+	// Doubted are the topics whose settings cannot be obeyed as they are written.
+	Doubted Doubted
+	stater  stater
+
+	mu struct {
+		sync.Mutex
+		next    *meta.Image                         // the newest image that is not reconciled yet
+		begun   *meta.Image                         // the newest image that a reconciliation has begun with
+		last    *meta.Image                         // the newest image that is reconciled
+		changed map[kafka.TopicID]struct{}          // topics that changed since the last reconciled one
+		moved   map[kafka.TopicIDPartition]struct{} // partitions that did, of other topics
+		all     bool                                // look at every topic: the first image, or a broker setting changed
+		done    kafka.Offset                        // the image offset that is reconciled
+		waiting []appliedWaiter
+
+		failed map[kafka.TopicIDPartition]error
+		// deleted are topics that the metadata log has deleted and whose
+		// directories may still be here.
+		deleted map[kafka.TopicID]deletedTopic
+		// dropped are partitions of which the metadata log has taken the replica here
+		// away, with their topics' names.
+		dropped map[kafka.TopicIDPartition]string
+		// candidates: a broker's registration changed, and with it who may be in sync.
+		candidates bool
+		// corrupt are the segments in which the scrub or a reader has found rot.
+		corrupt map[corruptBlock]*corruption
+		// unreadable is when a failing read was reported last.
+		unreadable time.Time
+		// damaged are replicas here that have lost records.
+		damaged Damages
+		// starved are replicas here that follow and have no space.
+		starved map[kafka.TopicIDPartition]struct{}
+		// closed are in-sync replicas here whose logs do not open.
+		closed map[kafka.TopicIDPartition]struct{}
+	}
+	proposals proposals
+	ticking   ticking
+	scrubbed  atomic.Int64 // bytes
+	compacts  atomic.Bool  // see Compacts
+	missed    atomic.Bool  // a reader did not find a file
+	strays    atomic.Int64 // directories of no known topic
+	kick      chan struct{}
+	mend      struct{ kick chan struct{} } // somebody waits for records that are corrupt here
+	isolated  atomic.Bool                  // see Isolate
+	// listStays: forgetCached has failed, and said so. It is of the goroutine that reconciles.
+	listStays bool
+	// sending and copying bound what replicas copy that are not in sync.
+	sending, copying *partition.Throttle
+	// forPartitions is what the options of all partitions have in common: ten thousand of them
+	// share its functions.
+	forPartitions partition.Options
+}
+
+// table is immutable: a change makes another one.
+type table struct {
+	byName ordered.Map[string, *topic]
+	byID   ordered.Map[kafka.TopicID, *topic]
+}
+
+// topic finds a topic by its id, nil when there is none.
+func (t *table) topic(id kafka.TopicID) *topic {
+	found, _ := t.byID.Get(id)
+	return found
+}
+
+// topic holds the partitions of one topic by index; nil where a partition is not
+// open here.
+type topic struct {
+	name       string
+	id         kafka.TopicID
+	partitions []*partition.Partition
+	hosted     []bool // by index: there is a replica here, open or not
+	// states are what the partitions were last told by the metadata, and configs what
+	// was set for the topic then. Only who reconciles looks at states, and changes them in place.
+	states  []*meta.PartitionRecord
+	configs map[string]string
+	// again: the partitions could not be told of the topic's settings.
+	again bool
+	// gone: the metadata has deleted the topic. It is found no more, also while
+	// its partitions wait for their end here.
+	gone atomic.Bool
+}
+
+// New makes a broker without partitions.
+func New(o Options) *Broker {
+	if o.Followers == nil {
+		o.Followers = nobody{}
+	}
+	if o.Time == nil {
+		o.Time = walltime.New(o.Env.Clock, o.Log, func() bool { return false })
+	}
+	b := &Broker{o: o, kick: make(chan struct{}, 1)}
+	b.proposals.kick = make(chan struct{}, 1)
+	b.mend.kick = make(chan struct{}, 1)
+	b.proposals.mu.of = Proposals{}
+	b.settings.Store(o.Config)
+	b.stater.o, b.stater.kick = &b.o, make(chan struct{}, 1)
+	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
+	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
+	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,
+		ISR: b.propose, Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
+		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime}.Shared()
+	b.table.Store(&table{
+		byName: ordered.New[string, *topic](cmp.Compare[string]),
+		byID:   ordered.New[kafka.TopicID, *topic](compareTopicIDs),
+	})
+	b.ticking.of = make(map[*partition.Partition]struct{})
+	b.mu.changed = make(map[kafka.TopicID]struct{})
+	b.mu.moved = make(map[kafka.TopicIDPartition]struct{})
+	b.mu.failed = make(map[kafka.TopicIDPartition]error)
+	b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
+	b.mu.dropped = make(map[kafka.TopicIDPartition]string)
+	b.mu.corrupt = make(map[corruptBlock]*corruption)
+	b.mu.damaged = make(Damages)
+	b.mu.starved = make(map[kafka.TopicIDPartition]struct{})
+	b.mu.closed = make(map[kafka.TopicIDPartition]struct{})
+	b.mu.done = kafka.NoOffset
+	return b
+}
+
+// Settings are the broker's settings as they are now, dynamic ones included.
+func (b *Broker) Settings() *config.Broker { return b.settings.Load() }
+
+// Compacts reports whether the feature level allows topics to be compacted.
+func (b *Broker) Compacts() bool { return b.compacts.Load() }
+
+// ByName finds a partition by its topic's name.
+func (b *Broker) ByName(name string, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
+	t, _ := b.table.Load().byName.Get(name)
+	return pick(t, index, kafka.ErrUnknownTopicOrPartition)
+}
+
+// ByID finds a partition by its topic's id.
+func (b *Broker) ByID(id kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
+	return pick(b.table.Load().topic(id), index, kafka.ErrUnknownTopicID)
+}
+
+func pick(t *topic, index kafka.PartitionIndex, unknown kafka.ErrorCode) (*partition.Partition, kafka.ErrorCode) {
+	switch {
+	case t == nil || t.gone.Load():
+		return nil, unknown
+	case index < 0 || int(index) >= len(t.partitions):
+		return nil, kafka.ErrUnknownTopicOrPartition
+	case t.partitions[index] == nil && !t.hosted[index]:
+		return nil, kafka.ErrNotLeaderOrFollower
+	case t.partitions[index] == nil:
+		// Known to the cluster, and its log does not open here.
+		return nil, kafka.ErrKafkaStorageError
+	}
+	return t.partitions[index], kafka.ErrNone
+}
+
+// Partitions lists every open partition, ordered by topic name and index. It is for those
+// whom somebody has asked for all of them: no timer calls it.
+func (b *Broker) Partitions() []*partition.Partition {
+	list, _ := b.from(kafka.TopicPartition{}, math.MaxInt)
+	return list
+}
+
+// from lists up to n open partitions from a place on, ordered by topic name and index, and
+// says where to go on: the zero place after the last one.
+func (b *Broker) from(at kafka.TopicPartition, n int) (list []*partition.Partition, next kafka.TopicPartition) {
+	for name, t := range b.table.Load().byName.From(at.Topic) {
+		first := 0
+		if name == at.Topic {
+			first = int(at.Partition)
+		}
+		for i := first; i < len(t.partitions); i++ {
+			if len(list) == n {
+				return list, kafka.TopicPartition{Topic: name, Partition: kafka.PartitionIndex(i)}
+			}
+			if p := t.partitions[i]; p != nil {
+				list = append(list, p)
+			}
+		}
+	}
+	return list, kafka.TopicPartition{}
+}
+
+// Failed lists the partitions whose logs did not open, with the reasons.
+func (b *Broker) Failed() map[kafka.TopicIDPartition]error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	out := make(map[kafka.TopicIDPartition]error, len(b.mu.failed))
+	for k, v := range b.mu.failed {
+		out[k] = v
+	}
+	return out
+}

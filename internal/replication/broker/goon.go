@@ -1,0 +1,196 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/log"
+)
+
+// Where no replica has some records any more, an operator decides to go on without them. The
+// leader does it: what it puts in their place the others copy.
+
+// ErrNothingMissing: there is nothing to go on without.
+var ErrNothingMissing = errors.New("nothing is missing here")
+
+// GoOn says what a partition that is led here lacks, and with do goes on without it. The
+// decision goes into the loss ledger first, and its reason is kept in the log.
+func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision Decision, do bool) (string, error) {
+	image, state, ok := b.stateOf(id)
+	switch {
+	case !ok:
+		return "", kafka.ErrUnknownTopicOrPartition
+	case state.Leader != b.o.Self:
+		return "", kafka.ErrNotLeaderOrFollower
+	}
+	if do {
+		if err := everyoneKnowsGaps(image); err != nil {
+			return "", err
+		}
+	}
+	g, reason := &givingUp{b: b, id: id, level: image.FeatureLevel(), Decision: decision}, decision.Reason
+	p, _ := b.ByID(id.TopicID, id.Partition)
+	if p != nil {
+		return b.giveUp(ctx, p, state, g, do)
+	}
+	b.mu.Lock()
+	cause := b.mu.failed[id]
+	b.mu.Unlock()
+	if cause == nil {
+		return "", ErrNothingMissing
+	}
+	topic := image.TopicByID(id.TopicID).Name
+	settings, _ := b.Settings().TopicInForce(image.TopicConfig(topic)) // reconcile reports the doubts
+	kept := log.Decision(b.o.Env.Clock.Now(), reason)
+	lost, err := b.o.Dir.Salvage(topic, id, LogConfig(&settings), kept, false)
+	if err == nil {
+		switch e := b.elsewhere(ctx, id, state, lost); {
+		case e != nil && do:
+			return "", e
+		case e != nil:
+			return fmt.Sprintf("%s (%s)", lost, e.who()), nil
+		}
+	}
+	if err == nil && do {
+		if err := g.note(ctx, lost); err != nil {
+			return "", err
+		}
+		lost, err = b.o.Dir.Salvage(topic, id, LogConfig(&settings), kept, true)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w; the log cannot be opened: %w", err, cause)
+	}
+	if len(lost) == 0 {
+		return "", fmt.Errorf("no record is missing, but the log cannot be opened: %w", cause)
+	}
+	if do {
+		b.o.Log.Warn("an operator continued a partition without the records that its log is missing", "topic", topic, "partition", id.Partition, "lacks", lost.String(), "reason", reason)
+		b.mu.Lock()
+		delete(b.mu.failed, id)
+		delete(b.mu.damaged, id)
+		b.againLocked([]kafka.TopicIDPartition{id})
+		b.mu.Unlock()
+		b.poke()
+	}
+	return lost.String(), nil
+}
+
+// everyoneKnowsGaps refuses to put gaps in the place of records while an older program may
+// copy them. One that mends its own copy with a gap keeps the checksums of what was there: it
+// serves nothing from there on when it leads, and neither does a newer program after it.
+func everyoneKnowsGaps(image *meta.Image) error {
+	if image.FeatureLevel() >= meta.LevelRemade {
+		return nil
+	}
+	var older []string
+	for _, b := range image.Brokers() {
+		if b.FeatureLevel() < meta.LevelRemade {
+			older = append(older, fmt.Sprint(b.ID))
+		}
+	}
+	return &OlderBrokersError{Brokers: older}
+}
+
+// OlderBrokersError says that an older version could not serve what comes after a gap, and who
+// runs one. Where nobody does, one may still take over, until the upgrade is finalised.
+type OlderBrokersError struct{ Brokers []string }
+
+func (e *OlderBrokersError) Error() string {
+	const why = "nothing was changed: an older version cannot serve the records after the lost ones"
+	switch len(e.Brokers) {
+	case 0:
+		return why + ", and the way back to it is open until the upgrade is finalised: run `holdfast cluster upgrade` first"
+	case 1:
+		return why + ", and broker " + e.Brokers[0] + " runs one: " + upgradeFirst
+	}
+	return why + ", and brokers " + strings.Join(e.Brokers, ", ") + " run one: " + upgradeFirst
+}
+
+const upgradeFirst = "upgrade first, or remove a broker that will not come back with `holdfast cluster unregister`; " +
+	"then run `holdfast cluster upgrade`"
+
+// Unwrap is the code for clients.
+func (*OlderBrokersError) Unwrap() error { return kafka.ErrUnsupportedVersion }
+
+// giveUp puts gaps in the place of corrupt records that no replica has. One that does not
+// answer may have them.
+func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.Partition, g *givingUp, do bool) (string, error) {
+	b.mendNow(ctx, p)
+	lost, reason := woundsOf(p), g.Reason
+	if len(lost) == 0 {
+		return "", ErrNothingMissing
+	}
+	text := lost.String()
+	if e := b.elsewhere(ctx, p.ID(), state, lost); e != nil && len(e.Silent) > 0 {
+		e.Have = nil // they were asked for them, and have no good copy
+		if do {
+			return "", e
+		}
+		text = fmt.Sprintf("%s (%s)", text, e.who())
+	}
+	kept := log.Decision(b.o.Env.Clock.Now(), reason)
+	for asked := kafka.NoOffset; do && ctx.Err() == nil; {
+		wounds := p.Log().Wounds()
+		if len(wounds) == 0 {
+			b.o.Log.Warn("an operator gave up corrupt records", "topic", p.Topic(), "partition", p.ID().Partition, "offsets", lost.String(), "reason", reason)
+			break
+		}
+		if w := &wounds[0]; w.From > asked { // it may have been found just now
+			asked = w.From
+			if b.fill(ctx, p, w) == nil || ctx.Err() != nil { // no time to ask is no answer
+				continue
+			}
+		}
+		if !g.covers(log.Lost{From: wounds[0].From, To: wounds[0].To}) {
+			if err := g.note(ctx, woundsOf(p)); err != nil {
+				return text, err
+			}
+			continue // the wounds may have changed while the controller was asked
+		}
+		gap, err := p.Log().Gap(&wounds[0], kept)
+		if err == nil {
+			err = b.heal(p, &wounds[0], gap)
+		}
+		if err != nil {
+			return text, err
+		}
+		p.Log().NoteGap(gap, kept)
+	}
+	if do {
+		b.mendNow(ctx, p) // nothing is wrong any more
+	}
+	return text, ctx.Err()
+}
+
+// mendNow tries once more to get what is wrong in a partition from other replicas.
+func (b *Broker) mendNow(ctx context.Context, p *partition.Partition) {
+	var keys []corruptBlock
+	b.mu.Lock()
+	for key := range b.mu.corrupt {
+		if key.id == p.ID() {
+			keys = append(keys, key)
+		}
+	}
+	b.mu.Unlock()
+	for _, key := range keys {
+		if _, err := b.mendOne(ctx, p, key); err == nil {
+			b.forgetCorruption(key)
+		}
+	}
+	// A reader that stepped back from wrong bytes has told nobody.
+	for asked := kafka.NoOffset; ctx.Err() == nil; {
+		wounds := p.Log().Wounds()
+		next := slices.IndexFunc(wounds, func(w log.Wound) bool { return w.From > asked })
+		if next < 0 {
+			return
+		}
+		asked = wounds[next].From
+		_ = b.fill(ctx, p, &wounds[next]) // what nobody has stays
+	}
+}

@@ -1,0 +1,47 @@
+package broker_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// TestMend_SoonAfterAnotherReplicaIsWhole: no replica has had a good copy for long, when an
+// operator gives the records up on the leader. The others have the gap within seconds, and
+// health says nothing of them any more.
+func TestMend_SoonAfterAnotherReplicaIsWhole(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		id := settled(r)
+		was := content(t, r.partition(id))
+		var whole atomic.Bool
+		r.followers.answer(func(_ kafka.BrokerID, _ kafka.TopicIDPartition, at kafka.Offset, _ int) ([]byte, error) {
+			if !whole.Load() {
+				return nil, kafka.ErrKafkaStorageError
+			}
+			for _, b := range was {
+				if h, _ := record.ParseHeader(b); h.End() > at {
+					return b, nil
+				}
+			}
+			return nil, nil
+		})
+		if err := r.ground.Disk.FlipBit(r.file(0), 500<<10); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(10*time.Minute + 20*time.Second)
+		synctest.Wait()
+		if len(r.Corrupt()) != 1 {
+			t.Fatalf("corrupt %v", r.Corrupt())
+		}
+		whole.Store(true)
+		<-time.After(7 * time.Second)
+		synctest.Wait()
+		if len(r.Corrupt()) != 0 {
+			t.Errorf("corrupt %v, though another replica is whole", r.Corrupt())
+		}
+	})
+}

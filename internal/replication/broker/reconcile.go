@@ -1,0 +1,524 @@
+package broker
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/ordered"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/datadir"
+	"holdfast/internal/storage/log"
+)
+
+// opensAtOnce bounds how many logs are opened side by side.
+const opensAtOnce = 8
+
+// appliedWaiter waits until the image of an offset is reconciled.
+type appliedWaiter struct {
+	offset kafka.Offset
+	done   chan struct{}
+}
+
+func compareTopicIDs(x, y kafka.TopicID) int { return bytes.Compare(x[:], y[:]) }
+
+// Changed tells that the metadata has moved to image. It only notes what changed
+// and never waits; the work happens in Run.
+func (b *Broker) Changed(delta meta.Delta, image *meta.Image) {
+	b.mu.Lock()
+	b.mu.next = image
+	b.noteChangedLocked(delta, image)
+	b.noteDeletedLocked(delta, image)
+	b.noteDroppedLocked(delta, image)
+	b.mu.candidates = b.mu.candidates || len(delta.Brokers()) > 0
+	b.mu.all = b.mu.all || delta.ConfigsOfBrokers()
+	b.mu.Unlock()
+	b.poke()
+}
+
+// poke has Run reconcile.
+func (b *Broker) poke() {
+	select {
+	case b.kick <- struct{}{}:
+	default:
+	}
+}
+
+// onceMoreLocked has the next reconciliation take place though the metadata has not
+// moved. One that runs now may have begun with newer metadata than was reconciled last:
+// partitions must not be told to go back.
+func (b *Broker) onceMoreLocked() {
+	if b.mu.next == nil {
+		b.mu.next = b.mu.begun
+	}
+}
+
+// againLocked has topics looked at once more, though the metadata has not moved.
+func (b *Broker) againLocked(ids []kafka.TopicIDPartition) {
+	for _, id := range ids {
+		b.mu.changed[id.TopicID] = struct{}{}
+	}
+	b.onceMoreLocked()
+}
+
+// Start reconciles the first image before the doors open: every topic.
+func (b *Broker) Start(ctx context.Context, image *meta.Image) {
+	b.stater.state(ctx, image) // so that the first client sees what the file says; Run tries again
+	b.mu.Lock()
+	// The metadata may have moved on since the caller looked.
+	if b.mu.next == nil || b.mu.next.Offset() < image.Offset() {
+		b.mu.next = image
+	}
+	b.mu.all = true
+	b.mu.Unlock()
+	b.reconcile(ctx)
+	b.reportStrays()
+}
+
+// AwaitApplied waits until the partitions here are what the metadata at offset
+// says, or ctx ends.
+func (b *Broker) AwaitApplied(ctx context.Context, offset kafka.Offset) error {
+	b.mu.Lock()
+	if b.mu.done >= offset {
+		b.mu.Unlock()
+		return nil
+	}
+	w := appliedWaiter{offset: offset, done: make(chan struct{})}
+	b.mu.waiting = append(b.mu.waiting, w)
+	b.mu.Unlock()
+	select {
+	case <-w.done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// reconcile makes the partitions here what the newest image says.
+func (b *Broker) reconcile(ctx context.Context) {
+	b.mu.Lock()
+	image, changed, all, deleted := b.mu.next, b.mu.changed, b.mu.all, b.mu.deleted
+	dropped, candidates, moved := b.mu.dropped, b.mu.candidates, b.mu.moved
+	if image == nil {
+		b.mu.Unlock()
+		return
+	}
+	first := b.mu.last == nil
+	b.mu.begun = image
+	b.mu.next, b.mu.changed, b.mu.all, b.mu.candidates = nil, make(map[kafka.TopicID]struct{}), false, false
+	b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
+	b.mu.dropped, b.mu.moved = make(map[kafka.TopicIDPartition]string), make(map[kafka.TopicIDPartition]struct{})
+	b.mu.Unlock()
+	if image.FeatureLevel() >= meta.LevelReplacement {
+		b.o.Dir.AllowReplacing()
+	}
+	b.repairAll(ctx, image, changed)
+	old := b.table.Load()
+	next := old.clone()
+	if all {
+		b.resettle(image)
+		for id := range old.byID.All() {
+			changed[id] = struct{}{}
+		}
+		for _, t := range image.Topics() {
+			changed[t.ID] = struct{}{}
+		}
+	}
+	b.assumeMoved(image, moved, changed)
+	ids := slices.SortedFunc(maps.Keys(changed), compareTopicIDs)
+	removed := b.removeTopics(next, image, ids)
+	b.table.Store(next) // deleted topics are gone before their logs are
+	openings := b.beginTopics(image, ids, all)
+	for _, o := range openings {
+		for _, id := range o.leaving {
+			dropped[id] = o.topic.Name
+		}
+	}
+	// Who leads from now on is not held up by what others wait for the disk for.
+	ready, fresh := b.apartCached(openings)
+	b.assumeAll(ready)
+	b.noteCached(fresh)
+	b.assumeAll(fresh)
+	// Not before: an operator who keeps a topic's history changes its policy, and then the level.
+	b.compacts.Store(image.FeatureLevel() >= meta.LevelCompaction)
+	if candidates {
+		b.refreshCandidates(image)
+	}
+	b.deleteAll(ctx, removed, deleted)
+	b.dropAll(ctx, next.clone(), image, dropped)
+	b.openTopics(ctx, openings)
+	if first {
+		// Before this broker counts as caught up: who elects must know what is missing.
+		b.reportDamage(ctx)
+	}
+	b.finishReconcile(image)
+}
+
+// resettle takes the dynamic broker settings and the cluster's defaults over.
+func (b *Broker) resettle(image *meta.Image) {
+	next := policy.Settings(b.o.Config, b.o.Self, image)
+	for _, d := range next.Doubts() {
+		b.o.Log.Error("a dynamic broker setting is invalid", "error", d.String())
+	}
+	b.settings.Store(next)
+	b.stater.look(image)
+}
+
+// removeTopics takes topics that no longer exist out of the table.
+func (b *Broker) removeTopics(next *table, image *meta.Image, ids []kafka.TopicID) (removed []*topic) {
+	for _, id := range ids {
+		t := next.topic(id)
+		if t == nil || image.TopicByID(id) != nil {
+			continue
+		}
+		b.Doubted.note(id, nil)
+		next.byID = next.byID.Delete(id)
+		if named, _ := next.byName.Get(t.name); named == t {
+			next.byName = next.byName.Delete(t.name)
+		}
+		removed = append(removed, t)
+		b.forgetFailures(t)
+	}
+	return removed
+}
+
+func (b *Broker) forgetFailure(id kafka.TopicIDPartition) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.mu.failed, id)
+	delete(b.mu.damaged, id)
+}
+
+// forgetFailures drops what was noted about the logs of a deleted topic.
+func (b *Broker) forgetFailures(t *topic) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i := range t.partitions {
+		id := kafka.TopicIDPartition{TopicID: t.id, Partition: kafka.PartitionIndex(i)}
+		delete(b.mu.failed, id)
+		delete(b.mu.damaged, id)
+	}
+}
+
+// retryOpens looks again at the topics with a log that did not open because the
+// disk was full, no file descriptor was left, the permissions were wrong or somebody else had it, and at those with one that could
+// not be set aside. Any other reason stays until somebody looks: a sync that failed
+// must never be tried again.
+func (b *Broker) retryOpens(ctx context.Context) {
+	if b.o.Dir.Full() {
+		b.dropAside()
+	}
+	b.mu.Lock()
+	for id, err := range b.mu.failed {
+		aside := b.mu.damaged.isReady(id)
+		room := errors.Is(err, datadir.ErrTooManyLogs) && b.o.Dir.HasRoom() || errors.Is(err, datadir.ErrBusy)
+		if !errors.Is(err, vfs.ErrNoSpace) && !vfs.NoDescriptor(err) && !errors.Is(err, fs.ErrPermission) && !aside && !room {
+			continue
+		}
+		b.mu.changed[id.TopicID] = struct{}{}
+		b.onceMoreLocked()
+	}
+	if len(b.mu.deleted)+len(b.mu.dropped) > 0 && b.o.Dir.Err() == nil {
+		b.onceMoreLocked() // what could not be deleted the last time
+	}
+	b.mu.Unlock()
+	b.reconcile(ctx)
+	b.forgetCached()
+}
+
+// opening is a topic whose partitions here are being opened.
+type opening struct {
+	image    *meta.Image
+	topic    *meta.Topic
+	settings *config.Topic // partitions keep it, and must not keep the opening and its image by that
+	entry    *topic
+	leaving  []kafka.TopicIDPartition // open, and to be here no more
+	// anew: its settings have changed, and every partition is told.
+	anew bool
+	// created are logs that were made just now, together.
+	created map[kafka.TopicIDPartition]*log.Log
+	// logs, by index, were opened or made just now.
+	logs []*log.Log
+}
+
+// beginTopics makes the table's entries of the topics that exist.
+func (b *Broker) beginTopics(image *meta.Image, ids []kafka.TopicID, all bool) (openings []*opening) {
+	for _, id := range ids {
+		if t := image.TopicByID(id); t != nil {
+			openings = append(openings, b.beginTopic(image, t, all))
+		}
+	}
+	return openings
+}
+
+// beginTopic makes the table's entry for t with the partitions that are open.
+func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening {
+	settings, doubts := b.Settings().TopicInForce(t.Configs)
+	if b.Doubted.note(t.ID, doubts) {
+		b.o.Log.Warn("a topic's settings cannot be obeyed as they are written", "topic", t.Name, "error", doubts[0].String())
+	}
+	n := len(t.Partitions)
+	e := &topic{name: t.Name, id: t.ID, partitions: make([]*partition.Partition, n), hosted: make([]bool, n), states: make([]*meta.PartitionRecord, n), configs: t.Configs}
+	o := &opening{image: image, topic: t, settings: &settings, entry: e, anew: true}
+	for i := range t.Partitions {
+		// The metadata log lies where such a topic's would. An older version let it be made.
+		e.hosted[i] = t.Partitions[i].HasReplica(b.o.Self) && t.Name != kafka.MetadataTopic
+	}
+	old := b.table.Load().topic(t.ID)
+	if old == nil {
+		return o
+	}
+	o.anew = all || old.again || !maps.Equal(old.configs, e.configs)
+	for i, p := range old.partitions {
+		switch {
+		case p == nil || i >= n:
+		case e.hosted[i]:
+			e.partitions[i], e.states[i] = p, old.states[i]
+		default:
+			o.leaving = append(o.leaving, p.ID())
+		}
+	}
+	return o
+}
+
+// assumeAll brings the partitions that are open to what the metadata says.
+func (b *Broker) assumeAll(openings []*opening) {
+	for _, o := range openings {
+		for i, p := range o.entry.partitions {
+			if state := o.topic.Partitions[i]; p != nil && (o.anew || o.entry.states[i] != state.PartitionRecord) {
+				b.adopt(p, state, o)
+			}
+		}
+	}
+}
+
+// openTopics opens the partitions of the topics that are not, several logs at a
+// time, and publishes every topic when all are whole.
+func (b *Broker) openTopics(ctx context.Context, openings []*opening) {
+	b.createAll(openings)
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(opensAtOnce)
+	for _, o := range openings {
+		b.openTopic(group, o)
+	}
+	_ = group.Wait() // opening notes its failures per partition
+	// Only now: followers that begin one by one take the processors from the logs that are not open.
+	var made []*topic
+	for _, o := range openings {
+		for i, l := range o.logs {
+			if l != nil {
+				o.entry.partitions[i] = b.host(o, o.topic.Partitions[i], l)
+			}
+		}
+		made = append(made, o.entry)
+	}
+	if ctx.Err() != nil && len(made) == 0 {
+		return
+	}
+	b.publish(made)
+}
+
+// createAll creates the logs that are not there yet, if they are many: together
+// they cost two syncs. At a start nearly all are there.
+func (b *Broker) createAll(openings []*opening) {
+	b.mu.Lock()
+	starting := b.mu.last == nil
+	b.mu.Unlock()
+	if starting {
+		return
+	}
+	var list []datadir.NewLog
+	for _, o := range openings {
+		c := LogConfig(o.settings)
+		for i := range o.topic.Partitions {
+			if o.entry.partitions[i] == nil && o.entry.hosted[i] && !b.staysClosed(o.id(i), o.topic.Partitions[i]) {
+				list = append(list, datadir.NewLog{Topic: o.topic.Name, ID: o.id(i), Config: c})
+			}
+		}
+	}
+	created := b.o.Dir.CreateLogs(list)
+	for _, o := range openings {
+		o.created = created
+	}
+}
+
+func (o *opening) id(i int) kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: o.topic.Partitions[i].Index}
+}
+
+// openTopic opens the logs that are not open, on the group.
+func (b *Broker) openTopic(group *errgroup.Group, o *opening) {
+	partitions := o.entry.partitions
+	o.logs = make([]*log.Log, len(partitions))
+	for i := range o.topic.Partitions {
+		state := o.topic.Partitions[i]
+		if !o.entry.hosted[i] || partitions[i] != nil || b.staysClosed(o.id(i), state) {
+			continue
+		}
+		if o.logs[i] = o.created[o.id(i)]; o.logs[i] == nil {
+			run(group, func() { o.logs[i] = b.open(o, state) })
+		}
+	}
+}
+
+// open opens one log. It returns nil when the log does not open; the reason is kept and shown.
+func (b *Broker) open(o *opening, state meta.Partition) *log.Log {
+	t, id := o.topic, kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: state.Index}
+	l, report, err := b.o.Dir.OpenLog(t.Name, id, LogConfig(o.settings))
+	if err != nil {
+		b.noteFailed(id, state, err)
+		say := b.o.Log.Error
+		if errors.Is(err, datadir.ErrTooManyLogs) { // there are many, and the node says why
+			say = b.o.Log.Debug
+		}
+		say("partition is offline: its log cannot be opened", "topic", t.Name, "partition", state.Index, "error", err)
+		return nil
+	}
+	if report.Rewritten+report.Cut > 0 || report.Dropped > 0 || len(report.Rebuilt) > 0 {
+		say := b.o.Log.Info
+		if report.Unsynced && len(report.Rebuilt) == 0 { // as after every crash, in thousands of logs
+			say = b.o.Log.Debug
+		}
+		say("log recovered", "topic", t.Name, "partition", state.Index, "case", report.Case, "action", report.Action,
+			"end", report.End, "scanned_bytes", report.Scanned, "rewritten_bytes", report.Rewritten, "cut_bytes", report.Cut,
+			"dropped_segments", report.Dropped, "rebuilt", report.Rebuilt)
+	}
+	return l
+}
+
+// host makes a partition of an open log.
+func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.Partition {
+	id := kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: state.Index}
+	b.mu.Lock()
+	delete(b.mu.failed, id)
+	b.mu.Unlock()
+	options := b.forPartitions
+	options.Topic, options.ID, options.Log, options.Config, options.OldProducers = o.topic.Name, id, l, o.settings, o.topic.OldProducers
+	options.HighWatermark, options.LagMax = b.o.Dir.HighWatermark(l.Key()), b.Settings().ReplicaLagMax
+	p := partition.New(options)
+	b.noteOpened(p, state)
+	b.noteShort(p, state, o.image)
+	b.adopt(p, state, o)
+	return p
+}
+
+// adopt makes an open partition what the metadata says.
+func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening) {
+	p.Log().SetConfig(LogConfig(o.settings))
+	p.SetConfig(o.settings)
+	if b.o.Configured != nil {
+		b.o.Configured(p)
+	}
+	o.entry.states[state.Index] = b.assume(p, state, o.image)
+}
+
+// assume gives a partition the role that the metadata says, and returns what needs no second look. That is
+// nil while a loss keeps it from leading: the controller's answer may allow that with the same metadata.
+func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *meta.Image) *meta.PartitionRecord {
+	b.proposals.settle(p.ID(), state)
+	standing := Standing{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state, image)}
+	standing.Assume(p, state, image, b.o.Followers)
+	if standing.Lost && state.Leader == b.o.Self {
+		return nil
+	}
+	return state.PartitionRecord
+}
+
+// refreshCandidates tells the partitions that are led here who may be in sync now,
+// also those of topics that have changed: of these only the partitions that are not
+// what they were have been told.
+func (b *Broker) refreshCandidates(image *meta.Image) {
+	for id, t := range b.table.Load().byID.All() {
+		meant := image.TopicByID(id)
+		if meant == nil {
+			continue
+		}
+		for i, p := range t.partitions {
+			if p != nil && i < len(meant.Partitions) && meant.Partitions[i].Leader == b.o.Self {
+				b.assume(p, meant.Partitions[i], image)
+			}
+		}
+	}
+}
+
+// clone is a table that may be changed. It shares what stays the same.
+func (t *table) clone() *table {
+	next := *t
+	return &next
+}
+
+// set puts p, or nil, in the place of a topic's partition. The table is not
+// published yet.
+func (t *table) set(of *topic, index kafka.PartitionIndex, p *partition.Partition) {
+	n := &topic{name: of.name, id: of.id, partitions: slices.Clone(of.partitions), hosted: slices.Clone(of.hosted),
+		states: slices.Clone(of.states), configs: of.configs, again: of.again}
+	n.gone.Store(of.gone.Load())
+	n.partitions[index], n.hosted[index], n.states[index] = p, p != nil, nil
+	t.byID = t.byID.Set(n.id, n)
+	if named, _ := t.byName.Get(n.name); named == of {
+		t.byName = t.byName.Set(n.name, n)
+	}
+}
+
+func (b *Broker) publish(made []*topic) {
+	next := b.table.Load().clone()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	byName, byID := make(map[string]*topic, len(made)), make([]ordered.Change[kafka.TopicID, *topic], 0, len(made))
+	for _, t := range made {
+		byName[t.name] = t
+		byID = append(byID, ordered.Change[kafka.TopicID, *topic]{Key: t.id, Value: t})
+		if _, deleted := b.mu.deleted[t.id]; deleted { // while it was being opened
+			t.gone.Store(true)
+		}
+	}
+	next.byID = next.byID.With(byID)
+	names := make([]ordered.Change[string, *topic], 0, len(byName))
+	for name, t := range byName {
+		names = append(names, ordered.Change[string, *topic]{Key: name, Value: t})
+	}
+	next.byName = next.byName.With(names)
+	b.table.Store(next)
+}
+
+func (b *Broker) finishReconcile(image *meta.Image) {
+	b.mu.Lock()
+	b.mu.last = image
+	b.mu.done = max(b.mu.done, image.Offset())
+	rest := b.mu.waiting[:0]
+	for _, w := range b.mu.waiting {
+		if w.offset <= b.mu.done {
+			close(w.done)
+		} else {
+			rest = append(rest, w)
+		}
+	}
+	b.mu.waiting = rest
+	b.mu.Unlock()
+	if b.o.Reconciled != nil {
+		b.o.Reconciled()
+	}
+}
+
+// LogConfig is the part of a topic's settings that its logs obey.
+func LogConfig(c *config.Topic) log.Config {
+	retention := c.RetentionMs
+	bytes := c.RetentionBytes
+	if !c.Delete {
+		// Compacted only: nothing is deleted by age or size.
+		retention, bytes = -1, -1
+	}
+	return log.Config{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, SegmentIndexBytes: c.SegmentIndexBytes,
+		IndexIntervalBytes: c.IndexIntervalBytes, RetentionMs: retention, RetentionBytes: bytes, FileDeleteDelay: c.FileDeleteDelay,
+		Journaled: c.Durability != config.DurabilityPageCache}
+}

@@ -1,0 +1,44 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/log"
+)
+
+// remake makes the segment of a wound anew of what another replica has, and others with it where one
+// of the two has removed tombstones. donor is what that replica has told last.
+func (b *Broker) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.Told) error {
+	if closed := p.Log().Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(w.To, p.Log().Told().Reaped) {
+		if err := p.CloseSegment(p.Log().Writes()); err != nil {
+			return err
+		}
+	}
+	r, err := p.Log().Remake(w, donor)
+	if err != nil {
+		return err
+	}
+	defer r.Abandon()
+	if end := r.Left().To; end > p.Offsets().HighWatermark {
+		return fmt.Errorf("the segment up to %d is not committed yet", end)
+	}
+	for left := r.Left(); left.From < left.To; {
+		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, mendBytes)
+		if err == nil {
+			err = r.AddCopy(batches, told)
+		}
+		if err != nil {
+			return err
+		}
+		next := r.Left()
+		if next.From <= left.From {
+			return fmt.Errorf("broker %d has sent nothing for offset %d", from, left.From)
+		}
+		left = next
+	}
+	return r.Replace()
+}

@@ -1,0 +1,74 @@
+package broker_test
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/log"
+)
+
+// TestReplacing_WaitsForTheOperator: no segment is replaced while the program before could take
+// over again, which could not open the log.
+func TestReplacing_WaitsForTheOperator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := closedRigAt(t, meta.LevelSecurity)
+		r.open()
+		defer r.close()
+		l := r.partition(r.create("orders", "1", self)).Log()
+		if _, err := l.Rewrite(0, 1); !errors.Is(err, log.ErrNotYet) {
+			t.Errorf("before: %v", err)
+		}
+		r.finalize()
+		if _, err := l.Rewrite(0, 1); !errors.Is(err, log.ErrChanged) { // there is no such segment
+			t.Errorf("afterwards: %v", err)
+		}
+	})
+}
+
+// TestMend_WhereReplicasWereCleanedApart: the other replica has no batch any more where the wrong
+// bytes are. The segment is made anew of what it has.
+func TestMend_WhereReplicasWereCleanedApart(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		id := settled(r)
+		p := r.partition(id)
+		was := content(t, p)
+		cleaned := slices.Clone(was)
+		b, err := record.AppendEmpty(nil, 1, 2, headerOf(t, was[1]).LeaderEpoch)
+		if err != nil {
+			t.Fatal(err)
+		}
+		cleaned[1] = b
+		r.followers.answer(func(_ kafka.BrokerID, _ kafka.TopicIDPartition, at kafka.Offset, _ int) ([]byte, error) {
+			for _, b := range cleaned {
+				if headerOf(t, b).End() > at {
+					return b, nil
+				}
+			}
+			return nil, nil
+		})
+		if err := r.ground.Disk.FlipBit(r.file(0), 500<<10); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(2 * time.Minute)
+		synctest.Wait()
+		if now := content(t, p); len(r.Corrupt()) > 0 || !slices.EqualFunc(now, cleaned, bytes.Equal) {
+			t.Errorf("corrupt %v, and %d batches of %d", r.Corrupt(), len(now), len(was))
+		}
+	})
+}
+
+func headerOf(t *testing.T, b []byte) record.Header {
+	t.Helper()
+	h, err := record.ParseHeader(b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
+}

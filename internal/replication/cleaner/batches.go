@@ -1,0 +1,137 @@
+package cleaner
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/log"
+)
+
+// logBytes are the stored bytes of the batches in [from, to) of a log.
+type logBytes struct {
+	l        *log.Log
+	from, to kafka.Offset
+}
+
+// Read implements io.Reader for a buffer that holds any batch; with a smaller one it returns
+// a *needsRoom.
+func (r *logBytes) Read(p []byte) (int, error) {
+	if r.from >= r.to {
+		return 0, io.EOF
+	}
+	rng, err := r.l.Read(r.from, r.to, len(p), true)
+	if err != nil {
+		return 0, err
+	}
+	if rng.Source == nil {
+		return 0, fmt.Errorf("no batch holds offset %d any more: %w", r.from, log.ErrChanged)
+	}
+	defer rng.Source.Release()
+	if rng.Length > int64(len(p)) {
+		return 0, &needsRoom{int(rng.Length)}
+	}
+	if n, err := rng.Source.ReadAt(p[:rng.Length], rng.Position); n < int(rng.Length) {
+		return 0, errors.Join(&wrongBytes{r.from, rng.End}, err)
+	}
+	r.from = rng.End
+	return int(rng.Length), nil
+}
+
+// needsRoom says how large the next batch is.
+type needsRoom struct{ bytes int }
+
+func (e *needsRoom) Error() string { return fmt.Sprintf("a batch of %d bytes", e.bytes) }
+
+// wrongBytes says that batches do not verify.
+type wrongBytes struct{ from, to kafka.Offset }
+
+func (e *wrongBytes) Error() string { return fmt.Sprintf("the batch at offset %d is damaged", e.from) }
+
+// batches implements compaction.Batches. What it gives has a right checksum, and covers the offsets
+// up to its end without a hole.
+type batches struct {
+	source    io.Reader
+	next, end kafka.Offset
+	begun     bool // the first batch may begin before next
+	pace      func(bytes int) error
+	buffer    []byte
+	rest      []byte // of buffer: read, and not given yet
+	header    record.Header
+}
+
+// open begins with other bytes, which hold [from, to).
+func (b *batches) open(source io.Reader, from, to kafka.Offset) *batches {
+	b.source, b.next, b.end, b.begun, b.rest = source, from, to, false, nil
+	return b
+}
+
+// Next implements compaction.Batches.
+func (b *batches) Next() (batch []byte, h *record.Header, err error) {
+	if b.next >= b.end {
+		return nil, nil, nil
+	}
+	if err := b.fill(record.HeaderSize); err != nil {
+		return nil, nil, err
+	}
+	h = &b.header
+	if *h, err = record.ParseHeader(b.rest); err != nil {
+		return nil, nil, b.wrong(err)
+	}
+	if h.BaseOffset > b.next || b.begun && h.BaseOffset < b.next || h.End() <= b.next || h.End() > b.end {
+		return nil, nil, b.wrong(fmt.Errorf("it holds [%d, %d)", h.BaseOffset, h.End()))
+	}
+	if err := b.fill(h.Size()); err != nil {
+		return nil, nil, err
+	}
+	batch, b.rest = b.rest[:h.Size()], b.rest[h.Size():]
+	if record.Checksum(batch) != h.CRC {
+		return nil, nil, b.wrong(record.ErrChecksum)
+	}
+	b.next, b.begun = h.End(), true
+	return batch, h, nil
+}
+
+func (b *batches) wrong(cause error) error {
+	return fmt.Errorf("%w: %w", &wrongBytes{b.next, b.end}, cause)
+}
+
+// fill reads until rest has so many bytes. The buffer grows with what was read, not with what a
+// header claims.
+func (b *batches) fill(n int) error {
+	for room := 1; len(b.rest) < n; {
+		held := copy(b.buffer, b.rest)
+		b.buffer = slices.Grow(b.buffer[:held], room)
+		b.buffer = b.buffer[:cap(b.buffer)]
+		got, err := b.source.Read(b.buffer[held:])
+		b.rest = b.buffer[:held+got]
+		switch more, large := errors.AsType[*needsRoom](err); {
+		case large:
+			room = more.bytes
+		case errors.Is(err, io.EOF) && got == 0:
+			return b.wrong(record.ErrTruncated)
+		case err != nil && !errors.Is(err, io.EOF):
+			return err
+		}
+		if err := b.pace(got); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// each calls fn with every batch that is left.
+func (b *batches) each(fn func(batch []byte, h *record.Header) error) error {
+	for {
+		batch, h, err := b.Next()
+		if err == nil && batch != nil {
+			err = fn(batch, h)
+		}
+		if err != nil || batch == nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package cleaner
+
+import (
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/compaction"
+)
+
+// Faults are planted on purpose, to prove that tests and receipts can fail. The zero value plants none.
+type Faults struct {
+	// Collide has a round take different keys for one. NoReceipt lets it count without a comparison,
+	// and ReceiptFromMap has the receipt see the keys as the round does.
+	Collide, NoReceipt, ReceiptFromMap bool
+	// AbortedSupersede has round and receipt know of no aborted transaction, and ForgetBatches of no
+	// batch that a producer may send again.
+	AbortedSupersede, ForgetBatches bool
+	// OwnHorizon removes a tombstone when its time is over, whatever other replicas have.
+	OwnHorizon bool
+}
+
+// bend edits what a round and its receipt go by.
+func (f Faults) bend(round, receipt *compaction.Terms) {
+	round.Secret.Blurred = f.Collide
+	if f.ReceiptFromMap {
+		receipt.Secret = round.Secret
+	}
+	if f.AbortedSupersede {
+		round.Transactions, receipt.Transactions = compaction.Transactions{}, compaction.Transactions{}
+	}
+	if f.ForgetBatches {
+		round.Repeatable, receipt.Repeatable = nil, nil
+	}
+}
+
+func (f Faults) everywhere(told, high kafka.Offset) kafka.Offset {
+	if f.OwnHorizon {
+		return high
+	}
+	return told
+}

@@ -1,0 +1,141 @@
+package cleaner_test
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/storage/compaction"
+)
+
+// play writes and cleans a log at random, and returns the first thing that is wrong with it.
+func play(t *testing.T, seed uint64, faults cleaner.Faults, sum *compaction.Tally) error {
+	dice, r := rand.New(rand.NewPCG(seed, 3)), newReplica(t, seed)
+	r.job.Faults = faults
+	for range 8 {
+		before := r.log.End()
+		r.scribble(dice, 25)
+		r.uncommitted, r.lacking = kafka.Offset(dice.Int64N(int64(r.log.End()-before))), kafka.Offset(dice.IntN(2)*dice.IntN(100))
+		r.job.Settings.KeyMemory = compaction.KeyBytes * int64(2+dice.IntN(20))
+		r.now += kafka.Timestamp(dice.IntN(1500))
+		round, err := r.clean()
+		if _, refused := errors.AsType[*compaction.MismatchError](err); refused && faults.Collide {
+			sum.Sum++
+		} else if err != nil && !errors.Is(err, cleaner.ErrOpenTransaction) {
+			return err
+		} else if round != nil {
+			sum.Removed, sum.Reaped = sum.Removed+round.Summary.Removed, sum.Reaped+round.Summary.Reaped
+		}
+		if marks, _ := r.Cleanable(0); round != nil && round.Summary.Reaped > 0 && r.log.Ledger().Reaped > marks.Everywhere {
+			return fmt.Errorf("tombstones up to %d are gone, and a replica ends at %d", r.log.Ledger().Reaped, marks.Everywhere)
+		}
+		if err := r.verify(); err != nil {
+			return err
+		}
+		if dice.IntN(3) == 0 {
+			r.reopen(r.disk.Crash(seed))
+		}
+	}
+	return nil
+}
+
+// TestModel: whatever is written and however often it is cleaned, readers of committed records end with
+// the same values, what stays is unchanged, and retries, epochs and times get the same answers.
+func TestModel(t *testing.T) {
+	var sum compaction.Tally
+	for seed := range uint64(60) {
+		if err := play(t, seed, cleaner.Faults{}, &sum); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+	}
+	if sum.Removed < 5000 || sum.Reaped < 50 {
+		t.Errorf("only %d records and %d tombstones went: the test shows too little", sum.Removed, sum.Reaped)
+	}
+}
+
+// TestModel_Mutants: without one of the rules it is not so.
+func TestModel_Mutants(t *testing.T) {
+	for name, m := range map[string]struct {
+		cleaner.Faults
+		found string
+	}{
+		"aborted records supersede": {cleaner.Faults{AbortedSupersede: true}, "readers end with"},
+		"five batches are not kept": {cleaner.Faults{ForgetBatches: true}, "again"},
+		"no receipt":                {cleaner.Faults{Collide: true, NoReceipt: true}, "readers end with"},
+		"receipt from the map":      {cleaner.Faults{Collide: true, ReceiptFromMap: true}, "readers end with"},
+		"own horizon only":          {cleaner.Faults{OwnHorizon: true}, "a replica ends at"},
+	} {
+		var err error
+		for seed := uint64(0); seed < 60 && err == nil; seed++ {
+			err = play(t, seed, m.Faults, &compaction.Tally{})
+		}
+		if err == nil || !strings.Contains(err.Error(), m.found) {
+			t.Errorf("%s: found %v, expected %q", name, err, m.found)
+		}
+	}
+}
+
+// TestModel_ReceiptRefuses: a round that takes different keys for one loses nothing.
+func TestModel_ReceiptRefuses(t *testing.T) {
+	var sum compaction.Tally
+	for seed := range uint64(8) {
+		if err := play(t, seed, cleaner.Faults{Collide: true}, &sum); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+	}
+	if sum.Sum == 0 {
+		t.Error("no round was refused")
+	}
+}
+
+// TestCrashAtEveryWrite: the power fails, or the process is killed, at each change of the disk during
+// two rounds, of which the second removes tombstones. The log is whole, knows what is gone, and is
+// cleaned in the end.
+func TestCrashAtEveryWrite(t *testing.T) {
+	for k, crashed := 0, true; crashed; k++ {
+		for _, after := range []func(*vfs.Mem) *vfs.Mem{(*vfs.Mem).Kill, func(m *vfs.Mem) *vfs.Mem { return m.Crash(uint64(k)) }} {
+			r := newReplica(t, 1)
+			r.topic.SegmentBytes = 300 // several pieces
+			r.put("a=1", "b=1", "c=1", "d=1", "e=1", "f=1", "g=1", "h=1", "a=2", "i=1", "j=1", "k=1", "l=1", "m=1", "n=1", "b", "c=2",
+				"d", "o=1")
+			must(t, errors.Join(r.log.Roll(), r.log.Sync()))
+			r.disk.CrashAfter(k)
+			_, _ = r.clean()
+			r.now += 2000
+			_, _ = r.clean()
+			crashed = r.disk.Crashed()
+			r.disk.CrashAfter(-1)
+			r.reopen(after(r.disk))
+			if err := r.verify(); err != nil {
+				t.Fatalf("a crash at change %d: %v", k, err)
+			}
+			_, records := r.read()
+			for _, at := range []kafka.Offset{15, 17} {
+				if !holds(records, at) && r.log.Ledger().Reaped <= at {
+					t.Fatalf("a crash at change %d: the tombstone at %d is gone, and the ledger says %+v", k, at, r.log.Ledger())
+				}
+			}
+			r.settle()
+			r.now += 2000
+			r.settle()
+			r.want("e=1", "f=1", "g=1", "h=1", "a=2", "i=1", "j=1", "k=1", "l=1", "m=1", "n=1", "c=2", "o=1")
+			if !crashed && k < 100 {
+				t.Errorf("two rounds changed the disk only %d times", k)
+			}
+		}
+	}
+}
+
+func holds(records []stored, at kafka.Offset) bool {
+	for _, x := range records {
+		if x.Offset == at {
+			return true
+		}
+	}
+	return false
+}

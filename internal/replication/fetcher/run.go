@@ -1,0 +1,84 @@
+package fetcher
+
+import (
+	"context"
+	"sync"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+// New makes a fetcher that follows nobody yet. Close ends it.
+func New(o Options) *Fetcher {
+	if o.Wait <= 0 {
+		o.Wait = waitDefault
+	}
+	if o.PartitionBytes <= 0 {
+		o.PartitionBytes = partitionBytesDefault
+	}
+	if o.ResponseBytes <= 0 {
+		o.ResponseBytes = responseBytesDefault
+	}
+	f := &Fetcher{o: o}
+	if f.driver = o.Driver; f.driver == nil {
+		f.driver = &goroutines{o: &f.o, group: &f.group}
+	}
+	f.ctx, f.cancel = context.WithCancel(context.Background())
+	f.mu.leaders = make(map[kafka.BrokerID]*leader)
+	f.mu.followers = make(map[kafka.TopicIDPartition]*follower)
+	return f
+}
+
+// Close ends the fetching and waits for the goroutines, which may wait for the
+// disk.
+func (f *Fetcher) Close() {
+	f.mu.Lock()
+	f.mu.closed = true
+	f.mu.Unlock()
+	f.cancel()
+	f.group.Wait()
+}
+
+// goroutines are the real driver: one for each lane, and one for each work. Whoever calls
+// it is one of them or holds Fetcher.mu, so that Close cannot have returned.
+type goroutines struct {
+	o     *Options
+	group *sync.WaitGroup
+}
+
+// Drive implements Driver.
+func (d *goroutines) Drive(a *Lane) (wake func()) {
+	woken := make(chan struct{}, 1)
+	d.group.Go(func() { d.run(a, woken) })
+	return func() {
+		select {
+		case woken <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// Begin implements Driver.
+func (d *goroutines) Begin(work func()) { d.group.Go(work) }
+
+func (d *goroutines) run(a *Lane, woken chan struct{}) {
+	var (
+		ctx           = a.l.ctx
+		data, control = d.o.Data(a.Leader()), d.o.Control(a.Leader())
+		u             buffer
+	)
+	for !a.Over() {
+		ask, rest := a.Next()
+		if ask == nil {
+			_ = clock.Wait(ctx, d.o.Clock, rest, woken) // the loop looks whether it is over
+			continue
+		}
+		to := control
+		if ask.Parks {
+			to = data
+		}
+		if err := u.call(ctx, to, ask); ctx.Err() == nil {
+			a.Take(err)
+		}
+	}
+}

@@ -1,0 +1,269 @@
+package partition_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/compaction"
+)
+
+// clean leaves of a leader's log only the records at these offsets.
+func (n *node) clean(keep ...kafka.Offset) {
+	c, l := n.c, n.Log()
+	c.t.Helper()
+	n.dir.AllowReplacing()
+	c.must(l.Roll())
+	_, err := l.Checkpoint()
+	c.must(err)
+	r, err := l.Rewrite(0, l.End())
+	c.must(err)
+	for _, at := range keep {
+		rng, err := l.Read(at, at+1, 1, true)
+		c.must(err)
+		b := make([]byte, rng.Length)
+		c.must(vfs.ReadFull(rng.Source, b, rng.Position))
+		rng.Source.Release()
+		c.must(r.Add(b))
+	}
+	c.must(r.Replace())
+}
+
+// TestScenario_FollowerInsideOfWhatWasCleaned: a replica that was away ends where the leader has
+// removed records. It goes on from there, as one does that begins with nothing.
+func TestScenario_FollowerInsideOfWhatWasCleaned(t *testing.T) {
+	c := newCluster(t, "ABC", 1)
+	a, b, d := c.nodes[0], c.nodes[1], c.nodes[2]
+	c.elect(a, a)
+	for _, v := range []string{"m0", "m1", "m2", "m3"} {
+		a.produce(v)
+	}
+	c.catchUp(b)
+	for _, v := range []string{"m4", "m5", "m6", "m7", "m8"} {
+		a.produce(v)
+	}
+	a.clean(1, 7)
+	a.produce("m9")
+	c.catchUp(b, d)
+	b.wantHolds("m0@1 m1@1 m2@1 m3@1 m7@1 m9@1")
+	d.wantHolds("m1@1 m7@1 m9@1")
+	for _, n := range []*node{b, d} { // what is in their logs opens, too
+		n.powerCut()
+		n.start()
+	}
+	b.wantHolds("m0@1 m1@1 m2@1 m3@1 m7@1 m9@1")
+	d.wantHolds("m1@1 m7@1 m9@1")
+	for from, want := range map[kafka.Offset]kafka.Offset{0: 1, 1: 1, 2: 7, 7: 7, 8: 9} {
+		got := a.Read(partition.ReadRequest{From: from, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: 1,
+			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker})
+		if got.Code != kafka.ErrNone || got.Range.Base != want {
+			t.Errorf("a client that asks for %d is answered from %d on, want %d (%v)", from, got.Range.Base, want, got.Code)
+			continue
+		}
+		got.Range.Source.Release()
+	}
+}
+
+// reap has the leader's ledger say that tombstones below an offset are gone.
+func (n *node) reap(below kafka.Offset) {
+	n.c.must(n.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Inherit(below, below) }))
+}
+
+// TestScenario_ElectableReplicasKeepTheirCopies: a leader that has lost its ledger assumes that anything is
+// gone, up to its uncommitted end. A replica that elections count on does not begin anew for that.
+func TestScenario_ElectableReplicasKeepTheirCopies(t *testing.T) {
+	c := newCluster(t, "ABC", 1)
+	a, b, d := c.nodes[0], c.nodes[1], c.nodes[2]
+	c.elect(a, a)
+	a.produce("m0")
+	c.catchUp(b, d)
+	a.produce("m1")
+	a.reap(2)
+	for _, b.fenced = range []bool{true, false} { // until it is admitted again, it waits
+		term := c.leadership()
+		term.ELR = []kafka.BrokerID{b.id}
+		a.Lead(term)
+		b.fetch()
+		b.wantHolds(map[bool]string{true: "m0@1", false: "m0@1 m1@1"}[b.fenced])
+	}
+	d.kill() // what it has reported so far would take it into the ISR
+	d.start()
+	d.fetch()
+	d.wantHolds("")
+}
+
+// TestScenario_WaitsAgainForWhoBeginsAnew: the leader has given up waiting for a replica. When that
+// copies again, from the start, no more tombstones go until it is through.
+func TestScenario_WaitsAgainForWhoBeginsAnew(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a)
+	everywhere := func(want kafka.Offset) {
+		t.Helper()
+		if got, err := a.Cleanable(time.Hour); err != nil || got.Everywhere != want {
+			t.Fatalf("%+v, %v; expected that all have %d", got, err, want)
+		}
+	}
+	a.produce("m0")
+	a.flush()
+	b.fetch()
+	b.flush()
+	a.produce("m1")
+	a.flush()
+	if code := b.report(); code != kafka.ErrNone {
+		t.Fatal(code)
+	}
+	b.ask() // and the answer is lost
+	everywhere(1)
+	c.clock.Advance(2 * time.Hour)
+	everywhere(2)
+	a.reap(2)
+	b.fetch()
+	b.wantHolds("")
+	b.ask()
+	everywhere(0)
+}
+
+// TestScenario_InterruptedCopyIsReplaced: the disk has room for one and a half copies, and a leader epoch
+// begins while a replica that has to begin anew sets its old one aside.
+func TestScenario_InterruptedCopyIsReplaced(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a)
+	for range 40 {
+		a.produce(strings.Repeat("x", 100_000))
+	}
+	c.catchUp(b)
+	a.produce("m")
+	a.flush()
+	a.reap(41)
+	free, total, err := b.ground.Disk.Space("/data")
+	c.must(err)
+	capacity := (total - free + b.Log().Size()*3/2) * 8 / 7 // an eighth is the reserve
+	b.kill()
+	b.ground.Disk.SetCapacity(capacity)
+	b.start()
+	b.gate.keeping = func() { b.gate.keeping = nil; c.elect(a, a) }
+	for range 20 {
+		err = b.ask().arrive()
+		b.flush()
+	}
+	if b.Log().End() != a.Log().End() {
+		t.Errorf("the replica stays at %d of %d: %v", b.Log().End(), a.Log().End(), err)
+	}
+}
+
+// TestScenario_EmptyElectableReplicaInherits: a replica in the ELR finds its log empty, and its leader is
+// never told. It catches up. When it leads later, a replica that has missed the tombstone still begins anew.
+func TestScenario_EmptyElectableReplicaInherits(t *testing.T) {
+	c := newCluster(t, "ABC", 1)
+	a, b, away := c.nodes[0], c.nodes[1], c.nodes[2]
+	c.elect(a, a)
+	a.produce("value")
+	c.catchUp(away)
+	a.produce("tombstone")
+	a.produce("other")
+	a.flush()
+	a.clean(2)
+	c.must(a.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Inherit(3, 2) }))
+	term := c.leadership()
+	term.ELR = []kafka.BrokerID{b.id}
+	a.Lead(term)
+	c.catchUp(b)
+	b.wantHolds("other@1")
+	c.elect(b, b)
+	c.catchUp(away)
+	away.wantHolds("other@1")
+}
+
+// TestRead_NoEmptyBatchWithoutItsRecord: a reply that other partitions have nearly filled has room for an
+// empty batch, and not for the record behind it. Old versions of kafka-python fail on that alone.
+func TestRead_NoEmptyBatchWithoutItsRecord(t *testing.T) {
+	c := newCluster(t, "A", 1)
+	a := c.nodes[0]
+	c.elect(a, a)
+	a.produce("old")
+	a.produce(strings.Repeat("x", 1000))
+	a.flush()
+	a.clean(1)
+	for room, want := range map[int]kafka.Offset{500: 0, 1100: 2, 2000: 2} {
+		got := a.Read(partition.ReadRequest{MaxBytes: room, CurrentEpoch: 1, LastFetchedEpoch: kafka.NoLeaderEpoch,
+			Replica: kafka.NoBroker})
+		if r := got.Range; got.Code != kafka.ErrNone || r.End != want || (r.Source == nil) != (want == 0) || !got.More {
+			t.Errorf("room for %d bytes: %d bytes up to %d, expected up to %d (%v)", room, r.Length, r.End, want, got.Code)
+		}
+		if got.Range.Source != nil {
+			got.Range.Source.Release()
+		}
+	}
+}
+
+// TestScenario_ElectableReplicaIsNotEmptied: it has lost a tombstone without knowing. As long as it can be
+// elected, it keeps what it has.
+func TestScenario_ElectableReplicaIsNotEmptied(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	b.fenced = true
+	c.elect(a, a)
+	a.produce("value")
+	c.catchUp(b)
+	a.produce("tombstone")
+	a.produce("other")
+	a.flush()
+	a.clean(2)
+	a.reap(2)
+	b.fenced = false
+	term := c.leadership()
+	term.ELR = []kafka.BrokerID{b.id}
+	a.Lead(term)
+	b.Follow(partition.Following{Epoch: c.epoch, Leader: a.id, Electable: true})
+	if err := b.ask().arrive(); !errors.Is(err, partition.ErrStillElectable) || b.missed != 2 {
+		t.Errorf("%v, and the broker hears of offset %d", err, b.missed)
+	}
+	b.wantHolds("value@1")
+	c.tell()
+	b.fetch()
+	c.catchUp(b)
+	b.wantHolds("other@1")
+}
+
+// TestScenario_HighWatermarkBelowWhatWasCleaned: a power cut has taken the leader's high watermark back. A replica
+// of the ELR that ends there has lost committed records, and hears which tombstones are gone.
+func TestScenario_HighWatermarkBelowWhatWasCleaned(t *testing.T) {
+	c := newCluster(t, "ABC", 2)
+	a, b, d := c.nodes[0], c.nodes[1], c.nodes[2]
+	b.fenced = true
+	c.elect(a, a, d)
+	a.produce("value")
+	c.catchUp(b, d)
+	a.produce("tombstone")
+	a.produce("other")
+	a.flush()
+	d.fetch()
+	d.flush()
+	a.produce("uncommitted")
+	a.flush()
+	if code := d.report(); code != kafka.ErrNone {
+		t.Fatal(code)
+	}
+	c.setISR(a)
+	a.clean(2, 3)
+	c.must(a.Log().ChangeLedger(func(compaction.Ledger) compaction.Ledger { return compaction.Ledger{Cleaned: 3, Used: 3, Reaped: 2} }))
+	a.powerCut()
+	a.open()
+	b.fenced = false
+	c.elect(a, a)
+	if high := a.Offsets().HighWatermark; high != 1 {
+		t.Fatalf("the high watermark is %d: the test needs one that has gone back to 1", high)
+	}
+	term := c.leadership()
+	term.ELR = []kafka.BrokerID{b.id, d.id}
+	a.Lead(term)
+	b.fetch()
+	c.catchUp(b)
+	b.wantHolds("other@1 uncommitted@1")
+}

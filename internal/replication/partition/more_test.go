@@ -1,0 +1,80 @@
+package partition_test
+
+import (
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/partition"
+)
+
+// Goal: where an answer will change though no subscriber is told, it says More, so that its
+// session looks again by itself; and an idle partition does not say so.
+
+// read is a fetch of a follower, or of a consumer where by is nil, in a reply with so much room.
+func (n *node) read(by *node, from kafka.Offset, room int) partition.ReadResult {
+	r := partition.ReadRequest{From: from, MaxBytes: room, CurrentEpoch: n.c.epoch,
+		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker}
+	if by != nil {
+		r.Replica, r.ReplicaEpoch, r.LastFetchedEpoch = by.id, by.epoch, by.Log().LastEpoch()
+	}
+	result := n.Read(r)
+	if result.Range.Source != nil {
+		result.Range.Source.Release()
+	}
+	if result.Code != kafka.ErrNone || result.Diverging != nil {
+		n.c.t.Fatal(result.Code, result.Diverging)
+	}
+	return result
+}
+
+func TestMore_RecordsThatFindNoRoom(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a, b)
+	a.produce("m1")
+	c.catchUp(b)
+	if r := a.read(nil, 0, 0); !r.More || r.Range.Length > 0 {
+		t.Errorf("a consumer without room: %+v", r)
+	}
+	if a.read(nil, 1, 0).More || a.read(b, 1, 0).More {
+		t.Error("there is more for those who have everything")
+	}
+}
+
+func TestMore_RecordsThatAThrottleHoldsBack(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.settings.LeaderThrottled = "*"
+	a.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: a.id, Log: a.Log(), Storage: a.gate, Clock: c.clock,
+		Config: &c.settings, LagMax: lagMax, SendThrottle: partition.NewThrottle(c.clock, func() int64 { return 0 }),
+		ISR: func(*partition.Partition, isr.Proposal) {}})
+	c.elect(a, a)
+	a.produce("m1")
+	a.flush()
+	a.wantHigh(1)
+	if r := a.read(b, 0, 1<<20); !r.More || r.Range.Length > 0 {
+		t.Errorf("a follower that is held back: %+v", r)
+	}
+}
+
+// A follower that has everything may join when a refusal is long enough ago. Its fetch brings that about.
+func TestMore_AProposalThatHasToWait(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a)
+	a.produce("m1")
+	c.catchUp(b)
+	if len(a.proposals) != 1 {
+		t.Fatalf("proposals: %+v", a.proposals)
+	}
+	refused := a.proposals[0]
+	a.ISRAnswered(isr.Answer{LeaderEpoch: refused.LeaderEpoch, Number: refused.Number, Refused: true})
+	if !a.read(b, 1, 1<<20).More || len(a.proposals) != 1 {
+		t.Fatalf("the follower's session is not told to look again; proposals: %+v", a.proposals)
+	}
+	c.clock.Advance(lagMax)
+	if a.read(b, 1, 1<<20).More || len(a.proposals) != 2 {
+		t.Errorf("later it is told to, or nothing is proposed: %+v", a.proposals)
+	}
+}

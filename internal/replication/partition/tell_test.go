@@ -1,0 +1,90 @@
+package partition_test
+
+import (
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/partition"
+)
+
+// witness remembers what a partition would answer, and whether it has told of a change since.
+type witness struct {
+	of     *partition.Partition
+	told   partition.Change
+	answer [3]partition.ReadResult
+}
+
+// Changed implements partition.Subscriber.
+func (s *witness) Changed(c partition.Change) { s.told |= c }
+
+// Waits implements partition.Subscriber.
+func (s *witness) Waits() bool { return false }
+
+// ask has the partition answer consumers: at the beginning, at the high watermark and at the end.
+func (s *witness) ask() (out [3]partition.ReadResult) {
+	o := s.of.Offsets()
+	for i, from := range []kafka.Offset{0, o.HighWatermark, o.LogEnd} {
+		r := s.of.Read(partition.ReadRequest{From: from, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
+			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, FromFollower: true})
+		if r.Range.Source != nil {
+			r.Range.Source.Release()
+			r.Range.Source = nil
+		}
+		r.Offsets.Durable, r.Range.Position = 0, 0
+		out[i] = r
+	}
+	return out
+}
+
+// witness looks whether an answer has changed without a word.
+func (w *chaos) witness() {
+	for _, n := range w.nodes {
+		if n.down {
+			continue
+		}
+		s := w.witnesses[n]
+		if s == nil || s.of != n.Partition {
+			s = &witness{of: n.Partition}
+			w.witnesses[n] = s
+			s.of.Subscribe(s)
+		} else if is := s.ask(); s.told == 0 && is != s.answer {
+			w.t.Errorf("%s has told nobody that its answers changed from %+v to %+v", n.name, s.answer, is)
+		}
+		s.told, s.answer = 0, s.ask()
+	}
+}
+
+// Subscribers hear what has changed, as long as they want to, and as often as it does.
+func TestSubscribe(t *testing.T) {
+	c := newCluster(t, "ABC", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a, b)
+	first, second := &witness{}, &witness{}
+	a.Subscribe(first)
+	a.Subscribe(second)
+	for _, x := range []struct {
+		what string
+		do   func()
+		want partition.Change
+	}{
+		{"an append", func() { a.produce("m1") }, partition.Grown},
+		{"nothing", func() { a.Tick(c.clock.Now()) }, 0},
+		{"a commit", func() { c.catchUp(b) }, partition.Committed},
+		{"the metadata as it was", c.tell, 0},
+		{"another incarnation of a follower", func() { b.epoch++; c.tell() }, partition.Altered},
+		{"deleted records", func() { _, _ = a.DeleteRecords(1) }, partition.Altered},
+		{"a refused proposal", func() { a.ISRAnswered(isr.Answer{Refused: true}) }, partition.Altered},
+		{"the end of the leadership", func() { c.elect(b, a, b) }, partition.Altered},
+	} {
+		first.told, second.told = 0, 0
+		if x.do(); first.told != x.want || second.told != x.want {
+			t.Errorf("%s tells %b and %b, want %b", x.what, first.told, second.told, x.want)
+		}
+	}
+	a.Unsubscribe(first)
+	first.told, second.told = 0, 0
+	if a.Resign(); first.told != 0 || second.told == 0 {
+		t.Errorf("after the first has gone: %b and %b", first.told, second.told)
+	}
+}

@@ -1,0 +1,88 @@
+package partition
+
+import (
+	"errors"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/permit"
+)
+
+// Upkeep is what one look after a partition did.
+type Upkeep struct {
+	Deleted []log.Deleted // segments that are no longer part of the log
+	Swept   int           // files whose bytes were given back
+	Due     kafka.Offset  // retention no longer wants the records below it, see Expire; 0: it wants all
+}
+
+// Maintain rolls a segment that is old enough, deletes the segments below the log start, and gives the bytes of files
+// back that were deleted long enough ago. It deletes nothing by the topic's retention, but a leader says what is due.
+// It waits for the disk.
+func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
+	p.mu.Lock()
+	role, hw := p.mu.role, p.highLocked()
+	if role == idle || p.mu.failed != nil {
+		p.mu.Unlock()
+		return Upkeep{}, nil
+	}
+	var rollErr error
+	if role == leads {
+		_, rollErr = p.log.RollExpired(now, hw)
+	}
+	p.mu.Unlock()
+	deleted, dropErr := p.log.DropBelowStart(now, hw)
+	done, sweepErr := p.sweep(now, deleted)
+	if role == leads {
+		done.Due = p.log.Due(now, hw)
+	}
+	return done, errors.Join(rollErr, dropErr, sweepErr)
+}
+
+// Expire deletes what the topic's retention no longer wants at a confirmed time, and never at or above the high
+// watermark. below is what Maintain found due before the confirmation: records that came since must not push others
+// over retention.bytes. A follower deletes nothing of its own accord. It waits for the disk.
+func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset) (Upkeep, error) {
+	at, err := confirmed.Time()
+	if err != nil {
+		return Upkeep{}, err
+	}
+	p.mu.Lock()
+	mayExpire, hw := p.mu.role == leads && p.mu.failed == nil, p.highLocked()
+	p.mu.Unlock()
+	if !mayExpire {
+		return Upkeep{}, nil
+	}
+	deleted, retainErr := p.log.Retain(at, min(hw, below))
+	done, sweepErr := p.sweep(at, deleted)
+	return done, errors.Join(retainErr, sweepErr)
+}
+
+// sweep follows the deletion of segments.
+func (p *Partition) sweep(now kafka.Timestamp, deleted []log.Deleted) (done Upkeep, err error) {
+	if len(deleted) > 0 {
+		p.tell(0) // the log starts later
+	}
+	done.Deleted = deleted
+	if p.log.SweepIsDue(now) {
+		done.Swept, err = p.log.Sweep(now)
+	}
+	return done, err
+}
+
+// CloseSegment begins a new segment where the one with this file name is being written.
+func (p *Partition) CloseSegment(file string) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.role == idle || p.mu.role == follows && p.mu.following.cutting || p.mu.failed != nil || p.log.Writes() != file {
+		return nil
+	}
+	return p.log.Roll()
+}
+
+// ExpireProducers forgets producers that appended nothing for longer than after.
+func (p *Partition) ExpireProducers(now kafka.Timestamp, after time.Duration) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.log.ExpireProducers(now, after)
+}

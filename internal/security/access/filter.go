@@ -1,0 +1,121 @@
+package access
+
+import (
+	"iter"
+	"strings"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Filter chooses rules. Nil texts and the values called Any choose every one.
+type Filter struct {
+	Resource   Resource
+	Pattern    Pattern
+	Name       *string
+	Principal  *kafka.Principal
+	Host       *string
+	Operation  Operation
+	Permission Permission
+}
+
+// Everything chooses every rule.
+func Everything() Filter {
+	return Filter{Resource: AnyResource, Pattern: AnyPattern, Operation: AnyOperation, Permission: AnyPermission}
+}
+
+// Filter chooses the rule and no other.
+func (r Rule) Filter() Filter {
+	return Filter{Resource: r.Resource, Pattern: r.Pattern, Name: &r.Name, Principal: &r.Principal, Host: &r.Host, Operation: r.Operation,
+		Permission: r.Permission}
+}
+
+// IsValid reports whether every field has a value that a filter can have.
+func (f Filter) IsValid() bool {
+	return f.Resource >= AnyResource && f.Resource <= User && f.Pattern >= AnyPattern && f.Pattern <= Prefixed &&
+		f.Operation >= AnyOperation && f.Operation <= TwoPhaseCommit && f.Permission >= AnyPermission && f.Permission <= Allow
+}
+
+// Matches reports whether the filter chooses the rule.
+func (f Filter) Matches(r Rule) bool {
+	return (f.Resource == AnyResource || f.Resource == r.Resource) &&
+		f.matchesName(r) &&
+		(f.Principal == nil || *f.Principal == r.Principal) &&
+		(f.Host == nil || *f.Host == r.Host) &&
+		(f.Operation == AnyOperation || f.Operation == r.Operation) &&
+		(f.Permission == AnyPermission || f.Permission == r.Permission)
+}
+
+func (f Filter) matchesName(r Rule) bool {
+	switch {
+	case f.Pattern != AnyPattern && f.Pattern != Match && f.Pattern != r.Pattern:
+		return false
+	case f.Name == nil:
+		return true
+	case f.Pattern != Match:
+		return *f.Name == r.Name
+	case r.Pattern == Prefixed:
+		return strings.HasPrefix(*f.Name, r.Name)
+	}
+	return *f.Name == r.Name || r.Name == Wildcard
+}
+
+// Matching goes over the rules that a filter chooses, in their order.
+func (r *Rules) Matching(f Filter) iter.Seq[Rule] {
+	return func(yield func(Rule) bool) {
+		for about, s := range r.candidates(f) {
+			if !s.each(about, func(rule Rule) bool { return !f.Matches(rule) || yield(rule) }) {
+				return
+			}
+		}
+	}
+}
+
+// IsBroad reports whether finding what the filter chooses means looking at every rule.
+func (f Filter) IsBroad() bool { return (f.Name == nil || f.Pattern == Match) && f.Principal == nil }
+
+// candidates are the subjects that a filter could choose, and others.
+func (r *Rules) candidates(f Filter) iter.Seq2[subject, said] {
+	switch {
+	case f.IsBroad():
+		return r.byResource.All()
+	case f.Name == nil || f.Pattern == Match:
+		return r.ofPrincipal(*f.Principal)
+	}
+	return r.named(f)
+}
+
+// named are the subjects with the filter's name, and with its principal if it has one.
+func (r *Rules) named(f Filter) iter.Seq2[subject, said] {
+	return func(yield func(subject, said) bool) {
+		first := subject{place: place{name: *f.Name}}
+		if f.Principal != nil {
+			first.principal = *f.Principal
+		}
+		for first.resource = Topic; first.resource <= User; first.resource++ {
+			for _, first.pattern = range []Pattern{Literal, Prefixed} {
+				if f.Resource != AnyResource && f.Resource != first.resource || f.Pattern != AnyPattern && f.Pattern != first.pattern {
+					continue
+				}
+				for about, s := range r.byResource.From(first) {
+					if about.place != first.place || f.Principal != nil && about.principal != first.principal {
+						break
+					}
+					if !yield(about, s) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// ofPrincipal are the subjects of one principal.
+func (r *Rules) ofPrincipal(name kafka.Principal) iter.Seq2[subject, said] {
+	return func(yield func(subject, said) bool) {
+		for about, s := range r.byPrincipal.From(subject{principal: name}) {
+			if about.principal != name || !yield(about, s) {
+				return
+			}
+		}
+	}
+}

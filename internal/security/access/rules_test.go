@@ -1,0 +1,185 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+func allow(name string, p Pattern, who kafka.Principal, o Operation) Rule {
+	return Rule{Resource: Topic, Name: name, Pattern: p, Principal: who, Host: Wildcard, Operation: o, Permission: Allow}
+}
+
+func deny(name string, p Pattern, who kafka.Principal, o Operation) Rule {
+	r := allow(name, p, who, o)
+	r.Permission = Deny
+	return r
+}
+
+func with(rules ...Rule) *Rules {
+	e := None().Edit()
+	for _, r := range rules {
+		e.Add(r)
+	}
+	return e.Rules()
+}
+
+func writes(who kafka.Principal) Question {
+	return Question{Principal: who, Host: "1.1.1.1", Operation: Write, Resource: Topic}
+}
+
+// TestDecideAnywhere: an idempotent producer has to be able to write somewhere.
+func TestDecideAnywhere(t *testing.T) {
+	for name, x := range map[string]struct {
+		rules []Rule
+		want  Answer
+	}{
+		"none":                     {nil, Unruled},
+		"one topic":                {[]Rule{allow("t", Literal, "User:a", Write)}, Allowed},
+		"another user's":           {[]Rule{allow("t", Literal, "User:b", Write)}, Unruled},
+		"reading":                  {[]Rule{allow("t", Literal, "User:a", Read)}, Unruled},
+		"everybody":                {[]Rule{allow("t", Prefixed, "User:*", All)}, Allowed},
+		"every topic":              {[]Rule{allow("*", Literal, "User:a", Write)}, Allowed},
+		"all denied":               {[]Rule{allow("t", Literal, "User:a", Write), deny("*", Literal, "User:*", Write)}, Refused},
+		"that one denied":          {[]Rule{allow("t", Literal, "User:a", Write), deny("t", Literal, "User:a", All)}, Unruled},
+		"its prefix denied":        {[]Rule{allow("tt", Prefixed, "User:a", Write), deny("t", Prefixed, "User:a", Write)}, Unruled},
+		"one of a prefix denied":   {[]Rule{allow("t", Prefixed, "User:a", Write), deny("t", Literal, "User:a", Write)}, Allowed},
+		"part of a prefix denied":  {[]Rule{allow("t", Prefixed, "User:a", Write), deny("tt", Prefixed, "User:a", Write)}, Allowed},
+		"all, and a prefix denied": {[]Rule{allow("*", Literal, "User:a", Write), deny("h", Prefixed, "User:a", Write)}, Allowed},
+		"another kind of resource": {[]Rule{{Group, Literal, "*", "User:a", Wildcard, All, Allow}}, Unruled},
+		"from elsewhere":           {[]Rule{{Topic, Literal, "t", "User:a", "9.9.9.9", All, Allow}}, Unruled},
+		"denied here, allowed next": {[]Rule{
+			allow("a", Literal, "User:a", Write), deny("a", Literal, "User:a", Write), allow("b", Literal, "User:a", Write),
+		}, Allowed},
+	} {
+		if got := with(x.rules...).DecideAnywhere(writes("User:a")); got != x.want {
+			t.Errorf("%s: %d, want %d", name, got, x.want)
+		}
+	}
+}
+
+// TestHosts_HaveTwoSpellings: rules that come from Kafka have Java's spelling.
+func TestHosts_HaveTwoSpellings(t *testing.T) {
+	for _, x := range []struct {
+		rule, from string
+		want       Answer
+	}{
+		{"0:0:0:0:0:0:0:1", "::1", Allowed},
+		{"::1", "::1", Allowed},
+		{"::1", "0:0:0:0:0:0:0:1", Allowed},
+		{"fe80:0:0:0:0:0:0:a%eth0", "fe80::a%eth0", Allowed},
+		{"10.0.0.1", "::ffff:10.0.0.1", Allowed},
+		{"10.0.0.1", "10.0.0.1", Allowed},
+		{"10.0.0.1", "10.0.0.10", Refused},
+		{"::2", "::1", Refused},
+		{"", "10.0.0.1", Refused},
+		{"", "", Refused},
+	} {
+		c := allow("t", Literal, "User:a", Write)
+		c.Host = x.rule
+		q := writes("User:a")
+		q.Name, q.Host = "t", x.from
+		if got := with(c).Decide(q); got != x.want {
+			t.Errorf("a rule for %q, and %q asks: %d, want %d", x.rule, x.from, got, x.want)
+		}
+	}
+}
+
+// TestDecide_HoweverManyOthers: rules for others about the same topic change nothing.
+func TestDecide_HoweverManyOthers(t *testing.T) {
+	q := writes("User:a")
+	q.Name = "t"
+	for n := range 3 * few {
+		var others []Rule
+		for i := range n {
+			others = append(others, allow("t", Literal, kafka.Principal(fmt.Sprint("Group:", i)), Write))
+		}
+		for _, mine := range []kafka.Principal{"User:a", "User:*"} {
+			if got := with(append(others, allow("t", Literal, mine, Write))...).Decide(q); got != Allowed {
+				t.Errorf("a rule for %s and %d others: %d", mine, n, got)
+			}
+			others := append(others, allow("t", Literal, "User:*", All), deny("t", Literal, mine, Write))
+			if got := with(others...).Decide(q); got != Refused {
+				t.Errorf("a denial for %s and %d others: %d", mine, n, got)
+			}
+		}
+	}
+}
+
+// TestRules_ManyStayQuick: 100,000 rules can be made one by one, and a decision among
+// them looks at few.
+func TestRules_ManyStayQuick(t *testing.T) {
+	const many = 100_000
+	began := time.Now()
+	one := func(i int) Rule {
+		who := kafka.Principal(fmt.Sprintf("User:u%d", i))
+		switch i % 3 {
+		case 0:
+			return allow(fmt.Sprintf("team-%d-", i), Prefixed, who, Write)
+		case 1:
+			return allow(fmt.Sprintf("topic-%d", i), Literal, who, Write)
+		}
+		return allow("shared", Literal, who, Write)
+	}
+	list := make([]Rule, many)
+	for i := range list {
+		list[i] = one(i)
+	}
+	rules := with(list...)
+	for i := range 1000 {
+		rules = rules.Without(one(i * 97)).With(one(i * 97))
+	}
+	if rules.Len() != many {
+		t.Fatalf("%d rules", rules.Len())
+	}
+	q := writes("User:u3")
+	for _, x := range []struct {
+		who  kafka.Principal
+		name string
+		want Answer
+	}{
+		{"User:u3", "team-3-orders", Allowed},
+		{"User:u4", "topic-4", Allowed},
+		{"User:u5", "shared", Allowed},
+		{"User:u6", "shared", Refused},
+		{"User:u6", "alone", Unruled},
+	} {
+		q.Principal, q.Name = x.who, x.name
+		if got := rules.Decide(q); got != x.want {
+			t.Errorf("%+v: %d, want %d", q, got, x.want)
+		}
+	}
+	if allocated := testing.AllocsPerRun(100, func() { rules.Decide(q) }); allocated > 0 {
+		t.Errorf("a decision allocates %v times", allocated)
+	}
+	const decisions = 20_000
+	start := time.Now()
+	for i := range decisions {
+		q.Principal, q.Name = "User:u3", list[i].Name
+		rules.Decide(q)
+	}
+	t.Logf("%d rules, %v for a decision, %v for all of this", many, time.Since(start)/decisions, time.Since(began))
+	if took := time.Since(began); took > 30*time.Second {
+		t.Errorf("took %v", took)
+	}
+}
+
+// FuzzParseOperation: names are read back from what is printed.
+func FuzzParseOperation(f *testing.F) {
+	for _, seed := range append(slices.Clone(operationNames), "DescribeConfigs", "describe-configs", "-", "\u0130") {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		o, ok := ParseOperation(text)
+		if !ok {
+			return
+		}
+		if again, ok := ParseOperation(strings.ToLower(o.String())); !ok || again != o {
+			t.Errorf("%q is %v, which is %v %v", text, o, again, ok)
+		}
+	})
+}

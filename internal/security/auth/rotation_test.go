@@ -1,0 +1,61 @@
+package auth_test
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/auth"
+)
+
+// TestSecret_ChangesBrokerByBroker: while the second secret is added to every broker's file,
+// then put first, then left alone, any two brokers can speak with each other.
+func TestSecret_ChangesBrokerByBroker(t *testing.T) {
+	var c counter
+	read := func(lines ...string) auth.Secret {
+		s, err := auth.ParseSecret(strings.Join(lines, "\n"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	old, next := auth.NewSecret(&c).Text(), auth.NewSecret(&c).Text()
+	steps := []auth.Secret{read(old), read(old, next), read(next, old), read(next)}
+	one, two := auth.Identity{Broker: 1, Cluster: kafka.ClusterID{1}}, auth.Identity{Broker: 2, Cluster: kafka.ClusterID{1}}
+	for i, a := range steps {
+		for j, b := range steps {
+			_, err := shake(one, two, a, b, 2)
+			if apart := i < 2 && j == 3 || i > 1 && j == 0; apart != (err != nil) { // never one step
+				t.Errorf("steps %d and %d: %v", i, j, err)
+			}
+		}
+	}
+	if steps[1].Equal(steps[2]) || !steps[1].Equal(read(old, next)) || read(steps[2].Text()).Equal(steps[1]) {
+		t.Error("two secrets in another order are another secret")
+	}
+	for name, text := range map[string]string{"none": " \n", "three": old + next + old, "a short one": old + "abcd"} {
+		if _, err := auth.ParseSecret(text); err == nil {
+			t.Errorf("%s: taken", name)
+		}
+	}
+}
+
+// FuzzParseSecret: a text is no secret, or it is written as it was read.
+func FuzzParseSecret(f *testing.F) {
+	var c counter
+	f.Add(auth.NewSecret(&c).Text())
+	f.Add(auth.NewSecret(&c).Text() + strings.ToUpper(auth.NewSecret(&c).Text()))
+	f.Add("0x00\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		s, err := auth.ParseSecret(text)
+		if err != nil {
+			if !s.IsZero() {
+				t.Error("an error, and a secret")
+			}
+			return
+		}
+		if again, err := auth.ParseSecret(s.Text()); err != nil || !again.Equal(s) || len(s.Accepted()) != len(strings.Fields(text)) {
+			t.Errorf("%q is read as another secret: %v", text, err)
+		}
+	})
+}

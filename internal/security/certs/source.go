@@ -1,0 +1,192 @@
+package certs
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/config/subject"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Options are what a Source is made of. All fields are set.
+type Options struct {
+	Name  string // of the listener, for the log
+	TLS   config.TLS
+	FS    vfs.FS
+	Clock clock.Clock
+	Log   *slog.Logger
+}
+
+// Source is what a listener encrypts with. It is safe for concurrent use.
+type Source struct {
+	o       Options
+	current atomic.Pointer[state]
+	// The looker's own: why the last look changed nothing, and whether that was said.
+	refused string
+	said    bool
+}
+
+// state is one pair of key and certificate in use.
+type state struct {
+	config *tls.Config
+	leaf   *x509.Certificate
+	files  [2]string // what it was read from
+}
+
+// Open reads the files of a listener. An expired certificate is an error of nobody here: a
+// broker that would not start for it would take its partitions away from everybody.
+func Open(o Options) (*Source, error) {
+	s := &Source{o: o}
+	next, err := s.read()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.rehearse(next.config); err != nil {
+		return nil, err
+	}
+	if err := validAt(next.leaf, o.Clock.Now()); err != nil {
+		o.Log.Warn("clients will refuse this listener", "listener", o.Name, "error", err)
+	}
+	s.current.Store(next)
+	return s, nil
+}
+
+// Config is what a new connection is encrypted with. It never waits.
+func (s *Source) Config() *tls.Config { return s.current.Load().config }
+
+// User is who a client is by its certificate.
+func (s *Source) User(shown *x509.Certificate) (kafka.Principal, error) {
+	name, err := subject.Name(shown.RawSubject)
+	if err != nil {
+		return "", err
+	}
+	user, ok := s.o.TLS.Users.User(name)
+	if !ok || user == "" {
+		return "", fmt.Errorf("no rule of ssl.principal.mapping.rules gives a user name to the certificate of %q", name)
+	}
+	return kafka.Principal("User:" + user), nil
+}
+
+// Name is the listener's.
+func (s *Source) Name() string { return s.o.Name }
+
+// Expires is when clients begin to refuse the certificate.
+func (s *Source) Expires() time.Time { return s.current.Load().leaf.NotAfter }
+
+// agedBefore is how long before its end a certificate of a year or more is old.
+const agedBefore = 14 * 24 * time.Hour
+
+// Aged reports whether the certificate should have been replaced by now: whoever renews them
+// by a program does it when a third of their time is left.
+func (s *Source) Aged(now time.Time) bool {
+	leaf := s.current.Load().leaf
+	return leaf.NotAfter.Sub(now) < min(agedBefore, leaf.NotAfter.Sub(leaf.NotBefore)/4)
+}
+
+// Look takes over what the files hold if that is other than what is in use, and works.
+func (s *Source) Look() {
+	old := s.current.Load()
+	files, err := s.files()
+	if err == nil && files == old.files {
+		s.refused, s.said = "", false
+		return
+	}
+	var next *state
+	if err == nil {
+		next, err = s.read()
+	}
+	if err == nil {
+		now := s.o.Clock.Now()
+		if err = validAt(next.leaf, now); err != nil && validAt(old.leaf, now) != nil && next.leaf.NotAfter.After(old.leaf.NotAfter) {
+			err = nil // no worse than what is in use
+		}
+	}
+	if err == nil {
+		err = s.rehearse(next.config)
+	}
+	if err != nil {
+		s.refuse(err)
+		return
+	}
+	s.current.Store(next)
+	s.refused, s.said = "", false
+	s.o.Log.Info("using a new certificate", "listener", s.o.Name, "expires", next.leaf.NotAfter.UTC().Format(time.RFC3339))
+}
+
+// refuse says once why new files are not used. The first look may have come while they were
+// being written.
+func (s *Source) refuse(err error) {
+	if why := err.Error(); why != s.refused {
+		s.refused, s.said = why, false
+		return
+	}
+	if !s.said {
+		s.said = true
+		s.o.Log.Warn("the new certificate is not used, and the one before stays in use", "listener", s.o.Name, "error", err)
+	}
+}
+
+// files are the files as they are. Comparing them costs less than decrypting them.
+func (s *Source) files() (content [2]string, err error) {
+	for i, f := range [2]struct{ setting, name string }{
+		{"ssl.keystore.location", s.o.TLS.Keystore.Location}, {"ssl.truststore.location", s.o.TLS.Truststore.Location}} {
+		if f.name == "" {
+			continue
+		}
+		data, err := vfs.ReadFile(s.o.FS, f.name, fileMax)
+		if err != nil {
+			return content, fmt.Errorf("%s=%s: %w", f.setting, f.name, err)
+		}
+		content[i] = string(data)
+	}
+	return content, nil
+}
+
+// read makes a state of what the files hold.
+func (s *Source) read() (*state, error) {
+	t := s.o.TLS
+	files, err := s.files()
+	if err != nil {
+		return nil, err
+	}
+	pair, err := ReadKeystore(s.o.FS, t.Keystore)
+	if err != nil {
+		return nil, err
+	}
+	c := &tls.Config{
+		Certificates: []tls.Certificate{pair},
+		MinVersion:   t.MinVersion,
+		MaxVersion:   t.MaxVersion,
+		CipherSuites: t.CipherSuites,
+		Time:         s.o.Clock.Now,
+		// Small first records help pages to appear, not batches to arrive.
+		DynamicRecordSizingDisabled: true,
+	}
+	next := &state{config: c, leaf: pair.Leaf, files: files}
+	if t.ClientAuth == config.ClientAuthNone {
+		return next, nil
+	}
+	authorities, err := ReadTruststore(s.o.FS, t.Truststore)
+	if err != nil {
+		return nil, err
+	}
+	c.ClientCAs = x509.NewCertPool()
+	for _, a := range authorities {
+		c.ClientCAs.AddCert(a)
+	}
+	c.ClientAuth = tls.VerifyClientCertIfGiven
+	if t.ClientAuth == config.ClientAuthRequired {
+		c.ClientAuth = tls.RequireAndVerifyClientCert
+	}
+	return next, nil
+}
+
+var errRehearsal = errors.New("no connection can be made with this private key and certificate")

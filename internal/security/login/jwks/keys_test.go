@@ -1,0 +1,226 @@
+package jwks_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"crypto/ed25519"
+
+	"github.com/go-jose/go-jose/v4"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/security/login/jwks"
+)
+
+func keys(t *testing.T, n int) string {
+	t.Helper()
+	var set jose.JSONWebKeySet
+	for i := range n {
+		public, _, err := ed25519.GenerateKey(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		set.Keys = append(set.Keys, jose.JSONWebKey{Key: public, KeyID: fmt.Sprint(i)})
+	}
+	text, err := json.Marshal(set)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// rig is a server on loopback and what reads from it.
+type rig struct {
+	t     *testing.T
+	clock *clock.Sim
+	asked atomic.Int64
+	reply atomic.Pointer[http.HandlerFunc]
+	keys  *jwks.Keys
+}
+
+func start(t *testing.T, reply http.HandlerFunc) *rig {
+	t.Helper()
+	r := &rig{t: t, clock: clock.NewSim(time.Unix(1000, 0))}
+	r.reply.Store(&reply)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		r.asked.Add(1)
+		(*r.reply.Load())(w, q)
+	}))
+	t.Cleanup(server.Close)
+	r.run(server.URL+"/keys", vfs.OS{})
+	return r
+}
+
+func (r *rig) run(url string, fs vfs.FS) {
+	r.t.Helper()
+	var err error
+	if r.keys, err = jwks.New(jwks.Options{URL: url, Refresh: time.Hour, FS: fs, Net: vnet.TCP{}, Clock: r.clock,
+		Log: slog.New(slog.DiscardHandler)}); err != nil {
+		r.t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() { defer close(done); r.keys.Run(ctx) }()
+	r.t.Cleanup(func() { cancel(); <-done })
+}
+
+func serve(text string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(text)) }
+}
+
+// newer asks for newer keys, and tells how many there are.
+func (r *rig) newer() int { return r.keys.Newer(nil).Len() }
+
+// TestKeys_UnknownOnesCauseFewLooks: however many tokens with unknown keys come.
+func TestKeys_UnknownOnesCauseFewLooks(t *testing.T) {
+	r := start(t, serve(keys(t, 1)))
+	if n := r.newer(); n != 1 { // the first login waits for the first look
+		t.Fatalf("%d keys", n)
+	}
+	next := serve(keys(t, 2))
+	r.reply.Store(&next)
+	for range 1000 {
+		if n := r.newer(); n != 1 {
+			t.Fatalf("looked again at once: %d keys", n)
+		}
+	}
+	r.clock.Advance(30 * time.Second)
+	if n := r.newer(); n != 2 || r.keys.Now().Len() != 2 {
+		t.Errorf("after half a minute: %d keys", n)
+	}
+	if n := r.asked.Load(); n != 2 {
+		t.Errorf("the server was asked %d times", n)
+	}
+}
+
+// TestKeys_GoodOnesStay: what a server says that is no key set changes nothing.
+func TestKeys_GoodOnesStay(t *testing.T) {
+	r := start(t, serve(keys(t, 3)))
+	r.newer()
+	elsewhere := httptest.NewServer(serve(keys(t, 9)))
+	defer elsewhere.Close()
+	for what, reply := range map[string]http.HandlerFunc{
+		"an error": func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, keys(t, 9), http.StatusInternalServerError)
+		},
+		"a redirect": func(w http.ResponseWriter, q *http.Request) { http.Redirect(w, q, elsewhere.URL, http.StatusFound) },
+		"nonsense":   serve("<html>"),
+		"no keys":    serve(`{"keys":[]}`),
+		"too much":   serve(keys(t, 9) + strings.Repeat(" ", 1<<20)),
+		"half an answer": func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "9999")
+			_, _ = w.Write([]byte("{"))
+		},
+	} {
+		r.reply.Store(&reply)
+		r.clock.Advance(time.Hour) // also past the pause after failures
+		if n := r.newer(); n != 3 || r.keys.Now().Len() != 3 {
+			t.Errorf("%s: %d keys, %d in force", what, n, r.keys.Now().Len())
+		}
+	}
+}
+
+// manners are what a server does with those who connect.
+type manners struct {
+	answer string // empty: none
+	closed bool   // nobody takes the connection
+}
+
+// slowNet connects to a server whose manners change.
+type slowNet struct {
+	vnet.Net
+	now atomic.Pointer[manners]
+}
+
+func (n *slowNet) Dial(_ string, timeout time.Duration) (net.Conn, error) {
+	s := n.now.Load()
+	if s.closed {
+		<-time.After(timeout)
+		return nil, errors.New("nobody is there")
+	}
+	here, there := net.Pipe()
+	go func() {
+		_, _ = there.Read(make([]byte, 4096))
+		_, _ = there.Write([]byte(s.answer))
+		_, _ = io.Copy(io.Discard, there)
+	}()
+	return here, nil
+}
+
+// TestKeys_AServerThatHangs: it is given up after ten seconds, wherever it stops, and leaves nothing
+// behind. Known keys count all along, and who waits for others hears that there are none.
+func TestKeys_AServerThatHangs(t *testing.T) {
+	good := keys(t, 2)
+	for _, c := range []struct {
+		where, scheme string
+		known         int
+		hangs         manners
+	}{
+		{"before it takes the connection", "http", 2, manners{closed: true}},
+		{"in the TLS handshake", "https", 0, manners{}},
+		{"before its answer", "http", 2, manners{}},
+		{"within its answer", "http", 2, manners{answer: "HTTP/1.1 200 OK\r\nContent-Length: 9999\r\n\r\n{\"keys\":["}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server := new(slowNet)
+			server.now.Store(&manners{answer: fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(good), good)})
+			k, err := jwks.New(jwks.Options{URL: c.scheme + "://127.0.0.1/keys", Refresh: time.Hour, Net: server, Clock: &clock.Wall{},
+				Log: slog.New(slog.DiscardHandler)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			go k.Run(t.Context())
+			if n := k.Newer(nil).Len(); n != c.known {
+				t.Fatalf("%s: %d keys at first", c.where, n)
+			}
+			server.now.Store(&c.hangs)
+			<-time.After(time.Minute)
+			synctest.Wait()
+			began := time.Now()
+			time.AfterFunc(5*time.Second, func() {
+				if n := k.Now().Len(); n != c.known {
+					t.Errorf("%s: %d keys count meanwhile", c.where, n)
+				}
+			})
+			set := k.Newer(nil)
+			if took := time.Since(began); took > 10*time.Second || c.known > 0 && took < 10*time.Second || set.Len() != c.known {
+				t.Errorf("%s: %d keys after %v", c.where, set.Len(), took)
+			}
+		})
+	}
+}
+
+func TestKeys_File(t *testing.T) {
+	ground := env.NewTest(1)
+	r := &rig{t: t, clock: clock.NewSim(time.Unix(1000, 0))}
+	write := func(text string) {
+		f, err := ground.FS.OpenFile("/keys.json", vfs.Create|vfs.Write)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		if _, err := f.WriteAt([]byte(text), 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(keys(t, 1))
+	r.run("file:///keys.json", ground.FS)
+	if n := r.newer(); n != 1 {
+		t.Errorf("%d keys", n)
+	}
+}

@@ -1,0 +1,70 @@
+package jwks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/security/login"
+)
+
+const (
+	readLimit = 10 * time.Second
+	sizeMax   = 256 << 10
+)
+
+func (k *Keys) read(ctx context.Context) (login.KeySet, error) {
+	if k.source.Scheme == "file" {
+		text, err := vfs.ReadFile(k.o.FS, k.source.Path, sizeMax)
+		if err != nil {
+			return login.KeySet{}, err
+		}
+		return login.ParseKeys(text)
+	}
+	text, err := k.fetch(ctx)
+	if err != nil {
+		return login.KeySet{}, err
+	}
+	return login.ParseKeys(text)
+}
+
+// transport makes a connection for each look: there is one in an hour. A connection that is being
+// made outlives the look, and so it has limits of its own.
+func transport(n vnet.Net) *http.Transport {
+	return &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10, TLSHandshakeTimeout: readLimit,
+		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return n.Dial(address, readLimit) }}
+}
+
+func (k *Keys) fetch(ctx context.Context) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	defer cancel()
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, k.source.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+	q.Header.Set("Accept", "application/json")
+	client := http.Client{Transport: k.transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	p, err := client.Do(q)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = p.Body.Close() }()
+	switch {
+	case p.StatusCode >= 300 && p.StatusCode < 400:
+		return nil, fmt.Errorf("the server redirects to another address (%s), and redirects are not followed: name the final URL", p.Status)
+	case p.StatusCode != http.StatusOK:
+		return nil, fmt.Errorf("the server answers %s", p.Status)
+	}
+	text, err := io.ReadAll(io.LimitReader(p.Body, sizeMax+1))
+	if err == nil && len(text) > sizeMax {
+		err = errors.New("the key set is larger than 256 KiB")
+	}
+	return text, err
+}

@@ -1,0 +1,112 @@
+package login
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"crypto/subtle"
+	"errors"
+	"unicode/utf8"
+
+	"holdfast/internal/security/credential"
+)
+
+// PlainLogin is a login by RFC 4616: the client sends its password. Step computes for some
+// milliseconds.
+type PlainLogin struct {
+	users  Users
+	name   string
+	over   bool
+	proved *credential.Credential
+}
+
+// NewPlain begins a login.
+func NewPlain(users Users) *PlainLogin { return &PlainLogin{users: users} }
+
+// wrongPassword is what a client hears, also of users that do not exist.
+const wrongPassword = "Authentication failed: Invalid username or password"
+
+// Step implements Exchange.
+func (p *PlainLogin) Step(message []byte) (reply []byte, done bool, err error) {
+	if p.over {
+		return nil, false, errOver
+	}
+	p.over = true
+	parts := bytes.Split(message, []byte{0})
+	if len(parts) != 3 || !utf8.Valid(message) {
+		return nil, false, &RefusedError{Say: "Invalid SASL/PLAIN response: expected an authorization id, a user and a password",
+			Why: "the message is not one of PLAIN"}
+	}
+	as, name, password := string(parts[0]), string(parts[1]), parts[2]
+	if len(name) > userMax {
+		return nil, false, &RefusedError{Say: wrongPassword, Why: "the name of the user is too long"}
+	}
+	p.name = name
+	switch {
+	case name == "":
+		return nil, false, &RefusedError{Say: "Authentication failed: username not specified", Why: "the client sent no user"}
+	case len(password) == 0:
+		return nil, false, &RefusedError{User: name, Say: "Authentication failed: password not specified",
+			Why: "the client sent no password"}
+	}
+	if err := p.users.compare(name, func() bool { return p.isRight(name, password) }); err != nil {
+		if refused, ok := errors.AsType[*RefusedError](err); ok {
+			refused.Say = wrongPassword
+		}
+		return nil, false, err
+	}
+	if as != "" && as != name {
+		return nil, false, otherAuthorizationID(name)
+	}
+	return []byte{}, true, nil
+}
+
+// isRight takes the same time for a wrong password as for a user that does not exist.
+func (p *PlainLogin) isRight(name string, password []byte) bool {
+	written, isWritten := p.users.Passwords[name]
+	if isWritten {
+		given, want := sha256.Sum256(password), sha256.Sum256([]byte(written))
+		if subtle.ConstantTimeCompare(given[:], want[:]) == 1 {
+			return true
+		}
+	}
+	c := p.users.Credential(name, credential.SCRAMSHA256)
+	if c == nil {
+		c = p.users.Credential(name, credential.SCRAMSHA512)
+	}
+	known := c != nil
+	if !known {
+		c = p.users.Decoy.credential(name, credential.SCRAMSHA256)
+	}
+	if !known || isWritten {
+		fits(c, password)
+		return false
+	}
+	p.proved = c
+	if p.users.Known == nil {
+		return fits(c, password)
+	}
+	right := p.users.Known.Knows(c, password) || fits(c, password)
+	if right {
+		p.users.Known.Learn(c, password)
+	}
+	return right
+}
+
+// fits reports whether a password is the one that a credential was made of.
+func fits(c *credential.Credential, password []byte) bool {
+	h := hashOf(c.Mechanism)
+	salted, err := pbkdf2.Key(h, string(password), c.Salt, c.Iterations, h().Size())
+	if err != nil {
+		return false
+	}
+	mac := hmac.New(h, salted)
+	mac.Write([]byte("Client Key"))
+	stored := h()
+	stored.Write(mac.Sum(nil))
+	return hmac.Equal(stored.Sum(nil), c.StoredKey)
+}
+
+// Who implements Exchange.
+func (p *PlainLogin) Who() Identity { return Identity{Principal: user(p.name), Credential: p.proved} }

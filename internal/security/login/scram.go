@@ -1,0 +1,106 @@
+package login
+
+import (
+	"crypto/sha256"
+	"crypto/sha512"
+	"hash"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/xdg-go/scram"
+
+	"holdfast/internal/security/credential"
+)
+
+// SCRAM is a login by RFC 5802: client and server prove to each other that they know the
+// password, and neither sends it.
+type SCRAM struct {
+	users Users
+	talk  *scram.ServerConversation
+	known *credential.Credential // nil: the user does not exist
+	name  string
+	step  int
+}
+
+func hashOf(m credential.Mechanism) func() hash.Hash {
+	if m == credential.SCRAMSHA512 {
+		return sha512.New
+	}
+	return sha256.New
+}
+
+// NewSCRAM begins a login. nonce is random, printable and without commas.
+func NewSCRAM(users Users, m credential.Mechanism, nonce string) *SCRAM {
+	s := &SCRAM{users: users}
+	server, err := scram.HashGeneratorFcn(hashOf(m)).NewServer(func(name string) (scram.StoredCredentials, error) {
+		c := users.Credential(name, m)
+		if s.known = c; c == nil {
+			c = users.Decoy.credential(name, m)
+		}
+		return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: c.Iterations},
+			StoredKey: c.StoredKey, ServerKey: c.ServerKey}, nil
+	})
+	if err != nil {
+		panic("login: " + err.Error()) // the library has no reason for one
+	}
+	s.talk = server.WithNonceGenerator(func() string { return nonce }).NewConversation()
+	return s
+}
+
+// Step implements Exchange. What the library says about a message may repeat parts of a proof,
+// and goes nowhere.
+func (s *SCRAM) Step(message []byte) (reply []byte, done bool, err error) {
+	s.step++
+	switch s.step {
+	case 1:
+		reply, err = s.first(string(message))
+		return reply, false, err
+	case 2:
+		text := ""
+		err := s.users.compare(s.name, func() bool {
+			var err error
+			text, err = s.talk.Step(string(message))
+			return err == nil && s.talk.Valid() && s.known != nil
+		})
+		return []byte(text), err == nil, err
+	}
+	return nil, false, errOver
+}
+
+func (s *SCRAM) first(message string) ([]byte, error) {
+	if isToken(message) {
+		return nil, &RefusedError{Say: "delegation tokens are not supported: log in with a user and a password",
+			Why: "the client uses a delegation token, and these are not supported"}
+	}
+	text, err := s.talk.Step(message)
+	if name := s.talk.Username(); err != nil || !utf8.ValidString(name) || name == "" || len(name) > userMax {
+		return nil, &RefusedError{Why: "the first message is not one of SCRAM"}
+	}
+	s.name = s.talk.Username()
+	if as := s.talk.AuthzID(); as != "" && as != s.name {
+		return nil, otherAuthorizationID(s.name)
+	}
+	return []byte(text), nil
+}
+
+// isToken reports whether the extensions of a first message say that the name is the id of a
+// delegation token (KIP-48).
+func isToken(message string) bool {
+	fields := strings.Split(message, ",")
+	for _, f := range fields[min(len(fields), 4):] {
+		if value, ok := strings.CutPrefix(f, "tokenauth="); ok && strings.EqualFold(value, "true") {
+			return true
+		}
+	}
+	return false
+}
+
+func otherAuthorizationID(name string) *RefusedError {
+	return &RefusedError{User: name, Say: "Authentication failed: Client requested an authorization id that is different from username",
+		Why: "the client asked to act as another user than the one that logs in"}
+}
+
+// Who implements Exchange.
+func (s *SCRAM) Who() Identity { return Identity{Principal: user(s.name), Credential: s.known} }
+
+var _ Exchange = (*SCRAM)(nil)

@@ -1,0 +1,67 @@
+package usage
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/internal/security/quota"
+)
+
+// TestReport_BrokersShare: what one broker gives is missing at the other, until nothing is heard
+// of it any more. Request time is nobody else's matter.
+func TestReport_BrokersShare(t *testing.T) {
+	now := time.Unix(1000, 0)
+	here, there := NewBook(), NewBook()
+	a, b := here.Account(quota.ProducedBytes, user("ann"), now), there.Account(quota.ProducedBytes, user("ann"), now)
+	here.Account(quota.RequestTime, user("ann"), now).Spend(5, 10, now)
+	here.Report(2, now)
+	if got := here.Report(2, now.Add(time.Second)); len(got) != 0 {
+		t.Errorf("nothing was given, and reported is %+v", got)
+	}
+	a.Spend(30, 100, now)
+	list := here.Report(2, now.Add(2*time.Second))
+	if len(list) != 1 || list[0].Given != 30 || list[0].Wants {
+		t.Fatalf("%+v", list)
+	}
+	there.Hear(1, list, now)
+	there.Hear(1, list, now) // again
+	if got := b.Share(100, now); got != 70 {
+		t.Errorf("the other broker gives %g, want 70", got)
+	}
+	a.Spend(5000, 100, now.Add(2*time.Second))
+	list = here.Report(2, now.Add(3*time.Second))
+	there.Hear(1, list, now)
+	if got := b.Share(100, now); !list[0].Wants || got != 50 {
+		t.Errorf("the other broker gives %g of what both want, want 50", got)
+	}
+	if got := b.Share(100, now.Add(heardMax+1)); got != 100 {
+		t.Errorf("alone, the other broker gives %g, want 100", got)
+	}
+}
+
+func TestReport_IsBounded(t *testing.T) {
+	b, now := NewBook(), time.Unix(1000, 0)
+	for n := range ReportMax + 10 {
+		b.Account(quota.ProducedBytes, user(string(rune('a'+n))), now).Spend(float64(n+1), 1e6, now)
+	}
+	list := b.Report(2, now)
+	if len(list) != ReportMax || list[0].Given < list[1].Given || list[ReportMax-1].Given < 10 {
+		t.Errorf("%d accounts, the first gave %v", len(list), list[0])
+	}
+}
+
+// TestReport_BrokersSaveTogether: a client that comes back gets from three brokers at once what it
+// would get from one.
+func TestReport_BrokersSaveTogether(t *testing.T) {
+	now, free := time.Unix(1000, 0), 0.0
+	for range 3 {
+		b := NewBook()
+		b.Report(3, now)
+		for a := b.Account(quota.ConsumedBytes, user("ann"), now); a.Spend(1, 30, now) == 0; {
+			free++
+		}
+	}
+	if want := 30 * quota.Window.Seconds(); free != want {
+		t.Errorf("%g bytes at once from three brokers, want %g", free, want)
+	}
+}

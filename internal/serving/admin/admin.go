@@ -1,0 +1,165 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"net/netip"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"holdfast/internal/security/auth"
+)
+
+// Limits of the HTTP server: it serves a handful of operators, not the world.
+const (
+	headerTimeout   = 5 * time.Second
+	idleTimeout     = 2 * time.Minute
+	headerBytesMax  = 16 << 10
+	scrapesInFlight = 4
+)
+
+// Server is the HTTP door of one broker.
+type Server struct {
+	http     *http.Server
+	log      *slog.Logger
+	profiles Profiles
+	done     chan struct{}
+}
+
+// Profiles says who gets profiles, which show what a program holds in memory and
+// cost it time.
+type Profiles string
+
+// The audiences. Anything else is nobody.
+const (
+	ProfilesLoopback Profiles = "loopback" // programs of this machine
+	ProfilesAll      Profiles = "all"
+)
+
+// admits reports whether a request from an address is answered.
+func (p Profiles) admits(remote string) bool {
+	if p == ProfilesAll {
+		return true
+	}
+	from, err := netip.ParseAddrPort(remote)
+	return p == ProfilesLoopback && err == nil && from.Addr().Unmap().IsLoopback()
+}
+
+// Options are what a Server is made of. All fields but Gate and Operator are set.
+type Options struct {
+	// Look returns what there is to see. It is called for every scrape, and safe for
+	// concurrent use.
+	Look func() View
+	// Summary returns the same without partitions and groups, for those who ask whether all is
+	// well. They ask often.
+	Summary  func() View
+	Profiles Profiles
+	Gate     Gate // nil: everybody may read
+	// Operator begins the login of an operator (auth.OperatorMechanism). Nil: there is no such login.
+	Operator func(listener string, at auth.Connection) *auth.OperatorServer
+	Log      *slog.Logger
+}
+
+// New makes a server.
+func New(o Options) *Server {
+	s := &Server{log: o.Log, profiles: o.Profiles, done: make(chan struct{})}
+	s.http = &http.Server{
+		Handler:           guarded(o.Gate, o.Operator, s.routes(o.Look, o.Summary)),
+		ConnContext:       withProof,
+		ReadHeaderTimeout: headerTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    headerBytesMax,
+	}
+	return s
+}
+
+func (s *Server) routes(look, summary func() View) http.Handler {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(
+		&collector{look: look},
+		diskCollector{},
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
+	mux := reportRoutes(look, summary)
+	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: scrapesInFlight}))
+	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { ready(w, summary(), false) })
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { ready(w, summary(), true) })
+	mux.HandleFunc("/debug/pprof/", s.profile(pprof.Index))
+	mux.HandleFunc("/debug/pprof/cmdline", s.profile(cmdline))
+	mux.HandleFunc("/debug/pprof/profile", s.profile(pprof.Profile))
+	mux.HandleFunc("/debug/pprof/symbol", s.profile(pprof.Symbol))
+	mux.HandleFunc("/debug/pprof/trace", s.profile(pprof.Trace))
+	return mux
+}
+
+// reportRoutes are those that Reports answers, too. They only read.
+func reportRoutes(look, summary func() View) *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /v1/status", status(summary))
+	mux.HandleFunc("GET /v1/partitions", partitions(look))
+	mux.HandleFunc("GET /v1/weak-acks", weakAckStatus(look))
+	mux.HandleFunc("GET /v1/access", accessStatus(summary))
+	mux.HandleFunc("GET "+LossesRoute, lossLedger(summary))
+	return mux
+}
+
+// cmdline answers with the program's name, for tools that ask. Its arguments may hold passwords.
+func cmdline(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "holdfast") }
+
+// profile answers those who may have profiles.
+func (s *Server) profile(answer http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !s.profiles.admits(r.RemoteAddr) {
+			http.Error(w, "profiles are only available on this machine; admin.profiles=all allows everybody", http.StatusForbidden)
+			return
+		}
+		answer(w, r)
+	}
+}
+
+// ready answers 200 or 503 and says why not.
+func ready(w http.ResponseWriter, v View, verbose bool) {
+	if !v.Ready() {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	for _, c := range v.Checks {
+		switch {
+		case !c.OK:
+			fmt.Fprintf(w, "[-] %s: %s\n", c.Name, c.Reason)
+		case c.Reason != "":
+			fmt.Fprintf(w, "[!] %s: %s\n", c.Name, c.Reason)
+		case verbose:
+			fmt.Fprintf(w, "[+] %s\n", c.Name)
+		}
+	}
+	if v.Ready() {
+		fmt.Fprintln(w, "ok")
+	}
+}
+
+// Serve answers on l until Stop. It returns at once.
+func (s *Server) Serve(l net.Listener) {
+	go func() {
+		defer close(s.done)
+		if err := s.http.Serve(l); err != nil && err != http.ErrServerClosed {
+			s.log.Error("admin listener ended", "error", err)
+		}
+	}()
+}
+
+// Stop lets requests finish until ctx ends, then closes everything.
+func (s *Server) Stop(ctx context.Context) {
+	if s.http.Shutdown(ctx) != nil {
+		_ = s.http.Close()
+	}
+	<-s.done
+}

@@ -1,0 +1,47 @@
+package admin
+
+import (
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// A partition that gets its leader during a scrape is told of once: a series that
+// comes twice costs the whole scrape.
+func TestMetrics_WhileALeaderIsElected(t *testing.T) {
+	look := func() View {
+		lost := Partition{Topic: "t", Leader: kafka.NoBroker, Siblings: 1}
+		led := lost
+		led.Leading = true
+		return View{Partitions: []Partition{led}, Leaderless: []Partition{lost}}
+	}
+	w := httptest.NewRecorder()
+	New(Options{Look: look, Summary: look, Profiles: ProfilesLoopback, Log: slog.New(slog.DiscardHandler)}).http.Handler.
+		ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	if name := `kafka_topic_partition_leader{`; w.Code != http.StatusOK || strings.Count(w.Body.String(), "\n"+name) != 1 {
+		t.Errorf("status %d, %s %d times: %.300s", w.Code, name, strings.Count(w.Body.String(), "\n"+name), w.Body)
+	}
+}
+
+// TestMetrics_NamesStayApart: each group is called what the label of the one before may be.
+func TestMetrics_NamesStayApart(t *testing.T) {
+	var v View
+	for _, name := range []string{"\xff", "plain", "", "a\n\x00\\"} {
+		for range 4 {
+			v.Groups = append(v.Groups, Group{Name: name})
+			name = strconv.Quote(name)
+		}
+	}
+	look := func() View { return v }
+	w := httptest.NewRecorder()
+	New(Options{Look: look, Summary: look, Profiles: ProfilesLoopback, Log: slog.New(slog.DiscardHandler)}).http.Handler.
+		ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	if n := strings.Count(w.Body.String(), "\nkafka_consumergroup_members{"); w.Code != http.StatusOK || n != len(v.Groups) {
+		t.Errorf("status %d, %d of %d groups: %.300s", w.Code, n, len(v.Groups), w.Body)
+	}
+}

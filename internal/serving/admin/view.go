@@ -1,0 +1,244 @@
+package admin
+
+import (
+	"time"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+)
+
+// View is a picture of one broker at one moment.
+type View struct {
+	Broker     kafka.BrokerID
+	ClusterID  string
+	Version    string
+	Started    time.Time
+	Checks     []Check
+	Fenced     bool // it may not lead, nor be in sync, until it is told otherwise
+	Topics     int
+	Brokers    int
+	Members    []Member
+	Partitions []Partition
+	// Leaderless are the cluster's partitions without a leader, hosted here or not:
+	// the active controller lists them. Of their logs nothing is said.
+	Leaderless []Partition
+	Requests   []Requests
+	Network    Network
+	// AccessSettings are those of BrokerStatus.
+	AccessSettings map[string]string
+	// Certificates are those that listeners with TLS use.
+	Certificates []Certificate
+	Logins       Logins
+	QuotaWaits   []QuotaWait
+	// UnheardChanges are those of partitions that fetch sessions were not told of.
+	UnheardChanges int64
+	Storage        Storage
+	Cleaner        Cleaner
+	Quorum         Quorum
+	Audit          Audit
+	WeakAcks       WeakAcks
+	WeakClients    []WeakClient
+	Address        string // host:port that clients are told
+	Groups         []Group
+	// GroupsHidden is how many positions Groups leaves out.
+	GroupsHidden int
+	// Access tells what access rules would refuse; nil while the broker starts.
+	Access func() AccessStatus
+	// Losses tells the loss ledger; nil while the broker starts.
+	Losses func() LossLedger
+}
+
+// Member is a broker or a controller that is registered.
+type Member struct {
+	ID      kafka.BrokerID `json:"id"`
+	Address string         `json:"address,omitempty"` // for other brokers; empty: a founder that has not come yet
+	Broker  bool           `json:"broker"`            // it holds partitions
+	MayVote bool           `json:"may_vote"`
+	Fenced  bool           `json:"fenced"`
+	Level   int            `json:"newest_feature_level"`
+}
+
+// QuotaWait is for how long clients had to wait because of a kind of quota.
+type QuotaWait struct {
+	Quota  string
+	Waited time.Duration
+}
+
+// Logins counts the logins of clients.
+type Logins struct {
+	Succeeded int64
+	Failed    int64
+	Expired   int64 // whose connection was closed because the client did not log in again
+}
+
+// Group is one consumer group that is coordinated here.
+type Group struct {
+	Name      string
+	Members   int
+	Positions []Position
+}
+
+// Position is what a group has committed in one partition.
+type Position struct {
+	Topic         string
+	Index         kafka.PartitionIndex
+	Committed     kafka.Offset
+	HighWatermark kafka.Offset // NoOffset: not hosted here
+}
+
+// Check is one condition of readiness.
+type Check = verdict.Check
+
+// Ready reports whether every check holds.
+func (v *View) Ready() bool {
+	for _, c := range v.Checks {
+		if !c.OK {
+			return false
+		}
+	}
+	return true
+}
+
+// Partition is one partition hosted here.
+type Partition struct {
+	Topic         string
+	Index         kafka.PartitionIndex
+	Siblings      int // partitions of the topic, this one included
+	Leader        kafka.BrokerID
+	LeaderEpoch   kafka.LeaderEpoch
+	Leading       bool
+	Replicas      int
+	InSync        int
+	Assigned      []kafka.BrokerID // the replicas, the preferred leader first
+	ISR           []kafka.BrokerID
+	MinISR        int
+	Followers     []Follower // what this broker knows of them, where it leads
+	Waiting       int        // writes that wait for the high watermark
+	Fetches       int        // fetches, of followers and consumers, that wait for data
+	Fault         string     // why the replica does not serve; empty: it does
+	Suspended     bool       // it leads and takes no writes: it hears no controller, and another may lead
+	PageCache     bool       // acknowledged before it is on stable storage
+	LogStart      kafka.Offset
+	HighWatermark kafka.Offset
+	Durable       kafka.Offset
+	LogEnd        kafka.Offset
+	LastEpoch     kafka.LeaderEpoch // of the last batch; NoLeaderEpoch: there is none
+	Forced        *Forced           // the last forced recovery; nil: there was none
+	GivenUp       []GivenUp         // what operators have decided to go on without, by offset
+	Bytes         int64
+	WeakZero      int64 // produce requests with acks=0
+	WeakOne       int64 // produce requests with acks=1
+	// UnknownProducers counts batches that began above sequence 0 though their producer
+	// was not remembered.
+	UnknownProducers int64
+	In               Flow
+	Out              int64 // bytes that consumers read
+	Appends          Tally
+	Reads            Tally
+}
+
+// Forced is an operator's decision to go on without records that may have been
+// acknowledged.
+type Forced struct {
+	LeaderEpoch kafka.LeaderEpoch // that it began
+	Cut         kafka.Offset      // what stood from here on was given up
+	At          kafka.Timestamp
+	Reason      string
+}
+
+// GivenUp are offsets [From, To) whose records were lost, and that an operator has decided
+// to go on without.
+type GivenUp struct {
+	From   kafka.Offset    `json:"from"`
+	To     kafka.Offset    `json:"to"`
+	At     kafka.Timestamp `json:"at_ms"` // -1: not known
+	Reason string          `json:"reason,omitempty"`
+}
+
+// Follower is what a leader knows of one follower.
+type Follower struct {
+	Broker kafka.BrokerID
+	// FetchEnd and Durable are exclusive, NoOffset while nothing matched in this epoch.
+	FetchEnd, Durable kafka.Offset
+	InSync            bool
+	Lag               time.Duration // for how long it has been behind; 0: it is not
+}
+
+// Flow counts what was written.
+type Flow struct{ Records, Bytes int64 }
+
+// Tally counts what was asked of a partition, and how often it was refused.
+type Tally struct{ Total, Failed int64 }
+
+// Requests counts one API.
+type Requests struct {
+	API           string
+	Total, Failed int64
+}
+
+// Network counts connections and bytes, all listeners.
+type Network struct {
+	Open, Accepted, Refused int64
+	ClosedIdle, ClosedSlow  int64
+	BadFrames               int64
+	BytesIn, BytesOut       int64
+	// Of TLS.
+	Handshakes, HandshakesFailed int64
+}
+
+// Certificate is what a listener shows its clients.
+type Certificate struct {
+	Listener string
+	Expires  time.Time
+}
+
+// Storage describes the data directory.
+type Storage struct {
+	Failed            bool // stopped after a failed write or sync
+	Full              bool // below its reserve
+	Free, Total       int64
+	FlushRounds       int64
+	FlushedBytes      int64
+	FlushSeconds      float64 // spent in rounds since start
+	JournalUsed       int64
+	JournalSize       int64
+	DirectSyncs       int64
+	Checkpoints       int64
+	CheckpointsFailed int64 // and tried again: a full disk, no file descriptor
+	ScrubbedBytes     int64 // of closed segments, compared with their checksums
+	CorruptSegments   int   // found by that since the start
+	Strays            int   // directories of topics that the metadata does not know
+	NoDescriptor      int64 // times that a group commit waited for a file descriptor
+}
+
+// Audit describes the audit log.
+type Audit struct {
+	Written int64 // lines
+	Lost    int64 // events that it does not tell of
+}
+
+// Quorum describes the metadata log as this broker sees it.
+type Quorum struct {
+	Leader        kafka.BrokerID
+	Vote          kafka.BrokerID
+	Term          int64
+	HighWatermark kafka.Offset
+	LogEnd        kafka.Offset
+	IsLeader      bool
+	Voters        []kafka.BrokerID
+}
+
+// WeakClient counts the batches of one client for one topic that asked for less
+// than acks=all.
+type WeakClient struct {
+	Topic    string `json:"topic"`
+	ClientID string `json:"client_id"`
+	Acks     int16  `json:"acks"`
+	Batches  int64  `json:"batches"`
+}
+
+// WeakAcks counts produce requests that asked for less than acks=all.
+type WeakAcks struct {
+	Zero int64 `json:"acks_0"`
+	One  int64 `json:"acks_1"`
+}

@@ -1,0 +1,414 @@
+package api
+
+// Produce, key 0, versions 3 to 13 (0 is advertised and refused).
+//
+//	3  record batches of magic 2, transactional id
+//	8  per-record errors and a message (KIP-467)
+//	9  flexible
+//	10 the current leader in the reply (KIP-951)
+//	13 topic ids instead of names (KIP-516)
+//
+// Deviations from Apache Kafka:
+//   - acks=1 waits for every in-sync replica, like acks=all and for at least 10 s,
+//     unless the topic's acks.policy says otherwise. acks=0 is counted, and
+//     acks.policy=reject closes its connection.
+//   - A full disk is answered with NOT_ENOUGH_REPLICAS, and writes resume when
+//     there is space.
+//   - A batch without idempotence waits up to 2 s for enough replicas or disk
+//     space, and its connection waits with it. Then it is refused, and later ones
+//     are refused at once for a while (patience.go).
+//   - When a batch of an idempotent producer is refused for now, the ones behind it
+//     on the same connection get the same error until it is sent again or a new
+//     epoch begins (in_order.go).
+//   - When the leader's disk hangs, a client that has only one request under way is
+//     answered when the disk continues, not after its timeout.
+//   - Transactional batches are refused with TRANSACTIONAL_ID_AUTHORIZATION_FAILED, if their
+//     client may write to the topic. Other batches of the request are not refused with them.
+
+import (
+	"runtime"
+	"strings"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/producer"
+)
+
+// producing is a produce request whose records are in the log and not all safe
+// yet.
+type producing struct {
+	a        *API
+	request  Request
+	waiter   *purgatory.Waiter
+	deadline time.Time
+	response wire.ProduceResponse
+	parked   []parkedAppend
+	owner    producer.Owner // see Access.Mode
+	// later: one flush round begins when everything is appended. A long request does not
+	// wait for that.
+	later bool
+}
+
+// parkedAppend ties a place in the response to the append that it waits for.
+type parkedAppend struct {
+	topic, index int
+	partition    *partition.Partition
+	origin       producer.Origin
+	receipt      partition.Receipt
+	wait         partition.Wait
+}
+
+func (a *API) produce(r *Request) (*Reply, Pending) {
+	q := wire.NewProduceRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	if q.Acks < -1 || q.Acks > 1 {
+		return a.produceRefused(r, &q, kafka.ErrInvalidRequiredAcks), nil
+	}
+	if q.TransactionID != nil && !a.may(r.Conn, wire.KeyProduce, "TransactionID", *q.TransactionID) {
+		return a.produceRefused(r, &q, kafka.ErrTransactionalIDAuthorizationFailed), nil
+	}
+	if q.TransactionID != nil {
+		return a.produceRefused(r, &q, a.refuseTransaction(r)), nil
+	}
+	p := &producing{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header}}
+	p.deadline = r.Received.Add(time.Duration(max(0, q.TimeoutMillis)) * time.Millisecond)
+	if a.settings().Access.Mode == config.SecurityEnforce {
+		p.owner = producer.OwnerOf(r.Conn.Principal)
+	}
+	r.Conn.inOrder.requests.Add(1)
+	if q.Acks != 0 {
+		p.waiter = purgatory.New(1+countPartitions(&q), r.Conn.Wake)
+	}
+	closeConn := p.appendAll(&q)
+	if q.Acks != 0 {
+		p.waiter.Arrive()
+	}
+	r.waits(true)
+	p.flush(q.Acks)
+	r.waits(false)
+	if closeConn {
+		return p.drop(q.Acks), nil
+	}
+	if q.Acks == 0 {
+		return silentReply(), nil
+	}
+	if reply, ok := p.Finish(false); ok {
+		return reply, nil
+	}
+	r.Conn.inOrder.begin(p)
+	return nil, p
+}
+
+const refusedUnheard = "a write with acks=0 is refused, and its client can learn that in no other way"
+
+// drop closes the connection instead of an answer, and names the first batch that was refused.
+func (p *producing) drop(acks int16) *Reply {
+	why := refusedUnheard
+	if acks != 0 {
+		why = "too many of its batches wait to be sent again"
+	}
+	for _, t := range p.response.Topics {
+		for _, x := range t.Partitions {
+			if code := kafka.ErrorCode(x.ErrorCode); code != kafka.ErrNone {
+				return p.request.drop(why, "topic", strings.Clone(t.Topic), "partition", x.Partition, "code", code.Error())
+			}
+		}
+	}
+	return p.request.drop(why)
+}
+
+// flush has the round begun that makes the records durable. A client that sends nothing
+// more before it has its answer waits for that round, and so may this goroutine: what
+// comes meanwhile could not be durable earlier.
+func (p *producing) flush(acks int16) {
+	if acks != 0 && !p.waiter.Done() && p.request.Conn.Quiet != nil && p.request.Conn.Quiet() {
+		p.a.o.Flusher.FlushHere()
+	} else {
+		p.a.o.Flusher.Flush()
+	}
+}
+
+func countPartitions(q *wire.ProduceRequest) int {
+	n := 0
+	for i := range q.Topics {
+		n += len(q.Topics[i].Partitions)
+	}
+	return n
+}
+
+// appendsPerWorker is the number of partitions that are worth a goroutine: a
+// client that writes to a thousand at once waits for all of them.
+const appendsPerWorker = 64
+
+// appendAll appends every batch of the request. It reports whether the
+// connection has to be closed: acks=0 leaves no other way to say no.
+func (p *producing) appendAll(q *wire.ProduceRequest) (closeConn bool) {
+	n := countPartitions(q)
+	p.response.Topics = make([]wire.ProduceResponseTopic, len(q.Topics))
+	for i := range q.Topics {
+		t, out := &q.Topics[i], &p.response.Topics[i]
+		out.Topic, out.TopicID = t.Topic, t.TopicID
+		out.Partitions = make([]wire.ProduceResponseTopicPartition, len(t.Partitions))
+	}
+	p.later = n < appendsPerWorker
+	workers := min(runtime.GOMAXPROCS(0), n/appendsPerWorker)
+	if workers < 2 {
+		return p.appendShare(q, 0, n).joins(p)
+	}
+	shares := make([]appendShare, workers)
+	sideBySide(workers, func(w int) { shares[w] = p.appendShare(q, w*n/workers, (w+1)*n/workers) })
+	for w := range shares {
+		closeConn = shares[w].joins(p) || closeConn
+	}
+	return closeConn
+}
+
+// appendShare is what came of a part of the request.
+type appendShare struct {
+	parked    []parkedAppend
+	atLeast   time.Duration // what the rules of the topics add to the client's patience
+	closeConn bool
+}
+
+// joins adds the share to the request, and reports closeConn.
+func (s appendShare) joins(p *producing) bool {
+	if p.parked == nil {
+		p.parked = s.parked
+	} else {
+		p.parked = append(p.parked, s.parked...)
+	}
+	if least := p.request.Received.Add(s.atLeast); s.atLeast > 0 && p.deadline.Before(least) {
+		p.deadline = least
+	}
+	return s.closeConn
+}
+
+// appendShare appends the batches [from, to) of the request, counted over all of
+// its topics. Shares of one request do not touch each other.
+func (p *producing) appendShare(q *wire.ProduceRequest, from, to int) appendShare {
+	var s appendShare
+	first := 0 // of the topic
+	for i := range q.Topics {
+		t := &q.Topics[i]
+		for j := max(0, from-first); j < min(len(t.Partitions), to-first); j++ {
+			result, waits := p.appendOne(q.Acks, t, &t.Partitions[j])
+			if p.waiter != nil && !waits.waiting {
+				p.waiter.Arrive()
+			}
+			if waits.waiting {
+				waits.topic, waits.index = i, j
+				s.parked = append(s.parked, waits.parkedAppend)
+			}
+			p.response.Topics[i].Partitions[j] = result
+			s.atLeast = max(s.atLeast, waits.atLeast)
+			s.closeConn = s.closeConn || waits.closeConn || (q.Acks == 0 && refusedForGood(kafka.ErrorCode(result.ErrorCode)))
+		}
+		first += len(t.Partitions)
+	}
+	return s
+}
+
+// refusedForGood: a client that wants no reply must learn about these, because
+// going on would lose everything it sends. One that asks the wrong broker looks for
+// the right one when its connection ends.
+func refusedForGood(code kafka.ErrorCode) bool {
+	switch code {
+	case kafka.ErrNone:
+		return false
+	case kafka.ErrInvalidRequiredAcks, kafka.ErrNotLeaderOrFollower, kafka.ErrUnknownTopicOrPartition, kafka.ErrUnknownTopicID:
+		return true
+	}
+	return !code.Retriable()
+}
+
+type appendWait struct {
+	parkedAppend
+	waiting   bool
+	atLeast   time.Duration // see ackRule
+	closeConn bool
+}
+
+// appendOne appends one batch, and remembers whether it has to come again.
+func (p *producing) appendOne(acks int16, t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (wire.ProduceResponseTopicPartition, appendWait) {
+	out, wait := p.appendNext(acks, t, in)
+	order := &p.request.Conn.inOrder
+	if code := kafka.ErrorCode(out.ErrorCode); code.Retriable() {
+		wait.closeConn = !order.note(&p.a.refusals, p.placeOf(t, in.Partition), originOf(in.Records), code)
+	} else if code == kafka.ErrNone && order.some.Load() {
+		order.took(p.placeOf(t, in.Partition), wait.origin)
+	}
+	return out, wait
+}
+
+func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (wire.ProduceResponseTopicPartition, appendWait) {
+	var out wire.ProduceResponseTopicPartition
+	out.Default()
+	out.Partition, out.BaseOffset = in.Partition, -1
+	part, code := p.find(t, in.Partition)
+	if code != kafka.ErrNone {
+		p.a.complain(&p.request, code, t.Topic, "it wanted to write there")
+		out.ErrorCode = int16(code)
+		return out, appendWait{}
+	}
+	rule := acksPolicy(part.Config().AcksPolicy, acks)
+	if rule.refuse {
+		p.a.complain(&p.request, kafka.ErrInvalidRequiredAcks, part.Topic(), "acks.policy=reject allows only acks=all")
+		out.ErrorCode = int16(kafka.ErrInvalidRequiredAcks)
+		return out, appendWait{}
+	}
+	if acks != -1 {
+		p.a.noteWeakAcks(&p.request, part.Topic(), acks, rule.warn)
+	}
+	request := partition.AppendRequest{Records: in.Records, Asked: acks, Later: p.later, Owner: p.owner, Wait: rule.wait, Waiter: p.waiter}
+	if order := &p.request.Conn.inOrder; order.some.Load() {
+		request.Behind = order.check(p.placeOf(t, in.Partition), originOf(in.Records)) != kafka.ErrNone
+	}
+	res := p.appendPatiently(part, request)
+	if res.Code == kafka.ErrOutOfOrderSequenceNumber {
+		if code := p.mustWait(t, part, in); code != kafka.ErrNone {
+			out.ErrorCode = int16(code)
+			return out, appendWait{atLeast: rule.atLeast}
+		}
+		request.First, request.Behind = true, false
+		res = part.Append(request)
+	}
+	if res.Code != kafka.ErrNone {
+		p.a.complain(&p.request, res.Code, part.Topic(), res.Message)
+		out.ErrorCode = int16(res.Code)
+		if res.Message != "" {
+			out.ErrorMessage = &res.Message
+		}
+		out.ErrorRecords = errorRecords(res.Records)
+		if res.Code == kafka.ErrUnknownProducerID {
+			out.LogStartOffset = int64(res.LogStart)
+		}
+		return out, appendWait{atLeast: rule.atLeast}
+	}
+	out.BaseOffset, out.LogAppendTime, out.LogStartOffset = int64(res.Receipt.Base), int64(res.AppendTime), int64(res.LogStart)
+	return out, appendWait{waiting: res.Waiting, atLeast: rule.atLeast, parkedAppend: parkedAppend{partition: part, origin: res.Origin, receipt: res.Receipt, wait: rule.wait}}
+}
+
+func errorRecords(in []record.RecordError) []wire.ProduceResponseTopicPartitionErrorRecord {
+	out := make([]wire.ProduceResponseTopicPartitionErrorRecord, len(in))
+	for i, e := range in {
+		out[i].RelativeOffset = e.Index
+		if e.Message != "" {
+			out[i].ErrorMessage = &e.Message
+		}
+	}
+	return out
+}
+
+// find looks the partition up by id or by name, and asks whether the client may
+// write to it.
+func (p *producing) find(t *wire.ProduceRequestTopic, index int32) (*partition.Partition, kafka.ErrorCode) {
+	var part *partition.Partition
+	code := kafka.ErrNone
+	if p.request.Header.Version >= 13 {
+		part, code = p.a.usableByID(p.request.Conn, wire.KeyProduce, t.TopicID, index)
+	} else {
+		part, code = p.a.usableByName(p.request.Conn, wire.KeyProduce, t.Topic, index)
+	}
+	if code != kafka.ErrNone {
+		return nil, code
+	}
+	if isInternal(part.Topic()) {
+		return nil, kafka.ErrInvalidTopicException // only the coordinators write there
+	}
+	return part, kafka.ErrNone
+}
+
+// Finish implements Pending.
+func (p *producing) Finish(expired bool) (*Reply, bool) {
+	if !p.waiter.Done() && !expired {
+		return nil, false
+	}
+	p.waiter.Finish()
+	order := &p.request.Conn.inOrder
+	defer order.end(p)
+	for _, w := range p.parked {
+		if code := w.partition.Outcome(w.receipt, w.wait); code != kafka.ErrNone {
+			if code == kafka.ErrNotLeaderOrFollower { // its log may be cut, or gone
+				order.note(&p.a.refusals, p.placeAt(w), w.origin, code)
+			}
+			out := &p.response.Topics[w.topic].Partitions[w.index]
+			out.ErrorCode, out.BaseOffset = int16(code), -1
+			p.a.fail(&p.request)
+		}
+	}
+	if p.request.Header.Version >= 10 {
+		p.hint()
+	}
+	return respond(&p.request, &p.response), true
+}
+
+// hint says who leads what this broker does not (KIP-951).
+func (p *producing) hint() {
+	var h hints
+	for i := range p.response.Topics {
+		t := &p.response.Topics[i]
+		for j := range t.Partitions {
+			out := &t.Partitions[j]
+			if out.ErrorCode != int16(kafka.ErrNotLeaderOrFollower) {
+				continue
+			}
+			if h.image == nil {
+				h = p.a.newHints(p.request.Conn)
+			}
+			known := noHint
+			if index := kafka.PartitionIndex(out.Partition); p.request.Header.Version >= 13 {
+				known = h.byID(t.TopicID, index)
+			} else {
+				known = h.byName(t.Topic, index)
+			}
+			out.CurrentLeader.LeaderID, out.CurrentLeader.LeaderEpoch = int32(known.leader), int32(known.epoch)
+		}
+	}
+	h.each(func(id kafka.BrokerID, e meta.Endpoint, rack *string) {
+		p.response.Brokers = append(p.response.Brokers, wire.ProduceResponseBroker{NodeID: int32(id), Host: e.Host, Port: e.Port, Rack: rack})
+	})
+}
+
+// Deadline implements Pending.
+func (p *producing) Deadline() time.Time { return p.deadline }
+
+// Abandon implements Pending.
+func (p *producing) Abandon() {
+	p.waiter.Finish()
+	p.request.Conn.inOrder.end(p)
+}
+
+// Holds implements Pending: the records are in the log.
+func (p *producing) Holds() bool { return false }
+
+// Idle implements Pending.
+func (p *producing) Idle() bool { return false }
+
+// produceRefused answers every partition of a request with one code.
+func (a *API) produceRefused(r *Request, q *wire.ProduceRequest, code kafka.ErrorCode) *Reply {
+	a.fail(r)
+	a.complain(r, code, "", "the whole request")
+	if q.Acks == 0 {
+		return r.drop(refusedUnheard, "code", code.Error())
+	}
+	var out wire.ProduceResponse
+	for i := range q.Topics {
+		t := wire.ProduceResponseTopic{Topic: q.Topics[i].Topic, TopicID: q.Topics[i].TopicID}
+		for j := range q.Topics[i].Partitions {
+			var part wire.ProduceResponseTopicPartition
+			part.Default()
+			part.Partition, part.ErrorCode, part.BaseOffset = q.Topics[i].Partitions[j].Partition, int16(code), -1
+			t.Partitions = append(t.Partitions, part)
+		}
+		out.Topics = append(out.Topics, t)
+	}
+	return respond(r, &out)
+}

@@ -1,0 +1,258 @@
+package api
+
+// Metadata, key 3, versions 0 to 13.
+//
+//	1  null topics mean all; controller; 2 cluster id; 4 auto-creation asked for
+//	5  offline replicas; 7 leader epochs; 8 authorised operations (KIP-430)
+//	9  flexible; 10 topic ids (KIP-516); 12 look-up by id; 13 an error for all
+//
+// Behaviours: brokers are named by the endpoint of the listener that the request
+// came in through; a topic that is missing is created when both the client and
+// auto.create.topics.enable allow it.
+//
+// Deviations from Apache Kafka:
+//   - Versions 10 and 11 look topics up by id, too.
+//   - The answer to a client that has a topic created waits for it, and has it.
+//   - Authorised operations on the cluster do not include ClusterAction, which only
+//     brokers perform.
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
+)
+
+func (a *API) metadata(r *Request) (*Reply, Pending) {
+	q := wire.NewMetadataRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	v := r.Header.Version
+	if missing := a.missingTopics(r.Conn, &q, v); len(missing) > 0 {
+		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
+			a.autoCreate(ctx, r, missing)
+			return a.metadataResponse(r.Conn, &q, v)
+		})
+	}
+	return respond(r, a.metadataResponse(r.Conn, &q, v)), nil
+}
+
+// allTopics reports whether the request asks for every topic.
+func allTopics(q *wire.MetadataRequest, version int16) bool {
+	return q.Topics == nil || version == 0 && len(q.Topics) == 0
+}
+
+// missingTopics are the names asked for that no topic has and that the client may have made
+// into one, each once.
+func (a *API) missingTopics(c *Conn, q *wire.MetadataRequest, version int16) (names []string) {
+	if allTopics(q, version) || !a.autoCreates(q, version) {
+		return nil
+	}
+	image := a.o.Quorum.Image()
+	for _, t := range q.Topics {
+		if t.Topic != nil && image.TopicByName(*t.Topic) == nil && controller.ValidateNewTopicName(*t.Topic) == nil &&
+			a.may(c, wire.KeyMetadata, "Topics", *t.Topic) && a.may(c, wire.KeyMetadata, "AllowAutoTopicCreation", *t.Topic) {
+			names = append(names, *t.Topic)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (a *API) autoCreates(q *wire.MetadataRequest, version int16) bool {
+	return (version < 4 || q.AllowAutoTopicCreation) && a.settings().AutoCreateTopics
+}
+
+// autoCreate makes the topics, each with the cluster's defaults; the internal
+// topic of groups as its coordinator wants it. The internal topic of transactions
+// is never made by a client's wish.
+func (a *API) autoCreate(ctx context.Context, r *Request, names []string) {
+	command := controller.CreateTopics{}
+	for _, name := range names {
+		switch {
+		case name == coord.OffsetsTopic:
+			command.Topics = append(command.Topics, coord.TopicCommand(a.settings()).Topics...)
+		case !isInternal(name):
+			command.Topics = append(command.Topics, controller.NewTopic{Name: name, Partitions: controller.Default, ReplicationFactor: controller.Default})
+		}
+	}
+	if len(command.Topics) == 0 {
+		return
+	}
+	reply, err := a.submitFor(ctx, r, command)
+	if err != nil {
+		a.o.Log.Warn("auto-creation failed", "client", r.Conn.Client, "topics", len(names), "error", err)
+		return
+	}
+	for _, t := range reply.Topics {
+		switch t.Code {
+		case kafka.ErrNone:
+			a.o.Log.Info("topic created because a client used it", "client", r.Conn.Client, "topic", t.Name, "partitions", t.Partitions)
+		case kafka.ErrTopicAlreadyExists: // somebody else was faster
+		default:
+			a.o.Log.Warn("topic not created, though a client used it", "client", r.Conn.Client, "topic", t.Name, "error", t.Message)
+		}
+	}
+}
+
+func (a *API) metadataResponse(c *Conn, q *wire.MetadataRequest, version int16) *wire.MetadataResponse {
+	image := a.o.Quorum.Image()
+	out := wire.NewMetadataResponse()
+	id := image.ClusterID().String()
+	out.ClusterID = &id
+	out.ControllerID = int32(a.controllerFor(c, image))
+	for _, b := range image.Hosts() {
+		if e, ok := b.Endpoint(c.Listener); ok && !b.Fenced {
+			out.Brokers = append(out.Brokers, wire.MetadataResponseBroker{NodeID: int32(b.ID), Host: e.Host, Port: e.Port, Rack: rack(b)})
+		}
+	}
+	if q.IncludeClusterAuthorizedOperations {
+		out.AuthorizedOperations = a.clusterOperations(c, wire.KeyMetadata, "IncludeClusterAuthorizedOperations")
+	}
+	if allTopics(q, version) {
+		for _, t := range image.Topics() {
+			if a.sees(c, wire.KeyMetadata, "Topics", t.Name) {
+				out.Topics = append(out.Topics, a.withOperations(c, q, describeTopic(c, image, t)))
+			}
+		}
+		return &out
+	}
+	type topic struct {
+		name string
+		id   [16]byte
+	}
+	q.Topics = firsts(q.Topics, func(t *wire.MetadataRequestTopic) topic {
+		if t.Topic != nil {
+			return topic{name: *t.Topic}
+		}
+		return topic{id: t.TopicID}
+	})
+	for i := range q.Topics {
+		out.Topics = append(out.Topics, a.withOperations(c, q, a.metadataTopic(c, image, &q.Topics[i], a.autoCreates(q, version))))
+	}
+	return &out
+}
+
+// withOperations adds what may be done to a topic, where that was asked (KIP-430).
+func (a *API) withOperations(c *Conn, q *wire.MetadataRequest, t wire.MetadataResponseTopic) wire.MetadataResponseTopic {
+	unknown := t.ErrorCode == int16(kafka.ErrUnknownTopicOrPartition) && t.Topic != nil
+	if q.IncludeTopicAuthorizedOperations && (t.ErrorCode == int16(kafka.ErrNone) || unknown) {
+		t.AuthorizedOperations = a.operationsOn(c, access.Topic, *t.Topic)
+	}
+	return t
+}
+
+func rack(b *meta.Broker) *string {
+	if b.Rack == "" {
+		return nil
+	}
+	return &b.Rack
+}
+
+func (a *API) metadataTopic(c *Conn, image *meta.Image, q *wire.MetadataRequestTopic, create bool) wire.MetadataResponseTopic {
+	out := wire.NewMetadataResponseTopic()
+	out.Topic, out.TopicID = q.Topic, q.TopicID
+	var t *meta.Topic
+	if q.Topic != nil {
+		t = image.TopicByName(*q.Topic)
+		out.ErrorCode = int16(kafka.ErrUnknownTopicOrPartition)
+	} else {
+		t = image.TopicByID(q.TopicID)
+		out.ErrorCode = int16(kafka.ErrUnknownTopicID)
+	}
+	name := q.Topic
+	if t != nil {
+		name = &t.Name
+	}
+	if name != nil && !a.may(c, wire.KeyMetadata, "Topics", *name) {
+		out.ErrorCode = int16(kafka.ErrTopicAuthorizationFailed)
+		return out
+	}
+	if t == nil {
+		switch {
+		case q.Topic == nil:
+		case controller.ValidateNewTopicName(*q.Topic) != nil:
+			out.ErrorCode = int16(kafka.ErrInvalidTopicException)
+		case create && !a.may(c, wire.KeyMetadata, "AllowAutoTopicCreation", *q.Topic):
+			out.ErrorCode = int16(kafka.ErrTopicAuthorizationFailed)
+		}
+		return out
+	}
+	return describeTopic(c, image, t)
+}
+
+func describeTopic(c *Conn, image *meta.Image, t *meta.Topic) wire.MetadataResponseTopic {
+	out := wire.NewMetadataResponseTopic()
+	out.Topic, out.TopicID = &t.Name, t.ID
+	out.IsInternal = isInternal(t.Name)
+	out.Partitions = make([]wire.MetadataResponseTopicPartition, len(t.Partitions))
+	for i := range t.Partitions {
+		p := t.Partitions[i]
+		w := wire.NewMetadataResponseTopicPartition()
+		leader, code := leaderFor(c, image, p)
+		w.Partition, w.Leader, w.LeaderEpoch, w.ErrorCode = int32(p.Index), int32(leader), int32(p.LeaderEpoch), int16(code)
+		w.Replicas, w.ISR = brokerIDs(p.Replicas), brokerIDs(p.ISR)
+		w.OfflineReplicas = offlineReplicas(image, p)
+		out.Partitions[i] = w
+	}
+	return out
+}
+
+// leaderFor is the leader as a client of this listener can reach it.
+func leaderFor(c *Conn, image *meta.Image, p meta.Partition) (kafka.BrokerID, kafka.ErrorCode) {
+	b := image.Broker(p.Leader)
+	if b == nil || b.Fenced {
+		return kafka.NoBroker, kafka.ErrLeaderNotAvailable
+	}
+	if _, ok := b.Endpoint(c.Listener); !ok {
+		return kafka.NoBroker, kafka.ErrListenerNotFound
+	}
+	return p.Leader, kafka.ErrNone
+}
+
+// controllerFor is the broker that clients shall send their commands to: the leader
+// of the quorum where this listener's clients can reach it, else this broker, else any
+// other: they forward.
+func (a *API) controllerFor(c *Conn, image *meta.Image) kafka.BrokerID {
+	asked := []kafka.BrokerID{a.o.Quorum.Leader(), a.o.Self}
+	for _, b := range image.Hosts() { // both may be controllers and no brokers, which clients do not know
+		asked = append(asked, b.ID)
+	}
+	for _, id := range asked {
+		if b := image.Broker(id); b != nil && !b.Fenced && b.Role.HoldsPartitions() {
+			if _, ok := b.Endpoint(c.Listener); ok {
+				return id
+			}
+		}
+	}
+	return kafka.NoBroker
+}
+
+// offlineReplicas are the replicas whose brokers are not there.
+func offlineReplicas(image *meta.Image, p meta.Partition) (out []int32) {
+	for _, id := range p.Replicas {
+		if b := image.Broker(id); b == nil || b.Fenced {
+			out = append(out, int32(id))
+		}
+	}
+	return out
+}
+
+// isInternal reports whether a topic belongs to the broker itself.
+func isInternal(name string) bool {
+	return name == "__consumer_offsets" || name == "__transaction_state"
+}
+
+func brokerIDs(in []kafka.BrokerID) []int32 {
+	out := make([]int32, len(in))
+	for i, id := range in {
+		out[i] = int32(id)
+	}
+	return out
+}

@@ -1,0 +1,124 @@
+package api
+
+// CreateTopics, key 19, versions 0 to 7.
+//
+//	4 defaults for partitions and replication factor (KIP-464); 5 flexible, the
+//	settings in the reply (KIP-525); 7 the topic's id
+//
+// Behaviours: answered when the topics can be written to here.
+//
+// Deviations from Apache Kafka:
+//   - min.insync.replicas above the replication factor is refused.
+//   - A topic that is less safe than it could be has a warning as its error
+//     message, with error code 0.
+//   - A topic that is only validated gets no id.
+//   - More partitions than the brokers may open files for are refused with
+//     POLICY_VIOLATION.
+//   - __cluster_metadata is refused with INVALID_TOPIC_EXCEPTION. So is a name that
+//     differs from another topic's only in case, if the controller's file system
+//     ignores case.
+//   - The answer waits up to 5 s until this broker has made the change, and so do
+//     those of other changes of topics.
+
+import (
+	"context"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+func (a *API) createTopics(r *Request) (*Reply, Pending) {
+	q := wire.NewCreateTopicsRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	command := controller.CreateTopics{ValidateOnly: q.ValidateOnly}
+	var refused []wire.CreateTopicsResponseTopic
+	for i := range q.Topics {
+		name := q.Topics[i].Topic
+		if code := a.refusal(r.Conn, wire.KeyCreateTopics, "Topics", name); code != kafka.ErrNone {
+			refused = append(refused, notCreated(name, code, needs(r.Conn, wire.KeyCreateTopics, "Topics", name)))
+			continue
+		}
+		command.Topics = append(command.Topics, newTopic(&q.Topics[i]))
+	}
+	if len(command.Topics) == 0 && len(refused) > 0 {
+		return respond(r, &wire.CreateTopicsResponse{Topics: refused}), nil
+	}
+	return nil, a.later(r, time.Duration(q.TimeoutMillis)*time.Millisecond, func(ctx context.Context) wire.Message {
+		reply, err := a.submitFor(ctx, r, command)
+		if err != nil {
+			return createRefused(&q, codeOf(err), reasonOf(err))
+		}
+		out := wire.NewCreateTopicsResponse()
+		for i := range reply.Topics {
+			out.Topics = append(out.Topics, a.created(r.Conn, &reply.Topics[i]))
+		}
+		out.Topics = append(out.Topics, refused...)
+		return &out
+	})
+}
+
+func newTopic(t *wire.CreateTopicsRequestTopic) controller.NewTopic {
+	n := controller.NewTopic{Name: t.Topic, Partitions: int(t.NumPartitions), ReplicationFactor: int(t.ReplicationFactor)}
+	for _, c := range t.Configs {
+		n.Configs = append(n.Configs, controller.Setting{Key: c.Name, Value: c.Value})
+	}
+	for _, as := range t.ReplicaAssignment {
+		n.Assignments = append(n.Assignments, controller.Assignment{Partition: kafka.PartitionIndex(as.Partition), Brokers: ids(as.Replicas)})
+	}
+	return n
+}
+
+func ids(in []int32) []kafka.BrokerID {
+	out := make([]kafka.BrokerID, len(in))
+	for i, id := range in {
+		out[i] = kafka.BrokerID(id)
+	}
+	return out
+}
+
+func (a *API) created(c *Conn, t *controller.TopicResult) wire.CreateTopicsResponseTopic {
+	out := wire.NewCreateTopicsResponseTopic()
+	out.Topic, out.ErrorCode = t.Name, int16(t.Code)
+	if t.Code != kafka.ErrNone {
+		message := t.Message
+		out.ErrorMessage, out.Configs = &message, []wire.CreateTopicsResponseTopicConfig{}
+		return out
+	}
+	if !a.sees(c, wire.KeyCreateTopics, "Configs", t.Name) {
+		out.TopicID, out.ConfigErrorCode = t.ID, int16(kafka.ErrTopicAuthorizationFailed)
+		return out
+	}
+	if t.Warning != "" { // clients show it, or do not look
+		warning := t.Warning
+		out.ErrorMessage = &warning
+	}
+	out.TopicID, out.NumPartitions, out.ReplicationFactor = t.ID, int32(t.Partitions), int16(t.ReplicationFactor)
+	out.Configs = []wire.CreateTopicsResponseTopicConfig{}
+	for _, d := range a.settings().DescribeTopic(t.Configs, t.ReplicationFactor) {
+		out.Configs = append(out.Configs, wire.CreateTopicsResponseTopicConfig{Name: d.Key.Name, Value: d.Value,
+			ReadOnly: d.ReadOnly, Source: int8(d.Source), IsSensitive: d.Key.Sensitive})
+	}
+	return out
+}
+
+func createRefused(q *wire.CreateTopicsRequest, code kafka.ErrorCode, why string) *wire.CreateTopicsResponse {
+	out := wire.NewCreateTopicsResponse()
+	for i := range q.Topics {
+		out.Topics = append(out.Topics, notCreated(q.Topics[i].Topic, code, why))
+	}
+	return &out
+}
+
+func notCreated(name string, code kafka.ErrorCode, why string) wire.CreateTopicsResponseTopic {
+	t := wire.NewCreateTopicsResponseTopic()
+	t.Topic, t.ErrorCode, t.ErrorMessage, t.Configs = name, int16(code), &why, []wire.CreateTopicsResponseTopicConfig{}
+	return t
+}
+
+// settings are the broker's settings as they are now, dynamic ones included.
+func (a *API) settings() *config.Broker { return a.o.Broker.Settings() }

@@ -1,0 +1,99 @@
+package api
+
+// DeleteRecords, key 21, versions 0 to 2: raises the log start offset (KIP-107).
+//
+// Behaviours: offset -1 means the high watermark; an offset above it is
+// OFFSET_OUT_OF_RANGE; a topic that is only compacted answers POLICY_VIOLATION. When a success
+// leaves, no election brings the records back. Where a follower does not come to it in
+// time, the answer is REQUEST_TIMED_OUT. Two offsets of our own are about compaction (compact.go).
+//
+// Deviations from Apache Kafka:
+//   - Below min.insync.replicas the records are deleted, which may free a full disk, but the answer
+//     is NOT_ENOUGH_REPLICAS_AFTER_APPEND, which clients retry. Kafka answers with success.
+
+import (
+	"context"
+	"time"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/partition"
+)
+
+func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
+	q := wire.NewDeleteRecordsRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	compacting := a.newCompacting(r, &q)
+	return nil, a.later(r, time.Duration(q.TimeoutMillis)*time.Millisecond, func(ctx context.Context) wire.Message {
+		out := wire.NewDeleteRecordsResponse()
+		var trims []trimming
+		for i := range q.Topics {
+			t := wire.DeleteRecordsResponseTopic{Topic: q.Topics[i].Topic}
+			for _, in := range q.Topics[i].Partitions {
+				if answer, is := compacting.answer(ctx, t.Topic, in); is {
+					trims, t.Partitions = append(trims, trimming{}), append(t.Partitions, answer)
+					continue
+				}
+				trim, low, code := a.deleteBefore(ctx, r.Conn, t.Topic, in)
+				trims = append(trims, trim)
+				t.Partitions = append(t.Partitions, wire.DeleteRecordsResponseTopicPartition{
+					Partition: in.Partition, LowWatermark: int64(low), ErrorCode: int16(code)})
+			}
+			out.Topics = append(out.Topics, t)
+		}
+		for i := range out.Topics {
+			for k := range out.Topics[i].Partitions {
+				if p := &out.Topics[i].Partitions[k]; p.ErrorCode == int16(kafka.ErrNone) && trims[0].part != nil {
+					p.ErrorCode = int16(trims[0].await(ctx, a.o.Clock))
+				}
+				trims = trims[1:]
+			}
+		}
+		return &out
+	})
+}
+
+// startPause is how long a look at the log starts of followers waits for the next.
+const startPause = 2 * time.Millisecond
+
+// trimming is a trim that its leader has carried out.
+type trimming struct {
+	part *partition.Partition
+	trim isr.Trim
+}
+
+// await waits for its outcome.
+func (t trimming) await(ctx context.Context, c clock.Clock) kafka.ErrorCode {
+	for {
+		code := t.part.TrimOutcome(t.trim)
+		if code != kafka.ErrRequestTimedOut || !clock.Wait(ctx, c, startPause, nil) {
+			return code
+		}
+	}
+}
+
+func (a *API) deleteBefore(ctx context.Context, c *Conn, topic string,
+	in wire.DeleteRecordsRequestTopicPartition) (trimming, kafka.Offset, kafka.ErrorCode) {
+	if code := a.refusal(c, wire.KeyDeleteRecords, "Topics", topic); code != kafka.ErrNone {
+		return trimming{}, kafka.NoOffset, code
+	}
+	if isInternal(topic) {
+		return trimming{}, kafka.NoOffset, kafka.ErrInvalidTopicException
+	}
+	part, code := a.byName(topic, in.Partition)
+	if code != kafka.ErrNone {
+		return trimming{}, kafka.NoOffset, code
+	}
+	if ctx.Err() != nil { // it has waited behind other requests, and its client has given up
+		return trimming{}, kafka.NoOffset, kafka.ErrRequestTimedOut
+	}
+	trim, code := part.Trim(kafka.Offset(in.Offset))
+	if code != kafka.ErrNone {
+		return trimming{}, kafka.NoOffset, code
+	}
+	return trimming{part, trim}, part.Log().Start(), code
+}

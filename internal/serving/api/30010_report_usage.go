@@ -1,0 +1,34 @@
+package api
+
+// ReportUsage, key 30010: what another broker gives clients of their quotas.
+
+import (
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/auth"
+	"holdfast/internal/security/quota"
+	"holdfast/internal/security/quota/usage"
+)
+
+func (a *API) reportUsage(r *Request, from auth.Identity, q *wire.ReportUsageRequest) *Reply {
+	list := make([]usage.Report, 0, len(q.Accounts))
+	for _, x := range q.Accounts {
+		list = append(list, usage.Report{ID: x.ID, Use: quota.Use{Given: x.Given, Wants: x.Wants}})
+	}
+	a.usage.Hear(from.Broker, list[:min(len(list), usage.ReportMax)], a.o.Clock.Now())
+	out := wire.NewReportUsageResponse()
+	return respond(r, &out)
+}
+
+// Usage is what this broker has given clients of their quotas since the last call, for the other
+// brokers. It is nil where nobody has used any. brokers is how many there are, with this one.
+func (a *API) Usage(brokers int) *wire.ReportUsageRequest {
+	list := a.usage.Report(brokers, a.o.Clock.Now())
+	if len(list) == 0 {
+		return nil
+	}
+	q := wire.NewReportUsageRequest()
+	for _, x := range list {
+		q.Accounts = append(q.Accounts, wire.ReportUsageRequestAccount{ID: x.ID, Given: x.Given, Wants: x.Wants})
+	}
+	return &q
+}

@@ -1,0 +1,406 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/broker"
+	"holdfast/internal/security/audit"
+	"holdfast/internal/security/auth"
+	"holdfast/internal/security/quota"
+	"holdfast/internal/security/quota/usage"
+)
+
+// Conn is what a request knows about its connection.
+type Conn struct {
+	Listener string // name of the listener it came in through
+	// Login: a client has to log in before it may ask for anything but how.
+	Login bool
+	// Certificate is who the client is by the certificate that it has shown, empty without
+	// one. It is set before the first request.
+	Certificate kafka.Principal
+	// Principal is who speaks. It changes once at most, when a broker has proved
+	// itself; nothing else has been asked on the connection then.
+	Principal kafka.Principal
+	Client    string // remote address
+	Local     string // the address that the client has connected to
+	// OnlyProof: clients may not use the connection, but for operators. It speaks without TLS
+	// where that is needed, or is one too many.
+	OnlyProof bool
+	// Wake tells the connection's writer that a Pending may be ready. It never
+	// waits and is safe to call at any time.
+	Wake func()
+	// Owes counts bytes of replies that a Pending keeps ready; with a negative number, that it keeps no
+	// longer. It is safe to call at any time. Nil: nobody counts.
+	Owes func(bytes int)
+	// End closes the connection at once, and tells the log why. It is safe to call at any time.
+	End func(why string, details ...any)
+	// Gone is closed when the connection is.
+	Gone <-chan struct{}
+	// Quiet reports whether nothing more has come on the connection than what is being
+	// handled. Nil: nobody knows.
+	Quiet func() bool
+	// Software is what the client said it is (KIP-511), for logs and metrics.
+	Software atomic.Pointer[Software]
+
+	// impatient has the partitions that a write has waited for in vain, see patience.go.
+	impatient sync.Map
+	// vain is when the last such wait ended; nil: there was none.
+	vain atomic.Pointer[time.Time]
+
+	unsent atomic.Int64 // what Owes was told, in all
+	muted  atomic.Pointer[mute]
+	spends atomic.Pointer[spending] // the last one: a client id hardly ever changes
+
+	peer       atomic.Pointer[auth.Identity]
+	inOrder    inOrder
+	clearances clearances                  // what the client was allowed before
+	session    atomic.Pointer[openSession] // the last one that was used
+	admission  admission
+	// The reader's own: whether anything was asked, the handshake under way, and what
+	// seals the connection after it.
+	asked     bool
+	handshake *auth.Responder
+	channel   *auth.Channel
+}
+
+// TakeChannel is what everything after the reply to the last request goes through,
+// nil when nothing changes. The reader asks once the reply has been written.
+func (c *Conn) TakeChannel() *auth.Channel {
+	channel := c.channel
+	c.channel = nil
+	return channel
+}
+
+// Peer is the broker that has proved itself at the other end; ok is false on a
+// client's connection.
+func (c *Conn) Peer() (who auth.Identity, ok bool) {
+	if p := c.peer.Load(); p != nil {
+		return *p, true
+	}
+	return auth.Identity{Broker: kafka.NoBroker}, false
+}
+
+// Host is the address that the client speaks from, without its port.
+func (c *Conn) Host() string {
+	if host, _, err := net.SplitHostPort(c.Client); err == nil {
+		return host
+	}
+	return c.Client
+}
+
+// Close forgets what was remembered for the connection, which has ended.
+func (c *Conn) Close() {
+	c.inOrder.close()
+	c.clearances.close()
+	c.admission.leave(c)
+	c.endSession()
+}
+
+// Software is a client's own name and version.
+type Software struct{ Name, Version string }
+
+// software is what the client said it is, empty when it said nothing.
+func (c *Conn) software() string {
+	if s := c.Software.Load(); s != nil {
+		return s.Name + " " + s.Version
+	}
+	return ""
+}
+
+// Request is one request between its frame and its reply.
+type Request struct {
+	Conn     *Conn
+	Received time.Time
+	// Waited is how long a change has waited for earlier requests before that. It counts against its time.
+	Waited time.Duration
+	Header wire.RequestHeader
+	body   []byte // valid during Begin only
+	bare   bool   // body is a message of a login, and there is no header
+	work   *work  // nil: the client has no quotas
+}
+
+// Parse reads the request header of a frame. The body stays in the frame.
+func (r *Request) Parse(frame []byte) error {
+	if r.Conn != nil && r.Conn.IsBare() {
+		r.Header.Key, r.body, r.bare = wire.KeySASLAuthenticate, frame, true
+		return nil
+	}
+	header, body, err := wire.ParseRequestHeader(frame)
+	if _, unknown := errors.AsType[*wire.VersionError](err); unknown {
+		// The head of the header is readable in every version; Begin answers
+		// ApiVersions and closes the connection for all others.
+		r.Header = header
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("parse request header: %w", err)
+	}
+	r.Header, r.body = header, body
+	return nil
+}
+
+// decoded judges what the body's Decode returned. Bytes behind a client's request are
+// ignored, as Apache Kafka does: every librdkafka from 2.1 on writes some behind a
+// Metadata request for all topics, the old ones behind ApiVersions. Another broker has no
+// reason to send any.
+func (r *Request) decoded(err error) error {
+	if !errors.Is(err, bin.ErrTrailing) {
+		return err
+	}
+	if _, broker := r.Conn.Peer(); broker {
+		return err
+	}
+	return nil
+}
+
+// clientID is the client's id, empty when it sent none.
+func (r *Request) clientID() string {
+	if r.Header.ClientID == nil {
+		return ""
+	}
+	return *r.Header.ClientID
+}
+
+func (r *Request) appendHeader(dst []byte) []byte {
+	return wire.AppendResponseHeader(dst, r.Header.Key, r.Header.Version, r.Header.CorrelationID)
+}
+
+// Pending is a request that Begin has accepted and that cannot be answered yet.
+// Its methods are called by one goroutine at a time.
+type Pending interface {
+	// Finish returns the reply, or false when it still has to wait; the
+	// connection's Wake announces the next chance. expired says that the deadline
+	// has passed: then Finish answers in any case.
+	Finish(expired bool) (*Reply, bool)
+	// Deadline is the latest time of the answer. It may change after Finish.
+	Deadline() time.Time
+	// Abandon gives up: the connection is gone and no reply will be sent.
+	Abandon()
+	// Holds reports whether the request's decoded body is kept until the reply:
+	// its memory then stays reserved.
+	Holds() bool
+	// Idle reports whether the request waits for something that may never come,
+	// so that a broker that stops answers it at once.
+	Idle() bool
+}
+
+// Revocable is a Pending that changes something for the whole cluster, and perhaps waits
+// to do so. Revoke says that its client sends nothing more: it may have given up, asked
+// another broker, and built upon that. Done later, the change would undo what followed.
+type Revocable interface{ Revoke() }
+
+// Flusher runs flush rounds.
+type Flusher interface {
+	// FlushHere runs one on the caller's goroutine, unless one is under way: then it is as
+	// Flush.
+	FlushHere()
+	// Flush has the next one begun. It never waits.
+	Flush()
+}
+
+// Options are what the API is made of. All fields but Logs, Forward, Operator and Audit are set.
+type Options struct {
+	Broker *broker.Broker
+	// Flusher makes durable what is appended here; *datadir.Dir is the real one.
+	Flusher Flusher
+	// Cleaner compacts; nil: nobody does.
+	Cleaner Cleaner
+	Coord   *coord.Coordinator
+	Quorum  *quorum.Quorum
+	Clock   clock.Clock
+	Log     *slog.Logger
+	// Login is what logins are made of.
+	Login LoginOptions
+	Self  kafka.BrokerID
+	// BrokerEpoch names this incarnation: what its registration was answered.
+	BrokerEpoch kafka.BrokerEpoch
+	// Logs asks the live replicas of a partition without a leader what they hold.
+	Logs func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport
+	// Forward asks another broker what a client has asked this one. Nil: this one
+	// answers as well as it can.
+	Forward func(ctx context.Context, to kafka.BrokerID, version int16, request, response wire.Message) error
+	// Operator begins the login of an operator (auth.OperatorMechanism), whose principal is
+	// kafka.Operator then. Nil: there is no such login.
+	Operator func(listener string, at auth.Connection) *auth.OperatorServer
+	// Audit hears of refused access, failed logins and changes. Nil: nobody does.
+	Audit audit.Log
+	// Reporter tells how members are. Nil: nobody does.
+	Reporter Reporter
+}
+
+// API answers requests. It is safe for concurrent use.
+type API struct {
+	o        Options
+	sessions *sessions // of consumers
+	replicas *sessions // of brokers
+	stats    Stats
+	weak     weakClients
+	// complaints are what clients were refused for.
+	complaints complaints
+	watch      watch // of what access rules would refuse
+	producers  producerIDs
+	logins     *logins
+	usage      *usage.Book  // of quotas
+	refusals   atomic.Int64 // batches that clients have to bring again, see inOrder
+	served     []handler
+	handlers   map[kafka.APIKey]*handler
+	clearances atomic.Int64 // rights that connections remember
+	patient    atomic.Int64 // bytes of batches that wait until their partition takes writes
+}
+
+// Stats counts requests by API key and by what weak clients ask for.
+type Stats struct {
+	requests [apiKeys]atomic.Int64
+	failures [apiKeys]atomic.Int64
+	WeakOne  atomic.Int64 // produce requests with acks=1
+	WeakZero atomic.Int64 // produce requests with acks=0
+	// Waits is for how long clients were told to wait, by the quota.
+	Waits [quota.KindsMax]atomic.Int64
+	// Logins succeeded, failed, and ended before their connection was closed by the client.
+	Logins, LoginsFailed, LoginsExpired atomic.Int64
+	// Unheard counts changes of partitions that a fetch session found out by itself: none, unless
+	// there is a fault in the broker.
+	Unheard atomic.Int64
+}
+
+const apiKeys = 128
+
+// Requests returns how many requests of the API came, and how many of them were
+// answered with an error or by closing the connection.
+func (s *Stats) Requests(key kafka.APIKey) (total, failed int64) {
+	if key < 0 || key >= apiKeys {
+		return 0, 0
+	}
+	return s.requests[key].Load(), s.failures[key].Load()
+}
+
+// New makes the API of a broker.
+func New(o Options) *API {
+	if o.Audit == nil {
+		o.Audit = audit.Nobody{}
+	}
+	a := &API{o: o, sessions: newSessions(o.Broker.Settings().FetchSessions, sessionRest, o.Clock),
+		replicas: newSessions(replicaSessions, 0, o.Clock), served: served(), logins: newLogins(o.Login), usage: usage.NewBook()}
+	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
+	for i := range a.served {
+		a.handlers[a.served[i].key] = &a.served[i]
+	}
+	return a
+}
+
+// replicaSessions is how many fetch sessions brokers may have, a few for each.
+const replicaSessions = 256
+
+// Stats returns the API's counters.
+func (a *API) Stats() *Stats { return &a.stats }
+
+// Limits implements server.Handler. A key that is not served costs nothing: its
+// frames are refused.
+func (a *API) Limits(c *Conn, key kafka.APIKey) (frameMax, decodeFactor int) {
+	if c.IsStranger() {
+		return a.strangersLimits(c, key)
+	}
+	if a.handlers[key] == nil {
+		return 0, 1
+	}
+	return wire.Limits(key)
+}
+
+// Begin implements server.Handler.
+func (a *API) Begin(r *Request) (*Reply, Pending) {
+	if end := a.admit(r); end != nil {
+		return end, nil
+	}
+	if r.bare {
+		return a.bareMessage(r)
+	}
+	h := a.handlers[r.Header.Key]
+	if h == nil || r.Header.Version < h.min || r.Header.Version > h.max {
+		if r.Header.Key == wire.KeyApiVersions {
+			return a.unsupportedApiVersions(r), nil
+		}
+		var more []any
+		if h != nil && (h.key == wire.KeyProduce || h.key == wire.KeyFetch) && r.Header.Version < h.min {
+			more = append(more, "reason", "the client uses the message format of Kafka before 0.11: set its protocol version (Config.Version in sarama) to 0.11 or newer")
+		}
+		return r.drop("unsupported request", more...), nil
+	}
+	if int(r.Header.Key) < apiKeys {
+		a.stats.requests[r.Header.Key].Add(1)
+	}
+	if s := a.spendingOf(r); s != nil {
+		return a.metered(r, s, h.begin)
+	}
+	return h.begin(a, r)
+}
+
+// malformed answers a body that does not decode: the connection is closed, as
+// nothing after it can be trusted either.
+func (a *API) malformed(r *Request, err error) *Reply {
+	a.fail(r)
+	return r.drop("malformed request", "error", err.Error())
+}
+
+// drop is dropFor, and says which request it was.
+func (r *Request) drop(why string, details ...any) *Reply {
+	id := r.clientID()
+	id = strings.Clone(id[:min(len(id), clientIDMax)]) // the line is written when the frame is gone
+	return dropFor(why, append([]any{"client_id", id, "key", int16(r.Header.Key), "version", r.Header.Version}, details...)...)
+}
+
+func (a *API) fail(r *Request) {
+	if int(r.Header.Key) < apiKeys {
+		a.stats.failures[r.Header.Key].Add(1)
+	}
+}
+
+// respond encodes a whole response. One that is larger than the protocol can say
+// ends the connection: strangers decide how much there is to tell.
+func respond(r *Request, m wire.Message) *Reply {
+	reply := NewReply(r)
+	translate(m, r.Header.Version)
+	if wait := r.throttle(); wait > 0 {
+		if t, ok := m.(wire.Throttled); ok {
+			t.SetThrottle(wait)
+		}
+	}
+	reply.buf = m.Append(reply.buf, r.Header.Version)
+	if int64(len(reply.buf)) > replyMax {
+		return r.drop("the answer is too large for the protocol: ask for less at once")
+	}
+	return reply
+}
+
+// codeOf is the code for an error of the controller or of a wait.
+func codeOf(err error) kafka.ErrorCode {
+	var code kafka.ErrorCode
+	var notLeader *quorum.NotLeaderError
+	switch {
+	case err == nil:
+		return kafka.ErrNone
+	case errors.As(err, &code):
+		return code
+	case errors.As(err, &notLeader):
+		return kafka.ErrNotController
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, quorum.ErrLeadershipLost):
+		return kafka.ErrRequestTimedOut // nobody knows what became of it
+	case errors.Is(err, quorum.ErrClosed):
+		return kafka.ErrNotController
+	}
+	return kafka.ErrUnknownServerError
+}

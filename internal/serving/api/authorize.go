@@ -1,0 +1,145 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+	"holdfast/internal/security/audit"
+)
+
+// may reports whether the client may do what the table of rights says about a field of a
+// request. name is what the field says; it counts for nothing where the right is about the
+// cluster.
+func (a *API) may(c *Conn, key kafka.APIKey, field, name string) bool {
+	x := rightFor(key, field)
+	if a.has(c, x, name) {
+		return true
+	}
+	if a.settings().Access.Mode == config.SecurityObserve && !x.administers() && x.extra != guarded && c.Principal != kafka.Operator {
+		a.observe(c, x, name)
+		return true
+	}
+	q := question(c, x.op, x.resource, name)
+	a.o.Audit.Refused(audit.Refusal{Caller: audit.Caller{Principal: c.Principal, Host: q.Host, Listener: c.Listener},
+		Operation: x.op.String(), Resource: x.resource.String(), Name: q.Name})
+	return false
+}
+
+// sees is may for what is left out of an answer without a word. Nobody is refused anything.
+func (a *API) sees(c *Conn, key kafka.APIKey, field, name string) bool {
+	return a.settings().Access.Mode == config.SecurityObserve && c.Principal != kafka.Operator || a.has(c, rightFor(key, field), name)
+}
+
+// refusal is the code for a client that may not, ErrNone for one that may.
+func (a *API) refusal(c *Conn, key kafka.APIKey, field, name string) kafka.ErrorCode {
+	if a.may(c, key, field, name) {
+		return kafka.ErrNone
+	}
+	return rightFor(key, field).refusal()
+}
+
+// administers: only administrators may do it, in every mode. Users and rules that anybody could
+// create while access is open would count once it is closed.
+func (x *right) administers() bool { return x.extra == security && x.op == access.Alter }
+
+// needs says what a client lacks.
+func needs(c *Conn, key kafka.APIKey, field, name string) string {
+	x := rightFor(key, field)
+	if x.resource == access.Cluster {
+		return fmt.Sprintf("%s needs the right %s on the cluster", c.Principal, x.op)
+	}
+	return fmt.Sprintf("%s needs the right %s on %s %q", c.Principal, x.op, x.resource, clipName(name))
+}
+
+// has reports whether the client has a right, or needs none.
+func (a *API) has(c *Conn, x *right, name string) bool {
+	if isBroker(c) || x.op == nothing {
+		return true
+	}
+	if c.Principal == kafka.Operator {
+		return operates(x)
+	}
+	mode := a.settings().Access.Mode
+	if mode != config.SecurityObserve {
+		a.watch.end()
+	}
+	return mode == config.SecurityOff && !x.administers() || a.cleared(c, x, name)
+}
+
+// operates reports whether an operator has a right: to manage users, rules and quotas, and to see
+// how the cluster and its topics are. Nobody reads or changes data by it.
+func operates(x *right) bool {
+	sees := x.op == access.Describe || x.op == access.DescribeConfigs
+	return x.extra == security || x.extra == guarded || sees && (x.resource == access.Cluster || x.resource == access.Topic)
+}
+
+func question(c *Conn, op access.Operation, resource access.Resource, name string) access.Question {
+	if resource == access.Cluster {
+		name = access.ClusterName
+	}
+	return access.Question{Principal: c.Principal, Host: c.Host(), Operation: op, Resource: resource, Name: name}
+}
+
+// satisfied reports whether the rules allow what is asked for, or something as good.
+func (a *API) satisfied(q access.Question, or extra) bool {
+	if a.allows(q) {
+		return true
+	}
+	switch or {
+	case clusterwide:
+		q.Resource, q.Name = access.Cluster, access.ClusterName
+		return a.allows(q)
+	case writers:
+		q.Operation, q.Resource = access.Write, access.Topic
+		return a.ruled(q, (*access.Rules).DecideAnywhere)
+	}
+	return false
+}
+
+// allows reports whether the rules say yes.
+func (a *API) allows(q access.Question) bool { return a.ruled(q, (*access.Rules).Decide) }
+
+func (a *API) ruled(q access.Question, decide func(*access.Rules, access.Question) access.Answer) bool {
+	s := &a.settings().Access
+	if slices.Contains(s.SuperUsers, q.Principal) {
+		return true
+	}
+	image := a.o.Quorum.Image()
+	q.Networks = image.FeatureLevel() >= meta.LevelDeletion
+	answer := decide(image.Rules(), q)
+	return answer == access.Allowed || answer == access.Unruled && s.OpenUnruled
+}
+
+// The operations that Kafka knows for a kind of resource. ClusterAction is not among them:
+// what only brokers do, no client may.
+var operationsOf = map[access.Resource][]access.Operation{
+	access.Topic: {access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe,
+		access.DescribeConfigs, access.AlterConfigs},
+	access.Group: {access.Read, access.Delete, access.Describe, access.DescribeConfigs, access.AlterConfigs},
+	access.Cluster: {access.Create, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs,
+		access.IdempotentWrite},
+}
+
+// operationsOn is the set of operations that are allowed (KIP-430), one bit each.
+func (a *API) operationsOn(c *Conn, resource access.Resource, name string) (bits int32) {
+	open := a.settings().Access.Mode != config.SecurityEnforce && c.Principal != kafka.Operator
+	for _, op := range operationsOf[resource] {
+		if open || a.allows(question(c, op, resource, name)) {
+			bits |= 1 << op
+		}
+	}
+	return bits
+}
+
+// clusterOperations is operationsOn for the cluster, which is nothing for who may not
+// describe it.
+func (a *API) clusterOperations(c *Conn, key kafka.APIKey, field string) int32 {
+	if !a.sees(c, key, field, "") {
+		return 0
+	}
+	return a.operationsOn(c, access.Cluster, access.ClusterName)
+}

@@ -1,0 +1,82 @@
+package api
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+)
+
+// clearances are the rights on topics that a connection turned out to have. A fetch of a
+// thousand partitions costs half as much again if the rules are searched for each of them.
+//
+// They hold for the rules and settings that they were found in, which are never changed but
+// replaced. So a new rule counts for the next request.
+type clearances struct {
+	mu       sync.Mutex
+	who      kafka.Principal
+	rules    *access.Rules
+	settings *config.Broker
+	level    meta.FeatureLevel // decides whether rules for networks count
+	known    map[clearance]struct{}
+	all      *atomic.Int64 // of all connections
+	closed   bool
+}
+
+type clearance struct {
+	right *right
+	topic string
+}
+
+// clearancesMax bounds what all connections together remember.
+const clearancesMax = 200_000
+
+// cleared reports whether the rules give a client a right.
+func (a *API) cleared(c *Conn, x *right, name string) bool {
+	if x.resource != access.Topic {
+		return a.satisfied(question(c, x.op, x.resource, name), x.extra)
+	}
+	settings, image := a.settings(), a.o.Quorum.Image()
+	rules, level := image.Rules(), image.FeatureLevel()
+	has := &c.clearances
+	has.mu.Lock()
+	defer has.mu.Unlock()
+	if has.rules != rules || has.settings != settings || has.who != c.Principal || has.level != level {
+		has.forgetLocked()
+		has.rules, has.settings, has.who, has.level, has.all = rules, settings, c.Principal, level, &a.clearances
+	}
+	if _, known := has.known[clearance{x, name}]; known {
+		return true
+	}
+	if !a.satisfied(question(c, x.op, x.resource, name), x.extra) {
+		return false
+	}
+	if has.closed || len(name) > controller.TopicNameMax || has.all.Load() >= clearancesMax {
+		return true
+	}
+	has.all.Add(1)
+	if has.known == nil {
+		has.known = map[clearance]struct{}{}
+	}
+	has.known[clearance{x, strings.Clone(name)}] = struct{}{}
+	return true
+}
+
+func (c *clearances) forgetLocked() {
+	if len(c.known) > 0 {
+		c.all.Add(-int64(len(c.known)))
+		c.known = nil
+	}
+}
+
+func (c *clearances) close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.forgetLocked()
+	c.closed = true
+}

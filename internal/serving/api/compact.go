@@ -1,0 +1,121 @@
+package api
+
+// Compaction on request: DeleteRecords with wire.OffsetCompact or wire.OffsetEstimate
+// (decisions/0014). Any replica answers for itself, with a compaction.Report in a tag.
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/security/audit"
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/log"
+)
+
+// Cleaner compacts the replicas here; *cleaner.Cleaner is the real one.
+type Cleaner interface {
+	Ask(p *partition.Partition, below kafka.Offset) error
+	Report(p *partition.Partition) (compaction.Report, bool)
+	Estimate(ctx context.Context, l *log.Log, high kafka.Offset, until time.Time) (compaction.Estimate, error)
+}
+
+// estimateMax is how long the estimates of one request read, all together.
+const estimateMax = 4 * time.Second
+
+// compacting is the part of a DeleteRecords request that is about compaction.
+type compacting struct {
+	a      *API
+	conn   *Conn
+	caller audit.Caller
+	until  time.Time // estimates end
+	seen   map[*partition.Partition]bool
+	left   int // estimates that share the time until then
+}
+
+func (a *API) newCompacting(r *Request, q *wire.DeleteRecordsRequest) *compacting {
+	c := &compacting{a: a, conn: r.Conn, caller: r.caller(), until: r.Received.Add(estimateMax),
+		seen: map[*partition.Partition]bool{}}
+	for i := range q.Topics {
+		for _, p := range q.Topics[i].Partitions {
+			if p.Offset == wire.OffsetEstimate {
+				c.left++
+			}
+		}
+	}
+	return c
+}
+
+// answer is false for a partition whose records are to be deleted instead.
+func (c *compacting) answer(ctx context.Context, topic string, in wire.DeleteRecordsRequestTopicPartition) (
+	out wire.DeleteRecordsResponseTopicPartition, is bool) {
+	if in.Offset != wire.OffsetCompact && in.Offset != wire.OffsetEstimate || c.a.o.Cleaner == nil {
+		return out, false
+	}
+	out = wire.DeleteRecordsResponseTopicPartition{Partition: in.Partition, LowWatermark: -1}
+	code := kafka.ErrNone
+	// Who may make a topic a compacted one may know first what that does.
+	if in.Offset == wire.OffsetCompact || !c.a.sees(c.conn, wire.KeyIncrementalAlterConfigs, "Topics", topic) {
+		code = c.a.refusal(c.conn, wire.KeyDeleteRecords, "Topics", topic)
+	}
+	var p *partition.Partition
+	if code == kafka.ErrNone {
+		p, code = c.a.o.Broker.ByName(topic, kafka.PartitionIndex(in.Partition))
+	}
+	if code == kafka.ErrNone && c.seen[p] { // a report is much larger than the question
+		code = kafka.ErrInvalidRequest
+	}
+	c.seen[p] = true
+	switch {
+	case code != kafka.ErrNone:
+		out.ErrorCode = int16(code)
+	case in.Offset == wire.OffsetEstimate:
+		out.Compaction = reportText(c.estimate(ctx, p))
+	default:
+		out.Compaction = reportText(c.compact(p, kafka.Offset(in.CompactBelow)))
+	}
+	return out, true
+}
+
+// compact asks for a round. Without an offset it only says how far that is.
+func (c *compacting) compact(p *partition.Partition, below kafka.Offset) compaction.Report {
+	if below > 0 {
+		if err := c.a.o.Cleaner.Ask(p, below); err != nil {
+			return compaction.Report{Stuck: true, State: err.Error()}
+		}
+		c.a.o.Audit.Changed(audit.Change{Caller: c.caller, Kind: audit.Topics, Action: "compact",
+			Name: partitionName(p.Topic(), p.ID().Partition), Detail: fmt.Sprint("below=", below)})
+	}
+	report, _ := c.a.o.Cleaner.Report(p)
+	return report
+}
+
+func (c *compacting) estimate(ctx context.Context, p *partition.Partition) compaction.Report {
+	now := c.a.o.Clock.Now()
+	until := now.Add(c.until.Sub(now) / time.Duration(c.left))
+	c.left--
+	e, err := c.a.o.Cleaner.Estimate(ctx, p.Log(), p.Offsets().HighWatermark, until)
+	if err != nil {
+		return compaction.Report{Stuck: true, State: err.Error()}
+	}
+	return compaction.Report{Estimate: &e}
+}
+
+func reportText(r compaction.Report) string {
+	text, _ := json.Marshal(r) // it has nothing that cannot be written
+	return string(text)
+}
+
+// compactionOf is the report of a replica, empty for one that is not compacted.
+func (a *API) compactionOf(p *partition.Partition) string {
+	if a.o.Cleaner != nil {
+		if report, compacted := a.o.Cleaner.Report(p); compacted {
+			return reportText(report)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,138 @@
+package api
+
+import (
+	"context"
+	"strconv"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// configChanges is a request to change settings on its way: what the controller
+// is asked, and an outcome for each resource of the request.
+type configChanges struct {
+	command controller.AlterConfigs
+	asked   []int // places in results of what goes to the controller
+	results []configOutcome
+}
+
+type configOutcome struct {
+	code kafka.ErrorCode
+	why  string
+}
+
+// askFor adds the change of one resource, or its refusal.
+func (a *API) askFor(r *Request, changes *configChanges, kind wire.ConfigResourceType, name string, change controller.ResourceChange) {
+	code, why := a.configRefusal(r.Conn, r.Header.Key, name, a.configFields(changes.command.Replace, kind, name, change.Changes)...)
+	if code == kafka.ErrNone {
+		code, why = a.configTarget(kind, name)
+	}
+	if code == kafka.ErrNone {
+		change.Resource = meta.Resource{Type: meta.ResourceType(kind), Name: name}
+		changes.command.Resources = append(changes.command.Resources, change)
+		changes.asked = append(changes.asked, len(changes.results))
+	}
+	changes.results = append(changes.results, configOutcome{code, why})
+}
+
+// configTarget refuses what has no settings that could be changed here.
+func (a *API) configTarget(kind wire.ConfigResourceType, name string) (kafka.ErrorCode, string) {
+	switch kind {
+	case wire.ConfigResourceTypeTopic:
+		if name == "" {
+			return kafka.ErrInvalidRequest, "a topic's settings need the topic's name"
+		}
+		return kafka.ErrNone, ""
+	case wire.ConfigResourceTypeBroker:
+		if name == "" {
+			return kafka.ErrNone, ""
+		}
+		return a.thisBroker(name)
+	case wire.ConfigResourceTypeBrokerLogger:
+		if code, why := a.thisBroker(name); code != kafka.ErrNone {
+			return code, why
+		}
+		return kafka.ErrInvalidConfig, "log levels cannot be changed over the protocol"
+	case wire.ConfigResourceTypeClientMetrics:
+		return kafka.ErrInvalidRequest, "client metrics are not supported"
+	case wire.ConfigResourceTypeGroupConfig:
+		return kafka.ErrInvalidConfig, "settings of single groups are not supported"
+	}
+	return kafka.ErrInvalidRequest, "resources of this type have no settings"
+}
+
+// thisBroker refuses the name of another broker. Clients send requests about a
+// broker's settings to that broker.
+func (a *API) thisBroker(name string) (kafka.ErrorCode, string) {
+	if name != strconv.Itoa(int(a.o.Self)) {
+		return kafka.ErrInvalidRequest, "this broker is node " + strconv.Itoa(int(a.o.Self)) + "; ask the broker with these settings"
+	}
+	return kafka.ErrNone, ""
+}
+
+// change submits what was asked and fills the outcomes in.
+func (a *API) change(ctx context.Context, r *Request, changes *configChanges) {
+	reply, err := a.submitFor(ctx, r, changes.command)
+	for n, i := range changes.asked {
+		switch {
+		case err != nil:
+			changes.results[i] = configOutcome{codeOf(err), err.Error()}
+		default:
+			changes.results[i] = configOutcome{reply.Configs[n].Code, reply.Configs[n].Message}
+			if x := reply.Configs[n]; x.Warning != "" && !changes.command.ValidateOnly {
+				a.o.Log.Warn("settings were changed: "+x.Warning, "resource", x.Resource.String(), "principal", r.Conn.Principal)
+			}
+		}
+	}
+}
+
+// configFields are the rows of the table of rights that a change of settings needs.
+func (a *API) configFields(replace bool, kind wire.ConfigResourceType, name string, changes []controller.ConfigChange) (fields []string) {
+	if kind != wire.ConfigResourceTypeBroker {
+		return []string{configField(kind)}
+	}
+	guarded := 0
+	for _, c := range changes {
+		if config.IsSecurity(c.Key) {
+			guarded++
+		}
+	}
+	if replace && name == "" { // an older controller removes what is not named
+		for key := range a.o.Quorum.Image().Config(meta.ClusterResource()) {
+			if config.IsSecurity(key) {
+				fields = []string{"Security"}
+			}
+		}
+	}
+	if guarded > 0 {
+		fields = []string{"Security"}
+	}
+	if guarded < len(changes) || len(changes) == 0 {
+		fields = append(fields, configField(kind))
+	}
+	return fields
+}
+
+// configField is the field of the table of rights that stands for a kind of resource.
+func configField(kind wire.ConfigResourceType) string {
+	switch kind {
+	case wire.ConfigResourceTypeTopic:
+		return "Topics"
+	case wire.ConfigResourceTypeGroupConfig:
+		return "Groups"
+	}
+	return ""
+}
+
+// configRefusal refuses a client that may not look at or change settings.
+func (a *API) configRefusal(c *Conn, key kafka.APIKey, name string, fields ...string) (kafka.ErrorCode, string) {
+	for _, field := range fields {
+		if code := a.refusal(c, key, field, name); code != kafka.ErrNone {
+			return code, needs(c, key, field, name)
+		}
+	}
+	return kafka.ErrNone, ""
+}

@@ -1,0 +1,385 @@
+package api
+
+import (
+	"encoding/binary"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/security/quota"
+	"holdfast/internal/serving/session"
+	"holdfast/internal/storage/compaction"
+)
+
+// building is a fetch reply in the making.
+type building struct {
+	reply   *Reply
+	version int16
+	found   session.Look
+	left    int // of the reply's limit
+	copied  int // of bytes, the part that is in the buffer
+	hints   hints
+	topicAt int // where the count of the open topic's partitions stands
+	topics  int
+	inTopic int
+	topic   session.Key
+	open    bool
+	seen    []session.Seen // with a session
+	body    replyMarks
+}
+
+// replyMarks are places in the reply whose value is known only at the end.
+type replyMarks struct{ topicCount, throttle int }
+
+// enough reports whether the reply can be sent without waiting.
+func (b *building) enough(f *fetching) bool {
+	return f.wait.Enough(&b.found, min(int(f.q.MinBytes), f.limit())) || !f.hasPartitions()
+}
+
+func (f *fetching) hasPartitions() bool {
+	if f.session != nil {
+		return f.session.of.Len() > 0
+	}
+	return len(f.q.Topics) > 0
+}
+
+// limit is the most record bytes that the reply may hold, its first batch apart.
+func (f *fetching) limit() int {
+	most := min(fetchBytesMax, f.a.settings().FetchBytesMax)
+	if f.q.MaxBytes > 0 {
+		most = min(most, int(f.q.MaxBytes))
+	}
+	if w := f.request.work; w != nil {
+		if x, limited := w.of.of[quota.ConsumedBytes]; limited { // many short waits are better than a long one
+			most = min(most, max(1, int(x.account.Share(x.rate, f.a.o.Clock.Now()))))
+		}
+	}
+	return most
+}
+
+// build reads every partition once of which there may be something to say, and encodes that.
+func (f *fetching) build() *building {
+	b := &building{reply: NewReply(&f.request), version: f.request.Header.Version, left: f.limit(), hints: f.a.newHints(f.request.Conn)}
+	b.head(f)
+	f.seen = f.seen[:0]
+	if f.session == nil {
+		for _, w := range f.wanted() {
+			res := f.look(b, w, nil)
+			f.seen = append(f.seen, res.Offsets)
+			b.add(f, w, nil, res)
+		}
+		return b
+	}
+	for _, p := range f.due() {
+		b.add(f, p.Want, p, f.look(b, p.Want, p))
+	}
+	f.sample(b)
+	return b
+}
+
+// answered is what there is to say of one partition.
+type answered struct {
+	partition.ReadResult
+	preferred kafka.BrokerID // read there instead
+	hint      leaderHint
+	progress  kafka.ErrorCode // of a follower: why its progress was not taken
+}
+
+// leavesRecords reports whether committed records follow what was read from an offset on: a read
+// ends with its segment, before what compaction has emptied, and where there is no more room.
+func (a *answered) leavesRecords(from kafka.Offset) bool {
+	return a.Code == kafka.ErrNone && max(from, a.Range.End) < a.Offsets.LastStable
+}
+
+// look reads one partition, of the session if s is set.
+func (f *fetching) look(b *building, w session.Want, s *session.Partition) answered {
+	out := answered{preferred: kafka.NoBroker, hint: noHint, progress: f.refused[w.Key.ID]}
+	part, code := f.find(w)
+	if out.Code = code; code == kafka.ErrNone {
+		again := f.mends()
+		if s != nil {
+			f.session.subscribe(s, part, f.reader.isReplica())
+			again = again || s.AsksAgain()
+		}
+		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.found.Bytes == 0,
+			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.q.IsolationLevel == 1,
+			Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart, FromFollower: f.fromFollower(),
+			Again: again, Mends: f.mends()}
+		if out.preferred = f.prefer(part, w); out.preferred != kafka.NoBroker {
+			read.MaxBytes, read.MinOne = 0, false
+		}
+		out.ReadResult = part.Read(read)
+	}
+	if out.Code != kafka.ErrNone && out.Code != kafka.ErrOffsetOutOfRange && !f.reader.isReplica() {
+		f.a.complain(&f.request, out.Code, w.Key.Name, "it asked for records")
+	}
+	if b.version >= 16 && explains(out.Code) {
+		if w.Key.Name == "" {
+			out.hint = b.hints.byID(w.Key.ID.TopicID, w.Key.ID.Partition)
+		} else {
+			out.hint = b.hints.byName(w.Key.Name, w.Key.ID.Partition)
+		}
+	}
+	return out
+}
+
+// add encodes one partition unless the session's client knows all of it.
+func (b *building) add(f *fetching, w session.Want, s *session.Partition, res answered) {
+	n := int(res.Range.Length)
+	b.found.Open = b.found.Open || res.Offsets.HighWatermark < res.Offsets.LogEnd
+	b.found.Bytes += n
+	b.left -= n
+	b.found.Short = b.found.Short || res.leavesRecords(w.From)
+	failed := res.Code != kafka.ErrNone || res.Diverging != nil || res.preferred != kafka.NoBroker
+	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
+	if s != nil {
+		answer := session.Answer{HighWatermark: res.Offsets.HighWatermark, LogStart: res.Offsets.LogStart, Code: res.Code, Bytes: n,
+			Special: failed || res.progress != kafka.ErrNone, More: res.More, Everywhere: res.Told.Everywhere, Wanted: res.Told.Wanted}
+		told := !f.wait.Found(&b.found, s, answer) || f.full
+		if b.seen = append(b.seen, session.Seen{Partition: s, Answer: answer, Told: told}); !told {
+			return
+		}
+	}
+	b.enterTopic(w.Key)
+	b.partition(f, w, res)
+}
+
+// mends reports whether a broker reads to put the records in the place of its own corrupt ones.
+func (f *fetching) mends() bool {
+	_, broker := f.request.Conn.Peer()
+	return broker && !f.reader.isReplica()
+}
+
+func (b *building) flexible() bool { return b.version >= 12 }
+
+func (b *building) i16(v int16) { b.reply.buf = binary.BigEndian.AppendUint16(b.reply.buf, uint16(v)) }
+func (b *building) i32(v int32) { b.reply.buf = binary.BigEndian.AppendUint32(b.reply.buf, uint32(v)) }
+func (b *building) i64(v int64) { b.reply.buf = binary.BigEndian.AppendUint64(b.reply.buf, uint64(v)) }
+func (b *building) uv(v int)    { b.reply.buf = binary.AppendUvarint(b.reply.buf, uint64(v)) }
+
+// count reserves room for a number of elements that is filled in later. A
+// compact count is written as a padded varint of five bytes: longer than need be
+// and legal, because a varint's length is not canonical in the protocol.
+func (b *building) count() int {
+	at := len(b.reply.buf)
+	if b.flexible() {
+		b.reply.buf = append(b.reply.buf, 0, 0, 0, 0, 0)
+	} else {
+		b.i32(0)
+	}
+	return at
+}
+
+func (b *building) fill(at, n int) {
+	if !b.flexible() {
+		binary.BigEndian.PutUint32(b.reply.buf[at:], uint32(n))
+		return
+	}
+	v := uint32(n + 1)
+	for i := range 4 {
+		b.reply.buf[at+i] = byte(v) | 0x80
+		v >>= 7
+	}
+	b.reply.buf[at+4] = byte(v)
+}
+
+func (b *building) tags() {
+	if b.flexible() {
+		b.reply.buf = append(b.reply.buf, 0)
+	}
+}
+
+func (b *building) head(f *fetching) {
+	b.body.throttle = len(b.reply.buf)
+	b.i32(0)
+	if b.version >= 7 {
+		b.i16(int16(kafka.ErrNone))
+		id := int32(0)
+		if f.session != nil {
+			id = f.session.id
+		}
+		b.i32(id)
+	}
+	b.body.topicCount = b.count()
+}
+
+func (b *building) enterTopic(k session.Key) {
+	k.ID.Partition = 0
+	if b.open && b.topic == k {
+		b.inTopic++
+		return
+	}
+	b.leaveTopic()
+	b.open, b.topic, b.inTopic = true, k, 1
+	b.topics++
+	switch {
+	case b.version >= 13:
+		b.reply.buf = append(b.reply.buf, k.ID.TopicID[:]...)
+	case b.flexible():
+		b.uv(len(k.Name) + 1)
+		b.reply.buf = append(b.reply.buf, k.Name...)
+	default:
+		b.i16(int16(len(k.Name)))
+		b.reply.buf = append(b.reply.buf, k.Name...)
+	}
+	b.topicAt = b.count()
+}
+
+func (b *building) leaveTopic() {
+	if b.open {
+		b.fill(b.topicAt, b.inTopic)
+		b.tags()
+		b.open = false
+	}
+}
+
+// partition encodes one partition and places its records.
+func (b *building) partition(f *fetching, w session.Want, res answered) {
+	marks := res.Offsets
+	hw, lso, start := int64(marks.HighWatermark), int64(marks.LastStable), int64(marks.LogStart)
+	if res.Code != kafka.ErrNone {
+		hw, lso = -1, -1
+		if res.Code != kafka.ErrOffsetOutOfRange || !f.reader.isReplica() { // a follower begins anew there
+			start = -1
+		}
+	}
+	b.i32(int32(w.Key.ID.Partition))
+	b.i16(int16(codeFor(wire.KeyFetch, b.version, res.Code)))
+	b.i64(hw)
+	b.i64(lso)
+	if b.version >= 5 {
+		b.i64(start)
+	}
+	b.aborted(f.q.IsolationLevel == 1)
+	if b.version >= 11 {
+		b.i32(int32(res.preferred))
+	}
+	b.records(res.ReadResult)
+	if b.flexible() {
+		b.partitionTags(res)
+	}
+}
+
+// aborted encodes the aborted transactions: none exist yet. Null means that the
+// client did not ask.
+func (b *building) aborted(committed bool) {
+	switch {
+	case b.flexible() && committed:
+		b.uv(1)
+	case b.flexible():
+		b.uv(0)
+	case committed:
+		b.i32(0)
+	default:
+		b.i32(-1)
+	}
+}
+
+func (b *building) records(res partition.ReadResult) {
+	n := int(res.Range.Length)
+	if b.flexible() {
+		b.uv(n + 1)
+	} else {
+		b.i32(int32(n))
+	}
+	if n == 0 {
+		return
+	}
+	if n > copyBelow || b.copied+n > copyTotal {
+		b.reply.place(FilePart{Source: res.Range.Source, Position: res.Range.Position, Length: res.Range.Length, Cold: res.Range.Cold})
+		return
+	}
+	b.copied += n
+	at := len(b.reply.buf)
+	b.reply.buf = append(b.reply.buf, make([]byte, n)...)
+	_, err := res.Range.Source.ReadAt(b.reply.buf[at:], res.Range.Position)
+	res.Range.Source.Release()
+	if err != nil {
+		// The header says n bytes follow: nothing true can be sent any more.
+		b.reply.dropped = true
+		b.reply.Because("records cannot be read", "error", err)
+	}
+}
+
+// partitionTags encodes the tagged fields: 0 is a divergence, 1 the leader, progressTag the answer
+// to a follower's progress, compactionTag what a broker has to know about compaction.
+func (b *building) partitionTags(res answered) {
+	n := 0
+	if res.Diverging != nil {
+		n++
+	}
+	if res.hint != noHint {
+		n++
+	}
+	if res.progress != kafka.ErrNone {
+		n++
+	}
+	if res.Told != (compaction.Told{}) {
+		n++
+	}
+	b.uv(n)
+	if res.Diverging != nil {
+		b.uv(0)
+		b.uv(4 + 8 + 1)
+		b.i32(int32(res.Diverging.Epoch))
+		b.i64(int64(res.Diverging.End))
+		b.uv(0)
+	}
+	if res.hint != noHint {
+		b.uv(1)
+		b.uv(4 + 4 + 1)
+		b.i32(int32(res.hint.leader))
+		b.i32(int32(res.hint.epoch))
+		b.uv(0)
+	}
+	if res.progress != kafka.ErrNone {
+		b.uv(progressTag)
+		b.uv(2)
+		b.i16(int16(res.progress))
+	}
+	if t := res.Told; t != (compaction.Told{}) {
+		b.uv(compactionTag)
+		size := 3*8 + 4 + 1
+		if t.Wanted != 0 {
+			size += 2 + 8
+		}
+		b.uv(size)
+		b.i64(int64(t.Everywhere))
+		b.i64(int64(t.Used))
+		b.i64(int64(t.Reaped))
+		b.i32(t.Reapings)
+		if t.Wanted == 0 {
+			b.uv(0)
+			return
+		}
+		b.uv(1) // one tag: 0, of 8 bytes
+		b.uv(0)
+		b.uv(8)
+		b.i64(int64(t.Wanted))
+	}
+}
+
+func (b *building) seal(f *fetching) *Reply {
+	if w := f.request.work; w != nil {
+		f.a.spend(&f.request, w.of, quota.ConsumedBytes, float64(b.found.Bytes))
+	}
+	binary.BigEndian.PutUint32(b.reply.buf[b.body.throttle:], uint32(f.request.throttle()))
+	b.leaveTopic()
+	b.fill(b.body.topicCount, b.topics)
+	if len(b.hints.nodes) == 0 {
+		b.tags()
+		return b.reply
+	}
+	nodes := b.hints.append(nil)
+	b.uv(1) // one tag: 0, where the leaders are
+	b.uv(0)
+	b.uv(len(nodes))
+	b.reply.buf = append(b.reply.buf, nodes...)
+	return b.reply
+}
+
+// The tags of FetchResponse's ProgressCode and Compaction: only brokers know them.
+const (
+	progressTag   = 100
+	compactionTag = 101
+)

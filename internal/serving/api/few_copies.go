@@ -1,0 +1,35 @@
+package api
+
+import (
+	"log/slog"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/protocol/kafka"
+)
+
+// logFewCopies logs the controller's warnings about topics that are less safe than they could be,
+// one line for each topic. Most clients do not show them, and automatic creation has no answer
+// that could carry one.
+func logFewCopies(log *slog.Logger, command controller.Command, reply *controller.Reply) {
+	topics := func(message string, validateOnly bool) {
+		for _, t := range reply.Topics {
+			if t.Warning != "" && !validateOnly {
+				log.Warn(message, "topic", t.Name, "warning", t.Warning)
+			}
+		}
+	}
+	switch c := command.(type) {
+	case controller.CreateTopics:
+		topics("topic created with weak durability settings", c.ValidateOnly)
+	case controller.CreatePartitions:
+		topics("partitions added with weak durability settings", c.ValidateOnly)
+	case controller.AlterReassignments:
+		said := map[string]bool{}
+		for _, p := range reply.Partitions {
+			if p.Code == kafka.ErrNone && p.Message != "" && !said[p.Topic] {
+				said[p.Topic] = true
+				log.Warn("partitions reassigned with weak durability settings", "topic", p.Topic, "warning", p.Message)
+			}
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package api
+
+import (
+	"context"
+	"errors"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/broker"
+	"holdfast/internal/security/audit"
+)
+
+// goOn says what a partition that is led here lacks, and goes on without it where an operator
+// has decided so.
+func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
+	f, ok := wire.ForcedElectionOf(q, r.body)
+	switch {
+	case !a.may(r.Conn, wire.KeyElectLeaders, "", ""):
+		return respond(r, electionRefused(q, kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyElectLeaders, "", ""))), nil
+	case !ok, len(q.Topics) != 1 || len(q.Topics[0].Partitions) != 1, !f.ValidateOnly && f.Reason == "":
+		return respond(r, electionRefused(q, kafka.ErrInvalidRequest, "continuing without records needs one partition and a reason")), nil
+	}
+	t := a.o.Quorum.Image().TopicByName(q.Topics[0].Topic)
+	if t == nil {
+		return respond(r, electionRefused(q, kafka.ErrUnknownTopicOrPartition, "no such topic")), nil
+	}
+	id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(q.Topics[0].Partitions[0])}
+	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
+		what, err := a.o.Broker.GoOn(ctx, id, broker.Decision{By: r.Conn.Principal, Reason: f.Reason}, !f.ValidateOnly)
+		code := kafka.ErrNone
+		switch {
+		case errors.Is(err, broker.ErrNothingMissing):
+			code, what = kafka.ErrElectionNotNeeded, err.Error()
+		case errors.As(err, &code):
+			what = err.Error()
+		case err != nil:
+			code, what = kafka.ErrKafkaStorageError, err.Error()
+		}
+		if !f.ValidateOnly {
+			a.o.Audit.Changed(audit.Change{Caller: r.caller(), Kind: audit.Cluster, Action: "continue without lost records",
+				Name: partitionName(t.Name, id.Partition), Detail: "reason=" + f.Reason, Result: code})
+		}
+		answer := electionRefused(q, code, what)
+		answer.ErrorCode = int16(kafka.ErrNone)
+		return answer
+	})
+}

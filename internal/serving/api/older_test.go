@@ -1,0 +1,171 @@
+package api_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// TestOlderVersions_GetOlderCodes: a client that does not know a code gives up where it
+// should come again.
+func TestOlderVersions_GetOlderCodes(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l := startLive(t, config.Setting{Key: "delete.topic.enable", Value: "false"})
+		defer l.stop()
+		c := l.dial()
+		defer c.c.Close()
+		for v := int16(1); v <= 6; v++ {
+			q := kmsg.NewPtrDeleteTopicsRequest()
+			q.Version, q.TopicNames = v, []string{"t"}
+			name := "t"
+			q.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: &name}}
+			want := kafka.ErrTopicDeletionDisabled
+			if v < 3 {
+				want = kafka.ErrInvalidRequest
+			}
+			if got := kafka.ErrorCode(ask[*kmsg.DeleteTopicsResponse](c, q).Topics[0].ErrorCode); got != want {
+				t.Errorf("version %d: %v, want %v", v, got, want)
+			}
+		}
+	})
+}
+
+// TestListOffsets_Version0 is what consumers of librdkafka before 1.6 begin with.
+func TestListOffsets_Version0(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l := startLive(t)
+		defer l.stop()
+		c := l.dial()
+		defer c.c.Close()
+		c.createTopic("t", 1)
+		ask[*kmsg.ProduceResponse](c, produceTo(9, -1, "t", one("a", "b", "c")))
+		for _, tt := range []struct {
+			timestamp int64
+			most      int32
+			want      string
+		}{{-2, 1, "[0]"}, {-1, 1, "[3]"}, {-1, 5, "[3 0]"}, {0, 1, "[0]"}, {1 << 60, 2, "[3 0]"}, {-1, 0, "[]"}, {-3, 1, "[]"}} {
+			q := kmsg.NewPtrListOffsetsRequest()
+			p := kmsg.NewListOffsetsRequestTopicPartition()
+			p.Timestamp, p.MaxNumOffsets = tt.timestamp, tt.most
+			q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+			if got := ask[*kmsg.ListOffsetsResponse](c, q).Topics[0].Partitions[0]; fmt.Sprint(got.OldStyleOffsets) != tt.want {
+				t.Errorf("%d offsets at most before %d: %v, want %s", tt.most, tt.timestamp, got.OldStyleOffsets, tt.want)
+			}
+		}
+	})
+}
+
+// TestFirstVersions_MakeTopicsAndCommit is what faust-streaming and old versions of sarama
+// do; Apache Kafka 4 has removed these versions.
+func TestFirstVersions_MakeTopicsAndCommit(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l := startLive(t)
+		defer l.stop()
+		c := l.dial()
+		defer c.c.Close()
+		for v := range int16(2) {
+			name := fmt.Sprintf("t%d", v)
+			create := at(kmsg.NewPtrCreateTopicsRequest(), v)
+			create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: 1, ReplicationFactor: 1}}
+			if code := ask[*kmsg.CreateTopicsResponse](c, create).Topics[0].ErrorCode; code != 0 {
+				t.Fatalf("create in version %d: %d", v, code)
+			}
+			commit := at(kmsg.NewPtrOffsetCommitRequest(), v)
+			commit.Group = "g"
+			commit.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: name, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 7, Timestamp: -1}}}}
+			fetch := at(kmsg.NewPtrOffsetFetchRequest(), v)
+			fetch.Group, fetch.Topics = "g", []kmsg.OffsetFetchRequestTopic{{Topic: name, Partitions: []int32{0}}}
+			c.coordinated("g")
+			if code := ask[*kmsg.OffsetCommitResponse](c, commit).Topics[0].Partitions[0].ErrorCode; code != 0 {
+				t.Errorf("commit in version %d: %d", v, code)
+			}
+			if got := ask[*kmsg.OffsetFetchResponse](c, fetch).Topics[0].Partitions[0]; got.Offset != 7 || got.ErrorCode != 0 {
+				t.Errorf("fetch in version %d: offset %d, code %d", v, got.Offset, got.ErrorCode)
+			}
+		}
+	})
+}
+
+// TestMessageSets_AreRefusedWithAReason: sarama before 1.27 sends them unless it is told
+// otherwise, and says no more than EOF.
+func TestMessageSets_AreRefusedWithAReason(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		log := new(lines)
+		l := newLive(t)
+		l.log = slog.NewTextHandler(log, nil)
+		l.start()
+		defer l.stop()
+		for _, q := range []kmsg.Request{at(kmsg.NewPtrProduceRequest(), 2), at(kmsg.NewPtrFetchRequest(), 3)} {
+			c := l.dial()
+			c.send(q)
+			if _, err := c.answer(q); !errors.Is(err, errClosed) {
+				t.Errorf("%T: %v", q, err)
+			}
+		}
+		if got := log.String(); strings.Count(got, "set its protocol version") != 2 {
+			t.Errorf("the log says:\n%s", got)
+		}
+	})
+}
+
+// lines is a log that several goroutines write and one reads.
+type lines struct {
+	mu  sync.Mutex
+	buf bytes.Buffer
+}
+
+func (l *lines) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.buf.Write(b)
+}
+
+func (l *lines) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.buf.String()
+}
+
+// TestTransactions_AreRefusedAtOnce: each client gets a code at which it gives up, and the
+// log says who wanted what.
+func TestTransactions_AreRefusedAtOnce(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		log := new(lines)
+		l := newLive(t)
+		l.log = slog.NewTextHandler(log, nil)
+		l.start()
+		defer l.stop()
+		for software, want := range map[string]kafka.ErrorCode{"apache-kafka-java": kafka.ErrUnsupportedVersion, "kgo": kafka.ErrUnsupportedVersion,
+			"librdkafka": kafka.ErrTransactionalIDAuthorizationFailed, "": kafka.ErrTransactionalIDAuthorizationFailed} {
+			c := l.dial()
+			if software != "" {
+				hello := kmsg.NewPtrApiVersionsRequest()
+				hello.Version, hello.ClientSoftwareName, hello.ClientSoftwareVersion = 3, software, "1.0"
+				ask[*kmsg.ApiVersionsResponse](c, hello)
+			}
+			find := kmsg.NewPtrFindCoordinatorRequest()
+			find.Version, find.CoordinatorType, find.CoordinatorKeys = 4, 1, []string{"x"}
+			if got := kafka.ErrorCode(ask[*kmsg.FindCoordinatorResponse](c, find).Coordinators[0].ErrorCode); got != want {
+				t.Errorf("%q looks for a coordinator: %v, want %v", software, got, want)
+			}
+			begin := kmsg.NewPtrInitProducerIDRequest()
+			begin.Version, begin.TransactionalID = 4, text("x")
+			if got := kafka.ErrorCode(ask[*kmsg.InitProducerIDResponse](c, begin).ErrorCode); got != want {
+				t.Errorf("%q begins: %v, want %v", software, got, want)
+			}
+			_ = c.c.Close()
+		}
+		if got := log.String(); strings.Count(got, "transactions are not supported yet") != 2 || !strings.Contains(got, "client_id=test") {
+			t.Errorf("want one line for each request in the log:\n%s", got)
+		}
+	})
+}

@@ -1,0 +1,171 @@
+package api
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+	"sync"
+
+	"holdfast/internal/platform/invariant"
+	"holdfast/internal/storage/log"
+)
+
+// Reply is one response: bytes, with ranges of log segments between them. The
+// server writes it once and releases it.
+type Reply struct {
+	buf     []byte // four bytes of size, the response header, the body
+	files   []placedFile
+	silent  bool   // nothing is sent (acks=0)
+	dropped bool   // nothing is sent and the connection is closed
+	reset   bool   // the client learns that as a reset, not as an end
+	last    bool   // the connection is closed behind it
+	why     string // the connection is closed
+	details []any  // of why, for the log
+}
+
+// FilePart is a run of bytes of a segment. Its source is retained until the
+// reply is released.
+type FilePart struct {
+	Source   *log.Segment
+	Cold     bool // as in log.Range
+	Position int64
+	Length   int64
+}
+
+// placedFile is a file part that follows the first at bytes of the buffer.
+type placedFile struct {
+	at   int
+	part FilePart
+}
+
+// firsts keeps of elements with the same key the first: who names a thing a thousand times
+// in a short request gets one answer, not a thousand.
+func firsts[E any, K comparable](list []E, key func(*E) K) []E {
+	seen := make(map[K]struct{}, len(list))
+	return slices.DeleteFunc(list, func(e E) bool {
+		k := key(&e)
+		_, again := seen[k]
+		seen[k] = struct{}{}
+		return again
+	})
+}
+
+// replyMax is the largest reply, with its four bytes of size.
+const replyMax = 4 + 1<<31 - 1
+
+// replyKeep is the largest buffer that is kept for the next reply, in bytes.
+const replyKeep = 64 << 10
+
+var replies = sync.Pool{New: func() any { return &Reply{buf: make([]byte, 0, 512)} }}
+
+// NewReply starts a reply with room for the size and the response header.
+func NewReply(r *Request) *Reply {
+	reply := replies.Get().(*Reply)
+	reply.buf, reply.last = append(reply.buf[:0], 0, 0, 0, 0), false
+	reply.buf = r.appendHeader(reply.buf)
+	return reply
+}
+
+// silentReply answers nothing.
+func silentReply() *Reply { return &Reply{silent: true} }
+
+// dropReply closes the connection.
+func dropReply() *Reply { return &Reply{dropped: true} }
+
+// dropFor is dropReply with what the log is to say, see Because.
+func dropFor(why string, details ...any) *Reply { return dropReply().Because(why, details...) }
+
+// awayReply resets the connection, as if nobody were here: clients try again, there
+// or elsewhere. Some of them give up after an end before the first answer.
+func awayReply() *Reply {
+	return &Reply{dropped: true, reset: true, why: "the broker is still starting"}
+}
+
+// Append adds bytes to the body.
+func (r *Reply) Append(b []byte) { r.buf = append(r.buf, b...) }
+
+// place puts a file range after what has been written so far.
+func (r *Reply) place(p FilePart) {
+	r.files = append(r.files, placedFile{at: len(r.buf), part: p})
+}
+
+// Silent reports whether nothing is sent.
+func (r *Reply) Silent() bool { return r.silent }
+
+// Dropped reports whether the connection is closed instead of a reply.
+func (r *Reply) Dropped() bool { return r.dropped }
+
+// MakeLast has the connection end behind the reply.
+func (r *Reply) MakeLast() { r.last = true }
+
+// Last reports whether the connection is closed behind the reply.
+func (r *Reply) Last() bool { return r.last }
+
+// Reset reports whether a dropped connection is to be reset.
+func (r *Reply) Reset() bool { return r.reset }
+
+// Because gives the reason for closing the connection, which the server logs. why is a constant:
+// lines are bounded by it. What differs goes into details, as keys and values.
+func (r *Reply) Because(why string, details ...any) *Reply {
+	r.why, r.details = why, details
+	return r
+}
+
+// Why is the reason for closing the connection. It is never empty.
+func (r *Reply) Why() (why string, details []any) {
+	return cmp.Or(r.why, "its request is refused"), r.details
+}
+
+// Plain reports whether the reply is bytes only.
+func (r *Reply) Plain() bool { return len(r.files) == 0 }
+
+// Seal writes the size into the reply and returns the bytes on the wire.
+func (r *Reply) Seal() int64 {
+	total := int64(len(r.buf))
+	for _, f := range r.files {
+		total += f.part.Length
+	}
+	invariant.Check(total-4 <= 1<<31-1, "reply of %d bytes", total)
+	binary.BigEndian.PutUint32(r.buf, uint32(total-4))
+	return total
+}
+
+// Bytes are all bytes of a plain reply.
+func (r *Reply) Bytes() []byte { return r.buf }
+
+// Each walks the reply in order: more for bytes that something follows, file for
+// ranges, last for the bytes at the end.
+func (r *Reply) Each(more func([]byte) error, file func(FilePart) error, last func([]byte) error) error {
+	from := 0
+	for _, f := range r.files {
+		if f.at > from {
+			if err := more(r.buf[from:f.at]); err != nil {
+				return err
+			}
+			from = f.at
+		}
+		if err := file(f.part); err != nil {
+			return err
+		}
+	}
+	if from == len(r.buf) {
+		return nil
+	}
+	return last(r.buf[from:])
+}
+
+// Release returns buffers and segment handles. The reply must not be used
+// afterwards.
+func (r *Reply) Release() {
+	for _, f := range r.files {
+		f.part.Source.Release()
+	}
+	clear(r.files)
+	r.files = r.files[:0]
+	if r.silent || r.dropped || cap(r.buf) > replyKeep {
+		return
+	}
+	r.why, r.details = "", nil
+	invariant.Spoil(r.buf)
+	replies.Put(r)
+}

@@ -1,0 +1,145 @@
+package api
+
+import (
+	"holdfast/internal/platform/invariant"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
+)
+
+// right is what a part of a request needs: an operation on the resource that it names.
+type right struct {
+	api      kafka.APIKey
+	field    string // that names the resource; empty: the API is about the cluster, or about everything
+	op       access.Operation
+	resource access.Resource
+	extra    extra
+}
+
+type extra uint8
+
+const (
+	// clusterwide: the same operation on the cluster is as good.
+	clusterwide extra = iota + 1
+	// writers: to be allowed to write to any topic is as good.
+	writers
+	// security: the request is about users, rules or the settings that make them count.
+	security
+	// guarded: the request changes what protects the cluster. Only administrators may send it
+	// once access rules are watched or enforced.
+	guarded
+)
+
+// nothing is the operation of requests that everybody may send.
+const nothing access.Operation = 0
+
+// rights is what the requests of clients need, as in Apache Kafka with its StandardAuthorizer.
+//
+//lint:table
+var rights = []right{
+	{wire.KeyProduce, "Topics", access.Write, access.Topic, 0},
+	{wire.KeyProduce, "TransactionID", access.Write, access.TransactionalID, 0},
+	{wire.KeyFetch, "Topics", access.Read, access.Topic, 0},
+	{wire.KeyListOffsets, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyMetadata, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyMetadata, "AllowAutoTopicCreation", access.Create, access.Topic, clusterwide},
+	{wire.KeyMetadata, "IncludeClusterAuthorizedOperations", access.Describe, access.Cluster, 0},
+	{wire.KeyOffsetCommit, "Group", access.Read, access.Group, 0},
+	{wire.KeyOffsetCommit, "Topics", access.Read, access.Topic, 0},
+	{wire.KeyOffsetFetch, "Groups", access.Describe, access.Group, 0},
+	{wire.KeyOffsetFetch, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyFindCoordinator, "Groups", access.Describe, access.Group, 0},
+	{wire.KeyFindCoordinator, "TransactionalIDs", access.Describe, access.TransactionalID, 0},
+	{wire.KeyJoinGroup, "Group", access.Read, access.Group, 0},
+	{wire.KeyHeartbeat, "Group", access.Read, access.Group, 0},
+	{wire.KeyLeaveGroup, "Group", access.Read, access.Group, 0},
+	{wire.KeySyncGroup, "Group", access.Read, access.Group, 0},
+	{wire.KeyDescribeGroups, "Groups", access.Describe, access.Group, 0},
+	{wire.KeyListGroups, "", access.Describe, access.Group, clusterwide},
+	{wire.KeyApiVersions, "", nothing, 0, 0},
+	{wire.KeySASLHandshake, "", nothing, 0, 0},
+	{wire.KeySASLAuthenticate, "", nothing, 0, 0},
+	{wire.KeyCreateTopics, "Topics", access.Create, access.Topic, clusterwide},
+	{wire.KeyCreateTopics, "Configs", access.DescribeConfigs, access.Topic, 0}, // of the answer
+	{wire.KeyDeleteTopics, "Topics", access.Delete, access.Topic, clusterwide},
+	{wire.KeyDeleteTopics, "Names", access.Describe, access.Topic, 0}, // of the answer
+	{wire.KeyDeleteRecords, "Topics", access.Delete, access.Topic, 0},
+	{wire.KeyInitProducerID, "", access.IdempotentWrite, access.Cluster, writers},
+	{wire.KeyInitProducerID, "TransactionalID", access.Write, access.TransactionalID, 0},
+	{wire.KeyOffsetForLeaderEpoch, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyDescribeACLs, "", access.Describe, access.Cluster, security},
+	{wire.KeyCreateACLs, "", access.Alter, access.Cluster, security},
+	{wire.KeyDeleteACLs, "", access.Alter, access.Cluster, security},
+	{wire.KeyDescribeConfigs, "Topics", access.DescribeConfigs, access.Topic, 0},
+	{wire.KeyDescribeConfigs, "Groups", access.DescribeConfigs, access.Group, 0},
+	{wire.KeyDescribeConfigs, "", access.DescribeConfigs, access.Cluster, 0},
+	{wire.KeyAlterConfigs, "Topics", access.AlterConfigs, access.Topic, 0},
+	{wire.KeyAlterConfigs, "Groups", access.AlterConfigs, access.Group, 0},
+	{wire.KeyAlterConfigs, "", access.AlterConfigs, access.Cluster, 0},
+	{wire.KeyAlterConfigs, "Security", access.Alter, access.Cluster, security}, // of config.IsSecurity
+	{wire.KeyAlterReplicaLogDirs, "", access.Alter, access.Cluster, 0},
+	{wire.KeyDescribeLogDirs, "", access.Describe, access.Cluster, 0},
+	{wire.KeyCreatePartitions, "Topics", access.Alter, access.Topic, 0},
+	{wire.KeyCreateDelegationToken, "", nothing, 0, 0}, // there are no tokens
+	{wire.KeyRenewDelegationToken, "", nothing, 0, 0},
+	{wire.KeyExpireDelegationToken, "", nothing, 0, 0},
+	{wire.KeyDescribeDelegationToken, "", nothing, 0, 0},
+	{wire.KeyDeleteGroups, "Groups", access.Delete, access.Group, 0},
+	{wire.KeyElectLeaders, "", access.Alter, access.Cluster, 0},
+	{wire.KeyIncrementalAlterConfigs, "Topics", access.AlterConfigs, access.Topic, 0},
+	{wire.KeyIncrementalAlterConfigs, "Groups", access.AlterConfigs, access.Group, 0},
+	{wire.KeyIncrementalAlterConfigs, "", access.AlterConfigs, access.Cluster, 0},
+	{wire.KeyIncrementalAlterConfigs, "Security", access.Alter, access.Cluster, security}, // of config.IsSecurity
+	{wire.KeyAlterPartitionAssignments, "", access.Alter, access.Cluster, 0},
+	{wire.KeyListPartitionReassignments, "", access.Describe, access.Cluster, 0},
+	{wire.KeyOffsetDelete, "Group", access.Delete, access.Group, 0},
+	{wire.KeyOffsetDelete, "Topics", access.Read, access.Topic, 0},
+	{wire.KeyDescribeClientQuotas, "", access.DescribeConfigs, access.Cluster, 0},
+	{wire.KeyAlterClientQuotas, "", access.AlterConfigs, access.Cluster, guarded},
+	{wire.KeyDescribeUserSCRAMCredentials, "", access.Describe, access.Cluster, security},
+	{wire.KeyAlterUserSCRAMCredentials, "", access.Alter, access.Cluster, security},
+	{wire.KeyDescribeQuorum, "", access.Describe, access.Cluster, 0},
+	{wire.KeyUpdateFeatures, "", access.Alter, access.Cluster, 0},
+	{wire.KeyDescribeCluster, "", access.Describe, access.Cluster, 0}, // for reports, and what it says about rights
+	{wire.KeyDescribeProducers, "Topics", access.Read, access.Topic, 0},
+	{wire.KeyUnregisterBroker, "", access.Alter, access.Cluster, 0},
+	{wire.KeyDescribeTransactions, "TransactionalIDs", access.Describe, access.TransactionalID, 0},
+	{wire.KeyListTransactions, "", nothing, 0, 0}, // the list is empty
+	{wire.KeyConsumerGroupHeartbeat, "Group", access.Read, access.Group, 0},
+	{wire.KeyGetTelemetrySubscriptions, "", nothing, 0, 0},
+	{wire.KeyPushTelemetry, "", nothing, 0, 0},
+	{wire.KeyListConfigResources, "", access.DescribeConfigs, access.Cluster, 0},
+	{wire.KeyDescribeTopicPartitions, "Topics", access.Describe, access.Topic, 0},
+}
+
+// rightsByAPI is the same, for who looks one up.
+var rightsByAPI = func() (by [apiKeys][]right) {
+	for _, x := range rights {
+		by[x.api] = append(by[x.api], x)
+	}
+	return by
+}()
+
+// rightFor is the row for a field of a request.
+func rightFor(key kafka.APIKey, field string) *right {
+	for i := range rightsByAPI[key] {
+		if x := &rightsByAPI[key][i]; x.field == field {
+			return x
+		}
+	}
+	invariant.Check(false, "no row for field %q of API %d in the table of rights", field, key)
+	return nil
+}
+
+// refusal is the code for a client that lacks the right.
+func (x *right) refusal() kafka.ErrorCode {
+	switch x.resource {
+	case access.Topic:
+		return kafka.ErrTopicAuthorizationFailed
+	case access.Group:
+		return kafka.ErrGroupAuthorizationFailed
+	case access.TransactionalID:
+		return kafka.ErrTransactionalIDAuthorizationFailed
+	}
+	return kafka.ErrClusterAuthorizationFailed
+}

@@ -1,0 +1,394 @@
+package api_test
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+	"holdfast/internal/serving/api"
+)
+
+// recordRights is the second listener of the Apache Kafka that -kafka names. It is
+// SASL_PLAINTEXT with the mechanism PLAIN and the users c0 to c99, whose password is x.
+// Kafka's StandardAuthorizer is on, and User:ANONYMOUS is a super user.
+var recordRights = flag.String("kafka.sasl", "",
+	"HOST:PORT of the SASL listener of -kafka: record its answers to clients with and without rights")
+
+func rightsPath(name string) string {
+	return filepath.Join("testdata", "kafka", "rights", name+".txt")
+}
+
+// kafkasVersions are the versions that Kafka answers, by API; those that it does not
+// advertise are answered in version 0.
+func kafkasVersions(t *testing.T) map[int16][2]int16 {
+	t.Helper()
+	list, err := os.ReadFile(goldenPath("18_api_versions"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := map[int16][2]int16{}
+	for _, m := range regexp.MustCompile(`ApiKeys\[(\d+)\]\.(Max|Min)Version = (\d+)`).FindAllStringSubmatch(string(list), -1) {
+		key, _ := strconv.Atoi(m[1])
+		version, _ := strconv.Atoi(m[3])
+		v := out[int16(key)]
+		v[map[string]int{"Min": 0, "Max": 1}[m[2]]] = int16(version)
+		out[int16(key)] = v
+	}
+	return out
+}
+
+// TestRecordRights writes down what Apache Kafka answers to clients with and without rights.
+func TestRecordRights(t *testing.T) {
+	if *recordRights == "" {
+		t.Skip("it needs an Apache Kafka: see -kafka.sasl")
+	}
+	dial := func(address string) *conn {
+		nc, err := net.Dial("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &conn{t: t, c: nc, client: "test"}
+	}
+	admin := dial(*recordFrom)
+	w := prepareRights(admin)
+	for i, x := range rights() {
+		grant(admin, fmt.Sprintf("User:c%d", i), "*", x.rights)
+	}
+	<-time.After(time.Second) // Kafka answers before its brokers have heard of it
+	versions := kafkasVersions(t)
+	for i, x := range rights() {
+		if *recordOnly != "" && *recordOnly != x.name {
+			continue
+		}
+		facts := rightsFacts(t, w, x, versions, func(entitled bool) *conn {
+			c := dial(*recordRights)
+			c.login(map[bool]string{true: fmt.Sprintf("c%d", i), false: "c99"}[entitled])
+			return c
+		})
+		if err := os.WriteFile(rightsPath(x.name), []byte(facts), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// login says who the client is, by SASL PLAIN.
+func (c *conn) login(user string) {
+	c.t.Helper()
+	h := kmsg.NewPtrSASLHandshakeRequest()
+	h.Version, h.Mechanism = 1, "PLAIN"
+	if p := ask[*kmsg.SASLHandshakeResponse](c, h); p.ErrorCode != 0 {
+		c.t.Fatalf("SASL handshake: %d", p.ErrorCode)
+	}
+	a := kmsg.NewPtrSASLAuthenticateRequest()
+	a.Version, a.SASLAuthBytes = 1, []byte("\x00"+user+"\x00x")
+	if p := ask[*kmsg.SASLAuthenticateResponse](c, a); p.ErrorCode != 0 {
+		c.t.Fatalf("login of %s: %d", user, p.ErrorCode)
+	}
+}
+
+// prepareRights makes the topics and groups that the requests are about.
+func prepareRights(c *conn) *groundwork {
+	prepareGolden(c)
+	q := kmsg.NewPtrMetadataRequest()
+	q.Version, q.Topics = 12, []kmsg.MetadataRequestTopic{{Topic: text("t")}, {Topic: text("u")}}
+	p := ask[*kmsg.MetadataResponse](c, q)
+	w := &groundwork{}
+	for _, x := range p.Topics {
+		*map[string]*[16]byte{"t": &w.t, "u": &w.u}[*x.Topic] = x.TopicID
+	}
+	for _, group := range []string{"g", "h"} {
+		for c.commit(group, w) != 0 { // its coordinator is being made
+			find := kmsg.NewPtrFindCoordinatorRequest()
+			find.CoordinatorKey = group
+			ask[*kmsg.FindCoordinatorResponse](c, find)
+			<-time.After(10 * time.Millisecond)
+		}
+	}
+	return w
+}
+
+func (c *conn) commit(group string, w *groundwork) int16 {
+	for _, x := range ask[*kmsg.OffsetCommitResponse](c, at(commitTo(group)(w).(*kmsg.OffsetCommitRequest), 8)).Topics {
+		if x.Topic == "t" {
+			return x.Partitions[0].ErrorCode
+		}
+	}
+	return -1
+}
+
+// grant lets a principal in from a host.
+func grant(c *conn, principal, host string, list []right) {
+	c.t.Helper()
+	q := kmsg.NewPtrCreateACLsRequest()
+	q.Version = 3
+	for _, r := range list {
+		q.Creations = append(q.Creations, kmsg.CreateACLsRequestCreation{ResourceType: r.kind, ResourceName: r.name,
+			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			Principal:           principal, Host: host, Operation: r.op, PermissionType: kmsg.ACLPermissionTypeAllow})
+	}
+	for _, x := range ask[*kmsg.CreateACLsResponse](c, q).Results {
+		if x.ErrorCode != 0 {
+			c.t.Fatalf("a rule for %s is refused: %d", principal, x.ErrorCode)
+		}
+	}
+}
+
+// rightsFacts asks one request in all versions with and without the rights. Versions
+// with the same answer have one entry.
+func rightsFacts(t *testing.T, w *groundwork, x entitled, versions map[int16][2]int16, dial func(entitled bool) *conn) string {
+	var out bytes.Buffer
+	for _, with := range []bool{false, true} {
+		c := dial(with)
+		v := versions[x.q(w).Key()]
+		last, from := "", v[0]
+		for version := v[0]; version <= v[1]+1; version++ {
+			facts := ""
+			if version <= v[1] {
+				q := x.q(w)
+				q.SetVersion(version)
+				if facts = c.factsAbout(w, q); facts == closed {
+					c = dial(with)
+				}
+			}
+			if version > v[0] && facts != last {
+				fmt.Fprintf(&out, "# versions %d to %d, %s\n%s", from, version-1, map[bool]string{true: "with the right",
+					false: "without"}[with], last)
+				from = version
+			}
+			last = facts
+		}
+		c.c.Close()
+	}
+	return out.String()
+}
+
+const closed = "(closed)\n"
+
+// telling are the facts that show what a client may do and see.
+var telling = regexp.MustCompile(`(ErrorCode|Operations|\.Topic|\.TopicID|\.Group|Topics|Groups|Name|\.Key) = `)
+
+// factsAbout is what an answer says about rights, one fact a line.
+func (c *conn) factsAbout(w *groundwork, q kmsg.Request) string {
+	c.send(q)
+	p, err := c.answer(q)
+	if errors.Is(err, errClosed) {
+		return closed
+	}
+	if err != nil {
+		c.t.Fatalf("%T version %d: %v", q, q.GetVersion(), err)
+	}
+	facts := factWriter{ids: map[[16]byte]string{w.t: "t", w.u: "u", {9}: "nothing"}}
+	facts.write("", "", reflect.ValueOf(p).Elem())
+	lines := slices.DeleteFunc(facts.lines, func(line string) bool {
+		return !telling.MatchString(line) || strings.Contains(line,
+			"].Configs[")
+	})
+	slices.Sort(lines)
+	return strings.Join(append(lines, ""), "\n")
+}
+
+// unlike are questions that are answered otherwise than by Apache Kafka, and why.
+var unlike = []difference{
+	{"00_produce_transaction", entitledOnes, "Topics[t].Partitions[1].ErrorCode = NOT_ENOUGH_REPLICAS", noTransactions},
+	{"00_produce_transaction", entitledOnes, "Topics[t].Partitions[1].ErrorCode = UNSUPPORTED_VERSION", noTransactions},
+	{"00_produce_unnamed_transaction", "without", "Topics[t].Partitions", "the right on the topic comes first"},
+	{"03_metadata_create_cluster", entitledOnes, "Topics[made].ErrorCode = UNKNOWN_TOPIC_OR_PARTITION", inTheAnswer},
+	{"03_metadata_create_cluster", entitledOnes, "Topics[made].ErrorCode = NONE", inTheAnswer},
+	{"03_metadata_create_cluster", entitledOnes, "Topics[made].Partitions[0].ErrorCode = NONE", inTheAnswer},
+	{"03_metadata_create_cluster", entitledOnes, "Topics[made].TopicID", inTheAnswer},
+	{"03_metadata_everything", entitledOnes, "AuthorizedOperations", "only brokers perform ClusterAction"},
+	{"03_metadata_id", "version 10", "", "the version has ids, and so they are looked up"},
+	{"03_metadata_id", "version 11", "", "the version has ids, and so they are looked up"},
+	{"10_find_coordinator_transaction", entitledOnes, "ErrorCode = COORDINATOR_NOT_AVAILABLE", noTransactions},
+	{"10_find_coordinator_transaction", entitledOnes, "ErrorCode = UNSUPPORTED_VERSION", noTransactions},
+	{"10_find_coordinator_transaction", entitledOnes, "Coordinators[-1].ErrorCode = COORDINATOR_NOT_AVAILABLE", noTransactions},
+	{"10_find_coordinator_transaction", entitledOnes, "Coordinators[-1].ErrorCode = UNSUPPORTED_VERSION", noTransactions},
+	{"19_create_topics", "version  7", "Topics[n].TopicID", "what was only validated has no id"},
+	{"19_create_topics_cluster", "version  7", "Topics[n].TopicID", "what was only validated has no id"},
+	{"19_create_topics_configs", "version  7", "Topics[n].TopicID", "what was only validated has no id"},
+	{"22_init_producer_id_transaction", entitledOnes, "ErrorCode = NOT_COORDINATOR", noTransactions},
+	{"22_init_producer_id_transaction", entitledOnes, "ErrorCode = UNSUPPORTED_VERSION", noTransactions},
+	{"33_alter_configs_group", entitledOnes, "Resources[g].ErrorCode = NONE", noSettings},
+	{"33_alter_configs_group", entitledOnes, "Resources[g].ErrorCode = INVALID_CONFIG", noSettings},
+	{"44_incremental_alter_configs_group", entitledOnes, "Resources[g].ErrorCode = NONE", noSettings},
+	{"44_incremental_alter_configs_group", entitledOnes, "Resources[g].ErrorCode = INVALID_CONFIG", noSettings},
+	{"50_describe_user_scram_credentials", "version", "Results[].ErrorCode", "nobody is told about a user without a name"},
+	{"68_consumer_group_heartbeat", "version", "ErrorCode = ", "only the classic protocol of groups is supported"},
+}
+
+const (
+	entitledOnes   = "with the right"
+	noTransactions = "transactions are not supported yet"
+	inTheAnswer    = "the answer waits for the topic, and has it"
+	noSettings     = "groups have no settings of their own"
+)
+
+// TestRights_EveryAPIIsAsked: an API that is added needs a question here, and so does every right that
+// one of its requests needs.
+func TestRights_EveryAPIIsAsked(t *testing.T) {
+	asked := map[int16]bool{
+		// Everybody may ask these.
+		int16(kmsg.ApiVersions): true, int16(kmsg.SASLHandshake): true, int16(kmsg.SASLAuthenticate): true,
+		// Delegation tokens are refused for everybody.
+		int16(kmsg.CreateDelegationToken): true, int16(kmsg.RenewDelegationToken): true,
+		int16(kmsg.ExpireDelegationToken): true, int16(kmsg.DescribeDelegationToken): true,
+	}
+	for _, x := range rights() {
+		asked[x.q(&groundwork{}).Key()] = true
+	}
+	for _, n := range api.Needs() {
+		if n.Field == "Security" { // Kafka has no such settings
+			continue
+		}
+		for need := &n; need != nil; need = need.AsGood {
+			if !slices.ContainsFunc(rights(), func(x entitled) bool { return x.tries(need) }) {
+				t.Errorf("%s, field %q: nobody has asked Apache Kafka what the right %s on %s changes: add it to rights_cases_test.go",
+					kmsg.NameForKey(int16(n.API)), n.Field, need.Operation, need.Resource)
+			}
+		}
+	}
+	bubble(t, func(t *testing.T) {
+		l := startLive(t)
+		defer l.stop()
+		c := l.dial()
+		defer c.c.Close()
+		for _, k := range ask[*kmsg.ApiVersionsResponse](c, apiVersions()).ApiKeys {
+			if !asked[k.ApiKey] {
+				t.Errorf("%s: nobody has asked Apache Kafka what a client without the right is told: add it to rights_cases_test.go",
+					kmsg.NameForKey(k.ApiKey))
+			}
+		}
+	})
+}
+
+// tries reports whether the question is asked with and without what the request needs.
+func (x entitled) tries(n *api.Need) bool {
+	return kafka.APIKey(x.q(&groundwork{}).Key()) == n.API && slices.ContainsFunc(x.rights, func(r right) bool {
+		rules := access.None().With(access.Rule{Resource: access.Resource(r.kind), Pattern: access.Literal, Name: r.name,
+			Principal: access.Everybody, Host: access.Wildcard, Operation: access.Operation(r.op), Permission: access.Allow})
+		return rules.Decide(access.Question{Operation: n.Operation, Resource: n.Resource, Name: r.name}) == access.Allowed
+	})
+}
+
+// TestRightsAreKafkas asks what Apache Kafka was asked, with and without the right, and compares.
+func TestRightsAreKafkas(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l := startRuled(t, config.Setting{Key: "auto.create.topics.enable", Value: "true"})
+		defer l.stop()
+		admin := l.as("boss")
+		defer admin.c.Close()
+		w := prepareRights(admin)
+		for i, x := range rights() {
+			grant(admin, "User:ANONYMOUS", fmt.Sprintf("10.0.0.%d", i), x.rights)
+		}
+		admin.setSecurity("enforce")
+		versions, used := kafkasVersions(t), make([]bool, len(unlike))
+		for i, x := range rights() {
+			want, err := os.ReadFile(rightsPath(x.name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := rightsFacts(t, w, x, versions, func(entitled bool) *conn {
+				c := l.dialFrom(map[bool]string{true: fmt.Sprintf("10.0.0.%d", i), false: "10.0.1.0"}[entitled])
+				ask[*kmsg.ApiVersionsResponse](c, apiVersions()) // librdkafka, which says nothing, has errors of its own
+				return c
+			})
+			compareRights(t, x.name, used, string(want), got)
+		}
+		for i, u := range used {
+			if !u {
+				t.Errorf("no fact differs as this says: %+v", unlike[i])
+			}
+		}
+	})
+}
+
+// dialFrom connects from another machine, whose clients access rules can tell from others.
+func (l *live) dialFrom(host string) *conn {
+	l.t.Helper()
+	c, err := l.ground.Network.Host(host).Dial(address, time.Second)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return &conn{t: l.t, c: c, client: "test", again: func() *conn { return l.dialFrom(host) }}
+}
+
+func (c *conn) setSecurity(mode string) {
+	c.t.Helper()
+	p := ask[*kmsg.IncrementalAlterConfigsResponse](c, incremental(brokerResource, "", 0, config.SecurityModeKey, &mode))
+	if r := p.Resources[0]; r.ErrorCode != 0 {
+		c.t.Fatalf("security.mode=%s: %s", mode, *r.ErrorMessage)
+	}
+}
+
+// compareRights compares version by version: ranges with the same answer may differ.
+func compareRights(t *testing.T, file string, used []bool, want, got string) {
+	t.Helper()
+	w, g := byVersion(want), byVersion(got)
+	for _, question := range slices.Sorted(maps.Keys(w)) {
+		var missing []string
+		extra := slices.Clone(g[question])
+		for _, line := range w[question] {
+			if i := slices.Index(extra, line); i >= 0 {
+				extra = slices.Delete(extra, i, i+1)
+			} else if !isUnlike(file, question, line, used) {
+				missing = append(missing, line)
+			}
+		}
+		extra = slices.DeleteFunc(extra, func(line string) bool { return isUnlike(file, question, line, used) })
+		if len(missing)+len(extra) > 0 {
+			t.Errorf("%s, %s:\n  Kafka: %s\n  ours:  %s", file, question, strings.Join(missing, "\n         "), strings.Join(extra,
+				"\n         "))
+		}
+	}
+}
+
+func isUnlike(file, question, line string, used []bool) bool {
+	for i, d := range unlike {
+		if d.file == file && strings.Contains(question, d.question) && strings.HasPrefix(line, d.fact) {
+			used[i] = true
+			return true
+		}
+	}
+	return false
+}
+
+// byVersion has the facts of each version: "version 3, without".
+func byVersion(text string) map[string][]string {
+	out := map[string][]string{}
+	var names []string
+	for line := range strings.Lines(text) {
+		line = strings.TrimSuffix(line, "\n")
+		var from, to int
+		if n, _ := fmt.Sscanf(line, "# versions %d to %d,", &from, &to); n == 2 {
+			_, who, _ := strings.Cut(line, ", ")
+			names = nil
+			for version := from; version <= to; version++ {
+				names = append(names, fmt.Sprintf("version %2d, %s", version, who))
+				out[names[len(names)-1]] = nil
+			}
+			continue
+		}
+		for _, name := range names {
+			out[name] = append(out[name], line)
+		}
+	}
+	return out
+}

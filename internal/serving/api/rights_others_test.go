@@ -1,0 +1,64 @@
+package api_test
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/protocol/record"
+)
+
+// otherRights are about what this broker has not, such as transactions, and about rights that
+// bring others along. They come last: Kafka makes topics for some of them.
+func otherRights() []entitled {
+	return []entitled{
+		{"00_produce_transaction", []right{onTopic(mayWrite, "t"), onTransaction(mayWrite, "x")}, transactional(text("x"))},
+		{"00_produce_unnamed_transaction", []right{onTopic(mayWrite, "t")}, transactional(nil)},
+		{"03_metadata_create_cluster", []right{onTopic(mayDescribe, "made"), onCluster(mayCreate)}, metadataOf("made")},
+		{"03_metadata_everything", []right{onTopic(mayAll, "t"), onCluster(mayAll)}, metadataOf("t")},
+		{"10_find_coordinator_transaction", []right{onTransaction(mayDescribe, "x")}, func(*groundwork) kmsg.Request {
+			q := kmsg.NewPtrFindCoordinatorRequest()
+			q.CoordinatorType, q.CoordinatorKey, q.CoordinatorKeys = 1, "x", []string{"x"}
+			return q
+		}},
+		{"15_describe_groups_everything", []right{onGroup(mayAll, "g")}, func(*groundwork) kmsg.Request {
+			q := kmsg.NewPtrDescribeGroupsRequest()
+			q.Groups, q.IncludeAuthorizedOperations = []string{"g"}, true
+			return q
+		}},
+		{"22_init_producer_id_transaction", []right{onTransaction(mayWrite, "x")}, func(*groundwork) kmsg.Request {
+			q := kmsg.NewPtrInitProducerIDRequest()
+			q.TransactionalID, q.TransactionTimeoutMillis = text("x"), 1000
+			return q
+		}},
+		{"32_describe_configs_group", []right{onGroup(mayDescribeConfigs, "g")}, func(*groundwork) kmsg.Request {
+			return describeAll(describe(groupResource, "g", "x"), describe(groupResource, "h", "x"))
+		}},
+		{"33_alter_configs_group", []right{onGroup(mayAlterConfigs, "g")}, func(*groundwork) kmsg.Request {
+			return alterAll(true, alter(groupResource, "g"), alter(groupResource, "h"))
+		}},
+		{"44_incremental_alter_configs_group", []right{onGroup(mayAlterConfigs, "g")}, func(*groundwork) kmsg.Request {
+			q := incremental(groupResource, "g", 1, "consumer.session.timeout.ms", nil)
+			q.ValidateOnly = true
+			q.Resources = append(q.Resources, kmsg.IncrementalAlterConfigsRequestResource{ResourceType: groupResource, ResourceName: "h"})
+			return q
+		}},
+	}
+}
+
+const (
+	mayAll        = kmsg.ACLOperationAll
+	groupResource = kmsg.ConfigResourceType(32)
+)
+
+// transactional writes a batch that says that it belongs to a transaction.
+func transactional(id *string) func(*groundwork) kmsg.Request {
+	return func(w *groundwork) kmsg.Request {
+		b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: 1 << 40}, Transactional: true})
+		b.Append(0, nil, []byte("x"))
+		records, _ := b.Build(nil)
+		q := kmsg.NewPtrProduceRequest()
+		q.Acks, q.TimeoutMillis, q.TransactionID = -1, 5000, id
+		q.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", TopicID: w.t,
+			Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: 1, Records: records}}}}
+		return q
+	}
+}

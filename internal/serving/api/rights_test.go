@@ -1,0 +1,90 @@
+package api
+
+import (
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
+)
+
+// Need is a row of the table of rights, for tests that ask as clients do.
+type Need struct {
+	API       kafka.APIKey
+	Field     string
+	Operation access.Operation
+	Resource  access.Resource
+	AsGood    *Need // does as well; nil: nothing does
+}
+
+// Needs are the rows of requests that not everybody may send.
+func Needs() (list []Need) {
+	for _, x := range rights {
+		n := Need{API: x.api, Field: x.field, Operation: x.op, Resource: x.resource}
+		switch x.extra {
+		case clusterwide:
+			n.AsGood = &Need{API: x.api, Field: x.field, Operation: x.op, Resource: access.Cluster}
+		case writers:
+			n.AsGood = &Need{API: x.api, Field: x.field, Operation: access.Write, Resource: access.Topic}
+		}
+		if x.op != nothing {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// Every API that is served has its row, if only to say that everybody may use it.
+func TestRights_EveryAPIHasARow(t *testing.T) {
+	for _, h := range served() {
+		if len(rightsByAPI[h.key]) == 0 {
+			t.Errorf("%s has no row in the table of rights", wire.Name(h.key))
+		}
+	}
+	for i, x := range rights {
+		if x.op != nothing && operationsOf[x.resource] == nil && x.resource != access.TransactionalID {
+			t.Errorf("row %d: %+v has an unknown resource", i, x)
+		}
+		if rightFor(x.api, x.field) != &rightsByAPI[x.api][0] && rightFor(x.api, x.field).op != x.op {
+			t.Errorf("row %d: %s has the field %q twice", i, wire.Name(x.api), x.field)
+		}
+	}
+}
+
+// TestOperator_HasNoDataAndNoBrokersRights: whoever can read the broker's secret manages users, rules
+// and what protects the cluster, and may look at its state. What is not listed here is refused.
+func TestOperator_HasNoDataAndNoBrokersRights(t *testing.T) {
+	may := map[string]bool{
+		"DescribeAcls": true, "CreateAcls": true, "DeleteAcls": true,
+		"DescribeUserScramCredentials": true, "AlterUserScramCredentials": true,
+		"AlterConfigs Security": true, "IncrementalAlterConfigs Security": true,
+		"DescribeClientQuotas": true, "AlterClientQuotas": true,
+		"Metadata IncludeClusterAuthorizedOperations": true, "DescribeCluster": true, "DescribeConfigs": true,
+		"DescribeLogDirs": true, "ListPartitionReassignments": true, "DescribeQuorum": true, "ListConfigResources": true,
+		// How topics are, for cluster health; what is in them is not among it.
+		"Metadata Topics": true, "DescribeTopicPartitions Topics": true, "DescribeConfigs Topics": true,
+		"ListOffsets Topics": true, "OffsetForLeaderEpoch Topics": true, "OffsetFetch Topics": true,
+		"CreateTopics Configs": true, "DeleteTopics Names": true, // of answers that are refused anyway
+	}
+	operator := &Conn{Principal: kafka.Operator}
+	for i := range rights {
+		x := &rights[i]
+		name := wire.Name(x.api)
+		if x.field != "" {
+			name += " " + x.field
+		}
+		if x.op == nothing {
+			continue
+		}
+		if got := new(API).has(operator, x, "orders"); got != may[name] {
+			t.Errorf("%s: allowed is %v", name, got)
+		}
+		delete(may, name)
+	}
+	for name := range may {
+		t.Errorf("there is no row for %s", name)
+	}
+	if isBroker(operator) {
+		t.Error("an operator is a broker")
+	}
+}

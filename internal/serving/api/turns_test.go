@@ -1,0 +1,65 @@
+package api
+
+import (
+	"errors"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/login"
+)
+
+// slowExchange computes for a while, and counts how many do.
+type slowExchange struct {
+	login.Exchange
+	now, most *atomic.Int64
+}
+
+func (s slowExchange) Step([]byte) ([]byte, bool, error) {
+	if n := s.now.Add(1); n > s.most.Load() {
+		s.most.Store(n)
+	}
+	<-time.After(time.Millisecond)
+	s.now.Add(-1)
+	return nil, false, errors.New("wrong")
+}
+
+// TestLogins_TakeTurns: when all clients come back at once, their passwords take a quarter of the
+// processors. What is looked at counts as a wrong try, so there are never as many at once as an
+// address may send for one user: the programs of one machine often log in as one.
+func TestLogins_TakeTurns(t *testing.T) {
+	for _, c := range []struct{ processors, passwords int64 }{{1, 1}, {2, 1}, {8, 2}, {64, 4}} {
+		synctest.Test(t, func(t *testing.T) {
+			defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(int(c.processors)))
+			a := &API{logins: newLogins(LoginOptions{Rand: env.NewSeededRand(1)})}
+			tries := int64(0)
+			for _, x := range []struct {
+				mechanism string
+				want      int64
+			}{{kafka.Plain, c.passwords}, {kafka.ScramSHA256, 4}, {kafka.ScramSHA512, 4}, {kafka.OAuthBearer, 100}} {
+				var now, most atomic.Int64
+				for range 100 {
+					r := &Request{Conn: &Conn{}}
+					r.Conn.admission.mechanism, r.Conn.admission.exchange = x.mechanism, slowExchange{now: &now, most: &most}
+					go func() { _, _, _ = a.step(r, nil) }()
+				}
+				<-time.After(time.Second)
+				if most.Load() != x.want {
+					t.Errorf("%d processors: %d logins by %s compute at once, want %d", c.processors, most.Load(), x.mechanism, x.want)
+				}
+				if x.mechanism != kafka.OAuthBearer && x.mechanism != kafka.ScramSHA512 { // both kinds of SCRAM take the same turns
+					tries += most.Load()
+				}
+			}
+			for i := range tries {
+				if _, ok := a.logins.tries.Begin("10.0.0.1", "app", time.Now()); !ok {
+					t.Errorf("%d processors: of %d right passwords at once, number %d is refused", c.processors, tries, i+1)
+				}
+			}
+		})
+	}
+}

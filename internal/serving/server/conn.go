@@ -1,0 +1,614 @@
+package server
+
+import (
+	"container/list"
+	"encoding/binary"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/auth"
+	"holdfast/internal/security/auth/seal"
+	"holdfast/internal/serving/api"
+)
+
+// conn is one client connection.
+type conn struct {
+	s  *Server
+	nc net.Conn // to be closed, and for deadlines
+	// stream carries the bytes: nc, or what encrypts it. It changes before the first request,
+	// and between the proof of a broker and its next request, when no reply is owed.
+	stream   net.Conn
+	socket   *socket // of nc; nil where it is none
+	ip       string
+	listener *Listener
+	api      api.Conn
+	// reserved: there are as many connections as clients may have. This one has to
+	// prove that it is a broker's.
+	reserved bool
+	place    *list.Element // in the server's list of those that may have to make room
+	// bare: it speaks without TLS where clients may not, and has to prove the same.
+	bare    atomic.Bool
+	shaking atomic.Pointer[handshake] // the TLS handshake under way
+
+	// The reader's own: bytes [start, end) of buf are read and not used yet.
+	buf        [smallFrame]byte
+	start, end int
+	sequence   sequence
+
+	// Times in nanoseconds, 0 for none, for the watch.
+	acceptedAt int64
+	requests   atomic.Int64 // whole frames so far
+	lastFrame  atomic.Int64
+	frameSince atomic.Int64 // a frame has begun and is not whole
+	frameSize  atomic.Int64 // of one that has memory reserved, else 0
+	frameGot   atomic.Int64 // bytes of it so far
+	frameHeld  atomic.Int64 // memory reserved for it
+	seen       progress     // the watch's own
+	writeSince atomic.Int64 // a reply is being written and makes no progress
+	// finishSince: the client has ended its side, and replies are owed.
+	finishSince atomic.Int64
+	// leaving: the connection ends, and its reader sees to it that the last answers arrive.
+	leaving atomic.Bool
+	said    atomic.Bool // the log has heard why it ends
+	half    bool        // leave has told the client; to be read after close
+
+	wake   chan struct{} // capacity 1: something that the head of the queue waits for has happened
+	room   chan struct{} // capacity 1: the queue has become shorter
+	gone   chan struct{} // closed when the connection is
+	once   sync.Once
+	stop   atomic.Bool
+	unread atomic.Int64 // bytes of replies that are ready and have not left
+	// appended is what Options.Appended said when a piece of history last had to be waited for.
+	appended atomic.Int64
+	// handling: the reader has a request whose answer is neither owed nor written yet.
+	handling atomic.Bool
+
+	// The goroutine that has drained the queue rests until there is something to do or
+	// the watch comes by, for a new one would have to grow its stack again.
+	more   chan struct{} // capacity 1: to who rests, who is then not resting any more
+	retire chan struct{} // without capacity: heard by who rests
+	alarm  clock.Timer   // pokes when the reply that who rests waits for is due
+
+	queue struct {
+		sync.Mutex
+		entries  []entry // replies that are owed, in request order
+		bytes    int     // of those that are ready
+		asked    int     // bytes of the requests that they answer
+		draining bool    // a goroutine writes them, or rests until the first may be ready
+		resting  bool    // a goroutine rests
+		woken    bool    // it has heard a poke while nothing was owed
+	}
+}
+
+// entry is one owed reply: ready, or still waiting.
+type entry struct {
+	reply   *api.Reply
+	pending api.Pending
+	order   api.Order
+	held    int64 // memory that stays reserved until the reply
+	from    pool  // where held was taken
+	asked   int   // bytes of the request
+	since   int64 // when it came
+}
+
+// readyMax bounds the replies of one connection that are ready and cannot leave yet, in
+// bytes, and what is written with one system call: a client that asks and does not read
+// holds no more than that and one reply. The reader waits.
+const readyMax = 1 << 20
+
+// size is how much memory a ready reply takes.
+func (e *entry) size() int {
+	if e.reply == nil {
+		return 0
+	}
+	return cap(e.reply.Bytes())
+}
+
+func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
+	noDelay(nc)
+	c := &conn{s: s, nc: nc, stream: nc, socket: newSocket(nc), listener: listener,
+		wake: make(chan struct{}, 1), room: make(chan struct{}, 1), gone: make(chan struct{}),
+		more: make(chan struct{}, 1), retire: make(chan struct{})}
+	c.alarm = s.o.Clock.AfterFunc(time.Hour, c.poke)
+	c.alarm.Stop() // until somebody sets it
+	c.sequence.wake = make(chan struct{}, 1)
+	c.acceptedAt = s.ticks.Now()
+	c.lastFrame.Store(c.acceptedAt)
+	c.api = api.Conn{Listener: listener.Name, Login: listener.Login, Principal: kafka.Anonymous,
+		Client: nc.RemoteAddr().String(), Local: nc.LocalAddr().String(), Wake: c.poke, Gone: c.gone, Quiet: c.isQuiet}
+	c.api.Owes = c.owes
+	c.api.End = func(why string, details ...any) { c.closeFor(slog.LevelInfo, why, details...) }
+	return c
+}
+
+// poke tells the goroutine that drains the queue to look again. It never waits.
+func (c *conn) poke() {
+	c.sequence.poke()
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+// serve reads and begins requests until the connection ends.
+func (c *conn) serve() {
+	defer c.s.forget(c)
+	defer c.api.Close()
+	defer c.part()
+	if c.listener.TLS != nil && !c.openTLS() {
+		return
+	}
+	c.api.OnlyProof = c.reserved || c.bare.Load()
+	for !c.stop.Load() {
+		f, err := c.readFrame()
+		if timedOut(err) && c.stop.Load() {
+			break // the server is stopping: what is owed may still leave
+		}
+		if err != nil {
+			c.endReading(err)
+			return
+		}
+		if c.api.OnlyProof && !c.isProven() && !c.mayProve(&f) {
+			c.refuseClient()
+			c.release(&f)
+			return
+		}
+		now := c.s.o.Clock.Now()
+		c.frameSince.Store(0)
+		c.lastFrame.Store(c.s.ticks.At(now))
+		c.requests.Add(1)
+		c.s.stats.BytesIn.Add(int64(len(f.bytes) + 4))
+		c.handling.Store(true)
+		if c.stop.Load() { // who stops the server may have seen nobody busy
+			c.handling.Store(false)
+			c.release(&f)
+			break
+		}
+		if !c.isBroker() && !c.s.unread.await(c.gone) {
+			c.release(&f)
+			return
+		}
+		reply, pending, err := c.begin(&f, now)
+		e := entry{reply: reply, pending: pending, order: f.turn.order, asked: len(f.bytes), since: c.lastFrame.Load()}
+		if pending != nil && pending.Holds() {
+			e.held, e.from = c.hold(&f)
+		}
+		c.release(&f)
+		if err != nil {
+			c.explain(err)
+			return
+		}
+		alive := c.answer(e)
+		c.handling.Store(false)
+		if !alive {
+			return
+		}
+		if channel := c.api.TakeChannel(); channel != nil {
+			if c.start != c.end { // somebody on the way has put words into the broker's mouth
+				c.explain(auth.ErrAltered)
+				return
+			}
+			c.stream = seal.New(c.stream, channel)
+		}
+	}
+	c.awaitQuiet()
+	if c.hasInput() {
+		c.leave()
+	}
+}
+
+// endReading ends a connection from which no request can be read any more.
+func (c *conn) endReading(err error) {
+	c.explain(err)
+	switch err {
+	case io.EOF:
+		c.finish()
+	case errLeft:
+		c.finish()
+		c.leave() // its requests are unread
+	}
+}
+
+// finish lets what is owed leave to a client that sends nothing more and perhaps
+// still reads. What waits for something to happen is answered as it is, and changes
+// that are not made yet are given up.
+func (c *conn) finish() {
+	c.finishSince.Store(c.s.ticks.Now())
+	c.stop.Store(true)
+	c.queue.Lock()
+	for _, e := range c.queue.entries {
+		if change, ok := e.pending.(api.Revocable); ok {
+			change.Revoke()
+		}
+	}
+	c.queue.Unlock()
+	c.poke()
+	c.awaitQuiet()
+}
+
+func (c *conn) begin(f *frame, now time.Time) (*api.Reply, api.Pending, error) {
+	r := api.Request{Conn: &c.api, Received: now, Waited: f.turn.waited}
+	if err := r.Parse(f.bytes); err != nil {
+		return nil, nil, &badFrame{err.Error()}
+	}
+	reply, pending := c.s.o.Handler.Begin(&r)
+	return reply, pending, nil
+}
+
+// timedOut reports whether err is a read deadline.
+func timedOut(err error) bool {
+	n, ok := errors.AsType[net.Error](err)
+	return ok && n.Timeout()
+}
+
+// hold takes the frame's reservation over, or makes one for a frame that was
+// small enough to need none: the decoded body of the request lives on. It waits
+// for memory, and with it this connection's next request.
+func (c *conn) hold(f *frame) (held int64, from pool) {
+	if f.reserved > 0 {
+		held, from = f.reserved, f.from
+		f.reserved = 0
+		return held, from
+	}
+	key := kafka.APIKey(binary.BigEndian.Uint16(f.bytes))
+	_, factor := c.s.o.Handler.Limits(&c.api, key)
+	from = c.memory()
+	held = min(int64(len(f.bytes)*factor), from.size)
+	if held == 0 || c.s.acquire(from, held) != nil {
+		return 0, from // stopping
+	}
+	return held, from
+}
+
+func (c *conn) isBroker() bool {
+	_, is := c.api.Peer()
+	return is
+}
+
+// memory is the pool that this connection's requests are counted against.
+func (c *conn) memory() pool {
+	if c.isBroker() {
+		return c.s.brokers
+	}
+	return c.s.memory
+}
+
+func (c *conn) letGo(e *entry) {
+	if e.held > 0 {
+		e.from.Release(e.held)
+		e.held = 0
+	}
+}
+
+// explain logs why a connection ends when the reason is worth a line.
+func (c *conn) explain(err error) {
+	bad, isBad := errors.AsType[*badFrame](err)
+	switch {
+	case isBad:
+		c.s.stats.BadFrames.Add(1)
+		c.say(slog.LevelWarn, "bad request", "reason", bad.reason)
+	case errors.Is(err, auth.ErrAltered):
+		c.s.stats.BadFrames.Add(1)
+		who, _ := c.api.Peer()
+		c.say(slog.LevelWarn, auth.ErrAltered.Error(), "broker", who.Broker)
+	case err == errLeft:
+		c.say(slog.LevelInfo, errLeft.Error())
+	case errors.Is(err, io.ErrUnexpectedEOF) && !c.stop.Load():
+		c.s.stats.BadFrames.Add(1)
+		c.say(slog.LevelInfo, "it ended in the middle of a request")
+	case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), c.stop.Load():
+	case isNetworks(err):
+		c.s.o.Log.Debug("connection ended", "client", c.api.Client, "error", err)
+	default:
+		c.say(slog.LevelWarn, "its requests cannot be read", "error", err)
+	}
+}
+
+// isNetworks reports whether err says that the other side, or the way there, has ended the connection.
+func isNetworks(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op != "local error" // which is what TLS calls a record that it refuses
+}
+
+// answer owes the client one more reply. What is ready and first in line is
+// written here, by the reader; the rest goes through the queue. It reports
+// whether the connection lives on.
+func (c *conn) answer(e entry) bool {
+	var due time.Time
+	if c.idle() {
+		if e.reply == nil {
+			e.reply, _ = e.pending.Finish(false)
+			if e.reply == nil {
+				due = e.pending.Deadline()
+			}
+		}
+		if e.reply != nil {
+			c.letGo(&e)
+		}
+		if e.reply != nil {
+			return c.write(e.reply)
+		}
+	}
+	return c.push(e, due)
+}
+
+func (c *conn) idle() bool {
+	c.queue.Lock()
+	defer c.queue.Unlock()
+	return !c.queue.draining
+}
+
+// push queues e and waits while the queue is full. due, when it is set, says that e was not
+// ready a moment ago: nobody need be woken to look again before something happens, or then.
+func (c *conn) push(e entry, due time.Time) bool {
+	for {
+		c.queue.Lock()
+		if n := len(c.queue.entries); n == 0 || n < c.s.o.Limits.Parked && c.queue.bytes+e.size() <= readyMax {
+			c.queue.entries = append(c.queue.entries, e)
+			c.queue.bytes += e.size()
+			c.queue.asked += e.asked
+			pressed := c.pressedLocked()
+			c.owes(e.size())
+			start, rests := !c.queue.draining, c.queue.resting
+			quiet := !due.IsZero() && rests && !c.queue.woken && !c.stop.Load()
+			c.queue.draining = true
+			if start {
+				c.queue.resting, c.queue.woken = quiet, false
+			}
+			c.queue.Unlock()
+			switch {
+			case !start:
+			case quiet:
+				c.alarm.Reset(max(0, due.Sub(c.s.o.Clock.Now())))
+				if c.isGone() {
+					c.alarm.Stop() // nobody else does any more
+				}
+			case rests:
+				c.more <- struct{}{}
+			default:
+				c.startDraining()
+			}
+			return !pressed || c.ease()
+		}
+		c.queue.Unlock()
+		select {
+		case <-c.room:
+		case <-c.gone:
+			c.drop(&e)
+			return false
+		}
+	}
+}
+
+// startDraining makes a goroutine that drains the queue.
+func (c *conn) startDraining() {
+	c.s.group.Go(func() {
+		for c.drain() && c.rest() {
+		}
+	})
+}
+
+// rest waits until there is more to drain. It is false when that is another
+// goroutine's matter, or nobody's.
+func (c *conn) rest() bool {
+	c.queue.Lock()
+	if c.queue.resting || c.queue.draining {
+		c.queue.Unlock()
+		return false
+	}
+	c.queue.resting = true
+	c.queue.Unlock()
+	for {
+		poked := false
+		select {
+		case <-c.more:
+			return true
+		case <-c.wake:
+			poked = true
+		case <-c.retire:
+		case <-c.gone:
+		}
+		c.queue.Lock()
+		called, owed := !c.queue.resting, c.queue.draining
+		c.queue.resting = poked && !owed && !called
+		c.queue.woken = c.queue.resting
+		c.queue.Unlock()
+		switch {
+		case called:
+			<-c.more
+			return true
+		case owed || !poked:
+			return owed
+		}
+	}
+}
+
+// batchMax is how many ready replies are written with one system call.
+const batchMax = 32
+
+// drain writes owed replies in order until none is left. It is false when the
+// connection has ended.
+func (c *conn) drain() bool {
+	var batch [batchMax]*api.Reply
+	for {
+		n, more := c.takeReady(batch[:0])
+		if len(n) > 0 {
+			if !c.writeAll(n) {
+				c.abandon()
+				return false
+			}
+			continue
+		}
+		if !more {
+			return true
+		}
+		if !c.awaitHead() {
+			c.abandon()
+			return false
+		}
+	}
+}
+
+// takeReady removes the ready replies at the head of the queue. more is false
+// when the queue was empty; draining has then ended.
+func (c *conn) takeReady(dst []*api.Reply) (ready []*api.Reply, more bool) {
+	for bytes := 0; len(dst) < batchMax && bytes < readyMax; {
+		c.queue.Lock()
+		if len(c.queue.entries) == 0 {
+			if len(dst) == 0 {
+				c.queue.draining = false
+				c.queue.Unlock()
+				c.freed()
+				return dst, false
+			}
+			c.queue.Unlock()
+			return dst, true
+		}
+		head := c.queue.entries[0]
+		c.queue.Unlock()
+		if head.reply == nil {
+			// Only this goroutine removes entries, so the head stays the head.
+			if head.reply, _ = head.pending.Finish(c.expired(head.pending)); head.reply == nil {
+				return dst, true
+			}
+		}
+		c.pop()
+		c.letGo(&head)
+		dst, bytes = append(dst, head.reply), bytes+head.size()
+		if !head.reply.Plain() {
+			return dst, true
+		}
+	}
+	return dst, true
+}
+
+func (c *conn) pop() {
+	c.queue.Lock()
+	size := c.queue.entries[0].size()
+	c.queue.bytes -= size
+	c.queue.asked -= c.queue.entries[0].asked
+	rest := copy(c.queue.entries, c.queue.entries[1:])
+	c.queue.entries[rest] = entry{}
+	c.queue.entries = c.queue.entries[:rest]
+	c.queue.Unlock()
+	c.owes(-size)
+	c.freed()
+}
+
+// freed tells the reader that the queue has become shorter. It never waits.
+func (c *conn) freed() {
+	select {
+	case c.room <- struct{}{}:
+	default:
+	}
+}
+
+func (c *conn) expired(p api.Pending) bool {
+	return c.stop.Load() && p.Idle() || !c.s.o.Clock.Now().Before(p.Deadline())
+}
+
+// awaitHead waits until the reply at the head of the queue may be ready.
+func (c *conn) awaitHead() bool {
+	c.queue.Lock()
+	head := c.queue.entries[0].pending
+	c.queue.Unlock()
+	select { // the common case needs no timer
+	case <-c.wake:
+		return true
+	default:
+	}
+	t := c.s.o.Clock.NewTimer(max(0, head.Deadline().Sub(c.s.o.Clock.Now())))
+	defer t.Stop()
+	select {
+	case <-c.wake:
+		return true
+	case <-t.C():
+		return true
+	case <-c.gone:
+		return false
+	}
+}
+
+// abandon drops what is still owed: the connection is gone.
+func (c *conn) abandon() {
+	c.close()
+	c.queue.Lock()
+	entries, bytes := c.queue.entries, c.queue.bytes
+	c.queue.entries, c.queue.bytes, c.queue.asked = nil, 0, 0
+	c.queue.draining = false
+	c.queue.Unlock()
+	c.owes(-bytes)
+	for i := range entries {
+		c.drop(&entries[i])
+	}
+}
+
+// drop gives up what an entry holds: its reply will not be sent.
+func (c *conn) drop(e *entry) {
+	if e.reply != nil {
+		e.reply.Release()
+	}
+	if e.pending != nil {
+		e.pending.Abandon()
+	}
+	c.letGo(e)
+}
+
+// busy reports whether the connection has something to do before it can close.
+func (c *conn) busy() bool { return c.leaving.Load() || c.owing() }
+
+// owing reports whether replies are owed or being written.
+func (c *conn) owing() bool {
+	c.queue.Lock()
+	defer c.queue.Unlock()
+	return c.queue.draining || c.writeSince.Load() != 0 || c.handling.Load()
+}
+
+// stopReading ends the reader at the next frame boundary.
+func (c *conn) stopReading() {
+	c.leaving.Store(c.requests.Load() > 0)
+	c.stop.Store(true)
+	_ = c.nc.SetReadDeadline(c.s.o.Clock.Now())
+	c.poke()  // what may wait for ever is answered now
+	c.freed() // the reader may sit out its client's silence
+}
+
+// awaitQuiet lets owed replies leave before the connection closes.
+func (c *conn) awaitQuiet() {
+	for c.owing() {
+		select {
+		case <-c.room:
+		case <-c.gone:
+			return
+		}
+	}
+}
+
+func (c *conn) isGone() bool {
+	select {
+	case <-c.gone:
+		return true
+	default:
+		return false
+	}
+}
+
+// close ends the connection at once, unless it ends by itself.
+func (c *conn) close() {
+	c.once.Do(func() {
+		close(c.gone)
+		c.alarm.Stop()
+		if c.stop.Load() && c.requests.Load() == 0 {
+			vnet.ResetOnClose(c.nc)
+		}
+		_ = c.nc.Close()
+	})
+}

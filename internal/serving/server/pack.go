@@ -1,0 +1,71 @@
+package server
+
+import (
+	"net"
+
+	"holdfast/internal/serving/api"
+)
+
+// packer gathers what goes to a connection that cannot send files by itself: under TLS each
+// write is a record and a system call of its own.
+type packer struct {
+	to   net.Conn
+	room []byte
+	used int
+	sent func(int64)
+}
+
+// pack calls write with a packer for this connection, and sends what is left in it.
+func (c *conn) pack(write func(*packer) error) error {
+	buf := copyBuffers.Get().(*[]byte)
+	defer copyBuffers.Put(buf)
+	p := packer{to: c.stream, room: *buf, sent: c.progress}
+	if err := write(&p); err != nil {
+		return err
+	}
+	return p.flush()
+}
+
+func (p *packer) flush() error {
+	if p.used == 0 {
+		return nil
+	}
+	_, err := p.to.Write(p.room[:p.used])
+	p.sent(int64(p.used))
+	p.used = 0
+	return err
+}
+
+func (p *packer) write(b []byte) error {
+	for len(b) > 0 {
+		n := copy(p.room[p.used:], b)
+		p.used, b = p.used+n, b[n:]
+		if p.used == len(p.room) {
+			if err := p.flush(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// writeFile adds a range of a file.
+func (p *packer) writeFile(part api.FilePart) error {
+	end := part.Position + part.Length
+	for off := part.Position; off < end; {
+		if !part.Source.IsSound(off, end-off) {
+			return errAltered
+		}
+		into := p.room[p.used:min(int64(len(p.room)), int64(p.used)+end-off)]
+		if _, err := part.Source.ReadAt(into, off); err != nil {
+			return err
+		}
+		off += int64(len(into))
+		if p.used += len(into); p.used == len(p.room) {
+			if err := p.flush(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

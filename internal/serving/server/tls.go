@@ -1,0 +1,143 @@
+package server
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+
+	"holdfast/internal/platform/vnet"
+)
+
+// On a listener with TLS the first byte decides. Clients begin a handshake. The hello of a
+// broker is a request, which begins with its length and so with a zero: it passes as it is,
+// because brokers prove themselves with their secret and need no certificate.
+const (
+	firstOfRequest   = 0x00
+	firstOfHandshake = 0x16
+)
+
+// openTLS lets a client of a listener with TLS in. It is false when the connection has ended.
+func (c *conn) openTLS() bool {
+	h := c.s.handshakes.begin(c)
+	defer c.s.handshakes.end(h)
+	h.await(true)
+	n, err := c.nc.Read(c.buf[:1])
+	h.await(false)
+	switch {
+	case n == 0:
+		if c.isGone() { // it took too long, or had to make room
+			c.s.stats.HandshakesFailed.Add(1)
+		} else if err != io.EOF {
+			c.explain(err)
+		}
+		return false
+	case c.buf[0] == firstOfRequest:
+		c.end = 1
+		c.bare.Store(true)
+		return true
+	case c.buf[0] != firstOfHandshake:
+		c.s.stats.HandshakesFailed.Add(1)
+		c.refuse(fmt.Sprintf("the listener expects TLS, and the client sent something else (first byte 0x%02x)", c.buf[0]))
+		return false
+	case c.reserved:
+		c.refuseClient()
+		return false
+	case !h.enter():
+		return false
+	}
+	settings := c.listener.TLS()
+	h.first, h.most = c.buf[:1], handshakeMax
+	if settings.ClientAuth != tls.NoClientCert {
+		h.most = handshakeMaxCertificates
+	}
+	t := tls.Server(h, settings)
+	if err := t.Handshake(); err != nil {
+		c.s.stats.HandshakesFailed.Add(1)
+		if why := whyRefused(err); why != "" && !c.isGone() {
+			c.refuse(why)
+		}
+		return false
+	}
+	c.stream = t
+	c.s.stats.Handshakes.Add(1)
+	if shown := t.ConnectionState().PeerCertificates; len(shown) > 0 {
+		return c.nameBy(shown[0])
+	}
+	return true
+}
+
+// endTLS tells the client that nothing was cut off. OpenSSL reports an error where that is
+// missing.
+func (c *conn) endTLS() {
+	if t, ok := c.stream.(*tls.Conn); ok {
+		_ = c.nc.SetWriteDeadline(c.s.o.Clock.Now().Add(goodbyeMax))
+		_ = t.CloseWrite()
+	}
+}
+
+// nameBy takes the client's name from its certificate.
+func (c *conn) nameBy(shown *x509.Certificate) bool {
+	who, err := c.listener.User(shown)
+	if err != nil {
+		c.s.stats.HandshakesFailed.Add(1)
+		c.refuse(err.Error())
+		return false
+	}
+	c.api.Certificate = who
+	if !c.api.Login {
+		c.api.Principal = who
+	}
+	return true
+}
+
+// refuse says why a connection ends before its first request, unless that was said lately.
+func (c *conn) refuse(why string) {
+	if c.s.handshakes.isNew(refusal{c.ip, why}, c.s.ticks.Now()) {
+		c.s.o.Log.Warn("connection refused", "client", c.api.Client, "listener", c.api.Listener, "reason", why)
+		return
+	}
+	c.s.closings.leaveOut("refused before the first request")
+}
+
+// refuseClient ends a connection on which only a broker may speak.
+func (c *conn) refuseClient() {
+	if c.bare.Load() {
+		c.s.stats.HandshakesFailed.Add(1)
+		c.refuse(withoutTLS)
+		return
+	}
+	c.s.stats.Refused.Add(1)
+	c.refuse(fullForClients)
+	vnet.ResetOnClose(c.nc)
+}
+
+const (
+	fullForClients = "max.connections, max.connections.per.ip or the quota connection_creation_rate of the address is reached, " +
+		"and it is not from another broker"
+	withoutTLS = "the listener expects TLS, and the client speaks without it: set security.protocol=SSL there, or SASL_SSL for a login"
+	withTLS    = "the client speaks TLS, and this listener does not: set security.protocol=PLAINTEXT there, or " +
+		"SASL_PLAINTEXT for a login"
+)
+
+// whyRefused says in plain words why a handshake failed; empty: the client went away.
+func whyRefused(err error) string {
+	text := err.Error()
+	_, verify := errors.AsType[*tls.CertificateVerificationError](err)
+	remote, isRemote := strings.CutPrefix(text, "remote error: tls: ")
+	switch {
+	case err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) || timedOut(err):
+		return ""
+	case verify:
+		return "the certificate of the client is not accepted: " + text + "; ssl.truststore.location names the authorities"
+	case strings.Contains(text, "didn't provide a certificate"):
+		return "the client shows no certificate, and ssl.client.auth is required"
+	case isRemote && strings.Contains(remote, "certificate"):
+		return "the client does not accept the certificate of this broker (" + remote + "): " +
+			"it needs the authority that signed it, and has to connect to a name that the certificate has"
+	}
+	return "the TLS handshake failed: " + text
+}

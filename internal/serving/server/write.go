@@ -1,0 +1,158 @@
+package server
+
+import (
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/security/auth/seal"
+	"holdfast/internal/serving/api"
+)
+
+// copyChunk is how much of a file range is copied at a time where sendfile is
+// not possible.
+const copyChunk = 64 << 10
+
+// sendStep is how much is sent between two looks whether it may still be.
+const sendStep = 4 << 20
+
+var copyBuffers = sync.Pool{New: func() any { b := make([]byte, copyChunk); return &b }}
+
+// write sends one reply and reports whether the connection lives on.
+func (c *conn) write(r *api.Reply) bool {
+	one := [1]*api.Reply{r}
+	return c.writeAll(one[:])
+}
+
+// writeAll sends replies in order; plain ones go out with one system call. A
+// failure, also in the middle, ends the connection. So does a reply that is the last, and
+// what comes before it is sent.
+func (c *conn) writeAll(replies []*api.Reply) bool {
+	c.writeSince.Store(c.s.ticks.Now())
+	defer c.writeSince.Store(0)
+	held := 0
+	for _, r := range replies {
+		held += cap(r.Bytes())
+	}
+	c.owes(held)
+	defer c.owes(-held)
+	alive, reset, last := true, false, false
+	var plain net.Buffers
+	sent := int64(0)
+	for _, r := range replies {
+		if !alive || last {
+			continue
+		}
+		reset, last = r.Reset(), r.Dropped() || r.Last()
+		if last {
+			c.sayLast(r)
+		}
+		if r.Dropped() || r.Silent() {
+			continue
+		}
+		sent += r.Seal()
+		if r.Plain() {
+			plain = append(plain, r.Bytes())
+			continue
+		}
+		alive = c.writePlain(plain) == nil && c.writeRecords(r)
+		plain = nil
+	}
+	alive = alive && c.writePlain(plain) == nil
+	c.s.stats.BytesOut.Add(sent)
+	for _, r := range replies {
+		r.Release()
+	}
+	if reset {
+		vnet.ResetOnClose(c.nc)
+	}
+	switch {
+	case !alive || reset:
+		c.close()
+	case last:
+		c.leave()
+	}
+	return alive && !last
+}
+
+// sayLast tells the log why the connection ends with this reply.
+func (c *conn) sayLast(r *api.Reply) {
+	level := slog.LevelWarn
+	if r.Reset() { // the broker is not there yet, and nobody is at fault
+		level = slog.LevelInfo
+	}
+	why, details := r.Why()
+	c.say(level, why, details...)
+}
+
+// writeRecords is writeParts, and tells the log of a failure that is this broker's.
+func (c *conn) writeRecords(r *api.Reply) bool {
+	err := c.writeParts(r)
+	switch {
+	case err == nil || c.isGone():
+	case isNetworks(err) || vnet.HasEnded(c.nc):
+	default:
+		c.say(slog.LevelWarn, "records cannot be sent", "error", err)
+	}
+	return err == nil
+}
+
+func (c *conn) writePlain(b net.Buffers) (err error) {
+	_, encrypted := c.stream.(*tls.Conn)
+	switch {
+	case len(b) == 0:
+	case len(b) == 1:
+		_, err = c.stream.Write(b[0])
+	case encrypted:
+		err = c.pack(func(p *packer) error {
+			for _, one := range b {
+				if err := p.write(one); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	default:
+		err = seal.WriteAll(c.stream, b)
+	}
+	return err
+}
+
+// writeParts sends a reply that holds file ranges. Only this goroutine chooses
+// between sendfile and a bounded copy, which an encrypted stream needs.
+func (c *conn) writeParts(r *api.Reply) error {
+	if !vnet.CanSendFile(c.stream) {
+		return c.pack(func(p *packer) error { return r.Each(p.write, c.inPieces(p.writeFile), p.write) })
+	}
+	return r.Each(
+		func(b []byte) error { return vnet.WriteMore(c.stream, b) },
+		c.inPieces(c.writeFile),
+		func(b []byte) error { _, err := c.stream.Write(b); return err },
+	)
+}
+
+func (c *conn) progress(int64) { c.writeSince.Store(c.s.ticks.Now()) }
+
+// errAltered ends a connection whose reply has announced records that must not be sent any
+// more. The client asks again.
+var errAltered = errors.New("stored records turned out to be damaged while they were being sent")
+
+func (c *conn) writeFile(p api.FilePart) error {
+	f := p.Source.OS()
+	if f == nil { // in memory
+		return c.pack(func(to *packer) error { return to.writeFile(p) })
+	}
+	end := p.Position + p.Length
+	for off := p.Position; off < end; off += sendStep {
+		if !p.Source.IsSound(off, end-off) {
+			return errAltered
+		}
+		if err := vnet.SendFile(c.stream, f, off, min(end-off, sendStep), c.progress); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,355 @@
+package session
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Goal: prove that no partition is forgotten. After every step a look at everything has nothing
+// to say that the client does not know, except of partitions that the next look comes to. And
+// prove that this check can fail: a mutant for each rule is refuted.
+//
+// Method: random steps of a log that grows, commits, loses its start and fails, of those who tell
+// of that a little later, and of a client that takes its time.
+
+const dueVersion = 18
+
+// rule is what a mutant breaks; the zero value breaks nothing.
+type rule int
+
+const (
+	ruleless      rule = iota
+	readFirst          // a partition leaves the list after it was read
+	forgetRecords      // one that was answered with records leaves the list
+	forgetErrors       // so does one that was answered with an error
+	forgetFull         // so does one that found no room
+	forgetNamed        // what a client names is not on the list
+	forgetNew          // a new session begins with half of its partitions
+	forgetChange       // a change is not told
+	rules
+)
+
+// shelf is a partition as its leader has it.
+type shelf struct {
+	start, high, end kafka.Offset
+	fails            bool
+}
+
+// dueWorld is one session, its partitions, and its client.
+type dueWorld struct {
+	r        *rand.Rand
+	broken   rule
+	follower bool
+	shelves  []shelf
+	s        *Session
+	mail     Mailbox
+	untold   []int // partitions that have changed, which nobody was told yet
+	epoch    int32
+	names    map[int]kafka.Offset // what the client will name
+	at       map[int]kafka.Offset // where the client is
+}
+
+func newDueWorld(seed uint64, partitions int) *dueWorld {
+	return &dueWorld{r: rand.New(rand.NewPCG(seed, 22)), shelves: make([]shelf, partitions),
+		names: map[int]kafka.Offset{}, at: map[int]kafka.Offset{}}
+}
+
+func (w *dueWorld) request() *wire.FetchRequest {
+	q := wire.NewFetchRequest()
+	q.SessionEpoch = w.epoch
+	t := wire.FetchRequestTopic{}
+	for i := range w.shelves {
+		if from, named := w.names[i]; named {
+			p := wire.NewFetchRequestTopicPartition()
+			p.Partition, p.FetchOffset = int32(i), int64(from)
+			t.Partitions = append(t.Partitions, p)
+		}
+	}
+	q.Topics = []wire.FetchRequestTopic{t}
+	return &q
+}
+
+// begin opens a session for everything.
+func (w *dueWorld) begin() {
+	for i := range w.shelves {
+		w.names[i] = w.at[i]
+	}
+	w.epoch = 0
+	w.s, w.mail, w.untold = New(dueVersion, Wanted(w.request(), dueVersion)), Mailbox{}, nil
+	clear(w.names)
+	if w.broken == forgetNew {
+		w.leave(func(p *Partition) bool { return p.Want.Key.ID.Partition%2 == 0 })
+	}
+}
+
+// leave takes partitions off the list.
+func (w *dueWorld) leave(which func(*Partition) bool) {
+	w.s.due = slices.DeleteFunc(w.s.due, func(p *Partition) bool {
+		if !which(p) {
+			return false
+		}
+		p.due = false
+		return true
+	})
+}
+
+// answer is what there is to say of a partition, in a reply with so much room.
+func (w *dueWorld) answer(p *Partition, room int) Answer {
+	x := &w.shelves[p.Want.Key.ID.Partition]
+	if x.fails {
+		return Answer{Code: kafka.ErrKafkaStorageError}
+	}
+	if p.Want.From < x.start {
+		return Answer{Code: kafka.ErrOffsetOutOfRange}
+	}
+	bound := x.high
+	if w.follower {
+		bound = x.end
+	}
+	return Answer{HighWatermark: x.high, LogStart: x.start, Bytes: max(0, min(room, int(bound-p.Want.From))),
+		More: bound > p.Want.From || w.follower && x.high < x.end}
+}
+
+// change has something happen to a partition.
+func (w *dueWorld) change() {
+	i := w.r.IntN(len(w.shelves))
+	x := &w.shelves[i]
+	switch w.r.IntN(6) {
+	case 0, 1:
+		x.end += kafka.Offset(1 + w.r.IntN(3))
+	case 2, 3:
+		x.high = x.end
+	case 4:
+		x.start = min(x.start+1, x.high)
+	case 5:
+		x.fails = !x.fails
+	}
+	w.untold = append(w.untold, i)
+}
+
+// tell puts what has changed into the mailbox.
+func (w *dueWorld) tell() {
+	if len(w.untold) == 0 {
+		return
+	}
+	i := w.untold[0]
+	w.untold = w.untold[1:]
+	if w.broken == forgetChange && w.r.IntN(10) == 0 {
+		return
+	}
+	w.mail.Put(w.partition(i), Urgent)
+}
+
+func (w *dueWorld) partition(i int) *Partition {
+	return w.s.index[KeyOf(dueVersion, "", kafka.TopicID{}, int32(i))]
+}
+
+// look reads what is due, while things go on, and perhaps answers.
+func (w *dueWorld) look() {
+	room, answered := w.r.IntN(6), w.r.IntN(4) > 0
+	var seen []Seen
+	for _, p := range w.s.Begin(w.mail.Empty(nil)) {
+		if w.r.IntN(3) == 0 {
+			w.change()
+			w.tell()
+		}
+		a := w.answer(p, room)
+		room -= a.Bytes
+		known, _ := p.Knows(a)
+		seen = append(seen, Seen{Partition: p, Answer: a, Told: !known})
+	}
+	if w.broken == readFirst {
+		w.mail.Empty(nil)
+	}
+	w.s.Looked(seen, answered)
+	w.leave(func(p *Partition) bool {
+		at := slices.IndexFunc(seen, func(x Seen) bool { return x.Partition == p })
+		a := seen[at].Answer
+		return w.broken == forgetRecords && a.Bytes > 0 || w.broken == forgetErrors && a.Code != 0 ||
+			w.broken == forgetFull && a.More && a.Bytes == 0
+	})
+	if !answered {
+		return
+	}
+	w.epoch = kafka.NextSessionEpoch(w.epoch)
+	for _, x := range seen {
+		i := int(x.Partition.Want.Key.ID.Partition)
+		switch {
+		case !x.Told || w.r.IntN(5) == 0: // it has not used them, and will get them again
+		case x.Answer.Code == kafka.ErrOffsetOutOfRange:
+			w.at[i] = w.shelves[i].start
+			w.names[i] = w.at[i]
+		case x.Answer.Bytes > 0:
+			w.at[i] = x.Partition.Want.From + kafka.Offset(x.Answer.Bytes)
+			w.names[i] = w.at[i]
+		}
+	}
+}
+
+// ask has the client send its next request. Sometimes it wants to read something again.
+func (w *dueWorld) ask() error {
+	if i := w.r.IntN(len(w.shelves)); w.r.IntN(3) == 0 {
+		w.at[i] = kafka.Offset(w.r.IntN(int(w.at[i]) + 1))
+		w.names[i] = w.at[i]
+	}
+	due := slices.Clone(w.s.due)
+	if code := w.s.Continue(w.request(), dueVersion); code != kafka.ErrNone {
+		return code
+	}
+	if w.broken == forgetNamed {
+		w.leave(func(p *Partition) bool { return !slices.Contains(due, p) })
+	}
+	clear(w.names)
+	return nil
+}
+
+// check looks at everything.
+func (w *dueWorld) check() error {
+	for i := range w.shelves {
+		p := w.partition(i)
+		known, _ := p.Knows(w.answer(p, 1))
+		if !known && !p.due && !p.mailed && !slices.Contains(w.untold, i) {
+			return fmt.Errorf("partition %d is forgotten: %+v, the client asks from %d", i, w.shelves[i], p.Want.From)
+		}
+		if p.due != (slices.Index(w.s.due, p) >= 0) || p.mailed != (slices.Index(w.mail.list, p) >= 0) {
+			return fmt.Errorf("partition %d does not know whether it is listed", i)
+		}
+	}
+	if len(w.s.due) > len(w.shelves) || len(w.mail.list) > len(w.shelves) {
+		return fmt.Errorf("%d partitions are due and %d in the mailbox, of %d", len(w.s.due), len(w.mail.list), len(w.shelves))
+	}
+	return nil
+}
+
+// play returns what was found within so many steps.
+func (w *dueWorld) play(steps int) (err error) {
+	w.begin()
+	for n := range steps {
+		switch w.r.IntN(8) {
+		case 0, 1:
+			w.change()
+		case 2, 3:
+			w.tell()
+		case 4, 5:
+			w.look()
+		case 6:
+			err = w.ask()
+		case 7:
+			if w.r.IntN(20) == 0 {
+				w.begin()
+			}
+		}
+		if err == nil {
+			err = w.check()
+		}
+		if err != nil {
+			return fmt.Errorf("step %d: %w", n, err)
+		}
+	}
+	return nil
+}
+
+func playDue(broken rule, worlds int) error {
+	for seed := range uint64(worlds) {
+		w := newDueWorld(seed, 6)
+		w.broken, w.follower = broken, seed%2 == 0
+		if err := w.play(400); err != nil {
+			return fmt.Errorf("seed %d: %w", seed, err)
+		}
+	}
+	return nil
+}
+
+func TestDue_NothingIsForgotten(t *testing.T) {
+	if err := playDue(ruleless, 400); err != nil {
+		t.Error(err)
+	}
+	for broken := readFirst; broken < rules; broken++ {
+		if err := playDue(broken, 400); err == nil {
+			t.Errorf("mutant %d survives", broken)
+		} else {
+			t.Logf("mutant %d: %v", broken, err)
+		}
+	}
+}
+
+// A reply that is full does not starve those behind, however much the first ones have.
+func TestDue_EverybodyHasATurn(t *testing.T) {
+	w := newDueWorld(1, 4)
+	w.begin()
+	served := map[kafka.PartitionIndex]int{}
+	for range 40 {
+		for i := range w.shelves[:3] { // the last one has one record, the others always another one
+			w.shelves[i].high += 5
+			w.mail.Put(w.partition(i), Urgent)
+		}
+		w.shelves[3].high = 1
+		var seen []Seen
+		room := 1
+		for _, p := range w.s.Begin(w.mail.Empty(nil)) {
+			a := w.answer(p, room)
+			if room -= a.Bytes; a.Bytes > 0 {
+				served[p.Want.Key.ID.Partition]++
+			}
+			seen = append(seen, Seen{Partition: p, Answer: a, Told: true})
+		}
+		w.s.Looked(seen, true)
+	}
+	for i := range w.shelves {
+		if served[kafka.PartitionIndex(i)] != 10 {
+			t.Errorf("of 40 replies, each with room for one record: %v", served)
+			break
+		}
+	}
+}
+
+// A fetch that waits is woken by what it waits for, and not at all if that has come already.
+func TestMailbox_Await(t *testing.T) {
+	var m Mailbox
+	a, b := &Partition{}, &Partition{}
+	if !m.Await(Urgent) || m.Put(a, Mark) || !m.Put(b, Urgent) || m.Put(a, Urgent) {
+		t.Error("want it woken once, by what is urgent")
+	}
+	if m.Await(Urgent) {
+		t.Error("it waits for what has come")
+	}
+	if got := m.Empty(nil); len(got) != 2 || got[0] != a || got[1] != b {
+		t.Errorf("%d partitions, want each once, in the order in which they changed", len(got))
+	}
+	if !m.Await(Urgent|Mark) || !m.Put(a, Mark) {
+		t.Error("a high watermark does not wake who waits for it")
+	}
+}
+
+// A fetch looks at what has changed, however many partitions there are.
+func TestDue_CostsWhatHasChanged(t *testing.T) {
+	var looks [2][]int
+	for i, partitions := range []int{10, 10_000} {
+		w := newDueWorld(1, partitions)
+		w.follower = true
+		w.begin()
+		for step := range 20 {
+			if step%2 == 1 {
+				w.shelves[step%7].high++
+				w.shelves[step%7].end++
+				w.mail.Put(w.partition(step%7), Urgent)
+			}
+			var seen []Seen
+			for _, p := range w.s.Begin(w.mail.Empty(nil)) {
+				p.Want.From = w.shelves[p.Want.Key.ID.Partition].end // it has everything
+				seen = append(seen, Seen{Partition: p, Answer: w.answer(p, 0), Told: true})
+			}
+			if w.s.Looked(seen, true); step > 0 {
+				looks[i] = append(looks[i], len(seen))
+			}
+		}
+	}
+	if !slices.Equal(looks[0], looks[1]) || slices.Max(looks[0]) != 1 {
+		t.Errorf("partitions looked at by each fetch: %v of 10, %v of 10000", looks[0], looks[1])
+	}
+}

@@ -1,0 +1,68 @@
+package session
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Every partition is looked at in turn, also one that nobody tells of; a few at a time, and none
+// twice because a client asks often.
+func TestSample_EveryPartitionHasItsTurn(t *testing.T) {
+	for _, partitions := range []int{1, 10, 5000} {
+		w := newDueWorld(1, partitions)
+		w.begin()
+		at := time.Unix(1000, 0)
+		look := func() []*Partition {
+			var seen []Seen
+			for _, p := range w.s.Begin(w.mail.Empty(nil)) {
+				seen = append(seen, Seen{Partition: p, Told: true})
+			}
+			list, _ := w.s.Sample(at)
+			w.s.Looked(seen, true)
+			return list
+		}
+		if n := len(look()); n != 0 {
+			t.Errorf("%d partitions are sampled that are due", n)
+		}
+		seen := map[kafka.PartitionIndex]int{}
+		for range samplePass {
+			at = at.Add(sampleEvery)
+			list := look()
+			for _, p := range list {
+				seen[p.Want.Key.ID.Partition]++
+			}
+			if again := len(look()); again > 0 || len(list) > 1+partitions/samplePass {
+				t.Fatalf("of %d partitions %d are sampled, and %d at once afterwards", partitions, len(list), again)
+			}
+		}
+		if len(seen) != partitions {
+			t.Errorf("of %d partitions %d had their turn", partitions, len(seen))
+		}
+	}
+}
+
+// A change that was on its way when a sample found it is none that nobody tells of.
+func TestSample_Unheard(t *testing.T) {
+	for _, told := range []bool{true, false} {
+		w := newDueWorld(1, 3)
+		w.begin()
+		w.s.Begin(nil)
+		w.s.Looked(nil, true)
+		at := time.Unix(1000, 0)
+		list, _ := w.s.Sample(at)
+		w.s.Suspect(list[0])
+		if told {
+			w.mail.Put(list[0], Mark)
+			w.s.Begin(w.mail.Empty(nil))
+			w.s.Looked(nil, true)
+		}
+		if _, unheard := w.s.Sample(at.Add(sampleEvery)); (unheard == list[0]) == told {
+			t.Errorf("told %v: unheard is %v", told, unheard)
+		}
+		if _, again := w.s.Sample(at.Add(2 * sampleEvery)); again != nil {
+			t.Error("it is complained about twice")
+		}
+	}
+}

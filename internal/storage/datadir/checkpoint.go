@@ -1,0 +1,425 @@
+package datadir
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/storage/journal"
+	"holdfast/internal/storage/log"
+)
+
+// When a checkpoint runs: when half of the ring is live, and at the latest after
+// checkpointEvery, so that a restart has little to read.
+const (
+	checkpointEvery = 30 * time.Second
+	// checkpointRetry is the pause after a checkpoint that failed.
+	checkpointRetry = 200 * time.Millisecond
+	// checkpointPause between two logs leaves the disk to the flush rounds, as
+	// long as the ring has room.
+	checkpointPause = 500 * time.Microsecond
+	// preparedAtOnce logs are prepared between two pauses.
+	preparedAtOnce = 8
+	// What a restart after a crash has to read and compare is bounded: a
+	// checkpoint runs after so many bytes, more where many logs share them.
+	rereadMax       = 256 << 20
+	rereadMaxPerLog = 128 << 10
+	// One worker per logsPerWorker logs that need a checkpoint, at most workersMax. More
+	// than workersCalm work only while the ring fills: they take time from the writes.
+	logsPerWorker = 64
+	workersCalm   = 2
+	workersMax    = 8
+	workerPause   = 10 * time.Millisecond
+)
+
+// watchRing looks at the ring after a flush round.
+func (d *Dir) watchRing() {
+	u := d.journal.Usage()
+	// Nearly full: all but tiny payloads stay out, their segments are synced.
+	d.tight.Store(u.Used > u.Size/8*7)
+	d.hurry.Store(u.Used > u.Size/4*3)
+	if u.Used >= threshold(u) || d.muchToReread() {
+		d.wakeCheckpoint()
+	}
+}
+
+// pressed reports whether somebody waits for the ring, or soon will.
+func (d *Dir) pressed() bool { return d.hurry.Load() || d.stuck.Load() }
+
+// muchToReread reports whether a restart now would have more to read than it
+// should.
+func (d *Dir) muchToReread() bool {
+	d.mu.Lock()
+	logs := len(d.mu.logs)
+	d.mu.Unlock()
+	return d.reread.Load() >= max(rereadMax, int64(logs)*rereadMaxPerLog)
+}
+
+// threshold is how much of the ring may be live before something is done about
+// it. A ring that can still grow does that first.
+func threshold(u journal.Usage) int64 { return u.Size / 2 }
+
+// pause leaves the disk and the processors to the flush rounds for a moment, where there is
+// time.
+func (d *Dir) pause() {
+	if !d.pressed() && !d.o.Stepped {
+		d.o.Env.Clock.Sleep(checkpointPause)
+	}
+}
+
+func (d *Dir) wakeCheckpoint() { nudge(d.wanted) }
+
+func (d *Dir) signalFreed() { nudge(d.freed) }
+
+// changedLogs are logs that have told that a checkpoint has something to do. Its lock is below
+// that of a log, and nothing is called under it.
+type changedLogs struct {
+	sync.Mutex
+	of map[*log.Log]struct{}
+}
+
+func (c *changedLogs) add(l *log.Log) {
+	c.Lock()
+	defer c.Unlock()
+	c.of[l] = struct{}{}
+}
+
+// take empties the list. What changes from then on is on the next one.
+func (c *changedLogs) take() map[*log.Log]struct{} {
+	c.Lock()
+	defer c.Unlock()
+	all := c.of
+	c.of = make(map[*log.Log]struct{})
+	return all
+}
+
+// upkeep is one look at the ring: it grows, or space is given back. With all,
+// every log that has changed is checkpointed, also where the journal does not know of it. It
+// returns false when it should be tried again soon.
+func (d *Dir) upkeep(all bool) bool {
+	if d.Err() != nil {
+		return true
+	}
+	if grew, err := d.journal.Grow(); err != nil {
+		d.stop(err)
+		return true
+	} else if grew {
+		d.o.Log.Info("journal grew", "bytes", d.journal.Usage().Size)
+		d.signalFreed()
+		d.watchRing()
+	}
+	u := d.journal.Usage()
+	much := d.muchToReread()
+	// A round may wait although little is live: a ring that grew while its live
+	// rounds lapped its end has its room behind them.
+	if !all && !much && !d.stuck.Load() && u.Used < threshold(u) {
+		return true
+	}
+	upTo := d.noted()
+	if all || much {
+		d.reread.Store(0)
+	}
+	if !all && !much && !d.pressed() {
+		// The older half goes: the younger half may be given back for nothing
+		// when its logs are checkpointed for the sake of older entries.
+		upTo = u.Oldest + (u.Next-u.Oldest)/2
+	}
+	return d.checkpoint(upTo, all)
+}
+
+// Checkpoint brings everything that is durable in the journal into the segments
+// and gives the ring's space back, now.
+func (d *Dir) Checkpoint(ctx context.Context) error {
+	done := make(chan bool, 1)
+	select {
+	case d.asks <- done:
+	case <-d.ctx.Done():
+		return ErrClosed
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	select {
+	case ok := <-done:
+		if !ok && d.Err() == nil {
+			return errors.New("checkpoint failed, because the disk is full or a log failed; trying again later")
+		}
+		return d.Err()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// noted is the last round whose logs are known.
+func (d *Dir) noted() uint64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.mu.noted
+}
+
+// checkpoint checkpoints every log that has journal entries in rounds up to
+// upTo, or every log that has changed, and gives back the rounds that nobody needs.
+func (d *Dir) checkpoint(upTo uint64, all bool) bool {
+	// A log remembers a cut until the recovery point that followed it is stored.
+	if d.storePoints() != nil {
+		return false
+	}
+	var regained []string
+	if all {
+		regained = d.regainable()
+	}
+	states := d.states(upTo, all)
+	together := len(states) > d.o.syncAllAbove && d.whole != nil
+	if together {
+		if err := d.syncTogether(states); err != nil {
+			// It may be another program's file. Each log's own syncs find its own errors.
+			d.o.Log.Warn("the file system cannot be synced as a whole; syncing each log instead", "dir", d.o.Dir, "error", err)
+			together = false
+		}
+	}
+	ok := d.eachState(states, func(s *logState) bool { return d.checkpointLog(s, together) })
+	if !ok {
+		for _, s := range states {
+			d.changed.add(s.log)
+		}
+	}
+	return d.storePoints() == nil && d.release() && ok && d.regainPoints(regained) == nil
+}
+
+// syncTogether makes durable what many logs hold, with one sync for all of them, or two.
+func (d *Dir) syncTogether(states []*logState) error {
+	began := d.journal.Usage()
+	for i, s := range states {
+		if !s.apart { // else its checkpoint syncs by itself
+			s.log.Prepare()
+		}
+		if i%preparedAtOnce == preparedAtOnce-1 && isAhead(i, len(states), began, d.journal.Usage()) {
+			d.pause()
+		}
+	}
+	if d.o.mutant == mutantSkipWholeSync {
+		return nil
+	}
+	if err := d.whole.SyncAll(); err != nil {
+		return err
+	}
+	renewed := false
+	for _, s := range states {
+		renewed = s.log.Renew() || renewed
+	}
+	if renewed {
+		return d.whole.SyncAll()
+	}
+	return nil
+}
+
+// isAhead reports whether there is time for a pause with so many of all logs prepared. The last
+// one is to be before another eighth of the ring is used: the sync takes time, too.
+func isAhead(prepared, all int, began, now journal.Usage) bool {
+	return (now.Used-began.Used)*int64(all) <= now.Size/8*int64(prepared)
+}
+
+// states returns the logs to checkpoint, those with the oldest entries first.
+func (d *Dir) states(upTo uint64, all bool) []*logState {
+	type dated struct {
+		state  *logState
+		oldest uint64
+	}
+	var list []dated
+	var changed map[*log.Log]struct{}
+	if all {
+		d.rolled.logs.take() // they have changed, too
+		changed = d.changed.take()
+	}
+	d.mu.Lock()
+	for s := range d.mu.held {
+		if all || s.oldest <= upTo {
+			s.seen = s.newest
+			list = append(list, dated{s, s.oldest})
+		}
+	}
+	for l := range changed {
+		if s := d.mu.logs[l]; s != nil && s.oldest == 0 { // else it is on the list
+			s.seen = s.newest
+			list = append(list, dated{s, 0})
+		}
+	}
+	for i := range list { // its start may have moved, too
+		d.exportLocked(list[i].state)
+	}
+	d.mu.Unlock()
+	slices.SortFunc(list, func(a, b dated) int {
+		return cmp.Or(cmp.Compare(a.oldest, b.oldest), cmp.Compare(a.state.log.Dir(), b.state.log.Dir()))
+	})
+	out := make([]*logState, len(list))
+	for i := range list {
+		out[i] = list[i].state
+	}
+	return out
+}
+
+// eachState calls f for every state, several at a time when there are many. It
+// ends early, and returns false, when f does.
+func (d *Dir) eachState(states []*logState, f func(*logState) bool) bool {
+	workers := min(1+len(states)/logsPerWorker, workersMax)
+	var next atomic.Int64
+	var failed atomic.Bool
+	work := func(worker int) {
+		for !failed.Load() && d.Err() == nil {
+			if worker >= workersCalm && !d.pressed() && int(next.Load()) < len(states) {
+				d.o.Env.Clock.Sleep(workerPause)
+				continue
+			}
+			i := int(next.Add(1)) - 1
+			if i >= len(states) {
+				return
+			}
+			if !f(states[i]) {
+				failed.Store(true)
+			}
+		}
+	}
+	var group sync.WaitGroup
+	for i := 1; i < workers; i++ {
+		group.Go(func() { work(i) })
+	}
+	work(0)
+	group.Wait()
+	return !failed.Load() && d.Err() == nil
+}
+
+// checkpointLog checkpoints one log, and pauses when there was something to do
+// and time to do it.
+//
+// synced: syncTogether has done most of it. It covers what the log had then, and nothing
+// that came since.
+func (d *Dir) checkpointLog(s *logState, synced bool) bool {
+	d.mu.Lock()
+	seen, known, cuts := s.newest, d.mu.points[s.key].recovery, s.cuts
+	if synced && d.o.mutant != mutantSeenLate {
+		seen = s.seen
+	}
+	last := d.mu.closed
+	d.mu.Unlock()
+	point, light := known, false
+	if d.o.mutant != mutantReleaseUnsynced {
+		var err error
+		switch {
+		case !synced:
+			point, err = s.log.Checkpoint()
+		case last:
+			point, err = s.log.CheckpointSynced()
+		default:
+			point, light, err = s.log.CheckpointLightly()
+		}
+		if errors.Is(err, log.ErrClosed) {
+			return true // it is being removed
+		}
+		if err != nil {
+			return d.checkpointFailed(s, err)
+		}
+	}
+	d.mu.Lock()
+	// Entries of rounds after seen came while the checkpoint ran.
+	idle := s.newest == seen && s.oldest == 0
+	switch {
+	case s.newest == seen:
+		s.oldest = 0
+		delete(d.mu.held, s)
+	case s.oldest <= seen:
+		s.oldest = seen + 1
+	}
+	if s.cuts != cuts { // the point may speak of what is gone; the cut has synced the rest
+		point = d.mu.points[s.key].recovery
+	}
+	s.covered = max(s.covered, min(point, s.log.End())) // a cut may be under way
+	if d.mu.logs[s.log] == s && (point != known || s.high > d.mu.points[s.key].high) {
+		d.setPointsLocked(s.key, points{recovery: point, high: max(s.high, d.mu.points[s.key].high)})
+	}
+	d.mu.Unlock()
+	if idle && point == known {
+		return true
+	}
+	d.stats.Checkpoints.Add(1)
+	if !light {
+		d.pause()
+	}
+	return true
+}
+
+// checkpointFailed: a failed sync stops the directory; a full disk does not, the
+// space comes back.
+func (d *Dir) checkpointFailed(s *logState, err error) bool {
+	d.stats.CheckpointFailures.Add(1)
+	if s.log.Err() != nil {
+		d.stop(err)
+		return false
+	}
+	d.o.Log.Warn("checkpoint failed; trying again later", "log", s.log.Dir(), "error", err)
+	d.lookSoon()
+	return false
+}
+
+// release gives back every round that no log needs any more.
+func (d *Dir) release() bool {
+	d.mu.Lock()
+	// A log that is not open yet may need any of them, unless they were saved.
+	blocked := len(d.mu.unread) > 0 && !d.mu.settled
+	settling := d.mu.settling
+	d.mu.Unlock()
+	if blocked && !(settling && d.putAside()) {
+		return !settling
+	}
+	if err := d.pruneAside(); err != nil {
+		d.o.Log.Warn("journal entries of a deleted log cannot be removed; trying again later", "file", asideName, "error", err)
+		return false
+	}
+	d.mu.Lock()
+	least := d.mu.noted + 1
+	if d.o.mutant == mutantReleaseAll {
+		least = d.journal.Usage().Next
+	}
+	for s := range d.mu.held {
+		least = min(least, s.oldest)
+	}
+	for _, p := range d.mu.forgotten { // only its fence says that such a log is not missing
+		least = min(least, p.round)
+	}
+	d.mu.Unlock()
+	if err := d.journal.Release(least - 1); err != nil {
+		d.stop(err)
+		return false
+	}
+	d.signalFreed()
+	return true
+}
+
+// sort gives each log its entries, in order, without what fences declare dead.
+func (d *Dir) sort(entries []journal.Entry) map[journal.Key][]journal.Entry {
+	byKey := make(map[journal.Key][]journal.Entry)
+	removed := make(map[journal.Key]bool) // by a fence, with nothing behind it
+	for _, e := range entries {
+		removed[e.Key] = e.Kind == journal.Fence && e.Base == 0 && d.o.mutant != mutantIgnoreFence
+		if e.Kind != journal.Fence {
+			byKey[e.Key] = append(byKey[e.Key], e)
+		} else if d.o.mutant != mutantIgnoreFence {
+			byKey[e.Key] = cut(byKey[e.Key], e.Base)
+		}
+	}
+	for key, list := range byKey {
+		if len(list) == 0 {
+			delete(byKey, key)
+		}
+	}
+	// The file of recovery points may be older than the removal: what it says of the
+	// log would speak against making an empty one, when its partition comes back.
+	for key, gone := range removed {
+		if gone {
+			d.forgetPointsLocked(key)
+		}
+	}
+	return byKey
+}

@@ -1,0 +1,338 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/journal"
+	"holdfast/internal/storage/log"
+)
+
+var errNotOpen = errors.New("the log is not open in this directory")
+
+// Syncing many segments: syncsAtOnce side by side; from syncAllAbove on one call
+// for the whole file system is faster.
+const (
+	syncsAtOnce  = 16
+	syncAllAbove = 300
+)
+
+// take swaps the groups: the filled one is returned, with what the bulk lane has synced;
+// an empty one fills next. The logs of those may use the short way again: what they
+// submit from here on is in a later round. Where there is nothing to make durable, nothing is
+// swapped: notes of high watermarks stay for the round that comes.
+func (d *Dir) take() *group {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	g := d.mu.fill
+	if g.empty() && d.mu.synced == nil {
+		return &nothing
+	}
+	d.mu.fill, d.mu.spare = d.mu.spare, g
+	d.mu.group++
+	g.synced, d.mu.synced = d.mu.synced, nil
+	if b := g.synced; b != nil {
+		for i := range b.slots {
+			b.slots[i].state.bulk--
+		}
+	}
+	return g
+}
+
+// nothing is a group that stays empty.
+var nothing group
+
+// flush makes one group durable and reports it. It reports whether there was
+// anything to do.
+func (d *Dir) flush(g *group) bool {
+	if g.empty() {
+		return false
+	}
+	d.crowded.Store(g.appends > 1)
+	began := d.o.Env.Clock.Now()
+	if d.o.mutant == mutantAckFirst {
+		g.report()
+	}
+	first, last, err := d.commit(g)
+	if g.synced != nil && !d.o.Stepped {
+		<-d.bulkTurn
+	}
+	if err == nil {
+		err = d.Err()
+	}
+	if err != nil {
+		d.stop(err)
+		g.refuse(d.Err())
+		g.reset()
+		return true
+	}
+	if last > 0 {
+		d.note(g, first, last)
+		d.stats.Rounds.Add(1)
+		took := d.o.Env.Clock.Since(began)
+		d.stats.Nanoseconds.Add(int64(took))
+		d.slow.Store(took > slowRound)
+	}
+	g.report()
+	g.reset()
+	d.watchRing()
+	return true
+}
+
+// report tells every partition of the group its durable end, and those who wait.
+func (g *group) report() {
+	for i := range g.slots {
+		if s := &g.slots[i]; s.target != nil {
+			s.target.Flushed(s.end)
+		}
+	}
+	if g.synced != nil {
+		g.synced.report()
+	}
+	for _, target := range g.refused {
+		target.Failed(errNotOpen)
+	}
+	for _, done := range g.waiting {
+		done <- nil
+	}
+}
+
+// refuse tells everybody in the group that it will not become durable.
+func (g *group) refuse(err error) {
+	for i := range g.slots {
+		if s := &g.slots[i]; s.target != nil {
+			s.target.Failed(err)
+		}
+	}
+	if g.synced != nil {
+		g.synced.refuse(err)
+	}
+	for _, target := range g.refused {
+		target.Failed(err)
+	}
+	for _, done := range g.waiting {
+		done <- err
+	}
+}
+
+// commit writes the journal rounds that make the group durable, as a rule one. It returns their sequence numbers, 0 when there
+// is nothing but a barrier.
+func (d *Dir) commit(g *group) (first, last uint64, err error) {
+	if err := d.Err(); err != nil {
+		return 0, 0, err
+	}
+	write := func() error {
+		seq, err := d.write(&g.round)
+		if first == 0 {
+			first = seq
+		}
+		last = seq
+		g.round.Reset()
+		return err
+	}
+	add := func(e *journal.Entry) error {
+		if !g.round.Fits(0) {
+			if err := write(); err != nil {
+				return err
+			}
+		}
+		g.round.Add(e, nil)
+		return nil
+	}
+	if g.synced != nil {
+		if err := g.synced.entries(add); err != nil {
+			return 0, 0, err
+		}
+	}
+	if err := g.entries(add); err != nil { // fences: they are behind everything
+		return 0, 0, err
+	}
+	if g.round.Len() > 0 || first != 0 { // not for their own sake
+		notes := d.noteEntries(g)
+		for i := range notes {
+			if err := add(&notes[i]); err != nil {
+				return 0, 0, err
+			}
+		}
+	}
+	if g.round.Len() > 0 {
+		err = write()
+	}
+	return first, last, err
+}
+
+// write commits a round. When the ring is full it waits for a checkpoint, which
+// is the only way to keep the promise; it is counted, so that it shows. A full
+// disk may keep a checkpoint from ending: then this waits until there is space,
+// and so does whoever waits for an acknowledgement.
+func (d *Dir) write(r *journal.Round) (uint64, error) {
+	seq, err := d.journal.Commit(r)
+	if !errors.Is(err, journal.ErrFull) {
+		return seq, err
+	}
+	d.stats.JournalFull.Add(1)
+	d.stuck.Store(true)
+	defer d.stuck.Store(false)
+	for errors.Is(err, journal.ErrFull) {
+		d.wakeCheckpoint()
+		if d.o.Stepped && !d.upkeep(false) {
+			return 0, fmt.Errorf("nothing gives the ring space back: %w", err)
+		}
+		select {
+		case <-d.freed:
+		case <-d.ctx.Done():
+			return 0, fmt.Errorf("closing: %w", err)
+		}
+		if err := d.Err(); err != nil {
+			return 0, err
+		}
+		seq, err = d.journal.Commit(r)
+	}
+	return seq, err
+}
+
+// descriptorPause is how long a flush round waits for a file descriptor.
+const descriptorPause = 20 * time.Millisecond
+
+// awaitDescriptor waits a moment. Where nothing could be opened nothing was
+// synced, and nobody was told anything: trying again is no second sync.
+func (d *Dir) awaitDescriptor(cause error) error {
+	if d.stats.NoDescriptor.Add(1)%64 == 1 {
+		d.o.Log.Warn("no file descriptors left; writes are waiting for one. Raise the limit of open files", "dir", d.o.Dir, "error", cause)
+	}
+	d.o.Env.Clock.Sleep(descriptorPause)
+	if d.ctx.Err() != nil {
+		return fmt.Errorf("closing: %w", cause)
+	}
+	return d.Err()
+}
+
+// trySyncExtents is syncExtents, once. Only where every error is the want of a descriptor is the one that it returns.
+func (d *Dir) trySyncExtents(g *group) error {
+	segments, gap, apart := g.segments()
+	if len(segments) == 0 && !gap || d.o.mutant == mutantSkipDirectSync {
+		return nil
+	}
+	d.stats.DirectSyncs.Add(int64(len(segments)))
+	if (gap || len(segments) > d.o.syncAllAbove) && d.bulkWhole != nil && !apart {
+		for _, s := range segments {
+			if err := s.WriteOut(); err != nil { // what is in memory only no sync reaches
+				return err
+			}
+		}
+		// An error may be another program's. Each segment's own sync finds its own.
+		if d.bulkWhole.SyncAll() == nil {
+			segments = nil
+		}
+	}
+	if gap {
+		// Segments before those of the group may hold what nobody has synced, and what was
+		// lost in an earlier sync of the whole, which others have survived: their own tell.
+		for i := range g.slots {
+			if s := &g.slots[i]; s.gap {
+				if err := s.state.log.Sync(); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return d.syncParallel(segments)
+}
+
+// segments lists the segments of the group's extents, each once: those of one
+// log follow each other. apart: some are on another file system.
+func (g *group) segments() (segments []*log.Segment, gap, apart bool) {
+	for i := range g.slots {
+		gap, apart = gap || g.slots[i].gap, apart || g.slots[i].state.apart
+		for k := range g.slots[i].later {
+			s := g.slots[i].later[k].segment
+			if n := len(segments); s != nil && (n == 0 || segments[n-1] != s) {
+				segments = append(segments, s)
+			}
+		}
+	}
+	return segments, gap, apart
+}
+
+func (d *Dir) syncParallel(segments []*log.Segment) error {
+	if len(segments) == 0 {
+		return nil
+	}
+	errs := make([]error, len(segments))
+	places := make(chan struct{}, syncsAtOnce)
+	var all sync.WaitGroup
+	for i, s := range segments[1:] {
+		if d.o.Stepped {
+			errs[i+1] = s.SyncData()
+			continue
+		}
+		places <- struct{}{}
+		all.Go(func() {
+			errs[i+1] = s.SyncData()
+			<-places
+		})
+	}
+	errs[0] = segments[0].SyncData()
+	all.Wait()
+	// Beside a sync that failed, the want of a descriptor is not worth a word.
+	if final := slices.DeleteFunc(slices.Clone(errs), vfs.NoDescriptor); errors.Join(final...) != nil {
+		return errors.Join(final...)
+	}
+	return errors.Join(errs...)
+}
+
+// note remembers which rounds hold entries of which log.
+func (d *Dir) note(g *group, first, last uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.mu.noted = last
+	bytes := d.noteSlotsLocked(g, first, last)
+	if g.synced != nil {
+		bytes += d.noteSlotsLocked(g.synced, first, last)
+	}
+	for _, s := range g.notes {
+		d.holdLocked(s, first, last)
+	}
+	d.stats.Bytes.Add(bytes)
+	d.reread.Add(bytes)
+}
+
+// holdLocked notes that rounds of the journal hold entries of a log.
+func (d *Dir) holdLocked(s *logState, first, last uint64) {
+	if s.oldest == 0 {
+		s.oldest = first
+		if d.mu.logs[s.log] == s { // else it was removed meanwhile
+			d.mu.held[s] = struct{}{}
+		}
+	}
+	s.newest = last
+}
+
+// noteSlotsLocked returns how many bytes the group had.
+func (d *Dir) noteSlotsLocked(g *group, first, last uint64) (bytes int64) {
+	for i := range g.slots {
+		s := g.slots[i].state
+		d.holdLocked(s, first, last)
+		bytes += g.slots[i].small
+		d.sendLocked(s, g.slots[i].small)
+		for k := range g.slots[i].later {
+			bytes += g.slots[i].later[k].entry.Length
+		}
+	}
+	return bytes
+}
+
+// stop ends all acknowledgements of this directory. The first error counts.
+func (d *Dir) stop(err error) {
+	if d.failed.CompareAndSwap(nil, &stopped{err: fmt.Errorf("data directory %s has stopped: %w", d.o.Dir, err)}) {
+		d.o.Log.Error("the data directory has failed: no more writes are acknowledged, and reads continue; repair the disk, then restart the broker",
+			"dir", d.o.Dir, "error", err)
+		d.wakeFlusher()
+		d.signalFreed() // whoever waits for space finds the error
+		d.forgetLife()
+	}
+}

@@ -1,0 +1,20 @@
+package datadir
+
+import (
+	"log/slog"
+	"syscall"
+	"testing"
+
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
+)
+
+// TestOpen_BelowAReadOnlyRoot: a volume may be mounted in a file system that cannot be synced.
+func TestOpen_BelowAReadOnlyRoot(t *testing.T) {
+	f, ground := &fixture{t: t}, env.NewTest(1)
+	f.must(ground.Disk.MkdirAll("/mnt/data"))
+	ground.Disk.Inject(vfs.Fault{Op: vfs.OpSyncDir, Path: "/mnt", Err: syscall.EINVAL})
+	d, err := Open(Options{Env: ground.Env, Dir: "/mnt/data", NodeID: -1, Log: slog.New(slog.DiscardHandler)})
+	f.must(err)
+	f.must(d.Close())
+}

@@ -1,0 +1,50 @@
+package log_test
+
+import (
+	"bytes"
+	"testing"
+
+	"holdfast/internal/storage/log"
+)
+
+// TestRecover_EpochsOfTheOpenSegment: where an older segment has lost its sidecar and is read
+// again, the epochs that begin in the open one before the last checkpoint are still known.
+func TestRecover_EpochsOfTheOpenSegment(t *testing.T) {
+	m := newMem(1)
+	o, l := segmented(t, m, 2)
+	epoch, end := l.EpochEnd(2)
+	must(t, l.Close())
+	must(t, m.Remove(segmentFile(0, ".sidecar")))
+	l, _ = mustOpen(t, o, log.Replay{RecoveryPoint: 45})
+	if e, at := l.EpochEnd(2); e != epoch || at != end {
+		t.Errorf("epoch %d ends at %d, before at %d", e, at, end)
+	}
+	readAll(t, l, 0)
+}
+
+// TestRecover_TwoSidecars: where one is missing, the leader epochs are needed that the next one has.
+// It is damaged behind its head, and only helps: its segment is read instead.
+func TestRecover_TwoSidecars(t *testing.T) {
+	m := newMem(1)
+	o, l := segmented(t, m, 3)
+	epoch, end := l.EpochEnd(1)
+	want := readAll(t, l, 0)
+	must(t, l.Close())
+	must(t, m.Remove(segmentFile(0, ".sidecar")))
+	must(t, m.FlipBit(segmentFile(15, ".sidecar"), 120))
+	l, _ = mustOpen(t, o, log.Replay{RecoveryPoint: 60})
+	if e, at := l.EpochEnd(1); e != epoch || at != end {
+		t.Errorf("epoch %d ends at %d, before at %d", e, at, end)
+	}
+	if !bytes.Equal(readAll(t, l, 0), want) {
+		t.Error("the log holds something else")
+	}
+	must(t, l.Close())
+	must(t, m.Remove(testDir+"/leader-epoch-checkpoint"))
+	must(t, m.FlipBit(segmentFile(15, ".sidecar"), 120))
+	l, _ = mustOpen(t, o, log.Replay{RecoveryPoint: 60})
+	if e, at := l.EpochEnd(1); e != epoch || at != end {
+		t.Errorf("without the file of leader epochs, epoch %d ends at %d, before at %d", e, at, end)
+	}
+	must(t, m.FlipBit(segmentFile(15, ".sidecar"), 120)) // back, for the check at the end
+}

@@ -1,0 +1,59 @@
+package log
+
+import (
+	"errors"
+	"io/fs"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/logfile"
+	"holdfast/internal/storage/permit"
+)
+
+// Errors that callers tell apart with errors.Is.
+var (
+	// ErrOffsetOutOfRange: the offset is below Start or above End.
+	ErrOffsetOutOfRange = errors.New("offset out of range")
+	// ErrTooLarge: the batches of one append are larger than a segment may be.
+	ErrTooLarge = errors.New("larger than segment.bytes")
+	// ErrNoSpace: the file system is full; nothing was appended and the log goes on.
+	ErrNoSpace = vfs.ErrNoSpace
+	// ErrOffline: a write or sync failed earlier. The log takes no writes any
+	// more in this process; reads go on. The error wraps the first failure.
+	ErrOffline = errors.New("log is offline")
+	// ErrExists: Create found a log.
+	ErrExists = errors.New("log exists")
+	// ErrUnfinished, ErrForeign, ErrNewerFormat: why a directory cannot be taken for a log.
+	ErrUnfinished  = logfile.ErrUnfinished
+	ErrForeign     = logfile.ErrForeign
+	ErrNewerFormat = logfile.ErrNewerFormat
+	// ErrNotYet: a segment was to be replaced while older programs may have to open the log.
+	ErrNotYet = errors.New("segments can be replaced once the upgrade of the cluster is finalised (holdfast cluster upgrade)")
+	// ErrClosed: Close was called.
+	ErrClosed = permit.ErrClosed
+)
+
+// What package logfile defines, and callers of this one meet.
+type (
+	// CorruptionError says that stored bytes are not what was written.
+	CorruptionError = logfile.CorruptionError
+	// Identity says whose log a directory holds.
+	Identity = logfile.Identity
+	// Lost are offsets whose records a log lacks.
+	Lost = logfile.Lost
+	// Losses are such offsets, ascending.
+	Losses = logfile.Losses
+	// GivenUp are offsets whose records an operator has decided to go on without.
+	GivenUp = logfile.GivenUp
+)
+
+// harmless reports whether an operation that failed with err can be tried again:
+// the file system was full, or a file could not be opened (no descriptor left, for
+// one), which changes nothing. After a failed write, sync or rename nobody knows
+// what is on the disk.
+func harmless(err error) bool {
+	if errors.Is(err, ErrNoSpace) {
+		return true
+	}
+	path, ok := errors.AsType[*fs.PathError](err)
+	return ok && path.Op == "open"
+}

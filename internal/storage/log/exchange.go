@@ -1,0 +1,118 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/logfile"
+	"holdfast/internal/storage/permit"
+)
+
+// Which segments make up a log changes in one way only: some take the place of others. Retention
+// puts nothing in the place of the oldest, a cut nothing in that of the newest, a log that begins
+// anew an empty segment in that of all. Each has made it durable in the bounds or in the manifest
+// what counts from then on, before or after, so that a crash leaves one side or the other.
+
+// exchangeLocked puts segments in the place of [from, to) of the log's, and returns those.
+func (l *Log) exchangeLocked(from, to int, by ...*Segment) (gone []*Segment) {
+	gone = l.mu.segments[from:to]
+	for _, s := range gone {
+		l.mu.size -= s.size
+	}
+	for _, s := range by {
+		l.mu.size += s.size
+	}
+	l.mu.segments = slices.Concat(l.mu.segments[:from], by, l.mu.segments[to:])
+	l.changedLocked()
+	return gone
+}
+
+// openNew makes the file of a new segment that is appended to.
+func (l *Log) openNew(base kafka.Offset) (*Segment, error) {
+	next := newSegment(l, base)
+	next.indexLoaded = true
+	return next, next.openForWriting(true)
+}
+
+// dyingFile is a file that was renamed and is removed later.
+type dyingFile struct {
+	name    string
+	due     kafka.Timestamp
+	allowed permit.Permit
+}
+
+// buryAll is bury of several, in their order. The caller has the turn.
+func (l *Log) buryAll(allowed permit.Permit, gone []*Segment, due kafka.Timestamp) error {
+	for _, s := range gone {
+		if err := l.bury(allowed, s, due); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bury renames the files of a segment that is no longer part of the log and
+// remembers to remove them. Whoever holds it keeps reading: its file is opened
+// before the name goes.
+func (l *Log) bury(allowed permit.Permit, s *Segment, due kafka.Timestamp) error {
+	s.gone.Store(true)
+	if s.holders.Load() > 0 {
+		if _, err := s.open(); err == nil { // else the holder's read fails
+			s.done()
+		}
+	}
+	for _, suffix := range logfile.SegmentSuffixes {
+		name := s.file(suffix)
+		err := allowed.Move(name, name+logfile.SuffixDeleted)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return fmt.Errorf("delete segment: %w", err)
+		}
+		l.mu.Lock()
+		l.mu.dying = append(l.mu.dying, dyingFile{name + logfile.SuffixDeleted, due, allowed})
+		l.mu.Unlock()
+	}
+	s.retire()
+	return nil
+}
+
+// atOnce is when the files of replaced segments are due.
+const atOnce kafka.Timestamp = 0
+
+// SweepReplaced removes the files of segments that were replaced.
+func (l *Log) SweepReplaced() error {
+	_, err := l.Sweep(atOnce)
+	return err
+}
+
+// Sweep removes the files of deleted segments whose file.delete.delay is over
+// and returns how many. A scheduler calls it.
+func (l *Log) Sweep(now kafka.Timestamp) (int, error) {
+	l.takeTurn()
+	defer l.endTurn()
+	l.mu.Lock()
+	var due, later []dyingFile
+	for _, d := range l.mu.dying {
+		if d.due <= now {
+			due = append(due, d)
+		} else {
+			later = append(later, d)
+		}
+	}
+	l.mu.dying = later
+	l.mu.Unlock()
+	for i, d := range due {
+		if err := d.allowed.Delete(d.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			l.mu.Lock()
+			l.mu.dying = append(l.mu.dying, due[i:]...)
+			l.mu.Unlock()
+			return i, fmt.Errorf("sweep log %s: %w", l.dir, err)
+		}
+	}
+	return len(due), nil
+}

@@ -1,0 +1,41 @@
+package log
+
+import "holdfast/internal/storage/logfile"
+
+// Mutant plants a fault of recovery.
+func (o Options) Mutant(m uint8) Options {
+	o.mutant = mutant(m)
+	return o
+}
+
+// The planted faults.
+const (
+	CutFirst       = uint8(cutFirst)
+	SkipSync       = uint8(skipSync)
+	TrustPages     = uint8(trustPages)
+	IgnoreExtents  = uint8(ignoreExtents)
+	IgnoreDurable  = uint8(ignoreDurable)
+	DropNothing    = uint8(dropNothing)
+	ForgetProducer = uint8(forgetProducer)
+)
+
+// FileName is the name of a file of a segment.
+var FileName = logfile.FileName
+
+// LookUpWhile looks something up, and finds rot after during has run.
+func (l *Log) LookUpWhile(during func()) error {
+	return l.eachSegment(l.End(), func(k lookup) (bool, error) {
+		during()
+		return false, &CorruptionError{File: k.s.name, Cause: logfile.ErrMissing}
+	})
+}
+
+// Spare is how many bytes the log keeps for the next appends and for readers at its end.
+func (l *Log) Spare() int {
+	f := l.active().writer()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return cap(f.tail) + cap(l.mu.recent.ring) + cap(l.mu.cursors.ring)
+}

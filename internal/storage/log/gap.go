@@ -1,0 +1,88 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/logfile"
+)
+
+// ErrOpen: records are given up in closed segments only.
+var ErrOpen = errors.New("the segment is still being written")
+
+// gapBytes is about how large the gaps are that a long wound is filled with: readers fetch them.
+const gapBytes = 1 << 20
+
+// Gap is what Heal puts in the place of a wound, or of its first part, where its records are
+// given up because no replica has them any more. reason is kept in it.
+func (l *Log) Gap(w *Wound, reason string) ([]byte, error) {
+	size, to := w.Size, w.To
+	if parts := min(int64(w.To-w.From), (w.Size+gapBytes-1)/gapBytes); parts > 1 {
+		size, to = w.Size/parts, w.From+kafka.Offset(int64(w.To-w.From)/parts)
+	}
+	epoch := max(l.EpochAt(to-1, 0), 0)
+	b, err := record.AppendGap(nil, record.Gap{Base: w.From, End: to, Epoch: epoch, Reason: reason, Size: int(size)})
+	if err != nil {
+		return nil, fmt.Errorf("give up [%d, %d) in %d bytes: %w", w.From, w.To, w.Size, err)
+	}
+	return b, nil
+}
+
+// holdsGap reports whether one of the whole batches in b is a gap.
+func holdsGap(b []byte) bool {
+	for len(b) > 0 {
+		h, err := record.ParseHeader(b)
+		if err != nil || h.Size() > len(b) {
+			return false
+		}
+		if h.IsGap() {
+			return true
+		}
+		b = b[h.Size():]
+	}
+	return false
+}
+
+// forgetShape removes the files that say where the batches of s are and what its bytes add up
+// to: they will not be true. Until a checkpoint has made them anew a start reads the segment.
+// The caller has the turn.
+func (l *Log) forgetShape(s *Segment) error {
+	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex} {
+		if err := removeIfThere(l.fsys, s.file(suffix)); err != nil {
+			return err
+		}
+	}
+	return l.fsys.SyncDir(l.dir)
+}
+
+// learnShape finds out where the batches of s are. It is closed, and gets its sidecar
+// with the next checkpoint. The caller has the turn.
+func (l *Log) learnShape(s *Segment) error {
+	l.mu.Lock()
+	size := s.size
+	l.mu.Unlock()
+	if err := s.reopenForWriting(); err != nil {
+		return err
+	}
+	s.complete.Store(false)
+	s.position.size, s.position.allocated, s.position.reserved = size, size, false
+	s.position.sums.skip(size)
+	index, times, err := l.reindex(s, size)
+	if _, rot := errors.AsType[*CorruptionError](err); rot {
+		index, times, err = nil, nil, nil // there is more to be mended: readers find their way without
+	}
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.recent.clear()
+	l.mu.cursors.clear()
+	s.inherit(size)
+	s.sealed, s.checked, s.side = false, nil, nil
+	s.index, s.times, s.indexLoaded = index, times, true
+	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC, s.indexTrimmed = 0, 0, 0, 0, false
+	return nil
+}

@@ -1,0 +1,153 @@
+package log_test
+
+import (
+	"testing"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
+)
+
+const (
+	mib = 1 << 20
+	// The log of these tests has a batch of a little less than 1 MiB at each offset.
+	historyBatches, tailBatches = 160, 64
+)
+
+// cacheFS knows which MiB of which file is in the page cache, and counts calls.
+type cacheFS struct {
+	vfs.FS
+	held                   map[piece]bool
+	probes, drops, fetched int
+}
+
+type piece struct {
+	name string
+	at   int64
+}
+
+type cacheFile struct {
+	vfs.File
+	fs *cacheFS
+}
+
+func (c *cacheFS) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
+	f, err := c.FS.OpenFile(name, flag)
+	if err != nil {
+		return nil, err
+	}
+	return cacheFile{f, c}, nil
+}
+
+func (f cacheFile) Cached(off int64) bool {
+	f.fs.probes++
+	return f.fs.held[piece{f.Name(), off / mib}]
+}
+
+func (f cacheFile) DropCache(off, n int64) {
+	f.fs.drops++
+	for at := (off + mib - 1) / mib; (at+1)*mib <= off+n; at++ {
+		delete(f.fs.held, piece{f.Name(), at})
+	}
+}
+
+// read has a reader get two batches, and the system read a little ahead.
+func (c *cacheFS) read(t *testing.T, l *log.Log, from *kafka.Offset) (cold bool) {
+	t.Helper()
+	r, err := l.Read(*from, l.End(), 2*mib, true)
+	must(t, err)
+	defer r.Source.Release()
+	for at := r.Position / mib; at <= (r.Position+r.Length)/mib+1; at++ {
+		if p := (piece{r.Source.Name(), at}); !c.held[p] {
+			c.held[p] = true
+			c.fetched++
+		}
+	}
+	*from = r.End
+	return r.Cold
+}
+
+func TestHistory(t *testing.T) {
+	c := &cacheFS{FS: newMem(1)}
+	o := testOptions(c)
+	o.Config.SegmentBytes = 100 * mib
+	l, err := log.Create(o)
+	must(t, err)
+	defer l.Close()
+	for range historyBatches + tailBatches {
+		appendBatch(t, l, 1, mib-100, 1)
+	}
+	// pass reads from an offset to the end, and says how many reads were cold.
+	pass := func(t *testing.T, from kafka.Offset) (cold int) {
+		for from < l.End() {
+			if c.read(t, l, &from) {
+				cold++
+			}
+		}
+		return cold
+	}
+	run := func(name string, test func(*testing.T)) {
+		*c = cacheFS{FS: c.FS, held: map[piece]bool{}}
+		l.ForgetReaders()
+		t.Run(name, test)
+	}
+	const all, edges = historyBatches + tailBatches, 10 // the pieces at the ends of segments stay, or count twice
+
+	run("what was read once is dropped, and the tail stays", func(t *testing.T) {
+		if cold := pass(t, 0); cold < historyBatches/2-1 || cold > historyBatches/2+1 {
+			t.Errorf("%d reads were cold", cold)
+		}
+		if len(c.held) > tailBatches+edges || c.fetched > all+edges {
+			t.Errorf("%d MiB were read from the disk, and %d are in memory", c.fetched, len(c.held))
+		}
+		if c.probes > historyBatches/4 || c.drops > historyBatches/2+2 {
+			t.Errorf("%d probes and %d drops for %d MiB", c.probes, c.drops, historyBatches)
+		}
+		before := *c
+		if cold := pass(t, historyBatches+1); cold > 0 || c.fetched > before.fetched || c.probes > before.probes || c.drops > before.drops {
+			t.Errorf("a reader of the tail costs %d MiB, %d probes and %d drops",
+				c.fetched-before.fetched, c.probes-before.probes, c.drops-before.drops)
+		}
+	})
+	run("what was in memory stays", func(t *testing.T) {
+		for base := kafka.Offset(0); base < all; base += 100 {
+			for at := range int64(100) {
+				c.held[piece{segmentFile(base, ".log"), at}] = true
+			}
+		}
+		if cold := pass(t, 0); cold > 0 || c.drops > 0 {
+			t.Errorf("%d reads were cold, and there were %d drops", cold, c.drops)
+		}
+	})
+	for name, distance := range map[string]kafka.Offset{"side by side": 0, "one behind the other": 20} {
+		run("two readers share what comes from the disk, "+name, func(t *testing.T) {
+			var first, second kafka.Offset
+			c.read(t, l, &second)
+			for second < l.End() {
+				if first < l.End() {
+					c.read(t, l, &first)
+				}
+				if first >= second+distance || first == l.End() {
+					c.read(t, l, &second)
+				}
+			}
+			if len(c.held) > tailBatches+edges || c.fetched > all+edges {
+				t.Errorf("%d MiB were read from the disk, and %d are in memory", c.fetched, len(c.held))
+			}
+		})
+	}
+	run("a reader that has gone holds little", func(t *testing.T) {
+		c.read(t, l, new(kafka.Offset))
+		if pass(t, 0); len(c.held) > 2*tailBatches+edges {
+			t.Errorf("%d MiB are in memory", len(c.held))
+		}
+	})
+	run("readers are remembered up to a limit", func(t *testing.T) {
+		for from := range kafka.Offset(50) {
+			c.read(t, l, new(3*from))
+		}
+		if n := l.ForgetReaders(); n != 8 {
+			t.Errorf("%d readers are remembered", n)
+		}
+	})
+}

@@ -1,0 +1,159 @@
+package log
+
+import (
+	"io"
+	"os"
+	"sync"
+
+	"holdfast/internal/platform/invariant"
+	"holdfast/internal/platform/vfs"
+)
+
+// lazyBytes is how much of a log's end may be in memory only. With a thousand
+// partitions written in turns, a system call for each record was a third of the
+// broker's work.
+const lazyBytes = 4 << 10
+
+// lazyFile is the file that a segment is written through. Small appends stay in
+// memory until there are enough of them, or somebody needs them in the file: they are
+// acknowledged when the journal has them, and a crash brings them back from there. To
+// everybody else it looks as if they had been written.
+//
+// Only where blocks are reserved: a full disk must be met by who appends.
+type lazyFile struct {
+	vfs.File
+	mu   sync.Mutex // held across writes to the page cache, as the writer's own lock was
+	at   int64      // where the tail belongs
+	tail []byte     // appended, and not in the file
+}
+
+// later takes bytes that follow what there is. After an error they were not taken.
+func (f *lazyFile) later(p []byte, off int64) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.tail)+len(p) > lazyBytes {
+		if err := f.flushLocked(); err != nil {
+			return err
+		}
+	}
+	if len(f.tail) == 0 {
+		f.at = off
+	}
+	if end := f.at + int64(len(f.tail)); end != off {
+		invariant.Unreachable("segment %s: append at %d, after %d", f.Name(), off, end)
+	}
+	if f.tail == nil {
+		f.tail = make([]byte, 0, lazyBytes)
+	}
+	f.tail = append(f.tail, p...)
+	return nil
+}
+
+// giveBack frees the tail's memory where it is empty.
+func (f *lazyFile) giveBack() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.tail) == 0 {
+		f.tail = nil
+	}
+}
+
+// flush writes the tail to the file. After an error it is still there.
+func (f *lazyFile) flush() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.flushLocked()
+}
+
+func (f *lazyFile) flushLocked() error {
+	if len(f.tail) == 0 {
+		return nil
+	}
+	if _, err := f.File.WriteAt(f.tail, f.at); err != nil {
+		return err
+	}
+	f.tail = f.tail[:0]
+	return nil
+}
+
+// ReadAt implements vfs.File. What is in memory as a whole comes from there.
+func (f *lazyFile) ReadAt(p []byte, off int64) (int, error) {
+	f.mu.Lock()
+	if len(f.tail) > 0 && off+int64(len(p)) > f.at {
+		if from := off - f.at; from >= 0 && from <= int64(len(f.tail)) {
+			defer f.mu.Unlock()
+			n := copy(p, f.tail[from:])
+			if n < len(p) {
+				return n, io.EOF
+			}
+			return n, nil
+		}
+		if err := f.flushLocked(); err != nil {
+			f.mu.Unlock()
+			return 0, err
+		}
+	}
+	f.mu.Unlock()
+	return f.File.ReadAt(p, off)
+}
+
+// WriteAt implements vfs.File.
+func (f *lazyFile) WriteAt(p []byte, off int64) (int, error) {
+	if err := f.flush(); err != nil {
+		return 0, err
+	}
+	return f.File.WriteAt(p, off)
+}
+
+// Truncate implements vfs.File. What is cut off is not written first.
+func (f *lazyFile) Truncate(size int64) error {
+	f.mu.Lock()
+	if keep := size - f.at; keep < int64(len(f.tail)) {
+		f.tail = f.tail[:max(keep, 0)]
+	}
+	err := f.flushLocked()
+	f.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return f.File.Truncate(size)
+}
+
+// Size implements vfs.File.
+func (f *lazyFile) Size() (int64, error) {
+	if err := f.flush(); err != nil {
+		return 0, err
+	}
+	return f.File.Size()
+}
+
+// SyncData implements vfs.File. The memory of a log that is not written any more is
+// given back.
+func (f *lazyFile) SyncData() error {
+	f.mu.Lock()
+	err := f.flushLocked()
+	if err == nil {
+		f.tail = nil
+	}
+	f.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return f.File.SyncData()
+}
+
+// Sync implements vfs.File.
+func (f *lazyFile) Sync() error {
+	if err := f.flush(); err != nil {
+		return err
+	}
+	return f.File.Sync()
+}
+
+// OS implements vfs.File. Without it what is in memory can be read still.
+func (f *lazyFile) OS() *os.File {
+	if f.flush() != nil {
+		return nil
+	}
+	return f.File.OS()
+}

@@ -1,0 +1,130 @@
+package log
+
+import (
+	"fmt"
+
+	"holdfast/internal/platform/invariant"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/logfile"
+	"holdfast/internal/storage/permit"
+	"holdfast/internal/storage/producer"
+)
+
+// RestartBelow empties the log and lets it begin anew at to, which is below its start.
+// Otherwise it is as TruncateSuffix. Below the start nothing is known to be whole, so
+// what is there does not come back.
+func (l *Log) RestartBelow(to kafka.Offset) error {
+	l.takeTurn()
+	defer l.endTurn()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	start, segments := l.mu.start, l.mu.segments
+	l.mu.Unlock()
+	invariant.Check(to >= 0 && to < start, "log %s begins anew at %d, below its start %d", l.dir, to, start)
+	if to >= segments[0].base {
+		if err := l.truncateSuffix(permit.FromScratch, segments, to); err != nil {
+			return fmt.Errorf("truncate log %s to %d: %w", l.dir, to, err)
+		}
+		return nil
+	}
+	allowed, err := l.grant(permit.FromScratch, start, l.End())
+	if err != nil {
+		return err
+	}
+	l.disk.cutAge = 0
+	err = l.restartAt(allowed, logfile.Bounds{Start: to, Cut: to, Cutting: true}, l.now())
+	if err == nil {
+		l.disk.cutAge = 0
+		err = l.storeBounds(logfile.Bounds{Start: to, Cut: to})
+	}
+	if err != nil {
+		l.restartFailed(to, err)
+		return fmt.Errorf("truncate log %s to %d: %w", l.dir, to, err)
+	}
+	return nil
+}
+
+// restartFailed takes the log offline unless there was no space for the first step, which
+// has changed nothing then.
+func (l *Log) restartFailed(to kafka.Offset, err error) {
+	if !harmless(err) || l.disk.bounds.Start == to {
+		l.fail(err)
+	}
+}
+
+// TruncatePrefix makes to the log start: segments below it go at once. Where to
+// is above End, everything goes and the log begins anew at to, as a follower or
+// a Raft log does that is too far behind. It is durable when it returns. A to at
+// or below Start changes nothing.
+func (l *Log) TruncatePrefix(to kafka.Offset) error {
+	l.takeTurn()
+	defer l.endTurn()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	start, end := l.mu.start, l.mu.end
+	n := 0
+	for _, s := range l.mu.segments[:len(l.mu.segments)-1] {
+		if s.end <= to {
+			n++
+		}
+	}
+	l.mu.Unlock()
+	now := l.now()
+	if to <= start {
+		return nil
+	}
+	allowed, err := l.grant(permit.StartRaised, start, min(to, end))
+	if err != nil {
+		return err
+	}
+	if to <= end {
+		return l.dropPrefix(allowed, n, now)
+	}
+	if err := l.restartAt(allowed, logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}, now); err != nil {
+		l.restartFailed(to, err)
+		return fmt.Errorf("truncate log %s up to %d: %w", l.dir, to, err)
+	}
+	return nil
+}
+
+// restartAt drops everything and begins anew at the start that b says, which is above
+// End or below every segment.
+func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Timestamp) error {
+	to := b.Start
+	if err := l.dirty(0); err != nil {
+		return err
+	}
+	if err := l.storeBounds(b); err != nil {
+		return err
+	}
+	next, err := l.openNew(to)
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	gone := l.exchangeLocked(0, len(l.mu.segments), next)
+	l.mu.start, l.mu.end = to, to
+	l.mu.epochs, l.mu.table, l.mu.windows = nil, producer.NewAt(to), nil
+	l.forgetPlacesLocked()
+	l.mu.Unlock()
+	if err := l.buryAll(allowed, gone, now); err != nil {
+		return err
+	}
+	if err := l.storeManifest(); err != nil {
+		return err
+	}
+	if err := l.removeTables(to); err != nil {
+		return err
+	}
+	l.disk.pointSaved = false
+	p := l.capture()
+	if err := l.store(p, true); err != nil {
+		return err
+	}
+	l.disk.point = p.end
+	return nil
+}

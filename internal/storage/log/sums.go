@@ -1,0 +1,114 @@
+package log
+
+import (
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/logfile"
+)
+
+// blockSums are the checksums of the blocks of a segment that is being written.
+type blockSums struct {
+	missing int      // so many leading blocks are not known
+	ignore  int64    // bytes still to come that belong to the last of them
+	full    []uint32 // of the blocks after them
+	partial uint32
+	filled  int // bytes in partial
+}
+
+// skip makes b describe a segment of size bytes of which nothing is known.
+func (b *blockSums) skip(size int64) {
+	blocks := (size + logfile.BlockSize - 1) / logfile.BlockSize
+	*b = blockSums{missing: int(blocks), ignore: blocks*logfile.BlockSize - size}
+}
+
+// cut makes b describe the first size bytes; rest are those after the last full
+// block.
+func (b *blockSums) cut(size int64, rest []byte) {
+	blocks := int(size / logfile.BlockSize)
+	if blocks < b.missing {
+		b.skip(size)
+		return
+	}
+	b.full = b.full[:blocks-b.missing]
+	b.ignore = 0
+	b.partial, b.filled = bin.CRC32C(rest), len(rest)
+}
+
+func (b *blockSums) add(p []byte) {
+	if skip := min(b.ignore, int64(len(p))); skip > 0 {
+		b.ignore -= skip
+		p = p[skip:]
+	}
+	for len(p) > 0 {
+		n := min(len(p), logfile.BlockSize-b.filled)
+		b.partial = bin.UpdateCRC32C(b.partial, p[:n])
+		b.filled += n
+		p = p[n:]
+		if b.filled == logfile.BlockSize {
+			b.full = append(b.full, b.partial)
+			b.partial, b.filled = 0, 0
+		}
+	}
+}
+
+// Sums are checksums of one batch that is to be appended: of what its own covers, and of the
+// parts of that which lie before each end of a block of the segment. They spare the sidecar a
+// second look at the bytes.
+type Sums struct {
+	Batch uint32   // record.Checksum
+	first int      // bytes of the batch before the first end of a block
+	ends  []uint32 // CRC32C of [record.ChecksumFrom, first + k BlockSize)
+}
+
+// Sum returns the checksums of batch for where the next append goes now. Where another one
+// comes between, the ends are elsewhere, and AppendSummed looks at the bytes again.
+func (l *Log) Sum(batch []byte) Sums {
+	if len(batch) < combineFrom {
+		return Sums{Batch: record.Checksum(batch)}
+	}
+	l.mu.Lock()
+	size := l.activeLocked().size
+	l.mu.Unlock()
+	return sumsAt(size, batch)
+}
+
+// sumsAt returns the checksums of batch at position at of a segment.
+func sumsAt(at int64, batch []byte) Sums {
+	s, from := Sums{first: logfile.BlockSize - int(at%logfile.BlockSize)}, record.ChecksumFrom
+	if s.first >= record.HeaderSize {
+		s.ends = make([]uint32, 0, len(batch)/logfile.BlockSize+1)
+		for end := s.first; end <= len(batch); end += logfile.BlockSize {
+			s.Batch = bin.UpdateCRC32C(s.Batch, batch[from:end])
+			s.ends, from = append(s.ends, s.Batch), end
+		}
+	}
+	s.Batch = bin.UpdateCRC32C(s.Batch, batch[from:])
+	return s
+}
+
+// addSummed is add for one batch with the checksum crc, where s is right for it. Since s was
+// made its header may have got another time and crc with it. All that is before the first
+// end, so that the parts have the same checksums where the whole has.
+func (b *blockSums) addSummed(batch []byte, crc uint32, s Sums) bool {
+	if len(s.ends) == 0 || b.ignore > 0 || b.filled+s.first != logfile.BlockSize || s.Batch != crc {
+		return false
+	}
+	head := bin.UpdateCRC32C(b.partial, batch[:record.ChecksumFrom])
+	b.full = append(b.full, bin.CombineCRC32C(head, s.ends[0], int64(s.first-record.ChecksumFrom)))
+	// What is behind a part has the checksum of both without that of the part.
+	for k, end := range s.ends[1:] {
+		b.full = append(b.full, bin.CombineCRC32C(s.ends[k], end, logfile.BlockSize))
+	}
+	b.filled = len(batch) - s.first - (len(s.ends)-1)*logfile.BlockSize
+	b.partial = bin.CombineCRC32C(s.ends[len(s.ends)-1], s.Batch, int64(b.filled))
+	return true
+}
+
+// all returns the checksums of every block, given those that are missing.
+func (b *blockSums) all(missing []uint32) []uint32 {
+	out := append(append(make([]uint32, 0, len(missing)+len(b.full)+1), missing...), b.full...)
+	if b.filled > 0 {
+		out = append(out, b.partial)
+	}
+	return out
+}

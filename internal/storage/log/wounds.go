@@ -1,0 +1,241 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/logfile"
+)
+
+// A wound that was found stays known until another replica's copy is in its place. Nobody
+// gets its bytes: readers end before it and begin behind it, and a range that was handed out
+// before is not sent any more (Segment.IsSound). A segment without one costs its readers one
+// look at a pointer.
+
+const (
+	// looksMax is how often one Read stops to see how far rot reaches.
+	looksMax = 16
+	// woundsMax is how many wounds of a segment are told apart. What lies between those
+	// behind them counts as wrong, until they are mended.
+	woundsMax = 1000
+)
+
+// ErrWound is the cause where bytes are not read because they were found to be wrong before.
+var ErrWound = errors.New("known to be damaged, and not repaired yet")
+
+// rot is what somebody is told who wants to read there.
+func (w *Wound) rot(s *Segment) *CorruptionError {
+	return &CorruptionError{File: s.name, Position: w.Position, Offset: w.From,
+		Cause: fmt.Errorf("the records [%d, %d): %w", w.From, w.To, ErrWound)}
+}
+
+func (w *Wound) end() int64 { return w.Position + w.Size }
+
+// known are the wounds that were found and are not mended, ascending.
+func (s *Segment) known() []Wound {
+	if p := s.wounds.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// setWoundsLocked replaces them.
+func (s *Segment) setWoundsLocked(list []Wound) {
+	if len(list) == 0 {
+		s.wounds.Store(nil)
+		return
+	}
+	if n := len(list); n > woundsMax {
+		last := list[n-1]
+		list = list[:woundsMax]
+		w := &list[woundsMax-1]
+		w.To, w.Size = last.To, last.end()-w.Position
+	}
+	s.wounds.Store(&list)
+}
+
+// woundIn is the first known wound that reaches into [from, to) of the file.
+func (s *Segment) woundIn(from, to int64) *Wound {
+	list := s.known()
+	for i := range list {
+		if list[i].Position < to && list[i].end() > from {
+			return &list[i]
+		}
+	}
+	return nil
+}
+
+// IsSound reports whether nothing in a stretch of the file is known to be wrong. Who sends
+// a Range later than it was read asks again.
+func (s *Segment) IsSound(position, length int64) bool {
+	return s.woundIn(position, position+length) == nil
+}
+
+// aroundWounds extends a stretch of the file over the known wounds that reach into it.
+func (s *Segment) aroundWounds(from, to int64) (int64, int64) {
+	for _, w := range s.known() {
+		if w.Position < to && w.end() > from {
+			from, to = min(from, w.Position), max(to, w.end())
+		}
+	}
+	return from, to
+}
+
+// Wounds lists what is known to be wrong, ascending.
+func (l *Log) Wounds() (list []Wound) {
+	l.mu.Lock()
+	segments := l.mu.segments
+	l.mu.Unlock()
+	for _, s := range segments {
+		list = append(list, s.known()...)
+	}
+	return list
+}
+
+// ReadVerified is Read, and looks at every batch that it returns, though it was written or
+// verified by this process.
+func (l *Log) ReadVerified(from, upTo kafka.Offset, maxBytes int, minOne bool) (Range, error) {
+	rng, err := l.Read(from, upTo, maxBytes, minOne)
+	if err != nil || rng.Source == nil {
+		return rng, err
+	}
+	_, err = l.proveBatches(rng.Source, rng.Position, rng.Position+rng.Length)
+	if _, rot := errors.AsType[*CorruptionError](err); !rot {
+		return rng, nil // it was cut, or cannot be read: whoever sends it finds out
+	}
+	rng.Source.Release()
+	l.takeDown(err)
+	return l.Read(from, upTo, maxBytes, minOne)
+}
+
+// proveNext verifies the batch that holds from where a read has returned nothing of it, though
+// it is below upTo: a wrong header may say that it ends behind that, and a reader would wait
+// for ever.
+func (l *Log) proveNext(from, upTo kafka.Offset) error {
+	r, err := l.beginRead(from, upTo)
+	if err != nil || r.s == nil {
+		return err
+	}
+	defer r.s.Release()
+	if err := l.needIndex(r.s, &r.index); err != nil {
+		return err
+	}
+	at, _, err := r.first()
+	if err == nil {
+		_, err = l.proveBatches(r.s, at, at+1)
+	}
+	if r.outlived() {
+		return nil
+	}
+	return err
+}
+
+// ForgetWounds has what is known to be wrong read again. It is a planted fault.
+func (l *Log) ForgetWounds() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.mu.segments {
+		s.setWoundsLocked(nil)
+	}
+}
+
+// takeDown looks at what an error names, and reports whether a reader may find more now.
+func (l *Log) takeDown(err error) bool {
+	rot, ok := errors.AsType[*CorruptionError](err)
+	if !ok || errors.Is(err, ErrWound) {
+		return false
+	}
+	w, err := l.Wound(rot)
+	return w != nil || err == nil
+}
+
+// noteWounds keeps what an examination of [from, to) has found, and nothing else there. The
+// batches around it were verified one by one: their blocks need no checksum any more.
+func (l *Log) noteWounds(x *examination, from, to int64, found []Wound) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := x.s
+	if l.mu.cuts != x.cuts || len(found) == 0 && s.wounds.Load() == nil {
+		return
+	}
+	list := slices.DeleteFunc(slices.Clone(s.known()), func(w Wound) bool { return w.Position < to && w.end() > from })
+	list = append(list, found...)
+	slices.SortFunc(list, func(a, b Wound) int { return int(a.Position - b.Position) })
+	s.setWoundsLocked(list)
+	if len(found) == 0 {
+		return
+	}
+	if x.skip > s.skip { // deleted batches that are wrong, too
+		s.skip = x.skip
+	}
+	s.markLocked(from, to, true)
+}
+
+// markLocked notes that the blocks of [from, to) were verified, or have to be again.
+func (s *segmentState) markLocked(from, to int64, verified bool) {
+	for i := from / logfile.BlockSize; i*logfile.BlockSize < to; i++ {
+		for _, bits := range [...][]uint64{s.checked, s.proven} {
+			switch {
+			case i/64 >= int64(len(bits)):
+			case verified:
+				bits[i/64] |= 1 << (i % 64)
+			default:
+				bits[i/64] &^= 1 << (i % 64)
+			}
+		}
+	}
+}
+
+// healedLocked takes what was mended out of the known wounds: all of w up to a place in the
+// file, where the offset next belongs. It is compared with its checksums when it is read.
+func (s *Segment) healedLocked(w *Wound, to int64, next kafka.Offset) {
+	s.changes++
+	list := slices.Clone(s.known())
+	if i := slices.IndexFunc(list, func(k Wound) bool { return k.Position == w.Position && k.Size == w.Size }); i >= 0 {
+		if to < w.end() {
+			list[i].From, list[i].Position, list[i].Size, list[i].Deleted = next, to, w.end()-to, false
+		} else {
+			list = slices.Delete(list, i, i+1)
+		}
+	}
+	s.setWoundsLocked(list)
+	s.markLocked(w.Position, to, false)
+}
+
+// cutWoundsLocked forgets those that a cut took away.
+func (s *Segment) cutWoundsLocked(position int64) {
+	s.setWoundsLocked(slices.DeleteFunc(slices.Clone(s.known()), func(w Wound) bool { return w.end() > position }))
+}
+
+// behindWounds is a place in the file from which a way leads to offset without a known wound
+// that lies wholly below it.
+func (s *Segment) behindWounds(position int64, offset kafka.Offset) int64 {
+	for _, w := range s.known() {
+		if w.To <= offset {
+			position = max(position, w.end())
+		}
+	}
+	return position
+}
+
+// avoidWounds has a read end before the next known wound, and begin behind the one before.
+func (r *reading) avoidWounds() error {
+	list := r.s.known()
+	if list == nil {
+		return nil
+	}
+	r.skip = r.s.behindWounds(r.skip, r.from)
+	for i := range list {
+		switch w := &list[i]; {
+		case w.To <= r.from:
+		case w.From <= r.from:
+			return w.rot(r.s)
+		default:
+			r.size, r.end, r.bound = w.Position, w.From, min(r.bound, w.From)
+			return nil
+		}
+	}
+	return nil
+}

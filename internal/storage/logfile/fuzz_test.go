@@ -1,0 +1,106 @@
+package logfile
+
+import (
+	"bytes"
+	"hash/crc32"
+	"testing"
+
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/journal"
+)
+
+// Every decoder: no panic, and what is accepted is what would be written.
+
+func FuzzIndex(f *testing.F) {
+	f.Add([]byte{})
+	f.Add(AppendIndex(nil, []IndexEntry{{3, 0}, {9, 4096}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if e, err := DecodeIndex(b, 1<<31); err == nil && !bytes.Equal(AppendIndex(nil, e), b) {
+			t.Fatal("accepted other bytes than it writes")
+		}
+	})
+}
+
+func FuzzTimeIndex(f *testing.F) {
+	f.Add(AppendTimeIndex(nil, []TimeEntry{{100, 3}, {200, 9}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if e, err := DecodeTimeIndex(b); err == nil && !bytes.Equal(AppendTimeIndex(nil, e), b) {
+			t.Fatal("accepted other bytes than it writes")
+		}
+	})
+}
+
+func FuzzEpochs(f *testing.F) {
+	f.Add(Epochs{{0, 0}, {3, 17}}.Encode())
+	f.Add([]byte("0\n1\n1 2\n"))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		e, err := DecodeEpochs(b)
+		if err != nil {
+			return
+		}
+		again, err := DecodeEpochs(e.Encode())
+		if err != nil || len(again) != len(e) {
+			t.Fatalf("%v does not survive: %v", e, err)
+		}
+	})
+}
+
+// resealed gives b a right checksum, so that the fuzzer gets behind it.
+func resealed(b []byte) []byte {
+	if len(b) < sealSize {
+		return b
+	}
+	body := b[sealHeaderSize : len(b)-4]
+	return seal(string(b[:4]), func(dst []byte) []byte { return append(dst, body...) })
+}
+
+func FuzzSealed(f *testing.F) {
+	id := Identity{Key: journal.Key{Partition: 3, Generation: 1}, Topic: "t"}
+	f.Add(id.Encode())
+	f.Add(Bounds{Start: 3, Cut: 9, Cutting: true}.Encode(id.Key))
+	f.Add(State{Point: 9}.Encode(id.Key))
+	f.Add(Manifest{{SegmentName{0, 4}, 9}, {SegmentName{20, 2}, 30}}.Encode(id.Key))
+	f.Add(EncodeLedger(compaction.Ledger{Cleaned: 5, Used: 6, Waiting: []compaction.Wait{{From: 1, End: 2, Since: 3}}}, id.Key))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		for _, b := range [][]byte{b, resealed(b)} {
+			if x, key, err := decodeLedger(b); err == nil && !bytes.Equal(EncodeLedger(x, key), b) {
+				t.Fatal("ledger: accepted other bytes than it writes")
+			}
+			if id, err := decodeIdentity(b); err == nil && !bytes.Equal(id.Encode(), b) {
+				t.Fatal("identity: accepted other bytes than it writes")
+			}
+			if v, key, err := decodeBounds(b); err == nil && !bytes.Equal(v.Encode(key), b) {
+				t.Fatal("bounds: accepted other bytes than it writes")
+			}
+			if m, key, err := decodeManifest(b); err == nil && !bytes.Equal(m.Encode(key), b) {
+				t.Fatal("manifest: accepted other bytes than it writes")
+			}
+			if s, key, err := decodeState(b); err == nil && !bytes.Equal(s.Encode(key), b) {
+				t.Fatal("state: accepted other bytes than it writes")
+			}
+		}
+	})
+}
+
+func FuzzSidecar(f *testing.F) {
+	s := Sidecar{Base: 10, End: 20, Size: 3 * BlockSize, Blocks: []uint32{1, 2, 3}, Epochs: Epochs{{1, 10}}}
+	f.Add(s.Encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if s, err := decodeSidecar(b); err == nil && !bytes.Equal(s.Encode(), b) {
+			t.Fatal("accepted other bytes than it writes")
+		}
+		if len(b) < sidecarHeadSize+4 {
+			return
+		}
+		head := resealed(b[:sidecarHeadSize])
+		body := b[sidecarHeadSize : len(b)-4]
+		whole := append(bytes.Clone(head), body...)
+		sum := crcOf(whole)
+		whole = append(whole, byte(sum>>24), byte(sum>>16), byte(sum>>8), byte(sum))
+		if s, err := decodeSidecar(whole); err == nil && !bytes.Equal(s.Encode(), whole) {
+			t.Fatal("accepted other bytes than it writes")
+		}
+	})
+}
+
+func crcOf(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }

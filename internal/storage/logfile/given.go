@@ -1,0 +1,145 @@
+package logfile
+
+import (
+	"encoding/binary"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/journal"
+)
+
+// GivenUp are offsets whose records an operator has decided to go on without.
+type GivenUp struct {
+	Lost
+	At     kafka.Timestamp // NoTimestamp: not known
+	Reason string
+}
+
+// Waiver is GivenUp as it is stored. In a small gap the text is cut off.
+type Waiver struct {
+	Lost
+	Text string
+}
+
+// GivenUp takes the text apart.
+func (d Waiver) GivenUp() GivenUp {
+	g := GivenUp{Lost: d.Lost, At: kafka.NoTimestamp, Reason: d.Text}
+	const sample = "2000-01-01T00:00:00Z"
+	n := min(len(d.Text), len(sample))
+	at, err := time.Parse(time.RFC3339, d.Text[:n]+sample[n:])
+	if err != nil {
+		return g
+	}
+	if g.Reason = strings.TrimPrefix(d.Text[n:], " "); n == len(sample) {
+		g.At = kafka.Timestamp(at.UnixMilli())
+	}
+	return g
+}
+
+// Waivers ascend by From. A slice is never changed in place.
+type Waivers []Waiver
+
+// waiversMax is how many are kept: the newest offsets.
+const waiversMax = 100
+
+// Add notes a waiver. Of two about the same offsets the one stays that says more.
+func (all Waivers) Add(d Waiver) Waivers {
+	covers := func(x, y Waiver) bool { return x.From <= y.From && y.To <= x.To && len(x.Text) >= len(y.Text) }
+	if slices.ContainsFunc(all, func(x Waiver) bool { return covers(x, d) }) {
+		return all
+	}
+	var next Waivers
+	for _, x := range all {
+		switch {
+		case covers(d, x):
+		case x.Text == d.Text && x.From <= d.To && d.From <= x.To: // a long gap has several parts
+			d.From, d.To = min(x.From, d.From), max(x.To, d.To)
+		default:
+			next = append(next, x)
+		}
+	}
+	at, _ := slices.BinarySearchFunc(next, d, func(x, d Waiver) int { return int(min(1, max(-1, x.From-d.From))) })
+	next = slices.Insert(next, at, d)
+	return next[max(0, len(next)-waiversMax):]
+}
+
+// CutSuffix forgets what was decided about offsets from end on: they are given out again.
+func (all Waivers) CutSuffix(end kafka.Offset) (next Waivers) {
+	for _, d := range all {
+		if d.To = min(d.To, end); d.From < d.To {
+			next = append(next, d)
+		}
+	}
+	return next
+}
+
+// Gaps adds what the gaps among whole batches say.
+func (all Waivers) Gaps(b []byte) Waivers {
+	for len(b) > 0 {
+		h, err := record.ParseHeader(b)
+		if err != nil || h.Size() > len(b) {
+			return all
+		}
+		if h.IsGap() {
+			d := Waiver{Lost{h.BaseOffset, h.End()}, record.GapReason(b[:h.Size()])}
+			if g := d.GivenUp(); g.Reason == "" && g.At == kafka.NoTimestamp {
+				d.Text = "" // the beginning of a time says nothing
+			}
+			all = all.Add(d)
+		}
+		b = b[h.Size():]
+	}
+	return all
+}
+
+const givenMagic = "HFgu"
+
+// givenTextMax is how much of a text is kept, in bytes.
+const givenTextMax = 400
+
+func (all Waivers) encode(key journal.Key) []byte {
+	return seal(givenMagic, func(dst []byte) []byte {
+		dst = appendKey(dst, key)
+		for _, d := range all {
+			text := d.Text[:min(len(d.Text), givenTextMax)]
+			dst = binary.BigEndian.AppendUint64(dst, uint64(d.From))
+			dst = binary.BigEndian.AppendUint64(dst, uint64(d.To))
+			dst = binary.BigEndian.AppendUint32(dst, uint32(len(text)))
+			dst = append(dst, text...)
+		}
+		return dst
+	})
+}
+
+// ReadGiven reads the file in dir. It only helps: one that is wrong counts as none.
+func ReadGiven(fsys vfs.FS, dir string, key journal.Key) (all Waivers) {
+	raw, err := vfs.ReadFile(fsys, path.Join(dir, NameGiven), SmallFileMax)
+	if err != nil {
+		return nil
+	}
+	body, err := unseal(givenMagic, raw)
+	f := fields{body}
+	if err != nil || len(body) < keySize || f.key() != key {
+		return nil
+	}
+	for len(f.b) >= 20 {
+		d := Waiver{Lost: Lost{kafka.Offset(f.i64()), kafka.Offset(f.i64())}}
+		n := int64(f.u32())
+		if n > int64(len(f.b)) {
+			return nil
+		}
+		d.Text, f.b = string(f.b[:n]), f.b[n:]
+		all = append(all, d)
+	}
+	return all
+}
+
+// StoreGiven replaces the file in dir, durably.
+func StoreGiven(fsys vfs.FS, dir string, key journal.Key, all Waivers) error {
+	return vfs.WriteFile(fsys, path.Join(dir, NameGiven), all.encode(key))
+}

@@ -1,0 +1,165 @@
+package logfile
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/journal"
+)
+
+// BlockSize is how many bytes of a segment share one checksum in its sidecar.
+const BlockSize = 64 << 10
+
+const (
+	sidecarMagic = "HFsc"
+	// sidecarHeadSize is the part that opening a log reads: it has a checksum of
+	// its own, so that opening does not read the block checksums.
+	sidecarHeadSize = 4 + 2 + 24 + 8*7 + 4*6 + 4
+	sidecarFileMax  = sidecarHeadSize + EpochsFileMax + 4*(1<<31/BlockSize+1) + 4
+	sidecarEpochs   = 12 // bytes per epoch
+)
+
+// NoSum is in the place of a block's checksum where something was wrong when the segment was
+// closed: its batches verify themselves.
+const NoSum = 0
+
+// Sidecar is what is known for good of a closed segment. It is written once, at
+// the first checkpoint after the segment was closed and synced.
+type Sidecar struct {
+	Key          journal.Key
+	Base, End    kafka.Offset
+	Size         int64
+	FirstAppend  kafka.Timestamp // by our clock
+	LastAppend   kafka.Timestamp
+	MaxTimestamp kafka.Timestamp // by the records
+	MaxLast      kafka.Offset    // last offset of the batch with MaxTimestamp
+	Index, Times int32           // entries of the index files
+	IndexCRC     uint32
+	TimesCRC     uint32
+
+	epochCount, blockCount int32
+	// Epochs are those that begin in the segment, and the one that it begins in.
+	Epochs Epochs
+	// Blocks are CRC32C of each BlockSize bytes, the last of what is left.
+	Blocks []uint32
+}
+
+// Encode returns the file: the head with its checksum, epochs, block checksums,
+// and a checksum of everything.
+func (s *Sidecar) Encode() []byte {
+	out := make([]byte, 0, sidecarHeadSize+len(s.Epochs)*sidecarEpochs+4*len(s.Blocks)+4)
+	out = append(out, sidecarMagic...)
+	out = binary.BigEndian.AppendUint16(out, sealVersion)
+	out = appendKey(out, s.Key)
+	for _, v := range [...]int64{int64(s.Base), int64(s.End), s.Size,
+		int64(s.FirstAppend), int64(s.LastAppend), int64(s.MaxTimestamp), int64(s.MaxLast)} {
+		out = binary.BigEndian.AppendUint64(out, uint64(v))
+	}
+	for _, v := range [...]uint32{uint32(s.Index), uint32(s.Times), s.IndexCRC, s.TimesCRC, uint32(len(s.Epochs)), uint32(len(s.Blocks))} {
+		out = binary.BigEndian.AppendUint32(out, v)
+	}
+	out = binary.BigEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
+	for _, e := range s.Epochs {
+		out = binary.BigEndian.AppendUint32(out, uint32(e.Epoch))
+		out = binary.BigEndian.AppendUint64(out, uint64(e.Start))
+	}
+	for _, sum := range s.Blocks {
+		out = binary.BigEndian.AppendUint32(out, sum)
+	}
+	return binary.BigEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
+}
+
+// decodeSidecarHead reads the first sidecarHeadSize bytes of the file: all but
+// epochs and blocks.
+func decodeSidecarHead(b []byte) (*Sidecar, error) {
+	if len(b) < sidecarHeadSize {
+		return nil, Corrupt("", int64(len(b)), ErrTruncated, "%d bytes", len(b))
+	}
+	body, err := unseal(sidecarMagic, b[:sidecarHeadSize])
+	if err != nil {
+		return nil, err
+	}
+	f := fields{body}
+	s := &Sidecar{Key: f.key(), Base: kafka.Offset(f.i64()), End: kafka.Offset(f.i64()), Size: f.i64(),
+		FirstAppend: kafka.Timestamp(f.i64()), LastAppend: kafka.Timestamp(f.i64()),
+		MaxTimestamp: kafka.Timestamp(f.i64()), MaxLast: kafka.Offset(f.i64()),
+		Index: int32(f.u32()), Times: int32(f.u32()), IndexCRC: f.u32(), TimesCRC: f.u32(),
+		epochCount: int32(f.u32()), blockCount: int32(f.u32())}
+	sane := s.Base >= 0 && s.End >= s.Base && s.Size >= 0 && s.Size < 1<<31 && s.Index >= 0 && s.Times >= 0 &&
+		s.epochCount >= 0 && int64(s.blockCount) == (s.Size+BlockSize-1)/BlockSize
+	if !sane {
+		return nil, Corrupt("", sealHeaderSize, ErrContent, "segment [%d, %d) of %d bytes in %d blocks", s.Base, s.End, s.Size,
+			s.blockCount)
+	}
+	return s, nil
+}
+
+// decodeSidecar reads the whole file.
+func decodeSidecar(b []byte) (*Sidecar, error) {
+	s, err := decodeSidecarHead(b)
+	if err != nil {
+		return nil, err
+	}
+	want := int64(sidecarHeadSize) + int64(s.epochCount)*sidecarEpochs + int64(s.blockCount)*4 + 4
+	if int64(len(b)) != want {
+		return nil, Corrupt("", int64(len(b)), ErrTruncated, "%d bytes, want %d", len(b), want)
+	}
+	end := len(b) - 4
+	if stored, computed := binary.BigEndian.Uint32(b[end:]), crc32.Checksum(b[:end], castagnoli); stored != computed {
+		return nil, Corrupt("", int64(end), ErrChecksum, "stored %08x, computed %08x", stored, computed)
+	}
+	f := fields{b[sidecarHeadSize:end]}
+	s.Epochs = make(Epochs, s.epochCount)
+	for i := range s.Epochs {
+		e := EpochStart{kafka.LeaderEpoch(f.u32()), kafka.Offset(f.i64())}
+		if e.Epoch < 0 || e.Start < 0 || (i > 0 && (e.Epoch <= s.Epochs[i-1].Epoch || e.Start <= s.Epochs[i-1].Start)) {
+			return nil, Corrupt("", sidecarHeadSize, ErrOrder, "epoch %d at %d", e.Epoch, e.Start)
+		}
+		s.Epochs[i] = e
+	}
+	s.Blocks = make([]uint32, s.blockCount)
+	for i := range s.Blocks {
+		s.Blocks[i] = f.u32()
+	}
+	return s, nil
+}
+
+// ReadSidecarHead reads the head of a sidecar.
+func ReadSidecarHead(fsys vfs.FS, name string) (*Sidecar, error) {
+	f, err := fsys.OpenFile(name, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	head := make([]byte, sidecarHeadSize)
+	n, err := f.ReadAt(head, 0)
+	if n < len(head) && err == nil {
+		err = ErrTruncated
+	}
+	if n < len(head) {
+		return nil, Corrupt(name, int64(n), ErrTruncated, "%v", err)
+	}
+	s, err := decodeSidecarHead(head)
+	return s, InFile(name, err)
+}
+
+// ReadSidecar reads and verifies a whole sidecar.
+func ReadSidecar(fsys vfs.FS, name string) (*Sidecar, error) {
+	b, err := vfs.ReadFile(fsys, name, sidecarFileMax)
+	if err != nil {
+		return nil, err
+	}
+	s, err := decodeSidecar(b)
+	return s, InFile(name, err)
+}
+
+// VerifyBlock checks the bytes of one block, where it has a checksum.
+func (s *Sidecar) VerifyBlock(i int, p []byte) error {
+	if sum := crc32.Checksum(p, castagnoli); sum != s.Blocks[i] && s.Blocks[i] != NoSum {
+		return fmt.Errorf("block %d: stored %08x, computed %08x: %w", i, s.Blocks[i], sum, ErrChecksum)
+	}
+	return nil
+}

@@ -1,0 +1,125 @@
+package brokers_test
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509/pkix"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/security/certs/certstest"
+)
+
+// read asks the admin listener for a path from a machine, as a user if one is given.
+func (r *rig) read(machine string, authority *certstest.Authority, path, user, password string) (code int, body string) {
+	r.t.Helper()
+	host, scheme := r.world.Network.Host(machine), "http://"
+	transport := &http.Transport{DisableKeepAlives: true,
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return host.Dial(adminAddress, time.Second) }}
+	if authority != nil {
+		scheme, transport.TLSClientConfig = "https://", &tls.Config{RootCAs: authority.Pool()}
+	}
+	q, err := http.NewRequestWithContext(r.t.Context(), http.MethodGet, scheme+adminAddress+path, nil)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	if user != "" {
+		q.SetBasicAuth(user, password)
+	}
+	got, err := (&http.Client{Transport: transport, Timeout: 10 * time.Second}).Do(q)
+	if err != nil {
+		r.t.Log(err)
+		return 0, ""
+	}
+	defer got.Body.Close()
+	text, _ := io.ReadAll(got.Body)
+	return got.StatusCode, string(text)
+}
+
+// TestAdminGate_TakesTheUsersOfTheCluster: once rules are enforced, metrics, health and status
+// are for those who may describe the cluster, and passwords come over TLS. Until then everybody
+// reads them.
+func TestAdminGate_TakesTheUsersOfTheCluster(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		authority := certstest.New(t)
+		own := authority.Issue(t, pkix.Name{CommonName: "broker"}, 24*time.Hour)
+		r := newRig(t, 1, "admin.listen", "https://"+adminAddress, "ssl.keystore.location", "/broker.pem",
+			"listeners", "PLAINTEXT://"+address+",SASL_PLAINTEXT://broker:9093", "super.users", "User:root;User:ANONYMOUS")
+		if err := vfs.WritePrivateFile(r.ground.Disk, "/broker.pem", []byte(own.KeyPEM(t)+own.PEM())); err != nil {
+			t.Fatal(err)
+		}
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		admin := kadm.NewClient(c)
+		for _, user := range []string{"ann", "bob", "root"} {
+			got, err := admin.AlterUserSCRAMs(t.Context(), nil,
+				[]kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "of " + user}})
+			if err != nil || got[user].Err != nil {
+				t.Fatal(err, got)
+			}
+		}
+		rule := kadm.NewACLs().Clusters().Operations(kadm.OpDescribe).Allow("User:ann").AllowHosts("*")
+		if got, err := admin.CreateACLs(t.Context(), rule); err != nil || got[0].Err != nil {
+			t.Fatal(err, got)
+		}
+		// From here on, only root administers.
+		if err := r.stop(); err != nil {
+			t.Fatal(err)
+		}
+		r.flags[len(r.flags)-1] = setting("super.users", "User:root")
+		r.mustStart()
+		root := r.client(kgo.SeedBrokers("broker:9093"), kgo.SASL(scram.Auth{User: "root", Pass: "of root"}.AsSha256Mechanism()))
+		defer root.Close()
+		for _, x := range []struct {
+			mode, path, user, password string
+			want                       int
+			says                       string
+		}{
+			{"off", "/metrics", "", "", 200, ""}, {"off", "/metrics", "ann", "wrong", 200, ""},
+			{"observe", "/metrics", "", "", 200, ""}, {"observe", "/v1/status", "bob", "wrong", 200, ""},
+			{"observe", "/v1/access", "ann", "of ann", 200, `"principal":"User:ANONYMOUS","host":"operator","listener":"admin"`},
+			{"enforce", "/livez", "", "", 200, ""}, {"enforce", "/readyz", "", "", 200, ""},
+			{"enforce", "/metrics", "", "", 401, ""}, {"enforce", "/metrics", "ann", "wrong", 401, ""},
+			{"enforce", "/metrics", "eve", "of ann", 401, ""},
+			{"enforce", "/metrics", "ann", "of ann", 200, ""}, {"enforce", "/v1/partitions", "ann", "of ann", 200, ""},
+			{"enforce", "/healthz", "root", "of root", 200, ""}, {"enforce", "/healthz", "bob", "of bob", 403, ""},
+			{"enforce", "/debug/pprof/cmdline", "ann", "of ann", 403, ""},
+		} {
+			if x.path == "/livez" {
+				alterCluster(t, kadm.NewClient(root), "security.mode", "enforce")
+			} else if x.mode == "observe" && x.user == "" {
+				alterCluster(t, kadm.NewClient(root), "security.mode", "observe")
+			}
+			got, body := r.read("operator", authority, x.path, x.user, x.password)
+			if got != x.want || !strings.Contains(body, x.says) {
+				t.Errorf("%s as %q with %q while rules are %s: %d, want %d: %s", x.path, x.user, x.password, x.mode, got, x.want, body)
+			}
+		}
+		for range 20 {
+			r.read("operator", authority, "/metrics", "ann", "wrong")
+		}
+		if got, _ := r.read("operator", authority, "/metrics", "ann", "of ann"); got != 429 {
+			t.Error("after many wrong passwords:", got)
+		}
+		if got, _ := r.read("other", authority, "/metrics", "ann", "of ann"); got != 200 {
+			t.Error("from another machine:", got)
+		}
+		<-time.After(2 * time.Minute)
+		log, err := vfs.ReadFile(r.ground.Disk, dataDir+"/audit.log", 1<<20)
+		const want = `"event":"login","result":"failed","principal":"User:eve","host":"operator","listener":"admin"`
+		if err != nil || strings.Contains(string(log), "of ann") || !strings.Contains(string(log), want) {
+			t.Errorf("%v %s", err, log)
+		}
+	})
+}

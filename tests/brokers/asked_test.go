@@ -1,0 +1,118 @@
+package brokers_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/coverage"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// asked is what package tests/performance/visits says to TestRequestsBesideIdlePartitions: how many partitions
+// nobody uses, how many rounds of requests there are, and where to write what the brokers did in them.
+var asked string
+
+func TestMain(m *testing.M) {
+	m.Run()
+	// Package coverage can clear and write the counters of a test only after a first run has ended.
+	if asked = os.Getenv("HOLDFAST_ASKED"); asked != "" {
+		m.Run()
+	}
+}
+
+// TestRequestsBesideIdlePartitions asks three brokers, once a second, what clients and operators
+// ask every day. No request is about the idle partitions, each of which is a topic.
+func TestRequestsBesideIdlePartitions(t *testing.T) {
+	partitions, rounds, counts := 10, 2, ""
+	if asked != "" {
+		if _, err := fmt.Sscanf(asked, "%d %d %q", &partitions, &rounds, &counts); err != nil {
+			t.Fatal(err)
+		}
+	}
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 1, 3, "leader.imbalance.check.interval.seconds", "1", "offsets.topic.num.partitions", "3")
+		f.doors = true
+		f.startAll()
+		defer func() { // a clean stop would hand every partition over, which takes long
+			for _, b := range f.boxes {
+				b.kill(1)
+			}
+		}()
+		c := f.client(kgo.ConsumeTopics("busy"), kgo.ConsumerGroup("g"), kgo.DisableAutoCommit())
+		defer c.Close()
+		f.createTopic(c, "busy", 1, 3)
+		var names []string
+		for i := range partitions {
+			names = append(names, fmt.Sprint("idle.", i))
+		}
+		for some := range slices.Chunk(names, 1000) {
+			made, err := kadm.NewClient(c).CreateTopics(context.Background(), 1, 3, nil, some...)
+			if err = errors.Join(err, made.Error()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		<-time.After(time.Minute)
+		if counts != "" {
+			defer countVisits(t, counts)()
+		}
+		for round := range rounds {
+			f.askEverything(c, round)
+			<-time.After(time.Second)
+		}
+	})
+}
+
+// countVisits counts how often each block of code runs until stop, which writes that to dir. What came
+// before is left out: the work of creating many partitions varies by more than all rounds may cost.
+func countVisits(t *testing.T, dir string) (stop func()) {
+	if err := coverage.ClearCounters(); err != nil {
+		t.Fatal(err)
+	}
+	return func() {
+		if err := errors.Join(coverage.WriteMetaDir(dir), coverage.WriteCountersDir(dir)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func (f *flock) askEverything(c *kgo.Client, round int) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	adm := kadm.NewClient(c)
+	answered := func(_ any, err error) {
+		f.t.Helper()
+		if err != nil {
+			f.t.Fatalf("round %d: %v", round, err)
+		}
+	}
+	f.produce(c, "busy", 0, round, round+1)
+	answered(nil, c.PollFetches(ctx).Err())
+	answered(nil, c.CommitUncommittedOffsets(ctx))
+	answered(adm.Metadata(ctx, "busy"))
+	answered(adm.ListEndOffsets(ctx, "busy"))
+	answered(adm.Lag(ctx, "g"))
+	answered(adm.ListGroups(ctx))
+	answered(adm.DescribeTopicConfigs(ctx, "busy"))
+	setting := kadm.AlterConfig{Name: "retention.ms", Value: kadm.StringPtr(fmt.Sprint(1_000_000 + round))}
+	answered(adm.AlterTopicConfigs(ctx, []kadm.AlterConfig{setting}, "busy"))
+	answered(c.Request(ctx, kmsg.NewPtrDescribeClusterRequest()))
+	answered(c.Request(ctx, kmsg.NewPtrListPartitionReassignmentsRequest()))
+	name := fmt.Sprint("short.", round)
+	f.createTopic(c, name, 1, 3)
+	answered(adm.CreatePartitions(ctx, 1, name))
+	answered(adm.DeleteTopic(ctx, name))
+	for _, b := range f.boxes {
+		for _, path := range []string{"/livez", "/readyz", "/healthz", "/v1/status"} {
+			if code, body := f.get(b, path); code != 200 {
+				f.t.Fatalf("%s of broker %d: %d %s", path, b.id, code, body)
+			}
+		}
+	}
+}

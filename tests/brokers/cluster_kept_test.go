@@ -1,0 +1,98 @@
+package brokers_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/config"
+)
+
+// A default that contradicts one setting of a topic must not cost it the others: the default retention is a second.
+func TestPolicy_AContradictingDefaultDeletesNothing(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3002, 1, "log.retention.check.interval.ms", "1000", config.RetentionMsKey, "1000")
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		adm := kadm.NewClient(c)
+		settings := map[string]*string{"retention.ms": new("-1"), "min.compaction.lag.ms": new("86400000")}
+		if _, err := adm.CreateTopic(t.Context(), 1, 1, settings, "t"); err != nil {
+			t.Fatal(err)
+		}
+		f.produce(c, "t", 0, 0, 10)
+		alterCluster(t, adm, config.MaxCompactionLagKey, "3600000")
+		if start := f.startOfT(c); start != 0 {
+			t.Errorf("the topic that keeps everything begins at %d", start)
+		}
+	})
+}
+
+// A follower compacts its own copy, and would serve it when it leads.
+func TestPolicy_OneFileCompactsNoReplica(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3003, 3, "log.cleaner.backoff.ms", "500")
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		all := []string{"a=1", "a=2"}
+		for _, topic := range []string{"t", "compacted"} {
+			settings := map[string]*string{"max.compaction.lag.ms": new("1000")}
+			if topic == "compacted" {
+				settings["cleanup.policy"] = new("compact")
+			}
+			if _, err := kadm.NewClient(c).CreateTopic(t.Context(), 1, 3, settings, topic); err != nil {
+				t.Fatal(err)
+			}
+		}
+		odd := f.boxes[int(f.leader(c, "t", 0).id)%3]
+		f.restartWith(c, []*box{odd}, config.CleanupPolicyKey, "compact")
+		for _, topic := range []string{"t", "compacted"} {
+			for _, value := range []string{"1", "2"} {
+				record := &kgo.Record{Topic: topic, Key: []byte("a"), Value: []byte(value)}
+				if err := c.ProduceSync(t.Context(), record).FirstErr(); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		<-time.After(20 * time.Second)
+		if got := odd.pairs("compacted-0"); !slices.Equal(got, all[1:]) {
+			t.Fatalf("compaction has not run: %v", got)
+		}
+		if got := odd.pairs("t-0"); !slices.Equal(got, all) {
+			t.Errorf("the broker whose file says compact has %v", got)
+		}
+	})
+}
+
+// The coordinator has the only copy of the offsets, so nothing but the missing confirmation holds it back.
+func TestOffsets_ACoordinatorThatIsCutOffWaitsForTheController(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3004, 3, "offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "5000",
+			"offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1")
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		f.createTopic(c, "orders", 1, 3)
+		f.commitOffset(c, "idle", "orders", 2)
+		away := f.coordinator(c, "idle")
+		f.world.Network.Partition([]string{away.host}, append(f.others(away), "client"), true)
+		<-time.After(5 * time.Second) // it is fenced, and another one leads the quorum
+		other := f.client(kgo.SeedBrokers(f.boxes[int(away.id)%3].address()))
+		defer other.Close()
+		alterCluster(t, kadm.NewClient(other), config.DeletionPausedKey, "true")
+		<-time.After(80 * time.Second)
+		f.rejoin(away)
+		<-time.After(15 * time.Second)
+		got, err := kadm.NewClient(other).FetchOffsets(t.Context(), "idle")
+		if offset, _ := got.Lookup("orders", 0); err != nil || offset.At != 2 {
+			t.Errorf("during a pause of deletion the group has %+v, %v", got, err)
+		}
+	})
+}

@@ -1,0 +1,59 @@
+package brokers_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+func TestPermits_TheLogSaysWhatWentAndWhy(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 72, 1, "log.retention.check.interval.ms", "5000", "offsets.retention.minutes", "1",
+			"offsets.retention.check.interval.ms", "5000", "offsets.topic.num.partitions", "1")
+		b := f.boxes[0]
+		b.said = &journal{}
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		adm, ctx := kadm.NewClient(c), context.Background()
+		made, err := adm.CreateTopic(ctx, 1, 1, map[string]*string{"retention.ms": new("10000")}, "orders")
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.produce(c, "orders", 0, 0, 3)
+		f.commitOffset(c, "idle", "orders", 2)
+		<-time.After(70 * time.Second)
+		f.produce(c, "orders", 0, 3, 5)
+		f.commitOffset(c, "ended", "orders", 3)
+		f.commitOffset(c, "busy", "orders", 4)
+		if _, err := adm.DeleteGroup(ctx, "ended"); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := adm.DeleteTopic(ctx, "orders"); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Second)
+		topic := fmt.Sprint("topic=orders topic_id=", kafka.TopicID(made.ID))
+		for _, want := range []string{
+			`"removing records" ` + topic + ` partition=0 from=0 to=3 cause=retention.ms`,
+			`"removing records" ` + topic + ` partition=0 from=3 to=5 cause="topic deleted"`,
+			`"removing committed offsets" group=idle ` + topic + ` offsets=0:2 cause=expired`,
+			`"removing committed offsets" group=ended ` + topic + ` offsets=0:3 cause="group deleted"`,
+			`"removing committed offsets" group=busy ` + topic + ` offsets=0:4 cause="topic deleted"`,
+		} {
+			if n := strings.Count(b.said.String(), want); n != 1 {
+				t.Errorf("the log says %d times: %s", n, want)
+			}
+		}
+		if t.Failed() {
+			t.Log(b.said.String())
+		}
+	})
+}

@@ -1,0 +1,44 @@
+package brokers_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/protocol/wire"
+)
+
+// TestCompaction_TombstonesWaitUntilAllHaveCompacted: only the leader is asked for a round, and no setting
+// makes one due on a follower. The tombstone goes on all the same, but not while a follower has the value.
+func TestCompaction_TombstonesWaitUntilAllHaveCompacted(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k := newKeyed(t, 0)
+		defer k.close()
+		admin := kadm.NewClient(k.c)
+		if _, err := admin.DeleteTopic(context.Background(), "kv"); err != nil {
+			t.Fatal(err)
+		}
+		k.createOn(k.c, "kv", 1, "2", 1, 2, 3) // broker 1 leads, which askCompaction asks
+		altered, err := admin.AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")},
+			{Name: "delete.retention.ms", Value: new("60000")}}, "kv")
+		if err != nil || altered[0].Err != nil {
+			t.Fatal(err, altered)
+		}
+		k.put("a=1", "b=1", "a", "b=2")
+		away := k.boxes[2]
+		away.kill(1)
+		<-time.After(5 * time.Second)
+		if _, code := askCompaction(t, k.c, "kv", wire.OffsetCompact, 4); code != 0 {
+			t.Fatal(code)
+		}
+		<-time.After(50 * time.Second)
+		k.want("a", "b=2")
+		k.startAll()
+		<-time.After(50 * time.Second) // the time is over on the others, and has just begun on this one
+		k.want("a", "b=2")
+		<-time.After(20 * time.Second)
+		k.want("b=2")
+	})
+}

@@ -1,0 +1,48 @@
+package brokers_test
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// TestFewCopies_TheLogWarns also where no answer could: of automatic creation, and of the internal topic.
+func TestFewCopies_TheLogWarns(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 1, 3, "default.replication.factor", "1", "offsets.topic.num.partitions", "1", "auto.create.topics.enable", "true")
+		said := &journal{}
+		for _, b := range f.boxes {
+			b.said = said
+		}
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		adm := kadm.NewClient(c)
+		auto := kmsg.NewPtrMetadataRequest()
+		auto.Topics, auto.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("auto")}}, true
+		request[*kmsg.MetadataResponse](t, c, auto)
+		adm.FindGroupCoordinators(t.Context(), "g")
+		f.createTopic(c, "moved", 1, 3)
+		var move kadm.AlterPartitionAssignmentsReq
+		move.Assign("moved", 0, []int32{1})
+		if r, err := adm.AlterPartitionAssignments(t.Context(), move); err != nil || r["moved"][0].ErrMessage == "" {
+			t.Errorf("the reassignment: %+v, %v", r, err)
+		}
+		if r, err := adm.UpdatePartitions(t.Context(), 9, "moved"); err != nil || r["moved"].Err != nil || r["moved"].ErrMessage == "" {
+			t.Errorf("more partitions: %+v, %v", r, err)
+		}
+		if r, err := adm.ValidateCreateTopics(t.Context(), 1, -1, nil, "checked"); err != nil || r["checked"].ErrMessage == "" {
+			t.Errorf("a check: %+v, %v", r, err)
+		}
+		for topic, want := range map[string]int{"auto": 1, "__consumer_offsets": 1, "moved": 2, "checked": 0} {
+			line := regexp.MustCompile(`level=WARN .* topic=` + topic + ` warning="each partition has a single copy`)
+			lines := line.FindAllString(said.String(), -1)
+			if len(lines) != want {
+				t.Errorf("%s: %q, want %d lines", topic, lines, want)
+			}
+		}
+	})
+}

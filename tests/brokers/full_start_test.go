@@ -1,0 +1,120 @@
+package brokers_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/platform/vfs"
+)
+
+// TestNode_StartsOnAFullDisk: without a single free byte a broker starts and serves what it has.
+func TestNode_StartsOnAFullDisk(t *testing.T) {
+	for _, killed := range []bool{false, true} {
+		bubble(t, func(t *testing.T) {
+			r := newRig(t, 1, "admin.listen", adminAddress)
+			r.ground.Disk.SetCapacity(1 << 30)
+			r.mustStart()
+			c := r.client()
+			r.createTopic(c, "orders", 1)
+			r.produceN(c, "orders", 0, 20)
+			c.Close()
+			if killed {
+				r.kill(1)
+			} else if err := r.stop(); err != nil {
+				t.Fatal(err)
+			}
+			fill(t, r.ground.Disk, 0)
+			if err := r.start(); err != nil {
+				t.Fatalf("killed %v: %v", killed, err)
+			}
+			defer func() { _ = r.stop() }()
+			records, err := r.readAll("orders", 0)
+			if err != nil || len(records) != 20 {
+				t.Errorf("killed %v: %d records, %v", killed, len(records), err)
+			}
+			if _, body := r.get("/healthz"); !strings.Contains(body, "takes no writes") {
+				t.Errorf("health: %s", body)
+			}
+			c = r.client()
+			defer c.Close()
+			if err := r.ground.Disk.Remove("/other"); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(5 * time.Second)
+			r.produceN(c, "orders", 20, 1)
+		})
+	}
+}
+
+// fill has somebody else take what is free on a disk, but for some bytes.
+func fill(t *testing.T, disk *vfs.Mem, left int64) {
+	t.Helper()
+	if err := disk.RemoveAll("/other"); err != nil {
+		t.Fatal(err)
+	}
+	free, _, err := disk.Space("/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := disk.OpenFile("/other", vfs.Write|vfs.Create)
+	if err == nil {
+		err = errors.Join(f.Preallocate(0, free-left), f.Close())
+	}
+	if now, _, _ := disk.Space("/"); err != nil || now != left {
+		t.Fatalf("%d bytes are free, %v", now, err)
+	}
+}
+
+// TestNode_SaysWhatAStartNeeds: where nothing is set aside any more, a start says how much it
+// needs, and that is enough.
+func TestNode_SaysWhatAStartNeeds(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1)
+		r.ground.Disk.SetCapacity(1 << 30)
+		r.mustStart()
+		c := r.client()
+		r.createTopic(c, "orders", 1)
+		r.produceN(c, "orders", 0, 20)
+		c.Close()
+		if err := r.stop(); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.ground.Disk.Remove("/data/quorum/reserve"); err != nil {
+			t.Fatal(err)
+		}
+		fill(t, r.ground.Disk, 0)
+		if err := r.start(); err == nil || !strings.Contains(err.Error(), "needs 1048576 bytes free in /data to start, and 0 are free") {
+			t.Fatalf("a start without any space: %v", err)
+		}
+		fill(t, r.ground.Disk, 1<<20)
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		if records, err := r.readAll("orders", 0); err != nil || len(records) != 20 {
+			t.Errorf("%d records, %v", len(records), err)
+		}
+	})
+}
+
+// TestNode_LeavesTheReserveOfARunningBroker: a second broker that somebody starts in the same
+// directory is refused, and takes nothing from the first one.
+func TestNode_LeavesTheReserveOfARunningBroker(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1)
+		r.ground.Disk.SetCapacity(1 << 30)
+		r.mustStart()
+		first := r.node
+		fill(t, r.ground.Disk, 0)
+		if err := r.start(); !errors.Is(err, vfs.ErrLocked) {
+			t.Errorf("a second start: %v", err)
+		}
+		r.node = first
+		if _, err := r.ground.Disk.Stat("/data/quorum/reserve"); err != nil {
+			t.Error(err)
+		}
+		if err := errors.Join(r.ground.Disk.Remove("/other"), r.stop()); err != nil {
+			t.Error(err)
+		}
+	})
+}

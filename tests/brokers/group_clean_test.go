@@ -1,0 +1,120 @@
+package brokers_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/storage/logfile"
+)
+
+// committer commits offsets without being a member, and knows what it was told.
+type committer struct {
+	admin *kadm.Client
+	acked map[string]int64 // by group
+}
+
+// commit commits an offset with a large metadata, so that the topic grows.
+func (c *committer) commit(ctx context.Context, group string, at int64) error {
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: "t", Partition: 0, At: at, LeaderEpoch: -1, Metadata: strings.Repeat("m", 4000)})
+	got, err := c.admin.CommitOffsets(ctx, group, offsets)
+	if err == nil {
+		err = got.Error()
+	}
+	if err == nil {
+		c.acked[group] = at
+	}
+	return err
+}
+
+// TestNode_TheInternalTopicIsCleanedAndLosesNothing: old segments go, what they
+// alone said stays, through power cuts at any moment.
+func TestNode_TheInternalTopicIsCleanedAndLosesNothing(t *testing.T) {
+	cleaned := map[meta.FeatureLevel]bool{}
+	for seed := range uint64(4) {
+		bubble(t, func(t *testing.T) {
+			r := newRig(t, seed, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "300")
+			r.cleanBy(seed)
+			r.slowDisk(seed)
+			dice := rand.New(rand.NewPCG(seed, 3))
+			r.mustStart()
+			c := r.client()
+			defer c.Close()
+			r.createTopic(c, "t", 1)
+			k := &committer{admin: kadm.NewClient(c), acked: map[string]int64{}}
+			for round := range 4 {
+				k.grow(r, round, dice)
+				<-time.After(time.Duration(dice.IntN(400)) * time.Millisecond)
+				if dice.IntN(2) == 0 {
+					r.powerCut(dice.Uint64())
+				} else {
+					r.kill(dice.Uint64())
+				}
+				r.mustStart()
+				k.check(r, seed, round)
+			}
+			<-time.After(10 * time.Second)
+			r.noteCleaned(cleaned)
+			k.check(r, seed, 99)
+			_ = r.stop()
+		})
+	}
+	if len(cleaned) != 2 {
+		t.Errorf("cleaned at the feature levels %v only", cleaned)
+	}
+}
+
+// cleanBy has the internal topic cleaned by the coordinator, as below meta.LevelCompaction, or for
+// an odd seed by the cleaner.
+func (r *rig) cleanBy(seed uint64) {
+	r.level = meta.LevelCompaction - 1 + meta.FeatureLevel(seed%2)
+	r.flags = append(r.flags, setting("log.cleaner.backoff.ms", "100"), setting("log.cleaner.delete.retention.ms", "100"))
+}
+
+// noteCleaned notes the feature level if the internal topic was cleaned, in the way of that level only.
+func (r *rig) noteCleaned(levels map[meta.FeatureLevel]bool) {
+	id, err := logfile.ReadIdentity(r.ground.Disk, dataDir+"/__consumer_offsets-0")
+	moved, compacts := r.startOf("__consumer_offsets") > 0, r.level >= meta.LevelCompaction
+	if err != nil || moved && compacts || id.Compacted && !compacts {
+		r.t.Errorf("level %d: rewritten by the coordinator: %t; compacted: %t; %v", r.level, moved, id.Compacted, err)
+	}
+	if moved || id.Compacted {
+		levels[r.level] = true
+	}
+}
+
+// grow commits for one group that will be silent from now on and again and again
+// for another.
+func (k *committer) grow(r *rig, round int, dice *rand.Rand) {
+	r.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if err := k.commit(ctx, fmt.Sprintf("still-%d", round), int64(round)+1); err != nil {
+		r.t.Fatalf("commit: %v", err)
+	}
+	for i := range 300 + dice.IntN(200) {
+		if err := k.commit(ctx, "busy", int64(1000*round+i)); err != nil {
+			r.t.Fatalf("commit %d: %v", i, err)
+		}
+	}
+}
+
+func (k *committer) check(r *rig, seed uint64, round int) {
+	r.t.Helper()
+	for group, want := range k.acked {
+		got, err := k.admin.FetchOffsets(context.Background(), group)
+		if err != nil {
+			r.t.Fatalf("seed %d round %d: fetch %s: %v", seed, round, group, err)
+		}
+		if o, ok := got.Lookup("t", 0); !ok || o.At != want || len(o.Metadata) != 4000 {
+			r.t.Errorf("seed %d round %d: group %s committed %d, found %d (%v)", seed, round, group, want, o.At, ok)
+		}
+	}
+}

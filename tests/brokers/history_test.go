@@ -1,0 +1,133 @@
+package brokers_test
+
+import (
+	"bytes"
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/platform/vfs"
+)
+
+// coldFS says of everything that it is not in memory, and sums up the advice that it gets.
+type coldFS struct {
+	vfs.FS
+	ahead, tooLarge, dropped atomic.Int64
+}
+
+type coldFile struct {
+	vfs.File
+	fs *coldFS
+}
+
+func (c *coldFS) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
+	f, err := c.FS.OpenFile(name, flag)
+	if err != nil {
+		return nil, err
+	}
+	return coldFile{f, c}, nil
+}
+
+func (coldFile) Cached(int64) bool      { return false }
+func (f coldFile) DropCache(_, n int64) { f.fs.dropped.Add(n) }
+
+// ReadAt takes its time for the last byte of a piece.
+func (f coldFile) ReadAt(b []byte, off int64) (int, error) {
+	if len(b) == 1 {
+		<-time.After(3 * time.Millisecond)
+	}
+	return f.File.ReadAt(b, off)
+}
+
+func (f coldFile) ReadAhead(_, n int64) {
+	if f.fs.ahead.Add(n); n > 256<<10 {
+		f.fs.tooLarge.Add(1)
+	}
+}
+
+// TestHistory_IsReadInPiecesAndDropped: a consumer with large fetches reads 84 MiB, of which the
+// last 64 are the tail.
+func TestHistory_IsReadInPiecesAndDropped(t *testing.T) {
+	const records, size, mib = 168, 512 << 10, 1 << 20
+	value := func(n int) []byte { return bytes.Repeat([]byte{byte(n)}, size) }
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1)
+		disk := &coldFS{FS: r.ground.FS}
+		r.ground.FS = disk
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		r.createTopic(c, "t", 1)
+		for n := range records {
+			if err := c.ProduceSync(context.Background(), &kgo.Record{Topic: "t", Value: value(n)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		reader := r.client(kgo.ConsumeTopics("t"), kgo.FetchMaxPartitionBytes(5*mib))
+		defer reader.Close()
+		for n := 0; n < records; {
+			fetched := reader.PollFetches(context.Background())
+			if err := fetched.Err(); err != nil {
+				t.Fatal(err)
+			}
+			for _, x := range fetched.Records() {
+				if !bytes.Equal(x.Value, value(n)) {
+					t.Fatalf("record %d is wrong", n)
+				}
+				n++
+			}
+		}
+		ahead, dropped := disk.ahead.Load()/mib, disk.dropped.Load()/mib
+		if ahead < 20 || ahead > 26 || dropped != 20 || disk.tooLarge.Load() > 0 {
+			t.Errorf("of 20 MiB of history %d were read ahead, in %d pieces that are too large, and %d were dropped",
+				ahead, disk.tooLarge.Load(), dropped)
+		}
+	})
+}
+
+// TestHistory_GivesWayToWrites: a consumer that waits for the disk pauses while records are written, and only then.
+func TestHistory_GivesWayToWrites(t *testing.T) {
+	const records, history = 168, 32
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1)
+		r.ground.FS = &coldFS{FS: r.ground.FS}
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client(kgo.ProducerLinger(0))
+		defer c.Close()
+		r.createTopic(c, "t", 1)
+		r.createTopic(c, "other", 1)
+		write := func(topic string, size int) {
+			if err := c.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: make([]byte, size)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write("other", 1)
+		for range records {
+			write("t", 512<<10)
+		}
+		read := func() time.Duration {
+			reader := r.client(kgo.ConsumeTopics("t"), kgo.FetchMaxPartitionBytes(4<<20))
+			defer reader.Close()
+			began := time.Now()
+			for n := 0; n < history; {
+				n += reader.PollFetches(t.Context()).NumRecords()
+			}
+			return time.Since(began)
+		}
+		alone := read()
+		done := make(chan time.Duration, 1)
+		go func() { done <- read() }()
+		for len(done) == 0 {
+			write("other", 1)
+			<-time.After(time.Millisecond)
+		}
+		if beside := <-done; alone == 0 || beside < 2*alone || beside > 4*alone {
+			t.Errorf("reading takes %v alone and %v beside writes, expected about three times as long", alone, beside)
+		}
+	})
+}

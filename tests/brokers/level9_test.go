@@ -1,0 +1,59 @@
+package brokers_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"holdfast/internal/serving/admin"
+)
+
+// TestLevel9_Opens: a directory of feature level 9 opens with its records, its loss ledger and the
+// default that its broker's file had. make.sh beside it tells how it was made.
+func TestLevel9_Opens(t *testing.T) {
+	want := []string{
+		"1 topic-deleted scratch by User:ANONYMOUS: ",
+		"2 policy-shortened burnt by User:ANONYMOUS: retention.bytes from -1 to 1000000",
+		"3 records-lost orders-0 offsets 3 to 8 accepted: replayed",
+		"4 records-given-up burnt-0 offsets 0 to 6 by User:ANONYMOUS: rm on the wrong disk",
+		"5 records-lost orders-0 offsets 5 to 5 open",
+	}
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, "admin.listen", adminAddress)
+		unpackKept(t, r.ground.Disk, "testdata/level9/level9.tar.gz")
+		<-time.After(30 * 24 * time.Hour) // beyond the built-in retention, and this broker has no file
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		<-time.After(10 * time.Minute)
+		records, err := r.readAll("orders", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantValues(t, records, numbers(0, 6))
+		if got := r.lossLedger(); !slices.Equal(got, want) || r.metrics()["holdfast_losses_unaccepted"] != 1 {
+			t.Errorf("the loss ledger has %q, with %v open", got, r.metrics()["holdfast_losses_unaccepted"])
+		}
+	})
+}
+
+// lossLedger is a line for each entry.
+func (r *rig) lossLedger() (lines []string) {
+	r.t.Helper()
+	var ledger admin.LossLedger
+	if _, body := r.get(admin.LossesRoute); json.Unmarshal([]byte(body), &ledger) != nil {
+		r.t.Fatalf("losses: %s", body)
+	}
+	for _, x := range ledger.Entries {
+		state := fmt.Sprintf("by %s: %s", x.Principal, x.Reason)
+		switch {
+		case x.Open:
+			state = "open"
+		case x.Accepted != nil:
+			state = "accepted: " + x.Accepted.Reason
+		}
+		lines = append(lines, fmt.Sprintf("%d %s %s %s", x.Number, x.Cause, x.Ranges[0].Text, state))
+	}
+	return lines
+}

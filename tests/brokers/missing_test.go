@@ -1,0 +1,125 @@
+package brokers_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"path"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
+)
+
+// TestMissingSegments: somebody freed the disk with rm on the only copy of a partition. The
+// broker is ready, and says what is wrong; on request the partition goes on with what is left.
+func TestMissingSegments(t *testing.T) {
+	file := func(base int) string { return path.Join(dataDir, "orders-0", fmt.Sprintf("%020d.log", base)) }
+	for what, c := range map[string]struct {
+		lose    func(*vfs.Mem) error
+		missing string
+		from    int
+		left    []string
+	}{
+		"the oldest":    {func(m *vfs.Mem) error { return m.Remove(file(0)) }, "offsets 0 to 2", 0, numbers(3, 12)},
+		"the newest":    {func(m *vfs.Mem) error { return m.Remove(file(9)) }, "offsets 9 to 11", 9, numbers(0, 9)},
+		"the directory": {func(m *vfs.Mem) error { return m.RemoveAll(path.Dir(file(0))) }, "offsets 0 to 11", 0, nil},
+	} {
+		t.Run(what, func(t *testing.T) {
+			lost := 12 - len(c.left)
+			bubble(t, func(t *testing.T) {
+				r := newRig(t, 1, "admin.listen", adminAddress)
+				r.mustStart()
+				c1 := r.client()
+				r.createTopic(c1, "orders", 1, "segment.bytes", "1048576")
+				for n := range 12 {
+					if err := produceOne(c1, "orders", fmt.Sprint(n)+strings.Repeat(" ", 300<<10)); err != nil {
+						t.Fatal(err)
+					}
+				}
+				c1.Close()
+				if err := r.stop(); err != nil {
+					t.Fatal(err)
+				}
+				if err := c.lose(r.ground.Disk); err != nil {
+					t.Fatal(err)
+				}
+				r.mustStart()
+				defer func() { _ = r.stop() }()
+				client := r.client()
+				defer client.Close()
+				if code, body := r.get("/readyz"); code != 200 {
+					t.Errorf("ready: %d %s", code, body)
+				}
+				if _, body := r.get("/healthz"); !strings.Contains(body, "[!] logs: 1 partitions could not be opened: orders-0") || !strings.Contains(body, "`holdfast topic recover orders -p 0`") {
+					t.Errorf("health: %s", body)
+				}
+				if text := goOn(t, client, 1, "", false); text != "0 "+c.missing {
+					t.Fatalf("missing: %s, want %s", text, c.missing)
+				}
+				if text := goOn(t, client, 1, "rm on the wrong disk", true); text != "0 "+c.missing {
+					t.Fatalf("it does not go on: %s", text)
+				}
+				<-time.After(10 * time.Second)
+				if err := produceOne(client, "orders", "more"); err != nil {
+					t.Fatal(err)
+				}
+				records, err := r.readAll("orders", 0)
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, record := range records {
+					record.Value = []byte(strings.TrimSpace(string(record.Value)))
+				}
+				wantValues(t, records, append(c.left, "more"))
+				if last := records[len(records)-1].Offset; last != 12 {
+					t.Errorf("the next record has offset %d: one that was given out before", last)
+				}
+				if _, body := r.get("/healthz"); strings.Contains(body, "[!] logs") {
+					t.Errorf("health afterwards: %s", body)
+				}
+				for _, life := range []string{"", "after a restart, "} {
+					if now := r.givenUp("orders"); len(now) != 1 || now[0].From != kafka.Offset(c.from) || now[0].To != kafka.Offset(c.from+lost) || now[0].Reason != "rm on the wrong disk" || now[0].At <= 0 {
+						t.Errorf("%sit is kept that these were given up: %+v", life, now)
+					}
+					if err := r.stop(); err != nil {
+						t.Fatal(err)
+					}
+					r.mustStart()
+				}
+			})
+		})
+	}
+}
+
+// givenUp is what the broker says that operators have given up of partition 0.
+func (r *rig) givenUp(topic string) []admin.GivenUp {
+	r.t.Helper()
+	var s admin.PartitionStatuses
+	if _, body := r.get("/v1/partitions?topic=" + topic); json.Unmarshal([]byte(body), &s) != nil || len(s.Partitions) != 1 {
+		r.t.Fatalf("partitions: %s", body)
+	}
+	return s.Partitions[0].GivenUp
+}
+
+// goOn asks a broker what a partition that it leads lacks, or to go on without it.
+func goOn(t *testing.T, c *kgo.Client, leader int32, reason string, do bool) string {
+	t.Helper()
+	q := kmsg.NewPtrElectLeadersRequest()
+	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, 10_000
+	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}
+	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: leader, ValidateOnly: !do, Reason: reason}.Append(nil))
+	reply, err := c.Broker(int(leader)).Request(context.Background(), q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := reply.(*kmsg.ElectLeadersResponse).Topics[0].Partitions[0]
+	return fmt.Sprintf("%d %s", p.ErrorCode, *p.ErrorMessage)
+}

@@ -1,0 +1,74 @@
+package brokers_test
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// TestCluster_QuotaHoldsForAllBrokers: a client gets as much from three brokers together as from
+// one alone. Its quota is still there after all of them have started again.
+func TestCluster_QuotaHoldsForAllBrokers(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 11, 3)
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		f.createTopic(c, "t", 3, 1)
+		const rate, size = 30_000, 3_000
+		who := "busy"
+		entry := kadm.AlterClientQuotaEntry{Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: &who}},
+			Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: rate}}}
+		got, err := kadm.NewClient(c).AlterClientQuotas(context.Background(), []kadm.AlterClientQuotaEntry{entry})
+		if err != nil || got[0].Err != nil {
+			t.Fatal(got, err)
+		}
+		// Each partition has another leader. What was saved before is used up first.
+		if got := f.flood(size, 0, 1, 2); got < rate*0.85 || got > rate*1.15 {
+			t.Errorf("%.0f bytes a second from all brokers, want %d", got, rate)
+		}
+		if got := f.flood(size, 1); got < rate*0.9 || got > rate*1.1 {
+			t.Errorf("%.0f bytes a second from one broker, want %d", got, rate)
+		}
+		f.stopAll()
+		f.startAll()
+		if all, err := kadm.NewClient(c).DescribeClientQuotas(context.Background(), false, nil); err != nil || len(all) != 1 {
+			t.Errorf("after a restart: %v %v", all, err)
+		}
+	})
+}
+
+// flood writes to partitions as fast as the brokers let it, and returns how many bytes a second
+// that was in the end.
+func (f *flock) flood(size int, partitions ...int32) float64 {
+	const first, long = 20 * time.Second, 20 * time.Second
+	value, began := []byte(strings.Repeat("x", size)), time.Now()
+	var all sync.WaitGroup
+	var mu sync.Mutex
+	bytes := 0
+	for _, p := range partitions {
+		all.Go(func() {
+			c := f.client(kgo.ClientID("busy"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+			defer c.Close()
+			for time.Since(began) < first+long {
+				if err := c.ProduceSync(context.Background(), &kgo.Record{Topic: "t", Partition: p, Value: value}).FirstErr(); err != nil {
+					f.t.Error(err)
+					return
+				}
+				if time.Since(began) > first {
+					mu.Lock()
+					bytes += size
+					mu.Unlock()
+				}
+			}
+		})
+	}
+	all.Wait()
+	return float64(bytes) / long.Seconds()
+}

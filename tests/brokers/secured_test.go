@@ -1,0 +1,73 @@
+package brokers_test
+
+import (
+	"crypto/x509/pkix"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/config"
+	"holdfast/internal/security/certs/certstest"
+)
+
+// TestCluster_SecuredOneByOne: the listener between the brokers gets TLS, logins and certificates of
+// clients, at one broker after the other. Secured brokers and open ones work together meanwhile,
+// whichever is the first, and neither rules that let nobody in nor quotas are for them.
+func TestCluster_SecuredOneByOne(t *testing.T) {
+	for _, order := range [][]int{{0, 1, 2}, {2, 0, 1}} {
+		t.Run(fmt.Sprint(order), func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				f := newFlock(t, 91, 3, "super.users", "User:ANONYMOUS")
+				authority := certstest.New(t)
+				own := authority.Issue(t, pkix.Name{CommonName: "broker"}, time.Hour)
+				listen := func(b *box, protocol string) {
+					b.extra = []config.Setting{
+						setting("listeners", "INSIDE://"+b.address()+",CLIENTS://"+b.host+":9192"),
+						setting("listener.security.protocol.map", "CLIENTS:PLAINTEXT,INSIDE:"+protocol),
+						setting("ssl.keystore.key", own.KeyPEM(t)), setting("ssl.keystore.certificate.chain", own.PEM()),
+						setting("ssl.truststore.certificates", authority.PEM()),
+						setting("listener.name.inside.ssl.client.auth", "required"),
+					}
+				}
+				var doors []string
+				for _, b := range f.boxes {
+					listen(b, "PLAINTEXT")
+					doors = append(doors, b.host+":9192")
+				}
+				f.startAll()
+				defer f.stopAll()
+				c := f.client(kgo.SeedBrokers(doors...))
+				defer c.Close()
+				f.createTopic(c, "orders", 1, 3)
+				alterCluster(t, kadm.NewClient(c), "security.mode", "enforce")
+				one := []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1}, {Key: "request_percentage", Value: 0.1}}
+				answers, err := kadm.NewClient(c).AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{
+					{Entity: kadm.ClientQuotaEntity{{Type: "client-id"}}, Ops: one[:1]},
+					{Entity: kadm.ClientQuotaEntity{{Type: "user"}}, Ops: one}})
+				if err != nil || answers[0].Err != nil || answers[1].Err != nil {
+					t.Fatal(err, answers)
+				}
+				f.produce(c, "orders", 0, 0, 10)
+				protocols := []string{"SASL_SSL", "SSL", "SASL_SSL"}
+				for n, i := range slices.Concat(order, order) { // and back again
+					protocol := protocols[i]
+					if n >= len(order) {
+						protocol = "PLAINTEXT"
+					}
+					b := f.boxes[i]
+					if err := b.stop(); err != nil {
+						t.Fatal(err)
+					}
+					listen(b, protocol)
+					f.startAll()
+					f.awaitISR(c, "orders", 0, 3)
+					f.produce(c, "orders", 0, 10*(n+1), 10*(n+2))
+				}
+			})
+		})
+	}
+}

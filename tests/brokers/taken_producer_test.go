@@ -1,0 +1,74 @@
+package brokers_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// TestTakenProducer_GoesOn: after a restart, somebody else is the first to write in the name of an
+// idempotent producer. The producer itself is refused then, takes another id or epoch, and each of its
+// records is there once.
+func TestTakenProducer_GoesOn(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		const second, eves = "broker:9093", "eve's"
+		r := newRig(t, 1, "listeners", "PLAINTEXT://"+address+",SASL_PLAINTEXT://"+second, "sasl.enabled.mechanisms", "PLAIN",
+			"sasl.plain.without.encryption", "true", "listener.name.sasl_plaintext.plain.sasl.jaas.config",
+			`org.apache.kafka.common.security.plain.PlainLoginModule required user_eve="x";`,
+			"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users", "User:ANONYMOUS;User:eve")
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		r.createTopic(c, "orders", 1)
+		r.produceN(c, "orders", 0, 5)
+		r.kill(1)
+		r.mustStart()
+
+		eve := r.client(kgo.SeedBrokers(second), kgo.SASL(plain.Auth{User: "eve", Pass: "x"}.AsMechanism()))
+		defer eve.Close()
+		topics, err := kadm.NewClient(eve).ListTopics(t.Context(), "orders")
+		if err != nil {
+			t.Fatal(err)
+		}
+		producers, err := kadm.NewClient(eve).DescribeProducers(t.Context(), topics.TopicsSet())
+		if err != nil || len(producers.SortedProducers()) != 1 {
+			t.Fatal(producers, err)
+		}
+		who := producers.SortedProducers()[0]
+		b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: kafka.ProducerID(who.ProducerID),
+			Epoch: kafka.ProducerEpoch(who.ProducerEpoch), BaseSequence: kafka.Sequence(who.LastSequence + 1)}})
+		b.Append(0, nil, []byte(eves))
+		batch, err := b.Build(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		q := kmsg.NewPtrProduceRequest()
+		q.Acks, q.TimeoutMillis = -1, 5000
+		q.Topics = []kmsg.ProduceRequestTopic{{Topic: "orders", TopicID: topics["orders"].ID,
+			Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
+		if p := request[*kmsg.ProduceResponse](t, eve, q).Topics[0].Partitions[0]; p.ErrorCode != 0 {
+			t.Fatalf("the first who writes in the epoch: %v", kerr.ErrorForCode(p.ErrorCode))
+		}
+
+		r.produceN(c, "orders", 5, 5)
+		got, err := r.readAll("orders", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all := len(got)
+		got = slices.DeleteFunc(got, func(x *kgo.Record) bool { return string(x.Value) == eves })
+		wantValues(t, got, numbers(0, 10))
+		if all != 11 || got[9].ProducerID == got[0].ProducerID && got[9].ProducerEpoch == got[0].ProducerEpoch {
+			t.Errorf("%d records, and the producer is the same as before", all)
+		}
+	})
+}

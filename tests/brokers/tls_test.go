@@ -1,0 +1,54 @@
+package brokers_test
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509/pkix"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/security/certs/certstest"
+)
+
+// TestTLS_ClientsAndTheAgeOfTheCertificate: clients speak TLS, and the broker says in time
+// that its certificate ends.
+func TestTLS_ClientsAndTheAgeOfTheCertificate(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		authority := certstest.New(t)
+		own := authority.Issue(t, pkix.Name{CommonName: "broker"}, 5*time.Minute)
+		r := newRig(t, 1, "admin.listen", adminAddress, "listeners", "PLAIN://broker:9092,SSL://broker:9093",
+			"listener.security.protocol.map", "PLAIN:PLAINTEXT,SSL:SSL",
+			"ssl.keystore.key", own.KeyPEM(t), "ssl.keystore.certificate.chain", own.PEM())
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		host := r.world.Network.Host("tls-client")
+		c := r.client(kgo.SeedBrokers("broker:9093"), kgo.Dialer(func(_ context.Context, _, to string) (net.Conn, error) {
+			nc, err := host.Dial(to, time.Second)
+			return tls.Client(nc, &tls.Config{RootCAs: authority.Pool(), ServerName: "broker"}), err
+		}))
+		defer c.Close()
+		if got := request[*kmsg.MetadataResponse](t, c, kmsg.NewPtrMetadataRequest()); got.Brokers[0].Port != 9093 {
+			t.Errorf("the client is sent to port %d", got.Brokers[0].Port)
+		}
+		says := func(text string) bool {
+			_, body := r.get("/v1/status")
+			return strings.Contains(body, text)
+		}
+		if !says("the certificate expires on") || says(`"damage":true`) {
+			t.Error("five minutes before its end nobody is told")
+		}
+		<-time.After(6 * time.Minute)
+		if !says("which expired on") || !says(`"damage":true`) {
+			t.Error("nobody is told of its end")
+		}
+		got := r.families()["holdfast_certificate_expiry_time_seconds"]
+		if got == nil || got.GetMetric()[0].GetGauge().GetValue() != float64(own.Cert.NotAfter.Unix()) {
+			t.Errorf("the metric of its end is %v", got)
+		}
+	})
+}

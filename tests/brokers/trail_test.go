@@ -1,0 +1,106 @@
+package brokers_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"holdfast/internal/platform/vfs"
+)
+
+// alterCluster changes a setting of every broker.
+func alterCluster(t *testing.T, admin *kadm.Client, key, value string) {
+	t.Helper()
+	got, err := admin.AlterBrokerConfigs(context.Background(), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: key, Value: &value}})
+	if err == nil {
+		err = got[0].Err
+	}
+	if err != nil {
+		t.Fatalf("%s=%s: %v", key, value, err)
+	}
+}
+
+// TestTrail_FollowsTheSecurityMode: the audit log is written from the change that turns
+// security on to the one that turns it off, and a full disk or a missing directory harms
+// nothing but the log.
+func TestTrail_FollowsTheSecurityMode(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, "admin.listen", adminAddress, "super.users", "User:ANONYMOUS")
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		admin := kadm.NewClient(c)
+		r.createTopic(c, "before", 1)
+		alterCluster(t, admin, "security.mode", "observe")
+		r.createTopic(c, "during", 1)
+		alterCluster(t, admin, "security.mode", "off")
+		<-time.After(2 * time.Minute)
+		r.createTopic(c, "after", 1)
+		<-time.After(2 * time.Second)
+		log, err := vfs.ReadFile(r.ground.Disk, dataDir+"/audit.log", 1<<20)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines := strings.Split(strings.TrimSpace(string(log)), "\n")
+		if len(lines) != 3 || !strings.Contains(lines[0], "security.mode=observe") || !strings.Contains(lines[2], "security.mode=off") ||
+			!strings.Contains(lines[1], `"result":"done","principal":"User:ANONYMOUS","host":"client","listener":"PLAINTEXT"`) ||
+			!strings.Contains(lines[1], `"operation":"create","resource":"topic","name":"during","detail":"partitions=1`) {
+			t.Errorf("%s", log)
+		}
+		if m := r.metrics(); m["holdfast_audit_lines_total"] != 3 || m["holdfast_audit_lost_events_total"] != 0 {
+			t.Error(m["holdfast_audit_lines_total"], m["holdfast_audit_lost_events_total"])
+		}
+	})
+}
+
+// TestTrail_NamesWhoFailsToLogIn: guesses of a password are counted, and the passwords are
+// nowhere in the log.
+func TestTrail_NamesWhoFailsToLogIn(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, "listeners", "PLAINTEXT://"+address+",SASL_PLAINTEXT://broker:9093", "super.users", "User:ANONYMOUS")
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		alterCluster(t, kadm.NewClient(c), "security.mode", "observe")
+		guess := r.client(kgo.SeedBrokers("broker:9093"), kgo.SASL(scram.Auth{User: "ann", Pass: "hunter2"}.AsSha256Mechanism()))
+		defer guess.Close()
+		for range 3 {
+			if err := guess.Ping(context.Background()); err == nil {
+				t.Error("a user that does not exist is in")
+			}
+		}
+		<-time.After(2 * time.Minute)
+		log, err := vfs.ReadFile(r.ground.Disk, dataDir+"/audit.log", 1<<20)
+		const want = `"event":"login","result":"failed","principal":"User:ann","host":"client","listener":"SASL_PLAINTEXT"`
+		if err != nil || strings.Count(string(log), want) != 2 || !strings.Contains(string(log), `"mechanism":"SCRAM-SHA-256"`) ||
+			strings.Contains(string(log), "hunter2") {
+			t.Errorf("%v %s", err, log)
+		}
+	})
+}
+
+// TestTrail_TroubleIsSaid: a log that cannot be written is a line in the broker's health.
+func TestTrail_TroubleIsSaid(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, "admin.listen", adminAddress, "audit.log.file", "/nowhere/audit.log", "super.users", "User:ANONYMOUS")
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		alterCluster(t, kadm.NewClient(c), "security.mode", "observe")
+		r.createTopic(c, "t", 1)
+		r.produceN(c, "t", 0, 3)
+		<-time.After(time.Second)
+		code, body := r.get("/readyz")
+		if code != 200 || !strings.Contains(body, "[!] audit log: it cannot be written") || !strings.Contains(body, "/nowhere") {
+			t.Error(code, body)
+		}
+	})
+}

@@ -1,0 +1,264 @@
+package compact
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/tests/harness/history"
+	"holdfast/tests/harness/rig"
+)
+
+// Habit is how one writer writes.
+type Habit struct {
+	Codec kgo.CompressionCodec
+	Keys  int           // that it uses at a time in each partition
+	Size  int32         // of the largest value; the smallest has half of it
+	Burst int           // records that it sends together, to one partition
+	Pace  time.Duration // between two bursts
+	// Keep of a hundred keys have a value when the writer leaves them for good; the others are deleted.
+	Keep int
+}
+
+// One write in so many is the last of its key, and one in so many of the others is a tombstone.
+const (
+	writesOfAKey = 8
+	deleteOneIn  = 10
+)
+
+// Load is writers at work, and what they were told.
+type Load struct {
+	Ledgers    map[kafka.TopicPartition]*Ledger
+	partitions []kafka.TopicPartition
+	addr       string
+	ctx        context.Context
+	cancel     context.CancelFunc
+	group      sync.WaitGroup
+	keys       atomic.Int32
+	sent, acks atomic.Int64
+
+	mu      sync.Mutex
+	allowed int64 // the writers wait when they have sent so many
+	ahead   int64
+	verdict Verdict
+	reads   int
+}
+
+// StartLoad starts a writer of each habit on all partitions of the topics. They end with the test.
+func StartLoad(tb testing.TB, addr string, seed uint64, topics []rig.Topic, habits ...Habit) *Load {
+	l := &Load{Ledgers: map[kafka.TopicPartition]*Ledger{}, addr: addr, allowed: endless, ahead: endless}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
+	for _, t := range topics {
+		for p := range t.Partitions {
+			tp := kafka.TopicPartition{Topic: t.Name, Partition: kafka.PartitionIndex(p)}
+			l.partitions, l.Ledgers[tp] = append(l.partitions, tp), &Ledger{}
+		}
+	}
+	for i, h := range habits {
+		cl := rig.NewClient(tb, addr, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(h.Codec),
+			kgo.ProducerLinger(0), kgo.MaxBufferedRecords(max(200, 8*h.Burst)), kgo.ProduceRequestTimeout(2*time.Second),
+			kgo.ProducerBatchMaxBytes(max(16<<10, 2*h.Size)))
+		l.group.Go(func() { l.write(cl, h, rand.New(rand.NewPCG(seed, uint64(i)))) })
+	}
+	tb.Cleanup(l.Stop)
+	return l
+}
+
+// Stop ends writers and readers.
+func (l *Load) Stop() {
+	l.cancel()
+	l.group.Wait()
+}
+
+func (l *Load) write(cl *kgo.Client, h Habit, rng *rand.Rand) {
+	inUse := make([][]int32, len(l.partitions))
+	for p := range inUse {
+		for range h.Keys {
+			inUse[p] = append(inUse[p], l.keys.Add(1))
+		}
+	}
+	for ; l.ctx.Err() == nil; time.Sleep(h.Pace) {
+		if !l.maySend(h.Burst) {
+			continue
+		}
+		p := rng.IntN(len(inUse))
+		for range h.Burst {
+			slot := &inUse[p][rng.IntN(h.Keys)]
+			key, size, deletes := *slot, h.Size-rng.Int32N(h.Size/2), rng.IntN(deleteOneIn) == 0
+			if rng.IntN(writesOfAKey) == 0 {
+				*slot, deletes = l.keys.Add(1), rng.IntN(100) >= h.Keep
+			}
+			if deletes {
+				size = 0
+			}
+			l.send(cl, l.partitions[p], key, size)
+		}
+	}
+}
+
+const endless = 1 << 60
+
+// StayNear has the writers wait when they are so many records beyond what Go has asked for. Otherwise
+// a slow machine gets longer logs, and becomes slower by them.
+func (l *Load) StayNear(records int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ahead, l.allowed = records, l.sent.Load()+records
+}
+
+// maySend counts records as sent, unless the writers have to wait.
+func (l *Load) maySend(n int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	may := l.sent.Load() < l.allowed
+	if may {
+		l.sent.Add(int64(n))
+	}
+	return may
+}
+
+func (l *Load) send(cl *kgo.Client, tp kafka.TopicPartition, key, size int32) {
+	r, number := l.Ledgers[tp].Send(key, size, time.Now())
+	r.Topic, r.Partition = tp.Topic, int32(tp.Partition)
+	cl.Produce(l.ctx, r, func(r *kgo.Record, err error) {
+		switch {
+		case err == nil && r.Offset >= 0:
+			l.Ledgers[tp].Acknowledge(number, r.Offset)
+			l.acks.Add(1)
+		case l.ctx.Err() == nil:
+			l.complain(Refused, "a write to %s is answered with offset %d and error %v", tp, r.Offset, err)
+		}
+	})
+}
+
+// Refused: a client got an error that it does not retry.
+const Refused history.Kind = "refused"
+
+func (l *Load) complain(kind history.Kind, format string, args ...any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.verdict.note(kind, format, args...)
+}
+
+// Acks is the number of acknowledged writes.
+func (l *Load) Acks() int64 { return l.acks.Load() }
+
+// Seen is what the clients found wrong, and how often a partition was read to its end.
+func (l *Load) Seen() (v Verdict, reads int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	v.Add("", l.verdict)
+	return v, l.reads
+}
+
+// Go lets the writers write, and waits until so many more writes are acknowledged.
+func (l *Load) Go(more int64, limit time.Duration) error {
+	l.mu.Lock()
+	l.allowed = l.sent.Load() + more + l.ahead
+	l.mu.Unlock()
+	want := l.Acks() + more
+	return l.await(limit, func() bool { return l.Acks() >= want })
+}
+
+// Rest holds the writers back, and waits until every write is acknowledged.
+func (l *Load) Rest(limit time.Duration) error {
+	l.mu.Lock()
+	l.allowed = 0
+	l.mu.Unlock()
+	return l.await(limit, func() bool { return l.Acks() == l.sent.Load() })
+}
+
+func (l *Load) await(limit time.Duration, done func() bool) error {
+	for deadline := time.Now().Add(limit); !done(); time.Sleep(5 * time.Millisecond) {
+		if v, _ := l.Seen(); v.Counts[Refused] > 0 || time.Now().After(deadline) {
+			return fmt.Errorf("within %v, %d of %d writes are acknowledged %v", limit, l.Acks(), l.sent.Load(), v.Examples)
+		}
+	}
+	return nil
+}
+
+// KeepReading reads one partition after the other from its start to its end, with a pause between
+// them. Its fetches are small, so that segments are replaced under it.
+func (l *Load) KeepReading(pause time.Duration) {
+	l.group.Go(func() {
+		for i := 0; l.ctx.Err() == nil; i++ {
+			_ = l.Read(l.partitions[i%len(l.partitions)], 5*time.Second) // brokers may be down; what is wrong is in Seen
+			time.Sleep(pause)
+		}
+	})
+}
+
+// Read reads a partition from offset 0 to where it ends now, as a client that builds a table does.
+// An error says that it did not get there; what it found wrong is in Seen.
+func (l *Load) Read(tp kafka.TopicPartition, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(l.ctx, limit)
+	defer cancel()
+	cl, err := kgo.NewClient(rig.Options(l.addr, kgo.FetchMaxPartitionBytes(16<<10), kgo.FetchMaxWait(100*time.Millisecond),
+		kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.WithContext(ctx),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{tp.Topic: {int32(tp.Partition): kgo.NewOffset().At(0)}}))...)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	end, err := endOf(ctx, cl, tp)
+	if err != nil {
+		return err
+	}
+	var read []record.Record
+	for next := int64(0); next < end; {
+		fetches := cl.PollFetches(ctx)
+		if ctx.Err() != nil {
+			return fmt.Errorf("read %s: at offset %d of %d after %v", tp, next, end, limit)
+		}
+		if err := fetches.Err(); err != nil {
+			if isWrongAnswer(err) {
+				l.complain(Refused, "a read of %s at offset %d: %v", tp, next, err)
+			}
+			return err
+		}
+		fetches.EachRecord(func(r *kgo.Record) { read, next = append(read, fromClient(r)), r.Offset+1 })
+	}
+	v := l.Ledgers[tp].JudgeRead(read, end)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.verdict.Add(fmt.Sprintf("a reader of %s: ", tp), v)
+	l.reads++
+	return nil
+}
+
+// isWrongAnswer tells the errors that make a consumer jump or stop from those of a broker that is down.
+func isWrongAnswer(err error) bool {
+	var lost *kgo.ErrDataLoss
+	return errors.As(err, &lost) || errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.CorruptMessage)
+}
+
+func endOf(ctx context.Context, cl *kgo.Client, tp kafka.TopicPartition) (int64, error) {
+	for ; ; time.Sleep(20 * time.Millisecond) {
+		ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, tp.Topic)
+		if end, ok := ends.Lookup(tp.Topic, int32(tp.Partition)); ok && end.Err == nil {
+			return end.Offset, nil
+		}
+		if ctx.Err() != nil {
+			return 0, fmt.Errorf("find the end of %s: %w", tp, errors.Join(ctx.Err(), err, ends.Error()))
+		}
+	}
+}
+
+func fromClient(r *kgo.Record) record.Record {
+	out := record.Record{Offset: kafka.Offset(r.Offset), Timestamp: kafka.Timestamp(r.Timestamp.UnixMilli()), Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		out.Headers = append(out.Headers, record.KeyValue{Key: h.Key, Value: h.Value})
+	}
+	return out
+}

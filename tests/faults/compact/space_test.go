@@ -1,0 +1,199 @@
+//go:build rig
+
+package compact_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/faults/compact"
+	"holdfast/tests/harness/rig"
+)
+
+// TestDiskFullOfCompactedTopics fills a disk with old values while the cleaner is switched off.
+// With the cleaner, the broker must make room by itself and accept writes again, also if it has
+// not closed a single segment.
+func TestDiskFullOfCompactedTopics(t *testing.T) {
+	t.Parallel()
+	for name, configs := range map[string]map[string]string{
+		"closed segments":      {"cleanup.policy": "compact", "segment.bytes": "4194304"},
+		"only active segments": {"cleanup.policy": "compact"},
+		"page-cache mode":      {"cleanup.policy": "compact", "segment.bytes": "4194304", "durability": "page-cache"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			began, seed := time.Now(), rig.Seed(t)
+			topics := []rig.Topic{{Name: "a", Partitions: 2, Configs: configs}, {Name: "b", Partitions: 1, Configs: configs}}
+			disks := []*rig.Disk{rig.NewDisk(t, 192)}
+			s := newStage(t, cluster.Options{Brokers: 1, Set: []string{"log.cleaner.enable=false"}}, disks, topics)
+			// It writes more than the reserve of this disk in a second.
+			s.write(seed, compact.Habit{Codec: kgo.NoCompression(), Keys: 20, Size: 256 << 10, Burst: 8, Keep: 1})
+			n := s.Nodes[0]
+			must(t, s.Await(patience, func(context.Context) error {
+				if len(n.Said("disk is nearly full")) == 0 {
+					return errors.New("the disk does not fill")
+				}
+				return nil
+			}))
+			n.Kill()
+			filled := s.load.Acks()
+			n.Place.Set = []string{withoutPause}
+			must(t, n.Start())
+			if err := s.load.Go(filled, patience); err != nil { // as much again as the disk holds
+				t.Fatalf("%v\n%s", err, s.Tails(3000))
+			}
+			must(t, s.audit())
+			s.found.mustHold(t)
+			rig.Record(t, s.found.result("a disk full of compacted topics with "+name+" accepts as many writes again", seed, began))
+		})
+	}
+}
+
+// What a log may take: so many times its live batches, and its dirty part. That one is as large as
+// the clean part when a round is due, and segments close while the round runs.
+const (
+	liveTimes      = 1.2
+	segmentBytes   = 256 << 10
+	segmentsBeside = 3
+)
+
+// TestBytesOnDiskStayBounded updates and deletes keys at a constant rate, and looks at the files of
+// every replica again and again. While a round runs, its input and its output are both there; so
+// each look waits for a moment between two rounds, and the writers do not.
+func TestBytesOnDiskStayBounded(t *testing.T) {
+	t.Parallel()
+	began, seed, lasts := time.Now(), rig.Seed(t), duration(t)
+	tp := kafka.TopicPartition{Topic: "table"}
+	s := newStage(t, cluster.Options{Set: []string{withoutPause}}, nil, []rig.Topic{{Name: tp.Topic, Partitions: 1, Replicas: 3,
+		Configs: map[string]string{"cleanup.policy": "compact", "segment.bytes": fmt.Sprint(segmentBytes), "delete.retention.ms": "500"},
+	}})
+	s.write(seed,
+		compact.Habit{Codec: kgo.NoCompression(), Keys: 300, Size: 1200, Burst: 1, Pace: 10 * time.Millisecond},
+		compact.Habit{Codec: kgo.NoCompression(), Keys: 700, Size: 1200, Burst: 10, Pace: 25 * time.Millisecond})
+	must(t, s.load.Go(5000, patience)) // until nearly every key has a value
+	var worst, last usage
+	looks := 0
+	for ; looks < len(s.Nodes) || time.Since(began) < lasts; looks++ {
+		must(t, s.load.Go(200, patience), s.Await(patience, func(context.Context) (err error) {
+			if last, err = usageOf(dirOf(s.Nodes[looks%len(s.Nodes)], tp)); err == nil && !last.isBetweenRounds() {
+				err = fmt.Errorf("the cleaner does not keep up: %+v", last)
+			}
+			return err
+		}))
+		if last.times() > liveTimes {
+			t.Fatalf("after %d writes, a log has %.2f times its live batches and its dirty part: %+v", s.load.Acks(), last.times(), last)
+		}
+		if looks == 0 || last.times() > worst.times() {
+			worst = last
+		}
+	}
+	must(t, s.audit())
+	s.found.mustHold(t)
+	r := s.found.result(fmt.Sprintf("constant updates and deletes for %v: the bytes of every replica stay bounded", lasts), seed, began)
+	r.Figures = fmt.Sprintf("%v, %d writes: at most %.2f times the live batches in %d looks; %d KiB at the end; %s",
+		lasts, r.Acknowledged, worst.times(), looks, last.All>>10, r.Figures)
+	rig.Record(t, r)
+}
+
+// duration is HOLDFAST_RIG_DURATION, or an hour in a full run, or a minute.
+func duration(t *testing.T) time.Duration {
+	if text := os.Getenv("HOLDFAST_RIG_DURATION"); text != "" {
+		d, err := time.ParseDuration(text)
+		must(t, err)
+		return d
+	}
+	if rig.Full() {
+		return time.Hour
+	}
+	return time.Minute
+}
+
+// usage is the bytes of a partition's directory.
+type usage struct {
+	All   int64 // of every file, indexes included
+	Clean int64 // of the segments up to the last cleaned one
+	Dirty int64 // of the files of the segments behind it
+	// Live is the last value of each key in the clean part, and for each batch that has one, two
+	// headers: its own and that of an empty batch.
+	Live int64
+}
+
+func (u usage) times() float64 { return float64(u.All-u.Dirty) / float64(u.Live) }
+
+func (u usage) isBetweenRounds() bool { return u.Dirty <= u.Clean+segmentsBeside*segmentBytes }
+
+// usageOf fails if files come or go while it looks, or if a round is at work.
+func usageOf(dir string) (u usage, err error) {
+	sizes, err := sizesIn(dir)
+	if err != nil {
+		return u, err
+	}
+	clean, dirty, err := compact.ReadCleaned(dir)
+	if err != nil {
+		return u, err
+	}
+	if again, err := sizesIn(dir); err != nil || !maps.EqualFunc(sizes, again, func(_, _ int64) bool { return true }) {
+		return u, errors.Join(err, errors.New("the files change"))
+	}
+	if len(clean) == 0 || len(dirty) == 0 {
+		return u, fmt.Errorf("%s has %d cleaned segments and %d behind them", dir, len(clean), len(dirty))
+	}
+	for _, s := range clean {
+		u.Clean += s.Size
+	}
+	for name, size := range sizes {
+		if strings.HasSuffix(name, ".deleted") {
+			return u, fmt.Errorf("%s waits for its removal", name)
+		}
+		var base kafka.Offset
+		if _, err := fmt.Sscanf(name, "%d.", &base); err == nil && base >= dirty[0].Base {
+			u.Dirty += size
+		}
+		u.All += size
+	}
+	u.Live = liveBytes(clean.Batches())
+	return u, nil
+}
+
+func sizesIn(dir string) (map[string]int64, error) {
+	entries, err := os.ReadDir(dir)
+	sizes := map[string]int64{}
+	for _, e := range entries {
+		info, err := e.Info()
+		if err != nil {
+			return nil, err
+		}
+		sizes[e.Name()] = info.Size()
+	}
+	return sizes, err
+}
+
+// liveBytes counts keys, values and headers, and not the few bytes that frame them.
+func liveBytes(batches []compact.Batch) (sum int64) {
+	last := map[string]kafka.Offset{}
+	for _, b := range batches {
+		for _, r := range b.Records {
+			last[string(r.Key)] = r.Offset
+		}
+	}
+	for _, b := range batches {
+		headers := 2 * record.HeaderSize
+		for _, r := range b.Records {
+			if r.Value != nil && last[string(r.Key)] == r.Offset {
+				sum, headers = sum+int64(headers+len(r.Key)+len(r.Value)+len(r.Headers[0].Key)+len(r.Headers[0].Value)), 0
+			}
+		}
+	}
+	return sum
+}

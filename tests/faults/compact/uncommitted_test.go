@@ -1,0 +1,79 @@
+//go:build rig
+
+package compact_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
+)
+
+// TestUncommittedRecordsSupersedeNothing gives a leader without followers new values of all keys,
+// in closed segments. It loses them when it comes back as a follower, and must still have the old
+// ones. The campaigns cannot show this: their writers would send the new values again.
+func TestUncommittedRecordsSupersedeNothing(t *testing.T) {
+	t.Parallel()
+	began, seed := time.Now(), rig.Seed(t)
+	topic, tp := eager()[0], kafka.TopicPartition{Topic: "table"}
+	topic.Partitions = 1
+	// The leader must go on leading for as long as it hears from nobody.
+	s := newStage(t, cluster.Options{Set: []string{withoutPause, "broker.session.timeout.ms=6000"}}, nil, []rig.Topic{topic})
+	s.write(seed, habits()...)
+	must(t, s.load.Go(2000, patience), s.load.Rest(patience))
+	old, err := s.WaitPartition(patience, tp, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
+	must(t, err)
+	leader, followers := s.Node(old.Leader), s.Others(old.Leader)
+	hasty := rig.NewClient(t, leader.Place.Addr, kgo.DefaultProduceTopic(tp.Topic),
+		kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite(),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
+	committed, err := endWithoutAWrite(hasty, tp)
+	must(t, err)
+
+	for _, n := range followers {
+		s.count(n)
+		n.Kill()
+	}
+	for key := range 1000 {
+		hasty.Produce(t.Context(), &kgo.Record{Key: fmt.Append(nil, "key-", key), Value: make([]byte, 200)}, nil)
+	}
+	_, err = s.WaitPartition(patience, tp, "six segments that only the leader has", func(p cluster.Partition) bool {
+		own, _ := p.On(leader.ID)
+		return own.Durable == committed+1000 && own.HighWatermark == committed
+	})
+	must(t, err)
+	hasty.Close()
+	time.Sleep(time.Second) // twenty looks of the cleaner
+	s.count(leader)
+	leader.Kill()
+
+	must(t, followers[0].Launch(), followers[1].Launch())
+	must(t, s.WaitLeader(patience, tp, leader.ID, followers[0]), s.heal(), s.load.Go(1000, patience), s.audit())
+	s.found.mustHold(t)
+	rig.Record(t, s.found.result("a leader closes segments of records that are never committed: the values before them stay", seed, began))
+}
+
+// endWithoutAWrite is where the partition ends. The client knows its leader afterwards.
+func endWithoutAWrite(cl *kgo.Client, tp kafka.TopicPartition) (int64, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, tp.Topic)
+	end, _ := ends.Lookup(tp.Topic, int32(tp.Partition))
+	return end.Offset, errors.Join(err, ends.Error())
+}
+
+// must ends the test at an error.
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,134 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
+)
+
+const readLimit = 20 * time.Second
+
+// holding is what a replica gives to consumers.
+type holding struct {
+	start   int64
+	indexes map[int]bool
+}
+
+// audit reads every replica of every partition.
+func (r *Run) audit() error {
+	for _, w := range r.load.writers {
+		last, offset := w.newest()
+		var p cluster.Partition
+		held := map[*cluster.Node]holding{}
+		err := r.cluster.Await(r.Patience, func(ctx context.Context) (err error) {
+			clear(held)
+			if p, err = r.cluster.Partition(ctx, w.TopicPartition); err != nil {
+				return err
+			}
+			for _, id := range p.Replicas {
+				if held[r.cluster.Node(id)], err = read(ctx, r.cluster.Node(id), w, offset+1); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return fmt.Errorf("%w: %s is not read: %w", ErrNotServing, w.TopicPartition, err)
+		}
+		r.load.pass(r.settings) // after reading: what was deleted meanwhile was due by now
+		for n, h := range held {
+			if err := r.judge(w, last, h, n.ID == p.Leader); err != nil {
+				return fmt.Errorf("%s on broker %d (%s): %w", w.TopicPartition, n.ID, p, err)
+			}
+		}
+	}
+	return nil
+}
+
+// judge compares what a replica holds with the records up to the index last.
+func (r *Run) judge(w *writer, last int, h holding, leads bool) error {
+	w.Lock()
+	defer w.Unlock()
+	if leads && h.start < w.trimmed {
+		return fmt.Errorf("%w: it starts at offset %d, after a trim to %d", ErrBack, h.start, w.trimmed)
+	}
+	for index, offset := range w.offsets[:last+1] {
+		switch {
+		case offset == noOffset, w.book.MayBeGone(index):
+		case h.indexes[index]:
+			r.outcome.Kept++
+		default:
+			return fmt.Errorf("%w: offset %d; the replica starts at %d, and the settings allow %+v: %+v", ErrGone, offset, h.start,
+				r.settings.Allows(w.Topic), r.settings)
+		}
+	}
+	return nil
+}
+
+// read fetches a replica from its start, at least up to the offset end.
+func read(ctx context.Context, n *cluster.Node, w *writer, end int64) (holding, error) {
+	h := holding{indexes: map[int]bool{}}
+	replicas, err := n.Holds(ctx, w.Topic)
+	if err != nil {
+		return h, fmt.Errorf("broker %d: %w", n.ID, err)
+	}
+	for _, replica := range replicas {
+		if replica.Index == int32(w.Partition) {
+			h.start = replica.Start
+		}
+	}
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(int16(kmsg.Fetch), 12) // the last one that names topics
+	client, err := kgo.NewClient(append(rig.Login(n.Place.Addr), kgo.SeedBrokers(n.Place.Addr), kgo.MaxVersions(versions))...)
+	if err != nil {
+		return h, err
+	}
+	defer client.Close()
+	// A fetch ends with its segment, and with segment.ms=1 there are thousands.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
+	defer cancel()
+	for at := h.start; at < end; {
+		records, next, err := fetch(ctx, client.SeedBrokers()[0], w, at)
+		if err != nil {
+			return h, fmt.Errorf("broker %d, offset %d of %d: %w", n.ID, at, end, err)
+		}
+		for _, record := range records {
+			index, err := strconv.Atoi(string(record.Value))
+			if err != nil {
+				return h, fmt.Errorf("broker %d has a value at offset %d that nobody wrote: %w", n.ID, record.Offset, err)
+			}
+			h.indexes[index] = true
+		}
+		at = next
+	}
+	return h, nil
+}
+
+// fetch asks one broker as a consumer does, whether it leads or follows.
+func fetch(ctx context.Context, broker *kgo.Broker, w *writer, from int64) (records []*kgo.Record, next int64, err error) {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = int32(w.Partition), from, 8<<20
+	request := kmsg.NewPtrFetchRequest()
+	request.MaxWaitMillis, request.MinBytes = 500, 1
+	request.Rack = "any" // only a consumer that names a rack is served by followers
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: w.Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	answer, err := request.RequestWith(ctx, broker)
+	if err != nil {
+		return nil, from, err
+	}
+	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return nil, from, fmt.Errorf("an answer without the partition: %w", kerr.ErrorForCode(answer.ErrorCode))
+	}
+	options := kgo.ProcessFetchPartitionOpts{Offset: from, Topic: w.Topic, Partition: p.Partition}
+	got, next := kgo.ProcessFetchPartition(options, &answer.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	return got.Records, next, got.Err
+}

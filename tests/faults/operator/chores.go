@@ -1,0 +1,356 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/protocol/kafka"
+	model "holdfast/internal/sim/operator"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
+)
+
+// Actions that tests name.
+var (
+	ShortFile     = Action{"one file with a short retention", shortFile}
+	TrimAlone     = Action{"trim without the follower", trimAlone}
+	RestoreDrill  = Action{"restore drill", startCopies}
+	RemoveAVoter  = Action{"remove a broker", removeBroker}
+	GoBackAndUp   = Action{"go back to the release before", goBack}
+	FinaliseLevel = Action{"finalise", finalise}
+)
+
+// Settings are the actions that change settings.
+var Settings = []Action{{"settings of a topic", alterTopic}, {"settings of the cluster", alterCluster},
+	{"settings of a broker", alterBroker}, {"another file on one broker", oneFile}}
+
+// Chores are the other actions of a cluster whose upgrade is finalised.
+var Chores = []Action{ShortFile, TrimAlone, RestoreDrill, RemoveAVoter, {"another file on all brokers", allFiles},
+	{"raise retention while the leader hangs", raiseWhileHung}, {"trim", trimSome}, {"move", move}, {"wrong clock", wrongClock},
+	{"start without the volume", startWithoutVolume}, {"lose a disk", loseDisk}}
+
+// restart stops a broker in order, changes it, and waits for a healthy cluster.
+func (r *Run) restart(n *cluster.Node, whileDown func() error) error {
+	if err := n.Stop(stopLimit); err != nil {
+		return err
+	}
+	if err := whileDown(); err != nil {
+		return err
+	}
+	if err := n.Launch(); err != nil {
+		return err
+	}
+	return r.awaitHealth()
+}
+
+// roles returns a partition's leader and one of its followers.
+func (r *Run) roles(w *writer) (leader, follower *cluster.Node, err error) {
+	p, err := r.cluster.WaitPartition(healthLimit, w.TopicPartition, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
+	if err != nil {
+		return nil, nil, err
+	}
+	return r.cluster.Node(p.Leader), r.cluster.Node(p.Follower()), nil
+}
+
+// trim asks to delete what is before the newest record. Any answer will do: only success promises something.
+func (r *Run) trim(w *writer) {
+	index, offset := w.newest()
+	if index < 0 {
+		return
+	}
+	w.Lock()
+	w.book.Trim(index)
+	w.Unlock()
+	var to kadm.Offsets
+	to.AddOffset(w.Topic, int32(w.Partition), offset, -1)
+	err := r.ask(2*time.Second, func(ctx context.Context, admin *kadm.Client) error {
+		answers, err := admin.DeleteRecords(ctx, to)
+		return errors.Join(err, answers.Error())
+	})
+	r.say("trim of %s to %d: %.100v", w.TopicPartition, offset, err)
+	if err == nil {
+		w.Lock()
+		w.trimmed = offset
+		w.Unlock()
+	}
+}
+
+func trimSome(r *Run) error {
+	r.trim(oneOf(r.rng, r.load.writers))
+	return nil
+}
+
+// trimAlone trims a topic of two replicas while its follower is down, and then has that one lead.
+func trimAlone(r *Run) error {
+	w := r.load.of("pairs")
+	leader, follower, err := r.roles(w)
+	if err != nil {
+		return err
+	}
+	if err := follower.Stop(stopLimit); err != nil {
+		return err
+	}
+	r.trim(w)
+	leader.Kill()
+	if err := follower.Launch(); err != nil {
+		return err
+	}
+	// With min ISR 1 the follower may not lead, and the partition waits.
+	p, err := r.cluster.WaitPartition(8*time.Second, w.TopicPartition, "another leader", func(p cluster.Partition) bool {
+		held, _ := p.On(follower.ID)
+		return held.Leading
+	})
+	if held, _ := p.On(follower.ID); err == nil && held.Start < w.trimmed {
+		return fmt.Errorf("%w: broker %d leads from offset %d, after a trim to %d", ErrBack, follower.ID, held.Start, w.trimmed)
+	}
+	return leader.Launch()
+}
+
+// reassign asks for other replicas; nil cancels. A refusal is an answer too.
+func (r *Run) reassign(tp kafka.TopicPartition, to []int32) error {
+	var request kadm.AlterPartitionAssignmentsReq
+	request.Assign(tp.Topic, int32(tp.Partition), to)
+	return r.ask(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
+		answers, err := admin.AlterPartitionAssignments(ctx, request)
+		r.say("%s moves to %v: %v", tp, to, errors.Join(err, answers.Error()))
+		return err
+	})
+}
+
+// move sends a partition to other brokers, and half of the time cancels that.
+func move(r *Run) error {
+	w := oneOf(r.rng, r.load.writers)
+	count := topics[slices.IndexFunc(topics, func(t rig.Topic) bool { return t.Name == w.Topic })].Replicas
+	var to []int32
+	for _, i := range r.rng.Perm(brokers)[:count] {
+		to = append(to, int32(r.cluster.Nodes[i].ID))
+	}
+	if err := r.reassign(w.TopicPartition, to); err != nil || r.rng.IntN(2) == 0 {
+		return err
+	}
+	time.Sleep(time.Duration(r.rng.IntN(30)) * time.Millisecond)
+	return r.reassign(w.TopicPartition, nil)
+}
+
+// drain moves every replica of a broker to the others.
+func (r *Run) drain(n *cluster.Node) error {
+	return r.ask(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
+		all, err := admin.ListTopicsWithInternal(ctx)
+		if err != nil {
+			return err
+		}
+		var request kadm.AlterPartitionAssignmentsReq
+		all.EachPartition(func(p kadm.PartitionDetail) {
+			at := slices.Index(p.Replicas, int32(n.ID))
+			free := slices.IndexFunc(r.cluster.Nodes, func(m *cluster.Node) bool { return !slices.Contains(p.Replicas, int32(m.ID)) })
+			if at >= 0 {
+				err = fmt.Errorf("%s-%d is still on %v", p.Topic, p.Partition, p.Replicas)
+			}
+			if at >= 0 && free >= 0 {
+				p.Replicas[at] = int32(r.cluster.Nodes[free].ID)
+				request.Assign(p.Topic, p.Partition, p.Replicas)
+			}
+		})
+		moving, listErr := admin.ListPartitionReassignments(ctx, all.TopicsSet())
+		if listErr == nil && len(moving.Sorted()) == 0 && len(request) > 0 {
+			_, listErr = admin.AlterPartitionAssignments(ctx, request)
+		}
+		return errors.Join(err, listErr)
+	})
+}
+
+// voters returns two brokers that vote on metadata.
+func (r *Run) voters() (one, other *cluster.Node, err error) {
+	var ids []kafka.BrokerID
+	err = r.cluster.Await(healthLimit, func(ctx context.Context) (err error) {
+		if ids, err = r.cluster.Voters(ctx); err == nil && len(ids) < 3 {
+			err = fmt.Errorf("the voters are %v", ids)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	order := r.rng.Perm(len(ids))
+	return r.cluster.Node(ids[order[0]]), r.cluster.Node(ids[order[1]]), nil
+}
+
+// removeBroker retires a voter as the manual says, goes on with the next voter, and adds a new
+// broker in the place of the first.
+func removeBroker(r *Run) error {
+	n, next, err := r.voters()
+	if err != nil {
+		return err
+	}
+	r.say("broker %d is removed", n.ID)
+	for _, key := range slices.Sorted(maps.Keys(r.settings.Brokers[n.ID])) { // or a new broker of its id would have them
+		if err := r.set(r.broker(n), key, nil); err != nil {
+			return err
+		}
+	}
+	if err := r.drain(n); err != nil {
+		return err
+	}
+	if err := n.Stop(stopLimit); err != nil {
+		return err
+	}
+	file := r.settings.Files[n.ID]
+	err = r.change(func(s *model.Settings) { delete(s.Files, n.ID) }, func() error {
+		return r.cluster.Await(healthLimit, func(context.Context) error {
+			_, err := r.Tool("cluster", "unregister", fmt.Sprint(n.ID))
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.probeWithout(next); err != nil {
+		return err
+	}
+	return r.change(func(s *model.Settings) { s.Files[n.ID] = file }, func() error {
+		if err := errors.Join(n.Wipe(), n.Start()); err != nil {
+			return err
+		}
+		return r.awaitHealth()
+	})
+}
+
+// startCopies is a restore drill: snapshots of running brokers start at other addresses. As a rule
+// they are of all brokers and name only each other.
+func startCopies(r *Run) error {
+	dir := rig.TempDir(r.tb)
+	drill, err := rig.Cluster(dir, brokers)
+	if err != nil {
+		return err
+	}
+	for i, n := range r.cluster.Nodes {
+		drill[i].Binary, drill[i].Set, drill[i].Shared = n.Place.Binary, n.Place.Set, n.Place.Shared
+		if err := snapshot(n, drill[i].DataDir); err != nil {
+			return err
+		}
+	}
+	if r.rng.IntN(4) == 0 {
+		drill = []rig.Place{oneOf(r.rng, drill)}
+		drill[0].Members = r.cluster.Nodes[0].Place.Members
+	}
+	if err := r.awaitHealth(); err != nil { // a broker that is fenced may be replaced
+		return err
+	}
+	r.say("%d copies start below %s", len(drill), dir)
+	for _, p := range drill {
+		defer func() { _ = os.RemoveAll(p.DataDir) }() // or the end of the test does
+		defer rig.StartBroker(r.tb, rig.Holdfast{}, p).Kill()
+	}
+	time.Sleep(8 * time.Second) // they may give up, or wait
+	return nil
+}
+
+func snapshot(n *cluster.Node, to string) error {
+	if err := n.Pause(); err != nil {
+		return err
+	}
+	defer n.Resume()
+	if out, err := exec.Command("cp", "-a", "--sparse=always", n.Place.DataDir, to).CombinedOutput(); err != nil {
+		return fmt.Errorf("copy the directory of broker %d: %w: %s", n.ID, err, out)
+	}
+	return nil
+}
+
+// startWithoutVolume starts a broker once on an empty directory, and then on its own again.
+func startWithoutVolume(r *Run) error {
+	n := r.someBroker()
+	own := n.Place.DataDir
+	r.say("broker %d starts without its volume", n.ID)
+	err := r.restart(n, func() error {
+		n.Place.DataDir = own + "-unmounted"
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return r.restart(n, func() error {
+		n.Place.DataDir = own
+		return os.RemoveAll(own + "-unmounted")
+	})
+}
+
+// loseDisk stops the broker in order, so that min ISR 1 leaves no record on it alone.
+func loseDisk(r *Run) error {
+	n := r.someBroker()
+	r.say("broker %d loses its disk", n.ID)
+	return r.restart(n, n.Wipe)
+}
+
+// wrongClock has a machine boot a month ahead or behind and lead, and then with the right time.
+func wrongClock(r *Run) error {
+	n := r.someBroker()
+	skew := oneOf(r.rng, []string{"720h", "-720h"})
+	r.say("the clock of broker %d is off by %s", n.ID, skew)
+	// A week is the built-in retention, which the wrong clock has to outrun.
+	if err := r.set(r.topic(topics[0].Name), "retention.ms", new("604800000")); err != nil {
+		return err
+	}
+	before := n.Place
+	err := r.restart(n, func() error {
+		n.Place.Binary, n.Place.Fault, n.Place.Env = "", rig.FaultClock, []string{"HOLDFAST_CLOCK=" + skew}
+		return nil
+	})
+	if err := errors.Join(err, r.balanceLeaders()); err != nil {
+		return err
+	}
+	time.Sleep(2 * dwell)
+	return r.restart(n, func() error {
+		n.Place = before
+		return nil
+	})
+}
+
+// replace restarts a broker with another program.
+func (r *Run) replace(n *cluster.Node, binary string) error {
+	return r.restart(n, func() error {
+		n.Place.Binary = binary
+		return nil
+	})
+}
+
+func (r *Run) upgradeAll() error {
+	for _, n := range r.members() {
+		if err := r.replace(n, r.Binary); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// goBack has one broker lead with the release before, with whatever was set meanwhile.
+func goBack(r *Run) error {
+	n := r.someBroker()
+	r.say("broker %d goes back", n.ID)
+	if err := r.replace(n, r.Before); err != nil {
+		return err
+	}
+	if err := r.balanceLeaders(); err != nil {
+		return err
+	}
+	time.Sleep(dwell)
+	if err := r.audit(); err != nil {
+		return err
+	}
+	return r.replace(n, r.Binary)
+}
+
+func finalise(r *Run) error {
+	return r.change((*model.Settings).Finalise, func() error {
+		out, err := r.Tool("cluster", "upgrade", "--yes")
+		r.say("%s", out)
+		return err
+	})
+}

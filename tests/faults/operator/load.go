@@ -1,0 +1,131 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/protocol/kafka"
+	model "holdfast/internal/sim/operator"
+	"holdfast/tests/harness/rig"
+)
+
+const (
+	writeEvery = 40 * time.Millisecond
+	keysInUse  = 20
+	// recordBytes is more than a batch of one record takes, also where it is stored twice.
+	recordBytes = 300
+	noOffset    = -1
+)
+
+// load writes to every partition, one record at a time. A record's value is its index in the book.
+type load struct {
+	writers []*writer
+	cancel  context.CancelFunc
+	done    sync.WaitGroup
+}
+
+type writer struct {
+	kafka.TopicPartition
+	sync.Mutex
+	book    model.Book
+	offsets []int64 // by index; noOffset: not acknowledged
+	refusal error   // of the last record
+	trimmed int64   // an acknowledged trim has deleted what is below
+}
+
+func startLoad(tb testing.TB, addr string) *load {
+	ctx, cancel := context.WithCancel(context.Background())
+	l := &load{cancel: cancel}
+	for _, t := range topics {
+		for p := range t.Partitions {
+			w := &writer{TopicPartition: kafka.TopicPartition{Topic: t.Name, Partition: kafka.PartitionIndex(p)}}
+			l.writers = append(l.writers, w)
+			client := rig.NewClient(tb, addr, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+			context.AfterFunc(ctx, client.Close) // a record that is under way waits for its answer otherwise
+			l.done.Go(func() { w.run(ctx, client) })
+		}
+	}
+	return l
+}
+
+func (l *load) stop() {
+	l.cancel()
+	l.done.Wait()
+}
+
+func (w *writer) run(ctx context.Context, client *kgo.Client) {
+	for ; ctx.Err() == nil; time.Sleep(writeEvery) {
+		w.Lock()
+		key := fmt.Sprint("key-", len(w.offsets)%keysInUse)
+		index := w.book.Add(key, time.Now().UnixMilli(), recordBytes)
+		w.offsets = append(w.offsets, noOffset)
+		w.Unlock()
+
+		record := &kgo.Record{Topic: w.Topic, Partition: int32(w.Partition), Key: []byte(key), Value: []byte(strconv.Itoa(index))}
+		err := client.ProduceSync(ctx, record).FirstErr()
+
+		w.Lock()
+		w.refusal = err
+		if err == nil {
+			w.offsets[index] = record.Offset
+		}
+		w.Unlock()
+	}
+}
+
+// written is how many records have been begun.
+func (w *writer) written() int {
+	w.Lock()
+	defer w.Unlock()
+	return len(w.offsets)
+}
+
+// newest is the last acknowledged record; its index is -1 where there is none.
+func (w *writer) newest() (index int, offset int64) {
+	w.Lock()
+	defer w.Unlock()
+	for index = len(w.offsets) - 1; index >= 0; index-- {
+		if w.offsets[index] != noOffset {
+			return index, w.offsets[index]
+		}
+	}
+	return -1, noOffset
+}
+
+// pass notes that the settings may have been in force until now.
+func (l *load) pass(s model.Settings) {
+	for _, w := range l.writers {
+		w.Lock()
+		w.book.Pass(time.Now().UnixMilli(), s.Allows(w.Topic))
+		w.Unlock()
+	}
+}
+
+func (l *load) acknowledged() (count int64) {
+	for _, w := range l.writers {
+		w.Lock()
+		for _, offset := range w.offsets {
+			if offset != noOffset {
+				count++
+			}
+		}
+		w.Unlock()
+	}
+	return count
+}
+
+// of returns the writer of a topic's first partition.
+func (l *load) of(topic string) *writer {
+	for _, w := range l.writers {
+		if w.Topic == topic {
+			return w
+		}
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+//go:build rig
+
+package operator_test
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/tests/faults/operator"
+	"holdfast/tests/harness/rig"
+)
+
+func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
+
+// drawn is a campaign of a few rounds, or in a full run of as many as fit into a time.
+func drawn(t *testing.T, actions []operator.Action, few int, full time.Duration) operator.Campaign {
+	t.Helper()
+	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Actions: actions, Rounds: rig.Rounds(t, few, math.MaxInt)}
+	if rig.Full() {
+		c.Deadline = time.Now().Add(full)
+	}
+	return c
+}
+
+// holds runs a campaign that must find nothing.
+func holds(t *testing.T, c operator.Campaign, what string) {
+	t.Helper()
+	began := time.Now()
+	got, err := c.Go(t)
+	if err != nil {
+		t.Error(err)
+	}
+	if got.Kept == 0 {
+		t.Error("no record had to be kept: the campaign has shown nothing")
+	}
+	t.Logf("actions: %v", got.Actions)
+	rig.Record(t, rig.Result{What: what, Seed: c.Seed, Rounds: got.Rounds, Acknowledged: got.Acknowledged,
+		Figures: fmt.Sprintf("%d records found where they had to be", got.Kept), Seconds: time.Since(began).Seconds()})
+}
+
+func TestOperatorDeletesNothingByAccident(t *testing.T) {
+	t.Parallel()
+	actions := slices.Concat(operator.Settings, operator.Chores)
+	holds(t, drawn(t, actions, 6, 30*time.Minute), "an operator's actions in a drawn order, under load")
+}
+
+func TestOperatorGoesBackBeforeFinalising(t *testing.T) {
+	t.Parallel()
+	actions := slices.Concat(operator.Settings, []operator.Action{operator.GoBackAndUp})
+	c := drawn(t, actions, len(actions), 5*time.Minute)
+	c.Before = rig.BinaryOf(t, rig.ReleasedLast)
+	holds(t, c, "settings and files change after an upgrade, and brokers go back to the release before")
+}
+
+func TestOperatorUpgradesBrokersWhoseFilesDiffer(t *testing.T) {
+	t.Parallel()
+	const shortest = 2 * time.Second
+	finalise := operator.Action{Name: "finalise", Do: func(r *operator.Run) error {
+		if out, err := r.Tool("cluster", "health", "--wait", "1m"); err != nil || !strings.Contains(out, "log.retention.ms differs") {
+			return fmt.Errorf("health does not name the difference (%v): %s", err, out)
+		}
+		defer time.Sleep(3 * shortest) // so that the shorter ones would have deleted
+		return operator.FinaliseLevel.Do(r)
+	}}
+	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Before: rig.BinaryOf(t, rig.ReleasedLast), Rounds: 1,
+		Retentions: []string{fmt.Sprint(shortest.Milliseconds()), "-1", "3000"}, Actions: []operator.Action{finalise}}
+	holds(t, c, "three brokers of the release before, with different retention in their files, are upgraded under load")
+}
+
+// The release before has none of the fixes, so the checks have to fail on it.
+func TestOperatorFindsTheFaultsOfTheReleaseBefore(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		action operator.Action
+		want   error
+	}{
+		{operator.ShortFile, operator.ErrGone},
+		{operator.TrimAlone, operator.ErrBack},
+		{operator.RestoreDrill, operator.ErrEnded},
+		{operator.RemoveAVoter, operator.ErrNotServing},
+	} {
+		t.Run(c.action.Name, func(t *testing.T) {
+			t.Parallel()
+			campaign := operator.Campaign{Seed: rig.Seed(t), Binary: rig.BinaryOf(t, rig.ReleasedLast),
+				Actions: []operator.Action{c.action}, Rounds: 8, Patience: 15 * time.Second}
+			got, err := campaign.Go(t)
+			if !errors.Is(err, c.want) || got.Rounds == 0 {
+				t.Errorf("after %d rounds: %v, want %q", got.Rounds, err, c.want)
+			}
+			t.Logf("found: %.300v", err)
+			rig.Record(t, rig.Result{What: "planted fault " + c.action.Name + ": caught", Seed: campaign.Seed, Rounds: got.Rounds})
+		})
+	}
+}

@@ -1,0 +1,120 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/faults/cluster"
+)
+
+const (
+	group        = "operator"
+	offsetsTopic = "__consumer_offsets"
+	// offsetsKept is less than the shortest offsets.retention.minutes.
+	offsetsKept = 50 * time.Second
+)
+
+// commit is the group's last acknowledged one.
+type commit struct {
+	offset int64
+	at     time.Time
+}
+
+// probeWithout kills a broker the moment that health returns 0, probes, and starts it again.
+func (r *Run) probeWithout(n *cluster.Node) error {
+	if err := r.awaitHealth(); err != nil {
+		return err
+	}
+	r.say("broker %d is killed for a probe", n.ID)
+	n.Kill()
+	if err := r.probe(n.ID); err != nil {
+		return fmt.Errorf("without broker %d: %w", n.ID, err)
+	}
+	if err := n.Launch(); err != nil {
+		return err
+	}
+	return r.awaitHealth()
+}
+
+// probe wants a new record in every partition, written and read, and a commit. Excused are
+// the partitions that cannot do without the broker that is down.
+func (r *Run) probe(down kafka.BrokerID) error {
+	begun := map[*writer]int{}
+	for _, w := range r.load.writers {
+		begun[w] = w.written()
+	}
+	for _, w := range r.load.writers {
+		err := r.cluster.Await(r.Patience, func(ctx context.Context) error { return r.serves(ctx, w, begun[w], down) })
+		if err != nil {
+			return fmt.Errorf("%w: %s: %w", ErrNotServing, w.TopicPartition, err)
+		}
+	}
+	var read int64
+	err := r.ask(r.Patience, func(ctx context.Context, admin *kadm.Client) (err error) {
+		read, err = r.commits(ctx, admin, down)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%w: the group: %w", ErrNotServing, err)
+	}
+	if read != noOffset {
+		return fmt.Errorf("%w: the group's offset is %d, after a commit of %d", ErrGone, read, r.commit.offset)
+	}
+	return nil
+}
+
+func (r *Run) serves(ctx context.Context, w *writer, from int, down kafka.BrokerID) error {
+	p, err := r.cluster.Partition(ctx, w.TopicPartition)
+	if err != nil || needs(p, down) {
+		return err
+	}
+	index, offset := w.newest()
+	if index < from {
+		w.Lock()
+		defer w.Unlock()
+		return fmt.Errorf("no write is acknowledged (%s); the last refusal: %v", p, w.refusal)
+	}
+	if p.Leader == kafka.NoBroker {
+		return fmt.Errorf("nobody leads: %s", p)
+	}
+	_, err = read(ctx, r.cluster.Node(p.Leader), w, offset+1)
+	return err
+}
+
+// needs reports whether the partition has the broker among its replicas, and none to spare.
+func needs(p cluster.Partition, id kafka.BrokerID) bool {
+	needsAll := func(h cluster.Replica) bool { return h.MinISR >= len(p.Replicas) }
+	return slices.Contains(p.Replicas, id) && slices.ContainsFunc(p.Held, needsAll)
+}
+
+// commits reads the group's offset and commits the next one. It returns the offset that it has
+// read where that is less than was committed, and else noOffset.
+func (r *Run) commits(ctx context.Context, admin *kadm.Client, down kafka.BrokerID) (wrong int64, err error) {
+	if down != kafka.NoBroker {
+		list, err := r.cluster.Partitions(ctx, offsetsTopic)
+		if err != nil || slices.ContainsFunc(list, func(p cluster.Partition) bool { return needs(p, down) }) {
+			return noOffset, err
+		}
+	}
+	fetched, err := admin.FetchOffsets(ctx, group)
+	if err != nil {
+		return noOffset, err
+	}
+	got, _ := fetched.Lookup(topics[0].Name, 0) // none is 0
+	if got.At < r.commit.offset && time.Since(r.commit.at) < offsetsKept {
+		return max(got.At, 0), got.Err
+	}
+	next := commit{offset: r.commit.offset + 1, at: time.Now()}
+	var offsets kadm.Offsets
+	offsets.AddOffset(topics[0].Name, 0, next.offset, -1)
+	if err := admin.CommitAllOffsets(ctx, group, offsets); err != nil {
+		return noOffset, err
+	}
+	r.commit = next
+	return noOffset, nil
+}

@@ -1,0 +1,219 @@
+//go:build rig
+
+package world_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/sim"
+	"holdfast/tests/harness/rig"
+)
+
+func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
+
+// least is what a run must have shown. It goes on until it has.
+type least struct {
+	worlds, operated     int // all, and those with an operator
+	faults, each         int // injected, and of each kind
+	acknowledged, loaded int // records; hundredths of the time
+}
+
+var (
+	small = least{worlds: 100, operated: 10, faults: 1000, each: 3, acknowledged: 200_000, loaded: 80}
+	full  = least{worlds: 2000, operated: 1000, faults: 100_000, each: 300, acknowledged: 10_000_000, loaded: 80}
+)
+
+// A run takes worlds by the hundred, and so many hundreds at most.
+const (
+	part     = 100
+	partsMax = 120
+)
+
+// totals is what the command prints.
+type totals struct {
+	Worlds       int            `json:"worlds"`
+	Safety       float64        `json:"safety_seconds"`
+	Loaded       int            `json:"under_load_percent"`
+	Answered     int            `json:"acknowledging_percent"`
+	Rest         float64        `json:"longest_way_to_rest_seconds"`
+	Acknowledged int            `json:"acknowledged_records"`
+	Injected     int            `json:"faults_injected"`
+	Faults       map[string]int `json:"faults"`
+	Seconds      float64        `json:"duration_seconds"`
+	Findings     []struct {
+		Seed    uint64 `json:"seed"`
+		Finding string `json:"finding"`
+	} `json:"findings"`
+}
+
+// add sums up, with shares by the time that they are of.
+func (t *totals) add(o totals) {
+	share := func(a, b int) int { return int((float64(a)*t.Safety + float64(b)*o.Safety) / (t.Safety + o.Safety)) }
+	t.Loaded, t.Answered = share(t.Loaded, o.Loaded), share(t.Answered, o.Answered)
+	t.Worlds, t.Safety, t.Rest = t.Worlds+o.Worlds, t.Safety+o.Safety, max(t.Rest, o.Rest)
+	t.Acknowledged, t.Injected, t.Seconds = t.Acknowledged+o.Acknowledged, t.Injected+o.Injected, t.Seconds+o.Seconds
+	t.Findings = append(t.Findings, o.Findings...)
+	for kind, n := range o.Faults {
+		t.Faults[kind] += n
+	}
+}
+
+// lacks says what the run has not shown yet; empty: nothing.
+func (t *totals) lacks(want least) string {
+	if t.Worlds < want.worlds || t.Injected < want.faults || t.Acknowledged < want.acknowledged || t.Loaded < want.loaded {
+		return fmt.Sprintf("%d worlds, %d faults, %d records acknowledged, %d %% under load: want %+v", t.Worlds, t.Injected, t.Acknowledged, t.Loaded, want)
+	}
+	if got := t.Faults["operator"]; got < want.operated {
+		return fmt.Sprintf("%d worlds had an operator, want %d or more", got, want.operated)
+	}
+	for _, kind := range sim.Faults() {
+		if t.Faults[kind] < want.each {
+			return fmt.Sprintf("%s happened %d times, want %d or more", kind, t.Faults[kind], want.each)
+		}
+	}
+	return ""
+}
+
+// simulate runs the command; with a finding its status is 10.
+func simulate(t *testing.T, args ...string) (got totals) {
+	t.Helper()
+	// Worlds have a time of their own; the brokers of other suites beside them do not.
+	cmd := exec.CommandContext(t.Context(), "nice", append([]string{"-n", "5", rig.Binary(t), "sim", "--output", "json"}, args...)...)
+	cmd.Env = append(os.Environ(), "GOGC=400") // memory for time: there is enough
+	var errs bytes.Buffer
+	cmd.Stderr = &errs
+	out, err := cmd.Output()
+	if len(out) == 0 || !json.Valid(out) || err != nil {
+		t.Logf("%s\n%s%s", strings.Join(cmd.Args[1:], " "), errs.String(), out)
+	}
+	if jsonErr := json.Unmarshal(out, &got); jsonErr != nil {
+		t.Fatalf("%v, %v", err, jsonErr)
+	}
+	var exit *exec.ExitError
+	if found := len(got.Findings) > 0; found != (errors.As(err, &exit) && exit.ExitCode() == 10) || !found && err != nil {
+		t.Fatalf("%d findings, and the command ends with %v", len(got.Findings), err)
+	}
+	return got
+}
+
+// TestNothingIsLostInManyWorlds is the campaign.
+func TestNothingIsLostInManyWorlds(t *testing.T) {
+	want := small
+	if rig.Full() {
+		want = full
+	}
+	seed := rig.Seed(t) % 1_000_000_000
+	got := totals{Faults: map[string]int{}}
+	for n := 0; n < partsMax && len(got.Findings) == 0 && got.lacks(want) != ""; n++ {
+		got.add(simulate(t, "--seed", fmt.Sprint(seed+uint64(got.Worlds)), "--seeds", fmt.Sprint(part)))
+	}
+	for _, f := range got.Findings {
+		t.Errorf("seed %d: %s", f.Seed, f.Finding)
+	}
+	if why := got.lacks(want); why != "" && len(got.Findings) == 0 {
+		t.Errorf("the run shows too little: %s", why)
+	}
+	var kinds []string
+	for _, kind := range slices.Sorted(maps.Keys(got.Faults)) {
+		if slices.Contains(sim.Faults(), kind) {
+			kinds = append(kinds, fmt.Sprintf("%s %d", kind, got.Faults[kind]))
+		}
+	}
+	rig.Record(t, rig.Result{What: "clusters in memory (holdfast sim): faults drawn from seeds, then peace; everything acknowledged is readable", Seed: seed, Rounds: got.Worlds,
+		Acknowledged: int64(got.Acknowledged), Lost: int64(len(got.Findings)), Seconds: got.Seconds,
+		Figures: fmt.Sprintf("%d faults: %s; %.1f simulated hours, %d %% under load, %d %% with acknowledgements; longest way to rest %.1f s",
+			got.Injected, strings.Join(kinds, ", "), got.Safety/3600, got.Loaded, got.Answered, got.Rest)})
+}
+
+// TestWorldCatchesAPlantedFault proves the checkers.
+func TestWorldCatchesAPlantedFault(t *testing.T) {
+	const plant = "ack-before-sync"
+	got := simulate(t, "--planted", plant, "--seeds", fmt.Sprint(sim.PlantSeeds(plant)))
+	if len(got.Findings) == 0 {
+		t.Fatalf("%d worlds found nothing", got.Worlds)
+	}
+	rig.Record(t, rig.Result{What: "planted fault " + plant + ": caught by holdfast sim", Rounds: got.Worlds, Acknowledged: int64(got.Acknowledged), Lost: int64(len(got.Findings)),
+		Figures: got.Findings[0].Finding, Seconds: got.Seconds})
+}
+
+// The full run looks for every planted fault from a random seed, a few worlds of each in
+// turn, until the time for all of them is over.
+const (
+	plantsTime = 3 * time.Minute
+	plantPart  = 20
+)
+
+// hunt is the search for one planted fault.
+type hunt struct {
+	plant        string
+	worlds       int
+	acknowledged int
+	seconds      float64
+	found        string // what the checkers said; empty: nothing yet
+}
+
+// look runs so many worlds from a seed on, one after the other. When one shows the fault
+// it runs those up to that one again, so that the time and the records are theirs alone.
+func (h *hunt) look(t *testing.T, seed uint64, worlds int) {
+	t.Helper()
+	run := func(worlds int) totals {
+		return simulate(t, "--planted", h.plant, "--workers", "1", "--seed", fmt.Sprint(seed), "--seeds", fmt.Sprint(worlds))
+	}
+	got := run(worlds)
+	if len(got.Findings) > 0 {
+		got = run(int(got.Findings[0].Seed-seed) + 1)
+		if len(got.Findings) != 1 {
+			t.Fatalf("%s from seed %d: %d findings when it runs again up to the first, want that one", h.plant, seed, len(got.Findings))
+		}
+		h.found = got.Findings[0].Finding
+	}
+	h.worlds += got.Worlds
+	h.acknowledged += got.Acknowledged
+	h.seconds += got.Seconds
+}
+
+// TestEveryPlantedFaultIsFound says how long the checkers take to find each.
+func TestEveryPlantedFaultIsFound(t *testing.T) {
+	if !rig.Full() {
+		t.Skip("part of the full run")
+	}
+	seed := rig.Seed(t) % 1_000_000_000
+	var all []*hunt
+	for _, name := range sim.Plants() {
+		all = append(all, &hunt{plant: name})
+	}
+	open := slices.Clone(all)
+	rig.Binary(t) // to build it is not part of the search
+	for began := time.Now(); len(open) > 0 && time.Since(began) < plantsTime; {
+		for _, h := range open {
+			h.look(t, seed+uint64(h.worlds), plantPart)
+		}
+		open = slices.DeleteFunc(open, func(h *hunt) bool { return h.found != "" })
+	}
+	for _, h := range all {
+		how, from := "from a random seed", seed
+		if h.found == "" {
+			how = fmt.Sprintf("from a known seed; from a random one not in %d worlds, %.0f s", h.worlds, h.seconds)
+			*h, from = hunt{plant: h.plant}, sim.PlantFrom(h.plant)
+			for h.found == "" && h.worlds < sim.PlantSeeds(h.plant) {
+				h.look(t, from+uint64(h.worlds), plantPart)
+			}
+		}
+		if h.found == "" {
+			t.Errorf("%s: %d worlds found nothing, %s", h.plant, h.worlds, how)
+			continue
+		}
+		rig.Record(t, rig.Result{What: fmt.Sprintf("planted fault %s (%s): found by holdfast sim in world %d after %.1f s, %s", h.plant, sim.PlantText(h.plant), h.worlds, h.seconds, how),
+			Seed: from, Rounds: h.worlds, Acknowledged: int64(h.acknowledged), Lost: 1, Figures: h.found, Seconds: h.seconds})
+	}
+}

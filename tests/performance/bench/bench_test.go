@@ -1,0 +1,211 @@
+package main
+
+import (
+	"encoding/xml"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/tests/harness/rig"
+)
+
+const latLine = "LAT tag= rate=10000 size=1024 linger=0s sent=40000 acked=40000 errs=0 late=0 " +
+	"produce[p50=0.65 p90=1.00 p99=3.95 p99.9=8.82 max=12.40ms] e2e[p50=0.80 p90=1.1 p99=4.26 p99.9=9 max=13ms n=30000] " +
+	"clientCPU=0.50 brokerCPU=0.75 foreign=0.02" +
+	" each[1.50 20.00]\n"
+
+func TestParseOfALine(t *testing.T) {
+	m := parse(latLine)
+	for key, want := range map[string]float64{"produce.p99": 3.95, "produce.max": 12.4, "e2e.p99": 4.26, "brokerCPU": 0.75, "errs": 0, "foreign": 0.02} {
+		if got, ok := m.values[key]; !ok || got != want {
+			t.Errorf("%s is %v, %v, want %v", key, got, ok, want)
+		}
+	}
+	if !slices.Equal(m.series, []float64{1.5, 20}) {
+		t.Errorf("the series is %v", m.series)
+	}
+	if m = parse("SYNC tag= clients=1 size=100 req/s=4724 p50=186us p99=518us brokerCPUus/req=121.0 foreign=0.30"); m.values["req/s"] != 4724 || m.values["p50"] != 186 || m.foreign != 0.3 {
+		t.Errorf("parsed %v", m)
+	}
+}
+
+// report3 is a row with three blocks in which ours is twice theirs.
+func report3(fl floor) (*report, row) {
+	rw := row{name: "r", title: "R", figures: []figure{{"x/s", "x", "", floors{1: {fl}}}}}
+	ours, theirs, limit := &system{name: "holdfast", title: "H"}, &system{name: "kafka", title: "K"}, &system{name: "l1", title: "L", maker: limitBroker}
+	r := newReport(options{}, &field{brokers: 1, systems: []*system{ours, theirs, limit}}, []row{rw})
+	for block, x := range []float64{10, 20, 1000} {
+		r.add(block, rw, ours, measurement{values: map[string]float64{"x": 2 * x}})
+		r.add(block, rw, theirs, measurement{values: map[string]float64{"x": x}})
+		r.add(block, rw, limit, measurement{values: map[string]float64{"x": 3 * x}})
+	}
+	return r, rw
+}
+
+func TestFloors(t *testing.T) {
+	for _, tt := range []struct {
+		floor floor
+		want  string
+	}{
+		{least("kafka", 2), "2 [2-2] | at least 2 | holds"},
+		{least("kafka", 2.1), "2 [2-2] | at least 2.1 | **below the floor**; L1 3"},
+		{most("kafka", 2), "2 [2-2] | at most 2 | holds"},
+		{most("kafka", 1.9), "2 [2-2] | at most 1.9 | **below the floor**; L1 3"},
+		{most("l1f", 1), "NOT SHOWN | at most 1 | "},
+		{floor{against: "kafka", inRow: "r", least: 2}, "2 [2-2] | at least 2 | holds"},
+		{floor{against: "kafka", inRow: "not run", least: 2}, "NOT SHOWN | at least 2 | "},
+		{most("", 50), "40 [20-2e+03] | at most 50 | holds"},
+	} {
+		r, rw := report3(tt.floor)
+		if got := r.verdict(rw, rw.figures[0], tt.floor); got != strings.Replace(tt.want, "2e+03", "2000", 1) {
+			t.Errorf("%+v: %q, want %q", tt.floor, got, tt.want)
+		}
+	}
+}
+
+// An entry has each figure once, in the columns of the page, and a line for a floor that is missed or a headline.
+func TestEntryOfThePage(t *testing.T) {
+	for fl, want := range map[floor]string{
+		least("kafka", 2):          "",
+		least("kafka", 2).always(): "| `r` | x/s | Kafka without fsync | 2 | at least 2 | 3 |",
+		least("kafka", 2.1):        "| `r` | x/s | Kafka without fsync | **2** | at least 2.1 | 3 |",
+		least("kafkaf", 2.1):       "",
+		most("", 30):               "| `r` | x/s |  | **40** | at most 30 |  |",
+	} {
+		r, rw := report3(fl)
+		r.got["r"]["l1f"] = r.got["r"]["l1"]
+		e := r.entry(rw)
+		if !slices.Equal(e.figures, []string{"| R (`r`) | x/s | 40 | 20 |  | 60 |"}) || strings.Join(e.targets, "\n") != want {
+			t.Errorf("%+v: %+v, want the targets %q", fl, e, want)
+		}
+	}
+}
+
+func TestEveryFloorNamesASystemOfItsRow(t *testing.T) {
+	for _, brokers := range []int{1, 3} {
+		rows, err := chosen(nil, brokers)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range rows {
+			measured := map[string]bool{"": true}
+			for _, s := range everybody(brokers) {
+				measured[s.name] = r.measures(s)
+			}
+			for _, f := range r.figures {
+				for _, fl := range f.floors[brokers] {
+					if !measured[fl.against] || !measured[fl.ours] {
+						t.Errorf("%d brokers, %s, %s: nobody measures %+v", brokers, r.name, f.title, fl)
+					}
+				}
+			}
+		}
+	}
+}
+
+// measured is a run in which every figure of Holdfast is x, and every one of Kafka 1.
+func measured(t *testing.T, brokers int, x float64, names ...string) *report {
+	t.Helper()
+	rows, err := chosen(names, brokers)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newReport(options{rows: names, given: []string{"-blocks", fmt.Sprint(x)}},
+		&field{brokers: brokers, systems: everybody(brokers)}, rows)
+	for _, rw := range rows {
+		for name, v := range map[string]float64{"holdfast": x, "kafka": 1} {
+			m := measurement{values: map[string]float64{}, series: []float64{v, 2 * v}, turn: 1}
+			for _, fig := range rw.figures {
+				m.values[fig.key] = v
+			}
+			r.add(0, rw, &system{name: name}, m)
+		}
+	}
+	return r
+}
+
+func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "p.md")
+	start1, end1 := marks(1)
+	start3, end3 := marks(3)
+	other := "before\n" + start1 + "\n| one (`prod1k`) |\n" + end1 + "\n"
+	if err := os.WriteFile(path, []byte(other+start3+end3+"\nafter\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	write := func(r *report) (string, section) {
+		t.Helper()
+		if err := r.writePage(path); err != nil {
+			t.Fatal(err)
+		}
+		b, err := os.ReadFile(path)
+		text, ok := strings.CutPrefix(string(b), other)
+		if err != nil || !ok || !strings.HasSuffix(text, end3+"\nafter\n") {
+			t.Fatalf("the rest of the page has changed: %v\n%s", err, b)
+		}
+		return text, readSection(text)
+	}
+	first, second := measured(t, 3, 7, "prod1k", "sync1"), measured(t, 3, 9, "prod1k", "cold")
+	write(first)
+	text, got := write(second)
+	want := section{"sync1": first.entry(first.rows[1]), "prod1k": second.entry(second.rows[0]), "cold": second.entry(second.rows[1])}
+	if !reflect.DeepEqual(got, want) || len(got["sync1"].targets) == 0 {
+		t.Errorf("the section is\n%s", text)
+	}
+	for _, line := range []string{
+		"- sync1: `go run ./tests/performance/bench -brokers 3 -rows prod1k,sync1 -blocks 7`, ",
+		"- prod1k, cold: `go run ./tests/performance/bench -brokers 3 -rows prod1k,cold -blocks 9`, ",
+	} {
+		if !strings.Contains(text, line) {
+			t.Errorf("%q is not in\n%s", line, text)
+		}
+	}
+	clear(second.got)
+	if again, _ := write(second); again != text {
+		t.Errorf("a run that measured nobody has made it\n%s", again)
+	}
+	if err := os.WriteFile(path, []byte("by hand"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := first.writePage(path); err == nil {
+		t.Error("a file without the section was overwritten")
+	}
+}
+
+// Reading the real page and writing it again loses nothing.
+func TestThePageIsReadAsItIsWritten(t *testing.T) {
+	b, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "PERFORMANCE.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, brokers := range []int{1, 3} {
+		start, end := marks(brokers)
+		_, rest, _ := strings.Cut(string(b), start)
+		text, _, _ := strings.Cut(rest, end)
+		if again := readSection(text).text(brokers); again != text {
+			t.Errorf("the section for %d would become\n%s", brokers, again)
+		}
+	}
+}
+
+func TestPlotsOfMeasuredRows(t *testing.T) {
+	if got := measured(t, 1, 5, "prod1k").plots(); len(got) > 0 {
+		t.Error("one broker is drawn in the place of three")
+	}
+	got := measured(t, 3, 5, "prod1k", "sync1").plots()
+	var picture struct {
+		Curves []struct {
+			Points string `xml:"points,attr"`
+		} `xml:"polyline"`
+	}
+	if err := xml.Unmarshal([]byte(got["throughput.svg"]), &picture); err != nil || len(got) != 1 {
+		t.Fatalf("%d plots; %v", len(got), err)
+	}
+	// The axis ends at 10, the largest value.
+	if want := "[{217.0,170.0 539.0,78.0} {217.0,243.6 539.0,225.2}]"; fmt.Sprint(picture.Curves) != want {
+		t.Errorf("curves %v, want %v", picture.Curves, want)
+	}
+}

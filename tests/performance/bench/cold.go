@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"holdfast/tests/harness/rig"
+)
+
+// historyRecords of 1 KiB are more than most disks read during a measurement.
+const historyRecords = 8_000_000
+
+// coldReads runs the load alone, and while a consumer reads what is not in memory. Writing the history can
+// disturb the machine for a while, so the load runs alone before that and after it, and the better run counts.
+func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
+	args := r.timed(f.o)
+	first, err := f.load(ctx, s, topic+"-first", r.partitions, args)
+	if err != nil {
+		return measurement{}, err
+	}
+	history, total := topic+"-history", strconv.Itoa(historyRecords)
+	// One replica is enough: only the leader is read.
+	remove, err := s.makeTopic(ctx, rig.Topic{Name: history, Partitions: int32(r.partitions), Replicas: 1})
+	if err != nil {
+		return measurement{}, err
+	}
+	defer func() { f.freed = time.Now() }()
+	defer remove()
+	fill := []string{"prod", "-size", "1024", "-linger", "5ms", "-warm", "0s", "-total", total}
+	if _, err := f.kbenchOn(ctx, s, history, r.partitions, fill); err != nil {
+		return measurement{}, err
+	}
+	if _, err := evict(s.dir, history); err != nil {
+		return measurement{}, err
+	}
+	f.freed = time.Now()
+	line, err := f.load(ctx, s, topic+"-alone", r.partitions, args)
+	if err != nil {
+		return measurement{}, err
+	}
+	alone := parse(line)
+	if before := parse(first); before.values["produce.p99"] < alone.values["produce.p99"] {
+		alone = before
+	}
+	reading, stop := context.WithCancel(ctx)
+	defer stop()
+	passes := make(chan reader, 1)
+	go func() { passes <- f.readAgain(reading, s, history, r.partitions) }()
+	line, err = f.load(ctx, s, topic+"-beside", r.partitions, args)
+	stop()
+	read := <-passes
+	if err = errors.Join(err, read.err); err != nil {
+		return measurement{}, err
+	}
+	m := parse(line)
+	if m.values["errs"]+alone.values["errs"] > 0 {
+		return m, errors.New("the load had errors")
+	}
+	m.series, m.turn = slices.Concat(alone.series, m.series), len(alone.series)
+	m.values["alone.p99"], m.values["ratio"] = alone.values["produce.p99"], m.values["produce.p99"]/alone.values["produce.p99"]
+	if read.mb == 0 {
+		return m, errors.New("no history was read")
+	}
+	if m.values["MB/s"] = read.mb / read.seconds; read.cached >= 0 {
+		m.values["cached"] = 100 * read.cached / read.mb
+	}
+	return m, nil
+}
+
+// reader is what the passes over a topic gave together.
+type reader struct {
+	mb, seconds float64
+	cached      float64 // MB that they left in the page cache; below 0: unknown
+	err         error
+}
+
+// readAgain reads the whole topic from the disk until ctx ends.
+func (f *field) readAgain(ctx context.Context, s *system, topic string, partitions int) (r reader) {
+	for ctx.Err() == nil && r.err == nil {
+		line, err := f.kbenchOn(ctx, s, topic, partitions, []string{"cons", "-total", strconv.Itoa(historyRecords)})
+		if err != nil && ctx.Err() == nil {
+			return reader{err: err}
+		}
+		if pass := parse(line).values; pass["MB"] > 0 {
+			r.mb, r.seconds = r.mb+pass["MB"], r.seconds+pass["MB"]/pass["MB/s"]
+		}
+		cached, err := evict(s.dir, topic)
+		r.cached, r.err = r.cached+float64(cached)/1e6, err
+	}
+	return r
+}
+
+// evict takes the segments of a topic below dir out of the page cache, and nothing else. It returns
+// how many bytes of them were there, or -1 where the kernel does not tell (before Linux 6.5).
+func evict(dir, topic string) (cached int64, err error) {
+	files := 0
+	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".log" || !strings.HasPrefix(filepath.Base(filepath.Dir(path)), topic+"-") {
+			return nil // what cannot be read is a deleted topic's
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		files++
+		var stat unix.Cachestat_t
+		if cached < 0 || unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{}, &stat, 0) != nil {
+			cached = -1
+		} else {
+			cached += int64(stat.Cache) * int64(os.Getpagesize())
+		}
+		return errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
+	})
+	if err == nil && files == 0 {
+		err = errors.New("no segment of " + topic + " is below " + dir)
+	}
+	return cached, err
+}

@@ -1,0 +1,197 @@
+// Command bench measures one broker and three of Holdfast beside as many of a
+// warmed-up Apache Kafka (its default, and with an fsync for every append) and of
+// the limit brokers of kbench, the load generator beside it, in alternating blocks.
+// It replaces the rows that it has measured in docs/PERFORMANCE.md, and their plots in
+// docs/plots, and writes everything that it measured to bin/bench.
+//
+//	go run ./tests/performance/bench                         everything, five blocks
+//	go run ./tests/performance/bench -brokers 3 -blocks 3 -dur 2s
+//	go run ./tests/performance/bench -brokers 3 -rows prod1k,cold -systems holdfast,kafka
+//	go run ./tests/performance/bench -rows sync1 -blocks 1 -systems holdfast,l1f -print
+//	go run ./tests/performance/bench -rows prod1k,cons1k -systems holdfast -beside ./holdfast-before -print
+//
+// Apache Kafka is fetched with Maven; where that fails, the report leaves it out and
+// says NOT SHOWN. Quote ratios: absolute figures depend on the machine and the hour.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// options of the command line.
+type options struct {
+	blocks     int
+	dur        time.Duration
+	last, lead time.Duration
+	rest       time.Duration
+	idle       int
+	warm       time.Duration
+	commit     time.Duration
+	sustain    time.Duration
+	rows       []string
+	systems    []string
+	out        string
+	print      bool
+	beside     string
+	tries      int
+	given      []string // the flags that were set and have a bearing on figures
+}
+
+func main() {
+	var o options
+	brokers := flag.String("brokers", "1,3", "brokers of each system: 1, 3 or both, one after the other")
+	rowList := flag.String("rows", "", "comma-separated rows; all when empty")
+	systemList := flag.String("systems", "", "comma-separated systems (holdfast, cached, kafka, kafkaf, l1, l1f, l1j, l3, l3f, l3j); all when empty")
+	flag.IntVar(&o.blocks, "blocks", 5, "blocks; each system runs once in each")
+	flag.DurationVar(&o.dur, "dur", 3*time.Second, "length of one measurement")
+	flag.DurationVar(&o.last, "last", 30*time.Second, "length of one measurement of a lasting row; each half of the row cold has a third")
+	flag.DurationVar(&o.lead, "lead", 10*time.Second, "load before each measurement of a lasting row")
+	flag.IntVar(&o.idle, "idle", idleDefault(), "partitions that nobody uses in the row idle")
+	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of that row rest; then they are watched for a third of that")
+	flag.DurationVar(&o.warm, "warm", 2*time.Minute, "load on Apache Kafka before the first block")
+	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
+	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
+	flag.StringVar(&o.out, "out", "docs/PERFORMANCE.md", "file whose measured sections are written, below the repository's root")
+	flag.BoolVar(&o.print, "print", false, "print only")
+	flag.StringVar(&o.beside, "beside", "", "another build of Holdfast, measured in the same blocks")
+	flag.IntVar(&o.tries, "tries", 3, "runs of one measurement while others use more than a quarter of a core")
+	flag.Parse()
+	if flag.Arg(0) == touchWord {
+		if err := touchMemory(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
+	if *systemList != "" {
+		o.systems = strings.Split(*systemList, ",")
+	}
+	if *rowList != "" {
+		o.rows = strings.Split(*rowList, ",")
+	}
+	flag.Visit(func(f *flag.Flag) {
+		if !slices.Contains([]string{"brokers", "rows", "out", "print"}, f.Name) {
+			o.given = append(o.given, "-"+f.Name, f.Value.String())
+		}
+	})
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	var err error
+	for _, text := range strings.Split(*brokers, ",") {
+		n, bad := strconv.Atoi(text)
+		if bad != nil || n != 1 && n != 3 {
+			err = fmt.Errorf("-brokers %s: want 1, 3 or 1,3", *brokers)
+		}
+		if err == nil {
+			err = bench(ctx, o, n)
+		}
+	}
+	stop()
+	rig.RemoveBuilds()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		os.Exit(1)
+	}
+}
+
+// bench starts the systems, warms the peers, runs the blocks, writes the table.
+func bench(ctx context.Context, o options, brokers int) error {
+	rows, err := chosen(o.rows, brokers)
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	for i := range rows {
+		rows[i].title = strings.Replace(rows[i].title, "%d", strconv.Itoa(o.idle), 1)
+	}
+	dir, err := os.MkdirTemp("", "holdfast-bench-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	f, err := newField(dir, o, brokers)
+	if err != nil {
+		return err
+	}
+	defer f.stop()
+	r := newReport(o, f, rows)
+	if err := r.all(ctx, f); err != nil {
+		fmt.Println(r.full()) // what there is; it is not written
+		return err
+	}
+	fmt.Println(r.full())
+	if o.print {
+		return nil
+	}
+	full := filepath.Join(rig.Root(), "bin", "bench", fmt.Sprintf("brokers-%d.md", brokers))
+	if err := errors.Join(os.MkdirAll(filepath.Dir(full), 0o755), os.WriteFile(full, []byte(r.full()), 0o644)); err != nil {
+		return err
+	}
+	page := o.out
+	if !filepath.IsAbs(page) {
+		page = filepath.Join(rig.Root(), page)
+	}
+	for name, picture := range r.plots() {
+		path := filepath.Join(filepath.Dir(page), "plots", name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(picture), 0o644)); err != nil {
+			return err
+		}
+	}
+	return r.writePage(page)
+}
+
+// all measures first what starts brokers of its own, while nothing else runs, and then the loads.
+func (r *report) all(ctx context.Context, f *field) error {
+	if err := r.run(ctx, f, row.alone); err != nil {
+		return err
+	}
+	loaded := func(r row) bool { return !r.alone() }
+	if !slices.ContainsFunc(r.rows, loaded) {
+		return nil
+	}
+	if err := f.start(ctx); err != nil {
+		return err
+	}
+	if err := f.warm(ctx, r.o.warm, slices.ContainsFunc(r.rows, func(r row) bool { return r.tls })); err != nil {
+		return err
+	}
+	return r.run(ctx, f, loaded)
+}
+
+// run measures the rows that are wanted on every system in every block.
+func (r *report) run(ctx context.Context, f *field, wanted func(row) bool) error {
+	for block := range r.o.blocks {
+		for _, row := range r.rows {
+			if !wanted(row) || row.once && block < r.o.blocks-1 {
+				continue
+			}
+			for _, s := range f.order(block) {
+				if ctx.Err() != nil {
+					return errors.New("interrupted")
+				}
+				if !row.measures(s) {
+					continue
+				}
+				began := time.Now()
+				m, err := row.measure(ctx, f, s, fmt.Sprintf("b%d-%s-%s", block, row.name, s.name))
+				if err != nil {
+					return fmt.Errorf("block %d, %s on %s: %w", block, row.name, s.name, err)
+				}
+				fmt.Printf("block %d %-9s %-9s %3.0f s %s\n", block, row.name, s.name, time.Since(began).Seconds(), m)
+				r.add(block, row, s, m)
+			}
+		}
+	}
+	return nil
+}

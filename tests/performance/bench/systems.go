@@ -1,0 +1,420 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/rig"
+)
+
+// system is one subject of measurement: somebody's brokers, and how its topics
+// are set.
+type system struct {
+	name    string
+	title   string
+	maker   maker             // whose brokers it uses
+	mode    string            // of a limit broker
+	configs map[string]string // of its topics
+	retains bool              // they have retention by size
+	rows    []string          // the only rows that it runs in; none: all
+	*cluster
+}
+
+// maker is whose brokers they are. Systems of one maker share their processes,
+// but for the limit brokers, which start anew for each measurement.
+type maker int
+
+const (
+	holdfast maker = iota
+	apacheKafka
+	limitBroker
+	otherBuild // of Holdfast
+)
+
+// cluster is the brokers behind a system while they run.
+type cluster struct {
+	dir   string
+	addr  string // host:port of each, separated by commas
+	tls   string // likewise, of listeners with TLS; not of the limit brokers
+	pids  string // likewise
+	admin string // the first one's; not of the limit brokers
+	procs []*rig.Process
+}
+
+// add takes up a broker that was started.
+func (c *cluster) add(addr string, proc *rig.Process) {
+	c.procs = append(c.procs, proc)
+	c.addr = strings.TrimPrefix(c.addr+","+addr, ",")
+	c.pids = strings.TrimPrefix(c.pids+","+strconv.Itoa(proc.PID()), ",")
+}
+
+// overTLS has a load reach the system with TLS.
+func (s *system) overTLS(args []string) []string {
+	return slices.Concat(args, []string{"-addr", s.tls, "-ca", rig.Authority()})
+}
+
+// fatal ends the program where a function of the rigs would end a test.
+type fatal struct{}
+
+func (fatal) Helper() {}
+
+func (fatal) Fatal(args ...any) { panic(fmt.Sprint(args...)) }
+
+// field is every system of a run.
+type field struct {
+	o        options
+	brokers  int // of each system
+	dir      string
+	kbench   string
+	holdfast string
+	systems  []*system
+	running  map[maker]*cluster
+	notShown []string
+	freed    time.Time // when a load ended last that filled much memory
+	tls      bool      // brokers get a listener with TLS, too
+}
+
+// everybody that is measured with the number of brokers, in the order of the table.
+func everybody(brokers int) []*system {
+	flushed := map[string]string{"flush.messages": "1"}
+	all := []*system{
+		{name: "holdfast", title: "Holdfast"},
+		{name: "kafka", title: "Kafka without fsync", maker: apacheKafka},
+		{name: "kafkaf", title: "Kafka with fsync", maker: apacheKafka, configs: flushed},
+	}
+	limit := func(name, title, mode string, rows ...string) *system {
+		name = fmt.Sprintf("l%d%s", brokers, name)
+		return &system{name: name, title: fmt.Sprintf("limit broker (%s)", title), maker: limitBroker, mode: mode, rows: rows}
+	}
+	if brokers == 1 {
+		return append(all, limit("", "page cache", "file"), limit("f", "fsync", "fsync"), limit("j", "journal", "journal"))
+	}
+	cached := &system{name: "cached", title: "Holdfast without fsync", configs: map[string]string{"durability": "page-cache"}}
+	return append(slices.Insert(all, 1, cached),
+		limit("", "page cache", "file"), limit("f", "fsync", "fsync"), limit("j", "journal", "journal", "sync32"))
+}
+
+// newField builds the load generator and our broker, and fetches the peers.
+func newField(dir string, o options, brokers int) (*field, error) {
+	f := &field{o: o, brokers: brokers, dir: dir, running: map[maker]*cluster{}}
+	if err := f.buildKbench(); err != nil {
+		return nil, err
+	}
+	if f.holdfast = os.Getenv("HOLDFAST_RIG_BINARY"); f.holdfast == "" {
+		var err error
+		if f.holdfast, err = rig.Build("./cmd/holdfast", ""); err != nil {
+			return nil, err
+		}
+	}
+	_, missing := rig.KafkaClasspath()
+	for _, s := range everybody(brokers) {
+		switch {
+		case len(o.systems) > 0 && !slices.Contains(o.systems, s.name):
+		case s.maker == apacheKafka && missing != nil:
+			f.notShown = append(f.notShown, s.title+": "+missing.Error())
+		default:
+			f.systems = append(f.systems, s)
+		}
+	}
+	if o.beside != "" {
+		f.systems = append(f.systems, &system{name: "beside", title: "Holdfast, " + filepath.Base(o.beside), maker: otherBuild})
+	}
+	return f, nil
+}
+
+// buildKbench compiles the load generator, which is a module of its own.
+func (f *field) buildKbench() error {
+	f.kbench = filepath.Join(f.dir, "kbench")
+	cmd := exec.Command("go", "build", "-o", f.kbench, ".")
+	cmd.Dir = filepath.Join(rig.Root(), "tests", "performance", "bench", "kbench")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("build kbench: %w\n%s", err, out)
+	}
+	return nil
+}
+
+// start starts the brokers that live through all blocks.
+func (f *field) start(ctx context.Context) error {
+	for _, s := range f.systems {
+		f.tls = s.maker != otherBuild // which may be older than TLS; a start is measured without it, too
+		if s.maker == limitBroker {
+			continue
+		}
+		if f.running[s.maker] == nil {
+			c, err := f.launch(s, filepath.Join(f.dir, s.name), sustainedCheck, "max.connections=20000")
+			if err != nil {
+				return fmt.Errorf("start %s: %w", s.name, err)
+			}
+			f.running[s.maker] = c
+		}
+		s.cluster = f.running[s.maker]
+	}
+	return nil
+}
+
+// launch starts the system's brokers on empty directories, with settings that both makers know, and
+// waits for them.
+func (f *field) launch(s *system, dir string, settings ...string) (*cluster, error) {
+	switch s.maker {
+	case apacheKafka:
+		return f.launchKafka(dir, settings)
+	case otherBuild:
+		return f.launchBuild(f.o.beside, dir, settings)
+	default:
+		return f.launchBuild(f.holdfast, dir, settings)
+	}
+}
+
+// stop ends every process, by its id.
+func (f *field) stop() {
+	for _, c := range f.running {
+		f.end(c)
+	}
+}
+
+// end throws the cluster away, with its data.
+func (f *field) end(c *cluster) {
+	for _, p := range c.procs {
+		p.Kill()
+	}
+	_ = os.RemoveAll(c.dir)
+}
+
+func (f *field) launchBuild(binary, dir string, settings []string) (*cluster, error) {
+	return f.launchPlaces(dir, rig.Holdfast{}, func(p rig.Place) (rig.Command, error) {
+		p.Set = append(p.Set, settings...)
+		return p.Server(binary), nil
+	})
+}
+
+// launchKafka formats the directories, too, as a newcomer has to.
+func (f *field) launchKafka(dir string, settings []string) (*cluster, error) {
+	kafka := rig.ApacheKafka{Measured: true, Set: strings.Join(settings, "\n")}
+	return f.launchPlaces(dir, kafka, kafka.Server)
+}
+
+// launchPlaces starts as many brokers as the field has and waits until they serve.
+func (f *field) launchPlaces(dir string, target rig.Target, server func(rig.Place) (rig.Command, error)) (*cluster, error) {
+	places, err := rig.Cluster(dir, f.brokers)
+	if err != nil {
+		return nil, err
+	}
+	if f.brokers == 1 {
+		places[0].ID, places[0].Members = 0, nil
+	}
+	c := &cluster{dir: dir, admin: places[0].Admin}
+	for _, p := range places {
+		if f.tls {
+			port, err := rig.FindPort()
+			if err != nil {
+				f.end(c)
+				return nil, err
+			}
+			p.SSL = fmt.Sprintf("127.0.0.1:%d", port)
+			p.Set = rig.Secure(fatal{}, p.SSL)
+			c.tls = strings.TrimPrefix(c.tls+","+p.SSL, ",")
+		}
+		command, err := server(p)
+		if err != nil {
+			f.end(c)
+			return nil, err
+		}
+		proc, err := rig.Start(command)
+		if err != nil {
+			f.end(c)
+			return nil, err
+		}
+		c.add(p.Addr, proc)
+	}
+	for i, p := range places {
+		if err := rig.WaitReady(target, p, c.procs[i], 2*time.Minute); err != nil {
+			f.end(c)
+			return nil, err
+		}
+	}
+	return c, nil
+}
+
+// launchLimit starts a limit broker and its followers on empty directories.
+func (f *field) launchLimit(s *system, partitions int) (*cluster, error) {
+	c := &cluster{dir: filepath.Join(f.dir, s.name)}
+	for i := f.brokers - 1; i >= 0; i-- { // the leader comes last, for it connects to the others
+		port, err := rig.FindPort()
+		if err != nil {
+			f.end(c)
+			return nil, err
+		}
+		addr := fmt.Sprintf("127.0.0.1:%d", port)
+		args := []string{"broker", "-mode", s.mode, "-addr", addr, "-dir", filepath.Join(c.dir, strconv.Itoa(i)), "-parts", strconv.Itoa(partitions)}
+		if s.retains {
+			args = append(args, "-keep", strconv.Itoa(sustainedKeep))
+		}
+		if i > 0 {
+			args = append(args, "-follower")
+		} else if c.addr != "" {
+			args = append(args, "-followers", c.addr)
+		}
+		proc, err := rig.Start(rig.Command{Path: f.kbench, Log: filepath.Join(c.dir, strconv.Itoa(i)+".log"), Args: args})
+		if err != nil {
+			f.end(c)
+			return nil, err
+		}
+		c.add(addr, proc)
+		// A follower takes one connection only: its word is all that can be asked for.
+		for began := time.Now(); !strings.Contains(proc.Tail(1000), "ready"); time.Sleep(5 * time.Millisecond) {
+			if !proc.Alive() || time.Since(began) > 20*time.Second {
+				defer f.end(c)
+				return nil, fmt.Errorf("limit broker at %s did not start: %s", addr, proc.Tail(1000))
+			}
+		}
+		if i == 0 {
+			c.addr = addr
+		}
+	}
+	return c, nil
+}
+
+// order alternates: every other block runs the systems backwards.
+func (f *field) order(block int) []*system {
+	out := slices.Clone(f.systems)
+	if block%2 == 1 {
+		slices.Reverse(out)
+	}
+	return out
+}
+
+// warm loads Apache Kafka until its compiler has seen every path; what is to be
+// flushed and what is not share the time.
+func (f *field) warm(ctx context.Context, d time.Duration, tls bool) error {
+	type load struct {
+		tls  bool
+		args []string
+	}
+	loads := []load{
+		{args: []string{"prod", "-size", "100", "-linger", "5ms"}},
+		{args: []string{"prod", "-size", "1024", "-linger", "5ms"}},
+		{args: []string{"prod", "-size", "1024", "-linger", "5ms"}, tls: true},
+		{args: []string{"sync", "-clients", "32", "-size", "1024"}},
+		{args: []string{"lat", "-rate", "10000", "-size", "1024"}},
+		{args: []string{"lat", "-rate", "10000", "-size", "1024"}, tls: true},
+	}
+	loads = slices.DeleteFunc(loads, func(l load) bool { return l.tls && !tls })
+	peers := slices.DeleteFunc(slices.Clone(f.systems), func(s *system) bool { return s.maker != apacheKafka })
+	if d == 0 || len(peers) == 0 {
+		return nil
+	}
+	fmt.Printf("warming Apache Kafka for %v\n", d)
+	part := (d / time.Duration(len(loads)*len(peers))).String()
+	for i, load := range loads {
+		for _, s := range peers {
+			args := append(slices.Clone(load.args), "-dur", part)
+			if load.tls {
+				args = s.overTLS(args)
+			}
+			if _, err := f.load(ctx, s.withRetention(), fmt.Sprintf("warm-%s-%d", s.name, i), 6, args); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// load runs kbench against the system on a topic of its own, each of args after
+// the other, and returns the last one's line.
+func (f *field) load(ctx context.Context, s *system, topic string, partitions int, loads ...[]string) (line string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, max(f.o.sustain, f.o.lead+f.o.last)+3*time.Minute)
+	defer cancel()
+	if s.maker != limitBroker { // which have one topic, and that is theirs
+		t := rig.Topic{Name: topic, Partitions: int32(partitions), Replicas: int16(f.brokers), Configs: s.configs}
+		remove, err := s.makeTopic(ctx, t)
+		if err != nil {
+			return "", err
+		}
+		defer remove()
+	}
+	last := loads[len(loads)-1][0]
+	bulk := last == "prod" || last == "cons" // the others need little memory
+	if bulk {
+		defer func() { f.freed = time.Now() }()
+	} else {
+		pause(ctx, time.Until(f.freed.Add(freedRest)))
+	}
+	if bulk && !s.retains { // with retention the same is used again and again
+		if err := touchFirst(ctx); err != nil {
+			return "", err
+		}
+	}
+	for _, args := range loads {
+		if line, err = f.kbenchOn(ctx, s, topic, partitions, args); err != nil {
+			return "", err
+		}
+	}
+	return line, nil
+}
+
+// kbenchOn runs one load on a topic that is there, and returns its line; also when ctx has ended it early.
+func (f *field) kbenchOn(ctx context.Context, s *system, topic string, partitions int, args []string) (string, error) {
+	where := []string{"-topic", topic, "-addr", s.addr, "-pids", s.pids, "-parts", strconv.Itoa(partitions)}
+	full := slices.Concat(args[:1], where, args[1:]) // what args says comes last, and counts
+	cmd := exec.CommandContext(ctx, f.kbench, full...)
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("kbench %s: %w\n%s", strings.Join(full, " "), err, out)
+	}
+	return string(out), err
+}
+
+// makeTopic returns when the topic has leaders. The caller removes it, so that the disk does not fill.
+func (s *system) makeTopic(ctx context.Context, t rig.Topic) (remove func(), err error) {
+	cl, err := kgo.NewClient(rig.Options(s.addr)...)
+	if err != nil {
+		return nil, err
+	}
+	adm := kadm.NewClient(cl)
+	if err = rig.CreateTopic(ctx, adm, t); err == nil {
+		err = awaitLeaders(ctx, adm, t.Name)
+	}
+	if err != nil {
+		cl.Close()
+		return nil, err
+	}
+	return func() {
+		defer cl.Close()
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+		defer cancel()
+		if _, err := adm.DeleteTopics(ctx, t.Name); err != nil {
+			fmt.Fprintf(os.Stderr, "delete %s on %s: %v\n", t.Name, s.name, err)
+		}
+	}, nil
+}
+
+func headless(p kadm.PartitionDetail) bool { return p.Err != nil || p.Leader < 0 }
+
+// awaitLeaders returns when the broker serves the new topic: Apache Kafka's may need a
+// second for that, and kbench gives up on a topic that is not there.
+func awaitLeaders(ctx context.Context, adm *kadm.Client, topic string) error {
+	for {
+		topics, err := adm.ListTopics(ctx, topic)
+		t := topics[topic]
+		if err == nil && t.Err == nil && len(t.Partitions) > 0 && !slices.ContainsFunc(t.Partitions.Sorted(), headless) {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("topic %s has no leaders: %w", topic, errors.Join(err, t.Err, ctx.Err()))
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}

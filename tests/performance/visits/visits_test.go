@@ -1,0 +1,74 @@
+//go:build rig
+
+package visits_test
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const (
+	few, many = 10, 10_000
+	rounds    = 200
+	// moreMax is how much more often something may run in a round with many. Each of some 150 look-ups
+	// of a topic takes ten comparisons more.
+	moreMax = many / 4
+)
+
+// counted are the packages that answer requests and keep the metadata.
+var counted = []string{"serving/admin", "serving/api", "serving/server", "serving/session", "coordinator/coord", "coordinator/group",
+	"cluster/controller", "cluster/lifecycle", "cluster/meta", "cluster/quorum", "cluster/verdict"}
+
+func TestRequestsLeaveIdlePartitionsAlone(t *testing.T) {
+	program := filepath.Join(t.TempDir(), "brokers")
+	packages := "holdfast/internal/" + strings.Join(counted, ",holdfast/internal/")
+	build := exec.Command("go", "test", "-c", "-vet=off", "-covermode=atomic", "-coverpkg="+packages,
+		"-o", program, "holdfast/tests/brokers")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	before, after := count(t, program, few), count(t, program, many)
+	if slices.Max(slices.Collect(maps.Values(before))) < rounds {
+		t.Fatal("nothing was counted")
+	}
+	most := 0
+	for _, place := range slices.Sorted(maps.Keys(after)) {
+		more := (after[place] - before[place]) / rounds
+		if most = max(most, more); more > moreMax {
+			t.Errorf("%s runs %d times more in each round with %d idle partitions than with %d", place, more, many, few)
+		}
+	}
+	t.Logf("no block runs more than %d times more in a round", most)
+}
+
+// count says how often each block of code ran during the rounds.
+func count(t *testing.T, program string, partitions int) map[string]int {
+	t.Helper()
+	counts, profile := t.TempDir(), filepath.Join(t.TempDir(), "profile")
+	run := exec.Command(program, "-test.run", "^TestRequestsBesideIdlePartitions$")
+	run.Env = append(os.Environ(), fmt.Sprintf("HOLDFAST_ASKED=%d %d %q", partitions, rounds, counts))
+	for _, c := range []*exec.Cmd{run, exec.Command("go", "tool", "covdata", "textfmt", "-i", counts, "-o", profile)} {
+		if out, err := c.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	text, err := os.ReadFile(profile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := map[string]int{}
+	for line := range strings.Lines(string(text)) {
+		var place string
+		var statements, n int
+		if _, err := fmt.Sscan(line, &place, &statements, &n); err == nil { // the first line has the mode
+			all[place] = n
+		}
+	}
+	return all
+}

@@ -1,0 +1,229 @@
+// Package deploy tries the files that people deploy Holdfast with: the chart is linted and
+// decoded strictly into the types of Kubernetes, the Compose file into those of Compose, and
+// the pods of the chart run as processes in namespaces. It is a module of its own, so that
+// nothing of this is the product's.
+package deploy
+
+import (
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
+	"helm.sh/helm/v4/pkg/chart/v2/lint"
+	"helm.sh/helm/v4/pkg/chart/v2/lint/support"
+	"helm.sh/helm/v4/pkg/chart/v2/loader"
+	"helm.sh/helm/v4/pkg/engine"
+	"helm.sh/helm/v4/pkg/strvals"
+	apps "k8s.io/api/apps/v1"
+	core "k8s.io/api/core/v1"
+	policy "k8s.io/api/policy/v1"
+	"sigs.k8s.io/yaml"
+)
+
+const (
+	chart       = "../../../deploy/helm/holdfast"
+	composeFile = "../../../deploy/compose.yaml"
+	namespace   = "logs"
+)
+
+// render is `helm template test CHART --namespace logs --set VALUE ...`, by file.
+func render(t *testing.T, sets ...string) map[string]string {
+	t.Helper()
+	c, err := loader.Load(chart)
+	if err != nil {
+		t.Fatal(err)
+	}
+	values := map[string]any{}
+	for _, set := range sets {
+		if err := strvals.ParseInto(set, values); err != nil {
+			t.Fatalf("%s: %v", set, err)
+		}
+	}
+	all, err := util.ToRenderValues(c, values, common.ReleaseOptions{Name: "test", Namespace: namespace, Revision: 1, IsInstall: true}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := engine.Render(c, all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// release is what the chart makes.
+type release struct {
+	sets     []apps.StatefulSet
+	services []core.Service
+	configs  []core.ConfigMap
+	secrets  []core.Secret
+	budgets  []policy.PodDisruptionBudget
+}
+
+// install decodes the manifests of the chart. An unknown field fails.
+func install(t *testing.T, sets ...string) (r release) {
+	t.Helper()
+	for file, text := range render(t, sets...) {
+		if path.Ext(file) != ".yaml" {
+			continue
+		}
+		for document := range strings.SplitSeq(text, "\n---\n") {
+			if strings.TrimSpace(document) != "" {
+				r.add(t, document)
+			}
+		}
+	}
+	return r
+}
+
+// add decodes one manifest.
+func (r *release) add(t *testing.T, document string) {
+	t.Helper()
+	var kind struct{ APIVersion, Kind string }
+	if err := yaml.Unmarshal([]byte(document), &kind); err != nil {
+		t.Fatalf("%v\n%s", err, document)
+	}
+	switch kind.APIVersion + " " + kind.Kind {
+	case "apps/v1 StatefulSet":
+		r.sets = append(r.sets, decode[apps.StatefulSet](t, document))
+	case "v1 Service":
+		r.services = append(r.services, decode[core.Service](t, document))
+	case "v1 ConfigMap":
+		r.configs = append(r.configs, decode[core.ConfigMap](t, document))
+	case "v1 Secret":
+		r.secrets = append(r.secrets, decode[core.Secret](t, document))
+	case "policy/v1 PodDisruptionBudget":
+		r.budgets = append(r.budgets, decode[policy.PodDisruptionBudget](t, document))
+	default:
+		t.Errorf("the chart makes a %s %s, which nobody here knows:\n%s", kind.APIVersion, kind.Kind, document)
+	}
+}
+
+func decode[T any](t *testing.T, document string) (object T) {
+	t.Helper()
+	if err := yaml.UnmarshalStrict([]byte(document), &object); err != nil {
+		t.Errorf("%T: %v\n%s", object, err, document)
+	}
+	return object
+}
+
+// TestChart_Lint is `helm lint --strict`.
+func TestChart_Lint(t *testing.T) {
+	found := lint.RunAll(chart, nil, namespace)
+	for _, m := range found.Messages {
+		if m.Severity > support.InfoSev {
+			t.Error(m)
+		}
+	}
+}
+
+// TestVersions: the chart and the Compose file take the image of this version.
+func TestVersions(t *testing.T) {
+	text, err := os.ReadFile("../../../internal/cli/version.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := regexp.MustCompile(`(?m)^const Version = "(.+)"$`).FindSubmatch(text)
+	if found == nil {
+		t.Fatal("internal/cli/version.go has no version")
+	}
+	version := string(found[1])
+	c, err := loader.Load(chart)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c.Metadata.Version != version || c.Metadata.AppVersion != version {
+		t.Errorf("the chart has version %s, for version %s: this is %s", c.Metadata.Version, c.Metadata.AppVersion, version)
+	}
+	compose, err := os.ReadFile(composeFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(compose), ":-holdfast:"+version+"}") {
+		t.Errorf("the Compose file does not take version %s", version)
+	}
+}
+
+// TestChart_RefusesValues that mean nothing, or that a pod says itself.
+func TestChart_RefusesValues(t *testing.T) {
+	c, err := loader.Load(chart)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, set := range []string{"replicas=three", "replica=3", "storage.size=big", `settings.node\.id=7`, "terminationGracePeriodSeconds=10"} {
+		values, err := strvals.Parse(set)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := util.ToRenderValues(c, values, common.ReleaseOptions{Name: "test", Namespace: namespace}, nil); err == nil {
+			t.Errorf("%s is accepted", set)
+		}
+	}
+}
+
+// TestChart_Manifests: whatever the values, Kubernetes knows every field, and what one object
+// names is there in another.
+func TestChart_Manifests(t *testing.T) {
+	for name, c := range map[string]struct {
+		values  []string
+		brokers int
+		secrets int
+	}{
+		"defaults": {nil, 3, 1},
+		"everything": {[]string{"replicas=5,secret.existing=mine,image.repository=registry.example/logs/holdfast,image.tag=v9,image.pullSecrets[0]=pull",
+			"storage.className=fast,priorityClassName=high,sameNode=DoNotSchedule,podLabels.a=b,podAnnotations.c=d,nodeSelector.disk=nvme",
+			"tolerations[0].key=logs,tolerations[0].operator=Exists", `settings.log\.segment\.bytes=1073741824`}, 5, 0},
+		"one broker": {[]string{"replicas=1"}, 1, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := install(t, c.values...)
+			if len(r.sets) != 1 || len(r.services) != 2 || len(r.configs) != 1 || len(r.budgets) != 1 || len(r.secrets) != c.secrets {
+				t.Fatalf("%d sets, %d services, %d configurations, %d budgets, %d secrets", len(r.sets), len(r.services), len(r.configs), len(r.budgets), len(r.secrets))
+			}
+			set := r.sets[0]
+			if int(*set.Spec.Replicas) != c.brokers {
+				t.Errorf("%d brokers", *set.Spec.Replicas)
+			}
+			labels := set.Spec.Template.Labels
+			for _, selector := range []map[string]string{set.Spec.Selector.MatchLabels, r.budgets[0].Spec.Selector.MatchLabels, r.services[0].Spec.Selector, r.services[1].Spec.Selector} {
+				for key, value := range selector {
+					if labels[key] != value {
+						t.Errorf("nothing is selected by %s=%s", key, value)
+					}
+				}
+			}
+			own := r.services[slices.IndexFunc(r.services, func(s core.Service) bool { return s.Spec.ClusterIP == core.ClusterIPNone })]
+			if own.Name != set.Spec.ServiceName || !own.Spec.PublishNotReadyAddresses {
+				t.Errorf("service %s gives pods of %s no names before they are ready", own.Name, set.Spec.ServiceName)
+			}
+			checkMounts(t, r)
+		})
+	}
+}
+
+// checkMounts looks whether every mount has a volume, and every volume its content.
+func checkMounts(t *testing.T, r release) {
+	t.Helper()
+	set := r.sets[0]
+	sources := map[string]bool{}
+	for _, claim := range set.Spec.VolumeClaimTemplates {
+		sources[claim.Name] = true
+	}
+	for _, v := range set.Spec.Template.Spec.Volumes {
+		switch {
+		case v.ConfigMap != nil:
+			sources[v.Name] = v.ConfigMap.Name == r.configs[0].Name
+		case v.Secret != nil:
+			sources[v.Name] = v.Secret.SecretName == "mine" || len(r.secrets) == 1 && v.Secret.SecretName == r.secrets[0].Name
+		}
+	}
+	for _, m := range set.Spec.Template.Spec.Containers[0].VolumeMounts {
+		if !sources[m.Name] {
+			t.Errorf("nothing is mounted at %s", m.MountPath)
+		}
+	}
+}

@@ -1,0 +1,99 @@
+//go:build rig
+
+package install_test
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// built is where the release is that all tests take; TestMain removes it.
+var built struct {
+	once     sync.Once
+	dir      string
+	complete bool
+}
+
+// release builds the release for this machine.
+func release(t *testing.T) string {
+	t.Helper()
+	built.once.Do(func() {
+		var err error
+		if built.dir, err = os.MkdirTemp("", "holdfast-rig-"); err != nil {
+			t.Fatal(err)
+		}
+		dist(t, built.dir, "umask 022")
+		built.complete = true
+	})
+	if !built.complete {
+		t.Fatal("there is no release: see the test that was to build it")
+	}
+	return filepath.Join(built.dir, "dist")
+}
+
+// dist copies the repository to dir and runs `make dist` there.
+func dist(t *testing.T, dir, before string) string {
+	t.Helper()
+	cmd := exec.Command("bash", "-ec", before+`
+		tar -C "$1" --exclude=./bin --exclude=./dist -cf - . | tar -C "$2" -xf -
+		make -C "$2" dist PLATFORMS="$3"`, "dist", rig.Root(), dir, "linux/"+runtime.GOARCH)
+	if said, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("make dist: %v\n%s", err, said)
+	}
+	return filepath.Join(dir, "dist")
+}
+
+// find is the only file of a release with that ending.
+func find(t *testing.T, dir, ending string) string {
+	t.Helper()
+	found, err := filepath.Glob(filepath.Join(dir, "*"+ending))
+	if err != nil || len(found) != 1 {
+		t.Fatalf("%d files end in %s, want one (%v)", len(found), ending, err)
+	}
+	return found[0]
+}
+
+// TestOtherSystems: the program builds for every system that a release is for.
+func TestOtherSystems(t *testing.T) {
+	for _, system := range []string{"darwin", "windows"} {
+		cmd := exec.Command("go", "build", "-trimpath", "-o", os.DevNull, "./cmd/holdfast")
+		cmd.Dir, cmd.Env = rig.Root(), append(os.Environ(), "CGO_ENABLED=0", "GOOS="+system)
+		if said, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", system, err, said)
+		}
+	}
+}
+
+// TestSameBytes: two people who build one commit in their own places get the same files.
+func TestSameBytes(t *testing.T) {
+	began := time.Now()
+	one, two := release(t), dist(t, rig.TempDir(t), "umask 077; export TZ=Asia/Tokyo LC_ALL=C.UTF-8")
+	files, err := os.ReadDir(one)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range files {
+		a, err1 := os.ReadFile(filepath.Join(one, f.Name()))
+		b, err2 := os.ReadFile(filepath.Join(two, f.Name()))
+		if err1 != nil || err2 != nil || !bytes.Equal(a, b) {
+			t.Errorf("%s differs: %d and %d bytes (%v, %v)", f.Name(), len(a), len(b), err1, err2)
+		}
+	}
+	for _, ending := range []string{".deb", ".rpm", ".tar.gz", "_image.tar", "_sbom.cdx.json"} {
+		find(t, one, ending)
+	}
+	check := exec.Command("sha256sum", "--check", "--strict", "SHA256SUMS")
+	check.Dir = one
+	if said, err := check.CombinedOutput(); err != nil {
+		t.Errorf("SHA256SUMS: %v\n%s", err, said)
+	}
+	rig.Record(t, rig.Result{What: "make dist in two places: the same bytes", Rounds: 2, Seconds: time.Since(began).Seconds()})
+}
