@@ -62,10 +62,10 @@ accident: ## the classic accident with three real brokers: it happens where it i
 rigs: ## small counts of every rig: one broker and three, killed, paused, cut off, without power; clients, bad input, quick start
 	go run ./tests/prove -ci $(PROVEFLAGS)
 
-prove: ## full counts of every rig, about two hours; writes docs/PROOF.md, docs/reference/clients.md and bin/proof/report.md (needs root, kcat, Java and Maven)
+prove: ## full counts of every rig, about two hours; writes docs/reference/proof.md, docs/reference/clients.md and bin/proof/report.md (needs root, kcat, Java and Maven)
 	go run ./tests/prove $(PROVEFLAGS)
 
-bench: ## against Apache Kafka and the limit brokers; writes docs/PERFORMANCE.md (two hours on a quiet machine)
+bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance.md (two hours on a quiet machine)
 	go run ./tests/performance/bench $(BENCHFLAGS)
 
 dist: ## a release in dist/, the same bytes each time: archives, .deb, .rpm, container image, components, checksums; PLATFORMS=linux/amd64 makes less

@@ -1,5 +1,5 @@
 # Three brokers on one machine, to try Holdfast with containers. `make dist` makes the image;
-# docs/CONTAINERS.md says how to copy it to your registry.
+# docs/guide/containers.md says how to copy it to your registry.
 #
 #   echo "HOLDFAST_SECRET=$(openssl rand -hex 32)" > deploy/.env
 #   echo "HOLDFAST_IMAGE=REGISTRY/holdfast:VERSION" >> deploy/.env

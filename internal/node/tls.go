@@ -73,7 +73,7 @@ func missingListeners(image *meta.Image, self kafka.BrokerID) string {
 // openListeners names the listeners that other machines reach and where nobody has to say who it
 // is, with what that means in a security mode.
 func openListeners(list []config.Listener, bound []Bound, mode string) (open []string) {
-	means := "whoever reaches it can read, change and delete everything; docs/SECURITY.md shows how to close it"
+	means := "whoever reaches it can read, change and delete everything; docs/guide/security.md shows how to close it"
 	if mode == config.SecurityEnforce {
 		means = "they may do what access rules allow " + string(kafka.Anonymous) + "; once no client needs the listener, remove it from " +
 			"listeners and advertised.listeners"

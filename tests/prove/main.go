@@ -1,5 +1,5 @@
 // Command prove runs the rigs. It writes what each test found to bin/proof/report.md, and
-// after a full run the promises that hold to docs/PROOF.md.
+// after a full run the promises that hold to docs/reference/proof.md.
 //
 //	go run ./tests/prove                       full counts of every suite
 //	go run ./tests/prove -only kill9,restart   full counts of some
@@ -130,7 +130,7 @@ func main() {
 	only := flag.String("only", "", "comma-separated suites: "+names())
 	flag.BoolVar(&o.rest, "rest", false, "of a full run, only what has not passed with full counts on this commit yet")
 	flag.IntVar(&o.lanes, "lanes", 3, "suites side by side, but those that measure time")
-	flag.StringVar(&o.out, "out", "docs/PROOF.md", "file for a full run of every suite, below the repository's root")
+	flag.StringVar(&o.out, "out", "docs/reference/proof.md", "file for a full run of every suite, below the repository's root")
 	flag.Parse()
 	if *only != "" {
 		o.only = strings.Split(*only, ",")

@@ -8,7 +8,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// promise is a row of docs/PROOF.md: what holds, and the tests that try to break it.
+// promise is a row of docs/reference/proof.md: what holds, and the tests that try to break it.
 type promise struct {
 	text          string
 	suites, tests string // the suites as -only takes them; no tests: all of theirs
@@ -223,7 +223,7 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
-		text:   "The commands in README.md and NO_LOSS.md do what the pages say",
+		text:   "The commands in README.md and docs/guide/no-loss.md do what the pages say",
 		suites: "quickstart",
 		tests:  "TestQuickStart TestNoLoss",
 		plain:  true,

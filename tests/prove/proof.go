@@ -13,7 +13,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// proof is what a run gave: docs/PROOF.md has its promises, the report each of its tests.
+// proof is what a run gave: docs/reference/proof.md has its promises, the report each of its tests.
 type proof struct {
 	began   time.Time
 	took    time.Duration
@@ -25,7 +25,7 @@ type proof struct {
 
 func (p proof) day() string { return p.began.UTC().Format("2006-01-02 15:04") }
 
-// page renders docs/PROOF.md.
+// page renders docs/reference/proof.md.
 func (p proof) page() string {
 	var b strings.Builder
 	b.WriteString("# Proof\n\nEach row is a promise, the tests that try to break it with real processes, disks and clients, " +
@@ -137,8 +137,8 @@ func commit() string {
 	if err != nil {
 		return "unknown: " + err.Error()
 	}
-	changed, err := git("status", "--porcelain", "--untracked-files=no", "--", ".", ":(exclude)docs/PROOF.md",
-		":(exclude)docs/PERFORMANCE.md", ":(exclude)docs/reference/clients.md")
+	changed, err := git("status", "--porcelain", "--untracked-files=no", "--", ".", ":(exclude)docs/reference/proof.md",
+		":(exclude)docs/reference/performance.md", ":(exclude)docs/reference/clients.md")
 	if err != nil || changed == "" {
 		return hash
 	}

@@ -91,11 +91,11 @@ var storageName = regexp.MustCompile(`^([nN]ame|[sS]uffix)[A-Z]|(Name|Suffix|Dir
 // formatPackages write to a data directory.
 var formatPackages = []string{"datadir", "log", "logfile", "journal", "quorum"}
 
-// checkFormats wants every name that is written to a data directory in docs/format.
+// checkFormats wants every name that is written to a data directory in docs/internals/format.
 func checkFormats(t *tree) (found []finding) {
 	var code strings.Builder
 	for name, text := range t.markdown {
-		if strings.HasPrefix(name, "docs/format/") {
+		if strings.HasPrefix(name, "docs/internals/format/") {
 			for _, line := range strings.Split(text, "\n") {
 				if !strings.HasPrefix(line, "    ") { // else all of it is code
 					line = strings.Join(codeSpan.FindAllString(line, -1), "\n")
@@ -116,7 +116,7 @@ func checkFormats(t *tree) (found []finding) {
 			if value, ok := s.Values[0].(*ast.BasicLit); ok {
 				name, err := strconv.Unquote(value.Value)
 				if err == nil && !strings.Contains(code.String(), name) {
-					found = append(found, f.at(s.Pos(), s.Names[0].Name, "%s is in no file of docs/format: say there what it holds and when it is written", name))
+					found = append(found, f.at(s.Pos(), s.Names[0].Name, "%s is in no file of docs/internals/format: say there what it holds and when it is written", name))
 				}
 			}
 		})
@@ -124,12 +124,12 @@ func checkFormats(t *tree) (found []finding) {
 	return found
 }
 
-// pageMax is how many bytes a page directly in docs/ may have: what can be read in one sitting.
+// pageMax is how many bytes a page in docs/ may have: what can be read in one sitting.
 const pageMax = 20_000
 
 func checkManual(t *tree) (found []finding) {
 	for _, name := range sortedKeys(t.markdown) {
-		if size := len(t.markdown[name]); path.Dir(name) == "docs" && size > pageMax {
+		if size := len(t.markdown[name]); strings.HasPrefix(name, "docs/") && size > pageMax {
 			found = append(found, finding{name, 0, "the page has " + strconv.Itoa(size) + " bytes, at most " + strconv.Itoa(pageMax) +
 				": shorten it, or give one of its topics a page of its own"})
 		}
@@ -137,14 +137,14 @@ func checkManual(t *tree) (found []finding) {
 	return found
 }
 
-const houseMap = "docs/ARCHITECTURE.md"
+const houseMap = "ARCHITECTURE.md"
 
 var (
 	packageSpan = regexp.MustCompile("`([a-z]+)(?:/[^`]*)?`")
 	fileSpan    = regexp.MustCompile("`(?:([a-z]+)/)?([a-z0-9_]+\\.(?:go|txt))`")
 )
 
-// checkHouseMap wants every file that a table of docs/ARCHITECTURE.md names to exist. A
+// checkHouseMap wants every file that a table of ARCHITECTURE.md names to exist. A
 // file without a package is in one of those that its row names.
 func checkHouseMap(t *tree) (found []finding) {
 	for i, line := range strings.Split(t.markdown[houseMap], "\n") {

@@ -11,7 +11,7 @@ import (
 )
 
 // healthPage tells operators what each line of `cluster health` asks for.
-const healthPage = "docs/OPERATE.md"
+const healthPage = "docs/guide/operate.md"
 
 var healthLine = regexp.MustCompile("(?m)^\\| `([^`]+)` \\|")
 

@@ -27,11 +27,11 @@ func checkNamedTests(t *tree) (found []finding) {
 	return found
 }
 
-const rulesPage = "docs/RULES.md"
+const rulesPage = "docs/internals/rules.md"
 
 var numberedRule = regexp.MustCompile(`(?m)^[0-9]+\. `)
 
-// checkRulesPage wants each rule of docs/RULES.md to name the tests that guard it, in full.
+// checkRulesPage wants each rule of docs/internals/rules.md to name the tests that guard it, in full.
 func checkRulesPage(t *tree) (found []finding) {
 	page := t.markdown[rulesPage]
 	starts := append(numberedRule.FindAllStringIndex(page, -1), []int{len(page)})

@@ -202,7 +202,7 @@ func (d *decision) restartPartitions(b *meta.Broker, how stop) {
 // has ended, nothing should be missing: it counts in a recovery election, where the log
 // that reaches furthest leads, but keeps no place by itself. Where records are
 // durable before they count, an unclean stop loses none that counts: the
-// replica keeps its place in the ELR (docs/decisions/0004-unclean-stop.md).
+// replica keeps its place in the ELR (docs/internals/decisions/0004-unclean-stop.md).
 //
 // In every case the leader has to see the progress of the new incarnation before
 // it counts on it: what it knows of the old one may still be under way (KIP-903).

@@ -22,7 +22,7 @@ import (
 //	| uvar  |         |         |
 //	+-------+---------+---------+----
 //
-// docs/format/metadata.md has the bodies. Every kind has its own version; version
+// docs/internals/format/metadata.md has the bodies. Every kind has its own version; version
 // 1 is the first. The frame's length is there for tools that skip what they do
 // not know; this program never skips: an unknown kind or version is a fact that
 // it would be missing.

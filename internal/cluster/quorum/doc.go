@@ -80,7 +80,7 @@
 //	logger.go     the library's log lines
 //	errors.go     damage, refusals
 //
-// docs/format/metadata.md has every byte; docs/decisions/0002-metadata-quorum.md and
-// docs/decisions/0006-several-controllers.md have the reasons. KIPs: 500, 595, 630
+// docs/internals/format/metadata.md has every byte; docs/internals/decisions/0002-metadata-quorum.md and
+// docs/internals/decisions/0006-several-controllers.md have the reasons. KIPs: 500, 595, 630
 // (snapshots), 853 (directory ids of voters, joining and leaving).
 package quorum

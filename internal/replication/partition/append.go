@@ -219,7 +219,7 @@ func (p *Partition) admitLocked(needISR bool) (AppendResult, bool) {
 		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: "fewer in-sync replicas than min.insync.replicas"}, false
 	case p.storage.Full():
 		// Every client retries this code; Kafka's own answer to a full disk is
-		// to take the directory offline (docs/DIFFERENCES.md).
+		// to take the directory offline (docs/guide/differences.md).
 		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: "the broker's disk has less free space than its reserve; writes are accepted again when there is more"}, false
 	}
 	return AppendResult{}, true

@@ -5,7 +5,7 @@
 // It is pure: messages in, messages out; who calls it brings the nonces and carries
 // the bytes (package seal). The proof alone protects nothing that follows: a relay
 // that passes it on could change every later byte. So there is a channel unless both
-// sides say that they need none (docs/decisions/0005-broker-connections.md).
+// sides say that they need none (docs/internals/decisions/0005-broker-connections.md).
 //
 //	initiator                                   responder
 //	Hello{broker, cluster, nonce, sealed} ->

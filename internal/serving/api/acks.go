@@ -24,7 +24,7 @@ type acksRule struct {
 	warn    bool // say once per client that the acknowledgement is weak
 }
 
-// acksPolicy applies acks.policy (docs/DIFFERENCES.md) to 0, 1 and -1.
+// acksPolicy applies acks.policy (docs/guide/differences.md) to 0, 1 and -1.
 func acksPolicy(policy config.AcksPolicy, acks int16) acksRule {
 	if acks == -1 {
 		return acksRule{wait: partition.WaitISR}

@@ -12,7 +12,7 @@ import (
 // What goes through the journal and what is synced straight to its segment. A
 // log with more than directPerLog bytes in one round, and everything in a round
 // of more than directPerRound bytes, is synced: above these sizes the bytes cost
-// more than the extra sync (docs/decisions/0001-journal.md).
+// more than the extra sync (docs/internals/decisions/0001-journal.md).
 const (
 	directPerLog   = 64 << 10
 	directPerRound = 1 << 20

@@ -26,7 +26,7 @@
 // Locks: mu guards the list of live rounds and is never held across I/O. Commit
 // is called by one goroutine, Release, Grow and Erase by one other.
 //
-// The bytes are drawn in docs/format/journal.md.
+// The bytes are drawn in docs/internals/format/journal.md.
 //
 // File map
 //

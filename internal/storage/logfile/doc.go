@@ -1,5 +1,5 @@
 // Package logfile knows the files in the directory of a log: their names, their formats, and how
-// to go over the batches of a segment without trusting them. docs/format/log.md has the bytes.
+// to go over the batches of a segment without trusting them. docs/internals/format/log.md has the bytes.
 //
 // What it is not: it keeps no file open, has no lock, and does not decide what is written when, or
 // what follows from wrong bytes. Package log does, and package logcheck reports them.

@@ -32,7 +32,7 @@
 //
 // Numbers alone do not prove a repetition: producer ids can be guessed, and some clients use a
 // sequence twice. Check names the batch that has the same numbers, and the partition compares
-// the records (docs/decisions/0011-compared-retries.md).
+// the records (docs/internals/decisions/0011-compared-retries.md).
 //
 // # Unknown producers
 //
@@ -48,7 +48,7 @@
 //
 // A producer that is older than the topic may have written to another one of that name. It
 // begins anywhere, provided that nothing of it is on its way before: Refusals are a
-// connection's memory for that (docs/decisions/0010-remade-topics.md).
+// connection's memory for that (docs/internals/decisions/0010-remade-topics.md).
 //
 // Invariants
 //

@@ -17,7 +17,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestClosingAnOpenCluster goes the way of docs/SECURITY.md under load: brokers of the released
+// TestClosingAnOpenCluster goes the way of docs/guide/security.md under load: brokers of the released
 // version are replaced, get a second listener, and users; the clients move there; access rules
 // are observed, what the report prints is done, they are enforced, and the open listener is
 // closed. Nobody is refused anything on the way, nobody waits for longer than two seconds, and

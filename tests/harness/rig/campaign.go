@@ -201,7 +201,7 @@ func (e *era) cleanStop(tb testing.TB) error {
 	return err
 }
 
-// Result is the outcome as a line for docs/PROOF.md.
+// Result is the outcome as a line for docs/reference/proof.md.
 func (o Outcome) Result(what string, seed uint64) Result {
 	r := Result{What: what, Seed: seed, Rounds: o.Rounds, Sent: o.Report.Sent, Acknowledged: o.Report.Acknowledged, Seconds: o.Seconds}
 	for k, n := range o.Report.Counts {

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// Full reports whether the sizes of docs/PROOF.md were asked for.
+// Full reports whether the sizes of docs/reference/proof.md were asked for.
 func Full() bool { return os.Getenv("HOLDFAST_RIG_FULL") == "1" }
 
 // Rounds is the number of accidents to make: HOLDFAST_RIG_ROUNDS, or full with
@@ -61,7 +61,7 @@ func Missing(tb testing.TB, what, why string) {
 	tb.Skip("NOT SHOWN: " + why)
 }
 
-// Result is one line for docs/PROOF.md.
+// Result is one line for docs/reference/proof.md.
 type Result struct {
 	Test         string  `json:"test"`
 	What         string  `json:"what,omitempty"` // one sentence: what was done

@@ -177,7 +177,7 @@ func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 
 // Reading the real page and writing it again loses nothing.
 func TestThePageIsReadAsItIsWritten(t *testing.T) {
-	b, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "PERFORMANCE.md"))
+	b, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "reference", "performance.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

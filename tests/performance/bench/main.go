@@ -1,8 +1,8 @@
 // Command bench measures one broker and three of Holdfast beside as many of a
 // warmed-up Apache Kafka (its default, and with an fsync for every append) and of
 // the limit brokers of kbench, the load generator beside it, in alternating blocks.
-// It replaces the rows that it has measured in docs/PERFORMANCE.md, and their plots in
-// docs/plots, and writes everything that it measured to bin/bench.
+// It replaces the rows that it has measured in docs/reference/performance.md, and their plots in
+// docs/reference/plots, and writes everything that it measured to bin/bench.
 //
 //	go run ./tests/performance/bench                         everything, five blocks
 //	go run ./tests/performance/bench -brokers 3 -blocks 3 -dur 2s
@@ -64,7 +64,7 @@ func main() {
 	flag.DurationVar(&o.warm, "warm", 2*time.Minute, "load on Apache Kafka before the first block")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
-	flag.StringVar(&o.out, "out", "docs/PERFORMANCE.md", "file whose measured sections are written, below the repository's root")
+	flag.StringVar(&o.out, "out", "docs/reference/performance.md", "file whose measured sections are written, below the repository's root")
 	flag.BoolVar(&o.print, "print", false, "print only")
 	flag.StringVar(&o.beside, "beside", "", "another build of Holdfast, measured in the same blocks")
 	flag.IntVar(&o.tries, "tries", 3, "runs of one measurement while others use more than a quarter of a core")

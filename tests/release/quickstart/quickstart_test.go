@@ -34,9 +34,9 @@ func TestQuickStart(t *testing.T) {
 // broker can prevent is shown as it says.
 func TestNoLoss(t *testing.T) {
 	if _, err := exec.LookPath("kcat"); err != nil {
-		rig.Missing(t, "kcat", "docs/NO_LOSS.md shows losses at a kcat producer")
+		rig.Missing(t, "kcat", "docs/guide/no-loss.md shows losses at a kcat producer")
 	}
-	runPage(t, "docs/NO_LOSS.md", "the commands of docs/NO_LOSS.md as printed, in a fresh HOME")
+	runPage(t, "docs/guide/no-loss.md", "the commands of docs/guide/no-loss.md as printed, in a fresh HOME")
 }
 
 func runPage(t *testing.T, page, what string) {
