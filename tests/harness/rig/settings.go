@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,10 +100,22 @@ func Record(tb testing.TB, r Result) {
 	}
 }
 
-// Root is the top of the repository.
+// Root is the top of the repository that the working directory is in. The path of this
+// source file would not do: -trimpath takes it out of the binary.
 func Root() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "..", "..", "..")
+	here, err := os.Getwd()
+	if err != nil {
+		panic(fmt.Sprintf("find the repository: %v", err))
+	}
+	for dir := here; ; dir = filepath.Dir(dir) {
+		module, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+		if err == nil && slices.Contains(strings.Split(string(module), "\n"), "module holdfast") {
+			return dir
+		}
+		if dir == filepath.Dir(dir) {
+			panic(fmt.Sprintf("find the repository: no go.mod of module holdfast in or above %s; run the rigs inside a clone", here))
+		}
+	}
 }
 
 // TempDir is a directory that stays when the test fails, for a look at what the
