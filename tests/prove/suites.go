@@ -1,0 +1,75 @@
+package main
+
+import "time"
+
+// suite is one package of process tests.
+type suite struct {
+	name string
+	pkg  string
+	tags string
+	full time.Duration // limit of a full run
+	ci   time.Duration // of a small one; 0: not part of it
+	// alone: the suite measures time, or takes the whole machine. The others run side
+	// by side; most of their time is spent waiting.
+	alone bool
+	// once: a full run has the counts of a small one, because another suite has the full ones.
+	once bool
+	// parallel is how many tests of the suite run side by side; 0: as many as CPUs.
+	parallel int
+	args     []string // of go test
+	env      []string
+}
+
+// manyMembers is the test of package groups that measures time.
+const manyMembers = "^TestManyMembersConverge$"
+
+// manyBrokers are the tests of package compat that need several brokers.
+const manyBrokers = "^TestCoordinatorsHeir$"
+
+// anHour is the test of package compact that takes so long.
+const anHour = "^TestBytesOnDiskStayBounded$"
+
+// oneBroker are the tests of package compat for which one broker is enough.
+const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored)$"
+
+// overTLS has the brokers and clients of a suite use TLS and logins.
+var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
+
+// suites in the order in which they start. The unit suite is counted, not listed.
+var suites = []suite{
+	{name: "unit", pkg: "./...", full: time.Hour, alone: true, // as make test has it
+		args: []string{"-p", "3"}, env: []string{"GOGC=1600", "GOMEMLIMIT=2GiB"}},
+	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute, ci: 10 * time.Minute,
+		args: []string{"-run", anHour}},
+	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, ci: 15 * time.Minute, parallel: 2},
+	{name: "cluster", pkg: "./tests/faults/cluster", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 3},
+	{name: "groups", pkg: "./tests/faults/groups", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 2, args: []string{"-skip", manyMembers}},
+	{name: "powercut", pkg: "./tests/faults/powercut", tags: "rig", full: 30 * time.Minute, ci: 15 * time.Minute, parallel: 2},
+	{name: "compact", pkg: "./tests/faults/compact", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 4,
+		args: []string{"-skip", anHour}},
+	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, ci: 10 * time.Minute, parallel: 4, args: []string{"-skip", manyBrokers}},
+	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", oneBroker},
+		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}},
+	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 3},
+	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
+	{name: "kill9", pkg: "./tests/faults/kill9", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
+	{name: "idle", pkg: "./tests/performance/idle", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
+	{name: "visits", pkg: "./tests/performance/visits", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
+	{name: "badinput", pkg: "./tests/input/badinput", tags: "rig", full: 20 * time.Minute, ci: 10 * time.Minute},
+	{name: "cluster-tls", pkg: "./tests/faults/cluster", tags: "rig", full: 15 * time.Minute, parallel: 3, once: true, env: overTLS,
+		args: []string{"-run", "^(TestKillNothingIsLost|TestKillAllNothingIsLost|TestPausesAndCutsNothingIsLost|TestRollingRestart)$"}},
+	{name: "groups-tls", pkg: "./tests/faults/groups", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
+		args: []string{"-run", "NoCommitIsLost$"}},
+	{name: "accident-tls", pkg: "./tests/faults/accident", tags: "rig", full: 20 * time.Minute, parallel: 3, once: true, env: overTLS},
+	{name: "kill9-tls", pkg: "./tests/faults/kill9", tags: "rig", full: 10 * time.Minute, once: true, env: overTLS,
+		args: []string{"-run", "^TestKillNothingIsLost$"}},
+	{name: "powercut-tls", pkg: "./tests/faults/powercut", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
+		args: []string{"-run", "NothingIsLost$"}},
+	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute, parallel: 1},
+	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, ci: 5 * time.Minute, alone: true},
+	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, ci: 5 * time.Minute, alone: true, args: []string{"-run", manyMembers}},
+	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, alone: true, parallel: 2},
+	{name: "hostile", pkg: "./tests/input/hostile", tags: "rig", full: 20 * time.Minute, ci: 10 * time.Minute, alone: true},
+	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, ci: 10 * time.Minute, alone: true},
+	{name: "restart", pkg: "./tests/performance/restart", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, alone: true},
+}
