@@ -1,13 +1,11 @@
-// Command prove runs the rigs. It writes what each test found to bin/proof/report.md, and
-// after a full run the promises that hold to docs/reference/proof.md.
+// Command prove runs the rigs. It writes what each test found to bin/proof/report.md, and replaces
+// the rows of the promises that it has tried in docs/reference/proof.md.
 //
 //	go run ./tests/prove                       full counts of every suite
 //	go run ./tests/prove -only kill9,restart   full counts of some
-//	go run ./tests/prove -ci                   small counts
-//	go run ./tests/prove -rest                 a full run of what has not passed on this commit yet
-//
-// With changes on top of the commit, -rest takes what has passed on it, runs the others
-// with the changes, and says so: a proof is of a commit or its parent.
+//	go run ./tests/prove -missing              only the tests of promises that have no result, or have failed
+//	go run ./tests/prove -rest                 also those whose row is of another commit
+//	go run ./tests/prove -ci                   small counts; the page stays as it is
 package main
 
 import (
@@ -22,6 +20,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,13 +32,14 @@ import (
 
 // options of the command line.
 type options struct {
-	ci    bool
-	only  []string
-	out   string
-	skip  []string // suites that a full run leaves out
-	small []string // suites with small counts in a full run
-	lanes int      // suites side by side
-	rest  bool     // run only what has not passed with full counts on this commit
+	ci      bool
+	only    []string
+	out     string
+	skip    []string // suites that a full run leaves out
+	small   []string // suites with small counts in a full run
+	lanes   int      // suites side by side
+	rest    bool     // try only promises that were not seen to hold on this commit
+	missing bool     // try only those that were not seen to hold on any
 }
 
 // runs reports whether the options choose the suite.
@@ -50,15 +50,37 @@ func (o options) runs(s suite) bool {
 	return !slices.Contains(o.skip, s.name) && (!o.ci || s.ci != 0)
 }
 
+// tried are the promises that the options choose, given what the page says.
+func (o options) tried(rows page, commit string) []promise {
+	return slices.DeleteFunc(slices.Clone(promises), func(p promise) bool {
+		r := rows[p.text]
+		return r.holds() && (o.missing || o.rest && strings.HasPrefix(r.run, commit))
+	})
+}
+
+// plan is a run for each chosen suite that one of the promises needs.
+func (o options) plan(tried []promise, env ...string) (runs []*outcome) {
+	for i, s := range suites {
+		needed := slices.ContainsFunc(tried, func(p promise) bool { return p.needs(s.name) })
+		if !o.runs(s) || !needed && (o.missing || o.rest) {
+			continue
+		}
+		s.env = slices.Concat(s.env, env, []string{portsOf(i)})
+		runs = append(runs, &outcome{suite: s, small: o.ci || slices.Contains(o.small, s.name), tests: testsOf(s.name, tried)})
+	}
+	return runs
+}
+
 func main() {
 	var o options
 	flag.BoolVar(&o.ci, "ci", false, "small counts, and print only")
 	small := flag.String("small", "", "comma-separated suites that run with small counts in a full run; the file says so")
-	skip := flag.String("skip", "", "comma-separated suites that a full run leaves out; the file says so")
+	skip := flag.String("skip", "", "comma-separated suites that a full run leaves out")
 	only := flag.String("only", "", "comma-separated suites: "+names())
-	flag.BoolVar(&o.rest, "rest", false, "of a full run, only what has not passed with full counts on this commit yet")
+	flag.BoolVar(&o.rest, "rest", false, "only promises that were not seen to hold on this commit")
+	flag.BoolVar(&o.missing, "missing", false, "only promises that have no result on the page, or have failed")
 	flag.IntVar(&o.lanes, "lanes", 3, "suites side by side, but those that measure time")
-	flag.StringVar(&o.out, "out", "docs/reference/proof.md", "file for a full run of every suite, below the repository's root")
+	flag.StringVar(&o.out, "out", pageName, "the page of promises, below the repository's root")
 	flag.Parse()
 	if *only != "" {
 		o.only = strings.Split(*only, ",")
@@ -86,7 +108,8 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 			return fmt.Errorf("no suite is called %q", name)
 		}
 	}
-	p := proof{began: time.Now(), commit: commit(), machine: machine()}
+	p := proof{began: time.Now(), commit: commit(), machine: machine(), absent: o.skip,
+		cpus: fmt.Sprintf("%d CPUs", runtime.NumCPU())}
 	var built [2]string
 	for i, tags := range []string{"", "faults"} {
 		path, err := rig.Build("./cmd/holdfast", tags)
@@ -95,28 +118,14 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 		}
 		built[i] = path
 	}
-	now := p.commit
-	base, changed := strings.CutSuffix(now, withChanges)
-	if o.rest {
-		p.commit = base
+	before, err := os.ReadFile(filepath.Join(rig.Root(), o.out))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
 	}
-	var chosen, all []*outcome // what is run, and what the proof tells of
-	for i, s := range suites {
-		if slices.Contains(o.skip, s.name) {
-			p.absent = append(p.absent, s.name)
-		}
-		if !o.runs(s) {
-			continue
-		}
-		if r := recalled(base, s); o.rest && r != nil {
-			all = append(all, r)
-			continue
-		}
-		s.env = append(slices.Clone(s.env), "HOLDFAST_RIG_BINARY="+built[0], "HOLDFAST_RIG_FAULTY="+built[1], portsOf(i))
-		r := &outcome{suite: s, small: o.ci || slices.Contains(o.small, s.name), commit: now, onTop: o.rest && changed}
-		chosen, all = append(chosen, r), append(all, r)
-	}
-	runAll(ctx, chosen, o.lanes, w)
+	rows := readPage(string(before))
+	tried := o.tried(rows, p.commit)
+	all := o.plan(tried, "HOLDFAST_RIG_BINARY="+built[0], "HOLDFAST_RIG_FAULTY="+built[1])
+	runAll(ctx, all, o.lanes, w)
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
@@ -132,8 +141,9 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 		return err
 	}
 	fmt.Fprintf(w, "\n%swrote %s\n", p.report(), reportName)
-	if !o.ci && len(o.only) == 0 {
-		if err := writeBelowRoot(o.out, p.page()); err != nil {
+	if !o.ci {
+		rows.update(tried, p)
+		if err := writeBelowRoot(o.out, rows.text()); err != nil {
 			return err
 		}
 		fmt.Fprintf(w, "wrote %s\n", o.out)
@@ -155,11 +165,9 @@ func writeBelowRoot(name, text string) error {
 // outcome is what one suite did.
 type outcome struct {
 	suite   suite
-	small   bool   // with small counts
-	commit  string // that it is run on
-	earlier bool   // by another command, see kept
-	onTop   bool   // with the changes that are to become the next commit
-	began   time.Time
+	small   bool              // with small counts
+	tests   string            // what -run gets; empty: all
+	ends    map[string]string // by test, without subtests: its last action
 	results []rig.Result
 	passed  int
 	failed  int
@@ -167,6 +175,12 @@ type outcome struct {
 	took    time.Duration
 	err     error
 }
+
+// How a test ends. One that has neither passed nor been skipped has failed, or was cut off.
+const (
+	passed  = "pass"
+	skipped = "skip"
+)
 
 // event is a line of go test -json.
 type event struct {
@@ -176,13 +190,7 @@ type event struct {
 // run is one go test, whose output is passed on.
 func (o *outcome) run(ctx context.Context, w io.Writer) {
 	began := time.Now()
-	o.began = began
-	defer func() {
-		o.took = time.Since(began)
-		if err := o.keep(o.commit); err != nil {
-			fmt.Fprintf(w, "%s counts for this run only: %v\n", o.suite.name, err)
-		}
-	}()
+	defer func() { o.took = time.Since(began) }()
 	s, limit := o.suite, o.suite.full
 	if o.small {
 		limit = s.ci
@@ -198,7 +206,11 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	if s.parallel > 0 {
 		args = append(args, "-parallel", strconv.Itoa(s.parallel))
 	}
-	cmd := exec.CommandContext(ctx, "go", append(append(args, s.args...), s.pkg)...)
+	args = append(args, s.args...)
+	if o.tests != "" {
+		args = append(args, "-run", o.tests)
+	}
+	cmd := exec.CommandContext(ctx, "go", append(args, s.pkg)...)
 	// The whole group, so that the test binary ends too; its brokers die with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
@@ -221,10 +233,10 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	if o.err = cmd.Start(); o.err != nil {
 		return
 	}
-	o.count(pipe, w, s.name != "unit")
+	o.count(pipe, w, s.name != unitSuite)
 	o.err = cmd.Wait()
 	o.results = readResults(results.Name())
-	if s.name == "compat" && !o.small {
+	if s.name == "compat" && !o.small && o.tests == "" {
 		if err := writeCompatibility(cells, began); err != nil && o.err == nil {
 			o.err = err
 		}
@@ -235,6 +247,7 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 // that has failed.
 func (o *outcome) count(r io.Reader, w io.Writer, verbose bool) {
 	said := map[string]string{}
+	o.ends = map[string]string{}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
@@ -242,6 +255,9 @@ func (o *outcome) count(r io.Reader, w io.Writer, verbose bool) {
 		if json.Unmarshal(lines.Bytes(), &e) != nil {
 			fmt.Fprintln(w, lines.Text())
 			continue
+		}
+		if e.Test != "" && !strings.Contains(e.Test, "/") && e.Action != "output" {
+			o.ends[e.Test] = e.Action
 		}
 		test := e.Package + "/" + e.Test
 		switch {
@@ -251,12 +267,12 @@ func (o *outcome) count(r io.Reader, w io.Writer, verbose bool) {
 			said[test] += e.Output
 			continue
 		case e.Test == "":
-		case e.Action == "pass":
+		case e.Action == passed:
 			o.passed++
 		case e.Action == "fail":
 			o.failed++
 			fmt.Fprint(w, said[test])
-		case e.Action == "skip":
+		case e.Action == skipped:
 			o.skipped++
 		}
 		delete(said, test)

@@ -1,11 +1,8 @@
 package main
 
 import (
-	"fmt"
 	"slices"
 	"strings"
-
-	"holdfast/tests/harness/rig"
 )
 
 // promise is a row of docs/reference/proof.md: what holds, and the tests that try to break it.
@@ -35,9 +32,13 @@ var promises = []promise{
 	},
 	{
 		text:   "Writes survive brokers that freeze, slow down or are cut off from each other",
-		suites: "cluster,accident,cuts",
-		tests: "TestPausesAndCutsNothingIsLost TestLeaderPaused TestLeaderCutOff TestOneWayCuts TestFollowerPausedAndSlowed " +
-			"TestCuts",
+		suites: "cluster,accident",
+		tests:  "TestPausesAndCutsNothingIsLost TestLeaderPaused TestLeaderCutOff TestOneWayCuts TestFollowerPausedAndSlowed",
+	},
+	{
+		text:   "Writes survive connections between brokers that are interrupted again and again",
+		suites: "cuts",
+		tests:  "TestCuts",
 	},
 	{
 		text:   "Writes survive the loss of a disk, and the broker copies its records back to an empty disk",
@@ -180,7 +181,7 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
-		text:   "Kafka's clients and tools work ([which ones](reference/clients.md))",
+		text:   "Kafka's clients and tools work ([which ones](clients.md))",
 		suites: "compat,compat3",
 		tests: "TestClients TestApps TestKcat TestQuota_OfLibrdkafka TestKgoSuite TestFranzMany TestFranzEveryCodec TestToldOfDeath " +
 			"TestCoordinatorsHeir TestTakenProducers TestKafkaTools TestKafkaDumpTool",
@@ -230,89 +231,55 @@ var promises = []promise{
 	},
 	{
 		text:   "The tests above notice a broker that breaks these promises: each planted fault is caught",
-		suites: "cluster,groups,powercut,compat,compat3,world,kill9,compact,operator",
+		suites: "cluster,groups,powercut,compat,compat3,world,kill9",
 		tests: "TestKillCatchesPlantedFaults TestKillCatchesACommitAnsweredTooEarly TestPowerCutCatchesPlantedFaults " +
 			"TestPowerCutCatchesStrawman TestPowerCutOfThreeCatchesPlantedFaults TestSurviveCatchesAPlantedFault " +
-			"TestWorldCatchesAPlantedFault TestEveryPlantedFaultIsFound TestKillCatchesStrawman TestCleaningCatchesPlantedFaults " +
-			"TestOperatorFindsTheFaultsOfTheReleaseBefore",
+			"TestWorldCatchesAPlantedFault TestEveryPlantedFaultIsFound TestKillCatchesStrawman",
+	},
+	{
+		text:   "The tests of compaction and of an operator's work notice planted faults, and those of version 0.1.0",
+		suites: "compact,operator",
+		tests:  "TestCleaningCatchesPlantedFaults TestOperatorFindsTheFaultsOfTheReleaseBefore",
 	},
 	{
 		text:   "For comparison: Apache Kafka with its defaults, when all brokers lose power",
 		suites: "powercut",
 		tests:  "TestPowerCutOfThreeOfApacheKafka",
 	},
+	{
+		text:   "Unit tests: rules, models, formats, crashes at every write",
+		suites: unitSuite,
+	},
 }
 
-// isShownBy reports whether a result belongs to the promise.
-func (p promise) isShownBy(suite, test string) bool {
+// unitSuite has the tests of `make test`, with full counts.
+const unitSuite = "unit"
+
+func (p promise) needs(suite string) bool {
+	return slices.Contains(strings.Split(p.suites, ","), suite)
+}
+
+// has reports whether a test of one of its suites belongs to the promise.
+func (p promise) has(test string) bool {
 	name, _, _ := strings.Cut(test, "/")
-	return slices.Contains(strings.Split(p.suites, ","), suite) &&
-		(p.tests == "" || slices.Contains(strings.Fields(p.tests), name))
+	return p.tests == "" || slices.Contains(strings.Fields(p.tests), name)
 }
 
-// row sums up what the tests of a promise gave.
-func (p promise) row(runs []outcome) string {
-	var sum rig.Result
-	var figures, troubles []string
-	tests, planted, absent := 0, 0, strings.Split(p.suites, ",")
-	for _, run := range runs {
-		for _, r := range run.results {
-			if !p.isShownBy(run.suite.name, r.Test) {
-				continue
-			}
-			tests++
-			absent = slices.DeleteFunc(absent, func(name string) bool { return name == run.suite.name })
-			sum.Rounds, sum.Acknowledged = sum.Rounds+r.Rounds, sum.Acknowledged+r.Acknowledged
-			sum.Lost, sum.Duplicated = sum.Lost+r.Lost, sum.Duplicated+r.Duplicated
-			if isPlanted(r) {
-				planted++
-			}
-			if p.figures && r.Figures != "" {
-				figures = append(figures, shortFigures(r))
-			}
-			if r.Failed {
-				troubles = append(troubles, "**FAILED**: "+run.suite.name+" "+r.Test)
-			}
-			if r.NotShown != "" {
-				troubles = append(troubles, "NOT SHOWN: "+r.Test+": "+r.NotShown)
-			}
+// testsOf is what -run gets so that a suite tries these promises; empty: all of its tests.
+func testsOf(suite string, tried []promise) string {
+	var tests []string
+	whole := true
+	for _, p := range promises {
+		switch {
+		case !p.needs(suite):
+		case slices.Contains(tried, p):
+			tests = append(tests, strings.Fields(p.tests)...)
+		default:
+			whole = false
 		}
 	}
-	result := "holds"
-	switch {
-	case tests == 0:
-		result = "**not tried** in this run"
-	case planted > 0:
-		result = fmt.Sprintf("%d faults caught", planted)
-	case len(figures) > 0:
-		result = strings.Join(figures, "<br>")
-	case sum.Acknowledged > 0 && !p.plain:
-		result = fmt.Sprintf("%s writes acknowledged, %s lost, %s stored twice",
-			grouped(sum.Acknowledged), grouped(sum.Lost), grouped(sum.Duplicated))
-		if sum.Rounds > 1 {
-			result += ", " + grouped(int64(sum.Rounds)) + " rounds"
-		}
+	if whole {
+		return ""
 	}
-	if len(troubles) > 0 {
-		result = strings.Join(troubles, "<br>")
-	}
-	if tests > 0 && len(absent) > 0 {
-		result += "<br>**not run**: " + strings.Join(absent, ", ")
-	}
-	return fmt.Sprintf("| %s | `%s` | %s |\n", p.text, p.suites, cell(result))
-}
-
-// shortFigures are the first ones of a test, behind the name of its case.
-func shortFigures(r rig.Result) string {
-	_, which, _ := strings.Cut(r.Test, "/")
-	text, _, _ := strings.Cut(r.Figures, "; ")
-	return strings.TrimPrefix(strings.ReplaceAll(which, "_", " ")+": "+text, ": ")
-}
-
-// grouped writes a number with a comma before every three digits.
-func grouped(n int64) string {
-	if n < 1000 {
-		return fmt.Sprint(n)
-	}
-	return fmt.Sprintf("%s,%03d", grouped(n/1000), n%1000)
+	return "^(" + strings.Join(tests, "|") + ")$"
 }

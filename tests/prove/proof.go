@@ -19,37 +19,12 @@ type proof struct {
 	took    time.Duration
 	commit  string
 	machine string
+	cpus    string // the machine in short
 	runs    []outcome
 	absent  []string // suites that were left out
 }
 
 func (p proof) day() string { return p.began.UTC().Format("2006-01-02 15:04") }
-
-// page renders docs/reference/proof.md.
-func (p proof) page() string {
-	var b strings.Builder
-	b.WriteString("# Proof\n\nEach row is a promise, the tests that try to break it with real processes, disks and clients, " +
-		"and what they found. `make prove` writes this page; never edit it by hand.\n\n")
-	fmt.Fprintf(&b, "Run of %s UTC with commit %s, %.0f minutes, on %s.\n\n", p.day(), p.commit, p.took.Minutes(), p.machine)
-	fmt.Fprintf(&b, "`go run ./tests/prove -only SUITE` repeats a row. It lists every test with its seed in `%s`, "+
-		"and `HOLDFAST_RIG_SEED=SEED` before the command repeats the same accidents.\n\n", reportName)
-	b.WriteString("| promise | suites | result |\n|---|---|---|\n")
-	for _, promise := range promises {
-		b.WriteString(promise.row(p.runs))
-	}
-	for _, r := range p.runs {
-		if r.suite.name == "unit" {
-			fmt.Fprintf(&b, "| Unit tests: rules, models, formats, crashes at every write | `unit` | %s tests pass, %d fail |\n",
-				grouped(int64(r.passed)), r.failed)
-		}
-	}
-	for _, r := range p.runs {
-		if r.name() != r.suite.name {
-			fmt.Fprintf(&b, "\nThe counts are of %s.\n", r.name())
-		}
-	}
-	return b.String()
-}
 
 // reportName is where the report of the last run lies, below the repository's root.
 const reportName = "bin/proof/report.md"
@@ -75,7 +50,7 @@ func (p proof) report() string {
 				missing = append(missing, fmt.Sprintf("NOT SHOWN %s: %s", x.Test, x.NotShown))
 				continue
 			}
-			b.WriteString(row(x))
+			b.WriteString(reportLine(x))
 		}
 	}
 	b.WriteString("\n")
@@ -88,18 +63,13 @@ func (p proof) report() string {
 
 // name is the suite's name, and whether its counts were the small ones.
 func (o *outcome) name() string {
-	switch {
-	case o.small:
+	if o.small {
 		return o.suite.name + " (small counts)"
-	case o.onTop:
-		return o.suite.name + " (with what the commit of this file changes)"
-	case o.earlier:
-		return o.suite.name + " (run at " + o.began.UTC().Format("15:04") + ")"
 	}
 	return o.suite.name
 }
 
-func row(x rig.Result) string {
+func reportLine(x rig.Result) string {
 	verdict := "holds"
 	if isPlanted(x) {
 		verdict = "caught"
@@ -133,13 +103,13 @@ func number(n int64) string {
 
 // commit names the commit, and says when the tree differs from it.
 func commit() string {
-	hash, err := git("rev-parse", "HEAD")
+	hash, err := git("rev-parse", "--short=12", "HEAD")
 	if err != nil {
-		return "unknown: " + err.Error()
+		return "**unknown commit**"
 	}
 	changed, err := git("status", "--porcelain", "--untracked-files=no", "--", ".", ":(exclude)docs/reference/proof.md",
 		":(exclude)docs/reference/performance.md", ":(exclude)docs/reference/clients.md")
-	if err != nil || changed == "" {
+	if err == nil && changed == "" {
 		return hash
 	}
 	return hash + withChanges

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"holdfast/tests/harness/rig"
 )
@@ -30,38 +29,6 @@ func TestProofNamesWhatWasNotShown(t *testing.T) {
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the proof lacks %q:\n%s", want, text)
-		}
-	}
-}
-
-// The page has a row for each promise, and names what failed or was not run.
-func TestPageOfPromises(t *testing.T) {
-	of := func(name string, results ...rig.Result) outcome {
-		return outcome{suite: suite{name: name}, results: results}
-	}
-	p := proof{commit: "abc", runs: []outcome{
-		{suite: suite{name: "unit"}, passed: 6247},
-		of("kill9", rig.Result{Test: "TestKillNothingIsLost", Rounds: 200, Acknowledged: 1000},
-			rig.Result{Test: "TestKillCatchesPlantedFaults/x", What: "planted fault x", Lost: 9}),
-		of("cluster", rig.Result{Test: "TestKillNothingIsLost", Rounds: 300, Acknowledged: 234567},
-			rig.Result{Test: "TestRollingRestart", Failed: true}),
-		of("failover", rig.Result{Test: "TestGaps/leader_killed", Rounds: 30, Acknowledged: 5, Figures: "p50 45ms; another leader"}),
-		of("powercut", rig.Result{Test: "TestPowerCutNothingIsLost", NotShown: "no loop device"}),
-	}}
-	p.runs[2].small = true
-	text := p.page()
-	for _, want := range []string{
-		"| `cluster,kill9` | 235,567 writes acknowledged, 0 lost, 0 stored twice, 500 rounds |",
-		"**FAILED**: cluster TestRollingRestart |",
-		"| leader killed: p50 45ms |",
-		"| 1 faults caught<br>**not run**: cluster, groups, powercut, compat, compat3, world, compact, operator |",
-		"NOT SHOWN: TestPowerCutNothingIsLost: no loop device",
-		"| `restart` | **not tried** in this run |",
-		"6,247 tests pass, 0 fail",
-		"cluster (small counts)",
-	} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the page lacks %q:\n%s", want, text)
 		}
 	}
 }
@@ -110,35 +77,6 @@ func TestPromisesHaveTheTests(t *testing.T) {
 	}
 }
 
-// What has passed with full counts on a commit counts in a later run of the rest, and
-// nothing else does.
-func TestKeptOutcomes(t *testing.T) {
-	commit := "test-of-kept-outcomes"
-	defer os.RemoveAll(filepath.Dir(keptName(commit, "x")))
-	good := outcome{suite: suite{name: "good"}, began: time.Unix(0, 0), passed: 3, results: []rig.Result{{Test: "TestA", Acknowledged: 7}}}
-	small, failed := good, good
-	small.suite.name, small.small = "small", true
-	failed.suite.name, failed.failed = "failed", 1
-	for _, o := range []*outcome{&good, &small, &failed} {
-		if err := o.keep(commit); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := good.keep("changed **with uncommitted changes**"); err != nil || recalled("changed **with uncommitted changes**", good.suite) != nil {
-		t.Errorf("the outcome of a changed tree is kept: %v", err)
-	}
-	got := recalled(commit, good.suite)
-	if got == nil || got.passed != 3 || len(got.results) != 1 || got.results[0].Acknowledged != 7 || got.name() != "good (run at 00:00)" {
-		t.Errorf("recalled %+v", got)
-	}
-	if onTop := (&outcome{suite: good.suite, onTop: true}).name(); !strings.Contains(onTop, "what the commit of this file changes") {
-		t.Errorf("a suite that ran with changes is called %q", onTop)
-	}
-	if recalled(commit, small.suite) != nil || recalled(commit, failed.suite) != nil || recalled("other", good.suite) != nil {
-		t.Error("what was small, failed or of another commit counts")
-	}
-}
-
 func TestCountOfEvents(t *testing.T) {
 	var o outcome
 	var shown strings.Builder
@@ -153,6 +91,9 @@ not json
 `), &shown, false)
 	if o.passed != 1 || o.failed != 1 || o.skipped != 1 {
 		t.Errorf("counted %d, %d, %d", o.passed, o.failed, o.skipped)
+	}
+	if got := fmt.Sprint(o.ends); got != "map[TestA:pass TestB:fail TestC:skip]" {
+		t.Errorf("the tests ended so: %s", got)
 	}
 	if got := shown.String(); got != "why\n--- FAIL: TestB\nnot json\n" {
 		t.Errorf("shown %q", got)

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// ran is a suite in which the tests of these results have passed.
+func ran(name string, results ...rig.Result) outcome {
+	o := outcome{suite: suite{name: name}, results: results, ends: map[string]string{}}
+	for _, r := range results {
+		test, _, _ := strings.Cut(r.Test, "/")
+		o.ends[test] = passed
+	}
+	return o
+}
+
+func ended(o outcome, test, end string) outcome {
+	o.ends[test] = end
+	return o
+}
+
+func TestResultOfAPromise(t *testing.T) {
+	two := promise{suites: "a,b", tests: "TestA TestB"}
+	a, b := rig.Result{Test: "TestA", Rounds: 200, Acknowledged: 1000}, rig.Result{Test: "TestB/x", Rounds: 300, Acknowledged: 234567}
+	broken := ran("b")
+	broken.err = errors.New("it does not build")
+	for _, c := range []struct {
+		promise promise
+		runs    []outcome
+		want    string
+	}{
+		{two, []outcome{ran("a", a, rig.Result{Test: "TestOther", Lost: 9}), ran("b", b)},
+			"235,567 writes acknowledged, 0 lost, 0 stored twice, 500 rounds"},
+		{two, []outcome{ran("a", a), ended(ran("b"), "TestB", "fail")}, "**failed**: b TestB"},
+		{two, []outcome{ran("a", a, b), ended(ran("b"), "TestB", "run")}, "**failed**: b TestB"},
+		{two, []outcome{ran("a", a, b), broken}, "**failed**: b"},
+		{two, []outcome{ran("a", a), ran("b")}, "**not run**: TestB"},
+		{two, []outcome{ended(ran("a"), "TestA", skipped), ended(ran("b"), "TestB", skipped)}, "**not run**"},
+		{two, []outcome{ran("a", a), ran("b", rig.Result{Test: "TestB", NotShown: "no loop device"})}, "**not shown**: TestB: no loop device"},
+		{two, []outcome{ended(ran("a"), "TestA", passed), ended(ran("b"), "TestB", skipped)}, "holds<br>skipped: TestB"},
+		{promise{suites: "a", tests: "TestA"}, []outcome{ran("a", rig.Result{Test: "TestA/x", What: "planted fault x", Lost: 9})},
+			"1 faults caught"},
+		{promise{suites: "a", figures: true}, []outcome{ran("a", rig.Result{Test: "TestGaps/leader_killed", Figures: "p50 45ms; more"})},
+			"leader killed: p50 45ms"},
+		{promise{suites: unitSuite}, []outcome{{passed: 6247, ends: map[string]string{"TestA": passed}}}, "6,247 tests pass"},
+	} {
+		if got := c.promise.result(c.runs); got != c.want {
+			t.Errorf("%q, want %q", got, c.want)
+		}
+	}
+}
+
+func promiseOf(test string) promise {
+	return promises[slices.IndexFunc(promises, func(p promise) bool { return slices.Contains(strings.Fields(p.tests), test) })]
+}
+
+// allHold is a page on which every promise holds.
+func allHold(run string) page {
+	rows := page{}
+	for _, p := range promises {
+		rows[p.text] = row{result: "holds", run: run}
+	}
+	return rows
+}
+
+func TestAPartialRunUpdatesItsRows(t *testing.T) {
+	rows := allHold("old")
+	want := maps.Clone(rows)
+	want[promiseOf("TestCuts").text] = row{"7 writes acknowledged, 0 lost, 0 stored twice", "new, 1970-01-01, 2 CPUs, small counts"}
+	cuts := ran("cuts", rig.Result{Test: "TestCuts", Acknowledged: 7})
+	cuts.small = true
+	half := ran("kill9", rig.Result{Test: "TestKillNothingIsLost"}) // its promise needs the suite cluster too
+	rows.update(promises, proof{commit: "new", began: time.Unix(0, 0), cpus: "2 CPUs", runs: []outcome{cuts, half}})
+	if got := readPage(rows.text()); !maps.Equal(got, want) {
+		t.Errorf("the page is\n%s", rows.text())
+	}
+}
+
+func TestOnlyWhatIsMissingIsRun(t *testing.T) {
+	rows := allHold("new")
+	delete(rows, promiseOf("TestCuts").text)
+	rows[promiseOf("TestRollingRestart").text] = row{result: failure, run: "new"}
+	rows[promiseOf("TestGaps").text] = row{result: "holds", run: "old"}
+	planned := func(o options) (got []string) {
+		for _, run := range o.plan(o.tried(rows, "new")) {
+			got = append(got, run.suite.name+run.tests)
+		}
+		slices.Sort(got)
+		return got
+	}
+	if got := planned(options{missing: true}); !slices.Equal(got, []string{"cluster^(TestRollingRestart)$", "cuts"}) {
+		t.Errorf("-missing runs %q", got)
+	}
+	if got := planned(options{rest: true}); !slices.Equal(got, []string{"cluster^(TestRollingRestart)$", "cuts", "failover^(TestGaps)$"}) {
+		t.Errorf("-rest runs %q", got)
+	}
+	if got := planned(options{}); len(got) != len(suites) || strings.Contains(strings.Join(got, ""), "^") {
+		t.Errorf("a full run has %q", got)
+	}
+}
+
+func thePage(t *testing.T) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(rig.Root(), pageName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+func TestThePageHasARowForEachPromise(t *testing.T) {
+	if text := thePage(t); readPage(text).text() != text {
+		t.Errorf("%s and promises.go differ: run go run ./tests/prove -missing", pageName)
+	}
+}
