@@ -67,20 +67,21 @@ func TestFloors(t *testing.T) {
 	}
 }
 
-// An entry has each figure once, in the columns of the page, and a line for a floor that is missed or a headline.
+// An entry has each figure once, in the columns of the page, and its ratios. Floors stay in the report.
 func TestEntryOfThePage(t *testing.T) {
-	for fl, want := range map[floor]string{
-		least("kafka", 2):          "",
-		least("kafka", 2).always(): "| `r` | x/s | Kafka without fsync | 2 | at least 2 | 3 |",
-		least("kafka", 2.1):        "| `r` | x/s | Kafka without fsync | **2** | at least 2.1 | 3 |",
-		least("kafkaf", 2.1):       "",
-		most("", 30):               "| `r` | x/s |  | **40** | at most 30 |  |",
+	r, rw := report3(least("kafka", 2.1))
+	r.got["r"]["l1f"] = r.got["r"]["l1"]
+	if e := r.entry(rw); !slices.Equal(e.figures, []string{"| R (`r`) | x/s | 40 | 20 |  | 60 | 2.00 |  |"}) {
+		t.Errorf("the entry is %+v", e)
+	}
+}
+
+func TestRatiosAreOfThePrintedFigures(t *testing.T) {
+	for _, c := range []struct{ key, ours, theirs, want string }{
+		{"x", "1.02 M", "510.0 k", "2.00"}, {"x", "1", "3", "0.33"}, {"x", "1", "", ""}, {"x", "1", "0", ""}, {"p50.ratio", "1", "2", ""},
 	} {
-		r, rw := report3(fl)
-		r.got["r"]["l1f"] = r.got["r"]["l1"]
-		e := r.entry(rw)
-		if !slices.Equal(e.figures, []string{"| R (`r`) | x/s | 40 | 20 |  | 60 |"}) || strings.Join(e.targets, "\n") != want {
-			t.Errorf("%+v: %+v, want the targets %q", fl, e, want)
+		if got := ratio(figure{key: c.key}, c.ours, c.theirs); got != c.want {
+			t.Errorf("%+v: %q", c, got)
 		}
 	}
 }
@@ -152,7 +153,7 @@ func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 	write(first)
 	text, got := write(second)
 	want := section{"sync1": first.entry(first.rows[1]), "prod1k": second.entry(second.rows[0]), "cold": second.entry(second.rows[1])}
-	if !reflect.DeepEqual(got, want) || len(got["sync1"].targets) == 0 {
+	if !reflect.DeepEqual(got, want) || len(got["sync1"].figures) == 0 {
 		t.Errorf("the section is\n%s", text)
 	}
 	for _, line := range []string{

@@ -6,11 +6,13 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 // The page has the medians of Holdfast, of Apache Kafka, and of the limit broker that syncs
-// as Holdfast does. The full report has everybody. A run replaces what the page says of the
+// as Holdfast does. The full report has everybody, and the floors.
+// A run replaces what the page says of the
 // rows that it has measured, and leaves the others as they are.
 
 // reportOnly are figures that say how long a row took, and not how fast a broker is.
@@ -24,8 +26,8 @@ func marks(brokers int) (start, end string) {
 
 // entry is what a section says of one row.
 type entry struct {
-	figures, targets []string // lines of the two tables
-	run              string   // command, commit, time and machine
+	figures []string // lines of the table
+	run     string   // command, commit, time and machine
 }
 
 // section has the entries by the names of their rows.
@@ -34,7 +36,6 @@ type section map[string]*entry
 // What the lines of a section begin with. A line of figures without a title belongs to the one before.
 var (
 	figureLine = regexp.MustCompile("^\\| [^|]* \\(`(\\w+)`\\) \\|")
-	targetLine = regexp.MustCompile("^\\| `(\\w+)` \\|")
 	runLine    = regexp.MustCompile("^- ([\\w, ]+): (`.*)")
 )
 
@@ -52,8 +53,6 @@ func readSection(text string) section {
 			last.figures = append(last.figures, line)
 		} else if last != nil && strings.HasPrefix(line, "|  |") {
 			last.figures = append(last.figures, line)
-		} else if m := targetLine.FindStringSubmatch(line); m != nil {
-			of(m[1]).targets = append(of(m[1]).targets, line)
 		} else if m := runLine.FindStringSubmatch(line); m != nil {
 			for name := range strings.SplitSeq(m[1], ", ") {
 				of(name).run = m[2]
@@ -65,14 +64,14 @@ func readSection(text string) section {
 
 // text has the rows in the order of the table; one that the table does not have any more is left out.
 func (s section) text(brokers int) string {
-	var figures, targets, runs []string
+	var figures, runs []string
 	rowsOf := map[string][]string{}
 	for _, row := range table() {
 		e := s[row.name]
 		if e == nil {
 			continue
 		}
-		figures, targets = append(figures, e.figures...), append(targets, e.targets...)
+		figures = append(figures, e.figures...)
 		if rowsOf[e.run] == nil {
 			runs = append(runs, e.run)
 		}
@@ -82,11 +81,9 @@ func (s section) text(brokers int) string {
 	for _, s := range columns(brokers) {
 		head += " " + s.title + " |"
 	}
-	lines := slices.Concat([]string{"", "", head, "|---|---|" + strings.Repeat("---|", len(columns(brokers)))}, figures, []string{""})
-	if len(targets) > 0 {
-		lines = append(lines, "| load | figure | compared with | Holdfast | target | limit broker |", "|---|---|---|---|---|---|")
-		lines = slices.Concat(lines, targets, []string{""})
-	}
+	head += " ratio to Kafka without fsync | ratio to Kafka with fsync |"
+	rule := "|" + strings.Repeat("---|", strings.Count(head, "|")-1)
+	lines := slices.Concat([]string{"", "", head, rule}, figures, []string{""})
 	for _, run := range runs {
 		lines = append(lines, fmt.Sprintf("- %s: %s", strings.Join(rowsOf[run], ", "), run))
 	}
@@ -113,10 +110,15 @@ func (r *report) entry(row row) *entry {
 			continue
 		}
 		line := fmt.Sprintf("| %s | %s |", title, strings.TrimSuffix(fig.title+", "+fig.unit, ", "))
+		cells := map[string]string{}
 		for _, s := range columns(r.f.brokers) {
-			line += " " + middle(r.values(row, fig, s.name)) + " |"
+			cells[s.name] = middle(r.values(row, fig, s.name))
+			line += " " + cells[s.name] + " |"
 		}
-		e.figures, e.targets, title = append(e.figures, line), append(e.targets, r.targets(row, fig)...), ""
+		for _, rival := range []string{"kafka", "kafkaf"} {
+			line += " " + ratio(fig, cells["holdfast"], cells[rival]) + " |"
+		}
+		e.figures, title = append(e.figures, line), ""
 	}
 	return e
 }
@@ -129,31 +131,16 @@ func middle(values []float64) string {
 	return short(median(values))
 }
 
-// targets has a line for each floor of a figure that is missed or is a headline, with what the
-// limit broker has there.
-func (r *report) targets(row row, fig figure) (lines []string) {
-	limit := fmt.Sprintf("l%df", r.f.brokers)
-	for _, fl := range fig.floors[r.f.brokers] {
-		ratios := r.against(row, fig, cmp.Or(fl.ours, "holdfast"), fl)
-		if len(ratios) == 0 || fl.holds(median(ratios)) && !fl.headline {
-			continue
-		}
-		ours, rival, theirs := middle(ratios), "", ""
-		if !fl.holds(median(ratios)) {
-			ours = "**" + ours + "**"
-		}
-		if fl.ours != "" {
-			ours += " (" + r.title(fl.ours) + ")"
-		}
-		if fl.against != "" {
-			rival = r.rival(fl)
-		}
-		if fl.against != "" && fl.against != limit {
-			theirs = middle(r.against(row, fig, limit, fl))
-		}
-		lines = append(lines, fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s |", row.name, fig.title, rival, ours, fl, theirs))
+// ratio divides two cells as they are printed, so that a reader who does the same gets the same. It is empty where
+// a cell is, and for a figure that is a ratio itself.
+func ratio(fig figure, ours, theirs string) string {
+	units := strings.NewReplacer(" k", "e3", " M", "e6")
+	a, errOurs := strconv.ParseFloat(units.Replace(ours), 64)
+	b, errTheirs := strconv.ParseFloat(units.Replace(theirs), 64)
+	if errOurs != nil || errTheirs != nil || b == 0 || strings.HasSuffix(fig.key, "ratio") {
+		return ""
 	}
-	return lines
+	return strconv.FormatFloat(a/b, 'f', 2, 64)
 }
 
 // writePage puts what the run has measured into its section of the file, or makes the file.

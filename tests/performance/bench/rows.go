@@ -61,12 +61,11 @@ type floors map[int][]floor
 
 // floor is what the ratio ours / theirs must reach.
 type floor struct {
-	ours     string // the system; empty: holdfast
-	against  string
-	inRow    string  // the row of their figure; empty: the same
-	least    float64 // ratio at least this, or
-	most     float64 // at most this
-	headline bool    // on the page also when it is met
+	ours    string // the system; empty: holdfast
+	against string
+	inRow   string  // the row of their figure; empty: the same
+	least   float64 // ratio at least this, or
+	most    float64 // at most this
 }
 
 func (f floor) holds(ratio float64) bool {
@@ -86,15 +85,10 @@ func (f floor) String() string {
 func least(against string, r float64) floor { return floor{against: against, least: r} }
 func most(against string, r float64) floor  { return floor{against: against, most: r} }
 
-func (f floor) always() floor {
-	f.headline = true
-	return f
-}
-
 // What a lasting load must show beside Kafka's default.
 var (
-	lastingRate = least("kafka", 1.5).always()
-	lastingCost = most("kafka", 0.45).always()
+	lastingRate = least("kafka", 1.5)
+	lastingCost = most("kafka", 0.45)
 )
 
 // Without an fsync we are ahead of the one who does without it, too.
@@ -131,18 +125,18 @@ func table() []row {
 				{"ratio to the rate without them", "msgs/s.ratio", "", floors{3: {least("", 0.95)}}},
 				{"1 synchronous producer, p50", "p50", "µs", nil},
 				{"ratio to the p50 without them", "p50.ratio", "", floors{3: {most("", 1.3)}}},
-				{"more processors at rest", "cores", "", floors{3: {most("", 0.02)}}},
+				{"more CPUs at rest", "cores", "", floors{3: {most("", 0.02)}}},
 				{"memory per replica", "KB", "KB", floors{3: {most("", 5)}}},
 			}},
-		{name: "prod100", title: "produce 100 B, lasting", lasting: true, partitions: 6,
+		{name: "prod100", title: "produce 100 B, sustained", lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "100", "-linger", "5ms"},
 			figures: []figure{
 				{"records/s", "msgs/s", "", floors{
 					1: {least("kafkaf", 1.3), least("kafka", 0.85), least("l1f", 0.8)},
 					3: {least("kafkaf", 1.3), lastingRate, least("l3f", 0.7), more}}},
-				{"processor seconds per GB", "brokerCPUs/GB", "", floors{3: {lastingCost}}},
+				{"CPU seconds per GB", "brokerCPUs/GB", "", floors{3: {lastingCost}}},
 			}},
-		{name: "prod1k", title: "produce 1 KiB, lasting", lasting: true, partitions: 6,
+		{name: "prod1k", title: "produce 1 KiB, sustained", lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "1024", "-linger", "5ms"},
 			plot: &plot{file: "throughput.svg", title: "Three brokers, records of 1 KiB: acknowledged in each second", unit: "MB/s",
 				key: "MB/s", before: "warm-up", after: "measured"},
@@ -150,16 +144,16 @@ func table() []row {
 				{"records/s", "msgs/s", "", floors{
 					1: {least("kafkaf", 2.5), least("kafka", 2), least("l1f", 0.8)},
 					3: {least("kafkaf", 1.5), lastingRate, least("l3f", 0.7), more}}},
-				{"processor seconds per GB", "brokerCPUs/GB", "", floors{
+				{"CPU seconds per GB", "brokerCPUs/GB", "", floors{
 					1: {most("kafkaf", 0.6), most("kafka", 0.6), most("l1f", 1.8)},
 					3: {most("kafkaf", 0.75), lastingCost, most("l3f", 1.6), less}}},
 				{"memory under load", "brokerRSS", "MB", floors{1: {most("kafka", 0.1)}, 3: {most("kafkaf", 0.1), most("kafka", 0.1)}}},
 			}},
-		{name: "tlsprod1k", title: "produce 1 KiB over TLS, lasting", tls: true, lasting: true, partitions: 6,
+		{name: "tlsprod1k", title: "produce 1 KiB over TLS, sustained", tls: true, lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "1024", "-linger", "5ms"}, systems: []string{"holdfast", "kafka", "kafkaf"},
 			figures: []figure{
 				{"records/s", "msgs/s", "", floors{1: {least("kafkaf", 1.5), inTheClear}, 3: {least("kafkaf", 1.5), inTheClear}}},
-				{"processor seconds per GB", "brokerCPUs/GB", "", nil},
+				{"CPU seconds per GB", "brokerCPUs/GB", "", nil},
 			}},
 		{name: "sync1", title: "1 synchronous producer, 100 B", partitions: 6, args: oneInTurn,
 			figures: []figure{
@@ -168,7 +162,7 @@ func table() []row {
 					3: {most("kafkaf", 0.5), most("kafka", 1.3), most("l3f", 1.2), less}}},
 				{"p99", "p99", "µs", nil},
 				{"requests/s", "req/s", "", nil},
-				{"processor µs per request", "brokerCPUus/req", "", nil},
+				{"CPU µs per request", "brokerCPUus/req", "", nil},
 			}},
 		{name: "sync32", title: "32 synchronous producers on 6 partitions, 1 KiB", partitions: 6, args: []string{"sync", "-clients", "32", "-size", "1024"},
 			figures: []figure{
@@ -176,7 +170,7 @@ func table() []row {
 					1: {least("kafkaf", 2), least("kafka", 0.45), least("l1f", 1)},
 					3: {least("kafkaf", 2), least("kafka", 0.8), least("l3f", 1), more}}},
 				{"p99", "p99", "µs", nil},
-				{"processor µs per request", "brokerCPUus/req", "", nil},
+				{"CPU µs per request", "brokerCPUus/req", "", nil},
 			}},
 		{name: "sync200", title: "200 synchronous producers on 200 partitions, 100 B", brokers: []int{1}, partitions: 200, args: []string{"sync", "-clients", "200", "-size", "100"},
 			figures: []figure{
@@ -194,10 +188,10 @@ func table() []row {
 		{name: "connections", title: "10,000 connections beside 2,000/s of 1 KiB", partitions: 6, systems: defaults,
 			args:    []string{"lat", "-rate", "2000", "-size", "1024", "-conns", "10000"},
 			figures: crowdFigures("produce p99", "produce.p99")},
-		{name: "cold", title: "2,000/s of 1 KiB beside a reader of history", cold: true, partitions: 6, systems: defaults,
+		{name: "cold", title: "2,000/s of 1 KiB beside a catch-up reader", cold: true, partitions: 6, systems: defaults,
 			args: []string{"lat", "-rate", "2000", "-size", "1024"},
 			plot: &plot{file: "p99.svg", title: "Three brokers, 2,000 writes a second: p99 in each second", unit: "ms",
-				key: "produce.p99", before: "writes alone", after: "while a consumer reads history from the disk"},
+				key: "produce.p99", before: "writes alone", after: "beside a catch-up reader"},
 			figures: []figure{
 				{"produce p99", "produce.p99", "ms", nil},
 				{"ratio to the p99 without the reader", "ratio", "", floors{1: {most("", 2)}, 3: {most("", 2)}}},
@@ -207,13 +201,13 @@ func table() []row {
 		{name: "compact", title: "compact 1 GB of 100 B with 200,000 keys", brokers: []int{1}, compacts: true, partitions: 6,
 			systems: defaults, args: []string{"lat", "-rate", "2000", "-size", "1024", "-warm", "1s"},
 			figures: []figure{
-				{"MB per processor second", "MB/cpu", "", floors{1: {least("kafka", 1).always()}}},
+				{"MB per CPU second", "MB/cpu", "", floors{1: {least("kafka", 1)}}},
 				{"MB/s", "MB/s", "", nil},
 				{"p99 of 2,000 writes a second meanwhile", "produce.p99", "ms", nil},
 				{"ratio to the p99 without compaction", "ratio", "", floors{1: {most("", 1.5)}}},
 			}},
 		{name: "compacted", title: "1,000 idle compacted partitions", brokers: []int{1}, rests: true, once: true, partitions: 1000,
-			systems: defaults, figures: []figure{{"of a processor", "percent", "%", floors{1: {most("", 1)}}}}},
+			systems: defaults, figures: []figure{{"of a CPU", "percent", "%", floors{1: {most("", 1)}}}}},
 		consume("cons100", "consume 100 B, hot", "100", 8_000_000),
 		consume("cons1k", "consume 1 KiB, hot", "1024", 1_500_000),
 		consume("tlscons1k", "consume 1 KiB over TLS, hot", "1024", 1_500_000).overTLS(),
@@ -238,7 +232,7 @@ func openLoop(name, rate string, p99 floors, brokers ...int) row {
 // crowdFigures are a latency, and what many clients cost.
 func crowdFigures(title, key string) []figure {
 	ahead := floors{1: {most("kafka", 1)}, 3: {most("kafka", 1)}}
-	return []figure{{title, key, "ms", ahead}, {"busy processors", "brokerCPU", "", ahead}, {"memory", "brokerRSS", "MB", nil}}
+	return []figure{{title, key, "ms", ahead}, {"busy CPUs", "brokerCPU", "", ahead}, {"memory", "brokerRSS", "MB", nil}}
 }
 
 // consume fills a topic with total records and reads them all.
@@ -249,7 +243,7 @@ func consume(name, title, size string, total int) row {
 		args: []string{"cons", "-total", n},
 		figures: []figure{
 			{"records/s", "msgs/s", "", floors{1: {least("l1", 0.9)}}},
-			{"processor seconds per GB", "brokerCPUs/GB", "", floors{1: {most("l1", 1.3)}}},
+			{"CPU seconds per GB", "brokerCPUs/GB", "", floors{1: {most("l1", 1.3)}}},
 		}}
 }
 
