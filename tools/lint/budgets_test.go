@@ -76,7 +76,7 @@ func checkGoroutines(t *tree) (found []finding) {
 }
 
 func mayStartGoroutines(f *file) bool {
-	return isOneOf(f.top(), goroutinePackages...) || path.Base(f.path) == "run.go"
+	return f.isAmong(goroutinePackages...) || path.Base(f.path) == "run.go"
 }
 
 // startsGoroutine also sees the Go method of sync.WaitGroup and errgroup.Group.

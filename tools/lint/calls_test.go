@@ -58,7 +58,7 @@ func checkCalls(t *tree) (found []finding) {
 		for _, spec := range f.ast.Imports {
 			importPath, _ := strconv.Unquote(spec.Path.Value)
 			for _, b := range bannedImports {
-				if importPath == b.from && !isOneOf(f.top(), b.allowed...) {
+				if importPath == b.from && !f.isAmong(b.allowed...) {
 					found = append(found, f.at(spec.Pos(), importPath, "import of %s: %s", importPath, b.instead))
 				}
 			}
@@ -83,7 +83,7 @@ func bannedNode(f *file, imports map[string]string, n ast.Node) (what, instead s
 			return id.Name, "write to slog"
 		}
 	case *ast.CompositeLit:
-		if from, name := member(imports, n.Type); from == "net" && isOneOf(name, "Dialer", "ListenConfig") && !isOneOf(f.top(), dialers...) {
+		if from, name := member(imports, n.Type); from == "net" && isOneOf(name, "Dialer", "ListenConfig") && !f.isAmong(dialers...) {
 			return "net." + name, "use vnet.Net"
 		}
 	case *ast.FuncDecl:
@@ -107,7 +107,7 @@ func bannedMember(f *file, imports map[string]string, fun ast.Expr) (what, inste
 		apply = slices.Concat(bans, secretBans)
 	}
 	for _, b := range apply {
-		if from != b.from || isOneOf(f.top(), b.allowed...) || from == "context" && mayStartGoroutines(f) {
+		if from != b.from || f.isAmong(b.allowed...) || from == "context" && mayStartGoroutines(f) {
 			continue
 		}
 		if f.isCommand() && isOneOf(from, "os", "fmt") {

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"fmt"
 	"go/ast"
 	"path"
 	"regexp"
@@ -124,17 +125,40 @@ func checkFormats(t *tree) (found []finding) {
 	return found
 }
 
-// pageMax is how many bytes a page in docs/ may have: what can be read in one sitting.
+// pageMax is how many bytes a hand-written page may have: what can be read in one sitting.
 const pageMax = 20_000
 
+// A page that a program writes has generatedMark in its first markLines lines, where a reader sees it too.
+const (
+	generatedMark = "never edit it by hand"
+	markLines     = 5
+)
+
+const changelog = "CHANGELOG.md"
+
+// checkManual bounds each hand-written page. The changelog grows for ever, and is read one version at a time.
 func checkManual(t *tree) (found []finding) {
 	for _, name := range sortedKeys(t.markdown) {
-		if size := len(t.markdown[name]); strings.HasPrefix(name, "docs/") && size > pageMax {
-			found = append(found, finding{name, 0, "the page has " + strconv.Itoa(size) + " bytes, at most " + strconv.Itoa(pageMax) +
-				": shorten it, or give one of its topics a page of its own"})
+		switch text := t.markdown[name]; {
+		case name == changelog:
+			for _, section := range strings.Split(text, "\n## ") {
+				if version, _, _ := strings.Cut(section, "\n"); len(section) > pageMax {
+					found = append(found, finding{name + "#" + slug(version), 0,
+						fmt.Sprintf("version %s has %d bytes, at most %d: leave the details to the manual", version, len(section), pageMax)})
+				}
+			}
+		case len(text) > pageMax && !isGeneratedPage(text):
+			found = append(found, finding{name, 0,
+				fmt.Sprintf("the page has %d bytes, at most %d: shorten it, or give one of its topics a page", len(text), pageMax)})
 		}
 	}
 	return found
+}
+
+func isGeneratedPage(text string) bool {
+	lines := strings.Split(text, "\n")
+	head := strings.Join(lines[:min(markLines, len(lines))], "\n")
+	return strings.Contains(strings.ToLower(head), generatedMark)
 }
 
 const houseMap = "ARCHITECTURE.md"

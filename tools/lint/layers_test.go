@@ -70,6 +70,15 @@ func (l layers) nameOf(pkg string) string {
 	return ""
 }
 
+// rightsOf lists the names under which a package may be allowed a call or a module. What cli may do, each package of
+// its folder may: together they are the command line.
+func (l layers) rightsOf(pkg string) []string {
+	if folderOf(pkg) == "cli" {
+		return []string{l.nameOf(pkg), "cli"}
+	}
+	return []string{l.nameOf(pkg)}
+}
+
 // folder is where the package with that name is, from the root of the repository.
 func (l layers) folder(name string) string { return "internal/" + l.paths[name] }
 
@@ -157,7 +166,9 @@ func checkEdges(t *tree) (found []finding) {
 			}
 			for module := range t.layers.modules {
 				if importPath == module || strings.HasPrefix(importPath, module+"/") {
-					used[[2]string{f.top(), module}] = true
+					for _, user := range t.layers.rightsOf(f.pkg) {
+						used[[2]string{user, module}] = true
+					}
 				}
 			}
 		}
@@ -185,7 +196,7 @@ func (l layers) refuses(pkg, importPath string) string {
 		return "" // the standard library
 	}
 	if !isOurs(importPath) {
-		return l.refusesModule(l.nameOf(pkg), importPath)
+		return l.refusesModule(pkg, importPath)
 	}
 	target := packageOf(importPath)
 	if strings.HasSuffix(target, "test") && !strings.HasSuffix(pkg, "test") && l.nameOf(pkg) != "tests" {
@@ -206,12 +217,12 @@ func isOurs(importPath string) bool {
 	return importPath == modulePath || strings.HasPrefix(importPath, modulePath+"/")
 }
 
-func (l layers) refusesModule(top, importPath string) string {
+func (l layers) refusesModule(pkg, importPath string) string {
 	for module, users := range l.modules {
 		if importPath != module && !strings.HasPrefix(importPath, module+"/") {
 			continue
 		}
-		if isOneOf(top, users...) {
+		if slices.ContainsFunc(l.rightsOf(pkg), func(name string) bool { return isOneOf(name, users...) }) {
 			return ""
 		}
 		return fmt.Sprintf("only %s may use %s (tools/lint/layers.txt)", strings.Join(users, ", "), module)

@@ -32,13 +32,17 @@ partition:
 trail:
 node:
 cli:
+cli/topics:
 pure folder/outer:
 folder/outer/shell: outer
 folder/store: shell
 pure folder/store/plan:
 tests: *
 module go.etcd.io/raft/v3: quorum
+module example.com/flags: cli
 `
+
+var longText = strings.Repeat("word ", 4_001)
 
 var plants = map[string]planted{
 	"upward import":                 {checkLayers, "internal/log/a.go", `import "holdfast/internal/api"`, "log may not import api"},
@@ -63,6 +67,19 @@ var plants = map[string]planted{
 	"nested: shell of a pure one": {checkPurity, "internal/folder/outer/shell/a.go", `func f() { go f() }`, ""},
 	"line without a package":      {checkKnownNames, "internal/log/a.go", ``, "there is no package folder/outer"},
 	"rule that names no package":  {checkKnownNames, "internal/log/a.go", ``, "a rule names vnet, which has no line"},
+
+	"cli's folder: a call":      {checkCalls, "internal/cli/topics/a.go", `import "os"; var _, _ = os.Open("x")`, ""},
+	"cli's folder: a goroutine": {checkGoroutines, "internal/cli/topics/a.go", `func f() { go f() }`, ""},
+	"cli's folder: a module":    {checkLayers, "internal/cli/topics/a.go", `import "example.com/flags"`, ""},
+	"cli's folder: an import":   {checkLayers, "internal/cli/topics/a.go", `import "holdfast/internal/cli"`, "may not import"},
+	"cli's module elsewhere":    {checkLayers, "internal/log/a.go", `import "example.com/flags"`, "only cli may use"},
+
+	"long page":              {checkManual, "docs/a.md", longText, "at most 20000"},
+	"long page outside docs": {checkManual, "tests/README.md", longText, "at most 20000"},
+	"long page by a program": {checkManual, "docs/a.md", "# A\n\n`make gen` writes this; never edit it by hand.\n" + longText, ""},
+	"mark far down":          {checkManual, "docs/a.md", "\n\n\n\n\nnever edit it by hand\n" + longText, "at most 20000"},
+	"long version":           {checkManual, changelog, "# Changelog\n## 0.2.0\n" + longText, "version 0.2.0 has"},
+	"many short versions":    {checkManual, changelog, strings.Repeat("\n## 0.1.0\n"+longText[:9_000], 3), ""},
 
 	"name in a command":   {checkCommands, "internal/log/a.go", "var s = \"`holdfast topic \" + \"delete %s`\"", "shell.Holdfast"},
 	"number in a command": {checkCommands, "internal/log/a.go", "var s = \"`holdfast cluster unregister %d` ends %s\"", ""},
@@ -163,7 +180,6 @@ var plants = map[string]planted{
 	"link to a heading":             {checkLinks, "docs/a.md", "# One heading, `code`\nsee [b](#one-heading-code)", ""},
 	"link to the world":             {checkLinks, "docs/a.md", "see [b](https://example.com/x)", ""},
 	"link in code":                  {checkLinks, "docs/a.md", "`a[i](b)`\n```\n[x](y)\n```", ""},
-	"manual too long":               {checkManual, "docs/a.md", strings.Repeat("word ", 4_001), "at most 20000"},
 	"file that is gone":             {checkHouseMap, "ARCHITECTURE.md", "| `log` | segments | `append.go` |", "has a file append.go"},
 	"open mark in a document":       {checkOpenMarks, "docs/a.md", "TO" + "DO", "do it, or file an issue"},
 	"document without open marks":   {checkOpenMarks, "docs/a.md", "a list of things to do", ""},

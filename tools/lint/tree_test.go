@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -51,6 +52,11 @@ func (f *file) isCommand() bool { return f.ast.Name.Name == "main" }
 
 // top is the name under which layers.txt and the rules know the file's package; "" if it has no line.
 func (f *file) top() string { return f.tree.layers.nameOf(f.pkg) }
+
+// isAmong tells whether the file's package is one of those that a rule allows something.
+func (f *file) isAmong(allowed ...string) bool {
+	return slices.ContainsFunc(f.tree.layers.rightsOf(f.pkg), func(name string) bool { return isOneOf(name, allowed...) })
+}
 
 // folderOf is the entry of internal/, or of the root, that holds a package.
 func folderOf(pkg string) string {
