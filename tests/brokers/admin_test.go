@@ -27,6 +27,7 @@ func (r *rig) getFrom(machine, path string) (code int, body string) {
 
 func (r *rig) getFromAt(machine, at, path string) (code int, body string) {
 	r.t.Helper()
+	settle()
 	host := r.world.Network.Host(machine)
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return host.Dial(at, time.Second) }}
 	client := http.Client{Transport: transport, Timeout: 10 * time.Second}

@@ -36,7 +36,7 @@ func TestCluster_KilledWithAPageCacheTopic(t *testing.T) {
 		}
 		f.startAll()
 		for began := time.Now(); time.Since(began) < 20*time.Second; <-time.After(100 * time.Millisecond) {
-			m, err := kadm.NewClient(c).Metadata(context.Background(), "cached")
+			m, err := metadata(c, "cached")
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -110,7 +110,6 @@ func TestCluster_OffsetsOutliveAClockSetAhead(t *testing.T) {
 		c := f.client()
 		defer c.Close()
 		f.createTopic(c, "orders", 1, 3)
-		<-time.After(time.Second) // the coordinator hears of it
 		adm := kadm.NewClient(c)
 		var offsets kadm.Offsets
 		offsets.AddOffset("orders", 0, 17, -1)
@@ -133,7 +132,7 @@ func TestCluster_OffsetsOutliveAClockSetAhead(t *testing.T) {
 // state is who leads the partitions of a topic, in which epochs, and who decides.
 func (f *flock) state(c *kgo.Client, topic string) string {
 	f.t.Helper()
-	m, err := kadm.NewClient(c).Metadata(context.Background(), topic)
+	m, err := metadata(c, topic)
 	if err != nil {
 		f.t.Fatal(err)
 	}

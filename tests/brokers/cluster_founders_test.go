@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -145,7 +144,7 @@ func TestFounders_AreGivenUp(t *testing.T) {
 		if said := f.trouble(); len(said) > 0 {
 			t.Errorf("given up: %q", said)
 		}
-		if m, err := kadm.NewClient(c).Metadata(context.Background(), "orders"); err != nil || len(m.Topics["orders"].Partitions[0].Replicas) != 1 {
+		if m, err := metadata(c, "orders"); err != nil || len(m.Topics["orders"].Partitions[0].Replicas) != 1 {
 			t.Errorf("%+v, %v", m.Topics["orders"], err)
 		}
 	})

@@ -47,7 +47,7 @@ func TestCluster_ALateCommandUndoesNothing(t *testing.T) {
 				f.produce(near, "orders", 0, 0, 20)
 				f.world.Network.Partition([]string{away.host}, f.others(away), false)
 				<-time.After(5 * time.Second)
-				if m, err := kadm.NewClient(near).Metadata(t.Context(), "orders"); err != nil || m.Topics["orders"].Err != nil {
+				if m, err := metadata(near, "orders"); err != nil || m.Topics["orders"].Err != nil {
 					t.Errorf("the topic with 20 acknowledged records: %v, %v", err, m.Topics["orders"].Err)
 				}
 			})

@@ -33,6 +33,7 @@ func (f *flock) finalize(c *kgo.Client) string {
 // finalized is the feature level in force.
 func (f *flock) finalized(c *kgo.Client) meta.FeatureLevel {
 	f.t.Helper()
+	settle()
 	q := kmsg.NewPtrApiVersionsRequest()
 	q.ClientSoftwareName, q.ClientSoftwareVersion = "test", "1"
 	for _, x := range request[*kmsg.ApiVersionsResponse](f.t, c, q).FinalizedFeatures {

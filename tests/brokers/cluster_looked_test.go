@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 )
@@ -37,7 +35,7 @@ func TestCluster_LeadsNothingBeforeItHasLooked(t *testing.T) {
 		go func() { started <- b.start(t.Context()) }()
 		for range 15 {
 			<-time.After(time.Second)
-			m, err := kadm.NewClient(c).Metadata(t.Context(), "own")
+			m, err := metadata(c, "own")
 			if leader := m.Topics["own"].Partitions[0].Leader; err != nil || leader != -1 {
 				t.Errorf("broker %d leads a log that is not open: %v", leader, err)
 			}

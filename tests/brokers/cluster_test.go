@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -160,16 +160,15 @@ func (b *box) end(next *env.Test) {
 
 func (f *flock) client(opts ...kgo.Opt) *kgo.Client {
 	f.t.Helper()
-	host := f.world.Network.Host("client")
-	all := append([]kgo.Opt{
-		kgo.SeedBrokers(strings.Split(f.addresses(), ",")...),
-		kgo.Dialer(func(_ context.Context, _, to string) (net.Conn, error) { return host.Dial(to, time.Second) }),
+	settle()
+	all := slices.Concat(f.seeds(strings.Split(f.addresses(), ",")), []kgo.Opt{
+		kgo.WithHooks(settling{}),
 		kgo.DisableClientMetrics(),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 		kgo.MetadataMinAge(20 * time.Millisecond),
 		kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
-	}, opts...)
+	}, opts)
 	c, err := kgo.NewClient(all...)
 	if err != nil {
 		f.t.Fatal(err)
@@ -188,7 +187,7 @@ func (f *flock) createTopic(c *kgo.Client, name string, partitions int32, replic
 func (f *flock) leader(c *kgo.Client, topic string, partition int32) *box {
 	f.t.Helper()
 	for range 200 {
-		m, err := kadm.NewClient(c).Metadata(context.Background(), topic)
+		m, err := metadata(c, topic)
 		if err == nil {
 			if p, ok := m.Topics[topic].Partitions[partition]; ok && p.Leader > 0 {
 				return f.boxes[p.Leader-1]
@@ -264,7 +263,7 @@ func (f *flock) awaitISR(c *kgo.Client, topic string, partition int32, size int)
 	began := time.Now()
 	var last kadm.PartitionDetail
 	for time.Since(began) < 30*time.Second {
-		if m, err := kadm.NewClient(c).Metadata(context.Background(), topic); err == nil {
+		if m, err := metadata(c, topic); err == nil {
 			last = m.Topics[topic].Partitions[partition]
 			if last.Leader > 0 && len(last.ISR) == size {
 				return

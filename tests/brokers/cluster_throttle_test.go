@@ -110,7 +110,7 @@ func TestCluster_DeathsWhileCopying(t *testing.T) {
 
 // replicas are the brokers of a topic's first partition.
 func (f *flock) replicas(adm *kadm.Client, topic string) []int32 {
-	m, err := adm.Metadata(context.Background(), topic)
+	m, err := adm.Metadata(kadm.WithAuthorizedOps(context.Background()), topic) // not from the cache
 	if err != nil {
 		return nil
 	}

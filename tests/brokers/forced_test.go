@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -57,7 +56,7 @@ func TestCluster_ForcedRecovery(t *testing.T) {
 		if err != nil || !strings.Contains(said, "from offset 20") || !strings.Contains(said, "wait for it") {
 			t.Errorf("%v: %s", err, said)
 		}
-		if m, err := kadm.NewClient(c).Metadata(context.Background(), "orders"); err != nil || m.Topics["orders"].Partitions[0].Leader >= 0 {
+		if m, err := metadata(c, "orders"); err != nil || m.Topics["orders"].Partitions[0].Leader >= 0 {
 			t.Fatalf("%v, %+v: it has a leader that nobody decided on", err, m.Topics["orders"])
 		}
 		if said, err := force(wire.ForcedElection{Broker: int32(late.id), Reason: "two disks are lost"}); err != nil {

@@ -66,7 +66,7 @@ func TestGroups_ACutOffCoordinatorIsSilent(t *testing.T) {
 		}
 		var replicas []int32
 		inSync := func() ([]int32, int) {
-			m, err := kadm.NewClient(c).Metadata(t.Context(), "__consumer_offsets")
+			m, err := metadata(c, "__consumer_offsets")
 			if err != nil {
 				t.Fatal(err)
 			}

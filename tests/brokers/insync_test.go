@@ -69,7 +69,7 @@ func TestReady_WaitsForTheReplicas(t *testing.T) {
 				if took := time.Since(began); took < c.least || took > c.most+10*time.Millisecond {
 					t.Errorf("ready after %v: %s", took, body)
 				}
-				m, err := kadm.NewClient(client).Metadata(context.Background(), "orders")
+				m, err := metadata(client, "orders")
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -164,7 +164,7 @@ func TestReady_WaitsForAReplicaThatIsMadeAnew(t *testing.T) {
 			if code != 200 && time.Since(began) < time.Minute {
 				continue
 			}
-			m, err := kadm.NewClient(client).Metadata(context.Background(), "orders")
+			m, err := metadata(client, "orders")
 			if err != nil {
 				t.Fatal(err)
 			}

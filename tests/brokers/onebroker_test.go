@@ -10,7 +10,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -224,10 +223,7 @@ func growOneBroker(t *testing.T, alone bool) {
 	}
 	old.kill(3)
 	f.produce(c, "orders", 0, 10, 20)
-	// The client sends some questions to any of its seeds, and does not repeat them where nobody listens.
-	living := f.client(kgo.SeedBrokers(strings.Split(f.addresses(), ",")[1:]...))
-	defer living.Close()
-	wantOldState(t, living)
+	wantOldState(t, c)
 	wantOldRecords(t, 20, func(at kafka.TopicPartition, want int) []*kgo.Record {
 		return f.readAll(at.Topic, int32(at.Partition), want)
 	})

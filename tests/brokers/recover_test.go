@@ -188,7 +188,7 @@ func TestRecover_OtherSurvivorsBringTheirRecords(t *testing.T) {
 			for p := range int32(10) {
 				f.produce(c, "orders", p, 10, 30)
 			}
-			before, err := kadm.NewClient(c).Metadata(context.Background(), "orders")
+			before, err := metadata(c, "orders")
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -21,6 +21,7 @@ import (
 // reportOf asks for a route of a member on the port for clients.
 func reportOf(t *testing.T, via kmsg.Requestor, member kafka.BrokerID, route string) (body []byte, err error) {
 	t.Helper()
+	settle()
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, route))
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, int32(member)))

@@ -46,7 +46,7 @@ func TestRoles_ControllersApart(t *testing.T) {
 		c := f.client()
 		defer c.Close()
 		f.awaitVoting(c, 4, 5, 6)
-		m, err := kadm.NewClient(c).Metadata(context.Background())
+		m, err := metadata(c)
 		if err != nil || !slices.Equal(m.Brokers.NodeIDs(), []int32{1, 2, 3}) || !slices.Contains(m.Brokers.NodeIDs(), m.Controller) {
 			t.Fatalf("clients see the brokers %v and controller %d: %v", m.Brokers.NodeIDs(), m.Controller, err)
 		}

@@ -1,11 +1,8 @@
 package brokers_test
 
 import (
-	"context"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/platform/vfs"
 )
@@ -38,7 +35,7 @@ func TestVolume_ComesBackAfterAStartWithoutIt(t *testing.T) {
 			b.kill(2)
 			if isBackup {
 				mount(backup)
-				m, err := kadm.NewClient(c).Metadata(context.Background(), "single")
+				m, err := metadata(c, "single")
 				if leader := m.Topics["single"].Partitions[0].Leader; err != nil || leader >= 0 || b.node.Identity().DirectoryID == was {
 					t.Errorf("the backup counts as the volume: leader %d, %v", leader, err)
 				}
