@@ -411,14 +411,20 @@ func (m *Mem) rot(name string, offset, n int64, change func(i int, b byte) byte)
 	if offset < 0 || offset+n > max(node.size, node.durableSize) {
 		return pathError("rot", name, fmt.Errorf("[%d, %d) is outside of the file: %w", offset, offset+n, fs.ErrInvalid))
 	}
-	for i := range n {
+	for i, step := int64(0), int64(0); i < n; i += step {
 		index, at := (offset+i)/BlockSize, (offset+i)%BlockSize
+		step = min(n-i, BlockSize-at)
+		if offset+i < node.size {
+			step = min(step, node.size-offset-i) // behind the end, only the medium has bytes
+		}
 		rotten := func(b *block) *block {
 			fresh := new(block)
 			if b != nil {
 				*fresh = *b
 			}
-			fresh[at] = change(int(i), fresh[at])
+			for k := range step {
+				fresh[at+k] = change(int(i+k), fresh[at+k])
+			}
 			return fresh
 		}
 		if node.page(index) == nil && offset+i < node.size {

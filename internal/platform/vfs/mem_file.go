@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"bytes"
 	"io"
 	"io/fs"
 	"maps"
@@ -13,6 +14,10 @@ type block [BlockSize]byte
 // reservedBlock stands for a page that Preallocate took and nobody wrote.
 // Nothing ever writes to it.
 var reservedBlock = new(block)
+
+// zeroBlock stands for a new page that was written with zeroes, as the megabytes
+// of a new journal are. Nothing ever writes to it.
+var zeroBlock = new(block)
 
 // maxFileSize bounds the table of pages of one file.
 const maxFileSize = int64(1) << 38
@@ -67,7 +72,7 @@ func (c *memContent) read(p []byte, off int64) int {
 	for done := 0; done < len(p); {
 		at := (off + int64(done)) % BlockSize
 		n := min(len(p)-done, int(BlockSize-at))
-		if b := c.page((off + int64(done)) / BlockSize); b != nil {
+		if b := c.page((off + int64(done)) / BlockSize); b != nil && b != zeroBlock {
 			copy(p[done:done+n], b[at:])
 		} else {
 			clear(p[done : done+n])
@@ -101,18 +106,28 @@ func (m *Mem) writable(c *memContent, i int64) *block {
 			early := *b
 			d.early = &early
 		}
-		return b
+		if b != zeroBlock {
+			return b
+		}
 	}
 	fresh := new(block)
-	if b != nil {
-		*fresh = *b
-	} else {
+	if b == nil {
 		c.allocated++
 		m.used += BlockSize
+	} else if b != zeroBlock {
+		*fresh = *b
 	}
 	d.frozen = false
 	c.setPage(i, fresh)
 	return fresh
+}
+
+// addZeroes writes page i, which has no block yet, with zeroes.
+func (m *Mem) addZeroes(c *memContent, i int64) {
+	m.dirtied(c, i).frozen = false
+	c.allocated++
+	m.used += BlockSize
+	c.setPage(i, zeroBlock)
 }
 
 // write returns how many bytes found room.
@@ -122,6 +137,11 @@ func (m *Mem) write(c *memContent, p []byte, off int64) int {
 		i, at := (off+int64(done))/BlockSize, (off+int64(done))%BlockSize
 		if c.page(i) == nil && m.isFull() {
 			break
+		}
+		if c.page(i) == nil && at == 0 && bytes.HasPrefix(p[done:], zeroBlock[:]) {
+			m.addZeroes(c, i)
+			done += BlockSize
+			continue
 		}
 		done += copy(m.writable(c, i)[at:], p[done:])
 	}

@@ -51,7 +51,7 @@ type stream struct {
 	from, to string
 
 	mu       sync.Mutex
-	changed  chan struct{} // closed and replaced when something below changes
+	changed  chan struct{} // closed when something below changes; nil: nobody waits for that
 	rand     *rand.Rand
 	link     Link
 	queue    []segment
@@ -64,12 +64,22 @@ type stream struct {
 }
 
 func newStream(c clock.Clock, from, to string, link Link, r *rand.Rand) *stream {
-	return &stream{clock: c, from: from, to: to, link: link, rand: r, changed: make(chan struct{})}
+	return &stream{clock: c, from: from, to: to, link: link, rand: r}
 }
 
 func (s *stream) notify() {
-	close(s.changed)
-	s.changed = make(chan struct{})
+	if s.changed != nil {
+		close(s.changed)
+		s.changed = nil
+	}
+}
+
+// nextChange is closed by the next notify.
+func (s *stream) nextChange() <-chan struct{} {
+	if s.changed == nil {
+		s.changed = make(chan struct{})
+	}
+	return s.changed
 }
 
 // schedule gives a segment its arrival time.
@@ -233,7 +243,7 @@ func (s *stream) take(p []byte) (int, waiting, error) {
 		s.notify()
 		return done, waiting{}, nil
 	}
-	w := waiting{changed: s.changed}
+	w := waiting{changed: s.nextChange()}
 	if len(s.queue) > 0 && !s.queue[0].held {
 		w.until = s.queue[0].at
 	}
@@ -275,7 +285,7 @@ func (s *stream) put(p []byte) (int, waiting, error) {
 	}
 	n := min(len(p), windowSize-s.buffered, maxSegment)
 	if n <= 0 {
-		return 0, waiting{changed: s.changed}, nil
+		return 0, waiting{changed: s.nextChange()}, nil
 	}
 	g := segment{data: append([]byte(nil), p[:n]...)}
 	if s.link.Relay != nil {
