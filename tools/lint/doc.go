@@ -25,6 +25,7 @@
 //	calls_test.go      banned calls and imports, each with its replacement
 //	commands_test.go   command lines in messages are quoted
 //	removals_test.go   records are removed with a permit
+//	planted_test.go    planted faults stay out of the released program
 //	budgets_test.go    lengths, parameters, placement of goroutines
 //	docs_test.go       comments, names, links and formats
 //	filemap_test.go    maps like this one

@@ -26,6 +26,7 @@ var rules = []rule{
 	{"calls", checkCalls},
 	{"commands", checkCommands},
 	{"removals", checkRemovals},
+	{"planted", checkPlanted},
 	{"sleep", checkTestSleep},
 	{"goroutines", checkGoroutines},
 	{"budgets", checkBudgets},

@@ -31,6 +31,7 @@ broker:
 partition:
 trail:
 node:
+sim:
 cli:
 cli/topics:
 pure folder/outer:
@@ -43,6 +44,11 @@ module example.com/flags: cli
 `
 
 var longText = strings.Repeat("word ", 4_001)
+
+const (
+	mutants  = "const (\nhealthy mutant = iota\nskipSync\n)\n"
+	switches = "type Faults struct{ Early, Late bool }\n"
+)
 
 var plants = map[string]planted{
 	"upward import":                 {checkLayers, "internal/log/a.go", `import "holdfast/internal/api"`, "log may not import api"},
@@ -80,6 +86,14 @@ var plants = map[string]planted{
 	"mark far down":          {checkManual, "docs/a.md", "\n\n\n\n\nnever edit it by hand\n" + longText, "at most 20000"},
 	"long version":           {checkManual, changelog, "# Changelog\n## 0.2.0\n" + longText, "version 0.2.0 has"},
 	"many short versions":    {checkManual, changelog, strings.Repeat("\n## 0.1.0\n"+longText[:9_000], 3), ""},
+
+	"branch of a mutant":      {checkPlanted, "internal/log/a.go", mutants + "func f() { if o.mutant != skipSync {} }", "skipSync is in the released"},
+	"case of a mutant":        {checkPlanted, "internal/log/a.go", mutants + "func f() { switch m { case skipSync: } }", "skipSync is in the released"},
+	"guarded mutant":          {checkPlanted, "internal/log/a.go", mutants + "func f() { if !o.Plants(skipSync) {} }", ""},
+	"branch of a switch":      {checkPlanted, "internal/log/a.go", switches + "func f() { if o.Faults.Early {} }", "Early is in the released"},
+	"guarded switch":          {checkPlanted, "internal/log/a.go", switches + "func f() { if o.Plants(o.Early) {} }", ""},
+	"Plants that is released": {checkPlanted, "internal/log/a.go", "func (Faults) Plants(b bool) bool { return b }", "Plants in released"},
+	"Plants of a test":        {checkPlanted, "internal/log/a_test.go", "func (Faults) Plants(b bool) bool { return b }", ""},
 
 	"name in a command":   {checkCommands, "internal/log/a.go", "var s = \"`holdfast topic \" + \"delete %s`\"", "shell.Holdfast"},
 	"number in a command": {checkCommands, "internal/log/a.go", "var s = \"`holdfast cluster unregister %d` ends %s\"", ""},
@@ -242,6 +256,17 @@ func TestFileMaps_AreCompared(t *testing.T) {
 		if !strings.Contains(found, want) {
 			t.Errorf("found %s, want %q", found, want)
 		}
+	}
+}
+
+func TestPlanted_OnlyTheSeededWorldAndTheTagHaveFaults(t *testing.T) {
+	found := checkPlanted(plant(map[string]string{
+		"internal/log/a.go":  "package log\n" + switches + "func f() { if o.Early || o.Late {} }",
+		"internal/log/on.go": "//go:build faults\n\npackage log\nfunc (f Faults) Plants(bool) bool { return f.Late }",
+		"internal/sim/a.go":  `package sim; import "holdfast/internal/log"; var p = log.Faults{Early: true}`,
+	}))
+	if len(found) != 1 || found[0].key != "internal/log/a.go#Late" {
+		t.Errorf("found %v, want only Late in a.go", found)
 	}
 }
 

@@ -168,7 +168,7 @@ func (s *shard) move(ctx context.Context, from, to kafka.Offset, keys map[string
 		return s.awaitMoved(ctx) // this is the pace
 	}
 	err = s.eachRecord(ctx, from, to, func(r record.Record) error {
-		if k := keys[string(r.Key)]; k.offset != r.Offset || !k.value || s.c.o.Faults.CleanMovesNothing {
+		if k := keys[string(r.Key)]; k.offset != r.Offset || !k.value || s.c.o.Faults.cleanMovesNothing() {
 			return nil
 		}
 		// One record may be nearly as large as a segment, and fits alone.
@@ -190,7 +190,7 @@ func (s *shard) move(ctx context.Context, from, to kafka.Offset, keys map[string
 
 // awaitMoved waits until all that is in the log is committed.
 func (s *shard) awaitMoved(ctx context.Context) error {
-	if s.c.o.Faults.CleanRaisesEarly {
+	if s.c.o.Faults.cleanRaisesEarly() {
 		return nil
 	}
 	return s.awaitCommitted(ctx, s.part.Log().End())

@@ -59,7 +59,7 @@
 //	summary.go  what metrics show of groups
 //	state.go    what health says of them
 //	ticket.go   a call that waits for its reply
-//	faults.go   a planted fault, for proving the rigs
+//	faults*.go  a planted fault, for proving the rigs
 //	run.go      the goroutines
 //
 // KIPs: KIP-62, KIP-211, KIP-345, KIP-394, KIP-447 (all in package group).

@@ -4,11 +4,13 @@ import (
 	"time"
 
 	"holdfast/internal/coordinator/group"
+	"holdfast/internal/platform/plant"
 )
 
 // Faults are planted on purpose, in builds made for proving that the rigs can
 // fail. The zero value plants none.
 type Faults struct {
+	plant.None[bool]
 	// CommitEarly answers before the records are written, and writes them a
 	// little later.
 	CommitEarly bool
@@ -21,6 +23,11 @@ type Faults struct {
 	// committed.
 	CleanRaisesEarly bool
 }
+
+func (f Faults) commitEarly() bool       { return f.Plants(f.CommitEarly) }
+func (f Faults) commitAtLeader() bool    { return f.Plants(f.CommitAtLeader) }
+func (f Faults) cleanMovesNothing() bool { return f.Plants(f.CleanMovesNothing) }
+func (f Faults) cleanRaisesEarly() bool  { return f.Plants(f.CleanRaisesEarly) }
 
 // writtenLate is what a kill or a power cut within that time loses.
 const writtenLate = 30 * time.Millisecond

@@ -219,7 +219,7 @@ func (s *shard) writable() bool { return s.part.Admits() != kafka.ErrNotEnoughRe
 func (s *shard) doLocked(e group.Effects) {
 	if len(e.Records) > 0 {
 		invariant.Check(e.Seq == s.mu.last+1, "effects %d after %d", e.Seq, s.mu.last)
-		if s.c.o.Faults.CommitEarly {
+		if s.c.o.Faults.commitEarly() {
 			s.appendLateLocked(e)
 		} else if code := s.appendLocked(e.Seq, s.stamped(e.Records)); code != kafka.ErrNone {
 			s.dropLocked("append: " + code.Error())
@@ -269,10 +269,10 @@ func (s *shard) appendLocked(seq group.Seq, records []record.Record) kafka.Error
 			"bytes", len(bytes), "code", result.Code.Error(), "why", result.Message)
 		return result.Code
 	}
-	if s.c.o.Faults.CommitEarly {
+	if s.c.o.Faults.commitEarly() {
 		return kafka.ErrNone
 	}
-	if s.c.o.Faults.CommitAtLeader {
+	if s.c.o.Faults.commitAtLeader() {
 		s.mu.last = max(s.mu.last, seq)
 		s.mu.committed = s.mu.last
 		return kafka.ErrNone

@@ -38,5 +38,5 @@
 //	batches.go   reading verified batches
 //	status.go    what people and metrics see
 //	estimate.go  what a round would remove
-//	faults.go    planted faults, for proving the tests
+//	faults*.go   planted faults, for proving the tests
 package cleaner

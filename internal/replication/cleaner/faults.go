@@ -1,12 +1,14 @@
 package cleaner
 
 import (
+	"holdfast/internal/platform/plant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/compaction"
 )
 
 // Faults are planted on purpose, to prove that tests and receipts can fail. The zero value plants none.
 type Faults struct {
+	plant.None[bool]
 	// Collide has a round take different keys for one. NoReceipt lets it count without a comparison,
 	// and ReceiptFromMap has the receipt see the keys as the round does.
 	Collide, NoReceipt, ReceiptFromMap bool
@@ -23,7 +25,7 @@ func (f Faults) bend(round, receipt *compaction.Terms) {
 	if f.ReceiptFromMap {
 		receipt.Secret = round.Secret
 	}
-	if f.AbortedSupersede {
+	if f.Plants(f.AbortedSupersede) {
 		round.Transactions, receipt.Transactions = compaction.Transactions{}, compaction.Transactions{}
 	}
 	if f.ForgetBatches {
@@ -37,3 +39,5 @@ func (f Faults) everywhere(told, high kafka.Offset) kafka.Offset {
 	}
 	return told
 }
+
+func (f Faults) noReceipt() bool { return f.Plants(f.NoReceipt) }

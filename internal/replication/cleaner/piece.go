@@ -59,7 +59,7 @@ func (r *Round) piece() error {
 	}
 	r.receipt.ReapedEnd = 0
 	err = r.receipt.Compare(r.read(x.from, x.to), written{r.out.open(files, x.rewrite.From(), x.to)})
-	if r.job.Faults.NoReceipt {
+	if r.job.Faults.noReceipt() {
 		err = nil
 	}
 	if err != nil {

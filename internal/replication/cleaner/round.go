@@ -274,7 +274,7 @@ func (r *Round) Step() (done bool, err error) {
 	if err := r.piece(); err != nil || len(r.todo) > 0 {
 		return false, explain(r.p, err)
 	}
-	r.Summary.At, r.Summary.Tally, r.Summary.Stands = r.job.Now(), r.receipt.Tally, !r.job.Faults.NoReceipt
+	r.Summary.At, r.Summary.Tally, r.Summary.Stands = r.job.Now(), r.receipt.Tally, !r.job.Faults.noReceipt()
 	r.Summary.Millis = int64(r.Summary.At - r.began.Now)
 	if r.job.Stamp != nil {
 		r.Summary.At = r.job.Stamp()

@@ -54,7 +54,7 @@
 //	describe.go   what a person may want to know
 //	producers.go  who writes with a producer id
 //	upkeep.go     retention, expiry
-//	faults.go     planted faults, for proving the rigs
+//	faults*.go    planted faults, for proving the rigs
 //
 // KIPs: KIP-101 and KIP-279 (epochs), KIP-207 (no latest offset that goes back),
 // KIP-392 (reading from followers), KIP-497 and KIP-903 (ISR), KIP-595 (divergence

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/config"
+	"holdfast/internal/platform/plant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/isr"
@@ -15,6 +16,7 @@ import (
 // Faults are planted on purpose, in builds made for proving that the rigs can
 // fail. The zero value plants none.
 type Faults struct {
+	plant.None[bool]
 	// AckBeforeWrite acknowledges a batch before it is written.
 	AckBeforeWrite bool
 	// AckEarly acknowledges a batch when the leader alone has it, before the high
@@ -66,7 +68,7 @@ type aheadBatch struct {
 }
 
 func newFaulty(f Faults, l *log.Log) *faulty {
-	if !f.AckBeforeWrite && !f.ForgetProducers {
+	if !f.Plants(f.AckBeforeWrite) && !f.ForgetProducers {
 		return nil // AckEarly needs no state
 	}
 	s := &faulty{Faults: f, table: l.Producers().Clone(), end: l.End()}
@@ -89,7 +91,7 @@ func (p *Partition) producersLocked() *producer.Table {
 func (p *Partition) appendFaultyLocked(r AppendRequest, h record.Header, now kafka.Timestamp) (result AppendResult, done bool) {
 	f := p.faulty
 	f.end = max(f.end, p.log.End())
-	if !f.AckBeforeWrite {
+	if !f.Plants(f.AckBeforeWrite) {
 		h.BaseOffset = f.end
 		f.table.Apply(h, now)
 		return AppendResult{}, false

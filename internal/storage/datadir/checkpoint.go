@@ -200,7 +200,7 @@ func (d *Dir) syncTogether(states []*logState) error {
 			d.pause()
 		}
 	}
-	if d.o.mutant == mutantSkipWholeSync {
+	if d.o.Plants(mutantSkipWholeSync) {
 		return nil
 	}
 	if err := d.whole.SyncAll(); err != nil {
@@ -299,13 +299,13 @@ func (d *Dir) eachState(states []*logState, f func(*logState) bool) bool {
 func (d *Dir) checkpointLog(s *logState, synced bool) bool {
 	d.mu.Lock()
 	seen, known, cuts := s.newest, d.mu.points[s.key].recovery, s.cuts
-	if synced && d.o.mutant != mutantSeenLate {
+	if synced && !d.o.Plants(mutantSeenLate) {
 		seen = s.seen
 	}
 	last := d.mu.closed
 	d.mu.Unlock()
 	point, light := known, false
-	if d.o.mutant != mutantReleaseUnsynced {
+	if !d.o.Plants(mutantReleaseUnsynced) {
 		var err error
 		switch {
 		case !synced:
@@ -379,7 +379,7 @@ func (d *Dir) release() bool {
 	}
 	d.mu.Lock()
 	least := d.mu.noted + 1
-	if d.o.mutant == mutantReleaseAll {
+	if d.o.Plants(mutantReleaseAll) {
 		least = d.journal.Usage().Next
 	}
 	for s := range d.mu.held {

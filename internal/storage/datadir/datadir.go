@@ -17,6 +17,7 @@ import (
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/plant"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/journal"
@@ -66,6 +67,7 @@ type Options struct {
 	// Stepped: nothing happens by itself, see step.go. For simulations.
 	Stepped bool
 
+	plant.None[mutant]
 	mutant    mutant // a planted fault; tests only
 	noPayload bool   // every span is synced in its segment; for measuring
 	// syncAllAbove is how many segments are synced with one call for the whole file
@@ -305,7 +307,7 @@ func (d *Dir) open() (err error) {
 	if err := d.loadPoints(); err != nil {
 		return err
 	}
-	if d.o.mutant == mutantForgetPoints {
+	if d.o.Plants(mutantForgetPoints) {
 		d.mu.points, d.stored = make(map[journal.Key]points), nil
 	}
 	if err := d.replay(); err != nil {

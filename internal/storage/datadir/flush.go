@@ -54,7 +54,7 @@ func (d *Dir) flush(g *group) bool {
 	}
 	d.crowded.Store(g.appends > 1)
 	began := d.o.Env.Clock.Now()
-	if d.o.mutant == mutantAckFirst {
+	if d.o.Plants(mutantAckFirst) {
 		g.report()
 	}
 	first, last, err := d.commit(g)
@@ -214,7 +214,7 @@ func (d *Dir) awaitDescriptor(cause error) error {
 // trySyncExtents is syncExtents, once. Only where every error is the want of a descriptor is the one that it returns.
 func (d *Dir) trySyncExtents(g *group) error {
 	segments, gap, apart := g.segments()
-	if len(segments) == 0 && !gap || d.o.mutant == mutantSkipDirectSync {
+	if len(segments) == 0 && !gap || d.o.Plants(mutantSkipDirectSync) {
 		return nil
 	}
 	d.stats.DirectSyncs.Add(int64(len(segments)))

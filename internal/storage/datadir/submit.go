@@ -193,7 +193,7 @@ func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *jo
 	state.covered = max(state.covered, span.End)
 	g := d.mu.fill
 	most := mostPerLog(g.round.Bytes()+span.Length, d.tight.Load())
-	if (state.bulk == 0 || d.o.mutant == mutantOvertake) && !gap && span.Length <= most && !d.o.noPayload {
+	if (state.bulk == 0 || d.o.Plants(mutantOvertake)) && !gap && span.Length <= most && !d.o.noPayload {
 		if s := g.slotOf(state); len(s.later) == 0 && s.small+span.Length <= most {
 			s.target, s.end = target, span.End
 			g.round.Add(e, data)

@@ -186,7 +186,7 @@ func (j *Journal) Release(upTo uint64) error {
 		return failed
 	}
 	s.tail = tail
-	if j.o.mutant != mutantForgetTail {
+	if !j.o.Plants(mutantForgetTail) {
 		if err := j.writeSuper(s); err != nil {
 			return j.fail(err)
 		}

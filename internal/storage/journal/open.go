@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 
+	"holdfast/internal/platform/plant"
 	"holdfast/internal/platform/vfs"
 )
 
@@ -33,6 +34,7 @@ type Options struct {
 	// that it held what is nowhere else.
 	MustExist bool
 
+	plant.None[mutant]
 	mutant mutant // a planted fault; tests only
 	tiny   bool   // tests only: Size counts, however small, and growth is in small steps
 }
@@ -195,7 +197,7 @@ func (j *Journal) open() (Replayed, error) {
 		j.remains.mark(span{ringStart, j.mu.size}, true) // nobody remembers what was erased
 		err = j.settle()
 	}
-	if err != nil || j.o.mutant == mutantCleanStays {
+	if err != nil || j.o.Plants(mutantCleanStays) {
 		return r, err
 	}
 	return r, j.writeSuper(super{tail: j.mu.tail, size: j.super.size, lap: j.mu.lap})
@@ -272,7 +274,7 @@ func (j *Journal) load(info roundInfo) (foundRound, bool, error) {
 	if err := vfs.ReadFull(j.file, b, info.position); err != nil {
 		return foundRound{}, false, fmt.Errorf("read journal round %d: %w", info.seq, err)
 	}
-	if j.o.mutant != mutantTakeTorn && !verify(b, info) {
+	if !j.o.Plants(mutantTakeTorn) && !verify(b, info) {
 		return foundRound{}, false, nil
 	}
 	entries, err := decodeRound(b, info)
@@ -298,7 +300,7 @@ func (j *Journal) adopt(found []foundRound) (Replayed, error) {
 			continue
 		}
 		if f.info.seq != next || f.info.lap < lap {
-			if j.o.mutant == mutantSkipGap {
+			if j.o.Plants(mutantSkipGap) {
 				break
 			}
 			return Replayed{}, &CorruptionError{File: j.o.Name, Position: f.info.position,
@@ -321,7 +323,7 @@ func (j *Journal) adopt(found []foundRound) (Replayed, error) {
 // front of later rounds. Only the last one can be in doubt, because a failed
 // write ends a journal.
 func (j *Journal) settle() error {
-	if len(j.mu.live) == 0 || j.o.mutant == mutantForgetLast {
+	if len(j.mu.live) == 0 || j.o.Plants(mutantForgetLast) {
 		return nil
 	}
 	last := j.mu.live[len(j.mu.live)-1]

@@ -115,7 +115,7 @@ func (l *Log) settleDown(v *survey, r *Report) error {
 		l.disk.point = v.synced
 		return nil
 	}
-	if v.mutant == skipSync {
+	if v.Plants(skipSync) {
 		return nil
 	}
 	p := l.capture()
@@ -181,7 +181,7 @@ func (l *Log) rewritePiece(v *survey, p *piece, r *Report) error {
 	}
 	p.seg.install(f)
 	p.seg.position.size, p.seg.position.allocated = p.valid, p.valid
-	if v.mutant != trustPages {
+	if !v.Plants(trustPages) {
 		n, err := copyRange(f, p.over, p.rewrite, p.valid)
 		r.Rewritten += n
 		if err != nil {
@@ -189,7 +189,7 @@ func (l *Log) rewritePiece(v *survey, p *piece, r *Report) error {
 		}
 	}
 	torn := p.size > p.valid
-	if (p.rewrite < p.valid || torn) && !r.Unsynced && v.mutant != skipSync {
+	if (p.rewrite < p.valid || torn) && !r.Unsynced && !v.Plants(skipSync) {
 		if err := p.seg.SyncData(); err != nil {
 			return err
 		}
@@ -243,7 +243,7 @@ func (l *Log) clear(v *survey, r *Report) (bool, error) {
 			names = append(names, of.File(suffix))
 		}
 	}
-	if v.mutant != dropNothing {
+	if !v.Plants(dropNothing) {
 		for _, p := range v.pieces[v.used:] {
 			drop(p.SegmentName)
 			r.Dropped++
@@ -424,7 +424,7 @@ func (l *Log) rebuildEpochs(v *survey) (logfile.Epochs, error) {
 func (l *Log) recoverTable(v *survey, r *Report) error {
 	table, unreadable := l.loadTable(v.end, l.mu.segments[0].base)
 	r.Rebuilt = append(r.Rebuilt, unreadable...)
-	if v.mutant == forgetProducer {
+	if v.Plants(forgetProducer) {
 		l.mu.table = producer.New()
 		return nil
 	}

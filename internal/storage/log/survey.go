@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 
+	"holdfast/internal/platform/plant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/journal"
 	"holdfast/internal/storage/logfile"
@@ -31,6 +32,7 @@ type piece struct {
 
 // survey is the part of recovery that only looks.
 type survey struct {
+	plant.None[mutant]
 	l      *Log
 	replay Replay
 	mutant mutant
@@ -95,11 +97,11 @@ func (v *survey) look() error {
 		return err
 	}
 	v.want = max(v.point, v.live.end)
-	if v.mutant == cutFirst {
+	if v.Plants(cutFirst) {
 		v.want = v.point
 	}
 	v.facts = facts{clean: v.replay.Clean, journal: len(v.live.entries) > 0, intact: true}
-	if v.mutant != ignoreExtents {
+	if !v.Plants(ignoreExtents) {
 		if err := v.checkExtents(); err != nil {
 			return err
 		}
@@ -113,7 +115,7 @@ func (v *survey) look() error {
 	// below it was deleted. So ends a TruncatePrefix beyond the end that a crash
 	// interrupted before the new segment was there.
 	reached := v.end >= v.want || v.want <= v.bounds.Start
-	v.facts.reached = (reached && !blind) || v.mutant == ignoreDurable
+	v.facts.reached = (reached && !blind) || v.Plants(ignoreDurable)
 	return nil
 }
 
@@ -144,7 +146,7 @@ func (v *survey) findPieces() error {
 		}
 	}
 	for _, e := range v.live.entries {
-		if v.mutant != cutFirst {
+		if !v.Plants(cutFirst) {
 			add(logfile.SegmentName{Base: e.SegmentBase})
 		}
 	}
@@ -204,7 +206,7 @@ func (v *survey) cover(p *piece) {
 		file = p.seg
 	}
 	entries := v.live.entries
-	if v.mutant == cutFirst || p.ID != 0 { // the journal speaks of files that were appended to
+	if v.Plants(cutFirst) || p.ID != 0 { // the journal speaks of files that were appended to
 		entries = nil
 	}
 	p.over = newOverlay(file, p.size, p.Base, entries)
