@@ -9,7 +9,7 @@
 // them waiting is session's Wait; heartbeats, sessions, deaths and leaving are lifecycle's Pulse,
 // Sessions, Witness and Farewell; roles and changes of ISRs are broker's Standing and Proposals.
 // Only what is done about damaged replicas is a copy of what package broker does. Consumer groups
-// are not in the world either: package group enumerates what a coordinator decides, package node
+// are not in the world either: package group enumerates what a coordinator decides, tests/brokers
 // kills coordinators inside one process, and tests/faults/groups kills real ones.
 //
 // In some worlds a minority of the founders comes late; a second after the last one every

@@ -28,6 +28,7 @@
 //	planted_test.go    planted faults stay out of the released program
 //	budgets_test.go    lengths, parameters, placement of goroutines
 //	docs_test.go       comments, names, links and formats
+//	map_test.go        ARCHITECTURE.md names every package, and only files that exist
 //	filemap_test.go    maps like this one
 //	uses_test.go       functions that nothing calls
 //	named_test.go      tests that documents name, and those that guard docs/internals/rules.md

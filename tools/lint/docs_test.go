@@ -161,31 +161,6 @@ func isGeneratedPage(text string) bool {
 	return strings.Contains(strings.ToLower(head), generatedMark)
 }
 
-const houseMap = "ARCHITECTURE.md"
-
-var (
-	packageSpan = regexp.MustCompile("`([a-z]+)(?:/[^`]*)?`")
-	fileSpan    = regexp.MustCompile("`(?:([a-z]+)/)?([a-z0-9_]+\\.(?:go|txt))`")
-)
-
-// checkHouseMap wants every file that a table of ARCHITECTURE.md names to exist. A
-// file without a package is in one of those that its row names.
-func checkHouseMap(t *tree) (found []finding) {
-	for i, line := range strings.Split(t.markdown[houseMap], "\n") {
-		if !strings.HasPrefix(line, "|") {
-			continue
-		}
-		packages := packageSpan.FindAllStringSubmatch(line, -1)
-		for _, f := range fileSpan.FindAllStringSubmatch(line, -1) {
-			exists := func(pkg []string) bool { return t.exists(t.layers.folder(pkg[1]) + "/" + f[2]) }
-			if f[1] != "" && !exists(f) || !slices.ContainsFunc(packages, exists) {
-				found = append(found, finding{houseMap + "#" + f[0], i + 1, "no package of this row has a file " + f[2]})
-			}
-		}
-	}
-	return found
-}
-
 var markdownLink = regexp.MustCompile(`\]\(([^)\s]+)(?:\s+"[^"]*")?\)`)
 
 // checkLinks follows the relative links of every document, anchors included.

@@ -79,9 +79,6 @@ func (l layers) rightsOf(pkg string) []string {
 	return []string{l.nameOf(pkg)}
 }
 
-// folder is where the package with that name is, from the root of the repository.
-func (l layers) folder(name string) string { return "internal/" + l.paths[name] }
-
 // folders says which other folders the packages of each folder may import.
 func (l layers) folders() map[string][]string {
 	edges := map[string][]string{}

@@ -80,6 +80,11 @@ var plants = map[string]planted{
 	"cli's folder: an import":   {checkLayers, "internal/cli/topics/a.go", `import "holdfast/internal/cli"`, "may not import"},
 	"cli's module elsewhere":    {checkLayers, "internal/log/a.go", `import "example.com/flags"`, "only cli may use"},
 
+	"file that is gone":     {checkHouseMap, houseMap, "| `log` | segments | `append.go` |", "no internal/log/append.go"},
+	"path that is gone":     {checkHouseMap, houseMap, "| 1 | `folder/store/a.go`, `b.go` |", "no internal/folder/store/b.go"},
+	"package off the map":   {checkHouseMap, houseMap, "| `store` |", "no table names `folder/store`"},
+	"folder without a word": {checkHouseMap, "internal/folder/store/doc.go", "", "internal/folder 0 neither a README.md"},
+
 	"long page":              {checkManual, "docs/a.md", longText, "at most 20000"},
 	"long page outside docs": {checkManual, "tests/README.md", longText, "at most 20000"},
 	"long page by a program": {checkManual, "docs/a.md", "# A\n\n`make gen` writes this; never edit it by hand.\n" + longText, ""},
@@ -194,7 +199,6 @@ var plants = map[string]planted{
 	"link to a heading":             {checkLinks, "docs/a.md", "# One heading, `code`\nsee [b](#one-heading-code)", ""},
 	"link to the world":             {checkLinks, "docs/a.md", "see [b](https://example.com/x)", ""},
 	"link in code":                  {checkLinks, "docs/a.md", "`a[i](b)`\n```\n[x](y)\n```", ""},
-	"file that is gone":             {checkHouseMap, "ARCHITECTURE.md", "| `log` | segments | `append.go` |", "has a file append.go"},
 	"open mark in a document":       {checkOpenMarks, "docs/a.md", "TO" + "DO", "do it, or file an issue"},
 	"document without open marks":   {checkOpenMarks, "docs/a.md", "a list of things to do", ""},
 	"test that does not exist":      {checkNamedTests, "docs/a.md", "| `go test -run 'Gone\\|Away/x' ./internal/log` |", "internal/log is called Away"},

@@ -1,0 +1,71 @@
+package lint
+
+import (
+	"path"
+	"regexp"
+	"strings"
+)
+
+const houseMap = "ARCHITECTURE.md"
+
+// pathSpan is a code span that may be a package, a folder or a file.
+var pathSpan = regexp.MustCompile("`([a-z0-9_/]+(?:\\.go|\\.txt)?)`")
+
+// checkHouseMap keeps ARCHITECTURE.md true: its tables name every package of layers.txt by its path, and each path in
+// them exists. A file without a path is in the package that its row has named last. Each entry of internal/ says
+// what it is for.
+func checkHouseMap(t *tree) (found []finding) {
+	named := map[string]bool{}
+	for i, line := range strings.Split(t.markdown[houseMap], "\n") {
+		if !strings.HasPrefix(line, "|") {
+			continue
+		}
+		for _, name := range t.pathsOfRow(line) {
+			named[name] = true
+			if path.Ext(name) != "" {
+				named[path.Dir(name)] = true
+			}
+			if !t.exists("internal/" + name) {
+				found = append(found, finding{houseMap + "#" + name, i + 1, "there is no internal/" + name})
+			}
+		}
+	}
+	entries := map[string]bool{}
+	for _, name := range sortedKeys(t.layers.paths) {
+		pkg := t.layers.paths[name]
+		if isOneOf(pkg, "cmd", "tests", "tools") {
+			continue
+		}
+		entries["internal/"+folderOf(pkg)] = true
+		if !named[pkg] {
+			found = append(found, finding{houseMap + "#" + pkg, 0, "no table names `" + pkg + "`: say there what it does"})
+		}
+	}
+	for _, dir := range sortedKeys(entries) {
+		if !t.exists(dir+"/README.md") && !t.exists(dir+"/doc.go") {
+			found = append(found, finding{dir, 0, "neither a README.md nor a doc.go says what the folder is for"})
+		}
+	}
+	return found
+}
+
+// pathsOfRow lists the packages and files that a row names, by their paths below internal/.
+func (t *tree) pathsOfRow(row string) (paths []string) {
+	pkg := ""
+	for _, span := range pathSpan.FindAllStringSubmatch(row, -1) {
+		name := span[1]
+		isFile, isPath := path.Ext(name) != "", strings.Contains(name, "/")
+		switch {
+		case isFile && isPath:
+			pkg = path.Dir(name)
+		case isFile:
+			name = path.Join(pkg, name)
+		case isPath || t.layers.paths[name] == name:
+			pkg = name
+		default:
+			continue // a word, such as the name of a setting
+		}
+		paths = append(paths, name)
+	}
+	return paths
+}
