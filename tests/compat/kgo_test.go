@@ -50,7 +50,10 @@ func TestKgoSuite(t *testing.T) {
 		t.Fatal(err)
 	}
 	pkg := filepath.Join(dir, "pkg", "kgo")
-	build := exec.Command("go", "test", "-c", "-o", filepath.Join(dir, "kgo.test"), ".")
+	if err := retryLonger(filepath.Join(pkg, "helpers_test.go")); err != nil {
+		t.Fatal(err)
+	}
+	build := exec.Command("go", "test", "-vet=off", "-c", "-o", filepath.Join(dir, "kgo.test"), ".")
 	build.Dir = pkg
 	if out, err := build.CombinedOutput(); err != nil {
 		report(t, name, version, "suite", "not run", string(out))
@@ -69,6 +72,23 @@ func TestKgoSuite(t *testing.T) {
 		defer stop()
 		suite.run(t, b, fmt.Sprintf("the same while a broker is killed (kill -9) every %v%s", killEvery, onBrokers()), 3)
 	}
+}
+
+// retryLonger gives every client of the suite two minutes to retry a request. By default a join is
+// retried for one session timeout, 20 s here, counted from its first send: one that has waited so
+// long for the other members is not retried at all when its coordinator is killed.
+func retryLonger(helpers string) error {
+	const begins = "func testClientOpts(opts ...Opt) []Opt {\n"
+	text, err := os.ReadFile(helpers)
+	if err != nil {
+		return err
+	}
+	before, after, found := strings.Cut(string(text), begins)
+	if !found {
+		return fmt.Errorf("%s has no function testClientOpts: see where this version of franz-go makes the clients of its tests", helpers)
+	}
+	const first = "\topts = append([]Opt{RetryTimeout(2 * time.Minute)}, opts...)\n" // so that a test's own option wins
+	return os.WriteFile(helpers, []byte(before+begins+first+after), 0o644)
 }
 
 // killInTurn kills one broker after the other and starts each again, until it is
