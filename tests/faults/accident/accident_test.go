@@ -60,7 +60,7 @@ func (s *stage) loses() {
 func (s *stage) writeFirst() {
 	s.t.Helper()
 	offset := s.writeLeaderOnly("first")
-	if _, err := s.c.WaitPartition(10*time.Second, s.tp, "the first record everywhere", s.everywhere(1)); err != nil {
+	if _, err := s.c.WaitPartition(rig.Limit(10*time.Second), s.tp, "the first record everywhere", s.everywhere(1)); err != nil {
 		s.t.Fatal(err)
 	}
 	s.tell("\"first\" is written with acks=1: ACKNOWLEDGED at offset %d.", offset)
@@ -99,7 +99,7 @@ func (s *stage) keeps() {
 		}
 		acked <- r
 	})
-	if _, err := s.c.WaitPartition(10*time.Second, s.tp, "the second record at the leader", func(p cluster.Partition) bool {
+	if _, err := s.c.WaitPartition(rig.Limit(10*time.Second), s.tp, "the second record at the leader", func(p cluster.Partition) bool {
 		r, ok := p.On(s.leader)
 		return ok && r.End >= 2
 	}, s.witnesses()...); err != nil {
@@ -122,7 +122,7 @@ func (s *stage) keeps() {
 	select {
 	case r := <-acked:
 		s.tell("The producer's retry: ACKNOWLEDGED at offset %d.", r.Offset)
-	case <-time.After(15 * time.Second):
+	case <-time.After(rig.Limit(15 * time.Second)):
 		t.Fatalf("the producer has no answer although both replicas are in sync\n%s", s.c.Tails(2000))
 	}
 	got := s.read()

@@ -56,7 +56,7 @@ func (s *stage) say(format string, args ...any) {
 func (s *stage) show() {
 	s.t.Helper()
 	var p cluster.Partition
-	err := s.c.Await(10*time.Second, func(ctx context.Context) (err error) {
+	err := s.c.Await(rig.Limit(10*time.Second), func(ctx context.Context) (err error) {
 		p, err = s.c.Partition(ctx, s.tp, s.witnesses()...)
 		return err
 	})
@@ -94,7 +94,8 @@ func (s *stage) witnesses() []*cluster.Node {
 // choose finds the leader and the follower of the partition, once both are in sync.
 func (s *stage) choose() {
 	s.t.Helper()
-	p, err := s.c.WaitPartition(30*time.Second, s.tp, "two replicas in sync", func(p cluster.Partition) bool { return p.Leader > 0 && len(p.ISR) == 2 })
+	p, err := s.c.WaitPartition(rig.Limit(30*time.Second), s.tp, "two replicas in sync",
+		func(p cluster.Partition) bool { return p.Leader > 0 && len(p.ISR) == 2 })
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -107,7 +108,7 @@ func (s *stage) stopFollower() {
 	if err := s.c.Node(s.other).Pause(); err != nil {
 		s.t.Fatal(err)
 	}
-	err := s.c.Await(10*time.Second, func(ctx context.Context) error {
+	err := s.c.Await(rig.Limit(10*time.Second), func(ctx context.Context) error {
 		held, err := s.c.Node(s.leader).Holds(ctx, s.tp.Topic)
 		if err != nil {
 			return err
@@ -131,7 +132,7 @@ func (s *stage) writeLeaderOnly(text string) int64 {
 	s.t.Helper()
 	cl := rig.NewClient(s.t, s.c.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Limit(10*time.Second))
 	defer cancel()
 	r, err := cl.ProduceSync(ctx, s.record(text)).First()
 	if err != nil {
@@ -155,7 +156,8 @@ func (s *stage) killLeader() {
 	s.tell("Broker %d, the leader, is killed (kill -9).", s.leader)
 	s.c.Node(s.other).Resume()
 	began := time.Now()
-	p, err := s.c.WaitPartition(20*time.Second, s.tp, fmt.Sprintf("broker %d to lead", s.other), func(p cluster.Partition) bool { return p.Leader == s.other }, s.c.Node(s.other))
+	p, err := s.c.WaitPartition(rig.Limit(20*time.Second), s.tp, fmt.Sprintf("broker %d to lead", s.other),
+		func(p cluster.Partition) bool { return p.Leader == s.other }, s.c.Node(s.other))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -166,19 +168,28 @@ func (s *stage) killLeader() {
 // read returns every value of the partition, from its start to its end.
 func (s *stage) read() (values []string) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Limit(20*time.Second))
 	defer cancel()
 	cl := rig.NewClient(s.t, s.c.Addr(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.tp.Topic: {int32(s.tp.Partition): kgo.NewOffset().At(0)}}), kgo.FetchMaxWait(200*time.Millisecond))
 	defer cl.Close()
-	// The end is whatever two quiet seconds leave: a record that is there comes at once.
+	// Two quiet seconds end the read, but only at the high watermark: a busy machine is quiet, too.
+	read, end := int64(0), int64(-1)
 	for {
 		one, stop := context.WithTimeout(ctx, 2*time.Second)
 		fetches := cl.PollFetches(one)
 		quiet := one.Err() != nil
 		stop()
-		fetches.EachRecord(func(r *kgo.Record) { values = append(values, string(r.Value)) })
-		if quiet {
+		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+			for _, r := range p.Records {
+				values = append(values, string(r.Value))
+				read, end = r.Offset+1, p.HighWatermark
+			}
+		})
+		if quiet && read == end {
 			return values
+		}
+		if ctx.Err() != nil {
+			s.t.Fatalf("read %q, and nothing more; the high watermark is %d\n%s", values, end, s.c.Tails(2000))
 		}
 	}
 }
@@ -189,7 +200,8 @@ func (s *stage) revive(cut bool) {
 	if err := s.c.Node(s.leader).Start(); err != nil {
 		s.t.Fatal(err)
 	}
-	p, err := s.c.WaitPartition(30*time.Second, s.tp, "both replicas in sync", func(p cluster.Partition) bool { return len(p.ISR) == 2 })
+	p, err := s.c.WaitPartition(rig.Limit(30*time.Second), s.tp, "both replicas in sync",
+		func(p cluster.Partition) bool { return len(p.ISR) == 2 })
 	if err != nil {
 		s.t.Fatal(err)
 	}

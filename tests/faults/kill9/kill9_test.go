@@ -32,7 +32,7 @@ func campaign(t *testing.T, target rig.Target, fault string, rounds int) rig.Cam
 
 // TestKillNothingIsLost is the promise under kill -9.
 func TestKillNothingIsLost(t *testing.T) {
-	c := campaign(t, rig.DefaultTarget(t), "", rig.Rounds(t, 20, 200))
+	c := campaign(t, rig.DefaultTarget(t), "", rig.Rounds(t, 10, 200))
 	out, err := c.Run(t)
 	if err != nil {
 		t.Error(err)

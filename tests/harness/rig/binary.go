@@ -25,7 +25,7 @@ func Build(pkg, tags string) (string, error) {
 		return path, nil
 	}
 	path := filepath.Join(buildDir(), filepath.Base(pkg)+tags)
-	cmd := exec.Command("go", "build", "-o", path, "-tags", tags, pkg)
+	cmd := exec.Command("go", "build", "-trimpath", "-o", path, "-tags", tags, pkg)
 	cmd.Dir = Root()
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -285,7 +285,7 @@ func StartBroker(tb testing.TB, t Target, p Place) *Process {
 func RunBroker(tb testing.TB, t Target, p Place) *Process {
 	tb.Helper()
 	proc := StartBroker(tb, t, p)
-	limit := 30 * time.Second
+	limit := Limit(30 * time.Second)
 	if _, kafka := t.(ApacheKafka); kafka { // which takes that long on a busy machine
 		limit = 2 * time.Minute
 	}

@@ -123,7 +123,7 @@ func (e *era) run(tb testing.TB, rounds int) error {
 // round is one accident.
 func (e *era) round(tb testing.TB) error {
 	e.load.Resume()
-	if err := e.load.WaitAcks(20, 30*time.Second); err != nil {
+	if err := e.load.WaitAcks(20, Limit(30*time.Second)); err != nil {
 		return fmt.Errorf("under load: %w\n%s", err, e.proc.Tail(4000))
 	}
 	time.Sleep(time.Duration(e.rng.Int64N(int64(700 * time.Millisecond))))
@@ -146,9 +146,9 @@ func (e *era) recover(tb testing.TB) error {
 	if err := e.start(tb); err != nil {
 		return err
 	}
-	patience := 60 * time.Second
+	patience := Limit(60 * time.Second)
 	if e.Until != "" {
-		patience = 8 * time.Second // a lying broker may hang its clients, too
+		patience = Limit(8 * time.Second) // a lying broker may hang its clients, too
 	}
 	err := e.load.Pause(patience)
 	if err != nil {
@@ -176,7 +176,7 @@ func (e *era) recover(tb testing.TB) error {
 func (e *era) start(tb testing.TB) error {
 	began := time.Now()
 	e.proc = StartBroker(tb, e.Target, e.place)
-	if err := WaitReady(e.Target, e.place, e.proc, 30*time.Second); err != nil {
+	if err := WaitReady(e.Target, e.place, e.proc, Limit(30*time.Second)); err != nil {
 		return err
 	}
 	e.out.Restarts = append(e.out.Restarts, time.Since(began))
@@ -190,10 +190,10 @@ func (e *era) cleanStop(tb testing.TB) error {
 		return nil
 	}
 	e.load.Resume()
-	if err := e.load.WaitAcks(20, 30*time.Second); err != nil {
+	if err := e.load.WaitAcks(20, Limit(30*time.Second)); err != nil {
 		return fmt.Errorf("before a clean stop: %w", err)
 	}
-	if err := e.proc.Terminate(20 * time.Second); err != nil {
+	if err := e.proc.Terminate(Limit(20 * time.Second)); err != nil {
 		return fmt.Errorf("clean stop: %w", err)
 	}
 	err := e.recover(tb)

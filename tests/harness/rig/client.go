@@ -56,7 +56,7 @@ const DefaultReplicas = -1
 // CreateTopics creates the topics and waits until each can be described.
 func CreateTopics(tb testing.TB, cl *kgo.Client, topics ...Topic) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), Limit(30*time.Second))
 	defer cancel()
 	for _, t := range topics {
 		if err := CreateTopic(ctx, kadm.NewClient(cl), t); err != nil {

@@ -19,11 +19,12 @@
 //     prints NOT SHOWN and is skipped.
 //  4. A run prints its seed, and the same seed plans the same run. (The load
 //     itself depends on the scheduler: a seed repeats the plan, not the bytes.)
+//  5. What CI runs judges no time: its waits only guard against hangs (Limit).
 //
 // Variables:
 //
 //	HOLDFAST_RIG_ROUNDS     accidents to make; each test has a small default
-//	HOLDFAST_RIG_SEED       seed of the plan; the clock when unset
+//	HOLDFAST_RIG_SEED       seed of the plan; when unset 1, and the clock in a full run
 //	HOLDFAST_RIG_BINARY     broker to test instead of building ./cmd/holdfast
 //	HOLDFAST_RIG_FAULTY     the same with the planted faults in it
 //	HOLDFAST_RIG_PORTS      ports to use, FIRST+COUNT, for test processes side by side

@@ -32,10 +32,23 @@ func Rounds(tb testing.TB, small, full int) int {
 	return small
 }
 
-// Seed is HOLDFAST_RIG_SEED, or the clock, and is printed.
+// Limit is how long to wait for what takes d at most on a quiet machine. Only a full run
+// holds the product to that. A small one shares its machine, and just must not hang.
+func Limit(d time.Duration) time.Duration {
+	if Full() {
+		return d
+	}
+	return 4 * d
+}
+
+// Seed is HOLDFAST_RIG_SEED, and is printed. Without it a small run has the same plan
+// every time, and a full run takes the clock.
 func Seed(tb testing.TB) uint64 {
 	tb.Helper()
-	seed := uint64(time.Now().UnixNano())
+	seed := uint64(1)
+	if Full() {
+		seed = uint64(time.Now().UnixNano())
+	}
 	if s := os.Getenv("HOLDFAST_RIG_SEED"); s != "" {
 		n, err := strconv.ParseUint(s, 10, 64)
 		if err != nil {

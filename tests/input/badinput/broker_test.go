@@ -73,7 +73,7 @@ func (b *broker) unharmed(t *testing.T) {
 	b.mu.Lock()
 	before := b.writes
 	b.mu.Unlock()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(rig.Limit(10 * time.Second)); ; time.Sleep(time.Millisecond) {
 		b.mu.Lock()
 		moved, failure := b.writes > before, b.failure
 		b.mu.Unlock()
@@ -96,7 +96,7 @@ func (b *broker) unharmed(t *testing.T) {
 // empty demands that nothing was stored in the topics under attack.
 func (b *broker) empty(t *testing.T) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Limit(10*time.Second))
 	defer cancel()
 	ends, err := b.adm.ListEndOffsets(ctx, topic, "compacted")
 	if err == nil {

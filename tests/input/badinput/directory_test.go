@@ -22,7 +22,7 @@ func refused(t *testing.T, p rig.Place, why *regexp.Regexp) {
 	t.Helper()
 	p.Log = filepath.Join(t.TempDir(), "refused.log")
 	proc := rig.StartBroker(t, rig.DefaultTarget(t), p)
-	code, err := proc.WaitExit(15 * time.Second)
+	code, err := proc.WaitExit(rig.Limit(15 * time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,6 +27,9 @@ const address = "127.0.0.1:9092"
 
 // TestQuickStart runs the blocks of the README in their order.
 func TestQuickStart(t *testing.T) {
+	if _, err := exec.LookPath("kcat"); err != nil {
+		rig.Missing(t, "kcat", "README.md writes and reads with kcat")
+	}
 	runPage(t, "README.md", "the README's quick start as printed, in a fresh HOME")
 }
 
@@ -151,7 +154,7 @@ func (s *session) serve(t *testing.T, b quickstart.Block) {
 	}
 	t.Cleanup(p.KillGroup)
 	s.server, s.last = p, s.said
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(rig.Limit(2 * time.Minute)); ; time.Sleep(50 * time.Millisecond) {
 		if strings.Contains(s.said(), "Ctrl-C stops") {
 			return
 		}
@@ -163,7 +166,7 @@ func (s *session) serve(t *testing.T, b quickstart.Block) {
 
 func (s *session) run(t *testing.T, b quickstart.Block) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Limit(2*time.Minute))
 	defer cancel()
 	command := b.Text
 	if strings.Contains(command, "PROCESS") {
@@ -189,7 +192,8 @@ func (s *session) expect(t *testing.T, b quickstart.Block) {
 		t.Fatalf("%s line %d: output without a command before it", s.page, b.Line)
 	}
 	var missing string
-	for range 100 { // a server may print a moment after it listens
+	// A server may print a moment after it listens.
+	for deadline := time.Now().Add(rig.Limit(5 * time.Second)); time.Now().Before(deadline); {
 		if missing = quickstart.Missing(s.last(), b.Text); missing == "" {
 			return
 		}
@@ -203,15 +207,16 @@ func (s *session) stop(t *testing.T) error {
 	t.Helper()
 	if s.pasted != nil {
 		s.pasted.InterruptGroup()
-		if _, err := s.pasted.WaitExit(20 * time.Second); err != nil {
+		if _, err := s.pasted.WaitExit(rig.Limit(20 * time.Second)); err != nil {
 			return err
 		}
 	}
 	s.server.InterruptGroup()
-	if _, err := s.server.WaitExit(20 * time.Second); err != nil {
+	if _, err := s.server.WaitExit(rig.Limit(20 * time.Second)); err != nil {
 		return err
 	}
-	for range 200 { // make or go run may end before the broker below it
+	// make or go run may end before the broker below it.
+	for deadline := time.Now().Add(rig.Limit(10 * time.Second)); time.Now().Before(deadline); {
 		conn, err := net.DialTimeout("tcp", address, time.Second)
 		if err != nil {
 			return nil
