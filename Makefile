@@ -6,43 +6,75 @@ BENCHFLAGS ?=
 PROVEFLAGS ?=
 PLATFORMS ?=
 PREFIX ?= /usr/local
+BASE ?= HEAD
+
+# Every target compiles as the release does, so that one build cache serves them all.
+export CGO_ENABLED := 0
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+
+# The compiler and the models allocate much: fewer collections save a sixth of the time.
+ROOMY := GOGC=400 GOMEMLIMIT=2GiB
+# Vet has a target of its own, and without symbols for debuggers a test links sooner. Some packages
+# mostly wait, so more run side by side than there are processors on a small machine. The limit of
+# go test, ten minutes for a package, is too short for a machine that others keep busy.
+TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p 4 -timeout 1h -vet=off -ldflags='-s -w'
+
+# Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
+PURE = $(shell sed -n 's|^pure \([^:]*\):.*|holdfast/internal/\1|p' tools/lint/layers.txt)
+CONCURRENT = $(filter-out $(PURE) holdfast/internal/sim% %/gen,$(shell go list ./internal/...))
+# The files that only a build with planted faults has, and their packages.
+FAULTY = $(shell grep -rl --include='*.go' '^//go:build faults' ./internal ./tests)
+FAULTY_TESTS = $(filter %_test.go,$(FAULTY))
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build test race vet fmt lint fuzz check accident rigs prove bench gen dist install clean
+.PHONY: help dev build test changed race race-full planted modules vet fmt rules lint fuzz check accident rigs prove bench gen dist install clean
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## bin/holdfast, static
-	CGO_ENABLED=0 go build -trimpath -o bin/holdfast ./cmd/holdfast
+	$(ROOMY) go build -o bin/holdfast ./cmd/holdfast
 
 dev: build ## build and start three durable brokers, with nothing to configure; ARGS="--brokers 1" adds flags
 	@exec bin/holdfast dev $(ARGS)
 
-# The models allocate much: fewer collections save a sixth of the time. Vet has a target of
-# its own, and without symbols for debuggers it links sooner. The limit of go test, ten
-# minutes for a package, is too short for a machine that others keep busy.
-test: ## the whole suite in one process each: unit, model, scenario, crash at every write, fuzz seeds (under 3 minutes)
-	GOGC=1600 GOMEMLIMIT=2GiB go test -p 3 -timeout 1h -vet=off -ldflags='-s -w' $(GOTESTFLAGS) ./...
+# go test starts packages in the order in which they are named: the long ones come first.
+test: ## unit, model, scenario and crash tests, and fuzz seeds; HOLDFAST_RIG_FULL=1 gives the sweeps their full size
+	$(TEST) $(GOTESTFLAGS) ./tests/brokers/... ./internal/cli/... ./internal/sim/... ./...
 
-# Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
-PURE := auth|bin|config|controller|founding|group|isr|kafka|lint|logfile|meta|producer|record|sim|wire
+changed: ## the tests that the uncommitted changes touch; BASE=main: all changes since the branch left main
+	@packages=$$(go run ./tools/changed "$(BASE)") && { [ -z "$$packages" ] || $(TEST) $(GOTESTFLAGS) $$packages; }
 
-race: ## the same under the race detector, where there is more than one goroutine
-	GOTESTFLAGS='$(GOTESTFLAGS)' ./.ci/race $$(go list ./... | grep -vE '/($(PURE))(/|$$)')
+race: ## the tests of the broker under the race detector, where there is more than one goroutine, without the sweeps
+	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race ./tests/brokers/... $(filter-out holdfast/internal/cli%,$(CONCURRENT))
+
+race-full: ## the same with the commands too, and with every test of whole brokers
+	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race $(CONCURRENT) ./tests/harness/...
+	@$(ROOMY) GOTESTFLAGS='$(GOTESTFLAGS)' .ci/race ./tests/brokers/...
+
+planted: ## the tests that plant a fault to see that other tests notice it
+	$(TEST) $(GOTESTFLAGS) -tags faults -run "^($$(sed -n 's/^func \(Test[^(]*\).*/\1/p' $(FAULTY_TESTS) | paste -sd '|'))\$$" \
+	  $(sort $(dir $(FAULTY_TESTS)))
+
+modules: ## the modules of their own: the load generator, the maker of releases, the chart and the Compose file
+	cd tests/performance/bench/kbench && go test $(GOTESTFLAGS) .
+	cd tools/dist && go vet . && go test $(GOTESTFLAGS) .
+	cd tests/release/deploy && go vet -tags rig . && go test -tags rig $(GOTESTFLAGS) .
 
 vet: ## go vet, with the rigs and the planted faults too
-	go vet ./...
-	go vet -tags rig ./tests/...
-	go vet -tags faults ./...
-	cd tests/performance/bench/kbench && go vet .
+	$(ROOMY) go vet -tags rig ./...
+	$(ROOMY) go vet -tags rig,faults $(sort $(dir $(FAULTY)))
+	$(ROOMY) go vet -tags invariants ./internal/platform/invariant
+	cd tests/performance/bench/kbench && $(ROOMY) go vet .
 
 fmt: ## gofmt everything
 	gofmt -w $$(git ls-files '*.go')
 
-lint: ## the house rules (layers, purity, budgets, links), and golangci-lint on new code
-	go test -count 1 ./tools/lint/...
-	.ci/lint
+rules: ## the house rules: layers, purity, budgets, links
+	$(TEST) -count 1 ./tools/lint/...
+
+lint: rules ## these, and golangci-lint on new code
+	GOGC=400 GOMEMLIMIT=4GiB .ci/lint
 
 gen: ## regenerate generated code
 	go run ./internal/protocol/wire/gen
@@ -57,12 +89,12 @@ check: ## what CI runs: .ci/run
 	./.ci/run
 
 accident: ## the classic accident with three real brokers: it happens where it is allowed, and does not by default (under 60 s)
-	@go test -count 1 -tags rig -v -run '^TestAccident$$' ./tests/faults/accident
+	@go test -count 1 -vet=off -tags rig -v -run '^TestAccident$$' ./tests/faults/accident
 
-rigs: ## small counts of every rig: one broker and three, killed, paused, cut off, without power; clients, bad input, quick start
+rigs: ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, kcat, the quick start
 	go run ./tests/prove -ci $(PROVEFLAGS)
 
-prove: ## full counts of every rig, about two hours; writes docs/reference/proof.md, docs/reference/clients.md and bin/proof/report.md (needs root, kcat, Java and Maven)
+prove: ## every test and rig at full size, for hours; writes proof.md and clients.md (needs root, kcat, debootstrap, ip, Java, Maven)
 	go run ./tests/prove $(PROVEFLAGS)
 
 bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance.md (two hours on a quiet machine)

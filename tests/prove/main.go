@@ -5,7 +5,7 @@
 //	go run ./tests/prove -only kill9,restart   full counts of some
 //	go run ./tests/prove -missing              only the tests of promises that have no result, or have failed
 //	go run ./tests/prove -rest                 also those whose row is of another commit
-//	go run ./tests/prove -ci                   small counts; the page stays as it is
+//	go run ./tests/prove -ci                   the tests that CI runs, with small counts; the page stays as it is
 package main
 
 import (
@@ -47,7 +47,7 @@ func (o options) runs(s suite) bool {
 	if len(o.only) > 0 {
 		return slices.Contains(o.only, s.name)
 	}
-	return !slices.Contains(o.skip, s.name) && (!o.ci || s.ci != 0)
+	return !slices.Contains(o.skip, s.name) && (!o.ci || s.ci != "")
 }
 
 // tried are the promises that the options choose, given what the page says.
@@ -66,14 +66,18 @@ func (o options) plan(tried []promise, env ...string) (runs []*outcome) {
 			continue
 		}
 		s.env = slices.Concat(s.env, env, []string{portsOf(i)})
-		runs = append(runs, &outcome{suite: s, small: o.ci || slices.Contains(o.small, s.name), tests: testsOf(s.name, tried)})
+		tests := testsOf(s.name, tried)
+		if o.ci {
+			tests = s.testsOfCI()
+		}
+		runs = append(runs, &outcome{suite: s, small: o.ci || slices.Contains(o.small, s.name), tests: tests})
 	}
 	return runs
 }
 
 func main() {
 	var o options
-	flag.BoolVar(&o.ci, "ci", false, "small counts, and print only")
+	flag.BoolVar(&o.ci, "ci", false, "the tests that CI runs, with small counts; the page stays as it is")
 	small := flag.String("small", "", "comma-separated suites that run with small counts in a full run; the file says so")
 	skip := flag.String("skip", "", "comma-separated suites that a full run leaves out")
 	only := flag.String("only", "", "comma-separated suites: "+names())
@@ -193,7 +197,7 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	defer func() { o.took = time.Since(began) }()
 	s, limit := o.suite, o.suite.full
 	if o.small {
-		limit = s.ci
+		limit = smallLimit
 	}
 	results, err := os.CreateTemp("", "holdfast-results-")
 	if err != nil {
@@ -202,15 +206,8 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	}
 	results.Close()
 	defer os.Remove(results.Name())
-	args := []string{"test", "-json", "-count", "1", "-tags", s.tags, "-timeout", limit.String()}
-	if s.parallel > 0 {
-		args = append(args, "-parallel", strconv.Itoa(s.parallel))
-	}
-	args = append(args, s.args...)
-	if o.tests != "" {
-		args = append(args, "-run", o.tests)
-	}
-	cmd := exec.CommandContext(ctx, "go", append(args, s.pkg)...)
+	words := s.command(o.tests, limit)
+	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	// The whole group, so that the test binary ends too; its brokers die with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
@@ -223,6 +220,9 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	if !o.small && !s.once {
 		cmd.Env = append(cmd.Env, "HOLDFAST_RIG_FULL=1")
 	}
+	if !o.small && s.once && os.Getenv("HOLDFAST_RIG_SEED") == "" { // small counts, but a new plan
+		cmd.Env = append(cmd.Env, "HOLDFAST_RIG_SEED="+strconv.FormatInt(began.UnixNano(), 10))
+	}
 	pipe, err := cmd.StdoutPipe()
 	if err != nil {
 		o.err = err
@@ -233,7 +233,7 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	if o.err = cmd.Start(); o.err != nil {
 		return
 	}
-	o.count(pipe, w, s.name != unitSuite)
+	o.count(pipe, w, s.target == "")
 	o.err = cmd.Wait()
 	o.results = readResults(results.Name())
 	if s.name == "compat" && !o.small && o.tests == "" {

@@ -1,14 +1,21 @@
 package main
 
-import "time"
+import (
+	"strconv"
+	"strings"
+	"time"
+)
 
-// suite is one package of process tests.
+// suite is one package of process tests, or what a target of the Makefile tests.
 type suite struct {
 	name string
 	pkg  string
 	tags string
-	full time.Duration // limit of a full run
-	ci   time.Duration // of a small one; 0: not part of it
+	// target of the Makefile, in place of pkg, tags, parallel and args.
+	target string
+	full   time.Duration // limit of a full run
+	// ci names the tests that CI runs, or is everyTest. They must not judge time.
+	ci string
 	// alone: the suite measures time, or takes the whole machine. The others run side
 	// by side; most of their time is spent waiting.
 	alone bool
@@ -19,6 +26,12 @@ type suite struct {
 	args     []string // of go test
 	env      []string
 }
+
+// everyTest has CI run all tests of a suite.
+const everyTest = "."
+
+// smallLimit ends a run with small counts that hangs.
+const smallLimit = 20 * time.Minute
 
 // manyMembers is the test of package groups that measures time.
 const manyMembers = "^TestManyMembersConverge$"
@@ -37,25 +50,34 @@ var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 
 // suites in the order in which they start. The unit suite is counted, not listed.
 var suites = []suite{
-	{name: "unit", pkg: "./...", full: time.Hour, alone: true, // as make test has it
-		args: []string{"-p", "3"}, env: []string{"GOGC=1600", "GOMEMLIMIT=2GiB"}},
-	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute, ci: 10 * time.Minute,
+	{name: "unit", target: "test", full: time.Hour, alone: true},
+	{name: "planted", target: "planted", full: 30 * time.Minute, alone: true},
+	{name: "race", target: "race-full", full: time.Hour, alone: true, once: true},
+	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
+	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute,
 		args: []string{"-run", anHour}},
-	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, ci: 15 * time.Minute, parallel: 2},
-	{name: "cluster", pkg: "./tests/faults/cluster", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 3},
-	{name: "groups", pkg: "./tests/faults/groups", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 2, args: []string{"-skip", manyMembers}},
-	{name: "powercut", pkg: "./tests/faults/powercut", tags: "rig", full: 30 * time.Minute, ci: 15 * time.Minute, parallel: 2},
-	{name: "compact", pkg: "./tests/faults/compact", tags: "rig", full: 40 * time.Minute, ci: 15 * time.Minute, parallel: 4,
+	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, parallel: 2, ci: everyTest},
+	{name: "cluster", pkg: "./tests/faults/cluster", tags: "rig", full: 40 * time.Minute, parallel: 3,
+		ci: "TestKillNothingIsLost TestKillAllNothingIsLost"},
+	{name: "groups", pkg: "./tests/faults/groups", tags: "rig", full: 30 * time.Minute, parallel: 2,
+		args: []string{"-skip", manyMembers}},
+	{name: "powercut", pkg: "./tests/faults/powercut", tags: "rig", full: 30 * time.Minute, parallel: 2,
+		ci: "TestPowerCutOfThreeNothingIsLost TestPowerCutOfThreeCatchesPlantedFaults"},
+	{name: "compact", pkg: "./tests/faults/compact", tags: "rig", full: 40 * time.Minute, parallel: 4,
 		args: []string{"-skip", anHour}},
-	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, ci: 10 * time.Minute, parallel: 4, args: []string{"-skip", manyBrokers}},
+	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", manyBrokers},
+		ci: "TestKcat TestFranzEveryCodec TestToldOfDeath"},
 	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", oneBroker},
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}},
-	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, parallel: 3},
-	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
-	{name: "kill9", pkg: "./tests/faults/kill9", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute},
-	{name: "idle", pkg: "./tests/performance/idle", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
-	{name: "visits", pkg: "./tests/performance/visits", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute},
-	{name: "badinput", pkg: "./tests/input/badinput", tags: "rig", full: 20 * time.Minute, ci: 10 * time.Minute},
+	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, parallel: 3,
+		ci: "TestAccident"},
+	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 30 * time.Minute, ci: everyTest},
+	{name: "kill9", pkg: "./tests/faults/kill9", tags: "rig", full: 30 * time.Minute,
+		ci: "TestKillNothingIsLost TestKillCatchesPlantedFaults"},
+	{name: "idle", pkg: "./tests/performance/idle", tags: "rig", full: 10 * time.Minute},
+	{name: "visits", pkg: "./tests/performance/visits", tags: "rig", full: 10 * time.Minute},
+	{name: "badinput", pkg: "./tests/input/badinput", tags: "rig", full: 20 * time.Minute,
+		ci: "TestBadBatches TestBadFrames TestRequestsForUnknownThings TestSecondProcess TestNewerDirectory"},
 	{name: "cluster-tls", pkg: "./tests/faults/cluster", tags: "rig", full: 15 * time.Minute, parallel: 3, once: true, env: overTLS,
 		args: []string{"-run", "^(TestKillNothingIsLost|TestKillAllNothingIsLost|TestPausesAndCutsNothingIsLost|TestRollingRestart)$"}},
 	{name: "groups-tls", pkg: "./tests/faults/groups", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
@@ -65,11 +87,39 @@ var suites = []suite{
 		args: []string{"-run", "^TestKillNothingIsLost$"}},
 	{name: "powercut-tls", pkg: "./tests/faults/powercut", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
 		args: []string{"-run", "NothingIsLost$"}},
-	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 10 * time.Minute, ci: 10 * time.Minute, parallel: 1},
-	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, ci: 5 * time.Minute, alone: true},
-	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, ci: 5 * time.Minute, alone: true, args: []string{"-run", manyMembers}},
-	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, alone: true, parallel: 2},
-	{name: "hostile", pkg: "./tests/input/hostile", tags: "rig", full: 20 * time.Minute, ci: 10 * time.Minute, alone: true},
-	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, ci: 10 * time.Minute, alone: true},
-	{name: "restart", pkg: "./tests/performance/restart", tags: "rig", full: 30 * time.Minute, ci: 10 * time.Minute, alone: true},
+	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 10 * time.Minute, parallel: 1},
+	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, alone: true,
+		ci: "TestQuickStart"},
+	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, alone: true,
+		args: []string{"-run", manyMembers}},
+	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, alone: true, parallel: 2},
+	{name: "hostile", pkg: "./tests/input/hostile", tags: "rig", full: 20 * time.Minute, alone: true},
+	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, alone: true},
+	{name: "restart", pkg: "./tests/performance/restart", tags: "rig", full: 30 * time.Minute, alone: true},
+}
+
+// testsOfCI is the pattern of the tests that CI runs; empty: all.
+func (s suite) testsOfCI() string {
+	if s.ci == everyTest || s.ci == "" {
+		return ""
+	}
+	return "^(" + strings.Join(strings.Fields(s.ci), "|") + ")$"
+}
+
+// command runs the tests that match the pattern, or all, and prints the events of go test -json.
+func (s suite) command(tests string, limit time.Duration) []string {
+	flags := []string{"-json", "-count", "1", "-timeout", limit.String()}
+	if s.target != "" {
+		return []string{"make", "-s", s.target, "GOTESTFLAGS=" + strings.Join(flags, " ")}
+	}
+	// make vet has seen these packages; the vet of go test would analyse all that they import again.
+	words := append([]string{"go", "test", "-vet=off", "-tags", s.tags}, flags...)
+	if s.parallel > 0 {
+		words = append(words, "-parallel", strconv.Itoa(s.parallel))
+	}
+	words = append(words, s.args...)
+	if tests != "" {
+		words = append(words, "-run", tests)
+	}
+	return append(words, s.pkg)
 }
