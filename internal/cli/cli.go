@@ -1,51 +1,49 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
-	"sync/atomic"
+	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/platform/clock"
-	"holdfast/internal/security/auth"
+	"holdfast/internal/cli/cluster"
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/groups"
+	"holdfast/internal/cli/logs"
+	"holdfast/internal/cli/profiles"
+	"holdfast/internal/cli/records"
+	"holdfast/internal/cli/security"
+	"holdfast/internal/cli/serve"
+	"holdfast/internal/cli/settings"
+	"holdfast/internal/cli/simulate"
+	"holdfast/internal/cli/topics"
 )
 
 // Program is what the command line is made of.
-type Program struct {
-	Streams Streams
-	// StartBroker starts the broker of server and dev.
-	StartBroker StartBroker
-	Version     string // empty: what the build says
-	// Name is how the user called the program, for commands that he may paste;
-	// empty is holdfast.
-	Name string
-}
+type Program = command.Program
 
-func (p Program) name() string {
-	if p.Name == "" {
-		return "holdfast"
-	}
-	return p.Name
-}
+// app runs the commands that belong to no family.
+type app struct{ *command.App }
 
 // Main runs the process's own command line, its name first, and returns its exit
 // status.
 func Main(line []string) int {
-	return Run(context.Background(), Program{Streams: SystemStreams(), StartBroker: startNode, Name: line[0]}, line[1:])
+	return Run(context.Background(), Program{Streams: command.SystemStreams(), StartBroker: serve.StartNode, Name: line[0]}, line[1:])
 }
 
 // Run runs one command line (without the program's name) and returns its exit
 // status.
 func Run(ctx context.Context, p Program, args []string) int {
+	p.Version = cmp.Or(p.Version, Version)
 	if code, done := forwarded(p, args); done {
 		return code
 	}
-	a := &app{Program: p}
-	a.Streams.Out, a.Streams.Err = visibly{p.Streams.Out}, visibly{p.Streams.Err}
+	a := &app{&command.App{Program: p}}
+	a.Streams.Out, a.Streams.Err = command.Visibly{To: p.Streams.Out}, command.Visibly{To: p.Streams.Err}
 	root := a.root()
 	root.SetArgs(args)
 	root.SetIn(p.Streams.In)
@@ -54,24 +52,24 @@ func Run(ctx context.Context, p Program, args []string) int {
 	strict(root)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
-		return ExitOK
+		return command.ExitOK
 	}
-	if ran, ok := err.(*ranError); ok {
-		err = ran.err
+	if ran, ok := err.(*command.RanError); ok {
+		err = ran.Err
 	} else {
 		// Everything that fails before a command runs is a wrong command line.
-		err = usagef("%w", inWords(err))
+		err = command.Usagef("%w", command.InWords(err))
 	}
-	var f *failure
-	if errors.As(err, &f) && f.code == ExitUsage && f.fix == "" {
-		err = &failure{code: ExitUsage, err: err, fix: usageFix(cmd, err)}
+	var f *command.Failure
+	if errors.As(err, &f) && f.Code == command.ExitUsage && f.Fix == "" {
+		err = &command.Failure{Code: command.ExitUsage, Err: err, Fix: command.UsageFix(cmd, err)}
 	}
-	return report(p.Streams, err)
+	return command.Report(p.Streams, err)
 }
 
 // Commands are all commands, for what is generated from them: manual pages and completions.
 func Commands(p Program) *cobra.Command {
-	root := (&app{Program: p}).root()
+	root := (&app{&command.App{Program: p}}).root()
 	root.SetOut(p.Streams.Out)
 	strict(root)
 	return root
@@ -80,48 +78,10 @@ func Commands(p Program) *cobra.Command {
 // forwarded answers the spellings that cobra does not know.
 func forwarded(p Program, args []string) (int, bool) {
 	if len(args) == 1 && args[0] == "--version" {
-		fmt.Fprintln(p.Streams.Out, "holdfast "+p.version())
-		return ExitOK, true
+		fmt.Fprintln(p.Streams.Out, "holdfast "+p.Version)
+		return command.ExitOK, true
 	}
 	return 0, false
-}
-
-// app carries the program and the flags that every command has.
-type app struct {
-	Program
-	format    string // -O
-	brokers   []string
-	profile   string        // --profile
-	options   []string      // -X
-	file      string        // --command-config
-	asWritten bool          // no other broker is asked in place of one that was named
-	client    *kgo.Client   // of the command that asks; nil before
-	links     *links        // of that client; nil where it has none
-	target    string        // the cluster that it asks, for people
-	config    *clientConfig // what clientConfig found; nil before
-	// notOperator is why the command has not logged in with the broker's secret; nil: it has, or
-	// does not need to.
-	notOperator error
-	secret      auth.Secret // the broker's, with which the command has logged in; zero: it has not
-	told        atomic.Bool // people know what is wrong with the brokers
-	silence     clock.Timer // ends in a word about what is waited for; nil before
-	orphans     orphans
-}
-
-// ranError marks an error of a command that has begun, as against one of its
-// command line.
-type ranError struct{ err error }
-
-func (e *ranError) Error() string { return e.err.Error() }
-
-// run makes a function fit for cobra's RunE.
-func run(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		if err := f(cmd, args); err != nil {
-			return &ranError{err: err}
-		}
-		return nil
-	}
 }
 
 const rootLong = `Holdfast is a durable log broker that speaks Kafka's protocol: a write that was
@@ -136,17 +96,19 @@ const rootExample = `  holdfast dev                                  three durab
   holdfast consume orders -o start -n 1`
 
 func (a *app) root() *cobra.Command {
+	client := &connect.App{App: a.App}
 	root := &cobra.Command{Use: "holdfast", Short: "A durable log broker that speaks Kafka's protocol", Long: rootLong, Example: rootExample,
-		SilenceUsage: true, SilenceErrors: true, Args: noSuchCommand, RunE: showHelp}
+		SilenceUsage: true, SilenceErrors: true, Args: command.NoSuchCommand, RunE: command.ShowHelp}
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.SetHelpCommandGroupID("tools")
 	root.SetCompletionCommandGroupID("tools")
 	root.AddGroup(&cobra.Group{ID: "broker", Title: "Run a broker:"}, &cobra.Group{ID: "client", Title: "Use a broker:"}, &cobra.Group{ID: "tools", Title: "Tools:"})
 	for id, list := range map[string][]*cobra.Command{
-		"broker": {a.devCommand(), a.serverCommand()},
-		"client": {a.topicCommand(), a.produceCommand(), a.consumeCommand(), a.groupCommand(), a.aclCommand(), a.clusterCommand(),
-			a.upgradeCheckCommand(), a.apiCommand(), a.userCommand(), a.quotaCommand(), a.lossCommand()},
-		"tools": {a.logCommand(), a.simCommand(), a.configCommand(), a.profileCommand(), a.doctorCommand(), a.versionCommand()},
+		"broker": serve.Commands(client),
+		"client": slices.Concat(topics.Commands(client), records.Commands(client), groups.Commands(client),
+			security.Commands(client), cluster.Commands(client)),
+		"tools": slices.Concat(logs.Commands(a.App), simulate.Commands(a.App), settings.Commands(a.App),
+			profiles.Commands(client), []*cobra.Command{a.versionCommand()}),
 	} {
 		for _, c := range list {
 			c.GroupID = id
@@ -164,7 +126,7 @@ func strict(root *cobra.Command) {
 	for _, c := range root.Commands() {
 		switch c.Name() {
 		case "completion":
-			c.Args, c.RunE = noSuchCommand, showHelp
+			c.Args, c.RunE = command.NoSuchCommand, command.ShowHelp
 		case "help":
 			c.Run, c.RunE = nil, helpFor
 		}
@@ -177,52 +139,10 @@ func helpFor(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if about.HasSubCommands() {
-		if err := noSuchCommand(about, rest); err != nil {
+		if err := command.NoSuchCommand(about, rest); err != nil {
 			return err
 		}
 	}
 	about.InitDefaultHelpFlag()
 	return about.Help()
-}
-
-// parent makes a command that only has children.
-func parent(use, short string, aliases []string, children ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, Aliases: aliases, Args: noSuchCommand, RunE: showHelp}
-	c.AddCommand(children...)
-	return c
-}
-
-func showHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
-
-// noMost is the most words of a command that takes any number of them.
-const noMost = -1
-
-// words makes a command take so many arguments, and say how it is called where
-// it gets fewer or more.
-func words(least, most int) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		want := cmd.CommandPath() + strings.TrimPrefix(cmd.Use, cmd.Name())
-		switch {
-		case len(args) < least:
-			return fmt.Errorf("missing argument: the usage is `%s`", want)
-		case most != noMost && len(args) > most:
-			return fmt.Errorf("unexpected argument %q: the usage is `%s`", args[most], want)
-		}
-		return nil
-	}
-}
-
-// noSuchCommand refuses words that are no command of cmd.
-func noSuchCommand(cmd *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
-	if cmd.SuggestionsMinimumDistance <= 0 {
-		cmd.SuggestionsMinimumDistance = 2
-	}
-	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
-		text += "; did you mean " + strings.Join(near, " or ") + "?"
-	}
-	return fmt.Errorf("%s", text)
 }

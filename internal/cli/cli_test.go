@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/command"
 	"holdfast/internal/platform/clock"
 )
 
@@ -30,7 +31,7 @@ type call struct {
 	errTTY     bool
 	env        []string
 	interrupts chan os.Signal
-	start      cli.StartBroker
+	start      command.StartBroker
 	out, err   *safeBuffer
 }
 
@@ -82,7 +83,7 @@ func (c *call) run(t *testing.T, args ...string) int {
 
 func (c *call) runTo(t *testing.T, out io.Writer, args ...string) int {
 	t.Helper()
-	p := cli.Program{Version: "test", StartBroker: c.start, Streams: cli.Streams{In: c.in, Out: out, Err: c.err, InTTY: c.inTTY, ErrTTY: c.errTTY,
+	p := cli.Program{Version: "test", StartBroker: c.start, Streams: command.Streams{In: c.in, Out: out, Err: c.err, InTTY: c.inTTY, ErrTTY: c.errTTY,
 		Env: c.env, Clock: c.clock, Interrupts: func() <-chan os.Signal { return c.interrupts }}}
 	return cli.Run(context.Background(), p, args)
 }
@@ -582,7 +583,7 @@ func TestOutput_AReaderThatHasGoneIsNoError(t *testing.T) {
 	_, addr := fake(t, "t")
 	hf(t, "x\n", "produce", "t", "-b", addr).want(t, 0)
 	var errText bytes.Buffer
-	p := cli.Program{Streams: cli.Streams{In: strings.NewReader(""), Out: brokenPipe{}, Err: &errText, Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return nil }}}
+	p := cli.Program{Streams: command.Streams{In: strings.NewReader(""), Out: brokenPipe{}, Err: &errText, Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return nil }}}
 	if code := cli.Run(context.Background(), p, []string{"consume", "t", "-o", ":end", "-b", addr}); code != 0 || errText.Len() > 0 {
 		t.Errorf("status %d: %s", code, errText.String())
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/cli/command"
 )
 
 func TestConfigCheck_SeesTheEnvironmentWhenAsked(t *testing.T) {
@@ -24,5 +24,5 @@ func TestConfigCheck_SeesTheEnvironmentWhenAsked(t *testing.T) {
 		"log.retention.hours means the same")
 	check("SCRAM-SHA-512,SCRAM-SHA-256", "-", "--env").want(t, 0, "refused 0")
 	check("SCRAM-SHA-512", "--env").want(t, 0, "(KAFKA_LOG_RETENTION_HOURS)")
-	check("SCRAM-SHA-512").want(t, cli.ExitUsage, "missing argument")
+	check("SCRAM-SHA-512").want(t, command.ExitUsage, "missing argument")
 }

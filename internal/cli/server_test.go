@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/cli/command"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -18,7 +18,7 @@ import (
 
 // pretend is a broker that only remembers how it was started and stopped.
 type pretend struct {
-	options cli.BrokerOptions
+	options command.BrokerOptions
 	done    chan struct{}
 	err     error
 	stopped bool
@@ -35,7 +35,7 @@ func (p *pretend) Stop(context.Context) error {
 	return nil
 }
 
-func (p *pretend) start(_ context.Context, o cli.BrokerOptions) (cli.Running, error) {
+func (p *pretend) start(_ context.Context, o command.BrokerOptions) (command.Running, error) {
 	p.options, p.done = o, make(chan struct{})
 	if p.err != nil {
 		return nil, p.err
@@ -135,7 +135,7 @@ func TestServer_SaysWhereItListensIfClientsAreToldAnotherAddress(t *testing.T) {
 func TestServer_ABrokerThatStopsByItselfIsAFailure(t *testing.T) {
 	var p pretend
 	c := newCall("")
-	c.start = func(ctx context.Context, o cli.BrokerOptions) (cli.Running, error) {
+	c.start = func(ctx context.Context, o command.BrokerOptions) (command.Running, error) {
 		r, err := p.start(ctx, o)
 		p.err = errors.New("the disk failed")
 		close(p.done)

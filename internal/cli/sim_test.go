@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/cli/command"
 )
 
 // TestSim_Interrupted: what the worlds so far have shown is printed, and the status says
@@ -15,8 +15,8 @@ func TestSim_Interrupted(t *testing.T) {
 	go func() { done <- c.run(t, "sim", "--seeds", "1000000", "--steps", "100") }()
 	c.err.wait(t, "1000000 worlds")
 	c.interrupts <- os.Interrupt
-	if code := <-done; code != cli.ExitUnknown {
+	if code := <-done; code != command.ExitUnknown {
 		t.Errorf("status %d", code)
 	}
-	result{code: cli.ExitUnknown, out: c.out.String(), err: c.err.String()}.want(t, cli.ExitUnknown, "interrupted after", "records acknowledged")
+	result{code: command.ExitUnknown, out: c.out.String(), err: c.err.String()}.want(t, command.ExitUnknown, "interrupted after", "records acknowledged")
 }

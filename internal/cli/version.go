@@ -6,23 +6,17 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
 )
 
 // Version is the number of this release. It stands here and nowhere else: `holdfast
 // version`, the metric holdfast_info, archives, packages and images take it from here.
-const Version = "0.1.0"
+const Version = "0.2.0"
 
 // commit is what a release was built from. `make dist` sets it, because the bytes of a
 // release must not depend on the state of somebody's clone.
 var commit string
-
-// version is what this program says it is.
-func (p Program) version() string {
-	if p.Version != "" {
-		return p.Version
-	}
-	return Version
-}
 
 // builtFrom is the commit that this program was built from, or "" where the build does
 // not say.
@@ -50,15 +44,15 @@ func builtFrom() string {
 }
 
 func (a *app) versionCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "version", Short: "Show the version", Example: "  holdfast version\n  holdfast version -O json", Args: words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: run(func(*cobra.Command, []string) error {
+	cmd := &cobra.Command{Use: "version", Short: "Show the version", Example: "  holdfast version\n  holdfast version -O json", Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: command.Run(func(*cobra.Command, []string) error {
 			v := struct {
 				Version  string `json:"version"`
 				Commit   string `json:"commit,omitempty"`
 				Go       string `json:"go"`
 				Platform string `json:"platform"`
-			}{a.version(), builtFrom(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
-			return a.print(listing{value: v, text: func(bool) error {
+			}{a.Version, builtFrom(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+			return a.Print(command.Listing{Value: v, Text: func(bool) error {
 				from := ""
 				if v.Commit != "" {
 					from = "commit " + v.Commit + ", "
@@ -67,6 +61,6 @@ func (a *app) versionCommand() *cobra.Command {
 				return err
 			}})
 		})}
-	a.outputFlag(cmd)
+	a.OutputFlag(cmd)
 	return cmd
 }

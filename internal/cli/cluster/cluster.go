@@ -1,0 +1,136 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+)
+
+func (a *app) clusterCommand() *cobra.Command {
+	info := &cobra.Command{Use: "info", Short: "Show the cluster's id and brokers", Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast cluster info\n  holdfast cluster info -b broker-1:9092 -O json",
+		RunE:    command.Run(func(cmd *cobra.Command, _ []string) error { return a.Ask(cmd, a.clusterInfo) })}
+	a.OutputFlag(info)
+	a.ClientFlags(info)
+	return command.Parent("cluster", "Inspect and manage the cluster", nil, info, a.clusterHealthCommand(), a.clusterConfigCommand(),
+		a.clusterControllersCommand(), a.clusterUnregisterCommand(), a.clusterUpgradeCommand(), a.clusterRecoverCommand())
+}
+
+const unregisterLong = `Remove from the cluster a broker or controller that will not come back, so that it no longer
+counts and is not reported as down. The command refuses one that is running, that still has
+replicas or that controller.voters names: stop it, and move its work to others first.`
+
+func (a *app) clusterUnregisterCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "unregister ID", Short: "Remove a broker that will not come back", Long: unregisterLong,
+		Args: command.Words(1, 1), ValidArgsFunction: cobra.NoFileCompletions, Example: "  holdfast cluster unregister 4",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			id, err := strconv.ParseInt(args[0], 10, 32)
+			if err != nil || id < 0 {
+				return command.Usagef("%q is not a broker id; `holdfast cluster health` names the brokers that are down", command.Clean(args[0]))
+			}
+			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.unregister(ctx, int32(id)) })
+		})}
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *app) unregister(ctx context.Context, id int32) error {
+	r := kmsg.NewPtrUnregisterBrokerRequest()
+	r.BrokerID = id
+	answer, err := r.RequestWith(ctx, a.Client)
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
+		return fmt.Errorf("unregister %d: %s", id, command.Detailed(err, command.Deref(answer.ErrorMessage)))
+	}
+	a.Talk("removed broker %d from the cluster at %s", id, a.Target)
+	return nil
+}
+
+type clusterInfo struct {
+	Cluster         string          `json:"cluster_id"`
+	Controller      int32           `json:"controller"`
+	Brokers         []clusterBroker `json:"brokers"`
+	Topics          int             `json:"topics"`
+	Partitions      int             `json:"partitions"`
+	Leaderless      int             `json:"leaderless_partitions"`
+	UnderReplicated int             `json:"under_replicated_partitions"`
+}
+
+type clusterBroker struct {
+	ID         int32  `json:"id"`
+	Host       string `json:"host"`
+	Port       int32  `json:"port"`
+	Rack       string `json:"rack,omitempty"`
+	Controller bool   `json:"controller"`
+	Fenced     bool   `json:"fenced"` // it is registered, and takes no part
+}
+
+func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
+	m, err := adm.Metadata(ctx)
+	if err != nil {
+		return err
+	}
+	info := clusterInfo{Cluster: m.Cluster, Controller: m.Controller, Brokers: []clusterBroker{}}
+	if list, err := a.Controllers(ctx); err == nil { // the one who leads may be no broker, which clients are not told
+		for _, c := range list {
+			if c.Leader {
+				info.Controller = c.ID
+			}
+		}
+	}
+	add := func(id int32, host string, port int32, rack *string, fenced bool) {
+		info.Brokers = append(info.Brokers, clusterBroker{ID: id, Host: host, Port: port, Rack: command.Deref(rack),
+			Controller: id == info.Controller && !fenced, Fenced: fenced})
+	}
+	for _, b := range m.Brokers {
+		add(b.NodeID, b.Host, b.Port, b.Rack, false)
+	}
+	for _, b := range a.Registered(ctx) {
+		if b.IsFenced && !slices.ContainsFunc(info.Brokers, func(c clusterBroker) bool { return c.ID == b.NodeID }) {
+			add(b.NodeID, b.Host, b.Port, b.Rack, true)
+		}
+	}
+	slices.SortFunc(info.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
+	for _, t := range m.Topics {
+		info.Topics++
+		for _, p := range t.Partitions {
+			info.Partitions++
+			if p.Leader < 0 {
+				info.Leaderless++
+			}
+			if len(p.ISR) < len(p.Replicas) {
+				info.UnderReplicated++
+			}
+		}
+	}
+	defer a.TellTroubles(ctx)
+	return a.Print(command.Listing{Value: info, Text: func(bool) error {
+		fmt.Fprintf(a.Streams.Out, "Cluster:           %s\nTopics:            %d\nPartitions:        %d\nLeaderless:        %d\nUnder-replicated:  %d\n\n",
+			info.Cluster, info.Topics, info.Partitions, info.Leaderless, info.UnderReplicated)
+		var grid [][]any
+		for _, b := range info.Brokers {
+			mark := ""
+			switch {
+			case b.Controller:
+				mark = "controller"
+			case b.Fenced && b.Host == "":
+				mark = "founder, has not joined yet"
+			case b.Fenced:
+				mark = "away"
+			}
+			grid = append(grid, []any{b.ID, b.Host, b.Port, b.Rack, mark})
+		}
+		return a.Grid([]any{"BROKER", "HOST", "PORT", "RACK", ""}, grid)
+	}})
+}

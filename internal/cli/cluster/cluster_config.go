@@ -1,0 +1,203 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/topics"
+	"holdfast/internal/config"
+)
+
+func (a *app) clusterConfigCommand() *cobra.Command {
+	return command.Parent("config", "Show and change the settings of running brokers", nil, a.clusterConfigGetCommand(), a.clusterConfigSetCommand())
+}
+
+// brokerSettingNames offers the names of settings that can be changed to the shell.
+func brokerSettingNames(suffix string) func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return func(*cobra.Command, []string, string) (list []string, _ cobra.ShellCompDirective) {
+		for _, k := range config.BrokerKeys() {
+			if k.Dynamic && k.Ignored == "" {
+				list = append(list, k.Name+suffix)
+			}
+		}
+		return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+	}
+}
+
+// brokerSetting is a setting of one broker, or of all where they agree.
+type brokerSetting struct {
+	Key    string  `json:"key"`
+	Value  *string `json:"value"`
+	Source string  `json:"source"`
+	Broker []int32 `json:"brokers"`
+	// InForce is there for the settings of the policy, which another name or another broker may decide.
+	InForce valueInForce `json:"in_force,omitzero"`
+}
+
+func (a *app) clusterConfigGetCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "get [KEY...]", Short: "Show settings of running brokers; without a key, those that differ from the default", ValidArgsFunction: brokerSettingNames(""),
+		Example: "  holdfast cluster config get\n  holdfast cluster config get num.partitions max.connections -O json",
+		RunE: command.Run(func(cmd *cobra.Command, keys []string) error {
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.getClusterConfig(ctx, adm, keys) })
+		})}
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []string) error {
+	brokers, err := adm.ListBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := adm.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
+	if err != nil && len(all) == 0 {
+		return err
+	}
+	list, answered := []brokerSetting{}, 0
+	for _, b := range brokers.NodeIDs() {
+		resource, err := all.On(fmt.Sprint(b), nil)
+		if err = command.CmpOr(err, resource.Err); err != nil {
+			a.Talk("warning: no answer from broker %d: %v", b, err)
+			continue
+		}
+		answered++
+		for _, c := range resource.Configs {
+			if len(keys) > 0 && !slices.Contains(keys, c.Key) || len(keys) == 0 && c.Source == kmsg.ConfigSourceDefaultConfig {
+				continue
+			}
+			source, inForce := sourceName(c.Source), inForceOf(c.Key, resource.Configs)
+			same := slices.IndexFunc(list, func(s brokerSetting) bool {
+				return s.Key == c.Key && s.Source == source && command.Deref(s.Value) == command.Deref(c.Value) && s.InForce.Value == inForce.Value
+			})
+			if same < 0 {
+				same, list = len(list), append(list, brokerSetting{Key: c.Key, Value: c.Value, Source: source, InForce: inForce})
+			}
+			if list[same].InForce != inForce { // the brokers have it from different places
+				list[same].InForce = valueInForce{Key: inForce.Key, Value: inForce.Value, Source: sourceAgreed}
+			}
+			list[same].Broker = append(list[same].Broker, b)
+		}
+	}
+	for _, key := range keys {
+		if !slices.ContainsFunc(list, func(s brokerSetting) bool { return s.Key == key }) {
+			return command.WithFix(fmt.Errorf("the brokers have no setting %s", command.Clean(key)), "`holdfast config keys` lists every setting.")
+		}
+	}
+	slices.SortStableFunc(list, func(x, y brokerSetting) int { return strings.Compare(x.Key, y.Key) })
+	ofPolicy := slices.ContainsFunc(list, func(s brokerSetting) bool { return s.InForce.Key != "" })
+	if ofPolicy {
+		noteHolds(ctx, a, all, brokers.NodeIDs())
+	}
+	rows := make([]any, len(list))
+	for i := range list {
+		rows[i] = list[i]
+	}
+	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
+		header := []any{"SETTING", "VALUE", "SOURCE", "BROKERS"}
+		if ofPolicy {
+			header = append(header, "IN FORCE")
+		}
+		var grid [][]any
+		for _, s := range list {
+			who := "all"
+			if len(s.Broker) < answered {
+				who = topics.IDs(s.Broker)
+			}
+			grid = append(grid, []any{s.Key, command.Clean(command.Dash(command.Deref(s.Value))), s.Source, who, s.InForce.String()}[:len(header)])
+		}
+		return a.Grid(header, grid)
+	}})
+}
+
+func (a *app) clusterConfigSetCommand() *cobra.Command {
+	var brokers []int32
+	var del []string
+	var yes, dryRun bool
+	cmd := &cobra.Command{Use: "set KEY=VALUE...", Short: "Change settings of running brokers", ValidArgsFunction: brokerSettingNames("="),
+		Long:    "Change settings of all brokers while they run, or of some with --broker.\n`holdfast config keys -O json` marks the settings that can be changed this way. The others\nbelong in each broker's configuration file, and need a restart.",
+		Example: "  holdfast cluster config set scrub.bytes.per.second=1048576\n  holdfast cluster config set max.connections=500 --broker 2\n  holdfast cluster config set --delete max.connections",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			changes, err := topics.TopicAlter{Set: args, Del: del}.Changes()
+			if err != nil {
+				return command.Usagef("expected KEY=VALUE, such as max.connections=500, or --delete KEY")
+			}
+			ask := a.Ask
+			if a.Streams.InTTY { // a person may take longer than a broker
+				ask = a.AskAfter
+			}
+			return ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
+				return a.setClusterConfig(ctx, adm, changes, configSet{brokers: brokers, yes: yes, dryRun: dryRun})
+			})
+		})}
+	cmd.Flags().Int32SliceVar(&brokers, "broker", nil, "only these brokers")
+	cmd.Flags().StringSliceVarP(&del, "delete", "d", nil, "remove KEY, so that the file or the default applies again")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a default that deletes records, or a lower security.mode")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "check the request and count what would be deleted, but change nothing")
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// configSet are the flags of `cluster config set`.
+type configSet struct {
+	brokers     []int32
+	yes, dryRun bool
+}
+
+func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, o configSet) error {
+	brokers, yes := o.brokers, o.yes || o.dryRun
+	if len(brokers) > 0 {
+		known, err := adm.ListBrokers(ctx)
+		if err != nil {
+			return err
+		}
+		for _, b := range brokers {
+			if !slices.Contains(known.NodeIDs(), b) {
+				return fmt.Errorf("--broker %d: no such broker is running; these are: %s", b, topics.IDs(known.NodeIDs()))
+			}
+		}
+	}
+	if err := a.allowDefaults(ctx, adm, changes, brokers, yes); err != nil {
+		return err
+	}
+	if err := a.allowOpening(ctx, adm, changes, yes); err != nil {
+		return err
+	}
+	alter := adm.AlterBrokerConfigs
+	if o.dryRun {
+		alter = adm.ValidateAlterBrokerConfigs
+	}
+	answers, err := alter(ctx, changes, brokers...)
+	if err != nil {
+		return err
+	}
+	for _, r := range answers {
+		if r.Err != nil {
+			return adviseDynamic(fmt.Errorf("%s", command.Detailed(r.Err, r.ErrMessage)), changes)
+		}
+	}
+	where := "on " + a.Target
+	if len(brokers) > 0 {
+		where = fmt.Sprintf("for broker(s) %s %s", topics.IDs(brokers), where)
+	}
+	for _, c := range changes {
+		switch {
+		case o.dryRun && c.Op == kadm.DeleteConfig:
+			a.Talk("%s: the value would be removed %s; nothing was changed", c.Name, where)
+		case o.dryRun:
+			a.Talk("%s=%s would be set %s; nothing was changed", c.Name, command.Clean(*c.Value), where)
+		case c.Op == kadm.DeleteConfig:
+			a.Talk("%s: the value was removed %s", c.Name, where)
+		default:
+			a.Talk("%s=%s %s", c.Name, command.Clean(*c.Value), where)
+		}
+	}
+	return nil
+}

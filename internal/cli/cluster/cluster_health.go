@@ -1,0 +1,199 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vnet"
+)
+
+// health is the verdict over a cluster.
+type health struct {
+	Healthy  bool     `json:"healthy"`
+	Reasons  []string `json:"reasons"`  // why not; empty where it is
+	Warnings []string `json:"warnings"` // what does not stop anything yet, or could not be asked
+	Brokers  int      `json:"brokers"`
+	Topics   int      `json:"topics"`
+	// Partitions of all topics, those without a leader, those that refuse writes,
+	// those with a replica that is not in sync.
+	Partitions      int `json:"partitions"`
+	Leaderless      int `json:"leaderless_partitions"`
+	Refusing        int `json:"refusing_partitions"`
+	UnderReplicated int `json:"under_replicated_partitions"`
+	// mayPass: what was found may come from answers of different moments.
+	mayPass bool
+}
+
+const healthLong = `Check every broker, controller and partition. The exit status is 0 if all is well, 10 if there
+is a problem (each is printed), and 1 if no broker could be asked.
+
+Status 0 guarantees that:
+  - every registered broker and controller has answered for itself, and none has corrupt records
+  - every partition has a leader, takes writes, and has all its replicas in sync
+  - every voter is up (but for a removed one whose vote nobody can take), and any one broker
+    may be stopped, apart from the pauses that upgrade-check lists
+  - every consumer group is loaded and has room, and logins can work
+  - nothing is in doubt: every setting of retention and compaction is valid, and every loss
+    has been accepted
+
+Lines that begin with "!" are warnings, and do not change the status. --wait checks again until
+all is well or the time is up.
+
+The command needs only the port for clients, and the right to describe the cluster.
+On a broker's machine, whoever can read the broker's secret needs no login.`
+
+func (a *app) clusterHealthCommand() *cobra.Command {
+	var wait time.Duration
+	var watch bool
+	cmd := &cobra.Command{Use: "health", Short: "Check the cluster, and say what is wrong", Long: healthLong, Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast cluster health\n  holdfast cluster health --wait 30s && next-step\n  holdfast cluster health -O json",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			if wait < 0 {
+				return command.Usagef("--wait %s: expected a duration such as 30s", wait)
+			}
+			if watch {
+				return a.Watch(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.clusterHealth(ctx, adm, 0) })
+			}
+			return a.healthWithin(cmd, wait)
+		})}
+	cmd.Flags().DurationVar(&wait, "wait", 0, "check again until all is well, for at most this long")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
+	cmd.MarkFlagsMutuallyExclusive("wait", "watch")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// healthWithin waits for a cluster that is about to start, too: until then its brokers do
+// not listen, or end connections without an answer.
+func (a *app) healthWithin(cmd *cobra.Command, wait time.Duration) error {
+	c, err := a.ClientConfig()
+	if err != nil {
+		return err
+	}
+	began := a.Streams.Clock.Now()
+	if err := a.awaitStart(cmd.Context(), c, wait); err != nil {
+		return err
+	}
+	for {
+		left, answered := max(0, wait-a.Streams.Clock.Since(began)), false
+		err := a.AskFor(cmd, left, func(ctx context.Context, adm *kadm.Client) error {
+			answered = true
+			return a.clusterHealth(ctx, adm, left)
+		})
+		if answered || left == 0 || errors.Is(err, context.Canceled) || errors.Is(err, connect.ErrHTTP) {
+			return err
+		}
+		ctx, cancel := a.Interruptible(cmd.Context())
+		goesOn := clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil)
+		cancel()
+		if !goesOn {
+			return err
+		}
+	}
+}
+
+// awaitStart waits while all the brokers start, for at most so long. A client that fails to connect tries
+// TLS to find out why, and a broker without TLS would warn of that in its log.
+func (a *app) awaitStart(ctx context.Context, c connect.ClientConfig, wait time.Duration) error {
+	ctx, cancel := a.Interruptible(ctx)
+	defer cancel()
+	began := a.Streams.Clock.Now()
+	mayServe := func(address string) bool { return !isStarting(ctx, address) }
+	for !c.Security.Encrypts() && a.Streams.Clock.Since(began) < wait && !slices.ContainsFunc(c.Brokers, mayServe) {
+		if !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+			break
+		}
+	}
+	return ctx.Err()
+}
+
+// isStarting reports whether nobody listens at an address yet, or a request is answered with a reset.
+func isStarting(ctx context.Context, address string) bool {
+	conn, err := (&net.Dialer{Timeout: connect.ProbeMax}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return vnet.IsRefused(err) || vnet.IsReset(err)
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(clock.Real{}.Now().Add(connect.ProbeMax)); err != nil {
+		return false
+	}
+	_, err = connect.Exchange[*kmsg.ApiVersionsResponse](conn, kmsg.NewPtrApiVersionsRequest())
+	return vnet.IsReset(err)
+}
+
+// refusalLooks is how often partitions are looked at again that seem to refuse writes.
+const refusalLooks = 3
+
+func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
+	began := a.Streams.Clock.Now()
+	for {
+		h, err := a.judge(ctx, adm)
+		for look := 0; look < refusalLooks && err == nil && h.mayPass && clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil); look++ {
+			// The in-sync sets are older than the settings, or of a broker that learns later, or a topic has just been deleted.
+			h, err = a.judge(ctx, adm)
+		}
+		if err != nil && a.Streams.Clock.Since(began) >= wait {
+			return err
+		}
+		if err == nil && (h.Healthy || a.Streams.Clock.Since(began) >= wait) {
+			h.Warnings = append(h.Warnings, a.levelWarning(ctx, adm)...)
+			if err := a.printHealth(h); err != nil {
+				return err
+			}
+			if !h.Healthy {
+				return command.Exit(command.ExitBad)
+			}
+			return nil
+		}
+		if !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+			return ctx.Err()
+		}
+	}
+}
+
+// judge asks everybody once.
+func (a *app) judge(ctx context.Context, adm *kadm.Client) (health, error) {
+	s, m, err := a.Survey(ctx, adm)
+	if err != nil {
+		return health{}, err
+	}
+	v := s.Judge()
+	return health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
+		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
+		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated,
+		mayPass: v.Refusing > 0 || s.HasNewcomer() ||
+			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
+	}, nil
+}
+
+func (a *app) printHealth(h health) error {
+	return a.Print(command.Listing{Value: h, Text: func(bool) error {
+		out := a.Streams.Out
+		verdict := "healthy"
+		if !h.Healthy {
+			verdict = "NOT healthy"
+		}
+		fmt.Fprintf(out, "%s: %d broker(s), %d partition(s) of %d topic(s); %d without a leader, %d that refuse writes, %d with a replica not in sync\n",
+			verdict, h.Brokers, h.Partitions, h.Topics, h.Leaderless, h.Refusing, h.UnderReplicated)
+		for _, r := range h.Reasons {
+			fmt.Fprintf(out, "  - %s\n", r)
+		}
+		for _, w := range h.Warnings {
+			fmt.Fprintf(out, "  ! %s\n", w)
+		}
+		return nil
+	}})
+}

@@ -1,0 +1,390 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/locks"
+	"holdfast/internal/cluster/rescue"
+	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/auth"
+)
+
+const clusterRecoverLong = `Bring a cluster back after the disks of most of its controllers were lost for good.
+
+If a majority of the controllers can still come back, wait for them: then nothing is lost.
+Otherwise choose the surviving data directory whose broker was connected last, stop that
+broker, and run this command on its machine. It shows what can be recovered and what may be
+missing, and changes nothing until you confirm. First it asks every broker that the directory
+knows, and refuses while a majority of the controllers runs.
+
+The cluster keeps its id, topics, groups and settings. The other brokers are excluded: one that
+is still running stops as soon as it learns of the recovery, even if it is healthy, and one that
+returns with its old directory is refused. With an empty directory it can join. If other
+directories survive, too, name their brokers with --survivors, and add them with --join
+afterwards, so that their records are used.
+
+To read a backup or rehearse a restore, use --as-copy. The directory then becomes a cluster of
+its own, with a new id and without the addresses of the original, and deletes nothing by itself.
+
+From then on, every server of the cluster needs this version or a newer one.`
+
+type recoverOptions struct {
+	survivors string
+	remake    bool
+	join      string
+	asCopy    bool
+	secret    string // file
+	yes       bool
+	dryRun    bool
+}
+
+func (a *app) clusterRecoverCommand() *cobra.Command {
+	var o recoverOptions
+	cmd := &cobra.Command{Use: "recover DIR", Short: "Recover the cluster from a surviving data directory after most controllers are lost", Long: clusterRecoverLong,
+		Args: command.Words(1, 1),
+		Example: "  holdfast cluster recover /var/lib/holdfast --dry-run           show what can be recovered, and what may be missing\n" +
+			"  holdfast cluster recover /var/lib/holdfast --survivors 4,5     brokers 4 and 5 still have their disks\n" +
+			"  holdfast cluster recover /var/lib/holdfast --join 1-0123456789ab   afterwards, on brokers 4 and 5\n" +
+			"  holdfast cluster recover /tmp/restored --as-copy               a backup becomes a cluster of its own",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if err := locks.UnixOnly("a broker's data directory"); err != nil {
+				return err
+			}
+			if o.join != "" && (o.remake || o.survivors != "") {
+				return command.Usagef("--join adds this directory to a cluster that was already recovered: use --survivors and --remake-lost only with the first directory")
+			}
+			return a.recoverCluster(cmd.Context(), args[0], o)
+		})}
+	f := cmd.Flags()
+	f.StringVar(&o.survivors, "survivors", "", "ids of other brokers whose data directories survive and will be added afterwards")
+	f.BoolVar(&o.remake, "remake-lost", false, "recreate, empty, the partitions that have no surviving copy")
+	f.StringVar(&o.join, "join", "", "add this directory, with its records, to the cluster that was recovered from another one")
+	f.BoolVar(&o.asCopy, "as-copy", false, "make a separate cluster that cannot disturb the original, with deletion paused")
+	f.StringVar(&o.secret, "broker-secret-file", "",
+		"file with the brokers' secret, to ask those that still run (HOLDFAST_BROKER_SECRET_FILE)")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVar(&o.dryRun, "dry-run", false, "show the plan and change nothing")
+	a.OutputFlag(cmd)
+	return cmd
+}
+
+func (a *app) recoverCluster(ctx context.Context, dir string, o recoverOptions) error {
+	whole, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	if held := locks.HeldIn(whole); held != "" {
+		return command.WithFix(fmt.Errorf("recover: %s is in use by %s", whole, locks.HolderText(held)), "Stop that broker first (Ctrl-C or SIGTERM).")
+	}
+	ground := env.NewReal()
+	ground.Clock = a.Streams.Clock
+	d, err := rescue.Open(rescue.Options{Env: ground, Dir: filepath.ToSlash(whole), Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return fmt.Errorf("recover: %w", err)
+	}
+	defer d.Close()
+	if o.join != "" {
+		return a.joinRecovered(d, whole, o)
+	}
+	if o.asCopy {
+		if err := d.AsCopy(); err != nil {
+			return fmt.Errorf("recover: %w", err)
+		}
+	}
+	return a.foundAnew(ctx, d, whole, o)
+}
+
+// copyPrefix marks the founding of a copy in --join: a forgotten flag must not leave a directory in the original's cluster.
+const copyPrefix = "copy-"
+
+// askOthers refuses a recovery while the cluster works, and returns who runs and who did not answer.
+func (a *app) askOthers(ctx context.Context, d *rescue.Directory, o recoverOptions) (found brokersFound, err error) {
+	if d.IsCopy() || d.Identity().Recovering != "" { // it excludes nobody; there is no way back
+		return found, nil
+	}
+	secrets, err := a.BrokerSecrets(connect.ClientConfig{SecretFile: o.secret})
+	if err != nil && o.secret != "" { // otherwise only a broker that runs needs one, and Needless says so
+		return found, fmt.Errorf("recover: %w", err)
+	}
+	answers := d.Ask(ctx, slices.DeleteFunc(secrets, auth.Secret.IsZero))
+	if err := errors.Join(context.Cause(ctx), survivor.Needless(answers, len(d.Remains().Voters))); err != nil {
+		return found, fmt.Errorf("recover: nothing was changed: %w", err)
+	}
+	for _, x := range answers {
+		switch {
+		case x.State != survivor.Silent:
+			found.running = append(found.running, x.Broker)
+		case x.Broker != d.Identity().NodeID:
+			found.silent = append(found.silent, x.Broker)
+		}
+	}
+	return found, nil
+}
+
+// brokersFound are the brokers of the old metadata. Those that run are no majority.
+type brokersFound struct{ running, silent []kafka.BrokerID }
+
+// parseSurvivors reads a list of ids.
+func parseSurvivors(text string) (ids []kafka.BrokerID, err error) {
+	if text == "" {
+		return nil, nil
+	}
+	for item := range strings.SplitSeq(text, ",") {
+		id, err := strconv.ParseInt(strings.TrimSpace(item), 10, 32)
+		if err != nil || id < 0 {
+			return nil, command.Usagef("--survivors %s: expected ids such as 4,5", command.Clean(text))
+		}
+		ids = append(ids, kafka.BrokerID(id))
+	}
+	return ids, nil
+}
+
+func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o recoverOptions) error {
+	var plan *survivor.Plan
+	if d.Remains() == nil || !d.IsDecided() {
+		others, err := parseSurvivors(o.survivors)
+		if err != nil {
+			return err
+		}
+		if plan, err = d.Plan(others, o.remake); err != nil {
+			return fmt.Errorf("recover: %w", err)
+		}
+		found, err := a.askOthers(ctx, d, o)
+		if err != nil {
+			return err
+		}
+		if err := a.printRecoveryPlan(d, plan, others, found, o); err != nil {
+			return err
+		}
+	}
+	if o.dryRun {
+		a.Talk("nothing was changed")
+		return nil
+	}
+	if plan != nil {
+		question := fmt.Sprintf("Exclude %s, and recover the cluster from %s?", brokersText(plan.Lost), dir)
+		if d.IsCopy() {
+			question = fmt.Sprintf("Make %s a cluster of its own? It can never rejoin the original.", dir)
+		}
+		if err := a.Confirm(o.yes, question); err != nil {
+			return err
+		}
+	}
+	if plan != nil && !o.yes { // brokers may have come back while the question stood
+		if _, err := a.askOthers(ctx, d, o); err != nil {
+			return err
+		}
+	}
+	if err := d.Found(plan); err != nil {
+		return command.WithFix(fmt.Errorf("recover: %w", err), "Run the command again: it continues where it stopped.")
+	}
+	join := d.Founding().String()
+	if d.IsCopy() {
+		join = copyPrefix + join
+		a.Talk("done. Start broker %d at addresses of its own, and without the original's brokers in --bootstrap.", d.Identity().NodeID)
+		a.Talk("deletion is paused until `holdfast cluster config set --delete deletion.paused`")
+	} else {
+		a.Talk("done. Start broker %d as before; clients can come back as soon as it runs.", d.Identity().NodeID)
+	}
+	if o.survivors != "" {
+		a.Talk("then add each of the other survivors, on its own machine:\n  %s",
+			shell.Holdfast("cluster recover DIR").With("--join", join))
+	}
+	a.Talk("the old metadata is kept in %s", filepath.Join(dir, rescue.Kept(d.Founding())))
+	return nil
+}
+
+func (a *app) joinRecovered(d *rescue.Directory, dir string, o recoverOptions) error {
+	text, ofCopy := strings.CutPrefix(strings.TrimSpace(o.join), copyPrefix)
+	founding, err := kafka.ParseFounding(text)
+	if err != nil || founding == 0 {
+		return command.Usagef("--join %s: expected what `holdfast cluster recover` printed on the first survivor, such as 1-0123456789ab", command.Clean(o.join))
+	}
+	if o.asCopy && !ofCopy {
+		return command.Usagef("--join %s is no copy: with --as-copy, the first directory prints a value that begins with %s",
+			command.Clean(o.join), copyPrefix)
+	}
+	if ofCopy {
+		if err := d.AsCopy(); err != nil {
+			return fmt.Errorf("recover: %w", err)
+		}
+	}
+	a.Talk("broker %d joins founding %s of cluster %s. It keeps its records and takes the metadata of that cluster.",
+		d.Identity().NodeID, founding, d.Cluster(founding))
+	if o.dryRun {
+		a.Talk("nothing was changed")
+		return nil
+	}
+	if err := a.Confirm(o.yes, fmt.Sprintf("Take %s there?", dir)); err != nil {
+		return err
+	}
+	if err := d.Join(founding); err != nil {
+		return fmt.Errorf("recover: %w", err)
+	}
+	a.Talk("done. Start broker %d with --bootstrap and the addresses of the others, the first survivor among them.", d.Identity().NodeID)
+	return nil
+}
+
+// recoveryPlan is how a cluster goes on from one directory.
+type recoveryPlan struct {
+	Cluster  string `json:"cluster_id"`
+	Broker   int32  `json:"broker"`
+	Founding string `json:"founding"`
+	// Heard is when the broker is known to have heard another one last; 0: unknown.
+	Heard      int64              `json:"heard_ms"`
+	Lost       []int32            `json:"lost_brokers"`
+	Survivors  []int32            `json:"survivors"`
+	Settings   []string           `json:"settings_removed"`
+	Partitions []plannedPartition `json:"partitions"`
+	Silent     []int32            `json:"silent_brokers"`
+	Running    []int32            `json:"running_brokers"`
+	CopyOf     string             `json:"copy_of,omitempty"` // the original's cluster id
+}
+
+type plannedPartition struct {
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	Fate      string  `json:"fate"` // whole, behind, waits, gone, remade
+	Held      []int32 `json:"replicas_before"`
+}
+
+func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others []kafka.BrokerID, found brokersFound,
+	o recoverOptions) error {
+	id := d.Identity()
+	v := recoveryPlan{Cluster: d.Cluster(d.Founding()).String(), Broker: int32(id.NodeID), Founding: d.Founding().String(),
+		Lost: plainIDs(plan.Lost), Survivors: plainIDs(others), Silent: plainIDs(found.silent), Running: plainIDs(found.running),
+		Settings: append([]string{}, plan.Settings...), Partitions: []plannedPartition{}}
+	if d.IsCopy() {
+		v.CopyOf = d.Remains().Image.ClusterID().String()
+	}
+	if heard := d.Remains().Heard; !heard.IsZero() {
+		v.Heard = heard.UnixMilli()
+	}
+	for _, p := range plan.Partitions {
+		v.Partitions = append(v.Partitions, plannedPartition{Topic: p.Topic, Partition: int32(p.Index), Fate: p.Fate.String(), Held: plainIDs(p.Held)})
+	}
+	return a.Print(command.Listing{Value: v, Text: func(wide bool) error {
+		var b strings.Builder
+		if o.yes && !o.dryRun {
+			fmt.Fprintf(&b, "Recovering cluster %s from broker %d.\n\n", v.Cluster, v.Broker)
+		} else {
+			fmt.Fprintf(&b, "Cluster %s would be recovered from broker %d. Nothing has been changed yet.\n\n", v.Cluster, v.Broker)
+		}
+		if d.IsCopy() {
+			fmt.Fprintf(&b, "%s\n", backupText(v.Heard, a.Streams.Clock.Now()))
+			fmt.Fprintf(&b, "It is a copy of cluster %s, which is not touched. Left out: %s.\n", v.CopyOf, brokersText(plan.Lost))
+		} else {
+			fmt.Fprintf(&b, "%s\n", heardText(v.Heard, a.Streams.Clock.Now()))
+			fmt.Fprintf(&b, "Excluded: %s. If one of these disks may come back, wait for it.\n", brokersText(plan.Lost))
+		}
+		if len(found.running) > 0 {
+			fmt.Fprintf(&b, "Still running, without a leader: %s. A broker that is excluded stops, and may have newer records.\n",
+				brokersText(found.running))
+		}
+		if len(found.silent) > 0 {
+			fmt.Fprintf(&b, "No answer from %s. That proves nothing: make sure that they do not run elsewhere, or behind a firewall.\n",
+				brokersText(found.silent))
+		}
+		for _, s := range v.Settings {
+			fmt.Fprintf(&b, "Removed, because it refers to them: %s\n", command.Clean(s))
+		}
+		for _, f := range fates {
+			if d.IsCopy() && f.fate == survivor.Behind {
+				f.text = behindInCopy
+			}
+			if n := plan.Count(f.fate); n > 0 {
+				fmt.Fprintf(&b, "\n%d partitions %s\n%s", n, f.text, partitionLines(plan, f.fate, wide || f.always))
+			}
+		}
+		fmt.Fprintln(&b)
+		_, err := a.Streams.Out.Write([]byte(b.String()))
+		return err
+	}})
+}
+
+// fates are what a person reads of them, the good news first.
+var fates = []struct {
+	fate   survivor.Fate
+	text   string
+	always bool // list the partitions
+}{
+	{survivor.Whole, "continue with every record that was acknowledged until then, as far as this broker knows.", false},
+	{survivor.Waits, "have copies on other survivors, too. They continue once these have been added, from the most complete copy.", false},
+	{survivor.Behind, "continue, but this copy was not in sync: acknowledged records are missing.", true},
+	{survivor.Gone, "have no copy on any survivor. They stay without a leader; --remake-lost recreates them, empty.", true},
+	{survivor.Remade, "have no copy on any survivor, and are recreated, empty. Their records are lost.", true},
+}
+
+// behindInCopy is the text of survivor.Behind for a backup. The metadata does not tell a stop from a replica that lagged.
+const behindInCopy = "continue with what was acknowledged until this broker left their ISR: when it was stopped, or earlier if it lagged."
+
+// listedMost is how many partitions are named without -O wide.
+const listedMost = 20
+
+func partitionLines(plan *survivor.Plan, fate survivor.Fate, list bool) string {
+	if !list {
+		return ""
+	}
+	var b strings.Builder
+	left := plan.Count(fate)
+	for n, p := range slices.DeleteFunc(slices.Clone(plan.Partitions), func(p survivor.Partition) bool { return p.Fate != fate }) {
+		if n == listedMost && left > listedMost {
+			fmt.Fprintf(&b, "  and %d more; -O json lists all\n", left-listedMost)
+			break
+		}
+		fmt.Fprintf(&b, "  %s-%d\n", command.Clean(p.Topic), p.Index)
+	}
+	return b.String()
+}
+
+// backupText says how new a copy is. A broker that was alone has heard nobody.
+func backupText(heard int64, now time.Time) string {
+	const has = "Where this broker was in sync, the copy has what was acknowledged until "
+	if heard == 0 {
+		return has + "the backup was taken."
+	}
+	at := time.UnixMilli(heard)
+	return fmt.Sprintf("%sat least %s UTC, %s ago.", has, at.UTC().Format(time.DateTime), max(0, now.Sub(at)).Round(time.Second))
+}
+
+func heardText(heard int64, now time.Time) string {
+	if heard == 0 {
+		return "It is not known when this broker was last in contact with the others: records that they acknowledged without it are missing."
+	}
+	at := time.UnixMilli(heard)
+	return fmt.Sprintf("This broker was in contact with the others until at least %s UTC, %s ago.\nRecords that were acknowledged later may be missing, even where it counted as in sync.",
+		at.UTC().Format("2006-01-02 15:04:05"), max(0, now.Sub(at)).Round(time.Second))
+}
+
+func plainIDs(list []kafka.BrokerID) []int32 {
+	out := make([]int32, len(list))
+	for i, id := range list {
+		out[i] = int32(id)
+	}
+	return out
+}
+
+func brokersText(list []kafka.BrokerID) string {
+	switch len(list) {
+	case 0:
+		return "no broker"
+	case 1:
+		return fmt.Sprintf("broker %d", list[0])
+	}
+	return "brokers " + command.Joined(plainIDs(list), " and ")
+}

@@ -1,0 +1,21 @@
+// Package cluster has the commands about a cluster as a whole: holdfast cluster, upgrade-check, loss and api.
+//
+// # File map
+//
+//	commands.go             the commands that this package adds
+//	upgrade_shrinks.go      the topics that an upgrade begins to compact
+//	api.go                  api
+//	cluster.go              cluster info
+//	cluster_config.go       cluster config
+//	cluster_in_force.go     which value of a policy setting counts, and where it comes from
+//	cluster_defaults.go     the defaults of all brokers: where they differ, and what an upgrade stores
+//	cluster_loss.go         what a change of a default deletes
+//	security_mode.go        cluster config set: the question before access is opened
+//	cluster_controllers.go  cluster controllers
+//	cluster_health.go       cluster health
+//	cluster_upgrade.go      cluster upgrade
+//	upgrade_check.go        upgrade-check
+//	feature_levels.go       the feature levels that brokers know, and the one in force
+//	cluster_recover.go      cluster recover
+//	loss.go                 loss list and loss accept: the loss ledger
+package cluster

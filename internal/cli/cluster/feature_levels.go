@@ -1,0 +1,121 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+)
+
+// levelFeature is how the brokers call the level of their metadata among Kafka's features.
+const levelFeature = "holdfast.version"
+
+// featureLevels are the metadata feature levels of a cluster.
+type featureLevels struct {
+	inForce int           // 0: the brokers tell none
+	newest  int           // that any broker knows
+	known   map[int32]int // by broker, of those that answer
+}
+
+// featureLevels asks every live broker what it knows.
+func (a *app) featureLevels(ctx context.Context, adm *kadm.Client) (featureLevels, error) {
+	l := featureLevels{known: map[int32]int{}}
+	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	defer cancel()
+	brokers, err := adm.ApiVersions(ctx)
+	if err != nil {
+		return l, err
+	}
+	for _, b := range brokers {
+		if b.Err != nil {
+			continue
+		}
+		for _, f := range b.Raw().SupportedFeatures {
+			if f.Name == levelFeature {
+				l.known[b.NodeID] = int(f.MaxVersion)
+				l.newest = max(l.newest, int(f.MaxVersion))
+			}
+		}
+		for _, f := range b.Raw().FinalizedFeatures {
+			if f.Name == levelFeature {
+				l.inForce = max(l.inForce, int(f.MaxVersionLevel))
+			}
+		}
+	}
+	return l, nil
+}
+
+// waits reports whether some broker knows a level that is not in force.
+func (l featureLevels) waits() bool { return l.inForce > 0 && l.newest > l.inForce }
+
+// refusal is why the newest level cannot be finalised; nil: it can.
+func (a *app) refusal(ctx context.Context, l featureLevels) (refusal, err error) {
+	var older []int32
+	for id, level := range l.known {
+		if level < l.newest {
+			older = append(older, id)
+		}
+	}
+	if len(older) > 0 { // the controller may be one of them, and would say that it does not know the level
+		slices.Sort(older)
+		return fmt.Errorf("level %d can be finalised once every broker runs the newer version; %s still on the older one", l.newest,
+			command.AreText(older)), nil
+	}
+	return a.finalizeLevel(ctx, l.newest, true)
+}
+
+// finalizeLevel brings a level into force; with check it only asks whether that can be done.
+// refusal is why it cannot.
+func (a *app) finalizeLevel(ctx context.Context, level int, check bool) (refusal, err error) {
+	r := kmsg.NewPtrUpdateFeaturesRequest()
+	u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
+	u.Feature, u.MaxVersionLevel, u.UpgradeType = levelFeature, int16(level), 1
+	r.ValidateOnly, r.FeatureUpdates = check, append(r.FeatureUpdates, u)
+	answer, err := r.RequestWith(ctx, a.Client)
+	if err != nil {
+		return nil, err
+	}
+	err = kerr.ErrorForCode(answer.ErrorCode)
+	if errors.Is(err, kerr.InvalidUpdateVersion) || errors.Is(err, kerr.UnsupportedVersion) {
+		return errors.New(command.Clean(command.Deref(answer.ErrorMessage))), nil
+	}
+	if err != nil {
+		return nil, errors.New(command.Detailed(err, command.Deref(answer.ErrorMessage)))
+	}
+	return nil, nil
+}
+
+// levelWarning has the lines of cluster health about an upgrade that is not finalised, and about files
+// that differ until it is; none: there is no such upgrade, or nobody tells.
+func (a *app) levelWarning(ctx context.Context, adm *kadm.Client) []string {
+	l, err := a.featureLevels(ctx, adm)
+	if err != nil {
+		return nil
+	}
+	return append(a.fileDifferences(ctx, adm, l), a.unfinishedUpgrade(ctx, adm, l)...)
+}
+
+func (a *app) unfinishedUpgrade(ctx context.Context, adm *kadm.Client, l featureLevels) []string {
+	if !l.waits() {
+		return nil
+	}
+	switch refusal, err := a.refusal(ctx, l); {
+	case err != nil:
+		return nil
+	case refusal != nil:
+		return []string{fmt.Sprintf("an upgrade is not finished: %v", refusal)}
+	}
+	text := fmt.Sprintf("feature level %d waits to be finalised with `holdfast cluster upgrade`; until then each broker can go "+
+		"back to the older version", l.newest)
+	if shrinks := a.shrinking(ctx, adm, l).text(true); shrinks != "" {
+		text += ". " + shrinks
+	}
+	return []string{text}
+}

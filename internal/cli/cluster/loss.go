@@ -1,0 +1,286 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
+)
+
+const lossLong = `Show and accept the entries of the loss ledger.
+
+The cluster records every time that a partition continued without acknowledged records, and every
+destructive change: deleted topics, settings that keep less, replaced data directories. It keeps
+the newest 500 losses and the newest 500 changes. Retention, compaction and "topic trim" are not
+recorded here, but in the brokers' logs.
+
+A loss that nobody decided on is "open": "cluster health" fails until an operator accepts it.
+Forced recoveries, and losses of topics in page-cache mode, need no acceptance.`
+
+func (a *app) lossCommand() *cobra.Command {
+	c := command.Parent("loss", "Show and accept losses and destructive changes", []string{"losses"}, a.lossListCommand(), a.lossAcceptCommand())
+	c.Long = lossLong
+	return c
+}
+
+func (a *app) lossListCommand() *cobra.Command {
+	var onlyOpen bool
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List losses, forced decisions and destructive changes",
+		Long: "List losses, forced decisions and destructive changes.\n" +
+			"Retention, compaction and `topic trim` are not recorded here, but in the brokers' logs.",
+		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast loss list\n  holdfast loss list --open -O json",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
+				entries, err := readLossLedger(ctx, a, adm)
+				if err != nil {
+					return err
+				}
+				if onlyOpen {
+					entries = openLosses(entries)
+				}
+				switch {
+				case len(entries) == 0 && onlyOpen:
+					a.Talk("no loss is open on %s", a.Target)
+				case len(entries) == 0:
+					a.Talk("the loss ledger of %s has no entries", a.Target)
+				}
+				return printIncidents(a, entries)
+			})
+		})}
+	cmd.Flags().BoolVar(&onlyOpen, "open", false, "only the losses that nobody has accepted")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// lossAccept is what `loss accept` was asked to do.
+type lossAccept struct {
+	numbers []int64
+	all     bool
+	reason  string
+}
+
+func (a *app) lossAcceptCommand() *cobra.Command {
+	var o lossAccept
+	cmd := &cobra.Command{Use: "accept [NUMBER...]", Short: "Accept losses, so that the cluster counts as healthy again",
+		Long: "Accept losses by their numbers in `holdfast loss list`. No record changes, and the entries stay in the ledger,\n" +
+			"with who accepted them. This needs the right Alter on the cluster.",
+		Args: command.Words(0, command.NoMost), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast loss accept 7 --reason 'replayed from the database'\n  holdfast loss accept --all",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if o.all == (len(args) > 0) {
+				return command.Usagef("give either the numbers of the losses, or --all; `holdfast loss list --open` shows them")
+			}
+			for _, word := range args {
+				number, err := strconv.ParseInt(word, 10, 64)
+				if err != nil || number < 1 {
+					return command.Usagef("%s: expected the number of a loss", command.Clean(word))
+				}
+				o.numbers = append(o.numbers, number)
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return o.run(ctx, a, adm) })
+		})}
+	cmd.Flags().BoolVar(&o.all, "all", false, "every loss that is open now")
+	cmd.Flags().StringVar(&o.reason, "reason", "", "what was done about it; it is stored with the entry")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// run accepts by number, also with --all: a loss that happens meanwhile stays open.
+func (o lossAccept) run(ctx context.Context, a *app, adm *kadm.Client) error {
+	entries, err := readLossLedger(ctx, a, adm)
+	if err != nil {
+		return err
+	}
+	chosen, err := o.choose(entries)
+	if err != nil {
+		return err
+	}
+	var numbers []int64
+	for _, x := range openLosses(chosen) {
+		numbers = append(numbers, x.Number)
+	}
+	if len(numbers) == 0 {
+		a.Talk("nothing to accept: no such loss is open on %s", a.Target)
+	} else if err := sendAcceptance(ctx, a.Client, numbers, o.reason); err != nil {
+		return fmt.Errorf("accept losses: %w", err)
+	}
+	results := []acceptedLoss{}
+	for _, x := range chosen {
+		results = append(results, acceptedLoss{Number: x.Number, Cause: x.Cause, Where: whereOf(x, rangesShown), Changed: x.Open,
+			Cluster: a.Target})
+	}
+	_, err = command.PrintOutcomes(a, results, acceptedLoss.outcome)
+	return err
+}
+
+func (o lossAccept) choose(entries []admin.Incident) (chosen []admin.Incident, err error) {
+	if o.all {
+		return openLosses(entries), nil
+	}
+	for _, number := range slices.Compact(slices.Sorted(slices.Values(o.numbers))) {
+		at := slices.IndexFunc(entries, func(x admin.Incident) bool { return x.Number == number })
+		if at < 0 {
+			return nil, fmt.Errorf("the loss ledger has no entry %d, so nothing was accepted: see `holdfast loss list`", number)
+		}
+		chosen = append(chosen, entries[at])
+	}
+	return chosen, nil
+}
+
+// acceptedLoss is what became of one entry.
+type acceptedLoss struct {
+	Number  int64  `json:"number"`
+	Cause   string `json:"cause"`
+	Where   string `json:"where"`
+	Changed bool   `json:"changed"` // it was open
+	Cluster string `json:"cluster"`
+}
+
+func (x acceptedLoss) outcome() command.Outcome {
+	o := command.Outcome{Name: fmt.Sprint("entry ", x.Number), Result: "accepted", Detail: command.Clean(x.Cause + ": " + x.Where), Cluster: x.Cluster}
+	if !x.Changed {
+		o.Result = "was not open"
+	}
+	return o
+}
+
+func openLosses(entries []admin.Incident) []admin.Incident {
+	return slices.DeleteFunc(slices.Clone(entries), func(x admin.Incident) bool { return !x.Open })
+}
+
+// readLossLedger asks every broker, and believes the one with the newest metadata.
+func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Incident, error) {
+	brokers, err := adm.ListBrokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var newest *admin.LossLedger
+	var silent []string
+	connect.AskDoors(ctx, a.Doors(ctx, adm, brokers), admin.LossesRoute, func(d connect.Door, body []byte, why string) {
+		var ledger admin.LossLedger
+		if why != "" && d.Older {
+			why = "it runs an older version, which has none"
+		}
+		if why == "" && (json.Unmarshal(body, &ledger) != nil || ledger.Entries == nil) {
+			why = "it answers something else"
+		}
+		if why != "" {
+			silent = append(silent, fmt.Sprintf("broker %d: %s", d.Broker, why))
+		} else if newest == nil || ledger.Offset > newest.Offset {
+			newest = &ledger
+		}
+	})
+	slices.Sort(silent)
+	switch {
+	case newest == nil:
+		return nil, fmt.Errorf("no broker of %s has shown the loss ledger: %s", a.Target,
+			cmp.Or(strings.Join(silent, "; "), "this command is for clusters of Holdfast"))
+	case !newest.Kept: // an empty list would say that nothing was lost
+		return nil, fmt.Errorf("%s keeps no loss ledger yet: when every broker runs this version, run `holdfast cluster upgrade`", a.Target)
+	}
+	return newest.Entries, nil
+}
+
+func sendAcceptance(ctx context.Context, to kmsg.Requestor, numbers []int64, reason string) error {
+	q := kmsg.NewPtrElectLeadersRequest()
+	q.ElectionType, q.TimeoutMillis = wire.ElectionAccept, int32(connect.AnswerMax/time.Millisecond)
+	q.Topics = []kmsg.ElectLeadersRequestTopic{} // null would be every partition
+	// Compact arrays and strings begin with their length plus one.
+	list := binary.AppendUvarint(nil, uint64(len(numbers))+1)
+	for _, n := range numbers {
+		list = binary.BigEndian.AppendUint64(list, uint64(n))
+	}
+	q.UnknownTags.Set(wire.AcceptLossesTag, list)
+	q.UnknownTags.Set(wire.AcceptReasonTag, append(binary.AppendUvarint(nil, uint64(len(reason))+1), reason...))
+	answer, err := q.RequestWith(ctx, to)
+	if err != nil || answer.ErrorCode == 0 {
+		return err
+	}
+	var told wire.ElectLeadersResponse
+	if err := told.Decode(answer.AppendTo(nil), answer.Version); err != nil {
+		return err
+	}
+	return errors.New(command.Detailed(kerr.ErrorForCode(answer.ErrorCode), told.Message))
+}
+
+func printIncidents(a *app, entries []admin.Incident) error {
+	rows := make([]any, len(entries))
+	for i := range entries {
+		rows[i] = entries[i]
+	}
+	return a.Print(command.Listing{Value: entries, Rows: rows, Text: func(wide bool) error {
+		header := []any{"NUMBER", "TIME", "CAUSE", "STATE", "BY", "PARTITIONS", "WHERE", "REASON"}
+		if wide {
+			header = append(header, "ACCEPTED")
+		}
+		var grid [][]any
+		for _, x := range entries {
+			where := whereOf(x, rangesShown)
+			if wide {
+				where = whereOf(x, len(x.Ranges))
+			}
+			row := []any{x.Number, x.Time.Format(time.RFC3339), x.Cause, stateOfIncident(x), cmp.Or(string(x.Principal), "-"), x.Partitions,
+				where, cmp.Or(x.Reason, "-"), acceptanceText(x.Accepted)}
+			grid = append(grid, row[:len(header)])
+		}
+		return a.Grid(header, grid)
+	}})
+}
+
+// rangesShown is how many ranges a row names without -O wide.
+const rangesShown = 3
+
+func stateOfIncident(x admin.Incident) string {
+	switch {
+	case x.Open && x.Folded > 0:
+		return fmt.Sprintf("open (%d losses)", x.Folded)
+	case x.Open:
+		return "open"
+	case x.Loss:
+		return "accepted"
+	}
+	return "-"
+}
+
+func acceptanceText(s *admin.Statement) string {
+	if s == nil {
+		return "-"
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%s by %s: %s", s.Time.Format(time.RFC3339), s.Principal, s.Reason), ": ")
+}
+
+// whereOf is "orders-0 offsets 7 to 9, pay-1 from offset 5, ...".
+func whereOf(x admin.Incident, most int) string {
+	var parts []string
+	ranges := slices.SortedStableFunc(slices.Values(x.Ranges), func(p, q admin.IncidentRange) int {
+		return survivor.UsersFirst(p.Topic, q.Topic)
+	})
+	for _, r := range ranges[:min(len(x.Ranges), most)] {
+		parts = append(parts, r.Text)
+	}
+	ofTopics := len(x.Ranges) > 0 && x.Ranges[0].Partition < 0 // the reason says how many there were
+	if len(parts) < len(x.Ranges) || !ofTopics && len(parts) < x.Partitions {
+		parts = append(parts, "...")
+	}
+	return cmp.Or(strings.Join(parts, ", "), "-")
+}

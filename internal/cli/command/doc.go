@@ -1,0 +1,17 @@
+// Package command is what every command is made of: the program and its streams, exit statuses,
+// errors with cause and fix, and output as text, JSON or YAML. It knows nothing of a cluster.
+//
+// # File map
+//
+//	program.go     Program, App, and the helpers that make a cobra command
+//	streams.go     terminal, environment, signals
+//	exit.go        exit statuses, errors with cause and fix
+//	usage.go       what a wrong flag or format is answered
+//	output.go      -O, tables, confirmation
+//	visible.go     names stay text: in a terminal, in JSON and in YAML
+//	pattern.go     names with * and ?
+//	text_input.go  byte order marks, UTF-16, CR LF
+//	start.go       what a broker is started with
+//	input.go       files and stdin, read with a bound
+//	values.go      numbers, lists and bytes as text
+package command

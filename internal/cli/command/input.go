@@ -1,0 +1,60 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"holdfast/internal/config"
+)
+
+// ReadProperties reads a properties file; origins become "FILE:LINE".
+func ReadProperties(s Streams, name string) ([]config.Setting, error) {
+	data, err := s.ReadInput(name, config.PropertiesMax+1)
+	if err != nil {
+		return nil, fmt.Errorf("read the configuration: %w", err)
+	}
+	settings, err := config.ParseProperties(data)
+	var syntax *config.SyntaxError
+	if errors.As(err, &syntax) {
+		return nil, fmt.Errorf("%s:%d: %s", name, syntax.Line, syntax.Cause)
+	}
+	for i := range settings {
+		settings[i].Origin = filepath.Base(name) + ":" + strings.TrimPrefix(settings[i].Origin, "line ")
+	}
+	if err == nil {
+		err = config.CheckKind(settings)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return settings, nil
+}
+
+// ReadInput reads at most so many bytes of a file; - is stdin.
+func (s Streams) ReadInput(name string, most int64) ([]byte, error) {
+	if name == "-" {
+		return io.ReadAll(io.LimitReader(s.In, most))
+	}
+	return readAtMost(name, most)
+}
+
+// ReadProvided reads a file that a placeholder names.
+func ReadProvided(name string) ([]byte, error) { return readAtMost(name, config.PropertiesMax+1) }
+
+func readAtMost(name string, most int64) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, most))
+}
+
+// CsvCommas are what columns are separated by, the commonest first.
+const CsvCommas = ",;\t|"
+
+const ChunkBytes = 256 << 10

@@ -1,0 +1,255 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/platform/vnet"
+)
+
+const (
+	DefaultBroker = "127.0.0.1:9092"
+	// AnswerMax is how long a command that asks once waits for its answer.
+	AnswerMax = 30 * time.Second
+	// Patience is how long anything may be waited for before stderr says so.
+	Patience = 2 * time.Second
+	DialMax  = 5 * time.Second
+	// silenceMax is how long a broker may be silent, beyond what a request itself
+	// waits for, before another one is asked. A paused one is silent for good.
+	silenceMax = 3 * time.Second
+)
+
+// ClientFlags gives a command the flags of a client.
+func (a *App) ClientFlags(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVarP(&a.Brokers, "brokers", "b", nil, "HOST:PORT of one or more brokers (HOLDFAST_BROKERS; default "+DefaultBroker+"); also --bootstrap-server")
+	cmd.Flags().StringArrayVarP(&a.options, "client-option", "X", nil, "client property KEY=VALUE; -X list shows all of them")
+	cmd.Flags().StringVarP(&a.file, "command-config", "F", "",
+		"file with client properties, as for Kafka's own tools or kcat (HOLDFAST_COMMAND_CONFIG)")
+	cmd.Flags().StringVar(&a.Profile, "profile", "", "profile to use for this command (HOLDFAST_PROFILE)")
+	_ = cmd.RegisterFlagCompletionFunc("profile", a.CompleteProfiles)
+	_ = cmd.RegisterFlagCompletionFunc("brokers", cobra.NoFileCompletions)
+	_ = cmd.RegisterFlagCompletionFunc("client-option", completeClientOptions)
+	cmd.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		if name == "bootstrap-server" {
+			name = "brokers"
+		}
+		return pflag.NormalizedName(name)
+	})
+	runs := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		for _, o := range a.options {
+			if o == "list" || o == "help" {
+				return a.listClientOptions()
+			}
+		}
+		return runs(cmd, args)
+	}
+	args := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, given []string) error {
+		for _, o := range a.options {
+			if o == "list" || o == "help" {
+				return nil
+			}
+		}
+		if args == nil {
+			return nil
+		}
+		return args(cmd, given)
+	}
+}
+
+// localBroker is who is asked when nobody says whom: the first broker of dev, and where
+// that one is dead or frozen, the next that answers.
+func localBroker(s Secured) (brokers, silent []string) {
+	for _, address := range []string{DefaultBroker, "127.0.0.1:9093", "127.0.0.1:9094"} {
+		if probe(address, s) == spokenKafka {
+			return []string{address}, silent
+		}
+		if Listens(address) {
+			silent = append(silent, address)
+		}
+	}
+	return append(silent, DefaultBroker)[:1], nil
+}
+
+// Options are those of every client.
+func (c ClientConfig) Options() []kgo.Opt {
+	return append(c.Secured.options(),
+		kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.clientID), kgo.DialTimeout(DialMax), kgo.DisableClientMetrics(),
+		kgo.ProduceRequestTimeout(c.requestMax), kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestTimeoutOverhead(silenceMax))
+}
+
+// connectMax is how long is waited for brokers that are silent, what is asked to explain it
+// included.
+func (c ClientConfig) connectMax() time.Duration {
+	return time.Duration(max(1, len(c.Brokers)))*silenceMax + DialMax
+}
+
+// Admin connects for commands that ask and answer. It fails at once where no
+// broker listens.
+func (a *App) Admin(ctx context.Context) (*kadm.Client, ClientConfig, error) {
+	c, err := a.ClientConfig()
+	if err != nil {
+		return nil, c, err
+	}
+	adm, err := a.connect(ctx, c)
+	return adm, c, err
+}
+
+func (a *App) connect(ctx context.Context, c ClientConfig) (*kadm.Client, error) {
+	links := NewLinks(a.Streams.Clock, c.Secured)
+	for _, b := range c.silent { // the client would ask them again, and wait
+		links.Cut(b, AnswerMax)
+	}
+	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(AnswerMax), kgo.Dialer(links.Dial))...)
+	if err != nil {
+		return nil, command.Usagef("%v", err)
+	}
+	pingCtx, cancel := context.WithTimeout(ctx, c.connectMax()-time.Duration(1+len(c.Brokers))*ProbeMax)
+	defer cancel()
+	err = cl.Ping(pingCtx)
+	for isSilence(err) && pingCtx.Err() == nil {
+		err = cl.Ping(pingCtx)
+	}
+	if err != nil {
+		cl.Close()
+		if why := ExplainSecured(ctx, c, err); why != nil {
+			return nil, why
+		}
+		if !vnet.IsRefused(err) && firstOf(c.Brokers, func(b string) bool { return probe(b, Secured{}) == spokenHTTP }) != "" {
+			err = ErrHTTP
+		}
+		return nil, withTroubles(Explain(c.Brokers, err), a.startingBrokers(ctx, c.Brokers))
+	}
+	a.Client, a.links, a.Target = cl, links, c.target()
+	return kadm.NewClient(cl), nil
+}
+
+// isSilence reports whether a broker took a question and said nothing.
+func isSilence(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// Ask runs f with a connected admin client, a bound on time, and Ctrl-C.
+func (a *App) Ask(cmd *cobra.Command, f func(ctx context.Context, adm *kadm.Client) error) error {
+	return a.AskFor(cmd, 0, f)
+}
+
+// AskFor is ask for a command that looks on for a while by itself.
+func (a *App) AskFor(cmd *cobra.Command, looks time.Duration, f func(ctx context.Context, adm *kadm.Client) error) error {
+	ctx, cancel := a.Interruptible(cmd.Context())
+	defer cancel()
+	return a.asked(ctx, cmd, func(ctx context.Context, adm *kadm.Client) error {
+		ctx, stop := context.WithTimeout(ctx, looks+AnswerMax)
+		defer stop()
+		a.Silence = a.Streams.Clock.AfterFunc(looks+Patience, func() {
+			a.explainSilence(ctx, cmd, fmt.Sprintf("no answer yet, waiting for up to %s", AnswerMax))
+		})
+		defer a.Silence.Stop()
+		return f(ctx, adm)
+	})
+}
+
+// asked runs f with a connected admin client, and says what is wrong with the brokers
+// where that may be why it failed.
+func (a *App) asked(ctx context.Context, cmd *cobra.Command, f func(ctx context.Context, adm *kadm.Client) error) error {
+	c, err := a.ClientConfig()
+	if err != nil {
+		return err
+	}
+	silence := a.Streams.Clock.AfterFunc(Patience, func() {
+		asked := command.Clean(strings.Join(c.Brokers, ","))
+		a.explainSilence(ctx, cmd, fmt.Sprintf("no answer from %s yet, waiting for up to %s", asked, c.connectMax()))
+	})
+	adm, err := a.connectFor(ctx, cmd, c)
+	silence.Stop()
+	if err != nil {
+		return err
+	}
+	defer adm.Close()
+	err = a.explainOperator(f(ctx, adm))
+	a.learn(ctx, c.Brokers)
+	if cmd.Name() == "health" || !a.brokersFault(ctx, err) {
+		return Explain(c.Brokers, err)
+	}
+	return withTroubles(Explain(c.Brokers, err), a.Troubles(context.WithoutCancel(ctx)))
+}
+
+// explainSilence says that an answer is waited for, and who may be to blame.
+func (a *App) explainSilence(ctx context.Context, cmd *cobra.Command, text string) {
+	a.Talk("%s", text)
+	if cmd.Name() == "health" {
+		return
+	}
+	for _, t := range a.Troubles(ctx) {
+		if ctx.Err() == nil {
+			a.told.Store(true)
+			a.Talk("  - %s", t)
+		}
+	}
+}
+
+// CompleteTopics offers topic names to the shell, quickly or not at all.
+func (a *App) CompleteTopics(cmd *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+	return a.Complete(cmd, toComplete, func(ctx context.Context, adm *kadm.Client) ([]string, error) {
+		topics, err := adm.ListTopics(ctx)
+		return topics.Names(), err
+	})
+}
+
+// CompleteGroups offers group names to the shell, quickly or not at all.
+func (a *App) CompleteGroups(cmd *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+	return a.Complete(cmd, toComplete, func(ctx context.Context, adm *kadm.Client) ([]string, error) {
+		groups, err := adm.ListGroups(ctx)
+		return groups.Groups(), err
+	})
+}
+
+// completionMax is how long a person who presses TAB waits for names.
+const completionMax = 1500 * time.Millisecond
+
+// Complete asks for names and offers those that fit. It is silent in every case:
+// what it prints would stand in the middle of a command line.
+func (a *App) Complete(cmd *cobra.Command, toComplete string, ask func(context.Context, *kadm.Client) ([]string, error)) ([]string, cobra.ShellCompDirective) {
+	none := cobra.ShellCompDirectiveNoFileComp
+	ctx, cancel := context.WithTimeout(cmd.Context(), completionMax)
+	defer cancel()
+	adm, _, err := a.Admin(ctx)
+	if err != nil {
+		return nil, none
+	}
+	defer adm.Close()
+	all, err := ask(ctx, adm)
+	if err != nil {
+		return nil, none
+	}
+	var names []string
+	for _, name := range all {
+		if strings.HasPrefix(name, toComplete) && command.Clean(name) == name { // the shell reads a name a line, and shows it
+			names = append(names, name)
+		}
+	}
+	return names, none
+}
+
+// AskAfter is ask for a command that may wait for a person: nothing but Ctrl-C
+// bounds it.
+func (a *App) AskAfter(cmd *cobra.Command, f func(ctx context.Context, adm *kadm.Client) error) error {
+	ctx, cancel := a.Interruptible(cmd.Context())
+	defer cancel()
+	return a.asked(ctx, cmd, func(ctx context.Context, adm *kadm.Client) error {
+		a.Silence = a.Streams.Clock.AfterFunc(Patience, func() { a.explainSilence(ctx, cmd, "no answer yet") })
+		defer a.Silence.Stop()
+		return f(ctx, adm)
+	})
+}

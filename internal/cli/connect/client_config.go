@@ -1,0 +1,381 @@
+package connect
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/client"
+	"holdfast/internal/cli/command"
+	"holdfast/internal/config"
+)
+
+// clientOption is one key of -X.
+type clientOption struct {
+	name, doc string
+	apply     func(c *ClientConfig, value string) error
+}
+
+// ClientConfig is what -X can set.
+type ClientConfig struct {
+	Security    client.Settings
+	Secured     Secured // what security comes to, with its files read
+	withheld    string  // a profile whose login is for other brokers; empty: none
+	Brokers     []string
+	silent      []string // other brokers, that were asked first and said nothing
+	profile     string   // that the brokers are from; empty: they were named otherwise
+	clientID    string
+	Acks        string
+	Linger      time.Duration
+	Compression string
+	SecretFile  string // of the broker; empty: where it usually is
+	requestMax  time.Duration
+	Instance    string        // of a group's member
+	SessionMax  time.Duration // of a group's member; 0: the client's default
+}
+
+var clientOptions = []clientOption{
+	{"acks", "produce: all (or -1), 1 or 0; all is the default", func(c *ClientConfig, v string) error {
+		c.Acks = v
+		_, err := ParseAcks(v)
+		return err
+	}},
+	{"bootstrap.servers", "the same as -b", func(c *ClientConfig, v string) error {
+		c.Brokers, c.profile = strings.Split(v, ","), ""
+		return nil
+	}},
+	{"broker.secret.file", "file with the broker's secret: a login on its machine, to manage users and rights, and to check the cluster",
+		(*ClientConfig).setSecretFile},
+	{"client.id", "name of this client, as brokers see it; default holdfast", func(c *ClientConfig, v string) error {
+		c.clientID = v
+		return nil
+	}},
+	{"compression.type", "produce: none, gzip, snappy, lz4 or zstd; default none", func(c *ClientConfig, v string) error {
+		c.Compression = v
+		_, err := ParseCodec(v)
+		return err
+	}},
+	{"group.instance.id", "consume --group: fixed name of this member; after a crash, a new member with the same name replaces it at once",
+		func(c *ClientConfig, v string) error {
+			c.Instance = v
+			return nil
+		}},
+	{"linger.ms", "produce: how long a batch waits for more records; default 0", func(c *ClientConfig, v string) (err error) {
+		c.Linger, err = parseMillis(v)
+		return err
+	}},
+	{"request.timeout.ms", "how long the broker may take for one request; default 10000", func(c *ClientConfig, v string) (err error) {
+		c.requestMax, err = parseMillis(v)
+		return err
+	}},
+	{"session.timeout.ms", "consume --group: how long the group waits for a silent member; default 45000",
+		func(c *ClientConfig, v string) (err error) {
+			c.SessionMax, err = parseMillis(v)
+			return err
+		}},
+}
+
+func (c *ClientConfig) setSecretFile(name string) error {
+	c.SecretFile = name
+	return nil
+}
+
+func parseMillis(text string) (time.Duration, error) {
+	n, err := strconv.ParseUint(text, 10, 31)
+	if err != nil {
+		return 0, fmt.Errorf("expected milliseconds")
+	}
+	return time.Duration(n) * time.Millisecond, nil
+}
+
+// clientProperties are all keys of -X with their meaning, by name.
+func clientProperties() (all []clientOption) {
+	all = slices.Clone(clientOptions)
+	for _, p := range client.Properties() {
+		if p.Doc != "" {
+			all = append(all, clientOption{name: p.Name, doc: p.Doc})
+		}
+	}
+	slices.SortFunc(all, func(a, b clientOption) int { return strings.Compare(a.name, b.name) })
+	return all
+}
+
+// completeClientOptions offers KEY= of -X to the shell.
+func completeClientOptions(_ *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+	var list []string
+	for _, o := range clientProperties() {
+		if strings.HasPrefix(o.name, toComplete) {
+			list = append(list, cobra.CompletionWithDesc(o.name+"=", o.doc))
+		}
+	}
+	return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+}
+
+func (a *App) listClientOptions() error {
+	var rows [][]any
+	for _, o := range clientProperties() {
+		rows = append(rows, []any{o.name, o.doc})
+	}
+	if err := a.Grid([]any{"KEY", "MEANING"}, rows); err != nil {
+		return &command.RanError{Err: err}
+	}
+	return nil
+}
+
+func DefaultClient() ClientConfig {
+	return ClientConfig{clientID: "holdfast", Acks: "all", Compression: "none", requestMax: 10 * time.Second}
+}
+
+// WithOptions applies -X KEY=VALUE.
+func (a *App) WithOptions(c ClientConfig, options []string) (ClientConfig, error) {
+	for _, o := range options {
+		name, value, ok := strings.Cut(o, "=")
+		if !ok {
+			return c, command.Usagef("-X %s: expected KEY=VALUE; -X list shows the keys", withoutValue(o))
+		}
+		if _, ok := client.Find(name); ok {
+			var err error
+			if c.Security, err = c.Security.With(name, value); err != nil {
+				return c, command.Usagef("-X %s: %v", command.Clean(client.Show(o)), err)
+			}
+			continue
+		}
+		i := sort.Search(len(clientOptions), func(i int) bool { return clientOptions[i].name >= name })
+		if i == len(clientOptions) || clientOptions[i].name != name {
+			return c, command.Usagef("-X %s: unknown client property; -X list shows the known ones", name)
+		}
+		if err := clientOptions[i].apply(&c, value); err != nil {
+			return c, command.Usagef("-X %s: %v", o, err)
+		}
+	}
+	return c, nil
+}
+
+// isSecurity reports whether a property is about encryption or logins, known or not.
+func isSecurity(name string) bool {
+	return slices.ContainsFunc([]string{"sasl.", "ssl.", "security."}, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+// PropertiesIn reads a client.properties as options of -X. It may be written for programs of
+// many kinds: what is nothing to this one is named and left out.
+func (a *App) PropertiesIn(name string) ([]string, error) {
+	const most = 1 << 20
+	data, err := a.Streams.ReadText(name, most)
+	if err != nil {
+		return nil, fmt.Errorf("read the client properties: %w", err)
+	}
+	hasEffect := func(key string) bool {
+		_, secures := client.Find(key)
+		return secures || slices.ContainsFunc(clientOptions, func(o clientOption) bool { return o.name == key })
+	}
+	settings, err := config.ParseProperties(data)
+	if err == nil {
+		settings, err = config.ResolveClient(config.Sources{File: settings, Env: a.Streams.Env, ReadFile: command.ReadProvided}, hasEffect)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the client properties in %s: %w", name, err)
+	}
+	var known, unused []string
+	for _, s := range settings {
+		if hasEffect(s.Key) {
+			known = append(known, s.Key+"="+strings.TrimSpace(s.Value))
+		} else if !strings.HasPrefix(s.Key, "config.providers") {
+			unused = append(unused, s.Key)
+		}
+	}
+	if len(unused) > 0 {
+		a.Talk("%s: properties with no effect here: %s", name, command.Clean(strings.Join(unused, ", ")))
+	}
+	return known, nil
+}
+
+// target names the cluster for people: its profile, and where it is.
+func (c ClientConfig) target() string {
+	const shown = 3
+	at := strings.Join(c.Brokers[:min(shown, len(c.Brokers))], ",")
+	if len(c.Brokers) > shown {
+		at += ",..."
+	}
+	if c.profile != "" {
+		return command.Clean(fmt.Sprintf("%s (%s)", c.profile, at))
+	}
+	return command.Clean(at)
+}
+
+// ClientConfig reads -b, -X, --command-config, --profile, the environment and the profile
+// in use, which outrank each other in that order.
+func (a *App) ClientConfig() (ClientConfig, error) {
+	if a.config != nil {
+		return *a.config, nil
+	}
+	name, p, err := a.ChosenProfile()
+	if err != nil {
+		return ClientConfig{}, err
+	}
+	l := layers{app: a, profile: name, brokers: p.Brokers, options: p.Options}
+	if err := l.read(); err != nil {
+		return ClientConfig{}, err
+	}
+	c, err := l.apply()
+	if err == nil && c.profile == "" && a.Profile == "" && a.ofOthers(p.Brokers, c.Brokers) &&
+		slices.ContainsFunc(p.Options, isSecurityOption) {
+		// The login of a profile is for its own cluster: another one would learn the password.
+		l.options = slices.DeleteFunc(slices.Clone(p.Options), isSecurityOption)
+		c, err = l.apply()
+		c.withheld = name
+	}
+	if err != nil {
+		return c, err
+	}
+	if c.Secured, err = Secure(c.Security); err != nil {
+		return c, err
+	}
+	named := len(c.Brokers) > 0
+	if !named {
+		c.Brokers, c.silent = localBroker(c.Secured)
+	}
+	for i, b := range c.Brokers {
+		if b = strings.TrimSpace(b); b == "" {
+			return c, command.Usagef("-b %s: an address is empty", strings.Join(c.Brokers, ","))
+		}
+		if err := checkAddress(b); err != nil {
+			return c, command.Usagef("-b %s: %v", b, err)
+		}
+		c.Brokers[i] = b
+	}
+	if named && !a.AsWritten { // who answers on this machine may be another one next time
+		c.Brokers, c.silent = a.past(c)
+		a.config = &c
+	}
+	return c, nil
+}
+
+// layers are the places that say how to connect.
+type layers struct {
+	app     *App
+	profile string // its name
+	brokers []string
+	options []string // of the profile
+	env     []string // options in the environment
+	file    []string // options of the properties file
+	fileOf  string
+}
+
+// read reads the environment and the file, once.
+func (l *layers) read() (err error) {
+	if l.env, err = l.app.propertiesInEnvironment(); err != nil {
+		return err
+	}
+	if l.fileOf = l.app.file; l.fileOf == "" && l.app.Profile == "" {
+		l.fileOf = l.app.Streams.Getenv("HOLDFAST_COMMAND_CONFIG")
+	}
+	if l.fileOf != "" {
+		l.file, err = l.app.PropertiesIn(l.fileOf)
+	}
+	return err
+}
+
+// apply applies them, the weakest first.
+func (l *layers) apply() (ClientConfig, error) {
+	a, c := l.app, DefaultClient()
+	var err error
+	inEnvironment := func() error {
+		if c, err = a.WithOptions(c, l.env); err != nil {
+			return fmt.Errorf("in the environment, as %s...: %w", clientEnv, err)
+		}
+		return nil
+	}
+	if a.Profile != "" { // a flag outranks the environment
+		if err := inEnvironment(); err != nil {
+			return c, err
+		}
+	}
+	c.Brokers, c.profile = slices.Clone(l.brokers), l.profile
+	if c, err = a.WithOptions(c, l.options); err != nil {
+		return c, fmt.Errorf("profile %s: %w", l.profile, err)
+	}
+	if a.Profile == "" {
+		if env := a.Streams.Getenv("HOLDFAST_BROKERS"); env != "" {
+			c.Brokers, c.profile = strings.Split(env, ","), ""
+		}
+		if err := inEnvironment(); err != nil {
+			return c, err
+		}
+	}
+	if c, err = a.WithOptions(c, l.file); err != nil {
+		return c, fmt.Errorf("%s: %w", l.fileOf, err)
+	}
+	if c, err = a.WithOptions(c, a.options); err != nil {
+		return c, err
+	}
+	if len(a.Brokers) > 0 {
+		c.Brokers, c.profile = slices.Clone(a.Brokers), ""
+	}
+	return c, nil
+}
+
+// ofOthers reports whether some address is not known to be of the cluster that these are of.
+func (a *App) ofOthers(cluster, addresses []string) bool {
+	known := slices.Clone(cluster)
+	for _, k := range a.knownClusters() {
+		if slices.ContainsFunc(k.Brokers, func(b string) bool { return slices.Contains(cluster, b) }) {
+			known = append(known, k.Brokers...)
+		}
+	}
+	return slices.ContainsFunc(addresses, func(b string) bool { return !slices.Contains(known, strings.TrimSpace(b)) })
+}
+
+func isSecurityOption(option string) bool {
+	return isSecurity(option) || strings.HasPrefix(option, "https.") || strings.HasPrefix(option, "enable.ssl.")
+}
+
+// withoutValue is an option that was written wrongly, as far as it cannot be a secret.
+func withoutValue(option string) string {
+	if i := strings.IndexAny(option, ": "); i >= 0 {
+		return option[:i]
+	}
+	return option
+}
+
+// checkAddress refuses what people paste for an address of a broker and what
+// would then be looked up as a name.
+func checkAddress(address string) error {
+	if scheme, rest, ok := strings.Cut(address, "://"); ok {
+		return fmt.Errorf("expected HOST:PORT without %s://, such as %s", scheme, strings.TrimSuffix(rest, "/"))
+	}
+	if _, port, err := net.SplitHostPort(address); err == nil {
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+			return fmt.Errorf("expected HOST:PORT with a port from 1 to 65535")
+		}
+	}
+	return nil
+}
+
+func ParseAcks(text string) (kgo.Acks, error) {
+	switch text {
+	case "all", "-1":
+		return kgo.AllISRAcks(), nil
+	case "1":
+		return kgo.LeaderAck(), nil
+	case "0":
+		return kgo.NoAck(), nil
+	}
+	return kgo.Acks{}, fmt.Errorf("expected all, -1, 1 or 0")
+}
+
+func ParseCodec(text string) (kgo.CompressionCodec, error) {
+	codecs := map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "uncompressed": kgo.NoCompression(), "gzip": kgo.GzipCompression(),
+		"snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
+	codec, ok := codecs[text]
+	if !ok {
+		return codec, fmt.Errorf("expected none, gzip, snappy, lz4 or zstd")
+	}
+	return codec, nil
+}

@@ -1,0 +1,450 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/client"
+	"holdfast/internal/cli/command"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/kafka"
+)
+
+// A connection can fail at the name, the port, TLS, the login or the protocol. The client
+// library reports most of that as a connection that ended. So the steps are tried one by one.
+
+// The checks of a connection, in their order.
+const (
+	CheckName       = "name"
+	CheckPort       = "port"
+	checkTLS        = "tls"
+	checkLogin      = "login"
+	checkProtocol   = "protocol"
+	CheckAdvertised = "advertised"
+)
+
+// Whose setting mends a fault.
+const (
+	sideClient  = "client"
+	SideBroker  = "broker"
+	sideNetwork = "network"
+)
+
+// Finding is what one check has found.
+type Finding struct {
+	Address string `json:"address"`
+	Check   string `json:"check"`
+	OK      bool   `json:"ok"`
+	Detail  string `json:"detail"`
+	Side    string `json:"side,omitempty"`
+	Fix     string `json:"fix,omitempty"`
+}
+
+// diagnosis is the state of checking one address.
+type diagnosis struct {
+	client   ClientConfig
+	address  string
+	Found    []Finding
+	Metadata *kmsg.MetadataResponse // nil: it did not come to that
+}
+
+func (d *diagnosis) good(check, format string, args ...any) bool {
+	d.Found = append(d.Found, Finding{Address: d.address, Check: check, OK: true, Detail: command.Clean(fmt.Sprintf(format, args...))})
+	return true
+}
+
+func (d *diagnosis) bad(check string, t trouble) bool {
+	d.Found = append(d.Found, Finding{Address: d.address, Check: check, Detail: command.Clean(t.what), Side: t.side, Fix: t.fix})
+	return false
+}
+
+// trouble is a fault, and the setting that mends it.
+type trouble struct{ what, side, fix string }
+
+// Diagnose checks an address up to the first fault.
+func Diagnose(ctx context.Context, c ClientConfig, address string) *diagnosis {
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		address = net.JoinHostPort(strings.Trim(address, "[]"), "9092") // the client's default
+	}
+	d := &diagnosis{client: c, address: address}
+	_ = d.name(ctx) && d.port(ctx) && d.encryption(ctx) && d.login(ctx) && d.protocol(ctx)
+	return d
+}
+
+func (d *diagnosis) name(ctx context.Context) bool {
+	host, _, err := net.SplitHostPort(d.address)
+	if err != nil {
+		return d.bad(CheckName, trouble{"the address has no port", sideClient, "Write it as HOST:PORT."})
+	}
+	if net.ParseIP(host) != nil {
+		return d.good(CheckName, "%s is an IP address", host)
+	}
+	ctx, cancel := context.WithTimeout(ctx, DialMax)
+	defer cancel()
+	all := lookup(ctx, host)
+	if len(all) == 0 {
+		return d.bad(CheckName, trouble{fmt.Sprintf("the name %q cannot be resolved here", host), sideNetwork,
+			"Check its spelling, and the DNS server or the hosts file of this machine."})
+	}
+	return d.good(CheckName, "%s is %s", host, command.SomeNames(all))
+}
+
+func (d *diagnosis) port(ctx context.Context) bool {
+	began := clock.Real{}.Now()
+	conn, err := Secured{}.dial(ctx, "tcp", d.address)
+	switch {
+	case err == nil:
+		_ = conn.Close()
+		return d.good(CheckPort, "connected in %s", clock.Real{}.Since(began).Round(100*time.Microsecond))
+	case isSilence(err) || isTimeout(err):
+		return d.bad(CheckPort, trouble{"the connection is not answered", sideNetwork,
+			"A firewall may drop it, or the machine is down. Check the address, and whether the port is open from here."})
+	}
+	return d.bad(CheckPort, trouble{"nothing listens there: " + lastOf(err), SideBroker,
+		"Start the broker, or use the HOST:PORT of one of its listeners."})
+}
+
+func isTimeout(err error) bool {
+	timeout, ok := errors.AsType[net.Error](err)
+	return ok && timeout.Timeout()
+}
+
+// lastOf is the innermost cause of an error.
+func lastOf(err error) string {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err.Error()
+}
+
+func (d *diagnosis) encryption(ctx context.Context) bool {
+	s := d.client.Security
+	seen := lookAt(ctx, d.client, d.address)
+	switch {
+	case seen.speaks == spokenHTTP:
+		return d.bad(checkProtocol, trouble{d.address + " speaks HTTP, not Kafka's protocol", sideClient,
+			"Is that the broker's admin listener? Use an address from its listeners."})
+	case seen.state == nil && seen.speaks == spokenNothing:
+		return d.bad(checkProtocol, trouble{d.address + " takes connections, but speaks neither Kafka's protocol nor TLS", SideBroker,
+			"A broker does this while it waits for the rest of its cluster, and while it is frozen; its log says more. Otherwise " +
+				"another program " +
+				"listens there."})
+	case s.Encrypts() && seen.state == nil:
+		return d.bad(checkTLS, trouble{fmt.Sprintf("%s does not use TLS, but security.protocol is %s", d.address, s.Protocol()), sideClient,
+			fmt.Sprintf("Set security.protocol=%s, or use the address of a listener with TLS.", withoutTLS(s.Protocol()))})
+	case !s.Encrypts() && seen.state != nil:
+		return d.bad(checkTLS, trouble{fmt.Sprintf("%s expects TLS, but security.protocol is %s", d.address, s.Protocol()), sideClient,
+			fmt.Sprintf("Set security.protocol=%s, and ssl.truststore.location (or ssl.ca.location) to the authority of its certificate.",
+				seen.protocol())})
+	case !s.Encrypts():
+		return d.good(checkTLS, "not used: security.protocol is %s", s.Protocol())
+	}
+	conn, err := d.client.Secured.dial(ctx, "tcp", d.address)
+	if err != nil {
+		if t, ok := tlsTrouble(d.address, err); ok {
+			return d.bad(checkTLS, t)
+		}
+		return d.bad(checkTLS, trouble{"the TLS handshake failed: " + lastOf(err), SideBroker, "The broker's log says more."})
+	}
+	_ = conn.Close()
+	leaf := seen.state.PeerCertificates[0]
+	return d.good(checkTLS, "%s; the certificate is valid until %s, for %s", tls.VersionName(seen.state.Version), day(leaf.NotAfter),
+		command.SomeNames(namesIn(leaf)))
+}
+
+func withoutTLS(protocol string) string {
+	if protocol == client.SASLSSL {
+		return client.SASLPlaintext
+	}
+	return client.Plaintext
+}
+
+func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }
+
+// namesIn are the names and addresses that a certificate is for.
+func namesIn(c *x509.Certificate) []string {
+	names := slices.Clone(c.DNSNames)
+	for _, ip := range c.IPAddresses {
+		names = append(names, ip.String())
+	}
+	if len(names) == 0 {
+		return []string{"no name"}
+	}
+	return names
+}
+
+// login and protocol are one conversation, because a broker that wants a login answers
+// nothing else.
+func (d *diagnosis) login(ctx context.Context) bool {
+	s := d.client.Security
+	m, err := MetadataOf(ctx, d.client.Secured, d.address, []kmsg.MetadataRequestTopic{})
+	if err == nil {
+		d.Metadata = m
+		if !s.LogsIn() {
+			return d.good(checkLogin, "none: security.protocol is %s", s.Protocol())
+		}
+		who := "with a token"
+		if s.User() != "" {
+			who = "as " + s.User()
+		}
+		return d.good(checkLogin, "logged in %s by %s", who, s.Mechanism())
+	}
+	if t, ok := tlsTrouble(d.address, err); ok { // in TLS 1.3 a refusal comes after the handshake
+		return d.bad(checkTLS, t)
+	}
+	seen := lookAt(ctx, d.client, d.address)
+	if t, ok := loginTrouble(d.client, d.address, seen, err); ok {
+		return d.bad(checkLogin, t)
+	}
+	return d.bad(checkProtocol, trouble{"it does not answer a request for metadata: " + err.Error(), SideBroker,
+		"The broker's log says more."})
+}
+
+func (d *diagnosis) protocol(ctx context.Context) bool {
+	seen := lookAt(ctx, d.client, d.address)
+	if seen.versions == nil {
+		return d.good(checkProtocol, "answers requests of Kafka's protocol")
+	}
+	return d.good(checkProtocol, "answers %d kinds of requests; %d broker(s) in cluster %s", len(seen.versions.ApiKeys),
+		len(d.Metadata.Brokers), command.Deref(d.Metadata.ClusterID))
+}
+
+// loginTrouble says why a login failed, or that one is missing.
+func loginTrouble(c ClientConfig, address string, seen listener, err error) (trouble, bool) {
+	s := c.Security
+	var token *client.TokenError
+	switch {
+	case errors.As(err, &token):
+		return trouble{token.Error(), sideClient, "Check sasl.oauthbearer.token.endpoint.url, the client id and the client secret."}, true
+	case !s.LogsIn() && len(seen.mechanisms) > 0:
+		return trouble{fmt.Sprintf("%s asks for a login, but security.protocol is %s", address, s.Protocol()), sideClient,
+			fmt.Sprintf("Set security.protocol=%s, sasl.mechanism=%s, sasl.username and sasl.password.", seen.protocol(),
+				bestOf(seen.mechanisms))}, true
+	case !s.LogsIn():
+		return trouble{}, false
+	case errors.Is(err, kerr.UnsupportedSaslMechanism), len(seen.mechanisms) > 0 && !slices.Contains(seen.mechanisms, s.Mechanism()):
+		return trouble{fmt.Sprintf("%s does not take %s; it takes %s", address, s.Mechanism(), strings.Join(seen.mechanisms, ", ")),
+			sideClient,
+			fmt.Sprintf("Set sasl.mechanism=%s, or add %s to the broker's sasl.enabled.mechanisms.", bestOf(seen.mechanisms),
+				s.Mechanism())}, true
+	case len(seen.mechanisms) == 0 && seen.speaks == spokenKafka:
+		return trouble{fmt.Sprintf("%s takes no login, but security.protocol is %s", address, s.Protocol()), sideClient,
+			fmt.Sprintf("Set security.protocol=%s, or use the address of a listener with a login.",
+				strings.TrimPrefix(s.Protocol(), "SASL_"))}, true
+	case !isSilence(err): // it took the mechanism, and some brokers only close the connection then
+		if s.User() == "" {
+			return trouble{fmt.Sprintf("%s refuses the token", address), sideClient, // brokers tell only their logs why
+				"It may have expired, or be for others: compare it with the broker's sasl.oauthbearer.expected.audience and .issuer."}, true
+		}
+		return trouble{fmt.Sprintf("%s refuses the login of %s by %s: %s", address, s.User(), s.Mechanism(), reasonOf(err)), sideClient,
+			"Check sasl.username and sasl.password. The user must have a password for this sasl.mechanism."}, true
+	}
+	return trouble{}, false
+}
+
+// reasonOf is what the broker says, without the name of the code.
+func reasonOf(err error) string {
+	if errors.Is(err, io.EOF) || vnet.IsReset(err) {
+		return "it closes the connection"
+	}
+	text := err.Error()
+	if _, after, ok := strings.Cut(text, kerr.SaslAuthenticationFailed.Message+": "); ok {
+		text = strings.TrimPrefix(after, kerr.SaslAuthenticationFailed.Description+": ")
+	}
+	return text
+}
+
+// bestOf is the mechanism to suggest.
+func bestOf(mechanisms []string) string {
+	for _, m := range kafka.Mechanisms() {
+		if slices.Contains(mechanisms, m) {
+			return m
+		}
+	}
+	return kafka.ScramSHA512
+}
+
+// tlsTrouble says what is wrong between two sides that both speak TLS.
+func tlsTrouble(address string, err error) (trouble, bool) {
+	var (
+		unknown x509.UnknownAuthorityError
+		name    x509.HostnameError
+		invalid x509.CertificateInvalidError
+		remote  *net.OpError
+	)
+	switch {
+	case errors.As(err, &unknown):
+		by := "an authority"
+		if unknown.Cert != nil {
+			by = fmt.Sprintf("%q", unknown.Cert.Issuer.String())
+		}
+		return trouble{fmt.Sprintf("the certificate of %s is signed by %s, whom this client does not trust", address, by), sideClient,
+			"Set ssl.truststore.location (or ssl.ca.location) to a file with the certificate of that authority."}, true
+	case errors.As(err, &name):
+		return trouble{fmt.Sprintf("the certificate of %s is for %s, not for %s", address, command.SomeNames(namesIn(name.Certificate)), name.Host),
+			SideBroker,
+			"Connect by a name that is in it, or give the broker a certificate with this name " +
+				"(ssl.keystore.location).\nssl.endpoint.identification.algorithm=none accepts any name, and with it any holder of a " +
+				"certificate of " +
+				"that authority."}, true
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
+		if now := (clock.Real{}).Now(); invalid.Cert != nil && now.Before(invalid.Cert.NotBefore) {
+			return trouble{fmt.Sprintf("the certificate of %s is valid only from %s on", address,
+				invalid.Cert.NotBefore.UTC().Format(time.RFC3339)), sideClient, "Check the clock of this machine."}, true
+		}
+		when := ""
+		if invalid.Cert != nil {
+			when = " on " + day(invalid.Cert.NotAfter)
+		}
+		return trouble{fmt.Sprintf("the certificate of %s expired%s", address, when), SideBroker,
+			"Renew the broker's certificate (ssl.keystore.location)."}, true
+	case errors.As(err, &remote) && remote.Op == "remote error":
+		what := strings.TrimPrefix(remote.Err.Error(), "tls: ")
+		if strings.Contains(what, "certificate") {
+			return trouble{fmt.Sprintf("%s refuses the certificate of this client: %s", address, what), sideClient,
+				"Set ssl.keystore.location (or ssl.certificate.location and ssl.key.location) to one that the broker trusts."}, true
+		}
+		return trouble{fmt.Sprintf("%s refuses the TLS handshake: %s", address, what), SideBroker,
+			"Both sides need a TLS version in common: see ssl.enabled.protocols."}, true
+	}
+	return trouble{}, false
+}
+
+// lookMax is how long a command that could not connect looks for the reason.
+const lookMax = 4 * time.Second
+
+// notLetIn is an error about encryption or a login: a broker answers, but not this client.
+type notLetIn string
+
+// Error implements error.
+func (e notLetIn) Error() string { return string(e) }
+
+// ExplainSecured finds out whether encryption or a login is why a connection failed; nil:
+// it is something else.
+func ExplainSecured(ctx context.Context, c ClientConfig, err error) error {
+	if _, dns := errors.AsType[*net.DNSError](err); dns || vnet.IsRefused(err) || isSilence(err) && !c.Security.Encrypts() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookMax)
+	defer cancel()
+	for _, b := range c.Brokers[:min(len(c.Brokers), 3)] {
+		d := Diagnose(ctx, c, b)
+		last := d.Found[len(d.Found)-1]
+		if last.OK || last.Check != checkTLS && last.Check != checkLogin {
+			continue
+		}
+		if c.withheld != "" {
+			last.Fix += fmt.Sprintf("\nThe login of profile %s was not used, because its brokers are others; --profile %s uses it.",
+				c.withheld,
+				shell.Word(c.withheld))
+		}
+		return command.WithFix(notLetIn(last.Detail), "%s", last.Fix)
+	}
+	return nil
+}
+
+// IsSecurityError reports whether an error is surely about a certificate or a login.
+func IsSecurityError(err error) bool {
+	_, ok := tlsTrouble("", err)
+	_, token := errors.AsType[*client.TokenError](err)
+	return ok || token || errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) ||
+		errors.Is(err, kerr.IllegalSaslState)
+}
+
+// listener is what is known of a port after a few questions.
+type listener struct {
+	speaks     spoken               // without TLS, or inside it
+	state      *tls.ConnectionState // nil: it does not use TLS
+	versions   *kmsg.ApiVersionsResponse
+	asked      string   // the mechanism that it was asked for
+	mechanisms []string // of a login; none: it takes no login
+}
+
+// protocol is the security.protocol that a client of the listener needs.
+func (l listener) protocol() string {
+	switch {
+	case l.state != nil && len(l.mechanisms) > 0:
+		return client.SASLSSL
+	case l.state != nil:
+		return client.SSL
+	case len(l.mechanisms) > 0:
+		return client.SASLPlaintext
+	}
+	return client.Plaintext
+}
+
+// lookAt finds out what an address speaks. It trusts any certificate, and sends nothing but
+// questions that need no login.
+func lookAt(ctx context.Context, c ClientConfig, address string) (l listener) {
+	ctx, cancel := context.WithTimeout(ctx, DialMax)
+	defer cancel()
+	l.asked = cmp.Or(c.Security.Mechanism(), kafka.ScramSHA512)
+	anybody := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}
+	if c.Secured.tls != nil {
+		anybody.GetClientCertificate = c.Secured.tls.GetClientCertificate
+	}
+	ways := []Secured{{}, {tls: anybody}}
+	if c.Security.Encrypts() { // the likely one first: brokers log the other
+		slices.Reverse(ways)
+	}
+	for _, way := range ways {
+		conn, err := way.dial(ctx, "tcp", address)
+		if err != nil {
+			continue
+		}
+		if t, ok := conn.(*tls.Conn); ok {
+			state := t.ConnectionState()
+			l.state = &state
+		}
+		l.interview(conn)
+		_ = conn.Close()
+		if l.speaks != spokenNothing || l.state != nil {
+			break
+		}
+	}
+	return l
+}
+
+// interview asks for the versions of requests, and for the mechanisms of a login.
+func (l *listener) interview(conn net.Conn) {
+	if conn.SetDeadline(clock.Real{}.Now().Add(2*ProbeMax)) != nil {
+		return
+	}
+	versions := kmsg.NewPtrApiVersionsRequest() // version 0: every broker knows it
+	answer, http := converse(conn, versions)
+	if http {
+		l.speaks = spokenHTTP
+	}
+	if answer == nil {
+		return
+	}
+	l.speaks, l.versions = spokenKafka, answer.(*kmsg.ApiVersionsResponse)
+	ask := kmsg.NewPtrSASLHandshakeRequest()
+	if !slices.ContainsFunc(l.versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == ask.Key() }) {
+		return
+	}
+	ask.Version, ask.Mechanism = 1, l.asked
+	if answer, _ = converse(conn, ask); answer != nil {
+		h := answer.(*kmsg.SASLHandshakeResponse)
+		if h.ErrorCode == 0 || h.ErrorCode == kerr.UnsupportedSaslMechanism.Code {
+			l.mechanisms = h.SupportedMechanisms
+		}
+		if h.ErrorCode == 0 && !slices.Contains(l.mechanisms, l.asked) { // some name only the others
+			l.mechanisms = append(l.mechanisms, l.asked)
+		}
+	}
+}

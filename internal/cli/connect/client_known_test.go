@@ -1,0 +1,151 @@
+package connect
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509/pkix"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/security/certs/certstest"
+)
+
+// frozen takes connections and never answers, as a broker does that was stopped.
+func frozen(t *testing.T) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return l.Addr().String()
+}
+
+func asks(t *testing.T, home string, said *bytes.Buffer, brokers ...string) *App {
+	t.Helper()
+	return &App{Brokers: brokers, App: &command.App{Program: command.Program{Streams: command.Streams{
+		Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return nil }, Err: said, Env: []string{"HOME=" + home},
+	}}}}
+}
+
+// TestPast: whoever names one broker, and that one is frozen, gets an answer from another one
+// of the same cluster, as an earlier answer or a profile names it; never from another cluster.
+func TestPast(t *testing.T) {
+	c, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.ClusterID("ours"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	stopped := frozen(t)
+	for what, x := range map[string]struct {
+		know  func(a *App)
+		finds bool
+	}{
+		"an earlier answer": {func(a *App) {
+			a.Remember("ours", append(c.ListenAddrs(), stopped), nil)
+			a.Remember("ours", c.ListenAddrs(), nil) // while the other one was away
+		}, true},
+		"another cluster that listens there now": {func(a *App) { a.Remember("older", append(c.ListenAddrs(), stopped), nil) }, false},
+		"a profile": {func(a *App) {
+			all := map[string]Profile{"prod": {Brokers: append(c.ListenAddrs(), stopped)}}
+			if err := a.SaveProfiles(profiles{Profiles: all}); err != nil {
+				t.Fatal(err)
+			}
+		}, true},
+		"nobody": {func(*App) {}, false},
+		"a torn file": {func(a *App) {
+			_ = os.MkdirAll(filepath.Dir(a.knownFile()), 0o700)
+			_ = os.WriteFile(a.knownFile(), []byte(`[{"id"`), 0o600)
+		}, false},
+	} {
+		t.Run(what, func(t *testing.T) {
+			var said bytes.Buffer
+			a := asks(t, t.TempDir(), &said, stopped)
+			x.know(a)
+			got, err := a.ClientConfig()
+			if err != nil {
+				t.Fatal(err)
+			}
+			told := strings.Contains(said.String(), "another broker of the same cluster")
+			if found := slices.Contains(c.ListenAddrs(), got.Brokers[0]); found != x.finds || found != told {
+				t.Errorf("%v is asked, said %q", got.Brokers, said.String())
+			}
+		})
+	}
+}
+
+// TestPast_ARefusalIsAnAnswer: a listener that wants a certificate is not silent, and the command does
+// not go to another one that wants none.
+func TestPast_ARefusalIsAnAnswer(t *testing.T) {
+	authority := certstest.New(t)
+	own := authority.Issue(t, pkix.Name{CommonName: "broker"}, time.Hour).TLS()
+	var addresses []string
+	for _, auth := range []tls.ClientAuthType{tls.RequireAnyClientCert, tls.NoClientCert} {
+		c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ClusterID("ours"),
+			kfake.TLS(&tls.Config{Certificates: []tls.Certificate{own}, ClientAuth: auth}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		_, port, _ := net.SplitHostPort(c.ListenAddrs()[0])
+		addresses = append(addresses, "localhost:"+port)
+	}
+	var said bytes.Buffer
+	a := asks(t, t.TempDir(), &said, addresses[0])
+	a.Remember("ours", addresses, nil)
+	a.options = []string{"security.protocol=SSL", "ssl.truststore.type=PEM", "ssl.truststore.certificates=" + authority.PEM()}
+	if got, err := a.ClientConfig(); err != nil || got.Brokers[0] != addresses[0] || said.Len() > 0 {
+		t.Errorf("%v is asked instead of %s, %v; said %q", got.Brokers, addresses[0], err, said.String())
+	}
+}
+
+// TestAsk_RemembersTheBrokers: a command that was answered lets the next one find its way.
+func TestAsk_RemembersTheBrokers(t *testing.T) {
+	c, err := kfake.NewCluster(kfake.NumBrokers(3))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	a := asks(t, t.TempDir(), &bytes.Buffer{}, c.ListenAddrs()[0])
+	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
+	for range 2 {
+		if err := a.Ask(cmd, func(context.Context, *kadm.Client) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+		if known := a.othersOf(c.ListenAddrs()[:1]); len(known.Brokers) != 2 || len(a.knownClusters()) != 1 {
+			t.Errorf("known are %+v", a.knownClusters())
+		}
+	}
+}
+
+// TestAsk_WaitsAsLongAsItSays: a broker that is silent is given up when the time is over that
+// was named, not long before.
+func TestAsk_WaitsAsLongAsItSays(t *testing.T) {
+	t.Parallel()
+	var said bytes.Buffer
+	a := asks(t, t.TempDir(), &said, frozen(t))
+	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
+	began := time.Now()
+	err := a.Ask(cmd, func(context.Context, *kadm.Client) error { return nil })
+	took := time.Since(began)
+	_, text, _ := strings.Cut(said.String(), "waiting for up to ")
+	text, _, _ = strings.Cut(text, "\n")
+	most, _ := time.ParseDuration(text)
+	if err == nil || took > most+2*time.Second || took < most/2 {
+		t.Errorf("%v after %s; said %q", err, took, said.String())
+	}
+}

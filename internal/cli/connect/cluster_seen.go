@@ -1,0 +1,396 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// leaveSilent finds the brokers that are down, or take connections and answer nothing, and has the
+// client leave them alone. It asks any broker for most things, and would wait for seconds each time
+// it comes across one of them, until no time is left for those that are well.
+func (a *App) leaveSilent(ctx context.Context) (silent []string) {
+	if a.Client == nil || a.links == nil {
+		return nil
+	}
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{}
+	var brokers []kmsg.MetadataResponseBroker
+	for _, named := range a.Client.SeedBrokers() {
+		if answer, err := named.Request(ctx, q); err == nil {
+			brokers = answer.(*kmsg.MetadataResponse).Brokers
+			break
+		}
+	}
+	var wg sync.WaitGroup
+	answers := make([]bool, len(brokers))
+	for i, b := range brokers {
+		wg.Go(func() {
+			tries := 2 // it may be busy
+			if a.links.isAside(Address(b.Host, b.Port)) {
+				tries = 1
+			}
+			for try := 0; try < tries && !answers[i]; try++ {
+				answers[i] = probe(Address(b.Host, b.Port), a.links.to) != spokenNothing
+			}
+		})
+	}
+	wg.Wait()
+	for i, b := range brokers {
+		at := Address(b.Host, b.Port)
+		if answers[i] {
+			a.links.use(at)
+			continue
+		}
+		a.links.Cut(at, AnswerMax)
+		silent = append(silent, at)
+	}
+	return silent
+}
+
+// survey is what the members of a cluster have said when each was asked once.
+type survey struct {
+	verdict.Cluster
+	doors    []Door // more can be asked there
+	Statuses map[int32]admin.BrokerStatus
+}
+
+// members asks the brokers and the controllers how they are.
+func (a *App) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) *survey {
+	s := &survey{Cluster: verdict.Cluster{NoController: m.Controller < 0}}
+	s.doors = WithUnlisted(a.listedDoors(ctx, adm, m.Brokers, silent))
+	answered := slices.ContainsFunc(s.doors, func(d Door) bool { return d.why != verdict.Paused })
+	s.Foreign = !answered && len(s.doors) < len(m.Brokers)
+	registered, err := a.askRegistered(ctx)
+	if err != nil && !s.Foreign && !slices.ContainsFunc(s.doors, func(d Door) bool { return len(d.members) > 0 }) {
+		s.Unanswered = append(s.Unanswered, "the cluster has not said which brokers are registered: "+command.Clean(err.Error()))
+	}
+	for _, b := range registered {
+		if !b.IsFenced {
+			continue // it is among the others
+		}
+		x := verdict.Broker{ID: kafka.BrokerID(b.NodeID), Fenced: true}
+		if b.Host != "" {
+			x.Address = Address(b.Host, b.Port)
+			x.Listens = Listens(x.Address)
+		}
+		s.Brokers = append(s.Brokers, x)
+	}
+	var why map[int32]string
+	s.Statuses, why = BrokerStatuses(ctx, s.doors)
+	for _, b := range m.Brokers {
+		if s.member(kafka.BrokerID(b.NodeID)) != nil {
+			continue // it has been fenced since
+		}
+		x := s.said(b.NodeID, why[b.NodeID])
+		x.Address, x.Impostor = Address(b.Host, b.Port), s.impostor(b.NodeID, m.Cluster)
+		if x.Silent != "" {
+			x.Listens = Listens(x.Address)
+		}
+		if x.Silent != "" && !x.Listens {
+			x.Instead = a.unnamed(ctx, m.Brokers)
+		}
+		s.Brokers = append(s.Brokers, x)
+	}
+	s.addUnlisted(why)
+	if err == nil {
+		s.markLackingListener(registered)
+	}
+	s.Controllers = a.voters(ctx)
+	if !s.Foreign && s.doubtsVoters() && clock.Wait(ctx, a.Streams.Clock, electionRest, nil) {
+		s.Controllers = a.voters(ctx)
+	}
+	s.Strand(s.idleMembers())
+	return s
+}
+
+// listedDoors are those of the brokers that clients are told of.
+func (a *App) listedDoors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, silent []string) []Door {
+	var quiet []Door
+	answering := slices.DeleteFunc(slices.Clone(brokers), func(b kadm.BrokerDetail) bool {
+		is := slices.Contains(silent, Address(b.Host, b.Port))
+		if is {
+			quiet = append(quiet, Door{Broker: b.NodeID, why: verdict.Paused})
+		}
+		return is
+	})
+	open := a.Doors(ctx, adm, answering)
+	if slices.ContainsFunc(open, func(d Door) bool { return d.why == verdict.Paused }) {
+		open = a.Doors(ctx, adm, answering) // it may have been busy
+	}
+	return append(open, quiet...)
+}
+
+// said is what a member has said of itself; silent is why it has said nothing.
+func (s *survey) said(id int32, silent string) (x verdict.Broker) {
+	if status, ok := s.Statuses[id]; ok {
+		x = OfItself(status)
+	} else if silent == "" && !s.Foreign {
+		silent = "it does not answer as a Holdfast broker does"
+	}
+	x.ID, x.Silent = kafka.BrokerID(id), silent
+	x.Older = silent == olderVersion || slices.ContainsFunc(s.doors, func(d Door) bool { return d.Broker == id && d.Older })
+	return x
+}
+
+// addUnlisted adds the members that only other brokers have named.
+func (s *survey) addUnlisted(silent map[int32]string) {
+	for _, d := range s.doors {
+		m := d.unlisted
+		if m == nil || s.member(m.ID) != nil {
+			continue
+		}
+		x := s.said(d.Broker, silent[d.Broker])
+		x.Address, x.Fenced, x.Unlisted, x.OnlyController = command.Clean(m.Address), m.Fenced, true, !m.Broker
+		s.Brokers = append(s.Brokers, x)
+	}
+}
+
+// impostor is who else answers at the address of a listed broker; empty: nobody.
+func (s *survey) impostor(id int32, cluster string) string {
+	at := slices.IndexFunc(s.doors, func(d Door) bool { return d.Broker == id })
+	if at < 0 {
+		return ""
+	}
+	if said := s.Statuses[id].ClusterID; s.doors[at].Via != nil && said != "" && said != cluster {
+		return "a broker of another cluster"
+	}
+	return s.doors[at].impostor
+}
+
+// markLackingListener marks the running brokers that have no address on the listener that was asked.
+// registered are those that have one: a broker that has just been unfenced is unlisted, too.
+func (s *survey) markLackingListener(registered []kmsg.DescribeClusterResponseBroker) {
+	for i := range s.Brokers {
+		b := &s.Brokers[i]
+		has := slices.ContainsFunc(registered, func(r kmsg.DescribeClusterResponseBroker) bool { return r.NodeID == int32(b.ID) })
+		b.LacksListener = b.Unlisted && !b.OnlyController && !b.Fenced && !has
+	}
+}
+
+// LiveBrokers counts those that are not fenced, whether or not clients were told of them.
+func (s *survey) LiveBrokers() (count int) {
+	for _, b := range s.Brokers {
+		if !b.Fenced && !b.OnlyController {
+			count++
+		}
+	}
+	return count
+}
+
+// HasNewcomer reports whether a broker has joined since the metadata was read. Its own address has not been tried.
+func (s *survey) HasNewcomer() bool {
+	return slices.ContainsFunc(s.Brokers, func(b verdict.Broker) bool {
+		return b.Unlisted && !b.Fenced && !b.OnlyController && !b.LacksListener
+	})
+}
+
+func (s *survey) member(id kafka.BrokerID) *verdict.Broker {
+	if at := slices.IndexFunc(s.Brokers, func(b verdict.Broker) bool { return b.ID == id }); at >= 0 {
+		return &s.Brokers[at]
+	}
+	return nil
+}
+
+// doubtsVoters reports whether another look is worth the time: a new leader of the quorum takes a
+// moment to hear of everybody.
+func (s *survey) doubtsVoters() bool {
+	if len(s.Controllers) == 0 {
+		return verdict.NoController(s.Brokers) == "" && len(s.Statuses) > 0
+	}
+	return slices.ContainsFunc(s.Controllers, func(x verdict.Controller) bool {
+		b := s.member(x.ID)
+		return (!x.Up || x.Behind) && x.Address != "" && (b == nil || !b.Fenced && b.Silent == "")
+	})
+}
+
+// idleMembers counts the live members that could vote and do not. Of an older version's brokers it
+// is not known whether they may.
+func (s *survey) idleMembers() (idle int) {
+	neverVotes := map[kafka.BrokerID]bool{}
+	for _, status := range s.Statuses {
+		for _, m := range status.Members {
+			neverVotes[m.ID] = !m.MayVote
+		}
+	}
+	for _, b := range s.Brokers {
+		votes := slices.ContainsFunc(s.Controllers, func(x verdict.Controller) bool { return x.ID == b.ID })
+		if !b.Fenced && !votes && !neverVotes[b.ID] {
+			idle++
+		}
+	}
+	return idle
+}
+
+// OfItself is what a broker says of itself.
+func OfItself(s admin.BrokerStatus) verdict.Broker {
+	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
+	for _, c := range s.Checks {
+		c.Reason = command.Clean(c.Reason)
+		b.Checks = append(b.Checks, verdict.Check(c))
+	}
+	return b
+}
+
+// partitions are those of all topics, as the metadata has them.
+func (a *App) partitions(ctx context.Context, adm *kadm.Client, m kadm.Metadata) (list []verdict.Partition) {
+	minISRs := a.minISRs(ctx, adm, m.Topics)
+	for _, t := range m.Topics.Sorted() {
+		for _, p := range t.Partitions.Sorted() {
+			list = append(list, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: command.Clean(t.Topic),
+				Partition: kafka.PartitionIndex(p.Partition)},
+				Leader: kafka.BrokerID(p.Leader), Replicas: BrokerIDs(p.Replicas), ISR: BrokerIDs(p.ISR), MinISR: minISRs[t.Topic]})
+		}
+	}
+	return list
+}
+
+// Survey asks everybody once, for all that a verdict goes by.
+func (a *App) Survey(ctx context.Context, adm *kadm.Client) (*survey, kadm.Metadata, error) {
+	silent := a.leaveSilent(ctx)
+	m, err := a.Metadata(ctx, adm)
+	if err != nil {
+		return nil, m, err
+	}
+	s := a.members(ctx, adm, m, silent)
+	if slices.ContainsFunc(s.doors, func(d Door) bool { return d.why == notAllowed }) {
+		return nil, m, command.WithFix(&Answered{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
+			"Log in as an administrator, with --command-config FILE or --profile NAME.")
+	}
+	if len(m.Brokers) == 0 {
+		s.Unanswered = append(s.Unanswered, "the cluster names no broker to its clients")
+	}
+	if several := a.severalClusters(ctx); several != "" {
+		s.Unanswered = append(s.Unanswered, several)
+	}
+	for _, t := range m.Topics.Sorted() {
+		if t.Err != nil {
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("topic %s has not been described: %v", command.Clean(t.Topic), t.Err))
+		}
+	}
+	s.Partitions = a.partitions(ctx, adm, m)
+	hidden := s.Topics() > len(m.Topics) // this login may not see them, or they are new
+	if v := s.Judge(); hidden || !v.Well() {
+		s.leadersSay(ctx, hidden)
+	}
+	return s, m, ctx.Err() // who has not answered may not even have been asked
+}
+
+// Topics is how many the brokers say there are; 0: they do not say.
+func (s *survey) Topics() (most int) {
+	for _, status := range s.Statuses {
+		most = max(most, status.Topics)
+	}
+	return most
+}
+
+// leadersSay adds what only the leaders know: which partitions take no writes, and the min ISR
+// in force. It is lower than the setting while partitions are getting more copies. With hidden
+// it also adds the partitions that the metadata has left out.
+func (s *survey) leadersSay(ctx context.Context, hidden bool) {
+	said := map[kafka.TopicPartition]admin.PartitionStatus{}
+	statuses, silent := ReplicaStatuses(ctx, s.doors, nil)
+	for _, list := range statuses {
+		for _, p := range list {
+			if key := (kafka.TopicPartition{Topic: command.Clean(p.Topic), Partition: p.Index}); !said[key].Leading {
+				said[key] = p
+			}
+		}
+	}
+	for i := range s.Partitions {
+		p := &s.Partitions[i]
+		x, known := said[p.TopicPartition]
+		if leader := s.member(x.Leader); known && p.Leader == kafka.NoBroker && leader != nil && leader.LacksListener {
+			p.Leader = x.Leader // the metadata names no leader that the client cannot reach
+		}
+		if x.Leading {
+			p.Suspended, p.MinISR = x.Suspended, min(cmp.Or(p.MinISR, x.MinISR), x.MinISR)
+		}
+		delete(said, p.TopicPartition)
+	}
+	if !hidden {
+		return
+	}
+	for _, b := range s.Brokers {
+		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced {
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its partitions are: %s", b.ID, why))
+		}
+	}
+	for key, x := range said {
+		s.Partitions = append(s.Partitions, verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR,
+			MinISR: x.MinISR, Suspended: x.Suspended})
+	}
+	slices.SortFunc(s.Partitions, func(p, q verdict.Partition) int {
+		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
+	})
+}
+
+// Registered are all brokers, those that are away too; none where the cluster does not tell.
+func (a *App) Registered(ctx context.Context) []kmsg.DescribeClusterResponseBroker {
+	list, _ := a.askRegistered(ctx) // a broker that does not know the question names those that it has
+	return list
+}
+
+func (a *App) askRegistered(ctx context.Context) ([]kmsg.DescribeClusterResponseBroker, error) {
+	if a.Client == nil {
+		return nil, errors.New("there is no connection")
+	}
+	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
+	defer cancel()
+	r := kmsg.NewPtrDescribeClusterRequest()
+	r.IncludeFencedBrokers, r.EndpointType = true, 1
+	answer, err := r.RequestWith(ctx, a.Client)
+	if err != nil {
+		return nil, err
+	}
+	return answer.Brokers, kerr.ErrorForCode(answer.ErrorCode)
+}
+
+// minISRs are the min.insync.replicas of the topics, as far as brokers tell.
+func (a *App) minISRs(ctx context.Context, adm *kadm.Client, topics kadm.TopicDetails) map[string]int {
+	all := map[string]int{}
+	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
+	defer cancel()
+	configs, err := adm.DescribeTopicConfigs(ctx, topics.Names()...)
+	var some *kadm.ShardErrors
+	if err != nil && !errors.As(err, &some) {
+		return all
+	}
+	for _, r := range configs {
+		if n, ok := command.NumberOf(r, "min.insync.replicas"); ok {
+			all[r.Name] = int(n)
+		}
+	}
+	return all
+}
+
+// LevelOf is the newest feature level that a member has registered which clients cannot ask; 0 for others.
+func (s *survey) LevelOf(id int32) int {
+	for _, d := range s.doors {
+		if d.Broker == id && d.unlisted != nil {
+			return d.unlisted.Level
+		}
+	}
+	return 0
+}
+
+func BrokerIDs(list []int32) []kafka.BrokerID {
+	out := make([]kafka.BrokerID, len(list))
+	for i, id := range list {
+		out[i] = kafka.BrokerID(id)
+	}
+	return out
+}

@@ -1,0 +1,520 @@
+package groups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/clock"
+)
+
+func (a *app) groupCommand() *cobra.Command {
+	return command.Parent("group", "List, describe, move and delete consumer groups", []string{"groups", "g"},
+		a.groupListCommand(), a.groupDescribeCommand(), a.groupSeekCommand(), a.groupOffsetDeleteCommand(), a.groupDeleteCommand())
+}
+
+// describedGroup is everything that group describe says of a group.
+type describedGroup struct {
+	Group       string          `json:"group"`
+	State       string          `json:"state"`
+	Protocol    string          `json:"protocol_type"`
+	Assignor    string          `json:"assignor"`
+	Coordinator int32           `json:"coordinator"`
+	Members     []groupMember   `json:"members"`
+	Lag         int64           `json:"lag"`            // records, over all partitions that are known
+	BehindMs    int64           `json:"behind_ms"`      // age of the oldest record that was not consumed; 0: none; -1: unknown
+	Unread      int64           `json:"expired_unread"` // offsets that were deleted before the group came to them
+	Offsets     []groupPosition `json:"offsets"`
+}
+
+type groupMember struct {
+	Member     string `json:"member"`
+	Instance   string `json:"instance,omitempty"`
+	Client     string `json:"client"`
+	Host       string `json:"host"`
+	Partitions int    `json:"partitions"`
+}
+
+// groupPosition is how far a group came in one partition.
+type groupPosition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Committed int64  `json:"committed"` // -1: nothing was committed
+	Start     int64  `json:"start_offset"`
+	End       int64  `json:"end_offset"`
+	Lag       int64  `json:"lag"`       // -1: unknown
+	BehindMs  int64  `json:"behind_ms"` // -1: unknown
+	Member    string `json:"member,omitempty"`
+	Client    string `json:"client,omitempty"`
+	Host      string `json:"host,omitempty"`
+	Metadata  string `json:"metadata,omitempty"`
+	Error     string `json:"error,omitempty"`
+}
+
+const groupDescribeLong = `Show members, committed offsets and lag of consumer groups.
+
+LAG is the number of offsets between the committed one and the end. BEHIND is the
+age of the oldest record that was not consumed. Offsets that retention deleted before
+the group read them are counted as expired unread.`
+
+func (a *app) groupDescribeCommand() *cobra.Command {
+	var watch bool
+	cmd := &cobra.Command{Use: "describe GROUP|PATTERN...", Aliases: []string{"desc", "info"}, Short: "Show members, offsets and lag of consumer groups", Long: groupDescribeLong,
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteGroups,
+		Example: "  holdfast group describe billing\n  holdfast group describe 'billing-*' --watch\n  holdfast group describe billing -O json | jq '.[0].lag'",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			describe := func(ctx context.Context, adm *kadm.Client) error { return a.describeGroups(ctx, adm, args) }
+			if watch {
+				return a.Watch(cmd, describe)
+			}
+			return a.Ask(cmd, describe)
+		})}
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// matchingGroups are the groups that names and patterns choose.
+func matchingGroups(ctx context.Context, adm *kadm.Client, names []string) ([]string, error) {
+	if !slices.ContainsFunc(names, command.IsPattern) {
+		return names, nil
+	}
+	all, err := adm.ListGroups(ctx)
+	if err != nil && len(all) == 0 {
+		return nil, err
+	}
+	return command.Matching(names, all.Groups(), "group")
+}
+
+// coordinatorMax is how long another broker may take to coordinate the groups of one that
+// has gone.
+const coordinatorMax = 5 * time.Second
+
+// lags waits for coordinators that are being replaced.
+func (a *app) lags(ctx context.Context, adm *kadm.Client, names []string) (kadm.DescribedGroupLags, error) {
+	for began := a.Streams.Clock.Now(); ; {
+		lags, err := adm.Lag(ctx, names...)
+		gone := err
+		for _, l := range lags {
+			gone = command.CmpOr(gone, l.Error())
+		}
+		if !connect.IsAway(gone) && !errors.Is(gone, kerr.CoordinatorNotAvailable) && !errors.Is(gone, kerr.NotCoordinator) {
+			return lags, err
+		}
+		if a.Streams.Clock.Since(began) > coordinatorMax || !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+			return nil, command.WithFix(fmt.Errorf("the coordinator of group %s is down, and no other broker has taken over: %w", command.Clean(strings.Join(names, ", ")), gone),
+				"Its offsets are safe in __consumer_offsets; `holdfast topic describe __consumer_offsets` shows what each partition waits for.")
+		}
+	}
+}
+
+func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []string) error {
+	names, err := matchingGroups(ctx, adm, names)
+	if err != nil {
+		return err
+	}
+	lags, err := a.lags(ctx, adm, names)
+	if err != nil {
+		return err
+	}
+	list := []describedGroup{}
+	var rows []any
+	for _, name := range names {
+		l := lags[name]
+		if err := l.Error(); err != nil {
+			return fmt.Errorf("describe group %s: %w", command.Clean(name), err)
+		}
+		if l.State == "Dead" && len(l.Members) == 0 && len(l.Lag) == 0 {
+			return fmt.Errorf("describe group %s: %w", command.Clean(name), kerr.GroupIDNotFound)
+		}
+		list = append(list, describeGroup(l))
+	}
+	if err := a.behind(ctx, list); err != nil {
+		return err
+	}
+	for _, g := range list {
+		rows = append(rows, g)
+	}
+	defer a.TellTroubles(ctx)
+	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
+		for i, g := range list {
+			if i > 0 {
+				fmt.Fprintln(a.Streams.Out)
+			}
+			if err := a.printGroup(g, wide); err != nil {
+				return err
+			}
+		}
+		return nil
+	}})
+}
+
+func describeGroup(l kadm.DescribedGroupLag) describedGroup {
+	g := describedGroup{Group: l.Group, State: l.State, Protocol: l.ProtocolType, Assignor: l.Protocol, Coordinator: l.Coordinator.NodeID,
+		Members: []groupMember{}, Offsets: []groupPosition{}}
+	for _, m := range l.Members {
+		row := groupMember{Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost}
+		if m.InstanceID != nil {
+			row.Instance = *m.InstanceID
+		}
+		if c, ok := m.Assigned.AsConsumer(); ok {
+			for _, t := range c.Topics {
+				row.Partitions += len(t.Partitions)
+			}
+		}
+		g.Members = append(g.Members, row)
+	}
+	for _, p := range l.Lag.Sorted() {
+		row := groupPosition{Topic: p.Topic, Partition: p.Partition, Committed: p.Commit.At, Start: -1, End: -1, Lag: p.Lag, BehindMs: -1, Metadata: p.Commit.Metadata}
+		if p.Start.Err == nil {
+			row.Start = p.Start.Offset
+		}
+		if p.End.Err == nil {
+			row.End = p.End.Offset
+		}
+		_, atEnd := errors.AsType[*kerr.Error](p.End.Err)
+		switch {
+		case p.End.Err != nil && (!atEnd || errors.Is(p.End.Err, kerr.UnknownTopicOrPartition)):
+			row.Error, row.Lag = "the partition no longer exists", 0
+		case p.Err != nil:
+			row.Error = p.Err.Error()
+		case row.Committed < 0: // where the group will begin is up to its members
+			row.Lag = -1
+		}
+		if m := p.Member; m != nil {
+			row.Member, row.Client, row.Host = m.MemberID, m.ClientID, m.ClientHost
+		}
+		if row.Lag > 0 {
+			g.Lag += row.Lag
+		}
+		if row.Committed >= 0 && row.Start > row.Committed {
+			g.Unread += row.Start - row.Committed
+		}
+		g.Offsets = append(g.Offsets, row)
+	}
+	return g
+}
+
+// behind finds out how old the first record is that each partition's group did
+// not consume. What cannot be found out in time stays unknown.
+func (a *app) behind(ctx context.Context, list []describedGroup) error {
+	for i := range list {
+		g := &list[i]
+		times, err := a.recordTimes(ctx, g.Offsets)
+		if err != nil {
+			return err
+		}
+		now := a.Streams.Clock.Now()
+		for j := range g.Offsets {
+			p := &g.Offsets[j]
+			if p.Lag == 0 {
+				p.BehindMs = 0
+			}
+			if at, ok := times[p.Topic][p.Partition]; ok {
+				p.BehindMs = max(0, now.Sub(at).Milliseconds())
+			}
+			switch {
+			case p.BehindMs < 0 && p.Lag > 0:
+				g.BehindMs = -1
+			case g.BehindMs >= 0:
+				g.BehindMs = max(g.BehindMs, p.BehindMs)
+			}
+		}
+	}
+	return nil
+}
+
+func (a *app) printGroup(g describedGroup, wide bool) error {
+	out := a.Streams.Out
+	fmt.Fprintf(out, "Group:           %s\nState:           %s\nAssignor:        %s\nCoordinator:     %d\nMembers:         %d\nLag:             %d record(s), %s behind\n",
+		command.Clean(g.Group), g.State, command.Clean(command.Dash(g.Assignor)), g.Coordinator, len(g.Members), g.Lag, spell(g.BehindMs))
+	if g.Unread > 0 {
+		fmt.Fprintf(out, "Expired unread:  %d offset(s) were deleted before the group read them\n", g.Unread)
+	}
+	if len(g.Offsets) > 0 {
+		fmt.Fprintln(out)
+		members := wide || alike(g.Members)
+		var grid [][]any
+		for _, p := range g.Offsets {
+			lag, late := "?", spell(p.BehindMs)
+			if p.Lag >= 0 {
+				lag = fmt.Sprint(p.Lag)
+			} else if p.Committed < 0 && p.Error == "" {
+				lag, late = "-", "-"
+			}
+			committed := "-"
+			if p.Committed >= 0 {
+				committed = fmt.Sprint(p.Committed)
+			}
+			row := []any{command.Clean(p.Topic), p.Partition, committed, command.Offset(p.End), lag, late, command.Clean(command.Dash(p.Client)), command.Clean(command.Dash(p.Host))}
+			if members {
+				row = append(row, command.Clean(command.Dash(p.Member)))
+			}
+			if wide {
+				row = append(row, command.Clean(command.Dash(p.Metadata)))
+			}
+			if p.Error != "" {
+				row = append(row, p.Error)
+			}
+			grid = append(grid, row)
+		}
+		header := []any{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", "CLIENT", "HOST"}
+		if members {
+			header = append(header, "MEMBER")
+		}
+		if wide {
+			header = append(header, "METADATA")
+		}
+		if err := a.Grid(header, grid); err != nil {
+			return err
+		}
+	}
+	return a.printMembers(out, g, wide)
+}
+
+// alike reports whether client and host do not tell the members apart.
+func alike(members []groupMember) bool {
+	seen := map[[2]string]bool{}
+	for _, m := range members {
+		who := [2]string{m.Client, m.Host}
+		if seen[who] {
+			return true
+		}
+		seen[who] = true
+	}
+	return false
+}
+
+func (a *app) printMembers(out io.Writer, g describedGroup, wide bool) error {
+	if !wide || len(g.Members) == 0 {
+		return nil
+	}
+	fmt.Fprintln(out)
+	var grid [][]any
+	for _, m := range g.Members {
+		grid = append(grid, []any{command.Clean(m.Member), command.Clean(command.Dash(m.Instance)), command.Clean(command.Dash(m.Client)), command.Clean(command.Dash(m.Host)), m.Partitions})
+	}
+	return a.Grid([]any{"MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"}, grid)
+}
+
+// spell is a time in milliseconds for people.
+func spell(ms int64) string {
+	switch d := time.Duration(ms) * time.Millisecond; {
+	case ms < 0:
+		return "?"
+	case ms == 0:
+		return "0s"
+	case d < time.Minute:
+		return d.Round(100 * time.Millisecond).String()
+	default:
+		return d.Round(time.Second).String()
+	}
+}
+
+// groupResult is what became of a group or of its offset in one partition.
+type groupResult struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic,omitempty"`
+	Partition *int32 `json:"partition,omitempty"`
+	Result    string `json:"result"` // deleted, would-delete, failed
+	Detail    string `json:"detail,omitempty"`
+	Error     string `json:"error,omitempty"`
+	Cluster   string `json:"cluster"` // its profile and address
+}
+
+func (a *app) groupResults(list []groupResult, firstErr error) error {
+	rows := make([]any, len(list))
+	for i := range list {
+		list[i].Cluster = a.Target
+		rows[i] = list[i]
+	}
+	err := a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
+		for _, r := range list {
+			if r.Error != "" {
+				continue
+			}
+			text := command.Clean(r.where()) + ": " + r.Result
+			if r.Detail != "" {
+				text += " (" + r.Detail + ")"
+			}
+			if _, err := fmt.Fprintln(a.Streams.Out, text+" on "+r.Cluster); err != nil {
+				return err
+			}
+		}
+		return nil
+	}})
+	if err != nil || firstErr == nil {
+		return err
+	}
+	for _, r := range list {
+		if r.Error != "" {
+			a.Talk("error: %s: %s", command.Clean(r.where()), r.Error)
+		}
+	}
+	var f *command.Failure
+	if errors.As(connect.Explain(nil, firstErr), &f) && f.Fix != "" {
+		a.Talk("  %s", f.Fix)
+	}
+	return command.Exit(command.ExitFailed)
+}
+
+func (r groupResult) where() string {
+	switch {
+	case r.Partition != nil:
+		return fmt.Sprintf("%s %s/%d", r.Group, r.Topic, *r.Partition)
+	case r.Topic != "":
+		return r.Group + " " + r.Topic
+	}
+	return r.Group
+}
+
+func (a *app) groupDeleteCommand() *cobra.Command {
+	var yes, dryRun bool
+	cmd := &cobra.Command{Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "Delete consumer groups and their offsets permanently",
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteGroups,
+		Long:    "Delete consumer groups and all their committed offsets. The broker refuses to delete a\ngroup that has members: stop its consumers first.",
+		Example: "  holdfast group delete billing --dry-run\n  holdfast group delete billing --yes",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteGroups(ctx, adm, args, yes, dryRun) })
+		})}
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be lost, but delete nothing")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *app) deleteGroups(ctx context.Context, adm *kadm.Client, names []string, yes, dryRun bool) error {
+	plan, offsets, err := groupPlan(ctx, adm, names)
+	if err != nil {
+		return err
+	}
+	if dryRun {
+		return a.groupResults(plan, nil)
+	}
+	for _, r := range plan {
+		a.Talk("%s: %s", command.Clean(r.Group), r.Detail)
+	}
+	if err := a.Confirm(yes, fmt.Sprintf("Deleting %d group(s) with %d committed offset(s) on %s cannot be undone.", len(names), offsets, a.Target)); err != nil {
+		return err
+	}
+	resp, err := adm.DeleteGroups(ctx, names...)
+	if err != nil {
+		return err
+	}
+	var list []groupResult
+	var firstErr error
+	for _, name := range names {
+		if err := resp[name].Err; err != nil {
+			list = append(list, groupResult{Group: name, Result: "failed", Error: err.Error()})
+			firstErr = command.CmpOr(firstErr, err)
+			continue
+		}
+		list = append(list, groupResult{Group: name, Result: "deleted"})
+	}
+	return a.groupResults(list, firstErr)
+}
+
+// groupPlan is what a deletion takes.
+func groupPlan(ctx context.Context, adm *kadm.Client, names []string) (plan []groupResult, offsets int, err error) {
+	groups, err := adm.DescribeGroups(ctx, names...)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, name := range names {
+		g := groups[name]
+		committed, err := adm.FetchOffsets(ctx, name)
+		if err = command.CmpOr(g.Err, err); err != nil {
+			return nil, 0, fmt.Errorf("group %s: %w", command.Clean(name), err)
+		}
+		n := 0
+		committed.Each(func(kadm.OffsetResponse) { n++ })
+		if g.State == "Dead" && n == 0 {
+			return nil, 0, fmt.Errorf("group %s: %w", command.Clean(name), kerr.GroupIDNotFound)
+		}
+		offsets += n
+		plan = append(plan, groupResult{Group: name, Result: "would-delete", Detail: fmt.Sprintf("%s, %d members, %d committed offsets", strings.ToLower(g.State), len(g.Members), n)})
+	}
+	return plan, offsets, nil
+}
+
+func (a *app) groupOffsetDeleteCommand() *cobra.Command {
+	var topics []string
+	var yes, dryRun bool
+	cmd := &cobra.Command{Use: "offset-delete GROUP --topic TOPIC", Short: "Delete the offsets that a group committed for topics", Args: command.Words(1, 1), ValidArgsFunction: a.CompleteGroups,
+		Long:    "Delete the offsets that a group committed for topics, as if it had never read them. The\nbroker refuses a topic that members of the group are reading.",
+		Example: "  holdfast group offset-delete billing --topic orders --dry-run\n  holdfast group offset-delete billing --topic orders --yes",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error {
+				plan, err := offsetPlan(ctx, adm, args[0], topics)
+				switch {
+				case err != nil:
+					return err
+				case dryRun:
+					return a.groupResults(plan, nil)
+				}
+				return a.deleteOffsets(ctx, adm, plan, yes)
+			})
+		})}
+	cmd.Flags().StringSliceVarP(&topics, "topic", "t", nil, "the topics; may be repeated")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be lost, but delete nothing")
+	_ = cmd.MarkFlagRequired("topic")
+	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// offsetPlan is what offset-delete takes: what the group has committed.
+func offsetPlan(ctx context.Context, adm *kadm.Client, group string, topics []string) ([]groupResult, error) {
+	committed, err := adm.FetchOffsetsForTopics(ctx, group, topics...)
+	if err != nil {
+		return nil, fmt.Errorf("group %s: %w", command.Clean(group), err)
+	}
+	var plan []groupResult
+	for _, p := range committed.Sorted() {
+		if p.At >= 0 {
+			plan = append(plan, groupResult{Group: group, Topic: p.Topic, Partition: &p.Partition, Result: "would-delete", Detail: fmt.Sprintf("committed %d", p.At)})
+		}
+	}
+	if len(plan) == 0 {
+		return nil, fmt.Errorf("group %s has committed nothing for %s", command.Clean(group), strings.Join(topics, ", "))
+	}
+	return plan, nil
+}
+
+func (a *app) deleteOffsets(ctx context.Context, adm *kadm.Client, plan []groupResult, yes bool) error {
+	group := plan[0].Group
+	set := kadm.TopicsSet{}
+	for _, r := range plan {
+		set.Add(r.Topic, *r.Partition)
+	}
+	if err := a.Confirm(yes, fmt.Sprintf("Deleting %d committed offset(s) of group %s on %s cannot be undone.", len(plan), group, a.Target)); err != nil {
+		return err
+	}
+	resp, err := adm.DeleteOffsets(ctx, group, set)
+	if err != nil {
+		return err
+	}
+	var firstErr error
+	for i := range plan {
+		r := &plan[i]
+		r.Result, r.Detail = "deleted", ""
+		if err, _ := resp.Lookup(r.Topic, *r.Partition); err != nil {
+			r.Result, r.Error, firstErr = "failed", err.Error(), command.CmpOr(firstErr, err)
+		}
+	}
+	return a.groupResults(plan, firstErr)
+}

@@ -1,0 +1,21 @@
+package locks
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"holdfast/internal/cli/command"
+)
+
+func TryLock(*os.File, bool) error { return errors.ErrUnsupported }
+
+func inodeOf(fs.FileInfo) (string, bool) { return "", false }
+
+// UnixOnly refuses what does not work here: brokers, and what promises something about
+// files that was never tried on Windows.
+func UnixOnly(what string) error {
+	return command.WithFix(fmt.Errorf("%s needs Linux or macOS", what),
+		"On Windows, Holdfast has the commands that use a broker on another machine: name it with -b HOST:PORT.")
+}

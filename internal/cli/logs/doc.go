@@ -1,0 +1,8 @@
+// Package logs is holdfast log: it checks and dumps the logs of a data directory, without a broker.
+//
+// # File map
+//
+//	commands.go  the commands that this package adds
+//	log.go       log check; where the segments are
+//	log_dump.go  log dump
+package logs

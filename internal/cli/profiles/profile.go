@@ -1,0 +1,215 @@
+package profiles
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/shell"
+)
+
+const profileLong = `Save the addresses and options of clusters under names, in one file:
+HOLDFAST_CONFIG, else $XDG_CONFIG_HOME/holdfast/config.yaml, else
+~/.config/holdfast/config.yaml.
+
+Flags, including --profile, take precedence over HOLDFAST_BROKERS and HOLDFAST_ADMIN. These
+take precedence over the profile in HOLDFAST_PROFILE, and that over the one chosen with "use".
+
+Passwords are saved, too, in this file that only its owner can read, and are never printed. A
+login is used only for the brokers of its profile, unless --profile is given.
+
+HOLDFAST_COMMAND_CONFIG names a file with client properties. A variable can also set a single
+one: HOLDFAST_CLIENT_SASL_PASSWORD sets sasl.password.
+
+If the only broker that is named does not answer, commands ask another broker of its cluster.
+They know it from profiles and from earlier answers, which are kept in
+$XDG_CACHE_HOME/holdfast/clusters.json, else ~/.cache/holdfast/clusters.json.`
+
+func (a *app) profileCommand() *cobra.Command {
+	c := command.Parent("profile", "Save addresses and options of clusters under names", []string{"profiles", "context"},
+		a.profileCreateCommand(), a.profileUseCommand(), a.profileListCommand(), a.profileShowCommand(), a.profileDeleteCommand())
+	c.Long = profileLong
+	c.Example = "  holdfast profile create prod -b broker-1:9092,broker-2:9092 --admin broker-1:9644\n  holdfast profile use prod\n  holdfast topic list --profile prod"
+	return c
+}
+
+func (a *app) profileCreateCommand() *cobra.Command {
+	var p connect.Profile
+	var force bool
+	var file string
+	cmd := &cobra.Command{Use: "create NAME", Short: "Create a profile and use it", Args: command.Words(1, 1), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast profile create local -b 127.0.0.1:9092\n  holdfast profile create prod -b broker-1:9093,broker-2:9093 -F " +
+			"client.properties",
+		RunE: command.Run(func(_ *cobra.Command, args []string) error {
+			all, err := a.LoadProfiles()
+			if err != nil {
+				return err
+			}
+			if _, exists := all.Profiles[args[0]]; exists && !force {
+				return command.WithFix(fmt.Errorf("profile %s exists", args[0]), "--force replaces it.")
+			}
+			if args[0] == "" || strings.ContainsAny(args[0], " \t\n") {
+				return command.Usagef("the name of a profile must be a single word")
+			}
+			if len(p.Brokers) == 0 {
+				return command.Usagef("-b HOST:PORT is missing: a profile needs at least one broker")
+			}
+			if file != "" {
+				of, err := a.PropertiesIn(file)
+				if err != nil {
+					return err
+				}
+				p.Options = append(of, p.Options...)
+			}
+			if p.Options, err = connect.WithFullPaths(p.Options); err != nil {
+				return err
+			}
+			c, err := a.WithOptions(connect.DefaultClient(), p.Options)
+			if err != nil {
+				return err
+			}
+			if err := c.Security.Check(); err != nil {
+				return command.Usagef("%v", err)
+			}
+			all.Profiles[args[0]], all.Current = p, args[0]
+			if err := a.SaveProfiles(all); err != nil {
+				return err
+			}
+			a.Talk("profile %s is in use", args[0])
+			a.tellOutranked(args[0])
+			return nil
+		})}
+	f := cmd.Flags()
+	f.StringSliceVarP(&p.Brokers, "brokers", "b", nil, "HOST:PORT of one or more brokers")
+	f.StringVar(&p.Admin, "admin", "", "HOST:PORT of a broker's admin listener")
+	f.StringArrayVarP(&p.Options, "client-option", "X", nil, "client property KEY=VALUE; may be repeated")
+	f.StringVarP(&file, "command-config", "F", "", "save the client properties of this file, too")
+	f.BoolVar(&force, "force", false, "replace an existing profile")
+	return cmd
+}
+
+func (a *app) profileUseCommand() *cobra.Command {
+	return &cobra.Command{Use: "use NAME", Short: "Choose the profile that commands use", Args: command.Words(1, 1), ValidArgsFunction: a.CompleteProfiles,
+		Example: "  holdfast profile use prod",
+		RunE: command.Run(func(_ *cobra.Command, args []string) error {
+			all, err := a.LoadProfiles()
+			if err != nil {
+				return err
+			}
+			if _, ok := all.Profiles[args[0]]; !ok {
+				return connect.UnknownProfile(args[0])
+			}
+			all.Current = args[0]
+			if err := a.SaveProfiles(all); err != nil {
+				return err
+			}
+			a.Talk("profile %s is in use", args[0])
+			a.tellOutranked(args[0])
+			return nil
+		})}
+}
+
+// tellOutranked says that the environment outranks the profile that was chosen: whoever
+// changes something next would change it elsewhere.
+func (a *app) tellOutranked(current string) {
+	if brokers := a.Streams.Getenv("HOLDFAST_BROKERS"); brokers != "" {
+		a.Talk("warning: HOLDFAST_BROKERS is set and takes precedence: commands use %s. Run `unset HOLDFAST_BROKERS`, or use --profile %s",
+			command.Clean(brokers), shell.Word(current))
+	} else if name := a.Streams.Getenv("HOLDFAST_PROFILE"); name != "" && name != current {
+		a.Talk("warning: HOLDFAST_PROFILE is set and takes precedence: commands use profile %s. "+
+			"Run `unset HOLDFAST_PROFILE`, or use --profile %s", command.Clean(name), shell.Word(current))
+	}
+}
+
+type listedProfile struct {
+	Name    string `json:"name"`
+	Current bool   `json:"current"`
+	connect.Profile
+}
+
+func (a *app) profileListCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the profiles", Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast profile list\n  holdfast profile list -O json",
+		RunE: command.Run(func(*cobra.Command, []string) error {
+			all, err := a.LoadProfiles()
+			if err != nil {
+				return err
+			}
+			list := []listedProfile{}
+			var rows []any
+			for _, name := range slices.Sorted(maps.Keys(all.Profiles)) {
+				row := listedProfile{Name: name, Current: name == all.Current, Profile: all.Profiles[name].Shown()}
+				list, rows = append(list, row), append(rows, row)
+			}
+			return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
+				var grid [][]any
+				for _, p := range list {
+					mark := ""
+					if p.Current {
+						mark = "*"
+					}
+					grid = append(grid, []any{mark, command.Clean(p.Name), command.Clean(strings.Join(p.Brokers, ",")), command.Clean(command.Dash(p.Admin))})
+				}
+				return a.Grid([]any{"", "NAME", "BROKERS", "ADMIN"}, grid)
+			}})
+		})}
+	a.OutputFlag(cmd)
+	return cmd
+}
+
+func (a *app) profileShowCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "show [NAME]", Aliases: []string{"print", "current"}, Short: "Show a profile; without a name, the one in use", Args: command.Words(0, 1), ValidArgsFunction: a.CompleteProfiles,
+		Example: "  holdfast profile show\n  holdfast profile show prod -O json",
+		RunE: command.Run(func(_ *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				a.Profile = args[0]
+			}
+			name, p, err := a.ChosenProfile()
+			if err != nil {
+				return err
+			}
+			if name == "" {
+				return command.WithFix(errors.New("no profile is in use"), "Commands then use %s. `holdfast profile create NAME -b HOST:PORT` creates one.", connect.DefaultBroker)
+			}
+			return a.Print(command.Listing{Value: listedProfile{Name: name, Current: true, Profile: p.Shown()}, Text: func(bool) error {
+				_, err := fmt.Fprintf(a.Streams.Out, "Profile:  %s\nBrokers:  %s\nAdmin:    %s\nOptions:  %s\n", command.Clean(name),
+					command.Clean(strings.Join(p.Brokers, ",")), command.Clean(command.Dash(p.Admin)), command.Clean(command.Dash(strings.Join(p.Shown().Options, " "))))
+				return err
+			}})
+		})}
+	a.OutputFlag(cmd)
+	return cmd
+}
+
+func (a *app) profileDeleteCommand() *cobra.Command {
+	return &cobra.Command{Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a profile", Args: command.Words(1, 1), ValidArgsFunction: a.CompleteProfiles,
+		Example: "  holdfast profile delete prod",
+		RunE: command.Run(func(_ *cobra.Command, args []string) error {
+			all, err := a.LoadProfiles()
+			if err != nil {
+				return err
+			}
+			if _, ok := all.Profiles[args[0]]; !ok {
+				return connect.UnknownProfile(args[0])
+			}
+			delete(all.Profiles, args[0])
+			inUse := all.Current == args[0]
+			if inUse {
+				all.Current = ""
+			}
+			if err := a.SaveProfiles(all); err != nil {
+				return err
+			}
+			a.Talk("profile %s is deleted", args[0])
+			if inUse {
+				a.Talk("no profile is in use now: commands use %s by default; `holdfast profile use NAME` chooses a profile", connect.DefaultBroker)
+			}
+			return nil
+		})}
+}

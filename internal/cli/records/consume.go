@@ -1,0 +1,482 @@
+package records
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/position"
+	"holdfast/internal/platform/clock"
+)
+
+type consumeOptions struct {
+	offset     string
+	partitions []int32
+	number     int64
+	format     string
+	metaOnly   bool
+	regex      bool
+	committed  bool
+	group      string
+	output     string // -O: json, jsonl or empty
+}
+
+const consumeLong = `Read records of topics and print them, until Ctrl-C, -n or the end of -o.
+
+-o says where to begin and, after a colon, where to end (exclusive):
+  start, end      the first record; only new records
+  47  +2  -3      an offset; 2 records after the start; 3 before the end
+  10:20  :end     from 10 up to 20; everything written so far, then stop
+  @TIME  @T1:T2   from a time on; between two times. TIME is RFC 3339, a date,
+                  milliseconds since 1970, or a duration before now: @-24h:-1h
+
+Without -f, each record is printed as JSON over several lines; with -f jsonl, on one
+line. A key or value that is not UTF-8 appears as key_base64 or value_base64. -f
+takes the format verbs of kcat and rpk: %v value, %k key, %t topic, %p partition, %o offset,
+%e leader epoch, %d timestamp, %h{...} headers, with {hex} or {base64}.
+
+--group reads as a member of a consumer group and continues where the group stopped.
+Offsets are committed only after the records were written to stdout: killing this
+program loses nothing, and at most repeats the last records.`
+
+const consumeExample = `  holdfast consume orders                          everything from the start, then new records
+  holdfast consume orders -o :end -f '%p %o %k %v\n'
+  holdfast consume orders -o @-1h -n 10
+  holdfast consume orders -f jsonl | jq .value
+  holdfast consume orders --group billing -f '%v\n' >> orders.txt
+  holdfast consume 'order.*' -r -o end --meta-only`
+
+func (a *app) consumeCommand() *cobra.Command {
+	var o consumeOptions
+	cmd := &cobra.Command{Use: "consume TOPIC...", Aliases: []string{"c"}, Short: "Read records of topics", Long: consumeLong, Example: consumeExample,
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			ctx, cancel := a.Interruptible(cmd.Context())
+			defer cancel()
+			return a.consume(ctx, args, o)
+		})}
+	f := cmd.Flags()
+	f.StringVarP(&o.offset, "offset", "o", "start", "where to begin, and where to end")
+	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
+	f.Int64VarP(&o.number, "num", "n", 0, "stop after this many records; 0 is no limit")
+	f.StringVarP(&o.format, "format", "f", "json", `format of a record, such as '%v\n'; json is JSON over several lines, jsonl on one`)
+	f.StringVarP(&o.output, "output", "O", "", "json or jsonl: the same as -f json, -f jsonl")
+	f.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer group; commit only what was written out")
+	f.BoolVar(&o.metaOnly, "meta-only", false, "print the sizes of keys and values instead of their bytes")
+	f.BoolVarP(&o.regex, "regex", "r", false, "treat topics as regular expressions")
+	f.BoolVar(&o.committed, "read-committed", false, "do not print records of aborted or open transactions")
+	_ = cmd.RegisterFlagCompletionFunc("offset", cobra.FixedCompletions([]string{"start", "end", ":end", "@-1h"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{command.FormatJSON, command.FormatJSONL}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{command.FormatJSON, command.FormatJSONL, `%v\n`, `%k %v\n`}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("group", a.CompleteGroups)
+	cmd.MarkFlagsMutuallyExclusive("output", "format")
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// check refuses what does not fit together, before anything is asked.
+func (o *consumeOptions) check(span position.OffsetRange) error {
+	switch o.output {
+	case "":
+	case command.FormatJSON, command.FormatJSONL:
+		o.format = o.output
+	default:
+		return command.Usagef("-O %s: records are printed as json or jsonl; -f takes a format such as '%%v\\n'", o.output)
+	}
+	if o.format == command.FormatYAML || o.format == command.FormatText || o.format == command.FormatWide {
+		return command.Usagef("-f %s: records are printed as json or jsonl, or by a format such as '%%v\\n'", o.format)
+	}
+	if o.number < 0 {
+		return command.Usagef("-n %d: expected a number of records", o.number)
+	}
+	if o.group == "" {
+		return nil
+	}
+	if len(o.partitions) > 0 {
+		return command.Usagef("-p cannot be combined with --group: the group decides who reads which partition")
+	}
+	if span.To.Kind != position.PointNone || span.From.Kind != position.PointStart && span.From.Kind != position.PointEnd {
+		return command.Usagef("-o %s cannot be combined with --group, where it can only be start or end, for a group that has committed nothing; `holdfast group seek` moves a group", o.offset)
+	}
+	return nil
+}
+
+// consuming is one run of consume.
+type consuming struct {
+	app    *app
+	o      consumeOptions
+	out    *bufio.Writer
+	format *kgo.RecordFormatter // nil: JSON
+	left   int64                // records to go; -1: without limit
+	least  int64                // records before this offset are not printed
+	// altered: it was said that records came with a wrong checksum.
+	altered bool
+	// ends are where bounded partitions end; a partition that has come there is
+	// taken out. nil: not bounded.
+	ends map[string]map[int32]int64
+}
+
+func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) error {
+	span, err := position.ParseOffsets(o.offset, a.Streams.Clock.Now())
+	if err != nil {
+		return command.Usagef("-o %s: %v", o.offset, err)
+	}
+	if err := o.check(span); err != nil {
+		return err
+	}
+	c := &consuming{app: a, o: o, out: bufio.NewWriterSize(command.Verbatim(a.Streams.Out), 64<<10), left: o.number}
+	if o.number == 0 {
+		c.left = -1
+	}
+	if o.format != command.FormatJSON && o.format != command.FormatJSONL {
+		if command.WordFormat.MatchString(o.format) {
+			return command.WordAsFormat(o.format, "the only names it knows are json and jsonl")
+		}
+		if c.format, err = kgo.NewRecordFormatter(command.OfKcat(o.format)); err != nil {
+			return command.BadFormat(o.format, err)
+		}
+	}
+	adm, client, err := a.Admin(ctx)
+	if err != nil {
+		return endOfConsume(ctx, err)
+	}
+	opts, err := c.planWhenPossible(ctx, planning{adm, client}, topics, span)
+	adm.Close()
+	if err != nil {
+		return endOfConsume(ctx, connect.Explain(client.Brokers, err))
+	}
+	if c.ends != nil && len(c.ends) == 0 {
+		return nil // nothing lies between the bounds
+	}
+	seen := &presence{clock: a.Streams.Clock}
+	cl, err := kgo.NewClient(append(append(client.Options(), opts...), kgo.WithHooks(seen), kgo.WithLogger(seen))...)
+	if err != nil {
+		return command.Usagef("%v", err)
+	}
+	defer cl.CloseAllowingRebalance()
+	watched, stop := context.WithCancel(ctx)
+	defer stop()
+	go seen.watch(watched, a)
+	err = c.poll(ctx, cl)
+	return endOfConsume(ctx, connect.Explain(client.Brokers, command.CmpOr(err, c.out.Flush())))
+}
+
+// endOfConsume makes Ctrl-C a success.
+func endOfConsume(ctx context.Context, err error) error {
+	if ctx.Err() != nil && (errors.Is(err, context.Canceled) || err == nil) {
+		return nil
+	}
+	return err
+}
+
+// planning is what plan asks with.
+type planning struct {
+	adm    *kadm.Client
+	client connect.ClientConfig
+}
+
+// planWhenPossible waits while somebody answers, and the broker that leads a partition
+// does not: another one will lead it, or it comes back.
+func (c *consuming) planWhenPossible(ctx context.Context, with planning, topics []string, r position.OffsetRange) ([]kgo.Opt, error) {
+	for said := false; ; {
+		opts, err := c.plan(ctx, with, topics, r)
+		if !connect.IsAway(err) {
+			return opts, err
+		}
+		if _, other := with.adm.BrokerMetadata(ctx); other != nil {
+			return nil, command.CmpOr(ctx.Err(), err)
+		}
+		if !said {
+			if errors.Is(err, kerr.KafkaStorageError) {
+				c.app.Talk("waiting: the starting point cannot be found, because a broker cannot read the records there until they are replaced from another replica; `holdfast cluster health` says more")
+			} else {
+				c.app.Talk("waiting for the leader of a partition: %v; reading starts as soon as there is one", err)
+			}
+			said = true
+		}
+		if !clock.Wait(ctx, c.app.Streams.Clock, planPause, nil) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// planPause is how soon a partition without a leader that answers is looked at again.
+const planPause = 500 * time.Millisecond
+
+// plan looks the topics up and decides what the client reads.
+func (c *consuming) plan(ctx context.Context, with planning, topics []string, r position.OffsetRange) ([]kgo.Opt, error) {
+	adm, client := with.adm, with.client
+	opts := []kgo.Opt{kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchMaxWait(500 * time.Millisecond)}
+	if c.o.committed {
+		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	topics, err := c.topics(ctx, adm, topics)
+	if err != nil {
+		return nil, err
+	}
+	if r.From == (position.Point{Kind: position.PointExact}) {
+		r.From.Kind = position.PointStart // also of partitions that are added later
+	}
+	if c.o.group != "" {
+		return append(opts, c.groupOptions(client, topics, r.From)...), nil
+	}
+	bounded := r.To.Kind != position.PointNone
+	if r.From.Kind == position.PointExact {
+		c.least = r.From.N
+	} else if !bounded && len(c.o.partitions) == 0 {
+		return append(opts, kgo.ConsumeTopics(topics...), kgo.ConsumeStartOffset(r.From.Offset())), nil
+	}
+	all, err := position.ListMarks(ctx, adm, topics)
+	if err != nil && !all.Only(topics, c.o.partitions) {
+		return nil, err
+	}
+	from, err := all.Resolve(ctx, adm, r.From, topics)
+	if err != nil {
+		return nil, err
+	}
+	to := from
+	if bounded {
+		if to, err = all.Resolve(ctx, adm, r.To, topics); err != nil {
+			return nil, err
+		}
+		c.ends = map[string]map[int32]int64{}
+	}
+	read := map[string]map[int32]kgo.Offset{}
+	reached := bounded
+	for topic, partitions := range from {
+		for number, start := range partitions {
+			if len(c.o.partitions) > 0 && !slices.Contains(c.o.partitions, number) {
+				continue
+			}
+			// Nothing beyond the end of now can be waited for: a bound there means "all".
+			end, _ := all.Ends.Lookup(topic, number)
+			if start > c.least && c.least > 0 {
+				c.app.Talk("topic %s partition %d starts at offset %d: earlier records were deleted", topic, number, start)
+			}
+			stop := min(to[topic][number], end.Offset)
+			if bounded && start >= stop {
+				continue
+			}
+			if bounded {
+				command.Put(c.ends, topic, number, stop)
+			}
+			command.Put(read, topic, number, kgo.NewOffset().At(start))
+			reached = reached || start >= c.least
+		}
+	}
+	if !reached { // rather a slip of the keyboard than a wish to wait for it
+		return nil, fmt.Errorf("-o %d: no partition has that many records yet: %w", c.least, kerr.OffsetOutOfRange)
+	}
+	return append(opts, kgo.ConsumePartitions(read)), nil
+}
+
+// checkPartitions refuses a partition that a topic does not have.
+func (c *consuming) checkPartitions(t kadm.TopicDetail) error {
+	for _, p := range c.o.partitions {
+		if _, ok := t.Partitions[p]; !ok {
+			return command.Usagef("-p %d: topic %s has %d partitions", p, t.Topic, len(t.Partitions))
+		}
+	}
+	return nil
+}
+
+// topics checks that the topics exist, or finds those that match.
+func (c *consuming) topics(ctx context.Context, adm *kadm.Client, wanted []string) ([]string, error) {
+	if !c.o.regex {
+		details, err := adm.ListTopicsWithInternal(ctx, wanted...)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range wanted {
+			if err := details[name].Err; err != nil {
+				return nil, fmt.Errorf("topic %s: %w", name, err)
+			}
+			if err := c.checkPartitions(details[name]); err != nil {
+				return nil, err
+			}
+		}
+		return wanted, nil
+	}
+	details, err := adm.ListTopics(ctx)
+	if err != nil {
+		return nil, err
+	}
+	matched := map[string]bool{}
+	for _, w := range wanted {
+		re, err := regexp.Compile("^(?:" + w + ")$")
+		if err != nil {
+			return nil, command.Usagef("-r %s: %v", w, err)
+		}
+		for name := range details {
+			matched[name] = matched[name] || re.MatchString(name)
+		}
+	}
+	maps.DeleteFunc(matched, func(_ string, ok bool) bool { return !ok })
+	if len(matched) == 0 {
+		return nil, command.WithFix(fmt.Errorf("no topic matches %v", wanted), "`holdfast topic list` shows what exists.")
+	}
+	names := slices.Sorted(maps.Keys(matched))
+	for _, name := range names {
+		if err := c.checkPartitions(details[name]); err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
+}
+
+// poll prints records until everything that was asked for is printed.
+func (c *consuming) poll(ctx context.Context, cl *kgo.Client) error {
+	const most = 10_000
+	for c.left != 0 {
+		want := int64(most)
+		if c.left > 0 {
+			want = min(want, c.left)
+		}
+		fetches := cl.PollRecords(ctx, int(want))
+		if err := c.printAll(fetches); err != nil {
+			return err
+		}
+		if c.o.group != "" {
+			if err := c.commit(ctx, cl, fetches); err != nil {
+				return err
+			}
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		for _, e := range fetches.Errors() {
+			if isAltered(e.Err) {
+				c.waitForCopy(ctx, e)
+			} else if !c.passes(e.Err) {
+				return faultOf(e)
+			}
+		}
+		if c.ends != nil && c.passedEnds(fetches) {
+			return nil
+		}
+	}
+	return nil
+}
+
+// faultOf says what an error met. One of the group's session belongs to no topic.
+func faultOf(e kgo.FetchError) error {
+	if e.Topic == "" {
+		return e.Err
+	}
+	return fmt.Errorf("read topic %s partition %d: %w", e.Topic, e.Partition, e.Err)
+}
+
+// printAll prints records, and returns when the kernel has them.
+func (c *consuming) printAll(fetches kgo.Fetches) error {
+	for it := fetches.RecordIter(); !it.Done(); {
+		if err := c.print(it.Next()); err != nil {
+			return err
+		}
+	}
+	return c.out.Flush()
+}
+
+// print prints a record that lies within the bounds.
+func (c *consuming) print(r *kgo.Record) error {
+	if c.left == 0 || r.Offset < c.least {
+		return nil
+	}
+	if c.ends != nil {
+		end, open := c.ends[r.Topic][r.Partition]
+		if !open || r.Offset >= end {
+			return nil
+		}
+	}
+	if c.left > 0 {
+		c.left--
+	}
+	if c.format == nil {
+		return c.printJSON(r)
+	}
+	if c.o.metaOnly {
+		r.Key, r.Value = nil, nil
+	}
+	_, err := c.out.Write(c.format.AppendRecord(nil, r))
+	return err
+}
+
+// passedEnds closes the partitions that have been read to their end, and reports
+// whether all have. A partition whose last offsets hold no record for us (a
+// transaction's marker, a compacted record) ends with the next record behind
+// them or when its fetch position has passed, which the client reports through
+// the last offset that it saw.
+func (c *consuming) passedEnds(fetches kgo.Fetches) bool {
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		end, open := c.ends[p.Topic][p.Partition]
+		if !open || len(p.Records) == 0 {
+			return
+		}
+		if p.Records[len(p.Records)-1].Offset >= end-1 {
+			delete(c.ends[p.Topic], p.Partition)
+			if len(c.ends[p.Topic]) == 0 {
+				delete(c.ends, p.Topic)
+			}
+		}
+	})
+	return len(c.ends) == 0
+}
+
+// printedRecord is a record in JSON.
+type printedRecord struct {
+	Topic       string                  `json:"topic"`
+	Partition   int32                   `json:"partition"`
+	Offset      int64                   `json:"offset"`
+	LeaderEpoch int32                   `json:"leader_epoch"`
+	Timestamp   int64                   `json:"timestamp"` // milliseconds since 1970
+	Headers     []command.PrintedHeader `json:"headers,omitempty"`
+	Key         *string                 `json:"key,omitempty"`
+	KeyBase64   string                  `json:"key_base64,omitempty"`
+	KeySize     *int                    `json:"key_size,omitempty"`
+	Value       *string                 `json:"value"`
+	ValueBase64 string                  `json:"value_base64,omitempty"`
+	ValueSize   *int                    `json:"value_size,omitempty"`
+}
+
+// printedMeta is a record in JSON without its bytes.
+type printedMeta struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	Offset      int64  `json:"offset"`
+	LeaderEpoch int32  `json:"leader_epoch"`
+	Timestamp   int64  `json:"timestamp"`
+	KeySize     int    `json:"key_size"`
+	ValueSize   int    `json:"value_size"`
+}
+
+func (c *consuming) printJSON(r *kgo.Record) error {
+	enc := json.NewEncoder(c.out)
+	enc.SetEscapeHTML(false)
+	if c.o.format == command.FormatJSON {
+		enc.SetIndent("", "  ")
+	}
+	if c.o.metaOnly {
+		return enc.Encode(printedMeta{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch,
+			Timestamp: r.Timestamp.UnixMilli(), KeySize: len(r.Key), ValueSize: len(r.Value)})
+	}
+	p := printedRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch, Timestamp: r.Timestamp.UnixMilli()}
+	p.Key, p.KeyBase64 = command.Printable(r.Key)
+	p.Value, p.ValueBase64 = command.Printable(r.Value)
+	for _, h := range r.Headers {
+		text, encoded := command.Printable(h.Value)
+		p.Headers = append(p.Headers, command.PrintedHeader{Key: h.Key, Value: text, ValueBase64: encoded})
+	}
+	return enc.Encode(p)
+}

@@ -1,0 +1,149 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/platform/clock"
+)
+
+// presence knows whether the broker answers, and what it refuses. It is a hook and
+// the logger of the client, which tries again by itself for ever and tells nobody.
+type presence struct {
+	clock clock.Clock
+
+	mu    sync.Mutex
+	since time.Time // when it stopped answering; zero while it answers
+	why   waits     // in words
+
+	refused     string // what the last refused fetch was told
+	refusedFrom time.Time
+	refusedLast time.Time
+}
+
+// Level asks the client for its most talkative log, which alone tells why a fetch
+// is tried again. Its cost is one line or two a fetch.
+func (p *presence) Level() kgo.LogLevel { return kgo.LogLevelDebug }
+
+// Log picks the refused fetches out of the client's log.
+func (p *presence) Log(_ kgo.LogLevel, message string, keyvals ...any) {
+	if message != "fetch stripped partitions" || len(keyvals) < 2 {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := p.clock.Now()
+	if now.Sub(p.refusedLast) > refusalLasts {
+		p.refusedFrom = now
+	}
+	p.refused, p.refusedLast = fmt.Sprint(keyvals[1]), now
+}
+
+// refusal is what the broker goes on refusing, such as "KAFKA_STORAGE_ERROR{t[0]}",
+// or empty.
+func (p *presence) refusal() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refusedLast.Sub(p.refusedFrom) < awayAfter || p.clock.Since(p.refusedLast) > refusalLasts {
+		return ""
+	}
+	return p.refused
+}
+
+// refusalLasts is how long a refusal counts. The client tries again sooner.
+const refusalLasts = 6 * time.Second
+
+// OnBrokerConnect is called by the client after every attempt to connect.
+func (p *presence) OnBrokerConnect(meta kgo.BrokerMetadata, took time.Duration, conn net.Conn, err error) {
+	p.why.OnBrokerConnect(meta, took, conn, err)
+	p.note(err)
+}
+
+// OnBrokerE2E is called by the client after every request.
+func (p *presence) OnBrokerE2E(meta kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	p.why.OnBrokerE2E(meta, key, e2e)
+	p.note(e2e.Err())
+}
+
+func (p *presence) note(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case err == nil:
+		p.since = time.Time{}
+	case p.since.IsZero():
+		p.since = p.clock.Now()
+	}
+}
+
+// away reports for how long nobody has answered.
+func (p *presence) away() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.since.IsZero() {
+		return 0
+	}
+	return p.clock.Since(p.since)
+}
+
+// watch says once that the broker is away or refuses, and once that it is back or
+// does not any more, until ctx ends.
+func (p *presence) watch(ctx context.Context, a *app) {
+	timer := p.clock.NewTimer(tick)
+	defer timer.Stop()
+	said, refusal := false, ""
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C():
+		}
+		timer.Reset(tick)
+		switch gone := p.away(); {
+		case !said && gone >= awayAfter:
+			said = true
+			a.Talk("waiting for %s: %s; reading continues when it is back", p.why.where(), p.why.why())
+		case said && gone == 0:
+			said = false
+			a.Talk("%s is back", p.why.where())
+		case gone > 0 || refusal == p.refusal():
+		case refusal == "":
+			refusal = p.refusal()
+			if strings.HasPrefix(refusal, kerr.KafkaStorageError.Message) {
+				a.Talk("waiting for %s: it cannot read the next records of %s from its disk until they are replaced from another replica; `holdfast cluster health` says more",
+					p.why.where(), strings.Trim(refusal[len(kerr.KafkaStorageError.Message):], "{}"))
+			} else {
+				a.Talk("waiting for %s: it answers %s; trying again (`holdfast cluster health` may say why)", p.why.where(), refusal)
+			}
+		default:
+			if refusal = p.refusal(); refusal == "" {
+				a.Talk("%s accepts requests again", p.why.where())
+			}
+		}
+	}
+}
+
+// isAltered reports whether a client has got records with a wrong checksum. When it asks for
+// them again, the broker looks at them and has them replaced.
+func isAltered(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "does not match calculated crc")
+}
+
+// waitForCopy pauses before records are asked for again that came altered, and says so once.
+func (c *consuming) waitForCopy(ctx context.Context, e kgo.FetchError) {
+	if !c.altered {
+		c.app.Talk("waiting: records of topic %s partition %d arrived damaged; reading continues when the broker has replaced them from another replica", e.Topic, e.Partition)
+	}
+	c.altered = true
+	clock.Wait(ctx, c.app.Streams.Clock, planPause, nil)
+}
+
+// awayAfter is how long a broker may be silent before a person is told.
+const awayAfter = time.Second

@@ -1,0 +1,31 @@
+// Package records is holdfast produce and holdfast consume.
+//
+// # Invariants
+//
+//  1. produce exits 0 only if every input record was acknowledged, and always
+//     says how many were acknowledged, refused, and neither.
+//  2. With an unacked file, a record is durable in it before it is sent, and
+//     leaves it only after it was acknowledged. A crash at any point leaves too
+//     much in the file, never too little.
+//  3. consume --group commits a record only after it was written to stdout.
+//
+// # Locks
+//
+// producing.mu, waits.mu and ledger.mu are leaves; no wait happens under them.
+//
+// # File map
+//
+//	commands.go        the commands that this package adds
+//	produce.go         produce: flags, client options, connecting
+//	produce_run.go     produce: reading, sending, waiting, counting
+//	produce_input.go   produce: bytes into records, with their places
+//	produce_jsonl.go   produce -f jsonl
+//	produce_csv.go     produce --csv
+//	produce_waits.go   produce: what is waited for
+//	produce_leader.go  produce: a leader that is frozen is left
+//	ledger.go          the unacked file
+//	ledger_pipe_*.go   from a pipe into the unacked file, in the kernel
+//	consume.go         consume
+//	consume_group.go   consume: --group
+//	consume_wait.go    consume: what it says while the broker is away
+package records

@@ -1,0 +1,304 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+)
+
+// produceOptions are the flags of produce.
+type produceOptions struct {
+	input       inputOptions
+	acks        string
+	compression string
+	unackedFile string
+	resume      string
+	goesOn      bool
+	ackFormat   string
+	giveUpAfter time.Duration
+}
+
+const produceLong = `Write records from stdin to a topic.
+
+Every record is sent until the broker has acknowledged it. Errors that may pass are retried
+without limit, and stderr says what produce is waiting for. The exit status is 0 only if
+every record was acknowledged; the last line on stderr is always
+
+  acknowledged=N failed=M unknown=K
+
+Failed records were refused. Unknown ones were neither acknowledged nor refused, and may or
+may not be stored. Ctrl-C or SIGTERM stops reading and waits up to 10 s for pending records;
+a second one gives up.
+
+-f is the format of the input: %v value, %k key, %h headers, %t topic,
+%p partition, %K %V lengths, and {hex}, {base64}, {json} behind a verb. The
+default '%v\n' makes a record of every line. -f jsonl reads what consume -f jsonl
+writes: keys, values, headers and times. --csv turns every row into a JSON object.
+
+--unacked-file FILE keeps the input that was not acknowledged. All input is saved to the
+file before it is sent, and the file is removed once everything is acknowledged. After a
+failure it contains exactly the unacknowledged input; after kill -9 of this program it
+contains at least that, and FILE.state says which part was acknowledged. --resume FILE sends
+the rest (a record whose acknowledgement was lost is then stored twice); with --continue,
+produce then reads stdin, and keeps that input in the same way. Exit status 10 means that
+resuming again cannot help, because a record in FILE will never be accepted as it is:
+
+  feed | { holdfast produce orders --unacked-file left.txt ||
+    until holdfast produce --resume left.txt --continue || [ $? = 10 ]; do sleep 1; done; }`
+
+const produceExample = `  echo hello | holdfast produce orders
+  holdfast produce orders -f '%k %v\n' < pairs.txt
+  echo tea | holdfast produce prices -f '%k\n' -Z     delete a key of a compacted topic
+  holdfast produce orders --csv --key-column id < orders.csv
+  holdfast consume orders -o :end -f jsonl | holdfast produce copy -f jsonl
+  holdfast produce orders -k customer-7 -H source:import -z zstd < lines.txt
+  holdfast produce orders --unacked-file left.txt < lines.txt || holdfast produce --resume left.txt`
+
+func (a *app) produceCommand() *cobra.Command {
+	var o produceOptions
+	cmd := &cobra.Command{Use: "produce TOPIC", Aliases: []string{"p"}, Short: "Write records from stdin to a topic", Long: produceLong, Example: produceExample,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if o.resume != "" {
+				return command.Words(0, 1)(cmd, args)
+			}
+			return command.Words(1, 1)(cmd, args)
+		},
+		ValidArgsFunction: a.CompleteTopics,
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				o.input.Topic = args[0]
+			}
+			return a.produce(cmd, o)
+		})}
+	f := cmd.Flags()
+	f.StringVarP(&o.input.Format, "format", "f", `%v\n`, "format of the input")
+	f.StringVarP(&o.input.Key, "key", "k", "", "key for every record, unless the format has one")
+	f.StringArrayVarP(&o.input.Headers, "header", "H", nil, "header NAME:VALUE for every record; may be repeated")
+	f.Int32VarP(&o.input.Partition, "partition", "p", -1, "partition for every record; -1 chooses by key")
+	f.BoolVarP(&o.input.Tombstone, "tombstone", "Z", false, "send an empty value as a tombstone (null)")
+	f.BoolVar(&o.input.Text, "text", false, "the input is text from Windows: drop the byte order mark and the CR of CR LF, and convert UTF-16 to UTF-8")
+	f.BoolVar(&o.input.CSV, "csv", false, "the input is CSV with column names in the first row; each other row becomes a JSON object")
+	f.StringVar(&o.input.KeyColumn, "key-column", "", "with --csv: the column with the keys")
+	f.StringVar(&o.input.Separator, "csv-separator", "", `with --csv: the character between columns, such as ; or \t (default: detected from the first row)`)
+	f.StringVarP(&o.compression, "compression", "z", "", "none, gzip, snappy, lz4 or zstd (default none)")
+	f.StringVar(&o.acks, "acks", "", "all (-1), 1 or 0 (default all)")
+	f.StringVar(&o.ackFormat, "ack-format", "", `print every acknowledged record on stdout, for example '%p %o\n'`)
+	f.StringVar(&o.unackedFile, "unacked-file", "", "keep the input that was not acknowledged in FILE")
+	f.StringVar(&o.resume, "resume", "", "send the contents of an earlier --unacked-file FILE instead of stdin")
+	f.BoolVar(&o.goesOn, "continue", false, "with --resume: then read stdin, which continues where the earlier run stopped reading")
+	f.DurationVar(&o.giveUpAfter, "give-up-after", 0, "give up after this long; 0 means never (also --timeout)")
+	f.DurationVar(&o.giveUpAfter, "timeout", 0, "the same as --give-up-after")
+	_ = f.MarkHidden("timeout")
+	cmd.MarkFlagsMutuallyExclusive("unacked-file", "resume")
+	cmd.MarkFlagsMutuallyExclusive("csv", "format")
+	_ = cmd.RegisterFlagCompletionFunc("compression", cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("acks", cobra.FixedCompletions([]string{"all", "1", "0"}, cobra.ShellCompDirectiveNoFileComp))
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// produce runs the command.
+func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
+	a.Streams.Interrupts() // from here on a signal ends with what became of every record
+	c, err := a.ClientConfig()
+	if err != nil {
+		return err
+	}
+	if o.goesOn && o.resume == "" {
+		return command.Usagef("--continue needs --resume FILE")
+	}
+	if o.acks != "" {
+		c.Acks = o.acks
+	}
+	if o.compression != "" {
+		c.Compression = o.compression
+	}
+	var keep *ledger
+	switch {
+	case o.resume != "":
+		keep, err = resumeLedger(o.resume, o.goesOn, &o.input, a.Streams.Clock)
+	case o.unackedFile != "":
+		keep, err = createLedger(o.unackedFile, o.input, a.Streams.Clock)
+	}
+	if err != nil {
+		return err
+	}
+	if keep != nil {
+		defer keep.close()
+	}
+	p, err := a.newProducing(c, o, keep)
+	if err != nil {
+		if keep != nil {
+			_, _ = keep.settle(true) // nothing was read: no file is left behind
+		}
+		return err
+	}
+	return p.run(cmd.Context())
+}
+
+// newProducing checks every option before anything is read or sent.
+func (a *app) newProducing(c connect.ClientConfig, o produceOptions, keep *ledger) (*producing, error) {
+	p := &producing{app: a, client: c, o: o, keep: keep, clock: a.Streams.Clock, pending: map[int64]time.Time{}, idle: make(chan struct{}, 1), readEnd: make(chan error, 1), begunReading: make(chan struct{})}
+	var err error
+	if p.source, err = newSource(a.Streams.In, o.input, keep, a.Talk); err != nil {
+		return nil, err
+	}
+	if p.template, err = o.input.template(); err != nil {
+		return nil, err
+	}
+	if o.ackFormat != "" {
+		if p.ackFormat, err = kgo.NewRecordFormatter(o.ackFormat); err != nil {
+			return nil, command.Usagef("--ack-format: %v", err)
+		}
+	}
+	opts, err := producerOptions(c, o.input)
+	if err != nil {
+		return nil, err
+	}
+	p.acksNone = c.Acks == "0"
+	p.waits = &waits{broker: strings.Join(c.Brokers, ",")}
+	p.links = connect.NewLinks(p.clock, c.Secured)
+	p.batchMax.Store(batchBytes)
+	opts = append(opts, kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchMax.Load() }))
+	p.cl, err = kgo.NewClient(append(opts, kgo.Dialer(p.links.Dial), kgo.WithHooks(p.waits, p.links), kgo.WithLogger(p.waits))...)
+	if err != nil {
+		return nil, command.Usagef("%v", err)
+	}
+	return p, nil
+}
+
+// producerOptions are those of a client that never gives a record up by itself.
+func producerOptions(c connect.ClientConfig, in inputOptions) ([]kgo.Opt, error) {
+	acks, err := connect.ParseAcks(c.Acks)
+	if err != nil {
+		return nil, command.Usagef("--acks %s: %v", c.Acks, err)
+	}
+	codec, err := connect.ParseCodec(c.Compression)
+	if err != nil {
+		return nil, command.Usagef("-z %s: %v", c.Compression, err)
+	}
+	opts := append(c.Options(), kgo.RequiredAcks(acks), kgo.ProducerBatchCompression(codec), kgo.ProducerLinger(c.Linger),
+		kgo.RequestRetries(math.MaxInt32), kgo.RetryTimeout(0), kgo.RecordRetries(math.MaxInt64), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(),
+		kgo.ConsiderMissingTopicDeletedAfter(math.MaxInt64), kgo.DefaultProduceTopic(in.Topic),
+		kgo.RetryBackoffFn(func(tries int) time.Duration { return min(time.Second, 50*time.Millisecond<<min(tries, 5)) }))
+	if acks != kgo.AllISRAcks() {
+		opts = append(opts, kgo.DisableIdempotentWrite())
+	}
+	if in.Partition >= 0 || strings.Contains(in.Format, "%p") {
+		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	return opts, nil
+}
+
+// fate is what became of a record.
+type fate uint8
+
+const (
+	acknowledged fate = iota
+	refused           // the broker, or the client before it was sent, said no
+	unknownFate       // sent, perhaps, and never answered
+)
+
+// ambiguous are errors that end a record without saying whether it is stored.
+var ambiguous = []*kerr.Error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
+	kerr.UnknownServerError, kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch, kerr.ProducerFenced}
+
+func fateOf(err error) fate {
+	if err == nil {
+		return acknowledged
+	}
+	var code *kerr.Error
+	if errors.As(err, &code) && !code.Retriable && !slices.Contains(ambiguous, code) {
+		return refused
+	}
+	// The client has no name for this one: a partition that does not exist, before
+	// anything was sent.
+	if code == nil && strings.Contains(err.Error(), "invalid record partitioning choice") {
+		return refused
+	}
+	return unknownFate
+}
+
+// batchBytes is the largest batch where a topic says nothing else: Kafka's default of
+// max.message.bytes.
+const batchBytes = 1_000_012
+
+// fit makes batches as large as the topic takes them: small records must not be refused
+// because many of them go together, nor a large one because most topics do not take it.
+// A cluster that does not tell gets batches as always. The client counts before it
+// compresses and the topic after: with compression no batch is made smaller than always,
+// or a record would be refused here that the topic takes.
+func (p *producing) fit(ctx context.Context, adm *kadm.Client) {
+	smallest, largest := int64(512), int64(64<<20) // that the client makes, and that is sensible
+	if codec, err := connect.ParseCodec(p.client.Compression); err != nil || codec != kgo.NoCompression() {
+		smallest = batchBytes
+	}
+	configs, err := adm.DescribeTopicConfigs(ctx, p.o.input.Topic)
+	if err != nil || len(configs) != 1 || configs[0].Err != nil {
+		return
+	}
+	most, ok := command.NumberOf(configs[0], "max.message.bytes")
+	if !ok {
+		return
+	}
+	if segment, ok := command.NumberOf(configs[0], "segment.bytes"); ok {
+		most = min(most, segment)
+	}
+	p.batchMax.Store(int32(min(max(most, smallest), largest)))
+}
+
+// connect waits until a broker answers and the topic exists. It waits without
+// limit; stop ends it.
+func (p *producing) connect(ctx context.Context) error {
+	adm := kadm.NewClient(p.cl)
+	const looks = 2 // an ended connection may be a start that goes on for long
+	for tries := 1; ; tries++ {
+		// A broker that refuses the connection answers Ping at once; requests would
+		// be tried again inside the client where nobody sees it.
+		try, cancel := context.WithTimeout(ctx, connect.DialMax)
+		err := p.cl.Ping(try)
+		if err == nil && p.o.input.Topic != "" {
+			var topics kadm.TopicDetails
+			if topics, err = adm.ListTopicsWithInternal(try, p.o.input.Topic); err == nil {
+				err = topics.Error()
+			}
+			if err == nil {
+				p.fit(try, adm)
+			}
+		}
+		cancel()
+		var code *kerr.Error
+		switch {
+		case err == nil, ctx.Err() != nil:
+			return ctx.Err()
+		case tries <= looks || connect.IsSecurityError(err):
+			if why := connect.ExplainSecured(ctx, p.client, err); why != nil {
+				return why
+			}
+		}
+		switch {
+		case errors.As(err, &code) && (!code.Retriable || errors.Is(code, kerr.UnknownTopicOrPartition)):
+			return connect.Explain(p.client.Brokers, fmt.Errorf("topic %s: %w", p.o.input.Topic, err))
+		}
+		p.waits.note(err)
+		timer := p.clock.NewTimer(250 * time.Millisecond)
+		select {
+		case <-timer.C():
+		case <-ctx.Done():
+			timer.Stop()
+			return ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,317 @@
+package security
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+)
+
+// aclRules are rules as flags say them.
+type aclRules struct {
+	names       aclNames
+	allow, deny []string
+	hosts       []string
+	dryRun, yes bool
+}
+
+const operationsHelp = "all, read, write, create, delete, alter, describe, describe-configs or alter-configs"
+
+func (a *App) aclRuleFlags(cmd *cobra.Command, o *aclRules) {
+	f := cmd.Flags()
+	f.StringSliceVar(&o.allow, "allow", nil,
+		"operations to allow: "+operationsHelp)
+	f.StringSliceVar(&o.deny, "deny", nil, "operations to forbid, whatever other rules allow")
+	f.StringArrayVar(&o.hosts, "host", nil, "only from this IP address or network (10.0.0.0/8); may be repeated")
+	f.BoolVar(&o.dryRun, "dry-run", false, "show the rules, but change nothing")
+	for _, name := range []string{"allow", "deny"} {
+		_ = cmd.RegisterFlagCompletionFunc(name, completeOperations)
+	}
+	_ = cmd.RegisterFlagCompletionFunc("host", cobra.NoFileCompletions)
+	a.aclResourceFlags(cmd, &o.names)
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+}
+
+func completeOperations(_ *cobra.Command, _ []string, toComplete string) (list []string, _ cobra.ShellCompDirective) {
+	for op := access.All; op <= access.TwoPhaseCommit; op++ {
+		if strings.HasPrefix(aclWord(op), toComplete) {
+			list = append(list, aclWord(op))
+		}
+	}
+	return list, cobra.ShellCompDirectiveNoFileComp
+}
+
+// said is an operation with whether it is allowed.
+type said struct {
+	operation  access.Operation
+	permission access.Permission
+}
+
+func (o aclRules) said() (list []said, err error) {
+	for _, words := range []struct {
+		flag       string
+		permission access.Permission
+		operations []string
+	}{{"--allow", access.Allow, o.allow}, {"--deny", access.Deny, o.deny}} {
+		for _, word := range words.operations {
+			op, ok := access.ParseOperation(word)
+			if !ok || op < access.All {
+				return nil, command.Usagef("%s %s: unknown operation; expected "+operationsHelp, words.flag, word)
+			}
+			list = append(list, said{op, words.permission})
+		}
+	}
+	return list, nil
+}
+
+const aclCreateLong = `Create access rules. A rule that forbids outranks every rule that allows. Who may read, write,
+delete or alter something may also describe it.
+
+` + aclNamesHelp
+
+func (a *App) aclCreateCommand() *cobra.Command {
+	var o aclRules
+	cmd := &cobra.Command{Use: "create USER...", Aliases: []string{"add"}, Short: "Create access rules one by one", Long: aclCreateLong,
+		Args:              command.Words(1, command.NoMost),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast acl create ann --allow read,write --topic 'orders-*'\n" +
+			"  holdfast acl create '*' --deny delete --topic audit             for everybody\n" +
+			"  holdfast acl create ann --allow read --topic orders --host 10.0.0.7",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			rules, err := o.rules(args)
+			if err != nil {
+				return err
+			}
+			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
+				if o.dryRun {
+					return a.printACLs(aclRows(rules, "would-create"))
+				}
+				return a.CreateACLs(ctx, rules)
+			})
+		})}
+	a.aclRuleFlags(cmd, &o)
+	return cmd
+}
+
+// rules are all that the flags add up to.
+func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
+	who, err := principals(users)
+	if err != nil {
+		return nil, err
+	}
+	places, err := o.names.places()
+	if err != nil {
+		return nil, err
+	}
+	operations, err := o.said()
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case len(operations) == 0:
+		return nil, command.Usagef("say what the user may do: --allow read, for example")
+	case len(places) == 0:
+		return nil, command.Usagef("say on what: --topic, --group, --transactional-id or --cluster")
+	}
+	hosts := o.hosts
+	if len(hosts) == 0 {
+		hosts = []string{access.Wildcard}
+	}
+	for _, principal := range who {
+		for _, p := range places {
+			for _, x := range operations {
+				for _, host := range hosts {
+					rules = append(rules, access.Rule{
+						Resource:   p.resource,
+						Pattern:    p.name.Pattern,
+						Name:       p.name.Text,
+						Principal:  principal,
+						Host:       host,
+						Operation:  x.operation,
+						Permission: x.permission,
+					})
+				}
+			}
+		}
+	}
+	return rules, nil
+}
+
+// CreateACLs creates rules and prints what became of them.
+func (a *App) CreateACLs(ctx context.Context, rules []access.Rule) error {
+	q := kmsg.NewPtrCreateACLsRequest()
+	for _, r := range rules {
+		q.Creations = append(q.Creations, kmsg.CreateACLsRequestCreation{
+			ResourceType:        kmsg.ACLResourceType(r.Resource),
+			ResourcePatternType: kmsg.ACLResourcePatternType(r.Pattern),
+			ResourceName:        r.Name,
+			Principal:           string(r.Principal),
+			Host:                r.Host,
+			Operation:           kmsg.ACLOperation(r.Operation),
+			PermissionType:      kmsg.ACLPermissionType(r.Permission),
+		})
+	}
+	answer, err := q.RequestWith(ctx, a.Client)
+	if err != nil {
+		return err
+	}
+	list := aclRows(rules, "created")
+	err = noteRefused(list, answer.Results, func(r *kmsg.CreateACLsResponseResult) error { return aclError(r.ErrorCode, r.ErrorMessage) })
+	if err != nil {
+		return err
+	}
+	return a.printACLs(list)
+}
+
+// noteRefused notes in list which rules the broker has refused to create or delete.
+func noteRefused[Answer any](list []aclRow, answers []Answer, refusal func(*Answer) error) error {
+	if len(answers) != len(list) {
+		return fmt.Errorf("the broker answered for %d of %d rules", len(answers), len(list))
+	}
+	for i := range list {
+		if err := refusal(&answers[i]); err != nil {
+			list[i].Result, list[i].Error = "failed", err.Error()
+		}
+	}
+	return nil
+}
+
+const aclDeleteLong = `Delete the access rules that the flags describe: of these users, for exactly these names,
+with these operations. A flag that is left out matches everything. The rules are shown first.
+
+` + aclNamesHelp
+
+func (a *App) aclDeleteCommand() *cobra.Command {
+	var o aclRules
+	var all bool
+	cmd := &cobra.Command{Use: "delete [USER...]", Aliases: []string{"rm", "remove"}, Short: "Delete access rules", Long: aclDeleteLong,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast acl delete ann                       everything that was said about ann\n" +
+			"  holdfast acl delete --topic orders --allow write\n" +
+			"  holdfast acl delete --all --dry-run",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			who, err := principals(args)
+			if err != nil {
+				return err
+			}
+			choose, err := o.chooser(who)
+			if err != nil {
+				return err
+			}
+			if choose == nil && !all {
+				return command.Usagef("say which rules: a user, --topic, --group, --allow, --deny or --host; --all deletes every rule")
+			}
+			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
+				rules, err := a.findACLs(ctx, rulesOf(who)...)
+				if err != nil {
+					return err
+				}
+				return a.deleteACLs(ctx, slices.DeleteFunc(rules, func(r access.Rule) bool { return choose != nil && !choose(r) }), o)
+			})
+		})}
+	cmd.Flags().BoolVar(&all, "all", false, "delete every rule")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	a.aclRuleFlags(cmd, &o)
+	return cmd
+}
+
+// rulesOf choose every rule of the users, or every rule where none is named.
+func rulesOf(who []kafka.Principal) []access.Filter {
+	if len(who) == 0 {
+		return []access.Filter{access.Everything()}
+	}
+	filters := make([]access.Filter, len(who))
+	for i := range who {
+		filters[i] = access.Everything()
+		filters[i].Principal = &who[i]
+	}
+	return filters
+}
+
+// chooser tells which rules the flags describe; nil where they describe none.
+func (o aclRules) chooser(who []kafka.Principal) (func(access.Rule) bool, error) {
+	places, err := o.names.places()
+	if err != nil {
+		return nil, err
+	}
+	operations, err := o.said()
+	if err != nil {
+		return nil, err
+	}
+	if len(who)+len(places)+len(operations)+len(o.hosts) == 0 {
+		return nil, nil
+	}
+	return func(r access.Rule) bool {
+		return (len(who) == 0 || slices.Contains(who, r.Principal)) && (len(o.hosts) == 0 || slices.Contains(o.hosts, r.Host)) &&
+			(len(places) == 0 || slices.Contains(places, aclPlace{r.Resource, access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
+			(len(operations) == 0 || slices.Contains(operations, said{r.Operation, r.Permission}))
+	}, nil
+}
+
+// deleteACLs shows rules, asks, and deletes these and no others.
+func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclRules) error {
+	if o.dryRun || len(rules) == 0 {
+		if len(rules) == 0 {
+			a.Talk("no rule is like that; `holdfast acl list` shows what exists")
+		}
+		return a.printACLs(aclRows(rules, "would-delete"))
+	}
+	if !o.yes {
+		if err := a.showACLs(rules); err != nil {
+			return err
+		}
+	}
+	if err := a.Confirm(o.yes, fmt.Sprintf("%d access rule(s) on %s will be deleted.", len(rules), a.Target)); err != nil {
+		return err
+	}
+	list := aclRows(rules, "deleted")
+	for first := 0; first < len(rules); first += deletionsMax {
+		last := min(first+deletionsMax, len(rules))
+		if err := a.deleteStep(ctx, rules[first:last], list[first:last]); err != nil {
+			return err
+		}
+	}
+	return a.printACLs(list)
+}
+
+// deletionsMax is how many rules one request deletes: a broker takes no request of any size.
+const deletionsMax = 5_000
+
+// deleteStep deletes rules, and notes in list what failed.
+func (a *App) deleteStep(ctx context.Context, rules []access.Rule, list []aclRow) error {
+	q := kmsg.NewPtrDeleteACLsRequest()
+	for i := range rules {
+		r := &rules[i]
+		q.Filters = append(q.Filters, kmsg.DeleteACLsRequestFilter{
+			ResourceType:        kmsg.ACLResourceType(r.Resource),
+			ResourcePatternType: kmsg.ACLResourcePatternType(r.Pattern),
+			ResourceName:        &r.Name,
+			Principal:           (*string)(&r.Principal),
+			Host:                &r.Host,
+			Operation:           kmsg.ACLOperation(r.Operation),
+			PermissionType:      kmsg.ACLPermissionType(r.Permission),
+		})
+	}
+	answer, err := q.RequestWith(ctx, a.Client)
+	if err != nil {
+		return err
+	}
+	return noteRefused(list, answer.Results, func(r *kmsg.DeleteACLsResponseResult) error { return aclError(r.ErrorCode, r.ErrorMessage) })
+}
+
+// showACLs shows people what a question is about.
+func (a *App) showACLs(rules []access.Rule) error {
+	out := a.Streams.Out
+	a.Streams.Out = a.Streams.Err
+	defer func() { a.Streams.Out = out }()
+	return a.Grid(aclTable(aclRows(rules, "")))
+}

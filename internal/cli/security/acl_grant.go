@@ -1,0 +1,132 @@
+package security
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+)
+
+const aclRolesHelp = `  producer  writes to the topics
+  consumer  reads the topics as a member of the groups
+  streams   a Kafka Streams application: reads and writes the topics, and manages the group
+            with the name of its application.id, and its internal topics
+  admin     does everything with the topics and groups, or, if none is named, with the
+            whole cluster
+
+` + aclNamesHelp
+
+func (a *App) aclGrantCommand() *cobra.Command {
+	return a.aclRoleCommand(&cobra.Command{Use: "grant ROLE USER", Short: "Allow a user what a kind of program needs",
+		Long: "Create the access rules that a kind of program needs. They are shown first.\n\n" + aclRolesHelp,
+		Example: "  holdfast acl grant producer ann --topic orders\n" +
+			"  holdfast acl grant consumer billing --topic 'orders-*' --group billing\n" +
+			"  holdfast acl grant streams counts --topic words --group word-count\n" +
+			"  holdfast acl grant admin root --yes",
+	}, func(ctx context.Context, rules []access.Rule, o aclRules) error {
+		there, err := a.findACLs(ctx, rulesOf([]kafka.Principal{rules[0].Principal})...)
+		if err != nil {
+			return err
+		}
+		missing := slices.DeleteFunc(slices.Clone(rules), func(r access.Rule) bool { return slices.Contains(there, r) })
+		switch {
+		case len(missing) == 0:
+			return a.printACLs(aclRows(rules, "exists"))
+		case o.dryRun:
+			return a.printACLs(aclRows(missing, "would-create"))
+		}
+		if !o.yes {
+			if err := a.showACLs(missing); err != nil {
+				return err
+			}
+		}
+		if err := a.Confirm(o.yes, fmt.Sprintf("%d access rule(s) on %s will be created.", len(missing), a.Target)); err != nil {
+			return err
+		}
+		return a.CreateACLs(ctx, missing)
+	})
+}
+
+func (a *App) aclRevokeCommand() *cobra.Command {
+	return a.aclRoleCommand(&cobra.Command{Use: "revoke ROLE USER", Short: "Delete the rules that grant created",
+		Long: "Delete the access rules that grant created with the same arguments. They are shown first.\n" +
+			"If another role of the user needs some of them, too, grant that role again.\n\n" + aclRolesHelp,
+		Example: "  holdfast acl revoke producer ann --topic orders\n  holdfast acl revoke admin root --dry-run",
+	}, func(ctx context.Context, rules []access.Rule, o aclRules) error {
+		there, err := a.findACLs(ctx, rulesOf([]kafka.Principal{rules[0].Principal})...)
+		if err != nil {
+			return err
+		}
+		return a.deleteACLs(ctx, slices.DeleteFunc(there, func(r access.Rule) bool { return !slices.Contains(rules, r) }), o)
+	})
+}
+
+// aclRoleCommand makes a command that takes a role, a user, topics and groups.
+func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []access.Rule, aclRules) error) *cobra.Command {
+	var o aclRules
+	cmd.Args = command.Words(2, 2)
+	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, _ string) (list []string, _ cobra.ShellCompDirective) {
+		if len(args) == 0 {
+			list = roleNames()
+		}
+		return list, cobra.ShellCompDirectiveNoFileComp
+	}
+	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
+		rules, err := o.names.role(args[0], args[1])
+		if err != nil {
+			return err
+		}
+		return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return do(ctx, rules, o) })
+	})
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the rules, but change nothing")
+	a.aclNameFlags(cmd, &o.names)
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func roleNames() (list []string) {
+	for _, r := range access.Roles {
+		list = append(list, string(r))
+	}
+	return list
+}
+
+// role are the rules of a role for what the flags name.
+func (n aclNames) role(name, user string) ([]access.Rule, error) {
+	role := access.Role(name)
+	if !slices.Contains(access.Roles, role) {
+		return nil, command.Usagef("%q is no role; expected %s", name, strings.Join(roleNames(), ", "))
+	}
+	who, err := principals([]string{user})
+	if err != nil {
+		return nil, err
+	}
+	topics, err := parseNames("--topic", n.topics)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := parseNames("--group", n.groups)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case len(topics) == 0 && (role == access.Producer || role == access.Consumer):
+		return nil, command.Usagef("a %s needs topics: --topic NAME; '*' stands for every topic", role)
+	case len(groups) == 0 && role == access.Consumer:
+		return nil, command.Usagef("a consumer needs its group: --group NAME; '*' stands for every group")
+	case len(groups) == 0 && role == access.Streams:
+		return nil, command.Usagef("a Kafka Streams application needs its application.id: --group APPLICATION-ID")
+	case len(groups) > 0 && role == access.Producer:
+		return nil, command.Usagef("a producer has no group: leave --group out")
+	}
+	return role.Rules(who[0], topics, groups), nil
+}

@@ -1,0 +1,273 @@
+package security
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/security/quota"
+)
+
+func (a *App) quotaCommand() *cobra.Command {
+	c := command.Parent("quota", "Limit how much clients may use", []string{"quotas"},
+		a.quotaListCommand(), a.quotaSetCommand(), a.quotaDeleteCommand())
+	c.Long = c.Short + ".\n\n" +
+		"A quota is for a user, a client id, both together, or an address. The most specific one counts.\n" +
+		"A default applies to each that has no quota of its own. A client that uses more has to wait.\n\n" +
+		"  producer_byte_rate         bytes a second to the whole cluster\n" +
+		"  consumer_byte_rate         bytes a second from the whole cluster\n" +
+		"  controller_mutation_rate   partitions created and deleted a second\n" +
+		"  request_percentage         time of each broker, 100 for one processor\n" +
+		"  connection_creation_rate   connections a second to each broker; only for addresses"
+	return c
+}
+
+// quotaEntity is whom a quota is for, as flags say it.
+type quotaEntity struct {
+	names    map[string]*string
+	defaults map[string]*bool
+}
+
+func (o *quotaEntity) flags(cmd *cobra.Command) {
+	o.names, o.defaults = map[string]*string{}, map[string]*bool{}
+	for _, x := range []struct{ kind, one, all string }{
+		{quota.TypeUser, "a user, without User: in front", "each user without a quota of their own"},
+		{quota.TypeClientID, "a client id", "each client id without a quota of its own"},
+		{quota.TypeIP, "an address", "each address without a quota of its own"},
+	} {
+		o.names[x.kind] = cmd.Flags().String(x.kind, "", x.one)
+		o.defaults[x.kind] = cmd.Flags().Bool("default-"+x.kind, false, x.all)
+		cmd.MarkFlagsMutuallyExclusive(x.kind, "default-"+x.kind)
+		_ = cmd.RegisterFlagCompletionFunc(x.kind, cobra.NoFileCompletions)
+	}
+}
+
+// parsed is what the flags name; it may be nothing.
+func (o *quotaEntity) parsed(cmd *cobra.Command) (e kadm.ClientQuotaEntity, err error) {
+	for _, kind := range quota.Types() {
+		switch {
+		case *o.defaults[kind]:
+			e = append(e, kadm.ClientQuotaEntityComponent{Type: kind})
+		case cmd.Flags().Changed(kind):
+			if *o.names[kind] == "" {
+				return nil, command.Usagef("--%s has no name; --default-%s is for all", kind, kind)
+			}
+			e = append(e, kadm.ClientQuotaEntityComponent{Type: kind, Name: o.names[kind]})
+		}
+	}
+	return e, nil
+}
+
+// needed is parsed for commands that change something.
+func (o *quotaEntity) needed(cmd *cobra.Command) (kadm.ClientQuotaEntity, error) {
+	e, err := o.parsed(cmd)
+	if err == nil && len(e) == 0 {
+		err = command.Usagef("whom is the quota for? Use --user, --client-id or --ip, or --default-user and so on")
+	}
+	return e, err
+}
+
+// quotaKeys offers the names of quotas to the shell.
+func quotaKeys(suffix string) func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return func(*cobra.Command, []string, string) (list []string, _ cobra.ShellCompDirective) {
+		for _, k := range quota.Kinds() {
+			list = append(list, k.String()+suffix)
+		}
+		return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+	}
+}
+
+func (a *App) quotaSetCommand() *cobra.Command {
+	var who quotaEntity
+	cmd := &cobra.Command{Use: "set KEY=VALUE...", Short: "Set quotas", Args: command.Words(1, command.NoMost), ValidArgsFunction: quotaKeys("="),
+		Example: "  holdfast quota set producer_byte_rate=10MiB consumer_byte_rate=50MiB --user billing\n" +
+			"  holdfast quota set request_percentage=50 --default-client-id\n" +
+			"  holdfast quota set connection_creation_rate=20 --ip 10.0.0.7",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			e, err := who.needed(cmd)
+			if err != nil {
+				return err
+			}
+			var ops []kadm.AlterClientQuotaOp
+			for _, word := range args {
+				key, text, _ := strings.Cut(word, "=")
+				value, ok := parseAmount(text)
+				if !ok {
+					return command.Usagef("%s: expected KEY=VALUE, such as producer_byte_rate=10MiB", command.Clean(word))
+				}
+				ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Value: value})
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.alterQuota(ctx, adm, e, ops) })
+		})}
+	who.flags(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// parseAmount reads a number, which may have a unit.
+func parseAmount(text string) (float64, bool) {
+	unit := 1.0
+	for i, name := range []string{"KiB", "MiB", "GiB"} {
+		if rest, ok := strings.CutSuffix(text, name); ok {
+			text, unit = strings.TrimSpace(rest), float64(int64(1)<<(10*(i+1)))
+		}
+	}
+	v, err := strconv.ParseFloat(text, 64)
+	return v * unit, err == nil
+}
+
+func (a *App) alterQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp) error {
+	answers, err := adm.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{Entity: e, Ops: ops}})
+	if err != nil {
+		return err
+	}
+	for _, r := range answers {
+		if r.Err != nil {
+			return errors.New(command.Detailed(r.Err, r.ErrMessage))
+		}
+	}
+	for _, op := range ops {
+		if op.Remove {
+			a.Talk("%s of %s: removed on %s", op.Key, entityText(e), a.Target)
+		} else {
+			a.Talk("%s of %s: %s on %s", op.Key, entityText(e), amountText(op.Key, op.Value), a.Target)
+		}
+	}
+	return nil
+}
+
+// entityText is whom a quota is for, in words.
+func entityText(e kadm.ClientQuotaEntity) string {
+	var parts []string
+	for _, c := range e {
+		if c.Name == nil {
+			parts = append(parts, "each "+c.Type)
+		} else {
+			parts = append(parts, c.Type+" "+command.Clean(*c.Name))
+		}
+	}
+	return strings.Join(parts, " with ")
+}
+
+// amountText is a value as people read it.
+func amountText(key string, v float64) string {
+	if k, _ := quota.KindOf(key); (k == quota.ProducedBytes || k == quota.ConsumedBytes) && v < 1<<62 {
+		return command.BytesText(int64(v)) + "/s"
+	}
+	return strconv.FormatFloat(v, 'g', -1, 64)
+}
+
+func (a *App) quotaDeleteCommand() *cobra.Command {
+	var who quotaEntity
+	cmd := &cobra.Command{Use: "delete [KEY...]", Aliases: []string{"rm"},
+		Short:             "Delete quotas; without a key, all of a user, client id or address",
+		ValidArgsFunction: quotaKeys(""),
+		Example:           "  holdfast quota delete --user billing\n  holdfast quota delete request_percentage --default-client-id",
+		RunE: command.Run(func(cmd *cobra.Command, keys []string) error {
+			e, err := who.needed(cmd)
+			if err != nil {
+				return err
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteQuota(ctx, adm, e, keys) })
+		})}
+	who.flags(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) deleteQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity, keys []string) error {
+	all, err := adm.DescribeClientQuotas(ctx, true, matchOf(e))
+	if err != nil {
+		return err
+	}
+	var there []string
+	for _, q := range all {
+		for _, v := range q.Values {
+			there = append(there, v.Key)
+		}
+	}
+	if len(keys) == 0 {
+		keys = there
+	}
+	var ops []kadm.AlterClientQuotaOp
+	for _, key := range keys {
+		if !slices.Contains(there, key) {
+			return command.WithFix(fmt.Errorf("there is no %s of %s", command.Clean(key), entityText(e)), "`holdfast quota list` shows what exists.")
+		}
+		ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
+	}
+	if len(ops) == 0 {
+		return command.WithFix(fmt.Errorf("there is no quota for %s", entityText(e)), "`holdfast quota list` shows what exists.")
+	}
+	return a.alterQuota(ctx, adm, e, ops)
+}
+
+// matchOf asks for what is named.
+func matchOf(e kadm.ClientQuotaEntity) (list []kadm.DescribeClientQuotaComponent) {
+	for _, c := range e {
+		match := kmsg.QuotasMatchTypeExact
+		if c.Name == nil {
+			match = kmsg.QuotasMatchTypeDefault
+		}
+		list = append(list, kadm.DescribeClientQuotaComponent{Type: c.Type, MatchName: c.Name, MatchType: match})
+	}
+	return list
+}
+
+// listedQuota is what quota list prints: whom quotas are for, null for a default, and their values.
+type listedQuota struct {
+	Entity map[string]*string `json:"entity"`
+	Quotas map[string]float64 `json:"quotas"`
+}
+
+func (a *App) quotaListCommand() *cobra.Command {
+	var who quotaEntity
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List quotas", Args: command.Words(0, 0),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		Example:           "  holdfast quota list\n  holdfast quota list --user billing\n  holdfast quota ls -O json",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			e, err := who.parsed(cmd)
+			if err != nil {
+				return err
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.listQuotas(ctx, adm, e) })
+		})}
+	who.flags(cmd)
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity) error {
+	all, err := adm.DescribeClientQuotas(ctx, false, matchOf(e))
+	if err != nil {
+		return err
+	}
+	list, rows, grid := []listedQuota{}, []any{}, [][]any{}
+	for _, q := range all {
+		row, names := listedQuota{Entity: map[string]*string{}, Quotas: map[string]float64{}}, map[string]string{}
+		for _, c := range q.Entity {
+			row.Entity[c.Type], names[c.Type] = c.Name, "(default)"
+			if c.Name != nil {
+				names[c.Type] = command.Clean(*c.Name)
+			}
+		}
+		for _, v := range q.Values {
+			row.Quotas[v.Key] = v.Value
+			grid = append(grid, []any{command.Dash(names[quota.TypeUser]), command.Dash(names[quota.TypeClientID]), command.Dash(names[quota.TypeIP]),
+				v.Key, amountText(v.Key, v.Value)})
+		}
+		list, rows = append(list, row), append(rows, row)
+	}
+	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
+		return a.Grid([]any{"USER", "CLIENT ID", "ADDRESS", "QUOTA", "VALUE"}, grid)
+	}})
+}

@@ -1,0 +1,401 @@
+package security
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+func (a *App) userCommand() *cobra.Command {
+	c := command.Parent("user", "Create, list, alter and delete users who log in with a password", []string{"users"},
+		a.userCreateCommand(), a.userListCommand(), a.userAlterCommand(), a.userDeleteCommand())
+	c.Long = c.Short + ".\n\n" +
+		"On a broker's machine, anyone who can read the broker's secret needs no login for this. That\n" +
+		"is how to create the first user, and how to get back in if nobody can log in."
+	return c
+}
+
+// userResult is what became of one user.
+type userResult struct {
+	User       string   `json:"user"`
+	Result     string   `json:"result"` // created, altered, deleted, would-delete, failed
+	Mechanisms []string `json:"mechanisms,omitempty"`
+	// Password is one that was drawn here. Nobody can show it again.
+	Password string `json:"password,omitempty"`
+	Error    string `json:"error,omitempty"`
+	Cluster  string `json:"cluster,omitempty"`
+}
+
+// DefaultIterations make a password as hard to guess as Kafka's tools do.
+const DefaultIterations = 8192
+
+// userPassword says how a user's password is kept.
+type userPassword struct {
+	source     PasswordSource
+	mechanisms []string
+	iterations int32
+}
+
+func (o *userPassword) flags(cmd *cobra.Command, mechanisms string) {
+	o.source.flags(cmd)
+	cmd.Flags().StringSliceVar(&o.mechanisms, "mechanism", nil, "SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated (default "+mechanisms+")")
+	cmd.Flags().Int32Var(&o.iterations, "iterations", DefaultIterations,
+		"rounds of hashing, 4096 to 16384; more make the password harder to guess")
+	names := []string{kadm.ScramSha256.String(), kadm.ScramSha512.String()}
+	_ = cmd.RegisterFlagCompletionFunc("mechanism", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// parsed are the mechanisms that were named.
+func (o *userPassword) parsed() (list []kadm.ScramMechanism, err error) {
+	if o.iterations < 4096 || o.iterations > 16384 {
+		return nil, command.Usagef("--iterations %d: expected 4096 to 16384", o.iterations)
+	}
+	for _, name := range o.mechanisms {
+		switch strings.ToUpper(name) {
+		case kafka.ScramSHA256, "SHA-256":
+			list = append(list, kadm.ScramSha256)
+		case kafka.ScramSHA512, "SHA-512":
+			list = append(list, kadm.ScramSha512)
+		default:
+			return nil, command.Usagef("--mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", name)
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list), nil
+}
+
+// NewPassword is a password on its way to the brokers.
+type NewPassword struct {
+	User, Password string
+	Iterations     int32
+	Want, has      []kadm.ScramMechanism // that it is for, and that the user had one for
+}
+
+// Set asks the brokers to keep the password for the wanted mechanisms and no other, so that an
+// old one is good for nothing. The error holds what the broker said.
+func (p NewPassword) Set(ctx context.Context, adm *kadm.Client) error {
+	var upsert []kadm.UpsertSCRAM
+	for _, m := range p.Want {
+		upsert = append(upsert, kadm.UpsertSCRAM{User: p.User, Mechanism: m, Iterations: p.Iterations, Password: p.Password})
+	}
+	var del []kadm.DeleteSCRAM
+	for _, m := range p.has {
+		if !slices.Contains(p.Want, m) {
+			del = append(del, kadm.DeleteSCRAM{User: p.User, Mechanism: m})
+		}
+	}
+	answers, err := adm.AlterUserSCRAMs(ctx, del, upsert)
+	if err != nil {
+		return err
+	}
+	for _, r := range answers {
+		if r.Err != nil {
+			return fmt.Errorf("user %s: %w", command.Clean(p.User), &connect.Answered{Err: r.Err, Message: r.ErrMessage})
+		}
+	}
+	return nil
+}
+
+// mechanismsOf are those for which a user has a password; none: there is no such user.
+func mechanismsOf(ctx context.Context, adm *kadm.Client, user string) (list []kadm.ScramMechanism, err error) {
+	all, err := adm.DescribeUserSCRAMs(ctx, user)
+	if err != nil {
+		return nil, err
+	}
+	u := all[user]
+	if u.Err != nil && !errors.Is(u.Err, kerr.ResourceNotFound) {
+		return nil, &connect.Answered{Err: u.Err, Message: u.ErrMessage}
+	}
+	for _, c := range u.CredInfos {
+		list = append(list, c.Mechanism)
+	}
+	slices.Sort(list)
+	return list, nil
+}
+
+func mechanismNames(list []kadm.ScramMechanism) (names []string) {
+	for _, m := range list {
+		names = append(names, m.String())
+	}
+	return names
+}
+
+func (a *App) userCreateCommand() *cobra.Command {
+	var o userPassword
+	cmd := &cobra.Command{Use: "create NAME", Short: "Create a user with a password", Args: command.Words(1, 1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		Long: "Create a user who logs in with a password (SASL with SCRAM-SHA-256 or SCRAM-SHA-512).\n\n" +
+			"By default, the password is long and random. It is shown only once.",
+		Example: "  holdfast user create alice\n  holdfast user create alice --ask-password\n" +
+			"  holdfast user create ci --password-file /run/secrets/ci\n  holdfast user create ci -O json | jq -r .password",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			want, err := o.parsed()
+			if err != nil {
+				return err
+			}
+			if len(want) == 0 {
+				want = []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
+			}
+			password, drawn, err := a.Password(o.source)
+			if err != nil {
+				return err
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
+				has, err := mechanismsOf(ctx, adm, args[0])
+				if err != nil {
+					return err
+				}
+				if len(has) > 0 {
+					return command.WithFix(fmt.Errorf("user %s exists", command.Clean(args[0])),
+						"`%s` changes the password.", shell.Holdfast("user alter", args[0]))
+				}
+				if err := (NewPassword{args[0], password, o.iterations, want, nil}).Set(ctx, adm); err != nil {
+					return err
+				}
+				return a.userDone(userResult{User: args[0], Result: "created", Mechanisms: mechanismNames(want), Password: drawn})
+			})
+		})}
+	o.flags(cmd, "both")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// userDone prints what became of a user, and a password that was drawn for him.
+func (a *App) userDone(r userResult) error {
+	r.Cluster = a.Target
+	err := a.Print(command.Listing{Value: r, Text: func(bool) error {
+		text := fmt.Sprintf("%s: %s (%s) on %s\n", command.Clean(r.User), r.Result, strings.Join(r.Mechanisms, ", "), r.Cluster)
+		if r.Password != "" {
+			text += "password: " + r.Password + "\n"
+		}
+		_, err := a.Streams.Out.Write([]byte(text))
+		return err
+	}})
+	if err == nil && r.Password != "" {
+		a.Talk("Keep this password: it cannot be shown again.")
+	}
+	return err
+}
+
+func (a *App) userAlterCommand() *cobra.Command {
+	var o userPassword
+	var draw bool
+	cmd := &cobra.Command{Use: "alter NAME", Aliases: []string{"passwd"}, Short: "Change the password of a user",
+		Args: command.Words(1, 1), ValidArgsFunction: a.completeUsers,
+		Long: "Change the password of a user. The old one is refused from then on, for every mechanism.\n" +
+			"Connections that are open stay open until the broker asks their clients to log in again.",
+		Example: "  holdfast user alter alice --ask-password\n  holdfast user alter alice --new-password          a random one\n" +
+			"  holdfast user alter ci --password-file /run/secrets/ci --mechanism SCRAM-SHA-512",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			want, err := o.parsed()
+			if err != nil {
+				return err
+			}
+			if draw == o.source.isGiven() {
+				return command.Usagef("where is the password from? Use one of --ask-password, --password-file, --password-stdin and --new-password")
+			}
+			password, drawn, err := a.Password(o.source)
+			if err != nil {
+				return err
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
+				has, err := mechanismsOf(ctx, adm, args[0])
+				if err != nil {
+					return err
+				}
+				if len(has) == 0 {
+					return command.WithFix(fmt.Errorf("there is no user %s", command.Clean(args[0])), "`holdfast user list` shows what exists.")
+				}
+				if len(want) == 0 {
+					want = has
+				}
+				if err := (NewPassword{args[0], password, o.iterations, want, has}).Set(ctx, adm); err != nil {
+					return err
+				}
+				return a.userDone(userResult{User: args[0], Result: "altered", Mechanisms: mechanismNames(want), Password: drawn})
+			})
+		})}
+	o.flags(cmd, "those that the user has")
+	cmd.Flags().BoolVar(&draw, "new-password", false, "generate a random password, and show it")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) userDeleteCommand() *cobra.Command {
+	var yes, dryRun bool
+	cmd := &cobra.Command{Use: "delete NAME...", Aliases: []string{"rm"}, Short: "Delete users",
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.completeUsers,
+		Example: "  holdfast user delete alice --dry-run\n  holdfast user delete alice --yes",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteUsers(ctx, adm, args, yes, dryRun) })
+		})}
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show who would be deleted, but delete nobody")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string, yes, dryRun bool) error {
+	slices.Sort(names)
+	names = slices.Compact(names)
+	var list []userResult
+	var del []kadm.DeleteSCRAM
+	for _, name := range names {
+		has, err := mechanismsOf(ctx, adm, name)
+		if err != nil {
+			return err
+		}
+		if len(has) == 0 {
+			return command.WithFix(fmt.Errorf("there is no user %s", command.Clean(name)), "`holdfast user list` shows what exists. Nobody was deleted.")
+		}
+		for _, m := range has {
+			del = append(del, kadm.DeleteSCRAM{User: name, Mechanism: m})
+		}
+		list = append(list, userResult{User: name, Result: "would-delete", Mechanisms: mechanismNames(has)})
+	}
+	if dryRun {
+		return a.userResults(list)
+	}
+	who := command.Clean(strings.Join(names, ", "))
+	question := fmt.Sprintf("Deleting %s on %s: clients can no longer log in as this user, and their connections end.", who, a.Target)
+	if err := a.Confirm(yes, question); err != nil {
+		return err
+	}
+	answers, err := adm.AlterUserSCRAMs(ctx, del, nil)
+	if err != nil {
+		return err
+	}
+	for i := range list {
+		r := &list[i]
+		r.Result, r.Cluster = "deleted", a.Target
+		if got := answers[r.User]; got.Err != nil {
+			r.Result, r.Cluster, r.Error = "failed", "", command.Detailed(got.Err, got.ErrMessage)
+		}
+	}
+	a.warnOfRules(ctx, names)
+	return a.userResults(list)
+}
+
+// warnOfRules tells of access rules that outlive their users: whoever gets such a name next has
+// the same rights.
+func (a *App) warnOfRules(ctx context.Context, names []string) {
+	who, err := principals(names)
+	if err != nil {
+		return
+	}
+	rules, err := a.findACLs(ctx, rulesOf(who)...)
+	if err != nil || len(rules) == 0 {
+		return // perhaps nobody may look, and there is nothing to say
+	}
+	var users []string
+	for _, r := range rules {
+		users = append(users, userArgument(r.Principal))
+	}
+	a.Talk("warning: %d access rule(s) for deleted users remain, and apply to the next users with these names; "+
+		"`%s` deletes them", len(rules), shell.Holdfast("acl delete", slices.Compact(users)...))
+}
+
+// userResults prints what became of several users, and fails when one of them failed.
+func (a *App) userResults(list []userResult) error {
+	refused, err := command.PrintOutcomes(a, list, func(r userResult) command.Outcome {
+		return command.Outcome{Name: command.Clean(r.User), Result: r.Result, Cluster: r.Cluster, Failure: r.Error}
+	})
+	if err == nil && refused {
+		err = command.Exit(command.ExitFailed)
+	}
+	return err
+}
+
+// listedUser is one line of user list.
+type listedUser struct {
+	User       string            `json:"user"`
+	Mechanisms []listedMechanism `json:"mechanisms"`
+}
+
+type listedMechanism struct {
+	Name       string `json:"name"`
+	Iterations int32  `json:"iterations"`
+}
+
+func (a *App) userListCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "list [NAME|PATTERN...]", Aliases: []string{"ls"}, Short: "List users who log in with a password",
+		ValidArgsFunction: a.completeUsers,
+		Example:           "  holdfast user list\n  holdfast user list 'ci-*'\n  holdfast user ls -O json | jq -r '.[].user'",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.listUsers(ctx, adm, args) })
+		})}
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) listUsers(ctx context.Context, adm *kadm.Client, names []string) error {
+	all, err := adm.DescribeUserSCRAMs(ctx)
+	if err != nil {
+		return err
+	}
+	var existing []string
+	for _, u := range all.Sorted() {
+		existing = append(existing, u.User)
+	}
+	chosen := existing
+	if len(names) > 0 {
+		if chosen, err = command.Matching(names, existing, "user"); err != nil {
+			return err
+		}
+	}
+	list := []listedUser{}
+	var rows []any
+	for _, name := range chosen {
+		u, ok := all[name]
+		if !ok {
+			return command.WithFix(fmt.Errorf("there is no user %s", command.Clean(name)), "`holdfast user list` shows what exists.")
+		}
+		row := listedUser{User: name, Mechanisms: []listedMechanism{}}
+		slices.SortFunc(u.CredInfos, func(x, y kadm.CredInfo) int { return int(x.Mechanism) - int(y.Mechanism) })
+		for _, c := range u.CredInfos {
+			row.Mechanisms = append(row.Mechanisms, listedMechanism{Name: c.Mechanism.String(), Iterations: c.Iterations})
+		}
+		list, rows = append(list, row), append(rows, row)
+	}
+	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
+		var grid [][]any
+		for _, u := range list {
+			var mechanisms []string
+			for _, m := range u.Mechanisms {
+				text := m.Name
+				if wide {
+					text += fmt.Sprintf(" (%d iterations)", m.Iterations)
+				}
+				mechanisms = append(mechanisms, text)
+			}
+			grid = append(grid, []any{command.Clean(u.User), strings.Join(mechanisms, ", ")})
+		}
+		return a.Grid([]any{"NAME", "MECHANISMS"}, grid)
+	}})
+}
+
+// completeUsers offers the names of users to the shell.
+func (a *App) completeUsers(cmd *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+	return a.Complete(cmd, toComplete, func(ctx context.Context, adm *kadm.Client) (names []string, err error) {
+		all, err := adm.DescribeUserSCRAMs(ctx)
+		for _, u := range all.Sorted() {
+			names = append(names, u.User)
+		}
+		return names, err
+	})
+}

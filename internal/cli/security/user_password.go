@@ -1,0 +1,112 @@
+package security
+
+import (
+	"encoding/base32"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/platform/env"
+)
+
+// passwordMax bounds a password in bytes.
+const passwordMax = 1024
+
+// PasswordSource is where a password comes from. It is never an argument: everybody on the
+// machine can read those of a process.
+type PasswordSource struct {
+	file  string
+	stdin bool
+	ask   bool
+}
+
+func (s *PasswordSource) flags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&s.file, "password-file", "", "read the password from a file; a line break at its end does not count")
+	cmd.Flags().BoolVar(&s.stdin, "password-stdin", false, "read the password from standard input")
+	cmd.Flags().BoolVar(&s.ask, "ask-password", false, "type the password on the terminal")
+	cmd.MarkFlagsMutuallyExclusive("password-file", "password-stdin", "ask-password")
+}
+
+func (s *PasswordSource) isGiven() bool { return s.file != "" || s.stdin || s.ask }
+
+// Password gets a password. drawn is the same one where nobody knows it yet: it was drawn here.
+func (a *App) Password(s PasswordSource) (password, drawn string, err error) {
+	switch {
+	case s.ask:
+		password, err = a.typedPassword()
+	case s.file != "":
+		password, err = a.readPassword(s.file)
+	case s.stdin:
+		password, err = a.readPassword("-")
+	default:
+		random := make([]byte, 20)
+		env.NewReal().Rand.Read(random)
+		drawn = strings.ToLower(base32.StdEncoding.EncodeToString(random))
+		return drawn, drawn, nil
+	}
+	if err == nil {
+		err = checkPassword(password)
+	}
+	return password, "", err
+}
+
+func (a *App) readPassword(name string) (string, error) {
+	b, err := a.Streams.ReadInput(name, passwordMax+3)
+	if err != nil {
+		return "", fmt.Errorf("read the password: %w", err)
+	}
+	return strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r"), nil
+}
+
+// checkPassword refuses what clients would send in another way than it is written here. The
+// error never shows the password.
+func checkPassword(password string) error {
+	switch {
+	case password == "":
+		return errors.New("the password is empty")
+	case len(password) > passwordMax:
+		return fmt.Errorf("the password has more than %d bytes", passwordMax)
+	case !utf8.ValidString(password):
+		return errors.New("the password is not valid UTF-8 text")
+	case strings.ContainsFunc(password, unicode.IsControl):
+		return errors.New("the password contains a line break or another control character: clients cannot send it")
+	}
+	return nil
+}
+
+// typedPassword lets a person type a password twice. Ctrl-C and Ctrl-D end it.
+func (a *App) typedPassword() (string, error) {
+	f, ok := a.Streams.In.(*os.File)
+	if !ok || !a.Streams.InTTY {
+		return "", command.Usagef("--ask-password needs a terminal; in a script, use --password-file or --password-stdin")
+	}
+	before, err := term.MakeRaw(int(f.Fd()))
+	if err != nil {
+		return "", fmt.Errorf("read the password: %w", err)
+	}
+	defer func() { _ = term.Restore(int(f.Fd()), before) }()
+	terminal := term.NewTerminal(struct {
+		io.Reader
+		io.Writer
+	}{f, command.Verbatim(a.Streams.Err)}, "")
+	first, err := terminal.ReadPassword("Password: ")
+	if err == nil {
+		var second string
+		if second, err = terminal.ReadPassword("The same again: "); err == nil && first != second {
+			return "", errors.New("the two passwords are different: nothing was changed")
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		fmt.Fprint(command.Verbatim(a.Streams.Err), "\r\n") // the cursor stands behind the question
+		return "", errors.New("no password was given: nothing was changed")
+	}
+	return first, err
+}

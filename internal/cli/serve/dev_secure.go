@@ -1,0 +1,217 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/client"
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/security"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+)
+
+// The users of dev --secure, and the profile that logs in as its administrator.
+const (
+	devAdmin   = "admin"
+	devUser    = "app"
+	devProfile = "dev-secure"
+)
+
+// devSecurity is the directory with what brokers and clients of a secured dev need. Only its
+// owner can read it.
+type devSecurity struct {
+	dir       string
+	passwords map[string]string // by user
+}
+
+// devClients are the files that clients are given.
+type devClients struct {
+	Profile     string `json:"profile"`
+	Admin       string `json:"admin_properties"`
+	Properties  string `json:"client_properties"`
+	Librdkafka  string `json:"librdkafka_conf"`
+	Authorities string `json:"authorities"`
+}
+
+func (s *devSecurity) file(name string) string { return filepath.Join(s.dir, name) }
+
+func (s *devSecurity) clients() *devClients {
+	return &devClients{Profile: devProfile, Admin: s.file("admin.properties"), Properties: s.file("client.properties"),
+		Librdkafka: s.file("librdkafka.conf"), Authorities: s.file("ca.pem")}
+}
+
+// tell says who can log in, and with which files.
+func (c *devClients) tell(a *app) error {
+	_, err := fmt.Fprintf(a.Streams.Out, `
+Clients need TLS and a login:
+
+  %s  may do everything: --profile %s, and for Kafka's own tools
+         %s
+  %s    may use topics and groups: for Java and -F, and for librdkafka
+         %s
+         %s
+`, devAdmin, c.Profile, c.Admin, devUser, c.Properties, c.Librdkafka)
+	return err
+}
+
+// secureDev prepares the files, and makes the brokers encrypt and ask for logins.
+func (a *app) secureDev(o *serverOptions) (*devSecurity, error) {
+	if o.dataDir == "" && !a.saysDataDir(*o) {
+		dir, err := a.userDataDir()
+		if err != nil {
+			return nil, err
+		}
+		o.dataDir = dir + "-secure" // the clients of an open one do not log in
+	}
+	if o.listeners == "" {
+		o.listeners = client.SASLSSL + "://" + connect.DefaultBroker
+	}
+	scheme, at, _ := strings.Cut(o.listeners, "://")
+	host, _, err := net.SplitHostPort(at)
+	if scheme != client.SASLSSL || err != nil {
+		return nil, command.Usagef("--listeners %s: with --secure, expected %s://HOST:PORT", o.listeners, client.SASLSSL)
+	}
+	dir, err := filepath.Abs(o.dataDir)
+	if err != nil {
+		return nil, err
+	}
+	s := &devSecurity{dir: dir + "-clients", passwords: map[string]string{}}
+	names := []string{"localhost", "127.0.0.1", "::1"}
+	if !slices.Contains(names, host) && host != "" {
+		names = append(names, host)
+	}
+	if err := devCertificate(s.file("broker.pem"), s.file("ca.pem"), names, a.Streams.Clock.Now()); err != nil {
+		return nil, err
+	}
+	for user, file := range map[string]string{devAdmin: s.clients().Admin, devUser: s.clients().Properties} {
+		if s.passwords[user], err = a.keptPassword(file); err != nil {
+			return nil, err
+		}
+	}
+	o.set = append([]string{"ssl.keystore.location=" + s.file("broker.pem"), "super.users=User:" + devAdmin,
+		"sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"}, o.set...)
+	return s, nil
+}
+
+var passwordInFile = regexp.MustCompile(`password="([a-z2-7]+)"`)
+
+// keptPassword is the one in a file of an earlier start, else a new one.
+func (a *app) keptPassword(file string) (string, error) {
+	const most = 64 << 10
+	text, err := a.Streams.ReadInput(file, most)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return "", err
+	}
+	if found := passwordInFile.FindSubmatch(text); found != nil {
+		return string(found[1]), nil
+	}
+	_, drawn, err := a.Password(security.PasswordSource{})
+	return drawn, err
+}
+
+// as is how a user connects.
+func (s *devSecurity) as(a *app, user string) (connect.Secured, error) {
+	return a.secureBy("security.protocol="+client.SASLSSL, "sasl.mechanism="+kafka.ScramSHA512, "ssl.ca.location="+s.file("ca.pem"),
+		"sasl.username="+user, "sasl.password="+s.passwords[user])
+}
+
+// secureBy is secure for properties.
+func (a *app) secureBy(properties ...string) (connect.Secured, error) {
+	c, err := a.WithOptions(connect.DefaultClient(), properties)
+	if err != nil {
+		return connect.Secured{}, err
+	}
+	return connect.Secure(c.Security)
+}
+
+// enforce creates the users, and has the cluster go by their rights from then on. It logs in
+// with the secret of the brokers, which this user has.
+func (d *devCluster) enforce(ctx context.Context) error {
+	s, a := d.security, d.a
+	c := connect.DefaultClient()
+	c.Brokers = []string{d.brokers[0].Listener}
+	var err error
+	if c.Secured, err = a.secureBy("security.protocol="+client.SSL, "ssl.ca.location="+s.file("ca.pem")); err != nil {
+		return err
+	}
+	asks := &security.App{App: connect.New(a.Program)}
+	asks.Streams.Out = io.Discard
+	adm, err := asks.ConnectAsOperator(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer adm.Close()
+	for user, password := range s.passwords {
+		p := security.NewPassword{User: user, Password: password, Iterations: security.DefaultIterations,
+			Want: []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}}
+		if err := p.Set(ctx, adm); err != nil {
+			return err
+		}
+	}
+	everything := []access.Name{{Pattern: access.Literal, Text: access.Wildcard}}
+	if err := asks.CreateACLs(ctx, access.Admin.Rules("User:"+devUser, everything, everything)); err != nil {
+		return err
+	}
+	mode := config.SecurityEnforce
+	answers, err := adm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: config.SecurityModeKey, Value: &mode}})
+	if err == nil && len(answers) > 0 {
+		err = answers[0].Err
+	}
+	return err
+}
+
+// writeClients writes the files for clients, and the profile.
+func (d *devCluster) writeClients() error {
+	s, files := d.security, d.security.clients()
+	var brokers []string
+	for _, b := range d.brokers {
+		brokers = append(brokers, b.Listener)
+	}
+	at := strings.Join(brokers, ",")
+	java := func(user string) string {
+		return fmt.Sprintf(`bootstrap.servers=%s
+security.protocol=%s
+sasl.mechanism=%s
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s";
+ssl.truststore.type=PEM
+ssl.truststore.location=%s
+`, at, client.SASLSSL, kafka.ScramSHA512, user, s.passwords[user], strings.ReplaceAll(files.Authorities, `\`, `\\`))
+	}
+	librdkafka := fmt.Sprintf(`# SCRAM-SHA-512 works, too, from librdkafka 2.6.1 on.
+bootstrap.servers=%s
+security.protocol=%s
+sasl.mechanisms=%s
+sasl.username=%s
+sasl.password=%s
+ssl.ca.location=%s
+`, at, client.SASLSSL, kafka.Plain, devUser, s.passwords[devUser], files.Authorities)
+	for name, text := range map[string]string{files.Admin: java(devAdmin), files.Properties: java(devUser), files.Librdkafka: librdkafka} {
+		if err := connect.ReplacePrivate(name, []byte(text)); err != nil {
+			return err
+		}
+	}
+	all, err := d.a.LoadProfiles()
+	if err != nil {
+		return err
+	}
+	options, err := d.a.PropertiesIn(files.Admin)
+	if err != nil {
+		return err
+	}
+	all.Profiles[devProfile] = connect.Profile{Brokers: brokers, Admin: d.brokers[0].Admin,
+		Options: slices.DeleteFunc(options, func(o string) bool { return strings.HasPrefix(o, "bootstrap.servers=") })}
+	return d.a.SaveProfiles(all)
+}

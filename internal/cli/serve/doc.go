@@ -1,0 +1,17 @@
+// Package serve is holdfast server and holdfast dev: the commands that run brokers.
+//
+// # File map
+//
+//	commands.go     the commands that this package adds
+//	server.go       server, dev
+//	dev_cluster.go  dev --brokers: several brokers in one terminal
+//	dev_secure.go   dev --secure: users, rights and files for clients
+//	dev_certs.go    its certificates
+//	dev_child_*.go  what binds their processes to dev
+//	faults_*.go     links between brokers that rigs can cut, in no build that ships
+//	start.go        starts the broker of this process
+//	notify.go       what systemd is told
+//	memory.go       the memory limit of a container
+//	volume_*.go     a container whose data has no volume
+//	orphans*.go     what process 1 of a container owes the others
+package serve

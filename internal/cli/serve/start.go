@@ -1,0 +1,42 @@
+package serve
+
+import (
+	"context"
+	"os"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/node"
+	"holdfast/internal/platform/env"
+)
+
+// StartNode is the StartBroker of the program.
+func StartNode(ctx context.Context, o command.BrokerOptions) (command.Running, error) {
+	n, err := node.Start(ctx, node.Options{Env: plantedEnv(env.NewReal()), Config: o.Config, Memory: o.Memory, DataDir: o.Config.DataDir, Version: o.Version, Log: o.Log, UserSecret: o.UserSecret, Faults: os.Getenv("HOLDFAST_FAULT")})
+	if err != nil {
+		return nil, err
+	}
+	return runningNode{n, make([]byte, heapFloor)}, nil
+}
+
+// heapFloor is a part of the heap that nobody touches, so that it costs no memory.
+// Garbage is collected when the heap has doubled: with the few megabytes that a
+// broker holds that would be many times a second under load, each time at the cost of
+// whoever waits for an acknowledgement.
+const heapFloor = 8 << 20
+
+// runningNode shows a node as a Running.
+type runningNode struct {
+	*node.Node
+	floor []byte
+}
+
+// Listeners implements Running.
+func (r runningNode) Listeners() (all []string) {
+	for _, l := range r.Node.Listeners() {
+		all = append(all, l.Advertised.String())
+	}
+	return all
+}
+
+// Admin implements Running.
+func (r runningNode) Admin() string { return r.AdminAddress() }

@@ -1,0 +1,42 @@
+package serve
+
+import (
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// withoutVolume says why what a container writes to dir goes with it; empty: it does not, as
+// far as the system tells.
+func withoutVolume(dir string) string {
+	var own unix.Statfs_t
+	if os.Getpid() != 1 || unix.Statfs(dir, &own) != nil {
+		return "" // no container, or one that does not tell
+	}
+	return volumeMissing(uint32(own.Type), deviceOf(dir) == deviceOf("/"))
+}
+
+// volumeMissing judges a directory by the kind of its file system, and by whether that is the
+// container's own.
+func volumeMissing(kind uint32, own bool) string {
+	switch {
+	case kind == unix.TMPFS_MAGIC:
+		return "the data directory is in memory: a restart of the container loses all records; mount a volume there"
+	case kind == unix.OVERLAYFS_SUPER_MAGIC && own:
+		return "the data directory is in the container's own file system: removing the container deletes all records; mount a volume there"
+	}
+	return ""
+}
+
+// deviceOf is the file system that a path is on, 0 where the system does not tell.
+func deviceOf(name string) uint64 {
+	info, err := os.Stat(name)
+	if err != nil {
+		return 0
+	}
+	if s, ok := info.Sys().(*syscall.Stat_t); ok {
+		return s.Dev
+	}
+	return 0
+}

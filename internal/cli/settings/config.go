@@ -1,0 +1,203 @@
+package settings
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/config"
+)
+
+func (a *app) configCommand() *cobra.Command {
+	var withEnv bool
+	check := &cobra.Command{Use: "check FILE", Short: "Check a server.properties for ignored, unknown and unsafe settings",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if withEnv {
+				return command.Words(0, 1)(cmd, args)
+			}
+			return command.Words(1, 1)(cmd, args)
+		},
+		Long: "Check every setting of a server.properties (- is stdin), and say what each unsafe one can\n" +
+			"cost. The files with certificates are opened, too. The exit status is 10 if a setting is\n" +
+			"unsafe, probably misspelt, or would keep the broker from starting.",
+		Example: "  holdfast config check /etc/kafka/server.properties\n  holdfast config check server.properties -O json\n" +
+			"  holdfast config check --env",
+		RunE: command.Run(func(_ *cobra.Command, args []string) error { return a.checkConfig(args, withEnv) })}
+	check.Flags().BoolVar(&withEnv, "env", false, "check KAFKA_ and HOLDFAST_ variables too, as a broker reads them; FILE is then optional")
+	a.OutputFlag(check)
+	keys := &cobra.Command{Use: "keys", Short: "List every setting with its default and meaning", Example: "  holdfast config keys\n  holdfast config keys --topic -O json", Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions}
+	var topic bool
+	keys.Flags().BoolVar(&topic, "topic", false, "list topic settings instead of broker settings")
+	keys.RunE = command.Run(func(*cobra.Command, []string) error { return a.listKeys(topic) })
+	a.OutputFlag(keys)
+	return command.Parent("config", "Check configurations and list settings", nil, check, keys)
+}
+
+type checkedSetting struct {
+	Verdict string `json:"verdict"`
+	Key     string `json:"key"`
+	Value   string `json:"value,omitempty"`
+	Origin  string `json:"origin,omitempty"`
+	Text    string `json:"text,omitempty"`
+	Nearest string `json:"nearest,omitempty"`
+}
+
+// findings judges the file, if one is named, and with withEnv the variables that are settings.
+func (a *app) findings(files []string, withEnv bool) (found []config.Finding, err error) {
+	s := config.Sources{Env: a.Streams.Env, ReadFile: command.ReadProvided, Hostname: "localhost"}
+	if len(files) > 0 {
+		if s.File, err = command.ReadProperties(a.Streams, files[0]); err != nil {
+			return nil, err
+		}
+	}
+	variables := config.FromEnv(s.Env)
+	if withEnv {
+		return append(config.CheckWithEnv(s), a.checkCertificates(s, config.Load, slices.Concat(s.File, variables))...), nil
+	}
+	if len(variables) > 0 {
+		a.Talk("a broker would also read variables such as %s; --env checks them too", command.Clean(variables[0].Origin))
+	}
+	return append(config.CheckSources(s), a.checkCertificates(s, config.LoadFile, s.File)...), nil
+}
+
+func (a *app) checkConfig(files []string, withEnv bool) error {
+	found, err := a.findings(files, withEnv)
+	if err != nil {
+		return err
+	}
+	found = judgeTogether(found)
+	counts, misspelt := map[config.Verdict]int{}, false
+	list := []checkedSetting{}
+	var rows []any
+	for _, f := range found {
+		counts[f.Verdict]++
+		misspelt = misspelt || f.Verdict == config.VerdictUnknown && f.Nearest != ""
+		row := checkedSetting{string(f.Verdict), f.Key, f.Value, f.Origin, f.Text, f.Nearest}
+		list, rows = append(list, row), append(rows, row)
+	}
+	err = a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
+		order := []config.Verdict{config.VerdictRefused, config.VerdictUnsafe, config.VerdictUnknown, config.VerdictIgnored, config.VerdictAccepted}
+		for _, v := range order {
+			for _, row := range list {
+				if row.Verdict != string(v) {
+					continue
+				}
+				text := fmt.Sprintf("%-9s %s", row.Verdict, command.Clean(row.Key))
+				if row.Value != "" {
+					text += "=" + command.Clean(row.Value)
+				}
+				if row.Origin != "" {
+					text += "  (" + command.Clean(row.Origin) + ")"
+				}
+				if row.Text != "" {
+					text += "\n          " + command.Clean(row.Text)
+				}
+				if _, err := fmt.Fprintln(a.Streams.Out, text); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}})
+	if err != nil {
+		return err
+	}
+	a.Talk("accepted %d, ignored %d, unknown %d, unsafe %d, refused %d", counts[config.VerdictAccepted], counts[config.VerdictIgnored],
+		counts[config.VerdictUnknown], counts[config.VerdictUnsafe], counts[config.VerdictRefused])
+	if misspelt || counts[config.VerdictUnsafe]+counts[config.VerdictRefused] > 0 {
+		return command.Exit(command.ExitBad)
+	}
+	return nil
+}
+
+// judgeTogether makes one finding of several on one setting, and judges what only
+// two settings together show.
+func judgeTogether(found []config.Finding) []config.Finding {
+	worst := []config.Verdict{config.VerdictRefused, config.VerdictUnsafe, config.VerdictUnknown, config.VerdictIgnored, config.VerdictAccepted}
+	var list []config.Finding
+	at := map[string]int{}     // by setting and place
+	counts := map[string]int{} // the finding of the last line of a key, which counts
+	for _, f := range found {
+		id := f.Key + " " + f.Origin
+		i, again := at[id]
+		if !again {
+			at[id], counts[f.Key] = len(list), len(list)
+			list = append(list, f)
+			continue
+		}
+		if slices.Index(worst, f.Verdict) < slices.Index(worst, list[i].Verdict) {
+			f.Text, list[i].Text = list[i].Text, f.Text
+			list[i].Verdict = f.Verdict
+		}
+		if f.Text != "" && f.Verdict != config.VerdictIgnored {
+			list[i].Text = strings.TrimPrefix(list[i].Text+"; "+f.Text, "; ")
+		}
+	}
+	value := func(key string) (string, int) {
+		i, ok := counts[key]
+		if !ok {
+			return "", -1
+		}
+		return strings.TrimSpace(list[i].Value), i
+	}
+	isr, i := value("min.insync.replicas")
+	factor, _ := value("default.replication.factor")
+	want, err := strconv.Atoi(isr)
+	have, err2 := strconv.Atoi(factor)
+	if err == nil && err2 == nil && want > have && list[i].Verdict == config.VerdictAccepted {
+		list[i].Text = fmt.Sprintf("more than default.replication.factor=%d: topics that use both defaults get %d", have, have)
+	}
+	listeners, i := value("listeners")
+	controllers, _ := value("controller.listener.names")
+	for name := range strings.SplitSeq(controllers, ",") {
+		if name = strings.TrimSpace(name); name != "" && strings.Contains(","+strings.ReplaceAll(listeners, " ", ""), ","+name+"://") && list[i].Text == "" {
+			list[i].Text = fmt.Sprintf("%s is not opened: the controller runs inside this broker", name)
+		}
+	}
+	return list
+}
+
+type listedKey struct {
+	Key        string `json:"key"`
+	Type       string `json:"type"`
+	Default    string `json:"default"`
+	Allowed    string `json:"allowed,omitempty"`
+	Importance string `json:"importance"`
+	Dynamic    bool   `json:"dynamic"`
+	Ignored    string `json:"ignored,omitempty"`
+	Doc        string `json:"doc"`
+}
+
+func (a *app) listKeys(topic bool) error {
+	keys := config.BrokerKeys()
+	if topic {
+		keys = config.TopicKeys()
+	}
+	var list []listedKey
+	var rows []any
+	for _, k := range keys {
+		value := k.Default
+		if k.Derived != "" {
+			value = k.Derived
+		}
+		row := listedKey{k.Name, k.Type.String(), value, k.Rule.Text, k.Importance.String(), k.Dynamic || topic, k.Ignored, k.Doc}
+		list, rows = append(list, row), append(rows, row)
+	}
+	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
+		var grid [][]any
+		for _, k := range list {
+			if k.Ignored != "" && !wide {
+				continue
+			}
+			grid = append(grid, []any{k.Key, k.Type, k.Default, k.Doc})
+		}
+		if width := a.Streams.Width(); width > 0 && !wide {
+			return a.Paragraphs(grid, width)
+		}
+		return a.Grid([]any{"KEY", "TYPE", "DEFAULT", "MEANING"}, grid)
+	}})
+}

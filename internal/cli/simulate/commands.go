@@ -1,0 +1,16 @@
+package simulate
+
+import (
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+)
+
+// app runs the commands of this package.
+type app struct{ *command.App }
+
+// Commands are the commands that this package adds to the root command.
+func Commands(with *command.App) []*cobra.Command {
+	a := &app{App: with}
+	return []*cobra.Command{a.simCommand()}
+}

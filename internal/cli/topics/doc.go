@@ -1,0 +1,22 @@
+// Package topics is holdfast topic: create, list, describe, alter, apply, delete, trim, compact, recover.
+//
+// # File map
+//
+//	commands.go          the commands that this package adds
+//	topic.go             topic create, list; results
+//	topic_describe.go    topic describe
+//	topic_short.go       topic describe --short
+//	topic_traffic.go     topic describe: size, rate, weak acks
+//	topic_replicas.go    topic describe: what each replica holds, what writes wait for
+//	topic_change.go      topic alter, delete, trim
+//	topic_copies.go      topic alter --replicas
+//	topic_loss.go        what a change of settings deletes now
+//	topic_compact.go     topic compact
+//	topic_compaction.go  what brokers say about compaction, for compact, alter and describe
+//	topic_apply.go       topic apply
+//	topic_strimzi.go     topic apply: KafkaTopic resources
+//	topic_recover.go     topic recover: partitions without a leader
+//	topic_given_up.go    what recover went on without, in describe
+//	topic_goon.go        topic recover: partitions that lack records
+//	topic_few_copies.go  warnings of topics with too few copies
+package topics

@@ -1,0 +1,334 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+func (a *App) topicCommand() *cobra.Command {
+	return command.Parent("topic", "Create, list, describe, alter, trim, compact and delete topics", []string{"topics", "t"},
+		a.topicCreateCommand(), a.topicListCommand(), a.topicDescribeCommand(), a.topicAlterCommand(), a.topicApplyCommand(),
+		a.topicAddPartitionsCommand(), a.topicTrimCommand(),
+		a.topicCompactCommand(), a.topicDeleteCommand(), a.topicRecoverCommand())
+}
+
+// topicResult is what became of one topic, as create, alter, trim and delete
+// report it.
+type topicResult struct {
+	Topic     string `json:"topic"`
+	Partition *int32 `json:"partition,omitempty"`
+	Result    string `json:"result"` // created, exists, altered, unchanged, trimmed, deleted, would-..., failed
+	Detail    string `json:"detail,omitempty"`
+	Error     string `json:"error,omitempty"`
+	// Cluster is where it was done, for what deletes or moves: its profile and address.
+	Cluster string `json:"cluster,omitempty"`
+}
+
+// harmless are results that took nothing away.
+var harmless = []string{"created", "would-create", "would-compact", "unchanged", "nothing-to-do", "failed"}
+
+// resultsHere are results that name the cluster: one that was not meant is noticed.
+func (a *App) resultsHere(list []topicResult, firstErr error) error {
+	for i := range list {
+		if !slices.Contains(harmless, list[i].Result) {
+			list[i].Cluster = a.Target
+		}
+	}
+	return a.results(list, firstErr)
+}
+
+// results prints what became of each topic, errors on stderr with their fix, and
+// fails when one of them failed.
+func (a *App) results(list []topicResult, firstErr error) error {
+	_, err := command.PrintOutcomes(a, list, func(r topicResult) command.Outcome {
+		name := r.Topic
+		if r.Partition != nil {
+			name += fmt.Sprintf("/%d", *r.Partition)
+		}
+		return command.Outcome{Name: name, Result: r.Result, Detail: r.Detail, Cluster: r.Cluster, Failure: r.Error}
+	})
+	if err != nil || firstErr == nil {
+		return err
+	}
+	var f *command.Failure
+	if errors.As(connect.Explain(nil, firstErr), &f) && f.Fix != "" {
+		a.Talk("  %s", f.Fix)
+	}
+	return command.Exit(command.ExitFailed)
+}
+
+// failed is the result of a topic that an error met.
+func failed(topic string, err error, message string) topicResult {
+	return topicResult{Topic: topic, Result: "failed", Error: command.Detailed(err, message)}
+}
+
+// settingFlags reads -c and --set: KEY=VALUE.
+func settingFlags(list []string) (map[string]*string, error) {
+	settings := make(map[string]*string, len(list))
+	for _, item := range list {
+		key, value, ok := strings.Cut(item, "=")
+		if !ok || key == "" {
+			return nil, command.Usagef("%q: expected KEY=VALUE, for example retention.ms=86400000", item)
+		}
+		settings[key] = &value
+	}
+	return settings, nil
+}
+
+// warnCosts says what the settings cost the promise.
+func (a *App) warnCosts(settings map[string]*string) {
+	names := make([]string, 0, len(settings))
+	for name := range settings {
+		names = append(names, name)
+	}
+	sort.Strings(names)
+	for _, name := range names {
+		if settings[name] == nil {
+			continue
+		}
+		if cost := config.Cost(name, *settings[name]); cost != "" {
+			a.Talk("warning: %s=%s: %s", name, *settings[name], cost)
+		}
+	}
+}
+
+// warnOneCopy says what -r 1 costs where there are brokers for more.
+func (a *App) warnOneCopy(brokers int) {
+	if brokers > 1 {
+		a.Talk("warning: -r 1: each partition has a single copy on one of %d brokers; losing its disk loses acknowledged records", brokers)
+	}
+}
+
+// setFlag takes settings of topics. Both names fill one list: each flag of its own would begin
+// it anew.
+func setFlag(cmd *cobra.Command, list *[]string) {
+	f := cmd.Flags()
+	f.StringArrayVarP(list, "set", "s", nil, "set KEY=VALUE; may be repeated (also -c, --config)")
+	f.VarP(f.Lookup("set").Value, "config", "c", "the same as --set")
+	_ = f.MarkHidden("config")
+	_ = cmd.RegisterFlagCompletionFunc("set", completeSettings)
+	_ = cmd.RegisterFlagCompletionFunc("config", completeSettings)
+}
+
+// completeSettings offers KEY= of topic settings to the shell.
+func completeSettings(_ *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+	return settingNames(toComplete, "="), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+}
+
+// completeSettingNames offers KEY of topic settings to the shell.
+func completeSettingNames(_ *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+	return settingNames(toComplete, ""), cobra.ShellCompDirectiveNoFileComp
+}
+
+func settingNames(prefix, suffix string) (list []string) {
+	for _, k := range config.TopicKeys() {
+		if !k.Deprecated && strings.HasPrefix(k.Name, prefix) {
+			list = append(list, cobra.CompletionWithDesc(k.Name+suffix, k.Doc))
+		}
+	}
+	return list
+}
+
+type topicCreate struct {
+	partitions  int32
+	factor      int16
+	settings    []string
+	ifNotExists bool
+	dryRun      bool
+}
+
+func (a *App) topicCreateCommand() *cobra.Command {
+	var o topicCreate
+	cmd := &cobra.Command{Use: "create NAME...", Short: "Create topics", Args: command.Words(1, command.NoMost), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast topic create orders -p 6\n" +
+			"  holdfast topic create audit -p 1 --set retention.ms=-1 --set acks.policy=reject\n" +
+			"  holdfast topic create orders --if-not-exists",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.createTopics(ctx, adm, args, o) })
+		})}
+	f := cmd.Flags()
+	f.Int32VarP(&o.partitions, "partitions", "p", -1, "number of partitions; -1 uses the broker's default (num.partitions)")
+	f.Int16VarP(&o.factor, "replication-factor", "r", -1, "replicas of each partition; -1 means 3, or the number of brokers if there are fewer")
+	setFlag(cmd, &o.settings)
+	f.BoolVar(&o.ifNotExists, "if-not-exists", false, "do not fail if the topic already exists")
+	f.BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but create nothing")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string, o topicCreate) error {
+	settings, err := settingFlags(o.settings)
+	if err != nil {
+		return err
+	}
+	a.warnCosts(settings)
+	warner := copiesWarner{a: a, adm: adm}
+	create := adm.CreateTopics
+	done := "created"
+	if o.dryRun {
+		create, done = adm.ValidateCreateTopics, "would-create"
+	}
+	resp, err := create(ctx, o.partitions, o.factor, settings, names...)
+	if err != nil {
+		return err
+	}
+	var list []topicResult
+	var firstErr error
+	for _, name := range names {
+		r := resp[name]
+		warner.created(ctx, r, o.factor, settings)
+		switch {
+		case errors.Is(r.Err, kerr.TopicAlreadyExists) && o.ifNotExists:
+			list = append(list, topicResult{Topic: name, Result: "exists"})
+		case r.Err != nil:
+			list = append(list, failed(name, r.Err, r.ErrMessage))
+			firstErr = command.CmpOr(firstErr, r.Err)
+		default:
+			detail := ""
+			if r.NumPartitions > 0 {
+				detail = fmt.Sprintf("partitions %d, replication factor %d", r.NumPartitions, r.ReplicationFactor)
+			}
+			list = append(list, topicResult{Topic: name, Result: done, Detail: detail})
+		}
+	}
+	return a.results(list, firstErr)
+}
+
+// listedTopic is one line of topic list.
+type listedTopic struct {
+	Topic             string `json:"topic"`
+	ID                string `json:"id,omitempty"`
+	Partitions        int    `json:"partitions"`
+	ReplicationFactor int    `json:"replication_factor"`
+	UnderReplicated   int    `json:"under_replicated"` // partitions with fewer in-sync replicas than replicas
+	Internal          bool   `json:"internal"`
+	Error             string `json:"error,omitempty"`
+}
+
+func (a *App) topicListCommand() *cobra.Command {
+	var internal bool
+	cmd := &cobra.Command{Use: "list [NAME|PATTERN...]", Aliases: []string{"ls"}, Short: "List topics", ValidArgsFunction: a.CompleteTopics,
+		Example: "  holdfast topic list\n  holdfast topic list 'orders-*'\n  holdfast topic ls -O json | jq -r '.[].topic'",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.listTopics(ctx, adm, args, internal) })
+		})}
+	cmd.Flags().BoolVarP(&internal, "internal", "i", false, "list internal topics, too")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// matchingTopics are the topics that names and patterns choose. Internal ones have to be
+// meant: their names begin with underscores.
+func matchingTopics(ctx context.Context, adm *kadm.Client, names []string) ([]string, error) {
+	if !slices.ContainsFunc(names, command.IsPattern) {
+		return names, nil
+	}
+	all, err := adm.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "_") }) {
+		all.FilterInternal()
+	}
+	return command.Matching(names, all.Names(), "topic")
+}
+
+// keepMatches leaves the topics that a name or a pattern chooses. A name that
+// chooses nothing is an error, a pattern is not.
+func keepMatches(details kadm.TopicDetails, names []string) error {
+	chosen := map[string]bool{}
+	for _, name := range names {
+		if !command.IsPattern(name) && !details.Has(name) {
+			return fmt.Errorf("%s: no such topic", name)
+		}
+		for topic := range details {
+			ok, err := path.Match(name, topic)
+			if err != nil {
+				return command.Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
+			}
+			chosen[topic] = chosen[topic] || ok
+		}
+	}
+	for topic := range details {
+		if !chosen[topic] {
+			delete(details, topic)
+		}
+	}
+	return nil
+}
+
+func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, internal bool) error {
+	asked, patterns := names, slices.ContainsFunc(names, command.IsPattern)
+	if patterns {
+		asked = nil // all: the patterns are ours
+	}
+	details, err := adm.ListTopicsWithInternal(ctx, asked...)
+	if err != nil {
+		return err
+	}
+	if patterns {
+		if err := keepMatches(details, names); err != nil {
+			return err
+		}
+	}
+	list := []listedTopic{}
+	var firstErr error
+	for _, d := range details.Sorted() {
+		if d.IsInternal && !internal && !slices.Contains(names, d.Topic) {
+			continue
+		}
+		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: d.Partitions.NumReplicas(), Internal: d.IsInternal}
+		if d.ID != (kadm.TopicID{}) {
+			t.ID = kafka.UUID(d.ID).String()
+		}
+		if d.Err != nil {
+			t.Error = d.Err.Error()
+			firstErr = command.CmpOr(firstErr, fmt.Errorf("%s: %w", d.Topic, d.Err))
+		}
+		for _, p := range d.Partitions {
+			if len(p.ISR) < len(p.Replicas) {
+				t.UnderReplicated++
+			}
+		}
+		list = append(list, t)
+	}
+	rows := make([]any, len(list))
+	for i := range list {
+		rows[i] = list[i]
+	}
+	err = a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
+		header := []any{"NAME", "PARTITIONS", "REPLICAS"}
+		if wide {
+			header = append(header, "UNDER-REPLICATED", "INTERNAL", "ID")
+		}
+		var grid [][]any
+		for _, t := range list {
+			if t.Error != "" {
+				continue
+			}
+			row := []any{t.Topic, t.Partitions, t.ReplicationFactor}
+			if wide {
+				row = append(row, t.UnderReplicated, t.Internal, t.ID)
+			}
+			grid = append(grid, row)
+		}
+		return a.Grid(header, grid)
+	}})
+	return command.CmpOr(err, firstErr)
+}

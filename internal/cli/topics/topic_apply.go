@@ -1,0 +1,456 @@
+package topics
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.yaml.in/yaml/v3"
+
+	"holdfast/internal/cli/command"
+)
+
+const topicApplyLong = `Create and change topics to match a file: create missing topics, change settings, add
+partitions, change the number of replicas. The file can be the output of "topic describe"
+with -O yaml or -O json, or written by hand:
+
+  - name: orders
+    partitions: 6
+    replicas: 3
+    configs:
+      retention.ms: 86400000
+
+or KafkaTopic resources of Strimzi.
+
+Topics and settings that are not in the file stay as they are. Nothing is deleted, and a topic
+with more partitions than in the file is an error. The broker checks everything first; if it
+refuses anything, nothing is changed. If a higher min.insync.replicas needs new replicas, run
+the command again once they are in sync.`
+
+func (a *App) topicApplyCommand() *cobra.Command {
+	var file string
+	var dryRun, yes bool
+	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change topics to match a file", Long: topicApplyLong, Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast topic describe orders -O yaml > orders.yaml\n  holdfast topic apply -f orders.yaml --dry-run\n  holdfast topic apply -f orders.yaml",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			wanted, err := a.readTopics(file)
+			if err != nil {
+				return err
+			}
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error {
+				return a.applyTopics(ctx, adm, wanted, TopicAlter{dryRun: dryRun, yes: yes})
+			})
+		})}
+	cmd.Flags().StringVarP(&file, "file", "f", "", "YAML or JSON file; - is stdin")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "let the broker check the request, but change nothing")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation, even if a change deletes existing records")
+	_ = cmd.MarkFlagRequired("file")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+const minISRKey = "min.insync.replicas"
+
+// wantedTopic is a topic as a file wants it: what describe prints, or the short form.
+type wantedTopic struct {
+	DescribedTopic
+	Name       string           `json:"name"`
+	Replicas   int              `json:"replicas"`   // 0: not said
+	Partitions wantedPartitions `json:"partitions"` // 0: not said
+	Configs    wantedSettings   `json:"configs"`
+}
+
+// wantedPartitions is a number, or the length of a list.
+type wantedPartitions int
+
+func (n *wantedPartitions) UnmarshalJSON(data []byte) error {
+	var list []json.RawMessage
+	if json.Unmarshal(data, &list) == nil {
+		*n = wantedPartitions(len(list))
+		return nil
+	}
+	var count int32
+	if err := json.Unmarshal(bytes.Trim(data, `"`), &count); err != nil || count < 1 {
+		return errors.New("partitions: expected a number")
+	}
+	*n = wantedPartitions(count)
+	return nil
+}
+
+// wantedSettings are those that are set for the topic. What describe says of the
+// defaults that hold does not count.
+type wantedSettings map[string]string
+
+func (s *wantedSettings) UnmarshalJSON(data []byte) error {
+	*s = wantedSettings{}
+	var list []describedConfig
+	if json.Unmarshal(data, &list) == nil {
+		for _, c := range list {
+			if c.Key == "" {
+				return errors.New("configs: expected KEY: VALUE")
+			}
+			if c.Value != nil && (c.Source == "" || c.Source == "dynamic_topic") {
+				(*s)[c.Key] = *c.Value
+			}
+		}
+		return nil
+	}
+	var values map[string]any
+	dec := json.NewDecoder(bytes.NewReader(data))
+	dec.UseNumber()
+	if err := dec.Decode(&values); err != nil {
+		return errors.New("configs: expected KEY: VALUE")
+	}
+	for key, value := range values {
+		switch value.(type) {
+		case string, bool, json.Number:
+			(*s)[key] = fmt.Sprint(value)
+		default:
+			return fmt.Errorf("configs: %s: expected a single value", key)
+		}
+	}
+	return nil
+}
+
+// readTopics reads the topics of a file, and refuses what it does not understand.
+func (a *App) readTopics(name string) ([]wantedTopic, error) {
+	const most = 64 << 20
+	data, err := a.Streams.ReadText(name, most+1)
+	if err != nil {
+		return nil, fmt.Errorf("-f: %w", err)
+	}
+	if len(data) > most {
+		return nil, fmt.Errorf("-f %s: longer than %s", name, command.BytesText(most))
+	}
+	var all []wantedTopic
+	for dec := yaml.NewDecoder(bytes.NewReader(data)); ; {
+		var document any
+		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, command.Usagef("-f %s: %v", name, err)
+		}
+		document, err := ofStrimzi(document)
+		if err != nil {
+			return nil, command.Usagef("-f %s: %v", name, err)
+		}
+		if _, one := document.(map[string]any); one {
+			document = []any{document}
+		}
+		var list []wantedTopic
+		if err := strictly(document, &list); err != nil {
+			return nil, command.Usagef("-f %s: %v", name, err)
+		}
+		all = append(all, list...)
+	}
+	seen := map[string]bool{}
+	for i := range all {
+		t := &all[i]
+		t.Topic, t.Replicas = cmp.Or(t.Topic, t.Name), cmp.Or(t.Replicas, t.ReplicationFactor)
+		switch {
+		case t.Topic == "":
+			return nil, command.Usagef("-f %s: topic %d of the file has no name", name, i+1)
+		case seen[t.Topic]:
+			return nil, command.Usagef("-f %s: topic %s is listed twice", name, command.Clean(t.Topic))
+		case t.Replicas < 0 || t.Replicas > 1<<15-1:
+			return nil, command.Usagef("-f %s: topic %s: replicas: expected a number", name, command.Clean(t.Topic))
+		}
+		seen[t.Topic] = true
+	}
+	if len(all) == 0 {
+		return nil, command.Usagef("-f %s: the file lists no topic", name)
+	}
+	return all, nil
+}
+
+// strictly goes through JSON, whose names describe has. A name that is unknown is an
+// error: it may be a typing error.
+func strictly(document any, to any) error {
+	data, err := json.Marshal(document)
+	if err != nil {
+		return err
+	}
+	dec := json.NewDecoder(bytes.NewReader(data))
+	dec.DisallowUnknownFields()
+	var kind *json.UnmarshalTypeError
+	if err = dec.Decode(to); errors.As(err, &kind) {
+		return fmt.Errorf("%s: a %s is not allowed here", cmp.Or(kind.Field, "topics"), kind.Value)
+	}
+	return err
+}
+
+// applyStep is one change of a topic.
+type applyStep struct {
+	text string
+	// do asks the broker to check the change, or to make it. message is what the broker
+	// says besides the error.
+	do func(ctx context.Context, check bool) (message string, err error)
+}
+
+// appliedTopic is what a topic lacks.
+type appliedTopic struct {
+	name  string
+	isNew bool
+	steps []applyStep
+
+	before  SettingsOf
+	changes []kadm.AlterConfig // of settings
+}
+
+// applyTopics lets the broker check all changes, and then makes them.
+func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wantedTopic, o TopicAlter) error {
+	plan, list, err := a.planTopics(ctx, adm, wanted)
+	if err != nil && len(list) == 0 {
+		return err
+	}
+	if err == nil {
+		list, err = runSteps(ctx, plan, true)
+	}
+	if err == nil {
+		before, changes := map[string]SettingsOf{}, map[string][]kadm.AlterConfig{}
+		for _, t := range plan {
+			before[t.name], changes[t.name] = t.before, t.changes
+		}
+		if err := a.allowLosses(ctx, adm, before, changes, o.yes || o.dryRun); err != nil {
+			return err
+		}
+	}
+	switch {
+	case err != nil:
+		a.Talk("nothing was changed")
+	case !o.dryRun:
+		list, err = runSteps(ctx, plan, false)
+	}
+	return a.resultsHere(list, err)
+}
+
+func runSteps(ctx context.Context, plan []appliedTopic, check bool) (list []topicResult, firstErr error) {
+	for _, t := range plan {
+		r, err := t.run(ctx, check)
+		list, firstErr = append(list, r), command.CmpOr(firstErr, err)
+	}
+	return list, firstErr
+}
+
+// run checks the steps of a topic, or makes them until one fails.
+func (t appliedTopic) run(ctx context.Context, check bool) (topicResult, error) {
+	var done []string
+	for _, s := range t.steps {
+		if message, err := s.do(ctx, check); err != nil {
+			r := failed(t.name, err, message)
+			if !check && len(done) > 0 {
+				r.Error += " (done before: " + strings.Join(done, "; ") + ")"
+			}
+			return r, err
+		}
+		done = append(done, s.text)
+	}
+	r := topicResult{Topic: t.name, Result: "altered", Detail: strings.Join(done, "; ")}
+	switch {
+	case len(t.steps) == 0:
+		r.Result = "unchanged"
+	case t.isNew && check:
+		r.Result = "would-create"
+	case t.isNew:
+		r.Result = "created"
+	case check:
+		r.Result = "would-alter"
+	}
+	return r, nil
+}
+
+// planTopics compares the topics with what is there. The results are those of topics
+// that cannot become what the file says.
+func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedTopic) (plan []appliedTopic, bad []topicResult, firstErr error) {
+	all, err := adm.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	brokers, err := adm.ListBrokers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	var names []string
+	for _, w := range wanted {
+		if all.Has(w.Topic) {
+			names = append(names, w.Topic)
+		}
+	}
+	var configs kadm.ResourceConfigs
+	if len(names) > 0 {
+		if configs, err = adm.DescribeTopicConfigs(ctx, names...); err != nil {
+			return nil, nil, err
+		}
+	}
+	spread := newSpread(brokers, all)
+	for _, w := range wanted {
+		t := appliedTopic{name: w.Topic, isNew: !all.Has(w.Topic)}
+		has := all[w.Topic]
+		resource, err := configs.On(w.Topic, nil)
+		err = command.CmpOr(has.Err, command.CmpOr(err, resource.Err))
+		switch {
+		case t.isNew:
+			t.steps, err = []applyStep{a.createStep(adm, w)}, nil
+		case err != nil:
+		case w.Partitions > 0 && int(w.Partitions) < len(has.Partitions):
+			err = fmt.Errorf("it has %d partitions, and the file says %d: the number of partitions cannot be reduced", len(has.Partitions), w.Partitions)
+		case w.Replicas > len(brokers):
+			err = fmt.Errorf("the file says %d replicas, but the cluster has only %d brokers", w.Replicas, len(brokers))
+		default:
+			t.before = SettingsFrom(resource.Configs)
+			t.steps, t.changes = a.alterSteps(adm, w, has, resource.Configs, spread)
+		}
+		if err != nil {
+			bad, firstErr = append(bad, failed(w.Topic, err, "")), command.CmpOr(firstErr, err)
+		}
+		plan = append(plan, t)
+	}
+	return plan, bad, firstErr
+}
+
+func (a *App) createStep(adm *kadm.Client, w wantedTopic) applyStep {
+	settings := map[string]*string{}
+	for key, value := range w.Configs {
+		settings[key] = &value
+	}
+	a.warnCosts(settings)
+	partitions, factor := int32(cmp.Or(w.Partitions, -1)), int16(cmp.Or(w.Replicas, -1))
+	var list []string
+	if partitions > 0 {
+		list = append(list, fmt.Sprintf("partitions: %d", partitions))
+	}
+	if factor > 0 {
+		list = append(list, fmt.Sprintf("replicas: %d", factor))
+	}
+	for _, key := range slices.Sorted(maps.Keys(w.Configs)) {
+		list = append(list, key+": "+command.Clean(w.Configs[key]))
+	}
+	return applyStep{text: strings.Join(list, "; "), do: func(ctx context.Context, check bool) (string, error) {
+		create := adm.CreateTopics
+		if check {
+			create = adm.ValidateCreateTopics
+		}
+		resp, err := create(ctx, partitions, factor, settings, w.Topic)
+		if check && err == nil { // every step is checked before any is made
+			(&copiesWarner{a: a, adm: adm}).created(ctx, resp[w.Topic], factor, settings)
+		}
+		return resp[w.Topic].ErrMessage, command.CmpOr(err, resp[w.Topic].Err)
+	}}
+}
+
+// alterSteps are in an order that the broker accepts: min.insync.replicas is never more
+// than there are replicas, and new partitions have as many as the others.
+func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, configs []kadm.Config, spread *spread) (steps []applyStep, changes []kadm.AlterConfig) {
+	var q kadm.AlterPartitionAssignmentsReq
+	had := 0
+	if w.Replicas > 0 {
+		had = spread.resizeTopic(has, w.Replicas, &q)
+	}
+	minISR, _ := strconv.Atoi(w.Configs[minISRKey])
+	needsCopies := had > 0 && had < minISR && minISR <= w.Replicas
+	s, changes := a.settingsStep(adm, w, configs, needsCopies)
+	if len(changes) > 0 {
+		steps = append(steps, s)
+	}
+	if had > 0 {
+		if w.Replicas == 1 {
+			a.warnOneCopy(len(spread.live))
+		}
+		s := applyStep{text: fmt.Sprintf("replicas: %d -> %d", had, w.Replicas), do: func(ctx context.Context, check bool) (string, error) {
+			if check {
+				return "", nil // Kafka's protocol has no such question
+			}
+			return reassign(ctx, adm, q)
+		}}
+		if needsCopies {
+			steps = slices.Insert(steps, 0, s)
+		} else {
+			steps = append(steps, s)
+		}
+	}
+	if n := int(w.Partitions); n > len(has.Partitions) {
+		a.warnMovedKeys(w.Topic, SettingsFrom(configs), changes)
+		steps = append(steps, applyStep{text: fmt.Sprintf("partitions: %d -> %d", len(has.Partitions), n), do: func(ctx context.Context, check bool) (string, error) {
+			grow := adm.UpdatePartitions
+			if check {
+				grow = adm.ValidateUpdatePartitions
+			}
+			resp, err := grow(ctx, n, w.Topic)
+			if check && had == 0 { // otherwise the answer is about the replicas of before
+				warnOfGrown(a, resp[w.Topic])
+			}
+			return resp[w.Topic].ErrMessage, command.CmpOr(err, resp[w.Topic].Err)
+		}})
+	}
+	return steps, changes
+}
+
+// reassign is AlterPartitionAssignments with the first error of any partition.
+func reassign(ctx context.Context, adm *kadm.Client, q kadm.AlterPartitionAssignmentsReq) (string, error) {
+	resp, err := adm.AlterPartitionAssignments(ctx, q)
+	if err != nil {
+		return "", err
+	}
+	for _, p := range resp.Sorted() {
+		if p.Err != nil {
+			return p.ErrMessage, p.Err
+		}
+	}
+	return "", nil
+}
+
+// settingsStep sets what the topic has not set, or has set otherwise. A default of the
+// same value does not count: it may change. needsCopies: the broker takes
+// min.insync.replicas only when the topic has more replicas.
+func (a *App) settingsStep(adm *kadm.Client, w wantedTopic, configs []kadm.Config, needsCopies bool) (applyStep, []kadm.AlterConfig) {
+	before, own := SettingsOf{Values: map[string]string{}}, map[string]string{}
+	for _, c := range configs {
+		if c.Value == nil {
+			continue
+		}
+		if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			own[c.Key] = *c.Value
+		}
+		if c.Source == kmsg.ConfigSourceDynamicTopicConfig || *c.Value != w.Configs[c.Key] {
+			before.Values[c.Key] = *c.Value
+		}
+	}
+	var changes []kadm.AlterConfig
+	settings := map[string]*string{}
+	for _, key := range slices.Sorted(maps.Keys(w.Configs)) {
+		value := w.Configs[key]
+		if old, ok := own[key]; !ok || old != value {
+			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
+			settings[key] = &value
+		}
+	}
+	a.warnCosts(settings)
+	return applyStep{text: before.change(changes, 0), do: func(ctx context.Context, check bool) (string, error) {
+		alter, now := adm.AlterTopicConfigs, changes
+		if check {
+			alter = adm.ValidateAlterTopicConfigs
+			now = slices.DeleteFunc(slices.Clone(changes), func(c kadm.AlterConfig) bool { return needsCopies && c.Name == minISRKey })
+		}
+		resp, err := alter(ctx, now, w.Topic)
+		if err != nil {
+			return "", err
+		}
+		r, err := resp.On(w.Topic, nil)
+		if needsCopies && !check && r.Err != nil {
+			r.ErrMessage += "; apply the file again once the new replicas are in sync"
+		}
+		return r.ErrMessage, command.CmpOr(err, r.Err)
+	}}, changes
+}

@@ -1,0 +1,554 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/position"
+	"holdfast/internal/config"
+)
+
+type TopicAlter struct {
+	Set, Del, add, sub []string
+	partitions         int
+	replicas           int
+	dryRun             bool
+	yes                bool
+}
+
+func (a *App) topicAlterCommand() *cobra.Command {
+	var o TopicAlter
+	cmd := &cobra.Command{Use: "alter NAME...", Aliases: []string{"alter-config"}, Short: "Change settings, partitions or replicas of topics",
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		Example: "  holdfast topic alter orders --set retention.ms=86400000\n  holdfast topic alter orders --delete retention.ms\n  holdfast topic alter orders -p 12 --dry-run\n  holdfast topic alter orders --replicas 3       copy it to more brokers",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("replicas") {
+				if o.replicas < 1 || len(o.Set)+len(o.Del)+len(o.add)+len(o.sub)+o.partitions > 0 {
+					return command.Usagef("--replicas: expected 1 or more, without other changes in the same command")
+				}
+				return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.alterReplicas(ctx, adm, args, o) })
+			}
+			changes, err := o.Changes()
+			if err != nil {
+				return err
+			}
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.alterTopics(ctx, adm, args, o, changes) })
+		})}
+	f := cmd.Flags()
+	setFlag(cmd, &o.Set)
+	f.StringArrayVarP(&o.Del, "delete", "d", nil, "remove KEY, so that the broker's default applies again; may be repeated")
+	f.StringArrayVar(&o.add, "append", nil, "add VALUE to a list: KEY=VALUE")
+	f.StringArrayVar(&o.sub, "subtract", nil, "remove VALUE from a list: KEY=VALUE")
+	f.IntVarP(&o.partitions, "partitions", "p", 0, "new number of partitions; it can only grow")
+	f.IntVarP(&o.replicas, "replicas", "r", 0, "new number of replicas; copying takes a while")
+	f.BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if the change deletes existing records")
+	for _, f := range []string{"append", "subtract"} {
+		_ = cmd.RegisterFlagCompletionFunc(f, completeSettings)
+	}
+	_ = cmd.RegisterFlagCompletionFunc("delete", completeSettingNames)
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (o TopicAlter) Changes() ([]kadm.AlterConfig, error) {
+	var changes []kadm.AlterConfig
+	for _, group := range []struct {
+		op   kadm.IncrementalOp
+		list []string
+	}{{kadm.SetConfig, o.Set}, {kadm.AppendConfig, o.add}, {kadm.SubtractConfig, o.sub}} {
+		for _, item := range group.list {
+			settings, err := settingFlags([]string{item})
+			if err != nil {
+				return nil, err
+			}
+			for name, value := range settings {
+				changes = alterAlso(changes, kadm.AlterConfig{Op: group.op, Name: name, Value: value})
+			}
+		}
+	}
+	for _, name := range o.Del {
+		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
+	}
+	sort.SliceStable(changes, func(i, j int) bool { return changes[i].Name < changes[j].Name })
+	if len(changes) == 0 && o.partitions == 0 {
+		return nil, command.Usagef("nothing to change: use --set KEY=VALUE, --delete KEY, -p PARTITIONS or -r REPLICAS")
+	}
+	return changes, nil
+}
+
+// alterAlso adds a change. Of those of one setting the last one counts, as in a file, but
+// what is put on a list or taken off it adds up.
+func alterAlso(changes []kadm.AlterConfig, c kadm.AlterConfig) []kadm.AlterConfig {
+	at := slices.IndexFunc(changes, func(x kadm.AlterConfig) bool { return x.Name == c.Name && x.Op == c.Op })
+	if at < 0 {
+		return append(changes, c)
+	}
+	if c.Op != kadm.SetConfig {
+		all := *changes[at].Value + "," + *c.Value
+		c.Value = &all
+	}
+	changes[at] = c
+	return changes
+}
+
+func (a *App) alterTopics(ctx context.Context, adm *kadm.Client, names []string, o TopicAlter, changes []kadm.AlterConfig) error {
+	settings, _ := settingFlags(o.Set) // checked before
+	a.warnCosts(settings)
+	done := "altered"
+	alter, grow := adm.AlterTopicConfigs, adm.UpdatePartitions
+	if o.dryRun {
+		alter, grow, done = adm.ValidateAlterTopicConfigs, adm.ValidateUpdatePartitions, "would-alter"
+	}
+	before, err := settingsBefore(ctx, adm, names, o)
+	if err != nil {
+		return err
+	}
+	same := map[string][]kadm.AlterConfig{}
+	for _, name := range names {
+		same[name] = changes
+		if o.partitions > before[name].partitions {
+			a.warnMovedKeys(name, before[name], changes)
+		}
+	}
+	if err := a.allowLosses(ctx, adm, before, same, o.yes || o.dryRun); err != nil {
+		return err
+	}
+	errs := map[string]topicResult{}
+	var firstErr error
+	if len(changes) > 0 {
+		resp, err := alter(ctx, changes, names...)
+		if err != nil {
+			return err
+		}
+		for _, r := range resp {
+			if r.Err != nil {
+				errs[r.Name] = failed(r.Name, r.Err, r.ErrMessage)
+				firstErr = command.CmpOr(firstErr, r.Err)
+			}
+		}
+	}
+	if o.partitions != 0 && firstErr == nil {
+		resp, err := grow(ctx, o.partitions, names...)
+		if err != nil {
+			return err
+		}
+		for _, r := range resp.Sorted() {
+			warnOfGrown(a, r)
+			if r.Err != nil {
+				errs[r.Topic] = failed(r.Topic, r.Err, r.ErrMessage)
+				firstErr = command.CmpOr(firstErr, r.Err)
+			}
+		}
+	}
+	var list []topicResult
+	for _, name := range names {
+		r, bad := errs[name]
+		if !bad {
+			r = topicResult{Topic: name, Result: done, Detail: before[name].change(changes, o.partitions)}
+		}
+		list = append(list, r)
+	}
+	return a.resultsHere(list, firstErr)
+}
+
+// SettingsOf are the settings and the number of partitions that a topic has.
+type SettingsOf struct {
+	Values     map[string]string
+	defaults   map[string]string // that hold once the topic has no value of its own
+	partitions int
+}
+
+func SettingsFrom(configs []kadm.Config) SettingsOf {
+	s := SettingsOf{Values: map[string]string{}, defaults: map[string]string{}}
+	for _, c := range configs {
+		if s.Values[c.Key] = "unset"; c.Value != nil {
+			s.Values[c.Key] = *c.Value
+		}
+		if c.Key == "retention.ms" { // its built-in default is not among the synonyms
+			s.defaults[c.Key] = config.BuiltIn(config.RetentionMsKey)
+		}
+		for _, other := range c.Synonyms { // the one that counts first
+			if other.Source != kmsg.ConfigSourceDynamicTopicConfig && other.Value != nil {
+				s.defaults[c.Key] = *other.Value
+				if ms, is := config.PolicyIn(map[string]string{other.Key: *other.Value})[config.RetentionMsKey]; is { // from hours
+					s.defaults[c.Key] = ms
+				}
+				break
+			}
+		}
+	}
+	return s
+}
+
+// settingsBefore asks what the topics have before they are altered.
+func settingsBefore(ctx context.Context, adm *kadm.Client, names []string, o TopicAlter) (map[string]SettingsOf, error) {
+	configs, err := adm.DescribeTopicConfigs(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]SettingsOf{}
+	for _, name := range names {
+		resource, _ := configs.On(name, nil) // one that is unknown has none
+		all[name] = SettingsFrom(resource.Configs)
+	}
+	if o.partitions == 0 {
+		return all, nil
+	}
+	details, err := adm.ListTopicsWithInternal(ctx, names...)
+	for _, name := range names {
+		s := all[name]
+		s.partitions = len(details[name].Partitions)
+		all[name] = s
+	}
+	return all, err
+}
+
+// change says what is altered: old -> new.
+func (s SettingsOf) change(changes []kadm.AlterConfig, partitions int) string {
+	var list []string
+	for _, c := range changes {
+		old, ok := s.Values[c.Name]
+		if !ok {
+			old = "unset"
+		}
+		value := ""
+		if c.Value != nil {
+			value = command.Clean(*c.Value)
+		}
+		switch c.Op {
+		case kadm.DeleteConfig:
+			if !ok && len(s.Values) > 0 {
+				list = append(list, c.Name+": there is no such setting")
+				continue
+			}
+			list = append(list, fmt.Sprintf("%s: %s -> the broker's default", c.Name, command.Clean(old)))
+		case kadm.AppendConfig:
+			list = append(list, fmt.Sprintf("%s: %s, and %s", c.Name, command.Clean(old), value))
+		case kadm.SubtractConfig:
+			list = append(list, fmt.Sprintf("%s: %s, without %s", c.Name, command.Clean(old), value))
+		default:
+			list = append(list, fmt.Sprintf("%s: %s -> %s", c.Name, command.Clean(old), value))
+		}
+	}
+	if partitions > 0 {
+		list = append(list, fmt.Sprintf("partitions: %d -> %d", s.partitions, partitions))
+	}
+	return strings.Join(list, "; ")
+}
+
+func (a *App) topicAddPartitionsCommand() *cobra.Command {
+	var o TopicAlter
+	var more int
+	cmd := &cobra.Command{Use: "add-partitions NAME...", Short: "Add partitions to topics", Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		Long: "Add partitions to topics. New records may then go to another partition than older ones with\n" +
+			"the same key, and be read before them.",
+		Example: "  holdfast topic add-partitions orders -n 3        three more\n  holdfast topic add-partitions orders -n 3 --dry-run",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if more < 1 {
+				return command.Usagef("-n %d: expected the number of partitions to add", more)
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.addPartitions(ctx, adm, args, more, o) })
+		})}
+	cmd.Flags().IntVarP(&more, "num", "n", 0, "how many partitions to add")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
+	_ = cmd.MarkFlagRequired("num")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) addPartitions(ctx context.Context, adm *kadm.Client, names []string, more int, o TopicAlter) error {
+	details, err := adm.ListTopicsWithInternal(ctx, names...)
+	if err != nil {
+		return err
+	}
+	settings, _ := settingsBefore(ctx, adm, names, TopicAlter{}) // only for a warning
+	for _, name := range names {
+		a.warnMovedKeys(name, settings[name], nil)
+	}
+	grow := adm.CreatePartitions
+	done := "altered"
+	if o.dryRun {
+		grow, done = adm.ValidateCreatePartitions, "would-alter"
+	}
+	resp, err := grow(ctx, more, names...)
+	if err != nil {
+		return err
+	}
+	var list []topicResult
+	var firstErr error
+	for _, name := range names {
+		if r := resp[name]; r.Err != nil {
+			list = append(list, failed(name, r.Err, r.ErrMessage))
+			firstErr = command.CmpOr(firstErr, r.Err)
+			continue
+		}
+		had := len(details[name].Partitions)
+		list = append(list, topicResult{Topic: name, Result: done, Detail: fmt.Sprintf("partitions: %d -> %d", had, had+more)})
+	}
+	return a.resultsHere(list, firstErr)
+}
+
+func (a *App) topicDeleteCommand() *cobra.Command {
+	var yes, dryRun bool
+	cmd := &cobra.Command{Use: "delete NAME...", Aliases: []string{"rm"}, Short: "Delete topics and their records permanently",
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		Example: "  holdfast topic delete orders --dry-run     what would be lost\n  holdfast topic delete orders --yes",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteTopics(ctx, adm, args, yes, dryRun) })
+		})}
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be lost, but delete nothing")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) deleteTopics(ctx context.Context, adm *kadm.Client, names []string, yes, dryRun bool) error {
+	plan, total, err := recordsIn(ctx, adm, names)
+	if err != nil {
+		return err
+	}
+	if dryRun {
+		return a.resultsHere(plan, nil)
+	}
+	for _, r := range plan {
+		a.Talk("%s: %s", r.Topic, r.Detail)
+	}
+	if err := a.Confirm(yes, fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s cannot be undone.", len(names), total, a.Target)); err != nil {
+		return err
+	}
+	resp, err := adm.DeleteTopics(ctx, names...)
+	if err != nil {
+		return err
+	}
+	var list []topicResult
+	var firstErr error
+	for _, name := range names {
+		if r := resp[name]; r.Err != nil {
+			list = append(list, failed(name, r.Err, r.ErrMessage))
+			firstErr = command.CmpOr(firstErr, r.Err)
+			continue
+		}
+		list = append(list, topicResult{Topic: name, Result: "deleted"})
+	}
+	return a.resultsHere(list, firstErr)
+}
+
+// extents asks for the first offsets and the ends of topics, for a count. Partitions that
+// nobody serves are left out: they must not keep the rest waiting.
+func extents(ctx context.Context, adm *kadm.Client, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
+	short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
+	defer cancel()
+	asked := make(chan error, 1)
+	go func() {
+		var err error
+		starts, err = adm.ListStartOffsets(short, topics...)
+		asked <- err
+	}()
+	ends, err = adm.ListEndOffsets(short, topics...)
+	err = command.CmpOr(err, <-asked)
+	if some, part := errors.AsType[*kadm.ShardErrors](err); part && some != nil || short.Err() != nil {
+		err = ctx.Err()
+	}
+	return starts, ends, err
+}
+
+// recordsIn is the plan of a deletion: what each topic holds.
+func recordsIn(ctx context.Context, adm *kadm.Client, names []string) (plan []topicResult, total int64, err error) {
+	details, err := adm.ListTopicsWithInternal(ctx, names...)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, name := range names {
+		if err := details[name].Err; err != nil {
+			return nil, 0, fmt.Errorf("topic %s: %w", name, err)
+		}
+	}
+	starts, ends, err := extents(ctx, adm, names...)
+	if err != nil {
+		return nil, 0, err
+	}
+	settings, _ := settingsBefore(ctx, adm, names, TopicAlter{}) // only for a word
+	for _, name := range names {
+		var records int64
+		counted := 0
+		for p := range details[name].Partitions {
+			start, okStart := starts.Lookup(name, p)
+			if end, ok := ends.Lookup(name, p); ok && okStart && end.Err == nil && start.Err == nil {
+				records += end.Offset - start.Offset
+				counted++
+			}
+		}
+		total += records
+		detail := fmt.Sprintf("%d partitions, %s %d records", len(details[name].Partitions), settings[name].about(), records)
+		if silent := len(details[name].Partitions) - counted; silent > 0 {
+			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", silent)
+		}
+		plan = append(plan, topicResult{Topic: name, Result: "would-delete", Detail: detail})
+	}
+	return plan, total, nil
+}
+
+type topicTrim struct {
+	to         string
+	partitions []int32
+	yes        bool
+	dryRun     bool
+}
+
+func (a *App) topicTrimCommand() *cobra.Command {
+	var o topicTrim
+	cmd := &cobra.Command{Use: "trim NAME", Aliases: []string{"trim-prefix"}, Short: "Delete the oldest records of a topic permanently",
+		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
+		Long:    "Delete every record before an offset, permanently (DeleteRecords).\n\n-o is an offset, end (delete all current records), or @TIME: delete everything before\nthe first record at or after that time. TIME is RFC 3339, a date, milliseconds\nsince 1970, or a duration before now such as @-24h.",
+		Example: "  holdfast topic trim orders -o 1000 -p 0 --dry-run\n  holdfast topic trim orders -o @2026-01-31 --yes\n  holdfast topic trim orders -o end --yes",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.trimTopic(ctx, adm, args[0], o) })
+		})}
+	f := cmd.Flags()
+	f.StringVarP(&o.to, "offset", "o", "", "the first offset to keep: N, end or @TIME")
+	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be lost, but delete nothing")
+	_ = cmd.MarkFlagRequired("offset")
+	_ = cmd.RegisterFlagCompletionFunc("offset", cobra.FixedCompletions([]string{"end", "@-1h", "@-24h"}, cobra.ShellCompDirectiveNoFileComp))
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o topicTrim) error {
+	starts, err := adm.ListStartOffsets(ctx, topic)
+	if err != nil {
+		return err
+	}
+	targets, err := a.trimTargets(ctx, adm, topic, o)
+	if err != nil {
+		return err
+	}
+	var plan []topicResult
+	settings, _ := settingsBefore(ctx, adm, []string{topic}, TopicAlter{}) // only for words: the broker decides
+	if settings[topic].Values["cleanup.policy"] == "compact" {
+		return fmt.Errorf("%s cannot be trimmed: %s", command.Clean(topic), trimNeedsDelete)
+	}
+	offsets, about := kadm.Offsets{}, settings[topic].about()
+	var lost int64
+	for _, t := range targets {
+		start, ok := starts.Lookup(topic, t.Partition)
+		if err := command.CmpOr(t.Err, start.Err); err != nil {
+			return position.InPartition(topic, t.Partition, err)
+		}
+		if !ok || t.Offset <= start.Offset {
+			plan = append(plan, topicResult{Topic: topic, Partition: &t.Partition, Result: "nothing-to-do", Detail: fmt.Sprintf("already starts at %d", start.Offset)})
+			if ok && t.Offset > 0 { // an earlier trim may have reached only the leader
+				offsets.AddOffset(topic, t.Partition, t.Offset, -1)
+			}
+			continue
+		}
+		lost += t.Offset - start.Offset
+		offsets.AddOffset(topic, t.Partition, t.Offset, -1)
+		plan = append(plan, topicResult{Topic: topic, Partition: &t.Partition, Result: "would-trim",
+			Detail: fmt.Sprintf("offsets %d to %d, %s %d records", start.Offset, t.Offset, about, t.Offset-start.Offset)})
+	}
+	if o.dryRun || len(offsets) == 0 {
+		return a.resultsHere(plan, nil)
+	}
+	question := fmt.Sprintf("Deleting %s %d record(s) of %s on %s cannot be undone.", about, lost, topic, a.Target)
+	if err := a.Confirm(o.yes || lost == 0, question); err != nil {
+		return err
+	}
+	resp, err := adm.DeleteRecords(ctx, offsets)
+	if err != nil {
+		return err
+	}
+	var firstErr error
+	for i, r := range plan {
+		switch done := resp[topic][*r.Partition]; {
+		case done.Err != nil:
+			plan[i], firstErr = failed(topic, done.Err, whyNotTrimmed(done.Err)), command.CmpOr(firstErr, done.Err)
+			plan[i].Partition = r.Partition
+		case r.Result == "would-trim":
+			plan[i].Result, plan[i].Detail = "trimmed", fmt.Sprintf("begins at %d", done.LowWatermark)
+		}
+	}
+	return a.resultsHere(plan, firstErr)
+}
+
+const trimNeedsDelete = "with cleanup.policy=compact the oldest records may be the newest of their keys; set compact,delete first"
+
+// whyNotTrimmed explains an answer to DeleteRecords, which has no room for a message.
+func whyNotTrimmed(err error) string {
+	switch {
+	case errors.Is(err, kerr.PolicyViolation):
+		return trimNeedsDelete
+	case errors.Is(err, kerr.NotEnoughReplicasAfterAppend):
+		return "the leader has deleted the records, but a replica that may lead next still has them; " +
+			"trim again when the replicas are in sync"
+	case errors.Is(err, kerr.RequestTimedOut):
+		return "some replicas may have deleted the records, and others not; trim again"
+	}
+	return ""
+}
+
+// trimTargets finds the first offset that stays, by partition.
+func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o topicTrim) ([]kadm.ListedOffset, error) {
+	ends, err := adm.ListEndOffsets(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	if len(ends[topic]) == 0 {
+		return nil, fmt.Errorf("no partition of topic %s answers", topic)
+	}
+	listed := ends
+	fixed := int64(-1)
+	switch {
+	case o.to == "end":
+	case strings.HasPrefix(o.to, "@"):
+		at, err := position.ParseTime(strings.TrimPrefix(o.to, "@"), a.Streams.Clock.Now())
+		if err != nil {
+			return nil, command.Usagef("-o %s: %v", o.to, err)
+		}
+		if listed, err = adm.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topic); err != nil {
+			return nil, err
+		}
+	default:
+		n, err := strconv.ParseUint(o.to, 10, 63)
+		if err != nil {
+			return nil, command.Usagef("-o %s: expected an offset, end or @TIME", o.to)
+		}
+		fixed = int64(n)
+	}
+	var targets []kadm.ListedOffset
+	for _, t := range listed.Offsets().Sorted() {
+		if len(o.partitions) > 0 && !slices.Contains(o.partitions, t.Partition) {
+			continue
+		}
+		target := kadm.ListedOffset{Topic: topic, Partition: t.Partition, Offset: t.At}
+		if fixed >= 0 {
+			target.Offset = fixed
+		}
+		end, _ := ends.Lookup(topic, t.Partition)
+		if target.Err = end.Err; target.Err == nil && target.Offset > end.Offset {
+			return nil, command.Usagef("-o %s: partition %d ends at offset %d", o.to, t.Partition, end.Offset)
+		}
+		targets = append(targets, target)
+	}
+	if len(targets) == 0 {
+		return nil, command.Usagef("-p: topic %s has %d partitions", topic, len(ends[topic]))
+	}
+	return targets, nil
+}

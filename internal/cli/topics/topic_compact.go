@@ -1,0 +1,185 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/wire"
+)
+
+const topicCompactLong = `Compact topics now, whatever min.cleanable.dirty.ratio says. Every replica closes the segment that
+it is writing, and removes the records that a newer one with the same key replaces. The command waits
+until all have done so; after Ctrl-C they go on.
+
+The topics need cleanup.policy=compact, and you need the right to delete their records. Records that
+are younger than min.compaction.lag.ms stay, and so do tombstones until delete.retention.ms is over.
+The last record of a partition always stays. A pattern chooses only compacted topics.
+
+--dry-run estimates how many records have a newer one with the same key. It works for any topic.`
+
+type topicCompact struct {
+	partitions     []int32
+	dryRun, noWait bool
+}
+
+func (a *App) topicCompactCommand() *cobra.Command {
+	var o topicCompact
+	cmd := &cobra.Command{Use: "compact NAME|PATTERN...", Short: "Compact topics now: keep the newest record of each key",
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics, Long: topicCompactLong,
+		Example: "  holdfast topic compact prices --dry-run     about how many records would go\n  holdfast topic compact prices",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.compactTopics(ctx, adm, args, o) })
+		})}
+	f := cmd.Flags()
+	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
+	f.BoolVar(&o.dryRun, "dry-run", false, "estimate how many records would go, but change nothing")
+	f.BoolVar(&o.noWait, "no-wait", false, "return as soon as the brokers have the request")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []string, o topicCompact) error {
+	short, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	defer cancel()
+	named := slices.Clone(names)
+	names, err := matchingTopics(short, adm, named)
+	if err != nil {
+		return err
+	}
+	details, err := adm.ListTopicsWithInternal(short, names...)
+	if err != nil {
+		return err
+	}
+	settings, err := settingsBefore(short, adm, names, TopicAlter{})
+	if err != nil {
+		return err
+	}
+	isPlain := func(name string) bool {
+		_, known := settings[name].Values["cleanup.policy"]
+		return known && !settings[name].isCompacted() && !o.dryRun
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return !isPlain(name) }) { // a pattern chooses compacted topics only
+		names = slices.DeleteFunc(names, func(name string) bool { return isPlain(name) && !slices.Contains(named, name) })
+	}
+	for _, name := range names {
+		if err := choosePartitions(details[name], o.partitions); err != nil {
+			return fmt.Errorf("topic %s: %w", name, err)
+		}
+		if isPlain(name) {
+			policy := command.Clean(settings[name].Values["cleanup.policy"])
+			return command.WithFix(fmt.Errorf("topic %s is not compacted: its cleanup.policy is %s", name, policy),
+				"`%s` changes that; --dry-run says how many records would go.",
+				shell.Holdfast("topic alter", name).With("--set", "cleanup.policy=compact"))
+		}
+	}
+	a.Silence.Stop()
+	var list []topicResult
+	var firstErr error
+	for _, name := range names {
+		r := topicResult{Topic: name, Result: "would-compact"}
+		if o.dryRun {
+			e, estimateErr := a.estimateCompaction(ctx, details[name])
+			r.Detail, err = estimateText(e), estimateErr
+			if lag := settings[name].Values["min.compaction.lag.ms"]; lag != "" && lag != "0" {
+				r.Detail += "; those younger than min.compaction.lag.ms stay for now"
+			}
+		} else {
+			r.Result, r.Detail, err = a.compactTopic(ctx, adm, details[name], !o.noWait)
+		}
+		if err != nil && ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
+			r, firstErr = failed(name, err, ""), command.CmpOr(firstErr, err)
+		}
+		list = append(list, r)
+	}
+	return a.resultsHere(list, firstErr)
+}
+
+// choosePartitions leaves the partitions that are named; all where none is.
+func choosePartitions(d kadm.TopicDetail, named []int32) error {
+	if d.Err != nil {
+		return d.Err
+	}
+	for _, p := range named {
+		if _, ok := d.Partitions[p]; !ok {
+			return command.Usagef("-p %d: topic %s has %d partition(s)", p, d.Topic, len(d.Partitions))
+		}
+	}
+	maps.DeleteFunc(d.Partitions, func(p int32, _ kadm.PartitionDetail) bool { return len(named) > 0 && !slices.Contains(named, p) })
+	return nil
+}
+
+// compactEvery is how often the brokers are asked how far they are: first, and at least.
+const (
+	compactEveryFirst = 20 * time.Millisecond
+	compactEveryMost  = time.Second
+)
+
+// compactTopic asks the in-sync replicas for a round. The others compact when they have caught up.
+func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDetail, wait bool) (result, detail string, err error) {
+	_, ends, err := extents(ctx, adm, d.Topic)
+	if err != nil {
+		return "", "", err
+	}
+	todo := map[replicaOf]int64{}
+	for _, p := range d.Partitions.Sorted() {
+		end, ok := ends.Lookup(d.Topic, p.Partition)
+		if !ok || end.Err != nil {
+			return "", "", fmt.Errorf("no broker serves partition %d now; see `%s`", p.Partition, shell.Holdfast("topic describe", d.Topic))
+		}
+		for _, broker := range p.Replicas {
+			if slices.Contains(p.ISR, broker) {
+				todo[replicaOf{broker, p.Partition}] = end.Offset
+			} else {
+				a.Talk("warning: broker %d is not in sync with partition %d of %s, and is left out", broker, p.Partition, d.Topic)
+			}
+		}
+	}
+	var sum compactedSum
+	ran := map[replicaOf]bool{}
+	ask, began, told := maps.Clone(todo), a.Streams.Clock.Now(), false
+	for pause := compactEveryFirst; ; pause = min(2*pause, compactEveryMost) {
+		reports, err := a.askReplicas(ctx, d.Topic, wire.OffsetCompact, ask)
+		if err != nil {
+			return "", "", err
+		}
+		clear(ask)
+		for _, r := range reports {
+			switch {
+			case r.Stuck:
+				return "", "", fmt.Errorf("partition %d on broker %d: %s", r.partition, r.broker, command.Clean(r.State))
+			case r.Busy:
+				ask[r.replicaOf], ran[r.replicaOf] = 0, true
+			case r.broker == d.Partitions[r.partition].Leader:
+				sum.add(r.Report, todo[r.replicaOf], ran[r.replicaOf])
+			}
+		}
+		switch {
+		case len(ask) == 0 && sum.bytes == 0 && sum.waits != "":
+			return "nothing-to-do", "compaction " + sum.waits, nil
+		case len(ask) == 0:
+			return "compacted", sum.String(), nil
+		case !wait:
+			return "compacting", fmt.Sprintf("`%s` shows how far it is", shell.Holdfast("topic describe", d.Topic)), nil
+		case !told && a.Streams.Clock.Since(began) > connect.Patience:
+			told = true
+			a.Talk("%s: waiting for %d replica(s); they go on after Ctrl-C", d.Topic, len(ask))
+		}
+		if !clock.Wait(ctx, a.Streams.Clock, pause, nil) {
+			return "", "", errors.Join(ctx.Err(), context.Cause(ctx))
+		}
+	}
+}

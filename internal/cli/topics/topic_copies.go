@@ -1,0 +1,143 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/command"
+)
+
+// alterReplicas asks for another number of copies of topics. The brokers copy in the
+// background; what is dropped goes when the rest is in sync.
+func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []string, o TopicAlter) error {
+	all, err := adm.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return err
+	}
+	brokers, err := adm.ListBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	if o.replicas > len(brokers) {
+		return command.Usagef("--replicas %d: the cluster has only %d brokers", o.replicas, len(brokers))
+	}
+	if o.replicas == 1 {
+		a.warnOneCopy(len(brokers))
+	}
+	spread := newSpread(brokers, all)
+	var list []topicResult
+	var firstErr error
+	var q kadm.AlterPartitionAssignmentsReq
+	for _, name := range names {
+		t, ok := all[name]
+		if err := t.Err; !ok || err != nil {
+			err = command.CmpOr(err, kerr.UnknownTopicOrPartition)
+			list, firstErr = append(list, failed(name, err, "")), command.CmpOr(firstErr, err)
+			continue
+		}
+		r := topicResult{Topic: name, Result: "nothing-to-do", Detail: fmt.Sprintf("every partition has %d replica(s)", o.replicas)}
+		if had := spread.resizeTopic(t, o.replicas, &q); had > 0 {
+			r.Result, r.Detail = "altered", fmt.Sprintf("replicas: %d -> %d; \"topic describe\" shows the progress", had, o.replicas)
+			if o.dryRun {
+				r.Result = "would-alter"
+			}
+		}
+		list = append(list, r)
+	}
+	if o.dryRun || firstErr != nil || len(q) == 0 {
+		return a.resultsHere(list, firstErr)
+	}
+	resp, err := adm.AlterPartitionAssignments(ctx, q)
+	if err != nil {
+		return err
+	}
+	for i := range list {
+		for _, p := range resp[list[i].Topic] {
+			if p.Err != nil {
+				list[i], firstErr = failed(list[i].Topic, p.Err, p.ErrMessage), command.CmpOr(firstErr, p.Err)
+			}
+		}
+	}
+	return a.resultsHere(list, firstErr)
+}
+
+// spread counts replicas by broker, so that new ones go where the fewest are.
+type spread struct {
+	live     []int32
+	replicas map[int32]int
+	racks    map[int32]string
+}
+
+func newSpread(brokers kadm.BrokerDetails, topics kadm.TopicDetails) *spread {
+	s := &spread{replicas: map[int32]int{}, racks: map[int32]string{}}
+	for _, b := range brokers {
+		s.live = append(s.live, b.NodeID)
+		if b.Rack != nil {
+			s.racks[b.NodeID] = *b.Rack
+		}
+	}
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				s.replicas[id]++
+			}
+		}
+	}
+	return s
+}
+
+// resizeTopic asks for n replicas of each partition of a topic. It returns how many one
+// has that changes, 0 where none does.
+func (s *spread) resizeTopic(t kadm.TopicDetail, n int, q *kadm.AlterPartitionAssignmentsReq) (had int) {
+	for _, p := range t.Partitions.Sorted() {
+		if len(p.Replicas) != n {
+			had = len(p.Replicas)
+			q.Assign(t.Topic, p.Partition, s.resize(p, n))
+		}
+	}
+	return had
+}
+
+// resize is the partition's replicas with so many of them: the first stays the
+// preferred leader. New ones go to racks that have none, then to brokers with the
+// fewest; those that are not in sync, and do not lead, are dropped first.
+func (s *spread) resize(p kadm.PartitionDetail, n int) []int32 {
+	to := slices.Clone(p.Replicas)
+	for len(to) > n {
+		worth := func(id int32) int { return 2*btoi(id == p.Leader) + btoi(slices.Contains(p.ISR, id)) }
+		drop := 0
+		for i, id := range to {
+			if worth(id) <= worth(to[drop]) {
+				drop = i
+			}
+		}
+		s.replicas[to[drop]]--
+		to = slices.Delete(to, drop, drop+1)
+	}
+	for len(to) < n {
+		next, best := int32(-1), [3]int{}
+		for _, id := range s.live {
+			if slices.Contains(to, id) {
+				continue
+			}
+			taken := slices.ContainsFunc(to, func(other int32) bool { return s.racks[other] == s.racks[id] })
+			if cost := [3]int{btoi(taken), s.replicas[id], int(id)}; next < 0 || slices.Compare(cost[:], best[:]) < 0 {
+				next, best = id, cost
+			}
+		}
+		s.replicas[next]++
+		to = append(to, next)
+	}
+	return to
+}
+
+func btoi(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,355 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/position"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// DescribedTopic is everything that topic describe says of a topic.
+type DescribedTopic struct {
+	Topic             string `json:"topic"`
+	ID                string `json:"id,omitempty"`
+	Internal          bool   `json:"internal"`
+	ReplicationFactor int    `json:"replication_factor"`
+	AcksPolicy        string `json:"acks_policy"` // "unknown" where the broker has no such setting
+	Durability        string `json:"durability"`
+	traffic
+	// Stale says why the partitions are shown as they were, not as they are.
+	Stale      string               `json:"stale,omitempty"`
+	Partitions []describedPartition `json:"partitions"`
+	Configs    []describedConfig    `json:"configs"`
+}
+
+type describedPartition struct {
+	Partition   int32              `json:"partition"`
+	Leader      int32              `json:"leader"`
+	LeaderEpoch int32              `json:"leader_epoch"`
+	Replicas    []int32            `json:"replicas"`
+	ISR         []int32            `json:"isr"`
+	ELR         []int32            `json:"elr,omitempty"` // may be elected besides those in sync (KIP-966)
+	MinISR      int                `json:"min_insync_replicas,omitempty"`
+	Start       int64              `json:"start_offset"`    // -1: unknown
+	End         int64              `json:"end_offset"`      // exclusive; -1: unknown
+	Bytes       *int64             `json:"bytes,omitempty"` // on disk; nil: unknown
+	States      []describedReplica `json:"replica_states,omitempty"`
+	Waiting     int                `json:"waiting_writes,omitempty"`
+	Suspended   bool               `json:"suspended,omitempty"` // the leader takes no writes: it hears no controller
+	Waits       string             `json:"waits,omitempty"`     // what a write waits for, or why it is refused
+	Error       string             `json:"error,omitempty"`
+	// Forced is the last forced recovery of the partition.
+	Forced *forcedRecovery `json:"forced_recovery,omitempty"`
+	// GivenUp are offsets that operators have decided to go on without.
+	GivenUp []admin.GivenUp `json:"given_up,omitempty"`
+	// Compaction is how far each replica is compacted.
+	Compaction []describedCompaction `json:"compaction,omitempty"`
+}
+
+type describedConfig struct {
+	Key    string  `json:"key"`
+	Value  *string `json:"value"`
+	Source string  `json:"source"`
+}
+
+type topicDescribe struct {
+	all   bool
+	over  time.Duration
+	admin string
+	watch bool
+	short bool
+}
+
+func (a *App) topicDescribeCommand() *cobra.Command {
+	var o topicDescribe
+	cmd := &cobra.Command{Use: "describe NAME|PATTERN...", Aliases: []string{"desc", "info"},
+		Short: "Show partitions, offsets and settings of topics",
+		Args:  command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		Long: topicDescribeLong,
+		Example: "  holdfast topic describe orders\n  holdfast topic describe 'orders-*' --short\n" +
+			"  holdfast topic describe orders --rate 2s\n  holdfast topic describe orders --all-configs -O yaml",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if o.over < 0 {
+				return command.Usagef("--rate %s: expected a duration such as 2s", o.over)
+			}
+			if o.watch {
+				return a.Watch(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.describeTopics(ctx, adm, args, o) })
+			}
+			return a.AskFor(cmd, o.over, func(ctx context.Context, adm *kadm.Client) error { return a.describeTopics(ctx, adm, args, o) })
+		})}
+	cmd.Flags().BoolVarP(&o.all, "all-configs", "a", false, "show every setting, including defaults")
+	cmd.Flags().DurationVar(&o.over, "rate", 0, "measure the write rate for this long, for example 2s, instead of showing that of the last minute")
+	cmd.Flags().StringVar(&o.admin, "admin", "", "HOST:PORT of a broker's admin listener, which counts requests with weak acks; only needed if the broker cannot name it itself (HOLDFAST_ADMIN)")
+	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "refresh every second until Ctrl-C")
+	cmd.Flags().BoolVarP(&o.short, "short", "s", false, "one line per topic, and its problems")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+const topicDescribeLong = `Show partitions, offsets and settings of topics: acks.policy, durability and
+min.insync.replicas always, other settings if they differ from the default. It also shows how
+much was written in the last minute, by the records' timestamps, and which clients write with
+weak acks. For topics with several replicas it shows what each broker has on stable storage,
+and why writes wait or are refused. For compacted topics it shows clean and dirty bytes, the live
+keys that the last round counted, and what the next round waits for.`
+
+func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []string, o topicDescribe) error {
+	names, err := matchingTopics(ctx, adm, names)
+	if err != nil {
+		return err
+	}
+	details, err := adm.ListTopicsWithInternal(ctx, names...)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if err := details[name].Err; err != nil {
+			return fmt.Errorf("describe topic %s: %w", name, err)
+		}
+	}
+	brokers, err := adm.ListBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	starts, ends, recent, err := a.offsets(ctx, adm, names)
+	if err != nil {
+		return err
+	}
+	configs, err := adm.DescribeTopicConfigs(ctx, names...)
+	if err != nil {
+		return err
+	}
+	var list []DescribedTopic
+	var rows []any
+	for _, name := range names {
+		t := DescribeTopic(details[name], starts, ends)
+		t.addConfigs(configs, o.all)
+		t.rateOf(recent)
+		list = append(list, t)
+	}
+	Sizes(ctx, adm, list)
+	a.describeCompaction(ctx, brokers, list)
+	open := a.describeReplicas(ctx, adm, brokers, list)
+	if o.admin == "" && a.Profile == "" {
+		o.admin = a.Streams.Getenv("HOLDFAST_ADMIN")
+	}
+	if _, p, err := a.ChosenProfile(); err == nil && o.admin == "" {
+		o.admin = p.Admin
+	}
+	var admins []string
+	if o.admin != "" {
+		admins = append(admins, o.admin)
+	}
+	for _, d := range open {
+		if d.Address != "" && d.Address != o.admin {
+			admins = append(admins, d.Address)
+		}
+	}
+	a.weakAcks(ctx, open, admins, list)
+	if err := a.rates(ctx, adm, list, o.over); err != nil {
+		return err
+	}
+	stale := knownFromBefore(ctx, open)
+	for i := range list {
+		list[i].Stale = stale
+		rows = append(rows, list[i])
+	}
+	defer a.TellTroubles(ctx)
+	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error { return a.printTopics(list, o.short) }})
+}
+
+func (a *App) printTopics(list []DescribedTopic, short bool) error {
+	for i, t := range list {
+		print := a.printTopic
+		if short {
+			print = a.printShort
+		} else if i > 0 {
+			fmt.Fprintln(a.Streams.Out)
+		}
+		if err := print(t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// knownFromBefore says why brokers may name leaders that are gone; empty: they do not.
+func knownFromBefore(ctx context.Context, open []connect.Door) string {
+	statuses, _ := connect.BrokerStatuses(ctx, open)
+	var brokers []verdict.Broker
+	for _, s := range statuses {
+		brokers = append(brokers, connect.OfItself(s))
+	}
+	return verdict.NoController(brokers)
+}
+
+// offsets asks for the first and the last offset of every partition, and for the
+// first one of the last minute. Those of a partition whose leader does not answer
+// stay unknown, unless none answers.
+func (a *App) offsets(ctx context.Context, adm *kadm.Client, names []string) (starts, ends, recent kadm.ListedOffsets, err error) {
+	short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
+	defer cancel()
+	var some *kadm.ShardErrors
+	if starts, err = adm.ListStartOffsets(short, names...); err != nil && !errors.As(err, &some) && short.Err() == nil {
+		return nil, nil, nil, err
+	}
+	// Before the ends: what is written in between is of the last minute.
+	recent, _ = adm.ListOffsetsAfterMilli(short, a.Streams.Clock.Now().Add(-recentWrites).UnixMilli(), names...)
+	if ends, err = adm.ListEndOffsets(short, names...); err != nil && !errors.As(err, &some) && short.Err() == nil {
+		return nil, nil, nil, err
+	}
+	return starts, ends, recent, ctx.Err()
+}
+
+func DescribeTopic(d kadm.TopicDetail, starts, ends kadm.ListedOffsets) DescribedTopic {
+	t := DescribedTopic{Topic: d.Topic, Internal: d.IsInternal, ReplicationFactor: d.Partitions.NumReplicas(), AcksPolicy: "unknown", Durability: "unknown"}
+	if d.ID != (kadm.TopicID{}) {
+		t.ID = kafka.UUID(d.ID).String()
+	}
+	for _, p := range d.Partitions.Sorted() {
+		row := describedPartition{Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR, Start: -1, End: -1}
+		start, okStart := starts.Lookup(d.Topic, p.Partition)
+		end, okEnd := ends.Lookup(d.Topic, p.Partition)
+		if err := command.CmpOr(p.Err, command.CmpOr(start.Err, end.Err)); err != nil {
+			row.Error = err.Error()
+		}
+		if okStart && start.Err == nil {
+			row.Start = start.Offset
+		}
+		if okEnd && end.Err == nil {
+			row.End = end.Offset
+		}
+		t.Partitions = append(t.Partitions, row)
+	}
+	return t
+}
+
+// alwaysShown are settings that decide what an acknowledgement is worth.
+var alwaysShown = []string{"acks.policy", "durability", "min.insync.replicas"}
+
+func (t *DescribedTopic) addConfigs(configs kadm.ResourceConfigs, all bool) {
+	t.Configs = []describedConfig{}
+	resource, err := configs.On(t.Topic, nil)
+	if err != nil || resource.Err != nil {
+		return
+	}
+	for _, c := range resource.Configs {
+		if c.Value != nil && c.Key == "acks.policy" {
+			t.AcksPolicy = *c.Value
+		}
+		if c.Value != nil && c.Key == "durability" {
+			t.Durability = *c.Value
+		}
+		if all || c.Source != kmsg.ConfigSourceDefaultConfig || slices.Contains(alwaysShown, c.Key) {
+			source := strings.ToLower(strings.TrimSuffix(c.Source.String(), "_CONFIG"))
+			t.Configs = append(t.Configs, describedConfig{Key: c.Key, Value: c.Value, Source: source})
+		}
+	}
+	slices.SortFunc(t.Configs, func(x, y describedConfig) int { return strings.Compare(x.Key, y.Key) })
+}
+
+func (a *App) printTopic(t DescribedTopic) error {
+	out := a.Streams.Out
+	fmt.Fprintf(out, "Topic:               %s\n", t.Topic)
+	if t.ID != "" {
+		fmt.Fprintf(out, "Id:                  %s\n", t.ID)
+	}
+	fmt.Fprintf(out, "Replication factor:  %d\n", t.ReplicationFactor)
+	fmt.Fprint(out, t.lines())
+	fmt.Fprintf(out, "Acknowledgements:    acks.policy=%s  %s\n", t.AcksPolicy, acksMeaning(t.AcksPolicy))
+	fmt.Fprintf(out, "Durability:          durability=%s  %s\n\n", t.Durability, durabilityMeaning(t.Durability))
+	if warning := t.warnPromise(); warning != "" {
+		fmt.Fprintf(out, "%s\n\n", warning)
+	}
+	if t.Stale != "" {
+		fmt.Fprintf(out, "WARNING: leaders and in-sync replicas may be out of date: %s\n\n", t.Stale)
+	}
+	var grid [][]any
+	for _, p := range t.Partitions {
+		size := "?"
+		if p.Bytes != nil {
+			size = command.BytesText(*p.Bytes)
+		}
+		row := []any{p.Partition, leaderText(p.Leader), p.LeaderEpoch, IDs(p.Replicas), isrText(p), command.Offset(p.Start), command.Offset(p.End), size}
+		if p.Error != "" {
+			row = append(row, p.Error)
+		}
+		grid = append(grid, row)
+	}
+	if err := a.Grid([]any{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START", "END", "SIZE"}, grid); err != nil {
+		return err
+	}
+	if err := a.printReplicas(t); err != nil {
+		return err
+	}
+	if err := a.printCompaction(t); err != nil {
+		return err
+	}
+	fmt.Fprintln(out)
+	grid = nil
+	for _, c := range t.Configs {
+		value := "-"
+		if c.Value != nil {
+			value = command.Clean(*c.Value)
+		}
+		grid = append(grid, []any{c.Key, value, c.Source})
+	}
+	return a.Grid([]any{"SETTING", "VALUE", "SOURCE"}, grid)
+}
+
+func leaderText(id int32) string {
+	if id < 0 {
+		return "none"
+	}
+	return fmt.Sprint(id)
+}
+
+// isrText is the in-sync set, and whoever else could be elected.
+func isrText(p describedPartition) string {
+	text := IDs(p.ISR)
+	if len(p.ELR) > 0 {
+		text += " (or " + IDs(p.ELR) + ")"
+	}
+	return text
+}
+
+func acksMeaning(policy string) string {
+	switch policy {
+	case "upgrade":
+		return "(acks=1 is treated as acks=all)"
+	case "warn", "allow":
+		return "(UNSAFE: acks=1 is acknowledged by the leader alone)"
+	case "reject":
+		return "(acks 0 and 1 are refused)"
+	}
+	return "(this broker has no such setting)"
+}
+
+// pageCacheMode is the durability under which a record counts before it is on a disk.
+const pageCacheMode = "page-cache"
+
+func durabilityMeaning(mode string) string {
+	switch mode {
+	case "fsync":
+		return "(acknowledged once on stable storage)"
+	case pageCacheMode:
+		return "(UNSAFE: a power cut loses acknowledged records)"
+	}
+	return "(unknown: this broker does not have this setting)"
+}
+
+func IDs(list []int32) string { return command.Joined(list, ",") }

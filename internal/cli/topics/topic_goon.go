@@ -1,0 +1,80 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/protocol/wire"
+)
+
+// missingRecords is what a partition that has a leader lacks, and what was done.
+type missingRecords struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Leader    int32  `json:"leader"`
+	Missing   string `json:"missing"` // in the leader's words
+	Executed  bool   `json:"executed"`
+	Cluster   string `json:"cluster"`
+}
+
+// goOnWithout asks the leader of a partition what is missing, or to go on without it.
+func (a *App) goOnWithout(ctx context.Context, topic string, o topicRecover, leader int32) error {
+	if o.from >= 0 && o.from != leader {
+		return fmt.Errorf("partition %d of %s is led by broker %d: --from is only for a partition without a leader", o.partition, topic, leader)
+	}
+	q := kmsg.NewPtrElectLeadersRequest()
+	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(connect.AnswerMax/time.Millisecond)
+	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
+	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: leader, ValidateOnly: !o.execute, Reason: o.reason}.Append(nil))
+	reply, err := a.Client.Broker(int(leader)).Request(ctx, q)
+	if err != nil {
+		return fmt.Errorf("ask broker %d what is missing: %w", leader, err)
+	}
+	code, message := reply.(*kmsg.ElectLeadersResponse).ErrorCode, ""
+	for _, t := range reply.(*kmsg.ElectLeadersResponse).Topics {
+		for _, p := range t.Partitions {
+			if code = p.ErrorCode; p.ErrorMessage != nil {
+				message = command.Clean(*p.ErrorMessage)
+			}
+		}
+	}
+	if code == 0 && message == "" { // a broker that says nothing
+		code = kerr.ElectionNotNeeded.Code
+	}
+	r := missingRecords{Topic: topic, Partition: o.partition, Leader: leader, Missing: message, Executed: o.execute, Cluster: a.Target}
+	if err := goOnRefused(r, kerr.ErrorForCode(code)); err != nil {
+		return err
+	}
+	return a.Print(command.Listing{Value: r, Text: func(bool) error {
+		_, err := fmt.Fprint(a.Streams.Out, r.text())
+		return err
+	}})
+}
+
+func (r missingRecords) text() string {
+	where := fmt.Sprintf("Partition %d of %s on %s", r.Partition, r.Topic, r.Cluster)
+	if r.Executed {
+		return fmt.Sprintf("%s, led by broker %d, continues without %s.\n", where, r.Leader, r.Missing)
+	}
+	return fmt.Sprintf("%s is led by broker %d. Missing: %s.\n\nNothing was changed. If no backup and no disk that can come back has these records,\n--reason TEXT --execute continues without them.\n", where, r.Leader, r.Missing)
+}
+
+// goOnRefused says why a leader does not tell what is missing, or does not go on without it.
+func goOnRefused(r missingRecords, err error) error {
+	switch err {
+	case nil:
+		return nil
+	case kerr.ElectionNotNeeded:
+		return fmt.Errorf("partition %d of %s is led by broker %d and is not missing any record: there is nothing to recover", r.Partition, r.Topic, r.Leader)
+	case kerr.InvalidRequest: // the question is newer than the broker
+		return fmt.Errorf("partition %d of %s is led by broker %d, which runs an older version and cannot tell what is missing: upgrade it and ask again", r.Partition, r.Topic, r.Leader)
+	default:
+		return fmt.Errorf("partition %d of %s on broker %d: %s", r.Partition, r.Topic, r.Leader, command.Detailed(err, r.Missing))
+	}
+}

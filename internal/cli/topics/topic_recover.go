@@ -1,0 +1,238 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/wire"
+)
+
+type topicRecover struct {
+	partition int32
+	from      int32
+	reason    string
+	execute   bool
+}
+
+const topicRecoverLong = `Continue with a partition after records were permanently lost.
+
+If the partition has a leader but no replica still has some of its records (they are corrupt on
+every disk, or files of the only copy were deleted), this command lists the missing offsets.
+With --reason and --execute the partition continues without them: consumers skip them, and
+nothing else is lost. Data that is removed from an unreadable file is kept next to it, in a
+directory "set-aside-...". Records that another replica may still have are never given up: the
+command names that replica's broker, and says what to do.
+
+A partition without a leader recovers by itself as soon as enough replicas are back: wait for
+them if you can. Use this command only if their disks will never come back. It shows what each
+replica has, and what would be lost with it as leader. It changes nothing without --from,
+--reason and --execute.
+
+Records that only the other replicas have are removed from them when they return, but kept in a
+file: the broker's log names it, and "holdfast log dump FILE" reads it. "topic describe" shows
+the decision from then on. The command needs a controller, and so a majority of the voters.`
+
+func (a *App) topicRecoverCommand() *cobra.Command {
+	o := topicRecover{}
+	cmd := &cobra.Command{Use: "recover NAME", Short: "Continue with a partition after losing records or replicas", Long: topicRecoverLong, Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
+		Example: "  holdfast topic recover orders -p 0                show what is missing, or what each replica has\n" +
+			"  holdfast topic recover orders -p 0 --reason 'rm on the wrong disk' --execute\n" +
+			"  holdfast topic recover orders -p 0 --from 3       show what is lost if broker 3 leads\n" +
+			"  holdfast topic recover orders -p 0 --from 3 --reason 'disks of 1 and 2 burnt' --execute",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			switch {
+			case o.execute && o.reason == "":
+				return command.Usagef("--execute needs --reason TEXT, which is stored with the decision")
+			case o.partition < 0:
+				return command.Usagef("-p %d: expected a partition", o.partition)
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.recoverPartition(ctx, adm, args[0], o) })
+		})}
+	f := cmd.Flags()
+	f.Int32VarP(&o.partition, "partition", "p", -1, "the partition")
+	f.Int32Var(&o.from, "from", -1, "the broker whose replica becomes the leader")
+	f.StringVar(&o.reason, "reason", "", "who decided this, and why; it is stored with the partition")
+	f.BoolVar(&o.execute, "execute", false, "do it")
+	_ = cmd.MarkFlagRequired("partition")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// recovery is a partition without a leader, what its replicas hold, and what was done.
+type recovery struct {
+	Topic     string             `json:"topic"`
+	Partition int32              `json:"partition"`
+	Complete  []int32            `json:"complete_replicas"` // had every acknowledged record
+	Replicas  []recoverableState `json:"replicas"`
+	From      *int32             `json:"from,omitempty"`
+	Verdict   string             `json:"verdict,omitempty"` // the controller's words about From
+	Executed  bool               `json:"executed"`
+	Cluster   string             `json:"cluster"`
+}
+
+// recoverableState is one replica as a leader to be.
+type recoverableState struct {
+	Broker    int32  `json:"broker"`
+	LastEpoch int32  `json:"last_epoch"`  // of its last batch; -1: unknown, or an empty log
+	Durable   int64  `json:"durable_end"` // exclusive; -1: unknown
+	Loses     string `json:"loses"`       // if it leads; or why it cannot
+}
+
+func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic string, o topicRecover) error {
+	details, err := adm.ListTopicsWithInternal(ctx, topic)
+	if err == nil {
+		err = details[topic].Err
+	}
+	if err != nil {
+		return fmt.Errorf("recover topic %s: %w", topic, err)
+	}
+	d, ok := details[topic].Partitions[o.partition]
+	switch {
+	case !ok:
+		return command.Usagef("-p %d: topic %s has %d partitions", o.partition, topic, len(details[topic].Partitions))
+	case d.Leader >= 0:
+		return a.goOnWithout(ctx, topic, o, d.Leader)
+	case o.execute && o.from < 0:
+		return command.Usagef("partition %d of %s has no leader: --execute needs --from BROKER as well", o.partition, topic)
+	}
+	brokers, err := adm.ListBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	t := DescribeTopic(details[topic], nil, nil)
+	t.Partitions = slices.DeleteFunc(t.Partitions, func(p describedPartition) bool { return p.Partition != o.partition })
+	a.describeReplicas(ctx, adm, brokers, []DescribedTopic{t})
+	r := recoveryOf(topic, &t.Partitions[0])
+	r.Cluster = a.Target
+	if o.from >= 0 {
+		r.From = &o.from
+		if r.Verdict, err = a.forceElection(ctx, topic, o); err != nil {
+			return fmt.Errorf("continue with broker %d: %w", o.from, err)
+		}
+		r.Executed = o.execute
+	}
+	return a.printRecovery(r, o)
+}
+
+// recoveryOf says of each replica what is lost if it leads.
+func recoveryOf(topic string, p *describedPartition) recovery {
+	r := recovery{Topic: topic, Partition: p.Partition, Complete: append(slices.Clone(p.ISR), p.ELR...)}
+	known := int64(0) // committed for sure
+	for _, s := range p.States {
+		known = max(known, s.HighWatermark)
+	}
+	for _, s := range p.States {
+		x := recoverableState{Broker: s.Broker, LastEpoch: s.LastEpoch, Durable: s.Durable}
+		switch {
+		case s.Unknown != "":
+			x.Loses = command.Clean(s.Unknown)
+		case s.Fault != "":
+			x.Loses = "it cannot lead: " + command.Clean(s.Fault)
+		case s.Durable < known:
+			x.Loses = fmt.Sprintf("offsets %d to %d, which are known to be acknowledged, and any records after them", s.Durable, known-1)
+		default:
+			x.Loses = fmt.Sprintf("all acknowledged records from offset %d on", s.Durable)
+		}
+		r.Replicas = append(r.Replicas, x)
+	}
+	return r
+}
+
+// forceElection asks for the forced recovery, or only for what it would lose.
+func (a *App) forceElection(ctx context.Context, topic string, o topicRecover) (string, error) {
+	q := kmsg.NewPtrElectLeadersRequest()
+	q.ElectionType, q.TimeoutMillis = wire.ElectionForced, int32(connect.AnswerMax/time.Millisecond)
+	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
+	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: o.from, ValidateOnly: !o.execute, Reason: o.reason}.Append(nil))
+	answer, err := q.RequestWith(ctx, a.Client)
+	if err != nil {
+		return "", err
+	}
+	message, code := "", answer.ErrorCode
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			code = p.ErrorCode
+			if p.ErrorMessage != nil {
+				message = *p.ErrorMessage
+			}
+		}
+	}
+	if err := kerr.ErrorForCode(code); err != nil {
+		return "", fmt.Errorf("%s", command.Detailed(err, message))
+	}
+	return command.Clean(message), nil
+}
+
+func (a *App) printRecovery(r recovery, o topicRecover) error {
+	return a.Print(command.Listing{Value: r, Text: func(bool) error {
+		out, has := a.Streams.Out, "has"
+		if r.Executed {
+			has = "had"
+		}
+		fmt.Fprintf(out, "Partition %d of %s on %s %s no leader.", r.Partition, r.Topic, r.Cluster, has)
+		if len(r.Complete) > 0 && !r.Executed {
+			fmt.Fprintf(out, " Broker %s has every acknowledged record: if it can come back, wait for it, and\nnothing is lost.",
+				command.Joined(r.Complete, " or "))
+		}
+		fmt.Fprint(out, "\n\n")
+		var grid [][]any
+		for _, x := range r.Replicas {
+			grid = append(grid, []any{x.Broker, command.Offset(int64(x.LastEpoch)), command.Offset(x.Durable), x.Loses})
+		}
+		if err := a.Grid([]any{"BROKER", "LAST EPOCH", "DURABLE END", "IF IT LEADS, THIS IS LOST"}, grid); err != nil {
+			return err
+		}
+		if r.Verdict != "" {
+			fmt.Fprintf(out, "\nThe controller says: %s.\n", r.Verdict)
+		}
+		switch {
+		case r.Executed:
+			fmt.Fprintf(out, "\nDone: broker %d leads. `%s` shows whether writes wait for more replicas.\n", o.from,
+				shell.Holdfast("topic describe", r.Topic))
+		case r.From != nil:
+			fmt.Fprintln(out, "\nNothing was changed: add --reason TEXT --execute to do it.")
+		default:
+			fmt.Fprintln(out, "\nNothing was changed: --from BROKER shows more about one choice.")
+		}
+		return nil
+	}})
+}
+
+// forcedText is the record of a forced recovery, for describe.
+func (f forcedRecovery) text() string {
+	return fmt.Sprintf("a recovery was forced on %s, in leader epoch %d: acknowledged records from offset %d on may be lost (%s)",
+		time.UnixMilli(f.At).UTC().Format("2006-01-02 15:04 UTC"), f.LeaderEpoch, f.Cut, command.Clean(f.Reason))
+}
+
+// forcedTogether is the text where one decision was about every partition of several, as it
+// is when a cluster is founded anew.
+func (t DescribedTopic) forcedTogether() string {
+	for i := range t.Partitions {
+		f, first := t.Partitions[i].Forced, t.Partitions[0].Forced
+		if len(t.Partitions) < 2 || f == nil || f.At != first.At || f.Reason != first.Reason {
+			return ""
+		}
+	}
+	f := t.Partitions[0].Forced
+	return fmt.Sprintf("a recovery was forced on %s: records that only other brokers had are lost (%s)",
+		time.UnixMilli(f.At).UTC().Format("2006-01-02 15:04 UTC"), command.Clean(f.Reason))
+}
+
+// forcedRecovery is what an operator has decided about a partition.
+type forcedRecovery struct {
+	LeaderEpoch int32  `json:"leader_epoch"`
+	Cut         int64  `json:"cut"`
+	At          int64  `json:"at_ms"`
+	Reason      string `json:"reason"`
+}

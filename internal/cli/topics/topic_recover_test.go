@@ -1,0 +1,54 @@
+package topics
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+)
+
+// Each replica is shown with what its leadership loses, as far as anybody knows.
+func TestRecovery_SaysWhatIsLost(t *testing.T) {
+	r := recoveryOf("orders", &describedPartition{Partition: 2, ISR: []int32{1}, ELR: []int32{2}, States: []describedReplica{
+		{Broker: 1, Durable: -1, LastEpoch: -1, HighWatermark: -1, Unknown: "the broker is down"},
+		{Broker: 3, Durable: 20, LastEpoch: 4, HighWatermark: 20},
+		{Broker: 4, Durable: 35, LastEpoch: 4, HighWatermark: 30},
+		{Broker: 5, Durable: 35, LastEpoch: 4, HighWatermark: 30, Fault: "rot"},
+	}})
+	if len(r.Complete) != 2 || len(r.Replicas) != 4 {
+		t.Fatalf("%+v", r)
+	}
+	for i, want := range []string{"is down", "offsets 20 to 29, which are known to be acknowledged", "from offset 35 on", "cannot lead: rot"} {
+		if !strings.Contains(r.Replicas[i].Loses, want) {
+			t.Errorf("broker %d: %q, want %q", r.Replicas[i].Broker, r.Replicas[i].Loses, want)
+		}
+	}
+}
+
+// The cluster is named, before anything is done and after: one that was not meant is noticed.
+func TestRecovery_NamesTheCluster(t *testing.T) {
+	const cluster = "prod (kafka:9092)"
+	for _, executed := range []bool{false, true} {
+		from, out := int32(1), bytes.Buffer{}
+		a := &App{App: connect.New(command.Program{Streams: command.Streams{Out: &out}})}
+		if err := a.printRecovery(recovery{Topic: "orders", From: &from, Executed: executed, Cluster: cluster}, topicRecover{from: from}); err != nil {
+			t.Fatal(err)
+		}
+		out.WriteString("\n" + missingRecords{Topic: "orders", Missing: "offset 5", Executed: executed, Cluster: cluster}.text())
+		if n := strings.Count(out.String(), "Partition 0 of orders on "+cluster); n != 2 {
+			t.Errorf("executed %v: the cluster is named %d times, want 2:\n%s", executed, n, out.String())
+		}
+	}
+}
+
+// A leader of an older version does not know the question.
+func TestRecovery_OlderLeader(t *testing.T) {
+	r := missingRecords{Topic: "orders", Partition: 1, Leader: 2, Missing: "unknown kind of election"}
+	if err := goOnRefused(r, kerr.InvalidRequest); err == nil || !strings.Contains(err.Error(), "broker 2, which runs an older version") {
+		t.Errorf("%v", err)
+	}
+}

@@ -1,0 +1,134 @@
+package topics
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// What a write waits for, from what the brokers say.
+func TestDescribe_WhatAWriteWaitsFor(t *testing.T) {
+	status := func(leading bool, durable, end kafka.Offset, waiting int) []admin.PartitionStatus {
+		return []admin.PartitionStatus{{Topic: "t", Leading: leading, MinISR: 2, HighWatermark: 5, Durable: durable, LogEnd: end, Waiting: waiting,
+			Followers: []admin.FollowerStatus{{Broker: 3, FetchEnd: 8, Durable: 6}}}}
+	}
+	for _, c := range []struct {
+		name     string
+		leader   int32
+		isr, elr []int32
+		statuses map[int32][]admin.PartitionStatus
+		silent   map[int32]string
+		want     string
+		cells    string
+	}{
+		{"all is well", 1, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: status(true, 9, 9, 0), 2: status(false, 9, 9, 0), 3: status(false, 9, 9, 0)}, nil, "", "9, 9, 9"},
+		{"one is slow", 1, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: status(true, 9, 9, 4), 2: status(false, 8, 9, 0), 3: status(false, 6, 9, 0)}, nil, "4 write(s) wait: broker 3 lacks 3 record(s)", "9, 8 -1, 6 -3"},
+		{
+			"one is silent", 1, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: status(true, 9, 9, 1), 2: status(false, 9, 9, 0)}, map[int32]string{3: "it does not answer"},
+			"1 write(s) wait: broker 3 lacks 3 record(s)", "9, 9, 6 -3",
+		},
+		{
+			"too few", 1, []int32{1}, nil, map[int32][]admin.PartitionStatus{1: status(true, 9, 9, 0), 2: status(false, 7, 7, 0)}, nil,
+			"writes are refused (NOT_ENOUGH_REPLICAS): 1 in sync, min.insync.replicas is 2; broker 2 lacks 2 record(s), broker 3 is down", "9, 7 -2, 6 -3 down",
+		},
+		{
+			"no controller", 1, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: {{Topic: "t", Leading: true, MinISR: 2, Durable: 9, LogEnd: 9, Suspended: true}}, 2: status(false, 9, 9, 0)}, nil,
+			"writes are refused (NOT_LEADER_OR_FOLLOWER): broker 1 has no contact with the controller, and another leader may have been elected; broker 3 is down", "9, 9, down",
+		},
+		{
+			"the leader is gone", 3, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: status(false, 9, 9, 0), 2: status(false, 9, 9, 0)}, nil,
+			"writes and reads wait: the leader is down, and no other has been elected yet; broker 3 is down", "9, 9, down",
+		},
+		{"no leader", -1, []int32{1}, []int32{2}, map[int32][]admin.PartitionStatus{2: status(false, 7, 7, 0)}, nil, "no leader: writes and reads wait for broker 1 or 2, which may lead", "?, 7, down"},
+	} {
+		p := describedPartition{Leader: c.leader, Replicas: []int32{1, 2, 3}, ISR: c.isr, ELR: c.elr}
+		p.addReplicas("t", false, c.statuses)
+		live := []int32{1, 2}
+		if c.statuses[3] != nil || c.silent[3] != "" {
+			live = append(live, 3)
+		}
+		p.addSilence(live, c.silent)
+		var cells []string
+		for _, r := range p.States {
+			cells = append(cells, r.cell())
+		}
+		if got := p.judged().Writes(); got != c.want {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+		if got := strings.Join(cells, ", "); got != c.cells {
+			t.Errorf("%s: cells %q, want %q", c.name, got, c.cells)
+		}
+	}
+}
+
+// TestDescribe_CatchingUp: how much a replica that is not in sync has to copy.
+func TestDescribe_CatchingUp(t *testing.T) {
+	status := func(leading bool, end kafka.Offset, size int64) []admin.PartitionStatus {
+		return []admin.PartitionStatus{{Topic: "t", Leading: leading, Durable: end, LogEnd: end, Bytes: size}}
+	}
+	p := describedPartition{Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}}
+	p.addReplicas("t", false, map[int32][]admin.PartitionStatus{1: status(true, 900, 9_000_000), 2: status(false, 800, 8_000_000), 3: status(false, 100, 1_000_000)})
+	if got, want := p.copies(), "broker 3 is catching up: 800 record(s) and about "+command.BytesText(8_000_000)+" to go"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+	// In page-cache mode what is there counts, and hardly any of it is durable.
+	cached := describedPartition{Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}}
+	cached.addReplicas("t", true, map[int32][]admin.PartitionStatus{1: {{Topic: "t", Leading: true, LogEnd: 900}}, 2: {{Topic: "t", LogEnd: 880}}})
+	if one, two := cached.States[0].cell(), cached.States[1].cell(); one != "900" || two != "880 -20" {
+		t.Errorf("page-cache mode: %q and %q", one, two)
+	}
+}
+
+// TestDescribe_Replicas: the page of a topic whose partitions are not all well, and
+// which breaks the promise by its own setting.
+func TestDescribe_Replicas(t *testing.T) {
+	status := func(index kafka.PartitionIndex, leading bool, high, durable kafka.Offset, size int64) admin.PartitionStatus {
+		return admin.PartitionStatus{Topic: "t", Index: index, Leading: leading, MinISR: 1, HighWatermark: high, Durable: durable, LogEnd: durable, Bytes: size}
+	}
+	statuses := map[int32][]admin.PartitionStatus{
+		1: {status(0, true, 7, 9, 3<<10), status(1, false, 2, 4, 1<<10)},
+		2: {status(0, false, 5, 9, 2<<10), status(1, true, 4, 4, 512)},
+	}
+	topic := DescribedTopic{Topic: "t", ReplicationFactor: 3, Partitions: []describedPartition{
+		{Partition: 0, Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}},
+		{Partition: 1, Leader: 2, Replicas: []int32{2, 1}, ISR: []int32{2}, ELR: []int32{1}},
+	}}
+	for i := range topic.Partitions {
+		topic.Partitions[i].addReplicas("t", false, statuses)
+		topic.Partitions[i].addSilence([]int32{1, 2}, nil)
+	}
+	var page strings.Builder
+	a := &App{App: connect.New(command.Program{Streams: command.Streams{Out: &page}})}
+	if err := a.printTopic(topic); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"UNSAFE: with min.insync.replicas=1 the last in-sync broker acknowledges alone; if it is lost, so are those records\n",
+		"" +
+			"PARTITION  LEADER  EPOCH  REPLICAS  ISR       START  END  SIZE\n" +
+			"        0  1           0  1,2,3     1,2       0      0    ?\n" +
+			"        1  2           0  2,1       2 (or 1)  0      0    ?\n",
+		"" +
+			"PARTITION  HIGH WATERMARK  BROKER 1  BROKER 2  BROKER 3\n" +
+			"0          7               9         9         down\n" +
+			"1          4               4         4\n" +
+			"bytes                      4.0 KiB   2.5 KiB   ?\n",
+	} {
+		if !strings.Contains(page.String(), want) {
+			t.Errorf("the page lacks\n%s", want)
+		}
+	}
+	if t.Failed() {
+		t.Logf("the page:\n%s", page.String())
+	}
+	for i := range topic.Partitions {
+		topic.Partitions[i].MinISR = 2
+	}
+	if got := topic.warnPromise(); got != "" {
+		t.Errorf("with min.insync.replicas=2: %q", got)
+	}
+}

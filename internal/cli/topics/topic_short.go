@@ -1,0 +1,50 @@
+package topics
+
+import (
+	"fmt"
+
+	"holdfast/internal/cli/command"
+)
+
+// printShort is a topic in a few lines: one where all is well, and one more for each
+// partition that is not, and for each setting of its own.
+func (a *App) printShort(t DescribedTopic) error {
+	text := fmt.Sprintf("%s: %d partition(s) with %d replica(s)", command.Clean(t.Topic), len(t.Partitions), t.ReplicationFactor)
+	var records int64
+	for _, p := range t.Partitions {
+		if p.Start >= 0 && p.End >= 0 {
+			records += p.End - p.Start
+		}
+	}
+	text += fmt.Sprintf(", about %d record(s)", records)
+	if t.Bytes != nil {
+		text += ", " + command.BytesText(*t.Bytes)
+	}
+	if t.Rate != nil {
+		text += fmt.Sprintf(", %.1f record(s)/s", *t.Rate)
+	}
+	var trouble []string
+	for _, p := range t.Partitions {
+		if text := p.judged().Trouble(p.Error); text != "" {
+			trouble = append(trouble, fmt.Sprintf("partition %d: %s", p.Partition, text))
+		}
+	}
+	if len(trouble) == 0 {
+		text += "; all in sync"
+	}
+	if more := len(trouble) - command.SomeShown; more > 0 {
+		trouble = append(trouble[:command.SomeShown], fmt.Sprintf("and %d more partitions", more))
+	}
+	for _, c := range t.Configs {
+		if c.Source == "dynamic_topic" {
+			trouble = append(trouble, c.Key+"="+command.Clean(command.Deref(c.Value)))
+		}
+	}
+	for _, line := range append(trouble, t.warnPromise()) {
+		if line != "" {
+			text += "\n  " + line
+		}
+	}
+	_, err := fmt.Fprintln(a.Streams.Out, text)
+	return err
+}

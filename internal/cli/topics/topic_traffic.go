@@ -1,0 +1,363 @@
+package topics
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/serving/admin"
+)
+
+// traffic is what a topic weighs and how it is written to. Pointers are nil
+// where nobody could tell.
+type traffic struct {
+	Bytes   *int64        `json:"bytes,omitempty"` // on disk, of all replicas
+	Rate    *float64      `json:"records_per_second,omitempty"`
+	Over    float64       `json:"rate_seconds,omitempty"` // the time that Rate is of
+	Weak    *weakRequests `json:"weak_acks,omitempty"`
+	WeakWhy string        `json:"weak_acks_unknown,omitempty"` // why Weak is not known, or lacks a broker
+}
+
+// recentWrites is the time that a rate is of when none is measured.
+const recentWrites = time.Minute
+
+// rateOf is the write rate since the offsets in recent, of the partitions whose ends
+// are known. It costs no waiting.
+func (t *DescribedTopic) rateOf(recent kadm.ListedOffsets) {
+	var written int64
+	known := false
+	for _, p := range t.Partitions {
+		if since, ok := recent.Lookup(t.Topic, p.Partition); ok && since.Err == nil && since.Offset >= 0 && p.End >= 0 {
+			written, known = written+max(p.End-since.Offset, 0), true
+		}
+	}
+	if known {
+		rate := float64(written) / recentWrites.Seconds()
+		t.Rate, t.Over = &rate, recentWrites.Seconds()
+	}
+}
+
+// weakRequests counts the batches since the broker's start that asked
+// for less than acks=all.
+type weakRequests struct {
+	Zero    int64        `json:"acks_0"`
+	One     int64        `json:"acks_1"`
+	Clients []weakClient `json:"clients,omitempty"`
+}
+
+// weakClient is one client id that asked for less than acks=all.
+type weakClient struct {
+	ClientID string `json:"client_id"`
+	Acks     string `json:"acks"`
+	Batches  int64  `json:"batches"`
+}
+
+// Sizes asks the brokers how many bytes each topic takes. What is not answered
+// stays unknown.
+func Sizes(ctx context.Context, adm *kadm.Client, list []DescribedTopic) {
+	set := kadm.TopicsSet{}
+	for _, t := range list {
+		for _, p := range t.Partitions {
+			set.Add(t.Topic, p.Partition)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	defer cancel()
+	dirs, err := adm.DescribeAllLogDirs(ctx, set)
+	var some *kadm.ShardErrors
+	if err != nil && !errors.As(err, &some) {
+		return
+	}
+	for i := range list {
+		t := &list[i]
+		var total int64
+		found := false
+		dirs.Each(func(d kadm.DescribedLogDir) {
+			for n, p := range d.Topics[t.Topic] {
+				total, found = total+p.Size, true
+				for j := range t.Partitions {
+					q := &t.Partitions[j]
+					if q.Partition == n && (q.Bytes == nil || d.Broker == q.Leader) {
+						size := p.Size
+						q.Bytes = &size
+					}
+				}
+			}
+		})
+		if found {
+			t.Bytes = &total
+		}
+	}
+}
+
+// rates looks at the ends of the partitions twice.
+func (a *App) rates(ctx context.Context, adm *kadm.Client, list []DescribedTopic, over time.Duration) error {
+	if over <= 0 {
+		return nil
+	}
+	names := make([]string, len(list))
+	for i, t := range list {
+		names[i] = t.Topic
+	}
+	first, err := adm.ListEndOffsets(ctx, names...)
+	if err != nil {
+		return err
+	}
+	began := a.Streams.Clock.Now()
+	timer := a.Streams.Clock.NewTimer(over)
+	defer timer.Stop()
+	select {
+	case <-timer.C():
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	second, err := adm.ListEndOffsets(ctx, names...)
+	if err != nil {
+		return err
+	}
+	took := a.Streams.Clock.Since(began).Seconds()
+	for i := range list {
+		var more int64
+		for n, end := range second[list[i].Topic] {
+			if before, ok := first.Lookup(list[i].Topic, n); ok && before.Err == nil && end.Err == nil {
+				more += end.Offset - before.Offset
+			}
+		}
+		rate := float64(more) / took
+		list[i].Rate, list[i].Over = &rate, took
+	}
+	return nil
+}
+
+// weakAcks asks brokers who writes with less than acks=all: each counts what came to it. Those
+// that do not tell on the port for clients have it in the metrics of their admin listeners.
+func (a *App) weakAcks(ctx context.Context, open []connect.Door, admins []string, list []DescribedTopic) {
+	open = slices.DeleteFunc(slices.Clone(open), func(d connect.Door) bool { return d.Via == nil })
+	if len(open)+len(admins) == 0 {
+		for i := range list {
+			list[i].WeakWhy = "use --admin HOST:PORT with the broker's admin listener, which counts them (holdfast_partition_weak_acks_total)"
+		}
+		return
+	}
+	asked := map[string]bool{} // brokers: one may be named under two addresses
+	add := func(broker string, counts map[string]weakRequests, err error) {
+		if err == nil && asked[broker] {
+			return
+		}
+		asked[broker] = err == nil
+		for i := range list {
+			if err != nil {
+				list[i].WeakWhy = and(list[i].WeakWhy, err.Error())
+				continue
+			}
+			w := counts[list[i].Topic]
+			if sum := list[i].Weak; sum != nil {
+				w.Zero, w.One, w.Clients = w.Zero+sum.Zero, w.One+sum.One, addClients(w.Clients, sum.Clients)
+			}
+			list[i].Weak = &w
+		}
+	}
+	connect.AskDoors(ctx, open, "/v1/weak-acks", func(d connect.Door, body []byte, why string) { add(reportedWeakAcks(d, body, why)) })
+	for _, admin := range admins {
+		add(scrapeWeakAcks(ctx, a.DoorLogin(), admin))
+	}
+}
+
+// reportedWeakAcks is scrapeWeakAcks for the answer of a door.
+func reportedWeakAcks(d connect.Door, body []byte, why string) (broker string, counts map[string]weakRequests, err error) {
+	if why != "" {
+		return "", nil, fmt.Errorf("broker %d: %s", d.Broker, why)
+	}
+	var s admin.WeakAckStatus
+	if err := json.Unmarshal(body, &s); err != nil {
+		return "", nil, fmt.Errorf("broker %d: %w", d.Broker, err)
+	}
+	counts = map[string]weakRequests{}
+	for topic, w := range s.Topics {
+		counts[topic] = weakRequests{Zero: w.Zero, One: w.One}
+	}
+	slices.SortStableFunc(s.Clients, func(a, b admin.WeakClient) int { return cmp.Compare(b.Batches, a.Batches) })
+	for _, c := range s.Clients {
+		w := counts[c.Topic]
+		w.Clients = append(w.Clients, weakClient{ClientID: c.ClientID, Acks: fmt.Sprint(c.Acks), Batches: c.Batches})
+		counts[c.Topic] = w
+	}
+	return fmt.Sprint(s.Broker), counts, nil
+}
+
+// addClients adds up what clients wrote to several brokers.
+func addClients(list, more []weakClient) []weakClient {
+	for _, c := range more {
+		i := slices.IndexFunc(list, func(x weakClient) bool { return x.ClientID == c.ClientID && x.Acks == c.Acks })
+		if i < 0 {
+			list = append(list, c)
+			continue
+		}
+		list[i].Batches += c.Batches
+	}
+	slices.SortFunc(list, func(a, b weakClient) int { return cmp.Compare(b.Batches, a.Batches) })
+	return list
+}
+
+func and(a, b string) string {
+	if a == "" {
+		return b
+	}
+	return a + "; " + b
+}
+
+const metricsMax = 64 << 20
+
+// weakShown is how many clients with weak acks are named; -O json has them all.
+const weakShown = 10
+
+// metricsURL is where a broker's metrics are: its admin listener may be named as
+// HOST:PORT, as a URL, or as the URL of the metrics that a starting broker prints.
+func metricsURL(admin string) string {
+	if !strings.Contains(admin, "://") {
+		admin = "http://" + admin
+	}
+	return strings.TrimSuffix(strings.TrimSuffix(admin, "/"), "/metrics") + "/metrics"
+}
+
+// scrapeWeakAcks returns the counts by topic, and which broker has told them.
+func scrapeWeakAcks(ctx context.Context, login connect.DoorLogin, admin string) (broker string, counts map[string]weakRequests, err error) {
+	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, metricsURL(admin), nil)
+	if err != nil {
+		return "", nil, fmt.Errorf("--admin %s: expected HOST:PORT", admin)
+	}
+	resp, err := login.Do(req)
+	switch {
+	case vnet.IsRefused(err):
+		return "", nil, fmt.Errorf("%s: connection refused; is that the broker's admin listener (--admin-listen)?", req.URL.Host)
+	case errors.Is(err, io.EOF), vnet.IsReset(err):
+		return "", nil, fmt.Errorf("%s does not speak HTTP; is that the broker's admin listener (--admin-listen)?", req.URL.Host)
+	case ctx.Err() != nil:
+		return "", nil, fmt.Errorf("%s does not answer", req.URL.Host)
+	case err != nil:
+		return "", nil, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return "", nil, fmt.Errorf("%s answers %s%s", req.URL, resp.Status, connect.Unread(resp.StatusCode))
+	}
+	body, err := io.ReadAll(io.LimitReader(resp.Body, metricsMax))
+	if err != nil {
+		return "", nil, err
+	}
+	broker, counts = parseWeakAcks(body)
+	return broker, counts, nil
+}
+
+// The metrics that say who writes with weak acks: by partition, and by client.
+const (
+	weakByPartition = "holdfast_partition_weak_acks_total"
+	weakByClient    = "holdfast_weak_acks_client_batches_total"
+	whoTells        = "holdfast_info"
+)
+
+func parseWeakAcks(body []byte) (broker string, counts map[string]weakRequests) {
+	counts = map[string]weakRequests{}
+	for lines := bufio.NewScanner(bytes.NewReader(body)); lines.Scan(); {
+		name, labels, n := parseSample(lines.Text())
+		w := counts[labels["topic"]]
+		switch {
+		case name == whoTells:
+			broker = labels["broker"]
+			continue
+		case name == weakByPartition && labels["acks"] == "0":
+			w.Zero += n
+		case name == weakByPartition:
+			w.One += n
+		case name == weakByClient:
+			w.Clients = append(w.Clients, weakClient{ClientID: labels["client_id"], Acks: labels["acks"], Batches: n})
+		default:
+			continue
+		}
+		counts[labels["topic"]] = w
+	}
+	for _, w := range counts {
+		slices.SortFunc(w.Clients, func(a, b weakClient) int { return cmp.Compare(b.Batches, a.Batches) })
+	}
+	return broker, counts
+}
+
+// parseSample reads a line of Prometheus' text format; labels is nil for a line
+// that has none.
+func parseSample(line string) (name string, labels map[string]string, value int64) {
+	name, rest, ok := strings.Cut(line, "{")
+	if !ok || strings.HasPrefix(line, "#") {
+		return "", nil, 0
+	}
+	labels = map[string]string{}
+	for !strings.HasPrefix(rest, "}") {
+		label, after, ok := strings.Cut(rest, "=")
+		quoted, err := strconv.QuotedPrefix(after)
+		if !ok || err != nil {
+			return "", nil, 0
+		}
+		labels[label], _ = strconv.Unquote(quoted)
+		rest = strings.TrimPrefix(after[len(quoted):], ",")
+	}
+	n, err := strconv.ParseFloat(strings.TrimSpace(rest[1:]), 64)
+	if err != nil {
+		return "", nil, 0
+	}
+	return name, labels, int64(n)
+}
+
+// lines are the traffic for people.
+func (t traffic) lines() string {
+	var text strings.Builder
+	if t.Bytes != nil {
+		fmt.Fprintf(&text, "Size:                %s\n", command.BytesText(*t.Bytes))
+	}
+	if t.Rate != nil {
+		over := fmt.Sprintf("over %.1f s", t.Over)
+		if t.Over == recentWrites.Seconds() {
+			over = "in the last minute"
+		}
+		digits := 1
+		if *t.Rate > 0 && *t.Rate < 1 {
+			digits = 2
+		}
+		fmt.Fprintf(&text, "Write rate:          %.*f record(s)/s %s\n", digits, *t.Rate, over)
+	}
+	switch {
+	case t.Weak != nil && t.Weak.Zero+t.Weak.One == 0:
+		text.WriteString("Weak acks:           none since the broker started\n")
+	case t.Weak != nil:
+		fmt.Fprintf(&text, "Weak acks:           %d batch(es) with acks=1, %d with acks=0 since the broker started\n", t.Weak.One, t.Weak.Zero)
+		for _, c := range t.Weak.Clients[:min(len(t.Weak.Clients), weakShown)] {
+			fmt.Fprintf(&text, "                     %d with acks=%s from client id %q\n", c.Batches, c.Acks, c.ClientID)
+		}
+		if more := len(t.Weak.Clients) - weakShown; more > 0 {
+			fmt.Fprintf(&text, "                     and %d more client ids\n", more)
+		}
+	}
+	switch {
+	case t.WeakWhy == "":
+	case t.Weak == nil:
+		fmt.Fprintf(&text, "Weak acks:           not known: %s\n", command.Clean(t.WeakWhy))
+	default:
+		fmt.Fprintf(&text, "                     not counted: %s\n", command.Clean(t.WeakWhy))
+	}
+	return text.String()
+}

@@ -1,6 +1,0 @@
-//go:build !linux
-
-package cli
-
-// withoutVolume has nothing to say: containers are Linux's.
-func withoutVolume(string) string { return "" }
