@@ -206,7 +206,7 @@ type Storage struct {
 	Checkpoints       int64
 	CheckpointsFailed int64 // and tried again: a full disk, no file descriptor
 	ScrubbedBytes     int64 // of closed segments, compared with their checksums
-	CorruptSegments   int   // found by that since the start
+	CorruptSegments   int   // found by that, and not repaired yet
 	Strays            int   // directories of topics that the metadata does not know
 	NoDescriptor      int64 // times that a group commit waited for a file descriptor
 }
