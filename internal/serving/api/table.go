@@ -81,3 +81,21 @@ func served() []handler {
 		{key: wire.KeyDescribeTopicPartitions, min: 0, max: 0, advertised: 0, order: Overlaps, begin: (*API).describeTopicPartitions},
 	}
 }
+
+// Versions are the versions of one request that a broker answers.
+type Versions struct {
+	Key      kafka.APIKey
+	Min, Max int16
+	// Advertised is the lowest version that ApiVersions names. It leaves a Hidden request out.
+	Advertised int16
+	Hidden     bool
+}
+
+// Served lists the requests of Kafka's protocol that a broker answers, for the manual.
+func Served() []Versions {
+	var list []Versions
+	for _, h := range served() {
+		list = append(list, Versions{Key: h.key, Min: h.min, Max: h.max, Advertised: h.advertised, Hidden: h.hidden})
+	}
+	return list
+}
