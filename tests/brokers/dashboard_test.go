@@ -13,15 +13,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestDashboards_TheNamesOfTheirQueries: docs/reference/dashboards.md says which names of
-// the community's dashboards are served and which are not, and is right.
+// TestDashboards_TheNamesOfTheirQueries: the manual says which names of the community's
+// dashboards are served and which are not, and is right.
 func TestDashboards_TheNamesOfTheirQueries(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/dashboards.md")
+	page, err := os.ReadFile("../../docs/guide/dashboards.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	served, not, ok := strings.Cut(string(page), "\n## Not served\n")
-	_, served, found := strings.Cut(served, "\n## Served\n")
+	metrics, err := os.ReadFile("../../docs/reference/metrics.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, not, ok := strings.Cut(string(page), "\n## Not served\n")
+	_, served, found := strings.Cut(string(metrics), "\n## With the names of kafka_exporter and Strimzi\n")
 	row := regexp.MustCompile("(?m)^\\| `([a-z0-9_]+)` \\|")
 	yes, no := row.FindAllStringSubmatch(served, -1), row.FindAllStringSubmatch(not, -1)
 	if !ok || !found || len(yes) < 30 || len(no) < 10 {

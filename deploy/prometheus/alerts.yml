@@ -1,0 +1,129 @@
+# Alerts for Holdfast. docs/guide/alerts.md says how to load them, and what to do about each.
+# They take one scrape job for each cluster, with a name that begins with "holdfast".
+groups:
+  # Records are gone, or clients cannot work.
+  - name: holdfast-critical
+    rules:
+      - alert: HoldfastRecordsLost
+        # Every broker reports the same number.
+        expr: max by (job) (holdfast_losses_unaccepted) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has lost acknowledged records: see holdfast loss list"
+
+      - alert: HoldfastClusterDown
+        expr: max by (job) (up{job=~"holdfast.*"}) == 0 or absent(up{job=~"holdfast.*"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No broker answers Prometheus, so no other alert can fire"
+
+      - alert: HoldfastNoController
+        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job=~"holdfast.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has no active controller"
+
+      - alert: HoldfastPartitionsOffline
+        expr: sum by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job=~"holdfast.*"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have no leader"
+
+      - alert: HoldfastWritesRefused
+        expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount{job=~"holdfast.*"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} refuse writes: too few replicas are in sync"
+
+      - alert: HoldfastDiskFailed
+        expr: holdfast_storage_failed == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has stopped writing after an error of its disk"
+
+      - alert: HoldfastDiskFull
+        expr: holdfast_storage_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes: its disk is full"
+
+  # Clients work, but the next failure may stop them.
+  - name: holdfast-warning
+    rules:
+      - alert: HoldfastBrokerDown
+        expr: up{job=~"holdfast.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+
+      - alert: HoldfastBrokerNotReady
+        # Longer than the ten minutes for which a broker that catches up is not ready by default.
+        expr: holdfast_ready == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is not ready: its /readyz says why"
+
+      - alert: HoldfastUnderReplicated
+        expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions{job=~"holdfast.*"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have a replica that is not in sync"
+
+      - alert: HoldfastDiskFilling
+        expr: holdfast_storage_free_bytes / holdfast_storage_size_bytes < 0.15
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk free"
+
+      - alert: HoldfastCorruption
+        # The value falls with the repair, and the disk deserves a look all the same.
+        expr: max_over_time(holdfast_corrupt_segments[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found corrupt records on its disk"
+
+      - alert: HoldfastCompactionCheckFailed
+        expr: increase(holdfast_cleaner_failed_receipts_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has discarded a compacted copy that did not match its log"
+
+      - alert: HoldfastCompactionLate
+        expr: holdfast_cleaner_late_partitions > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} wait for compaction, and grow"
+
+      - alert: HoldfastCertificateExpires
+        expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} has less than 14 days left"
+
+      - alert: HoldfastOpenFiles
+        expr: process_open_fds{job=~"holdfast.*"} / process_max_fds > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit of open files"
+
+      - alert: HoldfastConnectionsRefused
+        expr: increase(holdfast_connections_refused_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses connections because of a limit"
+
+      - alert: HoldfastAuditEventsLost
+        expr: increase(holdfast_audit_lost_events_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not write events to its audit log"

@@ -1,0 +1,42 @@
+# promtool test rules deploy/prometheus/alerts_test.yml
+rule_files: [alerts.yml]
+tests:
+  - name: a loss is one alert, however many brokers report it, and ends when it is accepted
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_losses_unaccepted{job="holdfast",instance="a"}', values: 0 1 1 0}
+      - {series: 'holdfast_losses_unaccepted{job="holdfast",instance="b"}', values: 0 1 1 0}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: HoldfastRecordsLost}
+      - eval_time: 1m
+        alertname: HoldfastRecordsLost
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: critical}
+            exp_annotations: {summary: "holdfast has lost acknowledged records: see holdfast loss list"}
+      - {eval_time: 3m, alertname: HoldfastRecordsLost}
+
+  - name: a restart is no alert, a broker that stays away is a warning, and other jobs do not count
+    interval: 1m
+    input_series:
+      - {series: 'up{job="holdfast",instance="restarts"}', values: 1 1 1 1 1 0 0 1}
+      - {series: 'up{job="holdfast",instance="stays"}', values: 1x7}
+      - {series: 'up{job="holdfast",instance="gone"}', values: 1 0x6}
+      - {series: 'up{job="database",instance="other"}', values: 0x7}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: HoldfastClusterDown}
+      - eval_time: 6m
+        alertname: HoldfastBrokerDown
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: gone, severity: warning}
+            exp_annotations: {summary: gone does not answer Prometheus}
+
+  - name: a job with the wrong name does not pass for a healthy cluster
+    interval: 1m
+    input_series:
+      - {series: 'up{job="brokers",instance="a"}', values: 1x3}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastClusterDown
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "No broker answers Prometheus, so no other alert can fire"}

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"fmt"
+	"os"
+)
+
+// pages are the generated pages, by their path below the root of the repository.
+var pages = []struct {
+	path  string
+	write func(*page) error
+}{
+	{"docs/reference/settings.md", writeSettings},
+	{"docs/reference/commands.md", writeCommands},
+	{"docs/reference/metrics.md", writeMetrics},
+	{"docs/reference/api.md", writeAPI},
+}
+
+func main() {
+	for _, p := range pages {
+		text, err := render(p.write)
+		if err == nil {
+			err = os.WriteFile(p.path, []byte(text), 0o644)
+		}
+		if err != nil {
+			fmt.Fprintf(os.Stderr, "reference: write %s: %v\n", p.path, err)
+			os.Exit(1)
+		}
+	}
+}

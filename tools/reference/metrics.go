@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	dto "github.com/prometheus/client_model/go"
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+
+	"holdfast/internal/serving/admin"
+)
+
+const metricsIntro = "Every metric at `/metrics` of a broker's `admin.listen`, by default `http://127.0.0.1:9644/metrics`. " +
+	"Counters begin at 0 when the broker starts. A metric with labels is there while the broker has such a thing. " +
+	"The usual `go_*` and `process_*` metrics of Prometheus's library for Go are served, too.\n\n" +
+	"[Alerts](../guide/alerts.md) says which to watch, and [dashboards](../guide/dashboards.md) how to chart them."
+
+// errNoProcfs is why the page can only be written on Linux.
+var errNoProcfs = errors.New("the metrics of the disk need /proc/self/io, which this system lacks: use Linux")
+
+func writeMetrics(p *page) error {
+	families, err := scrape()
+	if err != nil {
+		return err
+	}
+	rows := map[string][][]string{}
+	for _, name := range slices.Sorted(maps.Keys(families)) {
+		f := families[name]
+		var labels []string
+		for _, l := range f.GetMetric()[0].GetLabel() {
+			labels = append(labels, l.GetName())
+		}
+		prefix, _, _ := strings.Cut(name, "_")
+		rows[prefix] = append(rows[prefix], []string{code(name), strings.ToLower(f.GetType().String()), code(labels...), prose(f.GetHelp())})
+	}
+	columns := []string{"metric", "type", "labels", "meaning"}
+	p.add("# Metrics\n\n%s", metricsIntro)
+	p.add("## Holdfast's own")
+	p.table(columns, rows["holdfast"])
+	p.add("## With the names of kafka_exporter and Strimzi")
+	p.table(columns, rows["kafka"])
+	return nil
+}
+
+// oneOfEverything is a broker for which every metric has a value.
+func oneOfEverything() admin.View {
+	return admin.View{
+		Partitions:   []admin.Partition{{Topic: "orders", Leader: 1, Leading: true}},
+		Requests:     []admin.Requests{{API: "Produce"}},
+		Certificates: []admin.Certificate{{Listener: "SSL"}},
+		QuotaWaits:   []admin.QuotaWait{{Quota: "producer_byte_rate"}},
+		WeakClients:  []admin.WeakClient{{Topic: "orders", ClientID: "billing"}},
+		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
+		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },
+	}
+}
+
+// scrape reads the metrics of that broker as Prometheus would, by name.
+func scrape() (map[string]*dto.MetricFamily, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	s := admin.New(admin.Options{Look: oneOfEverything, Summary: oneOfEverything, Log: slog.Default()})
+	s.Serve(l)
+	defer s.Stop(context.Background())
+	answer, err := http.Get("http://" + l.Addr().String() + "/metrics")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = answer.Body.Close() }() // it is only read
+	if answer.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("scrape the metrics: %s", answer.Status)
+	}
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(answer.Body)
+	if err != nil {
+		return nil, fmt.Errorf("parse the metrics: %w", err)
+	}
+	if families["kafka_server_kafkaserver_linux_disk_read_bytes"] == nil {
+		return nil, errNoProcfs
+	}
+	return families, nil
+}

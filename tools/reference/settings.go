@@ -1,0 +1,95 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"holdfast/internal/config"
+)
+
+const settingsIntro = `Every setting of a [topic](#topic-settings) and of a [broker](#broker-settings), and those of Apache Kafka that are
+[accepted without effect](#settings-without-effect). ` + "`holdfast config keys`" + ` lists them in a terminal.`
+
+const topicIntro = "Set them with `holdfast topic create TOPIC --set KEY=VALUE` or `holdfast topic alter`, at any time. " +
+	"A topic without a value of its own takes that of the broker setting; where there are several, the first that is set. " +
+	"[What is deleted](../guide/deletion.md#which-value-counts) says which value counts when brokers differ."
+
+const brokerIntro = "Set them in the file of `holdfast server --config FILE`, in the environment, or with `--set KEY=VALUE`. " +
+	"Flags override the environment, which overrides the file. " +
+	"A variable begins with `HOLDFAST_`, `KAFKA_CFG_` or `KAFKA_`, the strongest first: `HOLDFAST_LOG_DIRS` is `log.dirs`." + `
+
+- *dynamic*: ` + "`holdfast cluster config set`" + ` changes it while the broker runs. The others need a restart.
+- *per listener*: ` + "`listener.name.NAME.`" + ` before it sets it for one listener, whose name is in lower case there.
+- *secret*: its value is never shown.
+- *deprecated*: it is listed only where it is set.`
+
+const ignoredIntro = "They are accepted so that Kafka's files and tools work. So are whole groups, such as `zookeeper.*` and `log4j.*`. " +
+	"A value that would decide who gets in [is refused](../guide/security.md#kafkas-settings-that-are-refused). " +
+	"`holdfast config check FILE` says what becomes of each line of a file."
+
+func writeSettings(p *page) error {
+	p.add("# Settings\n\n%s", settingsIntro)
+	var topic, broker, ignoredTopic, ignoredBroker [][]string
+	for _, k := range config.TopicKeys() {
+		if k.Ignored != "" {
+			ignoredTopic = append(ignoredTopic, ignoredRow(k))
+			continue
+		}
+		var names []string
+		for _, s := range k.Broker {
+			names = append(names, s.Name)
+		}
+		topic = append(topic, []string{code(k.Name), values(k), defaultOf(k), code(names...), prose(k.Doc)})
+	}
+	for _, k := range config.BrokerKeys() {
+		if k.Ignored != "" {
+			ignoredBroker = append(ignoredBroker, ignoredRow(k))
+			continue
+		}
+		broker = append(broker, []string{code(k.Name), values(k), defaultOf(k), notes(k), prose(k.Doc)})
+	}
+	p.add("## Topic settings\n\n%s", topicIntro)
+	p.table([]string{"setting", "values", "default", "broker setting", "meaning"}, topic)
+	p.add("## Broker settings\n\n%s", brokerIntro)
+	p.table([]string{"setting", "values", "default", "notes", "meaning"}, broker)
+	p.add("## Settings without effect\n\n%s", ignoredIntro)
+	p.table([]string{"topic setting", "values", "default", "notes", "why it has no effect"}, ignoredTopic)
+	p.table([]string{"broker setting", "values", "default", "notes", "why it has no effect"}, ignoredBroker)
+	return nil
+}
+
+func ignoredRow(k config.Key) []string {
+	return []string{code(k.Name), values(k), defaultOf(k), notes(k), prose(k.Ignored)}
+}
+
+// values is the type and the rule: "int, at least 1".
+func values(k config.Key) string {
+	text := k.Type.String()
+	if k.Rule.Text != "" {
+		text += ", " + prose(k.Rule.Text)
+	}
+	if k.Most > 0 {
+		text += fmt.Sprintf("; more than %d counts as that", k.Most)
+	}
+	return text
+}
+
+func defaultOf(k config.Key) string {
+	if k.Derived != "" {
+		return prose(k.Derived)
+	}
+	return code(k.Default)
+}
+
+func notes(k config.Key) string {
+	var words []string
+	for _, note := range []struct {
+		holds bool
+		word  string
+	}{{k.Dynamic, "dynamic"}, {k.PerListener, "per listener"}, {k.Sensitive, "secret"}, {k.Deprecated, "deprecated"}} {
+		if note.holds {
+			words = append(words, note.word)
+		}
+	}
+	return strings.Join(words, ", ")
+}
