@@ -117,7 +117,8 @@ func checkFormats(t *tree) (found []finding) {
 			if value, ok := s.Values[0].(*ast.BasicLit); ok {
 				name, err := strconv.Unquote(value.Value)
 				if err == nil && !strings.Contains(code.String(), name) {
-					found = append(found, f.at(s.Pos(), s.Names[0].Name, "%s is in no file of docs/internals/format: say there what it holds and when it is written", name))
+					found = append(found, f.at(s.Pos(), s.Names[0].Name,
+						"%s is in no file of docs/internals/format: say there what it holds and when it is written", name))
 				}
 			}
 		})
@@ -144,7 +145,7 @@ func checkManual(t *tree) (found []finding) {
 			for _, section := range strings.Split(text, "\n## ") {
 				if version, _, _ := strings.Cut(section, "\n"); len(section) > pageMax {
 					found = append(found, finding{name + "#" + slug(version), 0,
-						fmt.Sprintf("version %s has %d bytes, at most %d: leave the details to the manual", version, len(section), pageMax)})
+						fmt.Sprintf("version %s has %d bytes, at most %d: leave details to the manual", version, len(section), pageMax)})
 				}
 			}
 		case len(text) > pageMax && !isGeneratedPage(text):

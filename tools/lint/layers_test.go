@@ -172,7 +172,8 @@ func checkEdges(t *tree) (found []finding) {
 	}
 	unused := func(line, from, to string) {
 		if to != "*" && !used[[2]string{from, to}] {
-			found = append(found, finding{"tools/lint/layers.txt#" + from + ":" + to, t.layers.lines[line], fmt.Sprintf("%s does not import %s: remove it from this line", from, to)})
+			found = append(found, finding{"tools/lint/layers.txt#" + from + ":" + to, t.layers.lines[line],
+				fmt.Sprintf("%s does not import %s: remove it from this line", from, to)})
 		}
 	}
 	for from, list := range t.layers.allowed {
@@ -207,7 +208,8 @@ func (l layers) refuses(pkg, importPath string) string {
 			return ""
 		}
 	}
-	return fmt.Sprintf("%s may not import %s (tools/lint/layers.txt): imports go down only; an interface belongs to the package that needs it", pkg, target)
+	return fmt.Sprintf("%s may not import %s (tools/lint/layers.txt): imports go down only; "+
+		"an interface belongs to the package that needs it", pkg, target)
 }
 
 func isOurs(importPath string) bool {
@@ -224,7 +226,8 @@ func (l layers) refusesModule(pkg, importPath string) string {
 		}
 		return fmt.Sprintf("only %s may use %s (tools/lint/layers.txt)", strings.Join(users, ", "), module)
 	}
-	return fmt.Sprintf("%s is not a module that shipped code may use: it needs a decision note and a line in tools/lint/layers.txt", importPath)
+	return fmt.Sprintf("%s is not a module that shipped code may use: "+
+		"it needs a decision note and a line in tools/lint/layers.txt", importPath)
 }
 
 // checkKnownNames wants a package behind each line of layers.txt, and a line for each package that a rule names.
