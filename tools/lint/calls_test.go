@@ -119,22 +119,3 @@ func bannedMember(f *file, imports map[string]string, fun ast.Expr) (what, inste
 	}
 	return "", ""
 }
-
-// checkTestSleep refuses waiting by the clock in tests: it is slow when it is
-// long and flaky when it is short.
-func checkTestSleep(t *tree) (found []finding) {
-	for _, f := range t.files {
-		if !f.isTest() || f.top() == "tests" {
-			continue
-		}
-		imports := f.imports()
-		f.inspect(func(n ast.Node, within string) {
-			if call, ok := n.(*ast.CallExpr); ok {
-				if from, name := member(imports, call.Fun); from == "time" && name == "Sleep" {
-					found = append(found, f.at(n.Pos(), within, "time.Sleep in a test: use a channel, testing/synctest or clock.Sim"))
-				}
-			}
-		})
-	}
-	return found
-}

@@ -10,7 +10,7 @@
 //
 //  1. Every rule has a planted source that it must find (selftest_test.go); a
 //     rule that cannot fail is not a rule.
-//  2. exemptions.txt only shrinks: an entry that nothing needs fails the test.
+//  2. exemptions.txt and counts.txt only shrink: an entry that nothing needs fails the test.
 //  3. layers.txt is the one list of packages. A package without a line is a finding, and
 //     so is a name, there or in a rule, that no package has.
 //
@@ -18,6 +18,7 @@
 //
 //	layers.txt         where each package is, whether it is pure, what it may import, and who may use which module
 //	exemptions.txt     findings that are let through, each with its reason
+//	counts.txt         large types and old sleeps, with numbers that only shrink
 //	lint_test.go       runs every rule over the repository
 //	tree_test.go       the parsed repository
 //	layers_test.go     imports, and allowed imports that nothing uses
@@ -27,6 +28,8 @@
 //	removals_test.go   records are removed with a permit
 //	planted_test.go    planted faults stay out of the released program
 //	budgets_test.go    lengths, parameters, placement of goroutines
+//	counts_test.go     those numbers; how many methods a type may have
+//	sleep_test.go      tests on the real clock wait for a condition
 //	docs_test.go       comments, names, links and formats
 //	map_test.go        ARCHITECTURE.md names every package, and only files that exist
 //	filemap_test.go    maps like this one

@@ -30,6 +30,7 @@ var rules = []rule{
 	{"sleep", checkTestSleep},
 	{"goroutines", checkGoroutines},
 	{"budgets", checkBudgets},
+	{"methods", checkMethods},
 	{"package-docs", checkPackageDocs},
 	{"exported-docs", checkExportedDocs},
 	{"names", checkNames},
@@ -82,7 +83,8 @@ func judge(t *tree, rules []rule, exemptions []*exemption) (failures []string) {
 	}
 	for _, e := range exemptions {
 		if !e.used {
-			failures = append(failures, fmt.Sprintf("tools/lint/exemptions.txt:%d: %s %s is not needed any more: remove it, the list only shrinks", e.line, e.rule, e.key))
+			failures = append(failures, fmt.Sprintf(
+				"tools/lint/exemptions.txt:%d: %s %s is not needed any more: remove it, the list only shrinks", e.line, e.rule, e.key))
 		}
 	}
 	sort.Strings(failures)

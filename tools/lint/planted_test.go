@@ -13,7 +13,7 @@ import (
 func checkPlanted(t *tree) (found []finding) {
 	faults := t.plantedFaults()
 	for _, f := range t.shipped() {
-		if !f.isReleased() || isOneOf(f.top(), "sim", "plant") {
+		if f.needsTag("faults") || isOneOf(f.top(), "sim", "plant", "tests") {
 			continue
 		}
 		f.eachFunc(func(d *ast.FuncDecl) {
@@ -25,7 +25,8 @@ func checkPlanted(t *tree) (found []finding) {
 					return false
 				}
 				if id, ok := n.(*ast.Ident); ok && faults[declared{f.pkg, id.Name}] {
-					found = append(found, f.at(id.Pos(), id.Name, "planted fault %s is in the released program: ask Plants for it", id.Name))
+					found = append(found, f.at(id.Pos(), id.Name,
+						"planted fault %s is in the released program: ask Plants for it", id.Name))
 				}
 				return true
 			})
@@ -36,12 +37,6 @@ func checkPlanted(t *tree) (found []finding) {
 
 // declared is a name in a package.
 type declared struct{ pkg, name string }
-
-// isReleased tells whether a file that is no test is part of a build without tags.
-func (f *file) isReleased() bool {
-	tagged := slices.ContainsFunc(f.ast.Comments, func(c *ast.CommentGroup) bool { return c.List[0].Text == "//go:build faults" })
-	return !tagged && f.top() != "tests"
-}
 
 // plantedFaults lists the faults that the seeded world does not set.
 func (t *tree) plantedFaults() map[declared]bool {

@@ -48,7 +48,20 @@ var longText = strings.Repeat("word ", 4_001)
 const (
 	mutants  = "const (\nhealthy mutant = iota\nskipSync\n)\n"
 	switches = "type Faults struct{ Early, Late bool }\n"
+	aTest    = "internal/log/a_test.go"
+	slept    = "a sleep on the real clock"
 )
+
+func testOf(body string) string {
+	return `import ("testing/synctest"; "time"); func TestA() { ` + body + " }\n"
+}
+
+func methods(n int) (code string) {
+	for i := range n {
+		code += fmt.Sprintf("func (l *Log) m%d() {}\n", i)
+	}
+	return code
+}
 
 var plants = map[string]planted{
 	"upward import":                 {checkLayers, "internal/log/a.go", `import "holdfast/internal/api"`, "log may not import api"},
@@ -99,6 +112,28 @@ var plants = map[string]planted{
 	"guarded switch":          {checkPlanted, "internal/log/a.go", switches + "func f() { if o.Plants(o.Early) {} }", ""},
 	"Plants that is released": {checkPlanted, "internal/log/a.go", "func (Faults) Plants(b bool) bool { return b }", "Plants in released"},
 	"Plants of a test":        {checkPlanted, "internal/log/a_test.go", "func (Faults) Plants(b bool) bool { return b }", ""},
+
+	"sleep":                       {checkTestSleep, aTest, testOf(`time.Sleep(1)`), slept},
+	"sleep by After":              {checkTestSleep, aTest, testOf(`<-time.After(1)`), slept},
+	"sleep by a timer":            {checkTestSleep, aTest, testOf(`<-time.NewTimer(1).C`), slept},
+	"sleep by a select":           {checkTestSleep, aTest, testOf(`select { case <-time.After(1): }`), slept},
+	"sleep in a case":             {checkTestSleep, aTest, testOf(`select { case <-a: <-time.After(1); case <-b: }`), slept},
+	"sleep in a helper":           {checkTestSleep, aTest, testOf(`r.wait()`) + `func (r rig) wait() { time.Sleep(1) }`, slept},
+	"sleep in a counted loop":     {checkTestSleep, aTest, testOf(`for i := 0; i < len(x); i++ { time.Sleep(1) }`), slept},
+	"sleep in a range":            {checkTestSleep, aTest, testOf(`for range 3 { f(func() { return }); time.Sleep(1) }`), slept},
+	"sleep among whole brokers":   {checkTestSleep, "tests/brokers/a_test.go", testOf(`time.Sleep(1)`), slept},
+	"timeout":                     {checkTestSleep, aTest, testOf(`select { case <-done: case <-time.After(1): }`), ""},
+	"pause while waiting":         {checkTestSleep, aTest, testOf(`for !ready() { time.Sleep(1) }`), ""},
+	"pause between tries":         {checkTestSleep, aTest, testOf(`for range 9 { if ready() { break }; <-time.After(1) }`), ""},
+	"fake clock":                  {checkTestSleep, aTest, testOf(`synctest.Test(t, func() { time.Sleep(1); <-time.After(1) })`), ""},
+	"fake clock of a helper":      {checkTestSleep, aTest, testOf(`run(func() { time.Sleep(1) })`) + `func run(f F) { synctest.Test(t, f) }`, ""},
+	"helper under the fake clock": {checkTestSleep, aTest, testOf(`synctest.Test(t, wait)`) + `func wait() { time.Sleep(1) }`, ""},
+	"sleep beside the fake clock": {checkTestSleep, aTest, testOf(`time.Sleep(1)`) + `func TestB() { synctest.Test(t, f) }`, slept},
+	"sleep beside an inner loop":  {checkTestSleep, aTest, testOf(`for range 3 { for { break }; time.Sleep(1) }`), slept},
+
+	"61 methods":           {checkMethods, "internal/log/a.go", methods(61), "log.Log has 61, at most 60"},
+	"60 methods":           {checkMethods, "internal/log/a.go", methods(60), ""},
+	"61 methods of a test": {checkMethods, aTest, methods(61), ""},
 
 	"name in a command":   {checkCommands, "internal/log/a.go", "var s = \"`holdfast topic \" + \"delete %s`\"", "shell.Holdfast"},
 	"number in a command": {checkCommands, "internal/log/a.go", "var s = \"`holdfast cluster unregister %d` ends %s\"", ""},
@@ -169,8 +204,6 @@ var plants = map[string]planted{
 	"bytes.Equal":           {checkCalls, "internal/login/a.go", `import "bytes"; func f(a, b []byte) { bytes.Equal(a, b) }`, "hmac.Equal"},
 	"bytes.Equal elsewhere": {checkCalls, "internal/log/a.go", `import "bytes"; func f(a, b []byte) { bytes.Equal(a, b) }`, ""},
 	"calls in a test":       {checkCalls, "internal/log/a_test.go", `import "os"; var _, _ = os.Open("x")`, ""},
-	"sleep in a test":       {checkTestSleep, "internal/log/a_test.go", `import "time"; func f() { time.Sleep(1) }`, "time.Sleep in a test"},
-	"sleep in a whole test": {checkTestSleep, "tests/rig/a_test.go", `import "time"; func f() { time.Sleep(1) }`, ""},
 
 	"goroutine anywhere":            {checkGoroutines, "internal/log/a.go", `func f() { go f() }`, "a goroutine starts here"},
 	"goroutine of a wait group":     {checkGoroutines, "internal/log/a.go", `func f() { wg.Go(f) }`, "a goroutine starts here"},
@@ -271,6 +304,43 @@ func TestPlanted_OnlyTheSeededWorldAndTheTagHaveFaults(t *testing.T) {
 	}))
 	if len(found) != 1 || found[0].key != "internal/log/a.go#Late" {
 		t.Errorf("found %v, want only Late in a.go", found)
+	}
+}
+
+func TestSleep_RigsAreFree(t *testing.T) {
+	for tags, want := range map[string]int{"rig": 0, "rig && linux": 0, "!rig": 1, "faults": 1} {
+		source := "//go:build " + tags + "\n\npackage p\n" + testOf("time.Sleep(1)")
+		if found := checkTestSleep(plant(map[string]string{"tests/faults/a_test.go": source})); len(found) != want {
+			t.Errorf("%s: found %v, want %d", tags, found, want)
+		}
+	}
+}
+
+func TestCounts_OnlyShrink(t *testing.T) {
+	for _, c := range []struct{ path, code, recorded, want string }{
+		{"internal/log/a.go", methods(70), "methods log.Log 70", ""},
+		{"internal/log/a.go", methods(71), "methods log.Log 70", "has 71, at most 70"},
+		{"internal/log/a.go", methods(69), "methods log.Log 70", "down to 69: write that"},
+		{"internal/log/a.go", methods(60), "methods log.Log 70", "remove its line"},
+		{aTest, testOf("time.Sleep(1)"), "sleep TestA 1", ""},
+		{"tests/brokers/moved_test.go", testOf("time.Sleep(1)"), "sleep TestA 1", ""},
+		{aTest, testOf("time.Sleep(1); time.Sleep(1)"), "sleep TestA 1", "has 2, at most 1"},
+		{aTest, testOf(""), "sleep TestA 1", "remove its line"},
+	} {
+		planted := plant(map[string]string{c.path: "package p\n" + c.code})
+		var err error
+		if planted.counts, err = parseCounts("# comment\n" + c.recorded); err != nil {
+			t.Fatal(err)
+		}
+		found := append(checkMethods(planted), checkTestSleep(planted)...)
+		if (len(found) == 0) != (c.want == "") || !strings.Contains(fmt.Sprint(found), c.want) {
+			t.Errorf("%s in %s: found %v, want %q", c.recorded, c.path, found, c.want)
+		}
+	}
+	for _, text := range []string{"sleep TestA", "sleep TestA x", "sleep TestA 0", "nap TestA 1", "sleep TestA 1\nsleep TestA 2"} {
+		if _, err := parseCounts(text); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
 	}
 }
 

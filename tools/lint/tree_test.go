@@ -23,6 +23,7 @@ type tree struct {
 	markdown map[string]string // content by path
 	exists   func(path string) bool
 	layers   layers
+	counts   counts
 	broken   []finding // files that do not parse
 }
 
@@ -46,6 +47,14 @@ type finding struct {
 }
 
 func (f *file) isTest() bool { return strings.HasSuffix(f.path, "_test.go") }
+
+// needsTag tells whether the file is only built with a tag.
+func (f *file) needsTag(tag string) bool {
+	return slices.ContainsFunc(f.ast.Comments, func(c *ast.CommentGroup) bool {
+		terms, ok := strings.CutPrefix(c.List[0].Text, "//go:build ")
+		return ok && c.Pos() < f.ast.Package && slices.Contains(strings.Split(terms, " && "), tag)
+	})
+}
 
 // isCommand tells whether the file belongs to a program of its own.
 func (f *file) isCommand() bool { return f.ast.Name.Name == "main" }
@@ -146,6 +155,12 @@ func load(root string) (*tree, error) {
 		return nil, err
 	}
 	if t.layers, err = parseLayers(string(text)); err != nil {
+		return nil, err
+	}
+	if text, err = os.ReadFile(filepath.Join(root, countsFile)); err != nil {
+		return nil, err
+	}
+	if t.counts, err = parseCounts(string(text)); err != nil {
 		return nil, err
 	}
 	return t, t.loadDir(root, "")

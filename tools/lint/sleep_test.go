@@ -1,0 +1,197 @@
+package lint
+
+import (
+	"go/ast"
+	"go/token"
+	"regexp"
+	"slices"
+)
+
+// checkTestSleep wants tests on the real clock to wait for a condition: a fixed time is slow when it is long and flaky
+// when it is short. Under the fake clock of testing/synctest a sleep is exact and costs nothing. The rigs are free,
+// because how long a fault lasts is part of what they do.
+//
+// Old sleeps are counted by the name of their function alone, so that a test may move.
+func checkTestSleep(t *tree) []finding {
+	packages := map[string]testFunctions{}
+	for _, f := range t.files {
+		if f.isTest() && !f.needsTag("rig") {
+			f.eachFunc(func(d *ast.FuncDecl) { packages[f.pkg] = append(packages[f.pkg], readTestFunction(f, d)) })
+		}
+	}
+	counted := map[string][]finding{}
+	for _, pkg := range sortedKeys(packages) {
+		for _, fn := range packages[pkg].onRealClock() {
+			name := funcName(fn.decl)
+			for _, at := range bareSleeps(fn) {
+				counted[name] = append(counted[name],
+					fn.file.at(at, name, "a sleep on the real clock: wait for a condition, or use synctest"))
+			}
+		}
+	}
+	return t.counts.compare("sleep", 0, counted)
+}
+
+// testFunction is a function or method of a test file. There are no types here: x.stop stands for every method stop.
+type testFunction struct {
+	file  *file
+	decl  *ast.FuncDecl
+	name  string          // "f", or ".m" for a method
+	names map[string]bool // what it mentions, in the same form
+	fake  bool            // it mentions synctest
+}
+
+func readTestFunction(f *file, d *ast.FuncDecl) *testFunction {
+	fn := &testFunction{file: f, decl: d, name: d.Name.Name, names: map[string]bool{}}
+	if d.Recv != nil {
+		fn.name = "." + fn.name
+	}
+	imports := f.imports()
+	var visit func(n ast.Node) bool
+	visit = func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.SelectorExpr:
+			from, _ := member(imports, n)
+			fn.fake = fn.fake || from == "testing/synctest"
+			if from == "" {
+				fn.names["."+n.Sel.Name] = true
+				ast.Inspect(n.X, visit)
+			}
+			return false
+		case *ast.Ident:
+			if n.Obj == nil || n.Obj.Kind == ast.Fun { // else it is a variable or a type of this file
+				fn.names[n.Name] = true
+			}
+		}
+		return true
+	}
+	ast.Inspect(d, visit)
+	return fn
+}
+
+// testFunctions are those of one package.
+type testFunctions []*testFunction
+
+var testEntry = regexp.MustCompile(`^(Test|Benchmark|Fuzz|Example)`)
+
+// onRealClock lists the tests that have no fake clock, and the helpers that only they reach. A function has one, as a
+// whole, if it mentions synctest or calls a plain function that has one.
+func (all testFunctions) onRealClock() testFunctions {
+	callsIt := func(known, fn *testFunction) bool { return known.decl.Recv == nil && fn.names[known.name] }
+	isCalled := func(known, fn *testFunction) bool { return known.names[fn.name] }
+	fake := all.closure(func(fn *testFunction) bool { return fn.fake }, callsIt)
+	fake = all.closure(fake.has, isCalled)
+	rest := slices.DeleteFunc(slices.Clone(all), fake.has)
+	return rest.closure(func(fn *testFunction) bool { return testEntry.MatchString(fn.name) }, isCalled)
+}
+
+func (all testFunctions) has(fn *testFunction) bool { return slices.Contains(all, fn) }
+
+// closure lists the functions that are first, and each that follows from one in the list.
+func (all testFunctions) closure(first func(*testFunction) bool, follows func(known, fn *testFunction) bool) (list testFunctions) {
+	listed := map[*testFunction]bool{}
+	add := func(wanted func(*testFunction) bool) {
+		for _, fn := range all {
+			if wanted(fn) && !listed[fn] {
+				listed[fn] = true
+				list = append(list, fn)
+			}
+		}
+	}
+	add(first)
+	for i := 0; i < len(list); i++ {
+		add(func(fn *testFunction) bool { return follows(list[i], fn) })
+	}
+	return list
+}
+
+// bareSleeps finds the sleeps that are neither the pause of a loop that polls nor the timeout of a select.
+func bareSleeps(fn *testFunction) (list []token.Pos) {
+	imports := fn.file.imports()
+	ast.PreorderStack(fn.decl, nil, func(n ast.Node, around []ast.Node) bool {
+		if isSleep(imports, n) && !isTimeout(n, around) && !isPause(around) {
+			list = append(list, n.Pos())
+		}
+		return true
+	})
+	return list
+}
+
+// isSleep knows time.Sleep(d), <-time.After(d), <-time.Tick(d) and <-time.NewTimer(d).C.
+func isSleep(imports map[string]string, n ast.Node) bool {
+	calls := func(n ast.Node, names ...string) bool {
+		call, ok := n.(*ast.CallExpr)
+		if !ok {
+			return false
+		}
+		from, name := member(imports, call.Fun)
+		return from == "time" && isOneOf(name, names...)
+	}
+	receive, ok := n.(*ast.UnaryExpr)
+	if !ok || receive.Op != token.ARROW {
+		return calls(n, "Sleep")
+	}
+	if field, ok := receive.X.(*ast.SelectorExpr); ok {
+		return calls(field.X, "NewTimer", "NewTicker")
+	}
+	return calls(receive.X, "After", "Tick")
+}
+
+// isTimeout tells whether a receive is one of several cases of a select.
+func isTimeout(receive ast.Node, around []ast.Node) bool {
+	for i, n := range around {
+		if c, ok := n.(*ast.CommClause); ok && receive.Pos() < c.Colon {
+			return len(around[i-1].(*ast.BlockStmt).List) > 1
+		}
+	}
+	return false
+}
+
+// isPause tells whether the innermost loop polls: it ends when something has come true, and not only after a count.
+func isPause(around []ast.Node) bool {
+	for _, n := range slices.Backward(around) {
+		switch n := n.(type) {
+		case *ast.FuncLit:
+			return false
+		case *ast.RangeStmt:
+			return leavesEarly(n.Body)
+		case *ast.ForStmt:
+			return leavesEarly(n.Body) || n.Cond != nil && (n.Post == nil || asks(n.Cond))
+		}
+	}
+	return false
+}
+
+// leavesEarly tells whether the body of a loop has a return, or a break that is not that of something inside.
+func leavesEarly(body *ast.BlockStmt) (found bool) {
+	ast.PreorderStack(body, nil, func(n ast.Node, around []ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.FuncLit:
+			return false
+		case *ast.ReturnStmt:
+			found = true
+		case *ast.BranchStmt:
+			found = found || n.Tok == token.BREAK && (n.Label != nil || !slices.ContainsFunc(around, takesBreak))
+		}
+		return true
+	})
+	return found
+}
+
+func takesBreak(n ast.Node) bool {
+	switch n.(type) {
+	case *ast.ForStmt, *ast.RangeStmt, *ast.CaseClause, *ast.CommClause:
+		return true
+	}
+	return false
+}
+
+// asks tells whether a condition calls something other than len.
+func asks(condition ast.Expr) bool {
+	for n := range ast.Preorder(condition) {
+		if call, ok := n.(*ast.CallExpr); ok && calleeOf(call) != "len" {
+			return true
+		}
+	}
+	return false
+}
