@@ -49,7 +49,7 @@ func (r *rig) read(machine string, authority *certstest.Authority, path, user, p
 // are for those who may describe the cluster, and passwords come over TLS. Until then everybody
 // reads them.
 func TestAdminGate_TakesTheUsersOfTheCluster(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		authority := certstest.New(t)
 		own := authority.Issue(t, pkix.Name{CommonName: "broker"}, 24*time.Hour)
 		r := newRig(t, 1, "admin.listen", "https://"+adminAddress, "ssl.keystore.location", "/broker.pem",

@@ -151,7 +151,7 @@ func (f *flock) setMode(c *kgo.Client, mode string) {
 // TestSecurity_IsTheSameAfterwards: users, rules, quotas and the mode outlive a fail-over, a restart of
 // all brokers, a backup that is restored, and the loss of two disks of three.
 func TestSecurity_IsTheSameAfterwards(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 830, 3, "super.users", "User:ANONYMOUS")
 		f.startAll()
 		defer f.stopAll()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // move gives a stopped broker the addresses of another machine.
@@ -33,7 +34,7 @@ func TestAddresses_ComeBackElsewhere(t *testing.T) {
 		{"two swapped beside one that runs", []string{"", "broker3", "broker2"}, 1},
 		{"two new beside one that runs", []string{"", "y", "z"}, 1},
 	} {
-		for _, killed := range []bool{false, true} {
+		for _, killed := range sizetest.Pick([]bool{i%2 == 0}, []bool{false, true}) {
 			t.Run(fmt.Sprintf("%s, killed %v", x.name, killed), func(t *testing.T) {
 				bubble(t, func(t *testing.T) {
 					f := newFlock(t, uint64(900+i*20), 3)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/platform/clock"
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestCluster_ClockIsSet: the wall clock of one broker, the one that leads and decides,
@@ -32,7 +33,8 @@ func TestCluster_ClockIsSet(t *testing.T) {
 				c := f.client()
 				defer c.Close()
 				adm := kadm.NewClient(c)
-				half, small := "1800000", "16384" // retention of half an hour, and segments that close
+				each := sizetest.Pick(30, 300)                // records of about 70 bytes
+				half, small := "1800000", fmt.Sprint(55*each) // retention of half an hour, and segments that close
 				if _, err := adm.CreateTopic(context.Background(), 3, 3, map[string]*string{"retention.ms": &half, "segment.bytes": &small}, "orders"); err != nil {
 					t.Fatal(err)
 				}
@@ -41,23 +43,24 @@ func TestCluster_ClockIsSet(t *testing.T) {
 				n := 0
 				write := func() (slowest time.Duration) {
 					for p := range int32(3) {
-						slowest = max(slowest, f.produce(c, "orders", p, n, n+300))
+						slowest = max(slowest, f.produce(c, "orders", p, n, n+each))
 					}
-					n += 300
+					n += each
 					return slowest
 				}
 				write()
 				member.PollFetches(context.Background())
 				before, members := f.state(c, "orders"), f.members(c, "readers")
+				turn := sizetest.Pick(12*time.Second, 20*time.Second) // of sessions, elections and retention
 				for i, w := range walls {
 					w.Set(skew)
 					gap := write()
-					<-time.After(20 * time.Second) // sessions, elections and retention have their turn
+					<-time.After(turn)
 					if gap = max(gap, write()); gap > 500*time.Millisecond {
 						t.Errorf("broker %d: a write waited for %v", i+1, gap)
 					}
 					w.Set(0)
-					<-time.After(20 * time.Second)
+					<-time.After(turn)
 				}
 				if after := f.state(c, "orders"); after != before {
 					t.Errorf("leaders have changed, or the controller: %s before, %s after", before, after)
@@ -98,7 +101,8 @@ func TestClock_SetAheadIsSaid(t *testing.T) {
 // offsets are kept for, for longer than a retention check, and then right again.
 func TestCluster_OffsetsOutliveAClockSetAhead(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := newFlock(t, 31, 3)
+		check := sizetest.Pick(10*time.Second, 10*time.Minute)
+		f := newFlock(t, 31, 3, "offsets.retention.check.interval.ms", fmt.Sprint(check.Milliseconds()))
 		var walls []*clock.Wall
 		for _, b := range f.boxes {
 			w := &clock.Wall{}
@@ -120,7 +124,7 @@ func TestCluster_OffsetsOutliveAClockSetAhead(t *testing.T) {
 			for _, w := range walls {
 				w.Set(skew)
 			}
-			<-time.After(11 * time.Minute)
+			<-time.After(check + sizetest.Pick(10*time.Second, time.Minute))
 		}
 		got, err := adm.FetchOffsets(context.Background(), "nightly")
 		if o, ok := got.Lookup("orders", 0); err != nil || !ok || o.At != 17 {

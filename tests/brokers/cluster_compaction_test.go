@@ -148,7 +148,7 @@ func TestCompaction_TombstonesWaitForAReplica(t *testing.T) {
 // TestCompaction_ReplicaThatMissedATombstone: it begins anew, under a leader that has never seen the
 // tombstone either, and keeps its old copy until it is in sync.
 func TestCompaction_ReplicaThatMissedATombstone(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000", "log.retention.check.interval.ms", "20000")
 		defer k.close()
 		k.put("a=1", "b=1")
@@ -186,7 +186,7 @@ func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 		}
 		k.put("a=1", "b=1")
 		k.put("a", "c=1")
-		<-time.After(5 * time.Minute) // checkpoints seal the segments
+		<-time.After(checkpointed) // checkpoints seal the segments
 		if got := paused.pairs("kv-0"); len(got) != 4 {
 			t.Fatalf("the paused broker holds %v", got)
 		}
@@ -236,7 +236,7 @@ func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 		}
 		lag("86400000")
 		k.put("a=1", "b=1")
-		<-time.After(5 * time.Minute)
+		<-time.After(checkpointed)
 		away := k.follower()
 		c := k.client(kgo.DisableIdempotentWrite())
 		defer c.Close()

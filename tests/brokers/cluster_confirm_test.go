@@ -32,7 +32,7 @@ func (f *flock) rejoin(b *box) {
 
 // A leader that has not heard of a raise deletes nothing by the old value: the others would follow when it leads again.
 func TestRetention_ADeposedLeaderWaitsForTheController(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 71, 3, "log.retention.check.interval.ms", "1000")
 		for _, b := range f.boxes {
 			b.said = &journal{}

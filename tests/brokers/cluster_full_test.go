@@ -14,7 +14,7 @@ import (
 // what it led, writes go on in every partition, and when space returns it is in sync
 // again by itself. Nothing that was acknowledged is missing.
 func TestCluster_DiskFullOnOneBroker(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 21, 3)
 		for _, b := range f.boxes {
 			b.ground.Disk.SetCapacity(1 << 30)

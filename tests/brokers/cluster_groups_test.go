@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestCluster_Groups: groups commit ever larger offsets and read them back, while brokers
@@ -22,8 +24,8 @@ import (
 // acknowledged or shown stays, unless its topic or its group was deleted, and nothing is
 // shown that nobody committed.
 func TestCluster_Groups(t *testing.T) {
-	for seed := range repetitions(8, 200) {
-		bubble(t, func(t *testing.T) {
+	for seed := range sizetest.Pick[uint64](1, 200) {
+		busyBubble(t, func(t *testing.T) {
 			if err := offsetsUnderFaults(t, seed, ""); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}

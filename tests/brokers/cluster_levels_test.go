@@ -83,7 +83,7 @@ func TestLevels_OfFounders(t *testing.T) {
 // the older version is refused.
 func TestLevels_UpgradeWithAWayBack(t *testing.T) {
 	const old, newest = meta.LevelReleased, meta.FeatureLevelMax
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 810, 3)
 		for _, b := range f.boxes {
 			b.level = old

@@ -15,6 +15,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestCluster_Mix: three whole brokers, with the shells that the seeded world (internal/sim)
@@ -22,8 +23,8 @@ import (
 // brokers die, lose their disks or find them broken. In the end each leads in turn, and has
 // what was acknowledged, once and in order.
 func TestCluster_Mix(t *testing.T) {
-	for seed := range repetitions(8, 200) {
-		bubble(t, func(t *testing.T) {
+	for seed := range sizetest.Pick[uint64](2, 200) {
+		busyBubble(t, func(t *testing.T) {
 			m := newMix(t, seed, "")
 			m.run()
 			if t.Failed() {

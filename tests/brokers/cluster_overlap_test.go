@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestCluster_Overlap: each of five brokers has troubles of its own, several at a time, while
@@ -18,8 +20,8 @@ import (
 // give up soon. Soon after the last trouble every partition takes writes turning, and nothing
 // that was acknowledged is lost or twice.
 func TestCluster_Overlap(t *testing.T) {
-	for seed := range repetitions(6, 200) {
-		bubble(t, func(t *testing.T) {
+	for seed := range sizetest.Pick[uint64](1, 200) {
+		busyBubble(t, func(t *testing.T) {
 			o := &overlap{mix: newMixOf(t, 5, seed, "", "leader.imbalance.check.interval.seconds", "10")}
 			o.run()
 			if t.Failed() {

@@ -36,7 +36,7 @@ func TestCluster_RotIsMended(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		<-time.After(5 * time.Minute) // checkpoints seal the segments
+		<-time.After(checkpointed) // checkpoints seal the segments
 		leader := f.leader(c, "orders", 0)
 		held := f.replicas(adm, "orders")
 		for n, segment := range []int{0, 10} { // each holds ten records

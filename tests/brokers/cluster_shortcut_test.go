@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
+	"holdfast/tests/harness/sizetest"
 )
 
 // cut is an interruption between brokers: from each of the first hosts to each of the
@@ -115,7 +116,7 @@ func (f *flock) unsettled(fenced bool) string {
 // some seconds, refused or in silence, both ways or one way. A second after the network is
 // whole every broker knows the leader; three seconds after it nobody is fenced any more.
 func TestCluster_ShortCuts(t *testing.T) {
-	for seed := range uint64(2) {
+	for seed := range sizetest.Pick[uint64](1, 2) {
 		bubble(t, func(t *testing.T) {
 			f := newFlock(t, 300+seed, 3)
 			f.doors = true
@@ -124,7 +125,7 @@ func TestCluster_ShortCuts(t *testing.T) {
 			<-time.After(5 * time.Second)
 			r := rand.New(rand.NewPCG(seed, 5))
 			slowest := time.Duration(0)
-			for n := range 20 {
+			for n := range sizetest.Pick(4, 20) {
 				c := f.someCut(r)
 				if n == 0 {
 					c = cut{from: f.others(nil), to: f.others(nil), refused: true, lasts: 20 * time.Millisecond}

@@ -159,7 +159,7 @@ func TestCluster_AFullFollowerIsLeftBehind(t *testing.T) {
 		f.createTopic(c, "orders", 1, 3)
 		f.produce(c, "orders", 0, 0, 20)
 		full := f.boxes[int(f.leader(c, "orders", 0).id)%3]
-		<-time.After(3 * time.Minute) // checkpoints have nothing to do any more
+		<-time.After(checkpointed) // checkpoints have nothing to do any more
 		full.ground.Disk.SetCapacity(1)
 		<-time.After(2 * time.Second)
 		f.produce(c, "orders", 0, 20, 60)

@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
+	"holdfast/tests/harness/sizetest"
 )
 
 // flock is a cluster of brokers in one bubble, each on a machine of its own.
@@ -311,7 +312,7 @@ func TestCluster_ReturnsAfterAKill(t *testing.T) {
 // records are written. No write fails or waits long, and leaders are back where they
 // were preferred.
 func TestCluster_RollingRestart(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 3, 3)
 		f.startAll()
 		defer f.stopAll()
@@ -376,7 +377,7 @@ func TestCluster_RollingRestart(t *testing.T) {
 // TestCluster_PowerCutOfAll: all three lose power in one moment, and everything that
 // was acknowledged is there when they are back.
 func TestCluster_PowerCutOfAll(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range sizetest.Pick[uint64](2, 5) {
 		bubble(t, func(t *testing.T) {
 			f := newFlock(t, 100+seed, 3)
 			f.startAll()
@@ -500,7 +501,7 @@ func TestCluster_TwoWipedBrokersFoundNothing(t *testing.T) {
 // TestCluster_GrowsFromOne: a broker that began alone gets two others; nothing is
 // restarted, it has three voters then, and topics can have three replicas.
 func TestCluster_GrowsFromOne(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 6, 3)
 		first := f.boxes[0]
 		first.alone = true

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // altered is a cluster of which each replica of a partition has written what it holds itself,
@@ -44,7 +46,7 @@ func altered(t *testing.T, seed uint64, on func(leader *box, held []int32) []int
 // meets the wrong checksum and asks again: the leader looks, fetches another replica's copy, and
 // the consumer gets every record.
 func TestCluster_AlteredInTheOpenSegment(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f, c, leader := altered(t, 61, func(leader *box, _ []int32) []int32 { return []int32{int32(leader.id)} })
 		defer f.stopAll()
 		defer c.Close()
@@ -96,7 +98,7 @@ func TestCluster_AlteredEverywhere(t *testing.T) {
 		if text := goOn(t, c, int32(leader.id), "", false); !strings.HasPrefix(text, "0 ") || !strings.HasSuffix(text, "offset 5") {
 			t.Errorf("missing: %s", text)
 		}
-		<-time.After(10 * time.Minute) // everybody has asked in vain, again and again
+		<-time.After(sizetest.Pick(2*time.Minute, 10*time.Minute)) // everybody has asked in vain, again and again
 		if text := goOn(t, c, int32(leader.id), "three disks", true); !strings.HasPrefix(text, "0 ") {
 			t.Errorf("it does not go on: %s", text)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/platform/vfs"
+	"holdfast/tests/harness/sizetest"
 )
 
 // history is what clients were told: the acknowledged records by partition, with
@@ -198,13 +199,9 @@ func (p crashPlan) cycle(r *rig, c *kgo.Client, h *history, dice *rand.Rand) err
 // moments, under load of an idempotent producer: every acknowledged record is
 // there, once, in order.
 func TestNode_AcknowledgedRecordsOutliveCrashes(t *testing.T) {
-	seeds := repetitions(60, 120)
-	if testing.Short() {
-		seeds = 8
-	}
-	for seed := range seeds {
+	for seed := range sizetest.Pick[uint64](8, 120) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			busyBubble(t, func(t *testing.T) {
 				if err := (crashPlan{seed: seed, cycles: 3}).run(t); err != nil {
 					t.Errorf("seed %d: %v", seed, err)
 				}

@@ -64,7 +64,7 @@ func TestDashboards_TheNamesOfTheirQueries(t *testing.T) {
 // are scraped. With three of them each partition, replica and record counts once; a
 // partition without a leader is not forgotten.
 func TestDashboards_OneBrokerSpeaksForAPartition(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 1, 3, "offsets.topic.num.partitions", "1")
 		f.doors = true
 		f.startAll()

@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // once is a client that tells the first answer to a record instead of trying
@@ -123,7 +124,7 @@ func TestNode_FullDiskRefusesAndRecovers(t *testing.T) {
 // nothing is there twice, also after a power cut at the worst time.
 func TestNode_FullInTheMiddle(t *testing.T) {
 	refused := 0
-	for seed := range uint64(6) {
+	for seed := range sizetest.Pick[uint64](2, 6) {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, 100+seed)
 			r.slowDisk(seed)

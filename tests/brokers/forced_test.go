@@ -21,7 +21,7 @@ import (
 // decides to go on with what the follower has. When one of the lost ones comes back all
 // the same, it gives up what the others do not have, keeps it, and is in sync again.
 func TestCluster_ForcedRecovery(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 21, 5)
 		f.startAll()
 		defer f.stopAll()

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/datadir"
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestFounding_WipedMetadataIsRefused: without its metadata log a founded
@@ -108,7 +109,7 @@ func founding(ground *env.Test, found founder) (id datadir.Identity, err error) 
 // identity that is on the disk. Then the metadata is wiped, which is refused.
 func crashAtEveryWrite(t *testing.T, found founder) error {
 	t.Helper()
-	runs, ways := 0, repetitions(4, 6)
+	runs, ways := 0, sizetest.Pick[uint64](1, 6)
 	for k := 0; ; k++ {
 		for seed := range ways {
 			ground := env.NewTest(seed)
@@ -158,7 +159,7 @@ func TestFounding_CrashAtEveryWrite(t *testing.T) {
 // open doors.
 func TestFounding_NodeCrashAtEveryWrite(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		for k := 0; ; k++ {
+		for k := 0; ; k += sizetest.Pick(3, 1) {
 			r := newRig(t, uint64(k))
 			r.ground.Disk.CrashAfter(k)
 			err := r.start()

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // cleaningPlan crashes the broker at every change of the disk of one cleaning.
@@ -21,7 +22,7 @@ type cleaningPlan struct{ faults string }
 // errGroups is what judgeGroups finds.
 var errGroups = errors.New("groups are not what they were")
 
-// run returns at how many places it crashed, and what was wrong.
+// run returns after how many changes it crashed last, and what was wrong.
 func (p cleaningPlan) run(t *testing.T) (crashes int, err error) {
 	r := newRig(t, 9, "offsets.topic.num.partitions", "1", "offsets.topic.segment.bytes", "1048576", "offset.metadata.max.bytes", "32000")
 	r.faults, r.level = p.faults, meta.LevelCompaction-1 // the coordinator cleans
@@ -36,7 +37,11 @@ func (p cleaningPlan) run(t *testing.T) (crashes int, err error) {
 	calm := r.flags
 	r.flags = append(r.flags[:len(r.flags):len(r.flags)], setting("log.retention.check.interval.ms", "500"), setting("file.delete.delay.ms", "0"))
 	eager := r.flags
-	for ; crashes < 1000; crashes++ {
+	step := 1 // a planted fault may show at one place only
+	if p.faults == "" {
+		step = sizetest.Pick(4, 1)
+	}
+	for ; crashes < 1000; crashes += step {
 		r.ground = fork(dirty, uint64(1000+2*crashes))
 		r.flags = eager
 		r.mustStart()

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/storage/logfile"
+	"holdfast/tests/harness/sizetest"
 )
 
 // committer commits offsets without being a member, and knows what it was told.
@@ -38,7 +39,7 @@ func (c *committer) commit(ctx context.Context, group string, at int64) error {
 // alone said stays, through power cuts at any moment.
 func TestNode_TheInternalTopicIsCleanedAndLosesNothing(t *testing.T) {
 	cleaned := map[meta.FeatureLevel]bool{}
-	for seed := range uint64(4) {
+	for seed := range sizetest.Pick[uint64](2, 4) {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, seed, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "300")
 			r.cleanBy(seed)

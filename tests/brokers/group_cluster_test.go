@@ -16,7 +16,7 @@ import (
 // coordinates it is killed again and again. What was committed never goes back, and
 // no record is skipped.
 func TestCluster_GroupsSurviveTheirCoordinators(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		const rounds, each = 6, 20
 		f := newFlock(t, 5, 3, "offsets.topic.num.partitions", "5", "group.initial.rebalance.delay.ms", "0")
 		f.startAll()

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // commitPlan is one run of commits under crashes.
@@ -107,7 +109,7 @@ func (g *commits) judge(r *rig) error {
 // TestNode_CommittedOffsetsOutlivePowerCuts: an offset whose commit was answered
 // is there after any power cut, and none goes backwards.
 func TestNode_CommittedOffsetsOutlivePowerCuts(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range sizetest.Pick[uint64](3, 12) {
 		bubble(t, func(t *testing.T) {
 			if err := (commitPlan{seed: seed, cycles: 4}).run(t); err != nil {
 				t.Errorf("seed %d: %v", seed, err)

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // groupRig is a broker with a topic "t" and a coordinator that is ready.
@@ -224,7 +225,7 @@ func TestGroups_AParkedJoinEndsWithItsConnection(t *testing.T) {
 // TestGroups_StopAnswersWhoWaits: a broker that stops sends parked members back
 // at once instead of waiting for their rebalance.
 func TestGroups_StopAnswersWhoWaits(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		r := groupRig(t, 4, "group.initial.rebalance.delay.ms", "600000")
 		var lines []*line
 		var asked []kmsg.Request
@@ -459,12 +460,12 @@ func TestGroups_APartitionThatDoesNotOpenIsNotAnEmptyOne(t *testing.T) {
 // TestGroups_ACommitBesideADeletion: a commit that was under way when its topic
 // went leaves nothing for the next topic of the name.
 func TestGroups_ACommitBesideADeletion(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		r := groupRig(t, 9)
 		defer func() { _ = r.stop() }()
 		c := r.client()
 		defer c.Close()
-		for round := range 5 {
+		for round := range sizetest.Pick(2, 5) {
 			stop := make(chan struct{})
 			done := make(chan struct{})
 			const writers = 4

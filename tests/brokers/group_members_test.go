@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 const (
@@ -309,9 +311,9 @@ func (g *reading) await(r *rig, each int64) error {
 // consume, commit, come and go: no committed offset is lost or goes backwards, no
 // record is skipped.
 func TestNode_AGroupOutlivesCrashes(t *testing.T) {
-	rebalances := 0
-	for seed := range uint64(16) {
-		bubble(t, func(t *testing.T) {
+	rebalances, seeds := 0, sizetest.Pick(4, 16)
+	for seed := range uint64(seeds) {
+		busyBubble(t, func(t *testing.T) {
 			n, err := membersPlan{seed: seed, cycles: 4, members: 2 + int(seed/2%2)}.run(t)
 			if err != nil {
 				t.Errorf("seed %d: %v", seed, err)
@@ -319,7 +321,7 @@ func TestNode_AGroupOutlivesCrashes(t *testing.T) {
 			rebalances += n
 		})
 	}
-	if rebalances < 50 {
+	if rebalances < 50*seeds/16 {
 		t.Errorf("%d assignments: nothing was rebalanced", rebalances)
 	}
 	t.Logf("%d assignments", rebalances)

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // jumping is the real clock with a wall that can be set. It knows no other times
@@ -110,7 +111,9 @@ func TestNode_TheInternalTopicIsCleanedWhateverItsSettings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				r := newRig(t, 1, append(settings, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "300000")...)
+				pass := sizetest.Pick(70*time.Second, 5*time.Minute) // longer than records may be old
+				r := newRig(t, 1, append(settings, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1",
+					"log.retention.check.interval.ms", fmt.Sprint(pass.Milliseconds()))...)
 				r.level = meta.LevelCompaction - 1 // the coordinator cleans
 				r.mustStart()
 				defer func() { _ = r.stop() }()
@@ -128,7 +131,7 @@ func TestNode_TheInternalTopicIsCleanedWhateverItsSettings(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				<-time.After(40 * time.Minute)
+				<-time.After(8 * pass)
 				start, end := r.marks(c, "__consumer_offsets")
 				if start == 0 || end > 1500 {
 					t.Errorf("after many passes the internal topic has the offsets [%d, %d)", start, end)

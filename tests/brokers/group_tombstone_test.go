@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
+	"holdfast/tests/harness/sizetest"
 )
 
 // churn commits for its own groups and deletes them, one at a time, and knows what
@@ -44,7 +45,7 @@ func churn(r *rig, k *committer, worker int, dice *rand.Rand) {
 // goes backwards.
 func TestNode_DeletedGroupsStayDeleted(t *testing.T) {
 	cleaned := map[meta.FeatureLevel]bool{}
-	for seed := range uint64(4) {
+	for seed := range sizetest.Pick[uint64](2, 4) {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, 200+seed, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "100")
 			r.cleanBy(seed)

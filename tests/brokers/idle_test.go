@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
+	"holdfast/tests/harness/sizetest"
 )
 
 // idleVariable is what package tests/performance/idle says to TestIdlePartitions: how many partitions there
@@ -66,12 +67,13 @@ func TestIdlePartitions(t *testing.T) {
 		idle(t, partitions, brokers, d)
 		return
 	}
-	few, many := idle(t, 10, 1, time.Hour), idle(t, 10_000, 1, time.Hour)
-	t.Logf("%+v with 10 partitions, %+v with 10,000", few, many)
-	if looks := int64(16 * time.Hour / time.Second); many.disk > few.disk+looks {
-		t.Errorf("%d disk operations in an hour with 10,000 idle partitions, %d with 10", many.disk, few.disk)
+	partitions, d := sizetest.Pick(2000, 10_000), sizetest.Pick(10*time.Minute, time.Hour)
+	few, many := idle(t, 10, 1, d), idle(t, partitions, 1, d)
+	t.Logf("%+v with 10 partitions, %+v with %d", few, many, partitions)
+	if looks := int64(16 * d / time.Second); many.disk > few.disk+looks {
+		t.Errorf("%d disk operations in %v with %d idle partitions, %d with 10", many.disk, d, partitions, few.disk)
 	}
 	if many.objects > 2*few.objects {
-		t.Errorf("%d objects are allocated in an hour with 10,000 idle partitions, %d with 10", many.objects, few.objects)
+		t.Errorf("%d objects are allocated in %v with %d idle partitions, %d with 10", many.objects, d, partitions, few.objects)
 	}
 }

@@ -11,7 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/sizetest"
 )
+
+// probeInterval is how often a broker is asked whether it is ready.
+var probeInterval = sizetest.Pick(100*time.Millisecond, 10*time.Millisecond)
 
 // TestReady_WaitsForTheReplicas: a broker that comes back is ready when its replicas are in
 // sync, so that whoever restarts the next one leaves two copies; at the latest after the time
@@ -64,7 +69,7 @@ func TestReady_WaitsForTheReplicas(t *testing.T) {
 					if !strings.Contains(body, "[-] replicas: 1 of 1 replicas here are not in sync yet: orders-0 follows broker") || time.Since(began) > time.Minute {
 						t.Fatalf("%v after the start: %s", time.Since(began), body)
 					}
-					<-time.After(10 * time.Millisecond)
+					<-time.After(probeInterval)
 				}
 				if took := time.Since(began); took < c.least || took > c.most+10*time.Millisecond {
 					t.Errorf("ready after %v: %s", took, body)
@@ -159,7 +164,7 @@ func TestReady_WaitsForAReplicaThatIsMadeAnew(t *testing.T) {
 		if err := back.start(context.Background()); err != nil {
 			t.Fatal(err)
 		}
-		for began := time.Now(); ; <-time.After(10 * time.Millisecond) {
+		for began := time.Now(); ; <-time.After(probeInterval) {
 			code, body := f.get(back, "/readyz")
 			if code != 200 && time.Since(began) < time.Minute {
 				continue

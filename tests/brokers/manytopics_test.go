@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestManyPartitions_CrashWhileTheyAreMade: a topic of many partitions, whose logs
@@ -14,8 +16,8 @@ import (
 // was decided, and takes records in every partition that outlive the next crash.
 func TestManyPartitions_CrashWhileTheyAreMade(t *testing.T) {
 	const partitions = 12
-	found := 0
-	for k := range 60 {
+	found, step := 0, sizetest.Pick(10, 1)
+	for k := 0; k < 60; k += step {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, uint64(k))
 			r.mustStart()
@@ -50,7 +52,7 @@ func TestManyPartitions_CrashWhileTheyAreMade(t *testing.T) {
 			}
 		})
 	}
-	if found < 20 {
+	if found < 20/step {
 		t.Errorf("the topic was there after %d crashes only", found)
 	}
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestNode_ServesARealClient walks through what a client does, across a restart
@@ -105,7 +107,7 @@ func TestNode_TopicsComeAndGo(t *testing.T) {
 // finds the port and the lock free.
 func TestNode_FailedStartLeavesNothingOpen(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		for k := range 40 {
+		for k := 0; k < 40; k += sizetest.Pick(4, 1) {
 			r := newRig(t, uint64(k))
 			r.ground.Disk.CrashAfter(3 * k)
 			if err := r.start(); err == nil {

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/datadir"
+	"holdfast/tests/harness/sizetest"
 )
 
 // journal keeps what a broker logs.
@@ -177,8 +178,9 @@ func again(ground *env.Test, olderCopy bool, back comingBack) (id datadir.Identi
 // the old one is there in either case.
 func crashWhileComingBack(t *testing.T, back comingBack) error {
 	t.Helper()
+	ways := sizetest.Pick[uint64](1, 2)
 	for k := 0; ; k++ {
-		for seed := range uint64(2) {
+		for seed := range ways {
 			ground := env.NewTest(seed)
 			was, err := again(ground, false, placeThenMark)
 			if err != nil {
@@ -202,7 +204,7 @@ func crashWhileComingBack(t *testing.T, back comingBack) error {
 			if got := snapshots(t, after, place); !slices.Equal(got, metadata) {
 				return fmt.Errorf("crash at operation %d, seed %d: the metadata was %v and is %v", k, seed, metadata, got)
 			}
-			if whole && seed == 1 {
+			if whole && seed == ways-1 {
 				t.Logf("%d operations", k)
 				return nil
 			}
@@ -260,7 +262,7 @@ func TestOlderCopy_BrokerCrashesWhileItComesBack(t *testing.T) {
 			b.kill(uint64(k))
 			b.restore(disk)
 		}
-		for k := 1; ; k += 1 + k/4 {
+		for k := 1; ; k += 1 + k/sizetest.Pick(1, 4) {
 			f.awaitVoters(c, 3, b.node.Identity().DirectoryID)
 			was = b.node.Identity().DirectoryID
 			restore(b.copyDisk(), k)

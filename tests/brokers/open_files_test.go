@@ -52,7 +52,7 @@ func (f segmentFile) Close() error {
 // TestOpenFiles_SegmentsThatRollTogether: whether writes or retention roll them, and whoever reads them then,
 // closed segments take 16 files before their sync and 16 after it. All of them roll, and none loses a record.
 func TestOpenFiles_SegmentsThatRollTogether(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		const partitions = 60
 		r := newRig(t, 3, "log.retention.check.interval.ms", "20000")
 		files := &segmentFiles{FS: r.ground.FS}

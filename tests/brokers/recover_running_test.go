@@ -97,7 +97,7 @@ func TestRecover_OlderCopiesThatWaitAreNoMajority(t *testing.T) {
 }
 
 func TestOlderCopy_IsNeitherDamageNorAnUnknownTopic(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := written(t, 3380)
 		defer f.stopAll()
 		b := f.boxes[0]

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/datadir"
+	"holdfast/tests/harness/sizetest"
 )
 
 // open is the surviving directory of a broker that is down.
@@ -55,7 +56,7 @@ func commit(t *testing.T, c *kgo.Client, group string, at int64) {
 // acknowledged record, position and setting; who was given up stays out, from whichever
 // side it is tried; new brokers get the copies that there were before.
 func TestRecover_TwoOfThreeDisksAreLost(t *testing.T) {
-	for seed := range 3 {
+	for seed := range sizetest.Pick(2, 3) {
 		bubble(t, func(t *testing.T) {
 			f := newFlock(t, uint64(900+seed*10), 3)
 			f.startAll()

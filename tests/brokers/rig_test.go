@@ -30,6 +30,8 @@ import (
 const (
 	address = "broker:9092"
 	dataDir = "/data"
+	// checkpointed is long enough for two checkpoints, which come every 30 s.
+	checkpointed = 65 * time.Second
 )
 
 // rig is one broker on a ground in memory, and whoever talks to it. It lives in
@@ -221,8 +223,17 @@ func wantValues(t *testing.T, got []*kgo.Record, want []string) {
 	}
 }
 
-// bubble runs a test in a bubble of its own.
-func bubble(t *testing.T, test func(*testing.T)) { synctest.Test(t, test) }
+// bubble runs a test in a bubble of its own, except under -short.
+func bubble(t *testing.T, test func(*testing.T)) {
+	if testing.Short() {
+		t.Skip("-short is for the race detector, and runs only the tests with a busyBubble")
+	}
+	busyBubble(t, test)
+}
+
+// busyBubble runs under -short, too. It is for tests in which much happens at once: the race
+// detector makes a test ten times as slow, and finds little in the others.
+func busyBubble(t *testing.T, test func(*testing.T)) { synctest.Test(t, test) }
 
 // codeOf is Kafka's code of a client error, 0 when it has none.
 func codeOf(err error) int16 {
@@ -241,12 +252,4 @@ func request[T kmsg.Response](t *testing.T, c *kgo.Client, q kmsg.Request) T {
 		t.Fatalf("%T: %v", q, err)
 	}
 	return got.(T)
-}
-
-// repetitions is how often a long test tries: all of it where a full proof is made.
-func repetitions(usual, full uint64) uint64 {
-	if os.Getenv("HOLDFAST_RIG_FULL") == "1" {
-		return full
-	}
-	return usual
 }

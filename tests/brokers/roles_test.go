@@ -69,7 +69,7 @@ func TestRoles_ControllersApart(t *testing.T) {
 // TestRoles_VotesMove: the votes of three brokers go to controllers that come later, and
 // to five members that an operator names, and back, while records are written.
 func TestRoles_VotesMove(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 950, 6)
 		for _, b := range f.boxes[3:] {
 			b.role = "controller"

@@ -68,12 +68,10 @@ func startWire(t testing.TB) *wireRig {
 	if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
-	dice := rand.New(rand.NewPCG(1, 1))
+	dice := rand.NewChaCha8([32]byte{})
 	for range wireRecords {
 		value := make([]byte, 256<<10)
-		for i := range value {
-			value[i] = byte(dice.Uint32())
-		}
+		_, _ = dice.Read(value) // it never fails
 		if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: value}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}

@@ -11,7 +11,7 @@ import (
 // TestCluster_SecretIsChanged: the secret changes while three brokers run, one file after the
 // other. In each step a broker that restarts comes back to the others, and writes go on.
 func TestCluster_SecretIsChanged(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 77, 3)
 		old, next := f.secret.Text(), auth.NewSecret(f.world.Rand).Text()
 		f.secret, f.shared = auth.Secret{}, "/home/me/broker.secret"

@@ -31,10 +31,10 @@ func TestTLS_ClientsAndTheAgeOfTheCertificate(t *testing.T) {
 			nc, err := host.Dial(to, time.Second)
 			return tls.Client(nc, &tls.Config{RootCAs: authority.Pool(), ServerName: "broker"}), err
 		}))
-		defer c.Close()
 		if got := request[*kmsg.MetadataResponse](t, c, kmsg.NewPtrMetadataRequest()); got.Brokers[0].Port != 9093 {
 			t.Errorf("the client is sent to port %d", got.Brokers[0].Port)
 		}
+		c.Close() // it would shake hands without end once the certificate has expired
 		says := func(text string) bool {
 			_, body := r.get("/v1/status")
 			return strings.Contains(body, text)

@@ -29,7 +29,7 @@ func alterCluster(t *testing.T, admin *kadm.Client, key, value string) {
 // security on to the one that turns it off, and a full disk or a missing directory harms
 // nothing but the log.
 func TestTrail_FollowsTheSecurityMode(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
 		r := newRig(t, 1, "admin.listen", adminAddress, "super.users", "User:ANONYMOUS")
 		r.mustStart()
 		defer func() { _ = r.stop() }()
