@@ -14,24 +14,13 @@ import (
 )
 
 // shared are the files that go with the program in every archive.
-func (r *release) shared(p program) ([]file, error) {
-	files := slices.Clone(r.manual)
-	for _, name := range []string{"LICENSE", "README.md", "CHANGELOG.md"} {
-		f, err := r.read(name, name)
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, f)
-	}
-	return append(files, r.noticesOf(p)), nil
+func (r *release) shared(p program) []file {
+	return slices.Concat(r.manual, r.docs, []file{r.noticesOf(p)})
 }
 
 // writeArchive writes a .tar.gz, or a .zip for Windows.
 func (r *release) writeArchive(out string, p program) (err error) {
-	files, err := r.shared(p)
-	if err != nil {
-		return err
-	}
+	files := r.shared(p)
 	if p.os != "windows" {
 		example, err := r.read("tools/dist/files/server.properties", "server.properties")
 		if err != nil {

@@ -19,6 +19,7 @@
 //	release.go      what is built: version, commit, time; the files that all formats share
 //	build.go        the product's program for one platform
 //	manual.go       man pages and completions, made from the commands
+//	docs.go         the manual, with its pictures and deploy/
 //	notices.go      licences of the modules in the program
 //	archive.go      .tar.gz and .zip
 //	packages.go     .deb and .rpm, from files/

@@ -17,6 +17,7 @@ import (
 
 const (
 	assets      = "tools/dist/files/"
+	docDir      = "/usr/share/doc/holdfast"
 	description = `Any Kafka client works with it. Nothing is acknowledged before it is on stable
 storage, on every replica that counts as in sync. One program holds the broker
 and its tools.`
@@ -59,7 +60,7 @@ func (r *release) asset(name string) string { return filepath.Join(r.root, asset
 
 // contents are the files of a package, in the places where its kind of system looks for them.
 func (r *release) contents(p program, kind string) (files.Contents, error) {
-	zsh, licence := "/usr/share/zsh/vendor-completions/", "/usr/share/doc/holdfast/copyright"
+	zsh, licence := "/usr/share/zsh/vendor-completions/", docDir+"/copyright"
 	if kind == "rpm" {
 		zsh, licence = "/usr/share/zsh/site-functions/", "/usr/share/licenses/holdfast/LICENSE"
 	}
@@ -69,32 +70,35 @@ func (r *release) contents(p program, kind string) (files.Contents, error) {
 		"completions/holdfast.fish": "/usr/share/fish/vendor_completions.d/holdfast.fish",
 		"LICENSE":                   licence,
 		"THIRD_PARTY_LICENSES":      filepath.Dir(licence) + "/THIRD_PARTY_LICENSES",
-		"CHANGELOG.md":              "/usr/share/doc/holdfast/CHANGELOG.md",
-	}
-	shared, err := r.shared(p)
-	if err != nil {
-		return nil, err
 	}
 	c := files.Contents{r.content(p.path, "/usr/bin/holdfast", files.TypeFile, 0o755)}
-	for _, f := range shared {
+	placed, folders := r.docsIn(docDir)
+	for _, f := range r.shared(p) {
 		to := places[f.path]
 		if page, is := strings.CutPrefix(f.path, "man/"); is {
 			to = "/usr/share/man/man1/" + page + ".gz"
-			if f.content, err = zipped(f.content); err != nil {
+			content, err := zipped(f.content)
+			if err != nil {
 				return nil, err
 			}
+			f.content = content
 		}
-		if to == "" {
-			continue
+		if to != "" {
+			placed = append(placed, file{path: to, content: f.content})
 		}
-		from := filepath.Join(r.work, kind, p.arch, to)
+	}
+	for _, f := range placed {
+		from := filepath.Join(r.work, kind, p.arch, f.path)
 		if err := os.MkdirAll(filepath.Dir(from), 0o755); err != nil {
 			return nil, err
 		}
 		if err := os.WriteFile(from, f.content, 0o644); err != nil {
 			return nil, err
 		}
-		c = append(c, r.content(from, to, files.TypeFile, 0o644))
+		c = append(c, r.content(from, f.path, files.TypeFile, 0o644))
+	}
+	for _, folder := range folders { // rpm removes only the folders that a package names
+		c = append(c, r.content("", folder, files.TypeDir, 0o755))
 	}
 	c = append(c, r.content(r.asset("holdfast.service"), "/usr/lib/systemd/system/holdfast.service", files.TypeFile, 0o644),
 		r.content("", "/etc/holdfast", files.TypeDir, 0o755),

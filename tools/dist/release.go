@@ -21,7 +21,8 @@ type release struct {
 	version string
 	commit  string
 	time    time.Time
-	manual  []file
+	manual  []file // man pages and completions
+	docs    []file
 	notices map[string]string // licences by module and version
 }
 
@@ -56,6 +57,9 @@ func newRelease(work string) (*release, error) {
 	if changed != "" {
 		r.commit += "-changed"
 		fmt.Fprintln(os.Stderr, "dist: files differ from the last commit, so this is not a release that others can repeat")
+	}
+	if r.docs, err = r.readDocs(); err != nil {
+		return nil, err
 	}
 	r.manual, err = manual(r)
 	return r, err

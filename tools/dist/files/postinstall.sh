@@ -23,6 +23,7 @@ fi
 
 if [ -z "$before" ]; then
 	echo "Holdfast is installed and not started. Look at /etc/holdfast/server.properties, then: systemctl enable --now holdfast"
+	echo "The manual begins at /usr/share/doc/holdfast/docs/README.md"
 elif [ -d /run/systemd/system ] && systemctl --quiet is-active holdfast; then
 	echo "Holdfast is upgraded. The broker runs in the old version until: systemctl restart holdfast"
 fi

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// docPaths are the manual, and what it tells its readers to use.
+var docPaths = []string{"README.md", "CHANGELOG.md", "SECURITY.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "LICENSE", "docs", "deploy"}
+
+// readDocs reads the manual. Its files keep their places, so that links between them work.
+// Only what git knows is taken: deploy/.env may hold somebody's secret.
+func (r *release) readDocs() ([]file, error) {
+	list, err := command(r.root, "git", append([]string{"ls-files", "-z", "--error-unmatch", "--"}, docPaths...)...)
+	if err != nil {
+		return nil, err
+	}
+	names := strings.Split(strings.TrimSuffix(list, "\x00"), "\x00")
+	packed := slices.Concat(names, foldersOf(names))
+	var files []file
+	for _, name := range names {
+		f, err := r.read(name, name)
+		if err != nil {
+			return nil, err
+		}
+		if strings.HasSuffix(name, ".md") {
+			f.content = []byte(unlinkSource(name, string(f.content), packed))
+		}
+		files = append(files, f)
+	}
+	return files, nil
+}
+
+// docsIn is the manual below a folder, and the folders that it takes.
+func (r *release) docsIn(top string) (files []file, folders []string) {
+	var names []string
+	for _, f := range r.docs {
+		names = append(names, f.path)
+		f.path = path.Join(top, f.path)
+		files = append(files, f)
+	}
+	folders = []string{top}
+	for _, folder := range foldersOf(names) {
+		folders = append(folders, path.Join(top, folder))
+	}
+	return files, folders
+}
+
+// foldersOf lists the folders above relative paths, sorted: docs and docs/guide for docs/guide/alerts.md.
+func foldersOf(names []string) (folders []string) {
+	for _, name := range names {
+		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+			folders = append(folders, dir)
+		}
+	}
+	slices.Sort(folders)
+	return slices.Compact(folders)
+}
+
+// fileLink is a link or a picture with a relative target: the text, and the target without its anchor.
+var fileLink = regexp.MustCompile(`!?\[([^\]]*)\]\(([^):#\s]+)(?:#[^)\s]*)?\)`)
+
+// unlinkSource turns links to what is not packed into words: "tests (`tests/README.md` in the source)".
+func unlinkSource(page, text string, packed []string) string {
+	return fileLink.ReplaceAllStringFunc(text, func(link string) string {
+		m := fileLink.FindStringSubmatch(link)
+		target := path.Join(path.Dir(page), m[2])
+		if slices.Contains(packed, target) {
+			return link
+		}
+		return m[1] + " (`" + target + "` in the source)"
+	})
+}
