@@ -76,8 +76,9 @@ rules: ## the house rules: layers, purity, budgets, links
 lint: rules ## these, and golangci-lint on new code
 	GOGC=400 GOMEMLIMIT=4GiB .ci/lint
 
-gen: ## regenerate generated code
+gen: ## regenerate generated code, and the reference of settings, commands, metrics and requests
 	go run ./internal/protocol/wire/gen
+	go run ./tools/reference
 
 fuzz: ## every fuzz target for FUZZTIME (default 10s)
 	@set -e; for pkg in $$(go list ./...); do \
