@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/logfile"
@@ -37,48 +38,46 @@ func (l *Log) openNew(base kafka.Offset) (*Segment, error) {
 	return next, next.openForWriting(true)
 }
 
-// dyingFile is a file that was renamed and is removed later.
+// dyingFile is a file of a segment that is gone. It is removed later.
 type dyingFile struct {
 	name    string
 	due     kafka.Timestamp
 	allowed permit.Permit
 }
 
-// buryAll is bury of several, in their order. The caller has the turn.
-func (l *Log) buryAll(allowed permit.Permit, gone []*Segment, due kafka.Timestamp) error {
-	for _, s := range gone {
-		if err := l.bury(allowed, s, due); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+// isUnrenamed reports whether it still has the name that a new segment at its offset would have.
+func (d dyingFile) isUnrenamed() bool { return !strings.HasSuffix(d.name, logfile.SuffixDeleted) }
 
-// bury renames the files of a segment that is no longer part of the log and
-// remembers to remove them. Whoever holds it keeps reading: its file is opened
-// before the name goes.
-func (l *Log) bury(allowed permit.Permit, s *Segment, due kafka.Timestamp) error {
-	s.gone.Store(true)
-	if s.holders.Load() > 0 {
-		if _, err := s.open(); err == nil { // else the holder's read fails
-			s.done()
+// buryAll renames the files of segments that are no longer part of the log, in their order, and remembers to
+// remove them. After an error the rest keep their names, and are removed all the same: a full disk needs just
+// that. The caller has the turn.
+func (l *Log) buryAll(allowed permit.Permit, gone []*Segment, due kafka.Timestamp) (failed error) {
+	for _, s := range gone {
+		s.gone.Store(true)
+		if s.holders.Load() > 0 { // whoever holds it keeps reading: its file is opened before the name goes
+			if _, err := s.open(); err == nil { // else the holder's read fails
+				s.done()
+			}
 		}
+		for _, suffix := range logfile.SegmentSuffixes {
+			name := s.file(suffix)
+			if failed == nil {
+				switch err := allowed.Move(name, name+logfile.SuffixDeleted); {
+				case errors.Is(err, fs.ErrNotExist):
+					continue
+				case err != nil:
+					failed = fmt.Errorf("delete segment: %w", err)
+				default:
+					name += logfile.SuffixDeleted
+				}
+			}
+			l.mu.Lock()
+			l.mu.dying = append(l.mu.dying, dyingFile{name, due, allowed})
+			l.mu.Unlock()
+		}
+		s.retire()
 	}
-	for _, suffix := range logfile.SegmentSuffixes {
-		name := s.file(suffix)
-		err := allowed.Move(name, name+logfile.SuffixDeleted)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("delete segment: %w", err)
-		}
-		l.mu.Lock()
-		l.mu.dying = append(l.mu.dying, dyingFile{name + logfile.SuffixDeleted, due, allowed})
-		l.mu.Unlock()
-	}
-	s.retire()
-	return nil
+	return failed
 }
 
 // atOnce is when the files of replaced segments are due.

@@ -124,7 +124,7 @@ func (s *Segment) reopenForWriting() error {
 func (l *Log) goOnBehind(allowed permit.Permit, s *Segment, position int64, end kafka.Offset) error {
 	if position == 0 {
 		// The new file may have the name of the old one.
-		if err := l.bury(allowed, s, l.now()); err != nil {
+		if err := l.buryAll(allowed, []*Segment{s}, l.now()); err != nil {
 			return err
 		}
 	}
