@@ -72,11 +72,15 @@ func (m *Machine) DeleteTopics(now kafka.Timestamp, topics []TopicRef) Effects {
 }
 
 // Expire begins to look for expired offsets now, with this offsets.retention.minutes from here on. Their age is told
-// by SetWall. What does not fit into one batch is done by Tick.
+// by SetWall. What does not fit into one batch is done by Tick, which begins a sweep of its own only when a call of
+// Expire has stayed out: empty groups must go during a pause, too.
 func (m *Machine) Expire(now kafka.Timestamp, retention time.Duration) Effects {
 	o := m.begin(now)
 	m.settings.OffsetRetention, m.nextCheck = retention, now
 	o.runSweep()
+	if m.nextCheck > now { // otherwise an earlier sweep is under way, and this one follows it
+		m.nextCheck += millis(m.settings.RetentionCheck)
+	}
 	return o.finish()
 }
 

@@ -1,0 +1,18 @@
+package group
+
+import "testing"
+
+// The coordinator calls Expire a little later than once in each interval, because it waits for the controller first.
+func TestExpire_IsTheOnlySweepOfItsInterval(t *testing.T) {
+	s := testSettings()
+	r := newRig(t, s)
+	interval := millis(s.RetentionCheck)
+	r.take(r.m.Expire(r.now, s.OffsetRetention))
+	next, ok := r.m.Next()
+	if !ok || next <= r.now+interval+interval/2 {
+		t.Errorf("the machine sweeps by itself after %d ms (%t), and the interval is %d", next-r.now, ok, interval)
+	}
+	if next > r.now+2*interval {
+		t.Errorf("without Expire, empty groups stay for %d ms", next-r.now)
+	}
+}
