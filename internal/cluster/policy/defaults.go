@@ -74,13 +74,37 @@ func (d Defaults) WithDynamic(id kafka.BrokerID, settings map[string]string) Def
 }
 
 func (d Defaults) withHost(id kafka.BrokerID, change func(*Host)) Defaults {
-	d.Hosts = slices.Clone(d.Hosts)
-	if i := slices.IndexFunc(d.Hosts, func(h Host) bool { return h.ID == id }); i >= 0 {
-		before := d.Hosts[i]
-		change(&d.Hosts[i])
-		d.changed = slices.Concat(d.changed, d.Hosts[i].changedSince(before))
+	i := slices.IndexFunc(d.Hosts, func(h Host) bool { return h.ID == id })
+	if i < 0 {
+		return d
 	}
-	return d
+	next := d
+	next.Hosts, next.Stored = slices.Clone(d.Hosts), maps.Clone(d.Stored)
+	change(&next.Hosts[i])
+	for _, key := range next.Hosts[i].changedSince(d.Hosts[i]) {
+		next.changed = append(slices.Clip(next.changed), key)
+		if d.outlivesFiles(key) && !next.allState(key) {
+			next.Stored[agreedBefore+key] = safest(key, d.stated(key))
+		}
+	}
+	return next
+}
+
+// agreedBefore, with the name of a setting, is a note among the stored defaults: what the files said until one of them
+// lost the line. With a stored -1 from a broker that has left, an hour that goes and comes back is no change.
+const agreedBefore = "before."
+
+func (d Defaults) allState(key string) bool { return len(d.stated(key)) == len(d.Hosts) }
+
+// outlivesFiles reports whether all brokers state a value, and the stored default keeps more.
+func (d Defaults) outlivesFiles(key string) bool {
+	return d.Stored != nil && key != config.MinISRKey && d.allState(key) && d.fromFiles(key) != safest(key, d.stated(key))
+}
+
+// isBack reports whether the files say again what they did before one of them lost the line.
+func (d Defaults) isBack(key string) bool {
+	before, noted := d.Stored[agreedBefore+key]
+	return noted && before == safest(key, d.stated(key))
 }
 
 // changedSince lists the settings of which the broker states another value. Its first statement changes nothing:
@@ -174,6 +198,10 @@ func (d Defaults) Settled(minISR string) Defaults {
 	next := Values{}
 	for _, key := range config.PolicyKeys() {
 		put(next, key, d.next(key))
+		decided := d.allState(key) && slices.Contains(d.changed, key)
+		if before, noted := d.Stored[agreedBefore+key]; noted && !decided {
+			next[agreedBefore+key] = before
+		}
 	}
 	d.Stored, d.changed = next, nil
 	return d
@@ -204,7 +232,7 @@ func (d Defaults) next(key string) string {
 		return d.stored(key)
 	case key == config.MinISRKey && slices.Min(stated) != slices.Max(stated):
 		return d.stored(key) // one file with a 3 would stop all writes at the next restart of a broker
-	case !slices.Contains(d.changed, key): // all state a value only because another broker has left
+	case !slices.Contains(d.changed, key), d.isBack(key): // all state a value only because another broker has left
 		return safest(key, append(stated, d.stored(key)))
 	}
 	return safest(key, stated)

@@ -1,0 +1,37 @@
+package controller_test
+
+import (
+	"testing"
+
+	"holdfast/internal/cluster/policy"
+	"holdfast/internal/config"
+)
+
+// Broker 3 kept everything and has left. A file that gets lost and comes back asks for nothing to be deleted.
+func TestLeaving_AFileThatComesBackIsNoChange(t *testing.T) {
+	const less, other = "log.retention.ms=3000", "log.retention.ms=4000"
+	for name, c := range map[string]struct {
+		files [][]string // of broker 1, one start after the other
+		want  string
+	}{
+		"one start without the file": {[][]string{nil, {less}}, "-1"},
+		"two, and twice":             {[][]string{nil, nil, {less}, nil, {less}, {less}}, "-1"},
+		"back with another value":    {[][]string{nil, {other}}, "4000"},
+		"back, and changed later":    {[][]string{nil, {less}, {other}}, "4000"},
+	} {
+		for way, leave := range waysToLeave {
+			w := newWorld(t, 3)
+			w.state(1, less)
+			w.state(2, less)
+			w.state(3, "log.retention.ms=-1")
+			leave(w)
+			for _, file := range c.files {
+				w.state(1, file...)
+			}
+			d := policy.Read(w.image)
+			if got := d.InForce()[config.RetentionMsKey]; got != c.want || !d.IsSettled() {
+				t.Errorf("%s, %s: in force is %s, want %s; settled: %t", name, way, got, c.want, d.IsSettled())
+			}
+		}
+	}
+}
