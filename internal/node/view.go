@@ -171,6 +171,7 @@ func (n *Node) checks() []admin.Check {
 	if k := n.broker.Strays(); k > 0 {
 		out = append(out, admin.Check{Name: "directories", OK: true, Reason: fmt.Sprintf("%d partition directories do not belong to any known topic; see the log", k)})
 	}
+	out = append(out, diverged(n.broker.Partitions())...)
 	out = append(out, usable(n)...)
 	out = append(out, n.warnings()...)
 	if missing := n.missingFounders(); missing != "" {

@@ -1,0 +1,29 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/serving/admin"
+)
+
+// diverged names the replicas that have committed records which their leader lacks, as after the leader's directory was
+// restored. They look like any replica that is behind, and an empty directory would "repair" them.
+func diverged(replicas []*partition.Partition) []admin.Check {
+	var places []string
+	for _, p := range replicas {
+		if d, is := errors.AsType[*partition.DivergedBelowHighWatermarkError](p.Err()); is {
+			places = append(places, fmt.Sprintf("%s-%d offsets %d to %d (`%s`)", p.Topic(), p.ID().Partition, d.Cut, d.HighWatermark-1,
+				shell.Holdfast("topic recover", p.Topic()).With("-p", p.ID().Partition)))
+		}
+	}
+	if len(places) == 0 {
+		return nil
+	}
+	return []admin.Check{{Name: "diverged", OK: true, Damage: true, Reason: fmt.Sprintf(
+		"%d replicas have acknowledged records that their leader lacks, and will not catch up. This may be the only copy: keep this "+
+			"broker's directory, and stop a leader that runs on a backup. %s", len(places), verdict.Some(places))}}
+}
