@@ -392,9 +392,7 @@ func (n *Node) open() {
 func (n *Node) limits() server.Limits {
 	l, c := server.DefaultLimits(), n.o.Config
 	l.FrameBytes = min(c.RequestBytesMax, l.FrameBytes)
-	if len(c.Bootstrap) > 0 {
-		l.BrokerReserve = server.BrokerReserve
-	}
+	l.BrokerReserve = server.BrokerReserve // also alone: an operator needs it to remove a limit that is too low
 	if c.ConnectionIdle > 0 {
 		l.Idle = c.ConnectionIdle
 	}

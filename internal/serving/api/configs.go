@@ -2,7 +2,9 @@ package api
 
 import (
 	"context"
+	"slices"
 	"strconv"
+	"strings"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
@@ -26,7 +28,10 @@ type configOutcome struct {
 
 // askFor adds the change of one resource, or its refusal.
 func (a *API) askFor(r *Request, changes *configChanges, kind wire.ConfigResourceType, name string, change controller.ResourceChange) {
-	code, why := a.configRefusal(r.Conn, r.Header.Key, name, a.configFields(changes.command.Replace, kind, name, change.Changes)...)
+	code, why := kafka.ErrNone, ""
+	if !r.Conn.IsOperator() || kind != wire.ConfigResourceTypeBroker || !removesConnectionLimits(change.Changes) {
+		code, why = a.configRefusal(r.Conn, r.Header.Key, name, a.configFields(changes.command.Replace, kind, name, change.Changes)...)
+	}
 	if code == kafka.ErrNone {
 		code, why = a.configTarget(kind, name)
 	}
@@ -36,6 +41,14 @@ func (a *API) askFor(r *Request, changes *configChanges, kind wire.ConfigResourc
 		changes.asked = append(changes.asked, len(changes.results))
 	}
 	changes.results = append(changes.results, configOutcome{code, why})
+}
+
+// removesConnectionLimits reports whether the changes do that and nothing else. An operator may make them: such a
+// limit can keep every administrator out.
+func removesConnectionLimits(changes []controller.ConfigChange) bool {
+	return len(changes) > 0 && !slices.ContainsFunc(changes, func(c controller.ConfigChange) bool {
+		return c.Op != controller.ConfigDelete || !strings.HasPrefix(c.Key, "max.connections")
+	})
 }
 
 // configTarget refuses what has no settings that could be changed here.

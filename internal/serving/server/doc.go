@@ -50,8 +50,8 @@
 //     first.
 //   - A client that does not read a reply for 30 s is disconnected.
 //   - When max.connections is reached, the oldest connection that has never sent
-//     anything makes room, and other new ones are refused. Brokers may have up to
-//     64 more.
+//     anything makes room, and other new ones are refused. Brokers and operators
+//     may have up to 64 more.
 //   - A client has 10 s for its part of a TLS handshake. Where 2,000 are slow at once, the
 //     oldest make room. It may send 16 KiB for it, or 64 KiB where clients are asked for
 //     a certificate.

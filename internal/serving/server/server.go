@@ -37,7 +37,7 @@ type Handler interface {
 type Limits struct {
 	Connections      int           // open at once, all listeners
 	ConnectionsPerIP int           // open at once from one address
-	BrokerReserve    int           // more, of each, for connections that prove to be other brokers'; 0: none
+	BrokerReserve    int           // more, of each, for connections that prove to be brokers' or operators'; 0: none
 	Parked           int           // requests of one connection without a reply yet
 	Waiting          int           // bytes of one client's requests that wait for long: it is not read meanwhile
 	FrameBytes       int           // the largest frame of any API
@@ -53,8 +53,8 @@ type Limits struct {
 	Write            time.Duration // a reply that makes no progress
 }
 
-// BrokerReserve is a BrokerReserve for a broker among others: each of them makes a
-// few connections, and its old ones may still be there when it comes back.
+// BrokerReserve is the BrokerReserve of a broker: each of the others makes a few
+// connections, and its old ones may still be there when it comes back.
 const BrokerReserve = 64
 
 // DefaultLimits are the limits of a broker that was told nothing else.
@@ -163,6 +163,7 @@ type Server struct {
 		// themselves since, the oldest first.
 		unproven list.List
 		perIP    map[string]int
+		reserve  reserve
 	}
 }
 
@@ -175,6 +176,7 @@ func New(o Options) *Server {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.mu.conns = make(map[*conn]struct{})
 	s.mu.perIP = make(map[string]int)
+	s.mu.reserve.perIP = make(map[string]int)
 	s.group.Go(s.watch)
 	return s
 }
@@ -211,6 +213,21 @@ func (s *Server) accept(l Listener) {
 	}
 }
 
+// reserve counts the connections that were let in only to prove themselves. The others do not use the reserve up:
+// when max.connections falls from 500 to 3, brokers and operators still get in beside the 500.
+type reserve struct {
+	taken int
+	perIP map[string]int
+}
+
+func (r *reserve) count(ip string, more int) {
+	r.taken += more
+	r.perIP[ip] += more
+	if r.perIP[ip] == 0 {
+		delete(r.perIP, ip)
+	}
+}
+
 // admit registers a connection, or closes it when there are too many.
 func (s *Server) admit(nc net.Conn, listener *Listener) *conn {
 	ip := nc.RemoteAddr().String()
@@ -231,16 +248,19 @@ func (s *Server) admit(nc net.Conn, listener *Listener) *conn {
 	case len(s.mu.conns) >= open:
 		dismissed = s.dismissLocked("")
 	}
-	over := max(len(s.mu.conns)-open, s.mu.perIP[ip]-perIP) // connections past a limit, this one not counted
+	full, fullForIP := len(s.mu.conns) >= open, s.mu.perIP[ip] >= perIP
 	switch {
 	case s.mu.stopping:
 		refused = "stopping"
-	case over >= 0 && over >= s.o.Limits.BrokerReserve && len(s.mu.conns)-open == over:
+	case full && min(len(s.mu.conns)-open, s.mu.reserve.taken) >= s.o.Limits.BrokerReserve:
 		refused = fmt.Sprintf("max.connections is %d", open)
-	case over >= 0 && over >= s.o.Limits.BrokerReserve:
+	case fullForIP && min(s.mu.perIP[ip]-perIP, s.mu.reserve.perIP[ip]) >= s.o.Limits.BrokerReserve:
 		refused = fmt.Sprintf("max.connections.per.ip is %d", perIP)
 	default:
-		c.reserved = over >= 0 || many
+		c.reserved = full || fullForIP || many
+		if c.reserved {
+			s.mu.reserve.count(ip, 1)
+		}
 		s.mu.conns[c] = struct{}{}
 		if !c.reserved {
 			c.place = s.mu.unproven.PushBack(c)
@@ -276,6 +296,9 @@ func (s *Server) forgetLocked(c *conn) {
 		return // it had to make room
 	}
 	delete(s.mu.conns, c)
+	if c.reserved {
+		s.mu.reserve.count(c.ip, -1)
+	}
 	if c.place != nil {
 		s.mu.unproven.Remove(c.place)
 	}

@@ -1,0 +1,62 @@
+package server_test
+
+import (
+	"encoding/binary"
+	"io"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/server"
+)
+
+// A limit that is lowered leaves more connections open than it allows. They do not use up the reserve.
+func TestServer_TheReserveOutlastsALoweredLimit(t *testing.T) {
+	for _, lowered := range []string{"max.connections", "max.connections.per.ip"} {
+		synctest.Test(t, func(t *testing.T) {
+			var open, perIP atomic.Int32
+			open.Store(100)
+			perIP.Store(100)
+			w := &world{net: vnet.NewMem(&clock.Wall{}, 1), echo: &echo{}, wall: &clock.Wall{}}
+			limits := server.DefaultLimits()
+			limits.BrokerReserve = 2
+			w.server = server.New(server.Options{Handler: w.echo, Clock: w.wall, Limits: limits, Log: slog.New(slog.DiscardHandler),
+				Connections: func() (int, int) { return int(open.Load()), int(perIP.Load()) }})
+			defer w.stop()
+			l, err := w.net.Listen("broker:9092")
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.server.Serve(server.Listener{Name: "PLAINTEXT", Listener: l})
+			want := func(key kafka.APIKey, answered bool, what string) net.Conn {
+				c := w.dial(t)
+				t.Cleanup(func() { _ = c.Close() })
+				f := request(0, 1, 1)
+				binary.BigEndian.PutUint16(f[4:], uint16(key))
+				_, _ = c.Write(f) // the read shows a refusal
+				if _, err := io.ReadFull(c, make([]byte, 8)); (err == nil) != answered {
+					t.Errorf("%s, %s: %v", lowered, what, err)
+				}
+				synctest.Wait()
+				return c
+			}
+			for range 5 {
+				want(wire.KeyFetch, true, "a client before")
+			}
+			map[string]*atomic.Int32{"max.connections": &open, "max.connections.per.ip": &perIP}[lowered].Store(1)
+			want(wire.KeyFetch, false, "a client afterwards")
+			first := want(wire.KeyBrokerHello, true, "the first of the reserve")
+			want(wire.KeyBrokerHello, true, "the second")
+			want(wire.KeyBrokerHello, false, "one more")
+			_ = first.Close() // the next line shows whether it worked
+			synctest.Wait()
+			want(wire.KeyBrokerHello, true, "one in the place of the first")
+		})
+	}
+}
