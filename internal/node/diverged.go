@@ -16,7 +16,7 @@ func diverged(replicas []*partition.Partition) []admin.Check {
 	var places []string
 	for _, p := range replicas {
 		if d, is := errors.AsType[*partition.DivergedBelowHighWatermarkError](p.Err()); is {
-			places = append(places, fmt.Sprintf("%s-%d offsets %d to %d (`%s`)", p.Topic(), p.ID().Partition, d.Cut, d.HighWatermark-1,
+			places = append(places, fmt.Sprintf("%s-%d from offset %d (`%s`)", p.Topic(), p.ID().Partition, d.Cut,
 				shell.Holdfast("topic recover", p.Topic()).With("-p", p.ID().Partition)))
 		}
 	}

@@ -34,7 +34,7 @@ func TestCopies_AReplicaSaysThatItsRestoredLeaderLacksRecords(t *testing.T) {
 		}
 		f.startAll()
 		<-time.After(10 * time.Second)
-		if _, said := f.get(observer, "/v1/status"); !strings.Contains(said, "offsets 10 to 19") || !strings.Contains(said, "only copy") {
+		if _, said := f.get(observer, "/v1/status"); !strings.Contains(said, "from offset 10") || !strings.Contains(said, "only copy") {
 			t.Errorf("the intact broker says %s", said)
 		}
 
