@@ -87,7 +87,9 @@ func Explain(brokers []string, err error) error {
 		return command.WithFix(fmt.Errorf("no answer from %s in time", where), "%s", fix)
 	case errors.Is(err, io.EOF), vnet.IsReset(err):
 		return command.WithFix(fmt.Errorf("%s closed the connection without an answer: %w", where, err),
-			"A broker does this while it waits for the rest of its cluster: its log and its admin listener (HOLDFAST_ADMIN=HOST:PORT) say what it waits for. So does a listener that expects TLS or another protocol.")
+			"A broker does this while it waits for the rest of its cluster: its log and its admin listener (HOLDFAST_ADMIN=HOST:PORT) "+
+				"say what it waits for. So does a listener that expects TLS or another protocol, and a broker at max.connections: "+
+				"on its machine, `holdfast cluster config set --delete max.connections` gets in with the broker's secret.")
 	}
 	return err
 }

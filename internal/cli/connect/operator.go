@@ -38,9 +38,44 @@ func managesAccess(cmd *cobra.Command) bool {
 	return slices.ContainsFunc(append(changed, cmd.Flags().Args()...), func(key string) bool { return strings.HasPrefix(key, "security.") })
 }
 
+// removedLimits are the changes of a command that removes limits on connections and does nothing else. Such a limit
+// can keep every client out, and an operator gets in all the same.
+func removedLimits(cmd *cobra.Command) (changes []kadm.AlterConfig) {
+	if cmd.CommandPath() != cmd.Root().Name()+" cluster config set" || cmd.Flags().NArg() > 0 {
+		return nil
+	}
+	keys, _ := cmd.Flags().GetStringSlice("delete") // this command has the flag
+	for _, key := range keys {
+		if !strings.HasPrefix(key, "max.connections") {
+			return nil
+		}
+		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
+	}
+	return changes
+}
+
+// connectToRemove connects as an operator if that helps: older brokers let none remove a limit. Otherwise it is nil.
+func (a *App) connectToRemove(ctx context.Context, c ClientConfig, limits []kadm.AlterConfig) *kadm.Client {
+	adm, err := a.ConnectAsOperator(ctx, c)
+	if err != nil {
+		return nil
+	}
+	if answers, err := adm.ValidateAlterBrokerConfigs(ctx, limits); err == nil && len(answers) > 0 &&
+		errors.Is(answers[0].Err, kerr.ClusterAuthorizationFailed) {
+		adm.Close()
+		return nil
+	}
+	return adm
+}
+
 // connectFor connects, with the broker's secret where the command may use it and there is no
 // other login.
 func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ClientConfig) (*kadm.Client, error) {
+	if limits := removedLimits(cmd); len(limits) > 0 && !c.Security.LogsIn() {
+		if adm := a.connectToRemove(ctx, c, limits); adm != nil {
+			return adm, nil
+		}
+	}
 	if managesAccess(cmd) && !c.Security.LogsIn() {
 		adm, err := a.ConnectAsOperator(ctx, c)
 		if err == nil {
