@@ -295,6 +295,7 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 		if len(found.running) > 0 {
 			fmt.Fprintf(&b, "Still running, without a leader: %s. A broker that is excluded stops, and may have newer records.\n",
 				brokersText(found.running))
+			fmt.Fprintln(&b, "Unless this directory is a backup, start its broker first: together they may be a majority.")
 		}
 		if len(found.silent) > 0 {
 			fmt.Fprintf(&b, "No answer from %s. That proves nothing: make sure that they do not run elsewhere, or behind a firewall.\n",
