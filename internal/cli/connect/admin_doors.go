@@ -38,6 +38,8 @@ type Door struct {
 	login     DoorLogin
 	// impostor is who else has answered at its address for clients.
 	impostor string
+	// Cluster is the id that was given at that address; empty: none.
+	Cluster string
 	// members are who is registered, as it has told when the door was found.
 	members []admin.Member
 	// unlisted is set for a member that clients are not told of: it is fenced, only a controller, or
@@ -97,7 +99,7 @@ func findDoor(ctx context.Context, adm *kadm.Client, port *kgo.Broker, b kadm.Br
 			impostor := fmt.Sprintf("broker %d", status.Broker)
 			return &Door{Broker: b.NodeID, why: impostor + " answers at its address", impostor: impostor}
 		}
-		return &Door{Broker: b.NodeID, Via: port, why: why, members: status.Members}
+		return &Door{Broker: b.NodeID, Via: port, why: why, Cluster: status.ClusterID, members: status.Members}
 	case olderVersion, verdict.Paused: // a broker of another make may not know the request at all
 		d := listenerOf(ctx, adm, b)
 		if d != nil {

@@ -108,6 +108,9 @@ func (a *App) accessReport(ctx context.Context, adm *kadm.Client) (accessReport,
 		if why == "" && json.Unmarshal(body, &s) != nil {
 			why = "its admin listener answers something else"
 		}
+		if d.Cluster != "" && d.Cluster != m.Cluster {
+			why = "a broker of another cluster answers at its address"
+		}
 		if unasked[d.Broker] = why; why == "" {
 			delete(unasked, d.Broker)
 			all = append(all, s)
@@ -283,6 +286,10 @@ func (a *App) printAccessReport(r accessReport) error {
 		a.Talk("warning: %d refusals are not listed: let in who is, and look again", r.Lost)
 	}
 	return a.Print(command.Listing{Value: r, Text: func(bool) error {
+		if r.Mode == config.SecurityEnforce && len(r.Unasked) > 0 {
+			_, err := fmt.Fprintln(a.Streams.Out, "The brokers that answered enforce the rules. The others may be open.")
+			return err
+		}
 		if r.Mode == config.SecurityEnforce {
 			fmt.Fprintln(a.Streams.Out, "The rules are enforced. Each broker writes whom it refuses to its audit log: "+
 				"audit.log in its data directory, or audit.log.file.")
