@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vnet"
@@ -59,4 +60,21 @@ func TestServer_TheReserveOutlastsALoweredLimit(t *testing.T) {
 			want(wire.KeyBrokerHello, true, "one in the place of the first")
 		})
 	}
+}
+
+func TestServer_ASilentOneMakesRoomWhileOthersSitInTheReserve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, func(l *server.Limits) { l.Connections, l.BrokerReserve = 1, 2 })
+		defer w.stop()
+		for range 3 {
+			silent := w.dial(t)
+			t.Cleanup(func() { _ = silent.Close() })
+			synctest.Wait()
+		}
+		clock.Real{}.Sleep(server.DefaultLimits().Proof - time.Second)
+		c := w.dial(t)
+		defer c.Close()
+		_, _ = c.Write(request(0, 1, 0)) // the read shows a refusal
+		correlations(t, c, 1)
+	})
 }

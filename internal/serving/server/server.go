@@ -249,6 +249,9 @@ func (s *Server) admit(nc net.Conn, listener *Listener) *conn {
 		dismissed = s.dismissLocked("")
 	}
 	full, fullForIP := len(s.mu.conns) >= open, s.mu.perIP[ip] >= perIP
+	if dismissed != nil { // its place is for a client, whoever sits in the reserve
+		full, fullForIP = len(s.mu.conns)-s.mu.reserve.taken >= open, s.mu.perIP[ip]-s.mu.reserve.perIP[ip] >= perIP
+	}
 	switch {
 	case s.mu.stopping:
 		refused = "stopping"
