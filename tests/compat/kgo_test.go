@@ -50,10 +50,8 @@ func TestKgoSuite(t *testing.T) {
 		t.Fatal(err)
 	}
 	pkg := filepath.Join(dir, "pkg", "kgo")
-	if err := retryLonger(filepath.Join(pkg, "helpers_test.go")); err != nil {
-		t.Fatal(err)
-	}
-	build := exec.Command("go", "test", "-vet=off", "-c", "-o", filepath.Join(dir, "kgo.test"), ".")
+	overlay := retryLonger(t, filepath.Join(pkg, "helpers_test.go"))
+	build := exec.Command("go", "test", "-vet=off", "-overlay", overlay, "-c", "-o", filepath.Join(dir, "kgo.test"), ".")
 	build.Dir = pkg
 	if out, err := build.CombinedOutput(); err != nil {
 		report(t, name, version, "suite", "not run", string(out))
@@ -77,18 +75,31 @@ func TestKgoSuite(t *testing.T) {
 // retryLonger gives every client of the suite two minutes to retry a request. By default a join is
 // retried for one session timeout, 20 s here, counted from its first send: one that has waited so
 // long for the other members is not retried at all when its coordinator is killed.
-func retryLonger(helpers string) error {
+//
+// It returns a file for go's -overlay: another run may be building from the same copy of the source.
+func retryLonger(t *testing.T, helpers string) (overlay string) {
+	t.Helper()
 	const begins = "func testClientOpts(opts ...Opt) []Opt {\n"
+	const first = "\topts = append([]Opt{RetryTimeout(2 * time.Minute)}, opts...)\n" // so that a test's own option wins
 	text, err := os.ReadFile(helpers)
 	if err != nil {
-		return err
+		t.Fatal(err)
 	}
 	before, after, found := strings.Cut(string(text), begins)
 	if !found {
-		return fmt.Errorf("%s has no function testClientOpts: see where this version of franz-go makes the clients of its tests", helpers)
+		t.Fatalf("%s has no function testClientOpts: see where this version of franz-go makes the clients of its tests", helpers)
 	}
-	const first = "\topts = append([]Opt{RetryTimeout(2 * time.Minute)}, opts...)\n" // so that a test's own option wins
-	return os.WriteFile(helpers, []byte(before+begins+first+after), 0o644)
+	dir := t.TempDir()
+	patched, overlay := filepath.Join(dir, "helpers.go"), filepath.Join(dir, "overlay.json")
+	for name, text := range map[string]string{
+		patched: before + begins + first + after,
+		overlay: fmt.Sprintf(`{"Replace": {%q: %q}}`, helpers, patched),
+	} {
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return overlay
 }
 
 // killInTurn kills one broker after the other and starts each again, until it is
