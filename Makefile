@@ -22,6 +22,8 @@ TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p 4 -timeout 1h -vet=off -ldflags='-s
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
 PURE = $(shell sed -n 's|^pure \([^:]*\):.*|holdfast/internal/\1|p' tools/lint/layers.txt)
 CONCURRENT = $(filter-out $(PURE) holdfast/internal/sim% %/gen,$(shell go list ./internal/...))
+# Tests that show the race detector nothing new: mutants, and one goroutine with many seeds or wrong bits.
+SWEEPS := Mutant|^Test(Flock_|Recall_NoCopy|Crash_Nothing|Joining_Survives|FullDisk_SnapshotWaits|Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
 # The files that only a build with planted faults has, and their packages.
 FAULTY = $(shell grep -rl --include='*.go' '^//go:build faults' ./internal ./tests)
 FAULTY_TESTS = $(filter %_test.go,$(FAULTY))
@@ -46,9 +48,10 @@ changed: ## the tests that the uncommitted changes touch; BASE=main: all changes
 	@packages=$$(go run ./tools/changed "$(BASE)") && { [ -z "$$packages" ] || $(TEST) $(GOTESTFLAGS) $$packages; }
 
 race: ## the tests of the broker under the race detector, where there is more than one goroutine, without the sweeps
-	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race ./tests/brokers/... $(filter-out holdfast/internal/cli%,$(CONCURRENT))
+	@$(ROOMY) GOTESTFLAGS='-short -skip $(SWEEPS) $(GOTESTFLAGS)' \
+	  .ci/race ./tests/brokers/... $(filter-out holdfast/internal/cli%,$(CONCURRENT))
 
-race-full: ## the same with the commands too, and with every test of whole brokers
+race-full: ## the same with the commands and the sweeps too, and with every test of whole brokers
 	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race $(CONCURRENT) ./tests/harness/...
 	@$(ROOMY) GOTESTFLAGS='$(GOTESTFLAGS)' .ci/race ./tests/brokers/...
 
