@@ -23,5 +23,6 @@
 //	leave.go      what stays when a member leaves
 //	resolve.go    the settings of a broker and of a topic, from an image
 //	shorten.go    whether a change deletes more
+//	durability.go brokers that differ in durability, until the first defaults are stored
 //	differ.go     files that differ, for people
 package policy

@@ -245,6 +245,8 @@ type opening struct {
 	leaving  []kafka.TopicIDPartition // open, and to be here no more
 	// anew: its settings have changed, and every partition is told.
 	anew bool
+	// syncsCopies: it is in page-cache mode here, and may be in fsync mode on its leader.
+	syncsCopies bool
 	// created are logs that were made just now, together.
 	created map[kafka.TopicIDPartition]*log.Log
 	// logs, by index, were opened or made just now.
@@ -270,6 +272,7 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 	n := len(t.Partitions)
 	e := &topic{name: t.Name, id: t.ID, partitions: make([]*partition.Partition, n), hosted: make([]bool, n), states: make([]*meta.PartitionRecord, n), configs: t.Configs}
 	o := &opening{image: image, topic: t, settings: &settings, entry: e, anew: true}
+	o.syncsCopies = settings.Durability == config.DurabilityPageCache && policy.MayDifferInDurability(image, t)
 	for i := range t.Partitions {
 		// The metadata log lies where such a topic's would. An older version let it be made.
 		e.hosted[i] = t.Partitions[i].HasReplica(b.o.Self) && t.Name != kafka.MetadataTopic
@@ -416,6 +419,7 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening) {
 	p.Log().SetConfig(LogConfig(o.settings))
 	p.SetConfig(o.settings)
+	partition.SyncCopies(p, o.syncsCopies)
 	if b.o.Configured != nil {
 		b.o.Configured(p)
 	}

@@ -133,6 +133,8 @@ type Partition struct {
 		ticks     bool // Tick will be called
 		// uncovered: the topic has left page-cache mode, and coverLocked had to wait.
 		uncovered bool
+		// syncsCopies: as a follower it syncs also in page-cache mode, see SyncCopies.
+		syncsCopies bool
 		// epoch is the newest leader epoch that the metadata told of.
 		epoch kafka.LeaderEpoch
 		term  *Leadership // of the leadership, as the metadata tells it; never nil, and not changed in place
@@ -317,6 +319,25 @@ func (p *Partition) SetConfig(c *config.Topic) {
 		p.coverLocked()
 	}
 	p.release(&a)
+}
+
+// SyncCopies says whether a follower syncs what it copies also in page-cache mode. It has to where its leader may
+// be in fsync mode, and wait for that.
+func SyncCopies(p *Partition, on bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	begins := on && !p.mu.syncsCopies
+	p.mu.syncsCopies = on
+	if begins && p.mu.role == follows {
+		coverCopiesLocked(p)
+	}
+}
+
+// coverCopiesLocked has such a follower sync what it has from before: as a leader it has synced nothing.
+func coverCopiesLocked(p *Partition) {
+	if p.mu.syncsCopies && p.pageCache(p.config.Load()) {
+		p.coverLocked()
+	}
 }
 
 // coverLocked has made durable what was appended in page-cache mode: who waits for it now

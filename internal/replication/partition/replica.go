@@ -257,6 +257,9 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 	err := p.appendReceivedLocked(r)
 	a.starved = errors.Is(err, log.ErrNoSpace)
 	first := p.mu.following.rules.Matched(p.log.End(), r.HighWatermark)
+	if first {
+		coverCopiesLocked(p)
+	}
 	if p.highLocked() > before {
 		a.wake = p.mu.readers.TakeAll(a.wake)
 		p.noteLocked()
@@ -287,14 +290,16 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 			}
 			return fmt.Errorf("replicate %s-%d: %w", p.topic, p.id.Partition, err)
 		}
-		// Not above what is durable here: the journal's word on the high watermark is a
-		// proof of loss for an end below it.
-		switch high := min(p.highLocked(), p.mu.durable); {
-		case p.pageCache(c):
+		if p.pageCache(c) {
 			if err := p.log.WriteOut(); err != nil {
 				p.failLocked(err)
 				return fmt.Errorf("replicate %s-%d: %w", p.topic, p.id.Partition, err)
 			}
+		}
+		// Not above what is durable here: the journal's word on the high watermark is a
+		// proof of loss for an end below it.
+		switch high := min(p.highLocked(), p.mu.durable); {
+		case p.pageCache(c) && !p.mu.syncsCopies:
 			p.storage.Spend(span.Length)
 		case r.Later:
 			p.storage.Add(p, p.log, span, data[:size], high)
