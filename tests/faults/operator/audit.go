@@ -15,7 +15,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-const readLimit = 20 * time.Second
+// stepLimit is how long a reader waits for its next step. The whole has no limit: a fetch ends with its segment, and
+// with segment.ms=1 there are thousands.
+const stepLimit = 20 * time.Second
 
 // holding is what a replica gives to consumers.
 type holding struct {
@@ -35,7 +37,7 @@ func (r *Run) audit() error {
 				return err
 			}
 			for _, id := range p.Replicas {
-				if held[r.cluster.Node(id)], err = read(ctx, r.cluster.Node(id), w, offset+1); err != nil {
+				if held[r.cluster.Node(id)], err = read(r.cluster.Node(id), w, 0, offset+1); err != nil {
 					return err
 				}
 			}
@@ -74,8 +76,12 @@ func (r *Run) judge(w *writer, last int, h holding, leads bool) error {
 	return nil
 }
 
-// read fetches a replica from its start, at least up to the offset end.
-func read(ctx context.Context, n *cluster.Node, w *writer, end int64) (holding, error) {
+// read fetches what a replica has of the offsets [from, end), and perhaps more.
+func read(n *cluster.Node, w *writer, from, end int64) (holding, error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	stuck := time.AfterFunc(stepLimit, cancel)
+	defer stuck.Stop()
 	h := holding{indexes: map[int]bool{}}
 	replicas, err := n.Holds(ctx, w.Topic)
 	if err != nil {
@@ -93,10 +99,7 @@ func read(ctx context.Context, n *cluster.Node, w *writer, end int64) (holding, 
 		return h, err
 	}
 	defer client.Close()
-	// A fetch ends with its segment, and with segment.ms=1 there are thousands.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
-	defer cancel()
-	for at := h.start; at < end; {
+	for at := max(from, h.start); at < end; {
 		records, next, err := fetch(ctx, client.SeedBrokers()[0], w, at)
 		if err != nil {
 			return h, fmt.Errorf("broker %d, offset %d of %d: %w", n.ID, at, end, err)
@@ -107,6 +110,9 @@ func read(ctx context.Context, n *cluster.Node, w *writer, end int64) (holding, 
 				return h, fmt.Errorf("broker %d has a value at offset %d that nobody wrote: %w", n.ID, record.Offset, err)
 			}
 			h.indexes[index] = true
+		}
+		if next > at {
+			stuck.Reset(stepLimit)
 		}
 		at = next
 	}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -156,6 +157,9 @@ func (r *Run) round(a Action) error {
 	if err == nil {
 		err = r.check()
 	}
+	if err == nil {
+		err = r.endShredding()
+	}
 	if err != nil {
 		return fmt.Errorf("round %d, %s: %w", r.outcome.Rounds, a.Name, err)
 	}
@@ -182,18 +186,27 @@ func (r *Run) check() error {
 
 // awaitHealth returns as soon as `cluster health` returns 0.
 func (r *Run) awaitHealth() error {
+	_, err := r.awaitHealthOr("")
+	return err
+}
+
+// awaitHealthOr returns also when it fails with some advice, unless that is empty.
+func (r *Run) awaitHealthOr(advice string) (said bool, err error) {
 	for deadline := time.Now().Add(healthLimit); ; {
 		out, err := r.Tool("cluster", "health", "--wait", "5s")
 		for _, n := range r.members() {
 			if !n.Alive() {
-				return fmt.Errorf("%w: broker %d\n%s", ErrEnded, n.ID, n.Process().Tail(2000))
+				return false, fmt.Errorf("%w: broker %d\n%s", ErrEnded, n.ID, n.Process().Tail(2000))
 			}
 		}
 		if err == nil {
-			return nil
+			return false, nil
+		}
+		if advice != "" && strings.Contains(out, advice) {
+			return true, nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%w within %s:\n%s\n%s", ErrNeverHealth, healthLimit, out, r.cluster.Tails(1500))
+			return false, fmt.Errorf("%w within %s:\n%s\n%s", ErrNeverHealth, healthLimit, out, r.cluster.Tails(1500))
 		}
 	}
 }

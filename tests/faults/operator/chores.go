@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -333,8 +334,23 @@ func (r *Run) upgradeAll() error {
 // goBack has one broker lead with the release before, with whatever was set meanwhile.
 func goBack(r *Run) error {
 	n := r.someBroker()
+	// That release drops all settings of a topic whose compaction lag contradicts its file. No controller can prevent it.
+	isLag := func(key, _ string) bool { return strings.HasSuffix(key, "compaction.lag.ms") }
+	if err := r.restartWithout(n, isLag); err != nil {
+		return err
+	}
 	r.say("broker %d goes back", n.ID)
-	if err := r.replace(n, r.Before); err != nil {
+	if err := n.Stop(stopLimit); err != nil {
+		return err
+	}
+	n.Place.Binary = r.Before
+	if err := n.Launch(); err != nil {
+		return err
+	}
+	if err := r.awaitHealthObeying(n); err != nil {
+		return err
+	}
+	if err := r.probe(kafka.NoBroker); err != nil {
 		return err
 	}
 	if err := r.balanceLeaders(); err != nil {
@@ -345,6 +361,19 @@ func goBack(r *Run) error {
 		return err
 	}
 	return r.replace(n, r.Binary)
+}
+
+// awaitHealthObeying is awaitHealth for an operator who takes an older broker out of page-cache mode when health says so.
+func (r *Run) awaitHealthObeying(n *cluster.Node) error {
+	advice := fmt.Sprintf("cluster config set durability=fsync --broker %d", n.ID)
+	said, err := r.awaitHealthOr(advice)
+	if err != nil || !said {
+		return err
+	}
+	if err := r.set(r.broker(n), "durability", new("fsync")); err != nil {
+		return err
+	}
+	return r.awaitHealth()
 }
 
 func finalise(r *Run) error {

@@ -82,7 +82,7 @@ func (r *Run) serves(ctx context.Context, w *writer, from int, down kafka.Broker
 	if p.Leader == kafka.NoBroker {
 		return fmt.Errorf("nobody leads: %s", p)
 	}
-	_, err = read(ctx, r.cluster.Node(p.Leader), w, offset+1)
+	_, err = read(r.cluster.Node(p.Leader), w, offset, offset+1)
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,6 +33,42 @@ var forbidding = []string{"max.message.bytes", "message.max.bytes", "message.tim
 
 func forbids(key string) bool {
 	return slices.ContainsFunc(forbidding, func(end string) bool { return strings.HasSuffix(key, end) })
+}
+
+// shreds reports whether a setting gives every few records a segment of their own: with segment.ms=1, each
+// minute adds 80,000 files. Such a setting stands until the cluster has been checked with it.
+func shreds(key, value string) bool {
+	n, err := strconv.Atoi(value)
+	rolling := []string{"segment.ms", "log.roll.ms", "segment.index.bytes", "log.index.size.max.bytes"}
+	return err == nil && n <= 100 && slices.Contains(rolling, key)
+}
+
+// endShredding takes those settings back.
+func (r *Run) endShredding() error {
+	places := []place{r.wholeCluster()}
+	for _, t := range topics {
+		places = append(places, r.topic(t.Name))
+	}
+	for _, n := range r.members() {
+		places = append(places, r.broker(n))
+	}
+	for _, p := range places {
+		values := p.values(&r.settings)
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			if !shreds(key, values[key]) {
+				continue
+			}
+			if err := r.set(p, key, nil); err != nil {
+				return err
+			}
+		}
+	}
+	for _, n := range r.members() {
+		if err := r.restartWithout(n, shreds); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // errRefused is a change that the cluster has refused, as it may.
@@ -160,6 +197,16 @@ func (r *Run) restartWith(n *cluster.Node, file model.Values) error {
 			return nil
 		})
 	})
+}
+
+// restartWithout takes some lines out of a broker's file, if it has any.
+func (r *Run) restartWithout(n *cluster.Node, unwanted func(key, value string) bool) error {
+	file := maps.Clone(r.settings.Files[n.ID])
+	maps.DeleteFunc(file, unwanted)
+	if len(file) == len(r.settings.Files[n.ID]) {
+		return nil
+	}
+	return r.restartWith(n, file)
 }
 
 // drawFile returns the usual file with two more lines that a broker starts with, and at times
