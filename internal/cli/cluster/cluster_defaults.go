@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -94,6 +95,28 @@ func (a *app) fileDifferences(ctx context.Context, adm *kadm.Client, l featureLe
 		return []string{fmt.Sprintf("whether the brokers' files agree on retention is unknown: %v", err)}
 	}
 	return seen.Differences()
+}
+
+// stalls names the brokers of an older version that hold writes up by their durability. They cannot say so themselves.
+func (a *app) stalls(ctx context.Context, adm *kadm.Client, brokers []verdict.Broker) (reasons []verdict.Reason) {
+	var older []kafka.BrokerID
+	for _, b := range brokers {
+		if b.Older && !b.OnlyController {
+			older = append(older, b.ID)
+		}
+	}
+	if len(older) == 0 {
+		return nil
+	}
+	seen, err := a.askDefaults(ctx, adm, int(meta.LevelCompaction)) // an older broker knows no later level
+	if err != nil {
+		// As all that is not known of an older version, it is a warning.
+		return []verdict.Reason{{Severity: verdict.Warning, Text: fmt.Sprint("whether the brokers agree on durability is unknown: ", err)}}
+	}
+	for _, line := range seen.Stalls(func(id kafka.BrokerID) bool { return slices.Contains(older, id) }) {
+		reasons = append(reasons, verdict.Reason{Severity: verdict.Problem, Text: line})
+	}
+	return reasons
 }
 
 // firstDefaults says what finalising makes of the brokers' files; empty where it stores no first defaults.

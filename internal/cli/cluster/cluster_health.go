@@ -171,6 +171,7 @@ func (a *app) judge(ctx context.Context, adm *kadm.Client) (health, error) {
 		return health{}, err
 	}
 	v := s.Judge()
+	v.Reasons = append(v.Reasons, a.stalls(ctx, adm, s.Brokers)...)
 	return health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
 		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
 		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated,
