@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -22,7 +23,8 @@ func usable(n *Node) []verdict.Check {
 
 func groupChecks(n *Node, image *meta.Image) []verdict.Check {
 	if image.TopicByName(coord.OffsetsTopic) == nil {
-		return []verdict.Check{verdict.UnmadeGroups(n.broker.Settings().OffsetsReplicationFactor, len(image.Hosts()))}
+		s := n.broker.Settings()
+		return []verdict.Check{verdict.UnmadeGroups(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor), len(image.Hosts()))}
 	}
 	s := n.coord.State(n.dir.Identity().NodeID)
 	return []verdict.Check{

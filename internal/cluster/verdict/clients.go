@@ -21,8 +21,8 @@ func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
 func UnmadeGroups(copies, brokers int) Check {
 	c := Check{Name: "groups", OK: true}
 	if copies > brokers {
-		c.Reason = fmt.Sprintf("no consumer group can work: offsets.topic.replication.factor is %d, and the cluster has %d "+
-			"broker(s); start more, or remove the setting", copies, brokers)
+		c.Reason = fmt.Sprintf("no consumer group can work: offsets.topic.replication.factor, or else default.replication.factor, "+
+			"is %d, and the cluster has %d broker(s); start more, or remove the setting", copies, brokers)
 	}
 	return c
 }

@@ -1,0 +1,89 @@
+package brokers_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/config"
+)
+
+// extremes is a file with the first of some numbers that each setting takes beside the others, as KEY, VALUE lines.
+// It spares the settings whose names contain one of the texts.
+func extremes(numbers []string, spared ...string) (lines []string) {
+	var file []config.Setting
+	for _, k := range config.BrokerKeys() {
+		isNumber := slices.Contains([]config.Type{config.Int, config.Short, config.Long, config.Double}, k.Type)
+		if !isNumber || slices.ContainsFunc(spared, func(text string) bool { return strings.Contains(k.Name, text) }) {
+			continue
+		}
+		for _, n := range numbers {
+			more := append(slices.Clone(file), setting(k.Name, n))
+			if _, _, err := config.Load(config.Sources{Flags: more}); err == nil {
+				file, lines = more, append(lines, k.Name, n)
+				break
+			}
+		}
+	}
+	return lines
+}
+
+// No number that a file may hold stops writes, reads or commits, unless it forbids them.
+func TestExtremes_ABrokerServesWithTheSmallestAndTheLargestNumbers(t *testing.T) {
+	always := []string{"node.id", "broker.id",
+		"replication.factor", "min.insync.replicas", // say how many brokers have to be up
+		"broker.session.timeout.ms", "broker.heartbeat.interval.ms"} // say how long a dead one is waited for
+	forbidding := []string{"max.connections", "message.max.bytes", "message.timestamp.", "offsets.commit.timeout.ms"}
+	for name, lines := range map[string][]string{
+		"smallest": extremes([]string{"-1", "0", "1", "12", "100", "1024", "1048576"}, slices.Concat(always, forbidding)...),
+		"one":      extremes([]string{"1"}, slices.Concat(always, forbidding)...),
+		"largest":  extremes([]string{"9223372036854775807", "2147483647", "86400000", "3600000"}, always...),
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				f := newFlock(t, 3003, 3, append(lines, "offsets.topic.num.partitions", "1")...)
+				f.startAll()
+				defer f.stopAll()
+				c := f.client()
+				defer c.Close()
+				defer time.AfterFunc(20*time.Second, c.Close).Stop() // a write that is under way would wait for ever
+				keep := map[string]*string{"retention.ms": new("-1"), "retention.bytes": new("-1")}
+				if _, err := kadm.NewClient(c).CreateTopic(t.Context(), 1, 3, keep, "t"); err != nil {
+					t.Fatal(err)
+				}
+				serves := func(from, to int) {
+					t.Helper()
+					f.produce(c, "t", 0, from, to)
+					wantValues(t, f.readAll("t", 0, to), numbers(0, to))
+					var offsets kadm.Offsets
+					offsets.AddOffset("t", 0, int64(to), -1)
+					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+					defer cancel()
+					if err := kadm.NewClient(c).CommitAllOffsets(ctx, "g", offsets); err != nil {
+						t.Fatal(err)
+					}
+				}
+				serves(0, 20)
+				f.awaitISR(c, "t", 0, 3)
+				f.leader(c, "t", 0).kill(1)
+				serves(20, 40)
+			})
+		})
+	}
+}
+
+func TestExtremes_HealthSaysThatTheDefaultCopiesLeaveNoRoomForGroups(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3004, 1, "default.replication.factor", "3")
+		f.doors = true
+		f.startAll()
+		defer f.stopAll()
+		if _, body := f.get(f.boxes[0], "/v1/status"); !strings.Contains(body, "no consumer group can work") {
+			t.Error(body)
+		}
+	})
+}
