@@ -41,7 +41,7 @@ type Campaign struct {
 	Actions    []Action // each once in a drawn order, then again
 	Rounds     int
 	Deadline   time.Time // ends it between two rounds; zero: never
-	// Patience is how long a healthy cluster may take to serve; 0: a minute.
+	// Patience is how long a healthy cluster may take to serve; 0: a minute, and longer in a small run.
 	Patience time.Duration
 }
 
@@ -71,10 +71,14 @@ type Run struct {
 	outcome  Outcome
 }
 
+// These limits only guard against hangs.
+var (
+	healthLimit = rig.Limit(2 * time.Minute)
+	stopLimit   = rig.Limit(time.Minute)
+)
+
 const (
-	brokers     = 4 // so that one can be removed, and partitions have somewhere to go
-	healthLimit = 2 * time.Minute
-	stopLimit   = time.Minute
+	brokers = 4 // so that one can be removed, and partitions have somewhere to go
 	// dwell is how long the result of an action stands before it is judged: several passes of
 	// retention and compaction.
 	dwell = time.Second
@@ -93,7 +97,7 @@ var topics = []rig.Topic{
 // Go runs the campaign until its end or its first finding.
 func (c Campaign) Go(tb testing.TB) (Outcome, error) {
 	r := &Run{Campaign: c, tb: tb, rng: rand.New(rand.NewPCG(c.Seed, 0x6f70)), outcome: Outcome{Actions: map[string]int{}}}
-	r.Patience = cmp.Or(r.Patience, time.Minute)
+	r.Patience = cmp.Or(r.Patience, rig.Limit(time.Minute))
 	err := r.begin()
 	if r.load != nil {
 		defer r.load.stop()

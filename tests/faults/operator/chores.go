@@ -25,7 +25,8 @@ var (
 	TrimAlone     = Action{"trim without the follower", trimAlone}
 	RestoreDrill  = Action{"restore drill", startCopies}
 	RemoveAVoter  = Action{"remove a broker", removeBroker}
-	GoBackAndUp   = Action{"go back to the release before", goBack}
+	GoBackAndUp   = Action{"go back to the release before", func(r *Run) error { return r.goBack(r.someBroker()) }}
+	CachedAndBack = Action{"page-cache mode on a follower, which goes back", goBackCached}
 	FinaliseLevel = Action{"finalise", finalise}
 )
 
@@ -331,9 +332,23 @@ func (r *Run) upgradeAll() error {
 	return nil
 }
 
-// goBack has one broker lead with the release before, with whatever was set meanwhile.
-func goBack(r *Run) error {
-	n := r.someBroker()
+// goBackCached takes the fsync from the follower of a topic that needs both of its replicas, in this release and in the one before.
+func goBackCached(r *Run) error {
+	_, follower, err := r.roles(r.load.of("pairs"))
+	if err != nil {
+		return err
+	}
+	if err := r.set(r.broker(follower), "durability", new("page-cache")); err != nil {
+		return err
+	}
+	if err := r.probe(kafka.NoBroker); err != nil {
+		return err
+	}
+	return r.goBack(follower)
+}
+
+// goBack has a broker lead with the release before, with whatever was set meanwhile.
+func (r *Run) goBack(n *cluster.Node) error {
 	// That release drops all settings of a topic whose compaction lag contradicts its file. No controller can prevent it.
 	isLag := func(key, _ string) bool { return strings.HasSuffix(key, "compaction.lag.ms") }
 	if err := r.restartWithout(n, isLag); err != nil {

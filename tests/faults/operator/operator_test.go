@@ -52,7 +52,10 @@ func TestOperatorDeletesNothingByAccident(t *testing.T) {
 
 func TestOperatorGoesBackBeforeFinalising(t *testing.T) {
 	t.Parallel()
-	actions := slices.Concat(operator.Settings, []operator.Action{operator.GoBackAndUp})
+	actions := slices.Concat(operator.Settings, []operator.Action{operator.GoBackAndUp, operator.CachedAndBack})
+	if !rig.Full() {
+		actions = []operator.Action{operator.CachedAndBack}
+	}
 	c := drawn(t, actions, len(actions), 5*time.Minute)
 	c.Before = rig.BinaryOf(t, rig.ReleasedLast)
 	holds(t, c, "settings and files change after an upgrade, and brokers go back to the release before")
@@ -86,9 +89,12 @@ func TestOperatorFindsTheFaultsOfTheReleaseBefore(t *testing.T) {
 		{operator.RemoveAVoter, operator.ErrNotServing},
 	} {
 		t.Run(c.action.Name, func(t *testing.T) {
+			if !rig.Full() && c.action.Name != operator.ShortFile.Name {
+				t.Skip("only in a full run: the release before fails by a race, or by a wait that runs out")
+			}
 			t.Parallel()
 			campaign := operator.Campaign{Seed: rig.Seed(t), Binary: rig.BinaryOf(t, rig.ReleasedLast),
-				Actions: []operator.Action{c.action}, Rounds: 8, Patience: 15 * time.Second}
+				Actions: []operator.Action{c.action}, Rounds: 20, Patience: rig.Limit(15 * time.Second)}
 			got, err := campaign.Go(t)
 			if !errors.Is(err, c.want) || got.Rounds == 0 {
 				t.Errorf("after %d rounds: %v, want %q", got.Rounds, err, c.want)
