@@ -250,6 +250,21 @@ var promises = []promise{
 		text:   "Unit tests: rules, models, formats, crashes at every write",
 		suites: unitSuite,
 	},
+	{
+		text:   "The tests of whole brokers notice planted faults",
+		suites: "planted",
+		plain:  true,
+	},
+	{
+		text:   "Go's race detector finds nothing in the tests of the broker and its commands",
+		suites: "race",
+		plain:  true,
+	},
+	{
+		text:   "The Helm chart and the Compose file start a cluster, and a release has its manual",
+		suites: "modules",
+		plain:  true,
+	},
 }
 
 // unitSuite has the tests of `make test`, with full counts.

@@ -37,6 +37,9 @@ func TestProofNamesWhatWasNotShown(t *testing.T) {
 func TestPromisesHaveTheTests(t *testing.T) {
 	shown := map[string]int{}
 	for _, s := range suites {
+		if !slices.ContainsFunc(promises, func(p promise) bool { return p.needs(s.name) }) {
+			t.Errorf("no promise needs the suite %s; add one to promises.go", s.name)
+		}
 		files, err := filepath.Glob(filepath.Join(rig.Root(), s.pkg, "*_test.go"))
 		if err != nil {
 			t.Fatal(err)
