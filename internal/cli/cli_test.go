@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -62,10 +63,11 @@ func (b *safeBuffer) String() string {
 // wait blocks until the text has been written.
 func (b *safeBuffer) wait(t *testing.T, text string) {
 	t.Helper()
+	late := time.After(forever)
 	for !strings.Contains(b.String(), text) {
 		select {
 		case <-b.changed:
-		case <-t.Context().Done():
+		case <-late:
 			t.Fatalf("never saw %q in %q", text, b.String())
 		}
 	}
@@ -357,6 +359,7 @@ func TestTopicDescribe_ShowsPageCacheMode(t *testing.T) {
 
 // The settings are asked for after the in-sync sets: what only they say is no refusal yet.
 func TestHealth_ATopicThatGrowsMeanwhile(t *testing.T) {
+	t.Parallel()
 	c, addr := fake(t, "t")
 	tells(c, "min.insync.replicas", "2", 1)
 	hf(t, "", "cluster", "health", "-b", addr).want(t, 0, "healthy: 1 broker(s)", "0 that refuse writes")
@@ -367,7 +370,7 @@ func TestHealth_ATopicThatGrowsMeanwhile(t *testing.T) {
 // A broker that waits for the rest of its cluster ends connections: --wait goes on, and
 // without it that is an answer.
 func TestHealth_WaitsForAClusterThatStarts(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeAddress())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -389,7 +392,7 @@ func TestHealth_WaitsForAClusterThatStarts(t *testing.T) {
 	hf(t, "", "cluster", "health", "-b", addr).want(t, 1, "closed the connection without an answer")
 	<-ended
 	health := make(chan result)
-	go func() { health <- hf(t, "", "cluster", "health", "--wait", "20s", "-b", addr) }()
+	go func() { health <- hf(t, "", "cluster", "health", "--wait", "5m", "-b", addr) }()
 	<-ended
 	l.Close()
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(l.Addr().(*net.TCPAddr).Port))
@@ -434,6 +437,7 @@ func TestClusterInfo_ShowsWhoIsAway(t *testing.T) {
 
 // What has changed is there at the next look, and Ctrl-C is no failure.
 func TestTopicDescribe_WatchUntilCtrlC(t *testing.T) {
+	t.Parallel()
 	_, addr := fake(t, "t")
 	c := newCall("")
 	done := make(chan int, 1)

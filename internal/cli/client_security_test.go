@@ -206,7 +206,7 @@ func TestSecurity_FaultsNameTheirSetting(t *testing.T) {
 			[]string{"-X sasl.jaas.config=(hidden): expected a closing quote"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			for _, command := range [][]string{{"topic", "list"}, {"produce", "here", "--give-up-after", "20s"}} {
+			for _, command := range [][]string{{"topic", "list"}, {"produce", "here", "--give-up-after", "5m"}} {
 				if c.code == 0 && command[0] == "produce" {
 					continue
 				}

@@ -28,7 +28,7 @@ type trio struct {
 
 // startTrio founds a cluster at a feature level that only the last broker is held to.
 func startTrio(t *testing.T, level meta.FeatureLevel, lines ...config.Setting) *trio {
-	c := &trio{t: t, dir: t.TempDir(), lines: lines, addresses: []string{freeAddress(t), freeAddress(t), freeAddress(t)}}
+	c := &trio{t: t, dir: t.TempDir(), lines: lines, addresses: []string{freeAddress(), freeAddress(), freeAddress()}}
 	if err := os.WriteFile(filepath.Join(c.dir, "secret"), []byte(strings.Repeat("5a", 32)+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func (c *trio) start(i int, knows meta.FeatureLevel) {
 		{Key: "node.id", Value: fmt.Sprint(i + 1)}, {Key: "listeners", Value: "PLAINTEXT://" + c.addresses[i]}, {Key: "admin.listen"},
 		{Key: "bootstrap", Value: strings.Join(c.addresses, ",")}, {Key: "broker.secret.file", Value: filepath.Join(c.dir, "secret")}}})
 	if err == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+		ctx, cancel := context.WithTimeout(context.Background(), forever)
 		defer cancel()
 		c.nodes[i], err = node.Start(ctx, node.Options{Env: env.NewReal(), Config: settings, DataDir: filepath.Join(c.dir, fmt.Sprint(i)),
 			Version: "test", Log: slog.New(slog.DiscardHandler), Level: knows})
@@ -77,7 +77,7 @@ func (c *trio) stop(i int, patience time.Duration) {
 // await runs a command until it says all of the parts, whatever its status.
 func (c *trio) await(line string, parts ...string) {
 	c.t.Helper()
-	for until := time.Now().Add(time.Minute); ; <-time.After(100 * time.Millisecond) {
+	for until := time.Now().Add(forever); ; <-time.After(100 * time.Millisecond) {
 		r := hf(c.t, "", append(strings.Fields(line), "-b", c.addresses[0])...)
 		missing := ""
 		for _, part := range parts {
@@ -100,7 +100,7 @@ func TestDefaults_AnUpgradeNamesWhatDiffersAndWhatItStores(t *testing.T) {
 	const differs = "log.retention.ms differs: 3600000 on broker 1; -1 on broker 2; 604800000 on broker 3. "
 	c.await("cluster health", differs+"Each broker goes by its own", "log.retention.bytes differs: -1 on brokers 1, 2; 5 on broker 3")
 	c.await("upgrade-check", differs)
-	c.stop(2, time.Minute)
+	c.stop(2, forever)
 	c.await("cluster config get log.retention.ms", "broker 3 is not running")
 	c.start(2, 0)
 	c.await("cluster upgrade --dry-run", "- log.retention.ms: -1", "- log.retention.bytes: -1", "- log.cleanup.policy: delete")

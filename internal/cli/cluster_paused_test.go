@@ -35,10 +35,9 @@ func (l *halting) Close() error {
 
 // TestHealth_OthersAreSilent: one broker is dead and one is paused. The third one is well, and says so.
 func TestHealth_OthersAreSilent(t *testing.T) {
-	t.Parallel()
 	var all []*halting
-	listen := func(network, address string) (net.Listener, error) {
-		l, err := net.Listen(network, address)
+	listen := func(network, _ string) (net.Listener, error) {
+		l, err := net.Listen(network, freeAddress())
 		all = append(all, &halting{Listener: l, halted: make(chan struct{}), closed: make(chan struct{})})
 		return all[len(all)-1], err
 	}
@@ -51,6 +50,7 @@ func TestHealth_OthersAreSilent(t *testing.T) {
 		close(l.halted)
 	}
 	all[1].Listener.Close() // it is dead, and the other one is paused
+	t.Parallel()
 	r := hf(t, "", "cluster", "health", "-b", all[0].Addr().String())
 	r.want(t, 10, "broker 1 ("+all[1].Addr().String()+") is down",
 		"broker 2 ("+all[2].Addr().String()+") accepts connections but does not answer")

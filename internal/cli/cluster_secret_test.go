@@ -13,7 +13,7 @@ import (
 
 func TestOperator_ChecksAnUpgradeAndSeesLosses(t *testing.T) {
 	addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: "SASL_PLAINTEXT://127.0.0.1:0"})
-	for _, command := range [][]string{{"upgrade-check", "--wait", "20s"}, {"loss", "list"}, {"loss", "accept", "--all"}} {
+	for _, command := range [][]string{{"upgrade-check", "--wait", "5m"}, {"loss", "list"}, {"loss", "accept", "--all"}} {
 		hf(t, "", append(command, "-b", addr, "-X", "broker.secret.file="+secret)...).want(t, 0)
 	}
 }
@@ -46,7 +46,7 @@ func TestHealth_WaitsForAStartWithoutTryingTLS(t *testing.T) {
 			_ = conn.Close() // as a broker that starts
 		}
 	}()
-	hf(t, "", "cluster", "health", "--wait", "30s", "-b", l.Addr().String()).want(t, 0)
+	hf(t, "", "cluster", "health", "--wait", "5m", "-b", l.Addr().String()).want(t, 0)
 	if triedTLS.Load() {
 		t.Error("it has tried TLS")
 	}

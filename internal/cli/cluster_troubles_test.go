@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -31,12 +32,23 @@ func elsewhere(c *kfake.Cluster) {
 // The commonest mistake with Kafka: the first question is answered, and everything after it
 // goes to an address that the broker names and that nobody reaches.
 func TestTroubles_NameAnAdvertisedAddress(t *testing.T) {
-	c, addr := fake(t, "t")
-	elsewhere(c)
-	says := "broker 0 tells clients to connect to 127.0.0.1:1, but nothing answers there. If it is the broker at " + addr + ", set its advertised.listeners"
-	hf(t, "", "cluster", "health", "-b", addr).want(t, 10, says)
-	hf(t, "", "cluster", "info", "-b", addr).want(t, 0, says)
-	hf(t, "", "group", "describe", "g", "-b", addr).want(t, 1, says)
-	hf(t, "", "topic", "describe", "t", "-b", addr).want(t, 0, says)
-	hf(t, "a\n", "produce", "t", "-b", addr, "--give-up-after", "5s").want(t, 11, says, "acknowledged=0 failed=0 unknown=1")
+	t.Parallel()
+	misled := func(t *testing.T) (addr, says string) {
+		t.Parallel()
+		c, addr := fake(t, "t")
+		elsewhere(c)
+		return addr, "broker 0 tells clients to connect to 127.0.0.1:1, but nothing answers there. If it is the broker at " + addr +
+			", set its advertised.listeners"
+	}
+	for line, code := range map[string]int{"cluster health": 10, "cluster info": 0, "group describe g": 1, "topic describe t": 0} {
+		t.Run(line, func(t *testing.T) {
+			addr, says := misled(t)
+			hf(t, "", append(strings.Fields(line), "-b", addr)...).want(t, code, says)
+		})
+	}
+	t.Run("produce", func(t *testing.T) {
+		addr, says := misled(t)
+		givesUp(t, "a\n", saying(t, says), "produce", "t", "-b", addr, "--give-up-after", "300ms").
+			want(t, 11, says, "acknowledged=0 failed=0 unknown=1")
+	})
 }

@@ -11,9 +11,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 func TestConsumeGroup_BeginsWhereItStopped(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	b := func(args ...string) []string { return append(args, "-b", addr) }
 	hf(t, "", b("topic", "create", "t", "-p", "1")...).want(t, 0)
@@ -38,6 +41,7 @@ func TestConsumeGroup_BeginsWhereItStopped(t *testing.T) {
 
 // What could not be written is not committed.
 func TestConsumeGroup_AReaderThatHasGoneCommitsNothing(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	b := func(args ...string) []string { return append(args, "-b", addr) }
 	hf(t, "", b("topic", "create", "t", "-p", "1")...).want(t, 0)
@@ -47,7 +51,7 @@ func TestConsumeGroup_AReaderThatHasGoneCommitsNothing(t *testing.T) {
 		t.Errorf("status %d: %s", code, c.err)
 	}
 	c = newCall("")
-	defer time.AfterFunc(20*time.Second, func() { c.interrupts <- os.Interrupt }).Stop()
+	defer time.AfterFunc(forever, func() { c.interrupts <- os.Interrupt }).Stop()
 	if code := c.run(t, b("consume", "t", "-g", "g", "-n", "2", "-f", "%v")...); code != 0 || c.out.String() != "ab" {
 		t.Errorf("status %d: %q", code, c.out)
 	}
@@ -57,18 +61,19 @@ func TestConsumeGroup_AReaderThatHasGoneCommitsNothing(t *testing.T) {
 // again and again, while records come in. Every record is in the file: what was
 // committed had been written.
 func TestConsumeGroup_Kill9LosesNothing(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	hf(t, "", "topic", "create", "t", "-p", "3", "-b", addr).want(t, 0)
-	const kills, records = 10, 300_000
+	kills, inRound := sizetest.Pick(5, 10), sizetest.Pick(10_000, 30_000)
 	file, err := os.OpenFile(filepath.Join(t.TempDir(), "out"), os.O_CREATE|os.O_APPEND|os.O_RDWR, 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	in, want := numbers(records)
-	hf(t, in, "produce", "t", "-b", addr).want(t, 0)
-	midway := 0
+	_, want := numbers(kills * inRound)
 	for round := range kills {
+		// Each round has new records, however far the one before has come.
+		hf(t, strings.Join(want[round*inRound:][:inRound], "\n"), "produce", "t", "-b", addr).want(t, 0)
 		cmd := program(t, "consume", "t", "-g", "g", "-f", `%v\n`, "-X", "group.instance.id=one", "-b", addr)
 		var talk bytes.Buffer
 		cmd.Stdout, cmd.Stderr = file, &talk
@@ -78,22 +83,15 @@ func TestConsumeGroup_Kill9LosesNothing(t *testing.T) {
 		}
 		// It is killed soon after it began to write: between a write and its commit,
 		// more often than not.
-		beat := time.NewTicker(time.Millisecond)
-		for deadline := time.After(10 * time.Second); ; {
-			st, err := file.Stat()
-			if err != nil || st.Size() > before.Size() {
-				midway++
+		for until := time.Now().Add(forever); ; <-time.After(time.Millisecond) {
+			if st, err := file.Stat(); err != nil || st.Size() > before.Size() {
 				break
 			}
-			select {
-			case <-beat.C:
-				continue
-			case <-deadline:
+			if time.Now().After(until) {
+				t.Fatalf("round %d: nothing is written", round)
 			}
-			break
 		}
-		beat.Stop()
-		if rand.IntN(2) == 0 {
+		if round%2 == 1 {
 			<-time.After(time.Duration(rand.IntN(5000)) * time.Microsecond)
 		}
 		_ = cmd.Process.Kill()
@@ -114,12 +112,10 @@ func TestConsumeGroup_Kill9LosesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	hf(t, "last\n", "produce", "t", "-b", addr).want(t, 0)
-	patience := time.Now().Add(30 * time.Second)
-	for !strings.Contains(readFile(t, file.Name()), "last\n") || !strings.Contains(hf(t, "", "group", "describe", "g", "-b", addr).out, " 0 record(s)") {
-		if time.Now().After(patience) {
-			t.Fatal("the group does not come to the end")
-		}
-	}
+	await(t, "the group has come to the end", func() bool {
+		return strings.Contains(readFile(t, file.Name()), "last\n") &&
+			strings.Contains(hf(t, "", "group", "describe", "g", "-b", addr).out, " 0 record(s)")
+	})
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +135,7 @@ func TestConsumeGroup_Kill9LosesNothing(t *testing.T) {
 			again++
 		}
 	}
-	t.Logf("%d kills, %d of them while it wrote, %d records: lost %d, printed more than once %d", kills, midway, len(want), lost, again)
+	t.Logf("%d kills, %d records: lost %d, printed more than once %d", kills, len(want), lost, again)
 	if lost > 0 {
 		t.Errorf("lost %d of %d", lost, len(want))
 	}
@@ -148,14 +144,18 @@ func TestConsumeGroup_Kill9LosesNothing(t *testing.T) {
 // A broker that is away for a while ends no member, whether it was killed between
 // two commits or in the middle of one.
 func TestConsumeGroup_OutlivesTheBroker(t *testing.T) {
+	t.Parallel()
 	for name, committed := range map[string]bool{"between commits": true, "around a commit": false} {
-		t.Run(name, func(t *testing.T) { outlive(t, committed) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			outlive(t, committed)
+		})
 	}
 }
 
 func outlive(t *testing.T, committed bool) {
 	dir := filepath.Join(t.TempDir(), "data")
-	running, addr := brokerProcess(t, dir, "127.0.0.1:0")
+	running, addr := brokerProcess(t, dir, freeAddress())
 	hf(t, "", "topic", "create", "t", "-b", addr).want(t, 0)
 	c := newCall("")
 	done := make(chan int, 1)
@@ -164,11 +164,9 @@ func outlive(t *testing.T, committed bool) {
 	}()
 	hf(t, "one\n", "produce", "t", "-b", addr).want(t, 0)
 	c.out.wait(t, "one\n")
-	for committed && !strings.Contains(hf(t, "", "group", "describe", "g", "-O", "json", "-b", addr).out, `"committed": 1`) {
-		if t.Context().Err() != nil {
-			t.Fatal("nothing was committed")
-		}
-	}
+	await(t, "it has committed", func() bool {
+		return !committed || strings.Contains(hf(t, "", "group", "describe", "g", "-O", "json", "-b", addr).out, `"committed": 1`)
+	})
 	_ = running.Process.Kill()
 	_ = running.Wait()
 	c.err.wait(t, "waiting for "+addr)
@@ -191,6 +189,7 @@ func outlive(t *testing.T, committed bool) {
 
 // What trying again does not mend ends consume.
 func TestConsumeGroup_ARefusedMemberEnds(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	hf(t, "", "topic", "create", "t", "-b", addr).want(t, 0)
 	r := hf(t, "", "consume", "t", "-g", "g", "-X", "session.timeout.ms=100", "-b", addr).want(t, 1, "INVALID_SESSION_TIMEOUT")
@@ -201,8 +200,9 @@ func TestConsumeGroup_ARefusedMemberEnds(t *testing.T) {
 
 // consume says once that the broker is away and once that it is back.
 func TestConsume_SaysThatItWaits(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	first, addr := brokerProcess(t, dir, "127.0.0.1:0")
+	first, addr := brokerProcess(t, dir, freeAddress())
 	hf(t, "", "topic", "create", "t", "-b", addr).want(t, 0)
 	c := newCall("")
 	done := make(chan int, 1)
@@ -227,8 +227,9 @@ func TestConsume_SaysThatItWaits(t *testing.T) {
 
 // Records that the broker has and cannot read: consume says what it waits for.
 func TestConsume_SaysWhatIsRefused(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	first, addr := brokerProcess(t, dir, "127.0.0.1:0")
+	first, addr := brokerProcess(t, dir, freeAddress())
 	hf(t, "", "topic", "create", "t", "-b", addr).want(t, 0)
 	hf(t, "one\n", "produce", "t", "-b", addr).want(t, 0)
 	end(t, first)

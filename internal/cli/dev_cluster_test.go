@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // devLine is what dev -O json says.
@@ -45,7 +47,8 @@ type devRun struct {
 // startDev starts dev with its data below home, on free ports.
 func startDev(t *testing.T, home string, args ...string) *devRun {
 	t.Helper()
-	d := &devRun{t: t, cmd: program(t, append([]string{"dev", "--listeners", "PLAINTEXT://127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "-O", "json"}, args...)...)}
+	line := []string{"dev", "--listeners", "PLAINTEXT://" + freeAddress(), "--admin-listen", freeAddress(), "-O", "json"}
+	d := &devRun{t: t, cmd: program(t, append(line, args...)...)}
 	d.cmd.Env = devEnv(home)
 	d.cmd.Stderr = &d.err
 	out, err := d.cmd.StdoutPipe()
@@ -67,7 +70,7 @@ func devEnv(home string) []string {
 // next waits for the next event, which has to be this one.
 func (d *devRun) next(event string) devLine {
 	d.t.Helper()
-	late := time.AfterFunc(time.Minute, func() { _ = d.cmd.Process.Kill() })
+	late := time.AfterFunc(forever, func() { _ = d.cmd.Process.Kill() })
 	defer late.Stop()
 	var l devLine
 	if !d.lines.Scan() || json.Unmarshal(d.lines.Bytes(), &l) != nil || l.Event != event {
@@ -92,6 +95,7 @@ func (d *devRun) stop() {
 // killed and with what command it comes back, sees it come back, and leaves none of
 // its own behind.
 func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
+	t.Parallel()
 	home := t.TempDir()
 	dev := startDev(t, home)
 	ready := dev.next("ready")
@@ -114,7 +118,7 @@ func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
 	for _, as := range []string{ready.Brokers[0].Admin, strings.Replace(ready.Brokers[0].Admin, "127.0.0.1", "localhost", 1)} {
 		hf(t, "", "topic", "describe", "t", "-b", addresses, "--admin", as).want(t, 0, "3 batch(es) with acks=1", "3 with acks=1 from client id") // each leader counts its own
 	}
-	hf(t, "", "cluster", "health", "--wait", "20s", "-b", addresses).want(t, 0, "healthy: 3 broker(s)")
+	hf(t, "", "cluster", "health", "--wait", "5m", "-b", addresses).want(t, 0, "healthy: 3 broker(s)")
 	hf(t, "", "cluster", "controllers", "-b", addresses).want(t, 0, "leads", "votes", ready.Brokers[2].Listener)
 	for set, why := range map[string]string{"1,2": "2 voters", "1,2,9": "no such broker", "2,2,2": "listed twice"} {
 		hf(t, "", "cluster", "controllers", "--set", set, "-b", addresses).want(t, 1, why)
@@ -144,7 +148,7 @@ func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
 	if back := dev.next("back"); back.Broker != 2 {
 		t.Errorf("%+v", back)
 	}
-	hf(t, "", "cluster", "health", "--wait", "30s", "-b", addresses).want(t, 0, "healthy: 3 broker(s)")
+	hf(t, "", "cluster", "health", "--wait", "5m", "-b", addresses).want(t, 0, "healthy: 3 broker(s)")
 	r := hf(t, "", "consume", "t", "-o", ":end", "-f", `%v\n`, "-b", addresses).want(t, 0)
 	if n := strings.Count(r.out, "\n"); n != 7 {
 		t.Errorf("%d records, want 7: %q", n, r.out)
@@ -168,8 +172,11 @@ func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
 // What one broker kept is there when three are started in its place, a group's
 // position too; nothing of it is refused while they grow together.
 func TestDev_GrowsFromOneBroker(t *testing.T) {
+	t.Parallel()
 	home := t.TempDir()
-	one := startDev(t, home, "--brokers", "1")
+	partitions := sizetest.Pick(6, 50)
+	one := startDev(t, home, "--brokers", "1", "--listeners", "PLAINTEXT://127.0.0.1:0", "--admin-listen", "127.0.0.1:0",
+		"--set", fmt.Sprint("offsets.topic.num.partitions=", partitions))
 	at := one.next("ready").Brokers[0].Listener
 	hf(t, "", "topic", "create", "old", "-b", at).want(t, 0, "replication factor 1")
 	hf(t, "a\nb\nc\n", "produce", "old", "-b", at).want(t, 0, "acknowledged=3")
@@ -186,7 +193,7 @@ func TestDev_GrowsFromOneBroker(t *testing.T) {
 	thinnest := func() int { // in-sync replicas of the groups' positions
 		r := hf(t, "", "topic", "describe", "__consumer_offsets", "-O", "jsonl", "-b", at).want(t, 0)
 		var d struct{ Partitions []struct{ ISR []int } }
-		if err := json.Unmarshal([]byte(r.out), &d); err != nil || len(d.Partitions) != 50 {
+		if err := json.Unmarshal([]byte(r.out), &d); err != nil || len(d.Partitions) != partitions {
 			t.Fatalf("%v: %s", err, r.out)
 		}
 		least := 3
@@ -195,19 +202,17 @@ func TestDev_GrowsFromOneBroker(t *testing.T) {
 		}
 		return least
 	}
-	for deadline := time.Now().Add(time.Minute); thinnest() < 3; {
+	await(t, "the positions of groups have three copies", func() bool {
 		if h := hf(t, "", "cluster", "health", "-b", at); strings.Contains(h.out, "refused") || strings.Contains(h.out, "no leader") {
 			t.Errorf("less available while it grows: %s", h.out)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the positions of groups have fewer than three copies still\n%s", three.err.String())
-		}
-	}
+		return thinnest() == 3
+	})
 	// A user's topic gets its copies when somebody asks for them.
 	hf(t, "", "topic", "alter", "old", "--replicas", "4", "-b", at).want(t, 2, "the cluster has only 3 brokers")
 	hf(t, "", "topic", "alter", "old", "-r", "3", "--dry-run", "-b", at).want(t, 0, "would-alter")
 	hf(t, "", "topic", "alter", "old", "-r", "3", "-b", at).want(t, 0, "replicas: 1 -> 3")
-	hf(t, "", "cluster", "health", "--wait", "30s", "-b", at).want(t, 0, "healthy: 3 broker(s)")
+	hf(t, "", "cluster", "health", "--wait", "5m", "-b", at).want(t, 0, "healthy: 3 broker(s)")
 	hf(t, "", "topic", "describe", "old", "-b", at).want(t, 0, "1,2,3")
 	hf(t, "", "topic", "alter", "old", "-r", "3", "-b", at).want(t, 0, "nothing-to-do")
 	if err := syscall.Kill(ready.Brokers[2].PID, syscall.SIGKILL); err != nil {

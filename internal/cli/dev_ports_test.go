@@ -4,7 +4,6 @@ package cli_test
 
 import (
 	"bytes"
-	"net"
 	"os"
 	"os/exec"
 	"strconv"
@@ -15,6 +14,7 @@ import (
 // The README suggests other ports where the usual ones are taken: brokers that had others
 // before find each other there, also when they have swapped theirs, or one of them moved.
 func TestDev_ComesBackOnOtherPorts(t *testing.T) {
+	t.Parallel()
 	home := t.TempDir()
 	first := startDev(t, home)
 	before := first.next("ready").Brokers
@@ -33,7 +33,7 @@ func TestDev_ComesBackOnOtherPorts(t *testing.T) {
 	ports := []string{now[1].Listener, now[2].Listener, now[0].Listener}
 	for round, name := range []string{"swapped", "one is new"} {
 		if round == 1 {
-			ports[2] = freePort(t)
+			ports[2] = freeAddress()
 		}
 		var running []*exec.Cmd
 		var said bytes.Buffer
@@ -50,7 +50,7 @@ func TestDev_ComesBackOnOtherPorts(t *testing.T) {
 			running = append(running, cmd)
 		}
 		all := strings.Join(ports, ",")
-		hf(t, "", "cluster", "health", "--wait", "40s", "-b", all).want(t, 0, "healthy: 3 broker(s)")
+		hf(t, "", "cluster", "health", "--wait", "5m", "-b", all).want(t, 0, "healthy: 3 broker(s)")
 		hf(t, "d\n", "produce", "t", "-b", all).want(t, 0, "acknowledged=1")
 		for _, cmd := range running {
 			if err := cmd.Process.Signal(os.Interrupt); err != nil {
@@ -63,13 +63,4 @@ func TestDev_ComesBackOnOtherPorts(t *testing.T) {
 			}
 		}
 	}
-}
-
-func freePort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }

@@ -12,11 +12,12 @@ import (
 // One command makes a cluster that nobody uses without a login, and the files to use it with.
 // They are good at the next start, too.
 func TestDev_Secure(t *testing.T) {
+	t.Parallel()
 	home := t.TempDir()
 	var kept string
 	for _, topic := range []string{"first", "second"} {
-		dev := startDev(t, home, "--secure", "--brokers", "2", "--listeners", "SASL_SSL://127.0.0.1:0",
-			"--admin-listen", "https://127.0.0.1:0")
+		dev := startDev(t, home, "--secure", "--brokers", "2", "--listeners", "SASL_SSL://"+freeAddress(),
+			"--admin-listen", "https://"+freeAddress())
 		ready := dev.next("ready")
 		at, files := ready.Brokers[0].Listener, ready.Clients
 		hf(t, "", "topic", "create", topic, "-F", files.Properties).want(t, 0, "replication factor 2")

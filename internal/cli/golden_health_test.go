@@ -133,6 +133,7 @@ func replicated(leader int32, isr ...int32) kmsg.MetadataResponseTopicPartition 
 // TestGolden_Health: every kind of trouble that cluster health knows, as people and programs
 // get it.
 func TestGolden_Health(t *testing.T) {
+	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -119,6 +119,7 @@ func normal(text string) string {
 
 // Every listing in every format, from a broker of others in this process.
 func TestGolden_Listings(t *testing.T) {
+	t.Parallel()
 	_, addr := fake(t, "orders", "audit")
 	lines := []string{`a\nb\nc\n | produce orders -p 1`, `consume orders -g billing -n 2 -f %v\n`}
 	for _, listing := range []string{"topic list", "topic list -i orders", "cluster info", "group list", "group describe billing", "group seek billing --to end",

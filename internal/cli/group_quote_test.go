@@ -6,6 +6,7 @@ import "testing"
 
 // A client chooses the id of its group, and an operator pastes the advice.
 func TestGroupSeek_QuotesTheGroupInItsAdvice(t *testing.T) {
+	t.Parallel()
 	const group = "g$(id)"
 	addr := broker(t)
 	hf(t, "", "topic", "create", "t", "-p", "1", "-b", addr).want(t, 0)

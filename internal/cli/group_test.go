@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,7 +29,8 @@ func broker(t *testing.T) string {
 // brokerProcess starts a broker that outlives the test's context; end stops it.
 func brokerProcess(t *testing.T, dir, listen string, more ...string) (cmd *exec.Cmd, addr string) {
 	t.Helper()
-	cmd = program(t, "server", "--data-dir", dir, "--listeners", "PLAINTEXT://"+listen, "--admin-listen", "none", "--set", "group.initial.rebalance.delay.ms=0")
+	cmd = program(t, "server", "--data-dir", dir, "--listeners", "PLAINTEXT://"+listen, "--admin-listen", "none",
+		"--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=3")
 	if len(more) > 0 {
 		cmd.Args = append(cmd.Args, more...)
 	}
@@ -88,6 +88,7 @@ func member(t *testing.T, addr, group, topic string, n int) *kgo.Client {
 }
 
 func TestGroup_LifeOfOne(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	b := func(args ...string) []string { return append(args, "-b", addr) }
 	hf(t, "", b("topic", "create", "t", "-p", "2")...).want(t, 0)
@@ -141,19 +142,17 @@ func TestGroup_LifeOfOne(t *testing.T) {
 // Consumers that were started alike on one machine have the same client and host:
 // only their member ids say who has which partition.
 func TestGroupDescribe_MembersThatAreAlikeAreToldApart(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	hf(t, "", "topic", "create", "t", "-p", "2", "-b", addr).want(t, 0)
 	member(t, addr, "g", "t", 0)
 	describe := func(members int) string {
-		const partitions, most = 2, 10_000
-		for range most {
+		const partitions = 2
+		await(t, "the group has come to rest", func() bool {
 			all := hf(t, "", "group", "describe", "g", "-O", "json", "-b", addr).out
-			if strings.Contains(all, `"Stable"`) && strings.Count(all, `"member": "`) == members+partitions {
-				return hf(t, "", "group", "describe", "g", "-b", addr).want(t, 0, "Stable").out
-			}
-		}
-		t.Fatal("the group did not come to rest")
-		return ""
+			return strings.Contains(all, `"Stable"`) && strings.Count(all, `"member": "`) == members+partitions
+		})
+		return hf(t, "", "group", "describe", "g", "-b", addr).want(t, 0, "Stable").out
 	}
 	if out := describe(1); strings.Contains(out, "MEMBER") {
 		t.Errorf("one member needs no id:\n%s", out)
@@ -216,7 +215,8 @@ func seekAll(t *testing.T, b func(...string) []string) {
 }
 
 func TestTopicDescribe_SizeRateAndWeakAcks(t *testing.T) {
-	admin := freeAddress(t)
+	t.Parallel()
+	admin := freeAddress()
 	cmd, addr := brokerProcess(t, filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "--admin-listen", admin)
 	defer end(t, cmd)
 	hf(t, "", "topic", "create", "t", "-p", "2", "-b", addr).want(t, 0)
@@ -243,6 +243,7 @@ func TestTopicDescribe_SizeRateAndWeakAcks(t *testing.T) {
 }
 
 func TestTopicList_Patterns(t *testing.T) {
+	t.Parallel()
 	cmd, addr := brokerProcess(t, filepath.Join(t.TempDir(), "data"), "127.0.0.1:0")
 	defer end(t, cmd)
 	hf(t, "", "topic", "create", "orders-a", "orders-b", "other", "-b", addr).want(t, 0)
@@ -285,6 +286,7 @@ func TestTopicList_Patterns(t *testing.T) {
 }
 
 func TestTopicAlter_SaysWhatRetentionWillDelete(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	alter := func(topic string, sets ...string) string {
 		line := []string{"topic", "alter", topic, "--dry-run", "-b", addr}
@@ -316,6 +318,7 @@ func TestTopicAlter_SaysWhatRetentionWillDelete(t *testing.T) {
 }
 
 func TestProduce_ACompactedTopicAsksForKeys(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	hf(t, "", "topic", "create", "t", "-c", "cleanup.policy=compact", "-b", addr).want(t, 0)
 	hf(t, "v\n", "produce", "t", "-b", addr).want(t, 1, "refused: line 1: INVALID_RECORD", "needs a key in every record: use -k KEY")
@@ -333,15 +336,4 @@ func TestAPI_ShowsWhatBothSpeak(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.out), &list); err != nil || len(list) < 30 || list[0].Name != "Produce" || list[0].Used < 9 || list[0].Used > list[0].Max {
 		t.Errorf("%v: %+v", err, list)
 	}
-}
-
-// freeAddress is an address that nobody listens on.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }

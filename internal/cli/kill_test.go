@@ -14,17 +14,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"holdfast/internal/cli"
 )
-
-// TestMain lets the test binary be the program itself.
-func TestMain(m *testing.M) {
-	if os.Getenv("HOLDFAST_TEST_RUN") == "1" {
-		os.Exit(cli.Main(os.Args))
-	}
-	os.Exit(m.Run())
-}
 
 // program is the program as a process of its own.
 func program(t *testing.T, args ...string) *exec.Cmd {
@@ -43,6 +33,7 @@ func program(t *testing.T, args ...string) *exec.Cmd {
 // stored. Lines whose acknowledgement was not noted may be stored twice; lost
 // ones may not be.
 func TestProduce_UnackedFileSurvivesKill9(t *testing.T) {
+	t.Parallel()
 	_, addr := fake(t, "t")
 	file := filepath.Join(t.TempDir(), "left")
 	pipeR, pipeW, err := os.Pipe()
@@ -162,12 +153,7 @@ func TestProduce_UnackedFileHoldsWhatWaitsForABroker(t *testing.T) {
 	if _, err := io.WriteString(in, "a\nb\n"); err != nil {
 		t.Fatal(err)
 	}
-	for range 1000 {
-		if readFile(t, file) != "" {
-			break
-		}
-		<-time.After(10 * time.Millisecond)
-	}
+	await(t, "the file has bytes", func() bool { return readFile(t, file) != "" })
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
 	if got := readFile(t, file); got != "a\nb\n" {

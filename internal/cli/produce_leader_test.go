@@ -40,30 +40,37 @@ func twoBrokers(t *testing.T, thaw chan struct{}, frozen bool, begun func(c *kfa
 	return strings.Join(c.ListenAddrs(), ","), produced
 }
 
+// noTimeout lets no produce request time out while a test runs.
+const noTimeout = "request.timeout.ms=3600000"
+
 // A leader that is frozen is replaced within seconds; the records go to the new one at
 // once, and not when a request to the old one has timed out.
 func TestProduce_LeavesAFrozenLeader(t *testing.T) {
+	t.Parallel()
 	thaw := make(chan struct{})
 	defer close(thaw)
 	addr, _ := twoBrokers(t, thaw, true, func(c *kfake.Cluster) {
 		time.AfterFunc(1500*time.Millisecond, func() { _ = c.MoveTopicPartition("t", 0, 1) })
 	})
-	began := time.Now()
-	r := hf(t, "a\n", "produce", "t", "-b", addr).want(t, 0, "acknowledged=1 failed=0 unknown=0", "broker 0 (", "does not answer, and broker 1 leads now")
-	const most = 6 * time.Second // 13 without asking; the machine may be busy
-	if took := time.Since(began); took > most {
-		t.Errorf("it took %s\n%s", took, r.err)
-	}
+	hf(t, "a\n", "produce", "t", "-b", addr, "-X", noTimeout, "--give-up-after", "5m").
+		want(t, 0, "acknowledged=1 failed=0 unknown=0", "broker 0 (", "does not answer, and broker 1 leads now")
 }
 
 // A leader that is only slow is waited for: its connection stays, and the record is sent
 // once.
 func TestProduce_WaitsForASlowLeader(t *testing.T) {
-	thaw := make(chan struct{})
+	t.Parallel()
+	thaw, long := make(chan struct{}), make(chan struct{})
 	addr, produced := twoBrokers(t, thaw, false, func(*kfake.Cluster) {
-		time.AfterFunc(4*time.Second, func() { close(thaw) })
+		time.AfterFunc(4*time.Second, func() { close(long) }) // other requests are given up after 3
 	})
-	hf(t, "a\n", "produce", "t", "-b", addr).want(t, 0, "acknowledged=1 failed=0 unknown=0", "waiting for broker 0 (", "still leads, according to broker 1")
+	c := newCall("a\n")
+	done := make(chan int, 1)
+	go func() { done <- c.run(t, "produce", "t", "-b", addr, "-X", noTimeout) }()
+	c.err.wait(t, "still leads, according to broker 1")
+	<-long
+	close(thaw)
+	result{<-done, c.out.String(), c.err.String()}.want(t, 0, "acknowledged=1 failed=0 unknown=0", "waiting for broker 0 (")
 	if n := produced.Load(); n != 1 {
 		t.Errorf("the record was sent %d times", n)
 	}

@@ -94,6 +94,7 @@ func TestProduce_AckFormatPrintsWhatIsStored(t *testing.T) {
 
 // Retriable refusals are tried again until they end, and nothing is doubled.
 func TestProduce_RetriesWithoutLimit(t *testing.T) {
+	t.Parallel()
 	for _, code := range []*kerr.Error{kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend, kerr.RequestTimedOut, kerr.NotLeaderForPartition, kerr.KafkaStorageError, kerr.UnknownTopicOrPartition} {
 		t.Run(code.Message, func(t *testing.T) {
 			t.Parallel()
@@ -186,6 +187,7 @@ func stall(c *kfake.Cluster) (release func(), held *atomic.Int32) {
 // Counts that change all the time are for people at a terminal; what explains a wait is
 // for everybody.
 func TestProduce_ProgressOnATerminal(t *testing.T) {
+	t.Parallel()
 	for _, terminal := range []bool{true, false} {
 		t.Run(fmt.Sprint(terminal), func(t *testing.T) {
 			t.Parallel()
@@ -215,6 +217,7 @@ func TestProduce_ProgressOnATerminal(t *testing.T) {
 }
 
 func TestProduce_SaysWhatItWaitsFor(t *testing.T) {
+	t.Parallel()
 	cluster, addr := fake(t, "t")
 	h := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "t", Err: kerr.NotEnoughReplicas, Count: -1})
 	c := newCall("a\nb\n")
@@ -231,6 +234,7 @@ func TestProduce_SaysWhatItWaitsFor(t *testing.T) {
 
 // No broker yet: produce waits for it and then goes on.
 func TestProduce_WaitsForABroker(t *testing.T) {
+	t.Parallel()
 	c := newCall("a\n")
 	done := make(chan int, 1)
 	go func() { done <- c.run(t, "produce", "t", "-b", "127.0.0.1:1") }()
@@ -243,6 +247,7 @@ func TestProduce_WaitsForABroker(t *testing.T) {
 }
 
 func TestProduce_OneSignalWaitsTheSecondGivesUp(t *testing.T) {
+	t.Parallel()
 	cluster, addr := fake(t, "t")
 	_, held := stall(cluster)
 	file := filepath.Join(t.TempDir(), "left")
@@ -279,6 +284,7 @@ func (hasty) NewTimer(d time.Duration) clock.Timer { return clock.Real{}.NewTime
 // Whoever sends SIGTERM sends no second one: soon produce says what became of the records,
 // and keeps them.
 func TestProduce_OneSignalIsEnough(t *testing.T) {
+	t.Parallel()
 	cluster, addr := fake(t, "t")
 	stall(cluster)
 	file := filepath.Join(t.TempDir(), "left")
@@ -315,12 +321,45 @@ func TestProduce_OneSignalStopsReading(t *testing.T) {
 	feed.Close()
 }
 
+// heldClock is a real clock, except that a timer of 300 ms ends only when the test advances sim.
+type heldClock struct {
+	clock.Real
+	sim *clock.Sim
+}
+
+const heldFor = 300 * time.Millisecond
+
+func (h heldClock) NewTimer(d time.Duration) clock.Timer {
+	if d == heldFor {
+		return h.sim.NewTimer(d)
+	}
+	return h.Real.NewTimer(d)
+}
+
+// givesUp runs a produce that gives up after 300 ms. These pass when ready returns, however slow the machine is.
+func givesUp(t *testing.T, input string, ready func(*call), args ...string) result {
+	t.Helper()
+	c, sim := newCall(input), clock.NewSim(time.Time{})
+	c.clock = heldClock{sim: sim}
+	done := make(chan int, 1)
+	go func() { done <- c.run(t, args...) }()
+	ready(c)
+	await(t, "produce has set its timer", func() bool { _, set := sim.Next(); return set })
+	sim.Advance(heldFor)
+	return result{<-done, c.out.String(), c.err.String()}
+}
+
+// saying waits for a text on stderr.
+func saying(t *testing.T, text string) func(*call) { return func(c *call) { c.err.wait(t, text) } }
+
 func TestProduce_GiveUpAfter(t *testing.T) {
+	t.Parallel()
 	cluster, addr := fake(t, "t")
 	stall(cluster)
-	hf(t, "a\n", "produce", "t", "--give-up-after", "300ms", "-b", "127.0.0.1:1").want(t, 1,
+	givesUp(t, "a\n", saying(t, "connection refused"), "produce", "t", "--give-up-after", "300ms", "-b", "127.0.0.1:1").want(t, 1,
 		"gave up after 300ms (--give-up-after) and sent nothing: 127.0.0.1:1: connection refused", "acknowledged=0 failed=0 unknown=0")
-	hf(t, "a\n", "produce", "t", "--give-up-after", "300ms", "-b", addr).want(t, 11, "acknowledged=0 failed=0 unknown=1")
+	givesUp(t, "a\n", saying(t, "1 record(s) not acknowledged"), "produce", "t", "--give-up-after", "300ms", "-b", addr).
+		want(t, 11, "acknowledged=0 failed=0 unknown=1")
 }
 
 // What an interrupted run leaves, --resume sends; together every record is
@@ -330,11 +369,17 @@ func TestProduce_ResumeSendsTheRest(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "left")
 	_, want := numbers(3000)
 	var in strings.Builder
+	taken, byKey := 0, kgo.StickyKeyPartitioner(nil).ForTopic("t") // by the partitions that work
 	for i, v := range want {
-		fmt.Fprintf(&in, "key-%d %s\n", i, v)
+		key := fmt.Sprint("key-", i)
+		fmt.Fprintf(&in, "%s %s\n", key, v)
+		if byKey.Partition(&kgo.Record{Key: []byte(key)}, 3) != 1 {
+			taken++
+		}
 	}
 	h := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "t", Partitions: []int32{1}, Err: kerr.NotEnoughReplicas, Count: -1})
-	hf(t, in.String(), "produce", "t", "-f", `%k %v\n`, "--give-up-after", "3s", "-b", addr,
+	othersAreIn := func(c *call) { c.out.wait(t, strings.Repeat("+", taken)) }
+	givesUp(t, in.String(), othersAreIn, "produce", "t", "-f", `%k %v\n`, "--give-up-after", "300ms", "-b", addr, "--ack-format", "+",
 		"--unacked-file", file, "-X", "linger.ms=5").want(t, 11, "--resume "+file)
 	h.Remove()
 	left := strings.Count(readFile(t, file), "\n")
@@ -355,7 +400,8 @@ func TestProduce_ResumeRemembersHowTheInputReads(t *testing.T) {
 	cluster, addr := fake(t, "t")
 	file := filepath.Join(t.TempDir(), "left")
 	h := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Topic: "t", Count: -1})
-	hf(t, "2:b;1:a;", "produce", "t", "-f", `%p:%v;`, "-k", "key", "-H", "h:v", "--give-up-after", "300ms", "-b", addr, "--unacked-file", file).want(t, 11, "unknown=2")
+	givesUp(t, "2:b;1:a;", saying(t, "2 record(s) not acknowledged"), "produce", "t", "-f", `%p:%v;`, "-k", "key", "-H", "h:v",
+		"--give-up-after", "300ms", "-b", addr, "--unacked-file", file).want(t, 11, "unknown=2")
 	h.Remove()
 	hf(t, "", "produce", "other", "--resume", file, "-b", addr).want(t, 2, "belong to topic t")
 	hf(t, "", "produce", "--resume", file, "-b", addr).want(t, 0, "acknowledged=2")
@@ -394,6 +440,7 @@ func TestProduce_UnackedFileIsRefusedWithRegularExpressions(t *testing.T) {
 // The broker and the client disagree about what is stored when an answer is
 // lost; the client must find out by trying again, and not by guessing.
 func TestProduce_LostAnswersDoubleNothing(t *testing.T) {
+	t.Parallel()
 	cluster, addr := fake(t, "t")
 	var n atomic.Int32
 	cluster.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -447,15 +494,18 @@ func TestProduce_ResumeSaysWhenItCannotHelp(t *testing.T) {
 }
 
 func TestProduce_GivingUpSaysWhatBecameOfEveryRecord(t *testing.T) {
+	t.Parallel()
 	c, addr := fake(t, "t")
 	release, _ := stall(c)
 	defer release()
-	hf(t, "a\nb\n", "produce", "t", "-p", "0", "--timeout", "300ms", "-b", addr).want(t, 11, "gave up after 300ms", "2 got no answer in time", "acknowledged=0 failed=0 unknown=2")
+	givesUp(t, "a\nb\n", saying(t, "2 record(s) not acknowledged"), "produce", "t", "-p", "0", "--timeout", "300ms", "-b", addr).
+		want(t, 11, "gave up after 300ms", "2 got no answer in time", "acknowledged=0 failed=0 unknown=2")
 }
 
 // TestProduce_MakesBatchesThatFit: small records are not refused because many go together,
 // nor is a large one where the topic takes it.
 func TestProduce_MakesBatchesThatFit(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	many, _ := numbers(2000)
 	for _, c := range []struct{ setting, in, codec, want string }{

@@ -122,6 +122,7 @@ status: {observedGeneration: 1}
 }
 
 func TestGroupSeek_FromAFileOfWindows(t *testing.T) {
+	t.Parallel()
 	_, addr := fake(t, "t")
 	hf(t, "a\nb\nc\n", "produce", "t", "-p", "1", "-b", addr).want(t, 0)
 	hf(t, "", "consume", "t", "-g", "g", "-n", "1", "-b", addr).want(t, 0)

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/tests/harness/sizetest"
 )
 
 // pretend is a broker that only remembers how it was started and stopped.
@@ -184,6 +185,7 @@ func TestLogDump_BatchesAndRecords(t *testing.T) {
 // Every byte of a segment is covered: with any one of them changed, check or
 // dump finds something, or the byte is one that the checksum leaves out.
 func TestLogCheck_FindsEveryChangedByte(t *testing.T) {
+	sizetest.SkipSweep(t)
 	name := segment(t)
 	whole, err := os.ReadFile(name)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 // TestTopicCompact: a topic becomes a compacted one. Each step says first what it will remove, and
 // describe says what was.
 func TestTopicCompact(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	at := func(input string, args ...string) result { return hf(t, input, append(args, "-b", addr)...) }
 	at("", "topic", "create", "prices", "-p", "2").want(t, 0)
@@ -69,6 +70,7 @@ func TestUpgrade_NamesTheTopicsThatShrink(t *testing.T) {
 // Warnings do not take the offsets that compaction has emptied for records, nor retention for something
 // that applies to every topic.
 func TestTopicAlter_OfACompactedTopic(t *testing.T) {
+	t.Parallel()
 	addr := broker(t)
 	at := func(input string, args ...string) result { return hf(t, input, append(args, "-b", addr)...) }
 	at("", "topic", "create", "kv", "--set", "cleanup.policy=compact").want(t, 0)

@@ -1,8 +1,8 @@
 package cli_test
 
 import (
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,9 +11,12 @@ import (
 // TestTopicDelete_NobodyServesIt: a topic is deleted without a long wait for the number of its
 // records, where no broker can tell it. What can be counted is.
 func TestTopicDelete_NobodyServesIt(t *testing.T) {
+	t.Parallel()
 	c, addr := fake(t, "served", "closed")
+	var asked atomic.Int32
 	c.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
+		asked.Add(1)
 		q := req.(*kmsg.ListOffsetsRequest)
 		r := q.ResponseKind().(*kmsg.ListOffsetsResponse)
 		for _, t := range q.Topics {
@@ -34,10 +37,10 @@ func TestTopicDelete_NobodyServesIt(t *testing.T) {
 		}
 		return r, nil, true
 	})
-	began := time.Now()
 	hf(t, "", "topic", "delete", "served", "closed", "--yes", "-b", addr).want(t, 0, "served: 3 partitions, about 15 records\n",
 		"closed: 3 partitions, about 0 records, and those of 3 partitions that no broker serves now", "closed: deleted")
-	if took := time.Since(began); took > 6*time.Second {
-		t.Errorf("it took %s", took)
+	const allTries = 2 * 6 // for the starts and for the ends, with pauses of 8 s together
+	if n := asked.Load(); n >= allTries {
+		t.Errorf("it has asked %d times: until the client gave up", n)
 	}
 }

@@ -78,6 +78,7 @@ func levelled(t *testing.T, level int16, known ...int16) (addr string, inForce *
 
 // What an upgrade waits for, at each of its steps.
 func TestUpgradeCheck_Levels(t *testing.T) {
+	t.Parallel()
 	for _, x := range []struct {
 		level int16
 		known []int16

@@ -48,7 +48,7 @@ func realBroker(t *testing.T, flags ...config.Setting) (address, secret string) 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), forever)
 		defer cancel()
 		if err := n.Stop(ctx); err != nil {
 			t.Error(err)
@@ -257,7 +257,7 @@ func TestOperator_SeesHowTheClusterIs(t *testing.T) {
 	own := certstest.New(t).Issue(t, pkix.Name{CommonName: "broker"}, time.Hour)
 	for listener, admin := range map[string]string{"PLAINTEXT": "", "SASL_SSL": "https://"} {
 		addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: listener + "://127.0.0.1:0"},
-			config.Setting{Key: "admin.listen", Value: admin + freeAddress(t)}, config.Setting{Key: "ssl.keystore.type", Value: "PEM"},
+			config.Setting{Key: "admin.listen", Value: admin + freeAddress()}, config.Setting{Key: "ssl.keystore.type", Value: "PEM"},
 			config.Setting{Key: "ssl.keystore.key", Value: own.KeyPEM(t)},
 			config.Setting{Key: "ssl.keystore.certificate.chain", Value: own.PEM()})
 		if listener == "PLAINTEXT" {

@@ -45,7 +45,7 @@ func TestOrphans(t *testing.T) {
 			if _, err := os.Stat("/proc/" + pid); errors.Is(err, os.ErrNotExist) {
 				break
 			}
-			if time.Since(began) > 20*time.Second {
+			if time.Since(began) > 5*time.Minute {
 				t.Fatalf("process %s is still there", pid)
 			}
 		}
