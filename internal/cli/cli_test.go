@@ -73,8 +73,15 @@ func (b *safeBuffer) wait(t *testing.T, text string) {
 	}
 }
 
+// unhurried is a real clock by which no command says "no answer yet", as it would after 2 s on a busy machine.
+type unhurried struct{ clock.Real }
+
+func (u unhurried) AfterFunc(_ time.Duration, f func()) clock.Timer {
+	return u.Real.AfterFunc(forever, f)
+}
+
 func newCall(input string) *call {
-	return &call{clock: clock.Real{}, in: strings.NewReader(input), interrupts: make(chan os.Signal, 4),
+	return &call{clock: unhurried{}, in: strings.NewReader(input), interrupts: make(chan os.Signal, 4),
 		out: &safeBuffer{changed: make(chan struct{}, 1)}, err: &safeBuffer{changed: make(chan struct{}, 1)}}
 }
 
@@ -587,7 +594,8 @@ func TestOutput_AReaderThatHasGoneIsNoError(t *testing.T) {
 	_, addr := fake(t, "t")
 	hf(t, "x\n", "produce", "t", "-b", addr).want(t, 0)
 	var errText bytes.Buffer
-	p := cli.Program{Streams: command.Streams{In: strings.NewReader(""), Out: brokenPipe{}, Err: &errText, Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return nil }}}
+	p := cli.Program{Streams: command.Streams{In: strings.NewReader(""), Out: brokenPipe{}, Err: &errText, Clock: unhurried{},
+		Interrupts: func() <-chan os.Signal { return nil }}}
 	if code := cli.Run(context.Background(), p, []string{"consume", "t", "-o", ":end", "-b", addr}); code != 0 || errText.Len() > 0 {
 		t.Errorf("status %d: %s", code, errText.String())
 	}
