@@ -146,10 +146,16 @@ func TestAsk_WaitsAsLongAsItSays(t *testing.T) {
 	// Steps are counted, because they fall behind as the command does where the machine is busy.
 	const step = 10 * time.Millisecond
 	var counted time.Duration
-	for ; len(done) == 0; counted += step {
-		<-time.After(step)
+	var err error
+	for ended := false; !ended; {
+		select {
+		case err = <-done:
+			ended = true
+		case <-time.After(step):
+			counted += step
+		}
 	}
-	err, took := <-done, time.Since(began)
+	took := time.Since(began)
 	_, text, _ := strings.Cut(said.String(), "waiting for up to ")
 	text, _, _ = strings.Cut(text, "\n")
 	most, _ := time.ParseDuration(text)
