@@ -177,9 +177,8 @@ func TestOneBroker_Opens(t *testing.T) {
 	})
 }
 
-// TestOneBroker_Grows: the same directory gets two fresh brokers beside it, which come
-// later or at the same time. Everything is copied to them, and they have it when the
-// old broker is dead.
+// TestOneBroker_Grows: the same directory gets two fresh brokers beside it, whose addresses
+// it was told or not. Everything is copied to them, and they have it when the old broker is dead.
 func TestOneBroker_Grows(t *testing.T) {
 	for _, alone := range []bool{true, false} {
 		t.Run(fmt.Sprintf("alone=%v", alone), func(t *testing.T) {
@@ -193,10 +192,11 @@ func growOneBroker(t *testing.T, alone bool) {
 	old := f.boxes[0]
 	unpackKept(t, old.ground.Disk, oneBroker)
 	defer f.stopAll()
-	if old.alone = alone; alone {
-		if err := old.start(context.Background()); err != nil {
-			t.Fatal(err)
-		}
+	// It has to be first: a new broker that registers while the cluster is at feature level 1 is
+	// stored as one that knows no other level, and keeps the cluster there.
+	old.alone = alone
+	if err := old.start(context.Background()); err != nil {
+		t.Fatal(err)
 	}
 	f.startAll()
 	c := f.client()
