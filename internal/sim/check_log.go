@@ -32,6 +32,7 @@ type shadow struct {
 	high     kafka.Offset // of this process
 	verified int          // so many spans are those of the committed history
 	rotten   bool         // the disk was damaged on purpose, and it is not made good yet
+	rotEnd   kafka.Offset // of the segment that was damaged last
 	checked  [2]int64     // the end and the size with which its keys were compared last
 	unkept   bool         // it was made good in the page cache, and perhaps not on the disk
 	// gone: the disk was taken away; the metadata can know of it when another

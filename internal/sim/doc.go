@@ -27,7 +27,8 @@
 //  2. A checker that finds something ends the world.
 //  3. Faults keep within what the cluster promises to survive: a disk is taken away
 //     only while the others have everything. So are processes, without order, where
-//     the topic is in page-cache mode.
+//     the topic is in page-cache mode; and there no power is cut while it keeps the only
+//     good copy of what has rotted elsewhere.
 //
 // # What the checkers hold (check*.go)
 //

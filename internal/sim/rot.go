@@ -65,7 +65,8 @@ func (w *World) damageAt(at kafka.BrokerID, id kafka.TopicIDPartition, spared cl
 	}
 	w.happened(kind, "%s, byte %d of %s", r, place, path.Base(s.file))
 	n.sick++
-	w.check.shadowOf(r).rotten = true
+	shadow := w.check.shadowOf(r)
+	shadow.rotten, shadow.rotEnd = true, s.end
 	r.scrubbed = log.ScrubPlace{} // so that a pass that finds nothing says something
 	return s, true
 }
@@ -206,6 +207,40 @@ func (c *checker) known(r *replica) {
 func (c *checker) isRotten(n *node, id kafka.TopicIDPartition) bool {
 	s := c.shadows[place{n.id, id}]
 	return s != nil && s.rotten
+}
+
+// mayLosePower is mayEnd for an end that takes the page cache with it. In page-cache mode the only
+// good copy of what has rotted on another disk can be there, and then nobody could repair that.
+func (w *World) mayLosePower(n *node) bool {
+	if !w.mayEnd(n) {
+		return false
+	}
+	if !w.plan.pageCache {
+		return true
+	}
+	for at, s := range w.check.shadows {
+		if s.rotten && at.node != n.id && !w.check.keepsCopy(at, s.rotEnd, n) {
+			return false
+		}
+	}
+	return true
+}
+
+// keepsCopy reports whether a replica beside the rotten one has everything below end after n has
+// lost power. Rot of its own does not matter: no two replicas are damaged at the same offsets.
+func (c *checker) keepsCopy(rotten place, end kafka.Offset, n *node) bool {
+	p, _ := c.newest.Partition(rotten.id) // one that is gone has no replicas
+	if !p.HasReplica(n.id) || !p.HasReplica(rotten.node) {
+		return true // nothing of it is lost with n, or it needs no repair
+	}
+	return slices.ContainsFunc(p.Replicas, func(id kafka.BrokerID) bool {
+		s := c.shadows[place{id, rotten.id}]
+		if s == nil || id == rotten.node {
+			return false
+		}
+		cacheLost := id == n.id || s.gone
+		return s.verifiedEnd() >= end && (!cacheLost || s.durable >= end)
+	})
 }
 
 // anyRotten reports whether a disk holds rot that is not repaired.
