@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"holdfast/internal/sim"
+	"holdfast/tests/harness/sizetest"
 )
 
 // pinned is one file of testdata/seeds.
@@ -73,7 +74,7 @@ func TestSeeds(t *testing.T) {
 
 // TestRun_TheSeedDecidesEverything: the same options give the same world.
 func TestRun_TheSeedDecidesEverything(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range sizetest.Pick[uint64](2, 5) {
 		one, other := sim.Run(sim.Options{Seed: seed, Steps: 8000}), sim.Run(sim.Options{Seed: seed, Steps: 8000, Trace: func(string) {}})
 		if fmt.Sprint(one) != fmt.Sprint(other) {
 			t.Errorf("seed %d:\n%+v\n%+v", seed, one, other)

@@ -4,12 +4,14 @@ import (
 	"testing"
 
 	"holdfast/internal/sim"
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestWorld_ShortCuts: in worlds at rest the network is interrupted for moments. A second
 // after each time every broker knows the leader of the quorum.
 func TestWorld_ShortCuts(t *testing.T) {
-	sim.Campaign(sim.Options{Faults: []string{"short cut"}, Steps: 2000}, 30, workers, func(r sim.Result) bool {
+	worlds := sizetest.Pick[uint64](4, 30)
+	sim.Campaign(sim.Options{Faults: []string{"short cut"}, Steps: 2000}, worlds, workers, func(r sim.Result) bool {
 		if r.Finding != "" {
 			t.Errorf("seed %d: %s", r.Seed, r.Finding)
 		} else if r.Faults["short cut"] == 0 {

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"holdfast/internal/sim"
+	"holdfast/tests/harness/sizetest"
 )
 
 // More of them: go test ./internal/sim -run 'TestWorld$' -seeds 5000
 var (
-	seeds   = flag.Uint64("seeds", 100, "worlds of TestWorld")
+	seeds   = flag.Uint64("seeds", sizetest.Pick[uint64](12, 100), "worlds of TestWorld")
 	from    = flag.Uint64("from", 0, "the first seed")
 	planted = flag.String("planted", "", "a fault that is built in")
 	faults  = flag.String("faults", "", "the kinds of faults, separated by commas; empty: the seed chooses")
@@ -43,7 +44,8 @@ func TestWorld(t *testing.T) {
 func TestPlants(t *testing.T) {
 	for _, name := range sim.Plants() {
 		began, found, n := time.Now(), sim.Result{}, 0
-		sim.Campaign(sim.Options{Planted: name, Seed: sim.PlantFrom(name)}, uint64(sim.PlantSeeds(name)), workers, func(r sim.Result) bool {
+		// One world after the other: the first is the one that is known to show it.
+		sim.Campaign(sim.Options{Planted: name, Seed: sim.PlantFrom(name)}, uint64(sim.PlantSeeds(name)), 1, func(r sim.Result) bool {
 			n++
 			found = r
 			return r.Finding == ""

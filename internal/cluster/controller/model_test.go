@@ -11,10 +11,12 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // The model: two brokers, a topic "a" of two replicas and a topic "b" of one. All
-// sequences of modelDepth of the 15 actions below are tried, in 54,240 steps.
+// sequences of modelDepth of the 15 actions below are tried, in 54,240 steps; that is
+// the full size, and by default the true rules get one action less.
 // After every step the rules are checked on the images before and after it, with
 // what the model remembers of the path. Each mutant changes what Decide returns
 // in one place and must be refuted; the trace is printed.
@@ -245,8 +247,8 @@ func checkLowest(after *state, tp kafka.TopicIDPartition, old, p meta.Partition,
 }
 
 // explore tries every sequence and returns the first broken rule with its trace.
-func (m *model) explore(s state, trace []string) error {
-	if len(trace) == modelDepth {
+func (m *model) explore(s state, trace []string, depth int) error {
+	if len(trace) == depth {
 		return nil
 	}
 	for _, a := range modelActions {
@@ -259,14 +261,14 @@ func (m *model) explore(s state, trace []string) error {
 			}
 			return fmt.Errorf("%w%s\n%s", err, b.String(), next.image)
 		}
-		if err := m.explore(next, path); err != nil {
+		if err := m.explore(next, path, depth); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func runModel(t *testing.T, decide decider) (int, error) {
+func runModel(t *testing.T, decide decider, depth int) (int, error) {
 	m := &model{t: t, decide: decide, w: newWorld(t, 0)}
 	s := state{image: m.w.image, starts: [3]int{1: 1, 2: 1}, ids: map[kafka.TopicID]bool{}}
 	for id := range 2 {
@@ -278,12 +280,12 @@ func runModel(t *testing.T, decide decider) (int, error) {
 		s.ids[x.ID] = true
 		s.lowest[kafka.TopicIDPartition{TopicID: x.ID}] = x.Partitions[0].LowestMinISR
 	}
-	err := m.explore(s, nil)
+	err := m.explore(s, nil, depth)
 	return m.steps, err
 }
 
 func TestModel(t *testing.T) {
-	steps, err := runModel(t, controller.Decide)
+	steps, err := runModel(t, controller.Decide, sizetest.Pick(modelDepth-1, modelDepth))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -388,7 +390,7 @@ var modelMutants = map[string]decider{
 func TestModel_MutantsAreRefuted(t *testing.T) {
 	for name, mutant := range modelMutants {
 		began := time.Now()
-		steps, err := runModel(t, mutant)
+		steps, err := runModel(t, mutant, modelDepth)
 		if err == nil {
 			t.Errorf("mutant %q survived %d steps", name, steps)
 			continue

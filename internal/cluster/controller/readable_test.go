@@ -10,7 +10,10 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
+
+func init() { sizetest.FixRapidSeed() }
 
 // readable applies the records as whoever reads the metadata log does: from their
 // bytes. A decision that cannot be read back ends the cluster once it is

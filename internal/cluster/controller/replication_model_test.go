@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cluster/controller/mutant"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // The second model: one partition of three replicas (and, where it moves, a
@@ -21,6 +22,7 @@ import (
 // disks and their tails; the leader writes, replicas fetch, sets are proposed,
 // min ISR changes, the partition moves, recoveries are held. Every state that
 // worlds of about replicaDepth steps can reach is visited once, breadth first.
+// That is the full size; by default the true rules get one step less.
 //
 // What is checked after every step: whoever leads has every acknowledged record;
 // nobody cuts one off; members of ISR and ELR that are what they were have all of
@@ -707,10 +709,20 @@ var replicaMutants = []struct {
 	})},
 }
 
+// headStarts are the first moves on the way to mutants that hide deep. By default their search begins behind them.
+var headStarts = map[string][]string{
+	"recovery election with the current min isr": {"the leader writes", "the leader drops 2 from the isr", "the leader drops 3 from the isr"},
+	"recovery election with one replica too few": {"the leader writes", "replica 2 fetches"},
+	"join with a stale broker epoch":             {"the leader writes", "broker 1 dies and is back at once"},
+}
+
 func TestReplicationModel_MutantsAreRefuted(t *testing.T) {
 	for _, m := range replicaMutants {
 		w := replicaWorlds(t, m.decide)[m.world]
 		w.mutant = true
+		if !sizetest.Full() {
+			w.before = append(w.before, headStarts[m.name]...)
+		}
 		began := time.Now()
 		states, err := w.explore()
 		if err == nil {
@@ -723,6 +735,7 @@ func TestReplicationModel_MutantsAreRefuted(t *testing.T) {
 
 func TestReplicationModel(t *testing.T) {
 	for name, w := range replicaWorlds(t, controller.Decide) {
+		w.depth -= sizetest.Pick(1, 0)
 		began := time.Now()
 		states, err := w.explore()
 		if err != nil {
@@ -776,7 +789,8 @@ var walkSeed = flag.Uint64("walk", 1, "first seed of the random walks")
 // every move at once: what no exhaustive search of few steps reaches. A failing
 // seed is printed with its path.
 func TestReplicationModel_Walks(t *testing.T) {
-	const walks, length = 400, 80
+	const length = 80
+	walks := sizetest.Pick(80, 400)
 	steps, acked, leaderless := 0, 0, 0
 	for n := range uint64(walks) {
 		seed := *walkSeed + n

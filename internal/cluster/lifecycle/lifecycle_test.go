@@ -49,6 +49,9 @@ type team struct {
 
 var errCut = errors.New("cut")
 
+// defaults are built once: a broker asks for its settings at every tick.
+var defaults = sync.OnceValue(config.Default)
+
 func newTeam(t *testing.T, brokers ...kafka.BrokerID) *team {
 	m := &team{t: t, clock: env.NewTest(1).Env, lives: map[kafka.BrokerID]*lifecycle.Lifecycle{}, stops: map[kafka.BrokerID]context.CancelFunc{},
 		leader: brokers[0], heard: map[kafka.BrokerID]time.Time{}, gone: map[kafka.BrokerID]bool{}, mute: map[[2]kafka.BrokerID]bool{},
@@ -90,7 +93,7 @@ func (m *team) add(id kafka.BrokerID) {
 		Logs: func(*wire.ReplicaLogsRequest) *wire.ReplicaLogsResponse {
 			return &wire.ReplicaLogsResponse{ErrorCode: 1}
 		},
-		QuietGroups: func() []kafka.TopicPartition { return nil }, Settings: config.Default})
+		QuietGroups: func() []kafka.TopicPartition { return nil }, Settings: defaults})
 }
 
 func (m *team) close() {

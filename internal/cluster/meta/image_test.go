@@ -12,7 +12,10 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
+
+func init() { sizetest.FixRapidSeed() }
 
 // TestImage_SnapshotAndTailAreTheWholeLog: at every entry of a random history, the
 // image as records, through bytes, gives an equal image, and the rest of the

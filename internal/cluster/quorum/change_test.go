@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestObserver_FollowsAndComesBack: a node joins a cluster of one, has everything a
@@ -52,7 +53,7 @@ func TestObserver_FollowsAndComesBack(t *testing.T) {
 // TestChange_OneToThree: two nodes join a cluster of one, and one call makes all
 // three voters, under a stream of commands. Then any one can be killed.
 func TestChange_OneToThree(t *testing.T) {
-	for seed := range 5 {
+	for seed := range sizetest.Pick(2, 5) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newTeam(t, uint64(seed)*1000)
 			w.open(1, nil)

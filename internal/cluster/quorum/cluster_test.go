@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // Three members of the format that one voter writes, driven by one goroutine and
@@ -394,7 +395,7 @@ func runCluster(t *testing.T, seed uint64, lazy func(string) bool) (c *cluster, 
 }
 
 func TestCluster_AgreesOnWhatWasAnswered(t *testing.T) {
-	seeds := 15
+	seeds := sizetest.Pick(4, 15)
 	if text := os.Getenv("HOLDFAST_SEEDS"); text != "" {
 		seeds, _ = strconv.Atoi(text)
 	}

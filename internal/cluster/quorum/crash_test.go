@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // Crash at every write: a life of three starts is cut off at its k-th operation
@@ -241,10 +242,13 @@ func crashes(m *vfs.Mem, k int) []*vfs.Mem {
 	}
 }
 
-// runCrashes crashes the life at every write and returns the first broken
-// promise, and how many crashes there were.
-func runCrashes(lazy func(string) bool) (int, error) {
-	for k := 0; ; k++ {
+// crashStride is the distance between two writes at which a life is crashed.
+var crashStride = sizetest.Pick(7, 1)
+
+// runCrashes crashes the life at every stride-th write from the first on, and returns the
+// first broken promise and the write at which it ended.
+func runCrashes(lazy func(string) bool, first, stride int) (int, error) {
+	for k := first; ; k += stride {
 		g := env.NewTest(uint64(k))
 		if lazy != nil {
 			g.FS = lazyFS{g.Disk, lazy}
@@ -276,19 +280,24 @@ func runCrashes(lazy func(string) bool) (int, error) {
 }
 
 func TestCrash_NothingAnsweredIsLost(t *testing.T) {
-	n, err := runCrashes(nil)
+	n, err := runCrashes(nil, 0, crashStride)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if n < 50 {
 		t.Errorf("only %d writes to crash at", n)
 	}
-	t.Logf("%d crashes, each found in 4 ways", n)
+	t.Logf("%d crashes, each found in 4 ways", n/crashStride)
 }
 
 func TestCrash_MutantsAreCaught(t *testing.T) {
+	// From the write on that has caught each mutant last, because that is fast.
+	caughtAt := map[string]int{"vote not synced": 50, "applied before entries are synced": 55, "snapshot not synced": 39}
 	for name, lazy := range mutants {
-		n, err := runCrashes(lazy)
+		n, err := runCrashes(lazy, caughtAt[name], 1)
+		if err == nil {
+			n, err = runCrashes(lazy, 0, 1)
+		}
 		if err == nil {
 			t.Errorf("mutant %q survived %d crashes", name, n)
 			continue

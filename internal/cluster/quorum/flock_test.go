@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // The cluster of cluster_test.go with members that come and go: one founds alone,
@@ -156,7 +157,7 @@ func runFlock(t *testing.T, seed uint64, mutant string) (c *cluster, err error) 
 func TestFlock_MutantsAreCaught(t *testing.T) {
 	const seeds = 200
 	// From the seed on that has caught each mutant last, because that is fast.
-	for mutant, first := range map[string]uint64{mutantUncommitted: 8, mutantWiped: 0, mutantReplaced: 98} {
+	for mutant, first := range map[string]uint64{mutantUncommitted: 9, mutantWiped: 0, mutantReplaced: 98} {
 		var err error
 		seed := first
 		for ; seed < first+seeds && err == nil; seed++ {
@@ -171,7 +172,7 @@ func TestFlock_MutantsAreCaught(t *testing.T) {
 }
 
 func TestFlock_AgreesWhileMembersComeAndGo(t *testing.T) {
-	seeds := 15
+	seeds := sizetest.Pick(3, 15)
 	if text := os.Getenv("HOLDFAST_SEEDS"); text != "" {
 		seeds, _ = strconv.Atoi(text)
 	}

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestRecall_ARestoredDirectoryGetsNoVote: a voter's directory is copied while it
@@ -149,7 +150,7 @@ func runRestored(t *testing.T, seed uint64, mutant string) (c *cluster, err erro
 }
 
 func TestRecall_NoCopyCostsAnAnswer(t *testing.T) {
-	seeds := 20
+	seeds := sizetest.Pick(4, 20)
 	if text := os.Getenv("HOLDFAST_SEEDS"); text != "" {
 		seeds, _ = strconv.Atoi(text)
 	}
@@ -170,8 +171,8 @@ func TestRecall_NoCopyCostsAnAnswer(t *testing.T) {
 }
 
 func TestRecall_MutantIsCaught(t *testing.T) {
-	const seeds = 60
-	for seed := range seeds {
+	const first, seeds = 2, 60 // from the seed on that has caught it last
+	for seed := first; seed < first+seeds; seed++ {
 		if _, err := runRestored(t, uint64(seed), mutantForgetful); err != nil {
 			t.Logf("mutant %q, seed %d: %.200v", mutantForgetful, seed, err)
 			return

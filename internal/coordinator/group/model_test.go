@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/tests/harness/sizetest"
 )
 
 // The model: two worlds of up to three clients and one group. In the first, two
@@ -32,7 +33,8 @@ import (
 //	offsets   OffsetFetch gives the last commit of the log, and says what it waits for
 //	retain    no offset goes while the group has members
 //
-// Each mutant changes one rule and must be refuted.
+// Each mutant changes one rule and must be refuted. The true rules are tried to modelDepth at full
+// size, and with one action less by default.
 const modelDepth = 5
 
 // driver is the machine as the model calls it; mutants replace parts.
@@ -487,6 +489,7 @@ func (w *world) actions() int { return 4*len(w.clients) + 5 }
 // explorer tries all paths by running each from its start again.
 type explorer struct {
 	d      driver
+	depth  int
 	static bool
 	prefix []int
 	seen   map[string]int // steps left when it was seen
@@ -514,7 +517,7 @@ func (x *explorer) explore(path []int) error {
 	if err != nil {
 		return fmt.Errorf("%w\n\tafter %s", err, strings.Join(w.trace, ", "))
 	}
-	left := modelDepth - len(path)
+	left := x.depth - len(path)
 	state := w.fingerprint()
 	if before, seen := x.seen[state]; seen && before >= left {
 		return nil
@@ -539,12 +542,12 @@ var (
 	staticStable  = []int{0, 1, 12, 12, 4, 3, 13}
 )
 
-func exploreAll(d driver) (steps, states int, err error) {
+func exploreAll(d driver, depth int) (steps, states int, err error) {
 	for _, x := range []*explorer{
-		{d: d}, {d: d, prefix: dynamicStable},
-		{d: d, static: true}, {d: d, static: true, prefix: staticStable},
+		{d: d, prefix: dynamicStable}, {d: d, static: true, prefix: staticStable},
+		{d: d}, {d: d, static: true},
 	} {
-		x.seen = map[string]int{}
+		x.depth, x.seen = depth, map[string]int{}
 		err := x.explore(nil)
 		steps, states = steps+x.steps, states+len(x.seen)
 		if err != nil {
@@ -555,12 +558,12 @@ func exploreAll(d driver) (steps, states int, err error) {
 }
 
 func TestMachine_Model(t *testing.T) {
-	steps, states, err := exploreAll(honest())
+	steps, states, err := exploreAll(honest(), sizetest.Pick(modelDepth-1, modelDepth))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("%d states in %d steps", states, steps)
-	if states < 5000 {
+	if states < sizetest.Pick(1500, 5000) {
 		t.Errorf("only %d states: a prefix makes no sense any more", states)
 	}
 }

@@ -193,7 +193,11 @@ func TestMachine_MutantsAreRefuted(t *testing.T) {
 	for name, mutate := range mutants {
 		d := honest()
 		mutate(&d)
-		if _, _, err := exploreAll(d); err == nil {
+		var err error
+		for depth := 1; depth <= modelDepth && err == nil; depth++ { // most need few actions
+			_, _, err = exploreAll(d, depth)
+		}
+		if err == nil {
 			t.Errorf("mutant %q was not refuted", name)
 		} else {
 			t.Logf("mutant %q: %v", name, err)

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/tests/harness/sizetest"
 )
 
 // reweigh counts what a machine holds from the start, and has nothing where a
@@ -98,7 +99,7 @@ func TestWeight_NoCrowdTakesMoreThanTheLimit(t *testing.T) {
 		m.Limit(Weight{Members: limit, Offsets: limit})
 		before := heap()
 		refused := 0
-		calls := 100_000
+		calls := sizetest.Pick(25_000, 100_000) // the limit is reached after 11,000 at most
 		if strings.Contains(c.name, "mega") {
 			calls = 200
 		}
@@ -299,8 +300,8 @@ func TestList_TakesLongFilters(t *testing.T) {
 	for range 1_000_000 {
 		q.StatesFilter = append(q.StatesFilter, "Dead?")
 	}
-	began := time.Now()
-	if got := r.m.List(&q); len(got.Value) != 0 || time.Since(began) > 5*time.Second {
-		t.Errorf("%d groups after %v", len(got.Value), time.Since(began))
+	listed := 0
+	if took := sizetest.Work(t, func() { listed = len(r.m.List(&q).Value) }); listed != 0 || took > 5*time.Second {
+		t.Errorf("%d groups after %v", listed, took)
 	}
 }

@@ -12,7 +12,10 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/tests/harness/sizetest"
 )
+
+func init() { sizetest.FixRapidSeed() }
 
 // franzCodecs are franz-go's compressors in the order of our codec numbers.
 var franzCodecs = []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
@@ -171,7 +174,7 @@ func TestRecompress_KeepsTheRecords(t *testing.T) {
 			if got != want {
 				t.Errorf("%v to %v: header %+v, want %+v", from, to, got, want)
 			}
-			if a, b := fmt.Sprint(collect(t, out)), fmt.Sprint(collect(t, batch)); a != b {
+			if !reflect.DeepEqual(collect(t, out), collect(t, batch)) {
 				t.Errorf("%v to %v: the records changed", from, to)
 			}
 			if _, _, err := record.Recompress(batch, h, record.Compression{Codec: to}, record.Rules{MaxBytes: 100}); from != to && err == nil {

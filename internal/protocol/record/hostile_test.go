@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/tests/harness/sizetest"
 )
 
 // wrap makes a batch of n declared records out of a compressed payload.
@@ -176,11 +177,10 @@ func TestFrames_ManyEmptyOnes(t *testing.T) {
 			t.Fatal(err)
 		}
 		payload = append(payload, bytes.Repeat(empty, 1<<20/len(empty))...)
-		start := time.Now()
-		_, err = record.ValidateProduce(wrap(codec, payload, 3), open)
-		t.Logf("%v: %d empty frames: %v, %v", codec, 1<<20/len(empty), time.Since(start), err)
-		if time.Since(start) > 2*time.Second {
-			t.Errorf("%v: %v", codec, time.Since(start))
+		took := sizetest.Work(t, func() { _, err = record.ValidateProduce(wrap(codec, payload, 3), open) })
+		t.Logf("%v: %d empty frames: %v, %v", codec, 1<<20/len(empty), took, err)
+		if took > 2*time.Second {
+			t.Errorf("%v: %v", codec, took)
 		}
 	}
 }

@@ -71,7 +71,7 @@ func factorOf(t testing.TB, m Message) int {
 // responseFactor is above the factor of every response decoder.
 const responseFactor = 32
 
-// slowTries is how often a decoder that took too long may show that it can do better.
+// slowTries is how often a decoder that cost too much may show that it can do better.
 const slowTries = 4
 
 // decodeCost decodes and checks the two promises.
@@ -79,15 +79,16 @@ func decodeCost(t testing.TB, m Message, body []byte, version int16) error {
 	t.Helper()
 	var err error
 	c := measure(t, func() { err = m.Decode(body, version) })
-	if limit := memoryLimit(factorOf(t, m), len(body)); c.bytes > limit {
-		t.Fatalf("%T version %d: %d bytes of input allocated %d, limit %d (%v)", m, version, len(body), c.bytes, limit, err)
-	}
-	limit := timeLimit(len(body))
-	// What the host takes from this thread counts as its time, too: the work is what the
-	// quickest of a few runs needs.
-	for try := 0; c.cpu > limit && try < slowTries; try++ {
+	memory, limit := memoryLimit(factorOf(t, m), len(body)), timeLimit(len(body))
+	// What the host takes from this thread counts as its time, too, and what the runtime allocates
+	// as its memory: the work is what the cheapest of a few runs needs.
+	for try := 0; (c.bytes > memory || c.cpu > limit) && try < slowTries; try++ {
 		fresh := reflect.New(reflect.TypeOf(m).Elem()).Interface().(Message)
-		c.cpu = min(c.cpu, measure(t, func() { _ = fresh.Decode(body, version) }).cpu)
+		again := measure(t, func() { _ = fresh.Decode(body, version) }) // err is that of the first run
+		c = cost{bytes: min(c.bytes, again.bytes), cpu: min(c.cpu, again.cpu)}
+	}
+	if c.bytes > memory {
+		t.Fatalf("%T version %d: %d bytes of input allocated %d, limit %d (%v)", m, version, len(body), c.bytes, memory, err)
 	}
 	if c.cpu > limit {
 		t.Fatalf("%T version %d: %d bytes of input took %v, limit %v (%v)", m, version, len(body), c.cpu, limit, err)

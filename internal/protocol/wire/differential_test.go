@@ -37,7 +37,8 @@ func eachMessage(t *testing.T, f func(t *testing.T, fresh func() Message, versio
 			"request":  func() Message { return NewRequest(a.Key) },
 			"response": func() Message { return NewResponse(a.Key) },
 		}
-		for kind, fresh := range kinds {
+		for _, kind := range []string{"request", "response"} { // in one order: callers draw from one seed
+			fresh := kinds[kind]
 			t.Run(a.Name+"/"+kind, func(t *testing.T) {
 				for v := int16(0); v <= a.MaxVersion; v++ {
 					f(t, fresh, v)

@@ -10,14 +10,20 @@ import (
 
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestTagBomb: a count of tagged fields that the input cannot hold is refused at
 // once, wherever a tag section may stand. (A decoder that loops over the count
 // without looking at its input spends two minutes on seven bytes.)
 func TestTagBomb(t *testing.T) {
+	if took := sizetest.Work(t, func() { decodeTagBombs(t) }); took > 20*time.Second {
+		t.Fatalf("took %v", took)
+	}
+}
+
+func decodeTagBombs(t *testing.T) {
 	bomb := []byte{0xff, 0xff, 0xff, 0xff, 0x0f}
-	start := time.Now()
 	seven := append([]byte{1, 1}, bomb...)
 	if err := new(ApiVersionsRequest).Decode(seven, 3); !errors.Is(err, bin.ErrCount) {
 		t.Fatalf("the seven bytes: %v", err)
@@ -40,9 +46,6 @@ func TestTagBomb(t *testing.T) {
 	frame = append(frame[:len(frame)-1], bomb...)
 	if _, _, err := ParseRequestHeader(frame); !errors.Is(err, bin.ErrCount) {
 		t.Fatalf("header: %v", err)
-	}
-	if took := time.Since(start); took > 20*time.Second {
-		t.Fatalf("took %v", took)
 	}
 }
 
@@ -71,7 +74,7 @@ func TestZeroes(t *testing.T) {
 // TestZeroBodies: the bodies named in TestZeroes with a first count that makes
 // the decoder go on: as many elements as the input can hold.
 func TestZeroBodies(t *testing.T) {
-	const size = 10 << 20
+	size := sizetest.Pick(2<<20, 10<<20)
 	cases := []struct {
 		key     kafka.APIKey
 		version int16
@@ -225,8 +228,11 @@ func (b *builder) build(v reflect.Value) {
 			n = 0
 		}
 		v.Set(reflect.MakeSlice(v.Type(), n, n))
-		for i := range n {
-			b.build(v.Index(i))
+		if n > 0 {
+			b.build(v.Index(0))
+		}
+		for filled := 1; filled < n; filled *= 2 { // all elements are alike
+			reflect.Copy(v.Slice(filled, n), v.Slice(0, filled))
 		}
 	}
 }

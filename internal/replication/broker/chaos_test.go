@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/tests/harness/sizetest"
 )
 
 // Goal: whatever becomes of proposals and their answers, and however late metadata
@@ -18,13 +19,13 @@ import (
 // controller has in the ISR: it could be elected. And when it is over, everything
 // is committed.
 //
-// Bounds: 60 seeds with 120 steps each, one leader and two followers; a step is a
+// Bounds: 15 seeds (60 at full size) with 120 steps each, one leader and two followers; a step is a
 // write, a follower that takes over some of the log, a broker that is fenced, lives
 // again or registers anew, an answer that is lost (before or after the decision), a
 // copy of a command that is decided later, and metadata that is held back.
 func TestProposals_NeverAheadOfTheISR(t *testing.T) {
 	steps := 0
-	for seed := range uint64(60) {
+	for seed := range sizetest.Pick[uint64](15, 60) {
 		inBubble(t, func(r *rig) {
 			c := &chaos{r: r, rand: rand.New(rand.NewPCG(seed, 2)), fate: rand.New(rand.NewPCG(seed, 3)), durable: map[kafka.BrokerID]kafka.Offset{}}
 			c.id = r.create("t", "1", 1, 2, 3)

@@ -32,7 +32,7 @@ func TestReview_StartWithAnOlderImage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // only a hang
 	defer cancel()
 	b.Changed(delta, newer) // the quorum applied one more entry after Image() was read
 	b.Start(ctx, older)

@@ -9,20 +9,21 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/tests/harness/sizetest"
 )
 
 // Goal: whatever happens between a follower and its leader, a second after it is over
 // the logs are the same and every record is committed, known to be so by the follower,
 // and on its stable storage; and the next write is acknowledged at once.
 //
-// Bounds: 40 seeds with 150 steps each, four partitions; a step is a write, a loss
+// Bounds: 10 seeds (40 at full size) with 150 steps each, four partitions; a step is a write, a loss
 // of the connection, a session that is forgotten, a partition or a report that is
 // refused, a slow report, an epoch that one side learns of first, a partition that is
 // forgotten and comes back, and one that the follower leads for a moment, with records
 // that have to be cut.
 func TestChaos_ComesToRest(t *testing.T) {
 	writes, cut := 0, 0
-	for seed := range uint64(40) {
+	for seed := range sizetest.Pick[uint64](10, 40) {
 		inBubble(t, 4, func(r *rig) {
 			c := &chaos{r: r, rand: rand.New(rand.NewPCG(seed, 1))}
 			for i := range 4 {

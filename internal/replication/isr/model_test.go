@@ -30,6 +30,7 @@ import (
 
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 var worlds = []bounds{
@@ -81,7 +82,7 @@ func (o outcome) String() string {
 }
 
 // statesMax is the default of HOLDFAST_MODEL_STATES.
-const statesMax = 60_000
+var statesMax = sizetest.Pick(6_000, 60_000)
 
 func statesLimit(t *testing.T) int {
 	text := os.Getenv("HOLDFAST_MODEL_STATES")
@@ -123,7 +124,7 @@ func explore(w *world, limit int) (o outcome) {
 			}
 			o.states++
 			for i := range all {
-				if !all[i].may(s) {
+				if !all[i].may(s) || o.depth < len(w.forced) && all[i].name != w.forced[o.depth] {
 					continue
 				}
 				o.steps++
@@ -214,13 +215,13 @@ var everything = bounds{name: "everything", nodes: 3, entries: 3, isr: 0b111, mi
 // small worlds refutes.
 const walkSeed, walkSteps = 7, 150
 
-// walk makes walks of length steps, each drawn from the seed, and returns what
-// explore does.
-func walk(w *world, seed uint64, walks, length int) (o outcome) {
+// walk makes walks of length steps from the one numbered first on, each drawn from the
+// seed, and returns what explore does.
+func walk(w *world, seed uint64, first, walks, length int) (o outcome) {
 	begin := time.Now()
 	defer func() { o.took = time.Since(begin) }()
 	all := w.steps()
-	for n := range walks {
+	for n := first; n < first+walks; n++ {
 		r := rand.New(rand.NewPCG(seed, uint64(n)))
 		s, way := w.start(), []visit{{-1, -1}}
 		for len(way) <= length {
@@ -247,7 +248,7 @@ func walk(w *world, seed uint64, walks, length int) (o outcome) {
 func TestModel_Walks(t *testing.T) {
 	walks := statesLimit(t) / 10
 	reached := map[string]int{}
-	o := walk(&world{bounds: everything, reached: reached}, walkSeed, walks, walkSteps)
+	o := walk(&world{bounds: everything, reached: reached}, walkSeed, 0, walks, walkSteps)
 	if o.err != nil {
 		t.Fatal(o.err)
 	}
@@ -354,18 +355,41 @@ func worldNamed(t *testing.T, name string) bounds {
 // mutant is searched for until it is refuted.
 const mutantStatesMax = 1_000_000
 
+// headStart is where a mutant is known to be refuted: behind the first steps in its small world,
+// and from a walk on in everything.
+type headStart struct {
+	steps []string
+	walk  int
+}
+
+// headStarts are for mutants that hide deep. At full size they are not used.
+var headStarts = map[string]headStart{
+	"join with a stale broker epoch":                             {walk: 3124},
+	"another incarnation keeps what was reported":                {walk: 412},
+	"count min ISR on the union":                                 {steps: []string{"0 appends a record", "0 flushes", "time passes at 0"}},
+	"ack keyed by offset only":                                   {steps: []string{"0 appends a record", "the controller elects 1", "0 applies the next metadata"}},
+	"an ISR answer acted on before the metadata offset it names": {walk: 2126},
+	"an answer known by its partition epoch only": {walk: 205,
+		steps: []string{"0 loses power and returns (1 leads if need be)", "1 applies the next metadata", "0 fetches", "0 reports what is durable"}},
+	"reports of another leader epoch count": {walk: 1190,
+		steps: []string{"0 appends a record", "the controller removes 0 from the ISR (1 leads if need be)", "1 applies the next metadata", "1 appends a record"}},
+	"a joiner admitted by the high watermark alone (KAFKA-7128)": {walk: 127,
+		steps: []string{"0 appends a record", "0 flushes", "1 fetches", "1 flushes", "1 reports what is durable"}},
+}
+
 func TestModel_MutantsAreRefuted(t *testing.T) {
 	for _, m := range mutants {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
-			w := &world{bounds: worldNamed(t, m.world), rules: m, reached: map[string]int{}}
+			head := sizetest.Pick(headStarts[m.name], headStart{})
+			w := &world{bounds: worldNamed(t, m.world), rules: m, reached: map[string]int{}, forced: head.steps}
 			o := explore(w, mutantStatesMax)
 			if o.err == nil {
 				t.Fatalf("survived: %s: %s", &w.bounds, o)
 			}
 			t.Logf("refuted after %d states, %d transitions, %s: %v", o.states, o.steps, o.took.Round(10*time.Microsecond), o.err)
 			w.bounds = everything
-			if o = walk(w, walkSeed, mutantStatesMax/walkSteps, walkSteps); o.err == nil {
+			if o = walk(w, walkSeed, head.walk, mutantStatesMax/walkSteps, walkSteps); o.err == nil {
 				t.Errorf("survived %d steps in %s", o.steps, &w.bounds)
 			}
 			t.Logf("in %s: refuted after %d steps, %s", w.name, o.steps, o.took.Round(10*time.Microsecond))

@@ -9,7 +9,10 @@ import (
 	"pgregory.net/rapid"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
+
+func init() { sizetest.FixRapidSeed() }
 
 // TestRests_TicksChangeNothing draws events. Whenever the leader rests, a tick at any later time
 // must change nothing, because nobody will send one.

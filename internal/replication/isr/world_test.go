@@ -197,6 +197,7 @@ type world struct {
 	bounds
 	rules   variant
 	reached map[string]int // what happened at all
+	forced  []string       // the first steps of every sequence that is searched
 }
 
 func (w *world) start() *state {

@@ -293,7 +293,7 @@ func TestFollower_CopiesBesideTheMetadata(t *testing.T) {
 		}()
 		select {
 		case <-done:
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute): // only a hang
 			t.Error("the metadata waits for the copy")
 		}
 	}

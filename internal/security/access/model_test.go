@@ -9,7 +9,10 @@ import (
 	"pgregory.net/rapid"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
+
+func init() { sizetest.FixRapidSeed() }
 
 // law is how a list of rules is judged, written for reading and not for speed.
 type law struct {

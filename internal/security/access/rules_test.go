@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 func allow(name string, p Pattern, who kafka.Principal, o Operation) Rule {
@@ -113,8 +114,13 @@ func TestDecide_HoweverManyOthers(t *testing.T) {
 // TestRules_ManyStayQuick: 100,000 rules can be made one by one, and a decision among
 // them looks at few.
 func TestRules_ManyStayQuick(t *testing.T) {
+	if took := sizetest.Work(t, func() { decideAmongMany(t) }); took > 30*time.Second {
+		t.Errorf("took %v", took)
+	}
+}
+
+func decideAmongMany(t *testing.T) {
 	const many = 100_000
-	began := time.Now()
 	one := func(i int) Rule {
 		who := kafka.Principal(fmt.Sprintf("User:u%d", i))
 		switch i % 3 {
@@ -162,10 +168,7 @@ func TestRules_ManyStayQuick(t *testing.T) {
 		q.Principal, q.Name = "User:u3", list[i].Name
 		rules.Decide(q)
 	}
-	t.Logf("%d rules, %v for a decision, %v for all of this", many, time.Since(start)/decisions, time.Since(began))
-	if took := time.Since(began); took > 30*time.Second {
-		t.Errorf("took %v", took)
-	}
+	t.Logf("%d rules, %v for a decision", many, time.Since(start)/decisions)
 }
 
 // FuzzParseOperation: names are read back from what is printed.

@@ -7,7 +7,10 @@ import (
 	"pgregory.net/rapid"
 
 	"holdfast/internal/security/quota"
+	"holdfast/tests/harness/sizetest"
 )
+
+func init() { sizetest.FixRapidSeed() }
 
 // TestBucket_RateHolds: whoever waits as told never gets more than the rate and what was saved,
 // and what they get is not much less.

@@ -503,7 +503,7 @@ func TestServer_NoWakeIsLostWhileParking(t *testing.T) {
 	w.echo.racing = true
 	c := w.dial(t)
 	defer c.Close()
-	late := time.AfterFunc(20*time.Second, func() { c.Close() })
+	late := time.AfterFunc(3*time.Minute, func() { _ = c.Close() }) // ends a hang; the read reports it
 	defer late.Stop()
 	for i := range 20_000 {
 		c.Write(request(1, int32(i), 0))

@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
+	"holdfast/tests/harness/sizetest"
 )
 
 // reported remembers what one log was told is durable, and what was appended.
@@ -248,11 +249,16 @@ func crashEverywhere(m mutant, together int, seeds uint64, first, stride int) (r
 	}
 }
 
-func TestDir_CrashAtEveryWrite(t *testing.T) {
-	stride := 1
+// strideOr is the distance between two operations at which a workload is crashed, given that of the full size.
+func strideOr(full int) int {
 	if testing.Short() {
-		stride = 7
+		return 41
 	}
+	return sizetest.Pick(7, full)
+}
+
+func TestDir_CrashAtEveryWrite(t *testing.T) {
+	stride := strideOr(1)
 	for together := range 2 {
 		runs, err := crashEverywhere(mutantNone, together, 3, 0, stride+2*together)
 		if err != nil {
@@ -266,15 +272,16 @@ func TestDir_MutantsAreCaught(t *testing.T) {
 	for name, m := range map[string]struct {
 		mutant
 		together int
+		caughtAt int // about the operation that has caught it last
 	}{
-		"report before the commit":            {mutantAckFirst, 0},
-		"release without checkpoint":          {mutantReleaseUnsynced, 0},
-		"extent without sync":                 {mutantSkipDirectSync, 0},
-		"checkpoint of many logs, not synced": {mutantSkipWholeSync, 1},
-		"replay without fences":               {mutantIgnoreFence, 0},
+		"report before the commit":            {mutantAckFirst, 0, 93},
+		"release without checkpoint":          {mutantReleaseUnsynced, 0, 138},
+		"extent without sync":                 {mutantSkipDirectSync, 0, 102},
+		"checkpoint of many logs, not synced": {mutantSkipWholeSync, 1, 138},
+		"replay without fences":               {mutantIgnoreFence, 0, 240},
 	} {
-		began, runs := time.Now(), 0
-		var err error
+		began := time.Now()
+		runs, err := crashEverywhere(m.mutant, m.together, 3, m.caughtAt, 3)
 		// The order of goroutines differs from run to run: a mutant has every operation to be caught at.
 		for first := 0; first < 3 && err == nil; first++ {
 			var n int

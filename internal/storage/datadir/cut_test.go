@@ -165,8 +165,8 @@ func eachBatch(l *log.Log, f func(offset kafka.Offset, life int) error) error {
 	return nil
 }
 
-func cutEverywhere(at kafka.Offset, how cutting, stride int) (runs int, err error) {
-	for k := 0; ; k += stride {
+func cutEverywhere(at kafka.Offset, how cutting, first, stride int) (runs int, err error) {
+	for k := first; ; k += stride {
 		ground := env.NewTest(1)
 		ground.Disk.CrashAfter(k)
 		w := cutWorkload(ground, at, how)
@@ -184,22 +184,25 @@ func cutEverywhere(at kafka.Offset, how cutting, stride int) (runs int, err erro
 }
 
 func TestCut_CrashAtEveryWrite(t *testing.T) {
-	stride := 2
-	if testing.Short() {
-		stride = 7
-	}
+	stride := strideOr(2)
 	for _, at := range []kafka.Offset{0, cutAt, cutOld - 1} {
-		runs, err := cutEverywhere(at, (*Dir).Cut, stride)
+		runs, err := cutEverywhere(at, (*Dir).Cut, 0, stride)
 		if err != nil {
 			t.Errorf("cut at %d: %v", at, err)
 		}
 		t.Logf("cut at %d: %d crashes", at, runs)
 	}
-	runs, err := cutEverywhere(farAway, (*Dir).Restart, stride)
+	runs, err := cutEverywhere(farAway, (*Dir).Restart, 0, stride)
 	if err != nil {
 		t.Errorf("begin anew at %d: %v", farAway, err)
 	}
 	t.Logf("begin anew at %d: %d crashes", farAway, runs)
+}
+
+// caughtAt is the operation that has caught each mutant last. The search begins there, because that is fast.
+var caughtAt = map[string]int{
+	"no fence": 118, "a fence without a checkpoint": 77, "no cut": 75,
+	"nothing is kept": 117, "the high watermark stays": 175,
 }
 
 // TestCut_MutantsAreCaught: each of the three steps in its order is needed.
@@ -216,7 +219,11 @@ func TestCut_MutantsAreCaught(t *testing.T) {
 	} {
 		// Below this cut, the newest batch is in the journal only.
 		began := time.Now()
-		if runs, err := cutEverywhere(cutOld-1, how, 1); err == nil {
+		runs, err := cutEverywhere(cutOld-1, how, caughtAt[name], 1)
+		if err == nil {
+			runs, err = cutEverywhere(cutOld-1, how, 0, 1)
+		}
+		if err == nil {
 			t.Errorf("mutant %q was not caught", name)
 		} else {
 			t.Logf("mutant %q, refuted after %d crashes, %s: %v", name, runs, time.Since(began).Round(time.Millisecond), err)
@@ -244,8 +251,8 @@ func noted(how cutting) cutting {
 	}
 }
 
-func keptEverywhere(how cutting, stride int) (runs int, err error) {
-	for k := 0; ; k += stride {
+func keptEverywhere(how cutting, first, stride int) (runs int, err error) {
+	for k := first; ; k += stride {
 		ground := env.NewTest(1)
 		ground.Disk.CrashAfter(k)
 		w := cutWorkload(ground, cutAt, noted(how))
@@ -262,14 +269,11 @@ func keptEverywhere(how cutting, stride int) (runs int, err error) {
 // What a forced recovery cuts off is kept: whenever it is interrupted, each batch is in
 // the log or in the kept file, and the high watermark does not outlast its records.
 func TestSurrender_CrashAtEveryWrite(t *testing.T) {
-	stride := 2
-	if testing.Short() {
-		stride = 7
-	}
-	if _, err := cutEverywhere(cutAt, noted(surrender), stride); err != nil {
+	stride := strideOr(2)
+	if _, err := cutEverywhere(cutAt, noted(surrender), 0, stride); err != nil {
 		t.Errorf("it is no cut: %v", err)
 	}
-	runs, err := keptEverywhere(surrender, stride)
+	runs, err := keptEverywhere(surrender, 0, stride)
 	if err != nil {
 		t.Error(err)
 	}
@@ -284,7 +288,11 @@ func TestSurrender_CrashAtEveryWrite(t *testing.T) {
 		},
 	} {
 		began := time.Now()
-		if runs, err := keptEverywhere(how, 1); err == nil {
+		runs, err := keptEverywhere(how, caughtAt[name], 1)
+		if err == nil {
+			runs, err = keptEverywhere(how, 0, 1)
+		}
+		if err == nil {
 			t.Errorf("mutant %q was not caught", name)
 		} else {
 			t.Logf("mutant %q, refuted after %d crashes, %s: %v", name, runs, time.Since(began).Round(time.Millisecond), err)
@@ -296,10 +304,7 @@ func TestSurrender_CrashAtEveryWrite(t *testing.T) {
 // that reaches so far down or not.
 func TestSurrender_BelowTheStart(t *testing.T) {
 	const start = 9
-	stride := 2
-	if testing.Short() {
-		stride = 7
-	}
+	stride := strideOr(2)
 	for name, raise := range map[string]func(*log.Log, kafka.Offset) error{"segment kept": (*log.Log).SetStart, "segments gone": (*log.Log).TruncatePrefix} {
 		runs, err := cutEverywhere(cutAt, noted(func(d *Dir, l *log.Log, to kafka.Offset) error {
 			if err := raise(l, start); err != nil {
@@ -312,7 +317,7 @@ func TestSurrender_BelowTheStart(t *testing.T) {
 				t.Errorf("%s: the log is [%d, %d)", name, l.Start(), l.End())
 			}
 			return nil
-		}), stride)
+		}), 0, stride)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -21,6 +21,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 const ringName = "/d/journal"
@@ -214,7 +215,7 @@ func crashEverywhere(m mutant, direct bool, stride int) (crashes, replayed int, 
 
 func TestJournal_CrashAtEveryWrite(t *testing.T) {
 	for _, direct := range []bool{true, false} {
-		crashes, replayed, err := crashEverywhere(mutantNone, direct, 1)
+		crashes, replayed, err := crashEverywhere(mutantNone, direct, sizetest.Pick(3, 1))
 		if err != nil {
 			t.Fatalf("direct %v: %v", direct, err)
 		}

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/storage/journal"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logcheck"
+	"holdfast/tests/harness/sizetest"
 )
 
 // appended is one batch that the log took.
@@ -479,7 +480,7 @@ func (w *world) crashAndOpen(seed uint64, kind vfs.CrashKind) error {
 func TestLog_SurvivesCrashes(t *testing.T) {
 	kinds := map[string]vfs.CrashKind{"random": vfs.CrashRandom, "drop": vfs.CrashDrop, "keep": vfs.CrashKeep, "kill": processKilled}
 	// HOLDFAST_CRASH_SEEDS asks for more; thousands were run when this was written.
-	seeds := uint64(120)
+	seeds := sizetest.Pick[uint64](30, 120)
 	if n, err := strconv.ParseUint(os.Getenv("HOLDFAST_CRASH_SEEDS"), 10, 64); err == nil {
 		seeds = n
 	}

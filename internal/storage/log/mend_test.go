@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/log"
+	"holdfast/tests/harness/sizetest"
 )
 
 // mendable is a log in closed segments, and what it holds.
@@ -149,7 +150,7 @@ func TestHeal_ManyWrongBytes(t *testing.T) {
 // TestHeal_Crash: whenever the power goes, the log is as it was or better, and can be
 // mended again.
 func TestHeal_Crash(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range sizetest.Pick[uint64](12, 40) {
 		m, o, all := mendable(t)
 		must(t, m.Corrupt(segmentFile(0, ".log"), 20_000, make([]byte, 10_000)))
 		l, _, err := log.Open(o, log.Replay{Clean: true})
@@ -586,9 +587,8 @@ func TestWound_TakesNoLongerThanReading(t *testing.T) {
 	must(t, err)
 	must(t, l.SetStart(1))
 	rot := scrubAll(t, l)[0]
-	began := time.Now()
-	w, err := l.Wound(rot)
-	if took := time.Since(began); err != nil || w == nil || took > 5*time.Second { // 20 ms
+	var w *log.Wound
+	if took := sizetest.Work(t, func() { w, err = l.Wound(rot) }); err != nil || w == nil || took > 5*time.Second { // 20 ms
 		t.Errorf("%+v, %v after %v", w, err, took)
 	}
 	must(t, l.Close())

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
+	"holdfast/tests/harness/sizetest"
 )
 
 // tryRead reads the log from its start and returns the first error.
@@ -234,9 +235,10 @@ func TestRead_RotLeadsNobodyAstray(t *testing.T) {
 				spans[i], stored[i] = appendBatch(t, l, each, 750, 1000)
 			}
 			must(t, l.Close())
+			stride := sizetest.Pick(4, 1) // other bits in each batch
 			for bad := range batches - 1 {
 				for _, at := range []int64{6, 7, 25, 26} { // offset, last offset delta
-					for bit := range 8 {
+					for bit := bad % stride; bit < 8; bit += stride {
 						copyOf := m.CrashClone(vfs.CrashOptions{Kind: vfs.CrashKeep})
 						o := o
 						o.FS = copyOf

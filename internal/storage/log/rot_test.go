@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logfile"
+	"holdfast/tests/harness/sizetest"
 )
 
 // rotten is a log that has at most one wrong bit at a time, and what it should hold.
@@ -39,7 +40,7 @@ type rotten struct {
 // opens, serves nothing wrong, goes on, and can be mended with what another replica has from
 // the log start on.
 func TestRot_OneWrongBitInAnyLife(t *testing.T) {
-	seeds := uint64(100)
+	seeds := sizetest.Pick[uint64](25, 100)
 	if n, err := strconv.ParseUint(os.Getenv("HOLDFAST_CRASH_SEEDS"), 10, 64); err == nil {
 		seeds = n
 	}

@@ -8,6 +8,8 @@ package producer_test
 //	5 batches  1 lost connection, 1 restart or truncation,   1 failed append, 1 snapshot
 //	6 batches  2 lost connections, 1 restart or truncation,  1 failed append
 //
+// These are for the full size. By default only smallBudgets are spent, which refute every mutant.
+//
 // Requests of a lost connection linger and are handled at any later moment. A
 // restart or truncation cuts the log anywhere at or above what is committed.
 // Within these every interleaving is visited, with the real Table in the loop.
@@ -27,6 +29,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,6 +37,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/producer"
+	"holdfast/tests/harness/sizetest"
 )
 
 const (
@@ -48,7 +52,15 @@ type budget struct {
 	reconnects, crashes, failures, snapshots uint8
 }
 
-var modelBudgets = []budget{
+var modelBudgets = sizetest.Pick(smallBudgets, slices.Concat(smallBudgets, largeBudgets))
+
+var smallBudgets = []budget{
+	{batches: 2, reconnects: 1, crashes: 2, failures: 1, snapshots: 1},
+	{batches: 6, reconnects: 1, failures: 1},
+	{batches: 4, reconnects: 1, crashes: 1, snapshots: 1},
+}
+
+var largeBudgets = []budget{
 	{batches: 4, reconnects: 1, crashes: 2, failures: 1, snapshots: 1},
 	{batches: 5, reconnects: 1, crashes: 1, failures: 1, snapshots: 1},
 	{batches: 6, reconnects: 2, crashes: 1, failures: 1},

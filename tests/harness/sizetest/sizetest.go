@@ -6,7 +6,9 @@ package sizetest
 import (
 	"flag"
 	"os"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // Full reports whether tests have their full size.
@@ -18,6 +20,23 @@ func Pick[T any](small, full T) T {
 		return full
 	}
 	return small
+}
+
+// Work returns the CPU time that the process spends outside of the kernel while f runs. Unlike the
+// time on the wall it does not grow on a busy machine. It is for telling linear work from quadratic
+// work, with a limit that is far from both.
+func Work(t testing.TB, f func()) time.Duration {
+	t.Helper()
+	used := func() time.Duration {
+		var u syscall.Rusage
+		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+			t.Fatal(err)
+		}
+		return time.Duration(u.Utime.Nano())
+	}
+	before := used()
+	f()
+	return used() - before
 }
 
 // SkipSweep skips a test under -short, which is for the race detector. It is for tests that

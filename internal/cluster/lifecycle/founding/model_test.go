@@ -21,6 +21,7 @@ import (
 	"testing"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 const brokers = 3
@@ -70,6 +71,17 @@ type model struct {
 	rules rules
 	crash bool
 	wipes uint8
+	// forced are the first steps of every way that is tried.
+	forced []string
+	// decided saves asking the rules again: many states look the same to one broker.
+	decided map[view]Decision
+}
+
+// view is all that a broker's decision depends on.
+type view struct {
+	broker int
+	now    told
+	seen   [brokers]told
 }
 
 func address(i int) string { return fmt.Sprintf("broker%d:9092", i) }
@@ -125,6 +137,10 @@ func (m *model) start() world {
 
 // decision is what a broker would do now.
 func (m *model) decision(w world, i int) Decision {
+	v := view{i, w.now[i], w.seen[i]}
+	if d, known := m.decided[v]; known {
+		return d
+	}
 	var answers []Answer
 	for _, j := range m.lists[i] {
 		a := Answer{Address: address(j)}
@@ -138,14 +154,14 @@ func (m *model) decision(w world, i int) Decision {
 		}
 		answers = append(answers, a)
 	}
-	return m.rules.decide(m.state(i, w.now[i]), answers)
+	m.decided[v] = m.rules.decide(m.state(i, w.now[i]), answers)
+	return m.decided[v]
 }
 
 // act carries the decision of a broker out. The error is a broken promise.
 func (m *model) act(w world, i int) (world, string, error) {
 	d := m.decision(w, i)
 	me := &w.now[i]
-	what := fmt.Sprintf("broker %d: %s", i, d.Action)
 	switch d.Action {
 	case Wait:
 		if m.rules.drops && strings.Contains(d.Reason, "which is missing") {
@@ -166,14 +182,14 @@ func (m *model) act(w world, i int) (world, string, error) {
 	case Found:
 		me.phase, me.plan = Founded, planOf(d.Proposal)
 		if err := w.mayFound(me); err != nil {
-			return w, what, err
+			return w, fmt.Sprintf("broker %d: %s", i, d.Action), err
 		}
 		w.founded |= 1 << me.plan.cluster
 	case Join:
 		me.phase, me.plan = Founded, plan{cluster: d.ClusterID[15]}
 		w.held[me.plan.cluster] |= bit(me.dir)
 	}
-	return w, fmt.Sprintf("%s, cluster %d", what, me.plan.cluster), nil
+	return w, fmt.Sprintf("broker %d: %s, cluster %d", i, d.Action, me.plan.cluster), nil
 }
 
 func (w world) mayFound(me *told) error {
@@ -273,6 +289,7 @@ func (m *model) explore(mustSettle bool) (states int, err error) {
 		from world
 		what string
 	}
+	m.decided = map[view]Decision{}
 	first := m.start()
 	came := map[world]step{first: {}}
 	queue := []world{first}
@@ -289,6 +306,7 @@ func (m *model) explore(mustSettle bool) (states int, err error) {
 		}
 		return strings.Join(list, "\n")
 	}
+	forced := m.forced
 	for len(queue) > 0 {
 		w := queue[0]
 		queue = queue[1:]
@@ -297,7 +315,12 @@ func (m *model) explore(mustSettle bool) (states int, err error) {
 				return len(came), fmt.Errorf("%w\n%s", err, trace(w, "everybody asks and decides"))
 			}
 		}
-		for _, e := range m.edges(w) {
+		edges := m.edges(w)
+		if len(forced) > 0 {
+			edges = slices.DeleteFunc(edges, func(e edge) bool { return e.what != forced[0] })
+			forced = forced[1:]
+		}
+		for _, e := range edges {
 			if e.err != nil {
 				return len(came), fmt.Errorf("%w\n%s", e.err, trace(w, e.what))
 			}
@@ -414,9 +437,24 @@ var mutants = map[string]struct {
 	"a proposal is shown before it is durable": {rules{decide: Decide, volatile: true}, all, 1},
 }
 
+// headStarts are the first steps on the way to mutants that hide deep. By default their search begins behind them.
+var headStarts = map[string][]string{
+	"another proposal takes the place of the own one": {
+		"broker 0 asks broker 1 (empty)", "broker 0 asks broker 2 (empty)", "broker 0: propose, cluster 1", "broker 1 asks broker 0 (proposed)",
+		"the disk of broker 0 is replaced", "broker 0 asks broker 1 (empty)", "broker 0 asks broker 2 (empty)", "broker 0: propose, cluster 2",
+		"broker 1 asks broker 2 (empty)", "broker 2 asks broker 0 (proposed)", "broker 2 asks broker 1 (empty)", "broker 1: adopt, cluster 1",
+	},
+	"a proposal is dropped when a directory that it names is gone": {
+		"broker 0 asks broker 1 (empty)", "broker 0 asks broker 2 (empty)", "broker 0: propose, cluster 1",
+		"broker 1 asks broker 0 (proposed)", "broker 1 asks broker 2 (empty)", "broker 1: adopt, cluster 1",
+		"broker 2 asks broker 0 (proposed)", "broker 2 asks broker 1 (proposed)", "broker 2: adopt, cluster 1",
+		"broker 2: found, cluster 1", "the disk of broker 2 is replaced",
+	},
+}
+
 func TestDecide_MutantsAreRefuted(t *testing.T) {
 	for name, x := range mutants {
-		m := model{lists: x.lists, rules: x.rules, crash: x.wipes < 2, wipes: x.wipes}
+		m := model{lists: x.lists, rules: x.rules, crash: x.wipes < 2, wipes: x.wipes, forced: sizetest.Pick(headStarts[name], nil)}
 		states, err := m.explore(x.wipes < 2)
 		if err == nil {
 			t.Errorf("the wrong rule %q is not refuted in %d states", name, states)
