@@ -395,6 +395,7 @@ func runCluster(t *testing.T, seed uint64, lazy func(string) bool) (c *cluster, 
 }
 
 func TestCluster_AgreesOnWhatWasAnswered(t *testing.T) {
+	sizetest.SkipSweep(t)
 	seeds := sizetest.Pick(4, 15)
 	if text := os.Getenv("HOLDFAST_SEEDS"); text != "" {
 		seeds, _ = strconv.Atoi(text)

@@ -544,8 +544,8 @@ var (
 
 func exploreAll(d driver, depth int) (steps, states int, err error) {
 	for _, x := range []*explorer{
-		{d: d, prefix: dynamicStable}, {d: d, static: true, prefix: staticStable},
-		{d: d}, {d: d, static: true},
+		{d: d}, {d: d, prefix: dynamicStable},
+		{d: d, static: true}, {d: d, static: true, prefix: staticStable},
 	} {
 		x.depth, x.seen = depth, map[string]int{}
 		err := x.explore(nil)

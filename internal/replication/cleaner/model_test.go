@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/cleaner"
 	"holdfast/internal/storage/compaction"
+	"holdfast/tests/harness/sizetest"
 )
 
 // play writes and cleans a log at random, and returns the first thing that is wrong with it.
@@ -47,6 +48,7 @@ func play(t *testing.T, seed uint64, faults cleaner.Faults, sum *compaction.Tall
 // TestModel: whatever is written and however often it is cleaned, readers of committed records end with
 // the same values, what stays is unchanged, and retries, epochs and times get the same answers.
 func TestModel(t *testing.T) {
+	sizetest.SkipSweep(t)
 	var sum compaction.Tally
 	for seed := range uint64(60) {
 		if err := play(t, seed, cleaner.Faults{}, &sum); err != nil {

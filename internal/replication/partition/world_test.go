@@ -539,6 +539,7 @@ func live(t *testing.T, seed uint64, b broken, steps int) (w *chaos, found strin
 var worldSeeds = flag.Uint64("seeds", sizetest.Pick[uint64](30, 120), "worlds of TestWorld")
 
 func TestWorld(t *testing.T) {
+	sizetest.SkipSweep(t)
 	seeds, steps := *worldSeeds, 200
 	acks, faults := 0, map[string]int{}
 	for seed := range seeds {

@@ -478,6 +478,7 @@ func (w *world) crashAndOpen(seed uint64, kind vfs.CrashKind) error {
 }
 
 func TestLog_SurvivesCrashes(t *testing.T) {
+	sizetest.SkipSweep(t)
 	kinds := map[string]vfs.CrashKind{"random": vfs.CrashRandom, "drop": vfs.CrashDrop, "keep": vfs.CrashKeep, "kill": processKilled}
 	// HOLDFAST_CRASH_SEEDS asks for more; thousands were run when this was written.
 	seeds := sizetest.Pick[uint64](30, 120)

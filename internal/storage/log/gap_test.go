@@ -7,11 +7,13 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/log"
+	"holdfast/tests/harness/sizetest"
 )
 
 // TestGap: records that nobody has any more are given up, whatever their shape. Readers step
 // over them, the log opens with them, and what is around them is what it was.
 func TestGap(t *testing.T) {
+	sizetest.SkipSweep(t)
 	for _, bad := range []int{1, 100, 5_000, 400_000} { // bytes
 		m := newMem(4)
 		o := testOptions(m)

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logcheck"
 	"holdfast/internal/storage/logfile"
+	"holdfast/tests/harness/sizetest"
 )
 
 // segmented makes a log of closed segments with ten batches each, and an open one. Every second
@@ -361,6 +362,7 @@ func TestManifest_OnlyAfterReplace(t *testing.T) {
 
 // TestReplaced_CutAtEveryWrite cuts a log inside of a segment that took the place of others.
 func TestReplaced_CutAtEveryWrite(t *testing.T) {
+	sizetest.SkipSweep(t)
 	for _, kind := range []vfs.CrashKind{vfs.CrashDrop, vfs.CrashRandom, vfs.CrashKeep} {
 		for _, to := range []kafka.Offset{0, 16, 30} {
 			for k := 0; ; k++ {
