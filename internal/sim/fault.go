@@ -259,7 +259,7 @@ func (w *World) kill() {
 }
 
 func (w *World) powerCut() {
-	if n := w.someNode(); n != nil && w.mayLosePower(n) {
+	if n := w.someNode(); n != nil && mayLosePower(n) {
 		w.happened("power cut", "%s", n)
 		n.die(death{kind: w.lossKind(), back: w.plan.downtime(w)})
 	}
@@ -544,7 +544,7 @@ func (w *World) trapJoiner() { w.trap = true }
 // proposed is told of a proposal before it is sent.
 func (w *World) proposed(by *node, isr []controller.Member, before []kafka.BrokerID) {
 	for _, m := range isr {
-		if joiner := w.node(m.ID); w.trap && joiner != by && !slices.Contains(before, m.ID) && w.mayLosePower(joiner) {
+		if joiner := w.node(m.ID); w.trap && joiner != by && !slices.Contains(before, m.ID) && mayLosePower(joiner) {
 			w.trap = false
 			w.happened("power cut of a joiner", "%s, that %s proposes", joiner, by)
 			joiner.die(death{kind: powerDrop, back: w.upTo(50 * time.Millisecond)})

@@ -211,7 +211,8 @@ func (c *checker) isRotten(n *node, id kafka.TopicIDPartition) bool {
 
 // mayLosePower is mayEnd for an end that takes the page cache with it. In page-cache mode the only
 // good copy of what has rotted on another disk can be there, and then nobody could repair that.
-func (w *World) mayLosePower(n *node) bool {
+func mayLosePower(n *node) bool {
+	w := n.w
 	if !w.mayEnd(n) {
 		return false
 	}
