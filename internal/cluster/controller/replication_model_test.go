@@ -711,7 +711,9 @@ var replicaMutants = []struct {
 
 // headStarts are the first moves on the way to mutants that hide deep. By default their search begins behind them.
 var headStarts = map[string][]string{
-	"recovery election with the current min isr": {"the leader writes", "the leader drops 2 from the isr", "the leader drops 3 from the isr"},
+	"recovery election with the current min isr": {
+		"the leader writes", "the leader drops 2 from the isr", "the leader drops 3 from the isr",
+	},
 	"recovery election with one replica too few": {"the leader writes", "replica 2 fetches"},
 	"join with a stale broker epoch":             {"the leader writes", "broker 1 dies and is back at once"},
 }

@@ -364,15 +364,18 @@ type headStart struct {
 
 // headStarts are for mutants that hide deep. At full size they are not used.
 var headStarts = map[string]headStart{
-	"join with a stale broker epoch":                             {walk: 3124},
-	"another incarnation keeps what was reported":                {walk: 412},
-	"count min ISR on the union":                                 {steps: []string{"0 appends a record", "0 flushes", "time passes at 0"}},
-	"ack keyed by offset only":                                   {steps: []string{"0 appends a record", "the controller elects 1", "0 applies the next metadata"}},
+	"join with a stale broker epoch":              {walk: 3124},
+	"another incarnation keeps what was reported": {walk: 412},
+	"count min ISR on the union":                  {steps: []string{"0 appends a record", "0 flushes", "time passes at 0"}},
+	"ack keyed by offset only": {
+		steps: []string{"0 appends a record", "the controller elects 1", "0 applies the next metadata"}},
 	"an ISR answer acted on before the metadata offset it names": {walk: 2126},
 	"an answer known by its partition epoch only": {walk: 205,
-		steps: []string{"0 loses power and returns (1 leads if need be)", "1 applies the next metadata", "0 fetches", "0 reports what is durable"}},
+		steps: []string{"0 loses power and returns (1 leads if need be)", "1 applies the next metadata",
+			"0 fetches", "0 reports what is durable"}},
 	"reports of another leader epoch count": {walk: 1190,
-		steps: []string{"0 appends a record", "the controller removes 0 from the ISR (1 leads if need be)", "1 applies the next metadata", "1 appends a record"}},
+		steps: []string{"0 appends a record", "the controller removes 0 from the ISR (1 leads if need be)",
+			"1 applies the next metadata", "1 appends a record"}},
 	"a joiner admitted by the high watermark alone (KAFKA-7128)": {walk: 127,
 		steps: []string{"0 appends a record", "0 flushes", "1 fetches", "1 flushes", "1 reports what is durable"}},
 }

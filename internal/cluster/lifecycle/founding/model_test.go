@@ -440,9 +440,11 @@ var mutants = map[string]struct {
 // headStarts are the first steps on the way to mutants that hide deep. By default their search begins behind them.
 var headStarts = map[string][]string{
 	"another proposal takes the place of the own one": {
-		"broker 0 asks broker 1 (empty)", "broker 0 asks broker 2 (empty)", "broker 0: propose, cluster 1", "broker 1 asks broker 0 (proposed)",
-		"the disk of broker 0 is replaced", "broker 0 asks broker 1 (empty)", "broker 0 asks broker 2 (empty)", "broker 0: propose, cluster 2",
-		"broker 1 asks broker 2 (empty)", "broker 2 asks broker 0 (proposed)", "broker 2 asks broker 1 (empty)", "broker 1: adopt, cluster 1",
+		"broker 0 asks broker 1 (empty)", "broker 0 asks broker 2 (empty)", "broker 0: propose, cluster 1",
+		"broker 1 asks broker 0 (proposed)", "the disk of broker 0 is replaced",
+		"broker 0 asks broker 1 (empty)", "broker 0 asks broker 2 (empty)", "broker 0: propose, cluster 2",
+		"broker 1 asks broker 2 (empty)", "broker 2 asks broker 0 (proposed)", "broker 2 asks broker 1 (empty)",
+		"broker 1: adopt, cluster 1",
 	},
 	"a proposal is dropped when a directory that it names is gone": {
 		"broker 0 asks broker 1 (empty)", "broker 0 asks broker 2 (empty)", "broker 0: propose, cluster 1",
