@@ -39,7 +39,7 @@ func TestTopicDelete_NobodyServesIt(t *testing.T) {
 	})
 	hf(t, "", "topic", "delete", "served", "closed", "--yes", "-b", addr).want(t, 0, "served: 3 partitions, about 15 records\n",
 		"closed: 3 partitions, about 0 records, and those of 3 partitions that no broker serves now", "closed: deleted")
-	const allTries = 2 * 6 // for the starts and for the ends, with pauses of 8 s together
+	const allTries = 7 // as many as the client makes if nothing stops it; the last one comes after 7 s
 	if n := asked.Load(); n >= allTries {
 		t.Errorf("it has asked %d times: until the client gave up", n)
 	}
