@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"slices"
@@ -29,22 +30,30 @@ type least struct {
 }
 
 var (
-	small = least{worlds: 100, operated: 10, faults: 1000, each: 3, acknowledged: 200_000, loaded: 80}
-	full  = least{worlds: 2000, operated: 1000, faults: 100_000, each: 300, acknowledged: 10_000_000, loaded: 80}
+	// A world has about 15 faults and 3,500 acknowledged records. The rarest kinds, such as
+	// an unreadable sector, happen once in 15 worlds unless they are asked for.
+	small = least{worlds: 40, operated: 10, faults: 400, each: 3, acknowledged: 100_000, loaded: 80}
+	full  = least{worlds: 2000, operated: 1000, faults: 25_000, each: 100, acknowledged: 5_000_000, loaded: 80}
 )
 
-// A run takes worlds by the hundred, and so many hundreds at most.
+// A run takes worlds in parts, and gives up when it has worldsFactor times those that it wants.
 const (
-	part     = 100
-	partsMax = 120
+	part         = 10
+	worldsFactor = 4
+)
+
+// The kinds of faults that make worlds of their own. They do not go together, and have no rot.
+const (
+	operator   = "operator"
+	compaction = "compaction"
 )
 
 // totals is what the command prints.
 type totals struct {
 	Worlds       int            `json:"worlds"`
 	Safety       float64        `json:"safety_seconds"`
-	Loaded       int            `json:"under_load_percent"`
-	Answered     int            `json:"acknowledging_percent"`
+	Loaded       float64        `json:"under_load_percent"`
+	Answered     float64        `json:"acknowledging_percent"`
 	Rest         float64        `json:"longest_way_to_rest_seconds"`
 	Acknowledged int            `json:"acknowledged_records"`
 	Injected     int            `json:"faults_injected"`
@@ -58,7 +67,7 @@ type totals struct {
 
 // add sums up, with shares by the time that they are of.
 func (t *totals) add(o totals) {
-	share := func(a, b int) int { return int((float64(a)*t.Safety + float64(b)*o.Safety) / (t.Safety + o.Safety)) }
+	share := func(a, b float64) float64 { return (a*t.Safety + b*o.Safety) / (t.Safety + o.Safety) }
 	t.Loaded, t.Answered = share(t.Loaded, o.Loaded), share(t.Answered, o.Answered)
 	t.Worlds, t.Safety, t.Rest = t.Worlds+o.Worlds, t.Safety+o.Safety, max(t.Rest, o.Rest)
 	t.Acknowledged, t.Injected, t.Seconds = t.Acknowledged+o.Acknowledged, t.Injected+o.Injected, t.Seconds+o.Seconds
@@ -70,18 +79,41 @@ func (t *totals) add(o totals) {
 
 // lacks says what the run has not shown yet; empty: nothing.
 func (t *totals) lacks(want least) string {
-	if t.Worlds < want.worlds || t.Injected < want.faults || t.Acknowledged < want.acknowledged || t.Loaded < want.loaded {
-		return fmt.Sprintf("%d worlds, %d faults, %d records acknowledged, %d %% under load: want %+v", t.Worlds, t.Injected, t.Acknowledged, t.Loaded, want)
+	if t.Worlds < want.worlds || t.Injected < want.faults || t.Acknowledged < want.acknowledged || int(t.Loaded) < want.loaded {
+		return fmt.Sprintf("%d worlds, %d faults, %d records acknowledged, %.0f %% under load: want %+v",
+			t.Worlds, t.Injected, t.Acknowledged, t.Loaded, want)
 	}
-	if got := t.Faults["operator"]; got < want.operated {
+	if got := t.Faults[operator]; got < want.operated {
 		return fmt.Sprintf("%d worlds had an operator, want %d or more", got, want.operated)
 	}
-	for _, kind := range sim.Faults() {
-		if t.Faults[kind] < want.each {
-			return fmt.Sprintf("%s happened %d times, want %d or more", kind, t.Faults[kind], want.each)
-		}
+	if rare := t.rare(want); len(rare) > 0 {
+		return fmt.Sprintf("%s happened %d times, want %d or more", rare[0], t.Faults[rare[0]], want.each)
 	}
 	return ""
+}
+
+// rare lists the kinds of faults that have not happened often enough yet.
+func (t *totals) rare(want least) []string {
+	return slices.DeleteFunc(sim.Faults(), func(kind string) bool { return t.Faults[kind] >= want.each })
+}
+
+// nextKinds are the kinds of faults of the next part; nil: each seed chooses. Seeds give only one
+// world in five an operator, so parts with one are put in whenever those fall behind their share.
+// When there are enough worlds, the kinds that are still rare are asked for.
+func (t *totals) nextKinds(want least, seed uint64) []string {
+	if t.Faults[operator]*want.worlds < want.operated*min(t.Worlds, want.worlds) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		others := slices.DeleteFunc(sim.Faults(), func(kind string) bool { return kind == operator || kind == compaction || r.IntN(2) == 0 })
+		return append(others, operator)
+	}
+	rare := t.rare(want)
+	if t.Worlds < want.worlds || len(rare) == 0 {
+		return nil
+	}
+	if slices.Contains(rare, compaction) {
+		return []string{compaction, "kill"}
+	}
+	return rare
 }
 
 // simulate runs the command; with a finding its status is 10.
@@ -114,11 +146,16 @@ func TestNothingIsLostInManyWorlds(t *testing.T) {
 	}
 	seed := rig.Seed(t) % 1_000_000_000
 	got := totals{Faults: map[string]int{}}
-	for n := 0; n < partsMax && len(got.Findings) == 0 && got.lacks(want) != ""; n++ {
-		got.add(simulate(t, "--seed", fmt.Sprint(seed+uint64(got.Worlds)), "--seeds", fmt.Sprint(part)))
-	}
-	for _, f := range got.Findings {
-		t.Errorf("seed %d: %s", f.Seed, f.Finding)
+	for got.Worlds < worldsFactor*want.worlds && len(got.Findings) == 0 && got.lacks(want) != "" {
+		first := seed + uint64(got.Worlds)
+		var asked []string
+		if kinds := got.nextKinds(want, first); kinds != nil {
+			asked = []string{"--faults", strings.Join(kinds, ",")}
+		}
+		got.add(simulate(t, append([]string{"--seed", fmt.Sprint(first), "--seeds", fmt.Sprint(part)}, asked...)...))
+		for _, f := range got.Findings {
+			t.Errorf("seed %d, with %q: %s", f.Seed, asked, f.Finding)
+		}
 	}
 	if why := got.lacks(want); why != "" && len(got.Findings) == 0 {
 		t.Errorf("the run shows too little: %s", why)
@@ -131,14 +168,15 @@ func TestNothingIsLostInManyWorlds(t *testing.T) {
 	}
 	rig.Record(t, rig.Result{What: "clusters in memory (holdfast sim): faults drawn from seeds, then peace; everything acknowledged is readable", Seed: seed, Rounds: got.Worlds,
 		Acknowledged: int64(got.Acknowledged), Lost: int64(len(got.Findings)), Seconds: got.Seconds,
-		Figures: fmt.Sprintf("%d faults: %s; %.1f simulated hours, %d %% under load, %d %% with acknowledgements; longest way to rest %.1f s",
+		Figures: fmt.Sprintf("%d faults: %s; %.1f simulated hours, %.0f %% under load, %.0f %% with acknowledgements; "+
+			"longest way to rest %.1f s",
 			got.Injected, strings.Join(kinds, ", "), got.Safety/3600, got.Loaded, got.Answered, got.Rest)})
 }
 
 // TestWorldCatchesAPlantedFault proves the checkers.
 func TestWorldCatchesAPlantedFault(t *testing.T) {
 	const plant = "ack-before-sync"
-	got := simulate(t, "--planted", plant, "--seeds", fmt.Sprint(sim.PlantSeeds(plant)))
+	got := simulate(t, "--planted", plant, "--seed", fmt.Sprint(sim.PlantFrom(plant)), "--seeds", fmt.Sprint(sim.PlantSeeds(plant)))
 	if len(got.Findings) == 0 {
 		t.Fatalf("%d worlds found nothing", got.Worlds)
 	}
