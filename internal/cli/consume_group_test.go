@@ -181,7 +181,7 @@ func outlive(t *testing.T, committed bool) {
 	if code := <-done; code != 0 {
 		t.Errorf("status %d: %s", code, c.err)
 	}
-	if n := strings.Count(c.err.String(), "the group went on"); n > 1 {
+	if n := strings.Count(c.err.String(), "the group continued without this member;"); n > 1 {
 		t.Errorf("it is said %d times that one assignment is lost:\n%s", n, c.err)
 	}
 	hf(t, "", "group", "describe", "g", "-b", addr).want(t, 0, "Empty", "Lag:             0 record(s)")

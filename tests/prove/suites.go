@@ -71,7 +71,7 @@ var suites = []suite{
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}},
 	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, parallel: 3,
 		ci: "TestAccident"},
-	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 30 * time.Minute, ci: everyTest},
+	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, ci: everyTest},
 	{name: "kill9", pkg: "./tests/faults/kill9", tags: "rig", full: 30 * time.Minute,
 		ci: "TestKillNothingIsLost TestKillCatchesPlantedFaults"},
 	{name: "idle", pkg: "./tests/performance/idle", tags: "rig", full: 10 * time.Minute},

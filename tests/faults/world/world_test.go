@@ -33,13 +33,15 @@ var (
 	// A world has about 15 faults and 3,500 acknowledged records. The rarest kinds, such as
 	// an unreadable sector, happen once in 15 worlds unless they are asked for.
 	small = least{worlds: 40, operated: 10, faults: 400, each: 3, acknowledged: 100_000, loaded: 80}
-	full  = least{worlds: 2000, operated: 1000, faults: 25_000, each: 100, acknowledged: 5_000_000, loaded: 80}
+	full  = least{worlds: 2000, operated: 400, faults: 100_000, each: 300, acknowledged: 10_000_000, loaded: 80}
+	// Every world of this run has an operator, beside other faults that are drawn.
+	operated = least{worlds: 1000, operated: 1000, acknowledged: 1_000_000, loaded: 80}
 )
 
 // A run takes worlds in parts, and gives up when it has worldsFactor times those that it wants.
 const (
 	part         = 10
-	worldsFactor = 4
+	worldsFactor = 6
 )
 
 // The kinds of faults that make worlds of their own. They do not go together, and have no rot.
@@ -101,7 +103,7 @@ func (t *totals) rare(want least) []string {
 // world in five an operator, so parts with one are put in whenever those fall behind their share.
 // When there are enough worlds, the kinds that are still rare are asked for.
 func (t *totals) nextKinds(want least, seed uint64) []string {
-	if t.Faults[operator]*want.worlds < want.operated*min(t.Worlds, want.worlds) {
+	if t.Faults[operator]*want.worlds < want.operated*min(t.Worlds+part, want.worlds) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		others := slices.DeleteFunc(sim.Faults(), func(kind string) bool { return kind == operator || kind == compaction || r.IntN(2) == 0 })
 		return append(others, operator)
@@ -144,6 +146,19 @@ func TestNothingIsLostInManyWorlds(t *testing.T) {
 	if rig.Full() {
 		want = full
 	}
+	campaign(t, want, "clusters in memory (holdfast sim): faults drawn from seeds, then peace; everything acknowledged is readable")
+}
+
+func TestOperatorDeletesNothingInManyWorlds(t *testing.T) {
+	if !rig.Full() {
+		t.Skip("part of the full run: a small one has its operator in TestNothingIsLostInManyWorlds")
+	}
+	campaign(t, operated, "clusters in memory with an operator: only what the settings ask for is gone")
+}
+
+// campaign runs worlds until they have shown what is wanted, or one has a finding.
+func campaign(t *testing.T, want least, what string) {
+	t.Helper()
 	seed := rig.Seed(t) % 1_000_000_000
 	got := totals{Faults: map[string]int{}}
 	for got.Worlds < worldsFactor*want.worlds && len(got.Findings) == 0 && got.lacks(want) != "" {
@@ -166,7 +181,7 @@ func TestNothingIsLostInManyWorlds(t *testing.T) {
 			kinds = append(kinds, fmt.Sprintf("%s %d", kind, got.Faults[kind]))
 		}
 	}
-	rig.Record(t, rig.Result{What: "clusters in memory (holdfast sim): faults drawn from seeds, then peace; everything acknowledged is readable", Seed: seed, Rounds: got.Worlds,
+	rig.Record(t, rig.Result{What: what, Seed: seed, Rounds: got.Worlds,
 		Acknowledged: int64(got.Acknowledged), Lost: int64(len(got.Findings)), Seconds: got.Seconds,
 		Figures: fmt.Sprintf("%d faults: %s; %.1f simulated hours, %.0f %% under load, %.0f %% with acknowledgements; "+
 			"longest way to rest %.1f s",
