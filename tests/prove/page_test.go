@@ -45,7 +45,7 @@ func TestResultOfAPromise(t *testing.T) {
 		{two, []outcome{ran("a", a, b), broken}, "**failed**: b"},
 		{two, []outcome{ran("a", a), ran("b")}, "**not run**: TestB"},
 		{two, []outcome{ended(ran("a"), "TestA", skipped), ended(ran("b"), "TestB", skipped)}, "**not run**"},
-		{two, []outcome{ran("a", a), ran("b", rig.Result{Test: "TestB", NotShown: "no loop device"})}, "**not shown**: TestB: no loop device"},
+		{two, []outcome{ran("a", a), ran("b", rig.Result{Test: "TestB", NotShown: "no root"})}, "**not shown**: TestB: no root"},
 		{two, []outcome{ended(ran("a"), "TestA", passed), ended(ran("b"), "TestB", skipped)}, "holds<br>skipped: TestB"},
 		{promise{suites: "a", tests: "TestA"}, []outcome{ran("a", rig.Result{Test: "TestA/x", What: "planted fault x", Lost: 9})},
 			"1 faults caught"},

@@ -39,7 +39,8 @@ func writeMetrics(p *page) error {
 			labels = append(labels, l.GetName())
 		}
 		prefix, _, _ := strings.Cut(name, "_")
-		rows[prefix] = append(rows[prefix], []string{code(name), strings.ToLower(f.GetType().String()), code(labels...), prose(f.GetHelp())})
+		kind := strings.ToLower(f.GetType().String())
+		rows[prefix] = append(rows[prefix], []string{code(name), kind, code(labels...), prose(f.GetHelp())})
 	}
 	columns := []string{"metric", "type", "labels", "meaning"}
 	p.add("# Metrics\n\n%s", metricsIntro)

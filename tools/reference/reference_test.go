@@ -38,7 +38,8 @@ func TestPages_AreCurrent(t *testing.T) {
 			has, want := append(strings.Split(read(t, p.path), "\n"), "(the end)"), append(strings.Split(text, "\n"), "(the end)")
 			for i := range min(len(has), len(want)) {
 				if has[i] != want[i] {
-					t.Fatalf("%s:%d is out of date: run `make gen`, and commit the result\npage: %s\ncode: %s", p.path, i+1, has[i], want[i])
+					t.Fatalf("%s:%d is out of date: run `make gen`, and commit the result\npage: %s\ncode: %s",
+						p.path, i+1, has[i], want[i])
 				}
 			}
 		})

@@ -14,7 +14,8 @@ func TestOperator_RemovesLimitsOnConnections(t *testing.T) {
 		cluster := startCluster(t)
 		operator := cluster.client()
 		operator.operate(cluster.secret)
-		const remove, set, refused = kmsg.IncrementalAlterConfigOpDelete, kmsg.IncrementalAlterConfigOpSet, kafka.ErrClusterAuthorizationFailed
+		const remove, set = kmsg.IncrementalAlterConfigOpDelete, kmsg.IncrementalAlterConfigOpSet
+		const refused = kafka.ErrClusterAuthorizationFailed
 		for _, x := range []struct {
 			broker string
 			op     kmsg.IncrementalAlterConfigOp

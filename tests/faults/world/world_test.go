@@ -105,7 +105,9 @@ func (t *totals) rare(want least) []string {
 func (t *totals) nextKinds(want least, seed uint64) []string {
 	if t.Faults[operator]*want.worlds < want.operated*min(t.Worlds+part, want.worlds) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		others := slices.DeleteFunc(sim.Faults(), func(kind string) bool { return kind == operator || kind == compaction || r.IntN(2) == 0 })
+		others := slices.DeleteFunc(sim.Faults(), func(kind string) bool {
+			return kind == operator || kind == compaction || r.IntN(2) == 0
+		})
 		return append(others, operator)
 	}
 	rare := t.rare(want)

@@ -57,7 +57,7 @@ func main() {
 	systemList := flag.String("systems", "", "comma-separated systems (holdfast, cached, kafka, kafkaf, l1, l1f, l1j, l3, l3f, l3j); all when empty")
 	flag.IntVar(&o.blocks, "blocks", 5, "blocks; each system runs once in each")
 	flag.DurationVar(&o.dur, "dur", 3*time.Second, "length of one measurement")
-	flag.DurationVar(&o.last, "last", 30*time.Second, "length of one measurement of a sustained load; each half of the row cold has a third")
+	flag.DurationVar(&o.last, "last", 30*time.Second, "length of a measurement of a sustained load; each half of the row cold has a third")
 	flag.DurationVar(&o.lead, "lead", 10*time.Second, "load before each measurement of a sustained load")
 	flag.IntVar(&o.idle, "idle", idleDefault(), "partitions that nobody uses in the row idle")
 	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of that row rest; then they are watched for a third of that")
