@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/security/certs"
 	"holdfast/internal/security/certs/certstest"
+	"holdfast/tests/harness/logtest"
 )
 
 func must[T any](v T, err error) T {
@@ -167,7 +168,7 @@ func TestSource_ReplacesOnlyByWhatWorks(t *testing.T) {
 		first, file := issue(24 * time.Hour)
 		fs := vfs.NewMem(1)
 		write(t, fs, "/broker.pem", file)
-		var said bytes.Buffer
+		var said logtest.Buffer
 		s, err := certs.Open(certs.Options{Name: "SSL", FS: fs, Clock: &clock.Wall{}, Log: slog.New(slog.NewTextHandler(&said, nil)),
 			TLS: config.TLS{Keystore: config.Keystore{Location: "/broker.pem"}, ClientAuth: config.ClientAuthNone}})
 		if err != nil {
@@ -319,7 +320,7 @@ func TestSource_AuthoritiesAreReplaced(t *testing.T) {
 // A broker starts with an expired certificate: its partitions are more than its listener.
 func TestSource_StartsWithAnExpiredOne(t *testing.T) {
 	i := certstest.New(t).Issue(t, pkix.Name{CommonName: "broker"}, -time.Minute)
-	var said bytes.Buffer
+	var said logtest.Buffer
 	_, err := certs.Open(certs.Options{Name: "SSL", FS: vfs.NewMem(1), Clock: clock.Real{}, Log: slog.New(slog.NewTextHandler(&said, nil)),
 		TLS: config.TLS{Keystore: config.Keystore{Key: i.KeyPEM(t), Chain: i.PEM()}, ClientAuth: config.ClientAuthNone}})
 	if err != nil || !strings.Contains(said.String(), "expired on") {

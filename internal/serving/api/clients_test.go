@@ -1,7 +1,6 @@
 package api_test
 
 import (
-	"bytes"
 	"log/slog"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/logtest"
 )
 
 // TestReplicaID_IsAnsweredAsAConsumer: and shows nothing that a consumer does not see.
@@ -65,7 +65,7 @@ func TestFetch_CutShortDoesNotWait(t *testing.T) {
 
 func TestClosed_TheLogSaysWhy(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		var said bytes.Buffer
+		var said logtest.Buffer
 		l := newLive(t)
 		l.log = slog.NewTextHandler(&said, nil)
 		l.start()

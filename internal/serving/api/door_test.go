@@ -16,13 +16,14 @@ import (
 	"holdfast/internal/security/auth"
 	"holdfast/internal/serving/api"
 	"holdfast/internal/serving/server"
+	"holdfast/tests/harness/logtest"
 )
 
 // doorRig is a broker's door without anything behind it, and how often something
 // passed.
 type doorRig struct {
 	door   *api.Door
-	said   lines // warnings
+	said   logtest.Buffer // warnings
 	ground *env.Test
 	secret auth.Secret
 	passed int

@@ -19,6 +19,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/logtest"
 )
 
 // Listeners that want a login: on one of them it is valid for three seconds.
@@ -354,7 +355,7 @@ func TestLogin_StrangersPayForWhatTheySend(t *testing.T) {
 // TestLogin_ARefusedTokenIsNoted: also where the client hangs up as soon as it hears of it, as some do.
 func TestLogin_ARefusedTokenIsNoted(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		said := new(lines)
+		said := new(logtest.Buffer)
 		l := newLive(t, config.Setting{Key: "listeners", Value: "SASL_PLAINTEXT://" + loginAddress},
 			config.Setting{Key: "sasl.enabled.mechanisms", Value: "OAUTHBEARER"},
 			config.Setting{Key: "sasl.oauthbearer.jwks.endpoint.url", Value: "file:///keys.json"},

@@ -1,18 +1,17 @@
 package api_test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/logtest"
 )
 
 // TestOlderVersions_GetOlderCodes: a client that does not know a code gives up where it
@@ -99,7 +98,7 @@ func TestFirstVersions_MakeTopicsAndCommit(t *testing.T) {
 // otherwise, and says no more than EOF.
 func TestMessageSets_AreRefusedWithAReason(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		log := new(lines)
+		log := new(logtest.Buffer)
 		l := newLive(t)
 		l.log = slog.NewTextHandler(log, nil)
 		l.start()
@@ -117,29 +116,11 @@ func TestMessageSets_AreRefusedWithAReason(t *testing.T) {
 	})
 }
 
-// lines is a log that several goroutines write and one reads.
-type lines struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *lines) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(b)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.String()
-}
-
 // TestTransactions_AreRefusedAtOnce: each client gets a code at which it gives up, and the
 // log says who wanted what.
 func TestTransactions_AreRefusedAtOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		log := new(lines)
+		log := new(logtest.Buffer)
 		l := newLive(t)
 		l.log = slog.NewTextHandler(log, nil)
 		l.start()

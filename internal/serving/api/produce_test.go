@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/logtest"
 )
 
 // codes are the answers by partition, in the order of the response.
@@ -159,7 +160,7 @@ func TestProduce_BatchLargerThanASegment(t *testing.T) {
 func TestProduce_WarnNamesEachClientOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := newLive(t)
-		said := new(lines)
+		said := new(logtest.Buffer)
 		l.log = slog.NewTextHandler(said, nil)
 		l.start()
 		defer l.stop()

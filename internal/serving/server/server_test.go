@@ -24,6 +24,7 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/api"
 	"holdfast/internal/serving/server"
+	"holdfast/tests/harness/logtest"
 )
 
 // echo answers every request with its correlation id in the header. Version 1
@@ -139,7 +140,7 @@ type world struct {
 	net    *vnet.Mem
 	echo   *echo
 	wall   *clock.Wall
-	said   bytes.Buffer // the log, to be read when all goroutines of the bubble rest
+	said   logtest.Buffer
 }
 
 func start(t *testing.T, change func(*server.Limits)) *world {

@@ -87,6 +87,9 @@ func ReleasedBinary(tb testing.TB) string {
 	return BinaryOf(tb, Released)
 }
 
+// releases lets one test of this process build a release, while the others wait for it.
+var releases sync.Mutex
+
 // BinaryOf is the broker of a commit. It is built once for each user, not for each process:
 // its source never changes.
 func BinaryOf(tb testing.TB, commit string) string {
@@ -96,6 +99,8 @@ func BinaryOf(tb testing.TB, commit string) string {
 		tb.Fatal(err)
 	}
 	path := filepath.Join(caches, "holdfast", "released", commit)
+	releases.Lock()
+	defer releases.Unlock()
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
@@ -105,7 +110,7 @@ func BinaryOf(tb testing.TB, commit string) string {
 	return path
 }
 
-// buildCommit builds the broker of a commit. Whoever does the same meanwhile gets the same file.
+// buildCommit builds the broker of a commit. Another process that does the same meanwhile gets the same file.
 func buildCommit(commit, path string) error {
 	dir, err := os.MkdirTemp("", "holdfast-rig-source-")
 	if err != nil {

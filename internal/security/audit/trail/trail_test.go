@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/audit/trail"
+	"holdfast/tests/harness/logtest"
 )
 
 const name = "/var/log/audit.log"
@@ -29,7 +30,7 @@ type rig struct {
 	ground *env.Test
 	*trail.Trail
 	full atomic.Bool
-	said bytes.Buffer
+	said logtest.Buffer
 	stop func()
 }
 
