@@ -19,6 +19,7 @@ const brokerIntro = "Set them in the file of `holdfast server --config FILE`, in
 	"A variable begins with `HOLDFAST_`, `KAFKA_CFG_` or `KAFKA_`, the strongest first: `HOLDFAST_LOG_DIRS` is `log.dirs`." + `
 
 - *dynamic*: ` + "`holdfast cluster config set`" + ` changes it while the broker runs. The others need a restart.
+- *for the whole cluster*: a file may not have it. It is set only while the cluster runs.
 - *per listener*: ` + "`listener.name.NAME.`" + ` before it sets it for one listener, whose name is in lower case there.
 - *secret*: its value is never shown.
 - *deprecated*: it is listed only where it is set.`
