@@ -23,6 +23,9 @@ type Broker struct {
 	Cluster
 	Audit
 	Access
+	Transactions   Transactions
+	ConsumerGroups ConsumerGroups
+
 	strict bool // access rules are enforced, whatever the cluster says
 
 	layers layers
@@ -316,6 +319,8 @@ func (b *Broker) fill(v map[string]Value) {
 		MaxSession:               millis(v["group.max.session.timeout.ms"].Int),
 		GroupMaxSize:             int(v["group.max.size"].Int),
 	}
+	b.Transactions = transactionsOf(v)
+	b.ConsumerGroups = consumerGroupsOf(v)
 	b.Cluster = Cluster{
 		Role:              roleOf(v["process.roles"].List),
 		Bootstrap:         v["bootstrap"].List,

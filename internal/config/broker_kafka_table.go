@@ -3,8 +3,8 @@ package config
 // brokerKafkaTable is what Kafka 4.3 lists besides, for rooms that do not exist
 // here, or not yet. Names of Java classes that Kafka has by default are left out.
 var brokerKafkaTable = keysOf(Low, []ignoredKey{
-	{"add.partitions.to.txn.retry.backoff.max.ms", Int, "100", "retry backoff max ms of transactions", notTxn},
-	{"add.partitions.to.txn.retry.backoff.ms", Int, "20", "retry backoff ms of transactions", notTxn},
+	{"add.partitions.to.txn.retry.backoff.max.ms", Int, "100", "retry backoff max ms of transactions", noTuning},
+	{"add.partitions.to.txn.retry.backoff.ms", Int, "20", "retry backoff ms of transactions", noTuning},
 	{"alter.log.dirs.replication.quota.window.num", Int, "11", "window num of the quota of moving replicas", notThrottled},
 	{"alter.log.dirs.replication.quota.window.size.seconds", Int, "1", "window size seconds of the quota of moving replicas", notThrottled},
 	{"client.quota.callback.class", Class, "", "the class that decides about quotas", noCallback},
@@ -22,15 +22,9 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"delegation.token.max.lifetime.ms", Long, "604800000", "max lifetime ms of delegation tokens", noTokens},
 	{"delegation.token.secret.key", Password, "", "secret key of delegation tokens", noTokens},
 	{"follower.fetch.last.tiered.offset.enable", Bool, "false", "whether a new follower starts at the end of remote storage", notTiered},
-	{"group.consumer.assignment.interval.ms", Int, "1000", "assignment interval ms of groups of the consumer protocol", notGroups},
-	{"group.consumer.assignors", List, "uniform,range", "assignors of groups of the consumer protocol", notGroups},
-	{"group.consumer.max.assignment.interval.ms", Int, "15000", "max assignment interval ms of groups of the consumer protocol", notGroups},
-	{"group.consumer.max.heartbeat.interval.ms", Int, "15000", "max heartbeat interval ms of groups of the consumer protocol", notGroups},
-	{"group.consumer.max.session.timeout.ms", Int, "60000", "max session timeout ms of groups of the consumer protocol", notGroups},
-	{"group.consumer.migration.policy", String, "bidirectional", "migration policy of groups of the consumer protocol", notGroups},
-	{"group.consumer.min.assignment.interval.ms", Int, "0", "min assignment interval ms of groups of the consumer protocol", notGroups},
-	{"group.consumer.min.heartbeat.interval.ms", Int, "5000", "min heartbeat interval ms of groups of the consumer protocol", notGroups},
-	{"group.consumer.min.session.timeout.ms", Int, "45000", "min session timeout ms of groups of the consumer protocol", notGroups},
+	{"group.consumer.assignment.interval.ms", Int, "1000", "assignment interval ms of groups of the consumer protocol", noTuning},
+	{"group.consumer.max.assignment.interval.ms", Int, "15000", "max assignment interval ms of groups of the consumer protocol", noTuning},
+	{"group.consumer.min.assignment.interval.ms", Int, "0", "min assignment interval ms of groups of the consumer protocol", noTuning},
 	{"group.coordinator.append.linger.ms", Int, "-1", "append linger ms of the group coordinator", noThreads},
 	{"group.coordinator.background.threads", Int, "2", "background threads of the group coordinator", noThreads},
 	{"group.coordinator.cached.buffer.max.bytes", Int, "1048588", "cached buffer max bytes of the group coordinator", noThreads},
@@ -150,9 +144,9 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"share.fetch.purgatory.purge.interval.requests", Int, "1000", "fetch purgatory purge interval requests of share groups", notGroups},
 	{"socket.connection.setup.timeout.max.ms", Long, "30000", "connection setup timeout max ms of connections between brokers", notReplicated},
 	{"socket.connection.setup.timeout.ms", Long, "10000", "connection setup timeout ms of connections between brokers", notReplicated},
-	{"transaction.remove.expired.transaction.cleanup.interval.ms", Int, "3600000", "remove expired transaction cleanup interval ms of transactions", notTxn},
-	{"transaction.state.log.load.buffer.size", Int, "5242880", "state log load buffer size of transactions", notTxn},
-	{"transaction.two.phase.commit.enable", Bool, "false", "two phase commit enable of transactions", notTxn},
+	{"transaction.remove.expired.transaction.cleanup.interval.ms", Int, "3600000", "remove expired transaction cleanup interval ms of transactions", noTuning},
+	{"transaction.state.log.load.buffer.size", Int, "5242880", "state log load buffer size of transactions", noTuning},
+	{"transaction.two.phase.commit.enable", Bool, "false", "two phase commit enable of transactions", "two-phase commit is not supported"},
 })
 
 // changeableInKafka are settings without effect here that Kafka lets tools change

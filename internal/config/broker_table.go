@@ -4,9 +4,8 @@ package config
 const (
 	notReplicated = "replication has its own fixed limits"
 	votersAgree   = "the brokers in bootstrap choose the voters themselves"
-	notGroups     = "only the classic group protocol is supported yet"
+	notGroups     = "share groups and streams groups are not supported"
 	noTuning      = "it needs no tuning here"
-	notTxn        = "transactions are not supported yet"
 	noTokens      = "delegation tokens are not supported"
 	noKerberos    = "Kerberos is not supported"
 	ownSecret     = "brokers use connections of their own, protected by broker.secret.file"
@@ -188,17 +187,9 @@ var brokerLaterTable = keysOf(Low, []ignoredKey{
 	{"offsets.load.buffer.size", Int, "5242880", "the read size when offsets are loaded", noTuning},
 	{"group.coordinator.threads", Int, "4", "the threads of the coordinator", noThreads},
 	{"group.coordinator.rebalance.protocols", List, "classic,consumer,streams", "the supported group protocols", notGroups},
-	{"group.consumer.session.timeout.ms", Int, "45000", "the session timeout of consumer groups", notGroups},
-	{"group.consumer.heartbeat.interval.ms", Int, "5000", "the heartbeat interval of consumer groups", notGroups},
-	{"group.consumer.max.size", Int, "2147483647", "the most members of a consumer group", notGroups},
-	{"transaction.state.log.replication.factor", Short, "", "the replication factor of the transaction log", notTxn},
-	{"transaction.state.log.min.isr", Int, "", "the min ISR of the transaction log", notTxn},
-	{"transaction.state.log.num.partitions", Int, "50", "the partitions of the transaction log", notTxn},
-	{"transaction.state.log.segment.bytes", Int, "104857600", "the segment size of the transaction log", notTxn},
-	{"transaction.max.timeout.ms", Int, "900000", "the longest transaction", notTxn},
-	{"transactional.id.expiration.ms", Int, "604800000", "how long a silent transactional id is kept", notTxn},
-	{"transaction.abort.timed.out.transaction.cleanup.interval.ms", Int, "10000", "how often late transactions are aborted", notTxn},
-	{"transaction.partition.verification.enable", Bool, "true", "whether produce checks its transaction", notTxn},
+	{"transaction.state.log.min.isr", Int, "", "the min ISR of the transaction log", "min.insync.replicas counts for it, as for other topics"},
+	{"transaction.abort.timed.out.transaction.cleanup.interval.ms", Int, "10000", "how often late transactions are aborted", noTuning},
+	{"transaction.partition.verification.enable", Bool, "true", "whether produce checks its transaction", "every transaction is verified"},
 	{"share.coordinator.state.topic.replication.factor", Short, "", "the replication factor of the share-group state", notGroups},
 	{"share.coordinator.state.topic.min.isr", Short, "", "the min ISR of the share-group state", notGroups},
 	{"share.coordinator.state.topic.num.partitions", Int, "50", "the partitions of the share-group state", notGroups},
@@ -313,9 +304,9 @@ var families = []family{
 	{"rlmm.config.", notTiered, true},
 	{"group.share.", notGroups, false},
 	{"group.streams.", notGroups, false},
-	{"group.consumer.", notGroups, false},
+	{"group.consumer.", noTuning, false},
 	{"share.coordinator.", notGroups, false},
-	{"transaction.state.log.", notTxn, false},
+	{"transaction.state.log.", noTuning, false},
 	{"controller.quorum.", notReplicated, false},
 	{"controller.quota.", fixedWindow, false},
 	{"replication.quota.", notThrottled, false},

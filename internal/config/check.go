@@ -186,11 +186,11 @@ func unsafeCost(s Setting, final func(string) string) string {
 		}
 	case "log.dirs", "log.dir":
 		return temporaryCost(value)
-	case "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "share.coordinator.state.topic.replication.factor":
+	case "offsets.topic.replication.factor", "share.coordinator.state.topic.replication.factor":
 		if value == "1" {
 			return "an internal topic has a single copy; if its disk is lost, so is what groups and transactions have committed"
 		}
-	case "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr":
+	case "share.coordinator.state.topic.min.isr":
 		if value == "1" {
 			return "writes to an internal topic are acknowledged with a single copy; if its disk is lost, so are committed offsets"
 		}

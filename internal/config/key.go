@@ -212,6 +212,7 @@ func distance(a, b string) int {
 
 var (
 	topicIndex  = newIndex(topicTable)
-	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, brokerClusterTable, brokerLogTable, brokerLaterTable,
+	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, coordinatorsTable, brokerClusterTable, brokerLogTable,
+		brokerLaterTable,
 		brokerIgnoredTable, brokerKafkaTable)
 )

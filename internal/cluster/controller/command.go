@@ -19,6 +19,8 @@ const Default = -1
 type CreateTopics struct {
 	Topics       []NewTopic
 	ValidateOnly bool
+	// Own says that a broker wants the topics for itself: they may have reserved names.
+	Own bool `json:",omitzero"`
 }
 
 // NewTopic is a topic to be made. With Assignments, Partitions and

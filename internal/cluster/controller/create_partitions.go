@@ -38,7 +38,8 @@ func (d *decision) addPartitions(m *MorePartitions, asked int, result *TopicResu
 		return refuse(kafka.ErrUnknownTopicOrPartition, "there is no topic %s", clip(m.Topic))
 	}
 	if internal(t.Name) {
-		return refuse(kafka.ErrInvalidRequest, "the number of partitions of %s decides which broker coordinates a group: it cannot change", t.Name)
+		return refuse(kafka.ErrInvalidRequest, "the number of partitions of %s decides which broker coordinates what: it cannot change",
+			t.Name)
 	}
 	first := t.Partitions[0]
 	factor := len(first.Replicas) - len(first.Removing)

@@ -12,7 +12,8 @@ import (
 )
 
 func (c CreateTopics) decide(d *decision) (Reply, error) {
-	n := naming{taken: map[string]bool{}, folded: map[string]string{}, asked: map[string]int{}, ignoresCase: d.in.IgnoresCase}
+	n := naming{taken: map[string]bool{}, folded: map[string]string{}, asked: map[string]int{}, ignoresCase: d.in.IgnoresCase,
+		own: c.Own}
 	for _, t := range c.Topics {
 		n.asked[t.Name]++
 	}
@@ -43,6 +44,7 @@ type naming struct {
 	// finds topics by their names in lower case.
 	ignoresCase bool
 	lower       map[string]string
+	own         bool // see CreateTopics
 }
 
 // check refuses a name that is not free.
@@ -80,6 +82,9 @@ func (n *naming) take(name string) {
 // createTopic decides on one topic and fills the result.
 func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Error {
 	if err := n.check(d.image, t.Name); err != nil {
+		return err
+	}
+	if err := d.checkReserved(t.Name, n.own); err != nil {
 		return err
 	}
 	overrides, err := overridesOf(t.Configs)
@@ -174,6 +179,9 @@ func (d *decision) plan(t *NewTopic) (plan, *Error) {
 	usable := d.placement().usable()
 	if p.partitions == Default {
 		p.partitions = d.settings().Partitions
+	}
+	if t.Name == kafka.TransactionsTopic {
+		p.factor = transactionsFactor(d.settings(), usable)
 	}
 	if p.factor == Default {
 		p.factor = d.settings().EffectiveReplicationFactor(usable)

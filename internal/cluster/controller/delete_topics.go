@@ -58,8 +58,8 @@ func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.T
 		return nil, refuse(kafka.ErrUnknownTopicID, "there is no topic with id %s", ref.ID)
 	case asked[t.ID] > 1:
 		return nil, refuse(kafka.ErrInvalidRequest, "topic %s is listed twice", t.Name)
-	case internal(t.Name):
-		return nil, refuse(kafka.ErrPolicyViolation, "%s contains the offsets of consumer groups, and cannot be deleted", t.Name)
+	case t.Name == offsetsTopic, t.Name == kafka.TransactionsTopic && d.image.FeatureLevel() >= meta.LevelTransactions:
+		return nil, refuse(kafka.ErrPolicyViolation, "%s contains %s, and cannot be deleted", t.Name, contentOf(t.Name))
 	case !d.settings().DeleteTopics:
 		return nil, refuse(kafka.ErrTopicDeletionDisabled, "the deletion of topics is disabled (delete.topic.enable)")
 	}
@@ -67,9 +67,17 @@ func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.T
 }
 
 // internalTopics hold what the brokers themselves remember.
-var internalTopics = []string{offsetsTopic, "__transaction_state"}
+var internalTopics = []string{offsetsTopic, kafka.TransactionsTopic}
 
 func internal(name string) bool { return slices.Contains(internalTopics, name) }
+
+// contentOf says what an internal topic holds.
+func contentOf(name string) string {
+	if name == kafka.TransactionsTopic {
+		return "the state of transactions"
+	}
+	return "the offsets of consumer groups"
+}
 
 // checkInternal refuses settings under which what the brokers remember would be
 // forgotten. Kafka takes them, and the groups' positions go with the next
@@ -79,9 +87,9 @@ func checkInternal(name string, settings config.Topic) *Error {
 	case !internal(name):
 		return nil
 	case !settings.Compact || settings.Delete:
-		return refuse(kafka.ErrPolicyViolation, "%s contains the offsets of consumer groups: its cleanup.policy must be compact", name)
+		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its cleanup.policy must be compact", name, contentOf(name))
 	case settings.Durability == config.DurabilityPageCache:
-		return refuse(kafka.ErrPolicyViolation, "%s contains the offsets of consumer groups: its durability must be fsync", name)
+		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its durability must be fsync", name, contentOf(name))
 	}
 	return nil
 }

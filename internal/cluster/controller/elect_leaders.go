@@ -64,7 +64,10 @@ func (c BalanceLeaders) decide(d *decision) (Reply, error) {
 	var away []func()
 	for t, p := range d.image.Unsettled() {
 		healthy = healthy && p.Leader != kafka.NoBroker
-		if internal(t.Name) || p.Leader == p.Replicas[0] || p.IsReassigning() || len(p.ISR) < len(p.Replicas) || len(away) == most {
+		if t.Name == offsetsTopic { // its leader chooses the moment
+			continue
+		}
+		if p.Leader == p.Replicas[0] || p.IsReassigning() || len(p.ISR) < len(p.Replicas) || len(away) == most {
 			continue
 		}
 		away = append(away, func() {

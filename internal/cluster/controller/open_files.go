@@ -1,12 +1,13 @@
 package controller
 
 import (
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
 // offsetsTopic is made at the first request of a group. It must find room then.
-const offsetsTopic = "__consumer_offsets"
+const offsetsTopic = kafka.OffsetsTopic
 
 // checkOpenFiles refuses partitions that the brokers could not keep open. The limit is that
 // of the node that decides; brokers are taken to be alike, and one that can open fewer
@@ -24,8 +25,12 @@ func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 		s := d.settings()
 		replicas += s.OffsetsPartitions * max(1, s.OffsetsReplicationFactor, s.EffectiveReplicationFactor(hosts))
 	}
+	if d.image.FeatureLevel() >= meta.LevelTransactions && d.image.TopicByName(kafka.TransactionsTopic) == nil {
+		replicas += d.settings().Transactions.Partitions * transactionsFactor(d.settings(), hosts)
+	}
 	if replicas > most*hosts {
-		return refuse(kafka.ErrPolicyViolation, "the cluster would have %d replicas on %d broker(s), with those of the groups' own topic, but a broker keeps at most %d open, because %s",
+		return refuse(kafka.ErrPolicyViolation, "the cluster would have %d replicas on %d broker(s), with those of the internal topics, "+
+			"but a broker keeps at most %d open, because %s",
 			replicas, hosts, most, config.RaiseOpenFiles(d.in.OpenFiles))
 	}
 	d.replicas += partitions * factor

@@ -179,8 +179,8 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 
 // internalFactor is the replication factor that an internal topic should have.
 func (d *decision) internalFactor(topic string, live int) int {
-	if n := d.settings().OffsetsReplicationFactor; topic == "__consumer_offsets" && n > 0 {
-		return min(n, live)
+	if topic == kafka.TransactionsTopic {
+		return min(transactionsFactor(d.settings(), live), live)
 	}
-	return min(d.settings().EffectiveReplicationFactor(live), live)
+	return min(offsetsFactor(d.settings(), live), live)
 }

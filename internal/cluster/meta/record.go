@@ -76,7 +76,7 @@ type FeatureLevel uint16
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelDeletion
+	FeatureLevelMax FeatureLevel = LevelTransactions
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -107,6 +107,10 @@ const LevelCompaction FeatureLevel = 8
 // LevelDeletion allows the metadata to say what may be deleted, and what was: one policy for all
 // brokers, and a ledger of losses.
 const LevelDeletion FeatureLevel = 9
+
+// LevelTransactions allows transactions, groups of the consumer protocol and the settings of single
+// groups. An older program would serve aborted records, and take their offsets for committed.
+const LevelTransactions FeatureLevel = 10
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

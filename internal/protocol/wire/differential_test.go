@@ -65,6 +65,8 @@ var ownMembers = map[string]ownMember{
 	"ElectLeadersRequest.AcceptReason": {AcceptReasonTag, 0},
 	"ElectLeadersResponse.Message":     {MessageTag, 0},
 
+	"WriteTxnMarkersResponse.Message": {MessageTag, 0},
+
 	"DescribeClusterRequest.Route":   {100, 0},
 	"DescribeClusterRequest.Member":  {101, -1},
 	"DescribeClusterResponse.Report": {100, 0},

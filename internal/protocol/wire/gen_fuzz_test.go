@@ -48,6 +48,16 @@ func FuzzOffsetForLeaderEpochRequest(f *testing.F) {
 func FuzzOffsetForLeaderEpochResponse(f *testing.F) {
 	fuzzMessage(f, NewResponse(KeyOffsetForLeaderEpoch))
 }
+func FuzzAddPartitionsToTxnRequest(f *testing.F)  { fuzzMessage(f, NewRequest(KeyAddPartitionsToTxn)) }
+func FuzzAddPartitionsToTxnResponse(f *testing.F) { fuzzMessage(f, NewResponse(KeyAddPartitionsToTxn)) }
+func FuzzAddOffsetsToTxnRequest(f *testing.F)     { fuzzMessage(f, NewRequest(KeyAddOffsetsToTxn)) }
+func FuzzAddOffsetsToTxnResponse(f *testing.F)    { fuzzMessage(f, NewResponse(KeyAddOffsetsToTxn)) }
+func FuzzEndTxnRequest(f *testing.F)              { fuzzMessage(f, NewRequest(KeyEndTxn)) }
+func FuzzEndTxnResponse(f *testing.F)             { fuzzMessage(f, NewResponse(KeyEndTxn)) }
+func FuzzWriteTxnMarkersRequest(f *testing.F)     { fuzzMessage(f, NewRequest(KeyWriteTxnMarkers)) }
+func FuzzWriteTxnMarkersResponse(f *testing.F)    { fuzzMessage(f, NewResponse(KeyWriteTxnMarkers)) }
+func FuzzTxnOffsetCommitRequest(f *testing.F)     { fuzzMessage(f, NewRequest(KeyTxnOffsetCommit)) }
+func FuzzTxnOffsetCommitResponse(f *testing.F)    { fuzzMessage(f, NewResponse(KeyTxnOffsetCommit)) }
 func FuzzDescribeACLsRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyDescribeACLs)) }
 func FuzzDescribeACLsResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyDescribeACLs)) }
 func FuzzCreateACLsRequest(f *testing.F)          { fuzzMessage(f, NewRequest(KeyCreateACLs)) }
@@ -160,6 +170,12 @@ func FuzzConsumerGroupHeartbeatRequest(f *testing.F) {
 func FuzzConsumerGroupHeartbeatResponse(f *testing.F) {
 	fuzzMessage(f, NewResponse(KeyConsumerGroupHeartbeat))
 }
+func FuzzConsumerGroupDescribeRequest(f *testing.F) {
+	fuzzMessage(f, NewRequest(KeyConsumerGroupDescribe))
+}
+func FuzzConsumerGroupDescribeResponse(f *testing.F) {
+	fuzzMessage(f, NewResponse(KeyConsumerGroupDescribe))
+}
 func FuzzGetTelemetrySubscriptionsRequest(f *testing.F) {
 	fuzzMessage(f, NewRequest(KeyGetTelemetrySubscriptions))
 }
@@ -178,25 +194,37 @@ func FuzzDescribeTopicPartitionsRequest(f *testing.F) {
 func FuzzDescribeTopicPartitionsResponse(f *testing.F) {
 	fuzzMessage(f, NewResponse(KeyDescribeTopicPartitions))
 }
-func FuzzBrokerHelloRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeyBrokerHello)) }
-func FuzzBrokerHelloResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyBrokerHello)) }
-func FuzzBrokerProofRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeyBrokerProof)) }
-func FuzzBrokerProofResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyBrokerProof)) }
-func FuzzFoundingProbeRequest(f *testing.F)    { fuzzMessage(f, NewRequest(KeyFoundingProbe)) }
-func FuzzFoundingProbeResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeyFoundingProbe)) }
-func FuzzRaftMessagesRequest(f *testing.F)     { fuzzMessage(f, NewRequest(KeyRaftMessages)) }
-func FuzzRaftMessagesResponse(f *testing.F)    { fuzzMessage(f, NewResponse(KeyRaftMessages)) }
-func FuzzSubmitCommandRequest(f *testing.F)    { fuzzMessage(f, NewRequest(KeySubmitCommand)) }
-func FuzzSubmitCommandResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeySubmitCommand)) }
-func FuzzPullMetadataRequest(f *testing.F)     { fuzzMessage(f, NewRequest(KeyPullMetadata)) }
-func FuzzPullMetadataResponse(f *testing.F)    { fuzzMessage(f, NewResponse(KeyPullMetadata)) }
-func FuzzReplicaProgressRequest(f *testing.F)  { fuzzMessage(f, NewRequest(KeyReplicaProgress)) }
-func FuzzReplicaProgressResponse(f *testing.F) { fuzzMessage(f, NewResponse(KeyReplicaProgress)) }
-func FuzzReportHeartbeatRequest(f *testing.F)  { fuzzMessage(f, NewRequest(KeyReportHeartbeat)) }
-func FuzzReportHeartbeatResponse(f *testing.F) { fuzzMessage(f, NewResponse(KeyReportHeartbeat)) }
-func FuzzReportDeadRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyReportDead)) }
-func FuzzReportDeadResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyReportDead)) }
-func FuzzReplicaLogsRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeyReplicaLogs)) }
-func FuzzReplicaLogsResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyReplicaLogs)) }
-func FuzzReportUsageRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeyReportUsage)) }
-func FuzzReportUsageResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyReportUsage)) }
+func FuzzShareGroupHeartbeatRequest(f *testing.F) { fuzzMessage(f, NewRequest(KeyShareGroupHeartbeat)) }
+func FuzzShareGroupHeartbeatResponse(f *testing.F) {
+	fuzzMessage(f, NewResponse(KeyShareGroupHeartbeat))
+}
+func FuzzShareGroupDescribeRequest(f *testing.F)  { fuzzMessage(f, NewRequest(KeyShareGroupDescribe)) }
+func FuzzShareGroupDescribeResponse(f *testing.F) { fuzzMessage(f, NewResponse(KeyShareGroupDescribe)) }
+func FuzzBrokerHelloRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyBrokerHello)) }
+func FuzzBrokerHelloResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyBrokerHello)) }
+func FuzzBrokerProofRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyBrokerProof)) }
+func FuzzBrokerProofResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyBrokerProof)) }
+func FuzzFoundingProbeRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyFoundingProbe)) }
+func FuzzFoundingProbeResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyFoundingProbe)) }
+func FuzzRaftMessagesRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyRaftMessages)) }
+func FuzzRaftMessagesResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyRaftMessages)) }
+func FuzzSubmitCommandRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeySubmitCommand)) }
+func FuzzSubmitCommandResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeySubmitCommand)) }
+func FuzzPullMetadataRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyPullMetadata)) }
+func FuzzPullMetadataResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyPullMetadata)) }
+func FuzzReplicaProgressRequest(f *testing.F)     { fuzzMessage(f, NewRequest(KeyReplicaProgress)) }
+func FuzzReplicaProgressResponse(f *testing.F)    { fuzzMessage(f, NewResponse(KeyReplicaProgress)) }
+func FuzzReportHeartbeatRequest(f *testing.F)     { fuzzMessage(f, NewRequest(KeyReportHeartbeat)) }
+func FuzzReportHeartbeatResponse(f *testing.F)    { fuzzMessage(f, NewResponse(KeyReportHeartbeat)) }
+func FuzzReportDeadRequest(f *testing.F)          { fuzzMessage(f, NewRequest(KeyReportDead)) }
+func FuzzReportDeadResponse(f *testing.F)         { fuzzMessage(f, NewResponse(KeyReportDead)) }
+func FuzzReplicaLogsRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyReplicaLogs)) }
+func FuzzReplicaLogsResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyReplicaLogs)) }
+func FuzzReportUsageRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyReportUsage)) }
+func FuzzReportUsageResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyReportUsage)) }
+func FuzzWriteMarkersRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyWriteMarkers)) }
+func FuzzWriteMarkersResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyWriteMarkers)) }
+func FuzzVerifyTransactionRequest(f *testing.F)   { fuzzMessage(f, NewRequest(KeyVerifyTransaction)) }
+func FuzzVerifyTransactionResponse(f *testing.F)  { fuzzMessage(f, NewResponse(KeyVerifyTransaction)) }
+func FuzzFindTransactionsRequest(f *testing.F)    { fuzzMessage(f, NewRequest(KeyFindTransactions)) }
+func FuzzFindTransactionsResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeyFindTransactions)) }

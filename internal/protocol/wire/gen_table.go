@@ -129,11 +129,11 @@ var apis = [...]API{
 	21: {Key: KeyDeleteRecords, Name: "DeleteRecords", MaxVersion: 2, FlexibleSince: 2, FrameCap: 3932160, DecodeFactor: 17},
 	22: {Key: KeyInitProducerID, Name: "InitProducerId", MaxVersion: 5, FlexibleSince: 2, FrameCap: 262144, DecodeFactor: 2},
 	23: {Key: KeyOffsetForLeaderEpoch, Name: "OffsetForLeaderEpoch", MaxVersion: 4, FlexibleSince: 4, FrameCap: 3932160, DecodeFactor: 17},
-	24: {Key: KeyAddPartitionsToTxn, Name: "AddPartitionsToTxn", MaxVersion: 5, FlexibleSince: 3},
-	25: {Key: KeyAddOffsetsToTxn, Name: "AddOffsetsToTxn", MaxVersion: 4, FlexibleSince: 3},
-	26: {Key: KeyEndTxn, Name: "EndTxn", MaxVersion: 5, FlexibleSince: 3},
-	27: {Key: KeyWriteTxnMarkers, Name: "WriteTxnMarkers", MaxVersion: 2, FlexibleSince: 1},
-	28: {Key: KeyTxnOffsetCommit, Name: "TxnOffsetCommit", MaxVersion: 5, FlexibleSince: 3},
+	24: {Key: KeyAddPartitionsToTxn, Name: "AddPartitionsToTxn", MaxVersion: 5, FlexibleSince: 3, FrameCap: 3932160, DecodeFactor: 17},
+	25: {Key: KeyAddOffsetsToTxn, Name: "AddOffsetsToTxn", MaxVersion: 4, FlexibleSince: 3, FrameCap: 262144, DecodeFactor: 2},
+	26: {Key: KeyEndTxn, Name: "EndTxn", MaxVersion: 5, FlexibleSince: 3, FrameCap: 262144, DecodeFactor: 2},
+	27: {Key: KeyWriteTxnMarkers, Name: "WriteTxnMarkers", MaxVersion: 2, FlexibleSince: 1, FrameCap: 3932160, DecodeFactor: 17},
+	28: {Key: KeyTxnOffsetCommit, Name: "TxnOffsetCommit", MaxVersion: 5, FlexibleSince: 3, FrameCap: 3932160, DecodeFactor: 17},
 	29: {Key: KeyDescribeACLs, Name: "DescribeAcls", MaxVersion: 3, FlexibleSince: 2, FrameCap: 262144, DecodeFactor: 2},
 	30: {Key: KeyCreateACLs, Name: "CreateAcls", MaxVersion: 3, FlexibleSince: 2, FrameCap: 6684672, DecodeFactor: 10},
 	31: {Key: KeyDeleteACLs, Name: "DeleteAcls", MaxVersion: 3, FlexibleSince: 2, FrameCap: 5111808, DecodeFactor: 13},
@@ -174,15 +174,15 @@ var apis = [...]API{
 	66: {Key: KeyListTransactions, Name: "ListTransactions", MaxVersion: 2, FlexibleSince: 0, FrameCap: 3342336, DecodeFactor: 20},
 	67: {Key: KeyAllocateProducerIDs, Name: "AllocateProducerIds", MaxVersion: 0, FlexibleSince: 0},
 	68: {Key: KeyConsumerGroupHeartbeat, Name: "ConsumerGroupHeartbeat", MaxVersion: 1, FlexibleSince: 0, FrameCap: 3342336, DecodeFactor: 20},
-	69: {Key: KeyConsumerGroupDescribe, Name: "ConsumerGroupDescribe", MaxVersion: 1, FlexibleSince: 0},
+	69: {Key: KeyConsumerGroupDescribe, Name: "ConsumerGroupDescribe", MaxVersion: 1, FlexibleSince: 0, FrameCap: 3342336, DecodeFactor: 20},
 	70: {Key: KeyControllerRegistration, Name: "ControllerRegistration", MaxVersion: 0, FlexibleSince: 0},
 	71: {Key: KeyGetTelemetrySubscriptions, Name: "GetTelemetrySubscriptions", MaxVersion: 0, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 2},
 	72: {Key: KeyPushTelemetry, Name: "PushTelemetry", MaxVersion: 0, FlexibleSince: 0, FrameCap: 2097152, DecodeFactor: 2},
 	73: {Key: KeyAssignReplicasToDirs, Name: "AssignReplicasToDirs", MaxVersion: 0, FlexibleSince: 0},
 	74: {Key: KeyListConfigResources, Name: "ListConfigResources", MaxVersion: 1, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 	75: {Key: KeyDescribeTopicPartitions, Name: "DescribeTopicPartitions", MaxVersion: 0, FlexibleSince: 0, FrameCap: 6684672, DecodeFactor: 10},
-	76: {Key: KeyShareGroupHeartbeat, Name: "ShareGroupHeartbeat", MaxVersion: 1, FlexibleSince: 0},
-	77: {Key: KeyShareGroupDescribe, Name: "ShareGroupDescribe", MaxVersion: 1, FlexibleSince: 0},
+	76: {Key: KeyShareGroupHeartbeat, Name: "ShareGroupHeartbeat", MaxVersion: 1, FlexibleSince: 0, FrameCap: 3342336, DecodeFactor: 20},
+	77: {Key: KeyShareGroupDescribe, Name: "ShareGroupDescribe", MaxVersion: 1, FlexibleSince: 0, FrameCap: 3342336, DecodeFactor: 20},
 	78: {Key: KeyShareFetch, Name: "ShareFetch", MaxVersion: 2, FlexibleSince: 0},
 	79: {Key: KeyShareAcknowledge, Name: "ShareAcknowledge", MaxVersion: 2, FlexibleSince: 0},
 	80: {Key: KeyAddRaftVoter, Name: "AddRaftVoter", MaxVersion: 1, FlexibleSince: 0},
@@ -224,6 +224,11 @@ var apiMakers = [...]maker{
 	21: {freshRequest[DeleteRecordsRequest], freshResponse[DeleteRecordsResponse]},
 	22: {freshRequest[InitProducerIDRequest], freshResponse[InitProducerIDResponse]},
 	23: {freshRequest[OffsetForLeaderEpochRequest], freshResponse[OffsetForLeaderEpochResponse]},
+	24: {freshRequest[AddPartitionsToTxnRequest], freshResponse[AddPartitionsToTxnResponse]},
+	25: {freshRequest[AddOffsetsToTxnRequest], freshResponse[AddOffsetsToTxnResponse]},
+	26: {freshRequest[EndTxnRequest], freshResponse[EndTxnResponse]},
+	27: {freshRequest[WriteTxnMarkersRequest], freshResponse[WriteTxnMarkersResponse]},
+	28: {freshRequest[TxnOffsetCommitRequest], freshResponse[TxnOffsetCommitResponse]},
 	29: {freshRequest[DescribeACLsRequest], freshResponse[DescribeACLsResponse]},
 	30: {freshRequest[CreateACLsRequest], freshResponse[CreateACLsResponse]},
 	31: {freshRequest[DeleteACLsRequest], freshResponse[DeleteACLsResponse]},
@@ -255,10 +260,13 @@ var apiMakers = [...]maker{
 	65: {freshRequest[DescribeTransactionsRequest], freshResponse[DescribeTransactionsResponse]},
 	66: {freshRequest[ListTransactionsRequest], freshResponse[ListTransactionsResponse]},
 	68: {freshRequest[ConsumerGroupHeartbeatRequest], freshResponse[ConsumerGroupHeartbeatResponse]},
+	69: {freshRequest[ConsumerGroupDescribeRequest], freshResponse[ConsumerGroupDescribeResponse]},
 	71: {freshRequest[GetTelemetrySubscriptionsRequest], freshResponse[GetTelemetrySubscriptionsResponse]},
 	72: {freshRequest[PushTelemetryRequest], freshResponse[PushTelemetryResponse]},
 	74: {freshRequest[ListConfigResourcesRequest], freshResponse[ListConfigResourcesResponse]},
 	75: {freshRequest[DescribeTopicPartitionsRequest], freshResponse[DescribeTopicPartitionsResponse]},
+	76: {freshRequest[ShareGroupHeartbeatRequest], freshResponse[ShareGroupHeartbeatResponse]},
+	77: {freshRequest[ShareGroupDescribeRequest], freshResponse[ShareGroupDescribeResponse]},
 }
 
 // PrivateFirst is the first key that brokers speak among themselves only.
@@ -266,17 +274,20 @@ const PrivateFirst kafka.APIKey = 30000
 
 // The keys that brokers speak among themselves.
 const (
-	KeyBrokerHello     kafka.APIKey = 30000
-	KeyBrokerProof     kafka.APIKey = 30001
-	KeyFoundingProbe   kafka.APIKey = 30002
-	KeyRaftMessages    kafka.APIKey = 30003
-	KeySubmitCommand   kafka.APIKey = 30004
-	KeyPullMetadata    kafka.APIKey = 30005
-	KeyReplicaProgress kafka.APIKey = 30006
-	KeyReportHeartbeat kafka.APIKey = 30007
-	KeyReportDead      kafka.APIKey = 30008
-	KeyReplicaLogs     kafka.APIKey = 30009
-	KeyReportUsage     kafka.APIKey = 30010
+	KeyBrokerHello       kafka.APIKey = 30000
+	KeyBrokerProof       kafka.APIKey = 30001
+	KeyFoundingProbe     kafka.APIKey = 30002
+	KeyRaftMessages      kafka.APIKey = 30003
+	KeySubmitCommand     kafka.APIKey = 30004
+	KeyPullMetadata      kafka.APIKey = 30005
+	KeyReplicaProgress   kafka.APIKey = 30006
+	KeyReportHeartbeat   kafka.APIKey = 30007
+	KeyReportDead        kafka.APIKey = 30008
+	KeyReplicaLogs       kafka.APIKey = 30009
+	KeyReportUsage       kafka.APIKey = 30010
+	KeyWriteMarkers      kafka.APIKey = 30011
+	KeyVerifyTransaction kafka.APIKey = 30012
+	KeyFindTransactions  kafka.APIKey = 30013
 )
 
 // private is indexed by key minus PrivateFirst.
@@ -292,6 +303,9 @@ var private = [...]API{
 	8:  {Key: KeyReportDead, Name: "ReportDead", MaxVersion: 0, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 2},
 	9:  {Key: KeyReplicaLogs, Name: "ReplicaLogs", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 3},
 	10: {Key: KeyReportUsage, Name: "ReportUsage", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
+	11: {Key: KeyWriteMarkers, Name: "WriteMarkers", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
+	12: {Key: KeyVerifyTransaction, Name: "VerifyTransaction", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 3},
+	13: {Key: KeyFindTransactions, Name: "FindTransactions", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 }
 
 // privateMakers is indexed as private.
@@ -307,4 +321,7 @@ var privateMakers = [...]maker{
 	8:  {freshRequest[ReportDeadRequest], freshResponse[ReportDeadResponse]},
 	9:  {freshRequest[ReplicaLogsRequest], freshResponse[ReplicaLogsResponse]},
 	10: {freshRequest[ReportUsageRequest], freshResponse[ReportUsageResponse]},
+	11: {freshRequest[WriteMarkersRequest], freshResponse[WriteMarkersResponse]},
+	12: {freshRequest[VerifyTransactionRequest], freshResponse[VerifyTransactionResponse]},
+	13: {freshRequest[FindTransactionsRequest], freshResponse[FindTransactionsResponse]},
 }

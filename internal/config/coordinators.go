@@ -1,0 +1,109 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// Transactions are the settings of transactions and of their internal topic.
+type Transactions struct {
+	Partitions        int
+	ReplicationFactor int // 0: as the internal topic of groups
+	SegmentBytes      int64
+	MaxTimeout        time.Duration
+	IDExpiration      time.Duration
+}
+
+// ConsumerGroups are the settings of groups of the consumer protocol (KIP-848).
+type ConsumerGroups struct {
+	Session, Heartbeat time.Duration
+	// The bounds of what a single group may be given.
+	MinSession, MaxSession     time.Duration
+	MinHeartbeat, MaxHeartbeat time.Duration
+	MaxSize                    int
+	Assignors                  []string // the first is the default
+	// Upgrade and Downgrade say whether a group with members may change from the classic protocol, and back to it.
+	Upgrade, Downgrade bool
+}
+
+var coordinatorsTable = []Key{
+	{Name: "transaction.state.log.num.partitions", Type: Int, Default: "50", Rule: between(1, 1000), Importance: High,
+		Doc: "The partitions of the internal topic of transactions. It applies when the topic is created, at the first transaction."},
+	{Name: "transaction.state.log.replication.factor", Type: Short, Derived: "as the internal topic of consumer groups",
+		Rule: between(1, 1<<15-1), Importance: High,
+		Doc: "The replication factor of the internal topic of transactions. It never has fewer replicas than that of consumer groups."},
+	{Name: "transaction.state.log.segment.bytes", Type: Int, Default: "104857600", Rule: atLeast(1 << 20), Importance: High,
+		Doc: "The segment size of the internal topic of transactions. It applies when the topic is created."},
+	{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", Rule: atLeast(1), Importance: High,
+		Doc: "The longest transaction.timeout.ms that a producer may ask for."},
+	{Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000", Rule: atLeast(1), Importance: High,
+		Doc: "How long a transactional id is remembered after its last transaction."},
+	{Name: "group.consumer.session.timeout.ms", Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium,
+		Doc: "How long a member with group.protocol=consumer may be silent before its partitions go to others."},
+	{Name: "group.consumer.min.session.timeout.ms", Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium,
+		Doc: "The shortest consumer.session.timeout.ms that a single group may be given."},
+	{Name: "group.consumer.max.session.timeout.ms", Type: Int, Default: "60000", Rule: atLeast(1), Importance: Medium,
+		Doc: "The longest consumer.session.timeout.ms that a single group may be given."},
+	{Name: "group.consumer.heartbeat.interval.ms", Type: Int, Default: "5000", Rule: atLeast(1), Importance: Medium,
+		Doc: "How often a member with group.protocol=consumer sends a heartbeat."},
+	{Name: "group.consumer.min.heartbeat.interval.ms", Type: Int, Default: "5000", Rule: atLeast(1), Importance: Medium,
+		Doc: "The shortest consumer.heartbeat.interval.ms that a single group may be given."},
+	{Name: "group.consumer.max.heartbeat.interval.ms", Type: Int, Default: "15000", Rule: atLeast(1), Importance: Medium,
+		Doc: "The longest consumer.heartbeat.interval.ms that a single group may be given."},
+	{Name: "group.consumer.max.size", Type: Int, Default: "2147483647", Rule: atLeast(1), Importance: Medium,
+		Doc: "The maximum number of members of a group with group.protocol=consumer."},
+	{Name: "group.consumer.assignors", Type: List, Default: "uniform,range", Importance: Medium,
+		Doc: "The assignors that members may choose: uniform and range. The first is the default. Other names are skipped."},
+	{Name: "group.consumer.migration.policy", Type: String, Default: "bidirectional", Importance: Medium,
+		Rule: Rule{Text: "bidirectional, upgrade, downgrade or disabled", Check: migrationPolicy},
+		Doc:  "In which directions a group with members may change between the classic protocol and the consumer protocol."},
+}
+
+func transactionsOf(v map[string]Value) Transactions {
+	return Transactions{
+		Partitions:        int(v["transaction.state.log.num.partitions"].Int),
+		ReplicationFactor: int(v["transaction.state.log.replication.factor"].Int),
+		SegmentBytes:      v["transaction.state.log.segment.bytes"].Int,
+		MaxTimeout:        millis(v["transaction.max.timeout.ms"].Int),
+		IDExpiration:      millis(v["transactional.id.expiration.ms"].Int),
+	}
+}
+
+func consumerGroupsOf(v map[string]Value) ConsumerGroups {
+	policy := strings.ToLower(v["group.consumer.migration.policy"].Text)
+	return ConsumerGroups{
+		Session:      millis(v["group.consumer.session.timeout.ms"].Int),
+		MinSession:   millis(v["group.consumer.min.session.timeout.ms"].Int),
+		MaxSession:   millis(v["group.consumer.max.session.timeout.ms"].Int),
+		Heartbeat:    millis(v["group.consumer.heartbeat.interval.ms"].Int),
+		MinHeartbeat: millis(v["group.consumer.min.heartbeat.interval.ms"].Int),
+		MaxHeartbeat: millis(v["group.consumer.max.heartbeat.interval.ms"].Int),
+		MaxSize:      int(v["group.consumer.max.size"].Int),
+		Assignors:    assignorsOf(v["group.consumer.assignors"].List),
+		Upgrade:      policy == "bidirectional" || policy == "upgrade",
+		Downgrade:    policy == "bidirectional" || policy == "downgrade",
+	}
+}
+
+// assignorsOf are the assignors that exist here, of those that a list names. Kafka's files
+// also name them by their classes, such as org.apache.kafka.coordinator.group.assignor.RangeAssignor.
+func assignorsOf(list []string) (known []string) {
+	for _, name := range list {
+		name = strings.TrimPrefix(name, "org.apache.kafka.coordinator.group.assignor.")
+		name = strings.ToLower(strings.TrimSuffix(name, "Assignor"))
+		if (name == "uniform" || name == "range") && !slices.Contains(known, name) {
+			known = append(known, name)
+		}
+	}
+	if len(known) == 0 {
+		return []string{"uniform", "range"}
+	}
+	return known
+}
+
+// migrationPolicy takes the words in any case, as Kafka does.
+func migrationPolicy(v Value) error {
+	v.Text = strings.ToLower(v.Text)
+	return oneOf("bidirectional", "upgrade", "downgrade", "disabled").check(v)
+}
