@@ -221,9 +221,11 @@ type Options struct {
 	// Cleaner compacts; nil: nobody does.
 	Cleaner Cleaner
 	Coord   *coord.Coordinator
-	Quorum  *quorum.Quorum
-	Clock   clock.Clock
-	Log     *slog.Logger
+	// Verifier asks the coordinators of transactions.
+	Verifier Verifier
+	Quorum   *quorum.Quorum
+	Clock    clock.Clock
+	Log      *slog.Logger
 	// Login is what logins are made of.
 	Login LoginOptions
 	Self  kafka.BrokerID

@@ -1,10 +1,18 @@
 package api
 
 import (
+	"context"
 	"strings"
 
+	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/protocol/kafka"
 )
+
+// Verifier asks the coordinator of a transactional id whether partitions belong to its open transaction; with add, that
+// they shall. It returns a verdict for each claim, and may wait a second for a transaction that is ending.
+type Verifier interface {
+	Verify(ctx context.Context, transactionalID string, add bool, claims []txncoord.Claim) []txncoord.Verdict
+}
 
 // noTransactions is what a client is told that wants transactions.
 const noTransactions = "transactions are not supported yet: remove transactional.id; enable.idempotence works"

@@ -1,0 +1,2 @@
+// Package txncoord coordinates transactions.
+package txncoord
