@@ -225,7 +225,11 @@ func (s *shard) doLocked(e group.Effects) {
 			s.dropLocked("append: " + code.Error())
 			return
 		}
-		recordRemoved(s.c.o.Log, e.Removed)
+		var removed []group.Removed
+		for _, a := range e.Actions {
+			removed = append(removed, a.Value)
+		}
+		recordRemoved(s.c.o.Log, removed)
 	}
 	for _, r := range e.Replies {
 		if t := s.mu.calls[r.Call]; t != nil {

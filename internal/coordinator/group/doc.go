@@ -102,7 +102,8 @@
 //	rebalance.go     the phases: gather, begin a generation, become empty
 //	member_calls.go  SyncGroup, Heartbeat, LeaveGroup
 //	offsets.go       OffsetCommit, OffsetDelete, DeleteGroups
-//	reads.go         OffsetFetch, DescribeGroups, ListGroups
+//	fetch.go         OffsetFetch
+//	reads.go         DescribeGroups, ListGroups
 //	summary.go       what metrics show of a group
 //	tick.go          deadlines, retention, topics that are gone
 //	subscription.go  the topics in consumers' metadata

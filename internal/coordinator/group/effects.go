@@ -1,42 +1,26 @@
 package group
 
 import (
+	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
-// CallID names one request that waits for its reply. The shell chooses it; it is
-// unique among the calls that a machine owes a reply.
-type CallID uint64
-
-// Seq numbers the effects that carry records, from 1, in the order in which their
-// records must be appended. 0 is "nothing to wait for".
-type Seq uint64
-
-// Record is one record of __consumer_offsets. A nil Value is a tombstone.
-type Record struct {
-	Key, Value []byte
-}
-
-// Reply is the answer to one call. Every call gets exactly one, perhaps out of a
-// later call or a Tick.
-type Reply struct {
-	Call CallID
-	// After is the effects number whose records must be committed before the
-	// reply is sent; 0 means at once.
-	After    Seq
-	Response wire.Response
-}
-
-// Effects is what the shell has to do after a call: append Records as one batch
-// (all or nothing, stamped with the wall clock's time), then send each reply when its
-// After is committed.
-type Effects struct {
-	Seq     Seq // number of Records; 0 when there are none
-	Records []Record
-	Replies []Reply
-	Removed []Removed // the offsets that Records delete
-}
+// The words of package effect.
+type (
+	// CallID names one request that waits for its reply.
+	CallID = effect.CallID
+	// Seq numbers the effects that carry records.
+	Seq = effect.Seq
+	// Record is one record of __consumer_offsets.
+	Record = effect.Record
+	// Reply is the answer to one call; its Response is a wire.Response.
+	Reply = effect.Reply
+	// Effects is what the host has to do after a call. Its actions leave a trace of the offsets that its records delete.
+	Effects = effect.Effects[Removed]
+	// Read is a reply that could be computed at once.
+	Read[T any] = effect.Read[T]
+)
 
 // Removed is a committed offset that goes.
 type Removed struct {
@@ -62,13 +46,6 @@ const (
 	GroupDeleted   Cause = "group deleted"
 	OffsetsDeleted Cause = "offsets deleted"
 )
-
-// Read is a reply that could be computed at once; it may be sent when the
-// records numbered After are committed.
-type Read[T any] struct {
-	After Seq
-	Value T
-}
 
 // Caller says who sent a request.
 type Caller struct {

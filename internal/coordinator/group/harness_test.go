@@ -80,7 +80,7 @@ func (r *rig) release() {
 		if r.answers[reply.Call] != nil {
 			r.t.Fatalf("call %d is answered twice", reply.Call)
 		}
-		r.answers[reply.Call] = reply.Response
+		r.answers[reply.Call] = reply.Response.(wire.Response)
 	}
 	r.waiting = kept
 }

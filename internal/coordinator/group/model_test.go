@@ -444,7 +444,8 @@ func (w *world) fingerprint() string {
 	}
 	fmt.Fprintf(&b, "%d %d %d %d", w.newest, w.m.seq-w.committed, len(w.waiting), w.m.nextCheck-w.now)
 	for _, r := range w.waiting {
-		fmt.Fprintf(&b, "|%d %d %x", w.m.seq-r.After, r.Response.Key(), r.Response.Append(nil, 0))
+		response := r.Response.(wire.Response)
+		fmt.Fprintf(&b, "|%d %d %x", w.m.seq-r.After, response.Key(), response.Append(nil, 0))
 	}
 	for _, l := range w.log {
 		if l.seq > w.committed {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -194,7 +195,8 @@ func (o *operation) tombstone(g *group, tp kafka.TopicPartition, cause Cause) {
 	if t := g.offsets[tp.Topic]; t != nil {
 		if c, there := t.partitions[tp.Partition]; there {
 			of := RemovedOf{Group: g.name, Topic: TopicRef{Name: tp.Topic, ID: c.topicID}, Cause: cause}
-			o.effects.Removed = append(o.effects.Removed, Removed{Of: of, Partition: tp.Partition, Offset: c.offset})
+			removed := Removed{Of: of, Partition: tp.Partition, Offset: c.offset}
+			o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: removed})
 			o.record(encodeOffsetKey(g.name, tp), nil)
 			g.forget(tp)
 		}

@@ -106,7 +106,7 @@ func TestWeight_NoCrowdTakesMoreThanTheLimit(t *testing.T) {
 		for i := 1; i <= calls; i++ {
 			e := c.call(m, 1000, i)
 			if len(e.Replies) == 1 && slices.Contains([]kafka.ErrorCode{kafka.ErrGroupMaxSizeReached, kafka.ErrInvalidCommitOffsetSize},
-				refusal(e.Replies[0].Response)) {
+				refusal(e.Replies[0].Response.(wire.Response))) {
 				refused++
 			}
 		}

@@ -1,0 +1,72 @@
+package group
+
+import (
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Fetch handles one group of an OffsetFetch. nil Topics asks for all. Every topic
+// of the request has its name set; TopicID is copied to the answer, and an offset
+// that was committed under another id belongs to a topic that is gone and is not
+// returned. In the answer to nil Topics, TopicID is the id of the commit (perhaps
+// zero). requireStable changes nothing while there are no transactions: an offset
+// that is not committed yet delays the answer (see Read) instead of being an
+// error.
+func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
+	answer := wire.OffsetFetchResponseGroup{Group: r.Group}
+	g := m.groups[r.Group]
+	if g == nil {
+		g = newGroup(r.Group)
+	}
+	if r.Topics == nil {
+		answer.Topics = g.fetchAll()
+	} else {
+		answer.Topics = g.fetch(r.Topics)
+	}
+	return Read[wire.OffsetFetchResponseGroup]{After: m.seq, Value: answer}
+}
+
+func (g *group) fetch(topics []wire.OffsetFetchRequestGroupTopic) []wire.OffsetFetchResponseGroupTopic {
+	answers := make([]wire.OffsetFetchResponseGroupTopic, 0, len(topics))
+	for _, topic := range topics {
+		offsets := g.offsets[topic.Topic]
+		t := wire.OffsetFetchResponseGroupTopic{Topic: topic.Topic, TopicID: topic.TopicID}
+		t.Partitions = make([]wire.OffsetFetchResponseGroupTopicPartition, 0, len(topic.Partitions))
+		for _, p := range topic.Partitions {
+			t.Partitions = append(t.Partitions, offsets.answer(kafka.PartitionIndex(p), topic.TopicID))
+		}
+		answers = append(answers, t)
+	}
+	return answers
+}
+
+func (t *topicOffsets) answer(p kafka.PartitionIndex, id kafka.TopicID) wire.OffsetFetchResponseGroupTopicPartition {
+	none := ""
+	a := wire.OffsetFetchResponseGroupTopicPartition{Partition: int32(p), Offset: int64(kafka.NoOffset), LeaderEpoch: int32(kafka.NoLeaderEpoch), Metadata: &none}
+	if t == nil {
+		return a
+	}
+	c, there := t.partitions[p]
+	if !there || otherTopic(c.topicID, id) {
+		return a
+	}
+	a.Offset, a.LeaderEpoch, a.Metadata = int64(c.offset), int32(c.leaderEpoch), &c.metadata
+	return a
+}
+
+// otherTopic reports whether two ids are of different topics; zero is not known.
+func otherTopic(a, b kafka.TopicID) bool { return !a.IsZero() && !b.IsZero() && a != b }
+
+func (g *group) fetchAll() []wire.OffsetFetchResponseGroupTopic {
+	answers := []wire.OffsetFetchResponseGroupTopic{}
+	for _, tp := range g.partitions() {
+		offsets := g.offsets[tp.Topic]
+		id := offsets.partitions[tp.Partition].topicID
+		if n := len(answers); n == 0 || answers[n-1].Topic != tp.Topic || answers[n-1].TopicID != id {
+			answers = append(answers, wire.OffsetFetchResponseGroupTopic{Topic: tp.Topic, TopicID: id})
+		}
+		last := &answers[len(answers)-1]
+		last.Partitions = append(last.Partitions, offsets.answer(tp.Partition, kafka.TopicID{}))
+	}
+	return answers
+}
