@@ -16,6 +16,7 @@ const (
 	SourceDynamicCluster Source = 3 // set on every broker, over the wire
 	SourceStatic         Source = 4 // flags, environment or file
 	SourceDefault        Source = 5
+	SourceGroup          Source = 8 // set on the group
 )
 
 // Described is one setting as DescribeConfigs answers it.

@@ -36,6 +36,7 @@
 //	broker_rules.go  rules of single broker settings; defaults of topic settings
 //	cleaner.go       Cleaner: the settings of compaction
 //	topic.go         Topic, ResolveTopic
+//	group.go         the settings of single groups
 //	broker.go        Broker, dynamic settings
 //	in_force.go      stored settings that are invalid or contradict each other; holding deletion
 //	policy.go        the settings that the cluster agrees on

@@ -24,6 +24,9 @@ const brokerIntro = "Set them in the file of `holdfast server --config FILE`, in
 - *secret*: its value is never shown.
 - *deprecated*: it is listed only where it is set.`
 
+const groupIntro = "`holdfast group config set` gives them to one group, within the brokers' `group.consumer.min.*` and " +
+	"`group.consumer.max.*`. Members of the classic protocol choose these times themselves."
+
 const ignoredIntro = "They are accepted so that Kafka's files and tools work. So are whole groups, such as `zookeeper.*` and `log4j.*`. " +
 	"A value that would decide who gets in [is refused](../guide/security.md#kafkas-settings-that-are-refused). " +
 	"`holdfast config check FILE` says what becomes of each line of a file."
@@ -51,6 +54,12 @@ func writeSettings(p *page) error {
 	}
 	p.add("## Topic settings\n\n%s", topicIntro)
 	p.table([]string{"setting", "values", "default", "broker setting", "meaning"}, topic)
+	var group [][]string
+	for _, k := range config.GroupKeys() {
+		group = append(group, []string{code(k.Name), values(k), defaultOf(k), code(k.Broker[0].Name), prose(k.Doc)})
+	}
+	p.add("## Group settings\n\n%s", groupIntro)
+	p.table([]string{"setting", "values", "default", "broker setting", "meaning"}, group)
 	p.add("## Broker settings\n\n%s", brokerIntro)
 	p.table([]string{"setting", "values", "default", "notes", "meaning"}, broker)
 	p.add("## Settings without effect\n\n%s", ignoredIntro)

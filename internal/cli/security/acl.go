@@ -37,13 +37,13 @@ func (a *App) aclNameFlags(cmd *cobra.Command, n *aclNames) {
 	cmd.Flags().StringArrayVarP(&n.groups, "group", "g", nil, "consumer group; may be repeated")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
 	_ = cmd.RegisterFlagCompletionFunc("group", a.CompleteGroups)
+	cmd.Flags().StringArrayVar(&n.ids, "transactional-id", nil, "transactional id of producers; may be repeated")
+	_ = cmd.RegisterFlagCompletionFunc("transactional-id", cobra.NoFileCompletions)
 }
 
 func (a *App) aclResourceFlags(cmd *cobra.Command, n *aclNames) {
 	a.aclNameFlags(cmd, n)
-	cmd.Flags().StringArrayVar(&n.ids, "transactional-id", nil, "transactional id of producers; may be repeated")
 	cmd.Flags().BoolVar(&n.cluster, "cluster", false, "the cluster itself: its settings, rules and brokers")
-	_ = cmd.RegisterFlagCompletionFunc("transactional-id", cobra.NoFileCompletions)
 }
 
 // aclPlace is one resource that a command names.

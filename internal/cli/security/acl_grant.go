@@ -14,12 +14,11 @@ import (
 	"holdfast/internal/security/access"
 )
 
-const aclRolesHelp = `  producer  writes to the topics
+const aclRolesHelp = `  producer  writes to the topics, and in transactions under the transactional ids
   consumer  reads the topics as a member of the groups
   streams   a Kafka Streams application: reads and writes the topics, and manages the group
-            with the name of its application.id, and its internal topics
-  admin     does everything with the topics and groups, or, if none is named, with the
-            whole cluster
+            with the name of its application.id, its internal topics and its transactions
+  admin     does everything with what is named, or, if nothing is, with the whole cluster
 
 ` + aclNamesHelp
 
@@ -27,6 +26,7 @@ func (a *App) aclGrantCommand() *cobra.Command {
 	return a.aclRoleCommand(&cobra.Command{Use: "grant ROLE USER", Short: "Allow a user what a kind of program needs",
 		Long: "Create the access rules that a kind of program needs. They are shown first.\n\n" + aclRolesHelp,
 		Example: "  holdfast acl grant producer ann --topic orders\n" +
+			"  holdfast acl grant producer copier --topic copies --transactional-id 'copier-*'\n" +
 			"  holdfast acl grant consumer billing --topic 'orders-*' --group billing\n" +
 			"  holdfast acl grant streams counts --topic words --group word-count\n" +
 			"  holdfast acl grant admin root --yes",
@@ -118,6 +118,10 @@ func (n aclNames) role(name, user string) ([]access.Rule, error) {
 	if err != nil {
 		return nil, err
 	}
+	ids, err := parseNames("--transactional-id", n.ids)
+	if err != nil {
+		return nil, err
+	}
 	switch {
 	case len(topics) == 0 && (role == access.Producer || role == access.Consumer):
 		return nil, command.Usagef("a %s needs topics: --topic NAME; '*' stands for every topic", role)
@@ -127,6 +131,8 @@ func (n aclNames) role(name, user string) ([]access.Rule, error) {
 		return nil, command.Usagef("a Kafka Streams application needs its application.id: --group APPLICATION-ID")
 	case len(groups) > 0 && role == access.Producer:
 		return nil, command.Usagef("a producer has no group: leave --group out")
+	case len(ids) > 0 && role == access.Consumer:
+		return nil, command.Usagef("a consumer has no transactional id: a program that also writes needs the role producer, too")
 	}
-	return role.Rules(who[0], topics, groups), nil
+	return role.Rules(who[0], topics, groups, ids...), nil
 }

@@ -20,9 +20,10 @@ func (c AlterConfigs) decide(d *decision) (Reply, error) {
 		asked[r.Resource]++
 	}
 	var reply Reply
+	groups := groupSettings{d: d, count: d.image.GroupConfigCount()}
 	for _, r := range c.Resources {
 		result := ConfigResult{Resource: r.Resource}
-		kept, err := d.alter(r, c.Replace, asked[r.Resource] > 1)
+		kept, err := d.alter(r, &groups, c.Replace, asked[r.Resource] > 1)
 		if err != nil {
 			result.Code, result.Message = err.Code, err.Message
 		} else {
@@ -52,9 +53,12 @@ func (d *decision) warnOf(r ResourceChange) string {
 }
 
 // alter decides on one resource. kept is the warning of keepUnnamed.
-func (d *decision) alter(r ResourceChange, replace, twice bool) (kept string, err *Error) {
+func (d *decision) alter(r ResourceChange, groups *groupSettings, replace, twice bool) (kept string, err *Error) {
 	if twice {
 		return "", refuse(kafka.ErrInvalidRequest, "%s is listed twice", clip(r.Resource.String()))
+	}
+	if r.Resource.Type == meta.ResourceGroup {
+		return "", groups.alter(r, replace)
 	}
 	if err := d.checkResource(r.Resource); err != nil {
 		return "", err
@@ -150,8 +154,11 @@ func (c ConfigChange) apply(t meta.ResourceType, settings map[string]string) *Er
 // the default.
 func (c ConfigChange) applyToList(t meta.ResourceType, settings map[string]string) *Error {
 	key, ok := config.TopicKey(c.Key)
-	if t == meta.ResourceBroker {
+	switch t {
+	case meta.ResourceBroker:
 		key, ok = config.BrokerKey(c.Key)
+	case meta.ResourceGroup:
+		key, ok = config.GroupKey(c.Key)
 	}
 	if !ok || key.Type != config.List {
 		return refuse(kafka.ErrInvalidConfig, "%s is not a list: values cannot be added or removed", clip(c.Key))

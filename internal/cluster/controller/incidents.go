@@ -109,7 +109,8 @@ func replacedDirectory(image *meta.Image, old, next *meta.Broker) meta.Incident 
 func mayShorten(image *meta.Image, r meta.Record) bool {
 	switch r := r.(type) {
 	case *meta.Config:
-		return r.Resource.Type != meta.ResourceTopic || image.TopicByName(r.Resource.Name) != nil
+		of := r.Resource
+		return of.Type == meta.ResourceBroker || of.Type == meta.ResourceTopic && image.TopicByName(of.Name) != nil
 	case *meta.StatedDefaults, *meta.StoredDefaults, *meta.RemoveBroker:
 		return true
 	}

@@ -53,6 +53,7 @@ type applier struct {
 	changed   map[kafka.TopicID][]kafka.PartitionIndex // of every touched topic; unsorted, and may repeat, until index
 	brokers   []kafka.BrokerID
 	configs   bool // of brokers: next.configs was copied
+	groups    bool // their settings
 	cluster   bool
 	ids       bool
 	security  bool
@@ -341,6 +342,9 @@ func (a *applier) applyConfig(r *Config) error {
 	if r.Key == "" {
 		return fmt.Errorf("setting without a name: %w", errValue)
 	}
+	if r.Resource.Type == ResourceGroup {
+		return a.applyGroupConfig(r)
+	}
 	if r.Resource.Type == ResourceTopic {
 		t := a.topicNamed(r.Resource.Name)
 		if t == nil {
@@ -468,7 +472,7 @@ func (a *applier) finish() error {
 
 func (a *applier) delta() Delta {
 	d := Delta{from: a.old, to: a.next, configs: a.configs, cluster: a.cluster, producerIDs: a.ids, security: a.security, quotas: a.quotas}
-	d.incidents = a.incidents
+	d.incidents, d.groups = a.incidents, a.groups
 	d.topics = slices.SortedFunc(maps.Keys(a.changed), compareTopicIDs)
 	for _, id := range d.topics {
 		for _, index := range a.changed[id] {

@@ -280,7 +280,7 @@ func (c *Config) body(dst []byte) []byte {
 
 func decodeConfig(r *bin.Reader) *Config {
 	c := &Config{Resource: Resource{Type: ResourceType(r.Int8()), Name: text(r, textMax)}, Key: text(r, textMax)}
-	if t := c.Resource.Type; r.OK() && t != ResourceTopic && t != ResourceBroker {
+	if t := c.Resource.Type; r.OK() && t != ResourceTopic && t != ResourceBroker && t != ResourceGroup {
 		r.Fail(fmt.Errorf("resource type %d: %w", t, errValue))
 	}
 	c.Value = r.NullableString(true)

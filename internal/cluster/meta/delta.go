@@ -16,6 +16,7 @@ type Delta struct {
 	partitions  []kafka.TopicIDPartition
 	brokers     []kafka.BrokerID
 	configs     bool
+	groups      bool
 	cluster     bool
 	producerIDs bool
 	security    bool
@@ -39,7 +40,7 @@ func (d Delta) To() *Image { return d.to }
 // IsEmpty reports whether nothing but the offset moved.
 func (d Delta) IsEmpty() bool {
 	return len(d.topics) == 0 && len(d.brokers) == 0 && !d.configs && !d.cluster && !d.producerIDs && !d.security && !d.quotas &&
-		!d.incidents
+		!d.incidents && !d.groups
 }
 
 // TopicIDs lists the topics that were made, removed or changed in a partition or
@@ -112,7 +113,7 @@ func (i *Image) Partition(tp kafka.TopicIDPartition) (p Partition, ok bool) {
 func Difference(from, to *Image) Delta {
 	d := Delta{from: from, to: to, cluster: from.cluster != to.cluster, producerIDs: from.producers != to.producers}
 	d.security, d.quotas = !isSameSecurity(from, to), !isSameQuotas(from, to)
-	d.incidents = !isSameIncidents(from, to)
+	d.incidents, d.groups = !isSameIncidents(from, to), !isSameGroups(from, to)
 	d.configs = !maps.EqualFunc(from.configs, to.configs, maps.Equal[map[string]string, map[string]string])
 	for t := range from.topicsByID.Values() {
 		d.addTopic(t, to.TopicByID(t.ID))

@@ -33,6 +33,7 @@
 //	defaults.go         the defaults that brokers state, and that the cluster stores
 //	former.go           data directories that a broker had before
 //	quota.go            quotas
+//	groups.go           the settings of single groups
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies
 //	image.go            Image and look-ups; an image as records

@@ -27,7 +27,8 @@ type Image struct {
 	shares     map[kafka.BrokerID]Share                    // see ShareOf
 	dotted     ordered.Map[string, string]                 // names with a dot, by their Folded form
 	brokers    ordered.Map[kafka.BrokerID, *Broker]
-	configs    map[string]map[string]string // of brokers, by resource name; "" is the cluster
+	configs    map[string]map[string]string           // of brokers, by resource name; "" is the cluster
+	groups     ordered.Map[string, map[string]string] // their settings, by name
 	defaults   defaults
 	producers  ProducerIDs
 	// leaderEpochs is LeaderEpochs.Next.
@@ -74,6 +75,7 @@ func Empty() *Image {
 		rules:      access.None(),
 		unsettled:  ordered.New[kafka.TopicPartition, struct{}](compareNames),
 		dotted:     ordered.New[string, string](cmp.Compare[string]),
+		groups:     ordered.New[string, map[string]string](cmp.Compare[string]),
 
 		credentials: ordered.New[credentialKey, *Credential](credentialKey.compare),
 		quotas:      quota.None(),
@@ -128,8 +130,12 @@ func (i *Image) TopicConfig(name string) map[string]string {
 
 // Config is what was set for a resource; nil when nothing was.
 func (i *Image) Config(r Resource) map[string]string {
-	if r.Type == ResourceTopic {
+	switch r.Type {
+	case ResourceTopic:
 		return i.TopicConfig(r.Name)
+	case ResourceGroup:
+		settings, _ := i.groups.Get(r.Name)
+		return settings
 	}
 	return i.configs[r.Name]
 }
@@ -202,6 +208,9 @@ func (i *Image) Records() []Record {
 	out = i.defaults.appendRecords(out)
 	for _, r := range i.BrokerResources() {
 		out = appendConfigs(out, r, i.configs[r.Name])
+	}
+	for name, settings := range i.groups.All() {
+		out = appendConfigs(out, GroupResource(name), settings)
 	}
 	for t := range i.topics.Values() {
 		out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers})

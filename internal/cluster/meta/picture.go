@@ -26,6 +26,9 @@ func (i *Image) String() string {
 	for _, r := range i.BrokerResources() {
 		fmt.Fprintf(&b, "%s: %s\n", r, settings(i.configs[r.Name]))
 	}
+	for name, of := range i.groups.All() {
+		fmt.Fprintf(&b, "%s: %s\n", GroupResource(name), settings(of))
+	}
 	for _, t := range i.Topics() {
 		fmt.Fprintf(&b, "topic %s %s", t.Name, t.ID)
 		if len(t.Configs) > 0 {

@@ -30,6 +30,11 @@ func Brings(level int) []string {
 			"losses and destructive changes are recorded: `holdfast loss list`",
 			"access rules for networks, and an empty cleanup.policy",
 		}
+	case 10:
+		return []string{
+			"transactions, and so exactly-once in Kafka Streams, Flink and Connect: `holdfast txn list`",
+			"consumer groups with group.protocol=consumer (KIP-848), and settings of single groups",
+		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"slices"
 	"strings"
 
 	"holdfast/internal/protocol/kafka"
@@ -11,7 +12,7 @@ type Role string
 
 // The roles.
 const (
-	Producer Role = "producer" // writes to topics
+	Producer Role = "producer" // writes to topics, also in transactions
 	Consumer Role = "consumer" // reads topics as a member of groups
 	Streams  Role = "streams"  // a Kafka Streams application; the group is its application.id
 	Admin    Role = "admin"    // does everything with what is named, or with the whole cluster
@@ -52,8 +53,8 @@ func (n Name) String() string {
 	return n.Text
 }
 
-// Rules are what somebody in the role needs for the topics and groups.
-func (r Role) Rules(who kafka.Principal, topics, groups []Name) []Rule {
+// Rules are what somebody in the role needs for the topics, the groups and the transactional ids.
+func (r Role) Rules(who kafka.Principal, topics, groups []Name, ids ...Name) []Rule {
 	var rules []Rule
 	allow := func(resource Resource, names []Name, operations ...Operation) {
 		for _, n := range names {
@@ -65,28 +66,31 @@ func (r Role) Rules(who kafka.Principal, topics, groups []Name) []Rule {
 	switch r {
 	case Producer:
 		allow(Topic, topics, Write)
+		allow(TransactionalID, ids, Write)
 	case Consumer:
 		allow(Topic, topics, Read)
 		allow(Group, groups, Read)
 	case Streams:
 		allow(Topic, topics, Read, Write)
-		allow(Topic, internalTopics(groups), All)
+		allow(Topic, ofApplications(groups), All)
 		allow(Group, groups, All)
+		allow(TransactionalID, slices.Concat(ofApplications(groups), ids), Write)
 	case Admin:
-		if len(topics)+len(groups) == 0 {
+		if len(topics)+len(groups)+len(ids) == 0 {
 			topics, groups = []Name{{Literal, Wildcard}}, []Name{{Literal, Wildcard}}
 			allow(Cluster, []Name{{Literal, ClusterName}}, All)
 			allow(TransactionalID, topics, All)
 		}
 		allow(Topic, topics, All)
 		allow(Group, groups, All)
+		allow(TransactionalID, ids, All)
 	}
 	return rules
 }
 
-// internalTopics are those that Kafka Streams makes for its applications: their names begin
-// with the application.id and a dash.
-func internalTopics(applications []Name) []Name {
+// ofApplications are the names that Kafka Streams gives to the internal topics and the transactional
+// ids of its applications: they begin with the application.id and a dash.
+func ofApplications(applications []Name) []Name {
 	out := make([]Name, len(applications))
 	for i, n := range applications {
 		out[i] = n

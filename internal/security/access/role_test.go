@@ -31,6 +31,10 @@ func TestRole_IsEnough(t *testing.T) {
 		{Streams, []Name{orders}, []Name{app}, Create, Topic, "orders", false},
 		{Streams, []Name{orders}, []Name{app}, Write, Topic, "orders", true},
 		{Streams, []Name{orders}, []Name{app}, Read, Group, "app", true},
+		{Streams, []Name{orders}, []Name{app}, Write, TransactionalID, "app-6f1c2d-1", true},
+		{Streams, []Name{orders}, []Name{app}, Describe, TransactionalID, "app-6f1c2d-1", true},
+		{Streams, []Name{orders}, []Name{app}, Write, TransactionalID, "apple", false},
+		{Producer, []Name{orders}, nil, Write, TransactionalID, "orders", false},
 		{Admin, nil, nil, AlterConfigs, Cluster, ClusterName, true},
 		{Admin, nil, nil, Delete, Topic, "orders", true},
 		{Admin, []Name{team}, nil, Delete, Topic, "team-a", true},
@@ -47,6 +51,16 @@ func TestRole_IsEnough(t *testing.T) {
 		}
 		if i := slices.IndexFunc(slices.Collect(rules.All()), func(r Rule) bool { return !r.IsValid() }); i >= 0 {
 			t.Errorf("%s: a rule that cannot be", c.role)
+		}
+	}
+}
+
+func TestRole_ProducerGetsItsTransactionalIDs(t *testing.T) {
+	rules := with(Producer.Rules("User:a", []Name{ParseName("orders")}, nil, ParseName("copier-*"))...)
+	for id, want := range map[string]bool{"copier-1": true, "other": false} {
+		q := Question{Principal: "User:a", Host: "1.1.1.1", Operation: Write, Resource: TransactionalID, Name: id}
+		if got := rules.Decide(q) == Allowed; got != want {
+			t.Errorf("writing as %s: %v", id, got)
 		}
 	}
 }

@@ -11,8 +11,8 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - An operator asks any broker for the settings of the others.
-//   - Broker loggers are listed without settings; client metrics and groups have
-//     none.
+//   - Broker loggers are listed without settings; client metrics have none.
+//   - A group has only the session timeout and the heartbeat interval of the consumer protocol.
 
 import (
 	"context"
@@ -117,7 +117,9 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 		if in.ResourceName == "" {
 			return refuse(kafka.ErrInvalidRequest, "the name is missing")
 		}
-		return out // nobody has set anything
+		if in.ResourceType == wire.ConfigResourceTypeGroupConfig && image.FeatureLevel() >= meta.LevelTransactions {
+			list = a.settings().DescribeGroup(image.Config(meta.GroupResource(in.ResourceName)))
+		}
 	default:
 		return refuse(kafka.ErrInvalidRequest, "resources of this type have no settings here")
 	}

@@ -10,7 +10,6 @@ package api
 //     answer within a minute.
 //   - For a broker or the cluster, security.mode stays although it is not named, and so does a
 //     setting without which less would be kept.
-//   - Groups have no settings of their own: INVALID_CONFIG.
 
 import (
 	"context"

@@ -8,7 +8,9 @@ package api
 //     delete.topic.enable can be changed.
 //   - An unknown broker setting is INVALID_CONFIG, with the nearest name.
 //   - An unknown operation is INVALID_REQUEST, not UNKNOWN_SERVER_ERROR.
-//   - Broker loggers, client metrics and groups have no settings to change.
+//   - Broker loggers and client metrics have no settings to change.
+//   - A group has only the session timeout and the heartbeat interval of the consumer protocol.
+//     Kafka's other settings of groups are INVALID_CONFIG, with the reason.
 
 import (
 	"context"

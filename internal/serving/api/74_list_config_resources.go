@@ -5,7 +5,7 @@ package api
 //	0 client metrics only; 1 any types, none named meaning all
 //
 // Behaviours: broker loggers are listed by their broker, as in Kafka; nothing can
-// be set on them.
+// be set on them. Groups are listed if something is set for them.
 
 import (
 	"strconv"
@@ -28,7 +28,7 @@ func (a *API) listConfigResources(r *Request) (*Reply, Pending) {
 		return respond(r, &out), nil
 	}
 	all := len(q.ResourceTypes) == 0
-	topics, brokers, loggers := all, all, all
+	topics, brokers, loggers, groups := all, all, all, all
 	for _, t := range q.ResourceTypes {
 		switch wire.ConfigResourceType(t) {
 		case wire.ConfigResourceTypeTopic:
@@ -37,7 +37,9 @@ func (a *API) listConfigResources(r *Request) (*Reply, Pending) {
 			brokers = true
 		case wire.ConfigResourceTypeBrokerLogger:
 			loggers = true
-		case wire.ConfigResourceTypeClientMetrics, wire.ConfigResourceTypeGroupConfig:
+		case wire.ConfigResourceTypeGroupConfig:
+			groups = true
+		case wire.ConfigResourceTypeClientMetrics:
 		default:
 			out.ErrorCode = int16(kafka.ErrUnsupportedVersion)
 			return respond(r, &out), nil
@@ -50,6 +52,11 @@ func (a *API) listConfigResources(r *Request) (*Reply, Pending) {
 	if topics {
 		for _, t := range image.Topics() {
 			add(wire.ConfigResourceTypeTopic, t.Name)
+		}
+	}
+	if groups {
+		for name := range image.GroupConfigs() {
+			add(wire.ConfigResourceTypeGroupConfig, name)
 		}
 	}
 	for _, b := range image.Hosts() {

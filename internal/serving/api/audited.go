@@ -226,8 +226,11 @@ func changedSettings(x controller.ResourceChange, replace bool) string {
 // settings, and those of names that are not known, which may be misspelt sensitive ones.
 func settingText(of meta.ResourceType, key string, value *string) string {
 	find := config.BrokerKey
-	if of == meta.ResourceTopic {
+	switch of {
+	case meta.ResourceTopic:
 		find = config.TopicKey
+	case meta.ResourceGroup:
+		find = config.GroupKey
 	}
 	k, known := find(key)
 	switch {

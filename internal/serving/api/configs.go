@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,7 +73,14 @@ func (a *API) configTarget(kind wire.ConfigResourceType, name string) (kafka.Err
 	case wire.ConfigResourceTypeClientMetrics:
 		return kafka.ErrInvalidRequest, "client metrics are not supported"
 	case wire.ConfigResourceTypeGroupConfig:
-		return kafka.ErrInvalidConfig, "settings of single groups are not supported"
+		if name == "" {
+			return kafka.ErrInvalidRequest, "a group's settings need the group's name"
+		}
+		if level := a.o.Quorum.Image().FeatureLevel(); level < meta.LevelTransactions { // an older controller would not say what helps
+			return kafka.ErrInvalidConfig, fmt.Sprintf("settings of single groups need feature level %d, but the cluster is at %d: when "+
+				"every broker runs this version, run `holdfast cluster upgrade`", meta.LevelTransactions, level)
+		}
+		return kafka.ErrNone, ""
 	}
 	return kafka.ErrInvalidRequest, "resources of this type have no settings"
 }

@@ -596,7 +596,9 @@ func clusterQuestions() []question {
 
 // differences are where we do not answer as Kafka, and why.
 var differences = append([]difference{
-	{"32_describe_configs", "a group", "Resources[g].Configs", "settings of single groups are not supported"},
+	{"32_describe_configs", "a group", "Resources[g].Configs[consumer.assignment.", "the coordinator decides when it assigns"},
+	{"32_describe_configs", "a group", "Resources[g].Configs[share.", "there are no share groups"},
+	{"32_describe_configs", "a group", "Resources[g].Configs[streams.", "there are no streams groups"},
 	{"32_describe_configs", "client metrics", "Resources[m].Configs", "client metrics are not supported"},
 	{"32_describe_configs", "no such topic", "Resources[nothing].ErrorMessage", "we say why"},
 	{"32_describe_configs", "all brokers", "Resources[].Configs", noELR},

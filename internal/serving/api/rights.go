@@ -110,6 +110,8 @@ var rights = []right{
 	{wire.KeyPushTelemetry, "", nothing, 0, 0},
 	{wire.KeyListConfigResources, "", access.DescribeConfigs, access.Cluster, 0},
 	{wire.KeyDescribeTopicPartitions, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyShareGroupHeartbeat, "", nothing, 0, 0}, // refused for everybody
+	{wire.KeyShareGroupDescribe, "", nothing, 0, 0},
 }
 
 // rightsByAPI is the same, for who looks one up.

@@ -225,10 +225,6 @@ var unlike = []difference{
 	{"19_create_topics_configs", "version  7", "Topics[n].TopicID", "what was only validated has no id"},
 	{"22_init_producer_id_transaction", entitledOnes, "ErrorCode = NOT_COORDINATOR", noTransactions},
 	{"22_init_producer_id_transaction", entitledOnes, "ErrorCode = UNSUPPORTED_VERSION", noTransactions},
-	{"33_alter_configs_group", entitledOnes, "Resources[g].ErrorCode = NONE", noSettings},
-	{"33_alter_configs_group", entitledOnes, "Resources[g].ErrorCode = INVALID_CONFIG", noSettings},
-	{"44_incremental_alter_configs_group", entitledOnes, "Resources[g].ErrorCode = NONE", noSettings},
-	{"44_incremental_alter_configs_group", entitledOnes, "Resources[g].ErrorCode = INVALID_CONFIG", noSettings},
 	{"50_describe_user_scram_credentials", "version", "Results[].ErrorCode", "nobody is told about a user without a name"},
 	{"68_consumer_group_heartbeat", "version", "ErrorCode = ", "only the classic protocol of groups is supported"},
 }
@@ -237,7 +233,6 @@ const (
 	entitledOnes   = "with the right"
 	noTransactions = "transactions are not supported yet"
 	inTheAnswer    = "the answer waits for the topic, and has it"
-	noSettings     = "groups have no settings of their own"
 )
 
 // TestRights_EveryAPIIsAsked: an API that is added needs a question here, and so does every right that
@@ -249,6 +244,8 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 		// Delegation tokens are refused for everybody.
 		int16(kmsg.CreateDelegationToken): true, int16(kmsg.RenewDelegationToken): true,
 		int16(kmsg.ExpireDelegationToken): true, int16(kmsg.DescribeDelegationToken): true,
+		// So are share groups.
+		int16(kmsg.ShareGroupHeartbeat): true, int16(kmsg.ShareGroupDescribe): true,
 	}
 	for _, x := range rights() {
 		asked[x.q(&groundwork{}).Key()] = true

@@ -79,6 +79,8 @@ func served() []handler {
 		{key: wire.KeyPushTelemetry, min: 0, max: 0, hidden: true, order: Overlaps, begin: (*API).pushTelemetry},
 		{key: wire.KeyListConfigResources, min: 0, max: 1, advertised: 0, order: Overlaps, begin: (*API).listConfigResources},
 		{key: wire.KeyDescribeTopicPartitions, min: 0, max: 0, advertised: 0, order: Overlaps, begin: (*API).describeTopicPartitions},
+		{key: wire.KeyShareGroupHeartbeat, min: 1, max: 1, advertised: 1, order: Overlaps, begin: shareGroupHeartbeat},
+		{key: wire.KeyShareGroupDescribe, min: 1, max: 1, advertised: 1, order: Overlaps, begin: shareGroupDescribe},
 	}
 }
 

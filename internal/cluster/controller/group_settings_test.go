@@ -1,0 +1,115 @@
+package controller_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// outcomes are those of each resource, also of the refused ones.
+func outcomes(w *world, c controller.AlterConfigs) []controller.ConfigResult {
+	w.t.Helper()
+	reply, err := w.do(c)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return reply.Configs
+}
+
+func TestGroupSettings_AreJudged(t *testing.T) {
+	billing := meta.GroupResource("billing")
+	for _, c := range []struct {
+		key, value string
+		op         controller.ConfigOp
+		says       string // part of the refusal
+		stored     string
+	}{
+		{key: config.GroupSessionKey, value: "50000", stored: "50000"},
+		{key: config.GroupSessionKey, value: " 0050000 ", stored: "50000"},
+		{key: config.GroupHeartbeatKey, value: "15000", stored: "15000"},
+		{key: config.GroupSessionKey, value: "44999", says: "expected 45000 to 60000; the brokers' group.consumer.min.session.timeout.ms"},
+		{key: config.GroupHeartbeatKey, value: "15001", says: "group.consumer.max.heartbeat.interval.ms"},
+		{key: config.GroupSessionKey, value: "soon", says: "consumer.session.timeout.ms=soon"},
+		{key: config.GroupSessionKey, value: "50000", op: controller.ConfigAppend, says: "is not a list"},
+		{key: "consumer.session.timeout", value: "50000", says: "did you mean consumer.session.timeout.ms?"},
+		{key: "share.auto.offset.reset", value: "earliest", says: "share groups and streams groups are not supported"},
+		{key: "consumer.assignment.interval.ms", value: "0", says: "not supported"},
+	} {
+		w := newWorld(t, 1)
+		got := outcomes(w, change(billing, c.op, c.key, c.value))[0]
+		if (got.Code == kafka.ErrInvalidConfig) != (c.says != "") || !strings.Contains(got.Message, c.says) {
+			t.Errorf("%s=%s: %v %q, want %q", c.key, c.value, got.Code, got.Message, c.says)
+		}
+		if stored := w.image.Config(billing)[c.key]; stored != c.stored {
+			t.Errorf("%s=%s is stored as %q", c.key, c.value, stored)
+		}
+	}
+}
+
+func TestGroupSettings_StayApartAndSurviveASnapshot(t *testing.T) {
+	w := newWorld(t, 1)
+	before, one := w.image, meta.GroupResource("1")
+	w.mustDo(change(one, controller.ConfigSet, config.GroupSessionKey, "50000"))
+	if got := w.image.Config(meta.BrokerResource(1)); got != nil {
+		t.Errorf("broker 1 has the settings of group 1: %v", got)
+	}
+	if d := meta.Difference(before, w.image); d.IsEmpty() || d.ConfigsOfBrokers() {
+		t.Errorf("the difference is empty: %v, and of brokers: %v", d.IsEmpty(), d.ConfigsOfBrokers())
+	}
+	records, err := meta.DecodeRecords(meta.AppendRecords(nil, w.image.Records()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	again, _, err := meta.Empty().Apply(w.image.Offset(), records)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := config.Group{SessionTimeout: 50 * time.Second, HeartbeatInterval: 5 * time.Second}
+	if got := config.Default().GroupInForce(again.Config(one)); got != want {
+		t.Errorf("after a snapshot: %+v", got)
+	}
+	w.mustDo(change(one, controller.ConfigDelete, config.GroupSessionKey, ""))
+	if n := w.image.GroupConfigCount(); n != 0 {
+		t.Errorf("%d groups are left", n)
+	}
+}
+
+func TestGroupSettings_NeedTheirLevel(t *testing.T) {
+	w := &world{t: t, image: meta.Empty(), config: defaults}
+	w.apply(controller.Found(kafka.ClusterID{1}, meta.LevelDeletion))
+	g := meta.GroupResource("g")
+	got := outcomes(w, change(g, controller.ConfigSet, config.GroupSessionKey, "50000"))[0]
+	if !strings.Contains(got.Message, "holdfast cluster upgrade") {
+		t.Errorf("%v %q", got.Code, got.Message)
+	}
+	record := &meta.Config{Resource: g, Key: config.GroupSessionKey, Value: new("50000")}
+	if _, _, err := w.image.Apply(w.image.Offset()+1, []meta.Record{record}); err == nil {
+		t.Error("the record is applied below its level")
+	}
+}
+
+func TestGroupSettings_AreBounded(t *testing.T) {
+	w := newWorld(t, 1)
+	set := func(name string) controller.ResourceChange {
+		return change(meta.GroupResource(name), controller.ConfigSet, config.GroupSessionKey, "50000").Resources[0]
+	}
+	var all controller.AlterConfigs
+	for n := range controller.GroupsWithSettingsMax + 1 {
+		all.Resources = append(all.Resources, set(fmt.Sprint("g", n)))
+	}
+	if last := outcomes(w, all)[controller.GroupsWithSettingsMax]; last.Code != kafka.ErrPolicyViolation {
+		t.Errorf("one too many: %v", last.Code)
+	}
+	free := change(meta.GroupResource("g0"), controller.ConfigDelete, config.GroupSessionKey, "").Resources[0]
+	long := set(strings.Repeat("x", controller.GroupNameBytesMax+1))
+	got := outcomes(w, controller.AlterConfigs{Resources: []controller.ResourceChange{free, long, set("new")}})
+	if got[1].Code != kafka.ErrInvalidRequest || got[2].Code != kafka.ErrNone || w.image.GroupConfigCount() != controller.GroupsWithSettingsMax {
+		t.Errorf("%v, and %d groups", got, w.image.GroupConfigCount())
+	}
+}
