@@ -36,6 +36,7 @@
 //	broker_rules.go  rules of single broker settings; defaults of topic settings
 //	cleaner.go       Cleaner: the settings of compaction
 //	topic.go         Topic, ResolveTopic
+//	coordinators.go  the settings of transactions, and of groups of the consumer protocol
 //	group.go         the settings of single groups
 //	broker.go        Broker, dynamic settings
 //	in_force.go      stored settings that are invalid or contradict each other; holding deletion

@@ -84,7 +84,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	if err := n.check(d.image, t.Name); err != nil {
 		return err
 	}
-	if err := d.checkReserved(t.Name, n.own); err != nil {
+	if err := checkReserved(d, t.Name, n.own); err != nil {
 		return err
 	}
 	overrides, err := overridesOf(t.Configs)

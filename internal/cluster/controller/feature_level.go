@@ -44,7 +44,7 @@ func (c FinalizeLevel) decide(d *decision) (Reply, error) {
 			"come back with `holdfast cluster unregister`",
 			c.Level, clip(strings.Join(reasons, ", ")))
 	}
-	if err := d.checkNameIsFree(c.Level); err != nil {
+	if err := checkNameIsFree(d, c.Level); err != nil {
 		return Reply{}, err
 	}
 	if !c.ValidateOnly {

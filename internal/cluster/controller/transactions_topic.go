@@ -19,7 +19,7 @@ func CreateTransactionsTopic(settings config.Transactions) CreateTopics {
 
 // checkReserved keeps the name of the topic of transactions free for the brokers, and the names that
 // would be in its way. A client's topic may have one replica, and would hold the outcome of every transaction.
-func (d *decision) checkReserved(name string, own bool) *Error {
+func checkReserved(d *decision, name string, own bool) *Error {
 	switch {
 	case meta.Folded(name) != meta.Folded(kafka.TransactionsTopic):
 		return nil
@@ -31,7 +31,7 @@ func (d *decision) checkReserved(name string, own bool) *Error {
 }
 
 // checkNameIsFree refuses the level of transactions while a client's topic, which older versions allowed, has their name.
-func (d *decision) checkNameIsFree(level meta.FeatureLevel) *Error {
+func checkNameIsFree(d *decision, level meta.FeatureLevel) *Error {
 	if level < meta.LevelTransactions || d.image.FeatureLevel() >= meta.LevelTransactions {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (d *decision) checkNameIsFree(level meta.FeatureLevel) *Error {
 		return nil
 	}
 	return refuse(kafka.ErrInvalidUpdateVersion, "feature level %d cannot be used yet: transactions need the name of the topic %s, "+
-		"which a client has created. Delete it with `holdfast topic delete %[2]s`", level, t.Name)
+		"which a client has created. Delete it with `holdfast topic delete`", level, t.Name)
 }
 
 // offsetsFactor is the replication factor of the internal topic of groups, among so many brokers.

@@ -13,6 +13,7 @@
 //	ids.go             broker, topic, partition, cluster and directory identities
 //	offset.go          offsets, epochs, sequences and producer numbers
 //	founding.go        how often a cluster was continued from what had survived
+//	internal_topics.go the names of the topics of coordinators
 //	metadata_topic.go  the name and id of the metadata log
 //	role.go            what a process does: broker, controller or both
 //	mechanism.go       how clients log in
