@@ -50,6 +50,13 @@
 // begins anywhere, provided that nothing of it is on its way before: Refusals are a
 // connection's memory for that (docs/internals/decisions/0010-remade-topics.md).
 //
+// # Transactions
+//
+// The table has the open transactions in the order of their first offsets, and those whose
+// markers may not be committed yet. What only a leader knows is in a Term: which transaction the
+// coordinator named for the open batches, which markers were written in this leader epoch, and
+// what is in doubt. The Term decides which transactional batches and which markers are written.
+//
 // Invariants
 //
 //  1. Check changes nothing. Apply is the only way in, and it is called with
@@ -75,6 +82,10 @@
 // File map:
 //
 //	table.go     Table: Check, Apply, markers, expiry, eviction
+//	transactions.go  open transactions, and the first offset that is not stable
+//	term.go      Term: which batch joins which transaction
+//	marker.go    which marker is written, repeated, skipped or refused
+//	doubt.go     transactions whose outcome is not known
 //	owner.go     who writes as a producer
 //	entry.go     what is remembered of one producer
 //	refusals.go  Refusals: batches that have to come again before others may

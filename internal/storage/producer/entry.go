@@ -77,7 +77,16 @@ func (e *entry) push(b batch) {
 func (e *entry) enter(epoch kafka.ProducerEpoch) {
 	if e.epoch != epoch {
 		e.epoch = epoch
-		e.count = 0
-		e.batches = [Remembered]batch{}
+		e.forgetBatches()
 	}
+}
+
+func (e *entry) forgetBatches() {
+	e.count = 0
+	e.batches = [Remembered]batch{}
+}
+
+// isTransactional reports whether the producer has had a transaction or a marker here.
+func (e *entry) isTransactional() bool {
+	return e.txnFirst != kafka.NoOffset || e.coordinatorEpoch != noCoordinatorEpoch
 }

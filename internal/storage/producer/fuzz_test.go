@@ -23,6 +23,7 @@ func mended(b []byte) []byte {
 func fuzzDecoder(f *testing.F, decode func([]byte) (*producer.Table, error), encode func(*producer.Table) []byte) {
 	f.Add(encode(sample()))
 	f.Add(encode(producer.New()))
+	f.Add(encode(withTransactions()))
 	f.Add([]byte{0, 1})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = mended(b)

@@ -138,9 +138,16 @@ func (e *entry) sane(end kafka.Offset) bool {
 	return true
 }
 
-// insert adds a decoded entry as the least silent one; false: its id is taken.
+// insert adds a decoded entry as the least silent one; false: its id is taken, or the
+// first offset of its transaction.
 func (t *Table) insert(e *entry) bool {
 	if t.get(e.id) != nil {
+		return false
+	}
+	if e.isTransactional() {
+		t.noteTransaction()
+	}
+	if e.txnFirst != kafka.NoOffset && !t.txns.begin(opened{producer: e.id, first: e.txnFirst, since: e.appendedAt}) {
 		return false
 	}
 	t.put(e)

@@ -33,6 +33,7 @@ type Table struct {
 	// out in ascending blocks, so that an unknown id above it was never here.
 	forgotten kafka.ProducerID
 	stats     Stats
+	txns      *transactions // nil until the log has had one
 }
 
 // Stats count what may have cost a producer its protection, since the table was
@@ -92,7 +93,7 @@ func (t *Table) Stats() Stats { return t.stats }
 //	INVALID_PRODUCER_EPOCH        a newer incarnation of the producer has written
 //	OUT_OF_ORDER_SEQUENCE_NUMBER  a batch before this one is missing; also for a
 //	                              repetition older than the batches remembered
-//	INVALID_TXN_STATE             not transactional while a transaction is open
+//	INVALID_TXN_STATE             not transactional, of a producer that has used transactions here
 //
 // A repetition that is no longer remembered cannot be answered with its offsets.
 // The other code for it, DUPLICATE_SEQUENCE_NUMBER, makes clients report success,
@@ -111,6 +112,9 @@ func (t *Table) Check(h record.Header, older kafka.ProducerID) (Verdict, error) 
 	if h.ProducerEpoch < e.epoch {
 		return Verdict{}, kafka.ErrInvalidProducerEpoch
 	}
+	if e.isTransactional() && !h.Attributes.Transactional() {
+		return Verdict{}, kafka.ErrInvalidTxnState
+	}
 	want := kafka.Sequence(0)
 	if h.ProducerEpoch == e.epoch {
 		if b, ok := e.find(h); ok {
@@ -120,9 +124,6 @@ func (t *Table) Check(h record.Header, older kafka.ProducerID) (Verdict, error) 
 	}
 	if h.BaseSequence != want {
 		return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
-	}
-	if e.txnFirst != kafka.NoOffset && !h.Attributes.Transactional() {
-		return Verdict{}, kafka.ErrInvalidTxnState
 	}
 	return Verdict{}, nil
 }
@@ -184,6 +185,7 @@ func (t *Table) Apply(h record.Header, now kafka.Timestamp) {
 	})
 	if h.Attributes.Transactional() && e.txnFirst == kafka.NoOffset {
 		e.txnFirst = h.BaseOffset
+		t.txns.begin(opened{producer: e.id, first: e.txnFirst, since: now})
 	}
 }
 
@@ -195,8 +197,11 @@ func (t *Table) ApplyEndTxn(h record.Header, marker record.EndTxn, now kafka.Tim
 		return
 	}
 	e := t.touch(h, now)
+	if txns := t.noteTransaction(); e.txnFirst != kafka.NoOffset {
+		txns.end(e.txnFirst, h.End()-1)
+	}
 	e.txnFirst = kafka.NoOffset
-	e.coordinatorEpoch = max(e.coordinatorEpoch, marker.CoordinatorEpoch)
+	e.coordinatorEpoch = max(e.coordinatorEpoch, marker.CoordinatorEpoch, 0)
 }
 
 // advance moves End over the batch and reports whether there is more to do.
@@ -224,6 +229,10 @@ func (t *Table) touch(h record.Header, now kafka.Timestamp) *entry {
 		t.unlink(e)
 	}
 	t.link(e)
+	if h.Attributes.Transactional() && !e.isTransactional() {
+		t.noteTransaction()
+		e.forgetBatches() // anybody may have written plain ones with this id
+	}
 	e.enter(h.ProducerEpoch)
 	e.owner = Owner{}
 	e.timestamp = h.MaxTimestamp
@@ -345,7 +354,7 @@ func (t *Table) unlink(e *entry) {
 // Clone returns an independent copy.
 func (t *Table) Clone() *Table {
 	c := NewBounded(t.max)
-	c.end, c.forgotten, c.stats = t.end, t.forgotten, t.stats
+	c.end, c.forgotten, c.stats, c.txns = t.end, t.forgotten, t.stats, t.txns.clone()
 	for e := t.first; e != nil; e = e.next {
 		twin := *e
 		twin.prev, twin.next = nil, nil
@@ -380,17 +389,6 @@ func (t *Table) Producers() []Producer {
 	}
 	slices.SortFunc(out, func(a, b Producer) int { return cmp.Compare(a.ID, b.ID) })
 	return out
-}
-
-// FirstOpenTxn is the lowest base offset of an open transaction; ok is false
-// where none is open. The last stable offset cannot pass it.
-func (t *Table) FirstOpenTxn() (first kafka.Offset, ok bool) {
-	for e := t.first; e != nil; e = e.next {
-		if e.txnFirst != kafka.NoOffset && (!ok || e.txnFirst < first) {
-			first, ok = e.txnFirst, true
-		}
-	}
-	return first, ok
 }
 
 // Repeatable is, of each producer, the last offset of the oldest batch that the table remembers; 0

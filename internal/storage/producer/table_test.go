@@ -154,8 +154,9 @@ func TestTransaction_OpensAndEnds(t *testing.T) {
 		t.Errorf("marker of an older epoch: %v", err)
 	}
 	wantCheck(t, table, data(1, 0, 2, 1), kafka.ErrInvalidProducerEpoch)
-	wantCheck(t, table, data(1, 1, 1, 1), kafka.ErrOutOfOrderSequenceNumber)
-	wantCheck(t, table, data(1, 1, 0, 1), nil)
+	wantCheck(t, table, inTxn(data(1, 1, 1, 1)), kafka.ErrOutOfOrderSequenceNumber)
+	wantCheck(t, table, inTxn(data(1, 1, 0, 1)), nil)
+	wantCheck(t, table, data(1, math.MaxInt16, 0, 1), kafka.ErrInvalidTxnState)
 
 	plain := table.Clone()
 	add(plain, record.Header{Attributes: 0x30, ProducerID: 1, ProducerEpoch: 1, BaseSequence: -1}, 0)

@@ -25,8 +25,17 @@ import (
 //	        last offset    int64
 //	        offset delta   int32
 //	        timestamp      int64
+//
+// Version 2 is that of a log that has had a transaction. After the producers it has
+// the transactions whose markers may not have been committed yet:
+//
+//	count  int32, then that many times, both offsets ascending:
+//	  first offset   int64
+//	  marker offset  int64
 const (
 	windowVersion    = 1
+	windowVersionTxn = 2
+	windowEndedSize  = 16
 	windowCRCEnd     = 6
 	windowHeaderSize = 26
 	windowEntrySize  = 31
@@ -55,6 +64,14 @@ func (t *Table) EncodeWindow() []byte {
 			out = binary.BigEndian.AppendUint64(out, uint64(b.timestamp))
 		}
 	}
+	if t.txns != nil {
+		binary.BigEndian.PutUint16(out, windowVersionTxn)
+		out = binary.BigEndian.AppendUint32(out, uint32(len(t.txns.ended)))
+		for _, e := range t.txns.ended {
+			out = binary.BigEndian.AppendUint64(out, uint64(e.first))
+			out = binary.BigEndian.AppendUint64(out, uint64(e.marker))
+		}
+	}
 	sealCRC(out, windowCRCEnd)
 	return out
 }
@@ -62,7 +79,11 @@ func (t *Table) EncodeWindow() []byte {
 // DecodeWindow reads what EncodeWindow wrote. Every producer counts as heard of
 // at loadTime. Errors are *CorruptionError.
 func DecodeWindow(b []byte, loadTime kafka.Timestamp) (*Table, error) {
-	if err := checkCRC(b, windowVersion, windowCRCEnd, windowHeaderSize); err != nil {
+	version := uint16(windowVersion)
+	if len(b) >= 2 && binary.BigEndian.Uint16(b) == windowVersionTxn {
+		version = windowVersionTxn
+	}
+	if err := checkCRC(b, version, windowCRCEnd, windowHeaderSize); err != nil {
 		return nil, err
 	}
 	t := New()
@@ -83,10 +104,31 @@ func DecodeWindow(b []byte, loadTime kafka.Timestamp) (*Table, error) {
 		}
 		p += size
 	}
-	if p != len(b) {
+	if version == windowVersionTxn {
+		if err := t.decodeEnded(b, p); err != nil {
+			return nil, err
+		}
+	} else if p != len(b) {
 		return nil, corrupt(p, ErrTruncated, "%d bytes after the last producer", len(b)-p)
 	}
 	return t, nil
+}
+
+// decodeEnded reads the ended transactions, which fill b from position p on.
+func (t *Table) decodeEnded(b []byte, p int) error {
+	size := len(b) - p - 4
+	if size < 0 || size > endedMax*windowEndedSize || int64(binary.BigEndian.Uint32(b[p:]))*windowEndedSize != int64(size) {
+		return corrupt(p, ErrTruncated, "%d bytes after the last producer", len(b)-p)
+	}
+	txns, last := t.noteTransaction(), ended{kafka.NoOffset, kafka.NoOffset}
+	for p += 4; p < len(b); p += windowEndedSize {
+		e := ended{kafka.Offset(binary.BigEndian.Uint64(b[p:])), kafka.Offset(binary.BigEndian.Uint64(b[p+8:]))}
+		if e.first <= last.first || e.marker <= max(last.marker, e.first) || e.marker >= t.end {
+			return corrupt(p, ErrContent, "a transaction from %d to %d", e.first, e.marker)
+		}
+		txns.ended, last = append(txns.ended, e), e
+	}
+	return nil
 }
 
 // decodeWindowEntry reads the entry at the start of b and its size.
