@@ -78,7 +78,7 @@ func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, 
 
 	last := &headers[len(headers)-1]
 	l.mu.Lock()
-	if l.noteLocked(s, at, headers, now) {
+	if l.noteLocked(s, at, data, headers, now) {
 		l.mu.given = l.mu.given.Gaps(data)
 	}
 	l.mu.Unlock()
@@ -172,6 +172,7 @@ func (s *Segment) fullLocked(c *Config, size int64, end kafka.Offset, now kafka.
 		s.oldLocked(c, now) ||
 		(len(s.index)+1)*logfile.IndexEntrySize > c.SegmentIndexBytes ||
 		(len(s.times)+2)*logfile.TimeIndexEntrySize > c.SegmentIndexBytes ||
+		s.transactions.isFull(c) ||
 		end-1-s.base > math.MaxInt32
 }
 
@@ -229,7 +230,7 @@ func (l *Log) write(s *Segment, data []byte) error {
 
 // noteLocked makes batches that were written at position at visible. It reports whether there
 // is a gap among them.
-func (l *Log) noteLocked(s *Segment, at int64, headers []record.Header, now kafka.Timestamp) (gap bool) {
+func (l *Log) noteLocked(s *Segment, at int64, data []byte, headers []record.Header, now kafka.Timestamp) (gap bool) {
 	c, from := l.settings(), at
 	for i := range headers {
 		h := &headers[i]
@@ -237,7 +238,14 @@ func (l *Log) noteLocked(s *Segment, at int64, headers []record.Header, now kafk
 		s.noteBatch(h, at, int64(c.IndexIntervalBytes))
 		l.mu.recent.add(h.BaseOffset, s.base, at)
 		l.mu.epochs, _ = l.mu.epochs.Assign(h.LeaderEpoch, h.BaseOffset)
-		l.mu.table.Apply(*h, now)
+		if h.Attributes.Transactional() {
+			batch := data[at-from:][:h.Size()]
+			s.noteTransactional(h, batch)
+			l.transactions.seen.Store(true)
+			l.transactions.apply(l.mu.table, h, batch, now)
+		} else {
+			l.mu.table.Apply(*h, now)
+		}
 		at += int64(h.Size())
 		l.mu.size += int64(h.Size())
 	}

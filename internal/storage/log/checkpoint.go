@@ -30,6 +30,8 @@ type snapshot struct {
 	epochs  logfile.Epochs
 	given   logfile.Waivers
 	windows []encodedWindow
+	// transactions are those of active; nil where it has none, or has lost its index.
+	transactions *logfile.TransactionList
 	// synced: it is on the disk already, see Prepare. renewed: so is the file of leader
 	// epochs.
 	synced, renewed bool
@@ -119,7 +121,7 @@ func (l *Log) capture() snapshot {
 			p.closed = append(p.closed, s)
 		}
 	}
-	p.known = p.active.segmentState
+	p.known, p.transactions = p.active.segmentState, p.active.transactions.list()
 	newest := kafka.NoOffset
 	if n := len(l.disk.windows); n > 0 {
 		newest = l.disk.windows[n-1]
@@ -184,6 +186,9 @@ func (l *Log) store(p snapshot, closing bool) error {
 		return err
 	}
 	if err := l.writeIndexes(p.active, p.known.index, p.known.times); err != nil {
+		return err
+	}
+	if err := l.transactions.write(p.active, &p.known, p.transactions); err != nil {
 		return err
 	}
 	if err := l.saveState(p); err != nil {
@@ -317,7 +322,7 @@ func (l *Log) saveState(p snapshot) error {
 	l.mu.Lock()
 	note := logfile.State{Point: p.end, Base: s.base, Position: p.known.size,
 		FirstAppend: p.known.firstAppend, LastAppend: p.known.lastAppend,
-		MaxTimestamp: p.known.maxTimestamp, MaxLast: p.known.maxLast,
+		MaxTimestamp: p.known.maxTimestamp, MaxLast: p.known.maxLast, Transactional: p.known.transactions != nil,
 		Index: int32(s.indexWritten), Times: int32(s.timesWritten), IndexCRC: s.indexCRC, TimesCRC: s.timesCRC}
 	l.mu.Unlock()
 	if !l.hasEpochs(p.epochs) {
@@ -347,6 +352,7 @@ func lastPosition(index []logfile.IndexEntry) int64 {
 func (l *Log) seal(s *Segment, all logfile.Epochs) error {
 	l.mu.Lock()
 	size, index, times := s.size, s.index, s.times
+	known, transactions := s.segmentState, s.transactions.list()
 	l.mu.Unlock()
 	// Give the blocks that were reserved and not used back.
 	if err := s.writer().Truncate(size); err != nil {
@@ -358,6 +364,9 @@ func (l *Log) seal(s *Segment, all logfile.Epochs) error {
 	if err := l.writeIndexes(s, index, times); err != nil {
 		return err
 	}
+	if err := l.transactions.write(s, &known, transactions); err != nil {
+		return err
+	}
 	missing, rot, err := l.missingSums(s)
 	if err != nil {
 		return err
@@ -366,7 +375,7 @@ func (l *Log) seal(s *Segment, all logfile.Epochs) error {
 	side := logfile.Sidecar{Key: l.key, Base: s.base, End: s.end, Size: s.size,
 		FirstAppend: s.firstAppend, LastAppend: s.lastAppend, MaxTimestamp: s.maxTimestamp, MaxLast: s.maxLast,
 		Index: int32(len(s.index)), Times: int32(len(s.times)), IndexCRC: s.indexCRC, TimesCRC: s.timesCRC,
-		Epochs: all.CutSuffix(s.end).Within(s.base), Blocks: s.position.sums.all(missing)}
+		Epochs: all.CutSuffix(s.end).Within(s.base), Blocks: s.position.sums.all(missing), Transactional: s.transactions != nil}
 	l.mu.Unlock()
 	if err := vfs.WriteFile(l.fsys, s.file(logfile.SuffixSidecar), side.Encode()); err != nil {
 		return fmt.Errorf("write sidecar: %w", err)
@@ -417,6 +426,7 @@ func (l *Log) rest() error {
 	for _, s := range l.mu.segments {
 		if s.sealed && !s.used.Load() {
 			s.index, s.times, s.side, s.indexLoaded = nil, nil, nil, false
+			s.transactions.drop()
 			idle = append(idle, s)
 		} else if s.sealed {
 			s.used.Store(false)

@@ -125,7 +125,7 @@ func decide(f facts) *recoveryCase {
 	panic(fmt.Sprintf("invariant: no recovery case for %+v", f))
 }
 
-// mutant is a planted fault of recovery. Tests prove that each is found.
+// mutant is a planted fault. Tests prove that each is found.
 type mutant uint8
 
 const (
@@ -137,4 +137,16 @@ const (
 	ignoreDurable         // Kafka's rule: cuts at the first bad batch, wherever
 	dropNothing           // leaves segments behind a torn one
 	forgetProducer        // does not rebuild the producer table from the log
+
+	// Faults about transactions.
+	skipMarker     // gives the producer table only the header of a marker
+	trustMarker    // ends a transaction at a marker that is not committed
+	retainOpen     // lets retention pass an open transaction
+	trustLostIndex // takes a lost transaction index for an empty one
+	keepCutMarkers // leaves the transaction index as it is when the log is cut
+	oneSegment     // looks for a marker only in the segment that was read
+	mixSegments    // answers for a replaced segment from the present ones
+	keepOldTables  // keeps producer tables whose open transactions have lost their markers
+	passHole       // lets the last stable offset pass damage that a rebuild has skipped
+	keepHole       // lets that damage stop retention
 )

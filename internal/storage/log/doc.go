@@ -104,6 +104,9 @@
 //	together.go    the checkpoint of many logs under one sync
 //	window.go      producer tables on disk
 //	producers.go   making the producer table anew from headers
+//	transactions.go  the last stable offset, and the aborted transactions of what was read
+//	txnindex.go    the transaction index of a segment: loading, rebuilding, cutting
+//	hole.go        a producer table that has skipped damage among transactions
 //	cold.go        what closed segments load when they are read
 //	scrub.go       comparing closed segments with their sidecars, a little at a time
 //	vanished.go    files that somebody has deleted under a running broker

@@ -49,7 +49,7 @@ func holdsGap(b []byte) bool {
 // to: they will not be true. Until a checkpoint has made them anew a start reads the segment.
 // The caller has the turn.
 func (l *Log) forgetShape(s *Segment) error {
-	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex} {
+	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex, logfile.SuffixTransactions} {
 		if err := removeIfThere(l.fsys, s.file(suffix)); err != nil {
 			return err
 		}
@@ -81,6 +81,7 @@ func (l *Log) learnShape(s *Segment) error {
 	l.mu.recent.clear()
 	l.mu.cursors.clear()
 	s.inherit(size)
+	s.transactions.drop()
 	s.sealed, s.checked, s.side = false, nil, nil
 	s.index, s.times, s.indexLoaded = index, times, true
 	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC, s.indexTrimmed = 0, 0, 0, 0, false

@@ -133,6 +133,9 @@ type Log struct {
 
 	config   atomic.Value             // unique.Handle[Config]: the logs of a topic share one
 	cleaning atomic.Pointer[cleaning] // nil in a log that knows nothing of compaction
+
+	transactions Transactions
+
 	// turn is held by whoever changes what is on disk besides appending:
 	// Checkpoint, SetStart, Retain, Sweep, TruncateSuffix, TruncatePrefix, Close.
 	turn turn.Turn
@@ -182,6 +185,7 @@ func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic}
 	l.stamp = o.Stamp
+	l.transactions.l, l.transactions.mutant = l, o.mutant
 	l.SetConfig(o.Config)
 	l.disk.bounds = logfile.Bounds{Cut: kafka.NoOffset}
 	l.mu.changed = true

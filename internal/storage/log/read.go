@@ -19,8 +19,9 @@ type Range struct {
 	// asked for; End is the offset after the last batch.
 	Base, End kafka.Offset
 	// Cold: the bytes are probably not in memory. Who sends them reads ahead (Segment.ReadAhead).
-	Cold   bool
-	sparse bool // a batch may have no records
+	Cold          bool
+	sparse        bool // a batch may have no records
+	transactional bool // a batch may belong to a transaction
 }
 
 // reading is one Read: what it saw of the log when it began.
@@ -29,13 +30,14 @@ type reading struct {
 	s    *Segment
 	from kafka.Offset
 	// The batches that may be read end at or below bound and at or below limit.
-	bound      kafka.Offset
-	limit      int64
-	size, skip int64        // of the segment
-	end        kafka.Offset // of the segment
-	index      []logfile.IndexEntry
-	cuts       int // of the log, when it began
-	sparse     bool
+	bound         kafka.Offset
+	limit         int64
+	size, skip    int64        // of the segment
+	end           kafka.Offset // of the segment
+	index         []logfile.IndexEntry
+	cuts          int // of the log, when it began
+	sparse        bool
+	transactional bool
 	// walked is where the headers begin that decided what is read. Rot in one of
 	// them could skip records without touching those that are returned.
 	walked int64
@@ -109,7 +111,7 @@ func (l *Log) tryRead(from, upTo kafka.Offset, maxBytes int, minOne bool) (rng R
 		return rng, again, err
 	}
 	r.remember(rng)
-	rng.Source, rng.sparse = r.s, r.sparse
+	rng.Source, rng.sparse, rng.transactional = r.s, r.sparse, r.transactional
 	rng.Cold = rng.Position < r.sweep.coldTo
 	return rng, false, nil
 }
@@ -154,7 +156,8 @@ func (l *Log) beginRead(from, upTo kafka.Offset) (reading, error) {
 	s := floorSegment(l.mu.segments, from)
 	s.Retain()
 	return reading{l: l, s: s, from: from, bound: bound, size: s.size, skip: s.skip, end: s.end, index: s.index,
-		cuts: l.mu.cuts, sparse: s.sparse, history: l.historyLocked(s), swept: len(l.mu.cursors.sweeps) > 0}, nil
+		cuts: l.mu.cuts, sparse: s.sparse, transactional: s.transactions != nil, history: l.historyLocked(s),
+		swept: len(l.mu.cursors.sweeps) > 0}, nil
 }
 
 // floorSegment is the segment that holds offset, which is not below the first.

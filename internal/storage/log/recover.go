@@ -107,7 +107,7 @@ func (l *Log) settleDown(v *survey, r *Report) error {
 	if v.noted && v.note.Base == l.active().base {
 		l.disk.notedSize = v.note.Position
 	}
-	if v.noted && v.note.Point == v.end && v.note.Base == l.active().base {
+	if v.noted && v.note.Point == v.end && v.note.Base == l.active().base && v.hasTransactionIndex() {
 		l.disk.pointSaved, r.Unsynced = true, false
 		return nil
 	}
@@ -126,6 +126,11 @@ func (l *Log) settleDown(v *survey, r *Report) error {
 		return l.saveState(p)
 	}
 	return err
+}
+
+// hasTransactionIndex reports whether the last segment needs none, or has its file.
+func (v *survey) hasTransactionIndex() bool {
+	return v.used == 0 || v.pieces[v.used-1].indexed || v.l.active().transactions == nil
 }
 
 // enter makes the names of a log durable in which nothing was ever written. Its
@@ -296,11 +301,16 @@ func (v *survey) orphans() []string {
 		of, suffix, _ := logfile.ParseName(name)
 		i, found := slices.BinarySearchFunc(v.pieces[:v.used], of.Base,
 			func(p *piece, o kafka.Offset) int { return cmp.Compare(p.Base, o) })
-		if !found || v.pieces[i].SegmentName != of || (suffix == logfile.SuffixSidecar && v.pieces[i].side == nil) {
+		if !found || v.pieces[i].SegmentName != of || v.pieces[i].outlives(suffix) {
 			names = append(names, name)
 		}
 	}
 	return names
+}
+
+// outlives reports whether recovery has found the segment's file with a suffix to be of no use.
+func (p *piece) outlives(suffix string) bool {
+	return p.side == nil && (suffix == logfile.SuffixSidecar || suffix == logfile.SuffixTransactions && !p.indexed)
 }
 
 // assemble makes the log's state in memory.
@@ -347,6 +357,15 @@ func (l *Log) assemble(v *survey, r *Report) error {
 			return err
 		}
 		l.mu.segments = append(l.mu.segments, next)
+	}
+	for _, p := range v.pieces[:v.used] {
+		if p.side != nil || p.seg.transactions == nil || p.seg.transactions.index != nil {
+			continue
+		}
+		r.Rebuilt = append(r.Rebuilt, p.File(logfile.SuffixTransactions))
+		if err := l.transactions.restore(p.seg); err != nil {
+			return err
+		}
 	}
 	return l.recoverTable(v, r)
 }
@@ -429,10 +448,9 @@ func (l *Log) recoverTable(v *survey, r *Report) error {
 		return nil
 	}
 	from := table.End()
-	if err := l.applyHeaders(table, l.mu.segments, v.end); err != nil {
+	if err := l.replay(table); err != nil {
 		return fmt.Errorf("rebuild producer table: %w", err)
 	}
-	l.mu.table = table
 	l.mu.sinceWindow = windowMinBytes
 	if len(unreadable) == 0 && from >= l.activeLocked().base { // not more than was read for it: most logs have too little for a file
 		l.mu.sinceWindow = 0

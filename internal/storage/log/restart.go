@@ -108,7 +108,8 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	l.mu.Lock()
 	gone := l.exchangeLocked(0, len(l.mu.segments), next)
 	l.mu.start, l.mu.end = to, to
-	l.mu.epochs, l.mu.table, l.mu.windows = nil, producer.NewAt(to), nil
+	l.mu.epochs, l.mu.windows = nil, nil
+	l.transactions.installLocked(producer.NewAt(to), nil)
 	l.forgetPlacesLocked()
 	l.mu.Unlock()
 	if err := l.buryAll(allowed, gone, now); err != nil {

@@ -64,7 +64,7 @@ func (s *segmentState) expiredLocked(c *Config, now kafka.Timestamp) bool {
 // Retain takes the oldest segments out of the log: those below the log start,
 // those older than retention.ms and as many as retention.bytes demands. It never
 // takes the active segment (see RollExpired) nor one that reaches above
-// highWatermark. The log start is durable before anything goes; the files are
+// highWatermark or into an open transaction. The log start is durable before anything goes; the files are
 // renamed, and Sweep removes them. With an error, too, it returns what is gone.
 // It waits for the disk.
 func (l *Log) Retain(now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
@@ -133,14 +133,14 @@ func (l *Log) DropBelowStart(now kafka.Timestamp, highWatermark kafka.Offset) ([
 // expendableLocked lists the leading segments that may go.
 func (l *Log) expendableLocked(c *Config, now kafka.Timestamp, highWatermark kafka.Offset) []Deleted {
 	var out []Deleted
-	over := int64(-1)
+	over, bound := int64(-1), l.transactions.retainableLocked(highWatermark)
 	if c.RetentionBytes >= 0 {
 		over = l.mu.size - c.RetentionBytes
 	}
 	for _, s := range l.mu.segments[:len(l.mu.segments)-1] {
 		d := Deleted{Base: s.base, End: s.end, Size: s.size}
 		switch {
-		case s.end > highWatermark:
+		case s.end > bound:
 			return out
 		case s.end <= l.mu.start:
 			d.Reason = BelowStart

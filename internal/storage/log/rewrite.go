@@ -155,6 +155,9 @@ func (r *Rewrite) append(batch []byte, h *record.Header) error {
 	}
 	s := r.made[len(r.made)-1]
 	s.noteBatch(h, s.size, int64(c.IndexIntervalBytes))
+	if h.Attributes.Transactional() {
+		s.noteTransactional(h, batch)
+	}
 	s.position.sums.add(batch)
 	r.next, r.epoch = h.End(), h.LeaderEpoch
 	if r.buffer = append(r.buffer, batch...); len(r.buffer) < rewriteChunk {
@@ -292,6 +295,7 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 	l.mu.Lock()
 	at := r.placeLocked()
 	segments := l.mu.segments
+	transactional := slices.ContainsFunc(r.old, func(s *Segment) bool { return s.transactions != nil })
 	l.mu.Unlock()
 	if at < 0 {
 		return fmt.Errorf("replace [%d, %d) of log %s: %w", r.old[0].base, r.to, l.dir, ErrChanged)
@@ -304,6 +308,11 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 	allowed, err := l.grant(cause, r.old[0].base, r.to)
 	if err != nil {
 		return err
+	}
+	if reaps && transactional && !l.transactions.Plants(keepOldTables) {
+		if err := l.transactions.forgetTablesBelow(r.to); err != nil {
+			return l.broken(err)
+		}
 	}
 	if err := l.beginManifest(); err != nil {
 		return l.broken(err)

@@ -272,7 +272,7 @@ func (x *salvage) over(p *piece, s *logfile.Scan, limit kafka.Offset) (goesOn bo
 
 // forget removes what speaks of the shape of a segment: a start finds it out.
 func (x *salvage) forget(of logfile.SegmentName) error {
-	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex} {
+	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex, logfile.SuffixTransactions} {
 		if err := removeIfThere(x.l.fsys, of.Path(x.l.dir, suffix)); err != nil {
 			return err
 		}

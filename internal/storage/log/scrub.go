@@ -32,6 +32,9 @@ func (l *Log) Scrub(from ScrubPlace, maxBytes int64) (next ScrubPlace, read int6
 			return from, read, nil
 		}
 		n, done, err := l.scrubSegment(s, from.Block, maxBytes-read)
+		if done && err == nil { // a transaction index that is lost is rebuilt while the batches are sound
+			err = l.transactions.check(s)
+		}
 		read += n
 		from.Block += int((n + logfile.BlockSize - 1) / logfile.BlockSize)
 		if done || err != nil {

@@ -83,6 +83,8 @@ type segmentState struct {
 	indexCRC     uint32 // of the written entries
 	timesCRC     uint32
 
+	transactions *segmentTransactions // nil: it has no transactional batch
+
 	firstAppend, lastAppend kafka.Timestamp // NoTimestamp: empty
 	maxTimestamp            kafka.Timestamp
 	maxLast                 kafka.Offset

@@ -28,6 +28,7 @@ type piece struct {
 	from    int64 // the scan begins here
 	rewrite int64 // what must be written again begins here
 	valid   int64 // valid batches end here
+	indexed bool  // the scan goes on from its stored transaction index
 }
 
 // survey is the part of recovery that only looks.
@@ -300,6 +301,9 @@ func (v *survey) adopt(p *piece) (whole bool, err error) {
 	k.firstAppend, k.lastAppend = side.FirstAppend, side.LastAppend
 	k.maxTimestamp, k.maxLast = side.MaxTimestamp, side.MaxLast
 	k.indexWritten, k.timesWritten, k.indexCRC, k.timesCRC = int(side.Index), int(side.Times), side.IndexCRC, side.TimesCRC
+	if side.Transactional {
+		k.transactions = &segmentTransactions{}
+	}
 	k.checked = make([]uint64, side.Size/logfile.BlockSize/64+1)
 	p.seg.position.size, p.seg.position.allocated = side.Size, side.Size
 	p.seg.position.sums.skip(side.Size)
@@ -336,6 +340,9 @@ func (v *survey) scanPiece(p *piece) (ended bool, err error) {
 		v.newest = h.LeaderEpoch
 		v.epochs, _ = v.epochs.Assign(h.LeaderEpoch, h.BaseOffset)
 		p.seg.noteBatch(&h, at, interval)
+		if h.Attributes.Transactional() {
+			p.seg.noteTransactional(&h, b)
+		}
 		p.seg.position.sums.add(b)
 	}
 }
@@ -378,6 +385,10 @@ func (v *survey) begin(p *piece) {
 	k.maxTimestamp, k.maxLast = v.note.MaxTimestamp, v.note.MaxLast
 	k.inherit(v.note.Position)
 	k.sparse = v.note.Position > 0
+	if v.note.Transactional {
+		k.transactions = &segmentTransactions{}
+		p.indexed = v.l.transactions.read(p.seg) != nil
+	}
 	p.seg.position.sums.skip(v.note.Position)
 }
 

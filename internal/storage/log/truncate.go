@@ -97,6 +97,7 @@ func (l *Log) truncateSuffix(cause permit.Cause, segments []*Segment, to kafka.O
 func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, end kafka.Offset) error {
 	s.complete.Store(false)
 	l.disk.cutAge, l.disk.pointSaved = 0, false
+	l.transactions.read(s) // while its file fits; else it is rebuilt
 	gone, ends := l.publishCut(allowed, s, position)
 	if err := l.removeSuffixFiles(allowed, gone, s, end); err != nil {
 		return err
@@ -110,6 +111,9 @@ func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, en
 		}
 	}
 	if err := l.reloadTable(end); err != nil {
+		return err
+	}
+	if err := l.transactions.cut(s); err != nil {
 		return err
 	}
 	// A checkpoint whose note is synced: an older note speaks of a recovery point
@@ -231,20 +235,22 @@ func (s *segmentState) cutLocked(position int64, end kafka.Offset) {
 	s.times = logfile.CutTimeIndex(s.times, int64(end-s.origin))
 	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC = 0, 0, 0, 0
 	if position == 0 {
-		s.firstAppend, s.lastAppend = kafka.NoTimestamp, kafka.NoTimestamp
+		s.firstAppend, s.lastAppend, s.transactions = kafka.NoTimestamp, kafka.NoTimestamp, nil
 	}
 }
 
 // removeSuffixFiles removes, newest first, the files that speak of what was cut
-// away: later segments, the sidecar of s, producer tables above end.
+// away: later segments, the sidecar and the transaction index of s, producer tables above end.
 func (l *Log) removeSuffixFiles(allowed permit.Permit, gone []*Segment, s *Segment, end kafka.Offset) error {
 	gone = slices.Clone(gone)
 	slices.Reverse(gone)
 	if err := l.buryAll(allowed, gone, l.now()); err != nil {
 		return err
 	}
-	if err := removeIfThere(l.fsys, s.file(logfile.SuffixSidecar)); err != nil {
-		return err
+	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixTransactions} {
+		if err := removeIfThere(l.fsys, s.file(suffix)); err != nil {
+			return err
+		}
 	}
 	if err := l.removeTables(end); err != nil {
 		return err

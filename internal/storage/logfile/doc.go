@@ -27,6 +27,7 @@
 //	lost.go       ranges of offsets whose records are missing
 //	sidecar.go    the checksums of a closed segment
 //	index.go      Kafka's offset and time indexes
+//	transactions.go  which transactions of a segment were aborted
 //	epochs.go     where each leader epoch begins
 //	walk.go       going over the headers of a segment
 //	scan.go       verifying batch after batch

@@ -11,7 +11,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Our own files share one frame, big-endian:
 //
 //	0    magic    4 bytes, says which file it is
-//	4    version  uint16, 1; higher in an identity with a manifest or a ledger beside it
+//	4    version  uint16, 1; higher in an identity with a manifest or a ledger beside it, and see transactionalVersion
 //	6    body
 //	n-4  crc      uint32, CRC32C of everything before it
 const (
@@ -19,6 +19,16 @@ const (
 	sealSize       = sealHeaderSize + 4
 	sealVersion    = 1
 )
+
+// transactionalVersion is that of a sidecar or a note whose segment has a transaction index. The layout is that of version 1.
+const transactionalVersion = 2
+
+func versionOf(transactional bool) uint16 {
+	if transactional {
+		return transactionalVersion
+	}
+	return sealVersion
+}
 
 // seal puts the frame around the bytes that body appends.
 func seal(magic string, body func(dst []byte) []byte) []byte { return sealAs(magic, sealVersion, body) }

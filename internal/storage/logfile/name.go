@@ -20,15 +20,16 @@ const (
 	NameEpochs      = "leader-epoch-checkpoint"
 	NamePartition   = "partition.metadata"
 
-	SuffixSidecar = ".sidecar"
-	SuffixWindow  = ".window"
-	NameIdentity  = "holdfast.identity"
-	NameBounds    = "holdfast.bounds"
-	NameState     = "holdfast.state"
-	NameGiven     = "holdfast.given-up"
-	NameManifest  = "holdfast.manifest"
-	NameLedger    = "holdfast.ledger"
-	SuffixTmp     = ".tmp"
+	SuffixTransactions = ".transactions"
+	SuffixSidecar      = ".sidecar"
+	SuffixWindow       = ".window"
+	NameIdentity       = "holdfast.identity"
+	NameBounds         = "holdfast.bounds"
+	NameState          = "holdfast.state"
+	NameGiven          = "holdfast.given-up"
+	NameManifest       = "holdfast.manifest"
+	NameLedger         = "holdfast.ledger"
+	SuffixTmp          = ".tmp"
 )
 
 // offsetDigits is the width of the offset in a file name: every int64 fits.
@@ -83,7 +84,7 @@ func ParseName(name string) (of SegmentName, suffix string, ok bool) {
 		of.ID, suffix = uint32(id), suffix[1+at:]
 	}
 	switch suffix {
-	case SuffixLog, SuffixIndex, SuffixTimeIndex, SuffixSidecar:
+	case SuffixLog, SuffixIndex, SuffixTimeIndex, SuffixSidecar, SuffixTransactions:
 		return of, suffix, true
 	case SuffixSnapshot, SuffixWindow:
 		return of, suffix, of.ID == 0
@@ -98,7 +99,7 @@ func isNumber(s string) bool {
 // SegmentSuffixes are the files that live and die with a segment, the log last:
 // whoever deletes them in this order never leaves a log without a trace that it
 // was being deleted, because the durable log start says so already.
-var SegmentSuffixes = [...]string{SuffixSidecar, SuffixIndex, SuffixTimeIndex, SuffixLog}
+var SegmentSuffixes = [...]string{SuffixSidecar, SuffixIndex, SuffixTimeIndex, SuffixTransactions, SuffixLog}
 
 // isLeftover reports whether name is a file that a crash left behind: half
 // written or already deleted.

@@ -39,6 +39,8 @@ type Sidecar struct {
 	Index, Times int32           // entries of the index files
 	IndexCRC     uint32
 	TimesCRC     uint32
+	// Transactional: the segment may have transactional batches, and has an index of them.
+	Transactional bool
 
 	epochCount, blockCount int32
 	// Epochs are those that begin in the segment, and the one that it begins in.
@@ -52,7 +54,7 @@ type Sidecar struct {
 func (s *Sidecar) Encode() []byte {
 	out := make([]byte, 0, sidecarHeadSize+len(s.Epochs)*sidecarEpochs+4*len(s.Blocks)+4)
 	out = append(out, sidecarMagic...)
-	out = binary.BigEndian.AppendUint16(out, sealVersion)
+	out = binary.BigEndian.AppendUint16(out, versionOf(s.Transactional))
 	out = appendKey(out, s.Key)
 	for _, v := range [...]int64{int64(s.Base), int64(s.End), s.Size,
 		int64(s.FirstAppend), int64(s.LastAppend), int64(s.MaxTimestamp), int64(s.MaxLast)} {
@@ -78,7 +80,7 @@ func decodeSidecarHead(b []byte) (*Sidecar, error) {
 	if len(b) < sidecarHeadSize {
 		return nil, Corrupt("", int64(len(b)), ErrTruncated, "%d bytes", len(b))
 	}
-	body, err := unseal(sidecarMagic, b[:sidecarHeadSize])
+	body, version, err := unsealUpTo(sidecarMagic, transactionalVersion, b[:sidecarHeadSize])
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +89,7 @@ func decodeSidecarHead(b []byte) (*Sidecar, error) {
 		FirstAppend: kafka.Timestamp(f.i64()), LastAppend: kafka.Timestamp(f.i64()),
 		MaxTimestamp: kafka.Timestamp(f.i64()), MaxLast: kafka.Offset(f.i64()),
 		Index: int32(f.u32()), Times: int32(f.u32()), IndexCRC: f.u32(), TimesCRC: f.u32(),
-		epochCount: int32(f.u32()), blockCount: int32(f.u32())}
+		epochCount: int32(f.u32()), blockCount: int32(f.u32()), Transactional: version == transactionalVersion}
 	sane := s.Base >= 0 && s.End >= s.Base && s.Size >= 0 && s.Size < 1<<31 && s.Index >= 0 && s.Times >= 0 &&
 		s.epochCount >= 0 && int64(s.blockCount) == (s.Size+BlockSize-1)/BlockSize
 	if !sane {

@@ -33,11 +33,12 @@ type State struct {
 	LastAppend         kafka.Timestamp
 	MaxTimestamp       kafka.Timestamp
 	MaxLast            kafka.Offset // last offset of the batch with MaxTimestamp
+	Transactional      bool         // as in Sidecar
 }
 
 // Encode returns the file.
 func (s State) Encode(key journal.Key) []byte {
-	return seal(stateMagic, func(dst []byte) []byte {
+	return sealAs(stateMagic, versionOf(s.Transactional), func(dst []byte) []byte {
 		dst = appendKey(dst, key)
 		for _, v := range [...]int64{int64(s.Point), int64(s.Base), s.Position} {
 			dst = binary.BigEndian.AppendUint64(dst, uint64(v))
@@ -53,7 +54,7 @@ func (s State) Encode(key journal.Key) []byte {
 }
 
 func decodeState(raw []byte) (State, journal.Key, error) {
-	body, err := unseal(stateMagic, raw)
+	body, version, err := unsealUpTo(stateMagic, transactionalVersion, raw)
 	if err != nil {
 		return State{}, journal.Key{}, err
 	}
@@ -65,7 +66,7 @@ func decodeState(raw []byte) (State, journal.Key, error) {
 	s := State{Point: kafka.Offset(f.i64()), Base: kafka.Offset(f.i64()), Position: f.i64(),
 		Index: int32(f.u32()), Times: int32(f.u32()), IndexCRC: f.u32(), TimesCRC: f.u32(),
 		FirstAppend: kafka.Timestamp(f.i64()), LastAppend: kafka.Timestamp(f.i64()),
-		MaxTimestamp: kafka.Timestamp(f.i64()), MaxLast: kafka.Offset(f.i64())}
+		MaxTimestamp: kafka.Timestamp(f.i64()), MaxLast: kafka.Offset(f.i64()), Transactional: version == transactionalVersion}
 	if s.Base < 0 || s.Point < s.Base || s.Position < 0 || s.Index < 0 || s.Times < 0 {
 		return State{}, journal.Key{}, Corrupt("", sealHeaderSize, ErrContent, "point %d in segment %d at %d", s.Point, s.Base, s.Position)
 	}
