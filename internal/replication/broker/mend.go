@@ -74,6 +74,9 @@ func (s *scrub) mendAll(ctx context.Context) {
 			continue
 		}
 		place, err := s.b.mendOne(ctx, p, key)
+		if err == nil {
+			err = partition.ResumeStable(p)
+		}
 		if err != nil {
 			s.b.postponeMending(p, key, err)
 			continue

@@ -33,10 +33,25 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 	p.mu.Unlock()
 	deleted, dropErr := p.log.DropBelowStart(now, hw)
 	done, sweepErr := p.sweep(now, deleted)
+	resumeErr := ResumeStable(p)
 	if role == leads {
 		done.Due = p.log.Due(now, hw)
 	}
-	return done, errors.Join(rollErr, dropErr, sweepErr)
+	return done, errors.Join(rollErr, dropErr, sweepErr, resumeErr)
+}
+
+// ResumeStable lets the last stable offset go on after the corruption that held it back was repaired or deleted. While it is
+// there, its repair is asked for. It waits for the disk.
+func ResumeStable(p *Partition) error {
+	transactions := log.TransactionsOf(p.log)
+	rebuilt, err := transactions.Resume(&p.mu)
+	if rot := transactions.Damage(); rot != nil {
+		p.tellUnreadable(rot)
+	}
+	if rebuilt {
+		p.tell(0)
+	}
+	return err
 }
 
 // Expire deletes what the topic's retention no longer wants at a confirmed time, and never at or above the high
@@ -55,7 +70,7 @@ func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset) (Upke
 	}
 	deleted, retainErr := p.log.Retain(at, min(hw, below))
 	done, sweepErr := p.sweep(at, deleted)
-	return done, errors.Join(retainErr, sweepErr)
+	return done, errors.Join(retainErr, sweepErr, ResumeStable(p))
 }
 
 // sweep follows the deletion of segments.

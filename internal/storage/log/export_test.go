@@ -17,6 +17,16 @@ const (
 	IgnoreDurable  = uint8(ignoreDurable)
 	DropNothing    = uint8(dropNothing)
 	ForgetProducer = uint8(forgetProducer)
+	SkipMarker     = uint8(skipMarker)
+	TrustMarker    = uint8(trustMarker)
+	RetainOpen     = uint8(retainOpen)
+	TrustLostIndex = uint8(trustLostIndex)
+	KeepCutMarkers = uint8(keepCutMarkers)
+	OneSegment     = uint8(oneSegment)
+	MixSegments    = uint8(mixSegments)
+	KeepOldTables  = uint8(keepOldTables)
+	PassHole       = uint8(passHole)
+	KeepHole       = uint8(keepHole)
 )
 
 // FileName is the name of a file of a segment.

@@ -22,7 +22,7 @@ type hole struct {
 // installLocked gives the log a producer table that was read or rebuilt.
 func (t *Transactions) installLocked(table *producer.Table, missed *hole) {
 	t.l.mu.table, t.hole = table, missed
-	if _, unstable := table.FirstUnstable(0); unstable || missed != nil {
+	if table.HadTransactions() || missed != nil {
 		t.seen.Store(true)
 	}
 }

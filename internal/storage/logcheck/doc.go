@@ -8,6 +8,7 @@
 //
 //	check.go    Check, and the files of the log as a whole
 //	segment.go  one segment, and the files beside it
+//	transactions.go  the transaction index of a segment
 //	receipt.go  the receipt of the last round of compaction, counted again
 //	finding.go  what is reported
 package logcheck

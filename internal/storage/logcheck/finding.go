@@ -41,12 +41,13 @@ const (
 	KindLeftover
 	KindManifest
 	KindReceipt
+	KindTransactions
 )
 
 // String is the kind in words.
 func (k FindingKind) String() string {
 	return [...]string{"", "identity", "bounds", "batch", "gap", "index", "time index", "sidecar", "producers", "leader epochs",
-		"checkpoint note", "leftover", "replaced segments", "compaction"}[k%14]
+		"checkpoint note", "leftover", "replaced segments", "compaction", "transaction index"}[k%15]
 }
 
 // Finding is one thing that Check found.

@@ -61,6 +61,8 @@ type segmentCheck struct {
 	times  []logfile.TimeEntry
 	known  found
 	epochs logfile.Epochs
+
+	transactions transactionsCheck
 }
 
 // found is what the batches of a segment say so far.
@@ -105,7 +107,7 @@ func (s *segmentCheck) load() error {
 	if s.times, err = logfile.DecodeTimeIndex(b); err != nil {
 		s.add(KindTimeIndex, s.severity(), s.SegmentName.File(logfile.SuffixTimeIndex), 0, err)
 	}
-	return nil
+	return s.transactions.load(s)
 }
 
 // severity is how bad a wrong index is: that of a segment without a sidecar is
@@ -136,7 +138,7 @@ func (s *segmentCheck) run() error {
 	sc := logfile.Scan{From: s.file, Name: s.file.Name(), Size: s.size, Next: s.Base, Epoch: s.newest}
 	for {
 		at := sc.Position
-		h, _, err := sc.Batch()
+		h, batch, err := sc.Batch()
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -151,7 +153,9 @@ func (s *segmentCheck) run() error {
 		s.epochs, _ = s.epochs.Assign(h.LeaderEpoch, h.BaseOffset)
 		s.compare(h, at)
 		s.receipt.note(&h)
+		s.transactions.note(&h, batch, sc.Position)
 	}
+	s.transactions.finish(s, sc.Position == s.size)
 	if i, ok := s.listed.Covering(s.Base); ok && s.listed[i].End != sc.Next && !s.bounds.Cutting {
 		s.add(KindManifest, Fault, s.SegmentName.File(logfile.SuffixLog), 0,
 			fmt.Errorf("ends at %d, the list of replaced segments says %d: %w", sc.Next, s.listed[i].End, logfile.ErrContent))

@@ -82,6 +82,26 @@ func FuzzSealed(f *testing.F) {
 	})
 }
 
+func FuzzTransactions(f *testing.F) {
+	list := TransactionList{Ended: []Transaction{{1, -1, 10, true}, {2, 11, 14, false}}, Open: []Transaction{{1, 12, -1, false}}}
+	f.Add(list.Encode(Covered{Base: 10, End: 20, Size: 500}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		b = resealed(b)
+		list, of, err := decodeTransactions(b)
+		if err != nil {
+			return
+		}
+		if !bytes.Equal(list.Encode(of), b) {
+			t.Fatal("accepted other bytes than it writes")
+		}
+		for _, x := range NewTransactionIndex(list).CutSuffix(of.End-1, nil).Within(of.Base, of.End) {
+			if x.Commit || x.First < of.Base {
+				t.Fatalf("hides %+v", x)
+			}
+		}
+	})
+}
+
 func FuzzSidecar(f *testing.F) {
 	s := Sidecar{Base: 10, End: 20, Size: 3 * BlockSize, Blocks: []uint32{1, 2, 3}, Epochs: Epochs{{1, 10}}}
 	f.Add(s.Encode())

@@ -75,7 +75,7 @@ func (x *TransactionIndex) Note(h *record.Header, batch []byte) {
 	t := Transaction{Producer: h.ProducerID, First: kafka.NoOffset, Marker: h.BaseOffset, Commit: marker.Commit}
 	if first, open := x.open[t.Producer]; open {
 		t.First = first
-		i, _ := slices.BinarySearchFunc(x.list.Open, first, func(o Transaction, at kafka.Offset) int { return cmp.Compare(o.First, at) })
+		i := slices.IndexFunc(x.list.Open, func(o Transaction) bool { return o.Producer == t.Producer })
 		x.list.Open = slices.Delete(x.list.Open, i, i+1)
 		delete(x.open, t.Producer)
 	}

@@ -1,0 +1,244 @@
+package log_test
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
+	"holdfast/tests/harness/sizetest"
+)
+
+// TestTransactions_Model: whatever is appended, cut, cleaned, deleted or lost in a restart, a read_committed client gets exactly
+// the committed records, and the last stable offset is where the markers say.
+func TestTransactions_Model(t *testing.T) {
+	for seed := range sizetest.Pick[uint64](25, 1500) {
+		w := newTxnWorld(seed, 0)
+		if err := w.play(150); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		if _, err := w.l.Checkpoint(); err != nil {
+			t.Fatal(err)
+		}
+		scrubAll(t, w.l)
+		if found := w.findings(); found != "" {
+			t.Fatalf("seed %d: %s", seed, found)
+		}
+	}
+}
+
+// TestTransactions_CrashAtEveryWrite: it is so, too, when the power fails or the process is killed at any change of the disk.
+func TestTransactions_CrashAtEveryWrite(t *testing.T) {
+	sizetest.SkipSweep(t)
+	for seed := range sizetest.Pick[uint64](1, 30) {
+		whole := newTxnWorld(seed, 0)
+		must(t, whole.play(25))
+		for step := 25; step < sizetest.Pick(45, 80); step++ {
+			disk, before := whole.disk, whole.disk.Ops()
+			must(t, whole.play(1))
+			for k := range disk.Ops() - before {
+				w := newTxnWorld(seed, 0)
+				must(t, w.play(step))
+				w.disk.CrashAfter(k)
+				if err := w.play(10); err != nil {
+					t.Fatalf("seed %d, change %d of step %d: %v", seed, k, step, err)
+				}
+			}
+		}
+	}
+}
+
+// TestTransactions_Mutants: without one of the rules it is not so.
+func TestTransactions_Mutants(t *testing.T) {
+	sizetest.SkipSweep(t)
+	for name, m := range map[string]struct {
+		mutant uint8
+		found  string
+	}{
+		"only the header of a marker is read":    {log.SkipMarker, "does not know the coordinator"},
+		"an uncommitted marker counts":           {log.TrustMarker, "behind the open transaction"},
+		"retention passes an open transaction":   {log.RetainOpen, "the log starts at"},
+		"a lost index is an empty one":           {log.TrustLostIndex, "gets the aborted"},
+		"the index keeps markers that were cut":  {log.KeepCutMarkers, "a reader"},
+		"a marker in a later segment is missed":  {log.OneSegment, "gets the aborted"},
+		"old records meet the indexes of others": {log.MixSegments, "a reader"},
+	} {
+		found := false
+		for seed := uint64(0); seed < 200 && !found; seed++ {
+			found = strings.Contains(fmt.Sprint(newTxnWorld(seed, m.mutant).play(150)), m.found)
+		}
+		if !found {
+			t.Errorf("%s: no seed finds %q", name, m.found)
+		}
+	}
+}
+
+func (w *txnWorld) seal() error {
+	err := errors.Join(w.l.Roll(), w.commit(w.l.End()))
+	_, checkpointErr := w.l.Checkpoint()
+	return errors.Join(err, checkpointErr)
+}
+
+// TestTransactions_OldTableAfterCleaning: a stored table has a transaction open. The cleaner removes its records and its marker,
+// and a cut makes that table the newest.
+func TestTransactions_OldTableAfterCleaning(t *testing.T) {
+	play := func(mutant uint8) error {
+		w := newTxnWorld(1, mutant)
+		must(t, errors.Join(w.write(1), w.seal(), w.mark(1, false), w.write(0), w.seal()))
+		for w.l.Ledger().Reaped == 0 {
+			must(t, w.clean())
+		}
+		must(t, w.disk.Remove(segmentFile(w.l.End(), ".window")))
+		must(t, w.reopen(w.disk.Kill()))
+		return w.verify()
+	}
+	must(t, play(0))
+	if err := play(log.KeepOldTables); !strings.Contains(fmt.Sprint(err), "stuck") {
+		t.Errorf("with the old table: %v", err)
+	}
+}
+
+// damagedMarker has plain records at 0 and 7, an aborted transaction at 2 whose marker at 4 is damaged, and a committed one of the
+// same producer at 9. It has started without its producer tables. sound are the bytes of the marker.
+func damagedMarker(t *testing.T, mutant uint8, without ...string) (w *txnWorld, sound []byte) {
+	w = newTxnWorld(1, mutant)
+	must(t, errors.Join(w.write(0), w.write(1), w.mark(1, false), w.write(0), w.write(0), w.seal()))
+	must(t, errors.Join(w.write(1), w.mark(1, true), w.write(2), w.seal()))
+	rng, err := w.l.Read(4, 5, 0, true)
+	must(t, err)
+	batches, err := batchesOf(rng)
+	rng.Source.Release()
+	must(t, errors.Join(err, w.l.Close(), w.disk.FlipBit(segmentFile(0, ".log"), rng.Position+70)))
+	must(t, w.reopen(w.disk, append(without, ".window")...))
+	return w, batches[0]
+}
+
+func TestTransactions_DamageHoldsTheStableOffsetUntilRepair(t *testing.T) {
+	w, sound := damagedMarker(t, 0, ".transactions")
+	txns := log.TransactionsOf(w.l)
+	for range 2 { // the second time after a checkpoint and a restart
+		if stable := txns.LastStable(w.high); stable != 2 || txns.Damage() == nil {
+			t.Fatalf("the last stable offset is %d, damage %v; the transaction at 2 may be open", stable, txns.Damage())
+		}
+		must(t, errors.Join(w.write(0), w.seal(), w.reopen(w.disk.Kill())))
+		txns = log.TransactionsOf(w.l)
+	}
+	rng, err := w.l.Read(2, 4, 0, true)
+	must(t, err)
+	if _, err := txns.Aborted(rng); !errors.Is(err, log.ErrWound) {
+		t.Errorf("without its index the damaged segment answers: %v", err)
+	}
+	rng.Source.Release()
+	if rebuilt, err := txns.Resume(&sync.Mutex{}); rebuilt || err != nil {
+		t.Errorf("rebuilt before the repair: %v, %v", rebuilt, err)
+	}
+	must(t, w.l.Heal(&w.l.Wounds()[0], sound))
+	if rebuilt, err := txns.Resume(&sync.Mutex{}); !rebuilt || err != nil || txns.Damage() != nil {
+		t.Fatalf("after the repair: %v, %v, damage %v", rebuilt, err, txns.Damage())
+	}
+	must(t, w.verify())
+
+	w, _ = damagedMarker(t, log.PassHole)
+	if stable := log.TransactionsOf(w.l).LastStable(w.high); stable <= 4 {
+		t.Errorf("the planted fault leaves the last stable offset at %d: the test shows nothing", stable)
+	}
+}
+
+func TestTransactions_DamageDoesNotStopRetention(t *testing.T) {
+	retain := func(mutant uint8) *txnWorld {
+		w, _ := damagedMarker(t, mutant)
+		must(t, errors.Join(w.l.Sync(), w.l.TruncateSuffix(9))) // now no marker follows the damaged one
+		w.forgetCut()
+		w.high, w.committed, w.o.Config.RetentionBytes = 9, 9, 0
+		w.l.SetConfig(w.o.Config)
+		_, err := w.l.Retain(1000, w.high)
+		must(t, err)
+		return w
+	}
+	w := retain(0)
+	_, err := log.TransactionsOf(w.l).Resume(&sync.Mutex{})
+	must(t, errors.Join(err, w.write(0), w.commit(w.l.End()), w.verify()))
+	if start := w.l.Start(); start != 9 {
+		t.Errorf("the log starts at %d, before the end of the damaged segment", start)
+	}
+	if start := retain(log.KeepHole).l.Start(); start != 0 {
+		t.Errorf("with the planted fault the log starts at %d: the test shows nothing", start)
+	}
+}
+
+// TestTransactions_PlainLog: a log without transactions has no file or version that an older program lacks, and no flipped bit
+// holds its readers back, not even the one that says "transactional".
+func TestTransactions_PlainLog(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	must(t, errors.Join(w.write(0), w.write(0), w.seal(), w.write(0), w.commit(w.l.End()), w.l.Close()))
+	entries, err := w.disk.ReadDir(testDir)
+	must(t, err)
+	versionAt := map[string]int{".sidecar": 5, ".state": 5, ".identity": 5, ".window": 1}
+	for _, e := range entries {
+		b, err := vfs.ReadFile(w.disk, path.Join(testDir, e.Name), 1<<20)
+		must(t, err)
+		if at, ours := versionAt[path.Ext(e.Name)]; ours && b[at] != 1 || path.Ext(e.Name) == ".transactions" {
+			t.Errorf("an older program does not know %s", e.Name)
+		}
+	}
+	must(t, w.disk.Corrupt(segmentFile(0, ".log"), 22, []byte{0x10}))
+	must(t, w.reopen(w.disk, ".window"))
+	if txns := log.TransactionsOf(w.l); txns.LastStable(w.high) != w.high {
+		t.Errorf("the last stable offset is %d of %d", txns.LastStable(w.high), w.high)
+	}
+}
+
+// TestTransactions_LookupOpensNoLaterIndex: the cost of a reply does not grow with the log.
+func TestTransactions_LookupOpensNoLaterIndex(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	must(t, errors.Join(w.write(1), w.seal()))
+	for range 5 {
+		must(t, errors.Join(w.mark(1, false), w.write(1), w.mark(1, true), w.write(1), w.seal()))
+	}
+	must(t, errors.Join(w.l.Close(), w.reopen(w.disk, ".transactions")))
+	rng, err := w.l.Read(0, 2, 0, true)
+	must(t, err)
+	defer rng.Source.Release()
+	list, err := log.TransactionsOf(w.l).Aborted(rng)
+	must(t, err)
+	if missing := strings.Count(w.findings(), "rebuilds"); !slices.Equal(list, []log.Aborted{{Producer: 1}}) || missing != 4 {
+		t.Errorf("aborted: %v; %d of 6 indexes were not rebuilt, want 4", list, missing)
+	}
+}
+
+func TestTransactions_IndexIsBounded(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	w.o.Config.SegmentBytes, w.o.Config.IndexIntervalBytes, w.o.Config.SegmentIndexBytes = 1<<20, 1<<20, 500
+	w.l.SetConfig(w.o.Config)
+	for id := range kafka.ProducerID(100) {
+		must(t, errors.Join(w.write(id+1), w.mark(id+1, false)))
+	}
+	must(t, errors.Join(w.seal(), w.verify()))
+	for _, s := range w.l.Closed() {
+		if info, err := w.disk.Stat(segmentFile(s.Base, ".transactions")); err != nil || info.Size > 525 {
+			t.Errorf("segment %d: an index of %d bytes, %v", s.Base, info.Size, err)
+		}
+	}
+}
+
+// TestTransactions_DamagedIndex: log check finds it, no reader believes it, and the scrub replaces it.
+func TestTransactions_DamagedIndex(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	must(t, errors.Join(w.write(1), w.mark(1, false), w.write(1), w.mark(1, true), w.seal(), w.l.Close()))
+	must(t, w.disk.FlipBit(segmentFile(0, ".transactions"), 78)) // "aborted" becomes "committed"
+	if found := w.findings(); !strings.Contains(found, "fault: transaction index") {
+		t.Errorf("log check says %q", found)
+	}
+	damaged := w.disk.CrashClone(vfs.CrashOptions{})
+	must(t, errors.Join(w.reopen(w.disk), w.verify(), w.reopen(damaged)))
+	scrubAll(t, w.l)
+	if found := w.findings(); found != "" {
+		t.Errorf("after a scrub log check says %q", found)
+	}
+}

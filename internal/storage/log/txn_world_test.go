@@ -1,0 +1,350 @@
+package log_test
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logcheck"
+)
+
+// txnWorld is a log with transactions, and everything that was written to it.
+type txnWorld struct {
+	dice *rand.Rand
+	disk *vfs.Mem
+	o    log.Options
+	l    *log.Log
+
+	story []record.Header
+	ends  map[kafka.Offset]record.EndTxn // the markers in story
+	// high is the high watermark that the replica knows; a restart may take it back. committed is the highest that it ever was.
+	high, committed kafka.Offset
+	coordinator     int32
+}
+
+func newTxnWorld(seed uint64, mutant uint8) *txnWorld {
+	w := &txnWorld{dice: rand.New(rand.NewPCG(seed, 7)), disk: newMem(seed), ends: map[kafka.Offset]record.EndTxn{}}
+	w.o = testOptions(w.disk).Mutant(mutant)
+	w.o.Config.SegmentBytes, w.o.Config.IndexIntervalBytes, w.o.Config.RetentionMs = 700, 150, -1
+	var err error
+	w.l, err = log.Create(w.o)
+	check(err)
+	return w
+}
+
+func (w *txnWorld) append(b []byte) error {
+	record.SetBase(b, w.l.End(), 0)
+	w.story = append(w.story, headerOf(b))
+	_, err := w.l.Append(b, headersOf(b), 1000)
+	return err
+}
+
+// write appends two records, in a transaction unless the producer is 0.
+func (w *txnWorld) write(id kafka.ProducerID) error {
+	o := record.Options{}
+	if id != 0 {
+		o.Transactional, o.Producer = true, &record.Producer{ID: id}
+	}
+	b := record.NewBuilder(o)
+	b.Append(1000, nil, []byte("a"))
+	b.Append(1000, nil, []byte("b"))
+	data, err := b.Build(nil)
+	check(err)
+	return w.append(data)
+}
+
+func (w *txnWorld) mark(id kafka.ProducerID, commit bool) error {
+	w.coordinator++
+	marker := record.EndTxn{Commit: commit, CoordinatorEpoch: w.coordinator}
+	w.ends[w.l.End()] = marker
+	return w.append(record.AppendEndTxn(nil, id, 0, 1000, marker))
+}
+
+// markerOf is the offset of the marker that ends the transaction of a batch, NoOffset while there is none.
+func (w *txnWorld) markerOf(h record.Header) kafka.Offset {
+	for _, m := range w.story {
+		if m.BaseOffset > h.BaseOffset && m.ProducerID == h.ProducerID && m.Attributes.Control() {
+			return m.BaseOffset
+		}
+	}
+	return kafka.NoOffset
+}
+
+func inTransaction(h record.Header) bool {
+	return h.Attributes.Transactional() && !h.Attributes.Control()
+}
+
+func (w *txnWorld) isVisible(h record.Header) bool {
+	return !h.Attributes.Control() && (!inTransaction(h) || w.ends[w.markerOf(h)].Commit)
+}
+
+// stable is the true last stable offset at a high watermark.
+func (w *txnWorld) stable(high kafka.Offset) kafka.Offset {
+	for _, h := range w.story {
+		if m := w.markerOf(h); h.BaseOffset < high && inTransaction(h) && (m == kafka.NoOffset || m >= high) {
+			return h.BaseOffset
+		}
+	}
+	return high
+}
+
+// boundary draws the beginning of a batch in [from, to], or to.
+func (w *txnWorld) boundary(from, to kafka.Offset) kafka.Offset {
+	list := []kafka.Offset{to}
+	for _, h := range w.story {
+		if h.BaseOffset >= from && h.BaseOffset < to {
+			list = append(list, h.BaseOffset)
+		}
+	}
+	return list[w.dice.IntN(len(list))]
+}
+
+func (w *txnWorld) commit(high kafka.Offset) error {
+	if err := w.l.Sync(); err != nil {
+		return err
+	}
+	w.high, w.committed = high, max(w.committed, high)
+	return nil
+}
+
+func (w *txnWorld) forgetCut() {
+	w.story = slices.DeleteFunc(w.story, func(h record.Header) bool { return h.BaseOffset >= w.l.End() })
+}
+
+// reopen opens the log on a disk, without the files that have one of some suffixes.
+func (w *txnWorld) reopen(disk *vfs.Mem, without ...string) (err error) {
+	w.disk, w.o.FS = disk, disk
+	entries, err := disk.ReadDir(testDir)
+	check(err)
+	for _, e := range entries {
+		if slices.Contains(without, path.Ext(e.Name)) {
+			check(disk.Remove(path.Join(testDir, e.Name)))
+		}
+	}
+	l, _, err := log.Open(w.o, log.Replay{})
+	if err != nil {
+		return err
+	}
+	w.l = l
+	w.forgetCut()
+	return nil
+}
+
+func (w *txnWorld) restart() error {
+	disk := w.disk.Kill
+	if w.dice.IntN(2) == 0 {
+		disk = func() *vfs.Mem { return w.disk.Crash(w.dice.Uint64()) }
+	}
+	lost := [][]string{nil, nil, {".transactions"}, {".window"}, {".transactions", ".window", ".sidecar"}}
+	without := lost[w.dice.IntN(len(lost))]
+	if w.disk.Crashed() { // a cut may be under way, which takes sidecars for granted
+		without = nil
+	}
+	err := w.reopen(disk(), without...)
+	w.high = w.boundary(w.l.Start(), max(w.high, w.l.Start()))
+	return err
+}
+
+func (w *txnWorld) step() error {
+	switch n, id := w.dice.IntN(40), kafka.ProducerID(w.dice.IntN(4)); {
+	case n < 16:
+		return w.write(id)
+	case n < 26:
+		return w.mark(max(id, 1), w.dice.IntN(2) == 0)
+	case n < 31:
+		return w.commit(w.boundary(w.committed, w.l.End()))
+	case n < 33:
+		_, err := w.l.Checkpoint()
+		return err
+	case n < 35:
+		if _, err := w.l.Checkpoint(); err != nil {
+			return err
+		}
+		err := w.l.TruncateSuffix(w.boundary(w.committed, w.l.End()))
+		if err == nil { // after a crash the next start says whether it was cut
+			w.forgetCut()
+		}
+		return err
+	case n < 36:
+		c := w.o.Config
+		c.RetentionBytes = 1500
+		w.l.SetConfig(c)
+		_, err := w.l.Retain(1000, w.high)
+		return err
+	case n < 38:
+		return w.clean()
+	}
+	return w.restart()
+}
+
+// clean removes aborted records and markers without records, segment by segment, while a reader holds what it has read before.
+func (w *txnWorld) clean() error {
+	stable := log.TransactionsOf(w.l).LastStable(w.high)
+	rng, err := w.l.Read(w.boundary(w.l.Start(), stable), stable, 1000, true)
+	if err != nil {
+		return err
+	}
+	if rng.Source != nil {
+		defer rng.Source.Release()
+	}
+	round, err := w.l.BeginCleaning()
+	if err != nil {
+		return err
+	}
+	left := map[kafka.ProducerID]bool{}
+	for _, s := range w.l.Closed() {
+		if s.End > stable {
+			break
+		}
+		if err := w.cleanSegment(round, s, left); err != nil {
+			return err
+		}
+	}
+	if err := w.deliver(rng); !errors.Is(err, log.ErrChanged) {
+		return err
+	}
+	return nil
+}
+
+func (w *txnWorld) cleanSegment(round log.Cleaning, s log.Extent, left map[kafka.ProducerID]bool) error {
+	r, err := w.l.Rewrite(s.Base, s.End)
+	if err != nil {
+		return err
+	}
+	defer r.Abandon()
+	rng, err := w.l.Read(s.Base, s.End, 1<<20, true)
+	if err != nil {
+		return err
+	}
+	defer rng.Source.Release()
+	batches, err := batchesOf(rng)
+	if err != nil {
+		return err
+	}
+	reaped := kafka.Offset(0)
+	for _, b := range batches {
+		switch h := headerOf(b); {
+		case h.IsFiller(), inTransaction(h) && !w.isVisible(h) && w.dice.IntN(5) > 0:
+			continue
+		case h.Attributes.Control() && !left[h.ProducerID]:
+			reaped = h.End()
+			continue
+		default:
+			left[h.ProducerID] = inTransaction(h)
+		}
+		if err := r.Add(b); err != nil {
+			return err
+		}
+	}
+	return round.Replace(r, s.End, reaped)
+}
+
+func batchesOf(rng log.Range) (batches [][]byte, err error) {
+	if rng.Source == nil {
+		return nil, nil
+	}
+	b := make([]byte, rng.Length)
+	if err := vfs.ReadFull(rng.Source, b, rng.Position); err != nil {
+		return nil, err
+	}
+	for ; len(b) > 0; b = b[headerOf(b).Size():] {
+		batches = append(batches, b[:headerOf(b).Size()])
+	}
+	return batches, nil
+}
+
+// deliver does with a range what a read_committed client does with a reply, and compares the result with the story.
+func (w *txnWorld) deliver(rng log.Range) error {
+	list, err := log.TransactionsOf(w.l).Aborted(rng)
+	if err != nil {
+		return err
+	}
+	batches, err := batchesOf(rng)
+	hidden := map[kafka.ProducerID]bool{}
+	for _, b := range batches {
+		h := headerOf(b)
+		list = slices.DeleteFunc(list, func(a log.Aborted) bool {
+			hidden[a.Producer] = hidden[a.Producer] || a.First < h.End()
+			return a.First < h.End()
+		})
+		switch shown := !inTransaction(h) || !hidden[h.ProducerID]; {
+		case h.Attributes.Control():
+			hidden[h.ProducerID] = hidden[h.ProducerID] && w.ends[h.BaseOffset].Commit
+		case shown && !w.isVisible(h):
+			return fmt.Errorf("a reader gets the aborted records at %d", h.BaseOffset)
+		case !shown && w.isVisible(h):
+			return fmt.Errorf("a reader drops the committed records at %d", h.BaseOffset)
+		}
+	}
+	return err
+}
+
+// verify reads all that is stable, in replies of any size.
+func (w *txnWorld) verify() error {
+	start, stable := w.l.Start(), log.TransactionsOf(w.l).LastStable(w.high)
+	switch most := w.stable(w.committed); {
+	case start > most:
+		return fmt.Errorf("the log starts at %d, behind the open transaction at %d", start, most)
+	case stable > min(most, w.high):
+		return fmt.Errorf("the last stable offset is %d, behind the open transaction at %d", stable, most)
+	case stable < max(w.stable(w.high), start):
+		return fmt.Errorf("the last stable offset is stuck at %d, before %d", stable, w.stable(w.high))
+	}
+	for from := start; from < stable; {
+		rng, err := w.l.Read(from, stable, w.dice.IntN(900), true)
+		if err != nil || rng.Source == nil {
+			return err
+		}
+		err = w.deliver(rng)
+		if rng.Source.Release(); err != nil {
+			return err
+		}
+		from = rng.End
+	}
+	for _, p := range w.l.Producers().Producers() {
+		for _, h := range w.story {
+			if h.ProducerID == p.ID && h.Attributes.Control() && h.BaseOffset >= max(start, w.l.Ledger().Reaped) &&
+				w.ends[h.BaseOffset].CoordinatorEpoch > p.CoordinatorEpoch {
+				return fmt.Errorf("the table does not know the coordinator of the marker at %d", h.BaseOffset)
+			}
+		}
+	}
+	return nil
+}
+
+// findings is what `holdfast log check` says of the transaction indexes, and every fault.
+func (w *txnWorld) findings() string {
+	var lines []string
+	check(logcheck.Check(w.disk, testDir, func(f logcheck.Finding) {
+		if f.Severity >= logcheck.Fault || f.Kind == logcheck.KindTransactions {
+			lines = append(lines, f.String())
+		}
+	}))
+	return strings.Join(lines, "\n")
+}
+
+// play takes steps, and starts again after a crash.
+func (w *txnWorld) play(steps int) error {
+	for i := range steps {
+		err := w.step()
+		if err == nil && !w.disk.Crashed() {
+			err = w.verify()
+		}
+		if w.disk.Crashed() {
+			if err = w.restart(); err == nil {
+				err = w.verify()
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("step %d: %w", i, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,61 @@
+package logcheck
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/logfile"
+)
+
+// transactionsCheck compares the transaction index of a segment with what its batches say.
+type transactionsCheck struct {
+	stored  logfile.TransactionList
+	covered logfile.Covered
+	unread  error // why there is nothing to compare
+
+	made     logfile.TransactionIndex
+	any      bool // a batch is transactional
+	compared bool // a batch has ended where the file says
+	differs  bool
+}
+
+func (t *transactionsCheck) load(s *segmentCheck) error {
+	t.stored, t.covered, t.unread = logfile.ReadTransactions(s.fsys, s.Path(s.dir, logfile.SuffixTransactions))
+	if _, bad := errors.AsType[*logfile.CorruptionError](t.unread); t.unread != nil && !bad && !errors.Is(t.unread, fs.ErrNotExist) {
+		return fmt.Errorf("check log: %w", t.unread)
+	}
+	return nil
+}
+
+// note tells of the next batch, which ends at a position. The file of the segment that is being written may cover only the first ones.
+func (t *transactionsCheck) note(h *record.Header, batch []byte, end int64) {
+	t.any = t.any || h.Attributes.Transactional()
+	t.made.Note(h, batch)
+	if t.unread == nil && end == t.covered.Size && h.End() == t.covered.End {
+		t.compared, t.differs = true, !t.stored.Equal(t.made.List())
+	}
+}
+
+// finish reports. whole: every batch of the segment could be read.
+func (t *transactionsCheck) finish(s *segmentCheck, whole bool) {
+	add := func(severity Severity, cause error) {
+		s.add(KindTransactions, severity, s.SegmentName.File(logfile.SuffixTransactions), 0, cause)
+	}
+	missing := errors.Is(t.unread, fs.ErrNotExist)
+	switch {
+	case t.any && s.side != nil && !s.side.Transactional:
+		add(Fault, fmt.Errorf("the segment has transactions, and its sidecar says that it has none: %w", logfile.ErrContent))
+	case missing && t.any:
+		add(Warning, fmt.Errorf("%w; the broker rebuilds it", logfile.ErrMissing))
+	case missing:
+	case t.unread != nil:
+		add(s.severity(), t.unread)
+	case t.differs:
+		add(Fault, fmt.Errorf("lists other transactions than the batches have; delete it, and the broker rebuilds it: %w", logfile.ErrContent))
+	case t.covered.Key != s.id.Key || t.covered.Base != s.Base || whole && !t.compared || s.side != nil && t.covered.Size != s.size:
+		add(s.severity(), fmt.Errorf("covers [%d, %d) in %d bytes, the segment has [%d, %d) in %d: %w",
+			t.covered.Base, t.covered.End, t.covered.Size, s.Base, s.known.end, s.size, logfile.ErrContent))
+	}
+}
