@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/host"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/replication/cleaner"
 	"holdfast/internal/replication/partition"
@@ -54,7 +55,8 @@ func (p planted) cleaner() cleaner.Faults {
 }
 
 func (p planted) coord() coord.Faults {
-	return coord.Faults{CommitEarly: p.has("commit-early"), CommitAtLeader: p.has("commit-before-high-watermark"), CleanMovesNothing: p.has("clean-moves-nothing"), CleanRaisesEarly: p.has("clean-raises-early")}
+	return coord.Faults{Faults: host.Faults{CommitEarly: p.has("commit-early"), CommitAtLeader: p.has("commit-before-high-watermark")},
+		CleanMovesNothing: p.has("clean-moves-nothing"), CleanRaisesEarly: p.has("clean-raises-early")}
 }
 
 // lyingFS claims that everything is on stable storage.

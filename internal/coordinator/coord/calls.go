@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 
 	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/host"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -16,7 +17,7 @@ import (
 func (c *Coordinator) Join(w *purgatory.Waiter, caller group.Caller, version int16, q *wire.JoinGroupRequest) *Ticket {
 	r := group.JoinRequest{JoinGroupRequest: q, Version: version, Caller: caller,
 		NewMemberID: group.MemberIDPrefix(caller.ClientID, q.InstanceID) + "-" + c.freshUUID()}
-	return c.shardOf(q.Group).call(w, func(m *group.Machine, now kafka.Timestamp, id group.CallID) group.Effects {
+	return c.shardOf(q.Group).Call(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Join(now, id, r)
 	})
 }
@@ -32,21 +33,21 @@ func (c *Coordinator) freshUUID() string {
 
 // Sync handles SyncGroup: *wire.SyncGroupResponse. It may wait for the leader.
 func (c *Coordinator) Sync(w *purgatory.Waiter, q *wire.SyncGroupRequest) *Ticket {
-	return c.shardOf(q.Group).callWrite(w, func(m *group.Machine, now kafka.Timestamp, id group.CallID) group.Effects {
+	return c.shardOf(q.Group).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Sync(now, id, q)
 	})
 }
 
 // Heartbeat handles Heartbeat: *wire.HeartbeatResponse.
 func (c *Coordinator) Heartbeat(w *purgatory.Waiter, q *wire.HeartbeatRequest) *Ticket {
-	return c.shardOf(q.Group).call(w, func(m *group.Machine, now kafka.Timestamp, id group.CallID) group.Effects {
+	return c.shardOf(q.Group).Call(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Heartbeat(now, id, q)
 	})
 }
 
 // Leave handles LeaveGroup: *wire.LeaveGroupResponse.
 func (c *Coordinator) Leave(w *purgatory.Waiter, version int16, q *wire.LeaveGroupRequest) *Ticket {
-	return c.shardOf(q.Group).call(w, func(m *group.Machine, now kafka.Timestamp, id group.CallID) group.Effects {
+	return c.shardOf(q.Group).Call(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Leave(now, id, version, q)
 	})
 }
@@ -65,14 +66,14 @@ func (c *Coordinator) Commit(w *purgatory.Waiter, version int16, q *wire.OffsetC
 		}
 		return kafka.ErrNone
 	}
-	return c.shardOf(q.Group).callWrite(w, func(m *group.Machine, now kafka.Timestamp, id group.CallID) group.Effects {
+	return c.shardOf(q.Group).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Commit(now, id, group.CommitRequest{OffsetCommitRequest: q, Version: version})
 	}, gone)
 }
 
 // DeleteOffsets handles OffsetDelete: *wire.OffsetDeleteResponse.
 func (c *Coordinator) DeleteOffsets(w *purgatory.Waiter, q *wire.OffsetDeleteRequest) *Ticket {
-	return c.shardOf(q.Group).callWrite(w, func(m *group.Machine, now kafka.Timestamp, id group.CallID) group.Effects {
+	return c.shardOf(q.Group).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.DeleteOffsets(now, id, q)
 	})
 }
@@ -80,21 +81,21 @@ func (c *Coordinator) DeleteOffsets(w *purgatory.Waiter, q *wire.OffsetDeleteReq
 // DeleteGroup handles one group of DeleteGroups: *wire.DeleteGroupsResponse with
 // one group.
 func (c *Coordinator) DeleteGroup(w *purgatory.Waiter, name string) *Ticket {
-	return c.shardOf(name).callWrite(w, func(m *group.Machine, now kafka.Timestamp, id group.CallID) group.Effects {
+	return c.shardOf(name).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.DeleteGroup(now, id, name)
 	})
 }
 
 // Fetch handles one group of OffsetFetch: wire.OffsetFetchResponseGroup.
 func (c *Coordinator) Fetch(w *purgatory.Waiter, q wire.OffsetFetchRequestGroup, requireStable bool) *Ticket {
-	return read(c.shardOf(q.Group), w, func(m *group.Machine) group.Read[wire.OffsetFetchResponseGroup] {
+	return host.Read(c.shardOf(q.Group), w, func(m *groups) group.Read[wire.OffsetFetchResponseGroup] {
 		return m.Fetch(q, requireStable)
 	})
 }
 
 // Describe handles one group of DescribeGroups: wire.DescribeGroupsResponseGroup.
 func (c *Coordinator) Describe(w *purgatory.Waiter, version int16, name string) *Ticket {
-	return read(c.shardOf(name), w, func(m *group.Machine) group.Read[wire.DescribeGroupsResponseGroup] {
+	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[wire.DescribeGroupsResponseGroup] {
 		return m.Describe(version, name)
 	})
 }
@@ -105,14 +106,7 @@ type Shards []*shard
 
 // Shards returns what List asks.
 func (c *Coordinator) Shards() Shards {
-	t := c.shards.Load()
-	var out Shards
-	for i := range int32(t.count) {
-		if s := t.byID[i]; s != nil {
-			out = append(out, s)
-		}
-	}
-	return append(out, make(Shards, t.offline)...)
+	return append(c.host.Shards(), make(Shards, c.host.Offline())...)
 }
 
 // List handles ListGroups, one ticket for each shard:
@@ -124,7 +118,7 @@ func (s Shards) List(w *purgatory.Waiter, q *wire.ListGroupsRequest) []*Ticket {
 			out[i] = Refused(w, kafka.ErrCoordinatorNotAvailable)
 			continue
 		}
-		out[i] = read(one, w, func(m *group.Machine) group.Read[[]wire.ListGroupsResponseGroup] { return m.List(q) })
+		out[i] = host.Read(one, w, func(m *groups) group.Read[[]wire.ListGroupsResponseGroup] { return m.List(q) })
 	}
 	return out
 }

@@ -4,9 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/host"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
 )
 
@@ -44,78 +49,88 @@ type newest struct {
 	value  bool // no tombstone
 }
 
-// clean makes one pass over the partition.
-func (s *shard) clean(ctx context.Context) error {
-	closed := s.part.Log().Closed()
-	if len(closed) == 0 || closed[len(closed)-1].End == s.looked {
-		return nil // a look reads everything: one for each segment that is closed
-	}
-	o := s.part.Offsets()
-	if !s.beginClean() {
+// cleaning is one pass over the partition of a shard.
+type cleaning struct {
+	s        *shard
+	part     *partition.Partition
+	log      *slog.Logger
+	faults   Faults
+	compacts func() bool // whether the feature level has put an end to this kind of cleaning
+}
+
+func (c cleaning) clean(ctx context.Context) error {
+	closed := c.part.Log().Closed()
+	o := c.part.Offsets()
+	if len(closed) == 0 || !c.begin(closed[len(closed)-1].End) {
 		return nil
 	}
-	defer s.endClean()
-	end := s.part.Log().End() // what comes later is noted in touched
-	if err := s.awaitCommitted(ctx, end); err != nil {
+	defer c.s.Look(func(m *groups) { m.touched = nil })
+	end := c.part.Log().End() // what comes later is noted in touched
+	if err := c.s.AwaitCommitted(ctx, end); err != nil {
 		return err
 	}
-	keys, err := s.newestOf(ctx, o.LogStart, end)
+	keys, err := c.newestOf(ctx, o.LogStart, end)
 	if err != nil || keys == nil {
 		return err
 	}
 	n, live := worthMoving(closed, keys)
 	if n == 0 {
-		s.looked = closed[len(closed)-1].End
+		c.s.Look(func(m *groups) { m.looked = closed[len(closed)-1].End })
 		return nil
 	}
 	upTo := closed[n-1].End
-	moved, err := s.move(ctx, o.LogStart, upTo, keys)
+	moved, err := c.move(ctx, o.LogStart, upTo, keys)
 	if err != nil {
 		return err
 	}
 	// Everything that made a moved or left record superfluous has to be there for
 	// good before the old place goes.
-	if err := s.awaitMoved(ctx); err != nil {
+	if err := c.awaitMoved(ctx); err != nil {
 		return err
 	}
-	if s.c.o.Broker.Compacts() {
+	if c.compacts() {
 		return nil
 	}
-	if _, code := s.part.DeleteRecords(upTo); code != kafka.ErrNone {
-		return fmt.Errorf("raise the log start of %s-%d to %d: %w", s.part.Topic(), s.part.ID().Partition, upTo, code)
+	if _, code := c.part.DeleteRecords(upTo); code != kafka.ErrNone {
+		return fmt.Errorf("raise the log start of %s-%d to %d: %w", c.part.Topic(), c.part.ID().Partition, upTo, code)
 	}
-	s.c.o.Log.Info("consumer groups cleaned", "partition", s.part.ID().Partition, "segments", n, "moved", moved, "live_bytes", live, "log_start", upTo)
+	c.log.Info("consumer groups cleaned", "partition", c.part.ID().Partition, "segments", n, "moved", moved, "live_bytes", live, "log_start", upTo)
 	return nil
 }
 
-func (s *shard) beginClean() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.mu.state != active {
-		return false
-	}
-	s.mu.touched = map[string]struct{}{}
-	return true
+// begin reports whether a look is due. It reads everything, so there is one for each segment that is closed.
+func (c cleaning) begin(closedEnd kafka.Offset) (due bool) {
+	c.s.Look(func(m *groups) {
+		if due = closedEnd != m.looked; due {
+			m.touched = map[string]struct{}{}
+		}
+	})
+	return due
 }
 
-func (s *shard) endClean() {
-	s.mu.Lock()
-	s.mu.touched = nil
-	s.mu.Unlock()
+// scan calls fn with every record of [from, to). A copy of a record of a transaction would count at once, and one
+// left behind would be lost, so a transaction ends the pass. They begin at a feature level above that of compaction.
+func (c cleaning) scan(ctx context.Context, from, to kafka.Offset, fn func(effect.Stored) error) error {
+	return host.Scan(ctx, c.part, from, to, func(r effect.Stored) error {
+		if r.Kind != effect.Plain {
+			return errCompacted
+		}
+		return fn(r)
+	})
 }
 
 // newestOf finds the last record of every key in [from, to); nil when there are
 // too many keys.
-func (s *shard) newestOf(ctx context.Context, from, to kafka.Offset) (map[string]newest, error) {
+func (c cleaning) newestOf(ctx context.Context, from, to kafka.Offset) (map[string]newest, error) {
 	keys := map[string]newest{}
-	err := s.eachRecord(ctx, from, to, func(r record.Record) error {
+	err := c.scan(ctx, from, to, func(r effect.Stored) error {
 		if len(keys) < cleanKeysMax {
 			keys[string(r.Key)] = newest{offset: r.Offset, bytes: len(r.Key) + len(r.Value), value: r.Value != nil}
 		}
 		return nil
 	})
 	if err == nil && len(keys) == cleanKeysMax {
-		s.c.o.Log.Warn("consumer groups are not cleaned: too many keys", "partition", s.part.ID().Partition, "keys", len(keys))
+		c.log.Warn("consumer groups are not cleaned: too many keys", "partition", c.part.ID().Partition, "keys", len(keys))
 		return nil, nil
 	}
 	return keys, err
@@ -155,20 +170,20 @@ func extentOf(closed []log.Extent, offset kafka.Offset) int {
 }
 
 // move appends the live records of [from, to) once more.
-func (s *shard) move(ctx context.Context, from, to kafka.Offset, keys map[string]newest) (moved int, err error) {
+func (c cleaning) move(ctx context.Context, from, to kafka.Offset, keys map[string]newest) (moved int, err error) {
 	var pending []record.Record
 	size := 0
 	flush := func() error {
-		n, err := s.appendMoved(pending)
+		n, err := c.appendMoved(pending)
 		moved += n
 		pending, size = nil, 0
 		if err != nil {
 			return err
 		}
-		return s.awaitMoved(ctx) // this is the pace
+		return c.awaitMoved(ctx) // this is the pace
 	}
-	err = s.eachRecord(ctx, from, to, func(r record.Record) error {
-		if k := keys[string(r.Key)]; k.offset != r.Offset || !k.value || s.c.o.Faults.cleanMovesNothing() {
+	err = c.scan(ctx, from, to, func(r effect.Stored) error {
+		if k := keys[string(r.Key)]; k.offset != r.Offset || !k.value || c.faults.cleanMovesNothing() {
 			return nil
 		}
 		// One record may be nearly as large as a segment, and fits alone.
@@ -178,7 +193,7 @@ func (s *shard) move(ctx context.Context, from, to kafka.Offset, keys map[string
 				return err
 			}
 		}
-		pending = append(pending, r)
+		pending = append(pending, record.Record{Timestamp: r.Timestamp, Key: r.Key, Value: r.Value})
 		size += bytes
 		return nil
 	})
@@ -189,35 +204,26 @@ func (s *shard) move(ctx context.Context, from, to kafka.Offset, keys map[string
 }
 
 // awaitMoved waits until all that is in the log is committed.
-func (s *shard) awaitMoved(ctx context.Context) error {
-	if s.c.o.Faults.cleanRaisesEarly() {
+func (c cleaning) awaitMoved(ctx context.Context) error {
+	if c.faults.cleanRaisesEarly() {
 		return nil
 	}
-	return s.awaitCommitted(ctx, s.part.Log().End())
+	return c.s.AwaitCommitted(ctx, c.part.Log().End())
 }
 
 // appendMoved appends the records that were not written again meanwhile.
-func (s *shard) appendMoved(records []record.Record) (int, error) {
-	s.mu.Lock()
-	defer s.unlock()
-	if s.mu.state != active {
-		return 0, kafka.ErrNotCoordinator
-	}
-	if s.c.o.Broker.Compacts() {
-		return 0, errCompacted
-	}
-	var out []record.Record
-	for _, r := range records {
-		if _, again := s.mu.touched[string(r.Key)]; !again {
-			out = append(out, r)
+func (c cleaning) appendMoved(records []record.Record) (int, error) {
+	n, err := c.s.AppendCopies(func(m *groups) ([]record.Record, error) {
+		if c.compacts() {
+			return nil, errCompacted
 		}
+		return slices.DeleteFunc(records, func(r record.Record) bool {
+			_, again := m.touched[string(r.Key)]
+			return again
+		}), nil
+	})
+	if err != nil {
+		return 0, fmt.Errorf("append moved records: %w", err)
 	}
-	if len(out) == 0 {
-		return 0, nil
-	}
-	// A refused append has written nothing: the machine has lost nothing.
-	if code := s.appendLocked(0, out); code != kafka.ErrNone {
-		return 0, fmt.Errorf("append moved records: %w", code)
-	}
-	return len(out), nil
+	return n, nil
 }

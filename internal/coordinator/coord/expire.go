@@ -2,15 +2,16 @@ package coord
 
 import (
 	"context"
-	"slices"
 
 	"holdfast/internal/config"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/permit"
 )
 
 // expire deletes the offsets that are due, in every partition that is led here.
 func (c *Coordinator) expire(ctx context.Context) {
-	if !slices.ContainsFunc(c.Shards(), func(s *shard) bool { return s != nil }) {
+	if len(c.host.Shards()) == 0 {
 		return
 	}
 	var confirmed permit.Confirmed
@@ -24,26 +25,19 @@ func (c *Coordinator) expire(ctx context.Context) {
 		}
 		return
 	}
-	for _, s := range c.Shards() {
-		if s != nil {
-			s.expire(confirmed)
-		}
+	for _, s := range c.host.Shards() {
+		s.Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.expire(now, confirmed) })
 	}
 }
 
 // expire begins a sweep. Until the first one nothing expires, and later ticks delete no more than was due at its time.
-func (s *shard) expire(confirmed permit.Confirmed) {
+func (m *groups) expire(now kafka.Timestamp, confirmed permit.Confirmed) group.Effects {
 	at, err := confirmed.Time()
-	retention := s.c.o.Broker.Settings().OffsetsRetention
+	retention := m.c.settings().OffsetsRetention
 	if err != nil || retention == config.Unbounded { // then not even those go that were committed with a retention of their own
-		return
+		return group.Effects{}
 	}
-	s.mu.Lock()
-	defer s.unlock()
-	if s.mu.state != active {
-		return
-	}
-	s.mu.confirmed = at
-	now := s.timeLocked()
-	s.doLocked(s.mu.machine.Expire(now, retention))
+	m.confirmed = at
+	m.At(m.moment)
+	return m.Expire(now, retention)
 }

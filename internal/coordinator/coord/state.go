@@ -16,17 +16,5 @@ type State struct {
 
 // State tells how the groups of this broker, self, are.
 func (c *Coordinator) State(self kafka.BrokerID) State {
-	state := State{Held: group.Weight{Members: c.members.Load(), Offsets: c.offsets.Load()}, Most: most}
-	topic := c.o.Image().TopicByName(OffsetsTopic)
-	if topic == nil {
-		return state
-	}
-	shards := c.shards.Load()
-	for _, p := range topic.Partitions {
-		s := shards.byID[int32(p.Index)]
-		if p.Leader == self && (shards.topic != topic.ID || s == nil || !s.isActive()) {
-			state.Unloaded = append(state.Unloaded, p.Index)
-		}
-	}
-	return state
+	return State{Unloaded: c.host.Unloaded(self), Held: group.Weight{Members: c.members.Load(), Offsets: c.offsets.Load()}, Most: most}
 }

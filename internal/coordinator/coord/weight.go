@@ -12,33 +12,28 @@ var most = group.Weight{Members: 128 << 20, Offsets: 1 << 30}
 // milliseconds.
 const warnEvery = 60_000
 
-// limitLocked tells the machine how much room all the others leave. Calls of
+// limit tells the machine how much room all the others leave. Calls of
 // several shards at the same time may go above by what they bring.
-func (s *shard) limitLocked() {
-	c, w := s.c, s.mu.weight
-	s.mu.machine.Limit(group.Weight{Members: w.Members + most.Members - c.members.Load(), Offsets: w.Offsets + most.Offsets - c.offsets.Load()})
+func (m *groups) limit() {
+	c, w := m.c, m.weight
+	m.Limit(group.Weight{Members: w.Members + most.Members - c.members.Load(), Offsets: w.Offsets + most.Offsets - c.offsets.Load()})
 }
 
-// weighLocked counts what the machine holds now.
-func (s *shard) weighLocked() {
-	var w group.Weight
-	if s.mu.machine != nil {
-		w = s.mu.machine.Weight()
-		s.warnLocked()
-	}
-	s.c.members.Add(w.Members - s.mu.weight.Members)
-	s.c.offsets.Add(w.Offsets - s.mu.weight.Offsets)
-	s.mu.weight = w
+// count has the coordinator count w for this machine.
+func (m *groups) count(w group.Weight) {
+	m.c.members.Add(w.Members - m.weight.Members)
+	m.c.offsets.Add(w.Offsets - m.weight.Offsets)
+	m.weight = w
 }
 
-func (s *shard) warnLocked() {
-	n := s.mu.machine.Crowded()
-	now, last := int64(s.c.now()), s.c.warned.Load()
-	if n == s.mu.crowded || now < last+warnEvery || !s.c.warned.CompareAndSwap(last, now) {
+func (m *groups) warn() {
+	c, n := m.c, m.Crowded()
+	now, last := int64(m.moment.Now), c.warned.Load()
+	if n == m.crowded || now < last+warnEvery || !c.warned.CompareAndSwap(last, now) {
 		return
 	}
-	s.c.o.Log.Warn("consumer groups have reached their memory limit: requests that need more are refused",
-		"partition", s.part.ID().Partition,
-		"turned_away", n-s.mu.crowded, "members_bytes", s.c.members.Load(), "members_max", most.Members, "offsets_bytes", s.c.offsets.Load(), "offsets_max", most.Offsets)
-	s.mu.crowded = n
+	c.o.Log.Warn("consumer groups have reached their memory limit: requests that need more are refused",
+		"partition", m.shard.Index(), "turned_away", n-m.crowded,
+		"members_bytes", c.members.Load(), "members_max", most.Members, "offsets_bytes", c.offsets.Load(), "offsets_max", most.Offsets)
+	m.crowded = n
 }

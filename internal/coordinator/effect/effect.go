@@ -86,3 +86,25 @@ const (
 	CommitMarker
 	AbortMarker
 )
+
+// Moment is what the host knows of the world when it uses a machine.
+type Moment struct {
+	// Now is the time that deadlines count by. It passes evenly and never goes back.
+	Now kafka.Timestamp
+	// Wall is the time that records are dated by.
+	Wall kafka.Timestamp
+	Room Room
+	// Current: the metadata here is not older than anything that was loaded. Before that, a topic
+	// that it does not know may be one that it has not heard of.
+	Current bool
+}
+
+// Room is which appends the log takes. One that it refuses costs the machine.
+type Room uint8
+
+// The amounts of room, from the most to the least.
+const (
+	HasRoom     Room = iota
+	ReserveOnly      // the disk is full, but for Effects.Reserve
+	NoRoom           // too few replicas are in sync, or the reserve is used up as well
+)

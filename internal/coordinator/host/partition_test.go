@@ -1,10 +1,10 @@
-package coord_test
+package host_test
 
 import (
 	"fmt"
 	"testing"
 
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/host"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -31,13 +31,13 @@ func TestPartitionOf_IsKafkas(t *testing.T) {
 		{"😀", 49, 1}, // two units of UTF-16
 		{"g😀🌍", 39, 1},
 	} {
-		if got := coord.PartitionOf(c.group, 50); got != c.of50 {
+		if got := host.PartitionOf(c.group, 50); got != c.of50 {
 			t.Errorf("%q of 50: partition %d, Kafka says %d", c.group, got, c.of50)
 		}
-		if got := coord.PartitionOf(c.group, 3); got != c.of3 {
+		if got := host.PartitionOf(c.group, 3); got != c.of3 {
 			t.Errorf("%q of 3: partition %d, Kafka says %d", c.group, got, c.of3)
 		}
-		if got := coord.PartitionOf(c.group, 1); got != 0 {
+		if got := host.PartitionOf(c.group, 1); got != 0 {
 			t.Errorf("%q of 1: partition %d", c.group, got)
 		}
 	}
@@ -48,7 +48,7 @@ func TestPartitionOf_IsAlwaysAPartition(t *testing.T) {
 	for i := range 10_000 {
 		for _, count := range []int{1, 2, 3, 50, 1000} {
 			name := fmt.Sprintf("%c\xff\xed\xa0\x80group-%d", rune(i*97), i*i)
-			if got := coord.PartitionOf(name, count); got < 0 || int(got) >= count {
+			if got := host.PartitionOf(name, count); got < 0 || int(got) >= count {
 				t.Fatalf("%q of %d: partition %d", name, count, got)
 			}
 		}

@@ -1,16 +1,16 @@
-package coord
+package host
 
 import (
 	"sync/atomic"
 
-	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/purgatory"
 )
 
 // Outcome is what became of a call: a code, or the value that the call asks for.
 type Outcome struct {
-	// Code is ErrNone when Value is set. Any other code is the shell's own: the
+	// Code is ErrNone when Value is set. Any other code is the host's own: the
 	// machine did not answer, and the client should find its coordinator again.
 	Code  kafka.ErrorCode
 	Value any
@@ -19,8 +19,8 @@ type Outcome struct {
 // Ticket is one call. Its waiter is told once when the outcome is there. It is
 // safe for concurrent use.
 type Ticket struct {
-	shard  *shard // nil when no shard ever heard of it
-	id     group.CallID
+	shard  interface{ abandon(*Ticket) } // nil when no shard ever heard of it
+	id     effect.CallID
 	waiter *purgatory.Waiter
 	out    atomic.Pointer[Outcome]
 }

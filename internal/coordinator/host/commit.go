@@ -1,0 +1,163 @@
+package host
+
+import (
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/platform/invariant"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+)
+
+// waiting is what leaves together.
+type waiting[A any] struct {
+	replies []done
+	actions []A
+}
+
+func (w *waiting[A]) reply(t *Ticket, value any) {
+	w.replies = append(w.replies, done{t, Outcome{Value: value}})
+}
+
+// batch is one append, with what waits for it.
+type batch[A any] struct {
+	seq     effect.Seq // of its effects; 0 for records that only move
+	receipt partition.Receipt
+	waiting[A]
+}
+
+// doLocked executes effects: append, then reply and act.
+func (s *Shard[M, A]) doLocked(e effect.Effects[A]) {
+	if s.h.o.Used != nil {
+		s.h.o.Used(s.mu.machine, e)
+	}
+	if len(e.Records) > 0 {
+		invariant.Check(e.Seq == s.mu.last+1, "effects %d after %d", e.Seq, s.mu.last)
+		if s.h.o.Faults.commitEarly() {
+			s.appendLateLocked(e)
+		} else if code := s.appendLocked(e); code != kafka.ErrNone {
+			s.dropLocked("append: "+code.Error(), retryAfter)
+			return
+		}
+	}
+	for _, r := range e.Replies {
+		if t := s.mu.calls[r.Call]; t != nil {
+			delete(s.mu.calls, r.Call)
+			s.behindLocked(r.After).reply(t, r.Response)
+		}
+	}
+	for _, a := range e.Actions {
+		w := s.behindLocked(a.After)
+		w.actions = append(w.actions, a.Value)
+	}
+	s.settleLocked()
+}
+
+// appendLocked appends the records of effects as one batch, with the wall clock's time.
+func (s *Shard[M, A]) appendLocked(e effect.Effects[A]) kafka.ErrorCode {
+	var options record.Options
+	if p := e.Transaction; p != nil {
+		options = record.Options{Transactional: true, Producer: &record.Producer{ID: p.ID, Epoch: p.Epoch}}
+	}
+	s.mu.builder.Reset(options)
+	now := s.h.o.Wall()
+	for _, r := range e.Records {
+		s.mu.builder.Append(now, r.Key, r.Value)
+	}
+	return s.appendBuiltLocked(e.Seq, partition.AppendRequest{})
+}
+
+// AppendCopies appends records that say what the log says already, so the machine does not hear of them. pick
+// chooses them under the shard's lock. A refused append has written nothing, and the shard goes on.
+func (s *Shard[M, A]) AppendCopies(pick func(m M) ([]record.Record, error)) (int, error) {
+	s.mu.Lock()
+	defer s.unlock()
+	if s.mu.state != active {
+		return 0, kafka.ErrNotCoordinator
+	}
+	records, err := pick(s.mu.machine)
+	if err != nil || len(records) == 0 {
+		return 0, err
+	}
+	s.mu.builder.Reset(record.Options{})
+	for _, r := range records {
+		s.mu.builder.Append(r.Timestamp, r.Key, r.Value)
+	}
+	if code := s.appendBuiltLocked(0, partition.AppendRequest{}); code != kafka.ErrNone {
+		return 0, code
+	}
+	return len(records), nil
+}
+
+// appendBuiltLocked appends what the builder holds, with r. seq is the number of the effects that it is.
+func (s *Shard[M, A]) appendBuiltLocked(seq effect.Seq, r partition.AppendRequest) kafka.ErrorCode {
+	bytes, err := s.mu.builder.Build(nil)
+	if err != nil {
+		s.h.o.Log.Error("cannot encode records of "+s.h.o.Noun, "partition", s.Index(), "error", err)
+		return kafka.ErrUnknownServerError
+	}
+	r.Records, r.Own, r.Epoch, r.Asked, r.Wait, r.Waiter = bytes, true, s.epoch, -1, partition.WaitISR, s.waiter()
+	result := s.part.Append(r)
+	if result.Code != kafka.ErrNone {
+		s.h.o.Log.Warn(s.h.o.Noun+" cannot be written", "partition", s.Index(), "records", s.mu.builder.Count(),
+			"bytes", len(bytes), "code", result.Code.Error(), "why", result.Message)
+		return result.Code
+	}
+	s.appendedLocked(seq, result.Receipt)
+	return kafka.ErrNone
+}
+
+// waiter tells the runner when the outcome of an append is known. It takes no lock.
+func (s *Shard[M, A]) waiter() *purgatory.Waiter {
+	return purgatory.New(1, func() {
+		s.stirred.Store(true)
+		s.h.poke()
+	})
+}
+
+func (s *Shard[M, A]) appendedLocked(seq effect.Seq, receipt partition.Receipt) {
+	s.mu.last = max(s.mu.last, seq)
+	if s.h.o.Faults.commitEarly() || s.h.o.Faults.commitAtLeader() {
+		s.mu.committed = s.mu.last
+		return
+	}
+	s.mu.batches = append(s.mu.batches, batch[A]{seq: seq, receipt: receipt})
+}
+
+// behindLocked is what leaves when effects number after is committed.
+func (s *Shard[M, A]) behindLocked(after effect.Seq) *waiting[A] {
+	if after <= s.mu.committed {
+		return &s.mu.released
+	}
+	i := len(s.mu.batches) - 1
+	for i >= 0 && s.mu.batches[i].seq != after {
+		i--
+	}
+	invariant.Check(i >= 0, "something waits for effects %d of %d", after, s.mu.last)
+	return &s.mu.batches[i].waiting
+}
+
+// settle releases what the high watermark has passed.
+func (s *Shard[M, A]) settle() {
+	s.mu.Lock()
+	defer s.unlock()
+	s.settleLocked()
+}
+
+func (s *Shard[M, A]) settleLocked() {
+	for s.mu.state == active && len(s.mu.batches) > 0 {
+		b := &s.mu.batches[0]
+		switch code := s.part.Outcome(b.receipt, partition.WaitISR); code {
+		case kafka.ErrNone:
+			s.mu.released.replies = append(s.mu.released.replies, b.replies...)
+			s.mu.released.actions = append(s.mu.released.actions, b.actions...)
+			s.mu.committed = max(s.mu.committed, b.seq)
+			s.mu.batches = s.mu.batches[1:]
+		case kafka.ErrRequestTimedOut, kafka.ErrNotEnoughReplicasAfterAppend: // not yet
+			return
+		default:
+			s.dropLocked("commit: "+code.Error(), retryAfter)
+			return
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package host
+
+import (
+	"time"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+)
+
+// load is a replay under way. Requests are told to wait meanwhile.
+type load[M any] struct {
+	part  *partition.Partition
+	epoch kafka.LeaderEpoch
+	end   kafka.Offset // of the log, when the shard was made: what is loaded
+	began time.Time
+	pass  *pass[M] // nil: the next step begins one
+}
+
+// pass is one reading of the log.
+type pass[M any] struct {
+	machine    M
+	from, next kafka.Offset
+	records    int
+	reapings   int32
+}
+
+// ready reports whether the load has nothing to wait for. A record that is seen must not be taken
+// back, so all of them are committed first. That can take as long as replicas are away.
+func (l *load[M]) ready() bool {
+	o := l.part.Offsets()
+	return o.HighWatermark >= l.end || !o.Leading || o.Epoch != l.epoch
+}
+
+// loadStep replays a piece of the log once the load is ready, and reports whether the load has ended, well or not.
+func (s *Shard[M, A]) loadStep() bool {
+	l := s.load
+	whole, err := s.replay(l)
+	switch {
+	case err != nil:
+		s.h.o.Log.Error("cannot load "+s.h.o.Noun+"; they are offline, and the load is tried again", "partition", s.Index(), "error", err)
+		s.mu.Lock()
+		s.dropLocked(err.Error(), loadRetryAfter)
+		s.unlock()
+	case whole:
+		s.logLoaded(l)
+		s.activate(l.pass.machine)
+	default:
+		return false
+	}
+	s.load = nil
+	return true
+}
+
+func (s *Shard[M, A]) replay(l *load[M]) (whole bool, err error) {
+	o := s.part.Offsets()
+	if !o.Leading || o.Epoch != s.epoch || o.HighWatermark < l.end {
+		return false, kafka.ErrNotLeaderOrFollower
+	}
+	if l.pass == nil {
+		l.pass = &pass[M]{machine: s.h.o.New(s), from: o.LogStart, next: o.LogStart, reapings: s.part.Log().Told().Reapings}
+	}
+	p := l.pass
+	if p.next < l.end {
+		p.next, err = scanPiece(s.part, p.next, l.end, func(r effect.Stored) error {
+			p.records++
+			return p.machine.Replay(r)
+		})
+	}
+	if err != nil || p.next < l.end {
+		return false, err
+	}
+	// A tombstone or a marker that compaction has removed meanwhile may be one of a record that was read before.
+	if s.part.Log().Told().Reapings != p.reapings {
+		l.pass = nil
+		return false, nil
+	}
+	return true, nil
+}
+
+func (s *Shard[M, A]) logLoaded(l *load[M]) {
+	if l.pass.records == 0 {
+		return
+	}
+	skipped := 0
+	if m, counts := any(l.pass.machine).(interface{ Skipped() int }); counts {
+		skipped = m.Skipped()
+	}
+	s.h.o.Log.Info(s.h.o.Noun+" loaded", "partition", s.Index(), "records", l.pass.records, "skipped", skipped,
+		"from", l.pass.from, "to", l.end, "took", s.h.o.Clock.Since(l.began).Round(time.Millisecond))
+}

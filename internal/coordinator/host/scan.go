@@ -1,0 +1,92 @@
+package host
+
+import (
+	"context"
+	"fmt"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
+)
+
+// pieceBytes is how many bytes are read at a time.
+const pieceBytes = 1 << 20
+
+// Scan calls fn with every record and marker of [from, to), in order. fn may keep what it gets.
+func Scan(ctx context.Context, p *partition.Partition, from, to kafka.Offset, fn func(effect.Stored) error) (err error) {
+	for from < to && err == nil {
+		if err = ctx.Err(); err == nil {
+			from, err = scanPiece(p, from, to, fn)
+		}
+	}
+	return err
+}
+
+// scanPiece is Scan of the first batches, and returns where they end. Corruption that it meets is repaired
+// from another replica: no client reads this log, and the scrub leaves the open segment out.
+func scanPiece(p *partition.Partition, from, to kafka.Offset, fn func(effect.Stored) error) (kafka.Offset, error) {
+	batches, end, err := readBatches(p, from, to)
+	if err != nil {
+		p.Unreadable(err)
+		return from, err
+	}
+	for len(batches) > 0 {
+		h, err := record.ParseHeader(batches)
+		if err == nil && h.Size() > len(batches) {
+			err = record.ErrTruncated
+		}
+		if err == nil {
+			err = eachOf(batches[:h.Size()], h, fn)
+		}
+		if err != nil {
+			return from, fmt.Errorf("read %s-%d at %d: %w", p.Topic(), p.ID().Partition, h.BaseOffset, err)
+		}
+		batches = batches[h.Size():]
+	}
+	return end, nil
+}
+
+func eachOf(b []byte, h record.Header, fn func(effect.Stored) error) error {
+	if err := record.Verify(b); err != nil {
+		return err
+	}
+	stored := effect.Stored{LeaderEpoch: h.LeaderEpoch}
+	if h.Attributes.Transactional() {
+		stored.Kind, stored.Producer = effect.Transactional, effect.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}
+	}
+	return record.Iterate(b, 0, func(r record.Record) error {
+		stored.Offset, stored.Timestamp = r.Offset, r.Timestamp
+		if !h.Attributes.Control() {
+			stored.Key, stored.Value = r.Key, r.Value
+			return fn(stored)
+		}
+		marker, isMarker, err := record.ParseEndTxn(r.Key, r.Value)
+		if !isMarker {
+			return err
+		}
+		stored.Kind = effect.AbortMarker
+		if marker.Commit {
+			stored.Kind = effect.CommitMarker
+		}
+		return fn(stored)
+	})
+}
+
+// readBatches reads whole batches of [from, to) from one segment. The bytes are
+// fresh: who gets them may keep parts.
+func readBatches(p *partition.Partition, from, to kafka.Offset) ([]byte, kafka.Offset, error) {
+	rng, err := p.Log().ReadVerified(from, to, pieceBytes, true)
+	if err != nil {
+		return nil, from, err
+	}
+	if rng.Source == nil {
+		return nil, from, fmt.Errorf("load %s-%d: nothing to read at %d, the log ended at %d", p.Topic(), p.ID().Partition, from, to)
+	}
+	defer rng.Source.Release()
+	b := make([]byte, rng.Length)
+	if n, err := rng.Source.ReadAt(b, rng.Position); n < len(b) {
+		return nil, from, fmt.Errorf("load %s-%d at %d: %w", p.Topic(), p.ID().Partition, from, err)
+	}
+	return b, rng.End, nil
+}
