@@ -1,0 +1,111 @@
+package txn
+
+import (
+	"slices"
+	"strings"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+)
+
+// AddPartitions is AddPartitionsToTxn, and AddOffsetsToTxn for the group's partition of __consumer_offsets. If nothing is
+// open, it begins a transaction of version 1. The reply is an *Admission.
+func (m *Machine) AddPartitions(now kafka.Timestamp, id effect.CallID, from Client, q AddRequest) Effects {
+	try := func(o *operation, e *entry) kafka.ErrorCode {
+		code := o.add(e, q, 1)
+		if code == kafka.ErrNone {
+			e.connection = max(e.connection, from.Connection)
+		}
+		return fencedFor(code, from.Version, addKnowsFenced)
+	}
+	return m.serve(now, q.TransactionalID, &call{id: id, until: now + millis(patience), try: try, respond: admission})
+}
+
+// Verify tells a leader whether it may append a producer's first batch, and to which transaction that belongs. The reply
+// is an *Admission; CONCURRENT_TRANSACTIONS means "not yet". ProduceError and OffsetCommitError translate its code.
+func (m *Machine) Verify(now kafka.Timestamp, id effect.CallID, q VerifyRequest) Effects {
+	try := func(o *operation, e *entry) kafka.ErrorCode {
+		var code kafka.ErrorCode
+		if q.Add {
+			code = o.add(e, q.AddRequest, 2)
+		} else {
+			code = verify(e, q.AddRequest)
+		}
+		if code == kafka.ErrProducerFenced {
+			return kafka.ErrInvalidProducerEpoch
+		}
+		return code
+	}
+	return m.serve(now, q.TransactionalID, &call{id: id, until: now + millis(q.Patience), try: try, respond: admission})
+}
+
+// verify never waits. A batch of version 1 that meets an ending transaction is late, and after the wait it would join the next.
+func verify(e *entry, q AddRequest) kafka.ErrorCode {
+	if e == nil {
+		return kafka.ErrInvalidProducerIDMapping
+	}
+	if code := e.check(q.Producer); code != kafka.ErrNone {
+		return code
+	}
+	if e.state != Ongoing || len(e.missing(q.Partitions)) > 0 {
+		return kafka.ErrTransactionAbortable
+	}
+	return kafka.ErrNone
+}
+
+func (o *operation) add(e *entry, q AddRequest, version int8) kafka.ErrorCode {
+	if e == nil {
+		return kafka.ErrInvalidProducerIDMapping
+	}
+	if code := e.check(q.Producer); code != kafka.ErrNone {
+		return code
+	}
+	if e.state.Ending() {
+		return wait
+	}
+	missing := e.missing(q.Partitions)
+	if len(missing) == 0 && e.state == Ongoing {
+		return kafka.ErrNone
+	}
+	all := append(missing, e.partitions...)
+	slices.SortFunc(all, comparePartitions)
+	all = slices.CompactFunc(all, samePartition)
+	if recordBytes(e.id, all) > o.settings.MaxBatchBytes/2 || o.weight-e.weight+weigh(e.id, all) > o.partitionLimit() {
+		return kafka.ErrPolicyViolation
+	}
+	if e.state != Ongoing {
+		o.open(e, version)
+	}
+	e.partitions = slices.Clone(all) // without the room that repeated partitions took
+	o.save(e)
+	return kafka.ErrNone
+}
+
+// partitionLimit lies above the limit for new ids, so that a flood of ids leaves room for the transactions of the others.
+func (m *Machine) partitionLimit() int { return m.settings.MaxBytes + m.settings.MaxBytes/4 }
+
+// missing are those of the partitions that the transaction does not have. They share no memory with the request.
+func (e *entry) missing(partitions []Partition) []Partition {
+	var missing []Partition
+	for _, p := range partitions {
+		if _, found := slices.BinarySearchFunc(e.partitions, p, comparePartitions); !found {
+			p.Topic = strings.Clone(p.Topic)
+			missing = append(missing, p)
+		}
+	}
+	return missing
+}
+
+// open begins a transaction.
+func (o *operation) open(e *entry, version int8) {
+	o.unlist(e)
+	e.sole = e.txn.Producer != e.producer
+	e.txn = Transaction{Producer: e.producer, Number: e.txn.Number + 1, Version: version}
+	o.byProducer[e.txn.ID] = e
+	e.state, e.began = Ongoing, o.wall
+	e.deadline = o.now + kafka.Timestamp(e.timeout)
+	// An EndTxn can still be told from that of the new transaction if it had another epoch.
+	if ended := e.last.step == committed || e.last.step == aborted; !ended || e.last.of == e.producer {
+		e.last = noMemory
+	}
+}

@@ -1,0 +1,180 @@
+package txn
+
+import (
+	"slices"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// EndTxn commits or aborts. The reply, a *wire.EndTxnResponse, waits for the record of the decision and not for the markers.
+func (m *Machine) EndTxn(now kafka.Timestamp, id effect.CallID, from Client, request *wire.EndTxnRequest) Effects {
+	q := endRequest{
+		Client: from, step: aborted,
+		producer: Producer{ID: kafka.ProducerID(request.ProducerID), Epoch: kafka.ProducerEpoch(request.ProducerEpoch)},
+	}
+	if request.Commit {
+		q.step = committed
+	}
+	return m.serve(now, request.TransactionalID, &call{id: id, until: now + millis(patience), try: q.try, respond: q.respond})
+}
+
+type endRequest struct {
+	Client
+	producer Producer
+	step     step // committed or aborted
+}
+
+func (q endRequest) try(o *operation, e *entry) kafka.ErrorCode {
+	if e == nil {
+		return kafka.ErrInvalidProducerIDMapping
+	}
+	// A client of version 2 aborts whenever it is not sure what has arrived, and needs a new epoch even if nothing has.
+	wantsEpoch := q.step == aborted && q.Version >= endTakesEpoch
+	if q.producer == e.last.of {
+		switch {
+		case wantsEpoch && q.producer == e.producer: // what is remembered was of version 1
+		case wantsEpoch && e.last.step == interrupted && e.trust == whole:
+			return q.abortNothing(o, e)
+		case e.last.step == q.step:
+			return kafka.ErrNone
+		case e.last.step == committed, e.last.step == aborted:
+			return kafka.ErrInvalidTxnState
+		}
+	}
+	if code := e.check(q.producer); code != kafka.ErrNone {
+		return code
+	}
+	switch {
+	case e.state == Ongoing:
+		return q.end(o, e)
+	case wantsEpoch:
+		return q.abortNothing(o, e)
+	}
+	return kafka.ErrInvalidTxnState
+}
+
+func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
+	if q.step == committed && q.Truncated != nil && slices.ContainsFunc(e.partitions, q.Truncated) {
+		return abortableFor(q.Version, endKnowsAbortable)
+	}
+	markerEpoch := e.txn.Epoch
+	if e.txn.Version == 2 || q.Version >= endTakesEpoch {
+		next, ok := e.successor(q.Fresh)
+		if !ok {
+			return ErrNeedsProducerID
+		}
+		e.producer = next
+		markerEpoch++
+	} else if q.isOld(o, e) {
+		return ErrOldConnection
+	}
+	e.markerEpoch = markerEpoch
+	e.connection = max(e.connection, q.Connection)
+	e.last = memory{q.producer, q.step}
+	o.decide(e, q.step == committed, ByClient)
+	return kafka.ErrNone
+}
+
+// isOld reports whether the client has gone on to another connection since it used that of q, or may have under an
+// earlier coordinator. Then q may be a delayed request for the previous transaction, which had the same epoch.
+func (q endRequest) isOld(o *operation, e *entry) bool {
+	newest := e.connection
+	if newest == 0 {
+		newest = o.settings.FirstConnection
+	}
+	return q.Connection != 0 && q.Connection < newest && !e.sole
+}
+
+// abortNothing raises the epoch, so that no batch that is still on its way can begin a transaction.
+func (q endRequest) abortNothing(o *operation, e *entry) kafka.ErrorCode {
+	if e.state.Ending() {
+		return wait
+	}
+	next, ok := e.successor(q.Fresh)
+	if !ok {
+		return ErrNeedsProducerID
+	}
+	e.state, e.producer = CompleteAbort, next
+	e.last = memory{q.producer, aborted}
+	o.save(e)
+	o.rest(e)
+	return kafka.ErrNone
+}
+
+func (q endRequest) respond(e *entry, code kafka.ErrorCode) any {
+	p := nobody
+	if code == kafka.ErrNone {
+		p = e.producer
+	}
+	code = fencedFor(code, q.Version, endKnowsFenced)
+	return &wire.EndTxnResponse{ErrorCode: int16(code), ProducerID: int64(p.ID), ProducerEpoch: int16(p.Epoch)}
+}
+
+// interrupt aborts the open transaction without its producer, and fences that. heir may take up the id again.
+func (o *operation) interrupt(e *entry, cause Cause, heir Producer) {
+	e.markerEpoch = e.txn.Epoch + 1
+	e.producer.Epoch = e.markerEpoch
+	e.last = memory{heir, interrupted}
+	o.decide(e, false, cause)
+}
+
+// decide writes the result of the transaction. Its markers leave when that record is committed.
+func (o *operation) decide(e *entry, commit bool, cause Cause) {
+	e.state, e.commit, e.cause = PrepareAbort, commit, cause
+	if commit {
+		e.state = PrepareCommit
+	}
+	o.save(e)
+	if len(e.partitions) > 0 {
+		o.effects.Reserve = true
+	}
+	o.mark(e, false)
+}
+
+// mark sends the markers of a transaction that is decided.
+func (o *operation) mark(e *entry, again bool) {
+	if len(e.partitions) == 0 {
+		o.complete(e)
+		return
+	}
+	o.effects.Actions = append(o.effects.Actions, effect.Action[Marker]{After: e.seq, Value: Marker{
+		TransactionalID: e.id, Transaction: e.txn, MarkerEpoch: e.markerEpoch, Commit: e.commit,
+		CoordinatorEpoch: o.settings.Epoch, Partitions: slices.Clone(e.partitions), Cause: e.cause, Again: again,
+	}})
+}
+
+// MarkerDone reports that the marker of t is committed in these partitions, or that their topic no longer exists. A report
+// that is repeated, or that is about another transaction, changes nothing.
+func (m *Machine) MarkerDone(now kafka.Timestamp, transactionalID string, t Transaction, partitions []Partition) Effects {
+	o := m.begin(now)
+	e := o.entries[transactionalID]
+	if e == nil || !e.state.Ending() || e.txn != t || e.trust == inDoubt {
+		return o.finish()
+	}
+	for _, p := range partitions {
+		if i, found := slices.BinarySearchFunc(e.partitions, p, comparePartitions); found {
+			e.partitions = slices.Delete(e.partitions, i, i+1)
+		}
+	}
+	if len(e.partitions) == 0 {
+		o.complete(e)
+		o.resume(e)
+		o.schedule(e)
+	}
+	// The parked calls were let in before the disk was full. To refuse their record would unload the shard.
+	o.effects.Reserve = len(o.effects.Records) > 0
+	return o.finish()
+}
+
+// complete writes nothing: the id's next record implies it, and a coordinator that misses it only repeats the markers.
+func (o *operation) complete(e *entry) {
+	e.state, e.partitions = CompleteAbort, nil
+	if e.commit {
+		e.state = CompleteCommit
+	}
+	e.unwritten = true
+	e.deadline = o.now + millis(writeLater)
+	o.account(e)
+}

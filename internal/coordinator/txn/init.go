@@ -1,0 +1,99 @@
+package txn
+
+import (
+	"math"
+	"strings"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// InitProducerID gives a producer the transactional id: it aborts what is open and fences whoever had the id. A producer
+// that names its id and epoch keeps its place only if nobody has taken it (KIP-360). The reply is a
+// *wire.InitProducerIDResponse.
+func (m *Machine) InitProducerID(now kafka.Timestamp, id effect.CallID, from Client, request *wire.InitProducerIDRequest) Effects {
+	q := initRequest{
+		Client: from, timeout: request.TransactionTimeoutMillis,
+		producer: Producer{ID: kafka.ProducerID(request.ProducerID), Epoch: kafka.ProducerEpoch(request.ProducerEpoch)},
+	}
+	if request.TransactionalID != nil {
+		q.id = *request.TransactionalID
+	}
+	return m.serve(now, q.id, &call{id: id, until: now + millis(patience), try: q.try, respond: q.respond})
+}
+
+type initRequest struct {
+	Client
+	id       string
+	timeout  int32
+	producer Producer // nobody: a new instance
+}
+
+func (q initRequest) try(o *operation, e *entry) kafka.ErrorCode {
+	switch {
+	case q.id == "", len(q.id) > math.MaxInt16, q.producer != nobody && (q.producer.ID < 0 || q.producer.Epoch < 0):
+		return kafka.ErrInvalidRequest
+	case q.timeout <= 0, kafka.Timestamp(q.timeout) > millis(o.settings.MaxTimeout):
+		return kafka.ErrInvalidTransactionTimeout
+	case e == nil:
+		return q.create(o)
+	case e.trust == inDoubt:
+		return kafka.ErrConcurrentTransactions
+	case q.producer != nobody && e.trust == whole && e.last == memory{q.producer, raised}:
+		return kafka.ErrNone
+	case q.producer != nobody && !e.mayResume(q.producer):
+		return kafka.ErrProducerFenced
+	}
+	if e.state == Ongoing {
+		o.interrupt(e, ByFencing, q.producer)
+	}
+	if e.state.Ending() {
+		return wait
+	}
+	next, ok := e.successor(q.Fresh)
+	if !ok {
+		return ErrNeedsProducerID
+	}
+	q.grant(o, e, next)
+	return kafka.ErrNone
+}
+
+// mayResume reports whether p is the id's newest instance, even if it has missed a change of the epoch.
+func (e *entry) mayResume(p Producer) bool {
+	if e.trust == outdated && p.ID == e.producer.ID && p.Epoch > e.producer.Epoch {
+		return true // the record of its epoch is lost
+	}
+	return p == e.producer || p == e.last.of && e.state != Ongoing
+}
+
+func (q initRequest) create(o *operation) kafka.ErrorCode {
+	switch {
+	case o.weight+weigh(q.id, nil) > o.settings.MaxBytes:
+		return kafka.ErrPolicyViolation
+	case q.Fresh == nil:
+		return ErrNeedsProducerID
+	}
+	// The clone lets go of the request, with which the name may share its memory.
+	e := &entry{id: strings.Clone(q.id), saved: saved{txn: Transaction{Producer: nobody}, began: kafka.NoTimestamp}}
+	o.entries[e.id] = e
+	q.grant(o, e, Producer{ID: *q.Fresh})
+	return kafka.ErrNone
+}
+
+func (q initRequest) grant(o *operation, e *entry, next Producer) {
+	e.state, e.producer, e.timeout, e.trust = Empty, next, q.timeout, whole
+	e.last = memory{q.producer, raised}
+	e.connection = max(e.connection, q.Connection)
+	o.save(e)
+	o.rest(e)
+}
+
+func (q initRequest) respond(e *entry, code kafka.ErrorCode) any {
+	p := nobody
+	if code == kafka.ErrNone {
+		p = e.producer
+	}
+	code = fencedFor(code, q.Version, initKnowsFenced)
+	return &wire.InitProducerIDResponse{ErrorCode: int16(code), ProducerID: int64(p.ID), ProducerEpoch: int16(p.Epoch)}
+}

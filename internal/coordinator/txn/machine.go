@@ -1,0 +1,168 @@
+package txn
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/platform/invariant"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Settings are the broker's settings for transactions, and the shard's place in its log.
+type Settings struct {
+	MaxTimeout   time.Duration // transaction.max.timeout.ms
+	IDExpiration time.Duration // transactional.id.expiration.ms
+	// MaxBatchBytes is the most that one append takes; less than LeastBatchBytes counts as that. A transaction has as
+	// many partitions as a record of half that size holds.
+	MaxBatchBytes int
+	// MaxBytes bounds the heap that clients can make this machine hold. 0 means DefaultMaxBytes.
+	MaxBytes int
+
+	Epoch kafka.LeaderEpoch // the shard's leader epoch, which is the coordinator epoch of its markers
+	// TruncatedAt is the first leader epoch after the last forced recovery of the shard's log. 0: there was none.
+	TruncatedAt kafka.LeaderEpoch
+	// FirstConnection is the Client.Connection that the broker gives next, at the time of the load. 0: unknown.
+	FirstConnection uint64
+}
+
+const (
+	// LeastBatchBytes is room for the record of the longest transactional id with some thousand partitions.
+	LeastBatchBytes = 256 << 10
+	// DefaultMaxBytes holds about 140,000 idle ids.
+	DefaultMaxBytes = 64 << 20
+)
+
+// Machine is the state of one partition of __transaction_state. Its methods are called one after the other, with a
+// time that does not go back.
+type Machine struct {
+	settings   Settings
+	entries    map[string]*entry
+	byProducer map[kafka.ProducerID]*entry // by the producer id of the newest transaction
+	busy       map[*entry]struct{}         // those that are not idle
+	queue      queue
+	seq        effect.Seq // of the newest records
+	weight     int
+	skipped    int
+	loaded     bool
+	wall       kafka.Timestamp // see SetWall; 0: it says what the calls say
+	believed   kafka.Timestamp
+}
+
+// New returns an empty machine.
+func New(settings Settings) *Machine {
+	settings.MaxBatchBytes = max(settings.MaxBatchBytes, LeastBatchBytes)
+	if settings.MaxBytes <= 0 {
+		settings.MaxBytes = DefaultMaxBytes
+	}
+	return &Machine{
+		settings: settings, entries: map[string]*entry{}, byProducer: map[kafka.ProducerID]*entry{}, busy: map[*entry]struct{}{},
+	}
+}
+
+// SetWall tells what the wall clock says, for all calls until it is told again. The times in the log count by it. Whether
+// an id has expired is told by believed, which lies behind the wall clock where that was set ahead and may be wrong.
+// Timeouts count by the time of the calls, so setting a clock aborts nothing.
+func (m *Machine) SetWall(t, believed kafka.Timestamp) {
+	m.wall, m.believed = max(t, 1), believed
+}
+
+// clocks returns what SetWall has told, or else now.
+func (m *Machine) clocks(now kafka.Timestamp) (wall, believed kafka.Timestamp) {
+	if m.wall == 0 {
+		return now, now
+	}
+	return m.wall, m.believed
+}
+
+// operation gathers what one call does.
+type operation struct {
+	*Machine
+	now     kafka.Timestamp // for deadlines
+	wall    kafka.Timestamp // for what goes to the log
+	expiry  kafka.Timestamp // for what is deleted
+	effects Effects
+	bytes   int // of the records, at most
+}
+
+func (m *Machine) begin(now kafka.Timestamp) *operation {
+	invariant.Check(m.loaded, "txn: the machine is used before Loaded")
+	o := &operation{Machine: m, now: now, bytes: batchOverhead}
+	o.wall, o.expiry = m.clocks(now)
+	return o
+}
+
+// What a batch takes besides its records, and a record besides its key and value, at most.
+const (
+	batchOverhead  = 61
+	recordOverhead = 32
+)
+
+// save writes e as it is now, and makes everything about it wait for that record.
+func (o *operation) save(e *entry) {
+	e.updated = o.wall
+	e.seq = o.seq + 1
+	o.write(e)
+	o.account(e)
+}
+
+// write puts e into the batch. A record of e that is there already is replaced, so that one id never fills a batch.
+func (o *operation) write(e *entry) {
+	e.unwritten = false
+	r := effect.Record{Key: encodeKey(e.id), Value: encodeValue(&e.saved)}
+	if n := len(o.effects.Records); n > 0 && slices.Equal(o.effects.Records[n-1].Key, r.Key) {
+		o.effects.Records = o.effects.Records[:n-1]
+	}
+	o.record(r)
+}
+
+func (o *operation) record(r effect.Record) {
+	o.effects.Records = append(o.effects.Records, r)
+	o.bytes += len(r.Key) + len(r.Value) + recordOverhead
+}
+
+// account brings the machine's totals in line with e.
+func (m *Machine) account(e *entry) {
+	weight := weigh(e.id, e.partitions)
+	m.weight += weight - e.weight
+	e.weight = weight
+	if e.state.idle() {
+		delete(m.busy, e)
+	} else {
+		m.busy[e] = struct{}{}
+	}
+}
+
+// forget drops an id.
+func (m *Machine) forget(e *entry) {
+	m.weight -= e.weight
+	m.queue.cancel(e)
+	m.unlist(e)
+	delete(m.busy, e)
+	delete(m.entries, e.id)
+}
+
+func (m *Machine) unlist(e *entry) {
+	if m.byProducer[e.txn.ID] == e {
+		delete(m.byProducer, e.txn.ID)
+	}
+}
+
+// after is what an answer about e waits for: its own records, not those of other ids. That an id is unknown may rest
+// on any tombstone.
+func (m *Machine) after(e *entry) effect.Seq {
+	if e == nil {
+		return m.seq
+	}
+	return e.seq
+}
+
+func (o *operation) finish() Effects {
+	if len(o.effects.Records) > 0 {
+		o.seq++
+		o.effects.Seq = o.seq
+	}
+	return o.effects
+}
+
+func millis(d time.Duration) kafka.Timestamp { return kafka.Timestamp(d.Milliseconds()) }
