@@ -67,6 +67,9 @@ func (o *operation) add(e *entry, q AddRequest, version int8) kafka.ErrorCode {
 	if len(missing) == 0 && e.state == Ongoing {
 		return kafka.ErrNone
 	}
+	if !o.mayGrow() {
+		return kafka.ErrCoordinatorNotAvailable
+	}
 	all := append(missing, e.partitions...)
 	slices.SortFunc(all, comparePartitions)
 	all = slices.CompactFunc(all, samePartition)

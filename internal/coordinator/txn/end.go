@@ -59,6 +59,9 @@ func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
 	if q.step == committed && q.Truncated != nil && slices.ContainsFunc(e.partitions, q.Truncated) {
 		return abortableFor(q.Version, endKnowsAbortable)
 	}
+	if !o.mayEnd() {
+		return kafka.ErrCoordinatorNotAvailable
+	}
 	markerEpoch := e.txn.Epoch
 	if e.txn.Version == 2 || q.Version >= endTakesEpoch {
 		next, ok := e.successor(q.Fresh)
@@ -91,6 +94,9 @@ func (q endRequest) isOld(o *operation, e *entry) bool {
 func (q endRequest) abortNothing(o *operation, e *entry) kafka.ErrorCode {
 	if e.state.Ending() {
 		return wait
+	}
+	if !o.mayGrow() {
+		return kafka.ErrCoordinatorNotAvailable
 	}
 	next, ok := e.successor(q.Fresh)
 	if !ok {
@@ -127,9 +133,6 @@ func (o *operation) decide(e *entry, commit bool, cause Cause) {
 		e.state = PrepareCommit
 	}
 	o.save(e)
-	if len(e.partitions) > 0 {
-		o.effects.Reserve = true
-	}
 	o.mark(e, false)
 }
 
@@ -163,8 +166,6 @@ func (m *Machine) MarkerDone(now kafka.Timestamp, transactionalID string, t Tran
 		o.resume(e)
 		o.schedule(e)
 	}
-	// The parked calls were let in before the disk was full. To refuse their record would unload the shard.
-	o.effects.Reserve = len(o.effects.Records) > 0
 	return o.finish()
 }
 

@@ -45,11 +45,14 @@ func (q initRequest) try(o *operation, e *entry) kafka.ErrorCode {
 	case q.producer != nobody && !e.mayResume(q.producer):
 		return kafka.ErrProducerFenced
 	}
-	if e.state == Ongoing {
+	if e.state == Ongoing && o.mayEnd() {
 		o.interrupt(e, ByFencing, q.producer)
 	}
 	if e.state.Ending() {
 		return wait
+	}
+	if !o.mayGrow() {
+		return kafka.ErrCoordinatorNotAvailable
 	}
 	next, ok := e.successor(q.Fresh)
 	if !ok {
@@ -71,6 +74,8 @@ func (q initRequest) create(o *operation) kafka.ErrorCode {
 	switch {
 	case o.weight+weigh(q.id, nil) > o.settings.MaxBytes:
 		return kafka.ErrPolicyViolation
+	case !o.mayGrow():
+		return kafka.ErrCoordinatorNotAvailable
 	case q.Fresh == nil:
 		return ErrNeedsProducerID
 	}

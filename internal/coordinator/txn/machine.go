@@ -45,8 +45,8 @@ type Machine struct {
 	weight     int
 	skipped    int
 	loaded     bool
-	wall       kafka.Timestamp // see SetWall; 0: it says what the calls say
-	believed   kafka.Timestamp
+	moment     effect.Moment
+	paused     kafka.Timestamp // Tick has found no room, and looks again then
 }
 
 // New returns an empty machine.
@@ -60,37 +60,28 @@ func New(settings Settings) *Machine {
 	}
 }
 
-// SetWall tells what the wall clock says, for all calls until it is told again. The times in the log count by it. Whether
-// an id has expired is told by believed, which lies behind the wall clock where that was set ahead and may be wrong.
-// Timeouts count by the time of the calls, so setting a clock aborts nothing.
-func (m *Machine) SetWall(t, believed kafka.Timestamp) {
-	m.wall, m.believed = max(t, 1), believed
-}
-
-// clocks returns what SetWall has told, or else now.
-func (m *Machine) clocks(now kafka.Timestamp) (wall, believed kafka.Timestamp) {
-	if m.wall == 0 {
-		return now, now
-	}
-	return m.wall, m.believed
-}
+// At tells the wall clock's time and the room in the log, for all calls until it is told again. The times in records count
+// by the wall clock. Timeouts count by the time of the calls, so setting a clock aborts nothing. A request whose record the
+// log would refuse gets COORDINATOR_NOT_AVAILABLE.
+func (m *Machine) At(moment effect.Moment) { m.moment = moment }
 
 // operation gathers what one call does.
 type operation struct {
 	*Machine
 	now     kafka.Timestamp // for deadlines
 	wall    kafka.Timestamp // for what goes to the log
-	expiry  kafka.Timestamp // for what is deleted
 	effects Effects
 	bytes   int // of the records, at most
 }
 
 func (m *Machine) begin(now kafka.Timestamp) *operation {
 	invariant.Check(m.loaded, "txn: the machine is used before Loaded")
-	o := &operation{Machine: m, now: now, bytes: batchOverhead}
-	o.wall, o.expiry = m.clocks(now)
-	return o
+	return &operation{Machine: m, now: now, wall: m.moment.Wall, bytes: batchOverhead}
 }
+
+// mayGrow reports whether the log takes any record, and mayEnd whether it takes one that ends a transaction.
+func (m *Machine) mayGrow() bool { return m.moment.Room == effect.HasRoom }
+func (m *Machine) mayEnd() bool  { return m.moment.Room != effect.NoRoom }
 
 // What a batch takes besides its records, and a record besides its key and value, at most.
 const (
@@ -159,6 +150,8 @@ func (m *Machine) after(e *entry) effect.Seq {
 
 func (o *operation) finish() Effects {
 	if len(o.effects.Records) > 0 {
+		// Whoever wrote has asked for room. If the disk fills up meanwhile, a refusal would unload the shard.
+		o.effects.Reserve = true
 		o.seq++
 		o.effects.Seq = o.seq
 	}

@@ -17,6 +17,8 @@ func (m *Machine) Abort(now kafka.Timestamp, id effect.CallID, transactionalID s
 			return kafka.ErrInvalidTxnState
 		case only != nil && *only != e.txn.Producer:
 			return kafka.ErrInvalidProducerEpoch
+		case !o.mayEnd():
+			return kafka.ErrCoordinatorNotAvailable
 		case e.state == Ongoing:
 			o.interrupt(e, ByOperator, e.producer)
 		}
@@ -36,6 +38,8 @@ func (m *Machine) Resolve(now kafka.Timestamp, id effect.CallID, transactionalID
 			return kafka.ErrNone
 		case e.trust != inDoubt:
 			return kafka.ErrInvalidTxnState
+		case !o.mayEnd():
+			return kafka.ErrCoordinatorNotAvailable
 		}
 		e.trust = outdated
 		e.markerEpoch = e.txn.Epoch + 1

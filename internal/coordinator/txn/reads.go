@@ -146,8 +146,8 @@ func (f Filter) selects(e *entry, wall kafka.Timestamp) bool {
 }
 
 // List describes the ids that f selects, by name.
-func (m *Machine) List(now kafka.Timestamp, f Filter) effect.Read[[]Description] {
-	wall, _ := m.clocks(now)
+func (m *Machine) List(f Filter) effect.Read[[]Description] {
+	wall := m.moment.Wall
 	var list []Description
 	for _, e := range m.entries {
 		if f.selects(e, wall) {
@@ -169,8 +169,8 @@ type Summary struct {
 }
 
 // Summary counts. Its work does not grow with the number of idle ids.
-func (m *Machine) Summary(now kafka.Timestamp) Summary {
-	wall, _ := m.clocks(now)
+func (m *Machine) Summary() Summary {
+	wall := m.moment.Wall
 	s := Summary{IDs: len(m.entries), Bytes: m.weight, MaxBytes: m.settings.MaxBytes}
 	for e := range m.busy {
 		if e.state == Ongoing {

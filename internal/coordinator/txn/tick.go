@@ -2,32 +2,60 @@ package txn
 
 import (
 	"container/heap"
+	"slices"
+	"strings"
 	"time"
 
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 )
 
-// writeLater is how long an id is idle before the log learns that its transaction is complete.
-const writeLater = time.Second
+const (
+	// writeLater is how long an id is idle before the log learns that its transaction is complete.
+	writeLater = time.Second
+	// lookAgain is how often Tick looks whether the log has room again.
+	lookAgain = 100 * time.Millisecond
+	// leastKeep is how long an id is kept after a load, whatever the wall clock says, unless the setting is less. A
+	// producer that comes back after a long outage still learns that its commit has succeeded.
+	leastKeep = 10 * time.Minute
+)
 
 // Next is the time at which Tick has something to do.
 func (m *Machine) Next() (deadline kafka.Timestamp, ok bool) {
 	if len(m.queue) == 0 {
 		return 0, false
 	}
-	return m.queue[0].due, true
+	return max(m.queue[0].due, m.paused), true
 }
 
 // Tick does what is due, as far as one batch holds it. Next says when there is more.
 func (m *Machine) Tick(now kafka.Timestamp) Effects {
 	o := m.begin(now)
+	if !o.mayEnd() {
+		o.pause()
+		return o.finish()
+	}
+	// These records may use the reserve: an id has at most three of them before it is gone.
 	for len(o.queue) > 0 && o.queue[0].due <= now && o.bytes < o.settings.MaxBatchBytes/2 {
 		o.fire(o.queue[0])
 	}
-	// Each id has at most three such records before it is gone, and the first may be what lets retention free the disk.
-	o.effects.Reserve = len(o.effects.Records) > 0
 	return o.finish()
+}
+
+// pause only answers the parked calls whose time is over.
+func (o *operation) pause() {
+	o.paused = o.now + millis(lookAgain)
+	var waiting []*entry
+	for e := range o.busy {
+		if len(e.parked) > 0 {
+			waiting = append(waiting, e)
+		}
+	}
+	slices.SortFunc(waiting, func(a, b *entry) int { return strings.Compare(a.id, b.id) })
+	for _, e := range waiting {
+		o.resume(e)
+		o.schedule(e)
+	}
 }
 
 func (o *operation) fire(e *entry) {
@@ -41,7 +69,7 @@ func (o *operation) fire(e *entry) {
 	case e.unwritten:
 		o.write(e)
 		o.rest(e)
-	case o.expiry-e.updated >= millis(o.settings.IDExpiration):
+	case o.wall-e.updated >= millis(o.settings.IDExpiration):
 		o.record(effect.Record{Key: encodeKey(e.id)})
 		o.forget(e)
 		return
@@ -51,10 +79,10 @@ func (o *operation) fire(e *entry) {
 	o.schedule(e)
 }
 
-// rest sets the deadline of an idle id to its expiry. A wall clock that was set back since then only makes Tick look again.
+// rest sets the deadline of an idle id to its expiry. It goes when that has come and the wall clock agrees.
 func (o *operation) rest(e *entry) {
 	keep := millis(o.settings.IDExpiration)
-	e.deadline = o.now + min(max(e.updated+keep-o.expiry, 1), max(keep, 1))
+	e.deadline = o.now + max(min(max(e.updated+keep-o.wall, millis(leastKeep)), keep), 1)
 }
 
 // schedule puts e in its place in the queue. Whatever changes an id ends with it.
