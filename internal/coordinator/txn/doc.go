@@ -30,6 +30,10 @@
 //     transaction whose end may be lost is in doubt: only Resolve ends it.
 //  9. Ids take at most Settings.MaxBytes of the heap, and with their partitions a quarter more. Nothing that ends a
 //     transaction is refused for its size, and a batch never exceeds Settings.MaxBatchBytes.
+//  10. Nothing is written that the log has no room for (At). On a full disk transactions end, and none begins.
+//
+// The model of model_test.go tries 1 to 6 and 8 on random histories, and mutants_test.go shows that it notices when one of
+// them breaks; replay_test.go tries 7 on random compactions; machine_test.go tries 9 against the heap.
 //
 // Deviations from Apache Kafka:
 //   - A request that meets an ending transaction waits for up to a second before it gets CONCURRENT_TRANSACTIONS.

@@ -70,7 +70,8 @@ func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
 		}
 		e.producer = next
 		markerEpoch++
-	} else if q.isOld(o, e) {
+	} else if q.Connection != 0 && q.Connection < e.connection {
+		// The client has left that connection, so this may be a delayed request for the previous transaction.
 		return ErrOldConnection
 	}
 	e.markerEpoch = markerEpoch
@@ -78,16 +79,6 @@ func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
 	e.last = memory{q.producer, q.step}
 	o.decide(e, q.step == committed, ByClient)
 	return kafka.ErrNone
-}
-
-// isOld reports whether the client has gone on to another connection since it used that of q, or may have under an
-// earlier coordinator. Then q may be a delayed request for the previous transaction, which had the same epoch.
-func (q endRequest) isOld(o *operation, e *entry) bool {
-	newest := e.connection
-	if newest == 0 {
-		newest = o.settings.FirstConnection
-	}
-	return q.Connection != 0 && q.Connection < newest && !e.sole
 }
 
 // abortNothing raises the epoch, so that no batch that is still on its way can begin a transaction.

@@ -75,6 +75,7 @@ func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 		case e.trust == inDoubt:
 		case e.state == Ongoing:
 			e.deadline = now + kafka.Timestamp(e.timeout)
+			e.connection = m.settings.FirstConnection // nobody knows on which one it began
 		case e.state.Ending():
 			o.mark(e, true)
 		case e.unwritten:

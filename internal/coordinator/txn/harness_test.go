@@ -1,0 +1,199 @@
+package txn
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+var testSettings = Settings{MaxTimeout: 15 * time.Minute, IDExpiration: 7 * 24 * time.Hour}
+
+const (
+	minute    = 60_000
+	wallAhead = 1_800_000_000_000 // of the time of the calls
+)
+
+func part(index int) Partition {
+	return Partition{Topic: "orders", ID: kafka.TopicID{1}, Index: kafka.PartitionIndex(index)}
+}
+
+// desk drives a machine whose records commit at once.
+type desk struct {
+	t        testing.TB
+	settings Settings
+	m        *Machine
+	now      kafka.Timestamp
+	skew     kafka.Timestamp
+	room     effect.Room
+	log      []effect.Stored
+	markers  []Marker
+	replies  map[effect.CallID]effect.Reply
+	calls    effect.CallID
+	fresh    kafka.ProducerID
+}
+
+func newDesk(t testing.TB) *desk {
+	d := &desk{t: t, settings: testSettings, replies: map[effect.CallID]effect.Reply{}, fresh: 1000}
+	d.load()
+	return d
+}
+
+// load is a change of coordinator.
+func (d *desk) load() {
+	d.settings.Epoch++
+	d.m, d.markers = New(d.settings), nil
+	for _, r := range d.log {
+		if err := d.m.Replay(r); err != nil {
+			d.t.Fatal(err)
+		}
+	}
+	d.take(d.at().Loaded(d.now))
+}
+
+func (d *desk) at() *Machine {
+	d.m.At(effect.Moment{Now: d.now, Wall: d.now + wallAhead + d.skew, Room: d.room})
+	return d.m
+}
+
+func (d *desk) take(e Effects) {
+	d.t.Helper()
+	bytes := batchOverhead
+	for _, r := range e.Records {
+		d.log = append(d.log, effect.Stored{Record: r, LeaderEpoch: d.settings.Epoch})
+		bytes += len(r.Key) + len(r.Value) + recordOverhead
+	}
+	if bytes > d.m.settings.MaxBatchBytes || len(e.Records) > 0 && d.room == effect.NoRoom {
+		d.t.Fatalf("the log refuses a batch of %d bytes", bytes)
+	}
+	for _, a := range e.Actions {
+		d.markers = append(d.markers, a.Value)
+	}
+	for _, r := range e.Replies {
+		d.replies[r.Call] = r
+	}
+}
+
+// call returns the response, or nil if the call is parked.
+func (d *desk) call(f func(m *Machine, id effect.CallID) Effects) any {
+	d.calls++
+	d.take(f(d.at(), d.calls))
+	return d.replies[d.calls].Response
+}
+
+// parked stands for a call without a reply.
+const parked kafka.ErrorCode = -999
+
+func outcomeOf(response any) (Producer, kafka.ErrorCode) {
+	switch r := response.(type) {
+	case *wire.InitProducerIDResponse:
+		return Producer{ID: kafka.ProducerID(r.ProducerID), Epoch: kafka.ProducerEpoch(r.ProducerEpoch)}, kafka.ErrorCode(r.ErrorCode)
+	case *wire.EndTxnResponse:
+		return Producer{ID: kafka.ProducerID(r.ProducerID), Epoch: kafka.ProducerEpoch(r.ProducerEpoch)}, kafka.ErrorCode(r.ErrorCode)
+	case *Admission:
+		return r.Transaction.Producer, r.Code
+	}
+	return nobody, parked
+}
+
+// ask makes a client's call, with a fresh producer id if the machine wants one.
+func (d *desk) ask(version int16, f func(m *Machine, id effect.CallID, from Client) Effects) (Producer, kafka.ErrorCode) {
+	from := Client{Version: version}
+	try := func(m *Machine, id effect.CallID) Effects { return f(m, id, from) }
+	p, code := outcomeOf(d.call(try))
+	if code != ErrNeedsProducerID {
+		return p, code
+	}
+	d.fresh++
+	fresh := d.fresh
+	from.Fresh = &fresh
+	return outcomeOf(d.call(try))
+}
+
+func initOf(id string, p Producer, timeout int32) *wire.InitProducerIDRequest {
+	return &wire.InitProducerIDRequest{
+		TransactionalID: &id, TransactionTimeoutMillis: timeout, ProducerID: int64(p.ID), ProducerEpoch: int16(p.Epoch),
+	}
+}
+
+func endOf(id string, p Producer, commit bool) *wire.EndTxnRequest {
+	return &wire.EndTxnRequest{TransactionalID: id, ProducerID: int64(p.ID), ProducerEpoch: int16(p.Epoch), Commit: commit}
+}
+
+func (d *desk) initWith(version int16, q *wire.InitProducerIDRequest) (Producer, kafka.ErrorCode) {
+	return d.ask(version, func(m *Machine, id effect.CallID, from Client) Effects { return m.InitProducerID(d.now, id, from, q) })
+}
+
+// start gives a new producer the id, with a timeout of a minute.
+func (d *desk) start(id string) Producer {
+	d.t.Helper()
+	p, code := d.initWith(5, initOf(id, nobody, minute))
+	d.want("InitProducerId", code, kafka.ErrNone)
+	return p
+}
+
+func (d *desk) add(id string, p Producer, partitions ...Partition) kafka.ErrorCode {
+	_, code := d.ask(3, func(m *Machine, call effect.CallID, from Client) Effects {
+		return m.AddPartitions(d.now, call, from, AddRequest{id, p, partitions})
+	})
+	return code
+}
+
+func (d *desk) verify(id string, p Producer, add bool, partitions ...Partition) kafka.ErrorCode {
+	_, code := outcomeOf(d.call(func(m *Machine, call effect.CallID) Effects {
+		return m.Verify(d.now, call, VerifyRequest{AddRequest{id, p, partitions}, add, 100 * time.Millisecond})
+	}))
+	return code
+}
+
+func (d *desk) end(version int16, id string, p Producer, commit bool) (Producer, kafka.ErrorCode) {
+	return d.ask(version, func(m *Machine, call effect.CallID, from Client) Effects {
+		return m.EndTxn(d.now, call, from, endOf(id, p, commit))
+	})
+}
+
+func (d *desk) abort(id string, only *Producer) kafka.ErrorCode {
+	return second(outcomeOf(d.call(func(m *Machine, call effect.CallID) Effects { return m.Abort(d.now, call, id, only) })))
+}
+
+func (d *desk) resolve(id string, commit bool) kafka.ErrorCode {
+	return second(outcomeOf(d.call(func(m *Machine, call effect.CallID) Effects { return m.Resolve(d.now, call, id, commit) })))
+}
+
+func second(_ Producer, code kafka.ErrorCode) kafka.ErrorCode { return code }
+
+// deliver writes the markers that were given out, and returns them.
+func (d *desk) deliver() []Marker {
+	markers := d.markers
+	d.markers = nil
+	for _, k := range markers {
+		d.take(d.at().MarkerDone(d.now, k.TransactionalID, k.Transaction, k.Partitions))
+	}
+	return markers
+}
+
+// pass lets milliseconds pass.
+func (d *desk) pass(ms kafka.Timestamp) {
+	end := d.now + ms
+	for at, ok := d.m.Next(); ok && at <= end; at, ok = d.m.Next() {
+		d.now = max(d.now, at)
+		d.take(d.at().Tick(d.now))
+	}
+	d.now = end
+}
+
+func (d *desk) want(what string, got, want kafka.ErrorCode) {
+	d.t.Helper()
+	if got != want {
+		d.t.Fatalf("%s: %v, want %v", what, got, want)
+	}
+}
+
+func (d *desk) wantState(id string, want State) {
+	d.t.Helper()
+	if got := d.m.Describe(id).Value; !got.Found || got.State != want {
+		d.t.Fatalf("%s is %+v, want %v", id, got, want)
+	}
+}
