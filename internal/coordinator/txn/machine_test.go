@@ -307,7 +307,7 @@ func TestForcedRecovery_LeavesOpenTransactionsInDoubt(t *testing.T) {
 	d.settings.TruncatedAt = 0 // the log remembers
 	d.load()
 	d.pass(2 * millis(testSettings.IDExpiration))
-	if s := d.m.Summary(); len(s.InDoubt) != 1 || d.m.Inquire(p).Value.Outcome != InDoubt || len(d.markers) > 0 {
+	if s := d.m.Summary(); len(s.Unfinished) != 1 || !s.Unfinished[0].InDoubt || d.m.Inquire(p).Value.Outcome != InDoubt || len(d.markers) > 0 {
 		t.Fatalf("%+v, markers %+v", s, d.markers)
 	}
 	d.want("a batch", d.verify("a", p, true, part(0)), kafka.ErrConcurrentTransactions)

@@ -21,6 +21,7 @@ type Description struct {
 	Transaction     Transaction // the newest
 	Timeout         time.Duration
 	Began           kafka.Timestamp // of the newest transaction, by the wall clock; NoTimestamp if there was none
+	Updated         kafka.Timestamp // by the wall clock; while it is ending, the time of the decision
 	Partitions      []Partition     // while it is ending, those whose marker is outstanding
 	InDoubt         bool
 }
@@ -37,7 +38,7 @@ func (m *Machine) Describe(transactionalID string) effect.Read[Description] {
 func (e *entry) describe() Description {
 	return Description{
 		TransactionalID: e.id, Found: true, State: e.state, Producer: e.shown(), Transaction: e.txn,
-		Timeout: time.Duration(e.timeout) * time.Millisecond, Began: e.began,
+		Timeout: time.Duration(e.timeout) * time.Millisecond, Began: e.began, Updated: e.updated,
 		Partitions: slices.Clone(e.partitions), InDoubt: e.trust == inDoubt,
 	}
 }
@@ -165,7 +166,7 @@ type Summary struct {
 	IDs, Open, Ending int
 	Bytes, MaxBytes   int           // of the heap; at MaxBytes new ids are refused
 	Oldest            time.Duration // since the oldest transaction that is open or ending began
-	InDoubt           []Description // by name
+	Unfinished        []Description // those that are open or ending, by name
 }
 
 // Summary counts. Its work does not grow with the number of idle ids.
@@ -179,10 +180,8 @@ func (m *Machine) Summary() Summary {
 			s.Ending++
 		}
 		s.Oldest = max(s.Oldest, time.Duration(wall-e.began)*time.Millisecond)
-		if e.trust == inDoubt {
-			s.InDoubt = append(s.InDoubt, e.describe())
-		}
+		s.Unfinished = append(s.Unfinished, e.describe())
 	}
-	slices.SortFunc(s.InDoubt, byName)
+	slices.SortFunc(s.Unfinished, byName)
 	return s
 }
