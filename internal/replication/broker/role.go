@@ -45,8 +45,12 @@ func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *me
 
 // Leadership is how the metadata has a partition led.
 func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
-	return partition.Leadership{Epoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch, Replicas: state.Replicas,
+	t := partition.Leadership{Epoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch, Replicas: state.Replicas,
 		ISR: state.ISR, ELR: state.ELR, Candidates: candidates(image, state), MinISR: state.MinISR}
+	if state.Forced != nil {
+		t.Forced = state.Forced.LeaderEpoch
+	}
+	return t
 }
 
 func isElectable(state meta.Partition, self kafka.BrokerID) bool {

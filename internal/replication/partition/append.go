@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/producer"
 )
@@ -37,6 +38,11 @@ type AppendRequest struct {
 	Behind bool
 	// Owner is who writes, where a producer's epoch belongs to somebody; else the zero one.
 	Owner producer.Owner
+	// Claim is set for a transactional batch, and for no other: see Transactions.Begin. Such a batch has no owner and waits
+	// for the whole ISR. If it is the broker's own, Transactions.Admit has the last word, and its sequence does not count.
+	Claim *producer.Claim
+	// Reserve says that the batch ends a transaction, and may use a quarter of the disk's reserve.
+	Reserve bool
 	// Wait says what the acknowledgement stands for.
 	Wait Wait
 	// Waiter is told when the outcome is known; nil when nobody waits. It is
@@ -100,6 +106,9 @@ func (p *Partition) append(r AppendRequest) AppendResult {
 	if r.Own {
 		rules.MaxBytes, rules.BeforeMax, rules.AfterMax = 0, record.NoBound, record.NoBound
 	}
+	if r.Claim != nil {
+		rules.Transactional, r.Owner, r.Wait = true, producer.Owner{}, WaitISR
+	}
 	sums := p.log.Sum(r.Records)
 	header, err := record.ValidateSummed(r.Records, sums.Batch, rules)
 	if err != nil {
@@ -139,11 +148,14 @@ func (p *Partition) appendedLocked(at time.Time, a *after) {
 }
 
 func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
-	if refusal, ok := p.admitLocked(r.Wait == WaitISR); !ok {
+	if refusal, ok := p.admitLocked(r.Wait == WaitISR, r.Reserve); !ok {
 		return refusal
 	}
 	if r.Own && r.Epoch != p.mu.lead.Epoch() {
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the leader epoch has ended"}
+	}
+	if r.Claim != nil {
+		return Transactions{p}.appendLocked(r, c, h, sums, now)
 	}
 	producers := p.producersLocked()
 	verdict, err := checkSequence(producers, h, &r, p.oldProducers, p.log.Told().Used)
@@ -157,12 +169,21 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 	case err != nil:
 		return refuse(err)
 	}
-	result := AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.log.Start(), Origin: producer.OriginOf(h)}
 	if p.faulty != nil {
 		if result, done := p.appendFaultyLocked(r, h, now); done {
 			return result
 		}
 	}
+	result := storeLocked(p, &r, h, sums, now)
+	if result.Code == kafka.ErrNone {
+		producers.Own(h, r.Owner)
+	}
+	return result
+}
+
+// storeLocked writes a batch that has passed every check.
+func storeLocked(p *Partition, r *AppendRequest, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
+	result := AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.log.Start(), Origin: producer.OriginOf(h)}
 	base, epoch := p.log.End(), p.mu.lead.Epoch()
 	record.SetBase(r.Records, base, epoch)
 	h.BaseOffset, h.LeaderEpoch = base, epoch
@@ -185,11 +206,10 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 	default:
 		p.storage.Submit(p, p.log, span, r.Records, p.mu.lead.HighWatermark())
 	}
-	producers.Own(h, r.Owner)
 	p.flow.records.Add(int64(h.Count))
 	p.flow.in.Add(span.Length)
 	result.Receipt = Receipt{Epoch: epoch, Base: span.Base, End: span.End}
-	result.Waiting = p.parkLocked(span.End, r)
+	result.Waiting = p.parkLocked(span.End, *r)
 	return result
 }
 
@@ -198,15 +218,15 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 func (p *Partition) Admits() kafka.ErrorCode {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	refusal, ok := p.admitLocked(true)
+	refusal, ok := p.admitLocked(true, false)
 	if ok {
 		return kafka.ErrNone
 	}
 	return refusal.Code
 }
 
-// admitLocked answers whether an append may happen at all.
-func (p *Partition) admitLocked(needISR bool) (AppendResult, bool) {
+// admitLocked answers whether an append may happen at all. reserve is AppendRequest.Reserve.
+func (p *Partition) admitLocked(needISR, reserve bool) (AppendResult, bool) {
 	switch err := p.storage.Err(); {
 	case p.mu.role != leads || p.mu.suspended: // first: who may be replaced says nothing, failed or not
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower}, false
@@ -217,7 +237,7 @@ func (p *Partition) admitLocked(needISR bool) (AppendResult, bool) {
 		return AppendResult{Code: kafka.ErrKafkaStorageError, Message: err.Error()}, false
 	case needISR && !p.mu.lead.CanAppend():
 		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: "fewer in-sync replicas than min.insync.replicas"}, false
-	case p.storage.Full():
+	case p.storage.Full() && (!reserve || !datadir.HasRoomToEnd(p.storage)):
 		// Every client retries this code; Kafka's own answer to a full disk is
 		// to take the directory offline (docs/guide/differences.md).
 		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: "the broker's disk has less free space than its reserve; writes are accepted again when there is more"}, false

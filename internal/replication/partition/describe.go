@@ -40,7 +40,7 @@ func (p *Partition) Describe() Description {
 	case follows:
 		d.Leader = p.mu.following.leader
 	}
-	refusal, _ := p.admitLocked(true)
+	refusal, _ := p.admitLocked(true, false)
 	d.Refused = refusal.Code
 	d.Waiting, d.Fetches = p.waitingLocked()
 	return d

@@ -23,6 +23,8 @@
 //     epoch, and every epoch begins unmatched, also behind the same leader.
 //  7. The committed ISR, min ISR and candidates come with Lead only, all of one
 //     metadata offset.
+//  8. Who reads committed records only never sees a byte at or above the last stable offset,
+//     which moves only behind a committed marker. The log start never passes an open transaction.
 //
 // # Locks
 //
@@ -42,6 +44,8 @@
 //	suspend.go    no writes while cut off from the controller
 //	role.go       leading, following, neither; flush reports; the ISR outwards
 //	append.go     the produce walk
+//	transactions.go  transactional batches, the last stable offset, what is open
+//	markers.go    ending transactions
 //	repeated.go   whether a batch with known numbers is a retry
 //	read.go       the fetch walk of consumers and followers, look-ups, waiting for data
 //	replica.go    a follower: what to fetch, what to take over, what to report

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/replication/purgatory"
 	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/producer"
 )
 
 // Storage makes appended bytes durable; *datadir.Dir is the real one.
@@ -46,6 +47,7 @@ type Storage interface {
 	Restart(l *log.Log, start kafka.Offset) error
 	// Full reports whether the directory is below its reserve of free space.
 	Full() bool
+	datadir.Room
 	// Err is what stopped the directory: nothing becomes durable any more.
 	Err() error
 }
@@ -139,6 +141,7 @@ type Partition struct {
 		epoch kafka.LeaderEpoch
 		term  *Leadership // of the leadership, as the metadata tells it; never nil, and not changed in place
 		lead  isr.Leader
+		txns  *producer.Term // of the epoch; nil until it leads and has to do with a transaction
 		// following is the state of a follower.
 		following following
 		lastCut   *Cut     // since the partition was opened; nil without one
@@ -411,8 +414,7 @@ func (p *Partition) offsetsLocked() Offsets {
 	case follows:
 		o.Epoch = p.mu.epoch
 	}
-	// Without transactions nothing is unstable below the high watermark.
-	o.LastStable = o.HighWatermark
+	o.LastStable = log.TransactionsOf(p.log).LastStable(o.HighWatermark)
 	return o
 }
 

@@ -39,6 +39,8 @@ func (h *held) Cover(target datadir.Flushable, _ *log.Log, end kafka.Offset) {
 }
 func (h *held) Spend(int64)                           {}
 func (h *held) Err() error                            { return h.err }
+func (h *held) Space() (free, total int64)            { return 0, 0 }
+func (h *held) Wanted() int64                         { return 1 << 20 }
 func (h *held) Full() bool                            { return h.full }
 func (h *held) Note(*log.Log, kafka.Offset)           {}
 func (h *held) Cut(l *log.Log, to kafka.Offset) error { return l.TruncateSuffix(to) }

@@ -50,6 +50,8 @@ type ReadResult struct {
 	Offsets   Offsets
 	Range     log.Range
 	Diverging *EpochEnd
+	// Aborted are the aborted transactions with records in Range, for who asked with Committed.
+	Aborted []log.Aborted
 	// More: the answer may become another one though subscribers hear of no change. There are
 	// records that found no room or are held back by a throttle, some that are not committed
 	// yet, or a proposal that the reader's next fetch brings about.
@@ -123,11 +125,10 @@ func (p *Partition) read(r ReadRequest) ReadResult {
 	if result.Code = inRange(r.From, o); result.Code != kafka.ErrNone {
 		return result
 	}
-	bound := o.HighWatermark
 	if r.Committed {
-		bound = o.LastStable
+		return Transactions{p}.read(r, result)
 	}
-	return p.readTo(bound, r, result)
+	return p.readTo(o.HighWatermark, r, result)
 }
 
 // inRange says what a consumer is told about a position. A leader answers beyond
@@ -264,8 +265,8 @@ type Await struct {
 	HighWatermark kafka.Offset
 	// DataOnly: only the end of the log wakes the follower.
 	DataOnly bool
-	// FromFollower: as in ReadRequest.
-	FromFollower bool
+	// FromFollower and Committed: as in ReadRequest.
+	FromFollower, Committed bool
 }
 
 // Await registers w to be told when there is something to answer, or the role ends.
@@ -278,7 +279,7 @@ func (p *Partition) Await(wait Await, w *purgatory.Waiter) bool {
 	switch {
 	case role != leads && !(role == follows && wait.FromFollower && wait.Replica == kafka.NoBroker):
 		return false
-	case wait.Replica == kafka.NoBroker && high <= wait.From:
+	case wait.Replica == kafka.NoBroker && (high <= wait.From || wait.Committed && lastStableLocked(p) <= wait.From):
 		p.mu.readers.Add(w)
 		return true
 	case wait.Replica != kafka.NoBroker && p.log.End() <= wait.From && nothingNew:

@@ -272,7 +272,7 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 
 // appendReceivedLocked appends in runs that fit into a segment.
 func (p *Partition) appendReceivedLocked(r Replicated) error {
-	if len(p.received) > 0 && p.storage.Full() {
+	if len(p.received) > 0 && p.storage.Full() && !(Transactions{p}).copiesIntoReserve() {
 		return fmt.Errorf("replicate %s-%d: the disk is below its reserve: %w", p.topic, p.id.Partition, log.ErrNoSpace)
 	}
 	c, now := p.config.Load(), p.outward.appendTime(p.clock.Now())

@@ -29,6 +29,8 @@ func (lazy) Cut(*log.Log, kafka.Offset) error                                   
 func (lazy) Surrender(*log.Log, kafka.Offset) (func() error, error)             { return nil, nil }
 func (lazy) Renew(*log.Log, kafka.LeaderEpoch, int) (func() error, error)       { return nil, nil }
 func (lazy) Restart(*log.Log, kafka.Offset) error                               { return nil }
+func (lazy) Space() (free, total int64)                                         { return 0, 0 }
+func (lazy) Wanted() int64                                                      { return 1 << 20 }
 func (lazy) Full() bool                                                         { return false }
 
 func reviewPartition(t *testing.T, pageCache bool) *partition.Partition {

@@ -33,6 +33,8 @@ type Leadership struct {
 	// not shutting down, each in its present incarnation.
 	Candidates []isr.Candidate
 	MinISR     int // at least 1
+	// Forced is the leader epoch that the last forced recovery began; 0: there was none.
+	Forced kafka.LeaderEpoch
 }
 
 // noTerm is that of every replica that does not lead.
@@ -223,6 +225,9 @@ func (p *Partition) endTermLocked(epoch kafka.LeaderEpoch, next role, a *after) 
 		invariant.Unreachable("%s-%d: leader epoch goes from %d back to %d", p.topic, p.id.Partition, p.mu.epoch, epoch)
 	}
 	p.mu.high = p.highLocked()
+	if epoch != p.mu.epoch {
+		p.mu.txns = nil
+	}
 	p.mu.role, p.mu.epoch, p.mu.suspended = next, epoch, false
 	p.mu.lead, p.mu.term = isr.Leader{}, &noTerm // a follower does not pay for having led
 	a.wake = p.parkedLocked(a.wake)

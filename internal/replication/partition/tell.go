@@ -33,6 +33,7 @@ const (
 // face is what the answer to a fetch depends on, and what subscribers were told of last.
 type face struct {
 	start, high, end   kafka.Offset
+	stable             kafka.Offset
 	everywhere, wanted kafka.Offset
 	epoch              kafka.LeaderEpoch
 	role               role
@@ -58,7 +59,7 @@ func (p *Partition) Unsubscribe(s Subscriber) {
 }
 
 func (p *Partition) faceLocked() face {
-	return face{start: p.log.Start(), high: p.highLocked(), end: p.log.End(), everywhere: p.everywhereLocked(),
+	return face{start: p.log.Start(), high: p.highLocked(), stable: lastStableLocked(p), end: p.log.End(), everywhere: p.everywhereLocked(),
 		wanted: p.wantedLocked(), role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil}
 }
 
@@ -88,7 +89,7 @@ func (p *Partition) noticeLocked(a *after) {
 		a.change, was.end = a.change|Grown, is.end
 	}
 	if is.high > was.high {
-		a.change, was.high = a.change|Committed, is.high
+		a.change, was.high, was.stable = a.change|Committed, is.high, is.stable
 	}
 	if was != is {
 		a.change |= Altered

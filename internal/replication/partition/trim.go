@@ -3,10 +3,12 @@ package partition
 import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
+	"holdfast/internal/storage/log"
 )
 
 // Trim is DeleteRecords for a client: TrimOutcome says when it may be acknowledged. A topic that is
-// only compacted refuses, because its oldest records may be the newest of their keys.
+// only compacted refuses, because its oldest records may be the newest of their keys. REQUEST_TIMED_OUT says
+// that a transaction below before has not ended, and nothing was done: ask again.
 func (p *Partition) Trim(before kafka.Offset) (isr.Trim, kafka.ErrorCode) {
 	if c := p.config.Load(); c.Compact && !c.Delete && p.snapshot().Leading {
 		return isr.Trim{}, kafka.ErrPolicyViolation
@@ -33,7 +35,7 @@ func (p *Partition) TrimOutcome(t isr.Trim) kafka.ErrorCode {
 }
 
 // DeleteRecords raises the log start offset to before, exclusive, never above
-// the high watermark; before -1 means the high watermark. It waits until the new
+// the high watermark or past an open transaction; before -1 means as far as that. It waits until the new
 // start is durable here, and returns it.
 func (p *Partition) DeleteRecords(before kafka.Offset) (kafka.Offset, kafka.ErrorCode) {
 	if _, code := p.trim(before); code != kafka.ErrNone {
@@ -44,13 +46,16 @@ func (p *Partition) DeleteRecords(before kafka.Offset) (kafka.Offset, kafka.Erro
 
 func (p *Partition) trim(before kafka.Offset) (isr.Trim, kafka.ErrorCode) {
 	o := p.snapshot()
+	decided := log.TransactionsOf(p.log).Retainable(o.HighWatermark)
 	switch {
 	case !o.Leading:
 		return isr.Trim{}, kafka.ErrNotLeaderOrFollower
 	case before == kafka.NoOffset:
-		before = o.HighWatermark
+		before = decided
 	case before < 0 || before > o.HighWatermark:
 		return isr.Trim{}, kafka.ErrOffsetOutOfRange
+	case before > decided: // it would commit records that nobody can read
+		return isr.Trim{}, kafka.ErrRequestTimedOut
 	}
 	if err := p.log.SetStart(before); err != nil {
 		return isr.Trim{}, kafka.ErrKafkaStorageError

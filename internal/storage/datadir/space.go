@@ -80,6 +80,20 @@ func (d *Dir) Full() bool { return d.full.Load() }
 // Wanted is the free space that a full directory takes writes again with.
 func (d *Dir) Wanted() int64 { return d.reserve() + d.reserve()/4 }
 
+// Room says how much space a directory has; see the methods of Dir.
+type Room interface {
+	Space() (free, total int64)
+	Wanted() int64
+}
+
+// HasRoomToEnd reports whether a full directory still takes what ends a transaction. That gets a quarter
+// of the reserve: an open transaction holds retention back, so that nothing else would free space.
+func HasRoomToEnd(r Room) bool {
+	free, _ := r.Space()
+	reserve := r.Wanted() / 5 * 4
+	return free >= reserve-reserve/4
+}
+
 // Spare is how many bytes compaction may write now. It gets half of the reserve, which appends cannot
 // use: otherwise a disk full of compacted topics would stay full.
 func (d *Dir) Spare() (int64, error) {

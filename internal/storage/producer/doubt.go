@@ -9,9 +9,10 @@ const (
 )
 
 // Doubt notes that the outcome of a producer's open transaction, which begins at first, is not known.
-// Nothing joins it then, and only its own marker or Resolve ends it. The first reason stays.
+// Nothing joins it then, and only its own marker or Resolve ends it. The first reason stays. An empty
+// one withdraws the doubt, unless the log was cut.
 func (m *Term) Doubt(t *Table, id kafka.ProducerID, first kafka.Offset, why string) {
-	if s := m.standingOf(t, id); s.open && s.first == first && s.doubt == "" {
+	if s := m.standingOf(t, id); s.open && s.first == first && (s.doubt == "" || why == "") {
 		s.doubt = why
 		m.keep(t, id, s.known)
 	}

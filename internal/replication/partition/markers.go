@@ -1,0 +1,79 @@
+package partition
+
+import (
+	"holdfast/internal/platform/invariant"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/producer"
+)
+
+// Ending is what became of a marker. With ErrNone the transaction has ended in this partition as
+// soon as Partition.Outcome(Receipt, WaitISR) says so, and no earlier.
+type Ending struct {
+	Code    kafka.ErrorCode
+	Receipt Receipt
+	Waiting bool // the waiter was registered
+	Written bool // this call has appended a marker, at Receipt.Base
+}
+
+// End takes a coordinator's marker. A repeated request writes no second one. w, which may be nil, is told
+// when the outcome is known. The caller has the flush round begun, so that many partitions share one.
+func (t Transactions) End(m producer.Marker, w *purgatory.Waiter) Ending {
+	var a after
+	p := t.p
+	p.mu.Lock()
+	defer p.release(&a)
+	if !t.leadsLocked() {
+		return Ending{Code: kafka.ErrNotLeaderOrFollower}
+	}
+	term, table := t.termLocked()
+	d := term.Decide(table, m, p.log.End())
+	switch {
+	case d.Code != kafka.ErrNone:
+		return Ending{Code: d.Code}
+	case d.Write:
+		return t.writeLocked(m, w, &a)
+	case p.mu.failed != nil:
+		return Ending{Code: kafka.ErrKafkaStorageError}
+	}
+	waiting := p.parkLocked(d.Await, AppendRequest{Wait: WaitISR, Waiter: w})
+	return Ending{Receipt: Receipt{Epoch: p.mu.epoch, Base: d.Await, End: d.Await}, Waiting: waiting}
+}
+
+// Resolve is End for a producer's transaction in doubt, which begins at first. For any other the code is INVALID_TXN_STATE.
+func (t Transactions) Resolve(id kafka.ProducerID, first kafka.Offset, commit bool, w *purgatory.Waiter) Ending {
+	var a after
+	t.p.mu.Lock()
+	defer t.p.release(&a)
+	if !t.leadsLocked() {
+		return Ending{Code: kafka.ErrNotLeaderOrFollower}
+	}
+	term, table := t.termLocked()
+	m, ok := term.Resolve(table, id, first, commit)
+	if !ok {
+		return Ending{Code: kafka.ErrInvalidTxnState}
+	}
+	return t.writeLocked(m, w, &a)
+}
+
+func (t Transactions) writeLocked(m producer.Marker, w *purgatory.Waiter, a *after) Ending {
+	p := t.p
+	if refusal, ok := p.admitLocked(true, true); !ok {
+		return Ending{Code: refusal.Code}
+	}
+	at, marker := p.clock.Now(), record.EndTxn{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
+	r := AppendRequest{Later: true, Wait: WaitISR, Waiter: w}
+	r.Records = record.AppendEndTxn(nil, m.Producer, m.MarkerEpoch, p.outward.rulesTime(at), marker)
+	h, err := record.ParseHeader(r.Records)
+	invariant.Check(err == nil, "the header of a marker: %v", err)
+	result := storeLocked(p, &r, h, log.Sums{}, p.outward.appendTime(at))
+	if result.Code != kafka.ErrNone {
+		return Ending{Code: result.Code}
+	}
+	term, table := t.termLocked()
+	term.Marked(table, m, result.Receipt.End)
+	p.appendedLocked(at, a)
+	return Ending{Receipt: result.Receipt, Waiting: result.Waiting, Written: true}
+}
