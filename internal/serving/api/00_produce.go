@@ -6,6 +6,7 @@ package api
 //	8  per-record errors and a message (KIP-467)
 //	9  flexible
 //	10 the current leader in the reply (KIP-951)
+//	11 TRANSACTION_ABORTABLE; 12 a transactional batch adds its partition (KIP-890)
 //	13 topic ids instead of names (KIP-516)
 //
 // Deviations from Apache Kafka:
@@ -22,8 +23,11 @@ package api
 //     epoch begins (in_order.go).
 //   - When the leader's disk hangs, a client that has only one request under way is
 //     answered when the disk continues, not after its timeout.
-//   - Transactional batches are refused with TRANSACTIONAL_ID_AUTHORIZATION_FAILED, if their
-//     client may write to the topic. Other batches of the request are not refused with them.
+//   - A transactional batch in a request without a transactional id is refused with
+//     TRANSACTIONAL_ID_AUTHORIZATION_FAILED, if its client may write to the topic. Other batches of
+//     the request are not refused with it.
+//   - A transactional batch waits for every in-sync replica, whatever its acks.
+//   - A retry of a transactional batch counts only while that batch's transaction is open.
 
 import (
 	"runtime"
@@ -50,6 +54,7 @@ type producing struct {
 	response wire.ProduceResponse
 	parked   []parkedAppend
 	owner    producer.Owner // see Access.Mode
+	claims   claims         // of its transactional batches, while they are appended
 	// later: one flush round begins when everything is appended. A long request does not
 	// wait for that.
 	later bool
@@ -75,7 +80,7 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	if q.TransactionID != nil && !a.may(r.Conn, wire.KeyProduce, "TransactionID", *q.TransactionID) {
 		return a.produceRefused(r, &q, kafka.ErrTransactionalIDAuthorizationFailed), nil
 	}
-	if q.TransactionID != nil {
+	if q.TransactionID != nil && a.o.Quorum.Image().FeatureLevel() < meta.LevelTransactions {
 		return a.produceRefused(r, &q, a.refuseTransaction(r)), nil
 	}
 	p := &producing{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header}}
@@ -87,7 +92,14 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	if q.Acks != 0 {
 		p.waiter = purgatory.New(1+countPartitions(&q), r.Conn.Wake)
 	}
+	if q.TransactionID != nil {
+		p.claims = p.claimAll(&q)
+		r.waits(true)
+		p.claims.verify(p, *q.TransactionID)
+		r.waits(false)
+	}
 	closeConn := p.appendAll(&q)
+	p.claims = claims{}
 	if q.Acks != 0 {
 		p.waiter.Arrive()
 	}
@@ -252,13 +264,16 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 	var out wire.ProduceResponseTopicPartition
 	out.Default()
 	out.Partition, out.BaseOffset = in.Partition, -1
-	part, code := p.find(t, in.Partition)
+	part, claim, code := p.findClaimed(t, in)
 	if code != kafka.ErrNone {
 		p.a.complain(&p.request, code, t.Topic, "it wanted to write there")
 		out.ErrorCode = int16(code)
 		return out, appendWait{}
 	}
 	rule := acksPolicy(part.Config().AcksPolicy, acks)
+	if claim != nil && !rule.refuse && rule.wait != partition.WaitISR {
+		rule = acksRule{wait: partition.WaitISR, atLeast: acksUpgradeMin} // its client commits on the strength of the answer
+	}
 	if rule.refuse {
 		p.a.complain(&p.request, kafka.ErrInvalidRequiredAcks, part.Topic(), "acks.policy=reject allows only acks=all")
 		out.ErrorCode = int16(kafka.ErrInvalidRequiredAcks)
@@ -267,7 +282,8 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 	if acks != -1 {
 		p.a.noteWeakAcks(&p.request, part.Topic(), acks, rule.warn)
 	}
-	request := partition.AppendRequest{Records: in.Records, Asked: acks, Later: p.later, Owner: p.owner, Wait: rule.wait, Waiter: p.waiter}
+	request := partition.AppendRequest{Records: in.Records, Asked: acks, Later: p.later, Owner: p.owner, Claim: claim,
+		Wait: rule.wait, Waiter: p.waiter}
 	if order := &p.request.Conn.inOrder; order.some.Load() {
 		request.Behind = order.check(p.placeOf(t, in.Partition), originOf(in.Records)) != kafka.ErrNone
 	}
@@ -279,6 +295,9 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 		}
 		request.First, request.Behind = true, false
 		res = part.Append(request)
+	}
+	if claim != nil {
+		res.Code = transactionalCode(res.Code, p.request.Header.Version)
 	}
 	if res.Code != kafka.ErrNone {
 		p.a.complain(&p.request, res.Code, part.Topic(), res.Message)

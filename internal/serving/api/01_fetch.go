@@ -13,8 +13,8 @@ package api
 //
 // Behaviours: at least one whole batch even when it is larger than the limits; a
 // fetch inside a batch returns the whole batch; nothing at or above the high
-// watermark; an offset between the high watermark and the log end is an empty
-// answer. The request waits without polling: the partitions it names wake it. A
+// watermark, or with read_committed the last stable offset; an offset between that and the log end
+// is an empty answer. The request waits without polling: the partitions it names wake it. A
 // broker fetches for its own replicas, to the end of the log; its position says what it
 // has, and a tag of our own, which only brokers are heard with, what it has on its disk
 // (decisions/0008). A high watermark that moves is told to it as well: with the
@@ -288,11 +288,11 @@ func (f *fetching) awaitEach(w *purgatory.Waiter) bool {
 // these marks.
 func (f *fetching) await(want session.Want, seen partition.Offsets) partition.Await {
 	wait := partition.Await{From: want.From, Replica: f.reader.replica, HighWatermark: seen.HighWatermark,
-		DataOnly: f.wait.RecordsOnly(), FromFollower: f.fromFollower()}
+		DataOnly: f.wait.RecordsOnly(), FromFollower: f.fromFollower(), Committed: f.committed()}
 	if f.q.MinBytes > 1 {
 		// More than the first byte is asked for: wake when there is more than what
 		// the last look saw, and look again.
-		saw := seen.HighWatermark
+		saw := f.visible(seen)
 		if f.reader.isReplica() {
 			saw = seen.LogEnd
 		}

@@ -2,7 +2,7 @@ package api
 
 // DeleteRecords, key 21, versions 0 to 2: raises the log start offset (KIP-107).
 //
-// Behaviours: offset -1 means the high watermark; an offset above it is
+// Behaviours: offset -1 means the last stable offset; an offset above the high watermark is
 // OFFSET_OUT_OF_RANGE; a topic that is only compacted answers POLICY_VIOLATION. When a success
 // leaves, no election brings the records back. Where a follower does not come to it in
 // time, the answer is REQUEST_TIMED_OUT. Two offsets of our own are about compaction (compact.go).
@@ -10,6 +10,8 @@ package api
 // Deviations from Apache Kafka:
 //   - Below min.insync.replicas the records are deleted, which may free a full disk, but the answer
 //     is NOT_ENOUGH_REPLICAS_AFTER_APPEND, which clients retry. Kafka answers with success.
+//   - The log start never passes an open transaction: an offset above its first one waits for its end
+//     until the request times out. Kafka deletes up to the high watermark.
 
 import (
 	"context"
@@ -38,17 +40,18 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 					trims, t.Partitions = append(trims, trimming{}), append(t.Partitions, answer)
 					continue
 				}
-				trim, low, code := a.deleteBefore(ctx, r.Conn, t.Topic, in)
+				trim, code := a.deleteBefore(ctx, r.Conn, t.Topic, in)
 				trims = append(trims, trim)
 				t.Partitions = append(t.Partitions, wire.DeleteRecordsResponseTopicPartition{
-					Partition: in.Partition, LowWatermark: int64(low), ErrorCode: int16(code)})
+					Partition: in.Partition, LowWatermark: int64(kafka.NoOffset), ErrorCode: int16(code)})
 			}
 			out.Topics = append(out.Topics, t)
 		}
 		for i := range out.Topics {
 			for k := range out.Topics[i].Partitions {
 				if p := &out.Topics[i].Partitions[k]; p.ErrorCode == int16(kafka.ErrNone) && trims[0].part != nil {
-					p.ErrorCode = int16(trims[0].await(ctx, a.o.Clock))
+					low, code := trims[0].await(ctx, a.o.Clock)
+					p.LowWatermark, p.ErrorCode = int64(low), int16(code)
 				}
 				trims = trims[1:]
 			}
@@ -60,40 +63,50 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 // startPause is how long a look at the log starts of followers waits for the next.
 const startPause = 2 * time.Millisecond
 
-// trimming is a trim that its leader has carried out.
+// trimming is a trim that its leader has carried out, or that an open transaction holds up.
 type trimming struct {
-	part *partition.Partition
-	trim isr.Trim
+	part   *partition.Partition
+	before kafka.Offset
+	trim   isr.Trim
+	code   kafka.ErrorCode // of the last attempt
 }
 
-// await waits for its outcome.
-func (t trimming) await(ctx context.Context, c clock.Clock) kafka.ErrorCode {
+// transactionPause is how long a trim that an open transaction holds up waits before it tries again.
+const transactionPause = 20 * time.Millisecond
+
+// await waits for its outcome, and returns the log start with it.
+func (t trimming) await(ctx context.Context, c clock.Clock) (kafka.Offset, kafka.ErrorCode) {
+	for t.code == kafka.ErrRequestTimedOut && clock.Wait(ctx, c, transactionPause, nil) {
+		t.trim, t.code = t.part.Trim(t.before)
+	}
+	if t.code != kafka.ErrNone {
+		return kafka.NoOffset, t.code
+	}
+	low := t.part.Log().Start()
 	for {
 		code := t.part.TrimOutcome(t.trim)
 		if code != kafka.ErrRequestTimedOut || !clock.Wait(ctx, c, startPause, nil) {
-			return code
+			return low, code
 		}
 	}
 }
 
 func (a *API) deleteBefore(ctx context.Context, c *Conn, topic string,
-	in wire.DeleteRecordsRequestTopicPartition) (trimming, kafka.Offset, kafka.ErrorCode) {
+	in wire.DeleteRecordsRequestTopicPartition) (trimming, kafka.ErrorCode) {
 	if code := a.refusal(c, wire.KeyDeleteRecords, "Topics", topic); code != kafka.ErrNone {
-		return trimming{}, kafka.NoOffset, code
+		return trimming{}, code
 	}
 	if isInternal(topic) {
-		return trimming{}, kafka.NoOffset, kafka.ErrInvalidTopicException
+		return trimming{}, kafka.ErrInvalidTopicException
 	}
 	part, code := a.byName(topic, in.Partition)
 	if code != kafka.ErrNone {
-		return trimming{}, kafka.NoOffset, code
+		return trimming{}, code
 	}
 	if ctx.Err() != nil { // it has waited behind other requests, and its client has given up
-		return trimming{}, kafka.NoOffset, kafka.ErrRequestTimedOut
+		return trimming{}, kafka.ErrRequestTimedOut
 	}
-	trim, code := part.Trim(kafka.Offset(in.Offset))
-	if code != kafka.ErrNone {
-		return trimming{}, kafka.NoOffset, code
-	}
-	return trimming{part, trim}, part.Log().Start(), code
+	t := trimming{part: part, before: kafka.Offset(in.Offset)}
+	t.trim, t.code = part.Trim(t.before)
+	return t, kafka.ErrNone
 }

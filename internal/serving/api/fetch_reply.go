@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/security/quota"
 	"holdfast/internal/serving/session"
 	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/log"
 )
 
 // building is a fetch reply in the making.
@@ -87,8 +88,19 @@ type answered struct {
 
 // leavesRecords reports whether committed records follow what was read from an offset on: a read
 // ends with its segment, before what compaction has emptied, and where there is no more room.
-func (a *answered) leavesRecords(from kafka.Offset) bool {
-	return a.Code == kafka.ErrNone && max(from, a.Range.End) < a.Offsets.LastStable
+func (a *answered) leavesRecords(from, visible kafka.Offset) bool {
+	return a.Code == kafka.ErrNone && max(from, a.Range.End) < visible
+}
+
+// committed reports whether a consumer reads only what transactions have committed.
+func (f *fetching) committed() bool { return f.q.IsolationLevel == 1 && !f.reader.isReplica() }
+
+// visible is how far a consumer may read.
+func (f *fetching) visible(o partition.Offsets) kafka.Offset {
+	if f.committed() {
+		return o.LastStable
+	}
+	return o.HighWatermark
 }
 
 // look reads one partition, of the session if s is set.
@@ -102,7 +114,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 			again = again || s.AsksAgain()
 		}
 		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.found.Bytes == 0,
-			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.q.IsolationLevel == 1,
+			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.committed(),
 			Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart, FromFollower: f.fromFollower(),
 			Again: again, Mends: f.mends()}
 		if out.preferred = f.prefer(part, w); out.preferred != kafka.NoBroker {
@@ -129,12 +141,13 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 	b.found.Open = b.found.Open || res.Offsets.HighWatermark < res.Offsets.LogEnd
 	b.found.Bytes += n
 	b.left -= n
-	b.found.Short = b.found.Short || res.leavesRecords(w.From)
+	b.found.Short = b.found.Short || res.leavesRecords(w.From, f.visible(res.Offsets))
 	failed := res.Code != kafka.ErrNone || res.Diverging != nil || res.preferred != kafka.NoBroker
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
 	if s != nil {
 		answer := session.Answer{HighWatermark: res.Offsets.HighWatermark, LogStart: res.Offsets.LogStart, Code: res.Code, Bytes: n,
-			Special: failed || res.progress != kafka.ErrNone, More: res.More, Everywhere: res.Told.Everywhere, Wanted: res.Told.Wanted}
+			Special: failed || res.progress != kafka.ErrNone, More: res.More, Everywhere: res.Told.Everywhere, Wanted: res.Told.Wanted,
+			LastStable: res.Offsets.LastStable}
 		told := !f.wait.Found(&b.found, s, answer) || f.full
 		if b.seen = append(b.seen, session.Seen{Partition: s, Answer: answer, Told: told}); !told {
 			return
@@ -250,7 +263,7 @@ func (b *building) partition(f *fetching, w session.Want, res answered) {
 	if b.version >= 5 {
 		b.i64(start)
 	}
-	b.aborted(f.q.IsolationLevel == 1)
+	b.aborted(f.q.IsolationLevel == 1, res.Aborted)
 	if b.version >= 11 {
 		b.i32(int32(res.preferred))
 	}
@@ -260,18 +273,22 @@ func (b *building) partition(f *fetching, w session.Want, res answered) {
 	}
 }
 
-// aborted encodes the aborted transactions: none exist yet. Null means that the
-// client did not ask.
-func (b *building) aborted(committed bool) {
+// aborted encodes the aborted transactions. Null means that the client did not ask.
+func (b *building) aborted(committed bool, list []log.Aborted) {
 	switch {
 	case b.flexible() && committed:
-		b.uv(1)
+		b.uv(len(list) + 1)
 	case b.flexible():
 		b.uv(0)
 	case committed:
-		b.i32(0)
+		b.i32(int32(len(list)))
 	default:
 		b.i32(-1)
+	}
+	for _, x := range list {
+		b.i64(int64(x.Producer))
+		b.i64(int64(x.First))
+		b.tags()
 	}
 }
 

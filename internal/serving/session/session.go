@@ -99,6 +99,7 @@ type Want struct {
 // Answer is what there is to say of a partition.
 type Answer struct {
 	HighWatermark, LogStart kafka.Offset
+	LastStable              kafka.Offset
 	Everywhere, Wanted      kafka.Offset // for a follower of a compacted partition: see compaction.Told
 	Code                    kafka.ErrorCode
 	Bytes                   int  // of records
@@ -134,7 +135,8 @@ type Source interface {
 // all of it except a high watermark that has moved.
 func (p *Partition) Knows(a Answer) (all, butHighWatermark bool) {
 	known := p.told && a.Bytes == 0 && a.Code == kafka.ErrNone && !a.Special && p.last.Code == kafka.ErrNone && p.last.LogStart == a.LogStart
-	return known && p.last.HighWatermark == a.HighWatermark && p.last.Everywhere == a.Everywhere && p.last.Wanted == a.Wanted, known
+	marks := p.last.HighWatermark == a.HighWatermark && p.last.LastStable == a.LastStable
+	return known && marks && p.last.Everywhere == a.Everywhere && p.last.Wanted == a.Wanted, known
 }
 
 // AsksAgain reports whether the last answer had the records that are asked for. Who asks for
