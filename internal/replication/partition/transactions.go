@@ -121,7 +121,7 @@ func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (pr
 // marker is committed only with everything before it. The caller has the turn.
 func (t Transactions) copiesIntoReserve() bool {
 	p := t.p
-	transactional := p.topic == kafka.TransactionsTopic || log.TransactionsOf(p.log).Had() ||
+	transactional := p.topic == kafka.TransactionsTopic || p.log.Producers().HadTransactions() ||
 		slices.ContainsFunc(p.received, func(h record.Header) bool { return h.Attributes.Transactional() })
 	return transactional && datadir.HasRoomToEnd(p.storage)
 }
@@ -159,15 +159,11 @@ func (t Transactions) read(r ReadRequest, empty ReadResult) ReadResult {
 // OpenTransaction is a transaction without a marker.
 type OpenTransaction = producer.Description
 
-// Open lists the open transactions of a partition that is led here, the oldest first. For a
-// partition that never had one it takes no lock.
+// Open lists the open transactions of a partition that is led here, the oldest first.
 func (t Transactions) Open() []OpenTransaction {
-	if !log.TransactionsOf(t.p.log).Had() {
-		return nil
-	}
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
-	if t.p.mu.role != leads {
+	if t.p.mu.role != leads || !t.p.log.Producers().HadTransactions() {
 		return nil
 	}
 	term, table := t.termLocked()
@@ -175,7 +171,7 @@ func (t Transactions) Open() []OpenTransaction {
 }
 
 // Held reports whether corruption, which may hide a marker, holds the last stable offset back.
-func (t Transactions) Held() bool { return log.TransactionsOf(t.p.log).Held() }
+func (t Transactions) Held() bool { return log.TransactionsOf(t.p.log).Damage() != nil }
 
 // Doubt says why the outcome of a producer's open transaction, which begins at first, is not known; an empty
 // reason withdraws that. It counts for the leader epoch.
