@@ -144,22 +144,6 @@ func (t *Table) MayHaveMissed(h record.Header, compacted kafka.Offset) bool {
 	return follows && e.batches[e.count-1].lastOffset+1 < compacted
 }
 
-// CheckEndTxn decides whether a coordinator may write a marker in a batch with
-// header h. Errors are kafka.ErrorCode: INVALID_PRODUCER_EPOCH or
-// TRANSACTION_COORDINATOR_FENCED.
-func (t *Table) CheckEndTxn(h record.Header, marker record.EndTxn) error {
-	e := t.get(h.ProducerID)
-	switch {
-	case e == nil:
-		return nil
-	case h.ProducerEpoch < e.epoch:
-		return kafka.ErrInvalidProducerEpoch
-	case marker.CoordinatorEpoch < e.coordinatorEpoch:
-		return kafka.ErrTransactionCoordinatorFenced
-	}
-	return nil
-}
-
 // Apply reflects a data batch that is now in the log; h.BaseOffset is its place
 // there. now is our clock. Batches are applied in the order of the log; one
 // below End is reflected already and ignored. A batch without a producer only

@@ -139,19 +139,22 @@ func TestTransaction_OpensAndEnds(t *testing.T) {
 		t.Fatalf("%d producers with an open transaction expired", n)
 	}
 	marker := record.Header{BaseOffset: table.End(), Attributes: 0x30, ProducerID: 1, ProducerEpoch: 1, BaseSequence: -1}
-	if err := table.CheckEndTxn(marker, record.EndTxn{CoordinatorEpoch: 4}); err != nil {
-		t.Fatal(err)
+	decide := func(epoch kafka.ProducerEpoch, coordinator int32) producer.Decision {
+		k := producer.Marker{Txn: producer.Txn{Producer: 1, Version: 1}, MarkerEpoch: epoch, CoordinatorEpoch: coordinator}
+		return producer.NewTerm(0, 0).Decide(table, k, table.End())
+	}
+	if d := decide(1, 4); !d.Write {
+		t.Fatalf("the transaction's marker: %+v", d)
 	}
 	table.ApplyEndTxn(marker, record.EndTxn{Commit: true, CoordinatorEpoch: 4}, 0)
 	if _, ok := table.FirstOpenTxn(); ok {
 		t.Fatal("the marker did not end the transaction")
 	}
-	if err := table.CheckEndTxn(marker, record.EndTxn{CoordinatorEpoch: 3}); !errors.Is(err, kafka.ErrTransactionCoordinatorFenced) {
-		t.Errorf("marker of an older coordinator: %v", err)
+	if d := decide(1, 3); d != (producer.Decision{Code: kafka.ErrTransactionCoordinatorFenced}) {
+		t.Errorf("marker of an older coordinator: %+v", d)
 	}
-	marker.ProducerEpoch = 0
-	if err := table.CheckEndTxn(marker, record.EndTxn{CoordinatorEpoch: 4}); !errors.Is(err, kafka.ErrInvalidProducerEpoch) {
-		t.Errorf("marker of an older epoch: %v", err)
+	if d := decide(0, 4); d != (producer.Decision{Await: table.End()}) {
+		t.Errorf("marker of an older epoch: %+v", d)
 	}
 	wantCheck(t, table, data(1, 0, 2, 1), kafka.ErrInvalidProducerEpoch)
 	wantCheck(t, table, inTxn(data(1, 1, 1, 1)), kafka.ErrOutOfOrderSequenceNumber)
