@@ -33,7 +33,7 @@ type cluster struct {
 	nodes []*node
 	clock *clock.Sim
 
-	epoch          kafka.LeaderEpoch
+	epoch, forced  kafka.LeaderEpoch
 	partitionEpoch kafka.PartitionEpoch
 	leader         *node
 	isr            []kafka.BrokerID
@@ -265,7 +265,8 @@ func (c *cluster) tell() {
 func (c *cluster) led() bool { return slices.Contains(c.isr, c.leader.id) }
 
 func (c *cluster) leadership() partition.Leadership {
-	t := partition.Leadership{Epoch: c.epoch, PartitionEpoch: c.partitionEpoch, ISR: slices.Clone(c.isr), MinISR: c.minISR}
+	t := partition.Leadership{Epoch: c.epoch, PartitionEpoch: c.partitionEpoch, ISR: slices.Clone(c.isr), MinISR: c.minISR,
+		Forced: c.forced}
 	for _, n := range c.nodes {
 		t.Replicas = append(t.Replicas, n.id)
 		if !n.down && !n.fenced {

@@ -1,0 +1,263 @@
+package partition_test
+
+import (
+	"slices"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/producer"
+)
+
+// txnOf is transaction number n of producer 7, in version 1.
+func txnOf(n int64) producer.Txn { return producer.Txn{Producer: 7, Number: n, Version: 1} }
+
+func (n *node) txns() partition.Transactions { return partition.TransactionsOf(n.Partition) }
+
+// claim is that of a batch of x, verified where the partition asks for it.
+func (n *node) claim(x producer.Txn) *producer.Claim {
+	n.c.t.Helper()
+	claim, verify, code := n.txns().Begin("id", x.Producer, x.Epoch)
+	if code != kafka.ErrNone {
+		n.c.t.Fatalf("%s begins no verification: %v", n.name, code)
+	}
+	if verify {
+		claim.Txn = x
+	}
+	return &claim
+}
+
+// request has one transactional record. It asks for no acknowledgement, and waits for the ISR all the same.
+func (n *node) request(claim *producer.Claim, sequence kafka.Sequence, value string) partition.AppendRequest {
+	n.c.t.Helper()
+	b := record.NewBuilder(record.Options{Transactional: true,
+		Producer: &record.Producer{ID: claim.Txn.Producer, Epoch: claim.Txn.Epoch, BaseSequence: sequence}})
+	b.Append(kafka.Timestamp(1000), nil, []byte(value))
+	data, err := b.Build(nil)
+	n.c.must(err)
+	return partition.AppendRequest{Records: data, Claim: claim, Waiter: purgatory.New(1, func() {})}
+}
+
+func (n *node) send(r partition.AppendRequest) *write {
+	return &write{AppendResult: n.Append(r), n: n, waiter: r.Waiter}
+}
+
+func (n *node) produceIn(x producer.Txn, sequence kafka.Sequence, value string) *write {
+	n.c.t.Helper()
+	return n.send(n.request(n.claim(x), sequence, value))
+}
+
+// end sends the marker of x for the present leader epoch.
+func (n *node) end(x producer.Txn, commit bool) *write {
+	w := &write{n: n, waiter: purgatory.New(1, func() {})}
+	e := n.txns().End(producer.Marker{Txn: x, MarkerEpoch: x.Epoch, Commit: commit, LeaderEpoch: n.c.epoch}, w.waiter)
+	w.Code, w.Receipt, w.Waiting = e.Code, e.Receipt, e.Waiting
+	n.dir.Flush()
+	return w
+}
+
+func (n *node) wantStable(want kafka.Offset) {
+	n.c.t.Helper()
+	if o := n.Offsets(); o.LastStable != want {
+		n.c.t.Errorf("%s has the last stable offset %d below the high watermark %d, want %d", n.name, o.LastStable, o.HighWatermark, want)
+	}
+}
+
+// wantCommitted reads with read_committed from the start.
+func (n *node) wantCommitted(end kafka.Offset, aborted ...log.Aborted) {
+	n.c.t.Helper()
+	r := n.Read(partition.ReadRequest{MaxBytes: 1 << 20, CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch,
+		Replica: kafka.NoBroker, Committed: true, FromFollower: true})
+	if r.Range.Source != nil {
+		r.Range.Source.Release()
+	}
+	if r.Code != kafka.ErrNone || r.Range.End != end || !slices.Equal(r.Aborted, aborted) {
+		n.c.t.Errorf("%s serves up to %d with the aborted %v (%v), want %d and %v", n.name, r.Range.End, r.Aborted, r.Code, end, aborted)
+	}
+}
+
+// openTxn returns A and B with an open transaction at offset 1, between two plain records. All of it is committed.
+func openTxn(t *testing.T) (c *cluster, a, b *node) {
+	c = newCluster(t, "AB", 1)
+	a, b = c.nodes[0], c.nodes[1]
+	c.elect(a, a, b)
+	a.produce("before")
+	w := a.produceIn(txnOf(1), 0, "in")
+	w.want(waits)
+	a.produce("after")
+	c.catchUp(b)
+	w.want(kafka.ErrNone)
+	return c, a, b
+}
+
+func TestTransaction_IsReadOnlyBehindItsCommittedMarker(t *testing.T) {
+	c, a, b := openTxn(t)
+	reader := purgatory.New(1, func() {})
+	if !a.Await(partition.Await{From: 1, Replica: kafka.NoBroker, Committed: true}, reader) {
+		t.Error("a reader at the last stable offset cannot wait")
+	}
+	marker := a.end(txnOf(1), false)
+	b.fetch()
+	for _, n := range c.nodes {
+		n.wantStable(1)
+		n.wantCommitted(1)
+	}
+	marker.want(waits)
+	again := a.end(txnOf(1), false)
+	again.want(waits)
+	c.catchUp(b)
+	marker.want(kafka.ErrNone)
+	again.want(kafka.ErrNone)
+	for _, n := range c.nodes {
+		n.wantHigh(4)
+		n.wantCommitted(4, log.Aborted{Producer: 7, First: 1})
+	}
+	if !reader.Done() {
+		t.Error("the reader still waits")
+	}
+}
+
+func TestTransaction_ANewLeaderDoesNotTrustAMarkerAboveItsHighWatermark(t *testing.T) {
+	c, a, b := openTxn(t)
+	marker := a.end(txnOf(1), true)
+	b.fetch()
+	b.flush()
+	b.kill()
+	b.start()
+	c.elect(b)
+	marker.want(kafka.ErrNotLeaderOrFollower)
+	if o := b.Offsets(); o.LastStable > 1 || o.LogEnd != 4 {
+		t.Errorf("the new leader has %+v", o)
+	}
+	old := producer.Marker{Txn: txnOf(1), Commit: true, LeaderEpoch: c.epoch - 1}
+	if e := b.txns().End(old, nil); e.Code != kafka.ErrFencedLeaderEpoch {
+		t.Errorf("a marker for the last leader epoch: %+v", e)
+	}
+	marker = b.end(txnOf(1), true)
+	marker.want(waits)
+	c.catchUp(a)
+	marker.want(kafka.ErrNone)
+	b.wantCommitted(5)
+}
+
+func TestTransaction_AClaimEndsWithAMarkerAndWithTheLeaderEpoch(t *testing.T) {
+	c, a, _ := openTxn(t)
+	if _, verify, _ := a.txns().Begin("id", 7, 0); verify {
+		t.Error("the second batch of a transaction is verified")
+	}
+	late := a.request(a.claim(txnOf(1)), 1, "late")
+	a.end(txnOf(1), false)
+	a.send(late).want(kafka.ErrInvalidTxnState)
+	a.produceIn(txnOf(2), 0, "in").want(kafka.ErrOutOfOrderSequenceNumber) // it is stored, as aborted
+	a.produceIn(txnOf(2), 1, "next").want(waits)
+	retry := a.request(a.claim(txnOf(2)), 1, "next")
+	c.elect(a)
+	a.send(retry).want(kafka.ErrConcurrentTransactions)
+	if w := a.produceIn(txnOf(2), 1, "next"); w.Code != kafka.ErrNone || w.Receipt.Base != 4 {
+		t.Errorf("the retry, verified again: %+v", w.AppendResult)
+	}
+	bare := a.request(a.claim(txnOf(2)), 2, "without a claim")
+	bare.Claim = nil
+	a.send(bare).want(kafka.ErrTransactionalIDAuthorizationFailed)
+}
+
+func TestTransaction_TheBrokersOwnBatchesHaveNoSequences(t *testing.T) {
+	c, a, _ := openTxn(t)
+	for want := range kafka.Offset(2) {
+		r := a.request(a.claim(txnOf(1)), 0, "in")
+		r.Own, r.Epoch = true, c.epoch
+		if w := a.send(r); w.Code != kafka.ErrNone || w.Receipt.Base != 3+want {
+			t.Errorf("batch %d: %+v", want, w.AppendResult)
+		}
+	}
+}
+
+func TestTransaction_HoldsATrimBack(t *testing.T) {
+	c, a, b := openTxn(t)
+	if _, code := a.Trim(2); code != kafka.ErrRequestTimedOut || a.Log().Start() != 0 {
+		t.Errorf("a trim into the transaction: %v, and the log starts at %d", code, a.Log().Start())
+	}
+	if start, code := a.DeleteRecords(kafka.NoOffset); start != 1 || code != kafka.ErrNone {
+		t.Errorf("a trim of everything: to %d, %v", start, code)
+	}
+	a.end(txnOf(1), true)
+	if _, code := a.Trim(2); code != kafka.ErrRequestTimedOut {
+		t.Errorf("a trim before the marker is committed: %v", code)
+	}
+	c.catchUp(b)
+	if start, code := a.DeleteRecords(2); start != 2 || code != kafka.ErrNone {
+		t.Errorf("a trim after the transaction: to %d, %v", start, code)
+	}
+}
+
+// short is a data directory that has so many sixteenths of its reserve free.
+type short struct {
+	*gate
+	sixteenths int64
+}
+
+func (s *short) Full() bool { return s.sixteenths < 16 }
+
+func (s *short) Space() (free, total int64) { return s.Wanted() / 5 * 4 * s.sixteenths / 16, 1 << 40 }
+
+func TestTransaction_EndsOnAFullDisk(t *testing.T) {
+	c := newCluster(t, "AB", 2)
+	a, b := c.nodes[0], c.nodes[1]
+	var disks []*short
+	for _, n := range c.nodes {
+		disks = append(disks, &short{n.gate, 16})
+		n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: n.Log(), Storage: disks[len(disks)-1],
+			Clock: c.clock, Config: &c.settings})
+	}
+	c.elect(a, a, b)
+	a.produce("plain")
+	disks[1].sixteenths = 13
+	if err := b.ask().arrive(); err == nil {
+		t.Error("a follower copies a plain topic into its reserve")
+	}
+	a.produceIn(txnOf(1), 0, "in")
+	disks[0].sixteenths = 11
+	a.end(txnOf(1), false).want(kafka.ErrNotEnoughReplicas)
+	disks[0].sixteenths = 13
+	a.produceIn(txnOf(1), 1, "more").want(kafka.ErrNotEnoughReplicas)
+	marker := a.end(txnOf(1), false)
+	c.catchUp(b)
+	marker.want(kafka.ErrNone)
+	a.end(txnOf(2), false)
+	disks[1].sixteenths = 11
+	if err := b.ask().arrive(); err == nil {
+		t.Error("a follower copies past the quarter of its reserve")
+	}
+}
+
+func TestTransaction_ThatACutLogShowsAsOpenIsInDoubt(t *testing.T) {
+	c, a, b := openTxn(t)
+	c.elect(a)
+	c.forced = c.epoch + 1
+	c.elect(a)
+	other := producer.Txn{Producer: 8, Number: 1, Version: 1}
+	a.produceIn(other, 0, "since")
+	c.catchUp(b)
+	b.kill()
+	b.start()
+	c.elect(b)
+	open := b.txns().Open()
+	if len(open) != 2 || open[0].First != 1 || open[0].Doubt != producer.DoubtCut || open[1].Doubt != "" {
+		t.Fatalf("the next leader, after a restart, has %+v", open)
+	}
+	b.txns().Doubt(7, 1, "")
+	b.produceIn(txnOf(2), 1, "joins").want(kafka.ErrConcurrentTransactions)
+	b.end(txnOf(2), true).want(kafka.ErrConcurrentTransactions)
+	if e := b.txns().Resolve(8, open[1].First, true, nil); e.Code != kafka.ErrInvalidTxnState {
+		t.Errorf("resolving a transaction that is not in doubt: %+v", e)
+	}
+	if e := b.txns().Resolve(7, 1, false, nil); !e.Written {
+		t.Fatalf("resolving it: %+v", e)
+	}
+	b.end(txnOf(2), true)
+	c.catchUp(a)
+	b.wantCommitted(3, log.Aborted{Producer: 7, First: 1})
+}
