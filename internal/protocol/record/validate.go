@@ -31,6 +31,7 @@ type Rules struct {
 	BeforeMax       time.Duration   // message.timestamp.before.max.ms; NoBound for none
 	AfterMax        time.Duration   // message.timestamp.after.max.ms; NoBound for none
 	MaxDecompressed int             // bytes; 0: the larger of 64 MiB and 8 times MaxBytes
+	Transactional   bool            // the batch may be transactional: its client has shown a transactional id
 }
 
 // ValidateProduce checks the one batch that a client sent for one partition
@@ -51,7 +52,7 @@ func ValidateProduce(b []byte, r Rules) (Header, error) {
 func ValidateSummed(b []byte, sum uint32, r Rules) (Header, error) {
 	h, rejection := checkFrame(b, sum, r.MaxBytes)
 	if rejection == nil {
-		rejection = checkHeader(h)
+		rejection = checkHeader(h, r.Transactional)
 	}
 	if rejection != nil {
 		return Header{}, rejection
@@ -106,7 +107,7 @@ func checkFrame(b []byte, sum uint32, maxBytes int) (Header, *Rejection) {
 
 // checkHeader applies the rules on fields; the CRC has vouched for them, so a
 // fault is the client's and not the network's.
-func checkHeader(h Header) *Rejection {
+func checkHeader(h Header, transactional bool) *Rejection {
 	invalid := func(format string, args ...any) *Rejection {
 		return reject(kafka.ErrInvalidRecord, format, args...)
 	}
@@ -132,9 +133,9 @@ func checkHeader(h Header) *Rejection {
 		return invalid("The record batch has the producer id %d and the base sequence %d.", h.ProducerID, h.BaseSequence)
 	case h.Attributes.Transactional() && !h.HasProducer():
 		return invalid("The record batch is transactional, but has no producer id.")
-	case h.Attributes.Transactional():
+	case h.Attributes.Transactional() && !transactional:
 		// Nobody could end the transaction: its producer would never be forgotten.
-		return reject(kafka.ErrTransactionalIDAuthorizationFailed, "Transactions are not supported yet.")
+		return reject(kafka.ErrTransactionalIDAuthorizationFailed, "A transactional batch needs a transactional id in its request.")
 	}
 	return nil
 }
