@@ -100,6 +100,10 @@ func (g *gate) Submit(target datadir.Flushable, l *log.Log, s log.Span, data []b
 	g.held = append(g.held, submitted{target, s.End, func() { g.Dir.Submit(target, l, s, data, high) }})
 }
 
+func (g *gate) Add(target datadir.Flushable, l *log.Log, s log.Span, data []byte, high kafka.Offset) {
+	g.Submit(target, l, s, data, high)
+}
+
 func (g *gate) Cover(target datadir.Flushable, l *log.Log, end kafka.Offset) {
 	if g.auto {
 		g.Dir.Cover(target, l, end)

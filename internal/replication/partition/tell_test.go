@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"reflect"
 	"testing"
 
 	"holdfast/internal/protocol/kafka"
@@ -48,7 +49,7 @@ func (w *chaos) witness() {
 			s = &witness{of: n.Partition}
 			w.witnesses[n] = s
 			s.of.Subscribe(s)
-		} else if is := s.ask(); s.told == 0 && is != s.answer {
+		} else if is := s.ask(); s.told == 0 && !reflect.DeepEqual(is, s.answer) {
 			w.t.Errorf("%s has told nobody that its answers changed from %+v to %+v", n.name, s.answer, is)
 		}
 		s.told, s.answer = 0, s.ask()

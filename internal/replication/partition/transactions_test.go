@@ -41,13 +41,13 @@ func (n *node) request(claim *producer.Claim, sequence kafka.Sequence, value str
 	return partition.AppendRequest{Records: data, Claim: claim, Waiter: purgatory.New(1, func() {})}
 }
 
-func (n *node) send(r partition.AppendRequest) *write {
+func (n *node) offer(r partition.AppendRequest) *write {
 	return &write{AppendResult: n.Append(r), n: n, waiter: r.Waiter}
 }
 
 func (n *node) produceIn(x producer.Txn, sequence kafka.Sequence, value string) *write {
 	n.c.t.Helper()
-	return n.send(n.request(n.claim(x), sequence, value))
+	return n.offer(n.request(n.claim(x), sequence, value))
 }
 
 // end sends the marker of x for the present leader epoch.
@@ -55,7 +55,6 @@ func (n *node) end(x producer.Txn, commit bool) *write {
 	w := &write{n: n, waiter: purgatory.New(1, func() {})}
 	e := n.txns().End(producer.Marker{Txn: x, MarkerEpoch: x.Epoch, Commit: commit, LeaderEpoch: n.c.epoch}, w.waiter)
 	w.Code, w.Receipt, w.Waiting = e.Code, e.Receipt, e.Waiting
-	n.dir.Flush()
 	return w
 }
 
@@ -150,18 +149,18 @@ func TestTransaction_AClaimEndsWithAMarkerAndWithTheLeaderEpoch(t *testing.T) {
 	}
 	late := a.request(a.claim(txnOf(1)), 1, "late")
 	a.end(txnOf(1), false)
-	a.send(late).want(kafka.ErrInvalidTxnState)
+	a.offer(late).want(kafka.ErrInvalidTxnState)
 	a.produceIn(txnOf(2), 0, "in").want(kafka.ErrOutOfOrderSequenceNumber) // it is stored, as aborted
 	a.produceIn(txnOf(2), 1, "next").want(waits)
 	retry := a.request(a.claim(txnOf(2)), 1, "next")
 	c.elect(a)
-	a.send(retry).want(kafka.ErrConcurrentTransactions)
+	a.offer(retry).want(kafka.ErrConcurrentTransactions)
 	if w := a.produceIn(txnOf(2), 1, "next"); w.Code != kafka.ErrNone || w.Receipt.Base != 4 {
 		t.Errorf("the retry, verified again: %+v", w.AppendResult)
 	}
 	bare := a.request(a.claim(txnOf(2)), 2, "without a claim")
 	bare.Claim = nil
-	a.send(bare).want(kafka.ErrTransactionalIDAuthorizationFailed)
+	a.offer(bare).want(kafka.ErrTransactionalIDAuthorizationFailed)
 }
 
 func TestTransaction_TheBrokersOwnBatchesHaveNoSequences(t *testing.T) {
@@ -169,7 +168,7 @@ func TestTransaction_TheBrokersOwnBatchesHaveNoSequences(t *testing.T) {
 	for want := range kafka.Offset(2) {
 		r := a.request(a.claim(txnOf(1)), 0, "in")
 		r.Own, r.Epoch = true, c.epoch
-		if w := a.send(r); w.Code != kafka.ErrNone || w.Receipt.Base != 3+want {
+		if w := a.offer(r); w.Code != kafka.ErrNone || w.Receipt.Base != 3+want {
 			t.Errorf("batch %d: %+v", want, w.AppendResult)
 		}
 	}
