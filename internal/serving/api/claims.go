@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"strings"
 
 	"holdfast/internal/coordinator/txncoord"
@@ -69,7 +68,7 @@ func (all claims) verify(p *producing, transactionalID string) {
 			ProducerID: c.origin.ID, ProducerEpoch: c.origin.Epoch}
 	}
 	version := p.request.Header.Version
-	ctx, cancel := context.WithTimeout(context.Background(), commandWait)
+	ctx, cancel := inReader()
 	defer cancel()
 	for i, v := range p.a.o.Verifier.Verify(ctx, strings.Clone(transactionalID), version >= produceAdds, questions) {
 		c := all.unverified[i]

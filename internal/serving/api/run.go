@@ -28,6 +28,11 @@ const backgroundMax = 60 * time.Second
 // an answer then, which clients try again, and not silence.
 const commandWait = 10 * time.Second
 
+// inReader is the context of a wait in a connection's reader.
+func inReader() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), commandWait)
+}
+
 // later runs work and answers with what it returns. work must end soon after its
 // context does. limit is the longest it may take, at most backgroundMax.
 func (a *API) later(r *Request, limit time.Duration, work func(context.Context) wire.Message) Pending {
