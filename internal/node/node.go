@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/replication/broker"
@@ -101,6 +102,9 @@ type Node struct {
 	// tokenKeys are those of the listeners that take tokens, by their names.
 	tokenKeys map[string]*jwks.Keys
 	proof     *secretProof
+
+	transactions *txncoord.Coordinator
+	accepted     atomic.Uint64 // connections
 }
 
 // Bound is a listener with the address it got.
@@ -177,6 +181,7 @@ func (n *Node) shutdown(ctx context.Context) error {
 		}
 	}
 	if n.coord != nil {
+		n.transactions.Close()
 		n.coord.Close()
 	}
 	n.cancel()

@@ -82,6 +82,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	n.sayOpenFiles()
 	n.dir.Settle()
 	n.coord.Start()
+	n.transactions.Start()
 	n.group.Go(func() { n.broker.Run(background) })
 	n.group.Go(func() { n.cleaner.Run(background) })
 	return n.openDoors(ctx, background, epoch)
@@ -221,6 +222,7 @@ func (n *Node) build(background context.Context) {
 			return n.life.ReplicaLogs(ctx, id)
 		}})
 	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log, Faults: n.plant.coord(), Submit: n.quorum.Submit})
+	n.transactions = newTransactions(n)
 	// Their parts are there before anything is reconciled.
 	n.life = lifecycle.New(lifecycle.Options{Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Peers: n.others(), Registration: n.registration(),
 		Time:    n.time,
@@ -244,6 +246,7 @@ func (n *Node) build(background context.Context) {
 
 func (n *Node) reconciled() {
 	n.coord.Reconciled()
+	n.transactions.Reconciled()
 	n.cleaner.Reconciled()
 	n.life.Reconciled()
 }
@@ -338,7 +341,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	reports := reporter{admin.NewReports(n.view, n.summary), n.peers}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
-		Audit: n.auditLog(), Cleaner: n.cleaner,
+		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions,
 		Reporter: reports})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
@@ -383,7 +386,7 @@ func (n *Node) open() {
 		return
 	}
 	n.server = server.New(server.Options{Handler: n.door, Clock: n.o.Env.Clock, Limits: n.limits(), Log: n.o.Log,
-		Connections: n.connectionLimits, Admits: n.door.Admits, Appended: n.dir.Appended})
+		Connections: n.connectionLimits, Admits: n.door.Admits, Appended: n.dir.Appended, Accepted: &n.accepted})
 	for _, l := range n.doors {
 		n.server.Serve(l)
 	}

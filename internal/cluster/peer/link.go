@@ -50,7 +50,7 @@ func promptMax(p Purpose) time.Duration {
 	switch p {
 	case Raft, Control:
 		return time.Second
-	case Data:
+	case Data, Marker, Verification, Overdue:
 		return 2 * time.Second
 	}
 	return 0

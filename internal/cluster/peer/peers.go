@@ -27,9 +27,14 @@ const (
 	Command                // commands for the controller: answered when committed
 	Pull                   // metadata for observers; may be parked
 	Report                 // how a member is, for operators; answers may be large
+	// Requests about transactions wait 100 ms at most. A verification may wait for a marker, and what has waited once is
+	// likely to wait again.
+	Marker       // markers of transactions
+	Verification // whether a partition belongs to a transaction
+	Overdue      // both, once they were answered "not yet"; questions about old transactions
 )
 
-var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report"}
+var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue"}
 
 // String is the purpose's name in the log.
 func (p Purpose) String() string { return purposeNames[p] }

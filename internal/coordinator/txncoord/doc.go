@@ -1,2 +1,38 @@
-// Package txncoord coordinates transactions.
+// Package txncoord coordinates transactions: one txn.Machine for each partition of __transaction_state that this broker
+// leads. It is also both ends of what coordinators and leaders of partitions say to each other.
+//
+// What it is not: it decides neither how a transaction ends (package txn does) nor what is sent and what an answer means
+// (package delivery does). Loading, appending and replying after the commit are package host's.
+//
+// # Invariants
+//
+//  1. A marker leaves only when its decision is committed, and is reported to the shard of the same leader epoch only.
+//  2. Another broker gets its answer within 100 ms, if need be "not yet". Markers, verifications and whatever is overdue
+//     have a connection each, so a verification that waits for a marker never stands in its way.
+//  3. What is for this broker takes the same steps without the network.
+//  4. Nothing sleeps unless something was refused.
+//  5. Every marker for __consumer_offsets goes through package coord.
+//
+// # Locks
+//
+// sender.mu guards the outbox. It is a leaf, and is never held across a wait.
+//
+// Deviations from Apache Kafka:
+//   - The transactional ids of a cluster take at most 512 MiB, in equal shares of the partitions of __transaction_state.
+//     A new id beyond that gets POLICY_VIOLATION.
+//   - Brokers speak requests of their own instead of AddPartitionsToTxn 4 and WriteTxnMarkers.
+//
+// # File map
+//
+//	coordinator.go  Coordinator: its parts, and the way to other brokers
+//	calls.go        the requests of clients
+//	verify.go       a leader's question before a first batch, and its answer
+//	sender.go       markers on their way out
+//	leader.go       markers that arrive
+//	inspector.go    transactions that stay open, and an operator's abort or commit
+//	find.go         what coordinators answer to that
+//	report.go       what health and metrics show
+//	run.go          the goroutines
+//
+// KIPs: KIP-98, KIP-360, KIP-664, KIP-890.
 package txncoord

@@ -47,6 +47,8 @@ const (
 	Topics   Kind = "topic"
 	Settings Kind = "setting"
 	Cluster  Kind = "cluster" // brokers, feature levels, leaders, replicas
+
+	Transactions Kind = "transaction" // that an operator ends
 )
 
 // Change is one thing that somebody changed, or tried to change.

@@ -5,17 +5,20 @@ package api
 //	1 transaction coordinators; 3 flexible; 4 several keys at once (KIP-699)
 //	6 share groups (KIP-932)
 //
-// A group is coordinated by the leader of its partition of __consumer_offsets,
-// which is made when somebody first asks. Transactions have no coordinator yet.
+// A group is coordinated by the leader of its partition of __consumer_offsets, a transactional
+// id by that of its partition of __transaction_state. Each topic is made when somebody first asks.
 //
 // Deviations from Apache Kafka:
 //   - The request waits while the internal topic is being created, instead of
 //     COORDINATOR_NOT_AVAILABLE.
-//   - Whoever looks for the coordinator of a transaction is refused, as in InitProducerId.
+//   - Below the feature level of transactions, whoever looks for their coordinator is refused, as in InitProducerId.
 
 import (
 	"context"
+	"slices"
 
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -27,35 +30,68 @@ const (
 	coordinatorTransaction = 1
 )
 
+// coordinatorKind is what differs between the coordinators of groups and those of transactions.
+type coordinatorKind struct {
+	topic     string
+	create    func(*config.Broker) controller.CreateTopics
+	field     string // in the table of rights
+	all, each string // for messages
+}
+
+var (
+	groupCoordinators = coordinatorKind{topic: kafka.OffsetsTopic, create: coord.TopicCommand, field: "Groups",
+		all: "consumer groups", each: "group"}
+	transactionCoordinators = coordinatorKind{topic: kafka.TransactionsTopic, field: "TransactionalIDs",
+		create: func(s *config.Broker) controller.CreateTopics {
+			return controller.CreateTransactionsTopic(s.Transactions)
+		},
+		all: "transactions", each: "transactional id"}
+
+	coordinatorKinds = map[int8]*coordinatorKind{coordinatorGroup: &groupCoordinators, coordinatorTransaction: &transactionCoordinators}
+)
+
 func (a *API) findCoordinator(r *Request) (*Reply, Pending) {
 	q := wire.NewFindCoordinatorRequest()
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
-	if q.CoordinatorType == coordinatorGroup && a.o.Quorum.Image().TopicByName(coord.OffsetsTopic) == nil {
+	kind := coordinatorKinds[q.CoordinatorType]
+	if kind != nil && a.o.Quorum.Image().TopicByName(kind.topic) == nil && (kind == &groupCoordinators || wantsTransactions(a, r, &q)) {
 		kept := &Request{Conn: r.Conn, Received: r.Received, Header: r.Header}
 		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
-			a.makeOffsetsTopic(ctx)
+			makeInternalTopic(ctx, a, kind)
 			return a.coordinators(kept, &q)
 		})
 	}
 	return respond(r, a.coordinators(r, &q)), nil
 }
 
-// makeOffsetsTopic makes the internal topic of groups. Where that fails, the
+// wantsTransactions reports whether the request names a transactional id that will not be refused.
+func wantsTransactions(a *API, r *Request, q *wire.FindCoordinatorRequest) bool {
+	ids := q.CoordinatorKeys
+	if r.Header.Version < 4 {
+		ids = []string{q.CoordinatorKey}
+	}
+	return hasTransactions(a) && slices.ContainsFunc(ids, func(id string) bool {
+		return a.sees(r.Conn, wire.KeyFindCoordinator, transactionCoordinators.field, id)
+	})
+}
+
+// makeInternalTopic makes the topic of a kind of coordinators. Where that fails, the
 // clients find no coordinator and ask again.
-func (a *API) makeOffsetsTopic(ctx context.Context) {
-	reply, err := a.submit(ctx, coord.TopicCommand(a.settings()))
+func makeInternalTopic(ctx context.Context, a *API, kind *coordinatorKind) {
+	failed := "the internal topic of " + kind.all + " cannot be created"
+	reply, err := a.submit(ctx, kind.create(a.settings()))
 	if err != nil {
-		a.o.Log.Warn("the internal topic of consumer groups cannot be created", "error", err)
+		a.o.Log.Warn(failed, "error", err)
 		return
 	}
 	switch t := reply.Topics[0]; t.Code {
 	case kafka.ErrNone:
-		a.o.Log.Info("internal topic of consumer groups created", "topic", t.Name, "partitions", t.Partitions, "replicas", t.ReplicationFactor)
+		a.o.Log.Info("internal topic of "+kind.all+" created", "topic", t.Name, "partitions", t.Partitions, "replicas", t.ReplicationFactor)
 	case kafka.ErrTopicAlreadyExists:
 	default:
-		a.o.Log.Warn("the internal topic of consumer groups cannot be created", "error", t.Message)
+		a.o.Log.Warn(failed, "error", t.Message)
 	}
 }
 
@@ -72,26 +108,25 @@ func (a *API) coordinators(r *Request, q *wire.FindCoordinatorRequest) *wire.Fin
 	return &out
 }
 
-func (a *API) coordinator(r *Request, key string, kind int8) wire.FindCoordinatorResponseCoordinator {
+func (a *API) coordinator(r *Request, key string, keyType int8) wire.FindCoordinatorResponseCoordinator {
 	c := wire.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1}
 	refuse := func(code kafka.ErrorCode, why string) wire.FindCoordinatorResponseCoordinator {
 		c.ErrorCode, c.ErrorMessage = int16(code), &why
 		return c
 	}
+	kind := coordinatorKinds[keyType]
 	switch {
-	case kind == coordinatorTransaction && !a.may(r.Conn, wire.KeyFindCoordinator, "TransactionalIDs", key):
-		return refuse(kafka.ErrTransactionalIDAuthorizationFailed, needs(r.Conn, wire.KeyFindCoordinator, "TransactionalIDs", key))
-	case kind == coordinatorTransaction:
-		return refuse(a.refuseTransaction(r), noTransactions)
-	case kind != coordinatorGroup:
+	case kind == nil:
 		return refuse(kafka.ErrInvalidRequest, "unknown coordinator type")
-	case !a.may(r.Conn, wire.KeyFindCoordinator, "Groups", key):
-		return refuse(kafka.ErrGroupAuthorizationFailed, needs(r.Conn, wire.KeyFindCoordinator, "Groups", key))
+	case !a.may(r.Conn, wire.KeyFindCoordinator, kind.field, key):
+		return refuse(rightFor(wire.KeyFindCoordinator, kind.field).refusal(), needs(r.Conn, wire.KeyFindCoordinator, kind.field, key))
+	case kind == &transactionCoordinators && !hasTransactions(a):
+		return refuse(a.refuseTransaction(r), noTransactions)
 	}
 	image := a.o.Quorum.Image()
-	t := image.TopicByName(coord.OffsetsTopic)
+	t := image.TopicByName(kind.topic)
 	if t == nil {
-		return refuse(kafka.ErrCoordinatorNotAvailable, "the internal topic of consumer groups does not exist yet")
+		return refuse(kafka.ErrCoordinatorNotAvailable, "the internal topic of "+kind.all+" does not exist yet")
 	}
 	leader := t.Partitions[coord.PartitionOf(key, len(t.Partitions))].Leader
 	if b := image.Broker(leader); b != nil && !b.Fenced {
@@ -100,5 +135,5 @@ func (a *API) coordinator(r *Request, key string, kind int8) wire.FindCoordinato
 			return c
 		}
 	}
-	return refuse(kafka.ErrCoordinatorNotAvailable, "the coordinator of the group is not available")
+	return refuse(kafka.ErrCoordinatorNotAvailable, "the coordinator of the "+kind.each+" is not available")
 }

@@ -31,7 +31,7 @@ func (a *API) apiVersions(r *Request) (*Reply, Pending) {
 		}
 		r.Conn.Software.Store(&Software{Name: q.ClientSoftwareName, Version: q.ClientSoftwareVersion})
 	}
-	return respond(r, a.versions(kafka.ErrNone)), nil
+	return respond(r, a.versions(r.Header.Version, kafka.ErrNone)), nil
 }
 
 // softwareName is KIP-511's rule for names and versions: letters, digits, dots
@@ -50,7 +50,7 @@ func softwareName(s string) bool {
 	return true
 }
 
-func (a *API) versions(code kafka.ErrorCode) *wire.ApiVersionsResponse {
+func (a *API) versions(version int16, code kafka.ErrorCode) *wire.ApiVersionsResponse {
 	out := wire.NewApiVersionsResponse()
 	out.ErrorCode = int16(code)
 	for _, h := range a.served {
@@ -59,11 +59,18 @@ func (a *API) versions(code kafka.ErrorCode) *wire.ApiVersionsResponse {
 		}
 		out.ApiKeys = append(out.ApiKeys, wire.ApiVersionsResponseApiKey{ApiKey: int16(h.key), MinVersion: h.advertised, MaxVersion: h.max})
 	}
-	for _, f := range a.features() {
-		out.SupportedFeatures = append(out.SupportedFeatures, wire.ApiVersionsResponseSupportedFeature{Name: f.name, MinVersion: f.min, MaxVersion: f.max})
-		out.FinalizedFeatures = append(out.FinalizedFeatures, wire.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
+	image := a.o.Quorum.Image() // the same for levels and epoch: clients keep the levels of the highest epoch
+	for _, f := range featuresAt(image.FeatureLevel()) {
+		if f.min > 0 || version >= 4 { // older clients cannot read a range that begins at 0
+			out.SupportedFeatures = append(out.SupportedFeatures,
+				wire.ApiVersionsResponseSupportedFeature{Name: f.name, MinVersion: f.min, MaxVersion: f.max})
+		}
+		if f.level > 0 {
+			out.FinalizedFeatures = append(out.FinalizedFeatures,
+				wire.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
+		}
 	}
-	out.FinalizedFeaturesEpoch = int64(a.o.Quorum.Image().Offset())
+	out.FinalizedFeaturesEpoch = int64(image.Offset())
 	return &out
 }
 
@@ -71,5 +78,5 @@ func (a *API) versions(code kafka.ErrorCode) *wire.ApiVersionsResponse {
 func (a *API) unsupportedApiVersions(r *Request) *Reply {
 	a.fail(r)
 	r.Header.Version = 0
-	return respond(r, a.versions(kafka.ErrUnsupportedVersion))
+	return respond(r, a.versions(0, kafka.ErrUnsupportedVersion))
 }

@@ -10,7 +10,9 @@ package api
 // gets a new one with epoch 0, as in Kafka.
 //
 // Deviations from Apache Kafka:
-//   - A transactional id is refused until the transaction coordinator exists: with
+//   - A request that fences a producer waits until its transaction is aborted, and gets
+//     CONCURRENT_TRANSACTIONS only after a second.
+//   - Below the feature level of transactions a transactional id is refused: with
 //     TRANSACTIONAL_ID_AUTHORIZATION_FAILED for clients built on librdkafka, which
 //     would retry for ever, and with UNSUPPORTED_VERSION for others.
 
@@ -56,10 +58,8 @@ func (a *API) initProducerID(r *Request) (*Reply, Pending) {
 	switch {
 	case q.TransactionalID != nil && *q.TransactionalID == "":
 		return respond(r, refuse(kafka.ErrInvalidRequest)), nil
-	case q.TransactionalID != nil && !a.may(r.Conn, wire.KeyInitProducerID, "TransactionalID", *q.TransactionalID):
-		return respond(r, refuse(kafka.ErrTransactionalIDAuthorizationFailed)), nil
 	case q.TransactionalID != nil:
-		return respond(r, refuse(a.refuseTransaction(r))), nil
+		return newTxnCall(a, r).initProducer(&q)
 	case !a.may(r.Conn, wire.KeyInitProducerID, "", ""):
 		return respond(r, refuse(kafka.ErrClusterAuthorizationFailed)), nil
 	}
@@ -72,16 +72,41 @@ func (a *API) initProducerID(r *Request) (*Reply, Pending) {
 		return respond(r, granted(id)), nil
 	}
 	return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
-		for {
-			if id, ok := a.producers.take(); ok {
-				return granted(id)
-			}
-			if err := a.refillProducerIDs(ctx); err != nil {
-				a.o.Log.Warn("no producer ids", "client", r.Conn.Client, "error", err)
-				return refuse(kafka.ErrCoordinatorLoadInProgress) // retriable for every client
-			}
+		id, err := drawProducerID(ctx, a)
+		if err != nil {
+			a.o.Log.Warn("no producer ids", "client", r.Conn.Client, "error", err)
+			return refuse(kafka.ErrCoordinatorLoadInProgress) // retriable for every client
 		}
+		return granted(id)
 	})
+}
+
+// initProducer gives a transactional id its next epoch, which fences the producer that had it.
+func (c txnCall) initProducer(q *wire.InitProducerIDRequest) (*Reply, Pending) {
+	answer := func(value any, code kafka.ErrorCode) wire.Message {
+		if code == kafka.ErrNone {
+			return value.(*wire.InitProducerIDResponse)
+		}
+		out := wire.NewInitProducerIDResponse()
+		out.ErrorCode, out.ProducerEpoch = c.told(*q.TransactionalID, code), -1
+		return &out
+	}
+	if code := c.refusal(*q.TransactionalID); code != kafka.ErrNone {
+		return c.now(answer(nil, code))
+	}
+	return c.await(c.coordinator.InitProducerID(c.client(), q), answer)
+}
+
+// drawProducerID returns an id that nobody has had. It may wait for the controller.
+func drawProducerID(ctx context.Context, a *API) (kafka.ProducerID, error) {
+	for {
+		if id, ok := a.producers.take(); ok {
+			return id, nil
+		}
+		if err := a.refillProducerIDs(ctx); err != nil {
+			return kafka.NoProducerID, err
+		}
+	}
 }
 
 // refillProducerIDs asks the controller for a block; concurrent callers share one

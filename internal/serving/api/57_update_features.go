@@ -11,6 +11,7 @@ package api
 //   - metadata.version is always 25, which every tool of Kafka 4 can name.
 //   - holdfast.version is the feature level of our metadata log. It rises to what every
 //     registered broker knows, and never falls.
+//   - transaction.version and group.version rise with holdfast.version, and cannot be set.
 
 import (
 	"context"
@@ -36,11 +37,19 @@ type feature struct {
 	min, max, level int16
 }
 
-func (a *API) features() []feature {
+// featuresAt are the features of a cluster at one of our levels.
+func featuresAt(own meta.FeatureLevel) []feature {
+	following := func(name string, level int16) feature {
+		if own < meta.LevelTransactions {
+			return feature{name: name, max: level}
+		}
+		return feature{name: name, max: level, level: level}
+	}
 	return []feature{
-		{name: ownFeature, min: int16(meta.FeatureLevelMin), max: int16(meta.FeatureLevelMax),
-			level: int16(a.o.Quorum.Image().FeatureLevel())},
+		following("group.version", 1),
+		{name: ownFeature, min: int16(meta.FeatureLevelMin), max: int16(meta.FeatureLevelMax), level: int16(own)},
 		{name: "metadata.version", min: metadataVersion, max: metadataVersion, level: metadataVersion},
+		following("transaction.version", 2),
 	}
 }
 
@@ -87,7 +96,7 @@ func (a *API) featureRefusal(u *wire.UpdateFeaturesRequestFeatureUpdate, version
 	if version >= 1 && (u.UpgradeType < upgrade || u.UpgradeType > unsafeDowngrade) {
 		return fmt.Sprintf("unknown kind of update %d", u.UpgradeType)
 	}
-	for _, f := range a.features() {
+	for _, f := range featuresAt(a.o.Quorum.Image().FeatureLevel()) {
 		switch {
 		case f.name != u.Feature:
 		case f.level == u.MaxVersionLevel, f.name == ownFeature && f.level < u.MaxVersionLevel && u.MaxVersionLevel <= f.max &&
@@ -95,6 +104,8 @@ func (a *API) featureRefusal(u *wire.UpdateFeaturesRequestFeatureUpdate, version
 			return ""
 		case f.level > u.MaxVersionLevel:
 			return fmt.Sprintf("%s is at level %d, and cannot go back", f.name, f.level)
+		case f.level == 0 && u.MaxVersionLevel <= f.max:
+			return fmt.Sprintf("%s rises to %d with %s %d: run `holdfast cluster upgrade`", f.name, f.max, ownFeature, meta.LevelTransactions)
 		default:
 			return fmt.Sprintf("%s is at level %d, and this version supports the levels %d to %d", f.name, f.level, f.min, f.max)
 		}

@@ -4,25 +4,32 @@ package api
 //
 //	1 by duration (KIP-994); 2 by a pattern of ids (KIP-1152)
 //
-// Behaviours: the list is empty.
+// Behaviours: ids that the client may not describe are left out. While a coordinator of this broker is loading the
+// answer is an error, because the list would be wrong.
 
 import (
-	"slices"
+	"context"
 
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
-func (a *API) listTransactions(r *Request) (*Reply, Pending) {
-	q := wire.NewListTransactionsRequest()
-	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
-		return a.malformed(r, err), nil
-	}
-	out := wire.NewListTransactionsResponse()
-	known := []string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "Dead", "PrepareEpochFence"}
-	for _, state := range q.StateFilters {
-		if !slices.Contains(known, state) && !slices.Contains(out.UnknownStateFilters, state) {
-			out.UnknownStateFilters = append(out.UnknownStateFilters, state)
+func (c txnCall) list(q *wire.ListTransactionsRequest) (*Reply, Pending) {
+	return c.later(func(ctx context.Context) wire.Message {
+		out := wire.NewListTransactionsResponse()
+		var found []txn.Description
+		filter, unknown, code := txn.NewFilter(q)
+		if code == kafka.ErrNone {
+			found, code = c.coordinator.List(ctx, filter)
 		}
-	}
-	return respond(r, &out), nil
+		out.ErrorCode, out.UnknownStateFilters = int16(code), unknown
+		for i := range found {
+			if d := &found[i]; c.a.sees(c.request.Conn, wire.KeyListTransactions, "", d.TransactionalID) {
+				out.TransactionStates = append(out.TransactionStates, wire.ListTransactionsResponseTransactionState{
+					TransactionalID: d.TransactionalID, ProducerID: int64(d.Producer.ID), TransactionState: d.State.String()})
+			}
+		}
+		return &out
+	})
 }

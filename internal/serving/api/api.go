@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
@@ -27,6 +28,8 @@ import (
 
 // Conn is what a request knows about its connection.
 type Conn struct {
+	// Number rises with every connection that the broker accepts, from 1. 0: nobody counts.
+	Number   uint64
 	Listener string // name of the listener it came in through
 	// Login: a client has to log in before it may ask for anything but how.
 	Login bool
@@ -221,6 +224,8 @@ type Options struct {
 	// Cleaner compacts; nil: nobody does.
 	Cleaner Cleaner
 	Coord   *coord.Coordinator
+	// Transactions coordinates them.
+	Transactions *txncoord.Coordinator
 	// Verifier asks the coordinators of transactions.
 	Verifier Verifier
 	Quorum   *quorum.Quorum

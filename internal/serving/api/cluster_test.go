@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -75,7 +76,10 @@ func startCluster(t *testing.T) *cluster {
 		close(done)
 	}()
 	groups := coord.New(coord.Options{Broker: c.broker, Image: c.quorum.Image, Clock: c.ground.Clock, Rand: c.ground.Rand, Log: quiet, Submit: c.quorum.Submit})
+	transactions := txncoord.New(txncoord.Options{Self: 1, Broker: c.broker, Groups: groups, Image: c.quorum.Image, Flush: dir.Flush,
+		Clock: c.ground.Clock, Log: quiet})
 	a := api.New(api.Options{Broker: c.broker, Flusher: dir, Coord: groups, Quorum: c.quorum, Clock: c.ground.Clock, Log: quiet,
+		Transactions: transactions, Verifier: transactions,
 		Self: 1, BrokerEpoch: c.epochs[1], Audit: &c.heard,
 		Forward: func(ctx context.Context, to kafka.BrokerID, version int16, request, response wire.Message) error {
 			return c.forward(ctx, to, version, request, response)

@@ -62,7 +62,8 @@
 //	go_on.go          leading on without records that no replica has
 //	accept_losses.go  an operator accepts entries of the loss ledger
 //	few_copies.go     logs warnings of topics with too few copies
-//	transactions.go   refused
+//	transactions.go   whether the cluster has them, and what it says if not
+//	txn_call.go       requests that package txncoord answers
 //	acks.go           acks.policy
 //	configs.go        what changes of settings have in common
 //	delegation_tokens.go  keys 38 to 41, refused

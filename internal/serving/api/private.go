@@ -1,6 +1,6 @@
 package api
 
-// The requests of other brokers, keys 30002 to 30010. They come on broker
+// The requests of other brokers, keys 30002 to 30013. They come on broker
 // connections only and are never advertised.
 
 import (
@@ -86,10 +86,15 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 	case *wire.ReportDeadRequest:
 		return nil, d.dead(r, from, q)
 	}
-	if a := d.api.Load(); a != nil {
-		return a.privateOfAPI(r, from, q), nil
+	a := d.api.Load()
+	if a == nil {
+		return respond(r, notYet(r.Header.Key)), nil
 	}
-	return respond(r, notYet(r.Header.Key)), nil
+	switch q.(type) {
+	case *wire.WriteMarkersRequest, *wire.VerifyTransactionRequest, *wire.FindTransactionsRequest:
+		return nil, aboutTransactions(a, r, q)
+	}
+	return a.privateOfAPI(r, from, q), nil
 }
 
 // notYet answers BROKER_NOT_AVAILABLE: what the request is about is not there yet.
@@ -111,6 +116,12 @@ func notYet(key kafka.APIKey) wire.Message {
 	case *wire.ReplicaLogsResponse:
 		out.ErrorCode = notThere
 	case *wire.ReportUsageResponse:
+		out.ErrorCode = notThere
+	case *wire.WriteMarkersResponse:
+		out.ErrorCode = notThere
+	case *wire.VerifyTransactionResponse:
+		out.ErrorCode = notThere
+	case *wire.FindTransactionsResponse:
 		out.ErrorCode = notThere
 	}
 	return out

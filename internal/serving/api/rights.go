@@ -67,6 +67,12 @@ var rights = []right{
 	{wire.KeyInitProducerID, "", access.IdempotentWrite, access.Cluster, writers},
 	{wire.KeyInitProducerID, "TransactionalID", access.Write, access.TransactionalID, 0},
 	{wire.KeyOffsetForLeaderEpoch, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyAddPartitionsToTxn, "TransactionalID", access.Write, access.TransactionalID, 0},
+	{wire.KeyAddPartitionsToTxn, "Topics", access.Write, access.Topic, 0},
+	{wire.KeyAddOffsetsToTxn, "TransactionalID", access.Write, access.TransactionalID, 0},
+	{wire.KeyAddOffsetsToTxn, "Group", access.Read, access.Group, 0},
+	{wire.KeyEndTxn, "TransactionalID", access.Write, access.TransactionalID, 0},
+	{wire.KeyWriteTxnMarkers, "", access.Alter, access.Cluster, 0},
 	{wire.KeyDescribeACLs, "", access.Describe, access.Cluster, security},
 	{wire.KeyCreateACLs, "", access.Alter, access.Cluster, security},
 	{wire.KeyDeleteACLs, "", access.Alter, access.Cluster, security},
@@ -104,7 +110,8 @@ var rights = []right{
 	{wire.KeyDescribeProducers, "Topics", access.Read, access.Topic, 0},
 	{wire.KeyUnregisterBroker, "", access.Alter, access.Cluster, 0},
 	{wire.KeyDescribeTransactions, "TransactionalIDs", access.Describe, access.TransactionalID, 0},
-	{wire.KeyListTransactions, "", nothing, 0, 0}, // the list is empty
+	{wire.KeyDescribeTransactions, "Topics", access.Describe, access.Topic, 0}, // of the answer
+	{wire.KeyListTransactions, "", access.Describe, access.TransactionalID, 0},
 	{wire.KeyConsumerGroupHeartbeat, "Group", access.Read, access.Group, 0},
 	{wire.KeyGetTelemetrySubscriptions, "", nothing, 0, 0},
 	{wire.KeyPushTelemetry, "", nothing, 0, 0},

@@ -2,8 +2,11 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"strings"
+	"time"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/protocol/kafka"
 )
@@ -14,8 +17,25 @@ type Verifier interface {
 	Verify(ctx context.Context, transactionalID string, add bool, claims []txncoord.Claim) []txncoord.Verdict
 }
 
-// noTransactions is what a client is told that wants transactions.
-const noTransactions = "transactions are not supported yet: remove transactional.id; enable.idempotence works"
+// hasTransactions reports whether the cluster's feature level allows them.
+func hasTransactions(a *API) bool { return a.o.Quorum.Image().FeatureLevel() >= meta.LevelTransactions }
+
+// noTransactions is what a client is told that wants transactions below that level.
+const noTransactions = "transactions are not switched on in this cluster yet: upgrade every broker, then run `holdfast cluster upgrade`"
+
+// whyRefused explains a coordinator's refusal in the log. Most answers have no room for a message.
+func whyRefused(id string, code kafka.ErrorCode, maxTimeout time.Duration) string {
+	why := fmt.Sprintf("transactional id %q", clipName(id))
+	switch code {
+	case kafka.ErrInvalidTransactionTimeout:
+		return fmt.Sprintf("%s: transaction.timeout.ms must be from 1 to %d (transaction.max.timeout.ms)", why, maxTimeout.Milliseconds())
+	case kafka.ErrProducerFenced, kafka.ErrInvalidProducerEpoch:
+		return why + ": another producer has taken the id, or the transaction was aborted by its timeout or by an operator"
+	case kafka.ErrPolicyViolation:
+		return why + ": its coordinator has no room for more ids or partitions; reuse ids, or lower transactional.id.expiration.ms"
+	}
+	return why
+}
 
 // refuseTransaction says in the log who wants transactions, and returns the code by which
 // the client learns that there are none. UNSUPPORTED_VERSION says so, and ends every client

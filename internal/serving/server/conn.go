@@ -124,6 +124,9 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 	c.lastFrame.Store(c.acceptedAt)
 	c.api = api.Conn{Listener: listener.Name, Login: listener.Login, Principal: kafka.Anonymous,
 		Client: nc.RemoteAddr().String(), Local: nc.LocalAddr().String(), Wake: c.poke, Gone: c.gone, Quiet: c.isQuiet}
+	if s.o.Accepted != nil {
+		c.api.Number = s.o.Accepted.Add(1)
+	}
 	c.api.Owes = c.owes
 	c.api.End = func(why string, details ...any) { c.closeFor(slog.LevelInfo, why, details...) }
 	return c

@@ -106,6 +106,8 @@ type Options struct {
 	Admits func(ip string) bool
 	// Appended is a count that grows while records are written; nil: readers of history never give way.
 	Appended func() int64
+	// Accepted counts connections, and so gives each its number; nil: they have none.
+	Accepted *atomic.Uint64
 }
 
 func (o *Options) connections() (open, perIP int) {

@@ -1,0 +1,82 @@
+package txncoord
+
+import (
+	"context"
+	"fmt"
+
+	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// found is a transaction that a shard knows, and the number of the question about it.
+type found struct {
+	question int
+	txn.Finding
+}
+
+// find has every shard here look for the transactions of a leader's questions, and do what follows for them.
+func (c *Coordinator) find(ctx context.Context, q *wire.FindTransactionsRequest) *wire.FindTransactionsResponse {
+	out := &wire.FindTransactionsResponse{Results: make([]wire.FindTransactionsResponseResult, len(q.Transactions))}
+	action := delivery.Action(q.Action)
+	if action < delivery.Ask || action > delivery.Commit {
+		return &wire.FindTransactionsResponse{ErrorCode: int16(kafka.ErrInvalidRequest)}
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+	shards := c.host.Shards()
+	w, tickets := expect(len(shards)), make([]*host.Ticket, len(shards))
+	for i, s := range shards {
+		tickets[i] = host.Read(s, w.Waiter, func(m *txn.Machine) effect.Read[[]found] { return inquire(m, q) })
+	}
+	w.await(ctx, c.o.Clock, answerWithin)
+	for i, s := range shards {
+		o := outcomeOf(tickets[i], kafka.ErrRequestTimedOut)
+		if o.Code != kafka.ErrNone {
+			continue
+		}
+		out.Asked = append(out.Asked, int32(s.Index()))
+		for _, f := range o.Value.([]found) {
+			answer, step := delivery.Judge(action, delivery.QuestionOf(&q.Transactions[f.question]), f.Finding)
+			if answer.Code == kafka.ErrNone && step != delivery.NoStep {
+				answer.Code, answer.Message = c.takeStep(ctx, s, step, action, &f.Finding)
+			}
+			out.Results[f.question] = answer.Wire()
+		}
+	}
+	return out
+}
+
+func inquire(m *txn.Machine, q *wire.FindTransactionsRequest) (all effect.Read[[]found]) {
+	for i := range q.Transactions {
+		one := m.Inquire(delivery.QuestionOf(&q.Transactions[i]).Producer)
+		all.After = max(all.After, one.After)
+		if one.Value.Outcome != txn.Unknown {
+			all.Value = append(all.Value, found{i, one.Value})
+		}
+	}
+	return all
+}
+
+// takeStep aborts or resolves a transaction that was found.
+func (c *Coordinator) takeStep(ctx context.Context, s *shard, step delivery.Step, action delivery.Action,
+	f *txn.Finding) (code kafka.ErrorCode, why string) {
+	w := expect(1)
+	t := s.Call(w.Waiter, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
+		if step == delivery.ResolveStep {
+			return m.Resolve(now, id, f.TransactionalID, action == delivery.Commit)
+		}
+		return m.Abort(now, id, f.TransactionalID, &f.Transaction.Producer)
+	})
+	w.await(ctx, c.o.Clock, answerWithin)
+	switch code := codeIn(outcomeOf(t, kafka.ErrRequestTimedOut)); {
+	case code == kafka.ErrNone:
+		return code, ""
+	case code.Retriable():
+		return code, fmt.Sprintf("the coordinator of %.200q has not stored the decision yet (%v); try again", f.TransactionalID, code)
+	}
+	return kafka.ErrInvalidTxnState, fmt.Sprintf("the transaction of %.200q has been decided meanwhile", f.TransactionalID)
+}

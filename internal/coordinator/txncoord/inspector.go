@@ -1,0 +1,215 @@
+package txncoord
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+)
+
+const (
+	// inspectEvery is how often the open transactions of the partitions here are looked at.
+	inspectEvery = 15 * time.Second
+	// inspectAfter is how long one is open before the coordinators are asked about it.
+	inspectAfter = time.Minute
+	// questionsMax is how many transactions one request asks about.
+	questionsMax = 500
+)
+
+// Why the inspector puts a transaction in doubt.
+const (
+	doubtUnknown = "no coordinator knows it"
+	doubtEnded   = "its coordinator has ended it, and the marker is lost"
+)
+
+// Inspector finds the transactions in this broker's partitions that nobody would end, and ends transactions for operators.
+type Inspector struct {
+	c *Coordinator
+	// seen is when each open transaction was first seen. A batch's own time is the client's word. It is inspect's.
+	seen map[place]time.Time
+}
+
+// place names a transaction in a partition.
+type place struct {
+	partition kafka.TopicIDPartition
+	first     kafka.Offset
+}
+
+// open is a transaction that is open in a partition here.
+type open struct {
+	partition.OpenTransaction
+	partition *partition.Partition
+}
+
+func (t *open) question() delivery.Question {
+	return delivery.Question{Partition: t.partition.ID(), Producer: txn.Producer{ID: t.Producer, Epoch: t.Epoch},
+		Number: t.Number, InDoubt: t.Doubt != ""}
+}
+
+// inspect asks the coordinators about the transactions that are old or in doubt.
+func (in *Inspector) inspect(ctx context.Context) {
+	for some := range slices.Chunk(in.suspects(), questionsMax) {
+		questions := make([]delivery.Question, len(some))
+		for i := range some {
+			questions[i] = some[i].question()
+		}
+		inquiry, image, err := in.inquire(ctx, delivery.Ask, questions)
+		if err != nil {
+			return // nothing is decided by old metadata; the next look asks again
+		}
+		for i := range some {
+			weak := some[i].partition.Config().Durability == config.DurabilityPageCache && !hasLostDecisions(image)
+			in.move(ctx, &some[i], inquiry.Move(i, weak), inquiry.Answer(i))
+		}
+	}
+}
+
+func (in *Inspector) suspects() (list []open) {
+	o := &in.c.o
+	if o.Image().TopicByName(kafka.TransactionsTopic) == nil {
+		return nil // there has never been a transaction
+	}
+	before, now := in.seen, o.Clock.Now()
+	in.seen = make(map[place]time.Time, len(before))
+	for _, p := range o.Broker.Partitions() {
+		for _, t := range partition.TransactionsOf(p).Open() {
+			at := place{p.ID(), t.First}
+			since, known := before[at]
+			if !known {
+				since = now
+			}
+			in.seen[at] = since
+			if t.Doubt != "" || o.Clock.Since(since) >= inspectAfter {
+				list = append(list, open{t, p})
+			}
+		}
+	}
+	return list
+}
+
+// hasLostDecisions reports whether a recovery was ever forced on a coordinator.
+func hasLostDecisions(image *meta.Image) bool {
+	t := image.TopicByName(kafka.TransactionsTopic)
+	return t == nil || slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool { return p.Forced != nil })
+}
+
+// inquire asks every coordinator of the cluster. The metadata is made current first: a coordinator that has been replaced
+// does not know the newest transactions.
+func (in *Inspector) inquire(ctx context.Context, action delivery.Action,
+	questions []delivery.Question) (*delivery.Inquiry, *meta.Image, error) {
+	confirming, cancel := context.WithTimeout(ctx, confirmLimit)
+	defer cancel()
+	if err := in.c.host.AwaitCurrent(confirming); err != nil {
+		return nil, nil, err
+	}
+	image := in.c.o.Image()
+	var shards []meta.Partition
+	if t := image.TopicByName(kafka.TransactionsTopic); t != nil {
+		shards = t.Partitions
+	}
+	var brokers []kafka.BrokerID
+	for _, p := range shards {
+		if p.Leader != kafka.NoBroker && !slices.Contains(brokers, p.Leader) {
+			brokers = append(brokers, p.Leader)
+		}
+	}
+	inquiry := delivery.NewInquiry(action, questions, len(shards))
+	for _, response := range in.c.askAll(ctx, brokers, inquiry.Request()) {
+		if response != nil {
+			inquiry.Hear(response)
+		}
+	}
+	return inquiry, image, nil
+}
+
+// move carries out what an inquiry has led to. The partition ignores all of it if the transaction has ended meanwhile.
+func (in *Inspector) move(ctx context.Context, t *open, move delivery.Move, answer delivery.Answer) kafka.ErrorCode {
+	if move == delivery.Leave {
+		return kafka.ErrNone
+	}
+	why := doubtUnknown
+	if answer.Finding != delivery.Unknown {
+		why = doubtEnded
+	}
+	if t.Doubt == "" {
+		partition.TransactionsOf(t.partition).Doubt(t.Producer, t.First, why)
+	}
+	if move == delivery.Doubt {
+		return kafka.ErrNone // health shows it
+	}
+	code := in.c.leader.resolve(ctx, t, move == delivery.CommitHere)
+	if code != kafka.ErrInvalidTxnState {
+		in.c.o.Log.Warn("a transaction in doubt is ended in one partition", "topic", t.partition.Topic(),
+			"partition", t.partition.ID().Partition, "first_offset", t.First, "producer_id", t.Producer, "producer_epoch", t.Epoch,
+			"commit", move == delivery.CommitHere, "coordinator_knows", answer.Finding != delivery.Unknown, "result", code.Error())
+	}
+	return code
+}
+
+// Result is what became of an operator's wish. A refusal has a message.
+type Result struct {
+	Code            kafka.ErrorCode
+	Message         string
+	TransactionalID string // empty: no coordinator knows the transaction
+}
+
+// End commits or aborts a producer's transaction that has written to a partition. Any broker can have the coordinator do
+// it; one that is in doubt in the partition needs the partition's leader.
+func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
+	question, here, code := in.lookUp(at, by)
+	action := delivery.Abort
+	if commit {
+		action = delivery.Commit
+	}
+	inquiry, _, err := in.inquire(ctx, action, []delivery.Question{question})
+	if err != nil {
+		return Result{Code: kafka.ErrCoordinatorNotAvailable, Message: fmt.Sprintf("the controller has not answered (%v); try again", err)}
+	}
+	answer := inquiry.Answer(0)
+	result := Result{Code: answer.Code, Message: answer.Message, TransactionalID: answer.TransactionalID}
+	switch {
+	case answer.Code != kafka.ErrNone:
+	case here != nil:
+		if result.Code = in.move(ctx, here, inquiry.Move(0, false), answer); result.Code != kafka.ErrNone {
+			result.Message = fmt.Sprintf("the marker in %s-%d is not committed (%v); look again whether the transaction is open",
+				at.Topic, at.Partition, result.Code)
+		}
+	case answer.Finding != delivery.Unknown:
+	case code != kafka.ErrNone:
+		result.Code = code
+		result.Message = fmt.Sprintf("no coordinator knows the transaction, and this broker does not lead %s-%d", at.Topic, at.Partition)
+	default:
+		result.Code = kafka.ErrInvalidTxnState
+		result.Message = fmt.Sprintf("producer %d has no open transaction with epoch %d in %s-%d", by.ID, by.Epoch, at.Topic, at.Partition)
+	}
+	return result
+}
+
+// lookUp finds a producer's open transaction in a partition. The code says why the partition is not led here.
+func (in *Inspector) lookUp(at kafka.TopicPartition, by txn.Producer) (q delivery.Question, here *open, code kafka.ErrorCode) {
+	q.Producer, q.Partition.Partition = by, at.Partition
+	if t := in.c.o.Image().TopicByName(at.Topic); t != nil {
+		q.Partition.TopicID = t.ID
+	}
+	p, code := in.c.o.Broker.ByName(at.Topic, at.Partition)
+	if code != kafka.ErrNone {
+		return q, nil, code
+	}
+	if !p.Offsets().Leading {
+		return q, nil, kafka.ErrNotLeaderOrFollower
+	}
+	for _, t := range partition.TransactionsOf(p).Open() {
+		if t.Producer == by.ID && t.Epoch == by.Epoch {
+			here = &open{t, p}
+			return here.question(), here, kafka.ErrNone
+		}
+	}
+	return q, nil, kafka.ErrNone
+}

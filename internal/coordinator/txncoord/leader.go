@@ -1,0 +1,69 @@
+package txncoord
+
+import (
+	"context"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/producer"
+)
+
+// leader writes markers into the partitions that are led here.
+type leader struct{ o *Options }
+
+// outcome says what has become of a marker: ErrNone once it is committed, REQUEST_TIMED_OUT while it may still be.
+type outcome func() kafka.ErrorCode
+
+// write appends all markers of a request, which share one flush, and waits for their commit.
+func (l leader) write(ctx context.Context, q *wire.WriteMarkersRequest) *wire.WriteMarkersResponse {
+	w, outcomes := expect(len(q.Markers)), make([]outcome, len(q.Markers))
+	for i := range q.Markers {
+		outcomes[i] = l.end(w.Waiter, &q.Markers[i])
+	}
+	l.o.Flush()
+	w.await(ctx, l.o.Clock, answerWithin)
+	out := &wire.WriteMarkersResponse{Codes: make([]int16, len(outcomes))}
+	for i, code := range outcomes {
+		out.Codes[i] = int16(code())
+	}
+	return out
+}
+
+func (l leader) end(w *purgatory.Waiter, in *wire.WriteMarkersRequestMarker) outcome {
+	p, code := l.o.Broker.ByID(in.TopicID, kafka.PartitionIndex(in.Partition))
+	if code != kafka.ErrNone {
+		return ending(w, nil, partition.Ending{Code: code})
+	}
+	m := producer.Marker{MarkerEpoch: kafka.ProducerEpoch(in.MarkerEpoch), Commit: in.Commit,
+		CoordinatorEpoch: in.CoordinatorEpoch, LeaderEpoch: kafka.LeaderEpoch(in.LeaderEpoch)}
+	m.Txn = producer.Txn{Producer: kafka.ProducerID(in.ProducerID), Epoch: kafka.ProducerEpoch(in.ProducerEpoch),
+		Number: in.Number, Version: in.Version}
+	return ending(w, p, partition.TransactionsOf(p).End(m, w))
+}
+
+// resolveLimit is how long the marker of a transaction in doubt is waited for.
+const resolveLimit = 5 * time.Second
+
+// resolve ends a transaction in doubt without its coordinator.
+func (l leader) resolve(ctx context.Context, t *open, commit bool) kafka.ErrorCode {
+	w := expect(1)
+	code := ending(w.Waiter, t.partition, partition.TransactionsOf(t.partition).Resolve(t.Producer, t.First, commit, w.Waiter))
+	l.o.Flush()
+	w.await(ctx, l.o.Clock, resolveLimit)
+	return code()
+}
+
+func ending(w *purgatory.Waiter, p *partition.Partition, e partition.Ending) outcome {
+	if !e.Waiting {
+		w.Arrive()
+	}
+	return func() kafka.ErrorCode {
+		if e.Code != kafka.ErrNone {
+			return e.Code
+		}
+		return p.Outcome(e.Receipt, partition.WaitISR)
+	}
+}

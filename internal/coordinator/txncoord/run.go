@@ -1,0 +1,67 @@
+package txncoord
+
+import (
+	"context"
+	"sync"
+
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Start begins the work, until Close.
+func (c *Coordinator) Start() {
+	ctx, cancel := context.WithCancel(context.Background())
+	c.stop = cancel
+	c.host.Start()
+	c.group.Go(func() { c.sender.run(ctx) })
+	c.group.Go(func() {
+		for clock.Wait(ctx, c.o.Clock, inspectEvery, nil) {
+			c.inspector.inspect(ctx)
+		}
+	})
+}
+
+// Close ends the work. Whoever waits is told to find the coordinator again, and the next coordinators send the markers.
+func (c *Coordinator) Close() {
+	if c.stop == nil {
+		return
+	}
+	c.stop()
+	c.group.Wait()
+	c.host.Close()
+}
+
+// run gives each request a goroutine. The outbox bounds how many there are.
+func (s *sender) run(ctx context.Context) {
+	t := s.c.o.Clock.NewTimer(idleWake)
+	defer t.Stop()
+	for ctx.Err() == nil {
+		requests, confirmation, next := s.take()
+		for _, r := range requests {
+			s.c.group.Go(func() { s.send(ctx, r) })
+		}
+		if confirmation != nil {
+			s.c.group.Go(func() { s.confirm(ctx, confirmation) })
+		}
+		t.Reset(next)
+		select {
+		case <-ctx.Done():
+		case <-s.kick:
+		case <-t.C():
+		}
+	}
+}
+
+// askAll asks brokers side by side. A response is nil where none has come.
+func (c *Coordinator) askAll(ctx context.Context, brokers []kafka.BrokerID,
+	q *wire.FindTransactionsRequest) []*wire.FindTransactionsResponse {
+	responses := make([]*wire.FindTransactionsResponse, len(brokers))
+	var group sync.WaitGroup
+	for i, to := range brokers {
+		group.Go(func() { responses[i] = ask[*wire.FindTransactionsResponse](ctx, c, to, peer.Overdue, q) })
+	}
+	group.Wait()
+	return responses
+}

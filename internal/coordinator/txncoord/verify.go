@@ -1,0 +1,114 @@
+package txncoord
+
+import (
+	"context"
+	"time"
+
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+const (
+	// verifyLimit is how long a verification is repeated before the client is told to retry.
+	verifyLimit = time.Second
+	// verifyPace is the least time from one attempt to the next. One that was answered "not yet" has taken longer.
+	verifyPace = 20 * time.Millisecond
+)
+
+// Claim is what a producer's first batch in a partition says: that the partition belongs to its open transaction.
+type Claim struct {
+	Partition     kafka.TopicIDPartition
+	LeaderEpoch   kafka.LeaderEpoch // of the partition, at the leader that asks
+	ProducerID    kafka.ProducerID
+	ProducerEpoch kafka.ProducerEpoch
+}
+
+// Verdict is the coordinator's answer to a claim. CONCURRENT_TRANSACTIONS stands for everything that may pass by itself.
+type Verdict struct {
+	Code kafka.ErrorCode
+	// Version and Number name the transaction, if the claim is true.
+	Version int8
+	Number  int64
+}
+
+// Verify asks the coordinator of a transactional id whether partitions belong to its open transaction; with add, that they
+// shall. It returns a verdict for each claim, and waits about a second at most.
+func (c *Coordinator) Verify(ctx context.Context, transactionalID string, add bool, claims []Claim) []Verdict {
+	verdicts := make([]Verdict, len(claims))
+	q := wire.VerifyTransactionRequest{TransactionalID: transactionalID, Add: add}
+	var asked []int
+	image := c.o.Image()
+	for i, claim := range claims {
+		q.ProducerID, q.ProducerEpoch = int64(claims[0].ProducerID), int16(claims[0].ProducerEpoch)
+		switch topic := image.TopicByID(claim.Partition.TopicID); {
+		case claim.ProducerID != claims[0].ProducerID: // a transactional id has one producer at a time
+			verdicts[i].Code = kafka.ErrInvalidProducerIDMapping
+		case claim.ProducerEpoch != claims[0].ProducerEpoch, topic == nil: // a retry finds out which epoch counts, or that it is gone
+			verdicts[i].Code = kafka.ErrConcurrentTransactions
+		default:
+			asked = append(asked, i)
+			q.Partitions = append(q.Partitions, wire.VerifyTransactionRequestPartition{Topic: topic.Name, TopicID: topic.ID,
+				Partition: int32(claim.Partition.Partition), LeaderEpoch: int32(claim.LeaderEpoch)})
+		}
+	}
+	if len(asked) == 0 {
+		return verdicts
+	}
+	verdict := c.verifyPatiently(ctx, &q)
+	for _, i := range asked {
+		verdicts[i] = verdict
+	}
+	return verdicts
+}
+
+// verifyPatiently repeats a verification while the coordinator says "not yet", or is away.
+func (c *Coordinator) verifyPatiently(ctx context.Context, q *wire.VerifyTransactionRequest) Verdict {
+	began := c.o.Clock.Now()
+	for purpose := peer.Verification; ; purpose = peer.Overdue {
+		attempt := c.o.Clock.Now()
+		if to := c.coordinatorOf(q.TransactionalID); to != kafka.NoBroker {
+			answer := ask[*wire.VerifyTransactionResponse](ctx, c, to, purpose, q)
+			if answer != nil && !kafka.ErrorCode(answer.ErrorCode).Retriable() && answer.ErrorCode != int16(kafka.ErrBrokerNotAvailable) {
+				return Verdict{Code: kafka.ErrorCode(answer.ErrorCode), Version: answer.Version, Number: answer.Number}
+			}
+		}
+		if c.o.Clock.Since(began) >= verifyLimit || !clock.Wait(ctx, c.o.Clock, max(0, verifyPace-c.o.Clock.Since(attempt)), nil) {
+			return Verdict{Code: kafka.ErrConcurrentTransactions}
+		}
+	}
+}
+
+// coordinatorOf is the broker that the metadata has coordinate an id, NoBroker if there is none.
+func (c *Coordinator) coordinatorOf(transactionalID string) kafka.BrokerID {
+	t := c.o.Image().TopicByName(kafka.TransactionsTopic)
+	if t == nil {
+		return kafka.NoBroker
+	}
+	return t.Partitions[host.PartitionOf(transactionalID, len(t.Partitions))].Leader
+}
+
+// verify is the coordinator's side.
+func (c *Coordinator) verify(ctx context.Context, q *wire.VerifyTransactionRequest) *wire.VerifyTransactionResponse {
+	request := txn.VerifyRequest{Add: q.Add, Patience: answerWithin, AddRequest: txn.AddRequest{TransactionalID: q.TransactionalID,
+		Producer: txn.Producer{ID: kafka.ProducerID(q.ProducerID), Epoch: kafka.ProducerEpoch(q.ProducerEpoch)}}}
+	for _, p := range q.Partitions {
+		request.Partitions = append(request.Partitions, txn.Partition{Topic: p.Topic, ID: p.TopicID,
+			Index: kafka.PartitionIndex(p.Partition), LeaderEpoch: kafka.LeaderEpoch(p.LeaderEpoch)})
+	}
+	s, w := c.host.ShardOf(q.TransactionalID), expect(1)
+	t := s.Call(w.Waiter, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
+		return m.Verify(now, id, request)
+	})
+	w.await(ctx, c.o.Clock, answerWithin)
+	o := outcomeOf(t, kafka.ErrConcurrentTransactions)
+	out := &wire.VerifyTransactionResponse{ErrorCode: int16(codeIn(o))}
+	if admission, ok := o.Value.(*txn.Admission); ok {
+		out.Version, out.Number = admission.Transaction.Version, admission.Transaction.Number
+	}
+	return out
+}

@@ -1,0 +1,73 @@
+package api
+
+// AddPartitionsToTxn, key 24, versions 0 to 3: transaction version 1.
+//
+//	2 PRODUCER_FENCED (KIP-588); 3 flexible
+//
+// Behaviours: all partitions are added or none. Where one is refused, the others get OPERATION_NOT_ATTEMPTED.
+//
+// Deviations from Apache Kafka:
+//   - Versions 4 and 5, which only brokers send, are not offered.
+//   - A request that meets an ending transaction waits for it, and gets CONCURRENT_TRANSACTIONS only after a second.
+
+import (
+	"cmp"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+func (c txnCall) addPartitions(q *wire.AddPartitionsToTxnRequest) (*Reply, Pending) {
+	refused := make(map[kafka.TopicPartition]kafka.ErrorCode)
+	answer := func(_ any, others kafka.ErrorCode) wire.Message {
+		out := wire.NewAddPartitionsToTxnResponse()
+		for _, t := range q.Topics {
+			topic := wire.AddPartitionsToTxnResponseTopic{Topic: t.Topic}
+			for _, index := range t.Partitions {
+				code := cmp.Or(refused[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(index)}], others)
+				topic.Partitions = append(topic.Partitions,
+					wire.AddPartitionsToTxnResponseTopicPartition{Partition: index, ErrorCode: int16(code)})
+			}
+			out.Topics = append(out.Topics, topic)
+		}
+		if len(refused) == 0 {
+			c.told(q.TransactionalID, others)
+		}
+		return &out
+	}
+	if code := c.refusal(q.TransactionalID); code != kafka.ErrNone {
+		return c.now(answer(nil, code))
+	}
+	add := txn.AddRequest{TransactionalID: q.TransactionalID, Producer: producerOf(q.ProducerID, q.ProducerEpoch)}
+	image := c.a.o.Quorum.Image()
+	for _, t := range q.Topics {
+		topic, code := c.writable(image, t.Topic)
+		for _, index := range t.Partitions {
+			p, known := txncoord.PartitionIn(topic, kafka.PartitionIndex(index))
+			if !known {
+				refused[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(index)}] =
+					cmp.Or(code, kafka.ErrUnknownTopicOrPartition)
+			}
+			add.Partitions = append(add.Partitions, p)
+		}
+	}
+	if len(refused) > 0 {
+		c.a.fail(c.request)
+		return c.now(answer(nil, kafka.ErrOperationNotAttempted))
+	}
+	return c.await(c.coordinator.AddPartitions(c.client(), add), answer)
+}
+
+// writable finds a topic that the client may write to. Who may not does not hear whether it exists.
+func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.ErrorCode) {
+	if code := c.lacks("Topics", name); code != kafka.ErrNone {
+		return nil, code
+	}
+	if isInternal(name) {
+		return nil, kafka.ErrTopicAuthorizationFailed
+	}
+	return image.TopicByName(name), kafka.ErrNone
+}

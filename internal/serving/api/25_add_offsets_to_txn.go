@@ -1,0 +1,53 @@
+package api
+
+// AddOffsetsToTxn, key 25, versions 0 to 4: transaction version 1.
+//
+//	2 PRODUCER_FENCED (KIP-588); 3 flexible; 4 TRANSACTION_ABORTABLE (KIP-890)
+//
+// Behaviours: the group's partition of __consumer_offsets joins the transaction. The topic is made if nobody has used
+// a group yet.
+
+import (
+	"context"
+
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+func (c txnCall) addOffsets(q *wire.AddOffsetsToTxnRequest) (*Reply, Pending) {
+	answer := func(_ any, code kafka.ErrorCode) wire.Message {
+		return &wire.AddOffsetsToTxnResponse{ErrorCode: c.told(q.TransactionalID, code)}
+	}
+	code := c.refusal(q.TransactionalID)
+	if code == kafka.ErrNone {
+		code = c.lacks("Group", q.Group)
+	}
+	if code != kafka.ErrNone {
+		return c.now(answer(nil, code))
+	}
+	if call := c.addGroup(q); call != nil {
+		return c.await(call, answer)
+	}
+	return c.later(func(ctx context.Context) wire.Message {
+		makeInternalTopic(ctx, c.a, &groupCoordinators)
+		call := c.addGroup(q)
+		if call == nil {
+			return answer(nil, kafka.ErrCoordinatorNotAvailable)
+		}
+		return answer(call.Wait(ctx, nil))
+	})
+}
+
+// addGroup asks the coordinator; it returns nil while the topic of groups does not exist.
+func (c txnCall) addGroup(q *wire.AddOffsetsToTxnRequest) *txncoord.Call {
+	topic := c.a.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
+	if topic == nil {
+		return nil
+	}
+	p, _ := txncoord.PartitionIn(topic, coord.PartitionOf(q.Group, len(topic.Partitions)))
+	return c.coordinator.AddPartitions(c.client(), txn.AddRequest{TransactionalID: q.TransactionalID,
+		Producer: producerOf(q.ProducerID, q.ProducerEpoch), Partitions: []txn.Partition{p}})
+}

@@ -1,0 +1,32 @@
+package api
+
+// EndTxn, key 26, versions 0 to 5.
+//
+//	2 PRODUCER_FENCED (KIP-588); 3 flexible; 4 TRANSACTION_ABORTABLE
+//	5 transaction version 2: the answer has the producer's next epoch (KIP-890)
+//
+// Behaviours: the answer leaves when the decision is committed. Markers follow.
+//
+// Deviations from Apache Kafka:
+//   - In transaction version 1, a request on an older connection than the id's last accepted request closes that
+//     connection: it may have been delayed, and would end the next transaction.
+
+import (
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+func (c txnCall) endTxn(q *wire.EndTxnRequest) (*Reply, Pending) {
+	answer := func(value any, code kafka.ErrorCode) wire.Message {
+		out := wire.NewEndTxnResponse()
+		if code == kafka.ErrNone {
+			out = *value.(*wire.EndTxnResponse)
+		}
+		out.ErrorCode = c.told(q.TransactionalID, code)
+		return &out
+	}
+	if code := c.refusal(q.TransactionalID); code != kafka.ErrNone {
+		return c.now(answer(nil, code))
+	}
+	return c.await(c.coordinator.EndTxn(c.client(), q), answer)
+}

@@ -1,0 +1,79 @@
+package api
+
+// WriteTxnMarkers, key 27, versions 1 and 2: an operator ends a transaction (KIP-664).
+//
+// Deviations from Apache Kafka:
+//   - The request never writes half of a transaction's markers. An abort goes to the coordinator, which ends the whole
+//     transaction and fences its producer, or refuses with INVALID_TXN_STATE because a commit is decided.
+//   - Only a transaction in doubt can be committed, or ended in one partition without its coordinator.
+//   - The coordinator epoch is ignored. A tagged field of the answer says why something was refused.
+//   - Brokers do not send it.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/audit"
+)
+
+func (c txnCall) writeMarkers(q *wire.WriteTxnMarkersRequest) (*Reply, Pending) {
+	refusal := txncoord.Result{Code: c.lacks("", "")}
+	switch {
+	case refusal.Code != kafka.ErrNone:
+		refusal.Message = needs(c.request.Conn, wire.KeyWriteTxnMarkers, "", "")
+	case !hasTransactions(c.a):
+		refusal = txncoord.Result{Code: kafka.ErrUnsupportedVersion, Message: noTransactions}
+	default:
+		return c.later(func(ctx context.Context) wire.Message {
+			return c.eachMarker(q, func(m *wire.WriteTxnMarkersRequestMarker, p kafka.TopicPartition) txncoord.Result {
+				return c.endForOperator(ctx, m, p)
+			})
+		})
+	}
+	return c.now(c.eachMarker(q, func(*wire.WriteTxnMarkersRequestMarker, kafka.TopicPartition) txncoord.Result { return refusal }))
+}
+
+// eachMarker makes the answer out of the result for each partition. Its message is that of the first refusal.
+func (c txnCall) eachMarker(q *wire.WriteTxnMarkersRequest,
+	end func(*wire.WriteTxnMarkersRequestMarker, kafka.TopicPartition) txncoord.Result) wire.Message {
+	out := wire.NewWriteTxnMarkersResponse()
+	for i := range q.Markers {
+		m := &q.Markers[i]
+		marker := wire.WriteTxnMarkersResponseMarker{ProducerID: m.ProducerID}
+		for _, t := range m.Topics {
+			topic := wire.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
+			for _, index := range t.Partitions {
+				result := end(m, kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(index)})
+				topic.Partitions = append(topic.Partitions,
+					wire.WriteTxnMarkersResponseMarkerTopicPartition{Partition: index, ErrorCode: int16(result.Code)})
+				out.Message = cmp.Or(out.Message, result.Message)
+			}
+			marker.Topics = append(marker.Topics, topic)
+		}
+		out.Markers = append(out.Markers, marker)
+	}
+	if out.Message != "" {
+		c.a.fail(c.request)
+	}
+	return &out
+}
+
+// endForOperator ends a transaction, and tells the audit log.
+func (c txnCall) endForOperator(ctx context.Context, m *wire.WriteTxnMarkersRequestMarker, p kafka.TopicPartition) txncoord.Result {
+	if ctx.Err() != nil {
+		return txncoord.Result{Code: kafka.ErrRequestTimedOut, Message: "the request has named more partitions than there was time for"}
+	}
+	result := c.coordinator.Inspector().End(ctx, p, producerOf(m.ProducerID, m.ProducerEpoch), m.Committed)
+	action := "abort"
+	if m.Committed {
+		action = "commit"
+	}
+	c.a.o.Audit.Changed(audit.Change{Caller: c.request.caller(), Kind: audit.Transactions, Action: action, Name: result.TransactionalID,
+		Detail: fmt.Sprintf("producer=%d epoch=%d partition=%s", m.ProducerID, m.ProducerEpoch, partitionName(p.Topic, p.Partition)),
+		Result: result.Code})
+	return result
+}
