@@ -61,6 +61,7 @@ func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Pr
 func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
 	deleted, forced := meta.Incident{Cause: meta.TopicDeleted}, meta.Incident{Cause: meta.RecoveryForced}
 	var replaced meta.Incident
+	noted := notesShortCopies(records)
 	for _, r := range records {
 		switch r := r.(type) {
 		case *meta.RemoveTopic:
@@ -68,7 +69,7 @@ func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
 			deleted.Partitions += len(t.Partitions)
 			deleted.Ranges = append(deleted.Ranges, meta.WholeTopic(t.Name))
 		case *meta.PartitionChange:
-			if r.Fields&meta.SetForced != 0 && r.Forced != nil {
+			if r.Fields&meta.SetForced != 0 && r.Forced != nil && !noted {
 				forced.Reason = r.Forced.Reason
 				forced.Add(meta.Range{Topic: image.TopicByID(r.TopicID).Name, Partition: r.Index, From: r.Forced.Cut, To: kafka.NoOffset})
 			}

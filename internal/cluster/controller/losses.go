@@ -48,6 +48,7 @@ func (d *decision) noteShortCopies(b *meta.Broker, copies []ShortCopy) {
 	lost, cached := meta.Incident{Cause: meta.RecordsLost}, meta.Incident{Cause: meta.CacheLost}
 	lost.Reason = fmt.Sprintf("at start %d of broker %d, the only copy ended before what was acknowledged", b.Starts, b.ID)
 	cached.Reason = fmt.Sprintf("before start %d of broker %d, the only copy may have lost what was in the page cache", b.Starts, b.ID)
+	seen := map[kafka.TopicIDPartition]bool{}
 	for _, c := range copies {
 		t := d.image.TopicByID(c.ID.TopicID)
 		if t == nil { // deleted meanwhile
@@ -58,12 +59,38 @@ func (d *decision) noteShortCopies(b *meta.Broker, copies []ShortCopy) {
 			x = &cached
 		}
 		x.Add(meta.Range{Topic: t.Name, Partition: c.ID.Partition, From: c.Missing.From, To: c.Missing.To})
+		if p, ok := d.image.Partition(c.ID); ok && len(p.Replicas) == 1 && d.image.FeatureLevel() >= meta.LevelTransactions && !seen[c.ID] {
+			seen[c.ID] = true
+			d.transition(t, p).goOnShort(c.Missing.From, x.Reason)
+		}
 	}
 	for _, x := range []meta.Incident{lost, cached} {
 		if x.Partitions > 0 {
 			d.noteOnce(x)
 		}
 	}
+}
+
+// goOnShort has an only copy go on from end as after a forced recovery, in a new leader epoch. What it has lost may be a
+// marker, or the batch of an undecided transaction: leaders and coordinators learn from this which transactions to doubt.
+func (x *transition) goOnShort(end kafka.Offset, reason string) {
+	if old := x.old.Forced; old != nil {
+		if old.Reason == reason { // it names the start: this report came before
+			return
+		}
+		end = min(end, old.Cut)
+	}
+	x.next.Forced = &meta.ForcedRecovery{LeaderEpoch: x.old.LeaderEpoch + 1, Cut: max(end, 0), At: x.d.in.Now, Reason: reason}
+	x.renew = true
+	x.settle()
+}
+
+// notesShortCopies reports whether records are those of noteShortCopies, and have their incident already.
+func notesShortCopies(records []meta.Record) bool {
+	return slices.ContainsFunc(records, func(r meta.Record) bool {
+		x, ok := r.(*meta.Incident)
+		return ok && (x.Cause == meta.RecordsLost || x.Cause == meta.CacheLost)
+	})
 }
 
 // noteOnce emits a loss unless the ledger has it: a broker whose answer got lost reports again.

@@ -75,6 +75,7 @@ func (p *Partition) release(a *after) {
 func (p *Partition) tell(c Change) {
 	a := after{change: c}
 	p.mu.Lock()
+	a.wake = p.mu.readers.TakeAll(a.wake) // a repair moves the last stable offset without the high watermark
 	p.release(&a)
 }
 
