@@ -38,12 +38,7 @@ func (c *Coordinator) newGroups(s *shard) *groups {
 }
 
 // Replay applies a record of the log.
-func (m *groups) Replay(r effect.Stored) error {
-	if r.Kind == effect.CommitMarker || r.Kind == effect.AbortMarker {
-		return nil
-	}
-	return m.Machine.Replay(r.Key, r.Value, r.Timestamp)
-}
+func (m *groups) Replay(r effect.Stored) error { return m.ReplayStored(r) }
 
 // At tells the machine the wall clock's time and its limit. Offsets expire by the time that
 // was confirmed last, and by none before.

@@ -14,7 +14,7 @@ type (
 	Seq = effect.Seq
 	// Record is one record of __consumer_offsets.
 	Record = effect.Record
-	// Reply is the answer to one call; its Response is a wire.Response.
+	// Reply is the answer to one call.
 	Reply = effect.Reply
 	// Effects is what the host has to do after a call. Its actions leave a trace of the offsets that its records delete.
 	Effects = effect.Effects[Removed]

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"slices"
+
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -9,9 +11,8 @@ import (
 // of the request has its name set; TopicID is copied to the answer, and an offset
 // that was committed under another id belongs to a topic that is gone and is not
 // returned. In the answer to nil Topics, TopicID is the id of the commit (perhaps
-// zero). requireStable changes nothing while there are no transactions: an offset
-// that is not committed yet delays the answer (see Read) instead of being an
-// error.
+// zero). With requireStable a partition that has a pending offset is UNSTABLE_OFFSET_COMMIT: who
+// began at the offset before would process again what the transaction commits (KIP-447).
 func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
 	answer := wire.OffsetFetchResponseGroup{Group: r.Group}
 	g := m.groups[r.Group]
@@ -19,31 +20,35 @@ func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read
 		g = newGroup(r.Group)
 	}
 	if r.Topics == nil {
-		answer.Topics = g.fetchAll()
+		answer.Topics = g.fetchAll(requireStable)
 	} else {
-		answer.Topics = g.fetch(r.Topics)
+		answer.Topics = g.fetch(r.Topics, requireStable)
 	}
 	return Read[wire.OffsetFetchResponseGroup]{After: m.seq, Value: answer}
 }
 
-func (g *group) fetch(topics []wire.OffsetFetchRequestGroupTopic) []wire.OffsetFetchResponseGroupTopic {
+func (g *group) fetch(topics []wire.OffsetFetchRequestGroupTopic, requireStable bool) []wire.OffsetFetchResponseGroupTopic {
 	answers := make([]wire.OffsetFetchResponseGroupTopic, 0, len(topics))
 	for _, topic := range topics {
 		offsets := g.offsets[topic.Topic]
 		t := wire.OffsetFetchResponseGroupTopic{Topic: topic.Topic, TopicID: topic.TopicID}
 		t.Partitions = make([]wire.OffsetFetchResponseGroupTopicPartition, 0, len(topic.Partitions))
 		for _, p := range topic.Partitions {
-			t.Partitions = append(t.Partitions, offsets.answer(kafka.PartitionIndex(p), topic.TopicID))
+			t.Partitions = append(t.Partitions, offsets.answer(kafka.PartitionIndex(p), topic.TopicID, requireStable))
 		}
 		answers = append(answers, t)
 	}
 	return answers
 }
 
-func (t *topicOffsets) answer(p kafka.PartitionIndex, id kafka.TopicID) wire.OffsetFetchResponseGroupTopicPartition {
+func (t *topicOffsets) answer(p kafka.PartitionIndex, id kafka.TopicID, requireStable bool) wire.OffsetFetchResponseGroupTopicPartition {
 	none := ""
 	a := wire.OffsetFetchResponseGroupTopicPartition{Partition: int32(p), Offset: int64(kafka.NoOffset), LeaderEpoch: int32(kafka.NoLeaderEpoch), Metadata: &none}
 	if t == nil {
+		return a
+	}
+	if requireStable && slices.ContainsFunc(t.pending[p], func(c pendingOffset) bool { return !otherTopic(c.topicID, id) }) {
+		a.ErrorCode = int16(kafka.ErrUnstableOffsetCommit)
 		return a
 	}
 	c, there := t.partitions[p]
@@ -57,16 +62,23 @@ func (t *topicOffsets) answer(p kafka.PartitionIndex, id kafka.TopicID) wire.Off
 // otherTopic reports whether two ids are of different topics; zero is not known.
 func otherTopic(a, b kafka.TopicID) bool { return !a.IsZero() && !b.IsZero() && a != b }
 
-func (g *group) fetchAll() []wire.OffsetFetchResponseGroupTopic {
+func (g *group) fetchAll(requireStable bool) []wire.OffsetFetchResponseGroupTopic {
 	answers := []wire.OffsetFetchResponseGroupTopic{}
-	for _, tp := range g.partitions() {
+	for _, tp := range g.keys() {
 		offsets := g.offsets[tp.Topic]
-		id := offsets.partitions[tp.Partition].topicID
+		c, there := offsets.partitions[tp.Partition]
+		if pending := offsets.pending[tp.Partition]; requireStable && len(pending) > 0 {
+			c, there = pending[len(pending)-1].committed, true
+		}
+		if !there {
+			continue
+		}
+		id := c.topicID
 		if n := len(answers); n == 0 || answers[n-1].Topic != tp.Topic || answers[n-1].TopicID != id {
 			answers = append(answers, wire.OffsetFetchResponseGroupTopic{Topic: tp.Topic, TopicID: id})
 		}
 		last := &answers[len(answers)-1]
-		last.Partitions = append(last.Partitions, offsets.answer(tp.Partition, kafka.TopicID{}))
+		last.Partitions = append(last.Partitions, offsets.answer(tp.Partition, kafka.TopicID{}, requireStable))
 	}
 	return answers
 }

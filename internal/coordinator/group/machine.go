@@ -5,7 +5,6 @@ import (
 
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/wire"
 )
 
 // Settings are the broker's settings for groups. Every duration is positive
@@ -44,7 +43,11 @@ type Machine struct {
 
 	nextCheck kafka.Timestamp // of the offsets' retention
 	doomed    []TopicRef      // topics that are gone, for the next sweep
+	spared    []TopicRef      // topics that are gone, for the sweep after the next marker
 	sweep     *sweep          // nil: none is under way
+
+	transactions transactions
+	senders      map[kafka.ProducerID]sender
 }
 
 // New returns an empty machine.
@@ -53,7 +56,8 @@ func New(settings Settings) *Machine {
 	if settings.NewMemberTimeout <= 0 {
 		settings.NewMemberTimeout = 5 * time.Minute
 	}
-	return &Machine{settings: settings, groups: map[string]*group{}, limit: NoLimit}
+	return &Machine{settings: settings, groups: map[string]*group{}, limit: NoLimit,
+		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}}
 }
 
 // SetWall tells what the wall clock says, for all calls until it is told again.
@@ -97,7 +101,7 @@ func (o *operation) record(key, value []byte) {
 	o.bytes += len(key) + len(value) + recordOverhead
 }
 
-func (o *operation) reply(call CallID, response wire.Response) {
+func (o *operation) reply(call CallID, response any) {
 	o.effects.Replies = append(o.effects.Replies, Reply{Call: call, Response: response})
 }
 

@@ -21,17 +21,22 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 	if code == kafka.ErrNone && o.crowds(g.commitWeight(&r)) {
 		code = kafka.ErrInvalidCommitOffsetSize
 	}
-	if code == kafka.ErrNone {
-		o.reply(call, o.commit(g, &r))
-	} else {
-		o.reply(call, commitAnswers(&r, func(*wire.OffsetCommitRequestTopicPartition) kafka.ErrorCode { return code }))
+	if code != kafka.ErrNone {
+		o.reply(call, refuseCommit(&r, code))
+		return o.finish()
 	}
+	entries, response := o.writeOffsets(g, &r)
+	for _, e := range entries {
+		g.keep(e.tp, e.value)
+		m.transactions.overtake(g, e.tp)
+	}
+	o.reply(call, response)
 	return o.finish()
 }
 
 // checkCommit finds the group and decides whether the sender may commit for it.
 // A group that does not exist is made only by whoever commits without being a
-// member; it is returned unlinked, see commit.
+// member; it is returned unlinked, see writeOffsets.
 func (o *operation) checkCommit(r *CommitRequest) (*group, kafka.ErrorCode) {
 	if len(r.Group) > math.MaxInt16 {
 		return nil, kafka.ErrInvalidGroupID
@@ -64,12 +69,15 @@ func (o *operation) checkCommit(r *CommitRequest) (*group, kafka.ErrorCode) {
 	return g, kafka.ErrNone
 }
 
-func (o *operation) commit(g *group, r *CommitRequest) *wire.OffsetCommitResponse {
-	type entry struct {
-		tp    kafka.TopicPartition
-		value committed
-	}
-	var entries []entry
+// offsetEntry is an offset that has got its record.
+type offsetEntry struct {
+	tp    kafka.TopicPartition
+	value committed
+}
+
+// writeOffsets makes the records of a commit, and its answer. The caller gives the entries to g.
+func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wire.OffsetCommitResponse) {
+	var entries []offsetEntry
 	response := commitAnswers(r, func(p *wire.OffsetCommitRequestTopicPartition) kafka.ErrorCode {
 		if p.Metadata != nil && o.metadataTooLong(*p.Metadata) {
 			return kafka.ErrOffsetMetadataTooLarge
@@ -83,24 +91,26 @@ func (o *operation) commit(g *group, r *CommitRequest) *wire.OffsetCommitRespons
 			if response.Topics[i].Partitions[j].ErrorCode != 0 {
 				continue
 			}
-			e := entry{kafka.TopicPartition{Topic: topic.Topic, Partition: kafka.PartitionIndex(p.Partition)}, o.commitOf(r, topic.TopicID, p)}
+			tp := kafka.TopicPartition{Topic: topic.Topic, Partition: kafka.PartitionIndex(p.Partition)}
+			e := offsetEntry{tp, o.commitOf(r, topic.TopicID, p)}
 			entries = append(entries, e)
 			k, v := encodeOffsetKey(g.name, e.tp), encodeOffset(e.value)
 			size += len(k) + len(v) + recordOverhead
 			if size > o.settings.MaxBatchBytes {
 				o.effects.Records = nil
-				return commitAnswers(r, func(*wire.OffsetCommitRequestTopicPartition) kafka.ErrorCode { return kafka.ErrInvalidCommitOffsetSize })
+				return nil, refuseCommit(r, kafka.ErrInvalidCommitOffsetSize)
 			}
 			o.record(k, v)
 		}
 	}
-	for _, e := range entries {
-		g.keep(e.tp, e.value)
-	}
 	if len(entries) > 0 {
 		o.groups[g.name] = g
 	}
-	return response
+	return entries, response
+}
+
+func refuseCommit(r *CommitRequest, code kafka.ErrorCode) *wire.OffsetCommitResponse {
+	return commitAnswers(r, func(*wire.OffsetCommitRequestTopicPartition) kafka.ErrorCode { return code })
 }
 
 func (o *operation) commitOf(r *CommitRequest, topicID [16]byte, p *wire.OffsetCommitRequestTopicPartition) committed {
@@ -190,17 +200,34 @@ func (o *operation) deleteOffsets(g *group, topics []wire.OffsetDeleteRequestTop
 	return answers
 }
 
-// tombstone deletes an offset, if there is one.
+// tombstone deletes the offset of a partition and those that are pending, if there are any.
 func (o *operation) tombstone(g *group, tp kafka.TopicPartition, cause Cause) {
-	if t := g.offsets[tp.Topic]; t != nil {
-		if c, there := t.partitions[tp.Partition]; there {
-			of := RemovedOf{Group: g.name, Topic: TopicRef{Name: tp.Topic, ID: c.topicID}, Cause: cause}
-			removed := Removed{Of: of, Partition: tp.Partition, Offset: c.offset}
-			o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: removed})
-			o.record(encodeOffsetKey(g.name, tp), nil)
-			g.forget(tp)
-		}
+	offsets := g.offsets[tp.Topic].allAt(tp.Partition)
+	if len(offsets) == 0 {
+		return
 	}
+	for _, c := range offsets {
+		of := RemovedOf{Group: g.name, Topic: TopicRef{Name: tp.Topic, ID: c.topicID}, Cause: cause}
+		removed := Removed{Of: of, Partition: tp.Partition, Offset: c.offset}
+		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: removed})
+	}
+	o.record(encodeOffsetKey(g.name, tp), nil)
+	g.forget(tp)
+	o.transactions.overtake(g, tp)
+}
+
+// allAt is what a tombstone would delete: the offset of a partition, then the pending ones. t may be nil.
+func (t *topicOffsets) allAt(p kafka.PartitionIndex) (all []committed) {
+	if t == nil {
+		return nil
+	}
+	if c, there := t.partitions[p]; there {
+		all = append(all, c)
+	}
+	for _, pending := range t.pending[p] {
+		all = append(all, pending.committed)
+	}
+	return all
 }
 
 // DeleteGroup handles one group of DeleteGroups. The reply is a
@@ -223,7 +250,7 @@ func (o *operation) deleteGroup(g *group) kafka.ErrorCode {
 	if g.phase != empty {
 		return kafka.ErrNonEmptyGroup
 	}
-	for _, tp := range g.partitions() {
+	for _, tp := range g.keys() {
 		if o.full() {
 			return kafka.ErrCoordinatorLoadInProgress
 		}

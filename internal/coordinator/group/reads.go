@@ -84,6 +84,11 @@ func (m *Machine) Topics() []TopicRef {
 			for _, c := range offsets.partitions {
 				all[TopicRef{Name: topic, ID: c.topicID}] = struct{}{}
 			}
+			for _, pending := range offsets.pending {
+				for _, p := range pending {
+					all[TopicRef{Name: topic, ID: p.topicID}] = struct{}{}
+				}
+			}
 		}
 	}
 	return slices.SortedFunc(maps.Keys(all), func(a, b TopicRef) int {

@@ -5,12 +5,46 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
-// Replay applies one committed record of the log, in log order, before Loaded.
+// ReplayStored applies one record or marker of the log, in log order, before Loaded. See Replay.
+func (m *Machine) ReplayStored(r effect.Stored) error {
+	invariant.Check(!m.loaded, "group: replay after Loaded")
+	switch r.Kind {
+	case effect.Plain:
+		return m.Replay(r.Key, r.Value, r.Timestamp)
+	case effect.Transactional:
+		return m.replayPending(r)
+	}
+	m.applyMarker(r.Producer.ID, r.Kind == effect.CommitMarker)
+	return nil
+}
+
+// replayPending skips what is no offset: transactions write nothing else here.
+func (m *Machine) replayPending(r effect.Stored) error {
+	k, err := decodeKey(r.Key)
+	if err != nil {
+		return err
+	}
+	p, known := pendingOffset{producer: r.Producer}, k.offset && r.Value != nil
+	if known {
+		if p.committed, known, err = decodeOffset(r.Value); err != nil {
+			return err
+		}
+	}
+	if !known {
+		m.skipped++
+		return nil
+	}
+	m.transactions.add(m.make(k.group), kafka.TopicPartition{Topic: k.topic, Partition: k.partition}, p)
+	return nil
+}
+
+// Replay applies one committed record that is not part of a transaction, in log order, before Loaded.
 // It never fails for what compaction may leave, nor for kinds and versions that
 // it does not know (those are skipped and counted, see Skipped). A record that is
 // damaged gives a *CorruptionError and changes nothing. A nil value is a
@@ -40,6 +74,7 @@ func (m *Machine) replayOffset(k key, value []byte) error {
 	if value == nil {
 		if g := m.groups[k.group]; g != nil {
 			g.forget(tp)
+			m.transactions.overtake(g, tp)
 			m.settle(g)
 		}
 		return nil
@@ -52,7 +87,9 @@ func (m *Machine) replayOffset(k key, value []byte) error {
 		m.skipped++
 		return nil
 	}
-	m.make(k.group).keep(tp, c)
+	g := m.make(k.group)
+	g.keep(tp, c)
+	m.transactions.overtake(g, tp)
 	return nil
 }
 
@@ -173,13 +210,27 @@ func (m *Machine) settle(g *group) {
 // names are the groups in a fixed order.
 func (m *Machine) names() []string { return slices.Sorted(maps.Keys(m.groups)) }
 
-func (g *group) keep(tp kafka.TopicPartition, c committed) {
-	t := g.offsets[tp.Topic]
+// topic returns the offsets of a topic, which exist from now on.
+func (g *group) topic(name string) *topicOffsets {
+	t := g.offsets[name]
 	if t == nil {
 		t = &topicOffsets{partitions: map[kafka.PartitionIndex]committed{}}
-		g.offsets[tp.Topic] = t
-		g.weigh(0, topicWeight+len(tp.Topic)+len(g.name))
+		g.offsets[name] = t
+		g.weigh(0, topicWeight+len(name)+len(g.name))
 	}
+	return t
+}
+
+// release drops a topic of which nothing is left.
+func (g *group) release(name string) {
+	if t := g.offsets[name]; len(t.partitions)+len(t.pending) == 0 {
+		delete(g.offsets, name)
+		g.weigh(0, -topicWeight-len(name)-len(g.name))
+	}
+}
+
+func (g *group) keep(tp kafka.TopicPartition, c committed) {
+	t := g.topic(tp.Topic)
 	if old, there := t.partitions[tp.Partition]; there {
 		g.weigh(0, -offsetBytes(old))
 	}
@@ -196,10 +247,7 @@ func (g *group) forget(tp kafka.TopicPartition) {
 		g.weigh(0, -offsetBytes(old))
 	}
 	delete(t.partitions, tp.Partition)
-	if len(t.partitions) == 0 {
-		delete(g.offsets, tp.Topic)
-		g.weigh(0, -topicWeight-len(tp.Topic)-len(g.name))
-	}
+	g.release(tp.Topic)
 }
 
 func millis(d time.Duration) kafka.Timestamp { return kafka.Timestamp(d.Milliseconds()) }

@@ -62,6 +62,7 @@ type group struct {
 // topicOffsets are the offsets of one topic.
 type topicOffsets struct {
 	partitions map[kafka.PartitionIndex]committed
+	pending    map[kafka.PartitionIndex][]pendingOffset // of open transactions, in the order of the log
 }
 
 // member is one member of a group.

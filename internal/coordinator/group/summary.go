@@ -8,6 +8,7 @@ type Summary struct {
 	Group, State string
 	Members      int
 	Offsets      []Position
+	Pending      []PendingOffset // the oldest of each partition; not counted as positions, and at most as many
 }
 
 // Position is where a group has come to in one partition.
@@ -23,6 +24,10 @@ func (m *Machine) Summaries(most int) (all []Summary, hidden int) {
 	for _, name := range m.names() {
 		g := m.groups[name]
 		s := Summary{Group: name, State: g.phase.String(), Members: len(g.members)}
+		if len(m.transactions) > 0 {
+			s.Pending = g.pendingOffsets()
+			s.Pending = s.Pending[:min(len(s.Pending), most)]
+		}
 		for _, tp := range g.partitions() {
 			if most == 0 {
 				hidden++

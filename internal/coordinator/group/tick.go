@@ -98,6 +98,7 @@ func (o *operation) runSweep() {
 		o.doomed = nil
 		if due {
 			o.nextCheck = o.now + millis(o.settings.RetentionCheck)
+			o.forgetSenders()
 		}
 	}
 	for o.sweep.next < len(o.sweep.names) {
@@ -112,12 +113,15 @@ func (o *operation) runSweep() {
 
 // sweepGroup reports false when the batch is full before the group is done.
 func (o *operation) sweepGroup(g *group) bool {
-	for _, tp := range g.partitions() {
+	for _, tp := range g.keys() {
 		if o.full() {
 			return false
 		}
-		c := g.offsets[tp.Topic].partitions[tp.Partition]
+		t := g.offsets[tp.Topic]
+		c := t.partitions[tp.Partition]
 		switch {
+		case len(t.pending[tp.Partition]) > 0:
+			o.sweepPending(g, tp)
 		case isDoomed(o.sweep.doomed[tp.Topic], c):
 			o.tombstone(g, tp, TopicDeleted)
 		case o.sweep.expire && o.expired(g, c):
@@ -129,6 +133,27 @@ func (o *operation) sweepGroup(g *group) bool {
 	}
 	o.settle(g)
 	return true
+}
+
+// sweepPending is the sweep of a partition with pending offsets. A tombstone would delete them as well, so nothing
+// expires, and the offset of a topic that is gone waits for a transaction that has one of the next topic of that name.
+func (o *operation) sweepPending(g *group, tp kafka.TopicPartition) {
+	refs, offsets := o.sweep.doomed[tp.Topic], g.offsets[tp.Topic].allAt(tp.Partition)
+	doomed := 0
+	for _, c := range offsets {
+		if isDoomed(refs, c) {
+			doomed++
+		}
+	}
+	if doomed == len(offsets) {
+		o.tombstone(g, tp, TopicDeleted)
+		return
+	}
+	for _, ref := range refs {
+		if doomed > 0 && !slices.Contains(o.spared, ref) {
+			o.spared = append(o.spared, ref)
+		}
+	}
 }
 
 // isDoomed: an offset without an id was committed for the first topic of that name, as far as
