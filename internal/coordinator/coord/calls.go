@@ -56,19 +56,20 @@ func (c *Coordinator) Leave(w *purgatory.Waiter, version int16, q *wire.LeaveGro
 // *wire.OffsetCommitResponse. Where one of them does not exist any more the
 // caller has to look again: COORDINATOR_LOAD_IN_PROGRESS.
 func (c *Coordinator) Commit(w *purgatory.Waiter, version int16, q *wire.OffsetCommitRequest) *Ticket {
-	// What goes later than this look is forgotten later than this commit.
-	gone := func() kafka.ErrorCode {
-		image := c.o.Image()
-		for i := range q.Topics {
-			if image.TopicByID(q.Topics[i].TopicID) == nil {
-				return kafka.ErrCoordinatorLoadInProgress
-			}
-		}
-		return kafka.ErrNone
-	}
 	return c.shardOf(q.Group).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Commit(now, id, group.CommitRequest{OffsetCommitRequest: q, Version: version})
-	}, gone)
+	}, func() kafka.ErrorCode { return c.topicsGone(q) })
+}
+
+// topicsGone is the check of a commit. What goes later than this look is forgotten later than the commit.
+func (c *Coordinator) topicsGone(q *wire.OffsetCommitRequest) kafka.ErrorCode {
+	image := c.o.Image()
+	for i := range q.Topics {
+		if image.TopicByID(q.Topics[i].TopicID) == nil {
+			return kafka.ErrCoordinatorLoadInProgress
+		}
+	}
+	return kafka.ErrNone
 }
 
 // DeleteOffsets handles OffsetDelete: *wire.OffsetDeleteResponse.

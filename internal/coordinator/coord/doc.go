@@ -29,6 +29,7 @@
 //	coord.go    Coordinator, the internal topic
 //	groups.go   the machine of one partition, as the host sees it
 //	calls.go    the requests
+//	transactions.go  offsets in transactions, and their markers
 //	clean.go    what keeps the internal topic small
 //	removed.go  the trace that removed offsets leave
 //	expire.go   offsets expire, by settings that the controller has confirmed

@@ -5,12 +5,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/producer"
 )
 
 // Every call names the waiter that is told when the outcome is there; it must wait for one arrival per
 // ticket. A nil shard is one that is not here.
 
-// callsMax is the most calls that one partition owes an answer. What comes above
+// callsMax is the most calls that one partition owes an answer, and appends that it waits for. What comes above
 // is told to come again.
 const callsMax = 100_000
 
@@ -22,21 +23,31 @@ type Check = func() kafka.ErrorCode
 
 // Call hands a request to the machine, whatever room the log has.
 func (s *Shard[M, A]) Call(w *purgatory.Waiter, ask Ask[M, A], checks ...Check) *Ticket {
-	return s.call(w, effect.NoRoom, ask, checks)
+	return s.call(w, effect.NoRoom, nil, ask, checks)
 }
 
 // CallWrite hands a request that writes to the machine, while the log has room: a machine whose append is
 // refused is lost, with all that its other clients are about, and what has no room can be refused before.
 func (s *Shard[M, A]) CallWrite(w *purgatory.Waiter, ask Ask[M, A], checks ...Check) *Ticket {
-	return s.call(w, effect.HasRoom, ask, checks)
+	return s.call(w, effect.HasRoom, nil, ask, checks)
 }
 
 // CallReserve is CallWrite for a request whose records may use the disk reserve.
 func (s *Shard[M, A]) CallReserve(w *purgatory.Waiter, ask Ask[M, A], checks ...Check) *Ticket {
-	return s.call(w, effect.ReserveOnly, ask, checks)
+	return s.call(w, effect.ReserveOnly, nil, ask, checks)
 }
 
-func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, ask Ask[M, A], checks []Check) *Ticket {
+// CallInTransaction is CallWrite for a request whose records are part of a producer's transaction, which claim proves.
+// Whether that is still open is decided before the machine sees the request, so a fenced producer costs nobody else
+// anything. No marker comes in between: all go through CallAfter. The codes are those of partition.Transactions.Admit.
+func (s *Shard[M, A]) CallInTransaction(w *purgatory.Waiter, claim producer.Claim, ask Ask[M, A], checks ...Check) *Ticket {
+	admit := func() kafka.ErrorCode {
+		return partition.TransactionsOf(s.part).Admit(claim, claim.Txn.Producer, claim.Txn.Epoch)
+	}
+	return s.call(w, effect.HasRoom, &claim, ask, append([]Check{admit}, checks...))
+}
+
+func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, claim *producer.Claim, ask Ask[M, A], checks []Check) *Ticket {
 	room, code := s.enter()
 	if code != kafka.ErrNone {
 		return Refused(w, code)
@@ -55,7 +66,7 @@ func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, ask Ask[M, A]
 	t := s.ticketLocked(w)
 	s.mu.calls[t.id] = t
 	now := s.beginLocked(room)
-	s.doLocked(ask(s.mu.machine, now, t.id))
+	s.doLocked(ask(s.mu.machine, now, t.id), claim)
 	return t
 }
 
@@ -80,7 +91,7 @@ func (s *Shard[M, A]) CallAfter(w *purgatory.Waiter, write Write, ask Ask[M, A])
 	t := s.ticketLocked(w)
 	s.mu.calls[t.id] = t
 	now := s.beginLocked(room)
-	s.doLocked(ask(s.mu.machine, now, t.id))
+	s.doLocked(ask(s.mu.machine, now, t.id), nil)
 	return t
 }
 
@@ -136,7 +147,7 @@ func (s *Shard[M, A]) enter() (effect.Room, kafka.ErrorCode) {
 	case s.mu.state == loading:
 	case s.mu.state == dead, admits == kafka.ErrNotLeaderOrFollower: // also one that is cut off: somebody else may lead
 		code = kafka.ErrNotCoordinator
-	case len(s.mu.calls) < callsMax:
+	case len(s.mu.calls)+len(s.mu.batches) < callsMax:
 		return s.room(admits), kafka.ErrNone
 	}
 	s.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/producer"
 )
 
 // waiting is what leaves together.
@@ -26,16 +27,16 @@ type batch[A any] struct {
 	waiting[A]
 }
 
-// doLocked executes effects: append, then reply and act.
-func (s *Shard[M, A]) doLocked(e effect.Effects[A]) {
+// doLocked executes effects: append, then reply and act. claim is that of a call in a transaction.
+func (s *Shard[M, A]) doLocked(e effect.Effects[A], claim *producer.Claim) {
 	if s.h.o.Used != nil {
 		s.h.o.Used(s.mu.machine, e)
 	}
 	if len(e.Records) > 0 {
 		invariant.Check(e.Seq == s.mu.last+1, "effects %d after %d", e.Seq, s.mu.last)
 		if s.h.o.Faults.commitEarly() {
-			s.appendLateLocked(e)
-		} else if code := s.appendLocked(e); code != kafka.ErrNone {
+			s.appendLateLocked(e, claim)
+		} else if code := s.appendLocked(e, claim); code != kafka.ErrNone {
 			s.dropLocked("append: "+code.Error(), retryAfter)
 			return
 		}
@@ -54,7 +55,8 @@ func (s *Shard[M, A]) doLocked(e effect.Effects[A]) {
 }
 
 // appendLocked appends the records of effects as one batch, with the wall clock's time.
-func (s *Shard[M, A]) appendLocked(e effect.Effects[A]) kafka.ErrorCode {
+func (s *Shard[M, A]) appendLocked(e effect.Effects[A], claim *producer.Claim) kafka.ErrorCode {
+	invariant.Check((e.Transaction != nil) == (claim != nil), "records of transaction %v with the claim %v", e.Transaction, claim)
 	var options record.Options
 	if p := e.Transaction; p != nil {
 		options = record.Options{Transactional: true, Producer: &record.Producer{ID: p.ID, Epoch: p.Epoch}}
@@ -64,7 +66,7 @@ func (s *Shard[M, A]) appendLocked(e effect.Effects[A]) kafka.ErrorCode {
 	for _, r := range e.Records {
 		s.mu.builder.Append(now, r.Key, r.Value)
 	}
-	return s.appendBuiltLocked(e.Seq, partition.AppendRequest{})
+	return s.appendBuiltLocked(e.Seq, partition.AppendRequest{Reserve: e.Reserve, Claim: claim})
 }
 
 // AppendCopies appends records that say what the log says already, so the machine does not hear of them. pick

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/platform/plant"
+	"holdfast/internal/storage/producer"
 )
 
 // Faults are planted on purpose, in builds made for proving that the rigs can
@@ -26,13 +27,13 @@ func (f Faults) commitAtLeader() bool { return f.Plants(f.CommitAtLeader) }
 const writtenLate = 30 * time.Millisecond
 
 // appendLateLocked answers now and writes later.
-func (s *Shard[M, A]) appendLateLocked(e effect.Effects[A]) {
+func (s *Shard[M, A]) appendLateLocked(e effect.Effects[A], claim *producer.Claim) {
 	s.mu.committed, s.mu.last = e.Seq, e.Seq
 	s.h.o.Clock.AfterFunc(writtenLate, func() {
 		s.mu.Lock()
 		defer s.unlock()
 		if s.mu.state == active {
-			_ = s.appendLocked(e) // it was answered already
+			_ = s.appendLocked(e, claim) // it was answered already
 		}
 	})
 }

@@ -126,8 +126,11 @@ func (s *Shard[M, A]) unlock() {
 // room is what the log takes, given what the partition says to an ordinary append. Refusals that do not
 // pass by themselves count as room: the append fails, and the shard goes.
 func (s *Shard[M, A]) room(admits kafka.ErrorCode) effect.Room {
-	if admits != kafka.ErrNotEnoughReplicas {
+	switch {
+	case admits != kafka.ErrNotEnoughReplicas:
 		return effect.HasRoom
+	case partition.TransactionsOf(s.part).Admits() == kafka.ErrNone:
+		return effect.ReserveOnly
 	}
 	return effect.NoRoom
 }
@@ -142,7 +145,7 @@ func (s *Shard[M, A]) beginLocked(room effect.Room) kafka.Timestamp {
 // commandLocked uses the machine without a call.
 func (s *Shard[M, A]) commandLocked(command func(m M, now kafka.Timestamp) effect.Effects[A]) {
 	now := s.beginLocked(s.room(s.part.Admits()))
-	s.doLocked(command(s.mu.machine, now))
+	s.doLocked(command(s.mu.machine, now), nil)
 }
 
 // activate begins to answer with a loaded machine.
