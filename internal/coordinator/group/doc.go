@@ -7,8 +7,7 @@
 // What it is not: it does not choose which broker or partition a group lives on
 // (coord does), it does not assign partitions to members (the leading member
 // does), it knows nothing of topics except their names and ids, and it speaks the
-// classic protocol only (no KIP-848). There are no transactions yet: offsets of a
-// transaction are neither taken nor replayed as pending.
+// classic protocol only (no KIP-848).
 //
 // # Writing, and what "after" means
 //
@@ -50,8 +49,9 @@
 //  4. Nobody commits for a generation that is over, for one whose assignment is
 //     not there yet, as a static instance that was replaced, or without being a
 //     member while there are any.
-//  5. The state is, for every key, what the last record of that key says. No record
-//     needs another one, so every compaction of the log replays to the same state.
+//  5. The state is, for every key, what the last committed record of that key says: the
+//     last in the log, not the one whose marker came last. No record needs another one
+//     but its marker, so every compaction of the log replays to the same state.
 //  6. No input fails a replay except damage (*CorruptionError), and what is newer
 //     than this version is skipped and counted.
 //  7. No offset expires while its group has members. Otherwise KIP-211, counted
@@ -64,6 +64,9 @@
 //     a generation begins or ends: then it is proportional to it, once.
 //  11. Deadlines count by the time of the calls, which passes evenly; what is in the
 //     log counts by the wall clock (SetWall).
+//  12. An offset of a transaction is given to nobody before its commit marker, and
+//     who asks for stable offsets gets none of that partition meanwhile. Only a later
+//     commit, or the deletion of its topic, group or offset, takes it away.
 //
 // Invariants 1 to 4 and 7 are tried on all sequences of a few actions by
 // model_test.go, and mutants_test.go shows that the model notices when one of
@@ -102,6 +105,8 @@
 //	rebalance.go     the phases: gather, begin a generation, become empty
 //	member_calls.go  SyncGroup, Heartbeat, LeaveGroup
 //	offsets.go       OffsetCommit, OffsetDelete, DeleteGroups
+//	txn_commit.go    TxnOffsetCommit, and markers
+//	pending.go       offsets of open transactions
 //	fetch.go         OffsetFetch
 //	reads.go         DescribeGroups, ListGroups
 //	summary.go       what metrics show of a group
