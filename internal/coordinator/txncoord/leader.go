@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"holdfast/internal/coordinator/host"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
@@ -41,6 +42,9 @@ func (l leader) end(w *purgatory.Waiter, in *wire.WriteMarkersRequestMarker) out
 		CoordinatorEpoch: in.CoordinatorEpoch, LeaderEpoch: kafka.LeaderEpoch(in.LeaderEpoch)}
 	m.Txn = producer.Txn{Producer: kafka.ProducerID(in.ProducerID), Epoch: kafka.ProducerEpoch(in.ProducerEpoch),
 		Number: in.Number, Version: in.Version}
+	if p.Topic() == kafka.OffsetsTopic {
+		return ticketed(l.o.Groups.Mark(w, p.ID().Partition, m))
+	}
 	return ending(w, p, partition.TransactionsOf(p).End(m, w))
 }
 
@@ -49,8 +53,13 @@ const resolveLimit = 5 * time.Second
 
 // resolve ends a transaction in doubt without its coordinator.
 func (l leader) resolve(ctx context.Context, t *open, commit bool) kafka.ErrorCode {
+	var code outcome
 	w := expect(1)
-	code := ending(w.Waiter, t.partition, partition.TransactionsOf(t.partition).Resolve(t.Producer, t.First, commit, w.Waiter))
+	if t.partition.Topic() == kafka.OffsetsTopic {
+		code = ticketed(l.o.Groups.Resolve(w.Waiter, t.partition.ID().Partition, t.Producer, t.First, commit))
+	} else {
+		code = ending(w.Waiter, t.partition, partition.TransactionsOf(t.partition).Resolve(t.Producer, t.First, commit, w.Waiter))
+	}
 	l.o.Flush()
 	w.await(ctx, l.o.Clock, resolveLimit)
 	return code()
@@ -66,4 +75,8 @@ func ending(w *purgatory.Waiter, p *partition.Partition, e partition.Ending) out
 		}
 		return p.Outcome(e.Receipt, partition.WaitISR)
 	}
+}
+
+func ticketed(t *host.Ticket) outcome {
+	return func() kafka.ErrorCode { return outcomeOf(t, kafka.ErrRequestTimedOut).Code }
 }

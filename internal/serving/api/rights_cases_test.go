@@ -174,6 +174,8 @@ func topicPartitionsOf(names ...string) func(*groundwork) kmsg.Request {
 
 func groupRights() []entitled {
 	return []entitled{
+		{"28_txn_offset_commit", []right{onTransaction(mayWrite, "x"), onGroup(mayRead, "g"), onTopic(mayRead, "t")}, txnCommitTo("g")},
+		{"28_txn_offset_commit_group", []right{onTransaction(mayWrite, "x"), onTopic(mayRead, "t")}, txnCommitTo("g")},
 		{"08_offset_commit", []right{onGroup(mayRead, "g"), onTopic(mayRead, "t")}, commitTo("g")},
 		{"08_offset_commit_topics", []right{onTopic(mayRead, "t")}, commitTo("g")},
 		{"09_offset_fetch", []right{onGroup(mayDescribe, "g"), onTopic(mayDescribe, "t")}, offsetsOf(theTopics...)},
@@ -247,6 +249,21 @@ func commitTo(group string) func(*groundwork) kmsg.Request {
 			p.Partition, p.Offset, p.Metadata = 0, 1, text("")
 			q.Topics = append(q.Topics, kmsg.OffsetCommitRequestTopic{Topic: theTopics[i], TopicID: id,
 				Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}})
+		}
+		return q
+	}
+}
+
+// txnCommitTo is a commit of a producer that was never initialised.
+func txnCommitTo(group string) func(*groundwork) kmsg.Request {
+	return func(*groundwork) kmsg.Request {
+		q := kmsg.NewPtrTxnOffsetCommitRequest()
+		q.TransactionalID, q.Group, q.ProducerID, q.Generation = "x", group, 7, -1
+		for _, name := range theTopics {
+			p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
+			p.Offset, p.Metadata = 1, text("")
+			q.Topics = append(q.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: name,
+				Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{p}})
 		}
 		return q
 	}

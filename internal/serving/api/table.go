@@ -47,6 +47,7 @@ func served() []handler {
 		{key: wire.KeyAddOffsetsToTxn, min: 0, max: 4, advertised: 0, order: Overlaps, begin: txnHandler(txnCall.addOffsets)},
 		{key: wire.KeyEndTxn, min: 0, max: 5, advertised: 0, order: Overlaps, begin: txnHandler(txnCall.endTxn)},
 		{key: wire.KeyWriteTxnMarkers, min: 1, max: 2, advertised: 1, order: Alone, begin: txnHandler(txnCall.writeMarkers)},
+		{key: wire.KeyTxnOffsetCommit, min: 0, max: 5, advertised: 0, order: Overlaps, begin: txnHandler(txnCall.commitOffsets)},
 		{key: wire.KeyDescribeACLs, min: 1, max: 3, advertised: 1, order: Overlaps, begin: (*API).describeACLs},
 		{key: wire.KeyCreateACLs, min: 1, max: 3, advertised: 1, order: Alone, begin: (*API).createACLs},
 		{key: wire.KeyDeleteACLs, min: 1, max: 3, advertised: 1, order: Alone, begin: (*API).deleteACLs},

@@ -1,0 +1,112 @@
+package api
+
+// TxnOffsetCommit, key 28, versions 0 to 5.
+//
+//	2 leader epoch (KIP-320); 3 flexible; member and generation (KIP-447); 4 TRANSACTION_ABORTABLE (KIP-890)
+//	5 transaction version 2: the group's partition of __consumer_offsets joins the transaction by itself
+//
+// Behaviours: it is answered when the offsets are as durable as any acknowledged record; they count once the transaction
+// commits. A transaction's first commit in a partition of __consumer_offsets is verified with its coordinator, in the
+// connection's reader, so that commits keep their order. Partitions that do not exist are refused one by one.
+//
+// Deviations from Apache Kafka:
+//   - Below version 5, a commit that comes on an older connection than the producer's last one closes that connection.
+//   - On a full disk the answer is COORDINATOR_NOT_AVAILABLE until there is space.
+
+import (
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/storage/producer"
+)
+
+// txnCommitAdds is the first version that is not preceded by AddOffsetsToTxn.
+const txnCommitAdds = 5
+
+func (c txnCall) commitOffsets(q *wire.TxnOffsetCommitRequest) (*Reply, Pending) {
+	r, plain := c.request, asOffsetCommit(q)
+	code := c.refusal(q.TransactionalID)
+	if code == kafka.ErrNone {
+		code = c.lacks("Group", q.Group)
+	}
+	if code == kafka.ErrNone && q.Group == "" {
+		code = kafka.ErrInvalidGroupID
+	}
+	if code != kafka.ErrNone {
+		refused := &committing{q: plain, refused: make([]map[int32]kafka.ErrorCode, len(plain.Topics))}
+		return c.now(c.offsetsAnswer(q, refused, coord.Outcome{Code: code}))
+	}
+	parts := newCommitting(c.a, r, plain)
+	if len(parts.known) == 0 {
+		return c.now(c.offsetsAnswer(q, parts, coord.Outcome{}))
+	}
+	by := effect.Producer{ID: kafka.ProducerID(q.ProducerID), Epoch: kafka.ProducerEpoch(q.ProducerEpoch)}
+	joining, code := c.joinTransaction(q, by)
+	if code != kafka.ErrNone {
+		return c.now(c.offsetsAnswer(q, parts, coord.Outcome{Code: code}))
+	}
+	accepted := *plain
+	accepted.Topics = parts.known
+	g := c.a.newGrouped(r, 1, c.a.settings().OffsetsCommitTimeout)
+	ticket := joining.Commit(g.waiter, group.TxnCommitRequest{Producer: by, Connection: r.Conn.Number,
+		CommitRequest: group.CommitRequest{OffsetCommitRequest: &accepted, Version: r.Header.Version}})
+	return g.await(func(outcomes []coord.Outcome) wire.Message { return c.offsetsAnswer(q, parts, outcomes[0]) }, ticket)
+}
+
+// joinTransaction makes sure that the group's partition of the internal topic belongs to the producer's open transaction.
+func (c txnCall) joinTransaction(q *wire.TxnOffsetCommitRequest, by effect.Producer) (coord.Joining, kafka.ErrorCode) {
+	j, code := c.a.o.Coord.BeginTransactional(q.Group, q.TransactionalID, by)
+	if code != kafka.ErrNone || !j.Verify {
+		return j, code
+	}
+	ctx, cancel := inReader()
+	defer cancel()
+	claim := txncoord.Claim{Partition: j.Partition, LeaderEpoch: j.Claim.Guard.LeaderEpoch, ProducerID: by.ID, ProducerEpoch: by.Epoch}
+	verdict := c.a.o.Verifier.Verify(ctx, q.TransactionalID, c.request.Header.Version >= txnCommitAdds, []txncoord.Claim{claim})[0]
+	j.Claim.Txn = producer.Txn{Producer: by.ID, Epoch: by.Epoch, Number: verdict.Number, Version: verdict.Version}
+	return j, verdict.Code
+}
+
+// offsetsAnswer is the response to q. The outcome's code may be of either coordinator, or of the partition.
+func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing, o coord.Outcome) *wire.TxnOffsetCommitResponse {
+	if _, old := o.Value.(group.OldConnection); old {
+		c.request.Conn.End("offsets of a transaction came after later ones on a newer connection, and may be meant for an earlier one")
+		o.Code = kafka.ErrNotCoordinator
+	}
+	switch o.Code {
+	case kafka.ErrNone, kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable: // about the group's coordinator
+	case kafka.ErrNotLeaderOrFollower:
+		o.Code = kafka.ErrNotCoordinator
+	default:
+		o.Code = kafka.ErrorCode(c.told(q.TransactionalID, txn.OffsetCommitError(o.Code, c.request.Header.Version)))
+	}
+	from, _ := o.Value.(*wire.OffsetCommitResponse)
+	out := wire.NewTxnOffsetCommitResponse()
+	for _, t := range parts.response(o.Code, from).Topics {
+		topic := wire.TxnOffsetCommitResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, wire.TxnOffsetCommitResponseTopicPartition(p))
+		}
+		out.Topics = append(out.Topics, topic)
+	}
+	return &out
+}
+
+// asOffsetCommit is what q has in common with an OffsetCommit.
+func asOffsetCommit(q *wire.TxnOffsetCommitRequest) *wire.OffsetCommitRequest {
+	plain := wire.NewOffsetCommitRequest()
+	plain.Group, plain.Generation, plain.MemberID, plain.InstanceID = q.Group, q.Generation, q.MemberID, q.InstanceID
+	for _, t := range q.Topics {
+		topic := wire.OffsetCommitRequestTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, wire.OffsetCommitRequestTopicPartition{Partition: p.Partition, Offset: p.Offset,
+				LeaderEpoch: p.LeaderEpoch, Metadata: p.Metadata})
+		}
+		plain.Topics = append(plain.Topics, topic)
+	}
+	return &plain
+}
