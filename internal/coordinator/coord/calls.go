@@ -14,8 +14,8 @@ import (
 // wait for one arrival per ticket.
 
 // Join handles JoinGroup: *wire.JoinGroupResponse. It may wait for other members.
-func (c *Coordinator) Join(w *purgatory.Waiter, caller group.Caller, version int16, q *wire.JoinGroupRequest) *Ticket {
-	r := group.JoinRequest{JoinGroupRequest: q, Version: version, Caller: caller,
+func (c *Coordinator) Join(w *purgatory.Waiter, caller group.Caller, who kafka.Principal, version int16, q *wire.JoinGroupRequest) *Ticket {
+	r := group.JoinRequest{JoinGroupRequest: q, Version: version, Caller: caller, Principal: who,
 		NewMemberID: group.MemberIDPrefix(caller.ClientID, q.InstanceID) + "-" + c.freshUUID()}
 	return c.shardOf(q.Group).Call(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Join(now, id, r)

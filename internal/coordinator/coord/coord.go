@@ -57,6 +57,7 @@ type Coordinator struct {
 	o        Options
 	host     *host.Host[*groups, group.Removed]
 	settings func() *config.Broker
+	assigner *assigner
 	group    sync.WaitGroup
 	// members and offsets are what all machines hold, in bytes; warned is when the
 	// log last said that it is too much, in milliseconds.
@@ -71,7 +72,7 @@ func New(o Options) *Coordinator {
 
 // newOn is New with the parts of a broker that calls need.
 func newOn(o Options, partitions host.Partitions, settings func() *config.Broker, wall func() kafka.Timestamp) *Coordinator {
-	c := &Coordinator{o: o, settings: settings}
+	c := &Coordinator{o: o, settings: settings, assigner: newAssigner()}
 	c.host = host.New(host.Options[*groups, group.Removed]{
 		Topic: OffsetsTopic, Noun: "consumer groups", Broker: partitions, Image: o.Image, Submit: o.Submit,
 		Wall: wall, Clock: o.Clock, Log: o.Log, Faults: o.Faults.Faults,
@@ -84,7 +85,10 @@ func newOn(o Options, partitions host.Partitions, settings func() *config.Broker
 func (c *Coordinator) Reconciled() { c.host.Reconciled() }
 
 // Changed tells that the metadata has moved to image. It never waits.
-func (c *Coordinator) Changed(delta meta.Delta, image *meta.Image) { c.host.Changed(delta, image) }
+func (c *Coordinator) Changed(delta meta.Delta, image *meta.Image) {
+	c.host.Changed(delta, image)
+	c.assigner.changed(delta, image)
+}
 
 // TopicCommand makes the internal topic as the broker's settings want it.
 func TopicCommand(settings *config.Broker) controller.CreateTopics {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"holdfast/internal/config"
+	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/protocol/kafka"
@@ -34,7 +35,14 @@ func (c *Coordinator) newGroups(s *shard) *groups {
 		InitialDelay: b.InitialRebalanceDelay, OffsetRetention: b.OffsetsRetention, RetentionCheck: b.OffsetsRetentionCheck,
 		MaxMetadata: b.OffsetMetadataMax, MaxBatchBytes: int(min(int64(topic.MaxMessageBytes), topic.SegmentBytes)),
 	}
-	return &groups{Machine: group.New(settings), c: c, shard: s}
+	m := &groups{c: c, shard: s}
+	settings.Surroundings = surroundings{m}
+	settings.Consumer = consumer.Settings{
+		MaxSize: b.ConsumerGroups.MaxSize, Assignors: b.ConsumerGroups.Assignors,
+		Upgrade: b.ConsumerGroups.Upgrade, Downgrade: b.ConsumerGroups.Downgrade,
+	}
+	m.Machine = group.New(settings)
+	return m
 }
 
 // Replay applies a record of the log.
@@ -59,6 +67,7 @@ func (m *groups) used(e group.Effects) {
 	}
 	m.count(m.Weight())
 	m.warn()
+	m.c.assigner.add(m.shard, m.Consumers().TakeJobs())
 }
 
 func (m *groups) dropped() { m.count(group.Weight{}) }

@@ -11,6 +11,21 @@ func (c *Coordinator) Start() {
 	c.host.Start()
 	c.group.Go(func() { c.runClean(ctx) })
 	c.group.Go(func() { c.runExpire(ctx) })
+	c.group.Go(func() { c.runAssign(ctx) })
+}
+
+// runAssign gives each target assignment a goroutine, so that a slow one holds up no other group.
+func (c *Coordinator) runAssign(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.assigner.kick:
+		}
+		for _, a := range c.assigner.take(c.host.Shards()) {
+			c.group.Go(func() { c.assign(ctx, a) })
+		}
+	}
 }
 
 // runExpire is the goroutine that lets offsets expire. It waits for the controller, and groups must not.

@@ -114,7 +114,7 @@ func TestCodec_KafkasOwnGroups(t *testing.T) {
 func TestReplay_SkipsWhatIsNewer(t *testing.T) {
 	m := New(testSettings())
 	for _, kv := range [][2][]byte{
-		{unhex(t, "0003000267310005"), {1}},                                    // a kind of another protocol, whatever it holds
+		{unhex(t, "000b000267310005"), {1}},                                    // a kind of another protocol, whatever it holds
 		{unhex(t, "7fff"), nil},                                                // one that nobody knows yet
 		{encodeGroupKey("g"), unhex(t, "000500")},                              // a newer group value
 		{encodeOffsetKey("g", kafka.TopicPartition{Topic: "t"}), {0, 9, 1, 2}}, // a newer offset value

@@ -58,6 +58,8 @@ type JoinRequest struct {
 	*wire.JoinGroupRequest
 	Version int16
 	Caller  Caller
+	// Principal decides which topics a group of the consumer protocol assigns to the member.
+	Principal kafka.Principal
 	// NewMemberID is a fresh id, unique for ever, drawn for every request; it is
 	// used only when a new member needs one. See MemberIDPrefix.
 	NewMemberID string

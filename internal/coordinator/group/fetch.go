@@ -19,6 +19,11 @@ func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read
 	if g == nil {
 		g = newGroup(r.Group)
 	}
+	if g.consumer != nil {
+		if answer.ErrorCode = int16(g.consumer.CheckFetch(r.MemberID, r.MemberEpoch)); answer.ErrorCode != 0 {
+			return Read[wire.OffsetFetchResponseGroup]{After: m.seq, Value: answer}
+		}
+	}
 	if r.Topics == nil {
 		answer.Topics = g.fetchAll(requireStable)
 	} else {

@@ -28,6 +28,9 @@ func (o *operation) join(call CallID, r *JoinRequest) {
 		return
 	}
 	g := o.groups[r.Group]
+	if g != nil && g.consumer != nil && o.delegate(g).join(call, r) {
+		return
+	}
 	if g == nil && r.MemberID != "" {
 		o.refuseJoin(call, r.MemberID, kafka.ErrUnknownMemberID)
 		return

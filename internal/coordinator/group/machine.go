@@ -3,6 +3,7 @@ package group
 import (
 	"time"
 
+	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 )
@@ -20,6 +21,10 @@ type Settings struct {
 	MaxBatchBytes    int           // most bytes of one Effects' records that an append takes; less than LeastBatchBytes counts as that
 	NewMemberTimeout time.Duration // how long a new member may wait in JoinGroup; 0 means Kafka's 5 min
 	GenerationFloor  int32         // new generations are above it, see kafka.LeaderEpoch.FoundingFloor
+
+	// These two are for groups of the consumer protocol.
+	Consumer     consumer.Settings
+	Surroundings Surroundings
 }
 
 // LeastBatchBytes is room for any record that must always be possible: a
@@ -29,17 +34,18 @@ const LeastBatchBytes = 256 << 10
 // Machine is the state of one partition of __consumer_offsets. Its methods are
 // called one after the other, with a time that does not go back.
 type Machine struct {
-	settings Settings
-	groups   map[string]*group
-	timers   timers
-	seq      Seq // of the newest records
-	skipped  int
-	loaded   bool
-	weight   Weight
-	limit    Weight
-	crowded  int
-	wall     kafka.Timestamp // see SetWall; 0: it says what the calls say
-	believed kafka.Timestamp // see SetWall
+	settings  Settings
+	groups    map[string]*group
+	consumers Consumers
+	timers    timers
+	seq       Seq // of the newest records
+	skipped   int
+	loaded    bool
+	weight    Weight
+	limit     Weight
+	crowded   int
+	wall      kafka.Timestamp // see SetWall; 0: it says what the calls say
+	believed  kafka.Timestamp // see SetWall
 
 	nextCheck kafka.Timestamp // of the offsets' retention
 	doomed    []TopicRef      // topics that are gone, for the next sweep
@@ -56,8 +62,10 @@ func New(settings Settings) *Machine {
 	if settings.NewMemberTimeout <= 0 {
 		settings.NewMemberTimeout = 5 * time.Minute
 	}
-	return &Machine{settings: settings, groups: map[string]*group{}, limit: NoLimit,
+	m := &Machine{settings: settings, groups: map[string]*group{}, limit: NoLimit,
 		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}}
+	m.consumers.m = m
+	return m
 }
 
 // SetWall tells what the wall clock says, for all calls until it is told again.

@@ -30,6 +30,9 @@ func (o *operation) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCode 
 	if g == nil || g.phase == empty {
 		return kafka.ErrUnknownMemberID
 	}
+	if g.consumer != nil {
+		return o.delegate(g).sync(call, r)
+	}
 	m, code := g.validate(r.MemberID, r.InstanceID)
 	switch {
 	case code != kafka.ErrNone:
@@ -108,6 +111,9 @@ func (o *operation) heartbeat(r *wire.HeartbeatRequest) kafka.ErrorCode {
 	if g == nil {
 		return kafka.ErrUnknownMemberID
 	}
+	if g.consumer != nil {
+		return o.delegate(g).classicHeartbeat(r)
+	}
 	m, code := g.validate(r.MemberID, r.InstanceID)
 	if code != kafka.ErrNone {
 		return code
@@ -170,6 +176,9 @@ func (o *operation) leave(g *group, members []wire.LeaveGroupRequestMember) []wi
 }
 
 func (o *operation) leaveOne(g *group, who *wire.LeaveGroupRequestMember) kafka.ErrorCode {
+	if g.consumer != nil {
+		return o.delegate(g).leave(who)
+	}
 	if who.MemberID == "" {
 		// An administrator removes a static member without knowing its id.
 		if who.InstanceID == nil || g.static[*who.InstanceID] == nil {

@@ -53,6 +53,8 @@ func (o *operation) checkCommit(r *CommitRequest) (*group, kafka.ErrorCode) {
 		return g, kafka.ErrNone
 	case r.Generation < 0 && r.MemberID == "" && r.InstanceID == nil:
 		return nil, kafka.ErrUnknownMemberID // only members commit while there are any
+	case g.consumer != nil:
+		return g, o.consumers.checkCommit(g, r)
 	}
 	m, code := g.validate(r.MemberID, r.InstanceID)
 	switch {
@@ -265,6 +267,10 @@ func (o *operation) deleteGroup(g *group) kafka.ErrorCode {
 
 // bury ends a group that has no members and no offsets.
 func (o *operation) bury(g *group) {
+	if g.consumer != nil {
+		o.record(g.consumer.Tombstones()[0].Key, nil) // without members it has one record
+		g.consumer = nil
+	}
 	if g.saved {
 		o.record(encodeGroupKey(g.name), nil)
 		g.saved = false

@@ -10,9 +10,6 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// groupType is what ListGroups calls the groups of this machine.
-const groupType = "classic"
-
 // describeNamesMissing is the first version of DescribeGroups that is told that a
 // group does not exist (KIP-1043).
 const describeNamesMissing = 6
@@ -22,6 +19,8 @@ func (m *Machine) Describe(version int16, name string) Read[wire.DescribeGroupsR
 	answer := wire.DescribeGroupsResponseGroup{Group: name, State: dead, AuthorizedOperations: -2147483648}
 	g := m.groups[name]
 	switch {
+	case g != nil && g.consumer != nil:
+		g.consumer.DescribeClassic(m.consumers.step(name, 0), &answer)
 	case g != nil:
 		g.describe(&answer)
 	case version >= describeNamesMissing:
@@ -53,26 +52,25 @@ func (g *group) describe(to *wire.DescribeGroupsResponseGroup) {
 // by name. Filters do not mind upper and lower case.
 func (m *Machine) List(r *wire.ListGroupsRequest) Read[[]wire.ListGroupsResponseGroup] {
 	groups := []wire.ListGroupsResponseGroup{}
-	var wanted [len(phaseNames)]bool // the filter may be long, and there may be many groups
-	for p := range wanted {
-		wanted[p] = len(r.StatesFilter) == 0 || contains(r.StatesFilter, phase(p).String())
-	}
-	if len(r.TypesFilter) == 0 || contains(r.TypesFilter, groupType) {
-		for _, name := range m.names() {
-			g := m.groups[name]
-			if !wanted[g.phase] {
-				continue
-			}
-			groups = append(groups, wire.ListGroupsResponseGroup{
-				Group: name, ProtocolType: g.protocolType, GroupState: g.phase.String(), GroupType: groupType,
-			})
+	types, states := filter(r.TypesFilter), filter(r.StatesFilter)
+	for _, name := range m.names() {
+		g := m.groups[name]
+		if kind, state, _ := g.shown(); types(kind) && states(state) {
+			groups = append(groups, wire.ListGroupsResponseGroup{Group: name, ProtocolType: g.protocolType, GroupState: state, GroupType: kind})
 		}
 	}
 	return Read[[]wire.ListGroupsResponseGroup]{After: m.seq, Value: groups}
 }
 
-func contains(filter []string, name string) bool {
-	return slices.ContainsFunc(filter, func(s string) bool { return strings.EqualFold(s, name) })
+// filter tells whether a word passes a list. It remembers its answers: the list may be long, and there may be many groups.
+func filter(list []string) func(word string) bool {
+	passes := map[string]bool{}
+	return func(word string) bool {
+		if _, known := passes[word]; !known {
+			passes[word] = len(list) == 0 || slices.ContainsFunc(list, func(s string) bool { return strings.EqualFold(s, word) })
+		}
+		return passes[word]
+	}
 }
 
 // Topics lists the topics that have offsets, by name and id, so that the shell

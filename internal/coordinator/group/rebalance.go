@@ -58,6 +58,8 @@ func (o *operation) rebalance(g *group) {
 // phaseEnds is called when the deadline of g's phase has come.
 func (o *operation) phaseEnds(g *group) {
 	switch {
+	case g.consumer != nil:
+		o.delegate(g).tick()
 	case g.phase == preparing && g.initial && g.joinedMore && g.delayLeft > 0:
 		// Members keep coming: wait for more of them, up to the rebalance timeout.
 		g.joinedMore = false

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
@@ -55,6 +56,9 @@ func (m *Machine) replayPending(r effect.Stored) error {
 // the log gives the same state.
 func (m *Machine) Replay(key, value []byte, timestamp kafka.Timestamp) error {
 	invariant.Check(!m.loaded, "group: replay after Loaded")
+	if consumer.Takes(key) {
+		return m.consumers.apply(Record{Key: key, Value: value}, timestamp)
+	}
 	k, err := decodeKey(key)
 	if err != nil {
 		return err
@@ -132,7 +136,7 @@ func (g *group) restore(s *saved) {
 	g.leader = ""
 	if g.first != nil {
 		g.phase = stable
-		g.leader = g.first.id
+		g.leader, g.leaderless = g.first.id, s.leader == nil
 	}
 	if s.leader != nil && g.members[*s.leader] != nil {
 		g.leader = *s.leader
@@ -160,18 +164,19 @@ func (g *group) restoreMember(s *saved, from *savedMember) {
 }
 
 // Loaded ends the replay: members get a fresh session from now, and a group that
-// is larger than is allowed now has to rebalance.
+// is larger than is allowed now, or has no leader, has to rebalance.
 func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 	invariant.Check(!m.loaded, "group: loaded twice")
 	m.loaded = true
 	m.nextCheck = now + millis(m.settings.RetentionCheck)
 	o := m.begin(now)
+	m.consumers.load(o)
 	for _, name := range m.names() {
 		g := m.groups[name]
 		for member := g.first; member != nil; member = member.next {
 			o.renew(member)
 		}
-		if len(g.members) > m.settings.MaxSize {
+		if len(g.members) > m.settings.MaxSize || g.leaderless {
 			o.rebalance(g)
 		}
 	}
@@ -200,7 +205,7 @@ func (m *Machine) newGroup(name string) *group {
 
 // settle drops a group of which nothing is left.
 func (m *Machine) settle(g *group) {
-	if g.saved || g.phase != empty || len(g.members)+len(g.pending)+len(g.offsets) > 0 {
+	if g.saved || g.consumer != nil || g.phase != empty || len(g.members)+len(g.pending)+len(g.offsets) > 0 {
 		return
 	}
 	m.timers.cancel(&g.deadline)

@@ -3,6 +3,7 @@ package group
 import (
 	"slices"
 
+	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -16,12 +17,28 @@ const (
 	preparing
 	completing
 	stable
+	delegated // it has members, and g.consumer knows all about them
 )
 
-var phaseNames = [...]string{empty: "Empty", preparing: "PreparingRebalance", completing: "CompletingRebalance", stable: "Stable"}
+var phaseNames = [...]string{empty: "Empty", preparing: "PreparingRebalance", completing: "CompletingRebalance", stable: "Stable",
+	delegated: "Delegated"}
 
 // dead is the state that is shown for a group that does not exist.
 const dead = "Dead"
+
+// The types of groups in ListGroups.
+const (
+	typeClassic  = "classic"
+	typeConsumer = "consumer"
+)
+
+// shown is the type and the state of g as clients see them, and how many members it has.
+func (g *group) shown() (kind, state string, members int) {
+	if g.consumer != nil {
+		return typeConsumer, string(g.consumer.State()), g.consumer.Size()
+	}
+	return typeClassic, g.phase.String(), len(g.members)
+}
 
 func (p phase) String() string { return phaseNames[p] }
 
@@ -30,6 +47,8 @@ func (p phase) String() string { return phaseNames[p] }
 type group struct {
 	name  string
 	phase phase
+	// consumer is set for a group of the consumer protocol. Of the fields for classic members, such a group uses only deadline.
+	consumer *consumer.Group
 	// initial is set while the members of a group that was empty gather.
 	initial    bool
 	joinedMore bool            // a member came during the initial delay
@@ -41,6 +60,7 @@ type group struct {
 	protocolType string // "" for a group that never had members
 	protocol     *string
 	leader       string
+	leaderless   bool            // the record that it was restored from names none, see downgrade
 	since        kafka.Timestamp // when the phase began, by the wall clock
 
 	members     map[string]*member

@@ -38,6 +38,9 @@ func readTopics(metadata []byte, topics map[string]struct{}) bool {
 // subscribes reports whether members may be consuming the topic: when their
 // topics are not known, they may.
 func (g *group) subscribes(topic string) bool {
+	if g.consumer != nil {
+		return g.consumer.Subscribes(topic)
+	}
 	if g.subscribed == nil {
 		return g.protocolType == consumerProtocol
 	}

@@ -1,6 +1,9 @@
 package group
 
-import "holdfast/internal/protocol/kafka"
+import (
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/protocol/kafka"
+)
 
 // Summary is what a dashboard shows of a group. It may be ahead of what is
 // committed by what is under way: it answers no client.
@@ -23,7 +26,8 @@ type Position struct {
 func (m *Machine) Summaries(most int) (all []Summary, hidden int) {
 	for _, name := range m.names() {
 		g := m.groups[name]
-		s := Summary{Group: name, State: g.phase.String(), Members: len(g.members)}
+		s := Summary{Group: name}
+		_, s.State, s.Members = g.shown()
 		if len(m.transactions) > 0 {
 			s.Pending = g.pendingOffsets()
 			s.Pending = s.Pending[:min(len(s.Pending), most)]
@@ -42,10 +46,10 @@ func (m *Machine) Summaries(most int) (all []Summary, hidden int) {
 	return all, hidden
 }
 
-// IsQuiet reports whether no group of this partition is between two generations.
+// IsQuiet reports whether no group of this partition is between two generations, or moving partitions.
 func (m *Machine) IsQuiet() bool {
 	for _, g := range m.groups {
-		if g.phase == preparing || g.phase == completing {
+		if g.phase == preparing || g.phase == completing || g.phase == delegated && g.consumer.State() != consumer.Stable {
 			return false
 		}
 	}

@@ -70,6 +70,8 @@ func (o *operation) checkTxnMember(r *CommitRequest) (*group, kafka.ErrorCode) {
 		return nil, kafka.ErrIllegalGeneration
 	case r.Generation < 0 && (g.phase == empty || r.MemberID == "" && r.InstanceID == nil):
 		return g, kafka.ErrNone
+	case g.consumer != nil:
+		return g, o.consumers.checkCommit(g, r)
 	}
 	if _, code := g.validate(r.MemberID, r.InstanceID); code != kafka.ErrNone {
 		return nil, code

@@ -210,6 +210,7 @@ type ConsumerGroupDescribeResponseGroupMember struct {
 	SubscribedTopicRegex *string // nil is null
 	Assignment           Assignment
 	TargetAssignment     Assignment
+	HoldingMillis        int64 // tag 100, default -1
 	MemberEpoch          int32
 	MemberType           int8 // since version 1, default -1
 }
@@ -222,7 +223,7 @@ func NewConsumerGroupDescribeResponseGroupMember() (v ConsumerGroupDescribeRespo
 
 // Default sets every field to its default.
 func (v *ConsumerGroupDescribeResponseGroupMember) Default() {
-	*v = ConsumerGroupDescribeResponseGroupMember{MemberType: -1}
+	*v = ConsumerGroupDescribeResponseGroupMember{MemberType: -1, HoldingMillis: -1}
 }
 
 func (v *ConsumerGroupDescribeResponseGroupMember) decode(r *bin.Reader, version int16, flex bool) {
@@ -240,8 +241,20 @@ func (v *ConsumerGroupDescribeResponseGroupMember) decode(r *bin.Reader, version
 	if version >= 1 {
 		v.MemberType = r.Int8()
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.HoldingMillis = r.Int64()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -262,8 +275,20 @@ func (v *ConsumerGroupDescribeResponseGroupMember) append(dst []byte, version in
 	if version >= 1 {
 		dst = bin.AppendInt8(dst, v.MemberType)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasHoldingMillis := v.HoldingMillis != -1
+	if hasHoldingMillis {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasHoldingMillis {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.HoldingMillis)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

@@ -2,32 +2,61 @@ package api
 
 // ConsumerGroupHeartbeat, key 68, versions 0 and 1 (KIP-848).
 //
-// The request is offered because a librdkafka that does not find it looks for a broker that
-// has it, for ever and in silence.
+//	1 a pattern; the member brings its own id (KIP-1082)
 //
-// Deviations from Apache Kafka:
-//   - The new group protocol does not exist yet, and every request is answered with
-//     UNSUPPORTED_VERSION, as by a Kafka with group.version 0.
+// Behaviours: it is answered when what the reply says about its member is durable. The request is offered below the feature
+// level that has it, too: a librdkafka that does not find it looks for a broker that has it, for ever and in silence.
+//
+// Deviations from Apache Kafka: see package consumer.
 
 import (
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/group"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
+
+// noConsumerProtocol is what clients are told until the cluster has the feature level.
+const noConsumerProtocol = "this cluster does not have the consumer protocol of groups yet: run `holdfast cluster upgrade`, " +
+	"or set group.protocol=classic"
 
 func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 	q := wire.NewConsumerGroupHeartbeatRequest()
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
-	a.fail(r)
-	if code := a.refusal(r.Conn, wire.KeyConsumerGroupHeartbeat, "Group", q.Group); code != kafka.ErrNone {
-		out, why := wire.NewConsumerGroupHeartbeatResponse(), needs(r.Conn, wire.KeyConsumerGroupHeartbeat, "Group", q.Group)
-		out.ErrorCode, out.ErrorMessage = int16(code), &why
-		return respond(r, &out), nil
+	asked, no := checkedHeartbeat(a, r, &q)
+	if no != nil {
+		a.fail(r)
+		return respond(r, group.RefusedHeartbeat(no)), nil
 	}
-	why := "this broker supports only the classic protocol of consumer groups: set group.protocol=classic"
-	a.complain(r, kafka.ErrUnsupportedVersion, "", why)
-	out := wire.NewConsumerGroupHeartbeatResponse()
-	out.ErrorCode, out.ErrorMessage = int16(kafka.ErrUnsupportedVersion), &why
-	return respond(r, &out), nil
+	g := a.newGrouped(r, 1, groupWait)
+	return g.await(func(parts []coord.Outcome) wire.Message {
+		if parts[0].Code != kafka.ErrNone {
+			return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(parts[0].Code)}
+		}
+		return parts[0].Value.(*wire.ConsumerGroupHeartbeatResponse)
+	}, a.o.Coord.ConsumerHeartbeat(g.waiter, asked))
+}
+
+// checkedHeartbeat does what needs no coordinator: rights, the feature level and the form of the request.
+func checkedHeartbeat(a *API, r *Request, q *wire.ConsumerGroupHeartbeatRequest) (*consumer.Request, *consumer.Refusal) {
+	const key = wire.KeyConsumerGroupHeartbeat
+	if code := a.refusal(r.Conn, key, "Group", q.Group); code != kafka.ErrNone {
+		return nil, &consumer.Refusal{Code: code, Why: needs(r.Conn, key, "Group", q.Group)}
+	}
+	if a.o.Quorum.Image().FeatureLevel() < meta.LevelTransactions {
+		a.complain(r, kafka.ErrUnsupportedVersion, "", noConsumerProtocol)
+		return nil, &consumer.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noConsumerProtocol}
+	}
+	for _, topic := range q.SubscribedTopicNames {
+		if code := a.refusal(r.Conn, key, "Topics", topic); code != kafka.ErrNone {
+			return nil, &consumer.Refusal{Code: code, Why: needs(r.Conn, key, "Topics", topic)}
+		}
+	}
+	from := caller(r)
+	who := consumer.Caller{ClientID: from.ClientID, Host: from.Host, Principal: r.Conn.Principal}
+	return consumer.NewRequest(q, r.Header.Version, who, a.o.Coord.NewMemberID)
 }

@@ -116,6 +116,9 @@ var rights = []right{
 	{wire.KeyDescribeTransactions, "Topics", access.Describe, access.Topic, 0}, // of the answer
 	{wire.KeyListTransactions, "", access.Describe, access.TransactionalID, 0},
 	{wire.KeyConsumerGroupHeartbeat, "Group", access.Read, access.Group, 0},
+	{wire.KeyConsumerGroupHeartbeat, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyConsumerGroupDescribe, "Groups", access.Describe, access.Group, 0},
+	{wire.KeyConsumerGroupDescribe, "Topics", access.Describe, access.Topic, 0},
 	{wire.KeyGetTelemetrySubscriptions, "", nothing, 0, 0},
 	{wire.KeyPushTelemetry, "", nothing, 0, 0},
 	{wire.KeyListConfigResources, "", access.DescribeConfigs, access.Cluster, 0},

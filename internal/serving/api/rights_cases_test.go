@@ -227,6 +227,11 @@ func groupRights() []entitled {
 			q.Group, q.MemberID, q.MemberEpoch = "g", "nobody", 7
 			return q
 		}},
+		{"69_consumer_group_describe", []right{onGroup(mayDescribe, "g")}, func(*groundwork) kmsg.Request {
+			q := kmsg.NewPtrConsumerGroupDescribeRequest()
+			q.Groups = []string{"g"}
+			return q
+		}},
 	}
 }
 

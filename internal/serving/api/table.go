@@ -79,6 +79,7 @@ func served() []handler {
 		{key: wire.KeyDescribeTransactions, min: 0, max: 0, advertised: 0, order: Overlaps, begin: txnHandler(txnCall.describe)},
 		{key: wire.KeyListTransactions, min: 0, max: 2, advertised: 0, order: Overlaps, begin: txnHandler(txnCall.list)},
 		{key: wire.KeyConsumerGroupHeartbeat, min: 0, max: 1, advertised: 0, order: Overlaps, begin: (*API).consumerGroupHeartbeat},
+		{key: wire.KeyConsumerGroupDescribe, min: 0, max: 1, advertised: 0, order: Overlaps, begin: consumerGroupDescribe},
 		// As by an Apache Kafka without a plug-in that reads them.
 		{key: wire.KeyGetTelemetrySubscriptions, min: 0, max: 0, hidden: true, order: Overlaps, begin: (*API).getTelemetrySubscriptions},
 		{key: wire.KeyPushTelemetry, min: 0, max: 0, hidden: true, order: Overlaps, begin: (*API).pushTelemetry},

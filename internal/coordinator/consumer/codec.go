@@ -1,0 +1,257 @@
+package consumer
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// The kinds of records, by the number that their key starts with. They are Kafka's, so its tools can print them.
+const (
+	keyGroup   = 3 // ConsumerGroupMetadata
+	keyProfile = 5 // ConsumerGroupMemberMetadata
+	keyHolding = 8 // ConsumerGroupCurrentMemberAssignment
+	version    = 0 // of all three values
+)
+
+// The tagged fields. Those from 10,000 are ours.
+const (
+	tagEmptySince = 10_000 // of the group
+	tagClassic    = 0      // of a profile
+	tagPrincipal  = 10_000 // of a profile
+	tagEpochs     = 10_000 // of a topic in a holding
+)
+
+// Kafka's states of a member. A replay needs none of them.
+const (
+	stateStable   = 0
+	stateRevoking = 1
+)
+
+func (g *Group) key(kind int16, id string) []byte {
+	dst := bin.AppendString(bin.AppendInt16(nil, kind), g.name, false)
+	if kind == keyGroup {
+		return dst
+	}
+	return bin.AppendString(dst, id, false)
+}
+
+func (g *Group) tombstones(id string) []effect.Record {
+	return []effect.Record{{Key: g.key(keyHolding, id)}, {Key: g.key(keyProfile, id)}}
+}
+
+// Tombstones are the records that delete the group with its members.
+func (g *Group) Tombstones() (records []effect.Record) {
+	for _, m := range g.ordered() {
+		records = append(records, g.tombstones(m.id)...)
+	}
+	return append(records, effect.Record{Key: g.key(keyGroup, "")})
+}
+
+// appendTag appends a tagged field.
+func appendTag(dst []byte, tag uint32, payload []byte) []byte {
+	return append(bin.AppendUvarint(bin.AppendUvarint(dst, tag), uint32(len(payload))), payload...)
+}
+
+// readTags reads the tagged fields of a struct. read reports whether it knows the tag and has read its payload.
+func readTags(r *bin.Reader, read func(tag int64) bool) {
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		if r.OK() && read(tag) {
+			r.CloseTag(rest)
+		} else {
+			r.SkipTag(rest)
+		}
+		last = tag
+	}
+}
+
+func (g *Group) record() effect.Record {
+	dst := bin.AppendInt32(bin.AppendInt16(nil, version), g.epoch)
+	dst = appendTag(bin.AppendUvarint(dst, 1), tagEmptySince, bin.AppendInt64(nil, int64(g.emptySince)))
+	return effect.Record{Key: g.key(keyGroup, ""), Value: dst}
+}
+
+// header is the record of a group.
+type header struct {
+	epoch      int32
+	emptySince kafka.Timestamp
+}
+
+// readHeader takes the time of the record where it names none.
+func readHeader(r *bin.Reader, written kafka.Timestamp) *header {
+	h := &header{epoch: r.Int32(), emptySince: written}
+	readTags(r, func(tag int64) bool {
+		if tag == tagEmptySince {
+			h.emptySince = kafka.Timestamp(r.Int64())
+		}
+		return tag == tagEmptySince
+	})
+	return h
+}
+
+func nullable(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+func (g *Group) profileRecord(id string, p *profile) effect.Record {
+	dst := bin.AppendInt16(make([]byte, 0, 128), version)
+	dst = bin.AppendNullableString(dst, nullable(p.instance), true)
+	dst = bin.AppendNullableString(dst, nullable(p.rack), true)
+	dst = bin.AppendString(dst, p.ClientID, true)
+	dst = bin.AppendString(dst, p.Host, true)
+	dst = bin.AppendCount(dst, len(p.topics), true)
+	for _, topic := range p.topics {
+		dst = bin.AppendString(dst, topic, true)
+	}
+	dst = bin.AppendNullableString(dst, nullable(p.pattern), true)
+	dst = bin.AppendInt32(dst, p.rebalanceTimeout)
+	dst = bin.AppendNullableString(dst, nullable(p.assignor), true)
+	if p.isClassic() {
+		dst = appendTag(bin.AppendUvarint(dst, 2), tagClassic, classicPayload(p))
+	} else {
+		dst = bin.AppendUvarint(dst, 1)
+	}
+	dst = appendTag(dst, tagPrincipal, bin.AppendString(nil, string(p.Principal), true))
+	return effect.Record{Key: g.key(keyProfile, id), Value: dst}
+}
+
+func classicPayload(p *profile) []byte {
+	dst := bin.AppendInt32([]byte{1}, p.sessionTimeout) // 1: the struct is not null
+	dst = bin.AppendCount(dst, len(p.protocols), true)
+	for _, protocol := range p.protocols {
+		dst = bin.AppendString(dst, protocol.Name, true)
+		dst = bin.AppendBytes(dst, protocol.Metadata, true)
+		dst = bin.AppendUvarint(dst, 0)
+	}
+	return bin.AppendUvarint(dst, 0)
+}
+
+func readProfile(r *bin.Reader) *profile {
+	p := &profile{instance: text(r.NullableString(true)), rack: text(r.NullableString(true))}
+	p.ClientID = r.String(true)
+	p.Host = r.String(true)
+	for n := r.Count(true, 1); n > 0 && r.OK(); n-- {
+		p.topics = append(p.topics, r.String(true))
+	}
+	p.topics = sortedNames(p.topics)
+	p.pattern = text(r.NullableString(true))
+	p.rebalanceTimeout = r.Int32()
+	p.assignor = text(r.NullableString(true))
+	readTags(r, func(tag int64) bool {
+		switch tag {
+		case tagClassic:
+			readClassic(r, p)
+		case tagPrincipal:
+			p.Principal = kafka.Principal(r.String(true))
+		default:
+			return false
+		}
+		return true
+	})
+	return p
+}
+
+func readClassic(r *bin.Reader, p *profile) {
+	if r.Int8() <= 0 {
+		return
+	}
+	p.sessionTimeout = r.Int32()
+	for n := r.Count(true, 3); n > 0 && r.OK(); n-- {
+		p.protocols = append(p.protocols, wire.JoinGroupRequestProtocol{Name: r.String(true), Metadata: bytes.Clone(r.Bytes(true))})
+		r.SkipTags()
+	}
+	r.SkipTags()
+}
+
+func (g *Group) holdingRecord(id string, h *holding) effect.Record {
+	epoch, previous, state := h.epoch, h.previous, int8(stateStable)
+	if h.away {
+		epoch, previous = epochAway, h.epoch
+	}
+	if len(h.revoking) > 0 {
+		state = stateRevoking
+	}
+	dst := bin.AppendInt16(make([]byte, 0, 64+8*len(h.assigned)), version)
+	dst = bin.AppendInt8(bin.AppendInt32(bin.AppendInt32(dst, epoch), previous), state)
+	dst = appendGrants(appendGrants(dst, h.assigned), h.revoking)
+	return effect.Record{Key: g.key(keyHolding, id), Value: bin.AppendUvarint(dst, 0)}
+}
+
+func appendNumberList(dst []byte, numbers []int32, compact bool) []byte {
+	dst = bin.AppendCount(dst, len(numbers), compact)
+	for _, n := range numbers {
+		dst = bin.AppendInt32(dst, n)
+	}
+	return dst
+}
+
+func readNumberList(r *bin.Reader, compact bool) (numbers []int32) {
+	for n := r.Count(compact, 4); n > 0 && r.OK(); n-- {
+		numbers = append(numbers, r.Int32())
+	}
+	return numbers
+}
+
+func appendGrants(dst []byte, grants []grant) []byte {
+	var body []byte
+	topics := 0
+	for id, numbers := range byTopic(partitionsOf(grants)) {
+		epochs := make([]int32, len(numbers))
+		for i := range epochs {
+			epochs[i] = grants[i].epoch
+		}
+		grants = grants[len(numbers):]
+		body = appendNumberList(bin.AppendUUID(body, id), numbers, true)
+		body = appendTag(bin.AppendUvarint(body, 1), tagEpochs, appendNumberList(nil, epochs, true))
+		topics++
+	}
+	return append(bin.AppendCount(dst, topics, true), body...)
+}
+
+func readHolding(r *bin.Reader) *holding {
+	h := &holding{epoch: r.Int32(), previous: r.Int32()}
+	if h.epoch == epochAway {
+		h.epoch, h.previous, h.away = h.previous, 0, true
+	}
+	r.Int8()
+	h.assigned = readGrants(r, h.epoch)
+	h.revoking = readGrants(r, h.epoch)
+	r.SkipTags()
+	return h
+}
+
+var errEpochs = errors.New("the partitions of a topic and their epochs differ in number")
+
+// readGrants takes the member's epoch for partitions that have none of their own.
+func readGrants(r *bin.Reader, epoch int32) (grants []grant) {
+	for n := r.Count(true, 18); n > 0 && r.OK(); n-- {
+		id := kafka.TopicID(r.UUID())
+		topic := grantsOf(appendNumbers(nil, id, readNumberList(r, true)), epoch)
+		readTags(r, func(tag int64) bool {
+			if tag != tagEpochs {
+				return false
+			}
+			epochs := readNumberList(r, true)
+			if len(epochs) != len(topic) {
+				r.Fail(errEpochs)
+				return true
+			}
+			for i := range topic {
+				topic[i].epoch = epochs[i]
+			}
+			return true
+		})
+		grants = append(grants, topic...)
+	}
+	return slices.CompactFunc(sortedGrants(grants), func(a, b grant) bool { return a.partition == b.partition })
+}

@@ -1,0 +1,98 @@
+package consumer
+
+import (
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Classic is a stable classic group of consumers.
+type Classic struct {
+	Generation int32
+	Protocol   string // one that all members support; only ToClassic sets it
+	Members    []ClassicMember
+}
+
+// FromClassic makes a group whose members go on with the generation and the partitions that they have, and writes all its
+// records. They must be in one batch with the tombstone of the classic group, so that the log always has exactly one of the
+// two. After a refusal the caller drops s.
+func FromClassic(s *Step, name string, from Classic) (*Group, *Refusal) {
+	if no := checkUpgrade(s, from); no != nil {
+		return nil, no
+	}
+	g := New(name, from.Generation)
+	claims := make([][]partition, len(from.Members))
+	for i := range from.Members {
+		c := &from.Members[i]
+		p, owned, readable := c.profile(s.Metadata)
+		assigned, plain := readAssignment(c.Assignment, s.Metadata)
+		if !readable || !plain || slices.ContainsFunc(assigned, func(p partition) bool { return g.holders[p] != nil }) {
+			return nil, stillClassic("its members use an assignor that the broker cannot take over")
+		}
+		claims[i] = owned
+		g.restore(s, &member{id: c.ID, profile: p, holding: holding{epoch: g.epoch, assigned: grantsOf(assigned, g.epoch)}})
+	}
+	for i := range from.Members {
+		// A cooperative member may still read what the last generation took from it and gave to nobody yet.
+		m := g.members[from.Members[i].ID]
+		leaving := slices.DeleteFunc(claims[i], func(p partition) bool { return g.holders[p] != nil })
+		g.unlink(m)
+		m.revoking, m.seq = grantsOf(leaving, g.epoch), s.Seq
+		g.restore(s, m)
+		s.write(g.changes(s, nil, m)...)
+	}
+	if s.Room < 0 {
+		return nil, stillClassic("its members do not fit into one write; raise max.message.bytes of __consumer_offsets")
+	}
+	if s.crowds(g.weight) {
+		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: try again later")
+	}
+	s.Spare -= g.weight
+	return g, nil
+}
+
+func checkUpgrade(s *Step, from Classic) *Refusal {
+	switch {
+	case !s.Upgrade:
+		return stillClassic("group.consumer.migration.policy does not allow an upgrade")
+	case len(from.Members) > s.MaxSize:
+		return stillClassic("it has more members than group.consumer.max.size allows")
+	case !s.Current:
+		return refuse(kafka.ErrCoordinatorLoadInProgress, "the coordinator is catching up with the metadata: try again")
+	}
+	return nil
+}
+
+func stillClassic(why string) *Refusal {
+	return refuse(kafka.ErrGroupIDNotFound, "the group uses the classic protocol and cannot be converted while it has members: %s. "+
+		"Set group.protocol=classic, or stop all its members first", why)
+}
+
+// mayBecomeClassic reports whether only classic members are left, and each holds its target.
+func (g *Group) mayBecomeClassic(s *Step) bool {
+	return s.Downgrade && g.classics > 0 && g.classics == len(g.members) && g.behind == 0 && !g.isPending()
+}
+
+// ToClassic returns the group as a classic one, once all its members are classic and have the same epoch. That epoch is the
+// generation, so none of them is fenced. Nothing changes: the caller writes Tombstones with the classic record, or neither.
+func (g *Group) ToClassic(s *Step) (to Classic, ok bool) {
+	if !g.mayBecomeClassic(s) || !s.Writable || !s.Current ||
+		slices.ContainsFunc(g.deadlines, func(m *member) bool { return m.epoch != g.epoch }) {
+		return Classic{}, false
+	}
+	members := g.ordered()
+	protocols := members[0].protocols
+	common := slices.IndexFunc(protocols, func(p wire.JoinGroupRequestProtocol) bool { return g.protocols[p.Name] == len(members) })
+	if common < 0 {
+		return Classic{}, false
+	}
+	to.Generation, to.Protocol = g.epoch, protocols[common].Name
+	for _, m := range members {
+		to.Members = append(to.Members, ClassicMember{
+			ID: m.id, Instance: nullable(m.instance), Caller: m.Caller, SessionTimeout: m.sessionTimeout,
+			RebalanceTimeout: m.rebalanceTimeout, Protocols: m.protocols, Assignment: embeddedAssignment(m, s.Metadata),
+		})
+	}
+	return to, true
+}

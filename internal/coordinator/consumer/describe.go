@@ -1,0 +1,90 @@
+package consumer
+
+import (
+	"math"
+
+	"holdfast/internal/protocol/wire"
+)
+
+// State is the state of a group as clients see it.
+type State string
+
+// The states.
+const (
+	Empty       State = "Empty"
+	Assigning   State = "Assigning"   // a new target assignment is due
+	Reconciling State = "Reconciling" // some member does not hold exactly its target
+	Stable      State = "Stable"
+)
+
+// State tells how the group is.
+func (g *Group) State() State {
+	switch {
+	case len(g.members) == 0:
+		return Empty
+	case g.isPending():
+		return Assigning
+	case g.behind > 0:
+		return Reconciling
+	}
+	return Stable
+}
+
+// The kinds of members in ConsumerGroupDescribe (KIP-1099).
+const (
+	typeClassic  = 0
+	typeConsumer = 1
+)
+
+// Describe handles one group of ConsumerGroupDescribe. A member's assignment is all that it holds, also what it has been told
+// to give up. Topics that do not exist are left out.
+func (g *Group) Describe(s *Step) wire.ConsumerGroupDescribeResponseGroup {
+	d := wire.ConsumerGroupDescribeResponseGroup{
+		Group: g.name, State: string(g.State()), Epoch: g.epoch, AssignmentEpoch: g.assignmentEpoch, AssignorName: g.chosenAssignor(s),
+		AuthorizedOperations: math.MinInt32,
+	}
+	for _, m := range g.ordered() {
+		one := wire.ConsumerGroupDescribeResponseGroupMember{
+			MemberID: m.id, InstanceID: nullable(m.instance), RackID: nullable(m.rack), MemberEpoch: m.epoch, MemberType: typeConsumer,
+			ClientID: m.ClientID, ClientHost: m.Host, SubscribedTopics: m.topics, SubscribedTopicRegex: nullable(m.pattern),
+			Assignment: named(partitionsOf(m.held()), s.Metadata), TargetAssignment: named(m.target, s.Metadata), HoldingMillis: -1,
+		}
+		if m.isClassic() {
+			one.MemberType = typeClassic
+		}
+		if m.away {
+			one.MemberEpoch = epochAway
+		}
+		if m.holdsUpSince != 0 {
+			one.HoldingMillis = int64(s.Now - m.holdsUpSince)
+		}
+		d.Members = append(d.Members, one)
+	}
+	return d
+}
+
+func named(list []partition, metadata Metadata) (a wire.Assignment) {
+	for id, numbers := range byTopic(list) {
+		if name := metadata.Name(id); name != "" {
+			a.TopicPartitions = append(a.TopicPartitions, wire.AssignmentTopicPartition{TopicID: id, Topic: name, Partitions: numbers})
+		}
+	}
+	return a
+}
+
+// classicStates are the nearest states of a classic group.
+var classicStates = map[State]string{Empty: "Empty", Assigning: "PreparingRebalance", Reconciling: "CompletingRebalance", Stable: "Stable"}
+
+// DescribeClassic handles one group of DescribeGroups, for the tools that know no other request.
+func (g *Group) DescribeClassic(s *Step, to *wire.DescribeGroupsResponseGroup) {
+	to.State, to.ProtocolType = classicStates[g.State()], ProtocolType
+	if len(g.members) > 0 {
+		to.Protocol = g.chosenAssignor(s)
+	}
+	for _, m := range g.ordered() {
+		to.Members = append(to.Members, wire.DescribeGroupsResponseGroupMember{
+			MemberID: m.id, InstanceID: nullable(m.instance), ClientID: m.ClientID, ClientHost: m.Host,
+			ProtocolMetadata: embeddedSubscription(m), MemberAssignment: embeddedAssignment(m, s.Metadata),
+		})
+	}
+}

@@ -1,0 +1,209 @@
+package consumer
+
+import (
+	"slices"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+)
+
+// report is what a request says that its member holds.
+type report struct {
+	given bool // otherwise: the same as last time
+	holds []partition
+	// final: the member takes up nothing until it has the reply. A heartbeat is not final: its sender may be about to
+	// take up a partition of an earlier reply.
+	final bool
+}
+
+func (r report) listsAny(grants []grant) bool {
+	return slices.ContainsFunc(grants, func(g grant) bool { return has(r.holds, g.partition) })
+}
+
+// releases reports whether m has given up what it was told to.
+func (r report) releases(m *member) bool {
+	if r.given {
+		return !r.listsAny(m.revoking)
+	}
+	return m.unclaimed
+}
+
+// advance is the next step of m towards its target. It first gives up what it has too much, in its old epoch. Then it
+// gets the assignment epoch, and each partition of its target as soon as nobody holds it.
+func (g *Group) advance(s *Step, m *member, r report) holding {
+	h := m.holding
+	if m.behind {
+		if len(h.revoking) > 0 && !r.releases(m) {
+			return h
+		}
+		h.assigned, h.revoking = split(h.assigned, m.target)
+		if len(h.revoking) > 0 && (!r.final || r.listsAny(h.revoking)) {
+			return h
+		}
+		h.revoking = nil
+		h.assigned = g.withFree(s, m, h.assigned, g.assignmentEpoch)
+	}
+	// While members come and go, only those follow the epoch whose partitions change: each step is a record.
+	if !g.isPending() || g.plan.known && !h.equal(&m.holding) {
+		h.epoch = g.assignmentEpoch
+	}
+	return h
+}
+
+// withFree adds to assigned the partitions of the target of m that nobody else holds.
+func (g *Group) withFree(s *Step, m *member, assigned []grant, epoch int32) []grant {
+	var free []grant
+	for _, p := range m.target {
+		_, already := find(assigned, p)
+		if holder := g.holders[p]; !already && (holder == nil || holder == m || g.Plants(mutantGrantHeld)) {
+			free = append(free, grant{p, epoch})
+		}
+	}
+	if len(free) == 0 {
+		return assigned
+	}
+	return sortedGrants(append(free, assigned...))
+}
+
+// store makes m what next is, in memory and in the log. m is nil for a new member. A refusal changes nothing.
+func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
+	records := g.changes(s, m, &next)
+	more := next.weight()
+	if m != nil {
+		more -= m.weight()
+	}
+	switch {
+	case len(records) > 0 && !s.Writable:
+		return nil, unwritable()
+	case sizeOf(records)+sizeOf([]effect.Record{g.record()}) > s.Room:
+		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the member's subscription and partitions take %d bytes, more than one write "+
+			"holds: subscribe to less, add members, or raise max.message.bytes of __consumer_offsets", sizeOf(records))
+	case (m == nil || next.profile.weight() > m.profile.weight()) && s.crowds(more):
+		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: try again later")
+	}
+	if len(records) > 0 {
+		s.write(records...)
+		next.seq = s.Seq
+	}
+	if m == nil {
+		m = &member{}
+	} else {
+		g.unlink(m)
+	}
+	*m = next
+	m.sessionEnds = s.Now + s.sessionOf(m)
+	g.link(s, m)
+	return m, nil
+}
+
+// changes are the records that turn m, perhaps nil, into next.
+func (g *Group) changes(s *Step, m, next *member) (records []effect.Record) {
+	fresh := m == nil || m.id != next.id
+	if m != nil && fresh {
+		records = g.tombstones(m.id)
+	}
+	if fresh || !m.profile.equal(&next.profile) {
+		p := next.profile
+		if g.Plants(mutantNoPrincipal) {
+			p.Principal = ""
+		}
+		records = append(records, g.profileRecord(next.id, &p))
+	}
+	if fresh || !m.holding.equal(&next.holding) {
+		records = append(records, g.holdingRecord(next.id, &next.holding))
+	}
+	return records
+}
+
+// move takes a known member one step on, with the profile given.
+func (g *Group) move(s *Step, m *member, p profile, r report, cameWith int32) *Refusal {
+	next := *m
+	next.profile = p
+	asks := !m.asksLike(&p)
+	if asks {
+		g.holdStill(&next)
+	}
+	next.holding = g.advance(s, &next, r)
+	if next.epoch != m.epoch {
+		next.previous = cameWith
+	}
+	next.confirmed = m.confirmed && slices.Equal(m.assigned, next.assigned)
+	next.unclaimed = r.given && !r.listsAny(next.revoking)
+	if len(next.revoking) == 0 {
+		next.revokeBy = 0
+	} else if m.revokeBy == 0 || !slices.Equal(m.revoking, next.revoking) {
+		next.revokeBy = s.Now + kafka.Timestamp(p.rebalanceTimeout)
+	}
+	if _, no := g.store(s, m, next); no != nil {
+		return no
+	}
+	if asks {
+		g.changed(s)
+	}
+	return nil
+}
+
+// holdStill gives a member whose subscription has changed nothing new until a target has been computed from it.
+func (g *Group) holdStill(m *member) {
+	kept, _ := split(m.assigned, m.target)
+	m.target = partitionsOf(kept)
+	m.askedAt = g.plan.version + 1
+}
+
+// admit lets a member in. old is the member whose place it takes, if any: itself, or an earlier run of a static member.
+// final says that nobody reads the partitions of old any more.
+func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*member, *Refusal) {
+	if no := g.checkRoom(s, old, &p); no != nil {
+		return nil, no
+	}
+	next := member{id: id, profile: p}
+	if old != nil {
+		next.target, next.askedAt, next.holdsUpSince = old.target, old.askedAt, old.holdsUpSince
+		next.assigned, next.revoking = split(old.held(), old.target)
+	}
+	// A static member that comes back under a new id disturbs nobody. Any other gets an epoch that its id never had.
+	quiet := old != nil && old.id != id && old.asksLike(&p) && g.assignmentEpoch > s.EpochFloor
+	next.epoch = g.assignmentEpoch
+	if !quiet {
+		next.epoch = g.nextEpoch(s)
+		g.holdStill(&next)
+	}
+	next.assigned = grantsOf(partitionsOf(next.assigned), next.epoch)
+	if final || g.Plants(mutantRejoinReleases) {
+		next.revoking = nil
+	}
+	if len(next.revoking) > 0 {
+		next.unclaimed, next.revokeBy = true, s.Now+kafka.Timestamp(p.rebalanceTimeout)
+	} else {
+		next.assigned = g.withFree(s, &next, next.assigned, next.epoch)
+	}
+	m, no := g.store(s, old, next)
+	if no == nil && !quiet {
+		g.assignmentEpoch = m.epoch // of the target as it is, in which the member has nothing new
+		g.changed(s)
+	}
+	return m, no
+}
+
+// maxPatterns is how many different patterns the members of one group may have.
+const maxPatterns = 100
+
+// checkRoom holds a group to its bounds when old, perhaps nil, gets the profile p.
+func (g *Group) checkRoom(s *Step, old *member, p *profile) *Refusal {
+	switch {
+	case old == nil && len(g.members) >= s.MaxSize:
+		return refuse(kafka.ErrGroupMaxSizeReached, "the group has %d members, which is the most that group.consumer.max.size allows",
+			len(g.members))
+	case g.epoch > lastJoinEpoch:
+		return refuse(kafka.ErrGroupMaxSizeReached, "the group has used up its epochs: move its offsets to a group of another name")
+	}
+	return g.checkPatterns(p)
+}
+
+func (g *Group) checkPatterns(p *profile) *Refusal {
+	if p.pattern != "" && g.patterns[p.pattern] == 0 && len(g.patterns) >= maxPatterns {
+		return refuse(kafka.ErrInvalidRegularExpression, "the members of one group may have %d different patterns: use one of theirs",
+			maxPatterns)
+	}
+	return nil
+}

@@ -1,0 +1,179 @@
+package consumer
+
+import (
+	"math"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strings"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// The member epochs with which a heartbeat joins, leaves, and leaves for a restart of a static member.
+const (
+	epochJoin  = 0
+	epochLeave = -1
+	epochAway  = -2
+)
+
+// Request is a heartbeat that is well-formed.
+type Request struct {
+	q      *wire.ConsumerGroupHeartbeatRequest
+	id     string
+	caller Caller
+	topics []string // sorted; nil: the same as last time
+	report report
+}
+
+// Group is the name of the group.
+func (r *Request) Group() string { return r.q.Group }
+
+// Joins reports whether the sender wants to become a member.
+func (r *Request) Joins() bool { return r.q.MemberEpoch == epochJoin }
+
+// NewRequest checks all that needs no group, which may take a while: call it without a lock. newID is used for a member that
+// joins with version 0 and without an id.
+func NewRequest(q *wire.ConsumerGroupHeartbeatRequest, version int16, caller Caller, newID func() string) (*Request, *Refusal) {
+	r := &Request{q: q, id: q.MemberID, caller: caller, report: report{given: q.Topics != nil}}
+	if r.id == "" && version == 0 && r.Joins() {
+		r.id = newID()
+	}
+	if why := r.malformed(); why != "" {
+		return nil, &Refusal{Code: kafka.ErrInvalidRequest, Why: why}
+	}
+	if pattern := text(q.SubscribedTopicRegex); pattern != "" {
+		if no := checkPattern(pattern); no != nil {
+			return nil, no
+		}
+	}
+	if q.SubscribedTopicNames != nil {
+		r.topics = sortedNames(q.SubscribedTopicNames)
+	}
+	for _, t := range q.Topics {
+		if id := kafka.TopicID(t.TopicID); !id.IsZero() { // a client that has lost track of a topic
+			r.report.holds = appendNumbers(r.report.holds, id, t.Partitions)
+		}
+	}
+	r.report.holds = sorted(r.report.holds)
+	return r, nil
+}
+
+func sortedNames(names []string) []string {
+	list := append([]string{}, names...)
+	slices.Sort(list)
+	return slices.Clip(append([]string{}, slices.Compact(list)...))
+}
+
+func text(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
+
+func blank(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
+
+// malformed says what is wrong with the request, if anything.
+func (r *Request) malformed() string {
+	q := r.q
+	switch {
+	case blank(&q.Group):
+		return "the group id is empty: set group.id"
+	case blank(&r.id):
+		return "the member id is empty"
+	case blank(q.InstanceID):
+		return "the instance id is empty: give group.instance.id a value, or leave it out"
+	case blank(q.RackID):
+		return "the rack is empty: give client.rack a value, or leave it out"
+	case max(len(q.Group), len(r.id), len(text(q.InstanceID)), len(text(q.RackID))) > math.MaxInt16:
+		return "an id or the rack is longer than 32,767 bytes"
+	case q.MemberEpoch < epochAway:
+		return "the member epoch is below -2"
+	case q.MemberEpoch == epochAway && q.InstanceID == nil:
+		return "only a static member can leave for a restart, and the request has no instance id"
+	case q.RebalanceTimeoutMillis < -1:
+		return "the rebalance timeout is negative"
+	case !r.Joins():
+		return ""
+	case q.RebalanceTimeoutMillis == -1:
+		return "the first heartbeat has no rebalance timeout"
+	case q.Topics == nil || len(q.Topics) > 0:
+		return "the first heartbeat must list the member's partitions, and the list must be empty"
+	case q.SubscribedTopicNames == nil && q.SubscribedTopicRegex == nil:
+		return "the first heartbeat has neither topics nor a pattern"
+	}
+	return ""
+}
+
+// The bounds of a pattern. Matching a name takes up to one step for each instruction and character, and a{1000} alone has
+// 1,000 instructions.
+const (
+	maxPatternBytes        = 4096
+	maxPatternInstructions = 5000
+)
+
+func checkPattern(pattern string) *Refusal {
+	if len(pattern) > maxPatternBytes {
+		return refuse(kafka.ErrInvalidRegularExpression, "the pattern has %d bytes, and may have %d: shorten it, or subscribe by name",
+			len(pattern), maxPatternBytes)
+	}
+	parsed, err := syntax.Parse(pattern, syntax.Perl)
+	if err == nil && instructions(parsed) > maxPatternInstructions {
+		return refuse(kafka.ErrInvalidRegularExpression, "the pattern is too complex, with over %d steps: use fewer repeats such as {100}",
+			maxPatternInstructions)
+	}
+	if err == nil {
+		_, err = compilePattern(pattern)
+	}
+	if err != nil {
+		return refuse(kafka.ErrInvalidRegularExpression, "the pattern is not a regular expression in RE2 syntax: %v", err)
+	}
+	return nil
+}
+
+// instructions is about the size of the compiled expression, without compiling it.
+func instructions(re *syntax.Regexp) int {
+	n := 1
+	if re.Op == syntax.OpLiteral {
+		n = len(re.Rune)
+	}
+	for _, sub := range re.Sub {
+		n += instructions(sub)
+	}
+	if re.Op == syntax.OpRepeat {
+		n *= max(re.Min, re.Max, 1)
+	}
+	return min(n, maxPatternInstructions+1)
+}
+
+// compilePattern makes a pattern match whole names only.
+func compilePattern(pattern string) (*regexp.Regexp, error) {
+	return regexp.Compile(`^(?:` + pattern + `)$`)
+}
+
+// over is the profile after the request: what it leaves out stays as in p.
+func (r *Request) over(p profile) profile {
+	q := r.q
+	p.Caller = r.caller
+	if r.Joins() {
+		p.instance = text(q.InstanceID)
+	}
+	if q.RackID != nil {
+		p.rack = *q.RackID
+	}
+	if r.topics != nil {
+		p.topics = r.topics
+	}
+	if q.SubscribedTopicRegex != nil {
+		p.pattern = *q.SubscribedTopicRegex
+	}
+	if q.ServerAssignor != nil {
+		p.assignor = *q.ServerAssignor
+	}
+	if q.RebalanceTimeoutMillis >= 0 {
+		p.rebalanceTimeout = q.RebalanceTimeoutMillis
+	}
+	return p
+}

@@ -1,0 +1,47 @@
+package coord
+
+import (
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/host"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+// ConsumerHeartbeat handles ConsumerGroupHeartbeat: *wire.ConsumerGroupHeartbeatResponse. The machine sees it even when the
+// log has no room, so that sessions go on.
+func (c *Coordinator) ConsumerHeartbeat(w *purgatory.Waiter, r *consumer.Request) *Ticket {
+	return c.shardOf(r.Group()).Call(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+		return m.Consumers().Heartbeat(now, id, r)
+	})
+}
+
+// NewMemberID draws an id for a member that brings none.
+func (c *Coordinator) NewMemberID() string { return c.freshUUID() }
+
+// DescribeConsumers handles one group of ConsumerGroupDescribe: wire.ConsumerGroupDescribeResponseGroup.
+func (c *Coordinator) DescribeConsumers(w *purgatory.Waiter, name string) *Ticket {
+	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[wire.ConsumerGroupDescribeResponseGroup] {
+		return m.Consumers().Describe(c.host.Now(), name)
+	})
+}
+
+// surroundings is what a machine asks for its groups of the consumer protocol, under the shard's lock.
+type surroundings struct{ m *groups }
+
+// Moment implements group.Surroundings.
+func (s surroundings) Moment() effect.Moment { return s.m.moment }
+
+// Metadata implements group.Surroundings.
+func (s surroundings) Metadata() consumer.Metadata { return s.m.c.metadata(nil) }
+
+// Timing implements group.Surroundings.
+func (s surroundings) Timing(name string) (session, interval time.Duration) {
+	g := s.m.c.settings().GroupInForce(s.m.c.o.Image().Config(meta.GroupResource(name)))
+	return g.SessionTimeout, g.HeartbeatInterval
+}

@@ -1,0 +1,83 @@
+package coord
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+)
+
+// metadata is one image, as package consumer wants it.
+type metadata struct {
+	image    *meta.Image
+	settings *config.Broker
+	stopped  <-chan struct{} // cuts Names short; the result must then be dropped
+}
+
+func (c *Coordinator) metadata(stopped <-chan struct{}) metadata {
+	return metadata{image: c.o.Image(), settings: c.settings(), stopped: stopped}
+}
+
+// Topic implements consumer.Metadata.
+func (m metadata) Topic(name string) (kafka.TopicID, int) {
+	if t := m.image.TopicByName(name); t != nil {
+		return t.ID, len(t.Partitions)
+	}
+	return kafka.TopicID{}, 0
+}
+
+// Name implements consumer.Metadata.
+func (m metadata) Name(id kafka.TopicID) string {
+	if t := m.image.TopicByID(id); t != nil {
+		return t.Name
+	}
+	return ""
+}
+
+// Names implements consumer.Metadata.
+func (m metadata) Names() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for t := range m.image.EachTopic() {
+			select {
+			case <-m.stopped:
+				return
+			default:
+			}
+			if !yield(t.Name) {
+				return
+			}
+		}
+	}
+}
+
+// Racks implements consumer.Metadata.
+func (m metadata) Racks(name string) [][]string {
+	partitions := m.image.TopicByName(name).Partitions
+	racks := make([][]string, len(partitions))
+	for i, p := range partitions {
+		for _, id := range p.Replicas {
+			if b := m.image.Broker(id); b != nil && b.Rack != "" && !slices.Contains(racks[i], b.Rack) {
+				racks[i] = append(racks[i], b.Rack)
+			}
+		}
+	}
+	return racks
+}
+
+// MayDescribe implements consumer.Metadata. It says what a Metadata request of that client would show.
+func (m metadata) MayDescribe(who consumer.Caller, topic string) bool {
+	s := &m.settings.Access
+	if s.Mode != config.SecurityEnforce || slices.Contains(s.SuperUsers, who.Principal) {
+		return true
+	}
+	answer := m.image.Rules().Decide(access.Question{
+		Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"), Operation: access.Describe, Resource: access.Topic, Name: topic,
+		Networks: m.image.FeatureLevel() >= meta.LevelDeletion,
+	})
+	return answer == access.Allowed || answer == access.Unruled && s.OpenUnruled
+}

@@ -1,0 +1,234 @@
+package group
+
+import (
+	"fmt"
+	"time"
+
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Surroundings is what groups of the consumer protocol have to know about the broker and the cluster. Nothing is asked for
+// classic groups.
+type Surroundings interface {
+	// Moment is that of the call that is under way.
+	Moment() effect.Moment
+	Metadata() consumer.Metadata
+	// Timing is the session timeout and the heartbeat interval of a group.
+	Timing(group string) (session, interval time.Duration)
+}
+
+// Consumers is the part of a machine for groups of the consumer protocol (KIP-848). Package consumer decides about their
+// members. Their offsets, their expiry and their deletion are those of any group.
+type Consumers struct {
+	m      *Machine
+	replay consumer.Replay
+	jobs   []*consumer.Job
+}
+
+// Consumers returns that part of the machine.
+func (m *Machine) Consumers() *Consumers { return &m.consumers }
+
+// step begins a call of package consumer.
+func (c *Consumers) step(name string, now kafka.Timestamp) *consumer.Step {
+	m := c.m
+	s := &consumer.Step{Settings: m.settings.Consumer, Now: now, Seq: m.seq + 1, Spare: m.limit.Members - m.weight.Members}
+	s.EpochFloor = m.settings.GenerationFloor
+	if around := m.settings.Surroundings; around != nil {
+		session, interval := around.Timing(name)
+		moment := around.Moment()
+		s.Session, s.Interval = millis(session), millis(interval)
+		s.Metadata, s.Current, s.Writable = around.Metadata(), moment.Current, moment.Room == effect.HasRoom
+	}
+	return s
+}
+
+// delegation is one call of package consumer within an operation.
+type delegation struct {
+	o    *operation
+	g    *group
+	step *consumer.Step
+}
+
+func (o *operation) delegate(g *group) delegation {
+	s := o.consumers.step(g.name, o.now)
+	s.Wall, s.Room = o.wall, o.settings.MaxBatchBytes-o.bytes
+	return delegation{o, g, s}
+}
+
+// end takes over the records of the step, and brings in line what the machine keeps of every group.
+func (d delegation) end() {
+	o, g := d.o, d.g
+	for _, r := range d.step.Records {
+		o.record(r.Key, r.Value)
+	}
+	if d.step.Crowded {
+		o.crowded++
+	}
+	g.weighMembers(int(g.consumer.Weight()) - g.held)
+	g.protocolType, g.since, g.phase = consumerProtocol, g.consumer.EmptySince(), delegated
+	if at, ok := g.consumer.Next(); ok {
+		o.timers.set(&g.deadline, at)
+		return
+	}
+	g.phase = empty
+	o.timers.cancel(&g.deadline)
+}
+
+// Heartbeat handles ConsumerGroupHeartbeat. It makes the group if there is none, and converts a classic one.
+func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *consumer.Request) Effects {
+	o := c.m.begin(now)
+	g := o.groups[r.Group()]
+	if g == nil {
+		g = o.newGroup(r.Group())
+	}
+	response, after, no := o.delegate(g).heartbeat(r)
+	if no != nil {
+		o.reply(call, RefusedHeartbeat(no))
+		e := o.finish()
+		if no.Code == kafka.ErrCoordinatorNotAvailable { // it rests on no record, and the log may be stalled
+			e.Replies[0].After = 0
+		}
+		return e
+	}
+	o.reply(call, response)
+	e := o.finish()
+	if e.Seq == 0 {
+		e.Replies[0].After = after
+	}
+	return e
+}
+
+// RefusedHeartbeat is the reply that tells a refusal.
+func RefusedHeartbeat(no *consumer.Refusal) *wire.ConsumerGroupHeartbeatResponse {
+	return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}
+}
+
+func (d delegation) heartbeat(r *consumer.Request) (*wire.ConsumerGroupHeartbeatResponse, Seq, *consumer.Refusal) {
+	if d.g.consumer != nil {
+		defer d.end()
+		return d.g.consumer.Heartbeat(d.step, r)
+	}
+	// The group is converted aside, and stays as it is unless the member gets in.
+	converted, no := d.upgraded(r)
+	if no != nil {
+		return nil, 0, no
+	}
+	response, after, no := converted.Heartbeat(d.step, r)
+	if no != nil {
+		if d.step.Crowded {
+			d.o.crowded++
+		}
+		return nil, 0, no
+	}
+	d.endClassic()
+	d.g.consumer = converted
+	d.o.groups[d.g.name] = d.g
+	d.end()
+	return response, after, nil
+}
+
+// tick is called when the deadline of the group has come.
+func (d delegation) tick() {
+	if job := d.g.consumer.Tick(d.step); job != nil {
+		d.o.consumers.jobs = append(d.o.consumers.jobs, job)
+	}
+	d.end()
+}
+
+// TakeJobs returns the target assignments that are to be computed. The host runs each job without its lock, and brings
+// the result to Adopt.
+func (c *Consumers) TakeJobs() []*consumer.Job {
+	jobs := c.jobs
+	c.jobs = nil
+	return jobs
+}
+
+// Adopt takes the result of a job.
+func (c *Consumers) Adopt(now kafka.Timestamp, result *consumer.Result) Effects {
+	o := c.m.begin(now)
+	if g := o.groups[result.Group()]; g != nil && g.consumer != nil {
+		d := o.delegate(g)
+		g.consumer.Adopt(d.step, result)
+		d.end()
+		d.downgrade()
+	}
+	return o.finish()
+}
+
+// Reconsider tells that topics were created, deleted or given more partitions, or with nil that rights have changed.
+func (c *Consumers) Reconsider(now kafka.Timestamp, topics []string) Effects {
+	o := c.m.begin(now)
+	for _, name := range o.names() {
+		if g := o.groups[name]; g.phase == delegated {
+			d := o.delegate(g)
+			g.consumer.Reconsider(d.step, topics)
+			d.end()
+		}
+	}
+	return o.finish()
+}
+
+// Describe handles one group of ConsumerGroupDescribe.
+func (c *Consumers) Describe(now kafka.Timestamp, name string) Read[wire.ConsumerGroupDescribeResponseGroup] {
+	answer := wire.ConsumerGroupDescribeResponseGroup{Group: name, ErrorCode: int16(kafka.ErrGroupIDNotFound)}
+	switch g := c.m.groups[name]; {
+	case g == nil:
+		answer.ErrorMessage = new(fmt.Sprintf("Group %s not found.", name))
+	case g.consumer == nil:
+		answer.ErrorMessage = new(fmt.Sprintf("Group %s is not a consumer group.", name))
+	default:
+		answer = g.consumer.Describe(c.step(name, now))
+	}
+	return Read[wire.ConsumerGroupDescribeResponseGroup]{After: c.m.seq, Value: answer}
+}
+
+// apply replays a record that package consumer takes.
+func (c *Consumers) apply(record Record, written kafka.Timestamp) error {
+	known, err := c.replay.Apply(record, written)
+	if err != nil {
+		return &CorruptionError{What: "record of the consumer protocol", Cause: err}
+	}
+	if !known {
+		c.m.skipped++
+	}
+	return nil
+}
+
+// load makes the groups that were replayed. Only a log that has given up records can have a classic record of the same name;
+// its members count for nothing.
+func (c *Consumers) load(o *operation) {
+	for _, name := range c.replay.Names() {
+		d := o.delegate(o.make(name))
+		for d.g.first != nil {
+			d.g.drop(d.g.first)
+		}
+		d.g.consumer, d.g.leaderless = c.replay.Load(d.step, name), false
+		d.end()
+	}
+	c.replay = consumer.Replay{}
+}
+
+// commitHasMemberEpoch is the first version of OffsetCommit whose generation may be a member epoch. No TxnOffsetCommit is as high.
+const commitHasMemberEpoch = 9
+
+// checkCommit decides whether the sender of an OffsetCommit or TxnOffsetCommit is a member that may commit.
+func (c *Consumers) checkCommit(g *group, r *CommitRequest) kafka.ErrorCode {
+	topics := r.Topics
+	partitions := func(yield func(kafka.TopicIDPartition) bool) {
+		for _, t := range topics {
+			for _, p := range t.Partitions {
+				if !yield(kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}) {
+					return
+				}
+			}
+		}
+	}
+	code := g.consumer.CheckCommit(consumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: partitions})
+	if code == kafka.ErrStaleMemberEpoch && r.Version < commitHasMemberEpoch {
+		return kafka.ErrIllegalGeneration
+	}
+	return code
+}

@@ -1,0 +1,161 @@
+package group
+
+import (
+	"maps"
+	"slices"
+
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// A group changes its protocol in one batch, which has the records of the new kind and the tombstones of the old. So every
+// compaction and every new coordinator finds it in exactly one of them.
+
+// upgraded is the group, classic or new, as one of the consumer protocol. Only the step is changed.
+func (d delegation) upgraded(r *consumer.Request) (*consumer.Group, *consumer.Refusal) {
+	g := d.g
+	d.step.Room -= len(encodeGroupKey(g.name)) + recordOverhead
+	switch {
+	case !r.Joins():
+		// Clients join again after this one. GROUP_ID_NOT_FOUND would end them.
+		return nil, &consumer.Refusal{Code: kafka.ErrUnknownMemberID, Why: "the group has no members of the consumer protocol: join again"}
+	case g.phase == empty:
+		return consumer.New(g.name, g.generation), nil
+	case g.protocolType != consumerProtocol:
+		return nil, &consumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: "the members of the group are not consumers: use another group.id"}
+	case g.phase != stable && d.step.Upgrade:
+		// Only between two rebalances is it known who holds which partition.
+		return nil, &consumer.Refusal{Code: kafka.ErrCoordinatorLoadInProgress, Why: "the group is converted after its rebalance: try again"}
+	}
+	from := consumer.Classic{Generation: g.generation}
+	for m := g.first; m != nil; m = m.next {
+		from.Members = append(from.Members, consumer.ClassicMember{
+			ID: m.id, Instance: m.instance, Caller: consumer.Caller{ClientID: m.caller.ClientID, Host: m.caller.Host},
+			SessionTimeout: m.sessionTimeout, RebalanceTimeout: m.rebalanceTimeout, Protocols: m.protocols, Assignment: m.assignment,
+		})
+	}
+	return consumer.FromClassic(d.step, g.name, from)
+}
+
+// endClassic drops what a stable or empty group has of the classic protocol. No call of such a group is parked.
+func (d delegation) endClassic() {
+	o, g := d.o, d.g
+	for g.first != nil {
+		o.remove(g, g.first)
+	}
+	for _, id := range slices.Sorted(maps.Keys(g.pending)) {
+		o.withdraw(g, id)
+	}
+	if g.saved {
+		o.record(encodeGroupKey(g.name), nil)
+	}
+	o.timers.cancel(&g.deadline)
+	g.saved, g.protocol, g.subscribed = false, nil, nil
+}
+
+// downgrade makes the group a classic one if only classic members are left and all have settled. A group that does not fit into
+// one batch stays as it is, which serves them as well.
+func (d delegation) downgrade() {
+	to, ok := d.g.consumer.ToClassic(d.step)
+	if !ok {
+		return
+	}
+	// The record names no leader, since no member knows that it is one. A rebalance finds one, here or after a load.
+	s := &saved{protocolType: consumerProtocol, generation: to.Generation, protocol: &to.Protocol, since: d.o.wall}
+	for _, m := range to.Members {
+		i := slices.IndexFunc(m.Protocols, func(p wire.JoinGroupRequestProtocol) bool { return p.Name == to.Protocol })
+		s.members = append(s.members, savedMember{
+			id: m.ID, instance: m.Instance, clientID: m.Caller.ClientID, host: m.Caller.Host, assignment: m.Assignment,
+			rebalanceTimeout: m.RebalanceTimeout, sessionTimeout: m.SessionTimeout, subscription: m.Protocols[i].Metadata,
+		})
+	}
+	if !d.becomeClassic(s) {
+		return
+	}
+	for m := d.g.first; m != nil; m = m.next {
+		d.o.renew(m)
+	}
+	d.o.rebalance(d.g)
+}
+
+// becomeClassic reports false, and changes nothing, if the records do not fit into the batch.
+func (d delegation) becomeClassic(s *saved) bool {
+	o, g := d.o, d.g
+	records := append(g.consumer.Tombstones(), Record{Key: encodeGroupKey(g.name), Value: encodeGroup(s)})
+	size := o.bytes
+	for _, r := range records {
+		size += len(r.Key) + len(r.Value) + recordOverhead
+	}
+	if size > o.settings.MaxBatchBytes {
+		return false
+	}
+	for _, r := range records {
+		o.record(r.Key, r.Value)
+	}
+	o.timers.cancel(&g.deadline)
+	g.consumer = nil
+	g.restore(s)
+	return true
+}
+
+// join handles a JoinGroup. It reports false if the group was empty, and is now a classic one that has yet to handle it.
+func (d delegation) join(call CallID, r *JoinRequest) (answered bool) {
+	o, g := d.o, d.g
+	switch {
+	case r.ProtocolType == "" || len(r.Protocols) == 0, g.phase != empty && r.ProtocolType != consumerProtocol:
+		o.refuseJoin(call, r.MemberID, kafka.ErrInconsistentGroupProtocol)
+	case g.phase == empty && r.MemberID != "":
+		o.refuseJoin(call, r.MemberID, kafka.ErrUnknownMemberID)
+	case g.phase == empty:
+		if d.step.Writable && d.becomeClassic(&saved{protocolType: consumerProtocol, generation: g.consumer.Epoch(), since: g.since}) {
+			return false
+		}
+		o.refuseJoin(call, r.MemberID, kafka.ErrCoordinatorNotAvailable)
+	case r.MemberID == "" && r.InstanceID == nil && r.Version >= joinNeedsID:
+		o.refuseJoin(call, r.NewMemberID, kafka.ErrMemberIDRequired) // the group takes any id, so nothing is kept
+	default:
+		d.joinMember(call, r)
+	}
+	return true
+}
+
+func (d delegation) joinMember(call CallID, r *JoinRequest) {
+	m := consumer.ClassicMember{
+		ID: r.MemberID, Instance: r.InstanceID, Caller: consumer.Caller{ClientID: r.Caller.ClientID, Host: r.Caller.Host, Principal: r.Principal},
+		SessionTimeout: r.SessionTimeoutMillis, RebalanceTimeout: rebalanceTimeoutOf(r), Protocols: cloneProtocols(r.Protocols),
+	}
+	if m.ID == "" {
+		m.ID = r.NewMemberID
+	}
+	generation, code := d.g.consumer.Join(d.step, m, r.MemberID == "")
+	d.end()
+	if code != kafka.ErrNone {
+		d.o.refuseJoin(call, r.MemberID, code)
+		return
+	}
+	response := wire.NewJoinGroupResponse()
+	response.Generation, response.MemberID = generation, m.ID
+	response.ProtocolType, response.Protocol = new(consumerProtocol), &m.Protocols[0].Name
+	d.o.reply(call, &response)
+	d.downgrade()
+}
+
+func (d delegation) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCode {
+	defer d.end()
+	response, code := d.g.consumer.Sync(d.step, r)
+	if code == kafka.ErrNone {
+		d.o.reply(call, response)
+	}
+	return code
+}
+
+func (d delegation) classicHeartbeat(r *wire.HeartbeatRequest) kafka.ErrorCode {
+	defer d.end()
+	return d.g.consumer.ClassicHeartbeat(d.step, r)
+}
+
+func (d delegation) leave(who *wire.LeaveGroupRequestMember) kafka.ErrorCode {
+	defer d.end()
+	return d.g.consumer.Leave(d.step, who.MemberID, who.InstanceID)
+}

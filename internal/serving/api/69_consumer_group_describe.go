@@ -1,0 +1,63 @@
+package api
+
+// ConsumerGroupDescribe, key 69, versions 0 and 1 (KIP-848).
+//
+//	1 the protocol of each member (KIP-1099)
+//
+// Behaviours: a classic group is GROUP_ID_NOT_FOUND, which sends clients to DescribeGroups. So is every group below the
+// feature level that has the consumer protocol.
+//
+// Deviations from Apache Kafka:
+//   - A member's assignment includes what it has been told to give up and still holds. Tagged field 100 says for how long.
+
+import (
+	"math"
+	"slices"
+
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
+)
+
+func consumerGroupDescribe(a *API, r *Request) (*Reply, Pending) {
+	q := wire.NewConsumerGroupDescribeRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	g := a.newGrouped(r, len(q.Groups), groupWait)
+	tickets := a.once(r, g.waiter, q.Groups, func(i int) *coord.Ticket { return a.o.Coord.DescribeConsumers(g.waiter, q.Groups[i]) })
+	return g.await(func(parts []coord.Outcome) wire.Message {
+		out := wire.NewConsumerGroupDescribeResponse()
+		for i, p := range parts {
+			one := wire.ConsumerGroupDescribeResponseGroup{Group: q.Groups[i], ErrorCode: int16(p.Code)}
+			if p.Code == kafka.ErrNone {
+				one = describable(a, r.Conn, p.Value.(wire.ConsumerGroupDescribeResponseGroup))
+			}
+			one.AuthorizedOperations = math.MinInt32
+			if q.IncludeAuthorizedOperations && one.ErrorCode == 0 {
+				one.AuthorizedOperations = a.operationsOn(r.Conn, access.Group, one.Group)
+			}
+			out.Groups = append(out.Groups, one)
+		}
+		return &out
+	}, tickets...)
+}
+
+// describable is the group, or a refusal if it reads a topic that the client may not describe. The refusal does not name it.
+func describable(a *API, c *Conn, g wire.ConsumerGroupDescribeResponseGroup) wire.ConsumerGroupDescribeResponseGroup {
+	allowed := map[string]bool{}
+	for _, m := range g.Members {
+		for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
+			if allowed[t.Topic] {
+				continue
+			}
+			if code := a.refusal(c, wire.KeyConsumerGroupDescribe, "Topics", t.Topic); code != kafka.ErrNone {
+				why := string(c.Principal) + " needs the right Describe on every topic that the group reads"
+				return wire.ConsumerGroupDescribeResponseGroup{Group: g.Group, ErrorCode: int16(code), ErrorMessage: &why}
+			}
+			allowed[t.Topic] = true
+		}
+	}
+	return g
+}

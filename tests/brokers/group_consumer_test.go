@@ -1,0 +1,256 @@
+package brokers_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/meta"
+)
+
+// crew is the members of the group "crew", as their clients see them. A partition that two of them hold at once, and one that a
+// member loses without being asked for it, fail the test.
+type crew struct {
+	f     *flock
+	admin *kgo.Client
+
+	mu      sync.Mutex
+	clients map[string]*kgo.Client
+	holders map[string]string // by "topic-partition"
+	read    map[string]int    // how often each record was read, by "topic-partition@offset"
+	polling sync.WaitGroup
+}
+
+func newCrew(t *testing.T, brokers int, extra ...string) *crew {
+	f := newFlock(t, 848, brokers, append([]string{"offsets.topic.num.partitions", "1", "group.initial.rebalance.delay.ms", "0"}, extra...)...)
+	f.startAll()
+	c := &crew{f: f, admin: f.client(), clients: map[string]*kgo.Client{}, holders: map[string]string{}, read: map[string]int{}}
+	f.createTopic(c.admin, "orders", 6, int16(brokers))
+	return c
+}
+
+func (c *crew) stop() {
+	for _, name := range slices.Sorted(maps.Keys(c.clients)) {
+		c.leave(name)
+	}
+	c.polling.Wait()
+	c.admin.Close()
+	c.f.stopAll()
+}
+
+// join starts a member that reads and commits. It speaks the classic protocol unless opts say otherwise.
+func (c *crew) join(name string, opts ...kgo.Opt) {
+	each := func(do func(partition string)) func(context.Context, *kgo.Client, map[string][]int32) {
+		return func(_ context.Context, _ *kgo.Client, topics map[string][]int32) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			for topic, partitions := range topics {
+				for _, p := range partitions {
+					do(fmt.Sprint(topic, "-", p))
+				}
+			}
+		}
+	}
+	client := c.f.client(append([]kgo.Opt{
+		kgo.ConsumerGroup("crew"), kgo.ConsumeTopics("orders"), kgo.ClientID(name), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		kgo.FetchMaxWait(5 * time.Second),
+		kgo.OnPartitionsAssigned(each(func(p string) {
+			if other := c.holders[p]; other != "" {
+				c.f.t.Errorf("%s gets %s, which %s holds", name, p, other)
+			}
+			c.holders[p] = name
+		})),
+		kgo.OnPartitionsRevoked(each(func(p string) { delete(c.holders, p) })),
+		kgo.OnPartitionsLost(each(func(p string) { c.f.t.Errorf("%s has lost %s", name, p) })),
+	}, opts...)...)
+	c.clients[name] = client
+	c.polling.Go(func() { c.poll(client) })
+}
+
+func (c *crew) poll(client *kgo.Client) {
+	for {
+		got := client.PollFetches(context.Background())
+		if got.IsClientClosed() {
+			client.AllowRebalance()
+			return
+		}
+		if records := got.Records(); len(records) > 0 {
+			if err := client.CommitRecords(context.Background(), records...); err != nil {
+				c.f.t.Errorf("commit: %v", err)
+			}
+			c.mu.Lock()
+			for _, r := range records {
+				c.read[fmt.Sprint(r.Topic, "-", r.Partition, "@", r.Offset)]++
+			}
+			c.mu.Unlock()
+		}
+		client.AllowRebalance()
+	}
+}
+
+func (c *crew) leave(name string) {
+	c.clients[name].Close()
+	delete(c.clients, name)
+}
+
+func (c *crew) await(want string, look func() string) {
+	c.f.t.Helper()
+	got := ""
+	for range 240 {
+		if got = look(); got == want {
+			return
+		}
+		<-time.After(250 * time.Millisecond)
+	}
+	c.f.t.Fatalf("got %s, want %s", got, want)
+}
+
+// awaitShares waits for the type and the state of the group, and for how many partitions each member holds.
+func (c *crew) awaitShares(want string) {
+	c.f.t.Helper()
+	c.await(want, func() string {
+		listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(context.Background(), c.admin)
+		if err != nil || len(listed.Groups) != 1 {
+			return fmt.Sprint(listed, err)
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		shares := map[string]int{}
+		for _, name := range c.holders {
+			shares[name]++
+		}
+		return fmt.Sprint(listed.Groups[0].GroupType, " ", listed.Groups[0].GroupState, " ", shares)
+	})
+}
+
+// round writes record number n to each partition of orders, and waits until every record so far has been read exactly once.
+func (c *crew) round(n int) {
+	c.f.t.Helper()
+	want := map[string]int{}
+	for p := range int32(6) {
+		c.f.produce(c.admin, "orders", p, n, n+1)
+		for offset := range n + 1 {
+			want[fmt.Sprint("orders-", p, "@", offset)] = 1
+		}
+	}
+	c.await(fmt.Sprint(want), func() string {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return fmt.Sprint(c.read)
+	})
+}
+
+func (c *crew) killCoordinator(seed uint64) {
+	c.f.t.Helper()
+	c.f.coordinator(c.admin, "crew").kill(seed)
+	c.f.startAll()
+	c.f.awaitISR(c.admin, "__consumer_offsets", 0, len(c.f.boxes))
+}
+
+func TestConsumerProtocol_MembersKeepTheirPartitionsWhenTheCoordinatorDies(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		c := newCrew(t, 3)
+		defer c.stop()
+		c.join("a", kgo.ServerSideBalancer())
+		c.join("b", kgo.ServerSideBalancer())
+		c.awaitShares("consumer Stable map[a:3 b:3]")
+		c.round(0)
+		c.join("c", kgo.ServerSideBalancer())
+		c.killCoordinator(1) // while partitions move
+		c.awaitShares("consumer Stable map[a:2 b:2 c:2]")
+		c.round(1)
+		c.leave("a")
+		c.awaitShares("consumer Stable map[b:3 c:3]")
+		c.round(2)
+
+		admin, ctx := kadm.NewClient(c.admin), context.Background()
+		groups, err := admin.DescribeConsumerGroups(ctx, "crew")
+		if g := groups["crew"]; err != nil || g.AssignorName != "uniform" || len(g.Members) != 2 || len(g.Members[0].Assignment["orders"]) != 3 {
+			t.Errorf("described as %+v: %v", g, err)
+		}
+		if lags, err := admin.Lag(ctx, "crew"); err != nil || len(lags["crew"].Members) != 2 || lags["crew"].Lag.Total() != 0 {
+			t.Errorf("a tool that knows only DescribeGroups sees %+v: %v", lags, err)
+		}
+		if _, err := admin.DeleteGroup(ctx, "crew"); !errors.Is(err, kerr.NonEmptyGroup) {
+			t.Errorf("deleting a group with members: %v", err)
+		}
+		c.leave("b")
+		c.leave("c")
+		c.awaitShares("consumer Empty map[]")
+		if _, err := admin.DeleteGroup(ctx, "crew"); err != nil {
+			t.Errorf("deleting an empty group: %v", err)
+		}
+	})
+}
+
+func TestConsumerProtocol_ALiveGroupIsConvertedAndBack(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		c := newCrew(t, 1)
+		defer c.stop()
+		c.join("a")
+		c.join("b")
+		c.awaitShares("classic Stable map[a:3 b:3]")
+		c.round(0)
+		c.join("c", kgo.ServerSideBalancer())
+		c.awaitShares("consumer Stable map[a:2 b:2 c:2]")
+		c.killCoordinator(1)
+		c.round(1)
+		c.leave("a")
+		c.join("d")
+		c.awaitShares("consumer Stable map[b:2 c:2 d:2]")
+		c.round(2)
+		c.leave("c")
+		c.awaitShares("classic Stable map[b:3 d:3]")
+		c.round(3)
+	})
+}
+
+func TestConsumerProtocol_APatternFollowsTopics(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		c := newCrew(t, 1)
+		defer c.stop()
+		c.join("a", kgo.ServerSideBalancer(), kgo.ConsumeRegex())
+		c.awaitShares("consumer Stable map[a:6]")
+		c.f.createTopic(c.admin, "refunds", 1, 1)
+		c.f.createTopic(c.admin, "orders-eu", 2, 1)
+		c.awaitShares("consumer Stable map[a:8]")
+		admin := kadm.NewClient(c.admin)
+		if _, err := admin.CreatePartitions(context.Background(), 1, "orders-eu"); err != nil {
+			t.Fatal(err)
+		}
+		c.awaitShares("consumer Stable map[a:9]")
+		if _, err := admin.DeleteTopic(context.Background(), "orders-eu"); err != nil {
+			t.Fatal(err)
+		}
+		c.awaitShares("consumer Stable map[a:6]")
+	})
+}
+
+func TestConsumerProtocol_BelowItsLevelTheRefusalNamesTheUpgrade(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 1, 1, "offsets.topic.num.partitions", "1")
+		f.boxes[0].level = meta.LevelTransactions - 1
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+		q.Group, q.MemberID, q.RebalanceTimeoutMillis, q.SubscribedTopicNames = "g", "m", 1000, []string{"t"}
+		q.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		p := request[*kmsg.ConsumerGroupHeartbeatResponse](t, c, q)
+		if p.ErrorCode != kerr.UnsupportedVersion.Code || !strings.Contains(*p.ErrorMessage, "holdfast cluster upgrade") {
+			t.Errorf("answered with %+v", p)
+		}
+	})
+}
