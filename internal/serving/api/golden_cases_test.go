@@ -45,7 +45,6 @@ func golden() []goldenFile {
 		{name: "48_unused", questions: unusedQuestions()},
 		{name: "03_metadata", questions: metadataQuestions()},
 		{name: "02_list_offsets", questions: listOffsetsQuestions()},
-		// Of a Kafka that was formatted with --feature group.version=0.
 		{name: "68_consumer_group_heartbeat", questions: newGroupQuestions()},
 		{name: "19_topics", questions: topicsQuestions()},
 		{name: "60_describe_cluster", questions: clusterQuestions()},
@@ -472,7 +471,21 @@ func newGroupQuestions() (out []question) {
 	for version := range int16(2) {
 		q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		q.Version, q.Group, q.MemberID, q.RebalanceTimeoutMillis, q.SubscribedTopicNames = version, "new", "m", 1000, []string{"t"}
-		out = append(out, question{name: fmt.Sprint("join in version ", version), q: q})
+		out = append(out, question{name: fmt.Sprint("join without a list of partitions in version ", version), q: q})
+	}
+	for i, change := range []func(q *kmsg.ConsumerGroupHeartbeatRequest){
+		func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.MemberID = "" },
+		func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.RebalanceTimeoutMillis = -1 },
+		func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.SubscribedTopicNames = nil },
+		func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.InstanceID = new("") },
+		func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.MemberEpoch = -2 },
+		func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.MemberEpoch = -3 },
+	} {
+		q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+		q.Version, q.Group, q.MemberID, q.RebalanceTimeoutMillis, q.SubscribedTopicNames = 1, "new", "m", 1000, []string{"t"}
+		q.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		change(q)
+		out = append(out, question{name: fmt.Sprint("malformed heartbeat ", i), q: q})
 	}
 	return out
 }
