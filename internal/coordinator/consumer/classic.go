@@ -143,11 +143,11 @@ func (g *Group) summons(s *Step, m *member) bool {
 	moves := m.behind && (m.holdsUp() || len(g.withFree(s, m, m.assigned, 0)) > len(m.assigned))
 	lags := g.mayBecomeClassic(s) && m.epoch != g.assignmentEpoch
 	if !s.Writable || !s.Current || !moves && !lags {
-		g.setRevokeBy(m, 0)
+		g.deadlines.setRevokeBy(m, 0)
 		return false
 	}
 	if m.revokeBy == 0 {
-		g.setRevokeBy(m, s.Now+kafka.Timestamp(m.rebalanceTimeout))
+		g.deadlines.setRevokeBy(m, s.Now+kafka.Timestamp(m.rebalanceTimeout))
 	}
 	return true
 }

@@ -33,24 +33,27 @@ const (
 	stateRevoking = 1
 )
 
-func (g *Group) key(kind int16, id string) []byte {
-	dst := bin.AppendString(bin.AppendInt16(nil, kind), g.name, false)
+// groupName is the name of a group, which all its keys begin with.
+type groupName string
+
+func (n groupName) key(kind int16, id string) []byte {
+	dst := bin.AppendString(bin.AppendInt16(nil, kind), string(n), false)
 	if kind == keyGroup {
 		return dst
 	}
 	return bin.AppendString(dst, id, false)
 }
 
-func (g *Group) tombstones(id string) []effect.Record {
-	return []effect.Record{{Key: g.key(keyHolding, id)}, {Key: g.key(keyProfile, id)}}
+func (n groupName) tombstones(id string) []effect.Record {
+	return []effect.Record{{Key: n.key(keyHolding, id)}, {Key: n.key(keyProfile, id)}}
 }
 
 // Tombstones are the records that delete the group with its members.
 func (g *Group) Tombstones() (records []effect.Record) {
 	for _, m := range g.ordered() {
-		records = append(records, g.tombstones(m.id)...)
+		records = append(records, g.name.tombstones(m.id)...)
 	}
-	return append(records, effect.Record{Key: g.key(keyGroup, "")})
+	return append(records, effect.Record{Key: g.name.key(keyGroup, "")})
 }
 
 // appendTag appends a tagged field.
@@ -75,7 +78,7 @@ func readTags(r *bin.Reader, read func(tag int64) bool) {
 func (g *Group) record() effect.Record {
 	dst := bin.AppendInt32(bin.AppendInt16(nil, version), g.epoch)
 	dst = appendTag(bin.AppendUvarint(dst, 1), tagEmptySince, bin.AppendInt64(nil, int64(g.emptySince)))
-	return effect.Record{Key: g.key(keyGroup, ""), Value: dst}
+	return effect.Record{Key: g.name.key(keyGroup, ""), Value: dst}
 }
 
 // header is the record of a group.
@@ -103,7 +106,7 @@ func nullable(s string) *string {
 	return &s
 }
 
-func (g *Group) profileRecord(id string, p *profile) effect.Record {
+func (n groupName) profileRecord(id string, p *profile) effect.Record {
 	dst := bin.AppendInt16(make([]byte, 0, 128), version)
 	dst = bin.AppendNullableString(dst, nullable(p.instance), true)
 	dst = bin.AppendNullableString(dst, nullable(p.rack), true)
@@ -122,7 +125,7 @@ func (g *Group) profileRecord(id string, p *profile) effect.Record {
 		dst = bin.AppendUvarint(dst, 1)
 	}
 	dst = appendTag(dst, tagPrincipal, bin.AppendString(nil, string(p.Principal), true))
-	return effect.Record{Key: g.key(keyProfile, id), Value: dst}
+	return effect.Record{Key: n.key(keyProfile, id), Value: dst}
 }
 
 func classicPayload(p *profile) []byte {
@@ -173,7 +176,7 @@ func readClassic(r *bin.Reader, p *profile) {
 	r.SkipTags()
 }
 
-func (g *Group) holdingRecord(id string, h *holding) effect.Record {
+func (n groupName) holdingRecord(id string, h *holding) effect.Record {
 	epoch, previous, state := h.epoch, h.previous, int8(stateStable)
 	if h.away {
 		epoch, previous = epochAway, h.epoch
@@ -184,7 +187,7 @@ func (g *Group) holdingRecord(id string, h *holding) effect.Record {
 	dst := bin.AppendInt16(make([]byte, 0, 64+8*len(h.assigned)), version)
 	dst = bin.AppendInt8(bin.AppendInt32(bin.AppendInt32(dst, epoch), previous), state)
 	dst = appendGrants(appendGrants(dst, h.assigned), h.revoking)
-	return effect.Record{Key: g.key(keyHolding, id), Value: bin.AppendUvarint(dst, 0)}
+	return effect.Record{Key: n.key(keyHolding, id), Value: bin.AppendUvarint(dst, 0)}
 }
 
 func appendNumberList(dst []byte, numbers []int32, compact bool) []byte {

@@ -40,7 +40,7 @@ const (
 // to give up. Topics that do not exist are left out.
 func (g *Group) Describe(s *Step) wire.ConsumerGroupDescribeResponseGroup {
 	d := wire.ConsumerGroupDescribeResponseGroup{
-		Group: g.name, State: string(g.State()), Epoch: g.epoch, AssignmentEpoch: g.assignmentEpoch, AssignorName: g.chosenAssignor(s),
+		Group: string(g.name), State: string(g.State()), Epoch: g.epoch, AssignmentEpoch: g.assignmentEpoch, AssignorName: g.chosenAssignor(s),
 		AuthorizedOperations: math.MinInt32,
 	}
 	for _, m := range g.ordered() {

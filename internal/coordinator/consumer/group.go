@@ -15,7 +15,7 @@ import (
 // Group is one group of the consumer protocol. Its methods are called one after the other, with a time that does not go back.
 type Group struct {
 	plant.None[fault]
-	name string
+	name groupName
 	// epoch is in the log. It is above assignmentEpoch while a new target assignment is due.
 	epoch           int32
 	assignmentEpoch int32
@@ -49,7 +49,7 @@ func (t tally) add(name string, by int) {
 func New(name string, epoch int32) *Group {
 	epoch = max(epoch, 0)
 	return &Group{
-		name: name, epoch: epoch, assignmentEpoch: epoch,
+		name: groupName(name), epoch: epoch, assignmentEpoch: epoch,
 		members: map[string]*member{}, static: map[string]*member{}, holders: map[partition]*member{},
 		topics: tally{}, patterns: tally{}, assignors: tally{}, protocols: tally{},
 	}
@@ -173,14 +173,14 @@ func (s *Step) sessionOf(m *member) kafka.Timestamp {
 	return s.Session
 }
 
-func (g *Group) setRevokeBy(m *member, at kafka.Timestamp) {
+func (d *deadlines) setRevokeBy(m *member, at kafka.Timestamp) {
 	m.revokeBy = at
-	heap.Fix(&g.deadlines, m.place)
+	heap.Fix(d, m.place)
 }
 
 // remove takes m out and frees its partitions. It reports false, and changes nothing, if the batch has no room for that.
 func (g *Group) remove(s *Step, m *member) bool {
-	records := g.tombstones(m.id)
+	records := g.name.tombstones(m.id)
 	if sizeOf(records)+sizeOf([]effect.Record{g.record()}) > s.Room {
 		return false
 	}
@@ -220,18 +220,18 @@ func (g *Group) Tick(s *Step) *Job {
 		m := g.deadlines[0]
 		switch {
 		case !s.Writable && !g.Plants(mutantTimeoutsWrite):
-			g.postpone(m, s.Now+retryAfter)
+			g.deadlines.postpone(m, s.Now+retryAfter)
 		case !g.remove(s, m):
-			g.postpone(m, s.Now+1)
+			g.deadlines.postpone(m, s.Now+1)
 		}
 	}
 	return g.startJob(s)
 }
 
-func (g *Group) postpone(m *member, until kafka.Timestamp) {
+func (d *deadlines) postpone(m *member, until kafka.Timestamp) {
 	m.sessionEnds = max(m.sessionEnds, until)
 	if m.revokeBy != 0 {
 		m.revokeBy = max(m.revokeBy, until)
 	}
-	heap.Fix(&g.deadlines, m.place)
+	heap.Fix(d, m.place)
 }

@@ -79,7 +79,7 @@ func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 	next := *m
 	next.away, next.revoking, next.revokeBy = true, nil, 0
 	if m.away { // the reply was lost, and this one must wait for a record too
-		s.write(g.holdingRecord(m.id, &m.holding))
+		s.write(g.name.holdingRecord(m.id, &m.holding))
 	}
 	_, no := g.store(s, m, next)
 	return no
@@ -101,7 +101,7 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 	switch {
 	case !s.Writable && g.Plants(mutantFalseSuccess):
 	case !s.Writable && len(m.revoking) > 0 && r.report.releases(m):
-		g.setRevokeBy(m, s.Now+kafka.Timestamp(m.rebalanceTimeout)) // it has done its part
+		g.deadlines.setRevokeBy(m, s.Now+kafka.Timestamp(m.rebalanceTimeout)) // it has done its part
 		return unwritable()
 	case !s.Writable && said:
 		return unwritable() // clients say it only once, unless they get an error

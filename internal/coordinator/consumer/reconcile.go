@@ -100,17 +100,17 @@ func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 func (g *Group) changes(s *Step, m, next *member) (records []effect.Record) {
 	fresh := m == nil || m.id != next.id
 	if m != nil && fresh {
-		records = g.tombstones(m.id)
+		records = g.name.tombstones(m.id)
 	}
 	if fresh || !m.profile.equal(&next.profile) {
 		p := next.profile
 		if g.Plants(mutantNoPrincipal) {
 			p.Principal = ""
 		}
-		records = append(records, g.profileRecord(next.id, &p))
+		records = append(records, g.name.profileRecord(next.id, &p))
 	}
 	if fresh || !m.holding.equal(&next.holding) {
-		records = append(records, g.holdingRecord(next.id, &next.holding))
+		records = append(records, g.name.holdingRecord(next.id, &next.holding))
 	}
 	return records
 }

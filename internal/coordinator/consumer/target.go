@@ -70,7 +70,7 @@ type Result struct {
 }
 
 // Group is the name of the group that the result is for.
-func (r *Result) Group() string { return r.job.group.name }
+func (r *Result) Group() string { return string(r.job.group.name) }
 
 // startJob waits for current metadata: a coordinator that has not heard of a topic yet would take it away from everybody.
 func (g *Group) startJob(s *Step) *Job {

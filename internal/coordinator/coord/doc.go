@@ -30,6 +30,9 @@
 //	groups.go   the machine of one partition, as the host sees it
 //	calls.go    the requests
 //	transactions.go  offsets in transactions, and their markers
+//	consumers.go  the requests of the consumer protocol
+//	assign.go   target assignments, computed outside the shard's lock
+//	metadata.go  topics, racks and rights, as an assignment needs them
 //	clean.go    what keeps the internal topic small
 //	removed.go  the trace that removed offsets leave
 //	expire.go   offsets expire, by settings that the controller has confirmed

@@ -6,8 +6,9 @@
 //
 // What it is not: it does not choose which broker or partition a group lives on
 // (coord does), it does not assign partitions to members (the leading member
-// does), it knows nothing of topics except their names and ids, and it speaks the
-// classic protocol only (no KIP-848).
+// does), and it knows nothing of topics except their names and ids. The members of a
+// group of the consumer protocol (KIP-848) are package consumer's; what follows about
+// members and generations is about classic groups.
 //
 // # Writing, and what "after" means
 //
@@ -109,6 +110,8 @@
 //	pending.go       offsets of open transactions
 //	fetch.go         OffsetFetch
 //	reads.go         DescribeGroups, ListGroups
+//	consumers.go     groups of the consumer protocol
+//	migration.go     from one protocol to the other; classic members of such groups
 //	summary.go       what metrics show of a group
 //	tick.go          deadlines, retention, topics that are gone
 //	subscription.go  the topics in consumers' metadata

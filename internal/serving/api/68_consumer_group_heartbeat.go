@@ -6,8 +6,7 @@ package api
 //
 // Behaviours: it is answered when what the reply says about its member is durable. The request is offered below the feature
 // level that has it, too: a librdkafka that does not find it looks for a broker that has it, for ever and in silence.
-//
-// Deviations from Apache Kafka: see package consumer.
+// Package consumer lists what differs from Apache Kafka.
 
 import (
 	"holdfast/internal/cluster/meta"

@@ -628,7 +628,7 @@ var differences = append([]difference{
 	{"55_describe_quorum", "the quorum", "Nodes[1].Listeners[", "controllers have no listener of their own"},
 	{"55_describe_quorum", "the quorum", "Topics[__cluster_metadata].Partitions[0].CurrentVoters[1].ReplicaDirectoryID", "ours is always known"},
 	{"57_update_features", "the metadata version in force", "Error", "another metadata.version is in force: 25, which every Kafka 4 tool can name"},
-	{"68_consumer_group_heartbeat", "", "ErrorMessage", "we say what to set instead"},
+	{"68_consumer_group_heartbeat", "", "ErrorMessage", "our own words"},
 	{"71_telemetry", "", "PushIntervalMillis", "a client without a subscription need not ask every five minutes"},
 	{"03_metadata", "", "AuthorizedOperations = 8096", onlyBrokers},
 	{"03_metadata", "", "AuthorizedOperations = 7584", onlyBrokers},

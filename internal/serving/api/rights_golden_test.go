@@ -226,7 +226,7 @@ var unlike = []difference{
 	{"22_init_producer_id_transaction", entitledOnes, "ErrorCode = NOT_COORDINATOR", noTransactions},
 	{"22_init_producer_id_transaction", entitledOnes, "ErrorCode = UNSUPPORTED_VERSION", noTransactions},
 	{"50_describe_user_scram_credentials", "version", "Results[].ErrorCode", "nobody is told about a user without a name"},
-	{"68_consumer_group_heartbeat", "version", "ErrorCode = ", "only the classic protocol of groups is supported"},
+	{"68_consumer_group_heartbeat", "version", "ErrorCode = ", "a member of a group that is gone is told to join again"},
 }
 
 const (
