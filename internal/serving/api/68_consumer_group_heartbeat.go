@@ -6,7 +6,10 @@ package api
 //
 // Behaviours: it is answered when what the reply says about its member is durable. The request is offered below the feature
 // level that has it, too: a librdkafka that does not find it looks for a broker that has it, for ever and in silence.
-// Package consumer lists what differs from Apache Kafka.
+//
+// Deviations from Apache Kafka:
+//   - A member of a group that is gone gets UNKNOWN_MEMBER_ID, after which clients join again.
+//   - Package consumer lists the others.
 
 import (
 	"holdfast/internal/cluster/meta"
