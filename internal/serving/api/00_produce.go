@@ -54,7 +54,7 @@ type producing struct {
 	response wire.ProduceResponse
 	parked   []parkedAppend
 	owner    producer.Owner // see Access.Mode
-	claims   claims         // of its transactional batches, while they are appended
+	claims   *claims        // of a request with a transactional id, until its batches are appended
 	// later: one flush round begins when everything is appended. A long request does not
 	// wait for that.
 	later bool
@@ -80,7 +80,7 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	if q.TransactionID != nil && !a.may(r.Conn, wire.KeyProduce, "TransactionID", *q.TransactionID) {
 		return a.produceRefused(r, &q, kafka.ErrTransactionalIDAuthorizationFailed), nil
 	}
-	if q.TransactionID != nil && (a.o.Verifier == nil || a.o.Quorum.Image().FeatureLevel() < meta.LevelTransactions) {
+	if q.TransactionID != nil && !hasTransactions(a) {
 		return a.produceRefused(r, &q, a.refuseTransaction(r)), nil
 	}
 	p := &producing{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header}}
@@ -88,21 +88,21 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	if a.settings().Access.Mode == config.SecurityEnforce {
 		p.owner = producer.OwnerOf(r.Conn.Principal)
 	}
-	r.Conn.inOrder.requests.Add(1)
 	if q.Acks != 0 {
 		p.waiter = purgatory.New(1+countPartitions(&q), r.Conn.Wake)
 	}
 	if q.TransactionID != nil {
 		p.claims = p.claimAll(&q)
+	}
+	if line := &r.Conn.inOrder.line; p.claims.needsVerifying() || line.isBusy() {
+		if q.TransactionID != nil && q.Acks != 0 && line.hasRoom() {
+			return nil, line.enter(p, q)
+		}
 		r.waits(true)
-		p.claims.verify(p, *q.TransactionID)
+		line.await(p)
 		r.waits(false)
 	}
 	closeConn := p.appendAll(&q)
-	p.claims = claims{}
-	if q.Acks != 0 {
-		p.waiter.Arrive()
-	}
 	r.waits(true)
 	p.flush(q.Acks)
 	r.waits(false)
@@ -163,6 +163,17 @@ const appendsPerWorker = 64
 // appendAll appends every batch of the request. It reports whether the
 // connection has to be closed: acks=0 leaves no other way to say no.
 func (p *producing) appendAll(q *wire.ProduceRequest) (closeConn bool) {
+	p.request.Conn.inOrder.requests.Add(1)
+	closeConn = p.appendShares(q)
+	p.claims = nil
+	if q.Acks != 0 {
+		p.waiter.Arrive()
+	}
+	return closeConn
+}
+
+// appendShares gives a long request to several goroutines.
+func (p *producing) appendShares(q *wire.ProduceRequest) (closeConn bool) {
 	n := countPartitions(q)
 	p.response.Topics = make([]wire.ProduceResponseTopic, len(q.Topics))
 	for i := range q.Topics {

@@ -1,8 +1,9 @@
 package api
 
 import (
-	"strings"
+	"context"
 
+	"holdfast/internal/coordinator/txn"
 	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -11,16 +12,14 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// The versions of Produce that KIP-890 has brought.
-const (
-	produceKnowsAbortable = 11
-	produceAdds           = 12 // and knows CONCURRENT_TRANSACTIONS
-)
+// produceAdds is the first version of Produce that adds its partitions to the transaction (KIP-890).
+const produceAdds = 12
 
 // claims are the transactional batches of a produce request, each with its right to be part of a transaction.
 type claims struct {
-	of         map[*wire.ProduceRequestTopicPartition]*claimed
-	unverified []*claimed
+	transactionalID string
+	of              map[*wire.ProduceRequestTopicPartition]*claimed
+	unverified      []*claimed
 }
 
 // claimed is one of them. It goes to the partition that it was verified for, also if another topic has that name by then.
@@ -32,8 +31,8 @@ type claimed struct {
 }
 
 // claimAll finds the transactional batches of a request whose client may use its transactional id.
-func (p *producing) claimAll(q *wire.ProduceRequest) claims {
-	all := claims{of: map[*wire.ProduceRequestTopicPartition]*claimed{}}
+func (p *producing) claimAll(q *wire.ProduceRequest) *claims {
+	all := &claims{transactionalID: *q.TransactionID, of: map[*wire.ProduceRequestTopicPartition]*claimed{}}
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		for j := range t.Partitions {
@@ -56,10 +55,12 @@ func (p *producing) claimAll(q *wire.ProduceRequest) claims {
 	return all
 }
 
-// verify asks the coordinator about all batches at once that are the first of their transaction in a partition. The
-// connection's reader waits for that, a second or so at most: later batches keep their order, and no other connection waits.
-func (all claims) verify(p *producing, transactionalID string) {
-	if len(all.unverified) == 0 {
+func (all *claims) needsVerifying() bool { return all != nil && len(all.unverified) > 0 }
+
+// verify asks the coordinator about all batches at once that are the first of their transaction in a partition. That
+// takes a second or so at most.
+func (all *claims) verify(ctx context.Context, p *producing) {
+	if !all.needsVerifying() {
 		return
 	}
 	questions := make([]txncoord.Claim, len(all.unverified))
@@ -68,9 +69,7 @@ func (all claims) verify(p *producing, transactionalID string) {
 			ProducerID: c.origin.ID, ProducerEpoch: c.origin.Epoch}
 	}
 	version := p.request.Header.Version
-	ctx, cancel := inReader()
-	defer cancel()
-	for i, v := range p.a.o.Verifier.Verify(ctx, strings.Clone(transactionalID), version >= produceAdds, questions) {
+	for i, v := range p.a.o.Verifier.Verify(ctx, all.transactionalID, version >= produceAdds, questions) {
 		c := all.unverified[i]
 		c.claim.Txn = producer.Txn{Producer: c.origin.ID, Epoch: c.origin.Epoch, Number: v.Number, Version: v.Version}
 		c.code = transactionalCode(v.Code, version)
@@ -80,8 +79,10 @@ func (all claims) verify(p *producing, transactionalID string) {
 // findClaimed is find for any batch. The claim is nil for one that is not transactional.
 func (p *producing) findClaimed(t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (
 	*partition.Partition, *producer.Claim, kafka.ErrorCode) {
-	if c := p.claims.of[in]; c != nil {
-		return c.part, &c.claim, c.code
+	if p.claims != nil {
+		if c := p.claims.of[in]; c != nil {
+			return c.part, &c.claim, c.code
+		}
 	}
 	part, code := p.find(t, in.Partition)
 	return part, nil, code
@@ -89,18 +90,8 @@ func (p *producing) findClaimed(t *wire.ProduceRequestTopic, in *wire.ProduceReq
 
 // transactionalCode is the code by which a version of Produce hears why a transactional batch was refused.
 func transactionalCode(code kafka.ErrorCode, version int16) kafka.ErrorCode {
-	switch code {
-	case kafka.ErrProducerFenced:
-		return kafka.ErrInvalidProducerEpoch
-	case kafka.ErrConcurrentTransactions:
-		if version < produceAdds {
-			return kafka.ErrNotEnoughReplicas
-		}
-	case kafka.ErrTransactionAbortable, kafka.ErrInvalidTxnState:
-		if version < produceKnowsAbortable {
-			return kafka.ErrInvalidTxnState
-		}
-		return kafka.ErrTransactionAbortable
+	if code == kafka.ErrInvalidTxnState { // its transaction has ended, and the producer may begin another one
+		code = kafka.ErrTransactionAbortable
 	}
-	return code
+	return txn.ProduceError(code, version)
 }

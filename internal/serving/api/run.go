@@ -33,6 +33,13 @@ func inReader() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), commandWait)
 }
 
+// start has the request verified and appended beside its connection's reader.
+func (v *verifying) start() {
+	ctx, cancel := inReader()
+	v.cancel = cancel
+	go v.run(ctx)
+}
+
 // later runs work and answers with what it returns. work must end soon after its
 // context does. limit is the longest it may take, at most backgroundMax.
 func (a *API) later(r *Request, limit time.Duration, work func(context.Context) wire.Message) Pending {
