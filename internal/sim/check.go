@@ -20,6 +20,8 @@ type checker struct {
 	leaders   map[term]kafka.BrokerID
 	producers map[kafka.ProducerID]*account
 	retention *retention
+	written   map[span][]byte // of a compacted world, the batches that no idempotent producer has sent
+	ledger    *ledger
 
 	newest *meta.Image             // of all that any node has applied
 	images map[kafka.Offset]uint64 // digests of the images
@@ -39,7 +41,7 @@ type term struct {
 }
 
 func newChecker(w *World) *checker {
-	return &checker{w: w, retention: newRetention(w),
+	return &checker{w: w, retention: newRetention(w), ledger: newLedger(w), written: map[span][]byte{},
 		shadows: map[place]*shadow{}, committed: map[kafka.TopicIDPartition]*history{}, leaders: map[term]kafka.BrokerID{},
 		producers: map[kafka.ProducerID]*account{}, newest: meta.Empty(), images: map[kafka.Offset]uint64{}, deeds: map[kafka.LeaderEpoch]kafka.BrokerID{}}
 }

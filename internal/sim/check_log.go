@@ -22,6 +22,10 @@ type span struct {
 	producer  kafka.ProducerID
 	sequence  kafka.Sequence
 	count     int32
+
+	producerEpoch kafka.ProducerEpoch
+	transactional bool
+	marker        result // undecided: it is none
 }
 
 // shadow is a replica's log as it was seen last.
@@ -182,6 +186,7 @@ func (c *checker) look(r *replica) {
 	}
 	c.verify(r, s, h)
 	c.commit(r, s, h)
+	c.ledger.stable(r, o.LastStable, o.LogStart)
 }
 
 // led: an epoch of a partition has one leader.
@@ -225,7 +230,12 @@ func (c *checker) commit(r *replica, s *shadow, h *history) {
 		}
 		h.spans = append(h.spans, next)
 		s.verified = len(h.spans)
-		c.account(r, next)
+		switch {
+		case next.transactional:
+			c.ledger.commit(r, next)
+		case !r.isInternal():
+			c.account(r, next)
+		}
 	}
 }
 
@@ -247,6 +257,8 @@ func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, e
 		was := []span{spanOf(h, b)}
 		if h.BaseOffset < r.l.Told().Used {
 			was = c.original(r.id, from, h, b)
+		} else if c.w.plan.compacted && (r.isInternal() || was[0].transactional) {
+			c.written[was[0]] = slices.Clone(b)
 		}
 		if len(was) == 0 || was[0].base != from {
 			return fmt.Errorf("no batch that was written at %d: %+v", from, h)
@@ -283,8 +295,15 @@ func eachBatch(l *log.Log, from, to kafka.Offset, fn func(record.Header, []byte)
 }
 
 func spanOf(h record.Header, b []byte) span {
-	return span{base: h.BaseOffset, end: h.End(), epoch: h.LeaderEpoch, sum: bin.CRC32C(b), crc: h.CRC,
-		producer: h.ProducerID, sequence: h.BaseSequence, count: h.Count}
+	x := span{base: h.BaseOffset, end: h.End(), epoch: h.LeaderEpoch, sum: bin.CRC32C(b), crc: h.CRC,
+		producer: h.ProducerID, sequence: h.BaseSequence, count: h.Count,
+		producerEpoch: h.ProducerEpoch, transactional: h.Attributes.Transactional()}
+	if h.Attributes.Control() {
+		if marker, ok, err := record.BatchEndTxn(b); ok && err == nil { // what is damaged differs in its sum
+			x.marker = resultOf(marker.Commit)
+		}
+	}
+	return x
 }
 
 // cutting is told before a log is cut: from here on the rest of it may be gone.

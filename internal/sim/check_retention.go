@@ -78,6 +78,12 @@ func (x *retention) pass() {
 // look is told where a replica's log starts.
 func (x *retention) look(r *replica, s *shadow, h *history) {
 	o := r.p.Offsets()
+	if r.isInternal() {
+		if o.LogStart > 0 {
+			x.w.find("GONE: %s starts at %d, and is only compacted", r, o.LogStart)
+		}
+		return
+	}
 	k := x.of(r.id)
 	if o.LogStart > s.start {
 		x.pass()
@@ -106,6 +112,9 @@ func (c *checker) beyondRetries(id kafka.TopicIDPartition) int {
 	spans := c.historyOf(id).spans
 	count, seen := len(spans), map[kafka.ProducerID]int{}
 	for i, x := range slices.Backward(spans) {
+		if x.transactional && !c.ledger.mayComeAgain(id, x) {
+			continue
+		}
 		if seen[x.producer]++; seen[x.producer] <= windowMax {
 			count = i
 		}

@@ -100,7 +100,13 @@ func (g *gate) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func(
 
 // eachSent calls fn with the records of a committed batch, as its producer sent them.
 func (c *checker) eachSent(x span, fn func(record.Record)) {
-	_ = record.Iterate(c.producers[x.producer].sent[x.sequence].bytes, 0, func(r record.Record) error {
+	b, ok := c.written[x]
+	if ok {
+		x.base = 0 // it has its offsets
+	} else {
+		b = c.producers[x.producer].sent[x.sequence].bytes
+	}
+	_ = record.Iterate(b, 0, func(r record.Record) error {
 		r.Offset += x.base
 		fn(r)
 		return nil
@@ -145,11 +151,15 @@ func (c *checker) keys(r *replica) {
 	if end < r.l.Told().Used || s.checked == [2]int64{int64(end), r.l.Size()} {
 		return
 	}
+	end = c.ledger.decidedBelow(r.id, end)
 	got, want := map[string]newest{}, map[string]newest{}
 	into := func(table map[string]newest, x record.Record) {
 		table[string(x.Key)] = newest{x.Offset, x.Value == nil}
 	}
-	err := eachBatch(r.l, 0, end, func(_ record.Header, b []byte) error {
+	err := eachBatch(r.l, 0, end, func(h record.Header, b []byte) error {
+		if !c.ledger.counts(r.id, spanOf(h, b)) {
+			return nil
+		}
 		return record.Iterate(b, 0, func(x record.Record) error {
 			into(got, x)
 			return nil
@@ -159,7 +169,9 @@ func (c *checker) keys(r *replica) {
 		return
 	}
 	for _, x := range s.spans[:s.verified] {
-		c.eachSent(x, func(x record.Record) { into(want, x) })
+		if x.end <= end && c.ledger.counts(r.id, x) {
+			c.eachSent(x, func(x record.Record) { into(want, x) })
+		}
 	}
 	s.checked = [2]int64{int64(end), r.l.Size()}
 	reaped := r.l.Told().Reaped
@@ -188,6 +200,9 @@ func (c *checker) repeatable(r *replica) {
 		return nil
 	})
 	for _, x := range slices.Backward(c.historyOf(r.id).spans) {
+		if r.isInternal() || x.transactional {
+			continue // nothing of a transaction that has ended is taken again
+		}
 		if left[x.producer]++; left[x.producer] <= windowMax && !held[x.base] {
 			c.w.find("%s has nothing left of %s, which its producer may send again", r, x)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/log"
 )
 
 // consumer reads one partition from its beginning, below the high watermark, now
@@ -14,6 +15,8 @@ type consumer struct {
 	id    kafka.TopicIDPartition
 	at    kafka.Offset
 	epoch kafka.LeaderEpoch // the newest that it knows
+	// committed: it reads below the last stable offset, and drops what is aborted.
+	committed bool
 }
 
 const (
@@ -27,6 +30,7 @@ type consumed struct {
 	code    kafka.ErrorCode
 	records []byte
 	offsets partition.Offsets
+	aborted []log.Aborted
 }
 
 func (c *consumer) poll() {
@@ -43,11 +47,15 @@ func (c *consumer) poll() {
 	}
 	c.epoch = epoch
 	at := c.at
+	q := partition.ReadRequest{From: at, CurrentEpoch: epoch, FromFollower: follower, Committed: c.committed}
 	ask(w, rpc[consumed]{to: to, limit: pollLimit,
-		handle: func(reply func(consumed)) { to.consume(c.id, at, epoch, follower, reply) },
+		handle: func(reply func(consumed)) { to.consume(c.id, q, reply) },
 		done: func(a consumed, ok bool) {
 			if ok && len(a.records) > 0 {
 				c.at = w.check.read(c, to, at, a.records)
+			}
+			if c.committed {
+				w.check.ledger.read(c.id, to, c.at, a)
 			}
 			if ok && a.code == kafka.ErrOffsetOutOfRange && at < a.offsets.LogStart {
 				c.at = a.offsets.LogStart // checker.retention has seen whether it may start there
@@ -59,15 +67,20 @@ func (c *consumer) poll() {
 }
 
 // consume answers a consumer.
-func (n *node) consume(id kafka.TopicIDPartition, from kafka.Offset, epoch kafka.LeaderEpoch, follower bool, reply func(consumed)) {
+func (n *node) consume(id kafka.TopicIDPartition, q partition.ReadRequest, reply func(consumed)) {
 	r := n.replicas[id]
 	if r == nil {
 		reply(consumed{code: kafka.ErrNotLeaderOrFollower})
 		return
 	}
-	x := r.p.Read(partition.ReadRequest{From: from, MaxBytes: pollBytes, MinOne: true, CurrentEpoch: epoch,
-		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, FromFollower: follower})
-	a := consumed{code: x.Code, offsets: x.Offsets}
+	q.MaxBytes, q.MinOne, q.LastFetchedEpoch, q.Replica = pollBytes, true, kafka.NoLeaderEpoch, kafka.NoBroker
+	var x partition.ReadResult
+	if q.Committed && n.w.plant.stableEarly {
+		x = leader{n}.readBeyond(r, q)
+	} else {
+		x = r.p.Read(q)
+	}
+	a := consumed{code: x.Code, offsets: x.Offsets, aborted: x.Aborted}
 	if x.Range.Source != nil {
 		b, err := bytesOf(x.Range)
 		if err != nil {

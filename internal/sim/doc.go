@@ -8,6 +8,7 @@
 // what followers ask, and what they do with the answers, is fetcher's; how long a leader keeps
 // them waiting is session's Wait; heartbeats, sessions, deaths and leaving are lifecycle's Pulse,
 // Sessions, Witness and Farewell; roles and changes of ISRs are broker's Standing and Proposals.
+// Transactions are decided by txn's Machine on host's shards, and their markers sent as delivery's Outbox says.
 // Only what is done about damaged replicas is a copy of what package broker does. Consumer groups
 // are not in the world either: package group enumerates what a coordinator decides, tests/brokers
 // kills coordinators inside one process, and tests/faults/groups kills real ones.
@@ -44,6 +45,9 @@
 // compared as they were written, and each has the newest value of every key and no deleted one.
 // Where there is an operator, a log starts later only as far as package operator allows, and no
 // leader starts before an acknowledged trim; a cluster that is called healthy serves without one broker.
+// Where there are transactions, each has one result in all partitions and for its producer, a committed one is there
+// whole and once, and all end in peace. A reader of committed records sees just those, and neither a last stable offset
+// nor the start of a log passes an open transaction. No world forces a recovery, so none is ever in doubt.
 //
 // # File map
 //
@@ -62,6 +66,9 @@
 //	control.go      commands, registration, sessions, recovery
 //	producer.go     idempotent producers
 //	consumer.go     consumers
+//	txn_producer.go transactional producers of both versions
+//	coordinator.go  their coordinators
+//	txn_leader.go   leaders have their batches verified, and write markers
 //	fault.go        the seed's choice, faults
 //	peace.go        everything heals, and has to come to rest
 //	founders.go     founders that come late
@@ -78,6 +85,7 @@
 //	check_log.go    logs
 //	check_client.go what clients are told
 //	check_retention.go what may be gone from the beginning of a log, and what must
+//	check_txn.go    transactions
 //	report.go       sums
 //	run.go          simulations to run in parallel
 package sim

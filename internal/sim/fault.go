@@ -19,6 +19,7 @@ type plan struct {
 	minISRLeast                            int  // no fault sets less
 	pageCache                              bool // the topic counts what is not on stable storage
 	compacted                              bool
+	transactional                          bool
 	actions                                []string // of the operator; none: there is none
 	producers, batchRecords                int
 	writeEvery                             time.Duration
@@ -88,6 +89,7 @@ func allFaults() []fault {
 		{absentFounder, 0, nil, true},
 		{compacting, 0, nil, true},
 		{operating, 0, nil, true},
+		{transacting, 0, nil, true},
 	}
 }
 
@@ -113,11 +115,14 @@ func (w *World) choose() plan {
 	if p.has(operating) && !p.compacted {
 		p.actions, p.segmentBytes = usualActions, min(p.segmentBytes, 8<<10)
 	}
+	if p.transactional = p.has(transacting); p.transactional { // these have more to do in the same number of events
+		p.writeEvery, p.faultMin, p.faultMax = 3*p.writeEvery, p.faultMin/2, p.faultMax/2
+	}
 	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
 		return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name) ||
 			p.isOperated() && slices.Contains(notOperated, f.name)
 	})
-	p.pageCache = w.chance(8)
+	p.pageCache = w.chance(8) && !p.transactional
 	if w.plant.shape != nil {
 		w.plant.shape(&p)
 	}
@@ -142,7 +147,7 @@ func (w *World) chooseFaults() (list []fault) {
 			r = later
 		}
 		chosen := r.IntN(2) == 0 && !(f.added && w.o.Planted != "")
-		if f.name == compacting || f.name == operating { // these worlds take longer, and have no rot
+		if f.name == compacting || f.name == operating || f.name == transacting { // these worlds take longer, and leave faults out
 			chosen = chosen && r.IntN(2) == 0
 		}
 		if wanted := w.wantedFaults(); wanted != nil {

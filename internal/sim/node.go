@@ -69,8 +69,9 @@ type process struct {
 	proposals   broker.Proposals
 	asksISR     *loop // sends them
 	damage      broker.Damages
-	telling     bool // the controller of damage
-	slow        bool // the disk takes long to sync
+	telling     bool         // the controller of damage
+	coordinator *coordinator // nil in a world without transactions
+	slow        bool         // the disk takes long to sync
 }
 
 // The brokers' times, short ones: a world does not last long.
@@ -220,6 +221,9 @@ func (n *node) openQuorum(voters []quorum.Voter) error {
 
 // begin starts what the process does by itself.
 func (n *node) begin() {
+	if n.w.plan.transactional {
+		n.coordinator = newCoordinator(n)
+	}
 	n.every(tickEvery, n.tick)
 	for _, x := range []*loop{n.beats, n.tellings, n.questions, n.reports, n.asksISR} {
 		x.in(n.w.upTo(heartbeatEvery))
@@ -362,4 +366,11 @@ type replica struct {
 	mending  bool // another replica was asked
 }
 
-func (r *replica) String() string { return fmt.Sprintf("%s-%d", r.n, r.id.Partition) }
+func (r *replica) String() string {
+	if r.isInternal() {
+		return fmt.Sprintf("%s-%s-%d", r.n, kafka.TransactionsTopic, r.id.Partition)
+	}
+	return fmt.Sprintf("%s-%d", r.n, r.id.Partition)
+}
+
+func (r *replica) isInternal() bool { return r.p.Topic() == kafka.TransactionsTopic }

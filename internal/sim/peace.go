@@ -115,7 +115,7 @@ func (w *World) unrest() string {
 	if why := w.load.unrest(); why != "" {
 		return why
 	}
-	for _, p := range w.check.newest.TopicByID(w.load.topic).Partitions {
+	for _, p := range partitionsOf(w.check.newest) {
 		if why := w.unrestOf(p); why != "" {
 			return why
 		}
@@ -123,8 +123,16 @@ func (w *World) unrest() string {
 	return ""
 }
 
+// partitionsOf lists those of all topics.
+func partitionsOf(image *meta.Image) (list []meta.Partition) {
+	for _, t := range image.Topics() {
+		list = append(list, t.Partitions...)
+	}
+	return list
+}
+
 func (w *World) unrestOf(p meta.Partition) string {
-	id := kafka.TopicIDPartition{TopicID: w.load.topic, Partition: p.Index}
+	id := kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
 	end := w.check.historyOf(id).end()
 	if p.Leader == kafka.NoBroker || len(p.ISR) != len(p.Replicas) || p.IsReassigning() {
 		return "partition " + p.String()
@@ -150,6 +158,12 @@ func (l *workload) unrest() string {
 		if len(p.window) > 0 {
 			return "a producer waits for its acknowledgement"
 		}
+	}
+	if why := l.w.check.ledger.unrest(); why != "" {
+		return why
+	}
+	if l.w.plan.transactional && (l.transactions.topic.IsZero() || l.transactions.busy > 0) {
+		return "a transactional producer waits for an answer"
 	}
 	for _, c := range l.consumers {
 		if c.at != l.w.check.historyOf(c.id).end() {
@@ -178,6 +192,7 @@ func (c *checker) rest() {
 			}
 		}
 	}
+	c.ledger.rest()
 	for pid, a := range c.producers {
 		for sequence, d := range a.sent {
 			if d.acked != kafka.NoOffset && sequence >= a.next {

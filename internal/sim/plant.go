@@ -29,6 +29,8 @@ type plant struct {
 	serveKnown, neverForgive                                          bool
 	takeLateAnswer, ackByOffset, forgetChange                         bool
 	ownFile, unconfirmed, ownClock, ackTrimAlone, takeCopy, keepVote  bool
+	markEarly, markAny, ackMarkerEarly                                bool
+	verifyOnce, joinAny, stableEarly                                  bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -143,6 +145,18 @@ var plants = map[string]plant{
 	"keep-vote": {text: "a removed broker keeps its vote, and health does not mind",
 		seeds: 20, from: 1, faults: []string{operating}, shape: func(p *plan) { p.nodes, p.actions = 4, []string{trimming} },
 		keepVote: true},
+	"mark-early": {text: "markers leave before the coordinator's decision is committed",
+		seeds: 100, faults: []string{transacting, "leader cut off", "power cut", "cut"}, markEarly: true},
+	"mark-any": {text: "a marker ends whichever transaction of its epoch is open",
+		seeds: 100, faults: []string{transacting, "delay", "repetition"}, markAny: true},
+	"ack-marker-early": {text: "a marker counts before it is committed",
+		seeds: 100, faults: []string{transacting, "leader cut off"}, ackMarkerEarly: true},
+	"verify-once": {text: "a verification still counts after the marker of its transaction",
+		seeds: 100, faults: []string{transacting, "delay"}, verifyOnce: true},
+	"join-any": {text: "a batch joins whichever transaction its producer has open",
+		seeds: 100, faults: []string{transacting, "delay"}, joinAny: true},
+	"stable-early": {text: "the last stable offset moves behind a marker that is not committed",
+		seeds: 100, faults: []string{transacting, "slow disk"}, stableEarly: true},
 	"elect-first": {text: "the controller elects the first live replica of the list",
 		seeds: 100, from: 93, decide: electFirst},
 }

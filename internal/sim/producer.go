@@ -22,10 +22,13 @@ type workload struct {
 	producers []*producer
 	consumers []*consumer
 	lastAck   time.Duration
+
+	transactions transactions
 }
 
 func newWorkload(w *World) *workload {
 	l := &workload{w: w}
+	l.transactions.l = l
 	w.after(300*time.Millisecond, l.makeTopic)
 	return l
 }
@@ -42,6 +45,9 @@ func (l *workload) load() (busy, answered bool) {
 
 // underWay counts the bytes for a partition that have not been acknowledged.
 func (l *workload) underWay(index kafka.PartitionIndex) (bytes int64) {
+	if l.w.plan.transactional {
+		bytes = openBytes
+	}
 	for _, p := range l.producers {
 		for _, b := range p.window {
 			if p.partition == index {
@@ -90,8 +96,16 @@ func (l *workload) begin() {
 		l.w.after(l.w.upTo(50*time.Millisecond), p.pump)
 		l.w.after(l.w.upTo(50*time.Millisecond), p.write)
 	}
+	l.addConsumers(false)
+	if l.w.plan.transactional {
+		l.addConsumers(true)
+		l.transactions.makeTopic()
+	}
+}
+
+func (l *workload) addConsumers(committed bool) {
 	for i := range l.w.plan.partitions {
-		c := &consumer{l: l, id: kafka.TopicIDPartition{TopicID: l.topic, Partition: kafka.PartitionIndex(i)}}
+		c := &consumer{l: l, id: kafka.TopicIDPartition{TopicID: l.topic, Partition: kafka.PartitionIndex(i)}, committed: committed}
 		l.consumers = append(l.consumers, c)
 		l.w.after(l.w.upTo(50*time.Millisecond), c.poll)
 	}
@@ -211,7 +225,9 @@ func (p *producer) send(b *batch) {
 	b.asking++
 	to := p.leader
 	ask(w, rpc[produced]{to: to, limit: produceGive,
-		handle: func(reply func(produced)) { to.produce(p.id(), bytes.Clone(b.bytes), reply) },
+		handle: func(reply func(produced)) {
+			to.produce(p.id(), partition.AppendRequest{Records: bytes.Clone(b.bytes)}, reply)
+		},
 		done: func(a produced, ok bool) {
 			b.asking--
 			p.answered(b, to, a, ok)
@@ -246,7 +262,7 @@ func (p *producer) answered(b *batch, to *node, a produced, ok bool) {
 }
 
 // produce takes a batch of a client.
-func (n *node) produce(id kafka.TopicIDPartition, data []byte, reply func(produced)) {
+func (n *node) produce(id kafka.TopicIDPartition, request partition.AppendRequest, reply func(produced)) {
 	r := n.replicas[id]
 	if r == nil {
 		reply(produced{code: kafka.ErrNotLeaderOrFollower})
@@ -268,7 +284,8 @@ func (n *node) produce(id kafka.TopicIDPartition, data []byte, reply func(produc
 		reply(produced{code, result.Receipt})
 	}
 	waiter := purgatory.New(1, func() { n.after(0, end) })
-	result = p.Append(partition.AppendRequest{Records: data, Asked: -1, Wait: partition.WaitISR, Waiter: waiter})
+	request.Asked, request.Wait, request.Waiter = -1, partition.WaitISR, waiter
+	result = p.Append(request)
 	if n.w.o.Trace != nil {
 		n.w.note("%s appends: code %d, %+v", r, result.Code, result.Receipt)
 	}

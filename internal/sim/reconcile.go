@@ -40,6 +40,7 @@ func (n *node) reconcile() {
 			n.reconcilePartition(image, t, p, &settings)
 		}
 	}
+	n.coordinator.reconciled()
 	n.findLeaders(image)
 	n.w.check.reconciled(n)
 	if n.applied < kafka.Offset(n.epoch) && !n.isTold() {

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
 )
 
@@ -157,7 +158,9 @@ func (r *replica) mend() {
 	}
 	r.mending = true
 	ask(w, rpc[consumed]{from: r.n, to: from, limit: fetchLimit,
-		handle: func(reply func(consumed)) { from.consume(r.id, wound.From, kafka.NoLeaderEpoch, true, reply) },
+		handle: func(reply func(consumed)) {
+			from.consume(r.id, partition.ReadRequest{From: wound.From, CurrentEpoch: kafka.NoLeaderEpoch, FromFollower: true}, reply)
+		},
 		done: func(a consumed, ok bool) {
 			r.mending = false
 			if !ok || len(a.records) == 0 || r.n.replicas[r.id] != r {

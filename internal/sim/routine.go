@@ -52,9 +52,10 @@ func (w *World) unhealthy() string {
 			c.Controllers = append(c.Controllers, x)
 		}
 	}
-	for _, p := range image.TopicByID(w.load.topic).Partitions {
-		c.Partitions = append(c.Partitions, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: topicName, Partition: p.Index},
-			Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR})
+	for _, p := range partitionsOf(image) {
+		name := kafka.TopicPartition{Topic: image.TopicByID(p.TopicID).Name, Partition: p.Index}
+		c.Partitions = append(c.Partitions,
+			verdict.Partition{TopicPartition: name, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR})
 	}
 	c.Strand(0)
 	if h := c.Judge(); !h.Well() {
@@ -140,15 +141,16 @@ func (w *World) startCopy() {
 func (w *World) removeBroker(n *node) {
 	w.happened(removeOne, "%s", n)
 	var moves controller.AlterReassignments
-	for _, p := range w.check.newest.TopicByID(w.load.topic).Partitions {
+	for _, p := range partitionsOf(w.check.newest) {
 		if at := slices.Index(p.Replicas, n.id); at >= 0 {
 			to := slices.Clone(p.Replicas)
 			to[at] = w.nodes[slices.IndexFunc(w.nodes, func(m *node) bool { return !p.HasReplica(m.id) })].id
-			moves.Reassignments = append(moves.Reassignments, controller.Reassignment{Topic: topicName, Partition: p.Index, Replicas: to})
+			topic := w.check.newest.TopicByID(p.TopicID).Name
+			moves.Reassignments = append(moves.Reassignments, controller.Reassignment{Topic: topic, Partition: p.Index, Replicas: to})
 		}
 	}
 	isThere := func(p meta.Partition) bool { return p.HasReplica(n.id) }
-	w.insist(moves, func() bool { return !slices.ContainsFunc(w.check.newest.TopicByID(w.load.topic).Partitions, isThere) })
+	w.insist(moves, func() bool { return !slices.ContainsFunc(partitionsOf(w.check.newest), isThere) })
 	n.die(death{kind: processEnd, back: -1})
 	n.away = true
 	w.insist(controller.UnregisterBroker{Broker: n.id}, func() bool { return w.check.newest.Broker(n.id) == nil })

@@ -180,6 +180,7 @@ func (w *World) step() {
 	e.run()
 	if n := e.node; n != nil {
 		w.hash = (w.hash ^ uint64(n.id)) * 1099511628211
+		n.coordinator.work()
 		n.bend()
 		n.look()
 	}

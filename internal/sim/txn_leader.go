@@ -1,0 +1,152 @@
+package sim
+
+import (
+	"slices"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/log"
+	table "holdfast/internal/storage/producer"
+)
+
+// leader is a process as the partitions of transactions see it: it has batches verified, and writes markers.
+type leader struct{ n *node }
+
+// produce takes a transactional batch.
+func (l leader) produce(b *txnBatch, reply func(produced)) {
+	w, r := l.n.w, l.n.replicas[b.to]
+	if r == nil {
+		reply(produced{code: kafka.ErrNotLeaderOrFollower})
+		return
+	}
+	claim, verify, code := partition.TransactionsOf(r.p).Begin(b.of.id, b.producer.ID, b.producer.Epoch)
+	to := w.load.transactions.coordinatorBy(l.n, b.of.id)
+	switch {
+	case code != kafka.ErrNone:
+		reply(produced{code: code})
+		return
+	case !verify:
+		l.append(b, claim, reply)
+		return
+	case to == nil:
+		reply(produced{code: kafka.ErrConcurrentTransactions})
+		return
+	}
+	q := txn.VerifyRequest{AddRequest: b.addRequest(), Add: b.of.version == 2, Patience: answerWithin}
+	ask(w, rpc[ruling]{from: l.n, to: to, limit: brokerLimit, handle: func(reply func(ruling)) {
+		to.coordinator.call(b.of.id, txn.Client{}, func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, _ txn.Client) txn.Effects {
+			return m.Verify(now, call, q)
+		}, reply)
+	}, done: func(v ruling, ok bool) {
+		if !ok {
+			v.code = kafka.ErrConcurrentTransactions
+		}
+		if v.code != kafka.ErrNone {
+			reply(produced{code: txn.ProduceError(v.code, 12)})
+			return
+		}
+		t := v.transaction
+		claim.Txn = table.Txn{Producer: t.ID, Epoch: t.Epoch, Number: t.Number, Version: t.Version}
+		l.append(b, claim, reply)
+	}})
+}
+
+func (l leader) append(b *txnBatch, claim table.Claim, reply func(produced)) {
+	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &claim, First: true}
+	if r := l.n.replicas[b.to]; r != nil && (l.n.w.plant.verifyOnce || l.n.w.plant.joinAny) {
+		l.bend(r, b, &request)
+	}
+	l.n.produce(b.to, request, reply)
+}
+
+// bend lets in what the partition would refuse: a batch of the broker's own is not checked.
+func (l leader) bend(r *replica, b *txnBatch, request *partition.AppendRequest) {
+	code := partition.TransactionsOf(r.p).Admit(*request.Claim, b.producer.ID, b.producer.Epoch)
+	_, open := openOf(r, b.producer.ID)
+	late := l.n.w.plant.verifyOnce && !open
+	foreign := l.n.w.plant.joinAny && open
+	refused := code == kafka.ErrInvalidTxnState || code == kafka.ErrInvalidProducerEpoch
+	if refused && (late || foreign) && !b.stored {
+		request.Own, request.Epoch = true, r.p.Offsets().Epoch
+		request.Claim.Txn = table.Txn{}
+	}
+}
+
+func openOf(r *replica, id kafka.ProducerID) (partition.OpenTransaction, bool) {
+	for _, t := range partition.TransactionsOf(r.p).Open() {
+		if t.Producer == id {
+			return t, true
+		}
+	}
+	return partition.OpenTransaction{}, false
+}
+
+// writeMarkers answers when every marker is committed or refused, or when the time is over.
+func (l leader) writeMarkers(q *wire.WriteMarkersRequest, reply func(*wire.WriteMarkersResponse)) {
+	outcomes := make([]func() kafka.ErrorCode, len(q.Markers))
+	waiter := purgatory.New(len(q.Markers), func() {
+		l.n.after(0, func() {
+			out := &wire.WriteMarkersResponse{}
+			for _, outcome := range outcomes {
+				out.Codes = append(out.Codes, int16(outcome()))
+			}
+			reply(out)
+		})
+	})
+	for i, k := range q.Markers {
+		outcomes[i] = l.writeMarker(k, waiter)
+	}
+	l.n.gate.Flush()
+	l.n.after(answerWithin, func() { waiter.Finish() })
+}
+
+// writeMarker returns what tells its outcome.
+func (l leader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.Waiter) func() kafka.ErrorCode {
+	r := l.n.replicas[kafka.TopicIDPartition{TopicID: k.TopicID, Partition: kafka.PartitionIndex(k.Partition)}]
+	if r == nil {
+		waiter.Arrive()
+		return func() kafka.ErrorCode { return kafka.ErrNotLeaderOrFollower }
+	}
+	m := table.Marker{MarkerEpoch: kafka.ProducerEpoch(k.MarkerEpoch), Commit: k.Commit, CoordinatorEpoch: k.CoordinatorEpoch,
+		Txn:         table.Txn{Producer: kafka.ProducerID(k.ProducerID), Epoch: kafka.ProducerEpoch(k.ProducerEpoch), Number: k.Number, Version: k.Version},
+		LeaderEpoch: kafka.LeaderEpoch(k.LeaderEpoch)}
+	if l.n.w.plant.markAny {
+		if open, ok := openOf(r, m.Producer); ok && open.Number != 0 {
+			m.Number = open.Number
+		}
+	}
+	ending := partition.TransactionsOf(r.p).End(m, waiter)
+	l.n.w.note("%s takes the marker %+v: %+v", r, m, ending)
+	if !ending.Waiting {
+		waiter.Arrive()
+	}
+	return func() kafka.ErrorCode {
+		if ending.Code != kafka.ErrNone || l.n.w.plant.ackMarkerEarly {
+			return ending.Code
+		}
+		return r.p.Outcome(ending.Receipt, partition.WaitISR)
+	}
+}
+
+// readBeyond is a planted read_committed: it stops at what is open in the log, whether or not the markers before are committed.
+func (l leader) readBeyond(r *replica, q partition.ReadRequest) partition.ReadResult {
+	q.Committed = false
+	x := r.p.Read(q)
+	if x.Range.Source == nil {
+		return x
+	}
+	x.Aborted, _ = log.TransactionsOf(r.l).Aborted(x.Range) // without them it is only more wrong
+	if first, open := r.l.Producers().FirstOpenTxn(); open {
+		x.Range.Length = 0
+		_ = eachBatch(r.l, q.From, min(first, x.Offsets.HighWatermark), func(h record.Header, _ []byte) error { // or nothing is read
+			x.Range.Length += int64(h.Size())
+			return nil
+		})
+	}
+	return x
+}
