@@ -125,9 +125,17 @@ func (c *coordinator) work() {
 	}
 	for _, r := range requests {
 		to := c.n.w.node(r.Broker)
+		if c.n.w.chance(stragglers) {
+			c.n.w.load.transactions.straggle(to, func() { leader{to}.writeMarkers(&r.Body, func(*wire.WriteMarkersResponse) {}) })
+		}
 		ask(c.n.w, rpc[*wire.WriteMarkersResponse]{from: c.n, to: to, limit: brokerLimit,
 			handle: func(reply func(*wire.WriteMarkersResponse)) { leader{to}.writeMarkers(&r.Body, reply) },
 			done:   func(answer *wire.WriteMarkersResponse, _ bool) { c.report(c.outbox.Answered(c.host.Now(), r, answer)) }})
+	}
+	if w := c.n.w; len(requests) > 0 && w.load.transactions.trap && !w.healing {
+		w.load.transactions.trap = false
+		w.happened("power cut", "%s, which has just sent markers", c.n)
+		c.n.die(death{kind: powerDrop, back: w.plan.downtime(w)})
 	}
 }
 

@@ -264,6 +264,10 @@ func (w *World) kill() {
 }
 
 func (w *World) powerCut() {
+	if w.plan.transactional && w.chance(2) {
+		w.load.transactions.trap = true
+		return
+	}
 	if n := w.someNode(); n != nil && mayLosePower(n) {
 		w.happened("power cut", "%s", n)
 		n.die(death{kind: w.lossKind(), back: w.plan.downtime(w)})

@@ -30,6 +30,9 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 	case code != kafka.ErrNone:
 		reply(produced{code: code})
 		return
+	case w.plant.joinAny && meetsAnother(r, b):
+		l.smuggle(r, b, reply)
+		return
 	case !verify:
 		l.append(b, claim, reply)
 		return
@@ -57,24 +60,26 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 }
 
 func (l leader) append(b *txnBatch, claim table.Claim, reply func(produced)) {
-	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &claim, First: true}
-	if r := l.n.replicas[b.to]; r != nil && (l.n.w.plant.verifyOnce || l.n.w.plant.joinAny) {
-		l.bend(r, b, &request)
+	if r := l.n.replicas[b.to]; r != nil && l.n.w.plant.verifyOnce && !b.stored {
+		code := partition.TransactionsOf(r.p).Admit(claim, b.producer.ID, b.producer.Epoch)
+		if code == kafka.ErrInvalidTxnState || code == kafka.ErrInvalidProducerEpoch {
+			l.smuggle(r, b, reply)
+			return
+		}
 	}
+	l.n.produce(b.to, partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &claim, First: true}, reply)
+}
+
+// smuggle is planted: it appends a batch as one of the broker's own, which the partition does not check.
+func (l leader) smuggle(r *replica, b *txnBatch, reply func(produced)) {
+	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &table.Claim{}, Own: true, Epoch: r.p.Offsets().Epoch}
 	l.n.produce(b.to, request, reply)
 }
 
-// bend lets in what the partition would refuse: a batch of the broker's own is not checked.
-func (l leader) bend(r *replica, b *txnBatch, request *partition.AppendRequest) {
-	code := partition.TransactionsOf(r.p).Admit(*request.Claim, b.producer.ID, b.producer.Epoch)
-	_, open := openOf(r, b.producer.ID)
-	late := l.n.w.plant.verifyOnce && !open
-	foreign := l.n.w.plant.joinAny && open
-	refused := code == kafka.ErrInvalidTxnState || code == kafka.ErrInvalidProducerEpoch
-	if refused && (late || foreign) && !b.stored {
-		request.Own, request.Epoch = true, r.p.Offsets().Epoch
-		request.Claim.Txn = table.Txn{}
-	}
+// meetsAnother reports whether the producer of a new batch has a transaction of another epoch open.
+func meetsAnother(r *replica, b *txnBatch) bool {
+	open, ok := openOf(r, b.producer.ID)
+	return ok && open.Epoch != b.producer.Epoch && !b.stored
 }
 
 func openOf(r *replica, id kafka.ProducerID) (partition.OpenTransaction, bool) {

@@ -25,6 +25,8 @@ const (
 	transactionTimeout         = 2 * time.Second
 	// requestLimit is short, so that a delay often makes a client repeat what is still on its way.
 	requestLimit = 300 * time.Millisecond
+	// One of so many markers and batches arrives once more, much later, as from a connection that was given up.
+	stragglers = 15
 )
 
 var noProducer = txn.Producer{ID: kafka.NoProducerID, Epoch: kafka.NoProducerEpoch}
@@ -43,6 +45,7 @@ type transactions struct {
 	newest      map[string]*txnProducer
 	busy        int // instances that have something under way
 	connections uint64
+	trap        bool             // the next coordinator that sends markers loses power at that moment
 	producers   kafka.ProducerID // how many ids were handed out
 }
 
@@ -75,6 +78,12 @@ func (x *transactions) makeTopic() {
 func (x *transactions) freshProducer() kafka.ProducerID {
 	x.producers++
 	return firstTransactionalProducer + x.producers - 1
+}
+
+// straggle has a request arrive when the next transactions are under way. Nobody waits for its answer.
+func (x *transactions) straggle(to *node, arrive func()) {
+	w := x.l.w
+	w.after(w.upTo(2*w.plan.writeEvery), func() { w.send(nil, to, anyLife, arrive) })
 }
 
 // coordinatorBy is who coordinates an id by the word of a node; nil: nobody.
@@ -132,6 +141,8 @@ func (p *txnProducer) request(version int16, q question, done func(ruling)) {
 		switch {
 		case ok && v.code == kafka.ErrConcurrentTransactions:
 			again()
+		case !ok && w.chance(2): // the application gives up, and is started again
+			p.quit()
 		case !ok || v.code == txn.ErrOldConnection || v.code.Retriable():
 			p.coordinator = nil
 			again()
@@ -229,7 +240,12 @@ func (p *txnProducer) write(left int) {
 func (p *txnProducer) giveUp(b *txnBatch) {
 	w := p.w
 	if to, _ := p.x.l.believed(b.to); to != nil {
-		w.send(nil, to, anyLife, func() { leader{to}.produce(b, func(produced) {}) })
+		arrive := func() { leader{to}.produce(b, func(produced) {}) }
+		if w.chance(2) {
+			p.x.straggle(to, arrive)
+		} else {
+			w.send(nil, to, anyLife, arrive)
+		}
 	}
 	p.work.unsure = true
 	w.after(w.upTo(10*time.Millisecond), func() { p.end(false) })
@@ -281,6 +297,9 @@ func (p *txnProducer) send(b *txnBatch, next func()) {
 	if to == nil {
 		again()
 		return
+	}
+	if w.chance(stragglers) {
+		p.x.straggle(to, func() { leader{to}.produce(b, func(produced) {}) })
 	}
 	ask(w, rpc[produced]{to: to, limit: requestLimit,
 		handle: func(reply func(produced)) { leader{to}.produce(b, reply) },
