@@ -156,7 +156,8 @@ func (x *ledger) decidedBelow(id kafka.TopicIDPartition, end kafka.Offset) kafka
 // stable: neither a last stable offset nor the start of a log passes a batch whose marker is not committed.
 func (x *ledger) stable(r *replica, lastStable, start kafka.Offset) {
 	if open := x.open[r.id]; len(open) > 0 && max(lastStable, start) > open[0].at {
-		x.w.find("%s starts at %d and has the last stable offset %d, and %s is open from %d", r, start, lastStable, open[0].work, open[0].at)
+		x.w.find("%s starts at %d and has the last stable offset %d, and %s is open from %d",
+			r, start, lastStable, open[0].work, open[0].at)
 	}
 }
 

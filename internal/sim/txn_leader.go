@@ -117,8 +117,9 @@ func (l leader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.
 		waiter.Arrive()
 		return func() kafka.ErrorCode { return kafka.ErrNotLeaderOrFollower }
 	}
-	m := table.Marker{MarkerEpoch: kafka.ProducerEpoch(k.MarkerEpoch), Commit: k.Commit, CoordinatorEpoch: k.CoordinatorEpoch,
-		Txn:         table.Txn{Producer: kafka.ProducerID(k.ProducerID), Epoch: kafka.ProducerEpoch(k.ProducerEpoch), Number: k.Number, Version: k.Version},
+	t := table.Txn{Producer: kafka.ProducerID(k.ProducerID), Epoch: kafka.ProducerEpoch(k.ProducerEpoch),
+		Number: k.Number, Version: k.Version}
+	m := table.Marker{Txn: t, MarkerEpoch: kafka.ProducerEpoch(k.MarkerEpoch), Commit: k.Commit, CoordinatorEpoch: k.CoordinatorEpoch,
 		LeaderEpoch: kafka.LeaderEpoch(k.LeaderEpoch)}
 	if l.n.w.plant.markAny {
 		if open, ok := openOf(r, m.Producer); ok && open.Number != 0 {

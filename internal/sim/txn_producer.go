@@ -329,7 +329,8 @@ func (p *txnProducer) recover(code kafka.ErrorCode) {
 
 func (p *txnProducer) end(commit bool) {
 	w, each := p.w, p.work
-	q := &wire.EndTxnRequest{TransactionalID: p.id, ProducerID: int64(p.producer.ID), ProducerEpoch: int16(p.producer.Epoch), Commit: commit}
+	q := &wire.EndTxnRequest{TransactionalID: p.id, Commit: commit,
+		ProducerID: int64(p.producer.ID), ProducerEpoch: int16(p.producer.Epoch)}
 	each.wanted = commit
 	w.note("%s ends, commit: %v", each, commit)
 	p.request(int16(3+p.version), func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects {

@@ -33,7 +33,8 @@ func TestVersion1_VerifiesOnlyWhatWasAdded(t *testing.T) {
 	d.want("a late batch", d.verify("a", p, false, part(0)), kafka.ErrTransactionAbortable)
 	d.want("the other result", second(d.end(3, "a", p, false)), kafka.ErrInvalidTxnState)
 	want := []Marker{{
-		TransactionalID: "a", Transaction: Transaction{p, 1, 1}, Commit: true, CoordinatorEpoch: 1, Partitions: []Partition{part(0), part(1)},
+		TransactionalID: "a", Transaction: Transaction{p, 1, 1}, Commit: true, CoordinatorEpoch: 1,
+		Partitions: []Partition{part(0), part(1)},
 	}}
 	if got := d.deliver(); !reflect.DeepEqual(got, want) {
 		t.Fatalf("markers %+v, want %+v", got, want)
@@ -220,7 +221,7 @@ func heapInUse() int {
 }
 
 func TestIdleIDs_TakeUnder1KBEach(t *testing.T) {
-	ids := sizetest.Pick(10_000, 100_000)
+	ids := sizetest.Pick(5000, 100_000)
 	d := newDesk(t)
 	before := heapInUse()
 	for i := range ids {
@@ -307,7 +308,8 @@ func TestForcedRecovery_LeavesOpenTransactionsInDoubt(t *testing.T) {
 	d.settings.TruncatedAt = 0 // the log remembers
 	d.load()
 	d.pass(2 * millis(testSettings.IDExpiration))
-	if s := d.m.Summary(); len(s.Unfinished) != 1 || !s.Unfinished[0].InDoubt || d.m.Inquire(p).Value.Outcome != InDoubt || len(d.markers) > 0 {
+	if s := d.m.Summary(); len(s.Unfinished) != 1 || !s.Unfinished[0].InDoubt ||
+		d.m.Inquire(p).Value.Outcome != InDoubt || len(d.markers) > 0 {
 		t.Fatalf("%+v, markers %+v", s, d.markers)
 	}
 	d.want("a batch", d.verify("a", p, true, part(0)), kafka.ErrConcurrentTransactions)

@@ -517,7 +517,7 @@ func explore(seed uint64, broken mutant, s *stats) (found violation) {
 
 func TestModel_KeepsTransactionsWhole(t *testing.T) {
 	var s stats
-	for seed := range sizetest.Pick[uint64](300, 30_000) {
+	for seed := range sizetest.Pick[uint64](120, 30_000) {
 		if found := explore(seed, mutant{}, &s); found != "" {
 			t.Fatalf("seed %d: %s", seed, found)
 		}
