@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/coordinator/host"
 	"holdfast/internal/protocol/kafka"
@@ -49,13 +50,17 @@ type newest struct {
 	value  bool // no tombstone
 }
 
+// compacts reports whether the feature level has put an end to this cleaning. It asks the metadata that lets transactions
+// in, which may be ahead of the broker: a pass would take a pending offset for the end of the one before it, and not move that.
+func (c *Coordinator) compacts() bool { return c.o.Image().FeatureLevel() >= meta.LevelCompaction }
+
 // cleaning is one pass over the partition of a shard.
 type cleaning struct {
 	s        *shard
 	part     *partition.Partition
 	log      *slog.Logger
 	faults   Faults
-	compacts func() bool // whether the feature level has put an end to this kind of cleaning
+	compacts func() bool
 }
 
 func (c cleaning) clean(ctx context.Context) error {

@@ -40,10 +40,10 @@ func (c *Coordinator) runClean(ctx context.Context) {
 	every := c.o.Broker.Settings().RetentionCheckInterval
 	for c.sleep(ctx, every) == nil {
 		for _, s := range c.host.Shards() {
-			if c.o.Broker.Compacts() { // then the internal topic is compacted like any other
+			if c.compacts() { // then the internal topic is compacted like any other
 				break
 			}
-			pass := cleaning{s: s, part: s.Partition(), log: c.o.Log, faults: c.o.Faults, compacts: c.o.Broker.Compacts}
+			pass := cleaning{s: s, part: s.Partition(), log: c.o.Log, faults: c.o.Faults, compacts: c.compacts}
 			if err := pass.clean(ctx); err != nil && ctx.Err() == nil {
 				c.o.Log.Warn("consumer groups are not cleaned", "partition", s.Index(), "error", err)
 			}

@@ -164,6 +164,7 @@ func FuzzReplay(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, k, v []byte) {
 		m := New(testSettings())
+		fuzzPending(t, k, v)
 		if err := m.Replay(k, v, 1); err != nil {
 			var damage *CorruptionError
 			if !errors.As(err, &damage) {

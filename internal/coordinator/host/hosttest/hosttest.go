@@ -23,6 +23,7 @@ type Broker struct {
 	Partitions []*partition.Partition
 	t          *testing.T
 	image      *meta.Image
+	dir        *datadir.Dir
 }
 
 var topicID = kafka.TopicID{0xff}
@@ -33,6 +34,7 @@ func New(t *testing.T, topic string, partitions int) *Broker {
 	b := &Broker{Test: env.NewTest(1), t: t, image: meta.Empty()}
 	dir, err := datadir.Open(datadir.Options{Env: b.Env, Dir: "/data", NodeID: kafka.NoBroker, Log: slog.New(slog.DiscardHandler)})
 	b.must(err)
+	b.dir = dir
 	t.Cleanup(func() { b.must(dir.Close()) })
 	settings, err := config.ResolveTopic(nil, nil)
 	b.must(err)
@@ -79,7 +81,8 @@ func (b *Broker) Lead(index kafka.PartitionIndex, epoch kafka.LeaderEpoch, minIS
 // Commit has broker 2 report that it has the partition's whole log.
 func (b *Broker) Commit(index kafka.PartitionIndex) {
 	b.t.Helper()
-	synctest.Wait() // for the flush here
+	b.dir.Flush()
+	synctest.Wait()
 	p := b.Partitions[index]
 	o := p.Offsets()
 	if code := p.ReplicaDurable(2, 0, o.Epoch, o.LogEnd); code != kafka.ErrNone {

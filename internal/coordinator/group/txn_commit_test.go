@@ -1,0 +1,195 @@
+package group
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+type txnCommitter func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects
+
+// closed is what txnCode says for OldConnection.
+const closed kafka.ErrorCode = -99
+
+func txnCode(e Effects) kafka.ErrorCode {
+	if response, ok := e.Replies[0].Response.(*wire.OffsetCommitResponse); ok {
+		return kafka.ErrorCode(response.Topics[0].Partitions[0].ErrorCode)
+	}
+	return closed
+}
+
+// checkWhoCommits tries producers on a group whose second generation waits for its assignment.
+func checkWhoCommits(t *testing.T, commit txnCommitter) error {
+	r := stableOf(t, testSettings(), "a")
+	r.enter("b")
+	r.join(joinRequest("a"))
+	r.want("state", r.state(), "CompletingRebalance")
+	instance := "static"
+	for _, c := range []struct {
+		who, group, member string
+		instance           *string
+		generation         int32
+		want               kafka.ErrorCode
+	}{
+		{"no member", "g", "", nil, -1, kafka.ErrNone},
+		{"a member of this generation", "g", "a", nil, 2, kafka.ErrNone},
+		{"a member of the generation before", "g", "a", nil, 1, kafka.ErrIllegalGeneration},
+		{"a member without a generation", "g", "a", nil, -1, kafka.ErrIllegalGeneration},
+		{"one that is gone", "g", "c", nil, 2, kafka.ErrUnknownMemberID},
+		{"an instance that has not joined", "g", "", &instance, -1, kafka.ErrUnknownMemberID},
+		{"a member of a group that is gone", "h", "a", nil, 2, kafka.ErrIllegalGeneration},
+		{"no member of a new group", "h", "", nil, -1, kafka.ErrNone},
+		{"a name that no key holds", strings.Repeat("g", 1<<15), "", nil, -1, kafka.ErrInvalidGroupID},
+	} {
+		q := txnCommit(1, 0, 7)
+		q.Group, q.MemberID, q.InstanceID, q.Generation = c.group, c.member, c.instance, c.generation
+		e := commit(r.m, r.now, r.call(), q)
+		if got := txnCode(e); got != c.want || (len(e.Records) > 0) != (c.want == kafka.ErrNone) {
+			return fmt.Errorf("%s: %v and %d records, want %v", c.who, got, len(e.Records), c.want)
+		}
+	}
+	return nil
+}
+
+// checkDelayedCommit: a request of transaction version 1 is repeated on a new connection, and arrives two transactions later.
+func checkDelayedCommit(t *testing.T, commit txnCommitter) error {
+	r := newRig(t, testSettings())
+	send := func(connection uint64, offset int64) kafka.ErrorCode {
+		q := txnCommit(1, 0, offset)
+		q.Version, q.Connection = 4, connection
+		return txnCode(commit(r.m, r.now, r.call(), q))
+	}
+	for offset := int64(10); offset <= 20; offset += 10 {
+		r.want("a commit", send(8, offset), kafka.ErrNone)
+		r.m.EndTransaction(r.now, r.call(), Marker{Producer: 1, Commit: true, Written: true})
+	}
+	r.advance(20 * time.Minute)
+	code := send(7, 10)
+	r.m.EndTransaction(r.now, r.call(), Marker{Producer: 1, Commit: true, Written: true})
+	if at := r.fetch("t", kafka.TopicID{}); code != closed || at != 20 {
+		return fmt.Errorf("the delayed commit gets %v, and the group is at %d", code, at)
+	}
+	r.advance(senderMemory)
+	r.want("what is held an hour later", r.m.Weight(), reweigh(r.m))
+	return nil
+}
+
+func checkTxnCommits(t *testing.T, commit txnCommitter) error {
+	if err := checkWhoCommits(t, commit); err != nil {
+		return err
+	}
+	return checkDelayedCommit(t, commit)
+}
+
+func TestTxnCommit_WhoMay(t *testing.T) {
+	if err := checkTxnCommits(t, (*Machine).CommitInTransaction); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestTxnCommit_MutantsAreRefuted(t *testing.T) {
+	asOffsetCommit := func(code kafka.ErrorCode) txnCommitter {
+		return func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
+			if _, got := m.begin(now).checkCommit(&r.CommitRequest); got == code {
+				return m.Commit(now, c, r.CommitRequest)
+			}
+			return m.CommitInTransaction(now, c, r)
+		}
+	}
+	for name, commit := range map[string]txnCommitter{
+		"only members commit while there are any":     asOffsetCommit(kafka.ErrUnknownMemberID),
+		"nobody commits until there is an assignment": asOffsetCommit(kafka.ErrRebalanceInProgress),
+		"the generation does not count": func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
+			r.MemberID, r.Generation = "", -1
+			return m.CommitInTransaction(now, c, r)
+		},
+		"the connection does not count": func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
+			r.Connection = 0
+			return m.CommitInTransaction(now, c, r)
+		},
+	} {
+		if err := checkTxnCommits(t, commit); err == nil {
+			t.Errorf("mutant %q was not refuted", name)
+		} else {
+			t.Logf("mutant %q: %v", name, err)
+		}
+	}
+}
+
+// TestTxnCommit_IsBounded: by the transactions on one partition, and by the machine's limit. Markers need no room.
+func TestTxnCommit_IsBounded(t *testing.T) {
+	r := newRig(t, testSettings())
+	send := func(id kafka.ProducerID, partition int32) kafka.ErrorCode {
+		return txnCode(r.m.CommitInTransaction(r.now, r.call(), txnCommit(id, partition, int64(id))))
+	}
+	for id := range kafka.ProducerID(pendingMax) {
+		r.want("a commit", send(id, 0), kafka.ErrNone)
+	}
+	r.want("one transaction more", send(pendingMax, 0), kafka.ErrInvalidCommitOffsetSize)
+	r.want("another partition", send(pendingMax, 1), kafka.ErrNone)
+	r.m.Limit(r.m.Weight())
+	r.want("a third partition at the limit", send(pendingMax, 2), kafka.ErrInvalidCommitOffsetSize)
+	r.want("the same again at the limit", send(pendingMax, 1), kafka.ErrNone)
+	r.m.EndTransaction(r.now, r.call(), Marker{Producer: pendingMax - 1, Commit: true, Written: true})
+	r.want("the offset", r.fetch("t", kafka.TopicID{}), pendingMax-1)
+	r.want("transactions that still matter", len(r.m.transactions), 1)
+}
+
+// TestPending_WeighsNoLessThanItHolds: in the worst case each offset has a group and a transaction to itself.
+func TestPending_WeighsNoLessThanItHolds(t *testing.T) {
+	r := newRig(t, testSettings())
+	before := heap()
+	for i := range 2000 {
+		q := txnCommit(kafka.ProducerID(i), 0, 1)
+		q.Group, q.Version = fmt.Sprint("group-", i), 4
+		r.m.CommitInTransaction(r.now, 1, q)
+	}
+	if held, weight := heap()-before, r.m.Weight().Offsets; held > weight || held < weight/3 {
+		t.Errorf("it holds %d bytes and weighs %d", held, weight)
+	}
+}
+
+// TestPending_OfADeletedTopicGoWithIt: at once, or after the marker of a transaction that a tombstone would hit as well.
+func TestPending_OfADeletedTopicGoWithIt(t *testing.T) {
+	r := newRig(t, testSettings())
+	r.m.CommitInTransaction(r.now, r.call(), txnCommit(1, 1, 5))
+	gone := r.m.Topics()
+	r.want("topics", gone, []TopicRef{{Name: "t", ID: kafka.TopicID{1}}})
+	r.commit(commitRequest("", -1, 6))
+	next := txnCommit(2, 0, 7)
+	next.Topics[0].TopicID = kafka.TopicID{2}
+	r.m.CommitInTransaction(r.now, r.call(), next)
+	r.want("tombstones", len(r.m.DeleteTopics(r.now, gone).Records), 1)
+	summaries, _ := r.m.Summaries(10)
+	at := Position{TopicPartition: kafka.TopicPartition{Topic: "t"}, TopicID: kafka.TopicID{2}, Offset: 7}
+	r.want("pending", summaries[0].Pending, []PendingOffset{{Position: at, Producer: effect.Producer{ID: 2, Epoch: 3}, Since: r.now}})
+	r.m.EndTransaction(r.now, r.call(), Marker{Producer: 2, Written: true})
+	r.advance(0)
+	r.want("topics in the end", len(r.m.Topics()), 0)
+}
+
+// TestMarker_DelaysWhatFollows: nobody hears of an offset whose marker a fail-over could take back.
+func TestMarker_DelaysWhatFollows(t *testing.T) {
+	r := newRig(t, testSettings())
+	written := r.m.CommitInTransaction(r.now, r.call(), txnCommit(1, 0, 5))
+	marked := r.m.EndTransaction(r.now, r.call(), Marker{Producer: 1, Commit: true, Written: true})
+	read := r.m.Fetch(wire.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1}, true)
+	r.want("numbers", []Seq{written.Replies[0].After, marked.Seq, marked.Replies[0].After, read.After}, []Seq{1, 2, 2, 2})
+}
+
+// fuzzPending: a record of a committed transaction says what the same one says without, if it is an offset.
+func fuzzPending(t *testing.T, k, v []byte) {
+	m, plain := New(testSettings()), New(testSettings())
+	err := replayAll(m, []effect.Stored{{Record: Record{Key: k, Value: v}, Kind: effect.Transactional}, {Kind: effect.CommitMarker}})
+	if decoded, _ := decodeKey(k); !decoded.offset { // no offset, or no key
+		return
+	}
+	if want := plain.Replay(k, v, 1); (err == nil) != (want == nil) || dumpPending(m) != dumpPending(plain) {
+		t.Fatalf("in a transaction: %s, %v; without: %s, %v", dumpPending(m), err, dumpPending(plain), want)
+	}
+}

@@ -1,0 +1,298 @@
+package brokers_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// copier reads a as a member of the group g, and writes to b in transactions.
+func (f *txnFlock) copier() *kgo.GroupTransactSession {
+	f.t.Helper()
+	opts := append(f.seeds([]string{f.boxes[0].address(), f.boxes[1].address(), f.boxes[2].address()}), kgo.WithHooks(settling{}),
+		kgo.DisableClientMetrics(), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
+		kgo.MetadataMinAge(20*time.Millisecond), kgo.TransactionalID("copier"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("a"),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	if f.version == 1 {
+		opts = append(opts, kgo.MaxVersions(kversion.V3_6_0()))
+	}
+	s, err := kgo.NewGroupTransactSession(opts...)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return s
+}
+
+// offsetWriter says each request of a transaction itself, so that something can happen between them.
+type offsetWriter struct {
+	f     *txnFlock
+	c     *kgo.Client
+	id    int64
+	epoch int16
+}
+
+func (f *txnFlock) offsetWriter() *offsetWriter {
+	f.t.Helper()
+	var opts []kgo.Opt
+	if f.version == 1 {
+		opts = append(opts, kgo.MaxVersions(kversion.V3_6_0()))
+	}
+	w := &offsetWriter{f: f, c: f.client(opts...)}
+	f.t.Cleanup(w.c.Close)
+	q := kmsg.NewPtrInitProducerIDRequest()
+	q.TransactionalID, q.TransactionTimeoutMillis = kmsg.StringPtr("offsets"), 600_000
+	w.must("init", func(ctx context.Context) (int16, error) {
+		p, err := q.RequestWith(ctx, w.c)
+		if err != nil {
+			return 0, err
+		}
+		w.id, w.epoch = p.ProducerID, p.ProducerEpoch
+		return p.ErrorCode, nil
+	})
+	return w
+}
+
+// must repeats a request while that may help, and demands success.
+func (w *offsetWriter) must(what string, request func(ctx context.Context) (int16, error)) {
+	w.f.t.Helper()
+	w.f.within(time.Minute, what, func() bool {
+		n, err := request(w.f.t.Context())
+		code := kafka.ErrorCode(n)
+		if code != kafka.ErrNone && !code.Retriable() {
+			w.f.t.Fatalf("%s: %v", what, code)
+		}
+		return err == nil && code == kafka.ErrNone
+	})
+}
+
+// request is a TxnOffsetCommit of the group g for a-0.
+func (w *offsetWriter) request(at int64) *kmsg.TxnOffsetCommitRequest {
+	q, p := kmsg.NewPtrTxnOffsetCommitRequest(), kmsg.NewTxnOffsetCommitRequestTopicPartition()
+	q.TransactionalID, q.Group, q.ProducerID, q.ProducerEpoch, p.Offset = "offsets", "g", w.id, w.epoch, at
+	q.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "a", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{p}}}
+	q.Version = int16(2*w.f.version + 1)
+	return q
+}
+
+// add is what version 1 says before a commit.
+func (w *offsetWriter) add() {
+	w.f.t.Helper()
+	q := &kmsg.AddOffsetsToTxnRequest{TransactionalID: "offsets", ProducerID: w.id, ProducerEpoch: w.epoch, Group: "g"}
+	w.must("add offsets", func(ctx context.Context) (int16, error) {
+		p, err := q.RequestWith(ctx, w.c)
+		if err != nil {
+			return 0, err
+		}
+		return p.ErrorCode, nil
+	})
+}
+
+func (w *offsetWriter) write(at int64) {
+	w.f.t.Helper()
+	if w.f.version == 1 {
+		w.add()
+	}
+	w.must(fmt.Sprint("commit offset ", at), func(ctx context.Context) (int16, error) {
+		p, err := w.request(at).RequestWith(ctx, w.c)
+		if err != nil {
+			return 0, err
+		}
+		return p.Topics[0].Partitions[0].ErrorCode, nil
+	})
+}
+
+func (w *offsetWriter) end(commit bool) {
+	w.f.t.Helper()
+	q := &kmsg.EndTxnRequest{TransactionalID: "offsets", ProducerID: w.id, ProducerEpoch: w.epoch, Commit: commit}
+	w.must("end", func(ctx context.Context) (int16, error) {
+		p, err := q.RequestWith(ctx, w.c)
+		if err != nil {
+			return 0, err
+		}
+		if p.ErrorCode == 0 && w.f.version == 2 {
+			w.id, w.epoch = p.ProducerID, p.ProducerEpoch
+		}
+		return p.ErrorCode, nil
+	})
+}
+
+// wantOffset waits for an answer about a-0 in the group g, which must be the one given. It waits for a
+// transaction only if a stable offset is wanted.
+func (f *txnFlock) wantOffset(stable bool, want int64, wantCode kafka.ErrorCode) {
+	f.t.Helper()
+	q := kmsg.NewPtrOffsetFetchRequest()
+	q.Version, q.Group, q.RequireStable = 7, "g", stable
+	q.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: "a", Partitions: []int32{0}}}
+	f.within(time.Minute, "an offset", func() bool {
+		l := f.stranger(f.flock.coordinator(f.admin, "g"))
+		defer l.close()
+		p := ask[*kmsg.OffsetFetchResponse](l, q)
+		if p.ErrorCode != 0 {
+			return false
+		}
+		at, code := p.Topics[0].Partitions[0].Offset, kafka.ErrorCode(p.Topics[0].Partitions[0].ErrorCode)
+		if code == kafka.ErrUnstableOffsetCommit && code != wantCode {
+			return false
+		}
+		if at != want || code != wantCode {
+			f.t.Fatalf("the group is at %d (%v; stable: %v), want %d (%v)", at, code, stable, want, wantCode)
+		}
+		return true
+	})
+}
+
+// loseGroupCoordinator cuts its power, lets another broker take over, and starts it again.
+func (f *txnFlock) loseGroupCoordinator(seed uint64) {
+	f.t.Helper()
+	b := f.flock.coordinator(f.admin, "g")
+	b.powerCut(seed)
+	f.flock.coordinator(f.admin, "g")
+	if err := b.start(f.t.Context()); err != nil {
+		f.t.Fatal(err)
+	}
+	f.awaitISR(f.admin, kafka.OffsetsTopic, 0, 3)
+}
+
+// TestTxnOffsets_OutliveTheirCoordinator: the group's coordinator loses its power while a transaction is open, and after
+// one that was aborted. Then a real consumer goes on where the commit says.
+func TestTxnOffsets_OutliveTheirCoordinator(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version, "group.initial.rebalance.delay.ms", "0")
+		f.produce(f.admin, "a", 0, 0, 4)
+		w := f.offsetWriter()
+		w.write(1)
+		w.write(2)
+		f.loseGroupCoordinator(1)
+		f.wantOffset(true, -1, kafka.ErrUnstableOffsetCommit)
+		f.wantOffset(false, -1, kafka.ErrNone)
+		w.end(true)
+		f.wantOffset(true, 2, kafka.ErrNone)
+		w.write(3)
+		w.end(false)
+		f.loseGroupCoordinator(2)
+		f.wantOffset(true, 2, kafka.ErrNone)
+
+		s := f.copier()
+		defer s.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for _, result := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+			records := s.PollFetches(ctx).Records()
+			if err := s.Begin(); err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range records {
+				s.Produce(ctx, &kgo.Record{Topic: "b", Value: r.Value}, nil)
+			}
+			if committed, err := s.End(ctx, result); err != nil || committed != bool(result) {
+				t.Fatalf("committed: %v, %v", committed, err)
+			}
+		}
+		f.wantOffset(true, 4, kafka.ErrNone)
+		f.wantCommitted(numbers(2, 4), "b")
+	})
+}
+
+// startTxnBox starts one broker with the topic a.
+func startTxnBox(t *testing.T, version int) *txnFlock {
+	f := newTxnFlock(t, version, 1, "group.initial.rebalance.delay.ms", "0")
+	f.boxes[0].ground.Disk.SetCapacity(1 << 30)
+	f.begin()
+	f.createTopic(f.admin, "a", 1, 1)
+	f.wantOffset(true, -1, kafka.ErrNone)
+	return f
+}
+
+func (l *line) txnCommit(q *kmsg.TxnOffsetCommitRequest) kafka.ErrorCode {
+	l.t.Helper()
+	return kafka.ErrorCode(ask[*kmsg.TxnOffsetCommitResponse](l, q).Topics[0].Partitions[0].ErrorCode)
+}
+
+// TestTxnOffsets_OfAFencedProducer: they are aborted, it commits no more, and the members of other groups notice nothing.
+func TestTxnOffsets_OfAFencedProducer(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, version int) {
+		f := startTxnBox(t, version)
+		l := f.stranger(f.boxes[0])
+		defer l.close()
+		joined := ask[*kmsg.JoinGroupResponse](l, joinAs("other", "")) // in memory only
+		old := f.offsetWriter()
+		old.write(1)
+		next := f.offsetWriter()
+		f.wantOffset(true, -1, kafka.ErrNone)
+		newer := f.stranger(f.boxes[0])
+		defer newer.close()
+		if code := newer.txnCommit(old.request(2)); code != kafka.ErrInvalidProducerEpoch {
+			t.Errorf("a fenced producer is told %v", code)
+		}
+		if code := kafka.ErrorCode(ask[*kmsg.SyncGroupResponse](l, syncAs("other", joined)).ErrorCode); code != kafka.ErrNone {
+			t.Errorf("a member of another group is told %v", code)
+		}
+		next.write(3)
+		deleted, err := kadm.NewClient(f.admin).DeleteGroup(t.Context(), "g")
+		if err != nil || deleted.Err != nil {
+			t.Fatalf("delete the group: %v, %v", err, deleted.Err)
+		}
+		next.end(true)
+		f.wantOffset(true, -1, kafka.ErrNone)
+	})
+}
+
+// TestTxnOffsets_ThatComeLate: in version 1 a commit outside a transaction is refused, and one from an older connection closes that.
+func TestTxnOffsets_ThatComeLate(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := startTxnBox(t, 1)
+		delayed := f.stranger(f.boxes[0])
+		defer delayed.close()
+		w := f.offsetWriter()
+		w.write(1)
+		w.end(true)
+		f.wantOffset(true, 1, kafka.ErrNone)
+		for version, want := range map[int16]kafka.ErrorCode{0: kafka.ErrInvalidTxnState, 4: kafka.ErrTransactionAbortable} {
+			q := w.request(1)
+			q.Version = version
+			if code := delayed.txnCommit(q); code != want {
+				t.Errorf("version %d without a transaction is told %v, want %v", version, code, want)
+			}
+		}
+		w.write(2)
+		delayed.send(w.request(1))
+		if p, err := delayed.receive(w.request(1), time.Minute); err == nil {
+			t.Errorf("the delayed commit is answered: %+v", p)
+		}
+		w.end(true)
+		f.wantOffset(true, 2, kafka.ErrNone)
+	})
+}
+
+// TestTxnOffsets_OnAFullDisk: no more are taken, and those of an open transaction get their marker.
+func TestTxnOffsets_OnAFullDisk(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := startTxnBox(t, 2)
+		w := f.offsetWriter()
+		w.write(1)
+		disk := f.boxes[0].ground.Disk
+		free, total, err := disk.Space("/")
+		if err != nil {
+			t.Fatal(err)
+		}
+		used := total - free
+		disk.SetCapacity(used + used/8) // a ninth is free, and the reserve of so small a disk is an eighth
+		defer disk.SetCapacity(total)
+		<-time.After(2 * time.Second)
+		l := f.stranger(f.boxes[0])
+		defer l.close()
+		if code := l.txnCommit(w.request(2)); code != kafka.ErrCoordinatorNotAvailable {
+			t.Errorf("a commit on a full disk is told %v", code)
+		}
+		w.end(true)
+		f.wantOffset(true, 1, kafka.ErrNone)
+	})
+}
