@@ -163,8 +163,15 @@ func (r *report) all(ctx context.Context, f *field) error {
 	if err := f.start(ctx); err != nil {
 		return err
 	}
-	if err := f.warm(ctx, r.o.warm, slices.ContainsFunc(r.rows, func(r row) bool { return r.tls })); err != nil {
-		return err
+	if slices.ContainsFunc(r.rows, func(r row) bool { return loaded(r) && r.coordinated == nil }) {
+		if err := f.warm(ctx, r.o.warm, slices.ContainsFunc(r.rows, func(r row) bool { return r.tls })); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(r.rows, func(r row) bool { return r.coordinated != nil }) {
+		if err := f.warmCoordinators(ctx, r.o.warm); err != nil {
+			return err
+		}
 	}
 	return r.run(ctx, f, loaded)
 }

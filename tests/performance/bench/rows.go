@@ -39,12 +39,15 @@ type row struct {
 	plot       *plot
 	commit     int  // partitions written in each round, or 0
 	once       bool // in the last block only: its partitions weigh on no earlier row
+
+	// coordinated is a load on a coordinator, which runs for so long if it does not end by itself.
+	coordinated func(ctx context.Context, s *system, topic string, d time.Duration) (measurement, error)
 }
 
 // measures reports whether the row is run on the system.
 func (r row) measures(s *system) bool {
 	if s.maker == otherBuild {
-		return !r.tls && !r.alone() && r.commit == 0
+		return !r.tls && !r.alone() && r.commit == 0 && r.coordinated == nil
 	}
 	return (r.systems == nil || slices.Contains(r.systems, s.name)) && (s.rows == nil || slices.Contains(s.rows, r.name))
 }
@@ -182,6 +185,12 @@ func table() []row {
 		openLoop("lat10k", "10,000", floors{
 			1: {most("kafkaf", 0.35), most("kafka", 1.5), most("l1f", 1.5)},
 			3: {most("kafkaf", 0.25), most("kafka", 0.6), most("l3f", 2), less}}),
+		transactions{producers: 1}.row("txn1", "1 producer, transactions of 100 records"),
+		transactions{producers: 1, offsets: true}.row("txn1offsets", "1 producer, transactions of 100 records and an offset"),
+		transactions{producers: 32}.row("txn32", "32 producers, transactions of 100 records"),
+		transactions{producers: 32, offsets: true}.row("txn32offsets", "32 producers, transactions of 100 records and an offset"),
+		{name: "members", title: "1,000 members form a group, consumer protocol", brokers: []int{3}, once: true, systems: defaults,
+			coordinated: formGroup, figures: []figure{{"until each has its partition", "seconds", "s", floors{3: {most("kafka", 1)}}}}},
 		{name: "consumers", title: "1,000 consumers of 100 partitions, 200/s of 1 KiB", partitions: 100, systems: defaults,
 			args:    []string{"lat", "-rate", "200", "-size", "1024", "-readers", "1000", "-warm", "3s"},
 			figures: crowdFigures("end to end p99", "e2e.p99")},
@@ -347,6 +356,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	}
 	if r.cold {
 		return r.coldReads(ctx, f, s, topic)
+	}
+	if r.coordinated != nil {
+		return r.coordinated(ctx, s, topic, f.o.dur)
 	}
 	if r.lasting {
 		s = s.withRetention()

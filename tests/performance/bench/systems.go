@@ -152,7 +152,9 @@ func (f *field) start(ctx context.Context) error {
 			continue
 		}
 		if f.running[s.maker] == nil {
-			c, err := f.launch(s, filepath.Join(f.dir, s.name), sustainedCheck, "max.connections=20000")
+			c, err := f.launch(s, filepath.Join(f.dir, s.name), sustainedCheck, "max.connections=20000",
+				fmt.Sprintf("transaction.state.log.replication.factor=%d", f.brokers),
+				fmt.Sprintf("transaction.state.log.min.isr=%d", f.brokers/2+1))
 			if err != nil {
 				return fmt.Errorf("start %s: %w", s.name, err)
 			}

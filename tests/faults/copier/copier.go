@@ -1,0 +1,171 @@
+package copier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/rig"
+)
+
+// Input is the topic that is copied. A transaction copies PerTransaction records of it,
+// each to one of the OutputPartitions of every output.
+const (
+	Input            = "input"
+	PerTransaction   = 2
+	OutputPartitions = 3
+)
+
+// One of so many transactions is aborted, and one of so many is left open by a copier that is replaced.
+const (
+	abortOneIn   = 10
+	replaceOneIn = 40
+)
+
+// stepLimit ends a client that has hung in one transaction; the next one begins at the committed offset.
+const stepLimit = 30 * time.Second
+
+// Copier copies one partition of the input.
+type Copier struct {
+	Addr      string
+	Partition int32
+	Version   Version
+	Network   *Network
+	Ledger    *Ledger
+	Rand      *rand.Rand
+	// Report is told how a client ended, and Fail how the promise was broken.
+	Report, Fail func(error)
+
+	// Copied is the position in the input that is known to be committed.
+	Copied atomic.Int64
+	// pending says that a commit beyond Copied was asked for, and its answer is missing.
+	pending bool
+	// zombie has left a transaction open, and is yet to be replaced.
+	zombie *Transactor
+}
+
+func (c *Copier) source() kafka.TopicPartition {
+	return kafka.TopicPartition{Topic: Input, Partition: kafka.PartitionIndex(c.Partition)}
+}
+
+// Run copies until the context ends. After an error it starts from scratch, as a program that is restarted.
+func (c *Copier) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		if err := c.life(ctx); err != nil && ctx.Err() == nil {
+			c.Report(err)
+		}
+	}
+	if c.zombie != nil {
+		c.zombie.Close()
+	}
+}
+
+// life is one client, from its start to its first error.
+func (c *Copier) life(ctx context.Context) error {
+	t, err := c.start(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if c.zombie != t {
+			t.Close()
+		}
+	}()
+	from := map[string]map[int32]kgo.Offset{Input: {c.Partition: kgo.NewOffset().At(c.Copied.Load())}}
+	reader, err := kgo.NewClient(rig.Options(c.Addr, kgo.ConsumePartitions(from), kgo.FetchMaxWait(time.Second))...)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	var records []*kgo.Record
+	for c.zombie == nil {
+		for len(records) < PerTransaction && ctx.Err() == nil {
+			records = append(records, reader.PollFetches(ctx).Records()...)
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		fate, err := c.transact(ctx, t, records[:PerTransaction])
+		if err != nil {
+			return err
+		}
+		if fate == Committed {
+			records = records[PerTransaction:]
+		}
+	}
+	return nil
+}
+
+// start fences the client before, and learns from the group where to go on.
+func (c *Copier) start(ctx context.Context) (*Transactor, error) {
+	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+	defer cancel()
+	t, err := NewTransactor(ctx, c.Addr, fmt.Sprintf("copier-%d", c.Partition), c.Version, kgo.Dialer(c.Network.Dial))
+	if err != nil {
+		return nil, err
+	}
+	if c.zombie != nil {
+		if c.zombie.EndTransaction(ctx, kgo.TryCommit) == nil {
+			c.Fail(fmt.Errorf("copier %d: a client that was replaced has committed", c.Partition))
+		}
+		c.zombie.Close()
+		c.zombie = nil
+	}
+	position, err := t.Position(ctx, c.source())
+	if err != nil {
+		t.Close()
+		return nil, err
+	}
+	if known := c.Copied.Load(); position != known && (!c.pending || position != known+PerTransaction) {
+		c.Fail(fmt.Errorf("copier %d (version %d): its group is at %d, and %d was committed", c.Partition, c.Version, position, known))
+	}
+	c.Copied.Store(position)
+	c.pending = false
+	return t, nil
+}
+
+// transact copies the records in one transaction.
+func (c *Copier) transact(ctx context.Context, t *Transactor, records []*kgo.Record) (Fate, error) {
+	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+	defer cancel()
+	number := c.Ledger.Begin(Source{c.Partition, records[0].Offset}, len(records))
+	next := records[len(records)-1].Offset + 1
+	var copies []*kgo.Record
+	for _, r := range records {
+		for _, topic := range Outputs {
+			value := Copy{Source: Source{c.Partition, r.Offset}, Transaction: number}.value()
+			copies = append(copies, &kgo.Record{Topic: topic, Partition: c.Rand.Int32N(OutputPartitions), Value: value})
+		}
+	}
+	if err := t.BeginTransaction(); err != nil {
+		return Aborted, err
+	}
+	// Closing is the only way to give up records that may have been written.
+	stop := context.AfterFunc(ctx, t.Close)
+	defer stop()
+	if err := errors.Join(t.ProduceSync(ctx, copies...).FirstErr(), t.CommitOffset(ctx, c.source(), next)); err != nil {
+		return Aborted, err
+	}
+	switch {
+	case c.Rand.IntN(replaceOneIn) == 0:
+		c.zombie = t
+		return Aborted, nil
+	case c.Rand.IntN(abortOneIn) == 0:
+		return Aborted, t.EndTransaction(ctx, kgo.TryAbort)
+	}
+	c.Ledger.Note(number, Unknown)
+	c.pending = true
+	if err := t.EndTransaction(ctx, kgo.TryCommit); err != nil {
+		return Unknown, err
+	}
+	c.Ledger.Note(number, Committed)
+	c.Copied.Store(next)
+	c.pending = false
+	return Committed, nil
+}
