@@ -66,7 +66,12 @@ func TestConcurrent(t *testing.T) {
 			}
 		})
 	}
-	for i := range 40 {
+	tooFew := func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return len(acked) < 20
+	}
+	for i := 0; i < 40 || i < 2000 && tooFew(); i++ { // a busy machine needs more leaderships
 		for range i % 4 { // some leaderships are too short for any
 			select {
 			case <-heard:
