@@ -110,6 +110,13 @@ var promises = []promise{
 		tests:  "TestKillNoCommitIsLost TestKillOfThreeNoCommitIsLost",
 	},
 	{
+		text: "A copier that reads, writes and commits in transactions loses, doubles and tears nothing, and nothing aborted is read, " +
+			"through `kill -9`, pauses, power cuts and late requests",
+		suites:  "copier",
+		tests:   "TestCopierCopiesOnce",
+		figures: true,
+	},
+	{
 		text:   "With too few replicas, writes fail with an error that clients retry, and succeed later",
 		suites: "accident",
 		tests:  "TestTooFewReplicas TestTwoOfThreeKilled",

@@ -65,6 +65,7 @@ var suites = []suite{
 		ci: "TestPowerCutOfThreeNothingIsLost TestPowerCutOfThreeCatchesPlantedFaults"},
 	{name: "compact", pkg: "./tests/faults/compact", tags: "rig", full: 40 * time.Minute, parallel: 4,
 		args: []string{"-skip", anHour}},
+	{name: "copier", pkg: "./tests/faults/copier", tags: "rig", full: 40 * time.Minute, ci: "TestCopierCopiesOnce"},
 	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", manyBrokers},
 		ci: "TestKcat TestFranzEveryCodec TestToldOfDeath"},
 	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", oneBroker},

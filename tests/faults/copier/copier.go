@@ -31,6 +31,9 @@ const (
 // stepLimit ends a client that has hung in one transaction; the next one begins at the committed offset.
 const stepLimit = 30 * time.Second
 
+// restartPause keeps a copier from spinning while every broker is down.
+const restartPause = 200 * time.Millisecond
+
 // Copier copies one partition of the input.
 type Copier struct {
 	Addr      string
@@ -59,6 +62,7 @@ func (c *Copier) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := c.life(ctx); err != nil && ctx.Err() == nil {
 			c.Report(err)
+			wait(ctx, restartPause)
 		}
 	}
 	if c.zombie != nil {

@@ -118,10 +118,15 @@ func again(ctx context.Context, request func() (code int16, err error)) error {
 		if !kerr.IsRetriable(err) && !errors.Is(err, kerr.ConcurrentTransactions) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if wait(ctx, retryPause); ctx.Err() != nil {
 			return errors.Join(err, ctx.Err())
-		case <-time.After(retryPause):
 		}
+	}
+}
+
+func wait(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
 	}
 }
