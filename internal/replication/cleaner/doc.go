@@ -9,6 +9,7 @@
 //
 //  1. The closed segments are synced, and the plan is made.
 //  2. The records that no round has seen are read. Round and receipt each note their keys.
+//     Where they belong to transactions, the markers are found first.
 //  3. From the log start on, a few segments at a time: what stays is written to new files and
 //     synced, the receipt compares the files with the log, and only then are they exchanged.
 //  4. The ledger notes how far the log is clean.

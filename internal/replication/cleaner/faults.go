@@ -17,6 +17,8 @@ type Faults struct {
 	AbortedSupersede, ForgetBatches bool
 	// OwnHorizon removes a tombstone when its time is over, whatever other replicas have.
 	OwnHorizon bool
+	// PassOpen cleans as if open transactions were committed. DropMarkers removes markers whose records stay.
+	PassOpen, DropMarkers bool
 }
 
 // bend edits what a round and its receipt go by.
@@ -38,6 +40,14 @@ func (f Faults) everywhere(told, high kafka.Offset) kafka.Offset {
 		return high
 	}
 	return told
+}
+
+// stable is up to where a round may clean.
+func (f Faults) stable(t *compaction.Transactions) kafka.Offset {
+	if f.Plants(f.PassOpen) {
+		return t.Below
+	}
+	return t.Stable(t.Below)
 }
 
 func (f Faults) noReceipt() bool { return f.Plants(f.NoReceipt) }

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/cleaner"
 	"holdfast/internal/storage/compaction"
 	"holdfast/tests/harness/sizetest"
@@ -66,11 +68,14 @@ func TestModel_Mutants(t *testing.T) {
 		cleaner.Faults
 		found string
 	}{
-		"aborted records supersede": {cleaner.Faults{AbortedSupersede: true}, "readers end with"},
-		"five batches are not kept": {cleaner.Faults{ForgetBatches: true}, "again"},
-		"no receipt":                {cleaner.Faults{Collide: true, NoReceipt: true}, "readers end with"},
-		"receipt from the map":      {cleaner.Faults{Collide: true, ReceiptFromMap: true}, "readers end with"},
-		"own horizon only":          {cleaner.Faults{OwnHorizon: true}, "a replica ends at"},
+		"aborted records supersede":       {cleaner.Faults{AbortedSupersede: true}, "readers end with"},
+		"five batches are not kept":       {cleaner.Faults{ForgetBatches: true}, "again"},
+		"no receipt":                      {cleaner.Faults{Collide: true, NoReceipt: true}, "readers end with"},
+		"receipt from the map":            {cleaner.Faults{Collide: true, ReceiptFromMap: true}, "readers end with"},
+		"own horizon only":                {cleaner.Faults{OwnHorizon: true}, "a replica ends at"},
+		"open transactions supersede":     {cleaner.Faults{PassOpen: true}, "readers end with"},
+		"markers go before their records": {cleaner.Faults{DropMarkers: true, NoReceipt: true}, "has no marker"},
+		"the receipt misses a marker":     {cleaner.Faults{DropMarkers: true}, "does not match the log"},
 	} {
 		var err error
 		for seed := uint64(0); seed < 60 && err == nil; seed++ {
@@ -130,6 +135,25 @@ func TestCrashAtEveryWrite(t *testing.T) {
 				t.Errorf("two rounds changed the disk only %d times", k)
 			}
 		}
+	}
+}
+
+// TestTransactions_LeaveNothingBehind: a producer whose epoch rises with every marker commits one key again and again, as a
+// stream processor does with its offsets. Only the last transaction stays.
+func TestTransactions_LeaveNothingBehind(t *testing.T) {
+	r := newReplica(t, 1)
+	for i := range 30 {
+		p := &record.Producer{ID: rising, Epoch: r.epochs[rising]}
+		r.append(record.Options{Transactional: true, Producer: p}, record.Record{Key: []byte("k"), Value: fmt.Append(nil, i)})
+		r.end(rising, i%2 == 1)
+	}
+	r.settle()
+	r.now += 2000
+	r.settle()
+	must(t, r.verify())
+	headers, _ := r.read()
+	if left := slices.DeleteFunc(headers, record.Header.IsFiller); len(left) != 2 {
+		t.Errorf("%d batches stay, expected the last one and its marker", len(left))
 	}
 }
 

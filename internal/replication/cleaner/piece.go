@@ -115,6 +115,9 @@ func (r *Round) write(start kafka.Offset) (x piece, err error) {
 		}
 		err = r.read(max(s.Base, x.from), s.End).each(func(batch []byte, h *record.Header) error {
 			left, changed, err := r.round.Filter(batch, h)
+			if f := r.job.Faults; f.Plants(f.DropMarkers) && h.Attributes.Control() {
+				left, changed = nil, true
+			}
 			if x.changed = x.changed || changed; err != nil || left == nil || x.rewrite == nil {
 				return err
 			}

@@ -55,8 +55,12 @@ type story struct {
 	aborted  map[kafka.Offset]bool
 	open     map[kafka.ProducerID][]kafka.Offset // the records of open transactions
 	sequence map[kafka.ProducerID]kafka.Sequence
+	epochs   map[kafka.ProducerID]kafka.ProducerEpoch
 	epoch    kafka.LeaderEpoch
 }
+
+// rising is the producer whose epoch every marker raises, as in transaction version 2.
+const rising kafka.ProducerID = 3
 
 // stored is a record, and the header of its batch.
 type stored struct {
@@ -66,6 +70,7 @@ type stored struct {
 
 func newReplica(t testing.TB, seed uint64, settings ...string) *replica {
 	r := &replica{t: t, disk: vfs.NewMem(seed), now: 1_000_000_000, story: story{written: map[kafka.Offset]stored{},
+		epochs:  map[kafka.ProducerID]kafka.ProducerEpoch{},
 		aborted: map[kafka.Offset]bool{}, open: map[kafka.ProducerID][]kafka.Offset{}, sequence: map[kafka.ProducerID]kafka.Sequence{}}}
 	must(t, errors.Join(r.disk.MkdirAll("/data"), r.disk.SyncDir("/")))
 	own := map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "1000"}
@@ -155,8 +160,11 @@ func (r *replica) end(id kafka.ProducerID, commit bool) {
 	}
 	delete(r.open, id)
 	m := record.EndTxn{Commit: commit}
-	r.append(record.Options{Control: true, Transactional: true, Producer: &record.Producer{ID: id, BaseSequence: kafka.NoSequence}},
-		record.Record{Key: m.Key(), Value: m.Value()})
+	if id == rising {
+		r.epochs[id], r.sequence[id] = r.epochs[id]+1, 0
+	}
+	p := &record.Producer{ID: id, Epoch: r.epochs[id], BaseSequence: kafka.NoSequence}
+	r.append(record.Options{Control: true, Transactional: true, Producer: p}, record.Record{Key: m.Key(), Value: m.Value()})
 }
 
 // scribble writes batches of every kind at random: plain, idempotent and in transactions.
@@ -186,7 +194,7 @@ func (r *replica) scribble(dice *rand.Rand, batches int) {
 		o := record.Options{Transactional: open || n < 2 && id > 1, Compression: record.Compression{Codec: record.Codec(max(0,
 			dice.IntN(20)-15))}}
 		if id > 0 {
-			o.Producer = &record.Producer{ID: id, BaseSequence: r.sequence[id]}
+			o.Producer = &record.Producer{ID: id, Epoch: r.epochs[id], BaseSequence: r.sequence[id]}
 			r.sequence[id] += kafka.Sequence(len(records))
 		}
 		r.append(o, records...)
@@ -322,7 +330,33 @@ func (r *replica) verify() error {
 			return fmt.Errorf("offset %d is of epoch %d, expected %d", x.Offset, got, x.batch.LeaderEpoch)
 		}
 	}
-	return errors.Join(r.retries(headers), r.check())
+	return errors.Join(r.retries(headers), r.check(), r.committed(headers))
+}
+
+// committed: the last stable offset is at the oldest open transaction, and the log calls just the aborted batches aborted.
+func (r *replica) committed(headers []record.Header) error {
+	want := r.log.End()
+	for _, offsets := range r.open {
+		want = min(want, offsets[0])
+	}
+	transactions := log.TransactionsOf(r.log)
+	if got := transactions.LastStable(r.log.End()); got != want {
+		return fmt.Errorf("the last stable offset is %d, expected %d", got, want)
+	}
+	for _, h := range headers {
+		if h.BaseOffset >= want || h.Attributes.Control() || h.IsFiller() {
+			continue
+		}
+		rng, err := r.log.Read(h.BaseOffset, h.End(), 0, true)
+		must(r.t, err)
+		list, err := transactions.Aborted(rng)
+		rng.Source.Release()
+		aborted := slices.ContainsFunc(list, func(a log.Aborted) bool { return a.Producer == h.ProducerID })
+		if err != nil || aborted != r.aborted[h.BaseOffset] {
+			return fmt.Errorf("the batch at %d is called aborted: %t, %v", h.BaseOffset, aborted, err)
+		}
+	}
+	return nil
 }
 
 // retries: a table of producers that is made anew of the log answers every retry as the true one does.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"time"
 
 	"holdfast/internal/config"
@@ -156,8 +157,8 @@ func Begin(p Replica, j Job) (*Round, error) {
 	}
 	err = r.note(nil)
 	if errors.Is(err, errTransactions) {
-		var t compaction.Transactions
-		if err = r.read(r.began.Start, r.began.HighWatermark).each(t.Note); err == nil {
+		t := compaction.Transactions{Below: r.began.plan.Limit}
+		if err = r.decide(&t); err == nil {
 			err = r.note(&t)
 		}
 	}
@@ -165,6 +166,25 @@ func Begin(p Replica, j Job) (*Round, error) {
 		return nil, explain(p, err)
 	}
 	return r, nil
+}
+
+// decide finds out how the transactions end that no round has seen; an earlier one has removed what was aborted before them.
+// Where more were aborted than keys fit, the round ends with that segment.
+func (r *Round) decide(t *compaction.Transactions) error {
+	err := r.read(r.began.plan.Dirty, r.began.HighWatermark).each(func(batch []byte, h *record.Header) error {
+		if t.Decided(h.BaseOffset) {
+			return errEnough
+		}
+		if r.used = h.End(); t.Aborted >= r.job.keys() && h.End() < t.Below {
+			i := sort.Search(len(r.began.Segments), func(i int) bool { return r.began.Segments[i].End >= h.End() })
+			t.Below = r.began.Segments[i].End
+		}
+		return t.Note(batch, h)
+	})
+	if errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
 }
 
 func (j *Job) batches() batches {
@@ -193,8 +213,9 @@ func (r *Round) note(t *compaction.Transactions) error {
 	plan, limit := r.began.plan, r.began.plan.Limit
 	terms := compaction.Terms{Keys: r.job.keys(), Repeatable: r.p.Log().Repeatable(), ReapFrom: plan.ReapFrom, ReapBelow: plan.ReapBelow}
 	if t != nil {
-		terms.Transactions, limit = *t, t.Stable(limit)
+		terms.Transactions, limit = *t, r.job.Faults.stable(t)
 	}
+	terms.Fenced = log.TransactionsOf(r.p.Log()).Fenced()
 	r.todo = slices.DeleteFunc(slices.Clone(r.began.Segments[:len(r.began.Segments)-1]),
 		func(s compaction.Segment) bool { return s.End <= r.began.Start || s.End > limit })
 	if len(r.todo) == 0 || t != nil && r.todo[len(r.todo)-1].End <= plan.Dirty && plan.ReapFrom == plan.ReapBelow {
@@ -225,9 +246,7 @@ func (r *Round) note(t *compaction.Transactions) error {
 		return true
 	})
 	r.todo = slices.DeleteFunc(r.todo, func(s compaction.Segment) bool { return s.Base >= r.cleaned })
-	if r.used = r.cleaned; t != nil { // their markers count, too
-		r.used = r.began.HighWatermark
-	}
+	r.used = max(r.used, r.cleaned) // the markers that were read count, too
 	r.Why, r.Summary = plan.Run, compaction.Summary{From: r.began.Start, To: r.todo[len(r.todo)-1].End}
 	return err
 }

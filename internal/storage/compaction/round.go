@@ -35,6 +35,9 @@ type Terms struct {
 	// Repeatable is, of each producer that the log remembers, the last offset of its oldest batch
 	// that may still be sent again.
 	Repeatable map[kafka.ProducerID]kafka.Offset
+	// Fenced is the epoch of each producer whose epoch a marker has raised, and that has written nothing
+	// since. No batch of an earlier one is accepted again.
+	Fenced map[kafka.ProducerID]kafka.ProducerEpoch
 	// Tombstones in [ReapFrom, ReapBelow) may go, and so may markers below ReapBelow. See Plan.
 	ReapFrom, ReapBelow kafka.Offset
 }
@@ -43,7 +46,7 @@ type Terms struct {
 // may send it again, and must hear that it is stored. The last markers of a producer also say which
 // epoch it has.
 func (t *Terms) keepsHeader(h *record.Header) bool {
-	if !h.HasProducer() {
+	if epoch, fenced := t.Fenced[h.ProducerID]; !h.HasProducer() || fenced && h.ProducerEpoch < epoch {
 		return false
 	}
 	oldest, known := t.Repeatable[h.ProducerID]

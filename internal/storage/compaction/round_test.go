@@ -3,6 +3,7 @@ package compaction_test
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
@@ -72,6 +73,7 @@ func (l list) each(fn func(*record.Header, *record.Record)) {
 }
 
 func (l list) transactions() (t compaction.Transactions) {
+	t.Below = math.MaxInt64
 	for b, h, _ := l.Next(); b != nil; b, h, _ = l.Next() {
 		if err := t.Note(b, h); err != nil {
 			panic(err)

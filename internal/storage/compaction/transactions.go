@@ -10,9 +10,14 @@ import (
 // span are the batches of a producer from first up to its marker.
 type span struct{ first, marker kafka.Offset }
 
-// Transactions are those of a log: which were aborted, and which are open. They come from all
-// that is committed, not only from what a round reads. The zero value has none.
+// Transactions are those that begin in what a round cleans: which were aborted, and which are open.
+// Their markers may come from anywhere below the high watermark. The zero value has none.
 type Transactions struct {
+	// Below is where the round ends: transactions that begin there or later are not noted.
+	Below kafka.Offset
+	// Aborted counts the aborted ones, which take memory.
+	Aborted int
+
 	open    map[kafka.ProducerID]kafka.Offset
 	aborted map[kafka.ProducerID][]span // ascending
 }
@@ -27,7 +32,7 @@ func (t *Transactions) Note(batch []byte, h *record.Header) error {
 	}
 	first, open := t.open[h.ProducerID]
 	if !h.Attributes.Control() {
-		if !open {
+		if !open && h.BaseOffset < t.Below {
 			t.open[h.ProducerID] = h.BaseOffset
 		}
 		return nil
@@ -39,9 +44,13 @@ func (t *Transactions) Note(batch []byte, h *record.Header) error {
 	delete(t.open, h.ProducerID)
 	if open && !marker.Commit {
 		t.aborted[h.ProducerID] = append(t.aborted[h.ProducerID], span{first, h.BaseOffset})
+		t.Aborted++
 	}
 	return nil
 }
+
+// Decided reports whether no batch from an offset on can tell anything new.
+func (t *Transactions) Decided(next kafka.Offset) bool { return next >= t.Below && len(t.open) == 0 }
 
 // Stable is where the oldest open transaction begins, or end where none is open.
 func (t *Transactions) Stable(end kafka.Offset) kafka.Offset {

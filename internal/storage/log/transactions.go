@@ -74,6 +74,22 @@ func (t *Transactions) decidedLocked(high kafka.Offset) kafka.Offset {
 	return high
 }
 
+// Fenced is compaction.Terms.Fenced of the log's producer table.
+func (t *Transactions) Fenced() map[kafka.ProducerID]kafka.ProducerEpoch {
+	if !t.seen.Load() {
+		return nil
+	}
+	t.l.mu.Lock()
+	defer t.l.mu.Unlock()
+	epochs := map[kafka.ProducerID]kafka.ProducerEpoch{}
+	for _, p := range t.l.mu.table.Producers() {
+		if p.LastOffset == kafka.NoOffset {
+			epochs[p.ID] = p.Epoch
+		}
+	}
+	return epochs
+}
+
 // Aborted is a transaction whose records a read_committed consumer leaves out: those of Producer from First to its next marker.
 type Aborted struct {
 	Producer kafka.ProducerID
