@@ -5,4 +5,5 @@
 //	commands.go  the commands that this package adds
 //	log.go       log check; where the segments are
 //	log_dump.go  log dump
+//	log_transactions.go  markers and transaction indexes in log dump
 package logs

@@ -38,13 +38,19 @@ missing.`,
 	var o dumpOptions
 	dump := &cobra.Command{Use: "dump FILE|DIR...", Short: "Print the batches of segments", Args: command.Words(1, command.NoMost),
 		Long: "Print the batches of segments. The newest small ones may be only in the broker's journal, and are\n" +
-			"then left out. They reach their segments within 30 s, at an orderly stop, or at the start after a crash.",
+			"then left out. They reach their segments within 30 s, at an orderly stop, or at the start after a crash.\n\n" +
+			"A marker says whether it commits or aborts, and which offsets its transaction spans. A segment's\n" +
+			"transaction index lists what was aborted, each producer's first marker, and what is open at its end.",
 		Example: "  holdfast log dump orders-0/00000000000000000000.log\n  holdfast log dump orders-0 --records -O jsonl | jq -r '.records[].value'",
 		RunE:    command.Run(func(_ *cobra.Command, args []string) error { return a.dumpLogs(args, o) })}
 	f := dump.Flags()
 	f.BoolVarP(&o.records, "records", "r", false, "print the records, too")
 	f.Int64VarP(&o.from, "offset", "o", 0, "start with the batch that contains this offset")
 	f.Int64VarP(&o.number, "num", "n", 0, "stop after this many batches of each file; 0 is no limit")
+	f.BoolVar(&o.indexes, "transactions", false, "print the transaction index of each segment, not its batches")
+	for _, other := range []string{"records", "offset", "num"} {
+		dump.MarkFlagsMutuallyExclusive("transactions", other)
+	}
 	a.OutputFlag(dump)
 	return command.Parent("log", "Check and print the files of a broker", nil, check, dump)
 }

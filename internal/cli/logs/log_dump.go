@@ -16,8 +16,10 @@ import (
 
 type dumpOptions struct {
 	records bool
+	indexes bool
 	from    int64
 	number  int64
+	begun   begun // of the log that is being printed
 }
 
 // dumpedBatch is one batch as log dump prints it.
@@ -38,6 +40,7 @@ type dumpedBatch struct {
 	LogAppendTime bool           `json:"log_append_time"`
 	Transactional bool           `json:"transactional"`
 	Control       bool           `json:"control"`
+	Marker        *dumpedMarker  `json:"marker,omitempty"`
 	ChecksumOK    bool           `json:"checksum_ok"`
 	Error         string         `json:"error,omitempty"`
 	Records       []dumpedRecord `json:"records,omitempty"`
@@ -161,6 +164,9 @@ func checkSegment(fsys vfs.FS, name string, report func(logcheck.Finding)) error
 // dumpLogs prints batches as they are read; json and yaml, which are one value,
 // are printed at the end.
 func (a *app) dumpLogs(names []string, o dumpOptions) error {
+	if o.indexes {
+		return a.dumpIndexes(names)
+	}
 	fsys := vfs.OS{}
 	list, err := places(fsys, names)
 	if err != nil {
@@ -184,6 +190,7 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 		if err != nil {
 			return fmt.Errorf("log dump: %w", err)
 		}
+		o.begun = begun{}
 		for _, name := range files {
 			broken, err := dumpSegment(fsys, name, o, emit)
 			if err != nil {
@@ -209,10 +216,12 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 func dumpSegment(fsys vfs.FS, name string, o dumpOptions, emit func(dumpedBatch) error) (bad bool, err error) {
 	count := int64(0)
 	err = walkSegment(fsys, name, func(position int64, b []byte, h record.Header) (bool, error) {
+		marker := o.begun.note(&h, b)
 		if int64(h.End()) <= o.from {
 			return true, nil
 		}
 		d := describeBatch(name, position, b, h)
+		d.Marker = marker
 		if o.records && d.Error == "" {
 			d.addRecords(b)
 		}
@@ -277,6 +286,9 @@ func (d dumpedBatch) text(out io.Writer) error {
 		if mark.on {
 			line += mark.word
 		}
+	}
+	if d.Marker != nil {
+		line += d.Marker.text(d.Base)
 	}
 	if d.Error != "" {
 		line += " BROKEN: " + d.Error

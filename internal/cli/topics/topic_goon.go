@@ -23,6 +23,9 @@ type missingRecords struct {
 	Cluster   string `json:"cluster"`
 }
 
+// undecidedChoices are the values of --undecided.
+var undecidedChoices = map[string]int8{"abort": wire.UndecidedAbort, "commit": wire.UndecidedCommit}
+
 // goOnWithout asks the leader of a partition what is missing, or to go on without it.
 func (a *App) goOnWithout(ctx context.Context, topic string, o topicRecover, leader int32) error {
 	if o.from >= 0 && o.from != leader {
@@ -32,6 +35,9 @@ func (a *App) goOnWithout(ctx context.Context, topic string, o topicRecover, lea
 	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(connect.AnswerMax/time.Millisecond)
 	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
 	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: leader, ValidateOnly: !o.execute, Reason: o.reason}.Append(nil))
+	if choice, ok := undecidedChoices[o.undecided]; ok {
+		q.UnknownTags.Set(wire.UndecidedTag, []byte{byte(choice)})
+	}
 	reply, err := a.Client.Broker(int(leader)).Request(ctx, q)
 	if err != nil {
 		return fmt.Errorf("ask broker %d what is missing: %w", leader, err)

@@ -22,6 +22,7 @@ type topicRecover struct {
 	from      int32
 	reason    string
 	execute   bool
+	undecided string
 }
 
 const topicRecoverLong = `Continue with a partition after records were permanently lost.
@@ -31,7 +32,8 @@ every disk, or files of the only copy were deleted), this command lists the miss
 With --reason and --execute the partition continues without them: consumers skip them, and
 nothing else is lost. Data that is removed from an unreadable file is kept next to it, in a
 directory "set-aside-...". Records that another replica may still have are never given up: the
-command names that replica's broker, and says what to do.
+command names that replica's broker, and says what to do. The markers of transactions among the
+lost records are written again. If their index is lost too, the command asks for --undecided.
 
 A partition without a leader recovers by itself as soon as enough replicas are back: wait for
 them if you can. Use this command only if their disks will never come back. It shows what each
@@ -53,6 +55,8 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 			switch {
 			case o.execute && o.reason == "":
 				return command.Usagef("--execute needs --reason TEXT, which is stored with the decision")
+			case o.undecided != "" && undecidedChoices[o.undecided] == 0:
+				return command.Usagef("--undecided %s: expected commit or abort", o.undecided)
 			case o.partition < 0:
 				return command.Usagef("-p %d: expected a partition", o.partition)
 			}
@@ -62,6 +66,7 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 	f.Int32VarP(&o.partition, "partition", "p", -1, "the partition")
 	f.Int32Var(&o.from, "from", -1, "the broker whose replica becomes the leader")
 	f.StringVar(&o.reason, "reason", "", "who decided this, and why; it is stored with the partition")
+	f.StringVar(&o.undecided, "undecided", "", "commit or abort the transactions whose markers may be lost, where no index knows them")
 	f.BoolVar(&o.execute, "execute", false, "do it")
 	_ = cmd.MarkFlagRequired("partition")
 	a.OutputFlag(cmd)

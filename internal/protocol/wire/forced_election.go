@@ -20,11 +20,21 @@ const ElectionGoOn int8 = 101
 // holds a ForcedElection.
 const ForcedElectionTag = 10_000
 
+// UndecidedTag is the one that holds ForcedElection.Undecided, if that is set.
+const UndecidedTag = 10_001
+
+// What an operator chooses for transactions whose markers may be among lost records.
+const (
+	UndecidedAbort  int8 = 1
+	UndecidedCommit int8 = 2
+)
+
 // ForcedElection says who shall lead, and why.
 type ForcedElection struct {
 	Broker       int32
 	ValidateOnly bool // say what would be lost, and change nothing
 	Reason       string
+	Undecided    int8 // 0: nothing is chosen
 }
 
 // Append appends what the tagged field holds.
@@ -45,6 +55,11 @@ func ForcedElectionOf(q *ElectLeadersRequest, body []byte) (f ForcedElection, ok
 	for n := r.TagCount(); n > 0 && r.OK(); n-- {
 		tag, rest := r.OpenTag(last)
 		last = tag
+		if tag == UndecidedTag { // tags ascend: the rest was read before
+			f.Undecided = r.Int8()
+			r.CloseTag(rest)
+			continue
+		}
 		if tag != ForcedElectionTag {
 			r.SkipTag(rest)
 			continue

@@ -47,8 +47,11 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 	}
 	topic := image.TopicByID(id.TopicID).Name
 	settings, _ := b.Settings().TopicInForce(image.TopicConfig(topic)) // reconcile reports the doubts
-	kept := log.Decision(b.o.Env.Clock.Now(), reason)
+	kept := log.Consent{Reason: log.Decision(b.o.Env.Clock.Now(), reason), Undecided: decision.Undecided}
 	lost, err := b.o.Dir.Salvage(topic, id, LogConfig(&settings), kept, false)
+	if _, undecided := errors.AsType[*log.UndecidedError](err); undecided {
+		return askToDecide(lost.String(), err, do)
+	}
 	if err == nil {
 		switch e := b.elsewhere(ctx, id, state, lost); {
 		case e != nil && do:
@@ -79,6 +82,14 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 		b.poke()
 	}
 	return lost.String(), nil
+}
+
+// askToDecide adds to what is missing that the operator has to choose, and refuses to go on before.
+func askToDecide(missing string, undecided error, do bool) (string, error) {
+	if do {
+		return "", fmt.Errorf("nothing was changed (%w): %w", kafka.ErrInvalidTxnState, undecided)
+	}
+	return missing + "; " + undecided.Error(), nil
 }
 
 // everyoneKnowsGaps refuses to put gaps in the place of records while an older program may
@@ -134,6 +145,12 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		}
 		text = fmt.Sprintf("%s (%s)", text, e.who())
 	}
+	if err := log.TransactionsOf(p.Log()).CheckWounds(g.Undecided); err != nil {
+		if _, undecided := errors.AsType[*log.UndecidedError](err); undecided {
+			return askToDecide(text, err, do)
+		}
+		return text, err
+	}
 	kept := log.Decision(b.o.Env.Clock.Now(), reason)
 	for asked := kafka.NoOffset; do && ctx.Err() == nil; {
 		wounds := p.Log().Wounds()
@@ -153,7 +170,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 			}
 			continue // the wounds may have changed while the controller was asked
 		}
-		gap, err := p.Log().Gap(&wounds[0], kept)
+		gap, err := p.Log().Gap(&wounds[0], kept, g.Undecided)
 		if err == nil {
 			err = b.heal(p, &wounds[0], gap)
 		}
@@ -164,6 +181,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 	}
 	if do {
 		b.mendNow(ctx, p) // nothing is wrong any more
+		return text, errors.Join(partition.ResumeStable(p), ctx.Err())
 	}
 	return text, ctx.Err()
 }

@@ -69,6 +69,8 @@ func (b *Broker) closeLosses(copies []controller.ShortCopy) error {
 type Decision struct {
 	By     kafka.Principal
 	Reason string
+	// Undecided is for transactions whose markers may be among the records, where no index knows them.
+	Undecided log.Outcome
 }
 
 // givingUp is a decision on its way into the ledger.

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/security/audit"
+	"holdfast/internal/storage/log"
 )
 
 // goOn says what a partition that is led here lacks, and goes on without it where an operator
@@ -26,7 +27,14 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 	}
 	id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(q.Topics[0].Partitions[0])}
 	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
-		what, err := a.o.Broker.GoOn(ctx, id, broker.Decision{By: r.Conn.Principal, Reason: f.Reason}, !f.ValidateOnly)
+		decision, detail := broker.Decision{By: r.Conn.Principal, Reason: f.Reason}, "reason="+f.Reason
+		switch f.Undecided {
+		case wire.UndecidedAbort:
+			decision.Undecided, detail = log.Abort, "undecided=abort "+detail
+		case wire.UndecidedCommit:
+			decision.Undecided, detail = log.Commit, "undecided=commit "+detail
+		}
+		what, err := a.o.Broker.GoOn(ctx, id, decision, !f.ValidateOnly)
 		code := kafka.ErrNone
 		switch {
 		case errors.Is(err, broker.ErrNothingMissing):
@@ -38,7 +46,7 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 		}
 		if !f.ValidateOnly {
 			a.o.Audit.Changed(audit.Change{Caller: r.caller(), Kind: audit.Cluster, Action: "continue without lost records",
-				Name: partitionName(t.Name, id.Partition), Detail: "reason=" + f.Reason, Result: code})
+				Name: partitionName(t.Name, id.Partition), Detail: detail, Result: code})
 		}
 		answer := electionRefused(q, code, what)
 		answer.ErrorCode = int16(kafka.ErrNone)

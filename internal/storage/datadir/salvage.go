@@ -33,7 +33,7 @@ func (d *Dir) claimLog(id kafka.TopicIDPartition) (release func(), err error) {
 
 // Salvage is log.Salvage of a log that did not open, with what the directory knows of it. A
 // log of which nothing is left begins anew where it ended.
-func (d *Dir) Salvage(topic string, id kafka.TopicIDPartition, c log.Config, reason string, do bool) (log.Losses, error) {
+func (d *Dir) Salvage(topic string, id kafka.TopicIDPartition, c log.Config, consent log.Consent, do bool) (log.Losses, error) {
 	release, err := d.claimLog(id)
 	if err != nil {
 		return nil, err
@@ -61,9 +61,10 @@ func (d *Dir) Salvage(topic string, id kafka.TopicIDPartition, c log.Config, rea
 	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery, PointLost: d.isPointLostLocked(o.Dir)}
 	d.mu.Unlock()
 	if gone {
-		return d.beginWhereItEnded(o, replay, known.high, reason, do)
+		return d.beginWhereItEnded(o, replay, known.high, consent.Reason, do)
 	}
-	lost, err := log.Salvage(o, replay, reason, do)
+	o.Undecided = consent.Undecided
+	lost, err := log.Salvage(o, replay, consent.Reason, do)
 	if err != nil || !do {
 		return lost, err
 	}

@@ -45,14 +45,14 @@ func TestSalvage_Alone(t *testing.T) {
 	asked := false
 	meanwhile.do = func() {
 		asked = true
-		if _, err := d.Salvage(topic, id, smallConfig(), "again", true); !errors.Is(err, ErrBusy) {
+		if _, err := d.Salvage(topic, id, smallConfig(), log.Consent{Reason: "again"}, true); !errors.Is(err, ErrBusy) {
 			t.Errorf("a second one: %v", err)
 		}
 		if _, _, err := d.OpenLog(topic, id, smallConfig()); !errors.Is(err, ErrBusy) {
 			t.Errorf("opened meanwhile: %v", err)
 		}
 	}
-	lost, err := d.Salvage(topic, id, smallConfig(), "rm", true)
+	lost, err := d.Salvage(topic, id, smallConfig(), log.Consent{Reason: "rm"}, true)
 	if err != nil || len(lost) != 1 || !asked {
 		t.Fatalf("%v, %v, asked: %t", lost, err, asked)
 	}

@@ -148,5 +148,6 @@ const (
 	mixSegments    // answers for a replaced segment from the present ones
 	keepOldTables  // keeps producer tables whose open transactions have lost their markers
 	passHole       // lets the last stable offset pass damage that a rebuild has skipped
+	swallowMarkers // gives markers up with the records around them
 	keepHole       // lets that damage stop retention
 )

@@ -113,6 +113,8 @@
 //	wounds.go      wrong bytes that are known, and read by nobody
 //	given.go       what operators have decided to go on without
 //	gap.go         what takes the place of records that are given up
+//	lost_markers.go  which markers are among lost records, and writing them again
+//	lost_witness.go  what that search gets of an open log, and of one that does not open
 //	salvage.go     a log that does not open, and what is left of it
 //	salvage_rest.go what of a segment is right behind wrong bytes
 //	mend.go        another replica's copy in their place

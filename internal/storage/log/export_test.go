@@ -26,6 +26,7 @@ const (
 	MixSegments    = uint8(mixSegments)
 	KeepOldTables  = uint8(keepOldTables)
 	PassHole       = uint8(passHole)
+	SwallowMarkers = uint8(swallowMarkers)
 	KeepHole       = uint8(keepHole)
 )
 

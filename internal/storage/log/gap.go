@@ -16,28 +16,33 @@ var ErrOpen = errors.New("the segment is still being written")
 const gapBytes = 1 << 20
 
 // Gap is what Heal puts in the place of a wound, or of its first part, where its records are
-// given up because no replica has them any more. reason is kept in it.
-func (l *Log) Gap(w *Wound, reason string) ([]byte, error) {
+// given up because no replica has them any more. reason is kept in it. The markers that were
+// there follow it; chosen decides those that no index knows, and without it that is an *UndecidedError.
+func (l *Log) Gap(w *Wound, reason string, chosen Outcome) ([]byte, error) {
+	markers, err := l.transactions.markersIn(w, chosen)
+	if err != nil {
+		return nil, fmt.Errorf("give up [%d, %d): %w", w.From, w.To, err)
+	}
 	size, to := w.Size, w.To
-	if parts := min(int64(w.To-w.From), (w.Size+gapBytes-1)/gapBytes); parts > 1 {
+	if parts := min(int64(w.To-w.From)/int64(len(markers)+1), (w.Size+gapBytes-1)/gapBytes); parts > 1 {
 		size, to = w.Size/parts, w.From+kafka.Offset(int64(w.To-w.From)/parts)
 	}
 	epoch := max(l.EpochAt(to-1, 0), 0)
-	b, err := record.AppendGap(nil, record.Gap{Base: w.From, End: to, Epoch: epoch, Reason: reason, Size: int(size)})
+	b, err := fill(record.Gap{Base: w.From, End: to, Epoch: epoch, Reason: reason, Size: int(size)}, markers)
 	if err != nil {
 		return nil, fmt.Errorf("give up [%d, %d) in %d bytes: %w", w.From, w.To, w.Size, err)
 	}
 	return b, nil
 }
 
-// holdsGap reports whether one of the whole batches in b is a gap.
+// holdsGap reports whether one of the whole batches in b is a gap, or a marker that was lost.
 func holdsGap(b []byte) bool {
 	for len(b) > 0 {
 		h, err := record.ParseHeader(b)
 		if err != nil || h.Size() > len(b) {
 			return false
 		}
-		if h.IsGap() {
+		if h.IsGap() || isRewritten(&h) {
 			return true
 		}
 		b = b[h.Size():]
@@ -49,7 +54,8 @@ func holdsGap(b []byte) bool {
 // to: they will not be true. Until a checkpoint has made them anew a start reads the segment.
 // The caller has the turn.
 func (l *Log) forgetShape(s *Segment) error {
-	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex, logfile.SuffixTransactions} {
+	l.transactions.read(s) // its file goes only when the markers that it knows are in the gap
+	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex} {
 		if err := removeIfThere(l.fsys, s.file(suffix)); err != nil {
 			return err
 		}
@@ -81,7 +87,6 @@ func (l *Log) learnShape(s *Segment) error {
 	l.mu.recent.clear()
 	l.mu.cursors.clear()
 	s.inherit(size)
-	s.transactions.drop()
 	s.sealed, s.checked, s.side = false, nil, nil
 	s.index, s.times, s.indexLoaded = index, times, true
 	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC, s.indexTrimmed = 0, 0, 0, 0, false

@@ -16,7 +16,7 @@ func TestHeal_GapCrash(t *testing.T) {
 		must(t, err)
 		w, err := l.Wound(scrubAll(t, l)[0])
 		must(t, err)
-		gap, err := l.Gap(w, "two disks burnt")
+		gap, err := l.Gap(w, "two disks burnt", 0)
 		must(t, err)
 		end := l.End()
 		m.CrashAfter(k)
@@ -36,7 +36,7 @@ func TestHeal_GapCrash(t *testing.T) {
 			if w, err := l.Wound(rot); err != nil {
 				t.Fatalf("crash %d: %v", k, err)
 			} else if w != nil {
-				gap, err := l.Gap(w, "two disks burnt")
+				gap, err := l.Gap(w, "two disks burnt", 0)
 				must(t, err)
 				must(t, l.Heal(w, gap))
 			}

@@ -35,7 +35,7 @@ func TestGap(t *testing.T) {
 		if len(lost) != 1 || lost[0].To != l.End()-1 {
 			t.Fatalf("%d bytes: wounds %+v", bad, lost)
 		}
-		b, err := l.Gap(&lost[0], "")
+		b, err := l.Gap(&lost[0], "", 0)
 		must(t, err)
 		if err := l.Heal(&lost[0], b); !errors.Is(err, log.ErrOpen) {
 			t.Fatalf("in the segment that is being written: %v", err)
@@ -46,7 +46,7 @@ func TestGap(t *testing.T) {
 			if len(list) == 0 {
 				break
 			}
-			b, err := l.Gap(&list[0], "two disks burnt")
+			b, err := l.Gap(&list[0], "two disks burnt", 0)
 			must(t, err)
 			must(t, l.Heal(&list[0], b))
 		}
@@ -80,7 +80,7 @@ func TestGap(t *testing.T) {
 func TestGap_TooSmall(t *testing.T) {
 	l, err := log.Create(testOptions(newMem(1)))
 	must(t, err)
-	if _, err := l.Gap(&log.Wound{To: 1, Size: 68}, ""); err == nil {
+	if _, err := l.Gap(&log.Wound{To: 1, Size: 68}, "", 0); err == nil {
 		t.Error("a gap of 68 bytes")
 	}
 }

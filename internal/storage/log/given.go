@@ -13,6 +13,12 @@ func Decision(at time.Time, reason string) string {
 	return at.UTC().Format(time.RFC3339) + " " + reason
 }
 
+// Consent is what an operator says to go on without records.
+type Consent struct {
+	Reason    string
+	Undecided Outcome // see Options
+}
+
 // GivenUp lists by offset what operators have decided to go on without, here or at a leader
 // whose gaps were copied.
 func (l *Log) GivenUp() []GivenUp {

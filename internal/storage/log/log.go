@@ -83,6 +83,8 @@ type Options struct {
 	MayReserve func(bytes int64) bool
 	// Files, when set, bounds the open files of closed segments.
 	Files *Files
+	// Undecided is for Salvage: what becomes of transactions whose markers may be lost, where no index knows.
+	Undecided Outcome
 
 	mutant mutant // a planted fault; tests only
 }

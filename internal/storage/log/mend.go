@@ -298,6 +298,9 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 	if err == nil {
 		err = l.overwrite(s, fits, position)
 	}
+	if err == nil && gap {
+		err = removeIfThere(l.fsys, s.file(logfile.SuffixTransactions))
+	}
 	if err != nil {
 		return fmt.Errorf("mend segment %s: %w", s.name, err)
 	}
@@ -306,6 +309,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 	s.healedLocked(w, position+int64(len(fits)), next)
 	if gap {
 		l.mu.given = l.mu.given.Gaps(healed)
+		s.transactions.giveUpLocked()
 	}
 	if s.sealed { // the index may be made of headers that were wrong
 		s.index, s.times, s.indexLoaded = nil, nil, false
@@ -313,7 +317,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 	l.changedLocked()
 	l.mu.Unlock()
 	if gap {
-		err = l.learnShape(s)
+		err = errors.Join(l.learnShape(s), l.transactions.restore(s))
 	}
 	return err
 }

@@ -28,6 +28,8 @@ type salvage struct {
 	reason string
 	do     bool
 	losses Losses
+	filled []loss       // the losses with their markers, as a look has found them
+	stale  kafka.Offset // the producer tables above it have to go; NoOffset: none
 	next   kafka.Offset // everything below is settled
 	kept   bool         // there are records below next
 	rest   rest         // of the segment that is scanned
@@ -35,13 +37,22 @@ type salvage struct {
 
 // Salvage says what acknowledged records the log in o.Dir lacks, and with do makes it open
 // without them; the journal's entries are in its files then. Without any loss nothing is done.
+// With an *UndecidedError, too, it says what is lacking.
 func Salvage(o Options, replay Replay, reason string, do bool) (Losses, error) {
+	look := &salvage{l: newLog(o), reason: reason}
+	if lost, err := look.run(o, replay); err != nil || !do {
+		return lost, err
+	}
+	x := &salvage{l: newLog(o), reason: reason, do: true, filled: look.filled, stale: look.stale}
+	return x.run(o, replay)
+}
+
+func (x *salvage) run(o Options, replay Replay) (Losses, error) {
 	replay.Clean = false
 	id, err := logfile.ReadIdentity(o.FS, o.Dir)
 	if err != nil {
 		return nil, err
 	}
-	x := &salvage{l: newLog(o), reason: reason, do: do}
 	x.v = &survey{l: x.l, replay: replay, identity: id}
 	defer func() {
 		for _, p := range x.v.pieces {
@@ -53,6 +64,12 @@ func Salvage(o Options, replay Replay, reason string, do bool) (Losses, error) {
 	}
 	if decide(x.v.facts).decision != stop {
 		return nil, nil
+	}
+	if x.do && x.stale != kafka.NoOffset {
+		x.l.disk.windows = x.v.inv.Windows
+		if err := errors.Join(x.l.removeTables(x.stale), x.l.fsys.SyncDir(x.l.dir)); err != nil {
+			return nil, fmt.Errorf("go on with log %s: %w", o.Dir, err)
+		}
 	}
 	x.next = x.v.bounds.Start
 	for i, p := range x.v.pieces {
@@ -66,13 +83,14 @@ func Salvage(o Options, replay Replay, reason string, do bool) (Losses, error) {
 			return x.losses, fmt.Errorf("go on with log %s: %w", o.Dir, err)
 		}
 	}
-	if !do {
-		return x.losses, nil
+	if !x.do {
+		x.filled, x.stale, err = x.searchMarkers(o.Undecided)
+		return x.losses, err
 	}
 	if len(x.losses) > 0 {
 		given := logfile.ReadGiven(o.FS, o.Dir, o.Key)
 		for _, lost := range x.losses {
-			given = given.Add(logfile.Waiver{Lost: lost, Text: reason})
+			given = given.Add(logfile.Waiver{Lost: lost, Text: x.reason})
 		}
 		if err := logfile.StoreGiven(o.FS, o.Dir, o.Key, given); err != nil {
 			return x.losses, fmt.Errorf("go on with log %s: %w", o.Dir, err)
@@ -146,7 +164,12 @@ func (x *salvage) bridge(to kafka.Offset) error {
 
 // bridgePart makes a segment of one gap.
 func (x *salvage) bridgePart(from, to kafka.Offset) error {
-	b, err := record.AppendGap(nil, record.Gap{Base: from, End: to, Epoch: max(x.v.newest, 0), Reason: x.reason, Size: gapAlone})
+	markers := x.markersAt(from)
+	g := record.Gap{Base: from, End: to, Epoch: max(x.v.newest, 0), Reason: x.reason, Size: len(markers) * markerSize}
+	if int64(to-from) > int64(len(markers)) {
+		g.Size += gapAlone
+	}
+	b, err := fill(g, markers)
 	if err != nil {
 		return err
 	}
@@ -163,6 +186,14 @@ func (x *salvage) bridgePart(from, to kafka.Offset) error {
 		return err
 	}
 	return x.unlist(from)
+}
+
+// markersAt are the markers of the loss that begins at an offset.
+func (x *salvage) markersAt(from kafka.Offset) []lostMarker {
+	if i := slices.IndexFunc(x.filled, func(l loss) bool { return l.From == from }); i >= 0 {
+		return x.filled[i].markers
+	}
+	return nil
 }
 
 // unlist has a segment that took the place of others end where a new file begins, which is
@@ -250,8 +281,8 @@ func (x *salvage) over(p *piece, s *logfile.Scan, limit kafka.Offset) (goesOn bo
 		if !goesOn {
 			return false, x.write(p.seg.name, func(f vfs.File) error { return allowed.Cut(f, s.Position) })
 		}
-		gap, err := record.AppendGap(nil, record.Gap{Base: s.Next, End: r.from, Epoch: max(s.Epoch, 0), Reason: x.reason,
-			Size: int(r.at - s.Position)})
+		gap, err := fill(record.Gap{Base: s.Next, End: r.from, Epoch: max(s.Epoch, 0), Reason: x.reason,
+			Size: int(r.at - s.Position)}, x.markersAt(s.Next))
 		if errors.Is(err, record.ErrGapSize) {
 			return false, x.split(allowed, p, s, r, limit)
 		}
@@ -270,9 +301,10 @@ func (x *salvage) over(p *piece, s *logfile.Scan, limit kafka.Offset) (goesOn bo
 	return goesOn, nil
 }
 
-// forget removes what speaks of the shape of a segment: a start finds it out.
+// forget removes what speaks of the shape of a segment: a start finds it out, and removes the
+// transaction index. Until then another attempt may need that.
 func (x *salvage) forget(of logfile.SegmentName) error {
-	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex, logfile.SuffixTransactions} {
+	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixIndex, logfile.SuffixTimeIndex} {
 		if err := removeIfThere(x.l.fsys, of.Path(x.l.dir, suffix)); err != nil {
 			return err
 		}

@@ -18,7 +18,7 @@ func TestWound_BesideAGap(t *testing.T) {
 	first, err := l.Wound(&log.CorruptionError{File: name, Position: 10_000})
 	must(t, err)
 	second := l.Wounds()[1]
-	gap, err := l.Gap(first, "")
+	gap, err := l.Gap(first, "", 0)
 	must(t, err)
 	must(t, l.Heal(first, gap))
 	again, err := l.Wound(&log.CorruptionError{File: name, Position: second.Position})

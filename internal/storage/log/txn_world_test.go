@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logcheck"
+	"holdfast/internal/storage/logfile"
 )
 
 // txnWorld is a log with transactions, and everything that was written to it.
@@ -27,6 +28,7 @@ type txnWorld struct {
 	// high is the high watermark that the replica knows; a restart may take it back. committed is the highest that it ever was.
 	high, committed kafka.Offset
 	coordinator     int32
+	damaged         bool // markers may be lost, and their coordinators with them
 }
 
 func newTxnWorld(seed uint64, mutant uint8) *txnWorld {
@@ -274,9 +276,10 @@ func (w *txnWorld) deliver(rng log.Range) error {
 			hidden[a.Producer] = hidden[a.Producer] || a.First < h.End()
 			return a.First < h.End()
 		})
+		marker, _ := logfile.MarkerOf(&h, b)
 		switch shown := !inTransaction(h) || !hidden[h.ProducerID]; {
 		case h.Attributes.Control():
-			hidden[h.ProducerID] = hidden[h.ProducerID] && w.ends[h.BaseOffset].Commit
+			hidden[h.ProducerID] = hidden[h.ProducerID] && marker.Commit
 		case shown && !w.isVisible(h):
 			return fmt.Errorf("a reader gets the aborted records at %d", h.BaseOffset)
 		case !shown && w.isVisible(h):
@@ -310,7 +313,7 @@ func (w *txnWorld) verify() error {
 	}
 	for _, p := range w.l.Producers().Producers() {
 		for _, h := range w.story {
-			if h.ProducerID == p.ID && h.Attributes.Control() && h.BaseOffset >= max(start, w.l.Ledger().Reaped) &&
+			if h.ProducerID == p.ID && h.Attributes.Control() && h.BaseOffset >= max(start, w.l.Ledger().Reaped) && !w.damaged &&
 				w.ends[h.BaseOffset].CoordinatorEpoch > p.CoordinatorEpoch {
 				return fmt.Errorf("the table does not know the coordinator of the marker at %d", h.BaseOffset)
 			}

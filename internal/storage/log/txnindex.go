@@ -19,6 +19,8 @@ type segmentTransactions struct {
 	// index is guarded by Log.mu. It is nil while it has to be read from its file, or rebuilt from the batches.
 	index   *logfile.TransactionIndex
 	loading turn.Turn // a hundred readers rebuild it once
+	// former is what the index said before the segment got a gap. It is guarded by Log.mu.
+	former *logfile.TransactionList
 }
 
 // noteTransactional adds a transactional batch to the index.
@@ -185,7 +187,7 @@ func (t *Transactions) tryRebuild(s *Segment) (*logfile.TransactionIndex, error)
 		t.l.mu.Lock()
 		changed, whole := s.changes != changes, errors.Is(err, io.EOF) && s.size == scan.Size
 		if scan.Size = s.size; whole && !changed {
-			s.transactions.index = index
+			s.transactions.index, s.transactions.former = index, nil
 		}
 		t.l.mu.Unlock()
 		switch {
@@ -229,6 +231,9 @@ func (t *Transactions) write(s *Segment, k *segmentState, list *logfile.Transact
 // spares reading the segment, unless table and segment may differ. The caller has the turn, and has reloaded the table.
 func (t *Transactions) cut(s *Segment) error {
 	t.l.mu.Lock()
+	if s.transactions != nil {
+		s.transactions.former = nil
+	}
 	switch index := s.transactions.loaded(); {
 	case index == nil || t.Plants(keepCutMarkers):
 	case s.id != 0 || t.hole != nil || len(t.l.mu.given) > 0:

@@ -1,0 +1,146 @@
+package log
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"sync"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/logfile"
+	"holdfast/internal/storage/producer"
+)
+
+// CheckWounds returns the *UndecidedError that giving up the known wounds would meet, before anything is changed.
+func (t *Transactions) CheckWounds(chosen Outcome) error {
+	_, err := t.searchWounds(t.l.Wounds(), chosen)
+	return err
+}
+
+// markersIn returns the markers that a gap in the place of a wound has to keep.
+func (t *Transactions) markersIn(w *Wound, chosen Outcome) ([]lostMarker, error) {
+	later := slices.DeleteFunc(t.l.Wounds(), func(x Wound) bool { return x.From < w.To })
+	losses, err := t.searchWounds(append([]Wound{*w}, later...), chosen)
+	if err != nil || losses == nil {
+		return nil, err
+	}
+	return losses[0].markers, nil
+}
+
+// searchWounds searches those of an open log.
+func (t *Transactions) searchWounds(wounds []Wound, chosen Outcome) ([]loss, error) {
+	l := t.l
+	l.takeTurn()
+	l.mu.Lock()
+	segments, start := l.mu.segments, l.mu.start
+	matters := slices.ContainsFunc(wounds, func(w Wound) bool { return floorSegment(segments, w.From).transactions != nil })
+	l.mu.Unlock()
+	if !matters || t.Plants(swallowMarkers) {
+		l.endTurn()
+		return nil, nil
+	}
+	table, _ := l.loadTable(wounds[0].From, segments[0].base)
+	l.endTurn()
+	m := &markerSearch{chosen: chosen, mayStayOpen: t.takesForOpen}
+	m.begin(table, start)
+	for _, w := range wounds {
+		m.losses = append(m.losses, loss{Lost: Lost{From: w.From, To: w.To}, size: w.Size})
+	}
+	var parts []segmentPart
+	l.mu.Lock()
+	for _, s := range segments {
+		m.witnesses = append(m.witnesses, witness{s.base, s.end, sync.OnceValue(func() *logfile.TransactionList { return t.testimony(s) })})
+		if s.transactions != nil && s.end > table.End() {
+			parts = append(parts, segmentPart{s, s.name, logfile.FloorLast(s.index, int64(table.End()-s.base)), s.size})
+		}
+	}
+	l.mu.Unlock()
+	return m.losses, m.run(parts)
+}
+
+// takesForOpen reports whether the producer table has a transaction open, or will have when it is rebuilt.
+func (t *Transactions) takesForOpen(u unended) bool {
+	t.l.mu.Lock()
+	defer t.l.mu.Unlock()
+	return t.hole != nil || slices.ContainsFunc(t.l.mu.table.OpenTxns(), func(o producer.Open) bool { return o.Producer == u.producer })
+}
+
+// testimony is what the index of s said while the segment was whole.
+func (t *Transactions) testimony(s *Segment) *logfile.TransactionList {
+	index := t.read(s)
+	t.l.mu.Lock()
+	defer t.l.mu.Unlock()
+	switch {
+	case s.transactions == nil:
+		return &logfile.TransactionList{}
+	case index != nil:
+		return new(index.List())
+	}
+	return s.transactions.former
+}
+
+// giveUpLocked forgets the index of a segment that has got a gap. While other wounds keep it from being rebuilt, the old one
+// knows their markers.
+func (x *segmentTransactions) giveUpLocked() {
+	if list := x.list(); list != nil {
+		x.former, x.index = list, nil
+	}
+}
+
+// searchMarkers searches the losses of a log that does not open. It returns the first offset from which stored producer tables
+// may have ended a transaction that stays open, NoOffset for none.
+func (x *salvage) searchMarkers(chosen Outcome) (losses []loss, stale kafka.Offset, err error) {
+	v := x.v
+	if stale = kafka.NoOffset; len(x.losses) == 0 || len(v.pieces) == 0 || x.l.transactions.Plants(swallowMarkers) {
+		return nil, stale, nil
+	}
+	m := &markerSearch{chosen: chosen, witnesses: x.witnesses(), mayStayOpen: func(unended) bool {
+		stale = x.losses[0].From
+		return true
+	}}
+	x.l.disk.windows = v.inv.Windows
+	table, _ := x.l.loadTable(x.losses[0].From, v.pieces[0].Base)
+	m.begin(table, v.bounds.Start)
+	for _, lost := range x.losses {
+		m.losses = append(m.losses, loss{Lost: lost})
+	}
+	var parts []segmentPart
+	for _, p := range v.pieces {
+		switch {
+		case p.side == nil:
+			parts = append(parts, segmentPart{p.over, p.seg.name, 0, p.over.end()})
+		case p.side.Transactional && p.side.End > table.End():
+			parts = append(parts, segmentPart{p.seg, p.seg.name, 0, p.size})
+		}
+	}
+	err = m.run(parts)
+	return m.losses, stale, err
+}
+
+// witnesses are the transaction indexes in the directory, also of segments that are gone, and the sidecars that say that their
+// segment has no transactions.
+func (x *salvage) witnesses() (all []witness) {
+	for _, name := range x.v.inv.Others {
+		_, suffix, _ := logfile.ParseName(name)
+		switch name = path.Join(x.l.dir, name); suffix {
+		case logfile.SuffixTransactions:
+			if _, of, err := logfile.ReadTransactions(x.l.fsys, name); err == nil && of.Key == x.l.key {
+				all = append(all, witness{of.Base, of.End, sync.OnceValue(func() *logfile.TransactionList { return x.testimony(name) })})
+			}
+		case logfile.SuffixSidecar:
+			if side, err := logfile.ReadSidecarHead(x.l.fsys, name); err == nil && side.Key == x.l.key && !side.Transactional {
+				all = append(all, witness{side.Base, side.End, func() *logfile.TransactionList { return &logfile.TransactionList{} }})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b witness) int { return cmp.Compare(a.base, b.base) })
+	return all
+}
+
+func (x *salvage) testimony(name string) *logfile.TransactionList {
+	list, _, err := logfile.ReadTransactions(x.l.fsys, name)
+	if err != nil {
+		return nil
+	}
+	return &list
+}
