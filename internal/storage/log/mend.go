@@ -299,7 +299,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 		err = l.overwrite(s, fits, position)
 	}
 	if err == nil && gap {
-		err = removeIfThere(l.fsys, s.file(logfile.SuffixTransactions))
+		err = l.transactions.remove(s)
 	}
 	if err != nil {
 		return fmt.Errorf("mend segment %s: %w", s.name, err)

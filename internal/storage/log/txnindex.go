@@ -227,6 +227,11 @@ func (t *Transactions) write(s *Segment, k *segmentState, list *logfile.Transact
 	return t.l.extend(s, logfile.SuffixTransactions, list.Encode(t.covered(k)), 0, extension{durable: k.closed})
 }
 
+// remove deletes the file of an index that is no longer true.
+func (t *Transactions) remove(s *Segment) error {
+	return removeIfThere(t.l.fsys, s.file(logfile.SuffixTransactions))
+}
+
 // cut makes the index of s end where s ends now. The producer table knows which transactions the cut has opened again, which
 // spares reading the segment, unless table and segment may differ. The caller has the turn, and has reloaded the table.
 func (t *Transactions) cut(s *Segment) error {
