@@ -142,7 +142,7 @@ func (g *Group) ClassicHeartbeat(s *Step, q *wire.HeartbeatRequest) kafka.ErrorC
 func (g *Group) summons(s *Step, m *member) bool {
 	moves := m.behind && (m.holdsUp() || len(g.withFree(s, m, m.assigned, 0)) > len(m.assigned))
 	lags := g.mayBecomeClassic(s) && m.epoch != g.assignmentEpoch
-	if !s.Writable || !s.Current || !moves && !lags {
+	if !s.Writable || !s.Current || !g.plan.known || !moves && !lags {
 		g.deadlines.setRevokeBy(m, 0)
 		return false
 	}

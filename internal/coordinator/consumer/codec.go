@@ -21,10 +21,9 @@ const (
 
 // The tagged fields. Those from 10,000 are ours.
 const (
-	tagEmptySince = 10_000 // of the group
-	tagClassic    = 0      // of a profile
-	tagPrincipal  = 10_000 // of a profile
-	tagEpochs     = 10_000 // of a topic in a holding
+	tagClassic   = 0      // of a profile
+	tagPrincipal = 10_000 // of a profile
+	tagEpochs    = 10_000 // of a topic in a holding
 )
 
 // Kafka's states of a member. A replay needs none of them.
@@ -77,26 +76,13 @@ func readTags(r *bin.Reader, read func(tag int64) bool) {
 
 func (g *Group) record() effect.Record {
 	dst := bin.AppendInt32(bin.AppendInt16(nil, version), g.epoch)
-	dst = appendTag(bin.AppendUvarint(dst, 1), tagEmptySince, bin.AppendInt64(nil, int64(g.emptySince)))
-	return effect.Record{Key: g.name.key(keyGroup, ""), Value: dst}
+	return effect.Record{Key: g.name.key(keyGroup, ""), Value: bin.AppendUvarint(dst, 0)}
 }
 
-// header is the record of a group.
-type header struct {
-	epoch      int32
-	emptySince kafka.Timestamp
-}
-
-// readHeader takes the time of the record where it names none.
-func readHeader(r *bin.Reader, written kafka.Timestamp) *header {
-	h := &header{epoch: r.Int32(), emptySince: written}
-	readTags(r, func(tag int64) bool {
-		if tag == tagEmptySince {
-			h.emptySince = kafka.Timestamp(r.Int64())
-		}
-		return tag == tagEmptySince
-	})
-	return h
+func readEpoch(r *bin.Reader) *int32 {
+	epoch := r.Int32()
+	r.SkipTags()
+	return &epoch
 }
 
 func nullable(s string) *string {

@@ -32,6 +32,9 @@ func (r report) releases(m *member) bool {
 // gets the assignment epoch, and each partition of its target as soon as nobody holds it.
 func (g *Group) advance(s *Step, m *member, r report) holding {
 	h := m.holding
+	if !g.plan.known { // after a load: what it gives up now, it would give up without a new epoch
+		return h
+	}
 	if m.behind {
 		if len(h.revoking) > 0 && !r.releases(m) {
 			return h
@@ -44,7 +47,7 @@ func (g *Group) advance(s *Step, m *member, r report) holding {
 		h.assigned = g.withFree(s, m, h.assigned, g.assignmentEpoch)
 	}
 	// While members come and go, only those follow the epoch whose partitions change: each step is a record.
-	if !g.isPending() || g.plan.known && !h.equal(&m.holding) {
+	if !g.isPending() || !h.equal(&m.holding) {
 		h.epoch = g.assignmentEpoch
 	}
 	return h
@@ -128,10 +131,14 @@ func (g *Group) move(s *Step, m *member, p profile, r report, cameWith int32) *R
 		next.previous = cameWith
 	}
 	next.confirmed = m.confirmed && slices.Equal(m.assigned, next.assigned)
-	next.unclaimed = r.given && !r.listsAny(next.revoking)
+	anew := !slices.Equal(m.revoking, next.revoking)
+	next.unclaimed = m.unclaimed && !anew
+	if r.given {
+		next.unclaimed = !r.listsAny(next.revoking)
+	}
 	if len(next.revoking) == 0 {
 		next.revokeBy = 0
-	} else if m.revokeBy == 0 || !slices.Equal(m.revoking, next.revoking) {
+	} else if m.revokeBy == 0 || anew || next.unclaimed {
 		next.revokeBy = s.Now + kafka.Timestamp(p.rebalanceTimeout)
 	}
 	if _, no := g.store(s, m, next); no != nil {

@@ -19,10 +19,10 @@ type Replay struct {
 
 // stored is what the log says of one group.
 type stored struct {
-	header   *header
+	epoch    *int32
 	profiles map[string]*profile
 	holdings map[string]*holding
-	written  kafka.Timestamp // of its last record
+	written  kafka.Timestamp // of its last record: in an empty group, when the last member left
 }
 
 // Takes reports whether a key is of a kind that Apply knows.
@@ -44,7 +44,7 @@ func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known boo
 	}
 	var v parts
 	if err = key.Done(); err == nil && record.Value != nil {
-		v, err = readValue(kind, &value, written)
+		v, err = readValue(kind, &value)
 	}
 	if err != nil {
 		return false, fmt.Errorf("record of kind %d: %w", kind, err)
@@ -53,13 +53,13 @@ func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known boo
 	g.written = written
 	switch kind {
 	case keyGroup:
-		g.header = v.header
+		g.epoch = v.epoch
 	case keyProfile:
 		put(g.profiles, id, v.profile)
 	case keyHolding:
 		put(g.holdings, id, v.holding)
 	}
-	if g.header == nil && len(g.profiles)+len(g.holdings) == 0 {
+	if g.epoch == nil && len(g.profiles)+len(g.holdings) == 0 {
 		delete(p.groups, name)
 	}
 	return true, nil
@@ -67,15 +67,15 @@ func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known boo
 
 // parts is a value: one of them, or none for a tombstone.
 type parts struct {
-	header  *header
+	epoch   *int32
 	profile *profile
 	holding *holding
 }
 
-func readValue(kind int16, r *bin.Reader, written kafka.Timestamp) (v parts, err error) {
+func readValue(kind int16, r *bin.Reader) (v parts, err error) {
 	switch kind {
 	case keyGroup:
-		v.header = readHeader(r, written)
+		v.epoch = readEpoch(r)
 	case keyProfile:
 		v.profile = readProfile(r)
 	case keyHolding:
@@ -114,8 +114,8 @@ func (p *Replay) Load(s *Step, name string) *Group {
 	from := p.groups[name]
 	g := New(name, 0)
 	g.emptySince = from.written
-	if from.header != nil {
-		g.epoch, g.emptySince = max(from.header.epoch, 0), from.header.emptySince
+	if from.epoch != nil {
+		g.epoch = max(*from.epoch, 0)
 	}
 	for _, m := range from.members() {
 		g.assignmentEpoch = max(g.assignmentEpoch, m.epoch)

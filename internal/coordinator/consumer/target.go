@@ -9,19 +9,21 @@ import (
 
 // plan is the state of the target assignment, which is not in the log.
 type plan struct {
-	known   bool   // one has been adopted since the group was made or loaded
-	version uint64 // counts the changes of members and subscriptions
-	wanted  bool
-	running bool                // a job is out
-	at      kafka.Timestamp     // when a job that is wanted begins
-	began   kafka.Timestamp     // of the last job
-	rested  kafka.Timestamp     // before this, none does
-	matched map[string]struct{} // the topics that patterns match
+	known    bool   // one has been adopted since the group was made or loaded
+	version  uint64 // counts the changes of members and subscriptions
+	outdated bool   // the metadata has changed since the last job began
+	wanted   bool
+	running  bool                // a job is out
+	at       kafka.Timestamp     // when a job that is wanted begins
+	began    kafka.Timestamp     // of the last job
+	rested   kafka.Timestamp     // before this, none does
+	matched  map[string]struct{} // the topics that patterns match
 }
 
 // The times between two jobs of a group, in ms. Changes that come meanwhile share the next one.
 const (
 	jobPause       = 50
+	longestPause   = 5000   // after a slow job, which is followed by a pause of its own length
 	metadataPause  = 200    // after a change of topics or rights
 	patternRefresh = 60_000 // rights also depend on the settings of the broker, whose changes nobody reports
 )
@@ -37,6 +39,7 @@ func (p *plan) want(at kafka.Timestamp) {
 func (g *Group) Reconsider(s *Step, topics []string) {
 	subscribed := slices.ContainsFunc(topics, func(t string) bool { return g.topics[t] > 0 })
 	if subscribed || len(g.patterns) > 0 || topics == nil && g.classics > 0 {
+		g.plan.outdated = true
 		g.plan.want(s.Now + metadataPause)
 	}
 }
@@ -81,7 +84,8 @@ func (g *Group) startJob(s *Step) *Job {
 		g.plan.at = s.Now + metadataPause
 		return nil
 	}
-	g.plan.wanted, g.plan.running, g.plan.began = false, true, s.Now
+	g.plan.wanted, g.plan.outdated = false, false
+	g.plan.running, g.plan.began = true, s.Now
 	job := &Job{group: g, version: g.plan.version, assignor: g.chosenAssignor(s), patterns: len(g.patterns) > 0}
 	for _, m := range g.deadlines {
 		job.members = append(job.members, candidate{member: m, id: m.id, profile: m.profile, assigned: m.assigned, target: m.target})
@@ -106,7 +110,8 @@ func (g *Group) Adopt(s *Step, r *Result) {
 	if r.job.group != g { // of an earlier group of this name
 		return
 	}
-	g.plan.running, g.plan.rested = false, s.Now+max(jobPause, s.Now-g.plan.began) // a slow job runs half of the time at most
+	took := s.Now - g.plan.began
+	g.plan.running, g.plan.rested = false, s.Now+min(max(jobPause, took), longestPause)
 	g.plan.at = max(g.plan.at, g.plan.rested)
 	if len(g.members) == 0 {
 		return
@@ -114,7 +119,7 @@ func (g *Group) Adopt(s *Step, r *Result) {
 	moves, more := g.movesOf(r)
 	if !s.Writable || s.crowds(more) {
 		g.plan.rested = s.Now + retryAfter
-		g.plan.wanted, g.plan.at = true, g.plan.rested
+		g.plan.wanted, g.plan.outdated, g.plan.at = true, true, g.plan.rested
 		return
 	}
 	raise := len(moves) > 0 && (g.plan.known || !g.Plants(mutantNoRaiseAfterLoad))
