@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -43,7 +44,7 @@ func checkNameIsFree(d *decision, level meta.FeatureLevel) *Error {
 		return nil
 	}
 	return refuse(kafka.ErrInvalidUpdateVersion, "feature level %d cannot be used yet: transactions need the name of the topic %s, "+
-		"which a client has created. Delete it with `holdfast topic delete`", level, t.Name)
+		"which a client has created. Delete it with `%s`", level, t.Name, shell.Holdfast("topic delete", t.Name))
 }
 
 // offsetsFactor is the replication factor of the internal topic of groups, among so many brokers.
