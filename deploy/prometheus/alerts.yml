@@ -51,6 +51,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes: its disk is full"
 
+      - alert: HoldfastTransactionInDoubt
+        expr: max by (job) (holdfast_transactions_in_doubt) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A transaction on {{ $labels.job }} holds readers back until an operator ends it: see holdfast txn list"
+
+      - alert: HoldfastTransactionStuck
+        expr: max by (job) (holdfast_transactions_stuck) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A transaction on {{ $labels.job }} does not end, and holds readers back: see holdfast txn list"
+
+      - alert: HoldfastTransactionsRefused
+        expr: holdfast_transaction_coordinators_refusing > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} coordinators of transactions on {{ $labels.instance }} are {{ $labels.reason }}"
+
   # Clients work, but the next failure may stop them.
   - name: holdfast-warning
     rules:
@@ -102,6 +123,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} wait for compaction, and grow"
+
+      - alert: HoldfastTransactionLong
+        # Flink keeps a transaction open from one checkpoint to the next.
+        expr: max by (job) (holdfast_transaction_oldest_seconds) > 600
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction on {{ $labels.job }} has held readers back for {{ $value | humanizeDuration }}"
 
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400

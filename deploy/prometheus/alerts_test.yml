@@ -40,3 +40,18 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations: {summary: "No broker answers Prometheus, so no other alert can fire"}
+
+  - name: a transaction in doubt is one alert, however many leaders report it, and a short wait for markers is none
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_transactions_in_doubt{job="holdfast",instance="a"}', values: 0 1 1 0}
+      - {series: 'holdfast_transactions_in_doubt{job="holdfast",instance="b"}', values: 0 2 2 0}
+      - {series: 'holdfast_transactions_stuck{job="holdfast",instance="a"}', values: 0 1 1 0}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastTransactionInDoubt
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: critical}
+            exp_annotations: {summary: "A transaction on holdfast holds readers back until an operator ends it: see holdfast txn list"}
+      - {eval_time: 2m, alertname: HoldfastTransactionStuck}
+      - {eval_time: 3m, alertname: HoldfastTransactionInDoubt}

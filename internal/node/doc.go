@@ -20,6 +20,7 @@
 //	usable.go       checks of groups, logins and bootstrap
 //	peers.go        what other brokers ask, and what they are asked
 //	oldercopy.go    a directory that may be an older copy of itself
+//	transactions_view.go  what health and metrics say of transactions
 //	transactions.go the coordinator of transactions, and its way to other brokers
 //	tls.go          certificates of the listeners, and who may use them without one
 //	metricsport.go  the listener for metrics and health

@@ -16,7 +16,7 @@ import (
 )
 
 // summary is a picture of the broker for the admin door, without its partitions and groups. What
-// it costs does not depend on how many there are.
+// it allocates does not depend on how many there are.
 func (n *Node) summary() admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
@@ -30,6 +30,7 @@ func (n *Node) summary() admin.View {
 	if c := verdict.OpenLosses(image); c.Damage {
 		v.Checks = append(v.Checks, c)
 	}
+	fillTransactions(n, image, &v)
 	d := n.quorum.Describe()
 	if d.Fork != "" {
 		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})
@@ -117,8 +118,8 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 		Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Leading: d.Leading,
 		Replicas: len(state.Replicas), InSync: len(state.ISR), Assigned: state.Replicas, ISR: state.ISR, Followers: n.followers(d.Replicas),
 		Waiting: d.Waiting, Fetches: d.Fetches, Fault: fault, Suspended: d.Suspended, MinISR: state.MinISR,
-		PageCache: c.Durability == config.DurabilityPageCache,
-		LogStart:  d.LogStart, HighWatermark: d.HighWatermark, Durable: d.Durable, LogEnd: d.LogEnd, LastEpoch: p.Log().LastEpoch(), Forced: forced, GivenUp: givenUp, Bytes: p.Log().Size(),
+		PageCache: c.Durability == config.DurabilityPageCache, LastStable: min(d.LastStable, d.HighWatermark),
+		LogStart: d.LogStart, HighWatermark: d.HighWatermark, Durable: d.Durable, LogEnd: d.LogEnd, LastEpoch: p.Log().LastEpoch(), Forced: forced, GivenUp: givenUp, Bytes: p.Log().Size(),
 		WeakZero: counts.WeakZero, WeakOne: counts.WeakOne, UnknownProducers: p.Log().ProducerStats().UnknownAccepted,
 		In: admin.Flow{Records: counts.RecordsIn, Bytes: counts.BytesIn}, Out: counts.BytesOut,
 		Appends: admin.Tally{Total: counts.Appends, Failed: counts.Refused}, Reads: admin.Tally{Total: counts.Reads, Failed: counts.Unread},

@@ -28,5 +28,6 @@
 //	clients.go   what it finds of groups, logins and its settings
 //	replace.go   whether the cluster can go without a broker
 //	losses.go    losses that nobody has accepted
+//	transactions.go  transactions that are stuck or in doubt, and their coordinators
 //	levels.go    what each feature level brings
 package verdict

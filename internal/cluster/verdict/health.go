@@ -224,8 +224,12 @@ func (h *Health) topic(partitions []Partition) {
 			h.add(Problem, "%s", line(partitions[0].Topic, list, text))
 		}
 	}
-	add(leaderless, "no leader, writes and reads wait")
-	add(refusing, "writes are refused: "+shape)
+	stops := ""
+	if partitions[0].Topic == kafka.TransactionsTopic {
+		stops = ". Their transactions cannot begin or end: `holdfast topic describe __transaction_state` says what is missing"
+	}
+	add(leaderless, "no leader, writes and reads wait"+stops)
+	add(refusing, "writes are refused: "+shape+stops)
 	add(suspended, "writes are refused: the leader has no contact with the controller, and another leader may have been elected")
 	add(behind, "a replica is not in sync; writes go on")
 }

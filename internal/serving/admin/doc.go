@@ -15,6 +15,7 @@
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
 //	GET /v1/losses      the loss ledger, in JSON
 //	GET /v1/weak-acks   who has written with less than acks=all, in JSON
+//	GET /v1/transactions  those that are unfinished, in JSON
 //	    /debug/pprof    profiles, for programs of this machine unless admin.profiles says otherwise
 //
 // /livez and /readyz are open to everybody. Who may read the others, the Gate says.
@@ -30,6 +31,7 @@
 //	access.go   what access rules would refuse
 //	weak_acks.go who writes with less than acks=all
 //	losses.go   the loss ledger, and its metrics
+//	transactions.go  transactions, and their metrics
 //	metrics.go  the View as Prometheus metrics, metrics_groups.go its consumer groups
 //	metrics_cleaner.go  those of compaction
 //	disk.go     what the system counts of the process's disk traffic

@@ -27,6 +27,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e.network(&v)
 	e.quorum(&v)
 	e.losses(&v)
+	e.transactions(&v)
 	for i := range v.Partitions {
 		e.replica(&v.Partitions[i])
 		// One that has just got a leader may still be among those without: a name that came
@@ -208,6 +209,9 @@ func (e emitter) partition(p *Partition) {
 	if p.Leading {
 		e.gauge("kafka_topic_partition_current_offset", "High watermark.", float64(p.HighWatermark), l...)
 		e.gauge("kafka_topic_partition_oldest_offset", "Log start offset.", float64(p.LogStart), l...)
+		e.gauge("kafka_cluster_partition_laststableoffsetlag",
+			"Offsets that open transactions keep from readers of committed records. Their lag is that of the group minus this.",
+			float64(p.HighWatermark-p.LastStable), l...)
 	}
 	e.gauge("kafka_topic_partition_in_sync_replica", "In-sync replicas.", float64(p.InSync), l...)
 	e.gauge("kafka_topic_partition_leader", "Node id of the leader; -1: none.", float64(p.Leader), l...)

@@ -59,6 +59,7 @@ type PartitionStatus struct {
 	ISR           []kafka.BrokerID     `json:"isr"`
 	MinISR        int                  `json:"min_insync_replicas"`
 	LogStart      kafka.Offset         `json:"log_start"`
+	LastStable    kafka.Offset         `json:"last_stable_offset"`
 	HighWatermark kafka.Offset         `json:"high_watermark"`
 	Durable       kafka.Offset         `json:"durable_end"`
 	LogEnd        kafka.Offset         `json:"end"`
@@ -134,7 +135,7 @@ func (p *Partition) status() PartitionStatus {
 		Topic: p.Topic, Index: p.Index, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Leading: p.Leading,
 		Replicas: append([]kafka.BrokerID{}, p.Assigned...), ISR: append([]kafka.BrokerID{}, p.ISR...), MinISR: p.MinISR,
 		LogStart: p.LogStart, HighWatermark: p.HighWatermark, Durable: p.Durable, LogEnd: p.LogEnd, LastEpoch: p.LastEpoch, Bytes: p.Bytes,
-		Fault: p.Fault, Suspended: p.Suspended, Waiting: p.Waiting, Fetches: p.Fetches, GivenUp: p.GivenUp,
+		LastStable: p.LastStable, Fault: p.Fault, Suspended: p.Suspended, Waiting: p.Waiting, Fetches: p.Fetches, GivenUp: p.GivenUp,
 	}
 	if f := p.Forced; f != nil {
 		s.Forced = &ForcedStatus{LeaderEpoch: f.LeaderEpoch, Cut: f.Cut, At: f.At, Reason: f.Reason}

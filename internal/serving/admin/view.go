@@ -42,6 +42,9 @@ type View struct {
 	Groups         []Group
 	// GroupsHidden is how many positions Groups leaves out.
 	GroupsHidden int
+	// Transactions is nil while the broker starts.
+	Transactions *verdict.Transactions
+	Endings      Endings
 	// Access tells what access rules would refuse; nil while the broker starts.
 	Access func() AccessStatus
 	// Losses tells the loss ledger; nil while the broker starts.
@@ -119,6 +122,7 @@ type Partition struct {
 	Suspended     bool       // it leads and takes no writes: it hears no controller, and another may lead
 	PageCache     bool       // acknowledged before it is on stable storage
 	LogStart      kafka.Offset
+	LastStable    kafka.Offset
 	HighWatermark kafka.Offset
 	Durable       kafka.Offset
 	LogEnd        kafka.Offset

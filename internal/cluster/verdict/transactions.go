@@ -1,0 +1,282 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// What a loss of records means for transactions.
+const (
+	PartitionLoses = "Transactions: one that wrote to a lost part may be incomplete, although it was committed. One whose end\n" +
+		"is lost is in doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it."
+	CoordinatorLoses = "Transactions: decisions to commit or abort may be lost with " + kafka.TransactionsTopic + ". What was unfinished is in\n" +
+		"doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it. Producers must restart."
+)
+
+// Transactions is what one broker knows of transactions: as their coordinator, and as the leader of their partitions.
+type Transactions struct {
+	// Unloaded are the partitions of the internal topic that it is to lead, and whose ids get no answer.
+	Unloaded []kafka.PartitionIndex `json:"unloaded_coordinators"`
+	// Unwritable are those that are loaded, and refuse what they would have to store.
+	Unwritable []kafka.PartitionIndex `json:"unwritable_coordinators"`
+	// Full are those that take no new id.
+	Full []kafka.PartitionIndex `json:"full_coordinators"`
+	// IDs counts the transactional ids, also those that are idle.
+	IDs int `json:"ids"`
+	// Unfinished are the transactions that are open or ending at their coordinator.
+	Unfinished []Transaction `json:"unfinished"`
+	// Open are the transactions without a marker in the partitions that it leads.
+	Open []OpenTransaction `json:"open_in_partitions"`
+	// Held are the partitions whose last stable offset stays before corrupt records.
+	Held []kafka.TopicPartition `json:"held_by_corruption"`
+	// MaxTimeoutMs is the setting transaction.max.timeout.ms.
+	MaxTimeoutMs int64 `json:"max_timeout_ms"`
+}
+
+// Transaction is one that is open or ending, as its coordinator has it.
+type Transaction struct {
+	ID       string              `json:"transactional_id"`
+	Producer kafka.ProducerID    `json:"producer_id"`
+	Epoch    kafka.ProducerEpoch `json:"producer_epoch"`
+	Version  int8                `json:"version"`
+	State    string              `json:"state"` // by Kafka's name
+	AgeMs    int64               `json:"age_ms"`
+	InDoubt  bool                `json:"in_doubt,omitempty"`
+	// Outstanding are the markers that have not been written, and EndingMs is for how long the oldest has been due.
+	Outstanding []Marker `json:"outstanding_markers,omitempty"`
+	EndingMs    int64    `json:"ending_ms,omitempty"`
+}
+
+// Marker is one that a transaction waits for.
+type Marker struct {
+	Topic     string               `json:"topic"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	Why       string               `json:"why,omitempty"` // it is not written yet
+}
+
+// WhyNoMarker puts the last answer to a marker into words. It is empty while there has been none.
+func WhyNoMarker(code kafka.ErrorCode) string {
+	switch code {
+	case kafka.ErrNone:
+		return ""
+	case kafka.ErrNotEnoughReplicas, kafka.ErrNotEnoughReplicasAfterAppend:
+		return "too few replicas are in sync, or the disk is full"
+	case kafka.ErrLeaderNotAvailable, kafka.ErrNotLeaderOrFollower, kafka.ErrBrokerNotAvailable:
+		return "the partition has no leader that answers"
+	case kafka.ErrRequestTimedOut:
+		return "it waits for a broker"
+	case kafka.ErrConcurrentTransactions:
+		return "it waits for a replica, or for an earlier transaction of the producer that is in doubt"
+	}
+	return code.Error()
+}
+
+// OpenTransaction is one without a marker in a partition.
+type OpenTransaction struct {
+	Topic     string               `json:"topic"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	ID        string               `json:"transactional_id,omitempty"` // empty: the leader does not know it
+	Producer  kafka.ProducerID     `json:"producer_id"`
+	Epoch     kafka.ProducerEpoch  `json:"producer_epoch"`
+	First     kafka.Offset         `json:"first_offset"`
+	AgeMs     int64                `json:"age_ms"`          // at least; a replica that has restarted may not know when it began
+	Doubt     string               `json:"doubt,omitempty"` // why it is in doubt; empty: it is not
+	Weak      bool                 `json:"weak,omitempty"`  // the topic has durability=page-cache
+}
+
+const (
+	// holdsLong is how long a transaction may hold readers back before it is named.
+	holdsLong = time.Minute
+	// endsLate is how long markers may take. An election of a leader takes a few seconds.
+	endsLate = 30 * time.Second
+	// timeoutSlack is how long a transaction may outlive the longest timeout: a new coordinator gives it five more minutes.
+	timeoutSlack = 6 * time.Minute
+)
+
+// IsStuck reports whether it is decided, and its markers are late.
+func (t *Transaction) IsStuck() bool { return !t.InDoubt && t.EndingMs > endsLate.Milliseconds() }
+
+// IsOverdue reports whether a transaction is older than any timeout explains.
+func (t *Transactions) IsOverdue(o *OpenTransaction) bool {
+	return o.Doubt == "" && o.AgeMs > t.MaxTimeoutMs+timeoutSlack.Milliseconds()
+}
+
+// TransactionCounts are the numbers of Transactions that need somebody, or may.
+type TransactionCounts struct {
+	// InDoubt and Stuck count a transaction once at its coordinator, and once in each partition that says so.
+	InDoubt, Stuck int
+	// OldestMs is the age of the oldest transaction that is open in a partition.
+	OldestMs int64
+}
+
+// Counts counts.
+func (t *Transactions) Counts() (c TransactionCounts) {
+	for i := range t.Unfinished {
+		switch x := &t.Unfinished[i]; {
+		case x.InDoubt:
+			c.InDoubt++
+		case x.IsStuck():
+			c.Stuck++
+		}
+	}
+	for i := range t.Open {
+		o := &t.Open[i]
+		c.OldestMs = max(c.OldestMs, o.AgeMs)
+		switch {
+		case o.Doubt != "":
+			c.InDoubt++
+		case t.IsOverdue(o):
+			c.Stuck++
+		}
+	}
+	return c
+}
+
+// Checks are those that have something to say. Each kind of trouble is one line, which names the oldest transaction.
+func (t *Transactions) Checks() []Check {
+	return slices.Concat(t.ofShards(), t.ofCoordinator(), t.ofPartitions())
+}
+
+func transactionProblem(format string, args ...any) Check {
+	return Check{Name: "transactions", OK: true, Damage: true, Reason: fmt.Sprintf(format, args...)}
+}
+
+func (t *Transactions) ofShards() (list []Check) {
+	for _, kind := range []struct {
+		partitions []kafka.PartitionIndex
+		text       string
+	}{
+		{t.Unloaded, "not loaded, so its transactions cannot begin or end; if this stays, the broker's log says why"},
+		{t.Unwritable, "its coordinator cannot write, so no transaction begins there; `holdfast topic describe __transaction_state` " +
+			"says what it waits for"},
+		{t.Full, "its coordinator has no room for new transactional ids; `holdfast txn list --all` shows who makes so many, and a " +
+			"lower transactional.id.expiration.ms forgets them sooner"},
+	} {
+		if len(kind.partitions) > 0 {
+			list = append(list, transactionProblem("%s", line(kafka.TransactionsTopic, kind.partitions, kind.text)))
+		}
+	}
+	return list
+}
+
+func (t *Transactions) ofCoordinator() (list []Check) {
+	age := func(x *Transaction) int64 { return x.AgeMs }
+	if x, more := oldest(t.Unfinished, age, func(x *Transaction) bool { return x.InDoubt }); x != nil {
+		list = append(list, transactionProblem("%s is in doubt%s: its coordinator has lost records. It began %s ago, and no timeout "+
+			"ends it: `%s`, then `holdfast txn resolve`", called(x.ID, x.Producer), more, spelt(x.AgeMs), describing(x.ID, x.Producer)))
+	}
+	if x, more := oldest(t.Unfinished, age, (*Transaction).IsStuck); x != nil {
+		list = append(list, transactionProblem("%s is stuck%s: it is decided, but has waited %s for %s. It ends by itself when "+
+			"that partition takes writes: `%s`", called(x.ID, x.Producer), more, spelt(x.EndingMs), waitedFor(x.Outstanding),
+			describing(x.ID, x.Producer)))
+	}
+	return list
+}
+
+func (t *Transactions) ofPartitions() (list []Check) {
+	age := func(o *OpenTransaction) int64 { return o.AgeMs }
+	if o, more := oldest(t.Open, age, func(o *OpenTransaction) bool { return o.Doubt != "" }); o != nil {
+		list = append(list, transactionProblem("%s is in doubt%s: %s. It %s, and no timeout ends it: `%s`, then `holdfast txn resolve`",
+			called(o.ID, o.Producer), more, o.Doubt, o.holds(), describing(o.ID, o.Producer)))
+	}
+	if o, more := oldest(t.Open, age, t.IsOverdue); o != nil {
+		list = append(list, transactionProblem("%s is stuck%s: it %s, which is longer than any timeout: `%s`",
+			called(o.ID, o.Producer), more, o.holds(), describing(o.ID, o.Producer)))
+	}
+	isLong := func(o *OpenTransaction) bool {
+		return o.Doubt == "" && !t.IsOverdue(o) && o.AgeMs > holdsLong.Milliseconds()
+	}
+	if o, more := oldest(t.Open, age, isLong); o != nil {
+		list = append(list, Check{Name: "transactions", OK: true, Reason: fmt.Sprintf("%s%s %s. Its producer or its timeout ends it, "+
+			"or `%s`", called(o.ID, o.Producer), more, o.holds(), txnCommand("txn abort", o.ID, o.Producer))})
+	}
+	if len(t.Held) > 0 {
+		names := make([]string, len(t.Held))
+		for i, p := range t.Held {
+			names[i] = p.String()
+		}
+		slices.Sort(names)
+		list = append(list, transactionProblem("readers of committed records wait before corrupt ones, which may hide a marker: %s. "+
+			"That ends with the repair, or with `holdfast topic recover`", Some(names)))
+	}
+	return list
+}
+
+// oldest finds the oldest of a kind, nil if there is none, and says in brackets how many more there are.
+func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, more string) {
+	count := 0
+	for i := range list {
+		if x := &list[i]; is(x) {
+			count++
+			if first == nil || age(x) > age(first) {
+				first = x
+			}
+		}
+	}
+	if count > 1 {
+		more = fmt.Sprintf(" (and %d more: `holdfast txn list`)", count-1)
+	}
+	return first, more
+}
+
+func (o *OpenTransaction) holds() string {
+	return fmt.Sprintf("has held readers of topic %s, partition %d at offset %d for %s", o.Topic, o.Partition, o.First, spelt(o.AgeMs))
+}
+
+func waitedFor(markers []Marker) string {
+	if len(markers) == 0 {
+		return "its markers"
+	}
+	m := markers[0]
+	text := fmt.Sprintf("its marker in topic %s, partition %d", m.Topic, m.Partition)
+	if m.Why != "" {
+		text += " (" + m.Why + ")"
+	}
+	if len(markers) > 1 {
+		text += fmt.Sprintf(" and %d more", len(markers)-1)
+	}
+	return text
+}
+
+// idShown is the longest transactional id that a line names. Clients choose ids of up to 32 KiB.
+const idShown = 200
+
+func isShown(id string) bool {
+	return id != "" && len(id) <= idShown && shell.Visible(id) == id && !strings.Contains(id, "`")
+}
+
+// called is what a line calls a transaction.
+func called(id string, producer kafka.ProducerID) string {
+	if isShown(id) {
+		return fmt.Sprintf("transaction %q", id)
+	}
+	return fmt.Sprintf("the transaction of producer %d", producer)
+}
+
+func describing(id string, producer kafka.ProducerID) shell.Command {
+	return txnCommand("txn describe", id, producer)
+}
+
+func txnCommand(words, id string, producer kafka.ProducerID) shell.Command {
+	if isShown(id) {
+		return shell.Holdfast(words, id)
+	}
+	return shell.Holdfast(words).With("--producer-id", int64(producer))
+}
+
+func spelt(ms int64) time.Duration { return (time.Duration(ms) * time.Millisecond).Round(time.Second) }
+
+// UnmadeTransactions warns that the internal topic of transactions, which does not exist yet, cannot be created.
+func UnmadeTransactions(copies, brokers int) Check {
+	c := Check{Name: "transactions", OK: true}
+	if copies > brokers {
+		c.Reason = fmt.Sprintf("no transaction can begin: transaction.state.log.replication.factor is %d, and the cluster has %d "+
+			"broker(s); start more, or remove the setting", copies, brokers)
+	}
+	return c
+}

@@ -1,0 +1,48 @@
+package verdict_test
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+)
+
+func TestTransactions_SayWhatHelps(t *testing.T) {
+	const minute = 60_000
+	open := func(id string, age int64, doubt string) []verdict.OpenTransaction {
+		return []verdict.OpenTransaction{{Topic: "orders", Partition: 2, ID: id, Producer: 7, First: 40, AgeMs: age, Doubt: doubt}}
+	}
+	late := []verdict.Marker{{Topic: "orders", Partition: 2, Why: verdict.WhyNoMarker(kafka.ErrLeaderNotAvailable)}}
+	one := []kafka.PartitionIndex{3}
+	for name, c := range map[string]struct {
+		of      verdict.Transactions
+		problem bool
+		says    string // empty: nothing
+	}{
+		"young":      {of: verdict.Transactions{Open: open("a", minute, "")}},
+		"committing": {of: verdict.Transactions{Unfinished: []verdict.Transaction{{ID: "a", EndingMs: 5_000, Outstanding: late}}}},
+		"long": {verdict.Transactions{Open: open("my id", 3*minute, "")}, false,
+			"orders, partition 2 at offset 40 for 3m0s. Its producer or its timeout ends it, or `holdfast txn abort 'my id'`"},
+		"overdue": {verdict.Transactions{Open: open("a", 22*minute, "")}, true, "longer than any timeout: `holdfast txn describe a`"},
+		"in doubt, however young": {verdict.Transactions{Open: open("", 0, "no coordinator knows it")}, true,
+			"`holdfast txn describe --producer-id 7`, then `holdfast txn resolve`"},
+		"an id that would forge a line": {verdict.Transactions{Open: open("a\nhealthy", 0, "x")}, true, "the transaction of producer 7"},
+		"the oldest in doubt": {verdict.Transactions{Unfinished: []verdict.Transaction{{ID: "a", InDoubt: true}, {ID: "b", InDoubt: true, AgeMs: 1}}},
+			true, `"b" is in doubt (and 1 more`},
+		"late markers": {verdict.Transactions{Unfinished: []verdict.Transaction{{ID: "a", EndingMs: minute, Outstanding: late}}}, true,
+			"waited 1m0s for its marker in topic orders, partition 2 (the partition has no leader"},
+		"unloaded":   {verdict.Transactions{Unloaded: one}, true, "__transaction_state, partition 3: not loaded"},
+		"unwritable": {verdict.Transactions{Unwritable: one}, true, "cannot write"},
+		"full":       {verdict.Transactions{Full: one}, true, "no room"},
+		"corrupt":    {verdict.Transactions{Held: []kafka.TopicPartition{{Topic: "orders"}}}, true, "may hide a marker: orders-0"},
+	} {
+		c.of.MaxTimeoutMs = 15 * minute
+		cluster := verdict.Cluster{Brokers: []verdict.Broker{{ID: 1, Checks: c.of.Checks()}}}
+		h := cluster.Health()
+		said := strings.Join(h.Of(verdict.Problem, verdict.Warning), "\n")
+		if h.Well() == c.problem || !strings.Contains(said, c.says) || len(h.Reasons) != min(1, len(c.says)) {
+			t.Errorf("%s: well is %v, with %q", name, h.Well(), said)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package admin
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+)
+
+// TransactionsRoute answers with a TransactionStatus.
+const TransactionsRoute = "/v1/transactions"
+
+// TransactionStatus is what GET /v1/transactions answers: the transactions that this broker coordinates, and those
+// that are open in the partitions that it leads. Of each it lists the oldest, after those that are in doubt.
+type TransactionStatus struct {
+	Broker kafka.BrokerID `json:"broker"`
+	verdict.Transactions
+	// Hidden is how many entries are left out, because there are too many.
+	Hidden int `json:"hidden,omitempty"`
+}
+
+// Endings counts the transactions that the coordinators here have decided since the broker started.
+type Endings struct {
+	Committed, Aborted, TimedOut int64
+}
+
+// transactionsShown bounds each list of an answer.
+const transactionsShown = 10_000
+
+// transactionStatus answers GET /v1/transactions.
+func transactionStatus(look func() View) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		v := look()
+		if v.Transactions == nil {
+			http.Error(w, "the broker is starting", http.StatusServiceUnavailable)
+			return
+		}
+		s := TransactionStatus{Broker: v.Broker, Transactions: *v.Transactions}
+		s.Unfinished = urgent(s.Unfinished, &s.Hidden, func(t verdict.Transaction) (bool, int64) { return t.InDoubt, t.AgeMs })
+		s.Open = urgent(s.Open, &s.Hidden, func(o verdict.OpenTransaction) (bool, int64) { return o.Doubt != "", o.AgeMs })
+		answer(w, s)
+	}
+}
+
+// urgent keeps those of a list that an operator needs first, and counts the others.
+func urgent[T any](list []T, hidden *int, of func(T) (inDoubt bool, age int64)) []T {
+	list = slices.SortedStableFunc(slices.Values(list), func(x, y T) int {
+		xDoubt, xAge := of(x)
+		yDoubt, yAge := of(y)
+		return cmp.Or(cmp.Compare(number(yDoubt), number(xDoubt)), cmp.Compare(yAge, xAge))
+	})
+	shown := min(len(list), transactionsShown)
+	*hidden += len(list) - shown
+	return list[:shown]
+}
+
+// transactions has no label of a transactional id: clients choose them, and any number.
+func (e emitter) transactions(v *View) {
+	t := v.Transactions
+	if t == nil {
+		return
+	}
+	const ended = "Transactions that coordinators here have decided, by result. Those that timed out are not among the aborted."
+	e.counter("holdfast_transactions_total", ended, float64(v.Endings.Committed), "result", "committed")
+	e.counter("holdfast_transactions_total", ended, float64(v.Endings.Aborted), "result", "aborted")
+	e.counter("holdfast_transactions_total", ended, float64(v.Endings.TimedOut), "result", "timed_out")
+	e.gauge("holdfast_transactional_ids", "Transactional ids that are coordinated here, also idle ones.", float64(t.IDs))
+	e.gauge("holdfast_transactions_unfinished", "Transactions that are open or ending at a coordinator here.", float64(len(t.Unfinished)))
+	c := t.Counts()
+	e.gauge("holdfast_transactions_in_doubt",
+		"Transactions that only an operator can end, counted at their coordinator and in each partition that says so.", float64(c.InDoubt))
+	e.gauge("holdfast_transactions_stuck",
+		"Transactions whose markers are more than 30 s late, or that are open in a partition for longer than any timeout.", float64(c.Stuck))
+	e.gauge("holdfast_transaction_oldest_seconds", "Age of the oldest transaction that is open in a partition led here; 0: none is.",
+		float64(c.OldestMs)/1000)
+	const troubled = "Partitions of __transaction_state led here that refuse requests: unloaded, unwritable, or full of ids."
+	e.gauge("holdfast_transaction_coordinators_refusing", troubled, float64(len(t.Unloaded)), "reason", "unloaded")
+	e.gauge("holdfast_transaction_coordinators_refusing", troubled, float64(len(t.Unwritable)), "reason", "unwritable")
+	e.gauge("holdfast_transaction_coordinators_refusing", troubled, float64(len(t.Full)), "reason", "full")
+}
