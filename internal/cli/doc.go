@@ -10,6 +10,7 @@
 //	topics    topic
 //	records   produce, consume
 //	groups    group
+//	transactions  txn
 //	security  acl, user, quota
 //	cluster   cluster, upgrade-check, loss, api
 //	serve     server, dev

@@ -45,6 +45,7 @@ Status 0 guarantees that:
   - every voter is up (but for a removed one whose vote nobody can take), and any one broker
     may be stopped, apart from the pauses that upgrade-check lists
   - every consumer group is loaded and has room, and logins can work
+  - every coordinator of transactions is loaded and can write, and no transaction is stuck or in doubt
   - nothing is in doubt: every setting of retention and compaction is valid, and every loss
     has been accepted
 

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
@@ -37,6 +38,9 @@ is still running stops as soon as it learns of the recovery, even if it is healt
 returns with its old directory is refused. With an empty directory it can join. If other
 directories survive, too, name their brokers with --survivors, and add them with --join
 afterwards, so that their records are used.
+
+Where a partition has lost records, transactions whose end is unknown are in doubt afterwards:
+"holdfast txn list" shows them, and "holdfast txn resolve" ends them.
 
 To read a backup or rehearse a restore, use --as-copy. The directory then becomes a cluster of
 its own, with a new id and without the addresses of the original, and deletes nothing by itself.
@@ -312,10 +316,29 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 				fmt.Fprintf(&b, "\n%d partitions %s\n%s", n, f.text, partitionLines(plan, f.fate, wide || f.always))
 			}
 		}
+		b.WriteString(ofTransactions(plan))
 		fmt.Fprintln(&b)
 		_, err := a.Streams.Out.Write([]byte(b.String()))
 		return err
 	}})
+}
+
+// ofTransactions says what the partitions that are not whole mean for transactions, if the cluster has ever had one.
+func ofTransactions(plan *survivor.Plan) (text string) {
+	var had, coordinator, other bool
+	for _, p := range plan.Partitions {
+		own, loses := p.Topic == kafka.TransactionsTopic, p.Fate != survivor.Whole
+		had = had || own
+		coordinator = coordinator || own && loses
+		other = other || !own && loses
+	}
+	if had && other {
+		text += "\n" + verdict.PartitionLoses + "\n"
+	}
+	if coordinator {
+		text += "\n" + verdict.CoordinatorLoses + "\n"
+	}
+	return text
 }
 
 // fates are what a person reads of them, the good news first.

@@ -123,6 +123,12 @@ func PrintOutcomes[T any](to printer, list []T, tell func(T) Outcome) (refused b
 
 // Grid prints rows under a header, without lines, as kubectl does.
 func (a *App) Grid(header []any, rows [][]any) error {
+	_, err := io.WriteString(a.Streams.Out, GridText(header, rows))
+	return err
+}
+
+// GridText is what Grid prints.
+func GridText(header []any, rows [][]any) string {
 	t := table.NewWriter()
 	style := table.StyleLight
 	style.Options = table.OptionsNoBordersAndSeparators
@@ -142,8 +148,7 @@ func (a *App) Grid(header []any, rows [][]any) error {
 	for line := range strings.Lines(t.Render() + "\n") {
 		text.WriteString(strings.TrimRight(line, " \n") + "\n")
 	}
-	_, err := a.Streams.Out.Write([]byte(text.String()))
-	return err
+	return text.String()
 }
 
 // Paragraphs prints rows of key, type, default and meaning for a terminal that is

@@ -39,6 +39,8 @@ type ClientConfig struct {
 	requestMax  time.Duration
 	Instance    string        // of a group's member
 	SessionMax  time.Duration // of a group's member; 0: the client's default
+	// ReadCommitted is isolation.level=read_committed, ConsumerProtocol group.protocol=consumer.
+	ReadCommitted, ConsumerProtocol bool
 }
 
 var clientOptions = []clientOption{
@@ -67,6 +69,14 @@ var clientOptions = []clientOption{
 			c.Instance = v
 			return nil
 		}},
+	{"group.protocol", "consume --group: classic, or consumer (KIP-848); default classic", func(c *ClientConfig, v string) (err error) {
+		c.ConsumerProtocol, err = isSecond(v, "classic", "consumer")
+		return err
+	}},
+	{"isolation.level", "consume: read_uncommitted, or read_committed as --read-committed", func(c *ClientConfig, v string) (err error) {
+		c.ReadCommitted, err = isSecond(v, "read_uncommitted", "read_committed")
+		return err
+	}},
 	{"linger.ms", "produce: how long a batch waits for more records; default 0", func(c *ClientConfig, v string) (err error) {
 		c.Linger, err = parseMillis(v)
 		return err
@@ -85,6 +95,14 @@ var clientOptions = []clientOption{
 func (c *ClientConfig) setSecretFile(name string) error {
 	c.SecretFile = name
 	return nil
+}
+
+// isSecond reads one of two words, in any case.
+func isSecond(text, first, second string) (bool, error) {
+	if !strings.EqualFold(text, first) && !strings.EqualFold(text, second) {
+		return false, fmt.Errorf("expected %s or %s", first, second)
+	}
+	return strings.EqualFold(text, second), nil
 }
 
 func parseMillis(text string) (time.Duration, error) {

@@ -105,6 +105,7 @@ func explainCode(err error, code *kerr.Error) error {
 		kerr.MessageTooLarge:          "The topic's max.message.bytes limits the size of a batch; `holdfast topic alter NAME --set max.message.bytes=...` raises it.",
 		kerr.RequestTimedOut:          "Perhaps too few controllers are running; `holdfast cluster health` says what is missing.",
 		kerr.InvalidReplicationFactor: "A topic cannot have more replicas than there are brokers; `holdfast cluster info` shows them.",
+		kerr.TransactionalIDNotFound:  "`holdfast txn list --all` shows what exists.",
 		kerr.GroupIDNotFound:          "`holdfast group list` shows what exists.",
 		kerr.NonEmptyGroup:            "Stop its consumers first; `holdfast group describe GROUP` shows them.",
 		kerr.UnknownMemberID:          "The group has members; stop its consumers first.",

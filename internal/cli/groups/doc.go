@@ -1,4 +1,4 @@
-// Package groups is holdfast group: list, describe, seek, delete, offset-delete.
+// Package groups is holdfast group: list, describe, seek, delete, offset-delete, config.
 //
 // # File map
 //
@@ -6,6 +6,9 @@
 //	group_list.go       group list
 //	group.go            group describe, delete, offset-delete
 //	group_lag.go        how old what a group did not consume is
+//	group_holders.go    the transactions that hold a group back
+//	group_moves.go      current and target assignments of the consumer protocol
+//	group_config.go     group config
 //	group_seek.go       group seek
 //	group_seek_file.go  the file of group seek --from-file
 package groups

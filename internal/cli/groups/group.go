@@ -20,52 +20,66 @@ import (
 
 func (a *app) groupCommand() *cobra.Command {
 	return command.Parent("group", "List, describe, move and delete consumer groups", []string{"groups", "g"},
-		a.groupListCommand(), a.groupDescribeCommand(), a.groupSeekCommand(), a.groupOffsetDeleteCommand(), a.groupDeleteCommand())
+		a.groupListCommand(), a.groupDescribeCommand(), a.groupSeekCommand(), a.groupOffsetDeleteCommand(), a.groupDeleteCommand(),
+		a.groupConfigCommand())
 }
 
 // describedGroup is everything that group describe says of a group.
 type describedGroup struct {
 	Group       string          `json:"group"`
 	State       string          `json:"state"`
+	Type        string          `json:"type"`                  // classic, or consumer (KIP-848)
+	Epoch       int32           `json:"group_epoch,omitempty"` // of the type consumer
 	Protocol    string          `json:"protocol_type"`
 	Assignor    string          `json:"assignor"`
 	Coordinator int32           `json:"coordinator"`
 	Members     []groupMember   `json:"members"`
 	Lag         int64           `json:"lag"`            // records, over all partitions that are known
+	StableLag   int64           `json:"stable_lag"`     // the same up to the last stable offsets
 	BehindMs    int64           `json:"behind_ms"`      // age of the oldest record that was not consumed; 0: none; -1: unknown
 	Unread      int64           `json:"expired_unread"` // offsets that were deleted before the group came to them
 	Offsets     []groupPosition `json:"offsets"`
 }
 
 type groupMember struct {
-	Member     string `json:"member"`
-	Instance   string `json:"instance,omitempty"`
-	Client     string `json:"client"`
-	Host       string `json:"host"`
-	Partitions int    `json:"partitions"`
+	Member       string `json:"member"`
+	Instance     string `json:"instance,omitempty"`
+	Client       string `json:"client"`
+	Host         string `json:"host"`
+	Partitions   int    `json:"partitions"`
+	*reconciling        // nil in a classic group
 }
 
 // groupPosition is how far a group came in one partition.
 type groupPosition struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Committed int64  `json:"committed"` // -1: nothing was committed
-	Start     int64  `json:"start_offset"`
-	End       int64  `json:"end_offset"`
-	Lag       int64  `json:"lag"`       // -1: unknown
-	BehindMs  int64  `json:"behind_ms"` // -1: unknown
-	Member    string `json:"member,omitempty"`
-	Client    string `json:"client,omitempty"`
-	Host      string `json:"host,omitempty"`
-	Metadata  string `json:"metadata,omitempty"`
-	Error     string `json:"error,omitempty"`
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	Committed int64   `json:"committed"` // -1: nothing was committed
+	Start     int64   `json:"start_offset"`
+	End       int64   `json:"end_offset"`
+	Lag       int64   `json:"lag"`                // -1: unknown
+	BehindMs  int64   `json:"behind_ms"`          // -1: unknown
+	Stable    int64   `json:"last_stable_offset"` // -1: unknown
+	StableLag int64   `json:"stable_lag"`         // -1: unknown
+	HeldBy    *holder `json:"held_by,omitempty"`
+	Member    string  `json:"member,omitempty"`
+	Client    string  `json:"client,omitempty"`
+	Host      string  `json:"host,omitempty"`
+	Metadata  string  `json:"metadata,omitempty"`
+	Error     string  `json:"error,omitempty"`
 }
 
 const groupDescribeLong = `Show members, committed offsets and lag of consumer groups.
 
 LAG is the number of offsets between the committed one and the end. BEHIND is the
 age of the oldest record that was not consumed. Offsets that retention deleted before
-the group read them are counted as expired unread.`
+the group read them are counted as expired unread.
+
+While a transaction is open, readers of committed records stop at STABLE, the last stable
+offset. STABLE-LAG counts up to there, and the transaction is named with its age.
+
+For group.protocol=consumer, each member is shown with its CURRENT and its TARGET
+partitions. One that has yet to give a partition up holds up the move, and is named.`
 
 func (a *app) groupDescribeCommand() *cobra.Command {
 	var watch bool
@@ -140,11 +154,14 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 		}
 		list = append(list, describeGroup(l))
 	}
+	a.findAssignments(ctx, list)
+	a.findHolders(ctx, adm, list)
 	if err := a.behind(ctx, list); err != nil {
 		return err
 	}
-	for _, g := range list {
-		rows = append(rows, g)
+	for i := range list {
+		list[i].sumUp()
+		rows = append(rows, list[i])
 	}
 	defer a.TellTroubles(ctx)
 	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
@@ -162,7 +179,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 
 func describeGroup(l kadm.DescribedGroupLag) describedGroup {
 	g := describedGroup{Group: l.Group, State: l.State, Protocol: l.ProtocolType, Assignor: l.Protocol, Coordinator: l.Coordinator.NodeID,
-		Members: []groupMember{}, Offsets: []groupPosition{}}
+		Type: typeClassic, Members: []groupMember{}, Offsets: []groupPosition{}}
 	for _, m := range l.Members {
 		row := groupMember{Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost}
 		if m.InstanceID != nil {
@@ -177,6 +194,7 @@ func describeGroup(l kadm.DescribedGroupLag) describedGroup {
 	}
 	for _, p := range l.Lag.Sorted() {
 		row := groupPosition{Topic: p.Topic, Partition: p.Partition, Committed: p.Commit.At, Start: -1, End: -1, Lag: p.Lag, BehindMs: -1, Metadata: p.Commit.Metadata}
+		row.Stable, row.StableLag = -1, -1
 		if p.Start.Err == nil {
 			row.Start = p.Start.Offset
 		}
@@ -218,10 +236,13 @@ func (a *app) behind(ctx context.Context, list []describedGroup) error {
 		now := a.Streams.Clock.Now()
 		for j := range g.Offsets {
 			p := &g.Offsets[j]
+			at, found := times[p.Topic][p.Partition]
+			if found && at.IsZero() { // no program would get anything more, and most commit before a marker
+				p.Lag = 0
+			}
 			if p.Lag == 0 {
 				p.BehindMs = 0
-			}
-			if at, ok := times[p.Topic][p.Partition]; ok {
+			} else if found {
 				p.BehindMs = max(0, now.Sub(at).Milliseconds())
 			}
 			switch {
@@ -239,9 +260,14 @@ func (a *app) printGroup(g describedGroup, wide bool) error {
 	out := a.Streams.Out
 	fmt.Fprintf(out, "Group:           %s\nState:           %s\nAssignor:        %s\nCoordinator:     %d\nMembers:         %d\nLag:             %d record(s), %s behind\n",
 		command.Clean(g.Group), g.State, command.Clean(command.Dash(g.Assignor)), g.Coordinator, len(g.Members), g.Lag, spell(g.BehindMs))
+	if g.Type == typeConsumer {
+		fmt.Fprintf(out, "Protocol:        consumer (KIP-848), group epoch %d\n", g.Epoch)
+	}
 	if g.Unread > 0 {
 		fmt.Fprintf(out, "Expired unread:  %d offset(s) were deleted before the group read them\n", g.Unread)
 	}
+	held := g.heldText()
+	fmt.Fprint(out, held, g.heldUpText())
 	if len(g.Offsets) > 0 {
 		fmt.Fprintln(out)
 		members := wide || alike(g.Members)
@@ -258,6 +284,9 @@ func (a *app) printGroup(g describedGroup, wide bool) error {
 				committed = fmt.Sprint(p.Committed)
 			}
 			row := []any{command.Clean(p.Topic), p.Partition, committed, command.Offset(p.End), lag, late, command.Clean(command.Dash(p.Client)), command.Clean(command.Dash(p.Host))}
+			if held != "" {
+				row = slices.Insert(row, afterLag, any(command.Offset(p.Stable)), any(stableLag(p, lag)))
+			}
 			if members {
 				row = append(row, command.Clean(command.Dash(p.Member)))
 			}
@@ -270,6 +299,9 @@ func (a *app) printGroup(g describedGroup, wide bool) error {
 			grid = append(grid, row)
 		}
 		header := []any{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", "CLIENT", "HOST"}
+		if held != "" {
+			header = slices.Insert(header, afterLag, "STABLE", "STABLE-LAG")
+		}
 		if members {
 			header = append(header, "MEMBER")
 		}
@@ -281,6 +313,17 @@ func (a *app) printGroup(g describedGroup, wide bool) error {
 		}
 	}
 	return a.printMembers(out, g, wide)
+}
+
+// afterLag is the column behind LAG.
+const afterLag = 5
+
+// stableLag is the cell of that lag. Where there is no lag, it is the same sign.
+func stableLag(p groupPosition, lag string) string {
+	if p.Lag < 0 {
+		return lag
+	}
+	return command.Offset(p.StableLag)
 }
 
 // alike reports whether client and host do not tell the members apart.
@@ -297,10 +340,13 @@ func alike(members []groupMember) bool {
 }
 
 func (a *app) printMembers(out io.Writer, g describedGroup, wide bool) error {
-	if !wide || len(g.Members) == 0 {
+	if !wide && g.Type == typeClassic || len(g.Members) == 0 {
 		return nil
 	}
 	fmt.Fprintln(out)
+	if g.Type == typeConsumer {
+		return a.printAssignments(g, wide)
+	}
 	var grid [][]any
 	for _, m := range g.Members {
 		grid = append(grid, []any{command.Clean(m.Member), command.Clean(command.Dash(m.Instance)), command.Clean(command.Dash(m.Client)), command.Clean(command.Dash(m.Host)), m.Partitions})

@@ -3,6 +3,7 @@ package groups
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,15 +16,23 @@ import (
 type listedGroup struct {
 	Group       string `json:"group"`
 	State       string `json:"state"`
+	Type        string `json:"type"` // classic, or consumer (KIP-848)
 	Protocol    string `json:"protocol_type"`
 	Coordinator int32  `json:"coordinator"`
 	Lag         int64  `json:"lag"` // records; -1: unknown
 }
 
+// groupStates are those of both protocols, of the classic one, and of the consumer protocol.
+var groupStates = []string{"Stable", "Empty", "Dead", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}
+
+const groupListLong = `List consumer groups. LAG counts offsets, and so also the marker that ends each transaction:
+"holdfast group describe" looks at the records.`
+
 func (a *app) groupListCommand() *cobra.Command {
 	var states []string
 	var watch bool
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List consumer groups", Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Long:    groupListLong,
 		Example: "  holdfast group list\n  holdfast group list --states Stable,Empty -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			list := func(ctx context.Context, adm *kadm.Client) error { return a.listGroups(ctx, adm, states) }
@@ -32,9 +41,9 @@ func (a *app) groupListCommand() *cobra.Command {
 			}
 			return a.Ask(cmd, list)
 		})}
-	cmd.Flags().StringSliceVarP(&states, "states", "s", nil, "only groups in these states: Stable, Empty, PreparingRebalance, CompletingRebalance, Dead")
+	cmd.Flags().StringSliceVarP(&states, "states", "s", nil, "only groups in these states: "+strings.Join(groupStates, ", "))
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
-	_ = cmd.RegisterFlagCompletionFunc("states", cobra.FixedCompletions([]string{"Stable", "Empty", "PreparingRebalance", "CompletingRebalance", "Dead"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("states", cobra.FixedCompletions(groupStates, cobra.ShellCompDirectiveNoFileComp))
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
@@ -53,9 +62,12 @@ func (a *app) listGroups(ctx context.Context, adm *kadm.Client, states []string)
 	}
 	list := []listedGroup{}
 	var rows []any
-	lags := lagsOf(ctx, adm, found.Groups())
+	lags, newer := lagsOf(ctx, adm, found.Groups()), a.consumerGroups(ctx)
 	for _, g := range found.Sorted() {
 		row := listedGroup{Group: g.Group, State: g.State, Protocol: g.ProtocolType, Coordinator: g.Coordinator, Lag: -1}
+		if row.Type = typeClassic; newer[g.Group] {
+			row.Type = typeConsumer
+		}
 		if l, ok := lags[g.Group]; ok && l.Error() == nil {
 			row.Lag = describeGroup(l).Lag
 		}
@@ -64,13 +76,13 @@ func (a *app) listGroups(ctx context.Context, adm *kadm.Client, states []string)
 	if err := a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
 		header := []any{"GROUP", "STATE", "LAG"}
 		if wide {
-			header = append(header, "PROTOCOL-TYPE", "COORDINATOR")
+			header = append(header, "PROTOCOL-TYPE", "COORDINATOR", "TYPE")
 		}
 		var grid [][]any
 		for _, g := range list {
 			row := []any{command.Clean(g.Group), g.State, command.Offset(g.Lag)}
 			if wide {
-				row = append(row, g.Protocol, g.Coordinator)
+				row = append(row, g.Protocol, g.Coordinator, g.Type)
 			}
 			grid = append(grid, row)
 		}

@@ -186,7 +186,7 @@ func (a *app) seekPlan(ctx context.Context, adm *kadm.Client, group string, o gr
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	all, err := position.ListMarks(ctx, adm, topics)
+	all, err := position.ListStableMarks(ctx, adm, topics)
 	if err != nil {
 		return nil, err
 	}
@@ -197,13 +197,17 @@ func (a *app) seekPlan(ctx context.Context, adm *kadm.Client, group string, o gr
 				continue
 			}
 			start, ok := all.Starts.Lookup(topic, number)
-			end, ok2 := all.Ends.Lookup(topic, number)
+			end, ok2 := all.Written.Lookup(topic, number)
 			if err := command.CmpOr(start.Err, end.Err); err != nil || !ok || !ok2 {
 				return nil, position.InPartition(topic, number, command.CmpOr(err, kerr.UnknownTopicOrPartition))
 			}
 			r := seekRow{Group: group, Topic: topic, Partition: number, From: -1, To: min(max(wanted[topic][number], start.Offset), end.Offset), Result: "would-seek", Cluster: a.Target}
 			if c, ok := committed.Lookup(topic, number); ok && c.Err == nil {
 				r.From = c.At
+			}
+			if open := end.Offset - all.Held(topic, number); r.To > open {
+				a.Talk("warning: topic %s partition %d: a transaction has been open since offset %d, and the group will miss its first records",
+					command.Clean(topic), number, open)
 			}
 			from := r.From
 			if from < 0 {

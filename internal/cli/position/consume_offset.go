@@ -136,21 +136,44 @@ func (p Point) Offset() kgo.Offset {
 	return o.AtStart()
 }
 
-// marks are the first and the next offset of partitions.
-type marks struct{ Starts, Ends kadm.ListedOffsets }
+// Marks are the first and the next offset of partitions.
+type Marks struct {
+	Starts, Ends kadm.ListedOffsets
+	// Written are the high watermarks, where Ends are the last stable offsets; nil otherwise.
+	Written kadm.ListedOffsets
+}
 
-func ListMarks(ctx context.Context, adm *kadm.Client, topics []string) (marks, error) {
+// ListStableMarks is ListMarks for a reader of committed records: a partition ends where its oldest open
+// transaction begins.
+func ListStableMarks(ctx context.Context, adm *kadm.Client, topics []string) (Marks, error) {
+	m, err := ListMarks(ctx, adm, topics) // first, so that a later write does not look like an open transaction
+	stable, stableErr := adm.ListCommittedOffsets(ctx, topics...)
+	return Marks{Starts: m.Starts, Ends: stable, Written: m.Ends}, command.CmpOr(err, stableErr)
+}
+
+// Held is how many offsets of a partition lie behind its last stable offset.
+func (m Marks) Held(topic string, number int32) int64 {
+	stable, ok := m.Ends.Lookup(topic, number)
+	written, known := m.Written.Lookup(topic, number)
+	if !ok || !known || stable.Err != nil || written.Err != nil {
+		return 0
+	}
+	return max(0, written.Offset-stable.Offset)
+}
+
+// ListMarks asks the leaders.
+func ListMarks(ctx context.Context, adm *kadm.Client, topics []string) (Marks, error) {
 	starts, err := adm.ListStartOffsets(ctx, topics...)
 	if err != nil {
-		return marks{}, err
+		return Marks{}, err
 	}
 	ends, err := adm.ListEndOffsets(ctx, topics...)
-	return marks{starts, ends}, err
+	return Marks{Starts: starts, Ends: ends}, err
 }
 
 // Only forgets what is not wanted, and reports whether the marks of everything that is
 // are known: what leads the others may be gone.
-func (m marks) Only(topics []string, wanted []int32) bool {
+func (m Marks) Only(topics []string, wanted []int32) bool {
 	for _, list := range []kadm.ListedOffsets{m.Starts, m.Ends} {
 		for _, topic := range topics {
 			maps.DeleteFunc(list[topic], func(number int32, _ kadm.ListedOffset) bool { return !slices.Contains(wanted, number) })
@@ -175,7 +198,7 @@ func InPartition(topic string, number int32, err error) error {
 
 // Resolve finds the point in every partition of the topics. An offset that a partition
 // does not have any more, or not yet, is its start or its end.
-func (m marks) Resolve(ctx context.Context, adm *kadm.Client, p Point, topics []string) (map[string]map[int32]int64, error) {
+func (m Marks) Resolve(ctx context.Context, adm *kadm.Client, p Point, topics []string) (map[string]map[int32]int64, error) {
 	var instants kadm.ListedOffsets
 	if p.Kind == pointInstant {
 		var err error
@@ -203,7 +226,7 @@ func (m marks) Resolve(ctx context.Context, adm *kadm.Client, p Point, topics []
 			case pointBefore:
 				at = max(start.Offset, end.Offset-p.N)
 			case pointInstant:
-				if at = instant.Offset; at < 0 {
+				if at = instant.Offset; at < 0 || m.Written != nil && at > end.Offset {
 					at = end.Offset
 				}
 			}

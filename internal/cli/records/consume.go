@@ -48,6 +48,10 @@ line. A key or value that is not UTF-8 appears as key_base64 or value_base64. -f
 takes the format verbs of kcat and rpk: %v value, %k key, %t topic, %p partition, %o offset,
 %e leader epoch, %d timestamp, %h{...} headers, with {hex} or {base64}.
 
+Records of transactions are printed whether these commit or not, unless --read-committed is
+given. With it, a partition ends where its oldest open transaction begins. The marker that ends
+a transaction takes an offset and is never printed, so +2 and -3 may cover fewer records.
+
 --group reads as a member of a consumer group and continues where the group stopped.
 Offsets are committed only after the records were written to stdout: killing this
 program loses nothing, and at most repeats the last records.`
@@ -55,6 +59,7 @@ program loses nothing, and at most repeats the last records.`
 const consumeExample = `  holdfast consume orders                          everything from the start, then new records
   holdfast consume orders -o :end -f '%p %o %k %v\n'
   holdfast consume orders -o @-1h -n 10
+  holdfast consume orders --read-committed -o :end
   holdfast consume orders -f jsonl | jq .value
   holdfast consume orders --group billing -f '%v\n' >> orders.txt
   holdfast consume 'order.*' -r -o end --meta-only`
@@ -127,6 +132,8 @@ type consuming struct {
 	// ends are where bounded partitions end; a partition that has come there is
 	// taken out. nil: not bounded.
 	ends map[string]map[int32]int64
+	// next are the first offsets of those partitions that have not been seen.
+	next map[string]map[int32]int64
 }
 
 func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) error {
@@ -153,6 +160,7 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	if err != nil {
 		return endOfConsume(ctx, err)
 	}
+	c.o.committed = o.committed || client.ReadCommitted
 	opts, err := c.planWhenPossible(ctx, planning{adm, client}, topics, span)
 	adm.Close()
 	if err != nil {
@@ -219,7 +227,8 @@ const planPause = 500 * time.Millisecond
 // plan looks the topics up and decides what the client reads.
 func (c *consuming) plan(ctx context.Context, with planning, topics []string, r position.OffsetRange) ([]kgo.Opt, error) {
 	adm, client := with.adm, with.client
-	opts := []kgo.Opt{kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchMaxWait(500 * time.Millisecond)}
+	// A marker may be the last thing in a partition: it shows that the end is reached, and a group commits behind it.
+	opts := []kgo.Opt{kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchMaxWait(500 * time.Millisecond), kgo.KeepControlRecords()}
 	if c.o.committed {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
@@ -239,7 +248,15 @@ func (c *consuming) plan(ctx context.Context, with planning, topics []string, r 
 	} else if !bounded && len(c.o.partitions) == 0 {
 		return append(opts, kgo.ConsumeTopics(topics...), kgo.ConsumeStartOffset(r.From.Offset())), nil
 	}
-	all, err := position.ListMarks(ctx, adm, topics)
+	read, err := c.planPartitions(ctx, adm, topics, r)
+	return append(opts, kgo.ConsumePartitions(read)), err
+}
+
+// planPartitions decides where each partition begins, and where it ends.
+func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics []string, r position.OffsetRange) (
+	map[string]map[int32]kgo.Offset, error) {
+	bounded := r.To.Kind != position.PointNone
+	all, err := c.marks(ctx, adm, topics)
 	if err != nil && !all.Only(topics, c.o.partitions) {
 		return nil, err
 	}
@@ -252,7 +269,7 @@ func (c *consuming) plan(ctx context.Context, with planning, topics []string, r 
 		if to, err = all.Resolve(ctx, adm, r.To, topics); err != nil {
 			return nil, err
 		}
-		c.ends = map[string]map[int32]int64{}
+		c.ends, c.next = map[string]map[int32]int64{}, map[string]map[int32]int64{}
 	}
 	read := map[string]map[int32]kgo.Offset{}
 	reached := bounded
@@ -267,20 +284,26 @@ func (c *consuming) plan(ctx context.Context, with planning, topics []string, r 
 				c.app.Talk("topic %s partition %d starts at offset %d: earlier records were deleted", topic, number, start)
 			}
 			stop := min(to[topic][number], end.Offset)
+			held := all.Held(topic, number)
+			if bounded && held > 0 && stop == end.Offset {
+				c.app.Talk("topic %s partition %d is read up to offset %d, where an open transaction begins (`holdfast txn list`)",
+					topic, number, stop)
+			}
 			if bounded && start >= stop {
 				continue
 			}
 			if bounded {
 				command.Put(c.ends, topic, number, stop)
+				command.Put(c.next, topic, number, start)
 			}
 			command.Put(read, topic, number, kgo.NewOffset().At(start))
-			reached = reached || start >= c.least
+			reached = reached || start+held >= c.least
 		}
 	}
 	if !reached { // rather a slip of the keyboard than a wish to wait for it
 		return nil, fmt.Errorf("-o %d: no partition has that many records yet: %w", c.least, kerr.OffsetOutOfRange)
 	}
-	return append(opts, kgo.ConsumePartitions(read)), nil
+	return read, nil
 }
 
 // checkPartitions refuses a partition that a topic does not have.
@@ -345,7 +368,7 @@ func (c *consuming) poll(ctx context.Context, cl *kgo.Client) error {
 		if c.left > 0 {
 			want = min(want, c.left)
 		}
-		fetches := cl.PollRecords(ctx, int(want))
+		fetches := c.pollRecords(ctx, cl, int(want))
 		if err := c.printAll(fetches); err != nil {
 			return err
 		}
@@ -391,7 +414,7 @@ func (c *consuming) printAll(fetches kgo.Fetches) error {
 
 // print prints a record that lies within the bounds.
 func (c *consuming) print(r *kgo.Record) error {
-	if c.left == 0 || r.Offset < c.least {
+	if c.left == 0 || r.Offset < c.least || r.Attrs.IsControl() {
 		return nil
 	}
 	if c.ends != nil {
@@ -414,24 +437,29 @@ func (c *consuming) print(r *kgo.Record) error {
 }
 
 // passedEnds closes the partitions that have been read to their end, and reports
-// whether all have. A partition whose last offsets hold no record for us (a
-// transaction's marker, a compacted record) ends with the next record behind
-// them or when its fetch position has passed, which the client reports through
-// the last offset that it saw.
+// whether all have. A partition whose last offsets hold no record for us (they were
+// aborted or compacted) ends with the next record or marker behind them.
 func (c *consuming) passedEnds(fetches kgo.Fetches) bool {
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		end, open := c.ends[p.Topic][p.Partition]
 		if !open || len(p.Records) == 0 {
 			return
 		}
-		if p.Records[len(p.Records)-1].Offset >= end-1 {
-			delete(c.ends[p.Topic], p.Partition)
-			if len(c.ends[p.Topic]) == 0 {
-				delete(c.ends, p.Topic)
-			}
+		next := max(c.next[p.Topic][p.Partition], p.Records[len(p.Records)-1].Offset+1)
+		command.Put(c.next, p.Topic, p.Partition, next)
+		if next >= end {
+			c.close(p.Topic, p.Partition)
 		}
 	})
 	return len(c.ends) == 0
+}
+
+// close takes a partition out that has been read to its end.
+func (c *consuming) close(topic string, number int32) {
+	delete(c.ends[topic], number)
+	if len(c.ends[topic]) == 0 {
+		delete(c.ends, topic)
+	}
 }
 
 // printedRecord is a record in JSON.

@@ -33,6 +33,9 @@ func (c *consuming) groupOptions(client connect.ClientConfig, topics []string, f
 	if client.Instance != "" {
 		opts = append(opts, kgo.InstanceID(client.Instance))
 	}
+	if client.ConsumerProtocol {
+		opts = append(opts, kgo.ServerSideBalancer())
+	}
 	if client.SessionMax > 0 {
 		opts = append(opts, kgo.SessionTimeout(client.SessionMax), kgo.HeartbeatInterval(max(client.SessionMax/10, time.Millisecond)))
 	}
@@ -45,7 +48,7 @@ const commitMax = 30 * time.Second
 
 // outlived are errors of a commit that came too late: the records are read again
 // by whoever has the partitions now, which loses nothing.
-var outlived = []error{kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.RebalanceInProgress}
+var outlived = []error{kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.RebalanceInProgress, kerr.FencedMemberEpoch, kerr.StaleMemberEpoch}
 
 // passes reports an error that ends the session of a member and not its reading:
 // the client joins the group anew by itself. The broker was away, or the group

@@ -22,10 +22,12 @@
 //	produce_jsonl.go   produce -f jsonl
 //	produce_csv.go     produce --csv
 //	produce_waits.go   produce: what is waited for
+//	produce_transaction.go  produce --transaction
 //	produce_leader.go  produce: a leader that is frozen is left
 //	ledger.go          the unacked file
 //	ledger_pipe_*.go   from a pipe into the unacked file, in the kernel
 //	consume.go         consume
 //	consume_group.go   consume: --group
+//	consume_committed.go  consume: --read-committed up to an end
 //	consume_wait.go    consume: what it says while the broker is away
 package records

@@ -28,6 +28,7 @@ type produceOptions struct {
 	goesOn      bool
 	ackFormat   string
 	giveUpAfter time.Duration
+	transaction transactionOptions
 }
 
 const produceLong = `Write records from stdin to a topic.
@@ -56,7 +57,13 @@ produce then reads stdin, and keeps that input in the same way. Exit status 10 m
 resuming again cannot help, because a record in FILE will never be accepted as it is:
 
   feed | { holdfast produce orders --unacked-file left.txt ||
-    until holdfast produce --resume left.txt --continue || [ $? = 10 ]; do sleep 1; done; }`
+    until holdfast produce --resume left.txt --continue || [ $? = 10 ]; do sleep 1; done; }
+
+--transaction writes all of the input or none of it, for readers of committed records (consume
+--read-committed). It commits at the end of the input. Bad input, a refused record or Ctrl-C
+aborts; after kill -9 the broker does, once --transaction-timeout is over or the next run with the
+same --transactional-id begins. Status 11 means that the commit got no answer. If the program
+that feeds produce dies, that looks like the end of the input: where it can, write a file first.`
 
 const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders -f '%k %v\n' < pairs.txt
@@ -64,6 +71,7 @@ const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders --csv --key-column id < orders.csv
   holdfast consume orders -o :end -f jsonl | holdfast produce copy -f jsonl
   holdfast produce orders -k customer-7 -H source:import -z zstd < lines.txt
+  holdfast produce orders --transaction < lines.txt   all lines or none
   holdfast produce orders --unacked-file left.txt < lines.txt || holdfast produce --resume left.txt`
 
 func (a *app) produceCommand() *cobra.Command {
@@ -101,6 +109,7 @@ func (a *app) produceCommand() *cobra.Command {
 	f.DurationVar(&o.giveUpAfter, "give-up-after", 0, "give up after this long; 0 means never (also --timeout)")
 	f.DurationVar(&o.giveUpAfter, "timeout", 0, "the same as --give-up-after")
 	_ = f.MarkHidden("timeout")
+	o.transaction.addFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("unacked-file", "resume")
 	cmd.MarkFlagsMutuallyExclusive("csv", "format")
 	_ = cmd.RegisterFlagCompletionFunc("compression", cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp))
@@ -125,6 +134,10 @@ func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
 	if o.compression != "" {
 		c.Compression = o.compression
 	}
+	txn, err := newTransaction(cmd, o, c.Acks)
+	if err != nil {
+		return err
+	}
 	var keep *ledger
 	switch {
 	case o.resume != "":
@@ -138,7 +151,7 @@ func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
 	if keep != nil {
 		defer keep.close()
 	}
-	p, err := a.newProducing(c, o, keep)
+	p, err := a.newProducing(c, o, keep, txn)
 	if err != nil {
 		if keep != nil {
 			_, _ = keep.settle(true) // nothing was read: no file is left behind
@@ -149,7 +162,7 @@ func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
 }
 
 // newProducing checks every option before anything is read or sent.
-func (a *app) newProducing(c connect.ClientConfig, o produceOptions, keep *ledger) (*producing, error) {
+func (a *app) newProducing(c connect.ClientConfig, o produceOptions, keep *ledger, txn *transaction) (*producing, error) {
 	p := &producing{app: a, client: c, o: o, keep: keep, clock: a.Streams.Clock, pending: map[int64]time.Time{}, idle: make(chan struct{}, 1), readEnd: make(chan error, 1), begunReading: make(chan struct{})}
 	var err error
 	if p.source, err = newSource(a.Streams.In, o.input, keep, a.Talk); err != nil {
@@ -170,6 +183,8 @@ func (a *app) newProducing(c connect.ClientConfig, o produceOptions, keep *ledge
 	p.acksNone = c.Acks == "0"
 	p.waits = &waits{broker: strings.Join(c.Brokers, ",")}
 	p.links = connect.NewLinks(p.clock, c.Secured)
+	p.txn = txn
+	opts = append(opts, txn.options()...)
 	p.batchMax.Store(batchBytes)
 	opts = append(opts, kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchMax.Load() }))
 	p.cl, err = kgo.NewClient(append(opts, kgo.Dialer(p.links.Dial), kgo.WithHooks(p.waits, p.links), kgo.WithLogger(p.waits))...)
@@ -281,8 +296,10 @@ func (p *producing) connect(ctx context.Context) error {
 		cancel()
 		var code *kerr.Error
 		switch {
-		case err == nil, ctx.Err() != nil:
+		case ctx.Err() != nil:
 			return ctx.Err()
+		case err == nil:
+			return p.txn.begin(ctx, p.cl)
 		case tries <= looks || connect.IsSecurityError(err):
 			if why := connect.ExplainSecured(ctx, p.client, err); why != nil {
 				return why

@@ -25,7 +25,8 @@ type producing struct {
 	app       *app
 	client    connect.ClientConfig
 	o         produceOptions
-	keep      *ledger // nil without --unacked-file
+	keep      *ledger      // nil without --unacked-file
+	txn       *transaction // nil without --transaction
 	clock     clock.Clock
 	cl        *kgo.Client
 	source    *source
@@ -66,8 +67,9 @@ const (
 )
 
 // run connects, sends everything, waits, and says what became of it.
-func (p *producing) run(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
+func (p *producing) run(parent context.Context) error {
+	began := p.clock.Now()
+	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	connected := make(chan error, 1)
 	go func() { connected <- p.connect(ctx) }()
@@ -81,6 +83,9 @@ func (p *producing) run(ctx context.Context) error {
 		}
 	}()
 	end := p.supervise(connected, ctx, cancel)
+	if p.txn != nil {
+		return p.finishTransaction(parent, end, began)
+	}
 	cancel()
 	return p.finish(end)
 }
@@ -123,8 +128,11 @@ func (p *producing) supervise(connected chan error, ctx context.Context, cancel 
 				end.read = err
 			}
 		case <-p.idle:
+		case <-p.txn.whenDoomed():
+			say.clear()
+			return end
 		case <-p.app.Streams.Interrupts():
-			if end.interrupted || !begun {
+			if end.interrupted || !begun || p.txn != nil {
 				end.interrupted, end.gaveUp = true, true
 				say.clear()
 				return end
@@ -262,6 +270,9 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 			p.outErr = command.CmpOr(p.outErr, err)
 			p.mu.Unlock()
 		}
+	}
+	if f != acknowledged {
+		p.txn.doom()
 	}
 	if empty {
 		select {

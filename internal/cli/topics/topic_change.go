@@ -414,7 +414,7 @@ func (a *App) topicTrimCommand() *cobra.Command {
 	var o topicTrim
 	cmd := &cobra.Command{Use: "trim NAME", Aliases: []string{"trim-prefix"}, Short: "Delete the oldest records of a topic permanently",
 		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
-		Long:    "Delete every record before an offset, permanently (DeleteRecords).\n\n-o is an offset, end (delete all current records), or @TIME: delete everything before\nthe first record at or after that time. TIME is RFC 3339, a date, milliseconds\nsince 1970, or a duration before now such as @-24h.",
+		Long:    "Delete every record before an offset, permanently (DeleteRecords).\n\n-o is an offset, end (delete all current records), or @TIME: delete everything before\nthe first record at or after that time. TIME is RFC 3339, a date, milliseconds\nsince 1970, or a duration before now such as @-24h." + trimOfTransactions,
 		Example: "  holdfast topic trim orders -o 1000 -p 0 --dry-run\n  holdfast topic trim orders -o @2026-01-31 --yes\n  holdfast topic trim orders -o end --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.trimTopic(ctx, adm, args[0], o) })
@@ -488,6 +488,11 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	return a.resultsHere(plan, firstErr)
 }
 
+const trimOfTransactions = `
+
+A partition is never trimmed beyond the start of an open transaction: end and @TIME stop
+there. A transaction that has ended may be cut in two, and readers then get its later part.`
+
 const trimNeedsDelete = "with cleanup.policy=compact the oldest records may be the newest of their keys; set compact,delete first"
 
 // whyNotTrimmed explains an answer to DeleteRecords, which has no room for a message.
@@ -532,6 +537,10 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 		}
 		fixed = int64(n)
 	}
+	stable, err := adm.ListCommittedOffsets(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
 	var targets []kadm.ListedOffset
 	for _, t := range listed.Offsets().Sorted() {
 		if len(o.partitions) > 0 && !slices.Contains(o.partitions, t.Partition) {
@@ -544,6 +553,14 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 		end, _ := ends.Lookup(topic, t.Partition)
 		if target.Err = end.Err; target.Err == nil && target.Offset > end.Offset {
 			return nil, command.Usagef("-o %s: partition %d ends at offset %d", o.to, t.Partition, end.Offset)
+		}
+		if open, ok := stable.Lookup(topic, t.Partition); ok && open.Err == nil && open.Offset < target.Offset && target.Err == nil {
+			if fixed >= 0 {
+				return nil, command.WithFix(fmt.Errorf("-o %s: an open transaction begins at offset %d of partition %d, and nothing was deleted",
+					o.to, open.Offset, t.Partition), "Trim up to there, or wait for it to end; `holdfast txn list` names it.")
+			}
+			a.Talk("partition %d keeps offsets %d and later: an open transaction begins there (`holdfast txn list`)", t.Partition, open.Offset)
+			target.Offset = open.Offset
 		}
 		targets = append(targets, target)
 	}

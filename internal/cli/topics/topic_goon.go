@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -21,13 +22,15 @@ type missingRecords struct {
 	Missing   string `json:"missing"` // in the leader's words
 	Executed  bool   `json:"executed"`
 	Cluster   string `json:"cluster"`
+	// Transactions says what the loss means for them; empty: the cluster has never had one.
+	Transactions string `json:"transactions,omitempty"`
 }
 
 // undecidedChoices are the values of --undecided.
 var undecidedChoices = map[string]int8{"abort": wire.UndecidedAbort, "commit": wire.UndecidedCommit}
 
 // goOnWithout asks the leader of a partition what is missing, or to go on without it.
-func (a *App) goOnWithout(ctx context.Context, topic string, o topicRecover, leader int32) error {
+func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, topic string, o topicRecover, leader int32) error {
 	if o.from >= 0 && o.from != leader {
 		return fmt.Errorf("partition %d of %s is led by broker %d: --from is only for a partition without a leader", o.partition, topic, leader)
 	}
@@ -57,8 +60,13 @@ func (a *App) goOnWithout(ctx context.Context, topic string, o topicRecover, lea
 	if err := goOnRefused(r, kerr.ErrorForCode(code)); err != nil {
 		return err
 	}
+	r.Transactions = lossOfTransactions(ctx, adm, topic)
 	return a.Print(command.Listing{Value: r, Text: func(bool) error {
-		_, err := fmt.Fprint(a.Streams.Out, r.text())
+		text := r.text()
+		if r.Transactions != "" {
+			text += "\n" + r.Transactions + "\n"
+		}
+		_, err := fmt.Fprint(a.Streams.Out, text)
 		return err
 	}})
 }

@@ -2,6 +2,7 @@ package topics
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,7 +14,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -42,7 +45,11 @@ replica has, and what would be lost with it as leader. It changes nothing withou
 
 Records that only the other replicas have are removed from them when they return, but kept in a
 file: the broker's log names it, and "holdfast log dump FILE" reads it. "topic describe" shows
-the decision from then on. The command needs a controller, and so a majority of the voters.`
+the decision from then on. The command needs a controller, and so a majority of the voters.
+
+Transactions that wrote to the partition may lose records here and keep them elsewhere. One whose
+end was lost is in doubt, and holds readers of committed records back until "holdfast txn resolve"
+ends it. The same goes for the transactions of a partition of __transaction_state.`
 
 func (a *App) topicRecoverCommand() *cobra.Command {
 	o := topicRecover{}
@@ -84,6 +91,8 @@ type recovery struct {
 	Verdict   string             `json:"verdict,omitempty"` // the controller's words about From
 	Executed  bool               `json:"executed"`
 	Cluster   string             `json:"cluster"`
+	// Transactions says what the loss means for them; empty: the cluster has never had one.
+	Transactions string `json:"transactions,omitempty"`
 }
 
 // recoverableState is one replica as a leader to be.
@@ -107,7 +116,7 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	case !ok:
 		return command.Usagef("-p %d: topic %s has %d partitions", o.partition, topic, len(details[topic].Partitions))
 	case d.Leader >= 0:
-		return a.goOnWithout(ctx, topic, o, d.Leader)
+		return a.goOnWithout(ctx, adm, topic, o, d.Leader)
 	case o.execute && o.from < 0:
 		return command.Usagef("partition %d of %s has no leader: --execute needs --from BROKER as well", o.partition, topic)
 	}
@@ -119,7 +128,7 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	t.Partitions = slices.DeleteFunc(t.Partitions, func(p describedPartition) bool { return p.Partition != o.partition })
 	a.describeReplicas(ctx, adm, brokers, []DescribedTopic{t})
 	r := recoveryOf(topic, &t.Partitions[0])
-	r.Cluster = a.Target
+	r.Cluster, r.Transactions = a.Target, lossOfTransactions(ctx, adm, topic)
 	if o.from >= 0 {
 		r.From = &o.from
 		if r.Verdict, err = a.forceElection(ctx, topic, o); err != nil {
@@ -128,6 +137,18 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 		r.Executed = o.execute
 	}
 	return a.printRecovery(r, o)
+}
+
+// lossOfTransactions says what it means for transactions if a topic loses records, unless the cluster has never had one.
+func lossOfTransactions(ctx context.Context, adm *kadm.Client, topic string) string {
+	if topic == kafka.TransactionsTopic {
+		return verdict.CoordinatorLoses
+	}
+	found, err := adm.ListTopicsWithInternal(ctx, kafka.TransactionsTopic)
+	if err == nil && errors.Is(found[kafka.TransactionsTopic].Err, kerr.UnknownTopicOrPartition) {
+		return ""
+	}
+	return verdict.PartitionLoses
 }
 
 // recoveryOf says of each replica what is lost if it leads.
@@ -200,6 +221,9 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		}
 		if r.Verdict != "" {
 			fmt.Fprintf(out, "\nThe controller says: %s.\n", r.Verdict)
+		}
+		if r.Transactions != "" {
+			fmt.Fprintf(out, "\n%s\n", r.Transactions)
 		}
 		switch {
 		case r.Executed:

@@ -1,0 +1,202 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/config"
+)
+
+func (a *app) groupConfigCommand() *cobra.Command {
+	return command.Parent("config", "Show and change the settings of single groups", nil, a.configGetCommand(), a.configSetCommand())
+}
+
+// groupSetting is one setting of a group.
+type groupSetting struct {
+	Group  string `json:"group"`
+	Key    string `json:"key"`
+	Value  string `json:"value"`
+	Source string `json:"source"` // group, broker or default
+}
+
+func (a *app) configGetCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "get [GROUP...]", Short: "Show the settings of groups; without a name, of all that have their own",
+		ValidArgsFunction: a.CompleteGroups, Example: "  holdfast group config get billing\n  holdfast group config get -O json",
+		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
+			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.getConfig(ctx, names) })
+		})}
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *app) getConfig(ctx context.Context, names []string) (err error) {
+	if len(names) == 0 {
+		if names, err = a.groupsWithSettings(ctx); err != nil {
+			return err
+		}
+	}
+	list, err := a.settingsOf(ctx, names)
+	if err != nil {
+		return err
+	}
+	rows, grid := make([]any, len(list)), make([][]any, len(list))
+	for i, s := range list {
+		rows[i], grid[i] = s, []any{s.Group, s.Key, s.Value, s.Source}
+	}
+	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
+		return a.Grid([]any{"GROUP", "SETTING", "VALUE", "SOURCE"}, grid)
+	}})
+}
+
+func (a *app) groupsWithSettings(ctx context.Context) (names []string, err error) {
+	q := kmsg.NewPtrListConfigResourcesRequest()
+	q.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}
+	answer, err := q.RequestWith(ctx, a.Client)
+	if err == nil {
+		err = kerr.ErrorForCode(answer.ErrorCode)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list the groups that have settings: %w", err)
+	}
+	for _, r := range answer.ConfigResources {
+		names = append(names, r.Name)
+	}
+	return names, nil
+}
+
+func (a *app) settingsOf(ctx context.Context, names []string) ([]groupSetting, error) {
+	list := []groupSetting{}
+	if len(names) == 0 {
+		return list, nil
+	}
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range names {
+		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name})
+	}
+	answer, err := q.RequestWith(ctx, a.Client)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range answer.Resources {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+			return nil, fmt.Errorf("group %s: %s", command.Clean(r.ResourceName), command.Detailed(err, command.Deref(r.ErrorMessage)))
+		}
+		if len(r.Configs) == 0 {
+			return nil, command.WithFix(fmt.Errorf("groups have no settings on %s yet", a.Target),
+				"After an upgrade they come with `holdfast cluster upgrade`.")
+		}
+		for _, c := range r.Configs {
+			list = append(list, groupSetting{Group: r.ResourceName, Key: c.Name, Value: command.Deref(c.Value), Source: sourceOf(c.Source)})
+		}
+	}
+	slices.SortStableFunc(list, func(x, y groupSetting) int { return strings.Compare(x.Group, y.Group) })
+	return list, nil
+}
+
+func sourceOf(s kmsg.ConfigSource) string {
+	switch config.Source(s) {
+	case config.SourceGroup:
+		return "group"
+	case config.SourceDefault:
+		return "default"
+	}
+	return "broker"
+}
+
+const configSetLong = `Give a group its own settings. They count for members with group.protocol=consumer, from their next
+heartbeat on. The group need not exist yet, and its settings stay when it is deleted.
+
+  consumer.session.timeout.ms      how long a member may be silent
+  consumer.heartbeat.interval.ms   how often it sends a heartbeat
+
+The brokers' group.consumer.min.* and group.consumer.max.* bound them.`
+
+func (a *app) configSetCommand() *cobra.Command {
+	var del []string
+	var dryRun bool
+	cmd := &cobra.Command{Use: "set GROUP KEY=VALUE...", Short: "Change the settings of a group", Long: configSetLong,
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.completeSetting,
+		Example: "  holdfast group config set billing consumer.session.timeout.ms=60000\n" +
+			"  holdfast group config set billing --delete consumer.session.timeout.ms",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			changes, err := changesOf(args[1:], del)
+			if err != nil {
+				return err
+			}
+			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.setConfig(ctx, args[0], changes, dryRun) })
+		})}
+	cmd.Flags().StringSliceVarP(&del, "delete", "d", nil, "remove KEY, so that the brokers' setting applies again")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "check the request, but change nothing")
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *app) completeSetting(cmd *cobra.Command, args []string, toComplete string) (list []string, _ cobra.ShellCompDirective) {
+	if len(args) == 0 {
+		return a.CompleteGroups(cmd, args, toComplete)
+	}
+	for _, k := range config.GroupKeys() {
+		list = append(list, k.Name+"=")
+	}
+	return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+}
+
+type settingChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+func changesOf(set, del []string) (changes []settingChange, err error) {
+	for _, pair := range set {
+		key, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			return nil, command.Usagef("%s: expected KEY=VALUE, such as %s=60000", command.Clean(pair), config.GroupSessionKey)
+		}
+		changes = append(changes, settingChange{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value})
+	}
+	for _, key := range del {
+		if _, known := config.GroupKey(key); !known { // the broker would remove nothing, and say yes
+			return nil, command.Usagef("--delete %s: expected %s or %s", command.Clean(key), config.GroupSessionKey, config.GroupHeartbeatKey)
+		}
+		changes = append(changes, settingChange{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
+	}
+	if len(changes) == 0 {
+		return nil, command.Usagef("nothing to change: expected KEY=VALUE, or --delete KEY")
+	}
+	return changes, nil
+}
+
+func (a *app) setConfig(ctx context.Context, group string, changes []settingChange, dryRun bool) error {
+	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	q.ValidateOnly = dryRun
+	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group, Configs: changes},
+	}
+	answer, err := q.RequestWith(ctx, a.Client)
+	if err != nil {
+		return err
+	}
+	for _, r := range answer.Resources {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+			return fmt.Errorf("group %s: %s", command.Clean(group), command.Detailed(err, command.Deref(r.ErrorMessage)))
+		}
+	}
+	was, after := "was", ""
+	if dryRun {
+		was, after = "would be", "; nothing was changed"
+	}
+	for _, c := range changes {
+		what := c.Name + " " + was + " removed"
+		if c.Value != nil {
+			what = c.Name + "=" + *c.Value + " " + was + " set"
+		}
+		a.Talk("%s for group %s on %s%s", command.Clean(what), command.Clean(group), a.Target, after)
+	}
+	return nil
+}

@@ -1,0 +1,95 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/position"
+)
+
+// The client drops aborted records and does not say how far it has come. Their marker usually tells, but
+// it may lie behind a transaction that is still open:
+//
+//	offset 10: aborted   11: open, and the last stable offset   12: the marker that aborts 10
+//
+// Nothing ever arrives for the end 11. So when nothing arrives, the rest is looked at with fetches of our own.
+
+// quietFor is how long nothing may arrive before that.
+const quietFor = time.Second
+
+// marks are where the partitions begin and end for this reader.
+func (c *consuming) marks(ctx context.Context, adm *kadm.Client, topics []string) (position.Marks, error) {
+	if c.o.committed {
+		return position.ListStableMarks(ctx, adm, topics)
+	}
+	return position.ListMarks(ctx, adm, topics)
+}
+
+// pollRecords is the client's, but it returns without records when a bounded read of committed ones is quiet.
+func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) kgo.Fetches {
+	if !c.o.committed || c.ends == nil {
+		return cl.PollRecords(ctx, most)
+	}
+	soon, cancel := context.WithTimeout(ctx, quietFor)
+	defer cancel()
+	fetches := cl.PollRecords(soon, most)
+	if ctx.Err() != nil || !errors.Is(fetches.Err0(), context.DeadlineExceeded) {
+		return fetches
+	}
+	for topic, partitions := range c.ends {
+		for number, end := range partitions {
+			if c.isAllAborted(ctx, cl, topic, number, end) {
+				c.close(topic, number)
+			}
+		}
+	}
+	return nil
+}
+
+// isAllAborted reports whether nothing is left to print of a partition before its end. In doubt there is:
+// the client meets the same trouble, and tells of it.
+func (c *consuming) isAllAborted(ctx context.Context, cl *kgo.Client, topic string, number int32, end int64) bool {
+	for from := c.next[topic][number]; from < end; from = c.next[topic][number] {
+		got, err := fetchCommitted(ctx, cl, topic, number, from)
+		if err != nil {
+			return false
+		}
+		opts := kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: topic, Partition: number}
+		p, next := kgo.ProcessFetchPartition(opts, got, kgo.DefaultDecompressor(), nil)
+		if p.Err != nil || next <= from || len(p.Records) > 0 && p.Records[0].Offset < end {
+			return false
+		}
+		command.Put(c.next, topic, number, next)
+	}
+	return true
+}
+
+// fetchCommitted asks the leader of a partition once.
+func fetchCommitted(ctx context.Context, cl *kgo.Client, topic string, number int32, from int64) (
+	*kmsg.FetchResponseTopicPartition, error) {
+	topics, err := kadm.NewClient(cl).ListTopicsWithInternal(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	const bytesMost = 4 << 20
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = number, from, bytesMost
+	q := kmsg.NewPtrFetchRequest()
+	q.IsolationLevel, q.MaxBytes = 1, bytesMost
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: topic, TopicID: topics[topic].ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	answer, err := q.RequestWith(ctx, cl.Broker(int(topics[topic].Partitions[number].Leader)))
+	if err != nil {
+		return nil, err
+	}
+	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return nil, fmt.Errorf("the answer to a fetch lacks the partition (error %d)", answer.ErrorCode)
+	}
+	return &answer.Topics[0].Partitions[0], nil
+}

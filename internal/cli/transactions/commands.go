@@ -1,0 +1,67 @@
+package transactions
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+)
+
+// app runs the commands of this package.
+type app struct{ *connect.App }
+
+// Commands are the commands that this package adds to the root command.
+func Commands(with *connect.App) []*cobra.Command {
+	a := &app{App: with}
+	return []*cobra.Command{command.Parent("txn", "List, describe and end transactions", []string{"transaction", "transactions"},
+		a.listCommand(), a.describeCommand(), a.abortCommand(), a.resolveCommand())}
+}
+
+// choice is how a command line names a transaction.
+type choice struct {
+	id       string
+	producer int64 // -1: any
+	epoch    int16 // -1: any
+}
+
+// choose lets a command take an id, or the producer of a transaction whose id nobody knows any more.
+func (a *app) choose(cmd *cobra.Command, c *choice) {
+	cmd.Flags().Int64Var(&c.producer, "producer-id", -1, "the transaction of this producer, in place of an id or beside it")
+	cmd.Flags().Int16Var(&c.epoch, "producer-epoch", -1, "only that of this producer epoch")
+	cmd.ValidArgsFunction = a.completeIDs
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		least := 1
+		if c.producer >= 0 {
+			least = 0
+		}
+		if len(args) > 0 {
+			c.id = args[0]
+		}
+		if len(args) > 0 && c.id == "" {
+			return fmt.Errorf("the transactional id is empty")
+		}
+		return command.Words(least, 1)(cmd, args)
+	}
+}
+
+func (c choice) String() string {
+	if c.id != "" {
+		return "transaction " + command.Clean(c.id)
+	}
+	return fmt.Sprintf("transaction of producer %d", c.producer)
+}
+
+func (c choice) takes(t *Transaction) bool {
+	return (c.id == "" || t.ID == c.id) && (c.producer < 0 || t.Producer == c.producer) && (c.epoch < 0 || t.Epoch == c.epoch)
+}
+
+func (a *app) completeIDs(cmd *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+	return a.Complete(cmd, toComplete, func(ctx context.Context, adm *kadm.Client) ([]string, error) {
+		listed, err := adm.ListTransactions(ctx, nil, unfinished)
+		return listed.TransactionalIDs(), err
+	})
+}

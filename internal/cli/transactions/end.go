@@ -1,0 +1,242 @@
+package transactions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/wire"
+)
+
+// ending is what an operator asks for.
+type ending struct {
+	choice
+	resolve       bool // it is in doubt
+	commit, abort bool // how, if it is
+	yes, dryRun   bool
+}
+
+const abortLong = `Abort an open transaction now, as its timeout would. Readers of committed records never see what
+it wrote, and go on. Its producer is fenced, and has to initialise again or restart.
+
+A program that has counted on the commit loses these records: Flink does, between a checkpoint and
+its commit. The coordinator refuses once a commit is decided, and names the markers that are
+outstanding. The command needs the right to alter the cluster.`
+
+func (a *app) abortCommand() *cobra.Command {
+	var o ending
+	return a.endCommand(&cobra.Command{Use: "abort ID", Short: "Abort an open transaction, and fence its producer", Long: abortLong,
+		Example: "  holdfast txn abort billing-1 --dry-run\n  holdfast txn abort billing-1 --yes"}, &o)
+}
+
+const resolveLong = `End a transaction that is in doubt. That happens after records were lost ("topic recover", "cluster
+recover"), when no log says any more whether it was committed. It holds readers back until you decide.
+
+--commit makes its surviving records visible: choose it if its producer was told that it committed,
+or if another of its partitions has the commit marker. --abort hides them for good. The wrong choice
+leaves a transaction half committed. The command needs the right to alter the cluster.`
+
+func (a *app) resolveCommand() *cobra.Command {
+	o := ending{resolve: true}
+	cmd := a.endCommand(&cobra.Command{Use: "resolve ID --commit|--abort", Short: "Commit or abort a transaction that is in doubt",
+		Long:    resolveLong,
+		Example: "  holdfast txn resolve billing-1 --commit --dry-run\n  holdfast txn resolve --producer-id 1007 --abort --yes"}, &o)
+	cmd.Flags().BoolVar(&o.commit, "commit", false, "readers get its records")
+	cmd.Flags().BoolVar(&o.abort, "abort", false, "readers never get its records")
+	return cmd
+}
+
+func (a *app) endCommand(cmd *cobra.Command, o *ending) *cobra.Command {
+	cmd.RunE = command.Run(func(cmd *cobra.Command, _ []string) error {
+		if o.resolve && o.commit == o.abort {
+			return command.Usagef("say how it ends: either --commit or --abort")
+		}
+		return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.end(ctx, adm, *o) })
+	})
+	a.choose(cmd, &o.choice)
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be ended, but change nothing")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// ended is what became of a transaction.
+type ended struct {
+	*Transaction
+	Result  string `json:"result"`  // would-abort, would-commit, aborted, committed
+	Cluster string `json:"cluster"` // its profile and address
+}
+
+func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
+	t, err := a.target(ctx, adm, o)
+	if err != nil {
+		return err
+	}
+	verb, done, effect := "abort", "aborted", "Readers of committed records will never get what it wrote"
+	if o.commit {
+		verb, done, effect = "commit", "committed", "Readers of committed records will get what is left of it"
+	}
+	a.Talk("%s", t.head()+t.table())
+	if o.dryRun {
+		return a.printEnded(ended{t, "would-" + verb, a.Target})
+	}
+	if err := a.Confirm(o.yes, fmt.Sprintf("%s on %s, and that cannot be undone.", effect, a.Target)); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	defer cancel()
+	if !o.yes { // a person takes a while, and version 1 gives the next transaction the same producer epoch
+		again, err := a.target(ctx, adm, o)
+		if err != nil {
+			return err
+		}
+		if again.Producer != t.Producer || again.Epoch != t.Epoch || t.Coordinator >= 0 && again.Began != t.Began {
+			return fmt.Errorf("that transaction has ended meanwhile, and its producer has begun another: nothing was changed")
+		}
+	}
+	if err := a.decide(ctx, t, o.commit); err != nil {
+		return fmt.Errorf("%s %s: %w", verb, o.choice, err)
+	}
+	a.awaitMarkers(ctx, adm, t)
+	return a.printEnded(ended{t, done, a.Target})
+}
+
+func (a *app) printEnded(e ended) error {
+	return a.Print(command.Listing{Value: e, Text: func(bool) error {
+		_, err := fmt.Fprintf(a.Streams.Out, "%s: %s on %s\n", e.Name(), e.Result, e.Cluster)
+		return err
+	}})
+}
+
+// target is the one transaction that the command line means, if it can be ended in that way.
+func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*Transaction, error) {
+	f, err := a.find(ctx, adm, o.choice)
+	if err != nil {
+		return nil, err
+	}
+	fits := slices.DeleteFunc(slices.Clone(f.List), func(t *Transaction) bool {
+		return o.resolve && !t.IsInDoubt() || !o.resolve && t.State != stateOngoing
+	})
+	switch {
+	case !f.ours && len(f.Missing) == 0:
+		return nil, fmt.Errorf("the brokers at %s are not Holdfast's: use their own tool to end a transaction", a.Target)
+	case !f.ours, o.resolve && len(f.Missing) > 0: // it may be in doubt in more partitions than are known
+		return nil, command.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")),
+			"`holdfast cluster health` says what is wrong. The command needs the rights Describe and Alter on the cluster.")
+	case len(fits) > 1:
+		return nil, command.WithFix(fmt.Errorf("%d transactions fit", len(fits)), "`%s` shows each, with the command that ends it.",
+			fits[0].named("txn describe", false))
+	case len(fits) == 0:
+		return nil, f.List[0].refusal(o.resolve, len(f.List) > 1)
+	case len(fits[0].Partitions) == 0:
+		return nil, fmt.Errorf("%s has joined no partition that this login may describe", o.choice)
+	}
+	return fits[0], nil
+}
+
+// refusal says why it cannot be aborted, or resolved.
+func (t *Transaction) refusal(resolve, several bool) error {
+	why := fmt.Sprintf("is not open (%s)", t.State)
+	switch {
+	case resolve:
+		why = fmt.Sprintf("is not in doubt (%s)", t.State)
+	case t.IsInDoubt():
+		why = "is in doubt, and may have been committed"
+	case t.State == statePrepareCommit:
+		why = "cannot be aborted, because its commit is decided; markers are outstanding for " + t.where()
+	case t.State == statePrepareAbort:
+		why = "is being aborted already; markers are outstanding for " + t.where()
+	}
+	return command.WithFix(fmt.Errorf("transaction %s %s", t.Name(), why), "%s", t.advice(several))
+}
+
+// decide has the coordinator end it, and then each leader that has it in doubt.
+func (a *app) decide(ctx context.Context, t *Transaction, commit bool) error {
+	if t.Coordinator >= 0 {
+		if err := a.writeMarker(ctx, t.Coordinator, t, t.Partitions[0], commit); err != nil {
+			return err
+		}
+	}
+	for _, p := range t.Partitions {
+		if p.Doubt == "" {
+			continue
+		}
+		err := a.writeMarker(ctx, p.Leader, t, p, commit)
+		if t.Coordinator >= 0 && errors.Is(err, kerr.InvalidTxnState) {
+			continue // the coordinator's own marker was faster
+		}
+		if err != nil {
+			return command.WithFix(fmt.Errorf("topic %s partition %d: %w", p.Topic, p.Partition, err),
+				"Other partitions may have their markers: repeat the command with the same choice.")
+		}
+	}
+	return nil
+}
+
+func (a *app) writeMarker(ctx context.Context, broker int32, t *Transaction, p *Partition, commit bool) error {
+	m := kmsg.NewWriteTxnMarkersRequestMarker()
+	m.ProducerID, m.ProducerEpoch, m.Committed, m.CoordinatorEpoch = t.Producer, t.Epoch, commit, -1
+	m.Topics = []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: p.Topic, Partitions: []int32{p.Partition}}}
+	q := kmsg.NewPtrWriteTxnMarkersRequest()
+	q.Markers = append(q.Markers, m)
+	answer, err := q.RequestWith(ctx, a.Client.Broker(int(broker)))
+	if err != nil {
+		return fmt.Errorf("broker %d has not answered, and may have done it: %w", broker, err)
+	}
+	if len(answer.Markers) != 1 || len(answer.Markers[0].Topics) != 1 || len(answer.Markers[0].Topics[0].Partitions) != 1 {
+		return fmt.Errorf("the answer of broker %d lacks the partition", broker)
+	}
+	code := kerr.TypedErrorForCode(answer.Markers[0].Topics[0].Partitions[0].ErrorCode)
+	if code == nil {
+		return nil
+	}
+	message := ""
+	answer.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == wire.MessageTag {
+			message = (&kbin.Reader{Src: value}).CompactString()
+		}
+	})
+	return &refused{code, command.Detailed(code, message)}
+}
+
+// refused is an error code in the broker's words.
+type refused struct {
+	code error
+	text string
+}
+
+func (r *refused) Error() string { return r.text }
+func (r *refused) Unwrap() error { return r.code }
+
+// markersMax is how long a command waits for the markers of what it has decided.
+const markersMax = 5 * time.Second
+
+// awaitMarkers returns when readers go on, or says that they do not yet.
+func (a *app) awaitMarkers(ctx context.Context, adm *kadm.Client, t *Transaction) {
+	if a.Silence != nil {
+		a.Silence.Stop()
+	}
+	for began := a.Streams.Clock.Now(); ; {
+		f, err := surveyOf(ctx, a.App, adm, choice{id: t.ID, producer: t.Producer, epoch: t.Epoch})
+		if err == nil && len(f.Missing) == 0 && !slices.ContainsFunc(f.List, func(t *Transaction) bool { return !t.isFinished() }) {
+			return
+		}
+		if a.Streams.Clock.Since(began) > markersMax || !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+			a.Talk("it is decided, but some markers may be outstanding: `%s` shows them", t.named("txn describe", false))
+			return
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package transactions
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// The states of a transaction. All but the last two have Kafka's names.
+const (
+	stateOngoing       = "Ongoing"
+	statePrepareCommit = "PrepareCommit"
+	statePrepareAbort  = "PrepareAbort"
+	stateInDoubt       = "InDoubt" // only an operator can end it
+	stateUnknown       = "Unknown" // it is open in a partition, and no coordinator has named it
+)
+
+// unfinished are the states in which a transaction may hold readers back.
+var unfinished = []string{stateOngoing, statePrepareCommit, statePrepareAbort, "PrepareEpochFence"}
+
+// Findings are the transactions of a cluster, the oldest first.
+type Findings struct {
+	List []*Transaction
+	// Missing says who has not answered, each as a sentence. The list may lack something then.
+	Missing []string
+	// ours says that some broker has answered as only Holdfast's do.
+	ours bool
+}
+
+// Survey finds the transactions that are unfinished.
+func Survey(ctx context.Context, a *connect.App, adm *kadm.Client) (*Findings, error) {
+	return survey(ctx, a, adm, func(f *Findings) ([]string, error) { return f.listed(ctx, adm, nil, unfinished) })
+}
+
+// surveyOf finds those of a choice, also an id that is idle.
+func surveyOf(ctx context.Context, a *connect.App, adm *kadm.Client, c choice) (*Findings, error) {
+	f, err := survey(ctx, a, adm, func(f *Findings) ([]string, error) {
+		if c.id != "" {
+			return []string{c.id}, nil
+		}
+		return f.listed(ctx, adm, []int64{c.producer}, nil)
+	})
+	if err != nil {
+		return nil, err
+	}
+	// A leader that has taken over knows the producer of a transaction, but not its id.
+	for _, t := range f.List {
+		sameProducer := func(named *Transaction) bool { return named.ID != "" && named.Producer == t.Producer }
+		if at := slices.IndexFunc(f.List, sameProducer); t.ID == "" && at >= 0 {
+			t.ID = f.List[at].ID
+		}
+	}
+	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool { return !c.takes(t) })
+	return f, nil
+}
+
+// survey asks the leaders first: what ends meanwhile is then young, and can be told from what no coordinator knows.
+func survey(ctx context.Context, a *connect.App, adm *kadm.Client, choose func(*Findings) ([]string, error)) (*Findings, error) {
+	m, err := adm.Metadata(ctx, kafka.TransactionsTopic)
+	if err != nil {
+		return nil, err
+	}
+	f := &Findings{}
+	coordinators := m.Topics[kafka.TransactionsTopic]
+	reports := f.reports(ctx, a, adm, m.Brokers)
+	if f.ours && errors.Is(coordinators.Err, kerr.UnknownTopicOrPartition) {
+		return f, nil // there has never been a transaction, and a question about one would create the topic
+	}
+	var offline []int32
+	for _, p := range coordinators.Partitions.Sorted() {
+		if p.Leader < 0 {
+			offline = append(offline, p.Partition)
+		}
+	}
+	if len(offline) > 0 {
+		f.miss("%d partition(s) of %s have no leader", len(offline), kafka.TransactionsTopic)
+	}
+	ids, err := choose(f)
+	if err != nil {
+		return nil, err
+	}
+	described, err := f.described(ctx, adm, ids)
+	if err != nil {
+		return nil, err
+	}
+	f.List = merge(described, reports, a.Streams.Clock.Now())
+	return f, nil
+}
+
+func (f *Findings) miss(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(f.Missing, text) {
+		f.Missing = append(f.Missing, text)
+	}
+}
+
+// partly notes the brokers whose answers are missing. The error is one that leaves nothing to show.
+func (f *Findings) partly(err error) error {
+	some, ok := errors.AsType[*kadm.ShardErrors](err)
+	if !ok {
+		return err
+	}
+	for _, e := range some.Errs {
+		f.miss("a coordinator has not answered: %v", e.Err)
+	}
+	return nil
+}
+
+func (f *Findings) listed(ctx context.Context, adm *kadm.Client, producers []int64, states []string) ([]string, error) {
+	listed, err := adm.ListTransactions(ctx, producers, states)
+	return listed.TransactionalIDs(), f.partly(err)
+}
+
+// idsAtOnce is how many ids one request describes.
+const idsAtOnce = 5_000
+
+func (f *Findings) described(ctx context.Context, adm *kadm.Client, ids []string) (list []kadm.DescribedTransaction, err error) {
+	for some := range slices.Chunk(ids, idsAtOnce) {
+		described, err := adm.DescribeTransactions(ctx, some...)
+		if err := f.partly(err); err != nil {
+			return nil, err
+		}
+		for _, t := range described {
+			switch {
+			case t.Err == nil:
+				list = append(list, t)
+			case !errors.Is(t.Err, kerr.TransactionalIDNotFound):
+				f.miss("a coordinator has not answered: %v", t.Err)
+			}
+		}
+	}
+	return list, nil
+}
+
+// reports are those of the brokers that are Holdfast's.
+func (f *Findings) reports(ctx context.Context, a *connect.App, adm *kadm.Client, brokers kadm.BrokerDetails) []admin.TransactionStatus {
+	var list []admin.TransactionStatus
+	connect.AskDoors(ctx, a.Doors(ctx, adm, brokers), admin.TransactionsRoute, func(d connect.Door, body []byte, why string) {
+		var s admin.TransactionStatus
+		if why == "" && json.Unmarshal(body, &s) != nil {
+			why = "its report cannot be read"
+		}
+		if why != "" {
+			f.miss("broker %d has not said what is open or in doubt in its partitions: %s", d.Broker, command.Clean(why))
+			return
+		}
+		if s.Hidden > 0 {
+			f.miss("broker %d has left out %d of its youngest transactions", d.Broker, s.Hidden)
+		}
+		f.ours, list = true, append(list, s)
+	})
+	slices.Sort(f.Missing)
+	return list
+}

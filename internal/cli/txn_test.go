@@ -1,0 +1,190 @@
+//go:build unix
+
+package cli_test
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// txnBroker is a broker on which command lines are run.
+type txnBroker struct {
+	t       *testing.T
+	address string
+}
+
+func startTxnBroker(t *testing.T) txnBroker {
+	cmd, address := brokerProcess(t, filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "--set", "transaction.state.log.num.partitions=2")
+	t.Cleanup(func() { end(t, cmd) })
+	return txnBroker{t, address}
+}
+
+func (b txnBroker) run(input, line string) result {
+	b.t.Helper()
+	return hf(b.t, input, append(strings.Fields(line), "-b", b.address)...)
+}
+
+// wantCommitted reads a topic to its end.
+func (b txnBroker) wantCommitted(topic, want string) {
+	b.t.Helper()
+	if got := b.run("", "consume "+topic+` --read-committed -o :end -f %v\n`).want(b.t, 0).out; got != want {
+		b.t.Errorf("committed in %s: %q, want %q", topic, got, want)
+	}
+}
+
+// settle waits for the markers of what has been decided.
+func (b txnBroker) settle() {
+	b.t.Helper()
+	await(b.t, "no transaction is ending", func() bool { return !strings.Contains(b.run("", "txn list").out, "Prepare") })
+}
+
+// open begins a transaction with one record, and leaves it open.
+func (b txnBroker) open(id, topic, value string) *kgo.Client {
+	b.t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.address), kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute))
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	b.t.Cleanup(cl.Close)
+	if _, _, err := cl.ProducerID(b.t.Context()); err != nil { // the client learns of version 2
+		b.t.Fatal(err)
+	}
+	if err := cl.BeginTransaction(); err != nil {
+		b.t.Fatal(err)
+	}
+	if err := cl.ProduceSync(b.t.Context(), &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr(); err != nil {
+		b.t.Fatal(err)
+	}
+	return cl
+}
+
+func TestTxn_AnOperatorFindsAndEndsOne(t *testing.T) {
+	t.Parallel()
+	b := startTxnBroker(t)
+	b.run("", "topic create t -p 1").want(t, 0)
+	b.run("", "txn list").want(t, 0, "TRANSACTIONAL-ID")
+	b.run("", "txn describe nobody").want(t, 1, "TRANSACTIONAL_ID_NOT_FOUND", "txn list --all")
+	b.run("plain\n", "produce t").want(t, 0)
+	b.run("", "group seek g --topic t --to start --execute").want(t, 0)
+	stalled := b.open("stalled", "t", "never")
+	b.run("later\n", "produce t").want(t, 0)
+
+	b.run("", "txn list").want(t, 0, "stalled", "Ongoing", "10m0s", "t-0")
+	b.run("", "txn describe stalled").want(t, 0, "transaction version 2", "holdfast txn abort stalled")
+	b.run("", "group describe g").want(t, 0, "Lag:             3 record(s)", "Stable lag:      1 record(s)",
+		"Held back by:    transaction stalled (Ongoing) for ", "STABLE-LAG")
+	b.run("", "group seek g --to end").want(t, 0, "a transaction has been open since offset 1")
+	b.run("", "consume t --read-committed -o :end").want(t, 0, "is read up to offset 1")
+	b.wantCommitted("t", "plain\n")
+	b.run("", "topic trim t -o 2 --yes").want(t, 1, "an open transaction begins at offset 1")
+	b.run("", "topic trim t -o end --dry-run").want(t, 0, "keeps offsets 1 and later", "offsets 0 to 1")
+
+	b.run("", "txn resolve stalled").want(t, 2, "either --commit or --abort")
+	b.run("", "txn resolve stalled --commit --yes").want(t, 1, "is not in doubt")
+	b.run("", "txn abort stalled").want(t, 2, "--yes")
+	b.run("", "txn abort stalled --dry-run").want(t, 0, "stalled: would-abort")
+	b.wantCommitted("t", "plain\n")
+	b.run("", "txn abort stalled --yes").want(t, 0, "stalled: aborted")
+	b.settle()
+	b.wantCommitted("t", "plain\nlater\n")
+	if err := stalled.EndTransaction(t.Context(), kgo.TryCommit); err == nil {
+		t.Error("the producer has committed what was aborted")
+	}
+	b.run("", "txn abort stalled --yes").want(t, 1, "is not open")
+	b.run("", "txn list --all").want(t, 0, "stalled", "CompleteAbort")
+
+	b.run("", "group seek g --to 3 --execute").want(t, 0) // only the marker is left
+	b.run("", "group describe g").want(t, 0, "Lag:             0 record(s), 0s behind")
+}
+
+func TestProduceTransaction_WritesAllOrNothing(t *testing.T) {
+	t.Parallel()
+	b := startTxnBroker(t)
+	b.run("", "topic create t -p 1 --set max.message.bytes=1000").want(t, 0)
+	b.run("a\nb\n", "produce t --transaction").want(t, 0, "acknowledged=2 failed=0 unknown=0")
+	b.run("", "produce t --transaction").want(t, 0, "acknowledged=0 failed=0 unknown=0")
+	b.run("{\"value\":\"c\"}\nnonsense\n", "produce t --transaction -f jsonl").want(t, 1, "nothing was committed", "acknowledged=0 failed=1")
+	b.run("d\n"+strings.Repeat("x", 2000)+"\n", "produce t --transaction").want(t, 1, "MESSAGE_TOO_LARGE", "acknowledged=0 failed=2")
+	b.run("e\n", "produce t --transaction --transaction-timeout 1h").want(t, 1, "transaction.max.timeout.ms")
+	for _, flags := range []string{"--transaction --acks 1", "--transaction --unacked-file f", "--transactional-id x"} {
+		b.run("e\n", "produce t "+flags).want(t, 2, "--transaction")
+	}
+
+	// Ctrl-C also ends the program that feeds produce, and its end of file may come first.
+	in, feed := io.Pipe()
+	c, code := newCall(""), make(chan int)
+	c.in = in
+	go func() { code <- c.run(t, "produce", "t", "--transaction", "-b", b.address) }()
+	if _, err := io.WriteString(feed, "interrupted\n"); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the record is written", func() bool { return strings.Contains(b.run("", "consume t -o :end").out, "interrupted") })
+	c.interrupts <- os.Interrupt
+	feed.CloseWithError(io.EOF)
+	result{<-code, "", c.err.String()}.want(t, 1, "interrupted", "nothing was committed")
+
+	b.open("killed", "t", "half") // as kill -9 leaves it
+	b.run("f\n", "produce t --transaction --transactional-id killed").want(t, 0)
+	b.settle()
+	b.wantCommitted("t", "a\nb\nf\n")
+
+	// The last offset before the last stable one is aborted, and its marker lies behind the open transaction.
+	aborted := b.open("aborted", "t", "g")
+	b.open("open", "t", "h")
+	if err := aborted.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
+		t.Fatal(err)
+	}
+	b.settle()
+	b.wantCommitted("t", "a\nb\nf\n")
+}
+
+// A commit whose first answer was lost may have succeeded, whatever its repetition is told.
+func TestProduceTransaction_NeverCallsAnUnknownCommitAborted(t *testing.T) {
+	t.Parallel()
+	for lost, want := range map[int]result{0: {code: 1, err: "failed=1 unknown=0"}, 1: {code: 11, err: "failed=0 unknown=1"}} {
+		c, address := fake(t, "t")
+		seen := 0
+		c.ControlKey(kmsg.EndTxn.Int16(), func(q kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			if seen++; seen <= lost {
+				return nil, io.ErrClosedPipe, true
+			}
+			answer := q.ResponseKind().(*kmsg.EndTxnResponse)
+			answer.ErrorCode = kerr.ProducerFenced.Code
+			return answer, nil, true
+		})
+		hf(t, "a\n", "produce", "t", "--transaction", "-b", address).want(t, want.code, want.err)
+	}
+}
+
+func TestTxn_EndsNothingOnOtherBrokers(t *testing.T) {
+	t.Parallel()
+	_, address := fake(t, "t")
+	b := txnBroker{t, address}
+	b.open("theirs", "t", "x")
+	b.run("", "txn list").want(t, 0, "theirs", "Ongoing")
+	b.run("", "txn abort theirs --yes").want(t, 1, "not Holdfast's")
+}
+
+func TestGroupConfig_IsSetAndShown(t *testing.T) {
+	t.Parallel()
+	b := startTxnBroker(t)
+	b.run("", "group config get g").want(t, 0, "45000  default")
+	b.run("", "group config set g consumer.session.timeout.ms=1").want(t, 1, "expected 45000 to 60000")
+	b.run("", "group config set g consumer.session.timeout.ms=50000 --dry-run").want(t, 0, "nothing was changed")
+	b.run("", "group config set h consumer.session.timeout.ms=60000").want(t, 0)
+	if r := b.run("", "group config get").want(t, 0, "60000  group"); strings.Contains(r.out, "50000") {
+		t.Errorf("a dry run has set something:\n%s", r.out)
+	}
+	b.run("", "group config set h --delete consumer.session.timeout").want(t, 2, "expected consumer.session.timeout.ms")
+	b.run("", "group config set h --delete consumer.session.timeout.ms").want(t, 0)
+	b.run("", "group config get h").want(t, 0, "45000  default")
+}
