@@ -32,7 +32,7 @@ func (q endRequest) try(o *operation, e *entry) kafka.ErrorCode {
 	}
 	// A client of version 2 aborts whenever it is not sure what has arrived, and needs a new epoch even if nothing has.
 	wantsEpoch := q.step == aborted && q.Version >= endTakesEpoch
-	if q.producer == e.last.of {
+	if q.producer == e.last.of && q.producer != nobody {
 		switch {
 		case wantsEpoch && q.producer == e.producer: // what is remembered was of version 1
 		case wantsEpoch && e.last.step == interrupted && e.trust == whole:

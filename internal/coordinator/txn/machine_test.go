@@ -104,10 +104,12 @@ func TestInitProducerID_FencesAndLetsAProducerRaiseItsOwnEpoch(t *testing.T) {
 	old := d.start("a")
 	d.add("a", old, part(0))
 	d.want("a new instance", second(d.initWith(5, initOf("a", nobody, minute))), parked)
+	init := d.calls
+	d.want("an abort without a producer", second(d.end(5, "a", nobody, false)), kafka.ErrInvalidProducerIDMapping)
 	if k := d.deliver(); len(k) != 1 || k[0].Commit || k[0].MarkerEpoch != old.Epoch+1 || k[0].Cause != ByFencing {
 		t.Fatalf("markers %+v", k)
 	}
-	p, code := outcomeOf(d.replies[d.calls].Response)
+	p, code := outcomeOf(d.replies[init].Response)
 	d.want("after the markers", code, ok)
 	d.want("the old one, version 4", second(d.initWith(4, initOf("a", old, minute))), kafka.ErrProducerFenced)
 	d.want("the old one, version 3", second(d.initWith(3, initOf("a", old, minute))), kafka.ErrInvalidProducerEpoch)
@@ -347,8 +349,10 @@ func TestList_Filters(t *testing.T) {
 		f, unknown, code := NewFilter(&q)
 		d.want(want, code, ok)
 		got := ""
-		for _, each := range d.at().List(f).Value {
-			got += each.TransactionalID + " "
+		for _, each := range d.at().List(f.WithoutPattern()).Value {
+			if f.Matches(each.TransactionalID) {
+				got += each.TransactionalID + " "
+			}
 		}
 		if got += fmt.Sprint(unknown); got != want {
 			t.Errorf("%q, want %q", got, want)

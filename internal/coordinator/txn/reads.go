@@ -143,7 +143,18 @@ func (f Filter) selects(e *entry, wall kafka.Timestamp) bool {
 	case f.longer != nil && (e.state.idle() || wall-e.began <= *f.longer):
 		return false
 	}
-	return f.pattern == nil || f.pattern.MatchString(e.id)
+	return f.Matches(e.id)
+}
+
+// WithoutPattern is the rest of f. A pattern can take long, so whoever holds up a machine lists by this, and asks Matches later.
+func (f Filter) WithoutPattern() Filter {
+	f.pattern = nil
+	return f
+}
+
+// Matches reports whether the pattern selects an id.
+func (f Filter) Matches(transactionalID string) bool {
+	return f.pattern == nil || f.pattern.MatchString(transactionalID)
 }
 
 // List describes the ids that f selects, by name.
