@@ -62,13 +62,16 @@ func (n *node) median(from kafka.BrokerID, reading walltime.Reading) *walltime.M
 }
 
 // askTime is what a start does before it opens logs: it hears another broker's time, which counts until there is a median.
-func (n *node) askTime() {
+// It reports false where a clock is behind and nobody is there to ask. A real start waits for a session, and then warns that
+// it goes by its own clock: what it dates so may expire early, and nobody promises otherwise.
+func (n *node) askTime() bool {
 	for _, m := range n.w.nodes {
 		if m != n && m.running && n.w.plan.isOperated() {
 			n.time.HeardOne(m.time.Stamp(m.clock.Now()), n.clock.Now())
-			return
+			return true
 		}
 	}
+	return n.skew >= 0 || !n.w.plan.isOperated()
 }
 
 // expire is a pass of retention: it fixes the time, finds what is due, has the settings confirmed, and deletes.

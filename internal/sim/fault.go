@@ -117,6 +117,7 @@ func (w *World) choose() plan {
 	}
 	if p.transactional = p.has(transacting); p.transactional { // these have more to do in the same number of events
 		p.writeEvery, p.faultMin, p.faultMax = 3*p.writeEvery, p.faultMin/2, p.faultMax/2
+		p.segmentBytes = min(p.segmentBytes, 8<<10) // so that transactions reach across segments
 	}
 	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
 		return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name) ||

@@ -111,7 +111,10 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 	if n.damage.StayClosed(n.id, id, state) {
 		return nil
 	}
-	n.askTime()
+	if !n.askTime() {
+		n.after(200*time.Millisecond, n.heard)
+		return nil
+	}
 	l, report, err := n.dir.OpenLog(t.Name, id, logConfig(settings))
 	if err != nil {
 		n.w.note("%s-%d does not open: %v", n, id.Partition, err)
