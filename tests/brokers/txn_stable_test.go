@@ -1,0 +1,144 @@
+package brokers_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// served is what one replica answers a read_committed consumer that begins at offset 0.
+type served struct {
+	code              kafka.ErrorCode
+	stable, high, end int64 // end: of the records
+	aborted           int
+}
+
+// servedBy asks a leader or a follower, as a consumer in its rack does.
+func (f *txnFlock) servedBy(b *box, id kadm.TopicID, topic string) (s served) {
+	f.t.Helper()
+	q, in := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	in.PartitionMaxBytes = 1 << 20
+	q.IsolationLevel, q.Rack, q.MaxBytes, q.SessionEpoch = 1, "here", 1<<20, -1
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{in}}}
+	answer, err := f.admin.Broker(int(b.id)).Request(f.t.Context(), q)
+	if err != nil {
+		f.t.Fatalf("fetch from broker %d: %v", b.id, err)
+	}
+	p := answer.(*kmsg.FetchResponse).Topics[0].Partitions[0]
+	s = served{code: kafka.ErrorCode(p.ErrorCode), stable: p.LastStableOffset, high: p.HighWatermark, aborted: len(p.AbortedTransactions)}
+	for rest := p.RecordBatches; len(rest) > 0; {
+		h, err := record.ParseHeader(rest)
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		s.end, rest = int64(h.End()), rest[h.Size():]
+	}
+	return s
+}
+
+// TestTransactions_AMarkerCountsOnceItIsCommitted: a follower with a slow disk keeps an abort marker above the high watermark.
+// The leader and the other follower have it, and serve nothing of its transaction; nor does that follower once it leads.
+func TestTransactions_AMarkerCountsOnceItIsCommitted(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, version int) {
+		f := newTxnFlock(t, version, 4)
+		f.begin()
+		p := f.producer("shop", kgo.TransactionTimeout(time.Minute))
+		if _, _, err := p.ProducerID(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		m, err := metadata(f.admin, kafka.TransactionsTopic)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ids := m.Topics[kafka.TransactionsTopic].Partitions[0].Replicas
+		leader, next := f.boxes[ids[1]-1], f.boxes[ids[2]-1]
+		slow := f.boxes[slices.IndexFunc(f.boxes, func(b *box) bool { return !slices.Contains(ids, int32(b.id)) })]
+		f.createOn(f.admin, "a", 1, "2", int32(leader.id), int32(next.id), int32(slow.id))
+		p.commit("1", "a")
+		p.open("aborted", "a")
+		if m, err = metadata(f.admin, "a"); err != nil {
+			t.Fatal(err)
+		}
+		wantServed := func(want served, boxes ...*box) {
+			t.Helper()
+			<-time.After(100 * time.Millisecond) // followers hear of the high watermark
+			for _, b := range boxes {
+				if got := f.servedBy(b, m.Topics["a"].ID, "a"); got != want {
+					t.Errorf("broker %d serves %+v, want %+v", b.id, got, want)
+				}
+			}
+		}
+		wantServed(served{stable: 2, high: 3, end: 2}, leader, next, slow)
+
+		slow.ground.Disk.SetLatency(slow.ground.Clock, func(op vfs.Op, name string, _ int) time.Duration {
+			if op == vfs.OpWrite && name == dataDir+"/holdfast.journal" {
+				return 3 * time.Second
+			}
+			return 0
+		})
+		p.mustEnd(kgo.TryAbort)
+		wantServed(served{stable: 2, high: 3, end: 2}, leader, next, slow)
+		leader.kill(1)
+		f.within(2*time.Second, "the follower leads", func() bool { return f.leader(f.admin, "a", 0) == next })
+		wantServed(served{stable: 2, high: 3, end: 2}, next, slow)
+
+		slow.ground.Disk.SetLatency(slow.ground.Clock, nil)
+		f.within(20*time.Second, "the transaction completes", func() bool { return f.describe("shop").State == "CompleteAbort" })
+		wantServed(served{stable: 5, high: 5, end: 5, aborted: 1}, next, slow) // each leader has written a marker
+		f.wantCommitted([]string{"1"}, "a")
+	})
+}
+
+// TestTransactions_APowerCutTakesAMarkerFromThePageCache: the only copy has an aborted record and not its marker. The producer's
+// next transaction does not commit that record, and no operator is needed.
+func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, version int) {
+		f := newTxnFlock(t, version, 1)
+		f.begin()
+		mode := "page-cache"
+		if _, err := kadm.NewClient(f.admin).CreateTopic(t.Context(), 1, 1, map[string]*string{"durability": &mode}, "a"); err != nil {
+			t.Fatal(err)
+		}
+		p, b := f.producer("shop", kgo.TransactionTimeout(5*time.Minute)), f.boxes[0]
+		p.open("aborted", "a")
+		if err := b.stop(); err != nil { // which syncs the record
+			t.Fatal(err)
+		}
+		f.startAll()
+		f.within(5*time.Second, "the coordinator has loaded", func() bool {
+			all, err := kadm.NewClient(f.admin).DescribeTransactions(t.Context(), "shop")
+			return err == nil && all["shop"].State == "Ongoing"
+		})
+		p.mustEnd(kgo.TryAbort)
+		f.wantCommitted(nil, "a")
+		<-time.After(5 * time.Second) // the coordinator notes that the transaction is complete
+		next := *b.ground
+		next.Disk = b.ground.Disk.CrashWith(vfs.CrashOptions{Kind: vfs.CrashDrop})
+		next.FS, next.Rand = next.Disk, env.NewSeededRand(1)
+		b.end(&next)
+		f.startAll()
+		f.within(5*time.Second, "the transaction is open again", func() bool {
+			stable, high := f.ends("a")
+			return stable == 0 && high == 1
+		})
+		if err := errors.Join(p.BeginTransaction(), p.send("2", "a")); version == 1 && errors.Is(err, kerr.InvalidProducerEpoch) {
+			f.producer("shop").commit("2", "a") // the coordinator could not tell the two transactions apart, and has aborted
+		} else if err != nil {
+			t.Fatal(err)
+		} else {
+			p.mustEnd(kgo.TryCommit)
+		}
+		f.wantCommitted([]string{"2"}, "a")
+	})
+}
