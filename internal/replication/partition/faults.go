@@ -31,6 +31,10 @@ type Faults struct {
 	// ForgetReaped lets a follower go on that has missed tombstones. InheritNothing has it forget
 	// that its leader had removed some.
 	ForgetReaped, InheritNothing bool
+	// MarkersNeedSpace refuses markers on a full disk, CopiesNeedSpace has a follower refuse what comes before them.
+	MarkersNeedSpace, CopiesNeedSpace bool
+	// AwaitsHighWatermark has a read_committed fetch wait for the high watermark. TrimsOpen deletes records of open transactions.
+	AwaitsHighWatermark, TrimsOpen bool
 }
 
 // bendProgressLocked has planted faults edit what a follower reports.

@@ -60,7 +60,7 @@ func (t Transactions) Resolve(id kafka.ProducerID, first kafka.Offset, commit bo
 
 func (t Transactions) writeLocked(m producer.Marker, w *purgatory.Waiter, a *after) Ending {
 	p := t.p
-	if refusal, ok := p.admitLocked(true, true); !ok {
+	if refusal, ok := p.admitLocked(true, !p.planted.Plants(p.planted.MarkersNeedSpace)); !ok {
 		return Ending{Code: refusal.Code}
 	}
 	at, marker := p.clock.Now(), record.EndTxn{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}

@@ -276,10 +276,13 @@ func (p *Partition) Await(wait Await, w *purgatory.Waiter) bool {
 	defer p.mu.Unlock()
 	role, high := p.mu.role, p.highLocked()
 	nothingNew := wait.DataOnly || high <= wait.HighWatermark
+	if wait.Committed && !p.planted.Plants(p.planted.AwaitsHighWatermark) {
+		high = lastStableLocked(p)
+	}
 	switch {
 	case role != leads && !(role == follows && wait.FromFollower && wait.Replica == kafka.NoBroker):
 		return false
-	case wait.Replica == kafka.NoBroker && (high <= wait.From || wait.Committed && lastStableLocked(p) <= wait.From):
+	case wait.Replica == kafka.NoBroker && high <= wait.From:
 		p.mu.readers.Add(w)
 		return true
 	case wait.Replica != kafka.NoBroker && p.log.End() <= wait.From && nothingNew:

@@ -111,7 +111,8 @@ func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (pr
 		return term.Check(table, *r.Claim, h, 0)
 	}
 	verdict, err := term.Check(table, *r.Claim, h, t.p.oldProducers)
-	if errors.Is(err, kafka.ErrOutOfOrderSequenceNumber) && table.MayHaveMissed(h, t.p.log.Told().Used) {
+	if errors.Is(err, kafka.ErrOutOfOrderSequenceNumber) &&
+		(table.MayHaveMissed(h, t.p.log.Told().Used) || table.HasOnlyMarkers(h, t.p.oldProducers)) {
 		return verdict, nil
 	}
 	return verdict, err
@@ -123,7 +124,7 @@ func (t Transactions) copiesIntoReserve() bool {
 	p := t.p
 	transactional := p.topic == kafka.TransactionsTopic || p.log.Producers().HadTransactions() ||
 		slices.ContainsFunc(p.received, func(h record.Header) bool { return h.Attributes.Transactional() })
-	return transactional && datadir.HasRoomToEnd(p.storage)
+	return transactional && datadir.HasRoomToEnd(p.storage) && !p.planted.Plants(p.planted.CopiesNeedSpace)
 }
 
 // lastStableLocked is where those stop who read committed records only.

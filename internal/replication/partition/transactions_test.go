@@ -78,10 +78,39 @@ func (n *node) wantCommitted(end kafka.Offset, aborted ...log.Aborted) {
 	}
 }
 
+// remake gives a node without a role another partition on its log.
+func (n *node) remake(storage partition.Storage, faults partition.Faults) {
+	n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: n.Log(), Storage: storage,
+		Clock: n.c.clock, Config: &n.c.settings, Faults: faults})
+}
+
+// refuting runs a scenario, which has to pass, and to fail with each of the faults.
+func refuting(t *testing.T, scenario func(tester, partition.Faults), faults ...partition.Faults) {
+	scenario(t, partition.Faults{})
+	for _, f := range faults {
+		v := &verdict{T: t}
+		func() {
+			defer func() {
+				if x := recover(); x != nil && x != (ended{}) {
+					panic(x)
+				}
+			}()
+			scenario(v, f)
+		}()
+		for _, cleanup := range v.cleanups {
+			cleanup()
+		}
+		if v.found == "" {
+			t.Errorf("the scenario passes with %+v", f)
+		}
+	}
+}
+
 // openTxn returns A and B with an open transaction at offset 1, between two plain records. All of it is committed.
-func openTxn(t *testing.T) (c *cluster, a, b *node) {
+func openTxn(t tester, faults partition.Faults) (c *cluster, a, b *node) {
 	c = newCluster(t, "AB", 1)
 	a, b = c.nodes[0], c.nodes[1]
+	a.remake(a.gate, faults)
 	c.elect(a, a, b)
 	a.produce("before")
 	w := a.produceIn(txnOf(1), 0, "in")
@@ -93,10 +122,14 @@ func openTxn(t *testing.T) (c *cluster, a, b *node) {
 }
 
 func TestTransaction_IsReadOnlyBehindItsCommittedMarker(t *testing.T) {
-	c, a, b := openTxn(t)
+	refuting(t, readBehindMarker, partition.Faults{AwaitsHighWatermark: true})
+}
+
+func readBehindMarker(t tester, faults partition.Faults) {
+	c, a, b := openTxn(t, faults)
 	reader := purgatory.New(1, func() {})
 	if !a.Await(partition.Await{From: 1, Replica: kafka.NoBroker, Committed: true}, reader) {
-		t.Error("a reader at the last stable offset cannot wait")
+		t.Errorf("a reader at the last stable offset cannot wait")
 	}
 	marker := a.end(txnOf(1), false)
 	b.fetch()
@@ -115,12 +148,12 @@ func TestTransaction_IsReadOnlyBehindItsCommittedMarker(t *testing.T) {
 		n.wantCommitted(4, log.Aborted{Producer: 7, First: 1})
 	}
 	if !reader.Done() {
-		t.Error("the reader still waits")
+		t.Errorf("the reader still waits")
 	}
 }
 
 func TestTransaction_ANewLeaderDoesNotTrustAMarkerAboveItsHighWatermark(t *testing.T) {
-	c, a, b := openTxn(t)
+	c, a, b := openTxn(t, partition.Faults{})
 	marker := a.end(txnOf(1), true)
 	b.fetch()
 	b.flush()
@@ -143,9 +176,9 @@ func TestTransaction_ANewLeaderDoesNotTrustAMarkerAboveItsHighWatermark(t *testi
 }
 
 func TestTransaction_AClaimEndsWithAMarkerAndWithTheLeaderEpoch(t *testing.T) {
-	c, a, _ := openTxn(t)
+	c, a, _ := openTxn(t, partition.Faults{})
 	if _, verify, _ := a.txns().Begin("id", 7, 0); verify {
-		t.Error("the second batch of a transaction is verified")
+		t.Errorf("the second batch of a transaction is verified")
 	}
 	late := a.request(a.claim(txnOf(1)), 1, "late")
 	a.end(txnOf(1), false)
@@ -164,7 +197,7 @@ func TestTransaction_AClaimEndsWithAMarkerAndWithTheLeaderEpoch(t *testing.T) {
 }
 
 func TestTransaction_TheBrokersOwnBatchesHaveNoSequences(t *testing.T) {
-	c, a, _ := openTxn(t)
+	c, a, _ := openTxn(t, partition.Faults{})
 	for want := range kafka.Offset(2) {
 		r := a.request(a.claim(txnOf(1)), 0, "in")
 		r.Own, r.Epoch = true, c.epoch
@@ -175,7 +208,11 @@ func TestTransaction_TheBrokersOwnBatchesHaveNoSequences(t *testing.T) {
 }
 
 func TestTransaction_HoldsATrimBack(t *testing.T) {
-	c, a, b := openTxn(t)
+	refuting(t, trimIntoTransaction, partition.Faults{TrimsOpen: true})
+}
+
+func trimIntoTransaction(t tester, faults partition.Faults) {
+	c, a, b := openTxn(t, faults)
 	if _, code := a.Trim(2); code != kafka.ErrRequestTimedOut || a.Log().Start() != 0 {
 		t.Errorf("a trim into the transaction: %v, and the log starts at %d", code, a.Log().Start())
 	}
@@ -203,19 +240,22 @@ func (s *short) Full() bool { return s.sixteenths < 16 }
 func (s *short) Space() (free, total int64) { return s.Wanted() / 5 * 4 * s.sixteenths / 16, 1 << 40 }
 
 func TestTransaction_EndsOnAFullDisk(t *testing.T) {
+	refuting(t, endOnAFullDisk, partition.Faults{MarkersNeedSpace: true}, partition.Faults{CopiesNeedSpace: true})
+}
+
+func endOnAFullDisk(t tester, faults partition.Faults) {
 	c := newCluster(t, "AB", 2)
 	a, b := c.nodes[0], c.nodes[1]
 	var disks []*short
 	for _, n := range c.nodes {
 		disks = append(disks, &short{n.gate, 16})
-		n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: n.Log(), Storage: disks[len(disks)-1],
-			Clock: c.clock, Config: &c.settings})
+		n.remake(disks[len(disks)-1], faults)
 	}
 	c.elect(a, a, b)
 	a.produce("plain")
 	disks[1].sixteenths = 13
 	if err := b.ask().arrive(); err == nil {
-		t.Error("a follower copies a plain topic into its reserve")
+		t.Errorf("a follower copies a plain topic into its reserve")
 	}
 	a.produceIn(txnOf(1), 0, "in")
 	disks[0].sixteenths = 11
@@ -228,12 +268,12 @@ func TestTransaction_EndsOnAFullDisk(t *testing.T) {
 	a.end(txnOf(2), false)
 	disks[1].sixteenths = 11
 	if err := b.ask().arrive(); err == nil {
-		t.Error("a follower copies past the quarter of its reserve")
+		t.Errorf("a follower copies past the quarter of its reserve")
 	}
 }
 
 func TestTransaction_ThatACutLogShowsAsOpenIsInDoubt(t *testing.T) {
-	c, a, b := openTxn(t)
+	c, a, b := openTxn(t, partition.Faults{})
 	c.elect(a)
 	c.forced = c.epoch + 1
 	c.elect(a)
@@ -259,4 +299,24 @@ func TestTransaction_ThatACutLogShowsAsOpenIsInDoubt(t *testing.T) {
 	b.end(txnOf(2), true)
 	c.catchUp(a)
 	b.wantCommitted(3, log.Aborted{Producer: 7, First: 1})
+}
+
+// A new copy begins at the log start, which Kafka Streams moves up to the last marker of its repartition topics.
+func TestTransaction_ASequenceGoesOnWhereOnlyAMarkerIsLeft(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a)
+	a.produceIn(txnOf(1), 0, "one")
+	a.end(txnOf(1), true)
+	a.flush()
+	a.DeleteRecords(1)
+	c.catchUp(b)
+	c.elect(b, b)
+	next := b.request(b.claim(txnOf(2)), 1, "two")
+	b.offer(next).want(kafka.ErrOutOfOrderSequenceNumber) // one before it may be under way
+	next.First = true
+	b.offer(next).want(waits)
+	gap := b.request(b.claim(txnOf(2)), 3, "four")
+	gap.First = true
+	b.offer(gap).want(kafka.ErrOutOfOrderSequenceNumber)
 }

@@ -54,7 +54,7 @@ func (p *Partition) trim(before kafka.Offset) (isr.Trim, kafka.ErrorCode) {
 		before = decided
 	case before < 0 || before > o.HighWatermark:
 		return isr.Trim{}, kafka.ErrOffsetOutOfRange
-	case before > decided: // it would commit records that nobody can read
+	case before > decided && !p.planted.Plants(p.planted.TrimsOpen): // it would commit records that nobody can read
 		return isr.Trim{}, kafka.ErrRequestTimedOut
 	}
 	if err := p.log.SetStart(before); err != nil {

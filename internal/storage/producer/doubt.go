@@ -4,13 +4,14 @@ import "holdfast/internal/protocol/kafka"
 
 // Why a leader finds by itself that a transaction is in doubt.
 const (
-	DoubtCut       = "a forced recovery cut the log while it was open, and its marker may be lost"
+	DoubtCut       = "the log lost its end while it was open, and its marker may be lost too"
+	DoubtGap       = "records were given up while it was open, and its marker may be among them"
 	DoubtOvertaken = "its coordinator has gone on to a later transaction"
 )
 
 // Doubt notes that the outcome of a producer's open transaction, which begins at first, is not known.
 // Nothing joins it then, and only its own marker or Resolve ends it. The first reason stays. An empty
-// one withdraws the doubt, unless the log was cut.
+// one withdraws the doubt, unless the log has lost records.
 func (m *Term) Doubt(t *Table, id kafka.ProducerID, first kafka.Offset, why string) {
 	if s := m.standingOf(t, id); s.open && s.first == first && (s.doubt == "" || why == "") {
 		s.doubt = why

@@ -144,6 +144,14 @@ func (t *Table) MayHaveMissed(h record.Header, compacted kafka.Offset) bool {
 	return follows && e.batches[e.count-1].lastOffset+1 < compacted
 }
 
+// HasOnlyMarkers reports whether all that the table has of a batch's epoch are markers, while it may have forgotten or missed the
+// producer's batches. A copy that begins at the log start may get the last marker and nothing before it. Without epochs for
+// each transaction, the producer's sequences go on.
+func (t *Table) HasOnlyMarkers(h record.Header, older kafka.ProducerID) bool {
+	e := t.get(h.ProducerID)
+	return e != nil && e.epoch == h.ProducerEpoch && e.count == 0 && (h.ProducerID <= t.forgotten || h.ProducerID < older)
+}
+
 // Apply reflects a data batch that is now in the log; h.BaseOffset is its place
 // there. now is our clock. Batches are applied in the order of the log; one
 // below End is reflected already and ignored. A batch without a producer only
@@ -196,6 +204,9 @@ func (t *Table) advance(h record.Header) bool {
 	t.end = h.End()
 	if h.IsFiller() || h.IsGap() { // nobody knows who wrote what was there
 		t.ForgetUnknown()
+	}
+	if t.txns != nil && h.IsGap() {
+		t.txns.gapEnd = h.End()
 	}
 	return h.HasProducer()
 }

@@ -123,8 +123,11 @@ func (m *Term) standingOf(t *Table, id kafka.ProducerID) standing {
 	if s.open {
 		s.first = s.e.txnFirst
 	}
-	if s.open && s.first < m.cutBelow {
+	switch {
+	case s.open && s.first < m.cutBelow:
 		s.doubt = DoubtCut
+	case s.open && s.first < t.txns.gapEnd:
+		s.doubt = DoubtGap
 	}
 	return s
 }

@@ -13,6 +13,8 @@ type transactions struct {
 	// ended are transactions whose markers may not be committed yet. Both offsets ascend: one that
 	// began later and ended earlier than another holds no reader back, and is left out.
 	ended []ended
+	// gapEnd is the end of the last gap. A transaction that is open since before it may have had its marker there.
+	gapEnd kafka.Offset
 }
 
 type opened struct {
@@ -64,7 +66,7 @@ func (x *transactions) clone() *transactions {
 	if x == nil {
 		return nil
 	}
-	return &transactions{open: slices.Clone(x.open), ended: slices.Clone(x.ended)}
+	return &transactions{open: slices.Clone(x.open), ended: slices.Clone(x.ended), gapEnd: x.gapEnd}
 }
 
 // noteTransaction records that the log has had a transaction.

@@ -104,3 +104,20 @@ func TestWindow_KeepsItsFirstVersionUntilATransaction(t *testing.T) {
 		t.Errorf("after a marker whose producer has expired: version %d", w[1])
 	}
 }
+
+// In version 1 the producer's next transaction would join it, and commit records that may be aborted.
+func TestTerm_ATransactionThatIsOpenAcrossAGapIsInDoubt(t *testing.T) {
+	table := producer.New()
+	add(table, inTxn(data(1, 0, 0, 1)), 0)
+	add(table, record.Header{Attributes: 0x20, ProducerID: -1, LastOffsetDelta: 4, Count: 1}, 0)
+	add(table, inTxn(data(2, 0, 0, 1)), 0)
+	table = load(string(table.Clone().EncodeWindow()))
+	term := producer.NewTerm(0, 0)
+	if open := term.Describe(table); len(open) != 2 || open[0].Doubt != producer.DoubtGap || open[1].Doubt != "" {
+		t.Errorf("open: %+v", open)
+	}
+	next := producer.Claim{Txn: producer.Txn{Producer: 1, Number: 2, Version: 1}}
+	if code := term.Admit(table, next, 1, 0); code != kafka.ErrConcurrentTransactions {
+		t.Errorf("a batch of the next transaction: %v", code)
+	}
+}

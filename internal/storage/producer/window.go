@@ -27,8 +27,9 @@ import (
 //	        timestamp      int64
 //
 // Version 2 is that of a log that has had a transaction. After the producers it has
-// the transactions whose markers may not have been committed yet:
+// the end of the last gap, and the transactions whose markers may not have been committed yet:
 //
+//	gap    int64, 0: there was none
 //	count  int32, then that many times, both offsets ascending:
 //	  first offset   int64
 //	  marker offset  int64
@@ -66,6 +67,7 @@ func (t *Table) EncodeWindow() []byte {
 	}
 	if t.txns != nil {
 		binary.BigEndian.PutUint16(out, windowVersionTxn)
+		out = binary.BigEndian.AppendUint64(out, uint64(t.txns.gapEnd))
 		out = binary.BigEndian.AppendUint32(out, uint32(len(t.txns.ended)))
 		for _, e := range t.txns.ended {
 			out = binary.BigEndian.AppendUint64(out, uint64(e.first))
@@ -114,14 +116,17 @@ func DecodeWindow(b []byte, loadTime kafka.Timestamp) (*Table, error) {
 	return t, nil
 }
 
-// decodeEnded reads the ended transactions, which fill b from position p on.
+// decodeEnded reads what version 2 has more, which fills b from position p on.
 func (t *Table) decodeEnded(b []byte, p int) error {
-	size := len(b) - p - 4
-	if size < 0 || size > endedMax*windowEndedSize || int64(binary.BigEndian.Uint32(b[p:]))*windowEndedSize != int64(size) {
+	size := len(b) - p - 12
+	if size < 0 || size > endedMax*windowEndedSize || int64(binary.BigEndian.Uint32(b[p+8:]))*windowEndedSize != int64(size) {
 		return corrupt(p, ErrTruncated, "%d bytes after the last producer", len(b)-p)
 	}
 	txns, last := t.noteTransaction(), ended{kafka.NoOffset, kafka.NoOffset}
-	for p += 4; p < len(b); p += windowEndedSize {
+	if txns.gapEnd = kafka.Offset(binary.BigEndian.Uint64(b[p:])); txns.gapEnd < 0 || txns.gapEnd > t.end {
+		return corrupt(p, ErrContent, "a gap that ends at %d", txns.gapEnd)
+	}
+	for p += 12; p < len(b); p += windowEndedSize {
 		e := ended{kafka.Offset(binary.BigEndian.Uint64(b[p:])), kafka.Offset(binary.BigEndian.Uint64(b[p+8:]))}
 		if e.first <= last.first || e.marker <= max(last.marker, e.first) || e.marker >= t.end {
 			return corrupt(p, ErrContent, "a transaction from %d to %d", e.first, e.marker)
