@@ -173,6 +173,23 @@ func TestProduce_AVerificationWithoutAnAnswerHoldsUpNobodyElse(t *testing.T) {
 	})
 }
 
+// The marker would go to the old topic, and nothing would ever end the transaction in the new one.
+func TestProduce_AVerifiedBatchStaysOutOfANewTopicOfTheSameName(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l, x := startTransactor(t)
+		l.slowSyncs(300 * time.Millisecond)
+		q, other := x.request(12, 0, 0), l.dialUntilEnd()
+		x.send(q)
+		<-time.After(time.Millisecond)
+		ask[*kmsg.DeleteTopicsResponse](other, &kmsg.DeleteTopicsRequest{Version: 4, TimeoutMillis: 5000, TopicNames: []string{"t"}})
+		other.createTopic("t", 1)
+		p, err := x.answer(q)
+		if err != nil || !codes(p.(*kmsg.ProduceResponse))[0].Retriable() || x.end("t") != 0 {
+			t.Errorf("%+v, %v; the new topic ends at %d", p, err, x.end("t"))
+		}
+	})
+}
+
 // offsetOf asks ListOffsets about partition 0.
 func (c *conn) offsetOf(timestamp kafka.Timestamp, isolation int8) int64 {
 	in := kmsg.NewListOffsetsRequestTopicPartition()
