@@ -17,6 +17,11 @@
 // of everything: TestSurvive kills them in turn, and franz-go's own suite runs twice,
 // the second time while a broker is killed every ten seconds.
 //
+// Transactions and groups of KIP-848 are tried while a broker is killed every ten seconds
+// (trial_test.go): programs copy a topic (TestExactlyOnce), and a live group is converted and back
+// (TestNewGroupProtocol). One judge compares what readers got with the markers in the log
+// (judge_test.go). HOLDFAST_COMPAT_KGO is a pattern that chooses among franz-go's own tests.
+//
 // With HOLDFAST_RIG_ADDR (and HOLDFAST_RIG_DATA for the dump tool) the tests
 // run against a broker that stands already, for instance Apache Kafka itself:
 // what fails there is a fault of the test.

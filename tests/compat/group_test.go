@@ -138,6 +138,8 @@ func (c *crew) drain(m *member) error {
 			case e.Event == "record":
 				m.got++
 				c.seen[e.Value]++
+			case e.Event == "failed":
+				return fmt.Errorf("the member failed: %s", e.Error)
 			case e.Event == "end" && e.Unsupported != "":
 				return unsupported(e.Unsupported)
 			case e.Event == "end":

@@ -17,16 +17,6 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// kgoExceptions are the tests of franz-go's own suite that are left out.
-var kgoExceptions = map[string]string{
-	"TestTxnEtl":                 "the broker has no transactions",
-	"Test848RegexBrokerResolves": "the broker has no groups of the new protocol",
-}
-
-// killEvery is the time between two kills while the suite runs against several
-// brokers a second time.
-const killEvery = 10 * time.Second
-
 var kgoVerdict = regexp.MustCompile(`(?m)^--- (PASS|FAIL|SKIP): (\S+)`)
 
 // TestKgoSuite runs the tests that franz-go has of its kgo package against the
@@ -46,7 +36,7 @@ func TestKgoSuite(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := copyTree(source, dir); err != nil {
+	if _, err := copyTree(source, dir); err != nil {
 		t.Fatal(err)
 	}
 	pkg := filepath.Join(dir, "pkg", "kgo")
@@ -57,17 +47,11 @@ func TestKgoSuite(t *testing.T) {
 		report(t, name, version, "suite", "not run", string(out))
 		t.Skipf("NOT SHOWN: the suite does not build: %v\n%s", err, out)
 	}
-	var skip []string
-	for test, why := range kgoExceptions {
-		report(t, name, version, "suite "+test, "differs", why)
-		skip = append(skip, "^"+test+"$")
-	}
-	suite := kgoSuite{name: name, version: version, dir: dir, skip: skip, login: startLogin(t)}
-	suite.run(t, start(t), "franz-go's own kgo tests, but those of transactions"+onBrokers(), 0)
+	suite := kgoSuite{name: name, version: version, dir: dir, login: startLogin(t)}
+	suite.run(t, start(t), "franz-go's own kgo tests"+onBrokers(), 0)
 	if brokers() > 1 {
 		b := start(t)
-		stop := b.killInTurn(t)
-		defer stop()
+		defer killInTurn(t, b.cluster).stop()
 		suite.run(t, b, fmt.Sprintf("the same while a broker is killed (kill -9) every %v%s", killEvery, onBrokers()), 3)
 	}
 }
@@ -102,38 +86,9 @@ func retryLonger(t *testing.T, helpers string) (overlay string) {
 	return overlay
 }
 
-// killInTurn kills one broker after the other and starts each again, until it is
-// stopped.
-func (b broker) killInTurn(t *testing.T) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		for i := 0; ; i++ {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(killEvery):
-			}
-			n := b.cluster.Nodes[i%len(b.cluster.Nodes)]
-			n.Kill()
-			time.Sleep(time.Second)
-			if err := n.Start(); err != nil {
-				t.Error(err)
-				return
-			}
-		}
-	}()
-	return func() {
-		cancel()
-		<-ended
-	}
-}
-
 // kgoSuite is franz-go's suite, compiled.
 type kgoSuite struct {
 	name, version, dir string
-	skip               []string
 	login              string // the address of a broker where clients log in
 }
 
@@ -151,7 +106,7 @@ func startLogin(t *testing.T) (addr string) {
 // them of a broker's death are tried again, at most retries times: none where none is killed.
 func (s kgoSuite) run(t *testing.T, b broker, what string, retries int) {
 	began := time.Now()
-	text, err := s.once(b, "")
+	text, err := s.once(b, os.Getenv("HOLDFAST_COMPAT_KGO"))
 	verdicts, again := kgoVerdict.FindAllStringSubmatch(text, -1), 0
 	for ; err != nil && toldOfDeath(text) && again < retries; again++ {
 		verdicts = slices.DeleteFunc(verdicts, func(m []string) bool { return m[1] == "FAIL" })
@@ -184,7 +139,7 @@ func (s kgoSuite) run(t *testing.T, b broker, what string, retries int) {
 func (s kgoSuite) once(b broker, pattern string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 6*time.Minute)
 	defer cancel()
-	run := exec.CommandContext(ctx, filepath.Join(s.dir, "kgo.test"), "-test.v", "-test.timeout", "5m", "-test.run", pattern, "-test.skip", strings.Join(s.skip, "|"))
+	run := exec.CommandContext(ctx, filepath.Join(s.dir, "kgo.test"), "-test.v", "-test.timeout", "5m", "-test.run", pattern)
 	run.Dir = filepath.Join(s.dir, "pkg", "kgo")
 	seeds := b.addr
 	if b.cluster != nil {

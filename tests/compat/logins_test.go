@@ -137,7 +137,7 @@ func (c client) asksOpenID() bool {
 // TestTokens: which tokens of a real OpenID provider count, and what happens while it is away.
 func TestTokens(t *testing.T) {
 	d := openDoor(t)
-	c := clientCalled(t, "confluent-kafka (Python)")
+	c := clientCalled("confluent-kafka (Python)")
 	b := bench{client: c, program: install(t, c), broker: broker{addr: d.place.Addr}}
 	s := b.program.open(t)
 	as := func(change func(*login)) func() error {
@@ -189,15 +189,4 @@ func TestTokens(t *testing.T) {
 	}
 	taken("a token, when the provider is back", func() error { return err })
 	rig.Record(t, rig.Result{What: "tokens of an OpenID provider: for another audience, ended, and while the provider is away"})
-}
-
-func clientCalled(t *testing.T, name string) client {
-	t.Helper()
-	for _, c := range clients {
-		if c.name == name {
-			return c
-		}
-	}
-	t.Fatalf("no client is called %s", name)
-	return client{}
 }

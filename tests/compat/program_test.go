@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -16,7 +17,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -32,7 +32,7 @@ type client struct {
 	needs  []string // commands
 	deps   []string // files whose content names the dependencies, in dir
 	fetch  []string // installs the dependencies, in a copy of dir; run once for each content of deps
-	build  []string // run before every test
+	build  []string // run when the files of dir have changed
 	run    []string
 	lacks  map[string]string // compressions it cannot read, or one of the words below, and why
 	groups string            // why it has no groups
@@ -81,6 +81,11 @@ var clients = []client{
 		fetch: []string{"npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--silent"}, run: []string{"node", "main.js"},
 		lacks: map[string]string{"zstd": "kafkajs has no codec of its own for it", laterTopics: "kafkajs looks for topics when it subscribes, and never again"},
 	},
+}
+
+// clientCalled is one of clients.
+func clientCalled(name string) client {
+	return clients[slices.IndexFunc(clients, func(c client) bool { return c.name == name })]
 }
 
 // franz stops at a topic that has another id than before, at Apache Kafka too.
@@ -153,28 +158,26 @@ type program struct {
 	dir    string
 }
 
-// installs remembers what this test process has installed.
-var installs sync.Map
-
 // install copies the client into the user's cache directory and fetches what it
 // needs there. A machine without the toolchain or the registry skips the test,
 // and the table says why.
 func install(t *testing.T, c client) program {
 	t.Helper()
 	p, err := c.install()
+	if errors.Is(err, errBuild) {
+		t.Fatalf("%s: %v", c.name, err)
+	}
 	if err != nil {
 		report(t, c.name, "", "everything", "not run", err.Error())
 		fmt.Printf("NOT SHOWN %s: %v\n", t.Name(), err)
 		rig.Record(t, rig.Result{NotShown: err.Error()})
 		t.Skip("NOT SHOWN: " + err.Error())
 	}
-	if _, again := installs.LoadOrStore(c.name, true); !again {
-		if err := p.command(c.build); err != nil {
-			t.Fatalf("build %s: %v", c.name, err)
-		}
-	}
 	return p
 }
+
+// errBuild is a fault of the program, not of the machine.
+var errBuild = errors.New("the program does not build")
 
 func (c client) install() (program, error) {
 	for _, name := range c.needs {
@@ -206,17 +209,37 @@ func (c client) install() (program, error) {
 		return program{}, err
 	}
 	p := program{client: c, dir: dir}
-	if err := copyTree(source, dir); err != nil {
-		return program{}, err
+	return p, p.update(source)
+}
+
+// update copies the source, fetches once, and builds once after each change.
+func (p program) update(source string) error {
+	changed, err := copyTree(source, p.dir)
+	if changed {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(p.dir, ".built")))
 	}
-	done := filepath.Join(dir, ".fetched")
+	if err != nil {
+		return err
+	}
+	if err := p.once(p.client.fetch, ".fetched"); err != nil {
+		return fmt.Errorf("its dependencies cannot be fetched: %w", err)
+	}
+	if err := p.once(p.client.build, fmt.Sprintf(".built/%.6x", sha256.Sum256([]byte(strings.Join(p.client.build, " "))))); err != nil {
+		return fmt.Errorf("%w: %w", errBuild, err)
+	}
+	return nil
+}
+
+// once runs a step of the installation unless the file says that it is done.
+func (p program) once(args []string, done string) error {
+	done = filepath.Join(p.dir, done)
 	if _, err := os.Stat(done); err == nil {
-		return p, nil
+		return nil
 	}
-	if err := p.command(c.fetch); err != nil {
-		return program{}, fmt.Errorf("its dependencies cannot be fetched: %w", err)
+	if err := p.command(args); err != nil {
+		return err
 	}
-	return p, os.WriteFile(done, nil, 0o644)
+	return errors.Join(os.MkdirAll(filepath.Dir(done), 0o755), os.WriteFile(done, nil, 0o644))
 }
 
 func cacheDir(name string) (string, error) {
@@ -228,9 +251,9 @@ func cacheDir(name string) (string, error) {
 	return dir, os.MkdirAll(dir, 0o755)
 }
 
-// copyTree copies the files below from that differ.
-func copyTree(from, to string) error {
-	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
+// copyTree copies the files below from that differ, and reports whether there were any.
+func copyTree(from, to string) (changed bool, err error) {
+	err = filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -249,8 +272,10 @@ func copyTree(from, to string) error {
 		if old, err := os.ReadFile(target); err == nil && bytes.Equal(old, b) {
 			return nil
 		}
+		changed = true
 		return os.WriteFile(target, b, 0o644)
 	})
+	return changed, err
 }
 
 // command runs one step of the installation.

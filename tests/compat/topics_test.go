@@ -35,7 +35,7 @@ func (b bench) topics(t *testing.T, s *session) {
 		b.feature(t, "group read a recreated topic", b.readAgain)
 	}
 	b.feature(t, "group subscribe to a pattern", b.pattern)
-	b.feature(t, "group ask for the new protocol", b.newProtocol)
+	b.feature(t, "group use the new protocol", b.newProtocol)
 }
 
 // remake deletes a topic and makes it again.
@@ -153,29 +153,23 @@ func (b bench) pattern(t *testing.T) error {
 	return c.await("read the topic that came later", func() bool { return len(c.seen) == 10 })
 }
 
-// newProtocol asks for the group protocol of KIP-848: it works, or the client says at
-// once that it does not.
+// newProtocol lets a member read in a group of KIP-848.
 func (b bench) newProtocol(t *testing.T) error {
-	s, topic := b.program.open(t), b.topic(t, 1)
-	if err := s.send(request{Verb: "group", Addr: b.broker.addr, Topic: topic, Group: topicName("new"), Op: "new-protocol"}); err != nil {
+	c := &crew{t: t, bench: b, topic: b.topic(t, 1), group: topicName("new"), seen: map[string]int{}}
+	defer c.leave()
+	m := &member{session: b.program.open(t)}
+	c.members = append(c.members, m)
+	if err := m.send(request{Verb: "group", Addr: b.broker.addr, Topic: c.topic, Group: c.group, Op: newProtocol}); err != nil {
 		return err
 	}
-	for {
-		select {
-		case e, open := <-s.events:
-			switch {
-			case !open:
-				return fmt.Errorf("the member ended: %s", tail(s.errs.String()))
-			case e.Unsupported != "":
-				return unsupported(e.Unsupported)
-			case e.Event == "end" && e.Error != "":
-				t.Logf("refused: %s", e.Error)
-				return nil
-			case e.Event == "assigned" && len(e.Partitions) == 1:
-				return nil
-			}
-		case <-time.After(20 * time.Second):
-			return errors.New("neither members nor an error after 20 s")
-		}
+	if err := c.write(c.topic, 5); err != nil {
+		return err
 	}
+	if err := c.await("join and read", func() bool { return len(m.held) == 1 && len(c.seen) == 5 }); err != nil {
+		return err
+	}
+	if kind := groupType(rig.NewClient(t, b.broker.addr), c.group); kind != "consumer" {
+		return fmt.Errorf("the type of the group is %q, want consumer", kind)
+	}
+	return nil
 }

@@ -4,15 +4,19 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"holdfast/tests/compat/table"
 	"holdfast/tests/harness/rig"
 )
 
-// writeCompatibility makes docs/reference/clients.md of what the tests of
-// tests/compat reported in the file.
-func writeCompatibility(cells string, began time.Time) error {
+// clientTables are the parts of docs/reference/clients.md, by the suite that writes each.
+var clientTables = map[string]table.Part{"compat": table.Clients, "programs": table.Programs}
+
+// writeCompatibility replaces a part of docs/reference/clients.md with what the tests of
+// a suite reported in the file.
+func writeCompatibility(part table.Part, suite, cells string, began time.Time) error {
 	f, err := os.Open(cells)
 	if err != nil {
 		return fmt.Errorf("write the compatibility table: %w", err)
@@ -22,6 +26,17 @@ func writeCompatibility(cells string, began time.Time) error {
 	if err != nil {
 		return err
 	}
-	header := fmt.Sprintf("- commit: %s\n- date: %s UTC\n- machine: %s\n- repeat: `go run ./tests/prove -only compat`\n", commit(), began.UTC().Format("2006-01-02 15:04"), machine())
-	return os.WriteFile(filepath.Join(rig.Root(), "docs", "reference", "clients.md"), []byte(table.Markdown(rows, header)), 0o644)
+	header := fmt.Sprintf("- commit: %s\n- date: %s UTC\n- machine: %s\n- repeat: `go run ./tests/prove -only %s`\n",
+		commit(), began.UTC().Format("2006-01-02 15:04"), machine(), suite)
+	clientsPage.Lock()
+	defer clientsPage.Unlock()
+	path := filepath.Join(rig.Root(), "docs", "reference", "clients.md")
+	page, err := os.ReadFile(path)
+	if err != nil {
+		return fmt.Errorf("write the compatibility table: %w", err)
+	}
+	return os.WriteFile(path, []byte(part.Replace(string(page), rows, header)), 0o644)
 }
+
+// clientsPage is held while the page is changed: its suites run side by side.
+var clientsPage sync.Mutex

@@ -236,8 +236,8 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	o.count(pipe, w, s.target == "")
 	o.err = cmd.Wait()
 	o.results = readResults(results.Name())
-	if s.name == "compat" && !o.small && o.tests == "" {
-		if err := writeCompatibility(cells, began); err != nil && o.err == nil {
+	if part, ok := clientTables[s.name]; ok && !o.small && o.tests == "" {
+		if err := writeCompatibility(part, s.name, cells, began); err != nil && o.err == nil {
 			o.err = err
 		}
 	}

@@ -206,6 +206,12 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text: "Kafka Streams, Flink, Connect, Spring and transactional clients process each record exactly once, " +
+			"and groups move to KIP-848 and back, while a broker is killed every 10 s",
+		suites: "programs",
+		tests:  "TestExactlyOnce TestExactJudge TestNewGroupProtocol TestToolsOfTransactionsAndGroups",
+	},
+	{
 		text:    "Kafka Streams, Quix Streams and faust restore their tables from compacted changelogs",
 		suites:  "compat",
 		tests:   "TestTablesAreRestored",

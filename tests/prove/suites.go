@@ -45,6 +45,9 @@ const anHour = "^TestBytesOnDiskStayBounded$"
 // oneBroker are the tests of package compat for which one broker is enough.
 const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored)$"
 
+// exactlyOnce are the tests of package compat that have a suite of their own.
+const exactlyOnce = "^(TestExactlyOnce|TestExactJudge|TestNewGroupProtocol|TestToolsOfTransactionsAndGroups)$"
+
 // overTLS has the brokers and clients of a suite use TLS and logins.
 var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 
@@ -66,10 +69,13 @@ var suites = []suite{
 	{name: "compact", pkg: "./tests/faults/compact", tags: "rig", full: 40 * time.Minute, parallel: 4,
 		args: []string{"-skip", anHour}},
 	{name: "copier", pkg: "./tests/faults/copier", tags: "rig", full: 40 * time.Minute, ci: "TestCopierCopiesOnce"},
-	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", manyBrokers},
-		ci: "TestKcat TestFranzEveryCodec TestToldOfDeath"},
-	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4, args: []string{"-skip", oneBroker},
-		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}},
+	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
+		args: []string{"-skip", manyBrokers + "|" + exactlyOnce},
+		ci:   "TestKcat TestFranzEveryCodec TestToldOfDeath"},
+	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
+		args: []string{"-skip", oneBroker + "|" + exactlyOnce}, env: []string{"HOLDFAST_COMPAT_BROKERS=3"}},
+	{name: "programs", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 2, args: []string{"-run", exactlyOnce},
+		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}, ci: "TestExactJudge"},
 	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, parallel: 3,
 		ci: "TestAccident"},
 	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, ci: everyTest},

@@ -48,35 +48,59 @@ type summary struct {
 	notes           []string
 }
 
-// Columns are the first words of features, in the order of the table.
-var columns = []string{"produce", "consume", "compacted", "group", "admin", "login", "survive", "app", "tool", "suite"}
-
-func column(feature string) string {
-	word, _, _ := strings.Cut(feature, " ")
-	if slices.Contains(columns, word) {
-		return word
-	}
-	return ""
+// Part is one table of the page, under a heading of its own.
+type Part struct {
+	heading string
+	text    string
+	columns []string // the first words of features, in the order of the table
 }
 
-// Markdown renders the rows; header is what the run was made on.
-func Markdown(rows []Row, header string) string {
+// Clients and Programs are the parts of the page. A run of one leaves the other as it is.
+var (
+	Clients = Part{
+		heading: "Clients, frameworks and tools",
+		text: "In *survive*, a broker is killed while the client writes. In *compacted*, it reads topics from which compaction has " +
+			"removed records. *app* runs a framework, *tool* compares what Kafka's own tools say of Holdfast and of Apache Kafka, " +
+			"and *suite* runs a client's own tests.",
+		columns: []string{"produce", "consume", "compacted", "group", "admin", "login", "survive", "app", "tool", "suite"},
+	}
+	Programs = Part{
+		heading: "Transactions and KIP-848 groups",
+		text: "In *transactions* and *KIP-848*, one of three brokers is killed every 10 s. In *transactions*, the program copies a topic " +
+			"and is itself killed with a transaction open; a `read_committed` reader has to get every record once, in order, and none " +
+			"that was aborted. In *KIP-848*, a live group of `read_committed` consumers moves to the new protocol and back. " +
+			"*tool* runs `kafka-transactions.sh`, `kafka-consumer-groups.sh` and `kafka-configs.sh` on open transactions and a live group.",
+		columns: []string{"transactions", "KIP-848", "tool"},
+	}
+)
+
+const pageHead = "# Compatibility\n\nClients and tools that are tested against Holdfast. " +
+	"`make prove` writes this page; never edit it by hand.\n\n" +
+	"Each cell has the number of checks that passed, and of those that ran. In the notes, *not in this client* is not counted, " +
+	"and *differs* is a check that did not pass, for a reason.\n"
+
+// Replace returns the page with this part made of the rows; header is what the run was made on.
+func (p Part) Replace(page string, rows []Row, header string) string {
+	const above = "\n## "
+	parts, fresh := strings.Split(page, above)[1:], p.markdown(rows, header)
+	if at := slices.IndexFunc(parts, func(text string) bool { return strings.HasPrefix(text, p.heading+"\n") }); at >= 0 {
+		parts[at] = fresh
+	} else {
+		parts = append(parts, fresh)
+	}
+	return pageHead + above + strings.Join(parts, above)
+}
+
+func (p Part) markdown(rows []Row, header string) string {
 	var out strings.Builder
-	out.WriteString("# Compatibility\n\nClients and tools that are tested against Holdfast. " +
-		"`make prove` writes this page; never edit it by hand.\n\n" + header + "\n")
-	out.WriteString("Each cell has the number of checks that passed, and of those that ran. In *survive*, a broker is killed while " +
-		"the client writes. In *compacted*, it reads topics from which compaction has removed records. " +
-		"*app* runs a framework, *tool* compares what Kafka's own tools say of Holdfast and of Apache Kafka, " +
-		"and *suite* runs a client's own tests. Holdfast has the classic group protocol; a client that asks for the new one has to get a " +
-		"clear refusal. In the notes, *not in this client* is not counted, and *differs* is a check that did not pass, for a reason.\n\n" +
-		"| client | version |")
-	for _, c := range columns {
+	out.WriteString(p.heading + "\n\n" + header + "\n" + p.text + "\n\n| client | version |")
+	for _, c := range p.columns {
 		out.WriteString(" " + c + " |")
 	}
-	out.WriteString(" notes |\n|---|---|" + strings.Repeat("---|", len(columns)+1) + "\n")
+	out.WriteString(" notes |\n|---|---|" + strings.Repeat("---|", len(p.columns)+1) + "\n")
 	for _, s := range summarise(rows) {
 		fmt.Fprintf(&out, "| %s | %s |", s.client, s.version)
-		for _, c := range columns {
+		for _, c := range p.columns {
 			cell := ""
 			if s.total[c] > 0 {
 				cell = fmt.Sprintf("%d/%d", s.passed[c], s.total[c])
@@ -107,7 +131,7 @@ func summarise(rows []Row) []*summary {
 }
 
 func (s *summary) add(r Row) {
-	c := column(r.Feature)
+	c, _, _ := strings.Cut(r.Feature, " ")
 	why := cell(r.Why)
 	switch r.Verdict {
 	case "passed":

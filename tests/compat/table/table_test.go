@@ -21,7 +21,7 @@ func TestMarkdown_CountsAndExplains(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := table.Markdown(rows, "")
+	got := table.Clients.Replace("", rows, "")
 	for _, want := range []string{
 		"| c | 1 | 1/1 |  |  | 0/1 |",
 		"not in this client: produce zstd: no codec", "failed: group join: a/b", "not run: everything: no toolchain",
@@ -36,5 +36,18 @@ func TestMarkdown_CountsAndExplains(t *testing.T) {
 	}
 	if _, err := table.Read(strings.NewReader("no json\n")); err == nil {
 		t.Error("a broken line is read")
+	}
+}
+
+func TestReplace_LeavesTheOtherPart(t *testing.T) {
+	one := func(client, feature string) []table.Row {
+		return []table.Row{{Client: client, Version: "1", Feature: feature, Verdict: "passed"}}
+	}
+	page := func(client string) string {
+		return table.Programs.Replace(table.Clients.Replace("", one(client, "produce x"), ""), one("p", "KIP-848 x"), "")
+	}
+	got := table.Clients.Replace(page("old"), one("new", "produce x"), "")
+	if got != page("new") || !strings.Contains(got, "| p | 1 |  | 1/1 |  |") {
+		t.Errorf("the page is\n%s", got)
 	}
 }

@@ -152,10 +152,10 @@ func FindPort() (int, error) {
 // down.
 const PortsVariable = "HOLDFAST_RIG_PORTS"
 
-// The ports that a test process uses otherwise.
+// The ports that a test process uses otherwise. They end below 32768, where the kernel's own begin.
 const (
 	PortsFirst = 15000
-	PortsCount = 15000
+	PortsCount = 17500
 )
 
 var ports struct {

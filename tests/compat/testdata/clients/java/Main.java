@@ -160,6 +160,7 @@ public class Main {
             p.put("heartbeat.interval.ms", "500");
             p.put("session.timeout.ms", "10000");
         }
+        if (r.path("mode").asText().equals("committed")) p.put("isolation.level", "read_committed");
         if (r.hasNonNull("group")) p.put("group.id", r.path("group").asText());
         return new KafkaConsumer<>(p, new StringDeserializer(), new StringDeserializer());
     }
@@ -204,9 +205,12 @@ public class Main {
             while (!stopped) {
                 ConsumerRecords<String, String> got = c.poll(Duration.ofMillis(200));
                 for (ConsumerRecord<String, String> m : got) record(m);
-                if (!got.isEmpty()) {
-                    c.commitSync();
+                if (got.isEmpty()) continue;
+                try {
+                    c.commitSync(got.nextOffsets());
                     emit(event("committed"));
+                } catch (org.apache.kafka.common.KafkaException e) {
+                    emit(event("failed").put("error", "commit: " + e));
                 }
             }
         }

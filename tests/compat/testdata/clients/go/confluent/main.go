@@ -116,9 +116,7 @@ func (client) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) erro
 	if err != nil {
 		return err
 	}
-	if r.Op != "new-protocol" { // where that is refused, Close does not return
-		defer c.Close()
-	}
+	defer c.Close()
 	err = c.Subscribe(r.Topic, func(_ *kafka.Consumer, ev kafka.Event) error {
 		e := proto.Event{Event: "assigned"}
 		if a, ok := ev.(kafka.AssignedPartitions); ok {
@@ -141,7 +139,7 @@ func (client) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) erro
 			}
 			emit(proto.Event{Event: "committed"})
 		case kafka.Error:
-			if e.IsFatal() || r.Op == "new-protocol" {
+			if e.IsFatal() {
 				return e
 			}
 		}

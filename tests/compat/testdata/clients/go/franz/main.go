@@ -4,8 +4,8 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -167,9 +167,12 @@ func (franz) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) error
 	case "pattern":
 		opts = append(opts, kgo.ConsumeRegex())
 	case "new-protocol":
-		return proto.Unsupported("it is behind a switch")
+		opts = append(opts, kgo.ServerSideBalancer())
 	}
-	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(r.Addr), kgo.ConsumerGroup(r.Group), kgo.ConsumeTopics(r.Topic), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+	if r.Mode == "committed" {
+		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(strings.Split(r.Addr, ",")...), kgo.ConsumerGroup(r.Group), kgo.ConsumeTopics(r.Topic), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.SessionTimeout(10*time.Second), kgo.HeartbeatInterval(500*time.Millisecond), kgo.FetchMaxWait(200*time.Millisecond),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, m map[string][]int32) {
 			for topic, partitions := range m {
@@ -191,7 +194,7 @@ func (franz) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) error
 		fetches := cl.PollFetches(ctx)
 		cancel()
 		if err := fetches.Err(); err != nil && !errors.Is(err, context.DeadlineExceeded) {
-			return err
+			emit(proto.Event{Event: "failed", Error: "poll: " + err.Error()})
 		}
 		n := 0
 		fetches.EachRecord(func(rec *kgo.Record) {
@@ -199,10 +202,11 @@ func (franz) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) error
 			n++
 		})
 		if n > 0 {
-			if err := cl.CommitUncommittedOffsets(context.Background()); err != nil {
-				return fmt.Errorf("commit: %w", err)
+			if err := cl.CommitRecords(context.Background(), fetches.Records()...); err != nil {
+				emit(proto.Event{Event: "failed", Error: "commit: " + err.Error()})
+			} else {
+				emit(proto.Event{Event: "committed"})
 			}
-			emit(proto.Event{Event: "committed"})
 		}
 		cl.AllowRebalance()
 	}

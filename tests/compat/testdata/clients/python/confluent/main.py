@@ -68,7 +68,8 @@ def produce(r):
 
 def consumer(r):
     if r.get("op") == "new-protocol":
-        return ck.Consumer({"bootstrap.servers": r["addr"], "group.id": r["group"], "group.protocol": "consumer", "auto.offset.reset": "earliest"})
+        return ck.Consumer({"bootstrap.servers": r["addr"], "group.id": r["group"], "group.protocol": "consumer", "auto.offset.reset": "earliest",
+                            "enable.auto.commit": False})
     return ck.Consumer({**reach(r), "topic.metadata.refresh.interval.ms": 1000, "group.id": r.get("group") or "unused", "auto.offset.reset": "earliest", "enable.auto.commit": False,
                         "heartbeat.interval.ms": 500, "session.timeout.ms": 10000, "fetch.wait.max.ms": 100})
 
@@ -100,16 +101,28 @@ def consume(r):
 
 def group(r):
     c = consumer(r)
-    c.subscribe([r["topic"]], on_assign=lambda _, ps: emit("assigned", partitions=[p.partition for p in ps]), on_revoke=lambda _, ps: emit("assigned", partitions=[]))
+    held = set()
+
+    def change(how):
+        def told(_, partitions):
+            how((p.topic, p.partition) for p in partitions)
+            emit("assigned", partitions=[partition for _, partition in held])
+        return told
+
+    c.subscribe([r["topic"]], on_assign=change(held.update), on_revoke=change(held.difference_update))
     while not stopped.is_set():
         m = c.poll(0.1)
         if m is not None and m.error() and r.get("op") == "new-protocol":
-            raise RuntimeError(m.error())
+            emit("failed", error=f"poll: {m.error()}")
         if m is None or m.error():
             continue
         say(m)
-        c.commit(message=m, asynchronous=False)
-        emit("committed")
+        try:
+            if error := c.commit(message=m, asynchronous=False)[0].error:
+                raise ck.KafkaException(error)
+            emit("committed")
+        except ck.KafkaException as e:
+            emit("failed", error=f"commit: {e}")
     c.close()
 
 

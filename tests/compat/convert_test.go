@@ -1,0 +1,216 @@
+//go:build rig
+
+package compat_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
+)
+
+// The protocols of groups, as the op of a request names them.
+const (
+	classicProtocol = ""
+	newProtocol     = "new-protocol"
+)
+
+// TestNewGroupProtocol converts a live group to KIP-848 and back, member by member, while the brokers are
+// killed in turn. Its topic is written in transactions. The members get every committed value and no
+// other, and none again whose offset they were told is committed.
+func TestNewGroupProtocol(t *testing.T) {
+	for _, name := range []string{"franz-go", "confluent-kafka (Python)", "Apache Kafka Java client"} {
+		if c := clientCalled(name); c.chosen() {
+			t.Run(c.name, func(t *testing.T) {
+				t.Parallel()
+				p := install(t, c)
+				s := p.open(t)
+				info, err := s.ask(request{Verb: "info"}, time.Minute)
+				if err := errors.Join(err, s.in.Close()); err != nil || len(info) == 0 {
+					t.Fatalf("%s says nothing of itself: %v", c.name, err)
+				}
+				b := bench{client: c, version: info[0].Value}
+				b.feature(t, "KIP-848 a live group is converted and back", func(t *testing.T) error { return converts(t, p) })
+			})
+		}
+	}
+}
+
+// conversion is a group whose members are replaced.
+type conversion struct {
+	*trial
+	program  program
+	group    string
+	cl       *kgo.Client
+	members  []*converted // the oldest first
+	read     []entry
+	failures int // of polls and commits
+}
+
+// converted is a member of it.
+type converted struct {
+	*session
+	held    []int32
+	pending []int // what it has read since its last commit, as indexes of read
+	leaving bool
+}
+
+func converts(t *testing.T, p program) error {
+	stand := cluster.Run(t, cluster.Options{Target: rig.DefaultTarget(t), Brokers: brokers(), Dir: rig.TempDir(t), Set: quickGroups})
+	addr, topic := stand.Addr(), topicName("convert")
+	if err := stand.CreateTopics(rig.Topic{Name: topic, Partitions: groupPartitions, Replicas: rig.DefaultReplicas}); err != nil {
+		return err
+	}
+	c := &conversion{program: p, group: topicName("convert"), cl: rig.NewClient(t, addr)}
+	c.trial = &trial{t: t, addr: addr, topic: topic, began: time.Now(), log: follow(t, addr, topic, kgo.ReadUncommitted()), attend: c.listen}
+	c.fed = feed(t, abortingSender(t, addr, topic))
+	if err := inTurn(c.join(classicProtocol), c.works("classic")); err != nil {
+		return err
+	}
+	c.kills = killInTurn(t, stand)
+	for range rig.Rounds(t, 1, 4) {
+		err := inTurn(
+			c.join(newProtocol), c.works("consumer"), c.nextKill, c.works("consumer"), // of both protocols
+			c.join(newProtocol), c.leave, c.works("consumer"), c.nextKill, c.works("consumer"), // of the new one alone
+			c.join(classicProtocol), c.leave, c.works("consumer"), c.leave, c.works("classic"), c.nextKill, c.works("classic"))
+		if err != nil {
+			return err
+		}
+	}
+	c.fed.stop()
+	c.kills.stop()
+	last := func() bool { return hasTurn(c.read, c.fed.count()-1) }
+	if err := inTurn(func() error { return c.await("the last values are read", last) }, c.leave, func() error { return c.settle() }); err != nil {
+		return err
+	}
+	return c.verdict(p.client.name+" reads committed records in a group that is converted to KIP-848 and back",
+		fmt.Sprintf("%d polls or commits failed, %d values came again after that", c.failures, len(c.read)-c.fed.count()*keys), c.read)
+}
+
+// abortingSender writes the records in a transaction, and aborts every third one and writes them again.
+func abortingSender(t *testing.T, addr, topic string) func(context.Context, []*kgo.Record) error {
+	cl, n := rig.NewClient(t, addr, kgo.TransactionalID(topic), kgo.DefaultProduceTopic(topic)), 0
+	return func(ctx context.Context, records []*kgo.Record) error {
+		for {
+			n++
+			if err := cl.BeginTransaction(); err != nil {
+				return err
+			}
+			var copies []*kgo.Record
+			for _, r := range records {
+				copies = append(copies, kgo.KeySliceRecord(r.Key, r.Value))
+			}
+			commit := cl.ProduceSync(ctx, copies...).FirstErr() == nil && n%3 != 0
+			if err := cl.EndTransaction(ctx, kgo.TransactionEndTry(commit)); err != nil || commit {
+				return err
+			}
+		}
+	}
+}
+
+// join is the step that starts a member.
+func (c *conversion) join(protocol string) func() error {
+	return func() error {
+		m := &converted{session: c.program.open(c.t)}
+		c.members = append(c.members, m)
+		return m.send(request{Verb: "group", Addr: c.addr, Topic: c.topic, Group: c.group, Op: protocol, Mode: "committed"})
+	}
+}
+
+// leave ends the oldest member politely.
+func (c *conversion) leave() error {
+	m := c.members[0]
+	m.leaving = true
+	if err := m.in.Close(); err != nil {
+		return err
+	}
+	return c.await("a member has left", func() bool { return !slices.Contains(c.members, m) })
+}
+
+// works is the step that waits until the members share the partitions evenly, in a group of that type, and read new values.
+func (c *conversion) works(kind string) func() error {
+	return func() error {
+		turn := c.fed.count() + 1
+		return c.await(fmt.Sprintf("%d members read in a group of type %s", len(c.members), kind), func() bool {
+			var held []int32
+			for _, m := range c.members {
+				if len(m.held) != groupPartitions/len(c.members) {
+					return false
+				}
+				held = append(held, m.held...)
+			}
+			slices.Sort(held)
+			return len(slices.Compact(held)) == groupPartitions && hasTurn(c.read, turn) && groupType(c.cl, c.group) == kind
+		})
+	}
+}
+
+// listen takes what the members have said.
+func (c *conversion) listen() error {
+	for _, m := range slices.Clone(c.members) {
+		if err := c.listenTo(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *conversion) listenTo(m *converted) error {
+	for {
+		var e event
+		open := true
+		select {
+		case e, open = <-m.events:
+		default:
+			return nil
+		}
+		switch {
+		case !open && m.leaving:
+			c.members = slices.DeleteFunc(c.members, func(other *converted) bool { return other == m })
+			return nil
+		case !open:
+			return fmt.Errorf("a member ended: %s", tail(m.errs.String()))
+		case e.Event == "end" && (e.Error != "" || !m.leaving):
+			return fmt.Errorf("a member stopped: %s%s", e.Error, e.Unsupported)
+		case e.Event == "assigned":
+			m.held = e.Partitions
+		case e.Event == "record":
+			m.pending = append(m.pending, len(c.read))
+			c.read = append(c.read, entry{position: position{e.Partition, e.Offset}, value: e.Value, tentative: true})
+		case e.Event == "committed":
+			for _, i := range m.pending {
+				c.read[i].tentative = false
+			}
+			m.pending = nil
+		case e.Event == "failed":
+			c.t.Logf("%s: a member goes on after: %s", time.Now().Format("15:04:05.000"), e.Error)
+			c.failures++
+			m.pending = nil
+		}
+	}
+}
+
+// groupType is classic or consumer; empty where no broker lists the group now.
+func groupType(cl *kgo.Client, group string) string {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	for _, shard := range cl.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
+		if listed, ok := shard.Resp.(*kmsg.ListGroupsResponse); ok && shard.Err == nil {
+			for _, g := range listed.Groups {
+				if g.Group == group {
+					return strings.ToLower(g.GroupType)
+				}
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,193 @@
+//go:build rig
+
+package compat_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/rig"
+)
+
+// exactApp is a program that copies a topic exactly once (testdata/programs/README.md).
+type exactApp struct {
+	app
+	pin string // finds its version in the first file of its dependencies
+	// fragile says why it ends when a broker dies. It is started again then; any other program that ends has failed.
+	fragile string
+	resumes string // what it prints when it is started again
+}
+
+var exactApps = []exactApp{
+	{app: app{client: goClient("franz-go", "franzcopier", false)}, pin: `franz-go v(\S+)`},
+	{app: app{client: goClient("sarama", "saramacopier", false)}, pin: `IBM/sarama v(\S+)`},
+	{app: copierOf("confluent-kafka (Python)", "venv/bin/python", "copier.py"), pin: `==(\S+)`},
+	{app: copierOf("kafka-python", "venv/bin/python", "copier.py"), pin: `==(\S+)`},
+	{app: copierOf("kafkajs", "node", "copier.js"), pin: `"kafkajs": "([^"]+)`,
+		fragile: "it does not repeat a request whose transaction coordinator has died"},
+	{app: messageCopier(), pin: `<kafka>([0-9.]+)`},
+	{app: app{client: javaApp("Kafka Streams", "ExactStreams")}, pin: `<kafka>([0-9.]+)`},
+	{app: app{client: javaApp("Spring Kafka", "ExactSpring")}, pin: `spring-kafka</artifactId><version>([0-9.]+)`},
+	{app: app{client: javaApp("Kafka Connect", "ExactSource"), out: func(in string) string { return "source." + in }},
+		pin: `<kafka>([0-9.]+)`},
+	flink("Flink", "INCREMENTING"),
+	flink("Flink with pooled ids", "POOLING"),
+}
+
+// copierOf is another program in the directory of a client.
+func copierOf(name string, run ...string) app {
+	c := clientCalled(name)
+	c.run, c.ci = run, false
+	return app{client: c}
+}
+
+func messageCopier() app {
+	c := javaApp("TransactionalMessageCopier", "org.apache.kafka.tools.TransactionalMessageCopier")
+	c.dir, c.build = "programs/copier", nil
+	c.run = []string{"sh", "-fc", "exec " + strings.Join(c.run, " ") + " --broker-list $ADDR --input-topic $IN --output-topic $OUT " +
+		"--transactional-id $NAME --consumer-group $NAME --group-mode --use-group-metadata --enable-random-aborts"}
+	return app{client: c}
+}
+
+func flink(name, naming string) exactApp {
+	c := javaApp(name, "Job")
+	c.dir, c.run = "programs/flink", append(c.run, naming)
+	return exactApp{app: app{client: c}, pin: `<flink>([0-9.]+)`, resumes: "restoring a checkpoint"}
+}
+
+// TestExactlyOnce lets programs copy a topic in transactions while the brokers are killed in turn. Each
+// program is killed too, with a transaction open. A reader that follows the copy, and one that comes
+// afterwards, get every value once.
+func TestExactlyOnce(t *testing.T) {
+	for _, a := range exactApps {
+		if a.chosen() {
+			t.Run(a.name, func(t *testing.T) {
+				t.Parallel()
+				p := install(t, a.client)
+				b := bench{client: a.client, version: pinned(filepath.Join(p.dir, a.deps[0]), a.pin)}
+				b.feature(t, "transactions copy exactly once", func(t *testing.T) error { return a.copies(t, p) })
+			})
+		}
+	}
+}
+
+// exactCopy is such a program at work.
+type exactCopy struct {
+	*trial
+	app     exactApp
+	copying *copying
+	live    *reader // of committed records
+	process *rig.Process
+	crashes int // by the test
+	ends    int // by itself
+}
+
+func (a exactApp) copies(t *testing.T, p program) error {
+	c, err := a.place(t, p, quickGroups...)
+	if err != nil {
+		return err
+	}
+	c.env = append(c.env, fmt.Sprintf("KEYS=%d", keys))
+	addr := c.stand.Addr()
+	x := &exactCopy{app: a, copying: c, live: follow(t, addr, c.out, kgo.ReadCommitted())}
+	x.trial = &trial{t: t, addr: addr, topic: c.out, began: time.Now(), log: follow(t, addr, c.out, kgo.ReadUncommitted()), attend: x.supervise}
+	producer := rig.NewClient(t, addr, kgo.DefaultProduceTopic(c.in))
+	x.fed = feed(t, func(ctx context.Context, records []*kgo.Record) error {
+		return producer.ProduceSync(ctx, records...).FirstErr()
+	})
+	if err := x.work(); err != nil {
+		return fmt.Errorf("%w; it printed: %s", err, c.tail())
+	}
+	late := follow(t, addr, c.out, kgo.ReadCommitted())
+	if err := x.settle(x.live, late); err != nil {
+		return err
+	}
+	if x.ends > 0 {
+		t.Logf("it ended %d times: %s", x.ends, a.fragile)
+	}
+	figures := fmt.Sprintf("the program was killed %d times and ended %d times", x.crashes, x.ends)
+	return errors.Join(x.verdict(a.name+" copies a topic exactly once", figures, x.live.read(), late.read()), inOrder(late.read()))
+}
+
+// work runs the program until it has copied the last value. It leaves the program and the brokers running.
+func (x *exactCopy) work() error {
+	if err := inTurn(x.start, x.progress); err != nil {
+		return err
+	}
+	x.kills = killInTurn(x.t, x.copying.stand)
+	defer x.kills.stop()
+	// A transaction that was open at a crash may yet be committed, by its last request or from a checkpoint.
+	// Then there has been no abort, and the program gets up to three crashes more.
+	crashes := rig.Rounds(x.t, 1, 4)
+	for x.crashes < crashes || x.crashes < crashes+3 && outcomesOf(x.log.read()).aborts == 0 {
+		if err := inTurn(x.nextKill, x.nextKill, x.progress, x.crash, x.progress, x.nextKill); err != nil {
+			return err
+		}
+	}
+	x.fed.stop()
+	return x.await("the last values are copied", func() bool { return hasTurn(x.live.read(), x.fed.count()-1) })
+}
+
+// progress waits until values that are sent from now on have been copied.
+func (x *exactCopy) progress() error {
+	turn := x.fed.count() + 1
+	return x.await("new values are copied", func() bool { return hasTurn(x.live.read(), turn) })
+}
+
+func (x *exactCopy) start() error {
+	c := x.copying
+	process, err := rig.Start(rig.Command{Path: x.app.run[0], Args: x.app.run[1:], Dir: c.program.dir, Env: c.env, Log: c.log})
+	if err != nil {
+		return err
+	}
+	x.process = process
+	x.t.Cleanup(process.Kill)
+	return nil
+}
+
+// supervise starts a fragile program again, as long as the kills explain its ends.
+func (x *exactCopy) supervise() error {
+	if x.process == nil || x.process.Alive() {
+		return nil
+	}
+	x.ends++
+	if x.app.fragile == "" || x.kills == nil || x.ends > startsMax*(x.kills.count()+1) {
+		return fmt.Errorf("the program has ended (%d times)", x.ends)
+	}
+	return x.start()
+}
+
+// crash kills the program while it has a transaction open, and starts it again.
+func (x *exactCopy) crash() error {
+	open := func() bool { return outcomesOf(x.log.read()).open > 0 }
+	err := x.await("the program is stopped with a transaction open", func() bool {
+		if !open() {
+			return false
+		}
+		x.process.Signal(syscall.SIGSTOP)
+		time.Sleep(500 * time.Millisecond) // for markers that are on their way
+		if open() {
+			return true
+		}
+		x.process.Signal(syscall.SIGCONT)
+		return false
+	})
+	if err != nil {
+		return err
+	}
+	x.process.Kill()
+	x.crashes++
+	before := x.copying.printed(x.app.resumes)
+	if err := x.start(); err != nil {
+		return err
+	}
+	return x.await("the program is started again", func() bool { return x.app.resumes == "" || x.copying.printed(x.app.resumes) > before })
+}

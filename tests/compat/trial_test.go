@@ -1,0 +1,244 @@
+//go:build rig
+
+package compat_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
+)
+
+// killEvery is the time between two kills of a broker.
+const killEvery = 10 * time.Second
+
+// quickGroups let groups of KIP-848 move partitions, and miss a killed member, within a small run.
+var quickGroups = []string{
+	"group.consumer.min.heartbeat.interval.ms=500", "group.consumer.heartbeat.interval.ms=500",
+	"group.consumer.min.session.timeout.ms=10000", "group.consumer.session.timeout.ms=10000",
+}
+
+// repeated is something that is done again and again beside a test.
+type repeated struct {
+	done atomic.Int64 // how often it has succeeded
+	stop func()       // waits for the end of the current turn; it may be called again
+}
+
+// repeat calls do with 0, 1, 2, ... at each interval. An error fails the test.
+func repeat(t *testing.T, interval time.Duration, do func(turn int) error) *repeated {
+	over, ended := make(chan struct{}), make(chan struct{})
+	r := &repeated{stop: sync.OnceFunc(func() {
+		close(over)
+		<-ended
+	})}
+	go func() {
+		defer close(ended)
+		for ticks := time.Tick(interval); ; r.done.Add(1) {
+			select {
+			case <-over:
+				return
+			case <-ticks:
+			}
+			if err := do(r.count()); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	}()
+	t.Cleanup(r.stop)
+	return r
+}
+
+func (r *repeated) count() int { return int(r.done.Load()) }
+
+// killInTurn kills one broker after the other, and starts each again after a second.
+func killInTurn(t *testing.T, stand *cluster.Cluster) *repeated {
+	return repeat(t, killEvery, func(turn int) error {
+		n := stand.Nodes[turn%len(stand.Nodes)]
+		t.Logf("%s: broker %d is killed", time.Now().Format("15:04:05.000"), n.ID)
+		n.Kill()
+		time.Sleep(time.Second)
+		return n.Start()
+	})
+}
+
+// feed sends the values 0, 1, 2, ...: one for each key in a turn.
+func feed(t *testing.T, send func(context.Context, []*kgo.Record) error) *repeated {
+	return repeat(t, 300*time.Millisecond, func(turn int) error {
+		ctx, cancel := context.WithTimeout(context.Background(), rig.Limit(time.Minute))
+		defer cancel()
+		var records []*kgo.Record
+		for k := range keys {
+			records = append(records, kgo.KeyStringRecord(strconv.Itoa(k), strconv.Itoa(turn*keys+k)))
+		}
+		if err := send(ctx, records); err != nil {
+			return fmt.Errorf("send the values from %d: %w", turn*keys, err)
+		}
+		return nil
+	})
+}
+
+// reader follows a topic from its start, with its markers, until the test ends.
+type reader struct {
+	mu      sync.Mutex
+	entries []entry
+}
+
+func follow(t *testing.T, addr, topic string, level kgo.IsolationLevel) *reader {
+	r, ended := &reader{}, make(chan struct{})
+	cl := rig.NewClient(t, addr, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(),
+		kgo.MetadataMinAge(250*time.Millisecond), kgo.FetchMaxWait(time.Second))
+	go func() {
+		defer close(ended)
+		for t.Context().Err() == nil {
+			fetches := cl.PollFetches(t.Context())
+			fetches.EachError(func(_ string, partition int32, err error) {
+				if loss := new(kgo.ErrDataLoss); errors.As(err, &loss) {
+					t.Errorf("a reader of partition %d: %v", partition, err)
+				}
+			})
+			fetches.EachRecord(r.take)
+		}
+	}()
+	t.Cleanup(func() { <-ended })
+	return r
+}
+
+func (r *reader) take(record *kgo.Record) {
+	e := entry{position: position{record.Partition, record.Offset}, producer: record.ProducerID}
+	switch {
+	case !record.Attrs.IsControl():
+		e.value = string(record.Value)
+	case string(record.Key) == "\x00\x00\x00\x01":
+		e.marker = commitMarker
+	default:
+		e.marker = abortMarker
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.entries = append(r.entries, e)
+}
+
+func (r *reader) read() []entry {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clip(r.entries)
+}
+
+// reached reports whether the reader has got everything below these offsets.
+func (r *reader) reached(ends kadm.ListedOffsets) bool {
+	next, all := map[int32]int64{}, true
+	for _, e := range r.read() {
+		next[e.partition] = e.offset + 1
+	}
+	ends.Each(func(end kadm.ListedOffset) { all = all && next[end.Partition] >= end.Offset })
+	return all
+}
+
+// hasTurn reports whether all values of a turn of feed are among the entries.
+func hasTurn(read []entry, turn int) bool {
+	found := map[int]bool{}
+	for _, e := range read {
+		if v, err := strconv.Atoi(e.value); err == nil && v/keys == turn {
+			found[v] = true
+		}
+	}
+	return len(found) == keys
+}
+
+// trial is a program at work on a topic that is written in transactions, while brokers are killed.
+type trial struct {
+	t           *testing.T
+	addr, topic string
+	began       time.Time
+	fed, kills  *repeated
+	log         *reader      // of all records, committed or not
+	attend      func() error // looks after the program while the trial waits
+}
+
+// inTurn takes the steps until one fails.
+func inTurn(steps ...func() error) error {
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// await waits for a condition.
+func (tr *trial) await(what string, holds func() bool) error {
+	limit := rig.Limit(90 * time.Second)
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		switch err := tr.attend(); {
+		case err != nil:
+			return fmt.Errorf("%s: %w", what, err)
+		case tr.t.Failed():
+			return fmt.Errorf("%s: given up, because the test has failed", what)
+		case holds():
+			tr.t.Logf("%s: %s", time.Now().Format("15:04:05.000"), what)
+			return nil
+		case time.Since(began) > limit:
+			return fmt.Errorf("%s: not after %v", what, limit)
+		}
+	}
+}
+
+// nextKill waits until one more broker has been killed and is back.
+func (tr *trial) nextKill() error {
+	before := tr.kills.count()
+	return tr.await("a broker is killed and back", func() bool { return tr.kills.count() > before })
+}
+
+// settle waits until no transaction is open and the readers are at the end of the topic.
+func (tr *trial) settle(readers ...*reader) error {
+	adm := kadm.NewClient(rig.NewClient(tr.t, tr.addr))
+	return tr.await("no transaction is open, and the readers are at the end", func() bool {
+		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		defer cancel()
+		ends, err := adm.ListEndOffsets(ctx, tr.topic)
+		if err != nil || ends.Error() != nil || len(ends) == 0 {
+			return false
+		}
+		behind := func(r *reader) bool { return !r.reached(ends) }
+		return !behind(tr.log) && !slices.ContainsFunc(readers, behind) && outcomesOf(tr.log.read()).open == 0
+	})
+}
+
+// verdict judges what each of the readers got, and records the result. A trial without a kill or an abort has shown nothing.
+func (tr *trial) verdict(what, figures string, reads ...[]entry) error {
+	o, sent := outcomesOf(tr.log.read()), tr.fed.count()*keys
+	result := rig.Result{
+		What:   fmt.Sprintf("%s, while a broker is killed (kill -9) every %v%s", what, killEvery, onBrokers()),
+		Rounds: tr.kills.count(), Acknowledged: int64(sent), Seconds: time.Since(tr.began).Seconds(),
+		Figures: fmt.Sprintf("%d commit and %d abort markers; %s", o.commits, o.aborts, figures),
+	}
+	var errs []error
+	if tr.kills.count() == 0 || o.aborts == 0 || sent == 0 {
+		errs = append(errs, fmt.Errorf("nothing is shown by %d kills, %d aborts and %d values", tr.kills.count(), o.aborts, sent))
+	}
+	for _, read := range reads {
+		f := judge(o, read, sent)
+		result.Lost = max(result.Lost, int64(len(f.lost)))
+		result.Duplicated = max(result.Duplicated, int64(len(f.doubled)))
+		result.Other = max(result.Other, int64(len(f.uncommitted)+len(f.foreign)))
+		errs = append(errs, f.err())
+	}
+	err := errors.Join(errs...)
+	if err != nil {
+		tr.t.Fail() // so that the result says so
+	}
+	rig.Record(tr.t, result)
+	return err
+}
