@@ -71,7 +71,7 @@ func converts(t *testing.T, p program) error {
 		return err
 	}
 	c := &conversion{program: p, group: topicName("convert"), cl: rig.NewClient(t, addr)}
-	c.trial = &trial{t: t, addr: addr, topic: topic, began: time.Now(), log: follow(t, addr, topic, kgo.ReadUncommitted()), attend: c.listen}
+	c.trial = newTrial(t, addr, topic, c.listen)
 	c.fed = feed(t, abortingSender(t, addr, topic))
 	if err := inTurn(c.join(classicProtocol), c.works("classic")); err != nil {
 		return err
@@ -88,8 +88,10 @@ func converts(t *testing.T, p program) error {
 	}
 	c.fed.stop()
 	c.kills.stop()
-	last := func() bool { return hasTurn(c.read, c.fed.count()-1) }
-	if err := inTurn(func() error { return c.await("the last values are read", last) }, c.leave, func() error { return c.settle() }); err != nil {
+	if err := c.await("the last values are read", func() bool { return hasTurn(c.read, c.fed.count()-1) }); err != nil {
+		return err
+	}
+	if err := errors.Join(c.leave(), c.settle()); err != nil {
 		return err
 	}
 	return c.verdict(p.client.name+" reads committed records in a group that is converted to KIP-848 and back",

@@ -53,7 +53,7 @@ func messageCopier() app {
 	c := javaApp("TransactionalMessageCopier", "org.apache.kafka.tools.TransactionalMessageCopier")
 	c.dir, c.build = "programs/copier", nil
 	c.run = []string{"sh", "-fc", "exec " + strings.Join(c.run, " ") + " --broker-list $ADDR --input-topic $IN --output-topic $OUT " +
-		"--transactional-id $NAME --consumer-group $NAME --group-mode --use-group-metadata --enable-random-aborts"}
+		"--transactional-id $NAME --consumer-group $NAME --input-partition -1 --group-mode --use-group-metadata --enable-random-aborts"}
 	return app{client: c}
 }
 
@@ -98,7 +98,7 @@ func (a exactApp) copies(t *testing.T, p program) error {
 	c.env = append(c.env, fmt.Sprintf("KEYS=%d", keys))
 	addr := c.stand.Addr()
 	x := &exactCopy{app: a, copying: c, live: follow(t, addr, c.out, kgo.ReadCommitted())}
-	x.trial = &trial{t: t, addr: addr, topic: c.out, began: time.Now(), log: follow(t, addr, c.out, kgo.ReadUncommitted()), attend: x.supervise}
+	x.trial = newTrial(t, addr, c.out, x.supervise)
 	producer := rig.NewClient(t, addr, kgo.DefaultProduceTopic(c.in))
 	x.fed = feed(t, func(ctx context.Context, records []*kgo.Record) error {
 		return producer.ProduceSync(ctx, records...).FirstErr()

@@ -60,7 +60,8 @@ var operations = []operation{
 		want: `Completed updating config for group $G`},
 	{name: "configs describe group all", args: groupConfigsTool + "--describe --all",
 		want: `\n ?consumer.session.timeout.ms=45000 sensitive=false`, then: (*operated).leave},
-	{name: "consumer-groups reset", args: groupsTool + "--group $G --topic $T:0 --reset-offsets --to-earliest --execute", want: `\n$G $T 0 0\n`},
+	{name: "consumer-groups reset", args: groupsTool + "--group $G --topic $T:0 --reset-offsets --to-earliest --execute",
+		want: `\n$G $T 0 0\n`},
 	{name: "consumer-groups delete", args: groupsTool + "--delete --group $G", want: `Deletion of .*$G.* was successful`},
 }
 
@@ -92,7 +93,7 @@ func TestToolsOfTransactionsAndGroups(t *testing.T) {
 		})
 	}
 	rig.Record(t, rig.Result{
-		What:    "kafka-transactions, kafka-consumer-groups and kafka-configs show and end transactions and a group of KIP-848" + onBrokers(),
+		What:    "Apache Kafka's tools show and end transactions and a group of KIP-848" + onBrokers(),
 		Figures: fmt.Sprintf("%d commands", len(operations)), Seconds: time.Since(began).Seconds(),
 	})
 }

@@ -167,6 +167,10 @@ type trial struct {
 	attend      func() error // looks after the program while the trial waits
 }
 
+func newTrial(t *testing.T, addr, topic string, attend func() error) *trial {
+	return &trial{t: t, addr: addr, topic: topic, began: time.Now(), log: follow(t, addr, topic, kgo.ReadUncommitted()), attend: attend}
+}
+
 // inTurn takes the steps until one fails.
 func inTurn(steps ...func() error) error {
 	for _, step := range steps {
