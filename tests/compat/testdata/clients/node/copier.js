@@ -31,7 +31,11 @@ async function main() {
     const taken = queue.slice()
     const ends = new Map(taken.map(({ partition, offset }) => [partition, { partition, offset }]))
     const transaction = await producer.transaction()
-    await transaction.send({ topic: OUT, messages: taken.map(({ key, value }) => ({ key, value })) })
+    // One partition a call: when a call is retried, kafkajs sends nothing to a broker that has answered it already. Where that
+    // broker has taken over another of the call's partitions, those records are reported as written and never sent.
+    for (const partition of ends.keys()) {
+      await transaction.send({ topic: OUT, messages: taken.filter((m) => m.partition === partition) })
+    }
     await transaction.sendOffsets({ consumerGroupId: NAME, topics: [{ topic: IN, partitions: [...ends.values()] }] })
     await sleep(200)
     if (n % 5 === 0) {

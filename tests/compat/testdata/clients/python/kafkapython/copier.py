@@ -2,20 +2,26 @@
 import itertools
 import logging
 import os
+import signal
 import time
 
 import kafka
 
 ADDR, IN, OUT, NAME = (os.environ[name] for name in ("ADDR", "IN", "OUT", "NAME"))
+# When its coordinator refuses a connection, the client drops the request and waits for the answer for ever. The alarm ends the program.
+HANG_SECONDS = 8
 
 logging.basicConfig(level=logging.WARNING, format="%(asctime)s %(name)s %(message)s")
+signal.alarm(HANG_SECONDS)
 p = kafka.KafkaProducer(bootstrap_servers=ADDR.split(","), transactional_id=NAME)
 p.init_transactions()
 c = kafka.KafkaConsumer(IN, bootstrap_servers=ADDR.split(","), group_id=NAME, group_instance_id=NAME, auto_offset_reset="earliest",
                         enable_auto_commit=False, isolation_level="read_committed")
 for n in itertools.count(1):
+    signal.alarm(0)
     while not (taken := c.poll(timeout_ms=2000)):
         pass
+    signal.alarm(HANG_SECONDS)
     p.begin_transaction()
     try:
         for m in itertools.chain(*taken.values()):
