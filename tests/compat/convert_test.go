@@ -6,8 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -77,6 +80,7 @@ func converts(t *testing.T, p program) error {
 		return err
 	}
 	c.kills = killInTurn(t, stand)
+	defer c.kills.stop()
 	for range rig.Rounds(t, 1, 4) {
 		err := inTurn(
 			c.join(newProtocol), c.works("consumer"), c.nextKill, c.works("consumer"), // of both protocols
@@ -100,7 +104,7 @@ func converts(t *testing.T, p program) error {
 
 // abortingSender writes the records in a transaction, and aborts every third one and writes them again.
 func abortingSender(t *testing.T, addr, topic string) func(context.Context, []*kgo.Record) error {
-	cl, n := rig.NewClient(t, addr, kgo.TransactionalID(topic), kgo.DefaultProduceTopic(topic)), 0
+	cl, n := rig.NewClient(t, addr, kgo.TransactionalID(topic), kgo.DefaultProduceTopic(topic), kgo.Dialer(dialToRetry)), 0
 	return func(ctx context.Context, records []*kgo.Record) error {
 		for {
 			n++
@@ -117,6 +121,16 @@ func abortingSender(t *testing.T, addr, topic string) func(context.Context, []*k
 			}
 		}
 	}
+}
+
+// dialToRetry makes a refused connection look like a closed one. franz-go always retries after that, but it gives up on
+// a commit, whose outcome is unknown then, when it asks the same dead broker for the coordinator twice.
+func dialToRetry(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return nil, io.EOF
+	}
+	return conn, err
 }
 
 // join is the step that starts a member.

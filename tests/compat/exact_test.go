@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,19 +23,19 @@ import (
 type exactApp struct {
 	app
 	pin string // finds its version in the first file of its dependencies
-	// fragile says why it ends when a broker dies. It is started again then; any other program that ends has failed.
-	fragile string
+	// givesUp is what it prints before it ends because a broker has died. It is started again then; any other end is a failure.
+	givesUp string
 	resumes string // what it prints when it is started again
 }
 
 var exactApps = []exactApp{
-	{app: app{client: goClient("franz-go", "franzcopier", false)}, pin: `franz-go v(\S+)`},
+	{app: app{client: goClient("franz-go", "franzcopier", false)}, pin: `franz-go v(\S+)`, givesUp: `end: .*unable to dial`},
 	{app: app{client: goClient("sarama", "saramacopier", false)}, pin: `IBM/sarama v(\S+)`},
 	{app: copierOf("confluent-kafka (Python)", "venv/bin/python", "copier.py"), pin: `==(\S+)`},
 	{app: copierOf("kafka-python", "venv/bin/python", "copier.py"), pin: `==(\S+)`,
-		fragile: "it waits for ever when its transaction coordinator refuses a connection"},
+		givesUp: `exception when trying to find a node to send a transactional request to`},
 	{app: copierOf("kafkajs", "node", "copier.js"), pin: `"kafkajs": "([^"]+)`,
-		fragile: "it does not repeat a request whose transaction coordinator has died"},
+		givesUp: `(?m)^KafkaJS(Connection|BrokerNotFound|ProtocolError: .*coordinator)`},
 	{app: messageCopier(), pin: `<kafka>([0-9.]+)`},
 	{app: app{client: javaApp("Kafka Streams", "ExactStreams")}, pin: `<kafka>([0-9.]+)`},
 	{app: app{client: javaApp("Spring Kafka", "ExactSpring")}, pin: `spring-kafka</artifactId><version>([0-9.]+)`},
@@ -83,12 +85,13 @@ func TestExactlyOnce(t *testing.T) {
 // exactCopy is such a program at work.
 type exactCopy struct {
 	*trial
-	app     exactApp
-	copying *copying
-	live    *reader // of committed records
-	process *rig.Process
-	crashes int // by the test
-	ends    int // by itself
+	app      exactApp
+	copying  *copying
+	live     *reader // of committed records
+	process  *rig.Process
+	logStart int64 // where the output of this process begins
+	crashes  int   // by the test
+	ends     int   // by itself
 }
 
 func (a exactApp) copies(t *testing.T, p program) error {
@@ -110,9 +113,6 @@ func (a exactApp) copies(t *testing.T, p program) error {
 	late := follow(t, addr, c.out, kgo.ReadCommitted())
 	if err := x.settle(x.live, late); err != nil {
 		return err
-	}
-	if x.ends > 0 {
-		t.Logf("it ended %d times: %s", x.ends, a.fragile)
 	}
 	figures := fmt.Sprintf("the program was killed %d times and ended %d times", x.crashes, x.ends)
 	return errors.Join(x.verdict(a.name+" copies a topic exactly once", figures, x.live.read(), late.read()), inOrder(late.read()))
@@ -145,6 +145,9 @@ func (x *exactCopy) progress() error {
 
 func (x *exactCopy) start() error {
 	c := x.copying
+	if log, err := os.Stat(c.log); err == nil {
+		x.logStart = log.Size()
+	}
 	process, err := rig.Start(rig.Command{Path: x.app.run[0], Args: x.app.run[1:], Dir: c.program.dir, Env: c.env, Log: c.log})
 	if err != nil {
 		return err
@@ -154,13 +157,18 @@ func (x *exactCopy) start() error {
 	return nil
 }
 
-// supervise starts a fragile program again, as long as the kills explain its ends.
+// supervise starts a program again that has given up because a broker died.
 func (x *exactCopy) supervise() error {
 	if x.process == nil || x.process.Alive() {
 		return nil
 	}
 	x.ends++
-	if x.app.fragile == "" || x.kills == nil || x.ends > startsMax*(x.kills.count()+1) {
+	log, err := os.ReadFile(x.copying.log)
+	if err != nil {
+		return err
+	}
+	excused := x.app.givesUp != "" && regexp.MustCompile(x.app.givesUp).Match(log[x.logStart:])
+	if !excused || x.kills == nil || x.ends > startsMax*(x.kills.count()+1) {
 		return fmt.Errorf("the program has ended (%d times)", x.ends)
 	}
 	return x.start()

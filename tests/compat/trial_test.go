@@ -69,6 +69,7 @@ func killInTurn(t *testing.T, stand *cluster.Cluster) *repeated {
 		t.Logf("%s: broker %d is killed", time.Now().Format("15:04:05.000"), n.ID)
 		n.Kill()
 		time.Sleep(time.Second)
+		defer time.Sleep(2 * time.Second) // where the start has taken until the next turn
 		return n.Start()
 	})
 }

@@ -101,28 +101,37 @@ def consume(r):
 
 def group(r):
     c = consumer(r)
-    held = set()
+    held, read = set(), {}
+
+    def commit():
+        if not read:
+            return
+        try:
+            for at in c.commit(offsets=[ck.TopicPartition(*tp, offset) for tp, offset in read.items()], asynchronous=False):
+                if at.error:
+                    raise ck.KafkaException(at.error)
+            emit("committed")
+        except ck.KafkaException as e:
+            emit("failed", error=f"commit: {e}")
+        read.clear()
 
     def change(how):
         def told(_, partitions):
+            commit()
             how((p.topic, p.partition) for p in partitions)
             emit("assigned", partitions=[partition for _, partition in held])
         return told
 
     c.subscribe([r["topic"]], on_assign=change(held.update), on_revoke=change(held.difference_update))
     while not stopped.is_set():
-        m = c.poll(0.1)
-        if m is not None and m.error() and r.get("op") == "new-protocol":
+        m = c.poll(0 if read else 0.1)
+        if m is None:
+            commit()
+        elif not m.error():
+            say(m)
+            read[m.topic(), m.partition()] = m.offset() + 1
+        elif r.get("op") == "new-protocol":
             emit("failed", error=f"poll: {m.error()}")
-        if m is None or m.error():
-            continue
-        say(m)
-        try:
-            if error := c.commit(message=m, asynchronous=False)[0].error:
-                raise ck.KafkaException(error)
-            emit("committed")
-        except ck.KafkaException as e:
-            emit("failed", error=f"commit: {e}")
     c.close()
 
 
