@@ -3,6 +3,8 @@ package brokers_test
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,6 +39,8 @@ type offsetWriter struct {
 	c     *kgo.Client
 	id    int64
 	epoch int16
+	// bulk is how many more records of 4 KB each commit writes for the same key.
+	bulk int
 }
 
 func (f *txnFlock) offsetWriter() *offsetWriter {
@@ -77,7 +81,9 @@ func (w *offsetWriter) must(what string, request func(ctx context.Context) (int1
 func (w *offsetWriter) request(at int64) *kmsg.TxnOffsetCommitRequest {
 	q, p := kmsg.NewPtrTxnOffsetCommitRequest(), kmsg.NewTxnOffsetCommitRequestTopicPartition()
 	q.TransactionalID, q.Group, q.ProducerID, q.ProducerEpoch, p.Offset = "offsets", "g", w.id, w.epoch, at
-	q.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "a", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{p}}}
+	p.Metadata = kmsg.StringPtr(strings.Repeat("m", 4000))
+	q.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "a",
+		Partitions: slices.Repeat([]kmsg.TxnOffsetCommitRequestTopicPartition{p}, 1+w.bulk)}}
 	q.Version = int16(2*w.f.version + 1)
 	return q
 }
@@ -202,8 +208,8 @@ func TestTxnOffsets_OutliveTheirCoordinator(t *testing.T) {
 }
 
 // startTxnBox starts one broker with the topic a.
-func startTxnBox(t *testing.T, version int) *txnFlock {
-	f := newTxnFlock(t, version, 1, "group.initial.rebalance.delay.ms", "0")
+func startTxnBox(t *testing.T, version int, settings ...string) *txnFlock {
+	f := newTxnFlock(t, version, 1, append(settings, "group.initial.rebalance.delay.ms", "0")...)
 	f.boxes[0].ground.Disk.SetCapacity(1 << 30)
 	f.begin()
 	f.createTopic(f.admin, "a", 1, 1)
@@ -294,5 +300,50 @@ func TestTxnOffsets_OnAFullDisk(t *testing.T) {
 		}
 		w.end(true)
 		f.wantOffset(true, 1, kafka.ErrNone)
+	})
+}
+
+// TestTxnOffsets_AfterCompaction: the cleaner keeps the committed offset, although aborted and pending ones come after it.
+func TestTxnOffsets_AfterCompaction(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := startTxnBox(t, 2, "offsets.topic.segment.bytes", "1048576", "log.cleaner.backoff.ms", "100",
+			"log.cleaner.delete.retention.ms", "100", "log.cleaner.min.cleanable.ratio", "0.01")
+		w := f.offsetWriter()
+		w.bulk = 150 // a segment for each commit
+		for at, commit := range []bool{true, false, true, false} {
+			w.write(int64(at))
+			w.end(commit)
+		}
+		w.write(4)
+		b := f.boxes[0]
+		f.within(time.Minute, "all but the open transaction is compacted", func() bool {
+			dirs, err := kadm.NewClient(f.admin).DescribeBrokerLogDirs(t.Context(), 1, nil)
+			p, found := dirs.LookupPartition(kafka.OffsetsTopic, 0)
+			return err == nil && found && p.Size < 1<<20
+		})
+		b.powerCut(1)
+		if err := b.start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		f.wantOffset(false, 2, kafka.ErrNone)
+		f.wantOffset(true, -1, kafka.ErrUnstableOffsetCommit)
+		w.end(true)
+		f.wantOffset(true, 4, kafka.ErrNone)
+	})
+}
+
+// TestTxnOffsets_OfADeletedTopic: they go with it, and the transaction ends all the same.
+func TestTxnOffsets_OfADeletedTopic(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := startTxnBox(t, 2)
+		w := f.offsetWriter()
+		w.write(1)
+		if deleted, err := kadm.NewClient(f.admin).DeleteTopic(t.Context(), "a"); err != nil || deleted.Err != nil {
+			t.Fatalf("delete the topic: %v, %v", err, deleted.Err)
+		}
+		f.wantOffset(true, -1, kafka.ErrNone)
+		f.createTopic(f.admin, "a", 1, 1)
+		w.end(true)
+		f.wantOffset(true, -1, kafka.ErrNone)
 	})
 }

@@ -20,6 +20,14 @@ func (c *Coordinator) Summaries(most int) (all []group.Summary, hidden int) {
 	return all, hidden
 }
 
+// Pending lists the offsets of open transactions in the groups that are coordinated here and loaded, in no order.
+func (c *Coordinator) Pending() (all []group.PendingOffset) {
+	for _, s := range c.host.Shards() {
+		s.Look(func(m *groups) { all = m.AppendPending(all) })
+	}
+	return all
+}
+
 // Quiet lists the partitions that are coordinated here and loaded, and in which no group is
 // rebalancing.
 func (c *Coordinator) Quiet() (list []kafka.TopicPartition) {

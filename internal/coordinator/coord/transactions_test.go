@@ -136,6 +136,21 @@ func TestTransactions_EndWithTheirMarkers(t *testing.T) {
 	})
 }
 
+// TestResolve_EndsPendingOffsets: only those of a transaction in doubt.
+func TestResolve_EndsPendingOffsets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDesk(t)
+		d.outcome(d.verified(1)(10))
+		if o := d.outcome(d.Resolve(nobody(), 0, 7, 0, true)); o.Code != kafka.ErrInvalidTxnState || len(d.Pending()) != 1 {
+			t.Fatalf("without a doubt: %v, and pending are %+v", o.Code, d.Pending())
+		}
+		partition.TransactionsOf(d.b.Partitions[0]).Doubt(7, 0, "no coordinator knows it")
+		if o := d.outcome(d.Resolve(nobody(), 0, 7, 0, true)); o.Code != kafka.ErrNone || d.stable() != "10" {
+			t.Errorf("in doubt: %v, and the group is at %s", o.Code, d.stable())
+		}
+	})
+}
+
 func TestTransactions_MutantsAreRefuted(t *testing.T) {
 	for name, mutate := range map[string]func(d *desk){
 		"markers go past the shard": func(d *desk) {

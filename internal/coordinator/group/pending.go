@@ -129,19 +129,20 @@ func (g *group) keys() []kafka.TopicPartition {
 // PendingOffset is an offset that counts if its transaction commits. Until that has ended, consumers
 // that ask for stable offsets do not begin with the partition.
 type PendingOffset struct {
-	Position
+	Group string
+	kafka.TopicPartition
+	Offset   kafka.Offset
 	Producer effect.Producer
 	Since    kafka.Timestamp // by the wall clock
 }
 
-// pendingOffsets lists the oldest pending offset of each partition that has any, in order.
-func (g *group) pendingOffsets() (all []PendingOffset) {
-	for _, topic := range slices.Sorted(maps.Keys(g.offsets)) {
-		pending := g.offsets[topic].pending
-		for _, index := range slices.Sorted(maps.Keys(pending)) {
-			p := pending[index][0]
-			at := Position{TopicPartition: kafka.TopicPartition{Topic: topic, Partition: index}, TopicID: p.topicID, Offset: p.offset}
-			all = append(all, PendingOffset{Position: at, Producer: p.producer, Since: p.at})
+// AppendPending appends the pending offsets of all groups, in no order. Like a Summary they may be ahead of what is committed.
+func (m *Machine) AppendPending(all []PendingOffset) []PendingOffset {
+	for id, keys := range m.transactions {
+		for k := range keys {
+			list := m.groups[k.group].offsets[k.Topic].pending[k.Partition]
+			p := list[indexOfProducer(list, id)]
+			all = append(all, PendingOffset{Group: k.group, TopicPartition: k.TopicPartition, Offset: p.offset, Producer: p.producer, Since: p.at})
 		}
 	}
 	return all

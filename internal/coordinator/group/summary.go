@@ -11,7 +11,6 @@ type Summary struct {
 	Group, State string
 	Members      int
 	Offsets      []Position
-	Pending      []PendingOffset // the oldest of each partition; not counted as positions, and at most as many
 }
 
 // Position is where a group has come to in one partition.
@@ -28,10 +27,6 @@ func (m *Machine) Summaries(most int) (all []Summary, hidden int) {
 		g := m.groups[name]
 		s := Summary{Group: name}
 		_, s.State, s.Members = g.shown()
-		if len(m.transactions) > 0 {
-			s.Pending = g.pendingOffsets()
-			s.Pending = s.Pending[:min(len(s.Pending), most)]
-		}
 		for _, tp := range g.partitions() {
 			if most == 0 {
 				hidden++

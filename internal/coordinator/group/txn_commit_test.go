@@ -165,9 +165,8 @@ func TestPending_OfADeletedTopicGoWithIt(t *testing.T) {
 	next.Topics[0].TopicID = kafka.TopicID{2}
 	r.m.CommitInTransaction(r.now, r.call(), next)
 	r.want("tombstones", len(r.m.DeleteTopics(r.now, gone).Records), 1)
-	summaries, _ := r.m.Summaries(10)
-	at := Position{TopicPartition: kafka.TopicPartition{Topic: "t"}, TopicID: kafka.TopicID{2}, Offset: 7}
-	r.want("pending", summaries[0].Pending, []PendingOffset{{Position: at, Producer: effect.Producer{ID: 2, Epoch: 3}, Since: r.now}})
+	r.want("pending", r.m.AppendPending(nil), []PendingOffset{{Group: "g", TopicPartition: kafka.TopicPartition{Topic: "t"}, Offset: 7,
+		Producer: next.Producer, Since: r.now}})
 	r.m.EndTransaction(r.now, r.call(), Marker{Producer: 2, Written: true})
 	r.advance(0)
 	r.want("topics in the end", len(r.m.Topics()), 0)
