@@ -221,7 +221,8 @@ func (n *Node) build(background context.Context) {
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
 			return n.life.ReplicaLogs(ctx, id)
 		}})
-	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log, Faults: n.plant.coord(), Submit: n.quorum.Submit})
+	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log,
+		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load})
 	n.transactions = newTransactions(n)
 	// Their parts are there before anything is reconciled.
 	n.life = lifecycle.New(lifecycle.Options{Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Peers: n.others(), Registration: n.registration(),

@@ -38,17 +38,19 @@ func Refused(w *purgatory.Waiter, code kafka.ErrorCode) *Ticket { return host.Re
 // PartitionOf is the partition of the internal topic, of so many, that a group lives in.
 func PartitionOf(group string, count int) kafka.PartitionIndex { return host.PartitionOf(group, count) }
 
-// Options are what a coordinator is made of. All fields but Submit are set.
+// Options are what a coordinator is made of. All fields but Submit and Accepted are set.
 type Options struct {
 	Broker *broker.Broker
 	Image  func() *meta.Image
 	// Submit has the controller of the cluster decide on a command, wherever it is
 	// (Quorum.Submit). Nil: the metadata here is never behind.
 	Submit func(context.Context, controller.Command) (controller.Reply, error)
-	Clock  clock.Clock
-	Rand   interface{ Read(p []byte) }
-	Log    *slog.Logger
-	Faults Faults
+	// Accepted is the number of the newest connection of a client.
+	Accepted func() uint64
+	Clock    clock.Clock
+	Rand     interface{ Read(p []byte) }
+	Log      *slog.Logger
+	Faults   Faults
 }
 
 // Coordinator holds the groups of the partitions that are led here. It is safe

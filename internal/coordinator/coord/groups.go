@@ -35,6 +35,9 @@ func (c *Coordinator) newGroups(s *shard) *groups {
 		InitialDelay: b.InitialRebalanceDelay, OffsetRetention: b.OffsetsRetention, RetentionCheck: b.OffsetsRetentionCheck,
 		MaxMetadata: b.OffsetMetadataMax, MaxBatchBytes: int(min(int64(topic.MaxMessageBytes), topic.SegmentBytes)),
 	}
+	if c.o.Accepted != nil {
+		settings.FirstConnection = c.o.Accepted() + 1
+	}
 	m := &groups{c: c, shard: s}
 	settings.Surroundings = surroundings{m}
 	settings.Consumer = consumer.Settings{

@@ -21,6 +21,7 @@ type Settings struct {
 	MaxBatchBytes    int           // most bytes of one Effects' records that an append takes; less than LeastBatchBytes counts as that
 	NewMemberTimeout time.Duration // how long a new member may wait in JoinGroup; 0 means Kafka's 5 min
 	GenerationFloor  int32         // new generations are above it, see kafka.LeaderEpoch.FoundingFloor
+	FirstConnection  uint64        // the TxnCommitRequest.Connection that the broker gives next; 0: not known
 
 	// These two are for groups of the consumer protocol.
 	Consumer     consumer.Settings

@@ -171,6 +171,7 @@ func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 	m.nextCheck = now + millis(m.settings.RetentionCheck)
 	o := m.begin(now)
 	m.consumers.load(o)
+	o.loadSenders()
 	for _, name := range m.names() {
 		g := m.groups[name]
 		for member := g.first; member != nil; member = member.next {

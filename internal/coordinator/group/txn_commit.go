@@ -50,7 +50,9 @@ func (m *Machine) CommitInTransaction(now kafka.Timestamp, call CallID, r TxnCom
 	}
 	if len(entries) > 0 {
 		o.effects.Transaction = &r.Producer
-		o.noteSender(&r)
+	}
+	if len(entries) > 0 && r.Version < txnCommitOwnEpoch {
+		o.noteSender(r.Producer.ID, r.Connection)
 	}
 	o.reply(call, response)
 	return o.finish()
@@ -120,12 +122,19 @@ const (
 	senderMemory = time.Hour
 )
 
-func (o *operation) noteSender(r *TxnCommitRequest) {
-	if r.Version >= txnCommitOwnEpoch {
+// loadSenders: nobody knows on which connections the pending offsets came, so only new ones may replace them.
+func (o *operation) loadSenders() {
+	if o.settings.FirstConnection == 0 {
 		return
 	}
+	for id := range o.transactions {
+		o.noteSender(id, o.settings.FirstConnection)
+	}
+}
+
+func (o *operation) noteSender(id kafka.ProducerID, connection uint64) {
 	before := len(o.senders)
-	o.senders[r.Producer.ID] = sender{connection: r.Connection, at: o.now}
+	o.senders[id] = sender{connection: connection, at: o.now}
 	o.weight.Offsets += int64(len(o.senders)-before) * senderWeight
 }
 

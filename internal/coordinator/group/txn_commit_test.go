@@ -79,6 +79,28 @@ func checkDelayedCommit(t *testing.T, commit txnCommitter) error {
 	return nil
 }
 
+// TestTxnCommit_AfterALoad: a connection from before may hold a request that is older than the pending offset.
+func TestTxnCommit_AfterALoad(t *testing.T) {
+	q, s := txnCommit(1, 0, 20), testSettings()
+	written := newRig(t, s).m.CommitInTransaction(1, 1, q)
+	s.FirstConnection = 9
+	m := New(s)
+	if err := m.ReplayStored(effect.Stored{Record: written.Records[0], Kind: effect.Transactional, Producer: q.Producer}); err != nil {
+		t.Fatal(err)
+	}
+	m.Loaded(1)
+	for _, c := range []struct {
+		version    int16
+		connection uint64
+		want       kafka.ErrorCode
+	}{{4, 8, closed}, {5, 8, kafka.ErrNone}, {4, 9, kafka.ErrNone}} {
+		q.Version, q.Connection = c.version, c.connection
+		if got := txnCode(m.CommitInTransaction(1, 1, q)); got != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
+
 func checkTxnCommits(t *testing.T, commit txnCommitter) error {
 	if err := checkWhoCommits(t, commit); err != nil {
 		return err

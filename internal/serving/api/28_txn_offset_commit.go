@@ -11,6 +11,7 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - Below version 5, a commit that comes on an older connection than the producer's last one closes that connection.
+//     So does one that adds to an open transaction on a connection from before the coordinator was loaded.
 //   - On a full disk the answer is COORDINATOR_NOT_AVAILABLE until there is space.
 
 import (
