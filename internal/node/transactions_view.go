@@ -39,6 +39,10 @@ func fillTransactions(n *Node, image *meta.Image, v *admin.View) {
 	for _, p := range n.broker.Partitions() {
 		addOfPartition(t, p, now)
 	}
+	for _, p := range n.coord.Pending() {
+		t.Pending = append(t.Pending, verdict.PendingOffset{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Offset: p.Offset,
+			Producer: p.Producer.ID, AgeMs: max(0, int64(now-p.Since))})
+	}
 	slices.Sort(t.Unwritable)
 	v.Checks = append(v.Checks, t.Checks()...)
 }

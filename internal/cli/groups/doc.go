@@ -7,6 +7,7 @@
 //	group.go            group describe, delete, offset-delete
 //	group_lag.go        how old what a group did not consume is
 //	group_holders.go    the transactions that hold a group back
+//	group_pending.go    the transactions whose offsets are not stable yet
 //	group_moves.go      current and target assignments of the consumer protocol
 //	group_config.go     group config
 //	group_seek.go       group seek

@@ -39,6 +39,7 @@ type describedGroup struct {
 	BehindMs    int64           `json:"behind_ms"`      // age of the oldest record that was not consumed; 0: none; -1: unknown
 	Unread      int64           `json:"expired_unread"` // offsets that were deleted before the group came to them
 	Offsets     []groupPosition `json:"offsets"`
+	Pending     []pendingOffset `json:"pending_offsets,omitempty"`
 }
 
 type groupMember struct {
@@ -156,6 +157,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 	}
 	a.findAssignments(ctx, list)
 	a.findHolders(ctx, adm, list)
+	a.findPending(ctx, adm, list)
 	if err := a.behind(ctx, list); err != nil {
 		return err
 	}
@@ -267,7 +269,7 @@ func (a *app) printGroup(g describedGroup, wide bool) error {
 		fmt.Fprintf(out, "Expired unread:  %d offset(s) were deleted before the group read them\n", g.Unread)
 	}
 	held := g.heldText()
-	fmt.Fprint(out, held, g.heldUpText())
+	fmt.Fprint(out, held, g.pendingText(), g.heldUpText())
 	if len(g.Offsets) > 0 {
 		fmt.Fprintln(out)
 		members := wide || alike(g.Members)

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -31,6 +32,8 @@ var unfinished = []string{stateOngoing, statePrepareCommit, statePrepareAbort, "
 // Findings are the transactions of a cluster, the oldest first.
 type Findings struct {
 	List []*Transaction
+	// Pending are the offsets that they have sent for groups; those of one group are the oldest first.
+	Pending []verdict.PendingOffset
 	// Missing says who has not answered, each as a sentence. The list may lack something then.
 	Missing []string
 	// ours says that some broker has answered as only Holdfast's do.
@@ -156,6 +159,7 @@ func (f *Findings) reports(ctx context.Context, a *connect.App, adm *kadm.Client
 		if s.Hidden > 0 {
 			f.miss("broker %d has left out %d of its youngest transactions", d.Broker, s.Hidden)
 		}
+		f.Pending = append(f.Pending, s.Pending...)
 		f.ours, list = true, append(list, s)
 	})
 	slices.Sort(f.Missing)

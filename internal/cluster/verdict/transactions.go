@@ -32,6 +32,8 @@ type Transactions struct {
 	Unfinished []Transaction `json:"unfinished"`
 	// Open are the transactions without a marker in the partitions that it leads.
 	Open []OpenTransaction `json:"open_in_partitions"`
+	// Pending are the offsets of open transactions in the groups that it coordinates.
+	Pending []PendingOffset `json:"pending_offsets"`
 	// Held are the partitions whose last stable offset stays before corrupt records.
 	Held []kafka.TopicPartition `json:"held_by_corruption"`
 	// MaxTimeoutMs is the setting transaction.max.timeout.ms.
@@ -50,6 +52,16 @@ type Transaction struct {
 	// Outstanding are the markers that have not been written, and EndingMs is for how long the oldest has been due.
 	Outstanding []Marker `json:"outstanding_markers,omitempty"`
 	EndingMs    int64    `json:"ending_ms,omitempty"`
+}
+
+// PendingOffset is one that counts for a group if its transaction commits.
+type PendingOffset struct {
+	Group     string               `json:"group"`
+	Topic     string               `json:"topic"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	Offset    kafka.Offset         `json:"offset"`
+	Producer  kafka.ProducerID     `json:"producer_id"`
+	AgeMs     int64                `json:"age_ms"`
 }
 
 // Marker is one that a transaction waits for.

@@ -99,7 +99,8 @@ func (c cleaning) clean(ctx context.Context) error {
 	if _, code := c.part.DeleteRecords(upTo); code != kafka.ErrNone {
 		return fmt.Errorf("raise the log start of %s-%d to %d: %w", c.part.Topic(), c.part.ID().Partition, upTo, code)
 	}
-	c.log.Info("consumer groups cleaned", "partition", c.part.ID().Partition, "segments", n, "moved", moved, "live_bytes", live, "log_start", upTo)
+	c.log.Info("consumer groups cleaned", "partition", c.part.ID().Partition, "segments", n,
+		"moved", moved, "live_bytes", live, "log_start", upTo)
 	return nil
 }
 

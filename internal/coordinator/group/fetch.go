@@ -48,7 +48,8 @@ func (g *group) fetch(topics []wire.OffsetFetchRequestGroupTopic, requireStable 
 
 func (t *topicOffsets) answer(p kafka.PartitionIndex, id kafka.TopicID, requireStable bool) wire.OffsetFetchResponseGroupTopicPartition {
 	none := ""
-	a := wire.OffsetFetchResponseGroupTopicPartition{Partition: int32(p), Offset: int64(kafka.NoOffset), LeaderEpoch: int32(kafka.NoLeaderEpoch), Metadata: &none}
+	a := wire.OffsetFetchResponseGroupTopicPartition{Partition: int32(p), Offset: int64(kafka.NoOffset),
+		LeaderEpoch: int32(kafka.NoLeaderEpoch), Metadata: &none}
 	if t == nil {
 		return a
 	}

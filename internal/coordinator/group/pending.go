@@ -142,7 +142,8 @@ func (m *Machine) AppendPending(all []PendingOffset) []PendingOffset {
 		for k := range keys {
 			list := m.groups[k.group].offsets[k.Topic].pending[k.Partition]
 			p := list[indexOfProducer(list, id)]
-			all = append(all, PendingOffset{Group: k.group, TopicPartition: k.TopicPartition, Offset: p.offset, Producer: p.producer, Since: p.at})
+			all = append(all, PendingOffset{Group: k.group, TopicPartition: k.TopicPartition, Offset: p.offset,
+				Producer: p.producer, Since: p.at})
 		}
 	}
 	return all

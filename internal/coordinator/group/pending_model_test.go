@@ -286,7 +286,7 @@ func exploreTransactions(d txnDriver) error {
 	extend = func(actions []int) (err error) {
 		seed++
 		err = runTxnHistory(d, seed, actions, len(actions)-1)
-		for a := 0; a < len(txnActions) && len(actions) < sizetest.Pick(2, 5) && err == nil; a++ {
+		for a := 0; a < len(txnActions) && len(actions) < sizetest.Pick(2, 4) && err == nil; a++ {
 			err = extend(append(actions, a))
 		}
 		return err

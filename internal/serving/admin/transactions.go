@@ -40,6 +40,7 @@ func transactionStatus(look func() View) http.HandlerFunc {
 		s := TransactionStatus{Broker: v.Broker, Transactions: *v.Transactions}
 		s.Unfinished = urgent(s.Unfinished, &s.Hidden, func(t verdict.Transaction) (bool, int64) { return t.InDoubt, t.AgeMs })
 		s.Open = urgent(s.Open, &s.Hidden, func(o verdict.OpenTransaction) (bool, int64) { return o.Doubt != "", o.AgeMs })
+		s.Pending = urgent(s.Pending, &s.Hidden, func(p verdict.PendingOffset) (bool, int64) { return false, p.AgeMs })
 		answer(w, s)
 	}
 }
