@@ -125,6 +125,24 @@ func TestUniform_MovesTheFewestPartitions(t *testing.T) {
 	}
 }
 
+func BenchmarkUniform_EverySubscriptionDiffers(b *testing.B) {
+	r := rand.New(rand.NewPCG(4, 4))
+	g := Group{Topics: slices.Repeat([]Topic{{Partitions: 100}}, 100), Members: make([]Member, 1000)}
+	for t := range int32(len(g.Topics)) {
+		for m := range g.Members {
+			if m == 0 || r.IntN(2) == 0 {
+				g.Members[m].Topics = append(g.Members[m].Topics, t)
+			}
+		}
+		for p := range int32(100) {
+			g.Members[0].Holds = append(g.Members[0].Holds, Partition{t, p})
+		}
+	}
+	for b.Loop() {
+		Assign(NameUniform, g)
+	}
+}
+
 func TestUniform_PrefersRacks(t *testing.T) {
 	racks := []string{"a", "b", "c"}
 	g := Group{Topics: []Topic{{Partitions: 36}}}

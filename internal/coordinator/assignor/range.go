@@ -13,14 +13,17 @@ func assignRange(g Group) [][]Partition {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(a, b int) int { return comparePlaces(&g.Members[a], &g.Members[b]) })
-	subscribers := make([][]int, len(g.Topics))
-	for _, m := range order {
-		for _, t := range g.Members[m].Topics {
-			subscribers[t] = append(subscribers[t], m)
-		}
-	}
+	passed := make([]int, len(g.Members)) // how many of its topics have been cut
 	result := make([][]Partition, len(g.Members))
-	for t, members := range subscribers {
+	var members []int
+	for t := range g.Topics {
+		members = members[:0]
+		for _, m := range order {
+			if topics := g.Members[m].Topics; passed[m] < len(topics) && int(topics[passed[m]]) == t {
+				members = append(members, m)
+				passed[m]++
+			}
+		}
 		next := int32(0)
 		for place, m := range members {
 			share := g.Topics[t].Partitions / len(members)

@@ -56,6 +56,8 @@ type table struct {
 	seats  []*seat
 	pools  []*pool
 	takers [][]*pool // by topic
+	// light remembers lightest, by topic, until a partition moves. Most members have nothing to give, and all ask.
+	light  map[int32]*seat
 	holder [][]*seat // by topic and partition, before the run
 }
 
@@ -158,7 +160,7 @@ func (t *table) giveFree() {
 // partition each, so nobody gives one up that it would have been left.
 func (t *table) balance() {
 	for moved := true; moved; {
-		moved = false
+		moved, t.light = false, map[int32]*seat{}
 		givers := slices.Clone(t.seats)
 		slices.SortStableFunc(givers, func(a, b *seat) int { return len(b.has) - len(a.has) })
 		var level []*seat // who has as many as the heaviest that can still give
@@ -178,17 +180,15 @@ const rackChoices = 64
 // shed moves one partition of s to a subscriber that has at least two fewer, if there is any.
 func (t *table) shed(s *seat) bool {
 	var taker *seat
-	stuck := map[int32]bool{}
 	at := len(s.has) - 1
 	for ; at >= 0; at-- {
 		topic := s.has[at].Topic
-		if stuck[topic] {
-			continue
+		if t.light[topic] == nil {
+			t.light[topic] = t.lightest(topic)
 		}
-		if taker = t.lightest(topic); len(taker.has)+2 <= len(s.has) {
+		if taker = t.light[topic]; len(taker.has)+2 <= len(s.has) {
 			break
 		}
-		stuck[topic] = true
 	}
 	if at < 0 {
 		return false
@@ -198,6 +198,7 @@ func (t *table) shed(s *seat) bool {
 	s.has = slices.Delete(s.has, at, at+1)
 	heap.Fix(s.pool, s.place)
 	taker.take(p)
+	clear(t.light)
 	return true
 }
 

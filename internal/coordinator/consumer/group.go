@@ -113,7 +113,7 @@ func (g *Group) count(m *member, by int) {
 	for _, protocol := range m.protocols {
 		g.protocols.add(protocol.Name, by)
 	}
-	g.patterns.add(m.pattern, by)
+	g.patterns.add(m.patternKey(), by)
 	g.assignors.add(m.assignor, by)
 	if m.isClassic() {
 		g.classics += by

@@ -12,27 +12,15 @@ import (
 // Run computes the target assignment, from metadata that is not older than the job.
 func (j *Job) Run(metadata Metadata) *Result {
 	slices.SortFunc(j.members, func(a, b candidate) int { return strings.Compare(a.id, b.id) })
-	v := view{metadata: metadata, places: map[kafka.TopicID]int32{}, matches: map[string][]string{}, matched: map[string]struct{}{}}
+	v := newView(metadata)
 	v.racks = slices.ContainsFunc(j.members, func(c candidate) bool { return c.rack != "" })
-	subscriptions := make([][]string, len(j.members))
-	all := map[string]int32{}
+	wishes := make([]*wish, len(j.members))
 	for i := range j.members {
-		subscriptions[i] = v.subscription(&j.members[i].profile)
-		for _, name := range subscriptions[i] {
-			all[name] = -1
-		}
+		wishes[i] = v.wishOf(&j.members[i].profile)
 	}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		all[name] = v.add(name)
-	}
+	v.addTopics()
 	for i := range j.members {
-		m := v.member(&j.members[i])
-		for _, name := range subscriptions[i] {
-			if place := all[name]; place >= 0 {
-				m.Topics = append(m.Topics, place)
-			}
-		}
-		v.group.Members = append(v.group.Members, m)
+		v.addMember(&j.members[i], wishes[i])
 	}
 	result := &Result{job: j, matched: v.matched}
 	for _, partitions := range assignor.Assign(j.assignor, v.group) {
@@ -52,25 +40,64 @@ type view struct {
 	group    assignor.Group
 	ids      []kafka.TopicID         // of group.Topics
 	places   map[kafka.TopicID]int32 // in group.Topics
-	matches  map[string][]string     // by pattern
+	wishes   []*wish
+	// What is known about patterns so far. Members share a wish: 1,000 of them may each match 10,000 topics.
+	matches  map[string][]string // by pattern
 	matched  map[string]struct{}
+	byAsker  map[asker]*wish
+	variants map[string][]*wish // by profile.patternKey; they differ by rights
 }
 
-// subscription lists a member's topics by name. Those that a heartbeat names were checked against its rights when it came.
-// A pattern, and the subscription in a JoinGroup, must not tell a member about topics that it may not describe.
-func (v *view) subscription(p *profile) []string {
+func newView(metadata Metadata) *view {
+	return &view{
+		metadata: metadata, places: map[kafka.TopicID]int32{},
+		matches: map[string][]string{}, matched: map[string]struct{}{}, byAsker: map[asker]*wish{}, variants: map[string][]*wish{},
+	}
+}
+
+// wish is the topics of one or more members.
+type wish struct {
+	names  []string // sorted
+	places []int32  // of those that exist
+}
+
+// asker is all that the topics of a member with a pattern depend on.
+type asker struct {
+	key, host string
+	principal kafka.Principal
+}
+
+func (v *view) newWish(names []string) *wish {
+	w := &wish{names: names}
+	v.wishes = append(v.wishes, w)
+	return w
+}
+
+// wishOf finds a member's topics. Those that a heartbeat names were checked against its rights when it came. A pattern, and
+// the subscription in a JoinGroup, must not tell a member about topics that it may not describe.
+func (v *view) wishOf(p *profile) *wish {
 	hidden := func(name string) bool { return !v.metadata.MayDescribe(p.Caller, name) }
 	if p.isClassic() && p.Principal != "" { // one that joined before the group was converted has none
-		return slices.DeleteFunc(slices.Clone(p.topics), hidden)
+		return v.newWish(slices.DeleteFunc(slices.Clone(p.topics), hidden))
 	}
 	if p.pattern == "" {
-		return p.topics
+		return v.newWish(p.topics)
 	}
-	names := slices.DeleteFunc(slices.Clone(v.match(p.pattern)), hidden)
-	for _, name := range names {
-		v.matched[name] = struct{}{}
+	who := asker{key: p.patternKey(), host: p.Host, principal: p.Principal}
+	if w := v.byAsker[who]; w != nil {
+		return w
 	}
-	return sortedNames(append(names, p.topics...))
+	names := sortedNames(append(slices.DeleteFunc(slices.Clone(v.match(p.pattern)), hidden), p.topics...))
+	i := slices.IndexFunc(v.variants[who.key], func(w *wish) bool { return slices.Equal(w.names, names) })
+	if i < 0 {
+		i = len(v.variants[who.key])
+		v.variants[who.key] = append(v.variants[who.key], v.newWish(names))
+		for _, name := range names {
+			v.matched[name] = struct{}{}
+		}
+	}
+	v.byAsker[who] = v.variants[who.key][i]
+	return v.byAsker[who]
 }
 
 func (v *view) match(pattern string) []string {
@@ -78,7 +105,7 @@ func (v *view) match(pattern string) []string {
 	if done {
 		return names
 	}
-	// Every pattern was compiled before it was stored, also by a replay.
+	// Every pattern was compiled before it was written to the log.
 	if re, err := compilePattern(pattern); err == nil {
 		for name := range v.metadata.Names() {
 			if re.MatchString(name) {
@@ -88,6 +115,26 @@ func (v *view) match(pattern string) []string {
 	}
 	v.matches[pattern] = names
 	return names
+}
+
+// addTopics adds the topics of all wishes, in the order of their names.
+func (v *view) addTopics() {
+	all := map[string]int32{}
+	for _, w := range v.wishes {
+		for _, name := range w.names {
+			all[name] = -1
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		all[name] = v.add(name)
+	}
+	for _, w := range v.wishes {
+		for _, name := range w.names {
+			if place := all[name]; place >= 0 {
+				w.places = append(w.places, place)
+			}
+		}
+	}
 }
 
 // add returns the place of a new topic, or -1 if it does not exist.
@@ -106,8 +153,8 @@ func (v *view) add(name string) int32 {
 	return v.places[id]
 }
 
-func (v *view) member(c *candidate) assignor.Member {
-	m := assignor.Member{ID: c.id, Instance: c.instance, Rack: c.rack}
+func (v *view) addMember(c *candidate, w *wish) {
+	m := assignor.Member{ID: c.id, Instance: c.instance, Rack: c.rack, Topics: w.places}
 	for _, held := range c.assigned {
 		if place, exists := v.places[held.TopicID]; exists {
 			m.Holds = append(m.Holds, assignor.Partition{Topic: place, Index: int32(held.Partition)})
@@ -119,5 +166,5 @@ func (v *view) member(c *candidate) assignor.Member {
 			m.Promised = append(m.Promised, assignor.Partition{Topic: place, Index: int32(p.Partition)})
 		}
 	}
-	return m
+	v.group.Members = append(v.group.Members, m)
 }

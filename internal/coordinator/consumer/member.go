@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	"holdfast/internal/coordinator/effect"
@@ -23,6 +24,14 @@ type profile struct {
 }
 
 func (p *profile) isClassic() bool { return len(p.protocols) > 0 }
+
+// patternKey is the same for members with the same pattern and the same topics beside it, and empty without a pattern.
+func (p *profile) patternKey() string {
+	if p.pattern == "" || len(p.topics) == 0 {
+		return p.pattern
+	}
+	return fmt.Sprintf("%q%q", p.pattern, p.topics)
+}
 
 // asksLike reports whether an assignor sees no difference between two profiles.
 func (p *profile) asksLike(q *profile) bool {

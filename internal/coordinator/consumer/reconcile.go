@@ -192,7 +192,8 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	return m, no
 }
 
-// maxPatterns is how many different patterns the members of one group may have.
+// maxPatterns is how many different patterns the members of one group may have. One with other topics beside it
+// counts as another: each is a list of up to all topics while a target is computed.
 const maxPatterns = 100
 
 // checkRoom holds a group to its bounds when old, perhaps nil, gets the profile p.
@@ -208,7 +209,7 @@ func (g *Group) checkRoom(s *Step, old *member, p *profile) *Refusal {
 }
 
 func (g *Group) checkPatterns(p *profile) *Refusal {
-	if p.pattern != "" && g.patterns[p.pattern] == 0 && len(g.patterns) >= maxPatterns {
+	if p.pattern != "" && len(g.patterns) >= maxPatterns && g.patterns[p.patternKey()] == 0 {
 		return refuse(kafka.ErrInvalidRegularExpression, "the members of one group may have %d different patterns: use one of theirs",
 			maxPatterns)
 	}

@@ -1,0 +1,159 @@
+package brokers_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// beater is a member of the group "g" that speaks the consumer protocol request by request.
+type beater struct {
+	line  *line
+	id    string
+	epoch int32
+	holds []kmsg.ConsumerGroupHeartbeatRequestTopic
+}
+
+type heartbeatRequest = kmsg.ConsumerGroupHeartbeatRequest
+
+func (b *beater) beat(changes ...func(*heartbeatRequest)) kafka.ErrorCode {
+	q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	q.Version, q.Group, q.MemberID, q.MemberEpoch, q.RebalanceTimeoutMillis = 1, "g", b.id, b.epoch, 60_000
+	q.Topics = append([]kmsg.ConsumerGroupHeartbeatRequestTopic{}, b.holds...)
+	for _, change := range changes {
+		change(q)
+	}
+	p := ask[*kmsg.ConsumerGroupHeartbeatResponse](b.line, q)
+	if p.ErrorCode == 0 {
+		b.epoch, b.holds = p.MemberEpoch, nil
+		for _, t := range p.Assignment.Topics {
+			b.holds = append(b.holds, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: t.TopicID, Partitions: t.Partitions})
+		}
+	}
+	return kafka.ErrorCode(p.ErrorCode)
+}
+
+// wantPartitions beats for some seconds, after which the member must hold so many partitions.
+func (b *beater) wantPartitions(want int) {
+	b.line.t.Helper()
+	for range 5 {
+		<-time.After(time.Second)
+		if code := b.beat(); code != kafka.ErrNone {
+			b.line.t.Fatalf("the heartbeat of %s: %v", b.id, code)
+		}
+	}
+	got := 0
+	for _, t := range b.holds {
+		got += len(t.Partitions)
+	}
+	if got != want {
+		b.line.t.Fatalf("%s holds %d partitions, want %d", b.id, got, want)
+	}
+}
+
+func subscribing(topics ...string) func(*heartbeatRequest) {
+	return func(q *heartbeatRequest) { q.SubscribedTopicNames = topics }
+}
+
+func wantRefusal(t testing.TB, what string, got, want kafka.ErrorCode) {
+	t.Helper()
+	if got != want {
+		t.Fatalf("%s: %v, want %v", what, got, want)
+	}
+}
+
+func (l *line) rule(resource kmsg.ACLResourceType, name string, permission kmsg.ACLPermissionType) {
+	l.t.Helper()
+	q := kmsg.NewPtrCreateACLsRequest()
+	q.Version = 3
+	q.Creations = []kmsg.CreateACLsRequestCreation{{
+		ResourceType: resource, ResourceName: name, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: "User:ANONYMOUS", Host: "*", Operation: kmsg.ACLOperationAll, PermissionType: permission,
+	}}
+	wantRefusal(l.t, "a rule for "+name, kafka.ErrorCode(ask[*kmsg.CreateACLsResponse](l, q).Results[0].ErrorCode), kafka.ErrNone)
+}
+
+func TestConsumerProtocol_MembersGetOnlyTopicsThatTheyMayDescribe(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, "offsets.topic.num.partitions", "1", "super.users", "User:ANONYMOUS")
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c, l := r.client(), r.line()
+		r.createTopic(c, "open", 1)
+		r.createTopic(c, "secret", 2)
+		l.rule(kmsg.ACLResourceTypeCluster, "kafka-cluster", kmsg.ACLPermissionTypeAllow)
+		l.rule(kmsg.ACLResourceTypeGroup, "*", kmsg.ACLPermissionTypeAllow)
+		l.rule(kmsg.ACLResourceTypeTopic, "open", kmsg.ACLPermissionTypeAllow)
+		alterCluster(t, kadm.NewClient(c), "security.mode", "enforce")
+		c.Close()
+		r.flags[len(r.flags)-1] = setting("super.users", "User:root")
+		restart := func() {
+			l.close()
+			r.kill(1)
+			r.mustStart()
+			r.findCoordinator()
+			l = r.line()
+		}
+		restart()
+		defer func() { l.close() }()
+
+		m := &beater{line: l, id: "m"}
+		wantRefusal(t, "a topic by name", m.beat(subscribing("open", "secret")), kafka.ErrTopicAuthorizationFailed)
+		wantRefusal(t, "a pattern", m.beat(func(q *heartbeatRequest) { q.SubscribedTopicRegex = new(".*") }), kafka.ErrNone)
+		m.wantPartitions(1)
+		l.rule(kmsg.ACLResourceTypeTopic, "secret", kmsg.ACLPermissionTypeAllow)
+		m.wantPartitions(3)
+
+		restart()
+		m.line = l
+		<-time.After(time.Second) // the new coordinator has computed a target before it hears of the member
+		describe := func() kmsg.ConsumerGroupDescribeResponseGroup {
+			return ask[*kmsg.ConsumerGroupDescribeResponse](l, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"g"}}).Groups[0]
+		}
+		if g := describe(); g.State != "Stable" || g.Epoch != m.epoch {
+			t.Fatalf("after a restart: %+v", g)
+		}
+		l.rule(kmsg.ACLResourceTypeTopic, "secret", kmsg.ACLPermissionTypeDeny)
+		wantRefusal(t, "describing the group", kafka.ErrorCode(describe().ErrorCode), kafka.ErrTopicAuthorizationFailed)
+		m.wantPartitions(1)
+		wantRefusal(t, "describing it afterwards", kafka.ErrorCode(describe().ErrorCode), kafka.ErrNone)
+	})
+}
+
+func TestConsumerProtocol_SessionsGoOnWhileTheDiskIsFull(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, "offsets.topic.num.partitions", "1", "group.consumer.min.session.timeout.ms", "6000")
+		r.ground.Disk.SetCapacity(1 << 30)
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c, l := r.client(), r.line()
+		defer c.Close()
+		defer l.close()
+		r.createTopic(c, "t", 2)
+		r.findCoordinator()
+		q := kmsg.NewPtrIncrementalAlterConfigsRequest()
+		q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g",
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "consumer.session.timeout.ms", Value: new("12000")}}}}
+		wantRefusal(t, "the group's setting", kafka.ErrorCode(ask[*kmsg.IncrementalAlterConfigsResponse](l, q).Resources[0].ErrorCode), 0)
+		stays, dies := &beater{line: l, id: "stays"}, &beater{line: l, id: "dies"}
+		wantRefusal(t, "join", stays.beat(subscribing("t")), kafka.ErrNone)
+		wantRefusal(t, "join", dies.beat(subscribing("t")), kafka.ErrNone)
+		stays.wantPartitions(1)
+
+		r.ground.Disk.SetCapacity(1)
+		for range 4 {
+			stays.wantPartitions(1)
+		}
+		wantRefusal(t, "a new subscription", stays.beat(subscribing("t", "u")), kafka.ErrCoordinatorNotAvailable)
+		wantRefusal(t, "a new member", (&beater{line: l, id: "new"}).beat(subscribing("t")), kafka.ErrCoordinatorNotAvailable)
+		if got := len(l.describe("g").Members); got != 2 {
+			t.Fatalf("%d members on a full disk", got)
+		}
+		r.ground.Disk.SetCapacity(1 << 30)
+		stays.wantPartitions(2) // by the broker's 45 s, the other would still be a member
+	})
+}
