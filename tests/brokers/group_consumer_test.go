@@ -32,8 +32,8 @@ type crew struct {
 	polling sync.WaitGroup
 }
 
-func newCrew(t *testing.T, brokers int, extra ...string) *crew {
-	f := newFlock(t, 848, brokers, append([]string{"offsets.topic.num.partitions", "1", "group.initial.rebalance.delay.ms", "0"}, extra...)...)
+func newCrew(t *testing.T, brokers int) *crew {
+	f := newFlock(t, 848, brokers, "offsets.topic.num.partitions", "1", "group.initial.rebalance.delay.ms", "0")
 	f.startAll()
 	c := &crew{f: f, admin: f.client(), clients: map[string]*kgo.Client{}, holders: map[string]string{}, read: map[string]int{}}
 	f.createTopic(c.admin, "orders", 6, int16(brokers))
@@ -176,7 +176,8 @@ func TestConsumerProtocol_MembersKeepTheirPartitionsWhenTheCoordinatorDies(t *te
 
 		admin, ctx := kadm.NewClient(c.admin), context.Background()
 		groups, err := admin.DescribeConsumerGroups(ctx, "crew")
-		if g := groups["crew"]; err != nil || g.AssignorName != "uniform" || len(g.Members) != 2 || len(g.Members[0].Assignment["orders"]) != 3 {
+		g := groups["crew"]
+		if err != nil || g.AssignorName != "uniform" || len(g.Members) != 2 || len(g.Members[0].Assignment["orders"]) != 3 {
 			t.Errorf("described as %+v: %v", g, err)
 		}
 		if lags, err := admin.Lag(ctx, "crew"); err != nil || len(lags["crew"].Members) != 2 || lags["crew"].Lag.Total() != 0 {

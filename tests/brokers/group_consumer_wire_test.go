@@ -91,14 +91,14 @@ func TestConsumerProtocol_MembersGetOnlyTopicsThatTheyMayDescribe(t *testing.T) 
 		alterCluster(t, kadm.NewClient(c), "security.mode", "enforce")
 		c.Close()
 		r.flags[len(r.flags)-1] = setting("super.users", "User:root")
-		restart := func() {
+		restart := func(seed uint64) {
 			l.close()
-			r.kill(1)
+			r.kill(seed)
 			r.mustStart()
 			r.findCoordinator()
 			l = r.line()
 		}
-		restart()
+		restart(10)
 		defer func() { l.close() }()
 
 		m := &beater{line: l, id: "m"}
@@ -108,7 +108,7 @@ func TestConsumerProtocol_MembersGetOnlyTopicsThatTheyMayDescribe(t *testing.T) 
 		l.rule(kmsg.ACLResourceTypeTopic, "secret", kmsg.ACLPermissionTypeAllow)
 		m.wantPartitions(3)
 
-		restart()
+		restart(20)
 		m.line = l
 		<-time.After(time.Second) // the new coordinator has computed a target before it hears of the member
 		describe := func() kmsg.ConsumerGroupDescribeResponseGroup {

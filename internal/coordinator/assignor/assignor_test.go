@@ -108,7 +108,8 @@ func TestUniform_MovesTheFewestPartitions(t *testing.T) {
 		total, kept := 0, 0
 		var held []int
 		for i, m := range g.Members {
-			exist := slices.DeleteFunc(slices.Clone(m.Holds), func(p Partition) bool { return int(p.Index) >= g.Topics[p.Topic].Partitions })
+			gone := func(p Partition) bool { return int(p.Index) >= g.Topics[p.Topic].Partitions }
+			exist := slices.DeleteFunc(slices.Clone(m.Holds), gone)
 			held = append(held, len(exist))
 			total += len(result[i])
 			kept += len(slices.DeleteFunc(exist, func(p Partition) bool { return !slices.Contains(result[i], p) }))

@@ -140,7 +140,7 @@ func (g *Group) ClassicHeartbeat(s *Step, q *wire.HeartbeatRequest) kafka.ErrorC
 // summons reports whether a classic member must join again, and gives it its rebalance timeout to do so. It is left alone
 // while a join would change nothing, since most such members stop reading for one.
 func (g *Group) summons(s *Step, m *member) bool {
-	moves := m.behind && (m.holdsUp() || len(g.withFree(s, m, m.assigned, 0)) > len(m.assigned))
+	moves := m.behind && (m.holdsUp() || len(g.withFree(m, m.assigned, 0)) > len(m.assigned))
 	lags := g.mayBecomeClassic(s) && m.epoch != g.assignmentEpoch
 	if !s.Writable || !s.Current || !g.plan.known || !moves && !lags {
 		g.deadlines.setRevokeBy(m, 0)

@@ -40,8 +40,8 @@ const (
 // to give up. Topics that do not exist are left out.
 func (g *Group) Describe(s *Step) wire.ConsumerGroupDescribeResponseGroup {
 	d := wire.ConsumerGroupDescribeResponseGroup{
-		Group: string(g.name), State: string(g.State()), Epoch: g.epoch, AssignmentEpoch: g.assignmentEpoch, AssignorName: g.chosenAssignor(s),
-		AuthorizedOperations: math.MinInt32,
+		Group: string(g.name), State: string(g.State()), Epoch: g.epoch, AssignmentEpoch: g.assignmentEpoch,
+		AssignorName: g.chosenAssignor(s), AuthorizedOperations: math.MinInt32,
 	}
 	for _, m := range g.ordered() {
 		one := wire.ConsumerGroupDescribeResponseGroupMember{

@@ -196,7 +196,7 @@ func (c *client) leave() error {
 	c.stop()
 	q := beating(c.id, epochLeave)
 	if c.classic {
-		c.w.do(func(s *Step) { c.w.g.Leave(s, c.id, nil) })
+		c.w.do(func(s *Step) { _ = c.w.g.Leave(s, c.id, nil) }) // it is gone whatever the answer
 		return nil
 	}
 	if c.instance != "" {

@@ -30,7 +30,7 @@ func (r report) releases(m *member) bool {
 
 // advance is the next step of m towards its target. It first gives up what it has too much, in its old epoch. Then it
 // gets the assignment epoch, and each partition of its target as soon as nobody holds it.
-func (g *Group) advance(s *Step, m *member, r report) holding {
+func (g *Group) advance(m *member, r report) holding {
 	h := m.holding
 	if !g.plan.known { // after a load: what it gives up now, it would give up without a new epoch
 		return h
@@ -44,7 +44,7 @@ func (g *Group) advance(s *Step, m *member, r report) holding {
 			return h
 		}
 		h.revoking = nil
-		h.assigned = g.withFree(s, m, h.assigned, g.assignmentEpoch)
+		h.assigned = g.withFree(m, h.assigned, g.assignmentEpoch)
 	}
 	// While members come and go, only those follow the epoch whose partitions change: each step is a record.
 	if !g.isPending() || !h.equal(&m.holding) {
@@ -53,12 +53,12 @@ func (g *Group) advance(s *Step, m *member, r report) holding {
 	return h
 }
 
-// withFree adds to assigned the partitions of the target of m that nobody else holds.
-func (g *Group) withFree(s *Step, m *member, assigned []grant, epoch int32) []grant {
+// withFree adds to assigned the partitions of the target of m that nobody holds.
+func (g *Group) withFree(m *member, assigned []grant, epoch int32) []grant {
 	var free []grant
 	for _, p := range m.target {
 		_, already := find(assigned, p)
-		if holder := g.holders[p]; !already && (holder == nil || holder == m || g.Plants(mutantGrantHeld)) {
+		if !already && (g.holders[p] == nil || g.Plants(mutantGrantHeld)) {
 			free = append(free, grant{p, epoch})
 		}
 	}
@@ -70,7 +70,7 @@ func (g *Group) withFree(s *Step, m *member, assigned []grant, epoch int32) []gr
 
 // store makes m what next is, in memory and in the log. m is nil for a new member. A refusal changes nothing.
 func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
-	records := g.changes(s, m, &next)
+	records := g.changes(m, &next)
 	more := next.weight()
 	if m != nil {
 		more -= m.weight()
@@ -100,7 +100,7 @@ func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 }
 
 // changes are the records that turn m, perhaps nil, into next.
-func (g *Group) changes(s *Step, m, next *member) (records []effect.Record) {
+func (g *Group) changes(m, next *member) (records []effect.Record) {
 	fresh := m == nil || m.id != next.id
 	if m != nil && fresh {
 		records = g.name.tombstones(m.id)
@@ -126,7 +126,7 @@ func (g *Group) move(s *Step, m *member, p profile, r report, cameWith int32) *R
 	if asks {
 		g.holdStill(&next)
 	}
-	next.holding = g.advance(s, &next, r)
+	next.holding = g.advance(&next, r)
 	if next.epoch != m.epoch {
 		next.previous = cameWith
 	}
@@ -182,7 +182,7 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	if len(next.revoking) > 0 {
 		next.unclaimed, next.revokeBy = true, s.Now+kafka.Timestamp(p.rebalanceTimeout)
 	} else {
-		next.assigned = g.withFree(s, &next, next.assigned, next.epoch)
+		next.assigned = g.withFree(&next, next.assigned, next.epoch)
 	}
 	m, no := g.store(s, old, next)
 	if no == nil && !quiet {

@@ -76,7 +76,7 @@ func FuzzReplay(f *testing.F) {
 		w.do(func(s *Step) {
 			g.Describe(s)
 			for _, m := range g.ordered() {
-				records = append(records, g.changes(s, nil, m)...)
+				records = append(records, g.changes(nil, m)...)
 			}
 		})
 		if _, err := w.replayed(records, applyRecord); err != nil {

@@ -163,7 +163,8 @@ func FuzzReplay(f *testing.F) {
 		f.Add(encodeGroupKey("g"), b)
 	}
 	f.Fuzz(func(t *testing.T, k, v []byte) {
-		m := New(testSettings())
+		settings, _ := consumerSettings()
+		m := New(settings)
 		fuzzPending(t, k, v)
 		if err := m.Replay(k, v, 1); err != nil {
 			var damage *CorruptionError

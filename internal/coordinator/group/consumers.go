@@ -226,7 +226,8 @@ func (c *Consumers) checkCommit(g *group, r *CommitRequest) kafka.ErrorCode {
 			}
 		}
 	}
-	code := g.consumer.CheckCommit(consumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: partitions})
+	commit := consumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: partitions}
+	code := g.consumer.CheckCommit(commit)
 	if code == kafka.ErrStaleMemberEpoch && r.Version < commitHasMemberEpoch {
 		return kafka.ErrIllegalGeneration
 	}

@@ -141,11 +141,11 @@ func TestMigration_ARefusedUpgradeChangesNothing(t *testing.T) {
 		want   kafka.ErrorCode
 		says   string
 	}{
-		{change: func(r *rig, _ *oneTopic) { r.m.settings.Consumer.Upgrade = false }, want: kafka.ErrGroupIDNotFound, says: "migration.policy"},
+		{change: func(r *rig, _ *oneTopic) { r.m.settings.Consumer.Upgrade = false }, want: kafka.ErrGroupIDNotFound, says: "policy"},
 		{change: func(r *rig, _ *oneTopic) { r.m.settings.Consumer.MaxSize = 2 }, want: kafka.ErrGroupMaxSizeReached, says: "max.size"},
 		{change: func(r *rig, _ *oneTopic) { r.m.settings.MaxBatchBytes = 400 }, want: kafka.ErrGroupIDNotFound, says: "one write"},
 		{change: func(r *rig, _ *oneTopic) { r.m.Limit(r.m.Weight()) }, want: kafka.ErrGroupMaxSizeReached, says: "memory"},
-		{change: func(r *rig, _ *oneTopic) { r.enter("c") }, want: kafka.ErrCoordinatorLoadInProgress, says: "after its rebalance"},
+		{change: func(r *rig, _ *oneTopic) { r.enter("c") }, want: kafka.ErrCoordinatorLoadInProgress, says: "rebalance"},
 		{change: func(_ *rig, c *oneTopic) { c.moment.Current = false }, want: kafka.ErrCoordinatorLoadInProgress, says: "metadata"},
 		{change: func(_ *rig, c *oneTopic) { c.moment.Room = effect.NoRoom }, want: kafka.ErrCoordinatorNotAvailable, says: "cannot write"},
 		{b: assignmentOf("tasks", 1), want: kafka.ErrGroupIDNotFound, says: "assignor"},
@@ -203,13 +203,16 @@ func TestConsumers_AnEmptyGroupChangesItsProtocolAndExpires(t *testing.T) {
 	r.commit(commitRequest("", -1, 7))
 	epoch := r.beat("m", 0).MemberEpoch
 	r.want("a commit of nobody", commitCode(r, r.commit(commitRequest("", -1, 0))), kafka.ErrUnknownMemberID)
-	r.want("a classic member", kafka.ErrorCode(answer[*wire.JoinGroupResponse](r, r.enter("a")).ErrorCode), kafka.ErrInconsistentGroupProtocol)
+	enter := func() kafka.ErrorCode {
+		return kafka.ErrorCode(answer[*wire.JoinGroupResponse](r, r.enter("a")).ErrorCode)
+	}
+	r.want("a classic member", enter(), kafka.ErrInconsistentGroupProtocol)
 	r.want("subscribed", r.m.groups["g"].subscribes("t"), true)
 	r.advance(2 * time.Minute)
 	r.want("after its session", r.listed(), "consumer Empty 0")
 
 	cluster.moment.Room = effect.NoRoom
-	r.want("on a full disk", kafka.ErrorCode(answer[*wire.JoinGroupResponse](r, r.enter("a")).ErrorCode), kafka.ErrCoordinatorNotAvailable)
+	r.want("on a full disk", enter(), kafka.ErrCoordinatorNotAvailable)
 	cluster.moment.Room = effect.HasRoom
 	joined := r.enter("a")
 	r.advance(4 * time.Second)

@@ -23,10 +23,10 @@ func (d delegation) upgraded(r *consumer.Request) (*consumer.Group, *consumer.Re
 	case g.phase == empty:
 		return consumer.New(g.name, g.generation), nil
 	case g.protocolType != consumerProtocol:
-		return nil, &consumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: "the members of the group are not consumers: use another group.id"}
+		return nil, &consumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: "the group is not one of consumers: use another group.id"}
 	case g.phase != stable && d.step.Upgrade:
 		// Only between two rebalances is it known who holds which partition.
-		return nil, &consumer.Refusal{Code: kafka.ErrCoordinatorLoadInProgress, Why: "the group is converted after its rebalance: try again"}
+		return nil, &consumer.Refusal{Code: kafka.ErrCoordinatorLoadInProgress, Why: "try again after the group's rebalance"}
 	}
 	from := consumer.Classic{Generation: g.generation}
 	for m := g.first; m != nil; m = m.next {
@@ -122,7 +122,8 @@ func (d delegation) join(call CallID, r *JoinRequest) (answered bool) {
 
 func (d delegation) joinMember(call CallID, r *JoinRequest) {
 	m := consumer.ClassicMember{
-		ID: r.MemberID, Instance: r.InstanceID, Caller: consumer.Caller{ClientID: r.Caller.ClientID, Host: r.Caller.Host, Principal: r.Principal},
+		ID: r.MemberID, Instance: r.InstanceID,
+		Caller:         consumer.Caller{ClientID: r.Caller.ClientID, Host: r.Caller.Host, Principal: r.Principal},
 		SessionTimeout: r.SessionTimeoutMillis, RebalanceTimeout: rebalanceTimeoutOf(r), Protocols: cloneProtocols(r.Protocols),
 	}
 	if m.ID == "" {

@@ -56,7 +56,9 @@ func (m *Machine) List(r *wire.ListGroupsRequest) Read[[]wire.ListGroupsResponse
 	for _, name := range m.names() {
 		g := m.groups[name]
 		if kind, state, _ := g.shown(); types(kind) && states(state) {
-			groups = append(groups, wire.ListGroupsResponseGroup{Group: name, ProtocolType: g.protocolType, GroupState: state, GroupType: kind})
+			groups = append(groups, wire.ListGroupsResponseGroup{
+				Group: name, ProtocolType: g.protocolType, GroupState: state, GroupType: kind,
+			})
 		}
 	}
 	return Read[[]wire.ListGroupsResponseGroup]{After: m.seq, Value: groups}
