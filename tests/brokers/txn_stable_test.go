@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -140,5 +141,36 @@ func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
 			p.mustEnd(kgo.TryCommit)
 		}
 		f.wantCommitted([]string{"2"}, "a")
+	})
+}
+
+// TestTransactions_NoBatchBelowTheirLevel: the release before would serve it to everybody, and never end its transaction.
+func TestTransactions_NoBatchBelowTheirLevel(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 1)
+		r.level = meta.LevelTransactions - 1
+		r.mustStart()
+		defer func() { _ = r.stop() }() // the test is about something else
+		c := r.client()
+		defer c.Close()
+		r.createTopic(c, "t", 1)
+		m, err := metadata(c, "t")
+		if err != nil {
+			t.Fatal(err)
+		}
+		b := record.NewBuilder(record.Options{Transactional: true, Producer: &record.Producer{ID: 1}})
+		b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, nil)
+		batch, _ := b.Build(nil) // without a codec nothing can fail
+		for id, want := range map[*string]kafka.ErrorCode{
+			kmsg.StringPtr("shop"): kafka.ErrUnsupportedVersion, nil: kafka.ErrTransactionalIDAuthorizationFailed} {
+			q := &kmsg.ProduceRequest{TransactionID: id, Acks: -1, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{
+				{Topic: "t", TopicID: m.Topics["t"].ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}}
+			if got := kafka.ErrorCode(request[*kmsg.ProduceResponse](t, c, q).Topics[0].Partitions[0].ErrorCode); got != want {
+				t.Errorf("%v, want %v", got, want)
+			}
+		}
+		if _, end := r.marks(c, "t"); end != 0 {
+			t.Errorf("the log ends at %d", end)
+		}
 	})
 }

@@ -12,7 +12,8 @@ func TestShortCopy_GoesOnAsAfterAForcedRecovery(t *testing.T) {
 	w := newWorld(t, 1)
 	w.mustDo(create(topic("orders", 1, 1)))
 	before := w.first("orders")
-	short := controller.ShortCopy{ID: kafka.TopicIDPartition{TopicID: before.TopicID}, Missing: controller.Span{From: 5, To: -1}, Cached: true}
+	id := kafka.TopicIDPartition{TopicID: before.TopicID}
+	short := controller.ShortCopy{ID: id, Missing: controller.Span{From: 5, To: -1}, Cached: true}
 	report := controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortCopy{short, short}}
 	w.mustDo(report)
 	w.mustDo(report) // the first answer got lost

@@ -74,7 +74,8 @@ func (x *transactor) want(what string, q *kmsg.ProduceRequest, want kafka.ErrorC
 // finish ends the transaction in version 2.
 func (x *transactor) finish(commit bool) {
 	x.t.Helper()
-	q := &kmsg.EndTxnRequest{Version: 5, TransactionalID: x.id, ProducerID: int64(x.producer), ProducerEpoch: int16(x.epoch), Commit: commit}
+	q := &kmsg.EndTxnRequest{Version: 5, TransactionalID: x.id, ProducerID: int64(x.producer), ProducerEpoch: int16(x.epoch),
+		Commit: commit}
 	p := ask[*kmsg.EndTxnResponse](x.conn, q)
 	if p.ErrorCode != 0 {
 		x.t.Fatalf("end: %v", kafka.ErrorCode(p.ErrorCode))
@@ -240,7 +241,8 @@ func TestFetch_ReadCommittedWaitsForTheMarker(t *testing.T) {
 			aborted := got.AbortedTransactions
 			if time.Since(began) != 2*time.Second || got.LastStableOffset != 5 || !slices.Contains(read, 4) ||
 				len(aborted) != 1 || aborted[0].ProducerID != int64(x.producer) || aborted[0].FirstOffset != 1 {
-				t.Errorf("fetch %d after %v: batches %v, stable to %d, aborted %+v", i, time.Since(began), read, got.LastStableOffset, aborted)
+				t.Errorf("fetch %d after %v: batches %v, stable to %d, aborted %+v",
+					i, time.Since(began), read, got.LastStableOffset, aborted)
 			}
 		}
 	})
@@ -251,7 +253,8 @@ func TestOpenTransaction_HoldsBackOnlyWhoReadsCommitted(t *testing.T) {
 		_, x := startTransactor(t)
 		x.holdBack()
 		lately := kafka.Timestamp(time.Now().UnixMilli() - 500)
-		for timestamp, want := range map[kafka.Timestamp][2]int64{kafka.TimestampLatest: {3, 1}, kafka.TimestampMax: {2, 0}, lately: {2, -1}} {
+		byIsolation := map[kafka.Timestamp][2]int64{kafka.TimestampLatest: {3, 1}, kafka.TimestampMax: {2, 0}, lately: {2, -1}}
+		for timestamp, want := range byIsolation {
 			if got := [2]int64{x.offsetOf(timestamp, 0), x.offsetOf(timestamp, 1)}; got != want {
 				t.Errorf("timestamp %d has the offsets %v, want %v", timestamp, got, want)
 			}
@@ -275,8 +278,9 @@ func TestDeleteRecords_WaitsForAnOpenTransaction(t *testing.T) {
 		c := l.dialUntilEnd()
 		trim := func(before int64, meanwhile func(), code kafka.ErrorCode, start int64) {
 			t.Helper()
+			partitions := []kmsg.DeleteRecordsRequestTopicPartition{{Offset: before}}
 			q := &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: 3000,
-				Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: before}}}}}
+				Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: partitions}}}
 			c.send(q)
 			<-time.After(time.Second)
 			meanwhile()
@@ -285,7 +289,8 @@ func TestDeleteRecords_WaitsForAnOpenTransaction(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := p.(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0]
-			if is := c.offsetOf(kafka.TimestampEarliest, 0); got.ErrorCode != int16(code) || is != start || code == 0 && got.LowWatermark != is {
+			is := c.offsetOf(kafka.TimestampEarliest, 0)
+			if got.ErrorCode != int16(code) || is != start || code == 0 && got.LowWatermark != is {
 				t.Errorf("before %d: %+v, and the log starts at %d; want %v and %d", before, got, is, code, start)
 			}
 		}

@@ -26,8 +26,8 @@ func (m *Term) Resolve(t *Table, id kafka.ProducerID, first kafka.Offset, commit
 	if !s.open || s.first != first || s.doubt == "" {
 		return Marker{}, false
 	}
-	k = Marker{Txn: s.verified, MarkerEpoch: s.e.epoch, Commit: commit, CoordinatorEpoch: max(s.e.coordinatorEpoch, 0), LeaderEpoch: m.epoch}
-	k.Producer, k.Epoch = id, s.e.epoch
+	k = Marker{Txn: s.verified, MarkerEpoch: s.e.epoch, Commit: commit, LeaderEpoch: m.epoch}
+	k.Producer, k.Epoch, k.CoordinatorEpoch = id, s.e.epoch, max(s.e.coordinatorEpoch, 0)
 	return k, true
 }
 

@@ -308,7 +308,9 @@ func (w termWorld) events(visit termVisit) {
 		})
 	}
 	for epoch := max(w.asked, w.leaderEpoch); epoch <= w.leaderEpoch+min(w.left.failOvers, 1); epoch++ {
-		happens(w.decided, "send", epoch, func(w *termWorld) { w.asked, w.markers = epoch, w.markers|markerBit(w.txn, w.coordinator, epoch) })
+		happens(w.decided, "send", epoch, func(w *termWorld) {
+			w.asked, w.markers = epoch, w.markers|markerBit(w.txn, w.coordinator, epoch)
+		})
 	}
 	happens(true, "replicate", 0, func(w *termWorld) { w.logs[1-w.leader], w.high = w.logs[w.leader], w.logs[w.leader].n })
 	happens(w.left.failOvers > 0, "fail over", 0, func(w *termWorld) {
@@ -382,10 +384,10 @@ var termMutants = []struct {
 	{"no marker where nothing is open", mutantNoEmptyMarker, termBudget{version: 2, batches: 1, failOvers: 2}, "nothing open"},
 	{"any marker ends a transaction in doubt", mutantEndsDoubt, termBudget{version: 1, batches: 1, loss: forcedLoss}, "own marker"},
 	{"a batch joins a transaction in doubt", mutantJoinsDoubt, termBudget{version: 1, batches: 1, loss: forcedLoss}, "true answer"},
-	{"a higher epoch joins the open transaction", mutantHigherEpochJoins, termBudget{version: 2, batches: 1, loss: silentLoss}, "own marker"},
+	{"a higher epoch joins the open one", mutantHigherEpochJoins, termBudget{version: 2, batches: 1, loss: silentLoss}, "own marker"},
 	{"nothing is verified", mutantUnverified, termBudget{version: 1, batches: 1}, "nothing open"},
 	{"a verification outlives a marker", mutantVerificationOutlivesMarker, termBudget{version: 1, batches: 1}, "nothing open"},
-	{"a verification outlives its epoch", mutantVerificationOutlivesLeader, termBudget{version: 1, batches: 1, failOvers: 2}, "nothing open"},
+	{"a claim outlives its leader", mutantVerificationOutlivesLeader, termBudget{version: 1, batches: 1, failOvers: 2}, "nothing open"},
 	{"version 2 begins at any sequence", mutantAnyFirstSequence, termBudget{version: 2, batches: 2}, "no gap"},
 	{"a retry finds an earlier transaction's batch", mutantRetryOfAnother, termBudget{version: 1, batches: 1}, "true answer"},
 	{"plain batches fence a transaction", mutantPlainStateCounts, termBudget{version: 2, batches: 1, strangers: true}, "not blocked"},
