@@ -5,9 +5,9 @@ package api
 //	3  flexible; the client's software name and version (KIP-511); features
 //	4  feature levels of 0 allowed
 //
-// Behaviours: an unsupported version is answered in version 0 with the list, so
-// that the client can choose again. The list is the same for everybody, and so are
-// the features (57_update_features.go).
+// Behaviours: an unsupported version is answered in version 0 with the versions of this
+// request only, so that the client asks again. The list is the same for everybody, and so
+// are the features (57_update_features.go).
 //
 // Deviations from Apache Kafka:
 //   - The first versions of OffsetForLeaderEpoch, CreateTopics, DeleteTopics,
@@ -31,7 +31,7 @@ func (a *API) apiVersions(r *Request) (*Reply, Pending) {
 		}
 		r.Conn.Software.Store(&Software{Name: q.ClientSoftwareName, Version: q.ClientSoftwareVersion})
 	}
-	return respond(r, a.versions(r.Header.Version, kafka.ErrNone)), nil
+	return respond(r, a.versions(r.Header.Version)), nil
 }
 
 // softwareName is KIP-511's rule for names and versions: letters, digits, dots
@@ -50,9 +50,8 @@ func softwareName(s string) bool {
 	return true
 }
 
-func (a *API) versions(version int16, code kafka.ErrorCode) *wire.ApiVersionsResponse {
+func (a *API) versions(version int16) *wire.ApiVersionsResponse {
 	out := wire.NewApiVersionsResponse()
-	out.ErrorCode = int16(code)
 	for _, h := range a.served {
 		if h.hidden {
 			continue
@@ -74,9 +73,13 @@ func (a *API) versions(version int16, code kafka.ErrorCode) *wire.ApiVersionsRes
 	return &out
 }
 
-// unsupportedApiVersions answers in version 0 whatever was asked (KIP-511).
+// unsupportedApiVersions answers in version 0 whatever was asked (KIP-511). Given the whole list, franz-go would
+// not ask again, and never learn the features.
 func (a *API) unsupportedApiVersions(r *Request) *Reply {
 	a.fail(r)
 	r.Header.Version = 0
-	return respond(r, a.versions(0, kafka.ErrUnsupportedVersion))
+	out, h := wire.NewApiVersionsResponse(), a.handlers[wire.KeyApiVersions]
+	out.ErrorCode = int16(kafka.ErrUnsupportedVersion)
+	out.ApiKeys = []wire.ApiVersionsResponseApiKey{{ApiKey: int16(h.key), MinVersion: h.min, MaxVersion: h.max}}
+	return respond(r, &out)
 }
