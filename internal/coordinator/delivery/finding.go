@@ -75,11 +75,11 @@ func Judge(action Action, q Question, f txn.Finding) (Answer, Step) {
 		return answer, ResolveStep
 	case f.Outcome == txn.Open && action == Commit:
 		return answer.refused("is not in doubt: only its producer can commit it"), NoStep
-	case f.Outcome == txn.Open && (action == Abort || q.InDoubt): // a partition in doubt may have lost some of its batches
+	case f.Outcome == txn.Open && action == Abort:
 		return answer, AbortStep
-	case f.Outcome == txn.Open:
 	case q.InDoubt && !same:
 		return Answer{}, NoStep
+	case f.Outcome == txn.Open:
 	default:
 		return answer.decided(action, f, listed && !q.InDoubt), NoStep
 	}
