@@ -2,6 +2,7 @@ package txncoord
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -126,12 +127,13 @@ func (c *Coordinator) List(ctx context.Context, filter txn.Filter) (all []txn.De
 	if len(c.host.Unloaded(c.o.Self)) > 0 {
 		return nil, kafka.ErrCoordinatorLoadInProgress
 	}
+	quick := filter.WithoutPattern() // a pattern may take seconds, and is matched outside the shard's lock
 	for _, s := range c.host.Shards() {
-		some, code := read(ctx, c, s, func(m *txn.Machine) effect.Read[[]txn.Description] { return m.List(filter) })
+		some, code := read(ctx, c, s, func(m *txn.Machine) effect.Read[[]txn.Description] { return m.List(quick) })
 		if code != kafka.ErrNone {
 			return nil, kafka.ErrCoordinatorLoadInProgress // the only one at which every client asks this broker again
 		}
-		all = append(all, some...)
+		all = append(all, slices.DeleteFunc(some, func(d txn.Description) bool { return !filter.Matches(d.TransactionalID) })...)
 	}
 	return all, kafka.ErrNone
 }
