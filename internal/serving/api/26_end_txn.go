@@ -8,8 +8,8 @@ package api
 // Behaviours: the answer leaves when the decision is committed. Markers follow.
 //
 // Deviations from Apache Kafka:
-//   - In transaction version 1, a request on an older connection than the id's last accepted request closes that
-//     connection: it may have been delayed, and would end the next transaction.
+//   - In transaction version 1, a request on an older connection than the id's last accepted request gets
+//     COORDINATOR_NOT_AVAILABLE, and the connection is closed: it may have been delayed, and would end the next transaction.
 
 import (
 	"holdfast/internal/protocol/kafka"

@@ -69,6 +69,7 @@ func TestVersionsAreKafkas(t *testing.T) {
 	other := map[int16]string{
 		2: "consumers of librdkafka before 1.6 ask in version 0 where to begin", 8: "sarama before 1.30 commits in version 1", 9: "versions 0 and 1 belong to those of OffsetCommit",
 		19: "faust-streaming creates topics in version 1", 20: "and deletes in version 0", 23: "version 0 is that of the first clients with epochs",
+		24: "versions 4 and 5 are those of Kafka's brokers",
 		32: "sarama before 1.30 asks for settings in version 0", 35: "version 0 is that of the first tools",
 	}
 	bubble(t, func(t *testing.T) {
@@ -628,7 +629,6 @@ var differences = append([]difference{
 	{"55_describe_quorum", "the quorum", "Nodes[1].Listeners[", "controllers have no listener of their own"},
 	{"55_describe_quorum", "the quorum", "Topics[__cluster_metadata].Partitions[0].CurrentVoters[1].ReplicaDirectoryID", "ours is always known"},
 	{"57_update_features", "the metadata version in force", "Error", "another metadata.version is in force: 25, which every Kafka 4 tool can name"},
-	{"68_consumer_group_heartbeat", "", "ErrorMessage", "our own words"},
 	{"71_telemetry", "", "PushIntervalMillis", "a client without a subscription need not ask every five minutes"},
 	{"03_metadata", "", "AuthorizedOperations = 8096", onlyBrokers},
 	{"03_metadata", "", "AuthorizedOperations = 7584", onlyBrokers},

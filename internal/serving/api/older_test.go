@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/logtest"
@@ -116,13 +117,14 @@ func TestMessageSets_AreRefusedWithAReason(t *testing.T) {
 	})
 }
 
-// TestTransactions_AreRefusedAtOnce: each client gets a code at which it gives up, and the
-// log says who wanted what.
+// TestTransactions_AreRefusedAtOnce: below their feature level each client gets a code at which it gives up,
+// and the log says who wanted what.
 func TestTransactions_AreRefusedAtOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		log := new(logtest.Buffer)
 		l := newLive(t)
 		l.log = slog.NewTextHandler(log, nil)
+		l.level = meta.LevelTransactions - 1
 		l.start()
 		defer l.stop()
 		for software, want := range map[string]kafka.ErrorCode{"apache-kafka-java": kafka.ErrUnsupportedVersion, "kgo": kafka.ErrUnsupportedVersion,
@@ -145,7 +147,7 @@ func TestTransactions_AreRefusedAtOnce(t *testing.T) {
 			}
 			_ = c.c.Close()
 		}
-		if got := log.String(); strings.Count(got, "transactions are not supported yet") != 2 || !strings.Contains(got, "client_id=test") {
+		if got := log.String(); strings.Count(got, "holdfast cluster upgrade") != 2 || !strings.Contains(got, "client_id=test") {
 			t.Errorf("want one line for each request in the log:\n%s", got)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -51,10 +52,12 @@ func TestInitProducerID_NoIDIsGivenTwice(t *testing.T) {
 	})
 }
 
-// TestInitProducerID_Refusals: there are no transactions yet.
+// TestInitProducerID_Refusals: an empty transactional id, and one below the feature level of transactions.
 func TestInitProducerID_Refusals(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		l := startLive(t)
+		l := newLive(t)
+		l.level = meta.LevelTransactions - 1
+		l.start()
 		defer l.stop()
 		c := l.dial()
 		defer c.c.Close()

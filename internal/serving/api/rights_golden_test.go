@@ -121,6 +121,7 @@ func prepareRights(c *conn) *groundwork {
 			<-time.After(10 * time.Millisecond)
 		}
 	}
+	prepareTransactions(c)
 	return w
 }
 
@@ -206,8 +207,6 @@ func (c *conn) factsAbout(w *groundwork, q kmsg.Request) string {
 
 // unlike are questions that are answered otherwise than by Apache Kafka, and why.
 var unlike = []difference{
-	{"00_produce_transaction", entitledOnes, "Topics[t].Partitions[1].ErrorCode = NOT_ENOUGH_REPLICAS", noTransactions},
-	{"00_produce_transaction", entitledOnes, "Topics[t].Partitions[1].ErrorCode = UNSUPPORTED_VERSION", noTransactions},
 	{"00_produce_unnamed_transaction", "without", "Topics[t].Partitions", "the right on the topic comes first"},
 	{"03_metadata_create_cluster", entitledOnes, "Topics[made].ErrorCode = UNKNOWN_TOPIC_OR_PARTITION", inTheAnswer},
 	{"03_metadata_create_cluster", entitledOnes, "Topics[made].ErrorCode = NONE", inTheAnswer},
@@ -216,23 +215,21 @@ var unlike = []difference{
 	{"03_metadata_everything", entitledOnes, "AuthorizedOperations", "only brokers perform ClusterAction"},
 	{"03_metadata_id", "version 10", "", "the version has ids, and so they are looked up"},
 	{"03_metadata_id", "version 11", "", "the version has ids, and so they are looked up"},
-	{"10_find_coordinator_transaction", entitledOnes, "ErrorCode = COORDINATOR_NOT_AVAILABLE", noTransactions},
-	{"10_find_coordinator_transaction", entitledOnes, "ErrorCode = UNSUPPORTED_VERSION", noTransactions},
-	{"10_find_coordinator_transaction", entitledOnes, "Coordinators[-1].ErrorCode = COORDINATOR_NOT_AVAILABLE", noTransactions},
-	{"10_find_coordinator_transaction", entitledOnes, "Coordinators[-1].ErrorCode = UNSUPPORTED_VERSION", noTransactions},
 	{"19_create_topics", "version  7", "Topics[n].TopicID", "what was only validated has no id"},
 	{"19_create_topics_cluster", "version  7", "Topics[n].TopicID", "what was only validated has no id"},
 	{"19_create_topics_configs", "version  7", "Topics[n].TopicID", "what was only validated has no id"},
-	{"22_init_producer_id_transaction", entitledOnes, "ErrorCode = NOT_COORDINATOR", noTransactions},
-	{"22_init_producer_id_transaction", entitledOnes, "ErrorCode = UNSUPPORTED_VERSION", noTransactions},
+	{"24_add_partitions_to_txn", "version  4", "", brokersOnly},
+	{"24_add_partitions_to_txn", "version  5", "", brokersOnly},
+	{"24_add_partitions_to_txn_topics", "version  4", "", brokersOnly},
+	{"24_add_partitions_to_txn_topics", "version  5", "", brokersOnly},
 	{"50_describe_user_scram_credentials", "version", "Results[].ErrorCode", "nobody is told about a user without a name"},
 	{"68_consumer_group_heartbeat", "version", "ErrorCode = ", "a member of a group that is gone is told to join again"},
 }
 
 const (
-	entitledOnes   = "with the right"
-	noTransactions = "transactions are not supported yet"
-	inTheAnswer    = "the answer waits for the topic, and has it"
+	entitledOnes = "with the right"
+	brokersOnly  = "only Kafka's brokers send the version, which is not offered"
+	inTheAnswer  = "the answer waits for the topic, and has it"
 )
 
 // TestRights_EveryAPIIsAsked: an API that is added needs a question here, and so does every right that
@@ -287,7 +284,7 @@ func (x entitled) tries(n *api.Need) bool {
 // TestRightsAreKafkas asks what Apache Kafka was asked, with and without the right, and compares.
 func TestRightsAreKafkas(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		l := startRuled(t, config.Setting{Key: "auto.create.topics.enable", Value: "true"})
+		l := startRuled(t, config.Setting{Key: "auto.create.topics.enable", Value: "true"}, fewCoordinators)
 		defer l.stop()
 		admin := l.as("boss")
 		defer admin.c.Close()

@@ -6,7 +6,7 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// otherRights are about what this broker has not, such as transactions, and about rights that
+// otherRights are about transactions and the settings of groups, and about rights that
 // bring others along. They come last: Kafka makes topics for some of them.
 func otherRights() []entitled {
 	return []entitled{

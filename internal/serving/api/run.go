@@ -56,12 +56,28 @@ func later(r *Request, limit time.Duration, work func(context.Context) wire.Mess
 	b := &background{unsent: unsent{conn: r.Conn}, cancel: cancel, deadline: r.Received.Add(backgroundMax + limit)}
 	go func() {
 		defer cancel()
-		reply := respond(kept, work(ctx))
+		reply := replyWith(kept, work(ctx))
 		b.unsent.count(reply)
 		b.reply.Store(reply)
 		kept.Conn.Wake()
 	}()
 	return b
+}
+
+// lastAnswer is an answer of work behind which the connection is closed, and why.
+type lastAnswer struct {
+	wire.Message
+	why string
+}
+
+func replyWith(r *Request, answer wire.Message) *Reply {
+	last, closes := answer.(lastAnswer)
+	if !closes {
+		return respond(r, answer)
+	}
+	reply := respond(r, last.Message).Because(last.why)
+	reply.MakeLast()
+	return reply
 }
 
 // Finish implements Pending.

@@ -78,8 +78,8 @@ func (c txnCall) await(call *txncoord.Call, answer func(value any, code kafka.Er
 	return c.later(func(ctx context.Context) wire.Message {
 		value, code := call.Wait(ctx, func(ctx context.Context) (kafka.ProducerID, error) { return drawProducerID(ctx, c.a) })
 		if code == txn.ErrOldConnection {
-			c.request.Conn.End("a request to end a transaction came after later ones on a newer connection, and may be meant for an earlier one")
-			code = kafka.ErrNotCoordinator
+			// A client that still waits asks again, on a new connection. An end without an answer is final for franz-go.
+			return lastAnswer{answer(nil, kafka.ErrCoordinatorNotAvailable), "its EndTxn may be meant for an earlier transaction"}
 		}
 		return answer(value, code)
 	})

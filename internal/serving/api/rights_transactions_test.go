@@ -1,0 +1,82 @@
+package api_test
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// strangeProducer is a producer id that no transactional id has.
+const strangeProducer = 1 << 40
+
+// transactionRights are about the transactional ids x, which is idle, and open, which has written to t and u.
+func transactionRights() []entitled {
+	writesX := onTransaction(mayWrite, "x")
+	add := func(topics ...string) func(*groundwork) kmsg.Request {
+		return func(*groundwork) kmsg.Request { return addPartitions(0, "x", producer{id: strangeProducer}, topics...) }
+	}
+	addOffsets := func(*groundwork) kmsg.Request {
+		return &kmsg.AddOffsetsToTxnRequest{TransactionalID: "x", ProducerID: strangeProducer, Group: "g"}
+	}
+	return []entitled{
+		{"24_add_partitions_to_txn", []right{writesX, onTopic(mayWrite, "t")}, add("t")},
+		{"24_add_partitions_to_txn_topics", []right{writesX, onTopic(mayWrite, "t")}, add(theTopics...)},
+		{"25_add_offsets_to_txn", []right{writesX, onGroup(mayRead, "g")}, addOffsets},
+		{"25_add_offsets_to_txn_group", []right{writesX}, addOffsets},
+		{"26_end_txn", []right{writesX}, func(*groundwork) kmsg.Request { return endTxn(0, "x", producer{id: strangeProducer}, true) }},
+		{"27_write_txn_markers", []right{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
+			return &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: strangeProducer,
+				Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "nothing", Partitions: []int32{0}}}}}}
+		}},
+		{"65_describe_transactions_topics", []right{onTransaction(mayDescribe, "open"), onTopic(mayDescribe, "t")},
+			func(*groundwork) kmsg.Request {
+				return &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{"open"}}
+			}},
+	}
+}
+
+func prepareTransactions(c *conn) {
+	c.t.Helper()
+	c.firstEpoch("x")
+	added := ask[*kmsg.AddPartitionsToTxnResponse](c, addPartitions(3, "open", c.firstEpoch("open"), "t", "u"))
+	if code := added.Topics[0].Partitions[0].ErrorCode; code != 0 {
+		c.t.Fatalf("begin a transaction: %d", code)
+	}
+}
+
+// producer is a producer id with an epoch.
+type producer struct {
+	id    int64
+	epoch int16
+}
+
+// firstEpoch takes a transactional id, as soon as it has a coordinator.
+func (c *conn) firstEpoch(id string) producer {
+	c.t.Helper()
+	for range 1000 {
+		ask[*kmsg.FindCoordinatorResponse](c, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: id})
+		if p := ask[*kmsg.InitProducerIDResponse](c, initTxn(4, id, producer{-1, -1}, 900_000)); p.ErrorCode == 0 {
+			return producer{p.ProducerID, p.ProducerEpoch}
+		}
+		<-time.After(100 * time.Millisecond)
+	}
+	c.t.Fatalf("%s has no coordinator", id)
+	return producer{}
+}
+
+func initTxn(version int16, id string, p producer, timeout int32) kmsg.Request {
+	return &kmsg.InitProducerIDRequest{Version: version, TransactionalID: &id, ProducerID: p.id, ProducerEpoch: p.epoch,
+		TransactionTimeoutMillis: timeout}
+}
+
+func addPartitions(version int16, id string, p producer, topics ...string) kmsg.Request {
+	q := &kmsg.AddPartitionsToTxnRequest{Version: version, TransactionalID: id, ProducerID: p.id, ProducerEpoch: p.epoch}
+	for _, topic := range topics {
+		q.Topics = append(q.Topics, kmsg.AddPartitionsToTxnRequestTopic{Topic: topic, Partitions: []int32{0}})
+	}
+	return q
+}
+
+func endTxn(version int16, id string, p producer, commit bool) kmsg.Request {
+	return &kmsg.EndTxnRequest{Version: version, TransactionalID: id, ProducerID: p.id, ProducerEpoch: p.epoch, Commit: commit}
+}
