@@ -5,14 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // txnFlock is a cluster with one transaction coordinator, and clients of one transaction version.
@@ -24,7 +30,16 @@ type txnFlock struct {
 
 // inBothVersions runs a test for each transaction version.
 func inBothVersions(t *testing.T, test func(t *testing.T, version int)) {
-	for _, version := range []int{1, 2} {
+	inVersions(t, []int{1, 2}, test)
+}
+
+// inVersion runs it for one, and at full size for both.
+func inVersion(t *testing.T, version int, test func(t *testing.T, version int)) {
+	inVersions(t, sizetest.Pick([]int{version}, []int{1, 2}), test)
+}
+
+func inVersions(t *testing.T, versions []int, test func(t *testing.T, version int)) {
+	for _, version := range versions {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
 			bubble(t, func(t *testing.T) { test(t, version) })
 		})
@@ -59,13 +74,26 @@ type txnProducer struct {
 	*kgo.Client
 	t  *testing.T
 	id string
+	// adds are those of transaction version 1, which it must send if and only if wantsAdds.
+	adds      *addsSent
+	wantsAdds bool
+}
+
+// addsSent notes whether a client has sent AddPartitionsToTxn.
+type addsSent struct{ atomic.Bool }
+
+func (a *addsSent) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if kmsg.Key(key) == kmsg.AddPartitionsToTxn {
+		a.Store(true)
+	}
 }
 
 func (f *txnFlock) producer(id string, opts ...kgo.Opt) *txnProducer {
 	if f.version == 1 {
 		opts = append(opts, kgo.MaxVersions(kversion.V3_6_0()))
 	}
-	p := &txnProducer{Client: f.client(append(opts, kgo.TransactionalID(id), kgo.ProducerLinger(0))...), t: f.t, id: id}
+	p := &txnProducer{t: f.t, id: id, adds: new(addsSent), wantsAdds: f.version == 1}
+	p.Client = f.client(append(opts, kgo.TransactionalID(id), kgo.ProducerLinger(0), kgo.WithHooks(p.adds))...)
 	f.t.Cleanup(p.Close)
 	return p
 }
@@ -86,6 +114,9 @@ func (p *txnProducer) open(value string, topics ...string) {
 	p.t.Helper()
 	if err := errors.Join(p.BeginTransaction(), p.send(value, topics...)); err != nil {
 		p.t.Fatalf("%s writes %s: %v", p.id, value, err)
+	}
+	if p.adds.Load() != p.wantsAdds {
+		p.t.Fatalf("%s uses the other transaction version", p.id)
 	}
 }
 
@@ -178,6 +209,13 @@ func (f *txnFlock) describe(id string) kadm.DescribedTransaction {
 
 func (f *txnFlock) coordinator() *box { return f.leader(f.admin, kafka.TransactionsTopic, 0) }
 
+func (f *txnFlock) moveCoordinator(to ...int32) {
+	f.t.Helper()
+	adm := kadm.NewClient(f.admin)
+	f.move(adm, kafka.TransactionsTopic, to...)
+	f.within(10*time.Second, "the coordinator moves", func() bool { return slices.Equal(f.replicas(adm, kafka.TransactionsTopic), to) })
+}
+
 // TestTransactions_CommitAndAbort: readers get the committed records of both topics, and stop at an open transaction.
 func TestTransactions_CommitAndAbort(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
@@ -206,5 +244,240 @@ func TestTransactions_CommitAndAbort(t *testing.T) {
 		if err != nil || len(m.Topics[kafka.TransactionsTopic].Partitions[0].Replicas) != 3 {
 			t.Errorf("the internal topic: %+v, %v", m.Topics, err)
 		}
+	})
+}
+
+// TestTransactions_FencingAndTimeout: a new producer aborts what the old one has open, and so does the timeout.
+func TestTransactions_FencingAndTimeout(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version)
+		old := f.producer("shop")
+		old.open("fenced", "a", "b")
+		f.producer("shop").commit("1", "a", "b")
+		if err := old.send("late", "a"); !isFenced(err) {
+			t.Errorf("the old producer writes: %v", err)
+		}
+		if err := old.end(kgo.TryCommit); err == nil {
+			t.Error("the old producer commits")
+		}
+		slow := f.producer("slow", kgo.TransactionTimeout(3*time.Second))
+		slow.open("timed out", "a", "b")
+		f.wantCommitted([]string{"1"}, "a", "b")
+		if err := slow.end(kgo.TryCommit); !isFenced(err) {
+			t.Errorf("a commit after the timeout: %v", err)
+		}
+		_, _, err := f.producer("greedy", kgo.TransactionTimeout(time.Hour)).ProducerID(t.Context())
+		if !errors.Is(err, kerr.InvalidTransactionTimeout) {
+			t.Errorf("a timeout above the maximum: %v", err)
+		}
+	})
+}
+
+func isFenced(err error) bool {
+	return errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch)
+}
+
+// TestTransactions_SurviveAKillAtEachStep: the coordinator or a leader loses its power before a transaction, between its
+// batches, before its end, or between the decision and the markers.
+func TestTransactions_SurviveAKillAtEachStep(t *testing.T) {
+	inVersion(t, 1, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version)
+		p := f.producer("shop", kgo.TransactionTimeout(time.Minute))
+		p.commit("first", "a", "b")
+		want := []string{"first"}
+		for _, b := range f.boxes {
+			for _, other := range f.others(b) { // so that the answer to a commit overtakes its markers
+				f.world.Network.SetLink(b.host, other, vnet.Link{Latency: 2 * time.Millisecond})
+			}
+		}
+		for _, topic := range []string{kafka.TransactionsTopic, "a"} {
+			for step := range 4 {
+				victim, value := f.leader(f.admin, topic, 0), fmt.Sprint(topic, step)
+				steps := []func(){
+					func() { p.open(value, "a") },
+					func() {
+						if err := p.send(value, "b"); err != nil {
+							t.Fatalf("%s: %v", value, err)
+						}
+					},
+					func() { p.mustEnd(kgo.TryCommit) },
+				}
+				for _, do := range slices.Insert(steps, step, func() { victim.powerCut(uint64(step)) }) {
+					do()
+				}
+				want = append(want, value)
+				f.startAll()
+				for _, topic := range []string{kafka.TransactionsTopic, "a", "b"} {
+					f.awaitISR(f.admin, topic, 0, 3)
+				}
+			}
+		}
+		f.wantCommitted(want, "a", "b")
+	})
+}
+
+// TestTransactions_ADecisionOutlivesItsCoordinator: one partition has its commit marker and the other one has no leader when
+// the coordinator dies. The transaction is committed in both, and holds up no other.
+func TestTransactions_ADecisionOutlivesItsCoordinator(t *testing.T) {
+	inVersion(t, 2, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version)
+		p := f.producer("shop")
+		p.commit("1", "a")
+		coordinator := f.coordinator()
+		away := f.boxes[int(coordinator.id)%3]
+		f.createOn(f.admin, "alone", 1, "1", int32(away.id))
+		p.open("2", "a", "alone")
+		away.kill(1)
+		p.mustEnd(kgo.TryCommit)
+		f.producer("other").commit("3", "a")
+		f.wantCommitted([]string{"1", "2", "3"}, "a")
+		d := f.describe("shop")
+		if d.State != "PrepareCommit" || !slices.Equal(d.Topics.Topics(), []string{"alone"}) {
+			t.Errorf("with one marker outstanding it is described as %+v", d)
+		}
+		f.wantRefusal(f.operatorEnds(coordinator, d, "alone", false), "commit is decided; markers are outstanding for alone-0")
+		coordinator.powerCut(2)
+		f.startAll()
+		f.wantCommitted([]string{"2"}, "alone")
+	})
+}
+
+// TestTransactions_ATopicIsRecreated: the marker goes by the topic's id, so the new topic gets none, and the transaction ends.
+func TestTransactions_ATopicIsRecreated(t *testing.T) {
+	inVersion(t, 2, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version)
+		p := f.producer("shop")
+		p.open("1", "a", "b")
+		if _, err := kadm.NewClient(f.admin).DeleteTopic(t.Context(), "b"); err != nil {
+			t.Fatal(err)
+		}
+		f.createOn(f.admin, "b", 1, "2", 2, 3, 1)
+		p.mustEnd(kgo.TryCommit)
+		f.within(5*time.Second, "the transaction completes", func() bool { return f.describe("shop").State == "CompleteCommit" })
+		f.wantCommitted([]string{"1"}, "a")
+		if _, high := f.ends("b"); high != 0 {
+			t.Errorf("the new topic ends at %d", high)
+		}
+	})
+}
+
+// TestTransactions_EndOnAFullDisk: a transaction that is open when every disk fills can still be committed.
+func TestTransactions_EndOnAFullDisk(t *testing.T) {
+	inVersion(t, 2, func(t *testing.T, version int) {
+		f := newTxnFlock(t, version, 3)
+		for _, b := range f.boxes {
+			b.ground.Disk.SetCapacity(1 << 30)
+		}
+		f.begin()
+		f.createOn(f.admin, "a", 1, "2", 1, 2, 3)
+		p := f.producer("shop")
+		p.open("1", "a")
+		for _, b := range f.boxes {
+			free, total, err := b.ground.Disk.Space(dataDir)
+			if err != nil {
+				t.Fatal(err)
+			}
+			used := total - free
+			b.ground.Disk.SetCapacity(used + min(30<<20, used/7*15/16)) // a little less is free than the reserve
+		}
+		<-time.After(2 * time.Second) // they look once a second
+		late := f.client(kgo.RecordDeliveryTimeout(time.Second), kgo.DisableIdempotentWrite())
+		defer late.Close()
+		if late.ProduceSync(t.Context(), &kgo.Record{Topic: "a"}).FirstErr() == nil {
+			t.Fatal("the disks are not full")
+		}
+		p.mustEnd(kgo.TryCommit)
+		f.wantCommitted([]string{"1"}, "a")
+	})
+}
+
+// commitOffset adds a group's position in a to the open transaction, as a client of the version does.
+func (p *txnProducer) commitOffset(version int, group string, at int64) {
+	p.t.Helper()
+	id, epoch, err := p.ProducerID(p.t.Context())
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	if version == 1 {
+		add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: id, ProducerEpoch: epoch, Group: group}
+		if code := request[*kmsg.AddOffsetsToTxnResponse](p.t, p.Client, add).ErrorCode; code != 0 {
+			p.t.Fatalf("add offsets: %v", kafka.ErrorCode(code))
+		}
+	}
+	q := &kmsg.TxnOffsetCommitRequest{TransactionalID: p.id, ProducerID: id, ProducerEpoch: epoch, Group: group, Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "a", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: at}}}}}
+	if code := request[*kmsg.TxnOffsetCommitResponse](p.t, p.Client, q).Topics[0].Partitions[0].ErrorCode; code != 0 {
+		p.t.Fatalf("commit offsets: %v", kafka.ErrorCode(code))
+	}
+}
+
+// TestTransactions_TakeFourRounds: a round is what one acknowledged write takes where only flushes take time. A transaction
+// needs one to add its partitions, and one each for data, decision and markers; offsets need two more. Nobody sleeps.
+func TestTransactions_TakeFourRounds(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version)
+		p := f.producer("shop")
+		plain := func() { p.commit("x", "a") }
+		withOffsets := func() {
+			p.open("x", "a")
+			p.commitOffset(version, "workers", 1)
+			p.mustEnd(kgo.TryCommit)
+		}
+		withOffsets()
+		for _, b := range f.boxes {
+			b.ground.Disk.SetLatency(b.ground.Clock, flushesTake(7*time.Millisecond))
+		}
+		each := func(do func()) time.Duration {
+			const times = 5
+			do()
+			began := time.Now()
+			for range times {
+				do()
+			}
+			return time.Since(began) / times
+		}
+		round := each(func() { f.produce(f.admin, "b", 0, 0, 1) })
+		for want, do := range map[int]func(){4: plain, 6: withOffsets} {
+			if got := float64(each(do)) / float64(round); got < float64(want)-0.5 || got > float64(want)+0.5 {
+				t.Errorf("%.2f rounds of %v, want %d", got, round, want)
+			}
+		}
+	})
+}
+
+func flushesTake(d time.Duration) func(vfs.Op, string, int) time.Duration {
+	return func(op vfs.Op, name string, _ int) time.Duration {
+		if op == vfs.OpWrite && name == dataDir+"/holdfast.journal" {
+			return d
+		}
+		return 0
+	}
+}
+
+// TestTransactions_ASlowMarkerHoldsUpNoOther: a follower's disk takes seconds for one transaction's marker. Transactions
+// between the same coordinator and leader wait for it once, for the 100 ms in which a leader answers.
+func TestTransactions_ASlowMarkerHoldsUpNoOther(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 4)
+		f.begin()
+		stuck, other := f.producer("stuck"), f.producer("other")
+		if _, _, err := other.ProducerID(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		f.moveCoordinator(1, 3)
+		f.createOn(f.admin, "a", 1, "2", 2, 3)
+		f.createOn(f.admin, "slow", 1, "2", 2, 4)
+		other.commit("x", "a")
+		stuck.open("1", "slow")
+		f.boxes[3].ground.Disk.SetLatency(f.world.Clock, flushesTake(3*time.Second))
+		stuck.mustEnd(kgo.TryCommit)
+		began := time.Now()
+		for range 5 {
+			other.commit("x", "a")
+		}
+		if took, state := time.Since(began), f.describe("stuck").State; took > 150*time.Millisecond || state != "PrepareCommit" {
+			t.Errorf("five transactions took %v beside one that is in %s", took, state)
+		}
+		f.wantCommitted([]string{"1"}, "slow")
 	})
 }

@@ -1,0 +1,302 @@
+package brokers_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/tests/harness/sizetest"
+)
+
+// operatorEnds sends what `holdfast txn abort` and `txn resolve` send, and returns the refusal, empty if there is none.
+func (f *txnFlock) operatorEnds(at *box, d kadm.DescribedTransaction, topic string, commit bool) string {
+	f.t.Helper()
+	l := f.stranger(at)
+	defer l.close()
+	q := &kmsg.WriteTxnMarkersRequest{Version: 2, Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: d.ProducerID,
+		ProducerEpoch: d.ProducerEpoch, Committed: commit,
+		Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: topic, Partitions: []int32{0}}}}}}
+	l.send(q)
+	answer := hear[*kmsg.WriteTxnMarkersResponse](l, q, time.Minute)
+	code := kafka.ErrorCode(answer.Markers[0].Topics[0].Partitions[0].ErrorCode)
+	if code == kafka.ErrNone {
+		return ""
+	}
+	refusal := code.Error()
+	answer.UnknownTags.Each(func(_ uint32, message []byte) { refusal += ": " + string(message) })
+	return refusal
+}
+
+func (f *txnFlock) wantRefusal(refusal, with string) {
+	f.t.Helper()
+	if (refusal == "") != (with == "") || !strings.Contains(refusal, with) {
+		f.t.Fatalf("the operator is told %q, want %q", refusal, with)
+	}
+}
+
+// TestTransactions_AnOperatorAborts: naming one partition aborts the whole transaction, and fences its producer.
+func TestTransactions_AnOperatorAborts(t *testing.T) {
+	inVersion(t, 1, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version)
+		p := f.producer("shop")
+		p.commit("1", "a", "b")
+		p.open("2", "a", "b")
+		d, leader := f.describe("shop"), f.boxes[0]
+		f.wantRefusal(f.operatorEnds(leader, d, "a", true), "only its producer can commit it")
+		stranger := kadm.DescribedTransaction{ProducerID: d.ProducerID + 1}
+		f.wantRefusal(f.operatorEnds(leader, stranger, "a", false), "has no open transaction")
+		f.wantRefusal(f.operatorEnds(leader, d, "a", false), "")
+		f.wantCommitted([]string{"1"}, "a", "b")
+		if err := p.end(kgo.TryCommit); !isFenced(err) {
+			t.Errorf("its producer commits: %v", err)
+		}
+	})
+}
+
+// lossTimeout is that of a transaction whose coordinator is lost. wantOpen outlasts it.
+const lossTimeout = 10 * time.Second
+
+// loss is a partition on brokers 3 to 5 that is going to lose its newest records.
+type loss struct {
+	f     *txnFlock
+	topic string
+}
+
+// startLosing starts five brokers. The topic, a or that of transactions, is on the last three, and everything else on the
+// first two. The first three are the controllers.
+func startLosing(t *testing.T, version int, topic string) (*txnFlock, *txnProducer, loss) {
+	f := newTxnFlock(t, version, 5)
+	f.doors = true
+	f.begin()
+	timeout := 2 * time.Minute
+	if topic == kafka.TransactionsTopic {
+		timeout = lossTimeout
+	}
+	p := f.producer("shop", kgo.TransactionTimeout(timeout))
+	if _, _, err := p.ProducerID(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"a", "b", kafka.TransactionsTopic} {
+		on := []int32{1, 2}
+		if name == topic {
+			on = []int32{4, 5, 3}
+		}
+		if name == kafka.TransactionsTopic {
+			f.moveCoordinator(on...)
+		} else {
+			f.createOn(f.admin, name, 1, "2", on...)
+		}
+	}
+	p.commit("1", "a", "b")
+	f.wantCommitted([]string{"1"}, "a", "b")
+	return f, p, loss{f, topic}
+}
+
+// begins takes the copy away that will be the only one.
+func (l loss) begins() {
+	l.f.boxes[2].kill(1)
+	l.f.awaitISR(l.f.admin, l.topic, 0, 2)
+}
+
+// happens loses the two other copies, and goes on with the old one, as `holdfast topic recover` does. One of the two comes back.
+func (l loss) happens() {
+	f := l.f
+	f.t.Helper()
+	f.boxes[3].kill(2)
+	f.boxes[4].kill(3)
+	f.world.Network.Partition([]string{f.boxes[1].host}, []string{f.boxes[3].host, f.boxes[4].host}, false)
+	if err := f.boxes[2].start(context.Background()); err != nil {
+		f.t.Fatal(err)
+	}
+	q := &kmsg.ElectLeadersRequest{ElectionType: wire.ElectionForced, TimeoutMillis: 10_000,
+		Topics: []kmsg.ElectLeadersRequestTopic{{Topic: l.topic, Partitions: []int32{0}}}}
+	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: 3, Reason: "two disks are lost"}.Append(nil))
+	f.within(time.Minute, "the recovery is forced", func() bool {
+		answer := request[*kmsg.ElectLeadersResponse](f.t, f.admin, q)
+		return answer.ErrorCode == 0 && answer.Topics[0].Partitions[0].ErrorCode == 0
+	})
+	if err := f.boxes[3].start(context.Background()); err != nil {
+		f.t.Fatal(err)
+	}
+	f.awaitISR(f.admin, l.topic, 0, 2)
+}
+
+// wantOpen demands that nobody ends the transaction that is open in a topic, for longer than its timeout.
+func (f *txnFlock) wantOpen(topic string) {
+	f.t.Helper()
+	<-time.After(sizetest.Pick(2*lossTimeout, 5*time.Minute))
+	if stable, high := f.ends(topic); stable >= high {
+		f.t.Fatalf("somebody has guessed: %s is stable up to %d of %d", topic, stable, high)
+	}
+}
+
+// TestTransactions_TheCoordinatorLosesADecision: a has its commit marker and b has none when the coordinator's log goes
+// back to "open". No timeout aborts b; the operator decides.
+func TestTransactions_TheCoordinatorLosesADecision(t *testing.T) {
+	inVersion(t, 1, func(t *testing.T, version int) {
+		f, p, lose := startLosing(t, version, kafka.TransactionsTopic)
+		p.open("2", "a", "b")
+		d := f.describe("shop")
+		lose.begins()
+		f.move(kadm.NewClient(f.admin), "b", 2, 1)
+		f.leadBy(f.boxes[1], "b")
+		f.world.Network.Partition([]string{f.boxes[1].host}, []string{f.boxes[3].host, f.boxes[4].host}, true)
+		p.mustEnd(kgo.TryCommit)
+		f.wantCommitted([]string{"1", "2"}, "a")
+		lose.happens()
+		f.wantOpen("b")
+		f.wantRefusal(f.operatorEnds(f.boxes[0], d, "b", true), "")
+		f.wantCommitted([]string{"1", "2"}, "a", "b")
+		next := f.producer("shop")
+		next.commit("3", "a", "b")
+		if now := f.describe("shop"); now.ProducerID == d.ProducerID {
+			t.Errorf("the producer id %d is used again, though its epochs went back", d.ProducerID)
+		}
+	})
+}
+
+// TestTransactions_TheCoordinatorLosesAWholeTransaction: nobody would ever end it. After a minute its leaders ask, and then
+// show it as in doubt; the operator ends it in each partition.
+func TestTransactions_TheCoordinatorLosesAWholeTransaction(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f, p, lose := startLosing(t, 2, kafka.TransactionsTopic)
+		lose.begins()
+		p.open("2", "a", "b")
+		d := f.describe("shop")
+		lose.happens()
+		leader := f.leader(f.admin, "a", 0)
+		f.within(100*time.Second, "health names the transaction", func() bool {
+			return slices.ContainsFunc(f.trouble(), func(line string) bool { return strings.Contains(line, "no coordinator knows it") })
+		})
+		f.wantRefusal(f.operatorEnds(leader, d, "a", false), "")
+		f.wantRefusal(f.operatorEnds(f.leader(f.admin, "b", 0), d, "b", false), "")
+		f.producer("shop").commit("3", "a", "b")
+		f.wantCommitted([]string{"1", "3"}, "a", "b")
+	})
+}
+
+// leadBy makes a broker, the first of a topic's replicas, its leader.
+func (f *txnFlock) leadBy(b *box, topic string) {
+	f.t.Helper()
+	if _, err := kadm.NewClient(f.admin).ElectLeaders(f.t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}}); err != nil {
+		f.t.Fatal(err)
+	}
+	f.within(5*time.Second, "the leader of "+topic+" moves", func() bool { return f.leader(f.admin, topic, 0) == b })
+}
+
+// TestTransactions_APartitionLosesAMarker: in version 2 the epoch proves how the transaction ended, and the leader writes
+// the marker again. In version 1 it could be any transaction of the epoch, and the operator decides.
+func TestTransactions_APartitionLosesAMarker(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, version int) {
+		f, p, lose := startLosing(t, version, "a")
+		p.open("2", "a", "b")
+		d := f.describe("shop")
+		lose.begins()
+		p.mustEnd(kgo.TryCommit)
+		f.wantCommitted([]string{"1", "2"}, "a", "b")
+		lose.happens()
+		if version == 1 {
+			f.wantOpen("a")
+			f.wantRefusal(f.operatorEnds(f.boxes[0], d, "a", true), "does not lead a-0")
+			f.wantRefusal(f.operatorEnds(f.leader(f.admin, "a", 0), d, "a", true), "")
+		}
+		f.wantCommitted([]string{"1", "2"}, "a")
+		p.commit("3", "a", "b")
+		f.wantCommitted([]string{"1", "2", "3"}, "a", "b")
+	})
+}
+
+// TestTransactions_APartitionLosesTheBatches: it shows nothing of the transaction, which must not commit without them.
+func TestTransactions_APartitionLosesTheBatches(t *testing.T) {
+	inVersion(t, 2, func(t *testing.T, version int) {
+		f, p, lose := startLosing(t, version, "a")
+		lose.begins()
+		p.open("2", "a", "b")
+		lose.happens()
+		if err := p.end(kgo.TryCommit); !errors.Is(err, kerr.TransactionAbortable) && !errors.Is(err, kerr.InvalidTxnState) {
+			t.Errorf("the commit: %v", err)
+		}
+		f.producer("shop").commit("3", "a", "b")
+		f.wantCommitted([]string{"1", "3"}, "a", "b")
+	})
+}
+
+// TestTransactions_AfterTheClusterIsRecovered: what was open when two of three disks were lost is in doubt.
+func TestTransactions_AfterTheClusterIsRecovered(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := startTxnFlock(t, 2)
+		p := f.producer("shop", kgo.TransactionTimeout(lossTimeout))
+		p.commit("1", "a", "b")
+		p.open("2", "a", "b")
+		d, left := f.describe("shop"), f.boxes[0]
+		for i, b := range f.boxes {
+			b.powerCut(uint64(i))
+		}
+		if _, err := left.foundAnew(); err != nil {
+			t.Fatal(err)
+		}
+		if err := left.start(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+		f.admin = f.client()
+		defer f.admin.Close()
+		f.wantOpen("a")
+		f.wantRefusal(f.operatorEnds(left, d, "a", false), "")
+		f.producer("shop").commit("3", "a", "b")
+		f.wantCommitted([]string{"1", "3"}, "a", "b")
+	})
+}
+
+// TestTransactions_ComeWithTheUpgrade: below the level clients are told what to do and nothing is created; with it, they
+// see transaction version 2.
+func TestTransactions_ComeWithTheUpgrade(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 3)
+		old := f.boxes[2]
+		old.level = meta.LevelTransactions - 1
+		f.begin()
+		f.createOn(f.admin, "a", 1, "2", 1, 2, 3)
+		features := func() (levels map[string]int16, epoch int64) {
+			r := request[*kmsg.ApiVersionsResponse](t, f.admin, &kmsg.ApiVersionsRequest{ClientSoftwareName: "t", ClientSoftwareVersion: "1"})
+			levels = map[string]int16{}
+			for _, x := range r.FinalizedFeatures {
+				levels[x.Name] = x.MaxVersionLevel
+			}
+			return levels, r.FinalizedFeaturesEpoch
+		}
+		before, epochBefore := features()
+		find := &kmsg.FindCoordinatorRequest{CoordinatorType: 1, CoordinatorKeys: []string{"shop"}}
+		found := request[*kmsg.FindCoordinatorResponse](t, f.admin, find).Coordinators[0]
+		if found.ErrorMessage == nil || !strings.Contains(*found.ErrorMessage, "holdfast cluster upgrade") {
+			t.Errorf("below the level: %+v", found)
+		}
+		if m, err := metadata(f.admin); err != nil || m.Topics.Has(kafka.TransactionsTopic) {
+			t.Errorf("topics below the level: %v, %v", m.Topics.Names(), err)
+		}
+		if err := old.stop(); err != nil {
+			t.Fatal(err)
+		}
+		old.level = 0
+		f.startAll()
+		if refusal := f.finalize(f.admin); refusal != "" {
+			t.Fatal(refusal)
+		}
+		after, epoch := features()
+		if len(before) != 2 || after["transaction.version"] != 2 || after["group.version"] != 1 || epoch <= epochBefore {
+			t.Errorf("features %v at %d, then %v at %d", before, epochBefore, after, epoch)
+		}
+		f.producer("shop").commit("1", "a")
+		f.wantCommitted([]string{"1"}, "a")
+	})
+}
