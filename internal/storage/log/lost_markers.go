@@ -35,7 +35,7 @@ type UndecidedError struct{ Transactions []string }
 
 func (e *UndecidedError) Error() string {
 	const shown = 10
-	list := strings.Join(e.Transactions[:min(len(e.Transactions), shown)], ", ")
+	list := strings.Join(e.Transactions[:min(len(e.Transactions), shown)], "; ")
 	if more := len(e.Transactions) - shown; more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
@@ -62,14 +62,19 @@ type lostMarker struct {
 type unended struct {
 	producer kafka.ProducerID
 	epoch    kafka.ProducerEpoch
-	last     kafka.Offset // in its newest batch
+	upTo     kafka.Offset // it has no marker below
 }
 
-// mayHold reports whether one more marker can have been among the lost batches.
-func (x *loss) mayHold() bool {
+// String names it for people.
+func (u unended) String() string {
+	return fmt.Sprintf("producer %d, open at offset %d", u.producer, u.upTo)
+}
+
+// mayHold reports whether one more marker fits, and leaves least bytes for the other offsets.
+func (x *loss) mayHold(least int64) bool {
 	n := int64(len(x.markers) + 1)
 	offsets, bytes := int64(x.To-x.From)-n, x.size-n*markerSize
-	return offsets >= 0 && (x.size == 0 || offsets == 0 && bytes == 0 || offsets > 0 && bytes >= record.HeaderSize)
+	return offsets >= 0 && (x.size == 0 || offsets == 0 && bytes == 0 || offsets > 0 && bytes >= least)
 }
 
 // fill returns the batches that take the place of g: a smaller gap, and then the markers. They have no time and no coordinator.
@@ -117,10 +122,10 @@ type markerSearch struct {
 	// mayStayOpen reports whether a producer's last transaction can be left to its coordinator, or to `holdfast txn resolve`.
 	mayStayOpen func(unended) bool
 
-	open      map[kafka.ProducerID]unended
-	next      kafka.Offset // batches below it were seen
-	undecided []string
-	batch     []byte
+	open   map[kafka.ProducerID]unended
+	next   kafka.Offset // batches below it were seen
+	wanted []wanted
+	batch  []byte
 }
 
 // begin starts behind a producer table that ends before the first loss. Transactions below the log start do not matter.
@@ -128,7 +133,7 @@ func (m *markerSearch) begin(table *producer.Table, start kafka.Offset) {
 	m.open, m.next = map[kafka.ProducerID]unended{}, table.End()
 	for _, p := range table.Producers() {
 		if p.TxnFirst != kafka.NoOffset && p.LastOffset >= start {
-			m.open[p.ID] = unended{p.ID, p.Epoch, p.LastOffset}
+			m.open[p.ID] = unended{p.ID, p.Epoch, table.End()}
 		}
 	}
 }
@@ -140,17 +145,14 @@ func (m *markerSearch) run(parts []segmentPart) error {
 			return err
 		}
 		if m.isBehindLosses() { // no later batch changes what an index says
-			m.endAll(func(u unended) bool { return m.fateOf(u.producer, u.last).outcome != 0 })
+			m.endAll(func(u unended) bool { return m.fateOf(u.producer, u.upTo).outcome != 0 })
 		}
 		if m.isDone() {
 			break
 		}
 	}
 	m.endAll(func(unended) bool { return true })
-	if len(m.undecided) > 0 {
-		return &UndecidedError{m.undecided}
-	}
-	return nil
+	return m.place()
 }
 
 func (m *markerSearch) isBehindLosses() bool { return m.next >= m.losses[len(m.losses)-1].To }
@@ -217,7 +219,7 @@ func (m *markerSearch) note(h *record.Header) {
 		m.judge(u, h, outcome)
 	}
 	if !isMarker && h.BaseOffset < m.losses[len(m.losses)-1].From {
-		m.open[h.ProducerID] = unended{h.ProducerID, h.ProducerEpoch, h.End() - 1}
+		m.open[h.ProducerID] = unended{h.ProducerID, h.ProducerEpoch, h.End()}
 	}
 }
 
@@ -234,9 +236,12 @@ type fate struct {
 	from, to kafka.Offset
 }
 
-// fateOf asks the indexes about the transaction of a producer that has a record at an offset.
-func (m *markerSearch) fateOf(id kafka.ProducerID, at kafka.Offset) fate {
-	f := fate{from: at, to: math.MaxInt64}
+// fateOf asks the indexes about the transaction that a producer has open before an offset.
+func (m *markerSearch) fateOf(id kafka.ProducerID, before kafka.Offset) fate {
+	f := fate{from: before, to: math.MaxInt64}
+	spans := func(t logfile.Transaction) bool {
+		return t.Producer == id && t.First != kafka.NoOffset && t.First < before && (t.Marker >= before || t.Marker == kafka.NoOffset)
+	}
 	for _, w := range m.witnesses {
 		if w.end <= f.from || w.base > f.from {
 			continue
@@ -245,17 +250,18 @@ func (m *markerSearch) fateOf(id kafka.ProducerID, at kafka.Offset) fate {
 		if list == nil {
 			break
 		}
-		holds := func(t logfile.Transaction) bool {
-			return t.Producer == id && (w.base > at || t.First != kafka.NoOffset && t.First <= at && (t.Marker > at || t.Marker == kafka.NoOffset))
+		i := slices.IndexFunc(list.Ended, func(t logfile.Transaction) bool { return t.Producer == id })
+		if i < 0 || slices.ContainsFunc(list.Open, spans) {
+			f.from = w.end
+			continue
 		}
-		if i := slices.IndexFunc(list.Ended, holds); i >= 0 {
-			t := list.Ended[i]
-			return fate{outcomeOf(t.Commit), t.Marker, t.Marker + 1}
+		if list.Ended[i].Marker < before { // the producer's first marker here is that of an earlier transaction
+			i = slices.IndexFunc(list.Ended, spans)
 		}
-		if w.base <= at && !slices.ContainsFunc(list.Open, holds) { // an index leaves out only what was committed in its segment
-			return fate{Commit, at, w.end}
+		if i < 0 { // an index leaves out only what was committed in its segment
+			return fate{Commit, before, w.end}
 		}
-		f.from = w.end
+		return fate{outcomeOf(list.Ended[i].Commit), list.Ended[i].Marker, list.Ended[i].Marker + 1}
 	}
 	return f
 }
@@ -267,27 +273,65 @@ func (m *markerSearch) judge(u unended, next *record.Header, outcome Outcome) {
 	if next != nil {
 		before = next.BaseOffset
 	}
-	first, _ := slices.BinarySearchFunc(m.losses, u.last, func(x loss, at kafka.Offset) int { return cmp.Compare(x.From, at) })
+	first, _ := slices.BinarySearchFunc(m.losses, u.upTo, func(x loss, at kafka.Offset) int { return cmp.Compare(x.From, at) })
 	if first == len(m.losses) || m.losses[first].From >= before {
 		return
 	}
-	f := m.fateOf(u.producer, u.last)
-	i := slices.IndexFunc(m.losses[first:], func(x loss) bool { return x.To > f.from && x.From < min(f.to, before) && x.mayHold() })
+	f := m.fateOf(u.producer, u.upTo)
 	if next != nil && outcome == 0 {
-		outcome = m.fateOf(u.producer, before).outcome
+		outcome = m.fateOf(u.producer, next.End()).outcome
 	}
-	switch {
-	case i < 0, f.outcome == Commit && outcome == Commit && f.to > before: // its marker may well be the later one
+	if f.outcome == Commit && outcome == Commit && f.to > before { // its marker may well be the later one
 		return
-	case f.outcome != 0:
-	case next == nil && m.mayStayOpen(u):
-		return
-	case m.chosen == 0:
-		m.undecided = append(m.undecided, fmt.Sprintf("producer %d up to offset %d", u.producer, u.last))
-		return
-	default:
-		f.outcome = m.chosen
 	}
-	x := &m.losses[first+i]
-	x.markers = append(x.markers, lostMarker{u, f.outcome == Commit})
+	f.to = min(f.to, before)
+	m.wanted = append(m.wanted, wanted{u, f, next == nil})
+}
+
+// wanted is a transaction whose marker is lost if it is among the losses that its fate names.
+type wanted struct {
+	unended
+	fate
+	isLast bool // of its producer
+}
+
+// room returns the first loss that can have held the marker, if least bytes are left for the other offsets.
+func (m *markerSearch) room(w wanted, least int64) *loss {
+	i := slices.IndexFunc(m.losses, func(x loss) bool { return x.To > w.from && x.From < w.to && x.mayHold(least) })
+	if i < 0 {
+		return nil
+	}
+	return &m.losses[i]
+}
+
+// place gives the losses their markers: first those that are known, then those that may have been in what is left.
+func (m *markerSearch) place() error {
+	slices.SortStableFunc(m.wanted, func(a, b wanted) int { return cmp.Compare(a.to, b.to) }) // who can go elsewhere comes later
+	if err := m.placeAll(func(w wanted) bool { return w.outcome != 0 }); err != nil {
+		return err
+	}
+	var undecided []string
+	unknown := func(w wanted) bool { return w.outcome == 0 && !(w.isLast && m.mayStayOpen(w.unended)) }
+	for _, w := range m.wanted {
+		if m.room(w, record.HeaderSize) != nil && unknown(w) {
+			undecided = append(undecided, w.String())
+		}
+	}
+	if len(undecided) > 0 && m.chosen == 0 {
+		return &UndecidedError{undecided}
+	}
+	return m.placeAll(unknown)
+}
+
+func (m *markerSearch) placeAll(which func(wanted) bool) error {
+	lost := slices.DeleteFunc(slices.Clone(m.wanted), func(w wanted) bool { return m.room(w, record.HeaderSize) == nil || !which(w) })
+	for _, w := range lost {
+		x := m.room(w, record.GapMin)
+		if x == nil {
+			return fmt.Errorf("the lost records have no room for the marker of %s; delete the records up to the end of the damage: %w",
+				w, record.ErrGapSize)
+		}
+		x.markers = append(x.markers, lostMarker{w.unended, cmp.Or(w.outcome, m.chosen) == Commit})
+	}
+	return nil
 }

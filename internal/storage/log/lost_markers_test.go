@@ -108,6 +108,32 @@ func TestGap_KeepsMarkers(t *testing.T) {
 	}
 }
 
+// TestGap_MarkersShareTheRoom: the markers at 5 and 8 are lost. The index says only that the first transaction was
+// committed, so its marker could go into either; the abort marker has no choice.
+func TestGap_MarkersShareTheRoom(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	w.damaged = true
+	must(t, errors.Join(w.mark(1, true), w.write(1), w.write(2), w.mark(2, false), w.write(0), w.mark(1, true), w.write(0), w.seal()))
+	must(t, w.l.Close())
+	at := int64(0)
+	for i, h := range w.story {
+		if i > 0 && h.Attributes.Control() {
+			must(t, w.disk.FlipBit(segmentFile(0, ".log"), at+70))
+		}
+		at += int64(h.Size())
+	}
+	must(t, errors.Join(w.reopen(w.disk), w.giveUp(t, 0), w.verifyRebuilt()))
+}
+
+// TestGap_AfterAnotherGap: a transaction loses its last batch in one segment, and then its marker in the next.
+func TestGap_AfterAnotherGap(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	w.damaged = true
+	must(t, errors.Join(w.write(1), w.seal(), w.write(1), w.seal(), w.mark(1, false), w.write(1), w.mark(1, true), w.seal(), w.l.Close()))
+	must(t, errors.Join(w.disk.FlipBit(segmentFile(2, ".log"), 70), w.disk.FlipBit(segmentFile(4, ".log"), 70)))
+	must(t, errors.Join(w.reopen(w.disk), w.giveUp(t, 0), w.verifyRebuilt()))
+}
+
 // TestGap_OperatorDecides: the marker at 2 is lost together with the index. Nothing is changed until somebody says what it was.
 func TestGap_OperatorDecides(t *testing.T) {
 	for _, commit := range []bool{false, true} {

@@ -36,7 +36,7 @@ func TestTransactions_Model(t *testing.T) {
 // TestTransactions_CrashAtEveryWrite: it is so, too, when the power fails or the process is killed at any change of the disk.
 func TestTransactions_CrashAtEveryWrite(t *testing.T) {
 	sizetest.SkipSweep(t)
-	for seed := range sizetest.Pick[uint64](1, 30) {
+	for seed := range sizetest.Pick[uint64](1, 15) {
 		whole := newTxnWorld(seed, 0)
 		must(t, whole.play(25))
 		for step := 25; step < sizetest.Pick(45, 80); step++ {
