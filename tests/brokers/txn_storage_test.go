@@ -49,8 +49,8 @@ func (p *txnProducer) put(pairs ...string) {
 	}
 }
 
-// wantStored demands the records of orders on each disk to be one of want, with "|" for a marker, and logs that pass the check.
-func (f *txnFlock) wantStored(want ...string) {
+// wantStored demands the records of orders on each disk, with "|" for a marker, and logs that pass the check.
+func (f *txnFlock) wantStored(want string) {
 	f.t.Helper()
 	<-time.After(checkpointed)
 	for _, b := range f.boxes {
@@ -60,7 +60,7 @@ func (f *txnFlock) wantStored(want ...string) {
 				got[i] = "|"
 			}
 		}
-		if text := strings.Join(got, " "); !slices.Contains(want, text) {
+		if text := strings.Join(got, " "); text != want {
 			f.t.Fatalf("broker %d holds %q, expected %q", b.id, text, want)
 		}
 		if err := logcheck.Check(b.ground.Disk, path.Join(dataDir, "orders-0"), func(x logcheck.Finding) {
@@ -77,7 +77,7 @@ func (f *txnFlock) wantStored(want ...string) {
 // transaction on, and a marker goes when its records have gone.
 func TestTransactions_Compaction(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := startStored(t, 2, "cleanup.policy", "compact", "max.compaction.lag.ms", "1000", "delete.retention.ms", "2000")
+		f := startStored(t, 1, "cleanup.policy", "compact", "max.compaction.lag.ms", "1000", "delete.retention.ms", "2000")
 		p := f.producer("shop", kgo.TransactionTimeout(10*time.Minute))
 		p.put("a=1", "b=1", "c=1")
 		p.mustEnd(kgo.TryCommit)
@@ -85,10 +85,45 @@ func TestTransactions_Compaction(t *testing.T) {
 		p.mustEnd(kgo.TryAbort)
 		<-time.After(5 * time.Second)
 		p.put("a=3", "a=4", "b=2", "c")
-		f.wantStored("a=1 b=1 c=1 | a=3 a=4 b=2 c", "a=1 b=1 c=1 | | a=3 a=4 b=2 c") // the abort marker may wait for the next round
+		f.wantStored("a=1 b=1 c=1 | | a=3 a=4 b=2 c")
 		p.mustEnd(kgo.TryCommit)
-		f.wantStored("a=4 b=2 |")
+		f.wantStored("| a=4 b=2 |") // the abort marker stays with the headers of the last five batches
 		f.wantCommitted([]string{"4", "2"}, "orders")
+	})
+}
+
+// TestTransactions_InternalTopicsAreCompacted: of many transactions with offsets a few records stay in both topics. The
+// coordinators load from those what was committed, and what is pending.
+func TestTransactions_InternalTopicsAreCompacted(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, version int) {
+		f := newTxnFlock(t, version, 1, "log.cleaner.backoff.ms", "100", "log.cleaner.delete.retention.ms", "100")
+		f.begin()
+		f.createTopic(f.admin, "a", 1, 1)
+		w := f.offsetWriter()
+		for at := range int64(30) {
+			w.write(at)
+			w.end(at%2 == 0)
+		}
+		for range 2 { // markers wait for the second round
+			for _, topic := range []string{kafka.OffsetsTopic, kafka.TransactionsTopic} {
+				if _, code := askCompaction(t, f.admin, topic, wire.OffsetCompact, 1<<62); code != kafka.ErrNone {
+					t.Fatal(code)
+				}
+			}
+			<-time.After(5 * time.Second)
+		}
+		w.write(99)
+		f.stopAll()
+		for _, topic := range []string{kafka.OffsetsTopic, kafka.TransactionsTopic} {
+			if n := len(f.boxes[0].pairs(topic + "-0")); n > 8 {
+				t.Errorf("%s has %d records", topic, n)
+			}
+		}
+		f.startAll()
+		f.wantOffset(false, 28, kafka.ErrNone)
+		f.wantOffset(true, -1, kafka.ErrUnstableOffsetCommit)
+		w.end(true)
+		f.wantOffset(true, 99, kafka.ErrNone)
 	})
 }
 

@@ -1,0 +1,62 @@
+package brokers_test
+
+import (
+	"path"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/logcheck"
+)
+
+// TestLevel10_Opens: a directory of feature level 10 opens with the outcome of each transaction and with its group of the
+// consumer protocol, and the transaction that was open commits its record and its offset. make.sh beside it tells how it was made.
+func TestLevel10_Opens(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 1, 1)
+		disk := f.boxes[0].ground.Disk
+		unpackKept(t, disk, "testdata/level10/level10.tar.gz")
+		if err := logcheck.Check(disk, path.Join(dataDir, "orders-0"), func(x logcheck.Finding) {
+			if x.Kind == logcheck.KindTransactions || x.Kind == logcheck.KindProducers || x.Severity == logcheck.Fault {
+				t.Error(x)
+			}
+		}); err != nil {
+			t.Fatal(err)
+		}
+		f.begin()
+		adm := kadm.NewClient(f.admin)
+		f.within(time.Minute, "the open transaction holds readers back", func() bool {
+			stable, high := f.ends("orders")
+			return stable == 8 && high == 9
+		})
+		if got := f.committedBelow("orders", 8); !slices.Equal(got, []string{"one", "two"}) {
+			t.Errorf("committed: %q", got)
+		}
+		f.within(10*time.Second, "the group is stable, and its member has its partition", func() bool {
+			groups, err := adm.DescribeConsumerGroups(t.Context(), "readers")
+			g := groups["readers"]
+			return err == nil && g.State == "Stable" && len(g.Members) == 1 && g.Members[0].Assignment.Lookup("orders", 0)
+		})
+		if at := f.committed("readers", "orders"); at != 1 {
+			t.Errorf("the group is at %d while 5 is pending, want 1", at)
+		}
+		open := f.describe("copier")
+		if open.State != "Ongoing" || !open.Topics.Lookup(kafka.OffsetsTopic, 0) || f.describe("billing").State != "Empty" {
+			t.Fatalf("transactions: %+v and %+v", open, f.describe("billing"))
+		}
+		c := f.client(kgo.MaxVersions(kversion.V3_6_0()))
+		defer c.Close()
+		q := &kmsg.EndTxnRequest{TransactionalID: "copier", ProducerID: open.ProducerID, ProducerEpoch: open.ProducerEpoch, Commit: true}
+		if p, err := q.RequestWith(t.Context(), c); err != nil || p.ErrorCode != 0 {
+			t.Fatalf("commit: %+v, %v", p, err)
+		}
+		f.wantCommitted([]string{"one", "two", "open"}, "orders")
+		f.within(time.Minute, "the pending offset counts", func() bool { return f.committed("readers", "orders") == 5 })
+	})
+}
