@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/log"
 )
 
 // meanwhileFS does something when a file of a directory is opened for writing, once.

@@ -35,6 +35,12 @@
 // listed, and nothing is appended to one. The bounds are older than the list: segments below the
 // log start may be missing, and so may those above a cut that is not finished.
 //
+// # Transactions
+//
+// The producer table knows which transactions are open, and so the last stable offset. Each
+// segment with transactional batches has an index of those that were aborted. It follows from the
+// batches of that segment alone, and lives and dies with it.
+//
 // # Invariants
 //
 //  1. Append is all or nothing. A write that fails is cut back; where that fails
@@ -54,6 +60,8 @@
 //  7. A producer table on disk reflects synced batches only.
 //  8. A replacement counts as a whole or not at all, and no file that was replaced counts again.
 //  9. A log that is closed touches no path any more: the next one may have the same.
+//  10. A read_committed reader gets the complete list of aborted transactions of its Range, or an error.
+//  11. Retention never passes an open transaction, and a gap never takes a marker away.
 //
 // # Locks
 //
@@ -71,6 +79,8 @@
 //     closes, at checkpoints and at the end.
 //   - Each closed segment has one file more, with checksums. Kafka's tools ignore
 //     it.
+//   - There is no .txnindex, but an index of our own. An aborted transaction that began in an
+//     earlier segment is reported with its first offset in the one that is read.
 //   - preallocate has no effect. Disk space is always reserved, without changing
 //     the size of the file.
 //
