@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"holdfast/internal/coordinator/consumer"
@@ -161,12 +162,17 @@ func (c *Consumers) Adopt(now kafka.Timestamp, result *consumer.Result) Effects 
 // Reconsider tells that topics were created, deleted or given more partitions, or with nil that rights have changed.
 func (c *Consumers) Reconsider(now kafka.Timestamp, topics []string) Effects {
 	o := c.m.begin(now)
-	for _, name := range o.names() {
-		if g := o.groups[name]; g.phase == delegated {
-			d := o.delegate(g)
-			g.consumer.Reconsider(d.step, topics)
-			d.end()
+	var names []string
+	for name, g := range o.groups {
+		if g.phase == delegated {
+			names = append(names, name)
 		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		d := o.delegate(o.groups[name])
+		d.g.consumer.Reconsider(d.step, topics)
+		d.end()
 	}
 	return o.finish()
 }

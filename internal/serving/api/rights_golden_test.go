@@ -77,6 +77,7 @@ func TestRecordRights(t *testing.T) {
 		if *recordOnly != "" && *recordOnly != x.name {
 			continue
 		}
+		admin.prepareCase(x)
 		facts := rightsFacts(t, w, x, versions, func(entitled bool) *conn {
 			c := dial(*recordRights)
 			c.login(map[bool]string{true: fmt.Sprintf("c%d", i), false: "c99"}[entitled])
@@ -299,6 +300,7 @@ func TestRightsAreKafkas(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			admin.prepareCase(x)
 			got := rightsFacts(t, w, x, versions, func(entitled bool) *conn {
 				c := l.dialFrom(map[bool]string{true: fmt.Sprintf("10.0.0.%d", i), false: "10.0.1.0"}[entitled])
 				ask[*kmsg.ApiVersionsResponse](c, apiVersions()) // librdkafka, which says nothing, has errors of its own
