@@ -2,7 +2,9 @@ package brokers_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -269,9 +271,11 @@ func TestTxnOffsets_ThatComeLate(t *testing.T) {
 			}
 		}
 		w.write(2)
-		delayed.send(w.request(1))
-		if p, err := delayed.receive(w.request(1), time.Minute); err == nil {
-			t.Errorf("the delayed commit is answered: %+v", p)
+		if code := delayed.txnCommit(w.request(1)); code != kafka.ErrCoordinatorNotAvailable {
+			t.Errorf("the delayed commit is told %v", code)
+		}
+		if _, err := delayed.receive(w.request(1), time.Minute); !errors.Is(err, io.EOF) {
+			t.Errorf("its connection is not closed: %v", err)
 		}
 		w.end(true)
 		f.wantOffset(true, 2, kafka.ErrNone)

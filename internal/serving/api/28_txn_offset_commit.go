@@ -10,8 +10,9 @@ package api
 // connection's reader, so that commits keep their order. Partitions that do not exist are refused one by one.
 //
 // Deviations from Apache Kafka:
-//   - Below version 5, a commit that comes on an older connection than the producer's last one closes that connection.
-//     So does one that adds to an open transaction on a connection from before the coordinator was loaded.
+//   - Below version 5, a commit that comes on an older connection than the producer's last one is refused with
+//     COORDINATOR_NOT_AVAILABLE, and the connection is closed.
+//     So is one that adds to an open transaction on a connection from before the coordinator was loaded.
 //   - On a full disk the answer is COORDINATOR_NOT_AVAILABLE until there is space.
 
 import (
@@ -73,10 +74,11 @@ func (c txnCall) joinTransaction(q *wire.TxnOffsetCommitRequest, by effect.Produ
 }
 
 // offsetsAnswer is the response to q. The outcome's code may be of either coordinator, or of the partition.
-func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing, o coord.Outcome) *wire.TxnOffsetCommitResponse {
+func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing, o coord.Outcome) wire.Message {
 	if _, old := o.Value.(group.OldConnection); old {
-		c.request.Conn.End("offsets of a transaction came after later ones on a newer connection, and may be meant for an earlier one")
-		o.Code = kafka.ErrNotCoordinator
+		// A client that still waits asks again, on a new connection.
+		retry := c.offsetsAnswer(q, parts, coord.Outcome{Code: kafka.ErrCoordinatorNotAvailable})
+		return lastAnswer{retry, "its TxnOffsetCommit may be meant for an earlier transaction"}
 	}
 	switch o.Code {
 	case kafka.ErrNone, kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable: // about the group's coordinator
@@ -87,9 +89,12 @@ func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing
 	}
 	from, _ := o.Value.(*wire.OffsetCommitResponse)
 	out := wire.NewTxnOffsetCommitResponse()
-	for _, t := range parts.response(o.Code, from).Topics {
+	for i, t := range parts.response(o.Code, from).Topics {
 		topic := wire.TxnOffsetCommitResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
+			if code, refused := parts.refused[i][p.Partition]; refused { // whatever became of the others
+				p.ErrorCode = int16(code)
+			}
 			topic.Partitions = append(topic.Partitions, wire.TxnOffsetCommitResponseTopicPartition(p))
 		}
 		out.Topics = append(out.Topics, topic)

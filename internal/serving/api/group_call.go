@@ -66,7 +66,7 @@ func (g *grouped) Finish(expired bool) (*Reply, bool) {
 			g.a.fail(&g.request)
 		}
 	}
-	return respond(&g.request, g.answer(parts)), true
+	return replyWith(&g.request, g.answer(parts)), true
 }
 
 // Deadline implements Pending.
