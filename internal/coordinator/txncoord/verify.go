@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/coordinator/host"
@@ -18,6 +19,8 @@ const (
 	verifyLimit = time.Second
 	// verifyPace is the least time from one attempt to the next. One that was answered "not yet" has taken longer.
 	verifyPace = 20 * time.Millisecond
+	// verifiedMax is how many partitions one verification names, which is under 3 MB. The batches for others come again.
+	verifiedMax = 10_000
 )
 
 // Claim is what a producer's first batch in a partition says: that the partition belongs to its open transaction.
@@ -39,31 +42,41 @@ type Verdict struct {
 // Verify asks the coordinator of a transactional id whether partitions belong to its open transaction; with add, that they
 // shall. It returns a verdict for each claim, and waits about a second at most.
 func (c *Coordinator) Verify(ctx context.Context, transactionalID string, add bool, claims []Claim) []Verdict {
-	verdicts := make([]Verdict, len(claims))
-	q := wire.VerifyTransactionRequest{TransactionalID: transactionalID, Add: add}
-	var asked []int
-	image := c.o.Image()
+	q, verdicts := gather(claims, c.o.Image().TopicByID)
+	if len(q.Partitions) == 0 {
+		return verdicts
+	}
+	q.TransactionalID, q.Add = transactionalID, add
+	verdict := c.verifyPatiently(ctx, &q)
+	for i := range verdicts {
+		if verdicts[i].Code == kafka.ErrNone {
+			verdicts[i] = verdict
+		}
+	}
+	return verdicts
+}
+
+// gather makes one request of the claims. Those that are not in it have a refusal as their verdict.
+func gather(claims []Claim, topicOf func(kafka.TopicID) *meta.Topic) (q wire.VerifyTransactionRequest, verdicts []Verdict) {
+	verdicts = make([]Verdict, len(claims))
+	asked := make(map[kafka.TopicIDPartition]bool)
 	for i, claim := range claims {
-		q.ProducerID, q.ProducerEpoch = int64(claims[0].ProducerID), int16(claims[0].ProducerEpoch)
-		switch topic := image.TopicByID(claim.Partition.TopicID); {
+		switch topic := topicOf(claim.Partition.TopicID); {
 		case claim.ProducerID != claims[0].ProducerID: // a transactional id has one producer at a time
 			verdicts[i].Code = kafka.ErrInvalidProducerIDMapping
 		case claim.ProducerEpoch != claims[0].ProducerEpoch, topic == nil: // a retry finds out which epoch counts, or that it is gone
 			verdicts[i].Code = kafka.ErrConcurrentTransactions
+		case asked[claim.Partition]:
+		case len(asked) == verifiedMax:
+			verdicts[i].Code = kafka.ErrConcurrentTransactions
 		default:
-			asked = append(asked, i)
+			asked[claim.Partition] = true
+			q.ProducerID, q.ProducerEpoch = int64(claim.ProducerID), int16(claim.ProducerEpoch)
 			q.Partitions = append(q.Partitions, wire.VerifyTransactionRequestPartition{Topic: topic.Name, TopicID: topic.ID,
 				Partition: int32(claim.Partition.Partition), LeaderEpoch: int32(claim.LeaderEpoch)})
 		}
 	}
-	if len(asked) == 0 {
-		return verdicts
-	}
-	verdict := c.verifyPatiently(ctx, &q)
-	for _, i := range asked {
-		verdicts[i] = verdict
-	}
-	return verdicts
+	return q, verdicts
 }
 
 // verifyPatiently repeats a verification while the coordinator says "not yet", or is away.
