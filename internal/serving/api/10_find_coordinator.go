@@ -15,6 +15,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"holdfast/internal/cluster/controller"
@@ -82,6 +83,9 @@ func wantsTransactions(a *API, r *Request, q *wire.FindCoordinatorRequest) bool 
 func makeInternalTopic(ctx context.Context, a *API, kind *coordinatorKind) {
 	failed := "the internal topic of " + kind.all + " cannot be created"
 	reply, err := a.submit(ctx, kind.create(a.settings()))
+	if errors.Is(err, context.Canceled) { // the client has gone, as librdkafka does from the broker that it asked first
+		return
+	}
 	if err != nil {
 		a.o.Log.Warn(failed, "error", err)
 		return
