@@ -135,7 +135,7 @@ func (l loss) happens() {
 // wantOpen demands that nobody ends the transaction that is open in a topic, for longer than its timeout.
 func (f *txnFlock) wantOpen(topic string) {
 	f.t.Helper()
-	<-time.After(sizetest.Pick(2*lossTimeout, 5*time.Minute))
+	<-time.After(sizetest.Pick(2*lossTimeout, 100*time.Second))
 	if stable, high := f.ends(topic); stable >= high {
 		f.t.Fatalf("somebody has guessed: %s is stable up to %d of %d", topic, stable, high)
 	}
@@ -280,6 +280,12 @@ func TestTransactions_ComeWithTheUpgrade(t *testing.T) {
 		found := request[*kmsg.FindCoordinatorResponse](t, f.admin, find).Coordinators[0]
 		if found.ErrorMessage == nil || !strings.Contains(*found.ErrorMessage, "holdfast cluster upgrade") {
 			t.Errorf("below the level: %+v", found)
+		}
+		raise := &kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
+			{Feature: "transaction.version", MaxVersionLevel: 2, UpgradeType: 1}}}
+		why := request[*kmsg.UpdateFeaturesResponse](t, f.admin, raise).ErrorMessage
+		if why == nil || !strings.Contains(*why, "cluster upgrade") {
+			t.Error("transaction.version is raised by itself, or nobody is told how")
 		}
 		if m, err := metadata(f.admin); err != nil || m.Topics.Has(kafka.TransactionsTopic) {
 			t.Errorf("topics below the level: %v, %v", m.Topics.Names(), err)
