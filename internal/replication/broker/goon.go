@@ -87,7 +87,7 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 // askToDecide adds to what is missing that the operator has to choose, and refuses to go on before.
 func askToDecide(missing string, undecided error, do bool) (string, error) {
 	if do {
-		return "", fmt.Errorf("nothing was changed (%w): %w", kafka.ErrInvalidTxnState, undecided)
+		return "", fmt.Errorf("nothing was changed: %w", undecided)
 	}
 	return missing + "; " + undecided.Error(), nil
 }

@@ -43,6 +43,9 @@ func (e *UndecidedError) Error() string {
 		"): add --undecided abort to hide their records from read_committed consumers, or --undecided commit to show them"
 }
 
+// Unwrap is the code for clients.
+func (*UndecidedError) Unwrap() error { return kafka.ErrInvalidTxnState }
+
 // markerSize is the size of a batch with a marker, in bytes.
 const markerSize = 78
 

@@ -48,7 +48,7 @@ END
 
 start
 "$holdfast" topic create orders -p 1 --set segment.ms=5000 >&2
-echo one | "$holdfast" produce orders --transaction
+echo one | "$holdfast" produce orders --transaction # version 2
 client billing '
 begin("aborted")
 p.abort_transaction()
