@@ -139,6 +139,7 @@ func TestConsumerProtocol_SessionsGoOnWhileTheDiskIsFull(t *testing.T) {
 		q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g",
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "consumer.session.timeout.ms", Value: new("12000")}}}}
 		wantRefusal(t, "the group's setting", kafka.ErrorCode(ask[*kmsg.IncrementalAlterConfigsResponse](l, q).Resources[0].ErrorCode), 0)
+		l.found("classic") // its one member falls silent, and its session ends on the full disk
 		stays, dies := &beater{line: l, id: "stays"}, &beater{line: l, id: "dies"}
 		wantRefusal(t, "join", stays.beat(subscribing("t")), kafka.ErrNone)
 		wantRefusal(t, "join", dies.beat(subscribing("t")), kafka.ErrNone)

@@ -282,21 +282,24 @@ func TestNode_ATopicIsDeletedOnAFullDisk(t *testing.T) {
 // written is there again soon, also where nothing else happens.
 func TestNode_GroupsComeBackBySchedule(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		r, c, k := fullDisk(t)
+		r := groupRig(t, 2)
 		defer func() { _ = r.stop() }()
-		defer c.Close()
-		// The last member leaves: that writes, and cannot.
-		q := kmsg.NewPtrLeaveGroupRequest()
-		m := kmsg.NewLeaveGroupRequestMember()
-		m.MemberID = joinNow(t, c, "b").MemberID
-		q.Group, q.Members = "b", append(q.Members, m)
-		if got := request[*kmsg.LeaveGroupResponse](t, c, q); got.ErrorCode == 0 {
-			t.Fatal("an empty group was written on a full disk")
+		l := r.line()
+		defer l.close()
+		if code := l.commit(commitAt(8, "g", "t", 1)); code != kafka.ErrNone {
+			t.Fatal(code)
 		}
-		r.ground.Disk.SetCapacity(1 << 30)
+		// Nobody knows that there is no space before the append, which is large enough to reach its file at once.
+		r.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: dataDir + "/__consumer_offsets-0/*.log", Err: vfs.ErrNoSpace})
+		q := commitAt(8, "g", "t", 2)
+		q.Topics[0].Partitions[0].Metadata = new(strings.Repeat("m", 3000))
+		if code := l.commit(q); code != kafka.ErrNotCoordinator {
+			t.Fatalf("a commit that cannot be written: %v", code)
+		}
+		r.ground.Disk.Heal()
 		<-time.After(4 * time.Second)
-		if err := k.commit(context.Background(), "a", 3); err != nil {
-			t.Errorf("commit a moment later: %v", err)
+		if code := l.commit(commitAt(8, "g", "t", 3)); code != kafka.ErrNone {
+			t.Errorf("commit a moment later: %v", code)
 		}
 	})
 }

@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Surroundings is what groups of the consumer protocol have to know about the broker and the cluster. Nothing is asked for
-// classic groups.
+// Surroundings is what groups of the consumer protocol have to know about the broker and the cluster. For classic groups
+// only the moment is asked for.
 type Surroundings interface {
 	// Moment is that of the call that is under way.
 	Moment() effect.Moment

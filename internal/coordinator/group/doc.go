@@ -26,7 +26,9 @@
 // replies that still wait) with a retriable error (NOT_COORDINATOR or
 // COORDINATOR_NOT_AVAILABLE), loads a new machine from the log, and clients join
 // again. There is no roll-back. What no log would take is refused before: a batch
-// never has more than Settings.MaxBatchBytes.
+// never has more than Settings.MaxBatchBytes. While the log has no room, sweeps wait, a
+// group whose last member has gone stays in its rebalance, and the next run of a static
+// member is told to come again.
 //
 // # What is kept and what is not
 //

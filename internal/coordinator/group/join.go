@@ -182,6 +182,10 @@ func (o *operation) update(g *group, m *member, call CallID, r *JoinRequest) {
 // replaceStatic gives the place of a static member to its new incarnation
 // (KIP-345) and fences the old one.
 func (o *operation) replaceStatic(g *group, call CallID, r *JoinRequest) {
+	if g.phase == stable && o.noRoom() { // the new id would be written
+		o.refuseJoin(call, r.MemberID, kafka.ErrCoordinatorNotAvailable)
+		return
+	}
 	m := g.static[*r.InstanceID]
 	o.answerJoin(g, m, kafka.ErrFencedInstanceID)
 	o.answerSync(g, m, kafka.ErrFencedInstanceID)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 )
@@ -49,6 +50,7 @@ type Machine struct {
 	believed  kafka.Timestamp // see SetWall
 
 	nextCheck kafka.Timestamp // of the offsets' retention
+	noSweep   kafka.Timestamp // before this: the log had no room
 	doomed    []TopicRef      // topics that are gone, for the next sweep
 	spared    []TopicRef      // topics that are gone, for the sweep after the next marker
 	sweep     *sweep          // nil: none is under way
@@ -96,6 +98,12 @@ func (m *Machine) begin(now kafka.Timestamp) *operation {
 		o.wall, o.expiry = m.wall, m.believed
 	}
 	return o
+}
+
+// noRoom reports whether the log takes no records now, as on a full disk. A refused append would cost the machine, with all its
+// groups, so whatever would write waits. The host refuses the calls that always write.
+func (o *operation) noRoom() bool {
+	return o.settings.Surroundings != nil && o.settings.Surroundings.Moment().Room != effect.HasRoom
 }
 
 // What a batch takes besides its records, and a record besides its key and value,

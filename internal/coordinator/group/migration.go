@@ -24,7 +24,7 @@ func (d delegation) upgraded(r *consumer.Request) (*consumer.Group, *consumer.Re
 		return consumer.New(g.name, g.generation), nil
 	case g.protocolType != consumerProtocol:
 		return nil, &consumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: "the group is not one of consumers: use another group.id"}
-	case g.phase != stable && d.step.Upgrade:
+	case g.phase != stable && (d.step.Upgrade || len(g.members) == 0):
 		// Only between two rebalances is it known who holds which partition.
 		return nil, &consumer.Refusal{Code: kafka.ErrCoordinatorLoadInProgress, Why: "try again after the group's rebalance"}
 	}

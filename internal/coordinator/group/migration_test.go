@@ -16,9 +16,8 @@ import (
 // mixer sends the requests of both protocols to one group, in any order.
 type mixer struct {
 	*rig
-	random  *rand.Rand
-	cluster *oneTopic
-	epochs  map[string]int32 // as the members of the consumer protocol know them
+	random *rand.Rand
+	epochs map[string]int32 // as the members of the consumer protocol know them
 }
 
 // classic plays a rebalance of some of the classic members.
@@ -78,9 +77,9 @@ func TestMigration_AnyMixOfRequestsLeavesOneKindOfGroup(t *testing.T) {
 	conversions := map[bool]int{}
 	for seed := range sizetest.Pick[uint64](30, 1000) {
 		s, cluster := consumerSettings()
-		x := &mixer{rig: newRig(t, s), random: rand.New(rand.NewPCG(seed, 1)), cluster: cluster, epochs: map[string]int32{}}
+		x := &mixer{rig: newRig(t, s), random: rand.New(rand.NewPCG(seed, 1)), epochs: map[string]int32{}}
 		for step := range 150 {
-			x.cluster.moment = effect.Moment{Current: x.random.IntN(10) > 0}
+			cluster.moment = effect.Moment{Current: x.random.IntN(10) > 0}
 			before := x.m.groups["g"]
 			was, live := before != nil && before.consumer != nil, before != nil && before.phase != empty
 			x.act()

@@ -8,7 +8,8 @@ import (
 )
 
 // postponed is how long the end of a rebalance waits at least when nobody of a
-// group has joined: its members are static ones whose sessions still run.
+// group has joined: its members are static ones whose sessions still run. What the log has
+// no room for is tried again after the same time.
 const postponed = kafka.Timestamp(1000)
 
 // rebalanceOrComplete starts a rebalance, or lets the one that runs go on.
@@ -92,6 +93,10 @@ func (o *operation) complete(g *group) {
 	}
 	if !g.electJoined() {
 		o.timers.set(&g.deadline, o.now+max(g.rebalanceTimeout(), postponed))
+		return
+	}
+	if len(g.members) == 0 && o.noRoom() { // an empty group is written
+		o.timers.set(&g.deadline, o.now+postponed)
 		return
 	}
 	g.initial = false

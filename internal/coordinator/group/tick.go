@@ -19,12 +19,13 @@ type sweep struct {
 // Next is the time at which Tick has something to do, if ever. It may be too
 // early, never too late.
 func (m *Machine) Next() (deadline kafka.Timestamp, ok bool) {
+	sweepAt := max(m.nextCheck, m.noSweep)
 	if m.sweep != nil || len(m.doomed) > 0 {
-		return 0, true
+		sweepAt = m.noSweep
 	}
 	at, ok := m.timers.next()
-	if m.loaded && (!ok || m.nextCheck < at) {
-		return m.nextCheck, true
+	if m.loaded && (!ok || sweepAt < at) {
+		return sweepAt, true
 	}
 	return at, ok
 }
@@ -86,6 +87,10 @@ func (m *Machine) Expire(now kafka.Timestamp, retention time.Duration) Effects {
 
 // runSweep goes on with the sweep, or starts the one that is due.
 func (o *operation) runSweep() {
+	if o.noRoom() {
+		o.noSweep = o.now + postponed
+		return
+	}
 	if o.sweep == nil {
 		due := o.now >= o.nextCheck
 		if !due && len(o.doomed) == 0 {
