@@ -26,7 +26,8 @@ func TestMachine_WritesNothingWithoutRoomAndCatchesUp(t *testing.T) {
 		{what: "a static member restarts", after: "classic Stable 1", offset: 7, full: func(r *rig) {
 			again := static
 			again.NewMemberID = "b"
-			r.want("its join", kafka.ErrorCode(answer[*wire.JoinGroupResponse](r, r.join(again)).ErrorCode), kafka.ErrCoordinatorNotAvailable)
+			joined := answer[*wire.JoinGroupResponse](r, r.join(again))
+			r.want("its join", kafka.ErrorCode(joined.ErrorCode), kafka.ErrCoordinatorNotAvailable)
 		}},
 		{what: "offsets expire", before: leave, offset: -1, full: func(r *rig) { r.take(r.m.Expire(r.now, time.Millisecond)) }},
 		{what: "a topic goes", after: "classic Stable 1", offset: -1, full: func(r *rig) {
