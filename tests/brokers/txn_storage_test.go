@@ -207,7 +207,8 @@ func TestTransactions_MarkerIsGivenUp(t *testing.T) {
 				leader := int32(f.leader(f.admin, "orders", 0).id)
 				answer := goOn(t, f.admin, leader, "burnt", true)
 				if without != nil {
-					if !strings.HasPrefix(answer, fmt.Sprint(int16(kafka.ErrInvalidTxnState))) || !strings.Contains(answer, "--undecided abort") {
+					code := fmt.Sprint(int16(kafka.ErrInvalidTxnState))
+					if !strings.HasPrefix(answer, code) || !strings.Contains(answer, "--undecided abort") {
 						t.Fatalf("nobody has decided, and the leader says: %s", answer)
 					}
 					if stable, high := f.ends("orders"); stable != 0 {

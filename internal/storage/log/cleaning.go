@@ -76,6 +76,11 @@ func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
 		if err := c.Check(); err != nil {
 			return err
 		}
+		if used > c.Sealed { // a power cut must not take a commit marker whose transaction has replaced other values
+			if err := c.l.Sync(); err != nil {
+				return err
+			}
+		}
 		x := c.l.Ledger().Inherit(used, reaped)
 		x.Last.Stands = false
 		return c.l.storeLedger(x)

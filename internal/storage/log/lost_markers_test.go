@@ -140,7 +140,8 @@ func TestGap_OperatorDecides(t *testing.T) {
 		for _, opens := range []bool{false, true} {
 			w := newTxnWorld(1, 0)
 			must(t, errors.Join(w.write(1), w.mark(1, commit), w.write(1), w.mark(1, !commit), w.seal(), w.l.Close()))
-			must(t, errors.Join(w.disk.FlipBit(segmentFile(0, ".log"), int64(w.story[0].Size()+70)), w.disk.Remove(segmentFile(0, ".transactions"))))
+			must(t, w.disk.FlipBit(segmentFile(0, ".log"), int64(w.story[0].Size()+70)))
+			must(t, w.disk.Remove(segmentFile(0, ".transactions")))
 			goOn := func(chosen log.Outcome) error {
 				if opens {
 					return errors.Join(w.reopen(w.disk), w.giveUp(t, chosen))

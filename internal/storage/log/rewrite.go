@@ -309,7 +309,7 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 	if err != nil {
 		return err
 	}
-	if reaps && transactional && !l.transactions.Plants(keepOldTables) {
+	if transactional && !l.transactions.Plants(keepOldTables) {
 		if err := l.transactions.forgetTablesBelow(r.to); err != nil {
 			return l.broken(err)
 		}

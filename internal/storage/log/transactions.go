@@ -117,7 +117,11 @@ func (t *Transactions) Aborted(rng Range) ([]Aborted, error) {
 	for _, x := range found {
 		if x.Marker == kafka.NoOffset {
 			var err error
-			if x.Commit, err = t.commits(x, segments[1:]); err != nil {
+			x.Commit, err = t.commits(x, segments[1:])
+			if errors.Is(err, ErrUndecided) && x.First < t.l.Start() {
+				continue // all of its batches are deleted, or the cleaner would have kept the marker
+			}
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -242,3 +242,47 @@ func TestTransactions_DamagedIndex(t *testing.T) {
 		t.Errorf("after a scrub log check says %q", found)
 	}
 }
+
+// TestTransactions_BelowTheStart: the cleaner does not see what is below the log start. It leaves the batch at 0 where it is and
+// removes its marker, or it drops a marker at 2 as deleted. Neither leaves a transaction open.
+func TestTransactions_BelowTheStart(t *testing.T) {
+	for name, story := range map[string]func(w *txnWorld) (from, to, reaped kafka.Offset){
+		"the records": func(w *txnWorld) (from, to, reaped kafka.Offset) {
+			must(t, errors.Join(w.write(1), w.write(0), w.seal(), w.mark(1, true), w.seal(), w.l.SetStart(2)))
+			return 4, 5, 5
+		},
+		"the marker": func(w *txnWorld) (from, to, reaped kafka.Offset) {
+			must(t, errors.Join(w.write(1), w.seal(), w.mark(1, true), w.mark(2, true), w.seal(), w.l.SetStart(3)))
+			return 2, 4, 0
+		},
+	} {
+		w := newTxnWorld(1, 0)
+		w.damaged = true
+		from, to, reaped := story(w)
+		round, err := w.l.BeginCleaning()
+		must(t, err)
+		r, err := w.l.Rewrite(from, to)
+		must(t, err)
+		must(t, round.Replace(r, to, reaped))
+		must(t, errors.Join(w.verify(), w.disk.Remove(segmentFile(to, ".window")), w.reopen(w.disk.Kill())))
+		if err := w.verify(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// TestTransactions_CleaningSyncsItsMarkers: a round removes the record at 0, which a transaction has replaced whose commit marker is
+// in the page cache only. Then the power fails.
+func TestTransactions_CleaningSyncsItsMarkers(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	must(t, errors.Join(w.write(0), w.seal(), w.write(1), w.seal(), w.mark(1, true)))
+	round, err := w.l.BeginCleaning()
+	must(t, err)
+	r, err := w.l.Rewrite(0, 2)
+	must(t, err)
+	must(t, round.Replace(r, 5, 0))
+	must(t, w.reopen(w.disk.CrashWith(vfs.CrashOptions{Kind: vfs.CrashDrop})))
+	if end := w.l.End(); end != 5 {
+		t.Errorf("the log ends at %d: the old value is gone, and so is the marker of the new one", end)
+	}
+}
