@@ -189,7 +189,8 @@ func TestTransactions_TheCoordinatorLosesAWholeTransaction(t *testing.T) {
 // leadBy makes a broker, the first of a topic's replicas, its leader.
 func (f *txnFlock) leadBy(b *box, topic string) {
 	f.t.Helper()
-	if _, err := kadm.NewClient(f.admin).ElectLeaders(f.t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}}); err != nil {
+	only := kadm.TopicsSet{topic: {0: {}}}
+	if _, err := kadm.NewClient(f.admin).ElectLeaders(f.t.Context(), kadm.ElectPreferredReplica, only); err != nil {
 		f.t.Fatal(err)
 	}
 	f.within(5*time.Second, "the leader of "+topic+" moves", func() bool { return f.leader(f.admin, topic, 0) == b })
@@ -268,7 +269,8 @@ func TestTransactions_ComeWithTheUpgrade(t *testing.T) {
 		f.begin()
 		f.createOn(f.admin, "a", 1, "2", 1, 2, 3)
 		features := func() (levels map[string]int16, epoch int64) {
-			r := request[*kmsg.ApiVersionsResponse](t, f.admin, &kmsg.ApiVersionsRequest{ClientSoftwareName: "t", ClientSoftwareVersion: "1"})
+			q := &kmsg.ApiVersionsRequest{ClientSoftwareName: "t", ClientSoftwareVersion: "1"}
+			r := request[*kmsg.ApiVersionsResponse](t, f.admin, q)
 			levels = map[string]int16{}
 			for _, x := range r.FinalizedFeatures {
 				levels[x.Name] = x.MaxVersionLevel

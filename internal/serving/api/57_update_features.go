@@ -105,7 +105,8 @@ func (a *API) featureRefusal(u *wire.UpdateFeaturesRequestFeatureUpdate, version
 		case f.level > u.MaxVersionLevel:
 			return fmt.Sprintf("%s is at level %d, and cannot go back", f.name, f.level)
 		case f.level == 0 && u.MaxVersionLevel <= f.max:
-			return fmt.Sprintf("%s rises to %d with %s %d: run `holdfast cluster upgrade`", f.name, f.max, ownFeature, meta.LevelTransactions)
+			return fmt.Sprintf("%s rises to %d with %s %d: run `holdfast cluster upgrade`",
+				f.name, f.max, ownFeature, meta.LevelTransactions)
 		default:
 			return fmt.Sprintf("%s is at level %d, and this version supports the levels %d to %d", f.name, f.level, f.min, f.max)
 		}

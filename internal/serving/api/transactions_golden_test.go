@@ -128,8 +128,8 @@ func (d dialogue) describe() kmsg.Request {
 }
 
 func (d dialogue) write(version int16, p producer, sequence int32) kmsg.Request {
-	b := record.NewBuilder(record.Options{Transactional: true,
-		Producer: &record.Producer{ID: kafka.ProducerID(p.id), Epoch: kafka.ProducerEpoch(p.epoch), BaseSequence: kafka.Sequence(sequence)}})
+	by := record.Producer{ID: kafka.ProducerID(p.id), Epoch: kafka.ProducerEpoch(p.epoch), BaseSequence: kafka.Sequence(sequence)}
+	b := record.NewBuilder(record.Options{Transactional: true, Producer: &by})
 	b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, []byte("x"))
 	records, _ := b.Build(nil) // without a codec nothing fails
 	q := produceTo(version, -1, "paid", map[int32][]byte{0: records})
