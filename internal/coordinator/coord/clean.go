@@ -118,10 +118,13 @@ func (c cleaning) begin(closedEnd kafka.Offset) (due bool) {
 // left behind would be lost, so a transaction ends the pass. They begin at a feature level above that of compaction.
 func (c cleaning) scan(ctx context.Context, from, to kafka.Offset, fn func(effect.Stored) error) error {
 	return host.Scan(ctx, c.part, from, to, func(r effect.Stored) error {
-		if r.Kind != effect.Plain {
-			return errCompacted
+		switch r.Kind {
+		case effect.Plain:
+			return fn(r)
+		case effect.Gap:
+			return nil
 		}
-		return fn(r)
+		return errCompacted
 	})
 }
 

@@ -73,18 +73,19 @@ type Stored struct {
 	Offset      kafka.Offset
 	Timestamp   kafka.Timestamp
 	LeaderEpoch kafka.LeaderEpoch // in which it was appended
-	Producer    Producer          // unless Kind is Plain
+	Producer    Producer          // unless Kind is Plain or Gap
 }
 
 // Kind is what a stored record has to do with transactions.
 type Kind uint8
 
-// The kinds. A marker has neither key nor value.
+// The kinds. Markers and gaps have neither key nor value.
 const (
 	Plain Kind = iota
 	Transactional
 	CommitMarker
 	AbortMarker
+	Gap // stands for records that an operator has given up
 )
 
 // Moment is what the host knows of the world when it uses a machine.

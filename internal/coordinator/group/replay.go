@@ -20,6 +20,8 @@ func (m *Machine) ReplayStored(r effect.Stored) error {
 		return m.Replay(r.Key, r.Value, r.Timestamp)
 	case effect.Transactional:
 		return m.replayPending(r)
+	case effect.Gap:
+		return nil
 	}
 	m.applyMarker(r.Producer.ID, r.Kind == effect.CommitMarker)
 	return nil

@@ -13,7 +13,7 @@ import (
 // pieceBytes is how many bytes are read at a time.
 const pieceBytes = 1 << 20
 
-// Scan calls fn with every record and marker of [from, to), in order. fn may keep what it gets.
+// Scan calls fn with every record, marker and gap of [from, to), in order. fn may keep what it gets.
 func Scan(ctx context.Context, p *partition.Partition, from, to kafka.Offset, fn func(effect.Stored) error) (err error) {
 	for from < to && err == nil {
 		if err = ctx.Err(); err == nil {
@@ -52,6 +52,10 @@ func eachOf(b []byte, h record.Header, fn func(effect.Stored) error) error {
 		return err
 	}
 	stored := effect.Stored{LeaderEpoch: h.LeaderEpoch}
+	if h.IsGap() {
+		stored.Kind, stored.Offset = effect.Gap, h.BaseOffset
+		return fn(stored)
+	}
 	if h.Attributes.Transactional() {
 		stored.Kind, stored.Producer = effect.Transactional, effect.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}
 	}

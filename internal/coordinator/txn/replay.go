@@ -15,6 +15,12 @@ import (
 // back a commit. Nothing of key and value is kept.
 func (m *Machine) Replay(r effect.Stored) error {
 	invariant.Check(!m.loaded, "txn: replay after Loaded")
+	if r.Kind == effect.Gap {
+		for _, e := range m.entries { // the next record of any of them may have been there
+			e.distrust()
+		}
+		return nil
+	}
 	if r.Kind != effect.Plain {
 		m.skipped++
 		return nil
