@@ -3,8 +3,11 @@
 package cli_test
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -110,6 +113,7 @@ func TestProduceTransaction_WritesAllOrNothing(t *testing.T) {
 	b := startTxnBroker(t)
 	b.run("", "topic create t -p 1 --set max.message.bytes=1000").want(t, 0)
 	b.run("a\nb\n", "produce t --transaction").want(t, 0, "acknowledged=2 failed=0 unknown=0")
+	b.wantCommitted("t", "a\nb\n")
 	b.run("", "produce t --transaction").want(t, 0, "acknowledged=0 failed=0 unknown=0")
 	b.run("{\"value\":\"c\"}\nnonsense\n", "produce t --transaction -f jsonl").want(t, 1, "nothing was committed", "acknowledged=0 failed=1")
 	b.run("d\n"+strings.Repeat("x", 2000)+"\n", "produce t --transaction").want(t, 1, "MESSAGE_TOO_LARGE", "acknowledged=0 failed=2")
@@ -133,7 +137,6 @@ func TestProduceTransaction_WritesAllOrNothing(t *testing.T) {
 
 	b.open("killed", "t", "half") // as kill -9 leaves it
 	b.run("f\n", "produce t --transaction --transactional-id killed").want(t, 0)
-	b.settle()
 	b.wantCommitted("t", "a\nb\nf\n")
 
 	// The last offset before the last stable one is aborted, and its marker lies behind the open transaction.
@@ -187,4 +190,108 @@ func TestGroupConfig_IsSetAndShown(t *testing.T) {
 	b.run("", "group config set h --delete consumer.session.timeout").want(t, 2, "expected consumer.session.timeout.ms")
 	b.run("", "group config set h --delete consumer.session.timeout.ms").want(t, 0)
 	b.run("", "group config get h").want(t, 0, "45000  default")
+}
+
+func TestGroup_OfTheConsumerProtocol(t *testing.T) {
+	t.Parallel()
+	b := startTxnBroker(t)
+	b.run("", "topic create t -p 2").want(t, 0)
+	b.run("a\n", "produce t -p 0").want(t, 0)
+	b.run("", "consume t -g g -n 1 -X group.protocol=consumer").want(t, 0, `"value": "a"`)
+	b.run("", "group list -O json").want(t, 0, `"type": "consumer"`, `"state": "Empty"`)
+
+	release := make(chan struct{})
+	join := func(client string, more ...kgo.Opt) *kgo.Client {
+		cl, err := kgo.NewClient(append(more, kgo.SeedBrokers(b.address), kgo.ClientID(client), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"),
+			kgo.ServerSideBalancer())...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cl.Close)
+		return cl
+	}
+	shows := func(text string) {
+		t.Helper()
+		await(t, "group describe shows "+text, func() bool { return strings.Contains(b.run("", "group describe g").out, text) })
+	}
+	assigned := make(chan struct{}, 8)
+	slow := join("slow", kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned <- struct{}{} }),
+		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
+			if len(gone) > 0 {
+				select {
+				case <-release:
+				case <-t.Context().Done():
+				}
+			}
+		}))
+	<-assigned
+	quick := join("quick")
+	shows("Move held up by: ")
+	r := b.run("", "group describe g").want(t, 0, "Reconciling", "(slow at /127.0.0.1), which has yet to give up t:", "CURRENT", "TARGET")
+	if owned := strings.Count(r.out, " slow "); owned != 3 {
+		t.Errorf("slow holds both partitions and is a member, but has %d rows:\n%s", owned, r.out)
+	}
+	b.run("", "group describe g -O json").want(t, 0, `"target_assignment"`, `"releasing_ms"`)
+	b.run("", "group seek g --to start").want(t, 1, "is Reconciling with 2 member(s)")
+	b.run("", "group delete g --yes").want(t, 1, "NON_EMPTY_GROUP")
+	b.run("", "group offset-delete g --topic t --yes").want(t, 1, "GROUP_SUBSCRIBED_TO_TOPIC")
+	close(release)
+	slow.Close()
+	quick.Close()
+	shows("Empty")
+	b.run("", "group seek g --to start --execute").want(t, 0, "moved")
+	b.run("", "group offset-delete g --topic t --yes").want(t, 0, "deleted")
+}
+
+// A partition loses the marker of a commit, and the producer has moved on: nobody knows the outcome any more.
+func TestTxn_InDoubtIsNamedAndResolved(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	secret := filepath.Join(dir, "secret")
+	if err := os.WriteFile(secret, []byte(strings.Repeat("0123456789abcdef", 4)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b, running := txnBroker{t: t}, map[int]*exec.Cmd{}
+	start := func(id int, more ...string) (address string) {
+		running[id], address = brokerProcess(t, filepath.Join(dir, fmt.Sprint(id)), "127.0.0.1:0", append(more, "--node-id", fmt.Sprint(id),
+			"--set", "broker.secret.file="+secret, "--set", "transaction.state.log.num.partitions=1")...)
+		return address
+	}
+	join := func(id int) { start(id, "--bootstrap", b.address, "--set", "process.roles=broker") }
+	stop := func(id int) {
+		end(t, running[id])
+		delete(running, id)
+	}
+	t.Cleanup(func() {
+		for id := 3; id > 0; id-- {
+			if running[id] != nil {
+				stop(id)
+			}
+		}
+	})
+	b.address = start(1)
+	b.run("", "topic create other -p 1").want(t, 0)
+	b.run("x\n", "produce other --transaction").want(t, 0) // the coordinator lives on broker 1 alone
+	join(2)
+	join(3)
+	b.run("", "topic create t -p 1 -r 2 --set min.insync.replicas=1").want(t, 0)
+	payer := b.open("payer", "t", "paid")
+	stop(2)
+	if err := payer.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
+		t.Fatal(err)
+	}
+	b.run("y\n", "produce other --transaction --transactional-id payer").want(t, 0)
+	stop(3)
+	join(2)
+	await(t, "the recovery is accepted", func() bool {
+		r := b.run("", "topic recover t -p 0 --from 2 --reason test --execute")
+		return r.code == 0 && strings.Contains(r.out, "`holdfast txn resolve` ends it")
+	})
+	await(t, "it is in doubt", func() bool { return strings.Contains(b.run("", "txn list").out, "InDoubt") })
+	b.run("", "cluster health").want(t, 10, "is in doubt", "holdfast txn resolve")
+	b.wantCommitted("t", "")
+	b.run("", "txn abort payer --yes").want(t, 1, "may have been committed")
+	b.run("", "txn resolve payer --commit").want(t, 2, "--yes")
+	b.run("", "txn resolve payer --commit --yes").want(t, 0, "payer: committed")
+	b.wantCommitted("t", "paid\n")
 }

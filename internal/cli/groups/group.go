@@ -444,7 +444,7 @@ func (a *app) groupDeleteCommand() *cobra.Command {
 }
 
 func (a *app) deleteGroups(ctx context.Context, adm *kadm.Client, names []string, yes, dryRun bool) error {
-	plan, offsets, err := groupPlan(ctx, adm, names)
+	plan, offsets, err := a.groupPlan(ctx, adm, names)
 	if err != nil {
 		return err
 	}
@@ -475,7 +475,7 @@ func (a *app) deleteGroups(ctx context.Context, adm *kadm.Client, names []string
 }
 
 // groupPlan is what a deletion takes.
-func groupPlan(ctx context.Context, adm *kadm.Client, names []string) (plan []groupResult, offsets int, err error) {
+func (a *app) groupPlan(ctx context.Context, adm *kadm.Client, names []string) (plan []groupResult, offsets int, err error) {
 	groups, err := adm.DescribeGroups(ctx, names...)
 	if err != nil {
 		return nil, 0, err
@@ -492,7 +492,8 @@ func groupPlan(ctx context.Context, adm *kadm.Client, names []string) (plan []gr
 			return nil, 0, fmt.Errorf("group %s: %w", command.Clean(name), kerr.GroupIDNotFound)
 		}
 		offsets += n
-		plan = append(plan, groupResult{Group: name, Result: "would-delete", Detail: fmt.Sprintf("%s, %d members, %d committed offsets", strings.ToLower(g.State), len(g.Members), n)})
+		detail := fmt.Sprintf("%s, %d members, %d committed offsets", strings.ToLower(a.stateOf(ctx, g)), len(g.Members), n)
+		plan = append(plan, groupResult{Group: name, Result: "would-delete", Detail: detail})
 	}
 	return plan, offsets, nil
 }

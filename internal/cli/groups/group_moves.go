@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -120,6 +121,29 @@ func (g *describedGroup) learn(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 		g.Members = append(g.Members, row)
 	}
 	slices.SortFunc(g.Members, func(x, y groupMember) int { return strings.Compare(x.Member, y.Member) })
+	owners := map[string]map[int32]*groupMember{}
+	for i := range g.Members {
+		for topic, partitions := range g.Members[i].Current {
+			for _, p := range partitions {
+				command.Put(owners, topic, p, &g.Members[i])
+			}
+		}
+	}
+	for i := range g.Offsets {
+		p := &g.Offsets[i]
+		if m := owners[p.Topic][p.Partition]; m != nil { // also one that has been told to give it up
+			p.Member, p.Client, p.Host = m.Member, m.Client, m.Host
+		}
+	}
+}
+
+// stateOf is the state of a group as group describe has it. The classic description has only classic names.
+func (a *app) stateOf(ctx context.Context, g kadm.DescribedGroup) string {
+	list := []describedGroup{{Group: g.Group, State: g.State}}
+	if len(g.Members) > 0 {
+		a.findAssignments(ctx, list)
+	}
+	return list[0].State
 }
 
 // heldUpText has a line for each of the first few members that others wait for.

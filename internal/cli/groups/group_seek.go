@@ -101,7 +101,7 @@ type seekRow struct {
 }
 
 func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o groupSeek) error {
-	known, err := refuseMembers(ctx, adm, group)
+	known, err := a.refuseMembers(ctx, adm, group)
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 // refuseMembers fails for a group that consumers are in: they would overwrite
 // what is moved under them. It also tells whether the broker knows the group, which
 // some answer with the state Dead for a group that never was.
-func refuseMembers(ctx context.Context, adm *kadm.Client, group string) (known bool, err error) {
+func (a *app) refuseMembers(ctx context.Context, adm *kadm.Client, group string) (known bool, err error) {
 	groups, err := adm.DescribeGroups(ctx, group)
 	if err != nil {
 		return false, err
@@ -171,7 +171,8 @@ func refuseMembers(ctx context.Context, adm *kadm.Client, group string) (known b
 	if len(who) > shown {
 		who = append(who[:shown], "...")
 	}
-	return true, command.WithFix(fmt.Errorf("group %s is %s with %d member(s): %s", group, g.State, len(g.Members), strings.Join(who, ", ")),
+	state := a.stateOf(ctx, g)
+	return true, command.WithFix(fmt.Errorf("group %s is %s with %d member(s): %s", group, state, len(g.Members), strings.Join(who, ", ")),
 		"Stop its consumers first; a consumer that was killed leaves the group after its session timeout. `%s` shows them.",
 		shell.Holdfast("group describe", group))
 }

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/shell"
 )
@@ -222,6 +224,10 @@ func (p *producing) commit(ctx context.Context, records int64, began time.Time) 
 	isRefusal := slices.ContainsFunc(notCommitted, func(e error) bool { return errors.Is(err, e) })
 	switch {
 	case err == nil:
+		if records > 0 && p.await(ctx, "markers", markersMax, p.untilVisible) != nil {
+			p.app.Talk("committed; readers get the records when the markers are written: `%s`",
+				shell.Program(p.app.Called(), "txn describe", p.txn.id))
+		}
 		p.app.Talk("acknowledged=%d failed=0 unknown=0", records)
 		return nil
 	case isRefusal && p.txn.ends.Load() <= 1:
@@ -232,6 +238,24 @@ func (p *producing) commit(ctx context.Context, records int64, began time.Time) 
 		shell.Program(p.app.Called(), "txn describe", p.txn.id))
 	p.app.Talk("acknowledged=0 failed=0 unknown=%d", records)
 	return command.Exit(command.ExitUnknown)
+}
+
+// markersMax is how long a run that has committed waits for the markers.
+const markersMax = 5 * time.Second
+
+// untilVisible returns when the markers are written. The commit is answered before that, and the next command of a
+// script would not find the records.
+func (p *producing) untilVisible(ctx context.Context) error {
+	for pause := time.Millisecond; ; pause = min(2*pause, tick) {
+		described, err := kadm.NewClient(p.cl).DescribeTransactions(ctx, p.txn.id)
+		t := described[p.txn.id]
+		if err = command.CmpOr(err, t.Err); err != nil || t.State != "PrepareCommit" {
+			return err
+		}
+		if !clock.Wait(ctx, p.clock, pause, nil) {
+			return ctx.Err()
+		}
+	}
 }
 
 // abort only saves readers the wait for the timeout: a transaction that nobody commits is aborted anyway.

@@ -25,7 +25,8 @@ at the first record of each.
   InDoubt         records were lost and its outcome is unknown: "holdfast txn resolve" ends it
   Unknown         open in a partition, and no coordinator has named it
 
-Exit status: 11 if a broker has not answered, so that the list may be incomplete.`
+Exit status: 11 if a broker has not answered, so that the list may be incomplete. What is in
+doubt in a partition shows only while that partition has a leader.`
 
 func (a *app) listCommand() *cobra.Command {
 	var all, watch bool
@@ -85,10 +86,14 @@ func (a *app) print(f *Findings, text func(wide bool) error) error {
 	if err := a.Print(command.Listing{Value: append([]*Transaction{}, f.List...), Rows: rows, Text: text}); err != nil {
 		return err
 	}
-	for _, m := range f.Missing {
+	lacks := f.Missing
+	if f.hidden > 0 {
+		lacks = append(slices.Clip(lacks), fmt.Sprintf("there are too many: the brokers have left out %d entries of the youngest", f.hidden))
+	}
+	for _, m := range lacks {
 		a.Talk("warning: %s", m)
 	}
-	if len(f.Missing) > 0 {
+	if len(lacks) > 0 {
 		return command.Exit(command.ExitUnknown)
 	}
 	return nil
@@ -202,6 +207,9 @@ func (t *Transaction) head() string {
 		fmt.Fprintf(&b, "Began:        %s", time.UnixMilli(t.Began).UTC().Format("2006-01-02 15:04:05 UTC"))
 		if !t.isFinished() {
 			fmt.Fprintf(&b, ", %s ago", Spell(t.AgeMs))
+		}
+		if t.Coordinator < 0 { // a leader that has restarted counts from its start
+			b.WriteString(", or earlier")
 		}
 		b.WriteString("\n")
 	}

@@ -36,6 +36,8 @@ type Findings struct {
 	Pending []verdict.PendingOffset
 	// Missing says who has not answered, each as a sentence. The list may lack something then.
 	Missing []string
+	// hidden is how many entries the reports leave out. Those in doubt are the last to go.
+	hidden int
 	// ours says that some broker has answered as only Holdfast's do.
 	ours bool
 }
@@ -156,9 +158,7 @@ func (f *Findings) reports(ctx context.Context, a *connect.App, adm *kadm.Client
 			f.miss("broker %d has not said what is open or in doubt in its partitions: %s", d.Broker, command.Clean(why))
 			return
 		}
-		if s.Hidden > 0 {
-			f.miss("broker %d has left out %d of its youngest transactions", d.Broker, s.Hidden)
-		}
+		f.hidden += s.Hidden
 		f.Pending = append(f.Pending, s.Pending...)
 		f.ours, list = true, append(list, s)
 	})
