@@ -16,12 +16,18 @@ func TestDev_Secure(t *testing.T) {
 	home := t.TempDir()
 	var kept string
 	for _, topic := range []string{"first", "second"} {
-		dev := startDev(t, home, "--secure", "--brokers", "2", "--listeners", "SASL_SSL://"+freeAddress(),
+		dev := startDev(t, home, "--secure", "--brokers", "2", "--set", "transaction.state.log.num.partitions=1",
+			"--listeners", "SASL_SSL://"+freeAddress(),
 			"--admin-listen", "https://"+freeAddress())
 		ready := dev.next("ready")
 		at, files := ready.Brokers[0].Listener, ready.Clients
 		hf(t, "", "topic", "create", topic, "-F", files.Properties).want(t, 0, "replication factor 2")
 		hf(t, "a\n", "produce", topic, "-F", files.Librdkafka).want(t, 0, "acknowledged=1")
+		if topic == "first" {
+			hf(t, "a\n", "produce", topic, "--transaction", "-F", files.Properties).want(t, 0, "acknowledged=1")
+			hf(t, "", "txn", "list", "--all", "-F", files.Properties).want(t, 11, "CompleteCommit", "this login may not ask")
+			hf(t, "", "txn", "list", "--all", "-F", files.Admin).want(t, 0, "CompleteCommit")
+		}
 		hf(t, "", "topic", "list", "-F", files.Admin).want(t, 0, topic, "first")
 		hf(t, "", "cluster", "config", "set", "max.connections=100", "-F", files.Admin).want(t, 0)
 		hf(t, "", "cluster", "config", "set", "max.connections=100", "-F", files.Properties).want(t, 1, "CLUSTER_AUTHORIZATION_FAILED")

@@ -127,7 +127,8 @@ func (t *transaction) begin(ctx context.Context, cl *kgo.Client) error {
 	case errors.Is(err, kerr.UnsupportedVersion):
 		return command.WithFix(err, "After an upgrade, transactions begin to work with `holdfast cluster upgrade`.")
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
-		return command.WithFix(err, "The user needs the right Write on this id: see `holdfast acl grant --help`, and --transactional-id.")
+		return command.WithFix(err, "The user needs the right Write on this id: see `holdfast acl grant --help`, and --transactional-id.\n"+
+			"Brokers of a version without transactions give the same answer: `holdfast upgrade-check` shows their version.")
 	}
 	return err
 }

@@ -162,7 +162,7 @@ func (d *devCluster) enforce(ctx context.Context) error {
 		}
 	}
 	everything := []access.Name{{Pattern: access.Literal, Text: access.Wildcard}}
-	if err := asks.CreateACLs(ctx, access.Admin.Rules("User:"+devUser, everything, everything)); err != nil {
+	if err := asks.CreateACLs(ctx, access.Admin.Rules("User:"+devUser, everything, everything, everything...)); err != nil {
 		return err
 	}
 	mode := config.SecurityEnforce

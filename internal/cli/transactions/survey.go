@@ -72,15 +72,18 @@ func surveyOf(ctx context.Context, a *connect.App, adm *kadm.Client, c choice) (
 // survey asks the leaders first: what ends meanwhile is then young, and can be told from what no coordinator knows.
 func survey(ctx context.Context, a *connect.App, adm *kadm.Client, choose func(*Findings) ([]string, error)) (*Findings, error) {
 	m, err := adm.Metadata(ctx, kafka.TransactionsTopic)
+	if _, hidden := errors.AsType[*kadm.AuthError](err); hidden { // the owner of an id need not see the internal topic
+		m, err = adm.BrokerMetadata(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
 	f := &Findings{}
-	coordinators := m.Topics[kafka.TransactionsTopic]
-	reports := f.reports(ctx, a, adm, m.Brokers)
-	if f.ours && errors.Is(coordinators.Err, kerr.UnknownTopicOrPartition) {
+	coordinators, doors := m.Topics[kafka.TransactionsTopic], a.Doors(ctx, adm, m.Brokers)
+	if len(doors) > 0 && errors.Is(coordinators.Err, kerr.UnknownTopicOrPartition) {
 		return f, nil // there has never been a transaction, and a question about one would create the topic
 	}
+	reports := f.reports(ctx, doors)
 	var offline []int32
 	for _, p := range coordinators.Partitions.Sorted() {
 		if p.Leader < 0 {
@@ -147,9 +150,9 @@ func (f *Findings) described(ctx context.Context, adm *kadm.Client, ids []string
 }
 
 // reports are those of the brokers that are Holdfast's.
-func (f *Findings) reports(ctx context.Context, a *connect.App, adm *kadm.Client, brokers kadm.BrokerDetails) []admin.TransactionStatus {
+func (f *Findings) reports(ctx context.Context, doors []connect.Door) []admin.TransactionStatus {
 	var list []admin.TransactionStatus
-	connect.AskDoors(ctx, a.Doors(ctx, adm, brokers), admin.TransactionsRoute, func(d connect.Door, body []byte, why string) {
+	connect.AskDoors(ctx, doors, admin.TransactionsRoute, func(d connect.Door, body []byte, why string) {
 		var s admin.TransactionStatus
 		if why == "" && json.Unmarshal(body, &s) != nil {
 			why = "its report cannot be read"
