@@ -104,7 +104,7 @@ func TestDefaults_AnUpgradeNamesWhatDiffersAndWhatItStores(t *testing.T) {
 	c.await("cluster config get log.retention.ms", "broker 3 is not running")
 	c.start(2, 0)
 	c.await("cluster upgrade --dry-run", "- log.retention.ms: -1", "- log.retention.bytes: -1", "- log.cleanup.policy: delete")
-	c.await("cluster upgrade --yes", "the cluster uses feature level 9")
+	c.await("cluster upgrade --yes", fmt.Sprint("the cluster uses feature level ", meta.FeatureLevelMax))
 	c.await("cluster health", differs+"In force is -1, as on broker 2")
 	c.await("cluster config get log.retention.ms", "-1", "all")
 	c.await("cluster config get log.retention.hours", "log.retention.ms=-1 (the safest of the files")

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -214,8 +215,10 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 		t.Helper()
 		await(t, "group describe shows "+text, func() bool { return strings.Contains(b.run("", "group describe g").out, text) })
 	}
-	assigned := make(chan struct{}, 8)
-	slow := join("slow", kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned <- struct{}{} }),
+	var reads atomic.Int32 // partitions; the first assignment may be empty
+	slow := join("slow", kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, got map[string][]int32) {
+		reads.Add(int32(len(got["t"])))
+	}),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
 			if len(gone) > 0 {
 				select {
@@ -224,7 +227,7 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 				}
 			}
 		}))
-	<-assigned
+	await(t, "the first member has both partitions", func() bool { return reads.Load() >= 2 })
 	quick := join("quick")
 	shows("Move held up by: ")
 	r := b.run("", "group describe g").want(t, 0, "Reconciling", "(slow at /127.0.0.1), which has yet to give up t:", "CURRENT", "TARGET")
