@@ -41,7 +41,8 @@ func transactionalLog(t *testing.T) string {
 func TestLogDump_Transactions(t *testing.T) {
 	dir := transactionalLog(t)
 	hf(t, "", "log", "dump", dir).want(t, 0, "control abort coordinator 9 ends 0-1", "control commit coordinator 9 ends 2-3")
-	hf(t, "", "log", "dump", dir, "-o", "3", "-O", "jsonl").want(t, 0, `"marker":{"result":"commit","coordinator_epoch":9,"first_offset":2}`)
+	hf(t, "", "log", "dump", dir, "-o", "3", "-O", "jsonl").want(t, 0,
+		`"marker":{"result":"commit","coordinator_epoch":9,"first_offset":2}`)
 	hf(t, "", "log", "dump", dir, "--transactions").want(t, 0, "offsets 0-4\n  producer 7 abort 0-1\n  producer 7 open from 4\n")
 	hf(t, "", "log", "dump", dir, "--transactions", "-r").want(t, 2, "transactions")
 	hf(t, "", "log", "check", dir).want(t, 0, "faults 0, warnings 0")

@@ -116,7 +116,8 @@ func TestProduceTransaction_WritesAllOrNothing(t *testing.T) {
 	b.run("a\nb\n", "produce t --transaction").want(t, 0, "acknowledged=2 failed=0 unknown=0")
 	b.wantCommitted("t", "a\nb\n")
 	b.run("", "produce t --transaction").want(t, 0, "acknowledged=0 failed=0 unknown=0")
-	b.run("{\"value\":\"c\"}\nnonsense\n", "produce t --transaction -f jsonl").want(t, 1, "nothing was committed", "acknowledged=0 failed=1")
+	b.run("{\"value\":\"c\"}\nnonsense\n", "produce t --transaction -f jsonl").want(t, 1,
+		"nothing was committed", "acknowledged=0 failed=1")
 	b.run("d\n"+strings.Repeat("x", 2000)+"\n", "produce t --transaction").want(t, 1, "MESSAGE_TOO_LARGE", "acknowledged=0 failed=2")
 	b.run("e\n", "produce t --transaction --transaction-timeout 1h").want(t, 1, "transaction.max.timeout.ms")
 	for _, flags := range []string{"--transaction --acks 1", "--transaction --unacked-file f", "--transactional-id x"} {
@@ -203,8 +204,8 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 
 	release := make(chan struct{})
 	join := func(client string, more ...kgo.Opt) *kgo.Client {
-		cl, err := kgo.NewClient(append(more, kgo.SeedBrokers(b.address), kgo.ClientID(client), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"),
-			kgo.ServerSideBalancer())...)
+		cl, err := kgo.NewClient(append(more, kgo.SeedBrokers(b.address), kgo.ClientID(client), kgo.ConsumerGroup("g"),
+			kgo.ConsumeTopics("t"), kgo.ServerSideBalancer())...)
 		if err != nil {
 			t.Fatal(err)
 		}

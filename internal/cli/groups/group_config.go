@@ -80,7 +80,8 @@ func (a *app) settingsOf(ctx context.Context, names []string) ([]groupSetting, e
 	}
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	for _, name := range names {
-		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name})
+		q.Resources = append(q.Resources,
+			kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name})
 	}
 	answer, err := q.RequestWith(ctx, a.Client)
 	if err != nil {
@@ -162,7 +163,8 @@ func changesOf(set, del []string) (changes []settingChange, err error) {
 	}
 	for _, key := range del {
 		if _, known := config.GroupKey(key); !known { // the broker would remove nothing, and say yes
-			return nil, command.Usagef("--delete %s: expected %s or %s", command.Clean(key), config.GroupSessionKey, config.GroupHeartbeatKey)
+			return nil, command.Usagef("--delete %s: expected %s or %s", command.Clean(key),
+				config.GroupSessionKey, config.GroupHeartbeatKey)
 		}
 		changes = append(changes, settingChange{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
 	}

@@ -114,7 +114,8 @@ func (g *describedGroup) learn(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 				r.ReleasingMs = (&kbin.Reader{Src: value}).Int64()
 			}
 		})
-		row := groupMember{Member: m.MemberID, Instance: command.Deref(m.InstanceID), Client: m.ClientID, Host: m.ClientHost, reconciling: r}
+		row := groupMember{Member: m.MemberID, Instance: command.Deref(m.InstanceID), Client: m.ClientID, Host: m.ClientHost,
+			reconciling: r}
 		for _, partitions := range r.Current {
 			row.Partitions += len(partitions)
 		}

@@ -207,8 +207,8 @@ func (a *app) seekPlan(ctx context.Context, adm *kadm.Client, group string, o gr
 				r.From = c.At
 			}
 			if open := end.Offset - all.Held(topic, number); r.To > open {
-				a.Talk("warning: topic %s partition %d: a transaction has been open since offset %d, and the group will miss its first records",
-					command.Clean(topic), number, open)
+				a.Talk("warning: topic %s partition %d: a transaction has been open since offset %d, and the group will "+
+					"miss its first records", command.Clean(topic), number, open)
 			}
 			from := r.From
 			if from < 0 {

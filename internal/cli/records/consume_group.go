@@ -48,7 +48,8 @@ const commitMax = 30 * time.Second
 
 // outlived are errors of a commit that came too late: the records are read again
 // by whoever has the partitions now, which loses nothing.
-var outlived = []error{kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.RebalanceInProgress, kerr.FencedMemberEpoch, kerr.StaleMemberEpoch}
+var outlived = []error{kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.RebalanceInProgress,
+	kerr.FencedMemberEpoch, kerr.StaleMemberEpoch}
 
 // passes reports an error that ends the session of a member and not its reading:
 // the client joins the group anew by itself. The broker was away, or the group

@@ -414,7 +414,7 @@ func (a *App) topicTrimCommand() *cobra.Command {
 	var o topicTrim
 	cmd := &cobra.Command{Use: "trim NAME", Aliases: []string{"trim-prefix"}, Short: "Delete the oldest records of a topic permanently",
 		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
-		Long:    "Delete every record before an offset, permanently (DeleteRecords).\n\n-o is an offset, end (delete all current records), or @TIME: delete everything before\nthe first record at or after that time. TIME is RFC 3339, a date, milliseconds\nsince 1970, or a duration before now such as @-24h." + trimOfTransactions,
+		Long:    topicTrimLong,
 		Example: "  holdfast topic trim orders -o 1000 -p 0 --dry-run\n  holdfast topic trim orders -o @2026-01-31 --yes\n  holdfast topic trim orders -o end --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.trimTopic(ctx, adm, args[0], o) })
@@ -488,7 +488,11 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	return a.resultsHere(plan, firstErr)
 }
 
-const trimOfTransactions = `
+const topicTrimLong = `Delete every record before an offset, permanently (DeleteRecords).
+
+-o is an offset, end (delete all current records), or @TIME: delete everything before
+the first record at or after that time. TIME is RFC 3339, a date, milliseconds
+since 1970, or a duration before now such as @-24h.
 
 A partition is never trimmed beyond the start of an open transaction: end and @TIME stop
 there. A transaction that has ended may be cut in two, and readers then get its later part.`
@@ -556,10 +560,11 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 		}
 		if open, ok := stable.Lookup(topic, t.Partition); ok && open.Err == nil && open.Offset < target.Offset && target.Err == nil {
 			if fixed >= 0 {
-				return nil, command.WithFix(fmt.Errorf("-o %s: an open transaction begins at offset %d of partition %d, and nothing was deleted",
-					o.to, open.Offset, t.Partition), "Trim up to there, or wait for it to end; `holdfast txn list` names it.")
+				return nil, command.WithFix(fmt.Errorf("-o %s: an open transaction begins at offset %d of partition %d",
+					o.to, open.Offset, t.Partition), "Nothing was deleted. Trim up to there, or wait; `holdfast txn list` names it.")
 			}
-			a.Talk("partition %d keeps offsets %d and later: an open transaction begins there (`holdfast txn list`)", t.Partition, open.Offset)
+			a.Talk("partition %d keeps offsets %d and later: an open transaction begins there (`holdfast txn list`)",
+				t.Partition, open.Offset)
 			target.Offset = open.Offset
 		}
 		targets = append(targets, target)

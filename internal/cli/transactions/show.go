@@ -70,7 +70,8 @@ func (a *app) list(ctx context.Context, adm *kadm.Client, all bool, topics []str
 		}
 		var grid [][]any
 		for _, t := range f.List {
-			row := []any{t.Name(), t.standing(), Spell(t.AgeMs), Spell(int64(t.TimeoutMs)), t.where(), t.Producer, t.Epoch, number(t.Coordinator)}
+			row := []any{t.Name(), t.standing(), Spell(t.AgeMs), Spell(int64(t.TimeoutMs)), t.where(),
+				t.Producer, t.Epoch, number(t.Coordinator)}
 			grid = append(grid, row[:len(header)])
 		}
 		return a.Grid(header, grid)
@@ -88,7 +89,7 @@ func (a *app) print(f *Findings, text func(wide bool) error) error {
 	}
 	lacks := f.Missing
 	if f.hidden > 0 {
-		lacks = append(slices.Clip(lacks), fmt.Sprintf("there are too many: the brokers have left out %d entries of the youngest", f.hidden))
+		lacks = append(slices.Clip(lacks), fmt.Sprintf("the brokers have left out the %d youngest entries", f.hidden))
 	}
 	for _, m := range lacks {
 		a.Talk("warning: %s", m)
@@ -255,9 +256,9 @@ func (t *Transaction) advice(several bool) string {
 		return "It is decided, and nobody can change that. It ends by itself when these partitions take writes."
 	case stateInDoubt:
 		resolve := t.named("txn resolve", several)
-		return fmt.Sprintf("It is in doubt: %s.\nNo timeout ends it. Find out whether its producer was told that it committed, or whether its "+
-			"other\npartitions have a commit marker. Then run one of:\n  %s\n  %s", command.Clean(t.Doubt), resolve.With("--commit"),
-			resolve.With("--abort"))
+		return fmt.Sprintf("It is in doubt: %s.\nNo timeout ends it. Find out whether its producer was told that it committed, "+
+			"or whether its other\npartitions have a commit marker. Then run one of:\n  %s\n  %s",
+			command.Clean(t.Doubt), resolve.With("--commit"), resolve.With("--abort"))
 	case stateUnknown:
 		return "No coordinator has named it. One may be down (`holdfast cluster health`), or this login may not describe its id.\n" +
 			"If all are up and none knows it, it is in doubt about a minute later."

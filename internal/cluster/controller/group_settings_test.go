@@ -109,7 +109,8 @@ func TestGroupSettings_AreBounded(t *testing.T) {
 	free := change(meta.GroupResource("g0"), controller.ConfigDelete, config.GroupSessionKey, "").Resources[0]
 	long := set(strings.Repeat("x", controller.GroupNameBytesMax+1))
 	got := outcomes(w, controller.AlterConfigs{Resources: []controller.ResourceChange{free, long, set("new")}})
-	if got[1].Code != kafka.ErrInvalidRequest || got[2].Code != kafka.ErrNone || w.image.GroupConfigCount() != controller.GroupsWithSettingsMax {
+	if got[1].Code != kafka.ErrInvalidRequest || got[2].Code != kafka.ErrNone ||
+		w.image.GroupConfigCount() != controller.GroupsWithSettingsMax {
 		t.Errorf("%v, and %d groups", got, w.image.GroupConfigCount())
 	}
 }

@@ -14,7 +14,7 @@ import (
 const (
 	PartitionLoses = "Transactions: one that wrote to a lost part may be incomplete, although it was committed. One whose end\n" +
 		"is lost is in doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it."
-	CoordinatorLoses = "Transactions: decisions to commit or abort may be lost with " + kafka.TransactionsTopic + ". What was unfinished is in\n" +
+	CoordinatorLoses = "Transactions: decisions to commit or abort may be lost with __transaction_state. What was unfinished is in\n" +
 		"doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it. Producers must restart."
 )
 

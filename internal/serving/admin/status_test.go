@@ -26,7 +26,8 @@ func TestStatus_JSON(t *testing.T) {
 				{
 					Topic: "t", Index: 4, Leader: 2, LeaderEpoch: 5, Leading: true, Assigned: []kafka.BrokerID{2, 1}, ISR: []kafka.BrokerID{2}, MinISR: 2,
 					LastStable: 1,
-					LogStart:   1, HighWatermark: 2, Durable: 3, LogEnd: 4, LastEpoch: 4, Forced: &Forced{LeaderEpoch: 5, Cut: 2, At: 7, Reason: "r"}, Bytes: 5, Waiting: 6, Fetches: 7, Fault: "x",
+					LogStart:   1, HighWatermark: 2, Durable: 3, LogEnd: 4, LastEpoch: 4,
+					Forced: &Forced{LeaderEpoch: 5, Cut: 2, At: 7, Reason: "r"}, Bytes: 5, Waiting: 6, Fetches: 7, Fault: "x",
 					Followers: []Follower{{Broker: 1, FetchEnd: 2, Durable: kafka.NoOffset, Lag: 1500 * time.Millisecond}},
 				},
 			},

@@ -33,7 +33,8 @@ func TestTransactions_AreBounded(t *testing.T) {
 		t.Errorf("%d are listed and %d hidden, and the first is %+v", len(s.Open), s.Hidden, s.Open[0])
 	}
 	metrics := get("/metrics")
-	for _, line := range []string{"holdfast_transactions_in_doubt 1", "holdfast_transactions_stuck 0", "holdfast_transaction_oldest_seconds 5"} {
+	for _, line := range []string{"holdfast_transactions_in_doubt 1", "holdfast_transactions_stuck 0",
+		"holdfast_transaction_oldest_seconds 5"} {
 		if !strings.Contains(metrics, "\n"+line+"\n") {
 			t.Errorf("the metrics lack %q", line)
 		}
