@@ -85,7 +85,8 @@ func (b *Broker) ResolveGroup(before, after map[string]string) (map[string]strin
 	}
 	if changed != "" && heartbeat >= session {
 		return nil, &ValueError{Key: changed, Value: stored[changed], Cause: fmt.Sprintf(
-			"the heartbeat interval (%d ms) must be shorter than the session timeout (%d ms)", heartbeat.Milliseconds(), session.Milliseconds())}
+			"the heartbeat interval (%d ms) must be shorter than the session timeout (%d ms)",
+			heartbeat.Milliseconds(), session.Milliseconds())}
 	}
 	return stored, nil
 }
@@ -106,8 +107,8 @@ func (c *ConsumerGroups) parse(name, text string) (int64, error) {
 	}
 	if d := millis(v.Int); d < least || d > most {
 		what := strings.TrimPrefix(name, "consumer.")
-		return 0, k.refuse(text, fmt.Sprintf("expected %d to %d; the brokers' group.consumer.min.%s and group.consumer.max.%s set these bounds",
-			least.Milliseconds(), most.Milliseconds(), what, what))
+		return 0, k.refuse(text, fmt.Sprintf("expected %d to %d; the brokers' group.consumer.min.%s and "+
+			"group.consumer.max.%s set these bounds", least.Milliseconds(), most.Milliseconds(), what, what))
 	}
 	return v.Int, nil
 }
