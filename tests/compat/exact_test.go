@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -53,10 +52,8 @@ func copierOf(name string, run ...string) app {
 }
 
 func messageCopier() app {
-	c := javaApp("TransactionalMessageCopier", "org.apache.kafka.tools.TransactionalMessageCopier")
-	c.dir, c.build = "programs/copier", nil
-	c.run = []string{"sh", "-fc", "exec " + strings.Join(c.run, " ") + " --broker-list $ADDR --input-topic $IN --output-topic $OUT " +
-		"--transactional-id $NAME --consumer-group $NAME --input-partition -1 --group-mode --use-group-metadata --enable-random-aborts"}
+	c := javaApp("TransactionalMessageCopier", "Again")
+	c.dir = "programs/copier"
 	return app{client: c}
 }
 
@@ -82,6 +79,9 @@ func TestExactlyOnce(t *testing.T) {
 	}
 }
 
+// backlogMax is about how many values a program may be behind: on a busy machine it has to catch up between two kills.
+const backlogMax = 500
+
 // exactCopy is such a program at work.
 type exactCopy struct {
 	*trial
@@ -104,11 +104,18 @@ func (a exactApp) copies(t *testing.T, p program) error {
 	x := &exactCopy{app: a, copying: c, live: follow(t, addr, c.out, kgo.ReadCommitted())}
 	x.trial = newTrial(t, addr, c.out, x.supervise)
 	producer := rig.NewClient(t, addr, kgo.DefaultProduceTopic(c.in))
+	sent := 0
 	x.fed = feed(t, func(ctx context.Context, records []*kgo.Record) error {
+		if sent > x.live.values()+backlogMax {
+			return errLater
+		}
+		sent += len(records)
 		return producer.ProduceSync(ctx, records...).FirstErr()
 	})
 	if err := x.work(); err != nil {
-		return fmt.Errorf("%w; it printed: %s", err, c.tail())
+		read := x.live.read()
+		soFar := judge(outcomesOf(x.log.read()), read, x.fed.count()*keys)
+		return errors.Join(err, soFar.err(), fmt.Errorf("it printed: %s", c.tail()))
 	}
 	late := follow(t, addr, c.out, kgo.ReadCommitted())
 	if err := x.settle(x.live, late); err != nil {

@@ -35,7 +35,10 @@ type repeated struct {
 	stop func()       // waits for the end of the current turn; it may be called again
 }
 
-// repeat calls do with 0, 1, 2, ... at each interval. An error fails the test.
+// errLater puts a turn off until the next interval.
+var errLater = errors.New("later")
+
+// repeat calls do with 0, 1, 2, ... at each interval. Any other error than errLater fails the test.
 func repeat(t *testing.T, interval time.Duration, do func(turn int) error) *repeated {
 	over, ended := make(chan struct{}), make(chan struct{})
 	r := &repeated{stop: sync.OnceFunc(func() {
@@ -44,13 +47,16 @@ func repeat(t *testing.T, interval time.Duration, do func(turn int) error) *repe
 	})}
 	go func() {
 		defer close(ended)
-		for ticks := time.Tick(interval); ; r.done.Add(1) {
+		for ticks := time.Tick(interval); ; {
 			select {
 			case <-over:
 				return
 			case <-ticks:
 			}
-			if err := do(r.count()); err != nil {
+			switch err := do(r.count()); {
+			case err == nil:
+				r.done.Add(1)
+			case !errors.Is(err, errLater):
 				t.Error(err)
 				return
 			}
@@ -135,6 +141,16 @@ func (r *reader) read() []entry {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clip(r.entries)
+}
+
+// values is how many records the reader has got, without markers.
+func (r *reader) values() (n int) {
+	for _, e := range r.read() {
+		if e.marker == noMarker {
+			n++
+		}
+	}
+	return n
 }
 
 // reached reports whether the reader has got everything below these offsets.
