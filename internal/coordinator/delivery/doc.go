@@ -10,6 +10,7 @@
 //  1. A marker is done when a leader has answered that it is committed, or when its topic is missing from metadata that was
 //     confirmed as current after the marker came. Until then it is sent again, for as long as its coordinator lasts.
 //  2. A marker is in one request at a time, so an answer of an earlier leader never ends it while a later one has it.
+//     Once a later load of the shard has added markers, those of earlier loads are sent no more.
 //  3. A marker that a leader has kept waiting goes on in other requests than new ones, which it would hold up.
 //  4. A transaction is in doubt only if every coordinator has answered, and none knows it. A leader ends one by itself only
 //     with a result that the producer's epoch proves, or in a topic that has chosen the page cache.

@@ -20,9 +20,10 @@ const (
 
 // Marker is the end of one transaction in one partition.
 type Marker struct {
-	// Shard is the partition of __transaction_state whose leader in CoordinatorEpoch waits for it.
+	// Shard is the partition of __transaction_state whose leader in CoordinatorEpoch waits for it, in that Load only.
 	Shard            kafka.PartitionIndex
 	CoordinatorEpoch kafka.LeaderEpoch
+	Load             uint64
 	TransactionalID  string
 	Transaction      txn.Transaction
 	Partition        txn.Partition
@@ -71,7 +72,8 @@ type entry struct {
 // Outbox has the markers that the coordinators of one broker wait for. Their machines bound how many there are. The zero
 // Outbox is empty.
 type Outbox struct {
-	all map[Marker]*entry
+	all   map[Marker]*entry
+	loads map[kafka.PartitionIndex]uint64 // the newest of each shard that has added a marker
 	// An entry is due, resting, missing, or in a Request or a Confirmation.
 	due        []*entry
 	resting    byTime
@@ -80,14 +82,16 @@ type Outbox struct {
 	underWay   map[Route]int
 }
 
-// Add takes the markers of a decision that is committed. Those that it has already, from an earlier load of the shard,
-// count once.
+// Add takes the markers of a decision that is committed. Those that it has already count once. From now on, no marker of
+// an earlier load of the shard is sent: this load completes transactions without waiting for them.
 func (o *Outbox) Add(shard kafka.PartitionIndex, m txn.Marker) {
 	if o.all == nil {
 		o.all, o.underWay = make(map[Marker]*entry), make(map[Route]int)
+		o.loads = make(map[kafka.PartitionIndex]uint64)
 	}
+	o.loads[shard] = max(o.loads[shard], m.Load)
 	for _, p := range m.Partitions {
-		one := Marker{Shard: shard, CoordinatorEpoch: m.CoordinatorEpoch, TransactionalID: m.TransactionalID,
+		one := Marker{Shard: shard, CoordinatorEpoch: m.CoordinatorEpoch, Load: m.Load, TransactionalID: m.TransactionalID,
 			Transaction: m.Transaction, Partition: p, Epoch: m.MarkerEpoch, Commit: m.Commit}
 		if o.all[one] == nil {
 			e := &entry{Marker: one}
@@ -108,7 +112,7 @@ func (o *Outbox) Take(now kafka.Timestamp, view View) (requests []*Request, conf
 	for _, e := range due {
 		leader, known := view.Leader(e.place())
 		switch {
-		case !view.Coordinates(e.Shard, e.CoordinatorEpoch):
+		case !view.Coordinates(e.Shard, e.CoordinatorEpoch), e.Load < o.loads[e.Shard]:
 			delete(o.all, e.Marker) // the next coordinator finds the decision in the log
 		case !known:
 			e.refusal = kafka.ErrUnknownTopicID

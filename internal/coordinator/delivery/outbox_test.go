@@ -40,7 +40,7 @@ func TestOutbox_OneRequestForEachBroker(t *testing.T) {
 	view := metadata{{1}: {Broker: 1}, {2}: {Broker: 2}, {3}: {Broker: 1}}
 	o.Add(0, decision(1, kafka.TopicID{1}, kafka.TopicID{2}))
 	o.Add(1, decision(2, kafka.TopicID{3}))
-	o.Add(1, decision(2, kafka.TopicID{3})) // the shard was loaded again
+	o.Add(1, decision(2, kafka.TopicID{3})) // it counts once
 	requests, _ := o.Take(0, view)
 	if len(requests) != 2 || len(requests[0].Body.Markers) != 2 || len(requests[1].Body.Markers) != 1 {
 		t.Fatalf("%+v", requests)

@@ -75,8 +75,9 @@ type Host[M Machine[A], A any] struct {
 	shards atomic.Pointer[shards[M, A]]
 	began  time.Time // when the host was made
 
-	changed atomic.Bool // partitions or leaders changed
-	removed atomic.Bool // topics were deleted
+	made    atomic.Uint64 // how many shards there have been
+	changed atomic.Bool   // partitions or leaders changed
+	removed atomic.Bool   // topics were deleted
 	// armed is when the runner wakes up by itself, in milliseconds.
 	armed atomic.Int64
 	kick  chan struct{}

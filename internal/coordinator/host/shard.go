@@ -38,6 +38,7 @@ type Shard[M Machine[A], A any] struct {
 	h      *Host[M, A]
 	part   *partition.Partition
 	epoch  kafka.LeaderEpoch
+	number uint64
 	forced kafka.LeaderEpoch
 	done   chan struct{}
 	// load is nil once the loading has ended. It is the loader's.
@@ -71,7 +72,7 @@ type Shard[M Machine[A], A any] struct {
 // newShard is called when whoever had the partition before has stopped: what that has
 // written is below o.LogEnd, also if it wrote it in the new epoch.
 func newShard[M Machine[A], A any](h *Host[M, A], p *partition.Partition, o partition.Offsets, forced *meta.ForcedRecovery) *Shard[M, A] {
-	s := &Shard[M, A]{h: h, part: p, epoch: o.Epoch, forced: kafka.NoLeaderEpoch, done: make(chan struct{})}
+	s := &Shard[M, A]{h: h, part: p, epoch: o.Epoch, number: h.made.Add(1), forced: kafka.NoLeaderEpoch, done: make(chan struct{})}
 	if forced != nil {
 		s.forced = forced.LeaderEpoch
 	}
@@ -90,6 +91,9 @@ func (s *Shard[M, A]) Index() kafka.PartitionIndex { return s.part.ID().Partitio
 
 // Epoch is the leader epoch that the shard lives in, which markers call the coordinator epoch.
 func (s *Shard[M, A]) Epoch() kafka.LeaderEpoch { return s.epoch }
+
+// Load numbers the shards of a host in the order in which it made them. One leader epoch may have several.
+func (s *Shard[M, A]) Load() uint64 { return s.number }
 
 // Forced is the leader epoch that the partition's last forced recovery began, NoLeaderEpoch if there was none.
 // What followed a record of an earlier epoch may be lost.

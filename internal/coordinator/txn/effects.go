@@ -50,7 +50,8 @@ type Marker struct {
 	CoordinatorEpoch kafka.LeaderEpoch
 	Partitions       []Partition
 	Cause            Cause
-	Again            bool // an earlier coordinator has decided, and may have sent it
+	Again            bool   // an earlier coordinator has decided, and may have sent it
+	Load             uint64 // which load of the shard gave it, rising; the shell fills it in
 }
 
 // Cause is who ended a transaction. The numbers are stored.

@@ -94,6 +94,7 @@ func (c *Coordinator) newMachine(s *shard) *txn.Machine {
 // act sends the markers of decisions that are committed.
 func (c *Coordinator) act(s *shard, markers []txn.Marker) {
 	for i := range markers {
+		markers[i].Load = s.Load()
 		c.ended.note(c.o.Log, &markers[i])
 	}
 	c.sender.add(s.Index(), markers)

@@ -6,7 +6,7 @@
 //
 // # Invariants
 //
-//  1. A marker leaves only when its decision is committed, and is reported to the shard of the same leader epoch only.
+//  1. A marker leaves only when its decision is committed, and is reported only to the load of the shard that gave it.
 //  2. Another broker gets its answer within 100 ms, if need be "not yet". Markers, verifications and whatever is overdue
 //     have a connection each, so a verification that waits for a marker never stands in its way.
 //  3. What is for this broker takes the same steps without the network.

@@ -88,7 +88,8 @@ func (s *sender) confirm(ctx context.Context, c *delivery.Confirmation) {
 	s.report(done)
 }
 
-// report tells the machines of markers that are done. A shard that is loading sends them again.
+// report tells the machines of markers that are done. A later load of the shard has its own in the outbox, and waits
+// for those: one that outlived its transaction could end the next one in version 1.
 func (s *sender) report(done []delivery.Marker) {
 	s.poke()
 	for len(done) > 0 {
@@ -97,7 +98,7 @@ func (s *sender) report(done []delivery.Marker) {
 		for len(done) > 0 && sameDecision(done[0], first) {
 			partitions, done = append(partitions, done[0].Partition), done[1:]
 		}
-		if shard := s.c.host.Shard(first.Shard); shard != nil && shard.Epoch() == first.CoordinatorEpoch {
+		if shard := s.c.host.Shard(first.Shard); shard != nil && shard.Load() == first.Load {
 			shard.Tell(func(m *txn.Machine, now kafka.Timestamp) txn.Effects {
 				return m.MarkerDone(now, first.TransactionalID, first.Transaction, partitions)
 			})
