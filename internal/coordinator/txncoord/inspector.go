@@ -94,10 +94,17 @@ func (in *Inspector) suspects() (list []open) {
 	return list
 }
 
-// hasLostDecisions reports whether a recovery was ever forced on a coordinator.
+// hasLostDecisions reports whether a coordinator may ever have lost records: to a forced recovery, or in a gap.
 func hasLostDecisions(image *meta.Image) bool {
 	t := image.TopicByName(kafka.TransactionsTopic)
-	return t == nil || slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool { return p.Forced != nil })
+	if t == nil || slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool { return p.Forced != nil }) {
+		return true
+	}
+	// Only the loss ledger tells of a gap. A full one may have dropped the entry, and a survivor's may never have had it.
+	losses := image.Losses()
+	return len(losses) >= meta.RingSize || slices.ContainsFunc(losses, func(x *meta.Incident) bool {
+		return x.Cause == meta.ClusterRecovered || slices.ContainsFunc(x.Ranges, func(r meta.Range) bool { return r.Topic == t.Name })
+	})
 }
 
 // inquire asks every coordinator of the cluster. The metadata is made current first: a coordinator that has been replaced
