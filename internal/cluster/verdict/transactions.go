@@ -13,7 +13,9 @@ import (
 // What a loss of records means for transactions.
 const (
 	PartitionLoses = "Transactions: one that wrote to a lost part may be incomplete, although it was committed. One whose end\n" +
-		"is lost is in doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it."
+		"is lost is in doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it.\n" +
+		"One that is still open can commit without corrupt records that were given up, and its producer hears success: to prevent\n" +
+		"that, `holdfast txn abort` it first."
 	CoordinatorLoses = "Transactions: decisions to commit or abort may be lost with __transaction_state. What was unfinished is in\n" +
 		"doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it. Producers must restart."
 )
