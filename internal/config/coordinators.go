@@ -28,13 +28,12 @@ type ConsumerGroups struct {
 }
 
 var coordinatorsTable = []Key{
-	{Name: "transaction.state.log.num.partitions", Type: Int, Default: "50", Rule: between(1, 1000), Importance: High,
-		Doc: "The partitions of the internal topic of transactions. It applies when the topic is created, at the first transaction."},
-	{Name: "transaction.state.log.replication.factor", Type: Short, Derived: "as the internal topic of consumer groups",
-		Rule: between(1, 1<<15-1), Importance: High,
+	{Name: "transaction.state.log.num.partitions", Type: Int, Default: "50", Importance: High,
+		Doc: "The partitions of the internal topic of transactions, 1,000 at most. It applies when the first transaction creates the topic."},
+	{Name: "transaction.state.log.replication.factor", Type: Short, Derived: "as the internal topic of consumer groups", Importance: High,
 		Doc: "The replication factor of the internal topic of transactions. It never has fewer replicas than that of consumer groups."},
-	{Name: "transaction.state.log.segment.bytes", Type: Int, Default: "104857600", Rule: atLeast(1 << 20), Importance: High,
-		Doc: "The segment size of the internal topic of transactions. It applies when the topic is created."},
+	{Name: "transaction.state.log.segment.bytes", Type: Int, Default: "104857600", Importance: High,
+		Doc: "The segment size of the internal topic of transactions, 1 MiB at least. It applies when the topic is created."},
 	{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", Rule: atLeast(1), Importance: High,
 		Doc: "The longest transaction.timeout.ms that a producer may ask for."},
 	{Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000", Rule: atLeast(1), Importance: High,
@@ -60,11 +59,12 @@ var coordinatorsTable = []Key{
 		Doc:  "In which directions a group with members may change between the classic protocol and the consumer protocol."},
 }
 
+// transactionsOf takes the nearest value that works: files of older versions, which ignored these settings, have to stay valid.
 func transactionsOf(v map[string]Value) Transactions {
 	return Transactions{
-		Partitions:        int(v["transaction.state.log.num.partitions"].Int),
+		Partitions:        int(min(max(v["transaction.state.log.num.partitions"].Int, 1), 1000)),
 		ReplicationFactor: int(v["transaction.state.log.replication.factor"].Int),
-		SegmentBytes:      v["transaction.state.log.segment.bytes"].Int,
+		SegmentBytes:      max(v["transaction.state.log.segment.bytes"].Int, 1<<20),
 		MaxTimeout:        millis(v["transaction.max.timeout.ms"].Int),
 		IDExpiration:      millis(v["transactional.id.expiration.ms"].Int),
 	}

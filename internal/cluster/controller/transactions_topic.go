@@ -10,11 +10,12 @@ import (
 )
 
 // CreateTransactionsTopic makes the internal topic of transactions. The controller chooses its replication factor.
+// It is synced whatever the default is: a decision that a power cut takes would leave a transaction half committed.
 func CreateTransactionsTopic(settings config.Transactions) CreateTopics {
 	setting := func(key, value string) Setting { return Setting{Key: key, Value: &value} }
 	topic := NewTopic{Name: kafka.TransactionsTopic, Partitions: settings.Partitions, ReplicationFactor: Default,
 		Configs: []Setting{setting("cleanup.policy", "compact"), setting("compression.type", "producer"),
-			setting("segment.bytes", strconv.FormatInt(settings.SegmentBytes, 10))}}
+			setting("durability", "fsync"), setting("segment.bytes", strconv.FormatInt(settings.SegmentBytes, 10))}}
 	return CreateTopics{Topics: []NewTopic{topic}, Own: true}
 }
 
