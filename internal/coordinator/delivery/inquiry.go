@@ -26,14 +26,14 @@ func (in *Inquiry) Request() *wire.FindTransactionsRequest {
 	for _, q := range in.questions {
 		out.Transactions = append(out.Transactions, wire.FindTransactionsRequestTransaction{
 			TopicID: q.Partition.TopicID, Partition: int32(q.Partition.Partition),
-			ProducerID: int64(q.Producer.ID), ProducerEpoch: int16(q.Producer.Epoch), Number: q.Number, Truncated: q.InDoubt})
+			ProducerID: int64(q.Producer.ID), ProducerEpoch: int16(q.Producer.Epoch), Number: q.Number, InDoubt: q.InDoubt})
 	}
 	return out
 }
 
 // QuestionOf reads a question of such a request.
 func QuestionOf(t *wire.FindTransactionsRequestTransaction) Question {
-	q := Question{Number: t.Number, InDoubt: t.Truncated}
+	q := Question{Number: t.Number, InDoubt: t.InDoubt}
 	q.Partition = kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(t.Partition)}
 	q.Producer.ID, q.Producer.Epoch = kafka.ProducerID(t.ProducerID), kafka.ProducerEpoch(t.ProducerEpoch)
 	return q

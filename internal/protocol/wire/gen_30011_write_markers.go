@@ -46,7 +46,7 @@ func (v *WriteMarkersRequest) Append(dst []byte, version int16) []byte {
 }
 
 func (v *WriteMarkersRequest) decode(r *bin.Reader, version int16, flex bool) {
-	v.Markers = list[WriteMarkersRequestMarker](r, r.Count(flex, 52))
+	v.Markers = list[WriteMarkersRequestMarker](r, r.Count(flex, 51))
 	for i := range v.Markers {
 		v.Markers[i].decode(r, version, flex)
 		if !r.OK() {
@@ -81,7 +81,6 @@ type WriteMarkersRequestMarker struct {
 	TopicID          [16]byte
 	Version          int8
 	Commit           bool
-	Resolved         bool
 }
 
 // NewWriteMarkersRequestMarker returns the defaults.
@@ -107,7 +106,6 @@ func (v *WriteMarkersRequestMarker) decode(r *bin.Reader, version int16, flex bo
 	v.Version = r.Int8()
 	v.Number = r.Int64()
 	v.Commit = r.Bool()
-	v.Resolved = r.Bool()
 	if flex {
 		r.SkipTags()
 	}
@@ -124,7 +122,6 @@ func (v *WriteMarkersRequestMarker) append(dst []byte, version int16, flex bool)
 	dst = bin.AppendInt8(dst, v.Version)
 	dst = bin.AppendInt64(dst, v.Number)
 	dst = bin.AppendBool(dst, v.Commit)
-	dst = bin.AppendBool(dst, v.Resolved)
 	if flex {
 		dst = append(dst, 0)
 	}

@@ -79,7 +79,7 @@ type FindTransactionsRequestTransaction struct {
 	Partition     int32
 	ProducerEpoch int16 // default -1
 	TopicID       [16]byte
-	Truncated     bool
+	InDoubt       bool
 }
 
 // NewFindTransactionsRequestTransaction returns the defaults.
@@ -100,7 +100,7 @@ func (v *FindTransactionsRequestTransaction) decode(r *bin.Reader, version int16
 	v.ProducerID = r.Int64()
 	v.ProducerEpoch = r.Int16()
 	v.Number = r.Int64()
-	v.Truncated = r.Bool()
+	v.InDoubt = r.Bool()
 	if flex {
 		r.SkipTags()
 	}
@@ -112,7 +112,7 @@ func (v *FindTransactionsRequestTransaction) append(dst []byte, version int16, f
 	dst = bin.AppendInt64(dst, v.ProducerID)
 	dst = bin.AppendInt16(dst, v.ProducerEpoch)
 	dst = bin.AppendInt64(dst, v.Number)
-	dst = bin.AppendBool(dst, v.Truncated)
+	dst = bin.AppendBool(dst, v.InDoubt)
 	if flex {
 		dst = append(dst, 0)
 	}
@@ -144,7 +144,7 @@ func (*FindTransactionsResponse) isResponse() {}
 
 // Decode replaces v with the message in body, see Message.
 func (v *FindTransactionsResponse) Decode(body []byte, version int16) error {
-	r, err := begin(KeyFindTransactions, version, body, 4)
+	r, err := begin(KeyFindTransactions, version, body, 9)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (v *FindTransactionsResponse) Append(dst []byte, version int16) []byte {
 func (v *FindTransactionsResponse) decode(r *bin.Reader, version int16, flex bool) {
 	v.ErrorCode = r.Int16()
 	v.Asked = int32List(r, flex, r.Count(flex, 4))
-	v.Results = list[FindTransactionsResponseResult](r, r.Count(flex, 21))
+	v.Results = list[FindTransactionsResponseResult](r, r.Count(flex, 6))
 	for i := range v.Results {
 		v.Results[i].decode(r, version, flex)
 		if !r.OK() {
@@ -192,14 +192,10 @@ func (v *FindTransactionsResponse) append(dst []byte, version int16, flex bool) 
 
 // FindTransactionsResponseResult is one element of FindTransactionsResponse.Results.
 type FindTransactionsResponseResult struct {
-	Message          string
-	TransactionalID  string
-	Number           int64
-	CoordinatorEpoch int32 // default -1
-	ErrorCode        int16
-	MarkerEpoch      int16 // default -1
-	Finding          int8
-	Version          int8
+	Message         string
+	TransactionalID string
+	ErrorCode       int16
+	Finding         int8
 }
 
 // NewFindTransactionsResponseResult returns the defaults.
@@ -210,19 +206,14 @@ func NewFindTransactionsResponseResult() (v FindTransactionsResponseResult) {
 
 // Default sets every field to its default.
 func (v *FindTransactionsResponseResult) Default() {
-	*v = FindTransactionsResponseResult{MarkerEpoch: -1, CoordinatorEpoch: -1}
+	*v = FindTransactionsResponseResult{}
 }
 
 func (v *FindTransactionsResponseResult) decode(r *bin.Reader, version int16, flex bool) {
-	v.Default()
 	v.ErrorCode = r.Int16()
 	v.Message = r.String(flex)
 	v.Finding = r.Int8()
 	v.TransactionalID = r.String(flex)
-	v.MarkerEpoch = r.Int16()
-	v.CoordinatorEpoch = r.Int32()
-	v.Version = r.Int8()
-	v.Number = r.Int64()
 	if flex {
 		r.SkipTags()
 	}
@@ -233,10 +224,6 @@ func (v *FindTransactionsResponseResult) append(dst []byte, version int16, flex 
 	dst = bin.AppendString(dst, v.Message, flex)
 	dst = bin.AppendInt8(dst, v.Finding)
 	dst = bin.AppendString(dst, v.TransactionalID, flex)
-	dst = bin.AppendInt16(dst, v.MarkerEpoch)
-	dst = bin.AppendInt32(dst, v.CoordinatorEpoch)
-	dst = bin.AppendInt8(dst, v.Version)
-	dst = bin.AppendInt64(dst, v.Number)
 	if flex {
 		dst = append(dst, 0)
 	}
