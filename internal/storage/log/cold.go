@@ -57,7 +57,8 @@ func (l *Log) loadIndexes(s *Segment) ([]logfile.IndexEntry, []logfile.TimeEntry
 			return entries, stamps, nil
 		}
 	}
-	return l.reindex(s, size)
+	fresh, _, err := l.reindex(s, size)
+	return fresh.index, fresh.times, err
 }
 
 // readChecked returns the content of a file with the checksum given, nil where
@@ -78,8 +79,9 @@ func readChecked(fsys vfs.FS, name string, crc uint32) ([]byte, error) {
 
 // reindex makes the indexes of a segment from its headers, but those that nobody needs. It
 // passes by what is wrong: without an entry behind that, everything there would count as wrong.
-func (l *Log) reindex(s *Segment, size int64) ([]logfile.IndexEntry, []logfile.TimeEntry, error) {
-	fresh := segmentState{origin: s.base, end: s.base, maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
+// whole says that it has seen every batch.
+func (l *Log) reindex(s *Segment, size int64) (fresh segmentState, whole bool, err error) {
+	fresh = segmentState{origin: s.base, end: s.base, maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
 	interval := int64(l.settings().IndexIntervalBytes)
 	l.mu.Lock()
 	skip, end := s.skip, s.end
@@ -87,12 +89,13 @@ func (l *Log) reindex(s *Segment, size int64) ([]logfile.IndexEntry, []logfile.T
 	w := logfile.NewWalk(s, s.name, skip, size)
 	defer w.Close()
 	behind := rest{from: s, name: s.name, size: size}
+	whole = skip == 0
 	for {
 		at := w.Position
 		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
 			fresh.noteTime()
-			return fresh.index, fresh.times, nil
+			return fresh, whole, nil
 		}
 		if _, rot := errors.AsType[*CorruptionError](err); rot {
 			var r run
@@ -100,13 +103,13 @@ func (l *Log) reindex(s *Segment, size int64) ([]logfile.IndexEntry, []logfile.T
 			if r, found, err = behind.find(at, fresh.end, end, end); err == nil && !found {
 				r.at = size
 			}
-			w.Position = r.at
+			w.Position, whole = r.at, false
 			if err == nil {
 				continue
 			}
 		}
 		if err != nil {
-			return nil, nil, err
+			return segmentState{}, false, err
 		}
 		fresh.noteBatch(&h, at, interval)
 	}

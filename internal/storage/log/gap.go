@@ -75,9 +75,9 @@ func (l *Log) learnShape(s *Segment) error {
 	s.complete.Store(false)
 	s.position.size, s.position.allocated, s.position.reserved = size, size, false
 	s.position.sums.skip(size)
-	index, times, err := l.reindex(s, size)
+	fresh, whole, err := l.reindex(s, size)
 	if _, rot := errors.AsType[*CorruptionError](err); rot {
-		index, times, err = nil, nil, nil // there is more to be mended: readers find their way without
+		err = nil // there is more to be mended: readers find their way without
 	}
 	if err != nil {
 		return err
@@ -88,7 +88,10 @@ func (l *Log) learnShape(s *Segment) error {
 	l.mu.cursors.clear()
 	s.inherit(size)
 	s.sealed, s.checked, s.side = false, nil, nil
-	s.index, s.times, s.indexLoaded = index, times, true
+	s.index, s.times, s.indexLoaded = fresh.index, fresh.times, true
+	if whole && s.known() == nil { // otherwise a repair may bring back a newer record, which retention has to count
+		s.maxTimestamp, s.maxLast = fresh.maxTimestamp, fresh.maxLast
+	}
 	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC, s.indexTrimmed = 0, 0, 0, 0, false
 	return nil
 }

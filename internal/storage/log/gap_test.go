@@ -84,3 +84,27 @@ func TestGap_TooSmall(t *testing.T) {
 		t.Error("a gap of 68 bytes")
 	}
 }
+
+// TestGap_ForgetsTheNewestRecord: the record with the largest timestamp is given up. Lookups and the sidecar name the next one.
+func TestGap_ForgetsTheNewestRecord(t *testing.T) {
+	m := newMem(4)
+	l, err := log.Create(testOptions(m))
+	must(t, err)
+	_, first := appendBatch(t, l, 1, 500, 2000)
+	appendBatch(t, l, 1, 500, 3000)
+	appendBatch(t, l, 1, 500, 1000)
+	readAll(t, l, 0)
+	must(t, l.Roll())
+	must(t, m.Corrupt(segmentFile(0, ".log"), int64(len(first)+100), []byte{0xa5, 0x5a}))
+	_, err = l.Wound(&log.CorruptionError{File: segmentFile(0, ".log"), Position: int64(len(first))})
+	must(t, err)
+	lost := l.Wounds()[0]
+	b, err := l.Gap(&lost, "two disks burnt", 0)
+	must(t, err)
+	must(t, l.Heal(&lost, b))
+	if at, found, err := l.MaxTimestamp(l.End()); err != nil || !found || at.Timestamp != 2000 {
+		t.Errorf("the largest timestamp: %+v, found %v, %v", at, found, err)
+	}
+	must(t, l.Close())
+	mustCheck(t, m, testDir)
+}
