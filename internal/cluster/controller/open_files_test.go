@@ -9,9 +9,9 @@ import (
 )
 
 // TestCreate_LeavesFilesForClients: with 1,024 files a broker keeps 768 partitions open, and
-// the 50 of the groups' own topic have their place in any case, on each of several brokers.
+// the 50 of each internal topic have their place in any case, on each of several brokers.
 func TestCreate_LeavesFilesForClients(t *testing.T) {
-	for brokers, c := range map[int]struct{ factor, fits int }{1: {1, 718}, 3: {3, 718}, 2: {1, 768*2 - 100}} {
+	for brokers, c := range map[int]struct{ factor, fits int }{1: {1, 668}, 3: {3, 668}, 2: {1, 768*2 - 200}} {
 		w := newWorld(t, brokers)
 		try := func(command controller.Command, want kafka.ErrorCode) {
 			t.Helper()

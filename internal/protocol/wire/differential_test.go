@@ -65,7 +65,8 @@ var ownMembers = map[string]ownMember{
 	"ElectLeadersRequest.AcceptReason": {AcceptReasonTag, 0},
 	"ElectLeadersResponse.Message":     {MessageTag, 0},
 
-	"WriteTxnMarkersResponse.Message": {MessageTag, 0},
+	"WriteTxnMarkersResponse.Message":                        {MessageTag, 0},
+	"ConsumerGroupDescribeResponseGroupMember.HoldingMillis": {100, -1},
 
 	"DescribeClusterRequest.Route":   {100, 0},
 	"DescribeClusterRequest.Member":  {101, -1},

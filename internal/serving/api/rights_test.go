@@ -64,6 +64,7 @@ func TestOperator_HasNoDataAndNoBrokersRights(t *testing.T) {
 		// How topics are, for cluster health; what is in them is not among it.
 		"Metadata Topics": true, "DescribeTopicPartitions Topics": true, "DescribeConfigs Topics": true,
 		"ListOffsets Topics": true, "OffsetForLeaderEpoch Topics": true, "OffsetFetch Topics": true,
+		"DescribeTransactions Topics": true, "ConsumerGroupHeartbeat Topics": true, "ConsumerGroupDescribe Topics": true,
 		"CreateTopics Configs": true, "DeleteTopics Names": true, // of answers that are refused anyway
 	}
 	operator := &Conn{Principal: kafka.Operator}
