@@ -89,7 +89,7 @@ func (l *Log) learnShape(s *Segment) error {
 	s.inherit(size)
 	s.sealed, s.checked, s.side = false, nil, nil
 	s.index, s.times, s.indexLoaded = fresh.index, fresh.times, true
-	if whole && s.known() == nil { // otherwise a repair may bring back a newer record, which retention has to count
+	if whole && len(s.known()) == 0 { // otherwise a repair may bring back a newer record, which retention has to count
 		s.maxTimestamp, s.maxLast = fresh.maxTimestamp, fresh.maxLast
 	}
 	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC, s.indexTrimmed = 0, 0, 0, 0, false
