@@ -175,3 +175,20 @@ func isSameSecurity(from, to *Image) bool {
 			return a == b || bytes.Equal(a.body(nil), b.body(nil))
 		})
 }
+
+// Permissions are the rules of an image, with the broker's settings that go with them.
+type Permissions struct {
+	Image       *Image
+	SuperUsers  []kafka.Principal
+	OpenUnruled bool // everybody may use what no rule names
+}
+
+// Allow reports whether the answer to q is yes. decide is Rules.Decide or Rules.DecideAnywhere.
+func (p Permissions) Allow(q access.Question, decide func(*access.Rules, access.Question) access.Answer) bool {
+	if slices.Contains(p.SuperUsers, q.Principal) {
+		return true
+	}
+	q.Networks = p.Image.FeatureLevel() >= LevelDeletion
+	answer := decide(p.Image.Rules(), q)
+	return answer == access.Allowed || answer == access.Unruled && p.OpenUnruled
+}

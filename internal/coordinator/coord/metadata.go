@@ -72,12 +72,10 @@ func (m metadata) Racks(name string) [][]string {
 // MayDescribe implements consumer.Metadata. It says what a Metadata request of that client would show.
 func (m metadata) MayDescribe(who consumer.Caller, topic string) bool {
 	s := &m.settings.Access
-	if s.Mode != config.SecurityEnforce || slices.Contains(s.SuperUsers, who.Principal) {
+	if s.Mode != config.SecurityEnforce {
 		return true
 	}
-	answer := m.image.Rules().Decide(access.Question{
-		Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"), Operation: access.Describe, Resource: access.Topic, Name: topic,
-		Networks: m.image.FeatureLevel() >= meta.LevelDeletion,
-	})
-	return answer == access.Allowed || answer == access.Unruled && s.OpenUnruled
+	q := access.Question{Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"),
+		Operation: access.Describe, Resource: access.Topic, Name: topic}
+	return meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, OpenUnruled: s.OpenUnruled}.Allow(q, (*access.Rules).Decide)
 }

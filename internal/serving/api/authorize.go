@@ -2,7 +2,6 @@ package api
 
 import (
 	"fmt"
-	"slices"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -105,13 +104,7 @@ func (a *API) allows(q access.Question) bool { return a.ruled(q, (*access.Rules)
 
 func (a *API) ruled(q access.Question, decide func(*access.Rules, access.Question) access.Answer) bool {
 	s := &a.settings().Access
-	if slices.Contains(s.SuperUsers, q.Principal) {
-		return true
-	}
-	image := a.o.Quorum.Image()
-	q.Networks = image.FeatureLevel() >= meta.LevelDeletion
-	answer := decide(image.Rules(), q)
-	return answer == access.Allowed || answer == access.Unruled && s.OpenUnruled
+	return meta.Permissions{Image: a.o.Quorum.Image(), SuperUsers: s.SuperUsers, OpenUnruled: s.OpenUnruled}.Allow(q, decide)
 }
 
 // The operations that Kafka knows for a kind of resource. ClusterAction is not among them:
