@@ -1,7 +1,6 @@
 package node
 
 import (
-	"math"
 	"slices"
 
 	"holdfast/internal/cluster/meta"
@@ -14,37 +13,55 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// fillTransactions adds what the broker knows of transactions, and what is wrong with them. It looks at no partition
-// in a cluster that has never had a transaction.
-func fillTransactions(n *Node, image *meta.Image, v *admin.View) {
-	settings := n.broker.Settings().Transactions
-	t := &verdict.Transactions{MaxTimeoutMs: settings.MaxTimeout.Milliseconds()}
-	v.Transactions = t
+// checkTransactions says what is wrong with transactions. It lists only those in trouble, and a bounded number of them. It looks
+// at no partition in a cluster that has never had a transaction.
+func checkTransactions(n *Node, image *meta.Image) []admin.Check {
 	if image.FeatureLevel() < meta.LevelTransactions {
-		return
+		return nil
 	}
 	if image.TopicByName(kafka.TransactionsTopic) == nil {
-		if c := verdict.UnmadeTransactions(settings.ReplicationFactor, len(image.Hosts())); c.Reason != "" {
-			v.Checks = append(v.Checks, c)
+		if c := verdict.UnmadeTransactions(n.broker.Settings().Transactions.ReplicationFactor, len(image.Hosts())); c.Reason != "" {
+			return []admin.Check{c}
 		}
-		return
+		return nil
 	}
 	now := n.broker.Confirmer().Stamp()
-	r := n.transactions.Report(math.MaxInt)
+	r := n.transactions.Troubled(txn.Trouble{DecidedBefore: now - kafka.Timestamp(verdict.EndsLate.Milliseconds()),
+		InDoubt: verdict.TroubleMax, Late: verdict.TroubleMax})
+	return transactionsOf(n, &r, now, new(verdict.Sieve).Keeps).Checks()
+}
+
+// fillTransactions adds all that the broker knows of transactions.
+func fillTransactions(n *Node, image *meta.Image, v *admin.View) {
+	if image.FeatureLevel() < meta.LevelTransactions || image.TopicByName(kafka.TransactionsTopic) == nil {
+		v.Transactions = &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds()}
+		return
+	}
+	now, r := n.broker.Confirmer().Stamp(), n.transactions.Report()
 	v.Endings = admin.Endings{Committed: r.Committed, Aborted: r.Aborted - r.TimedOut, TimedOut: r.TimedOut}
-	t.Unloaded, t.Full, t.IDs = r.Unloaded, r.Full, r.IDs
-	for i := range r.Unfinished {
-		t.Unfinished = append(t.Unfinished, unfinished(&r.Unfinished[i], now))
-	}
-	for _, p := range n.broker.Partitions() {
-		addOfPartition(t, p, now)
-	}
+	t := transactionsOf(n, &r, now, func(*verdict.Transactions, *verdict.OpenTransaction) bool { return true })
 	for _, p := range n.coord.Pending() {
 		t.Pending = append(t.Pending, verdict.PendingOffset{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Offset: p.Offset,
 			Producer: p.Producer.ID, AgeMs: max(0, int64(now-p.Since))})
 	}
+	v.Transactions = t
+}
+
+// keeper chooses the open transactions that are listed.
+type keeper func(*verdict.Transactions, *verdict.OpenTransaction) bool
+
+// transactionsOf puts the report of the coordinators together with what the partitions say.
+func transactionsOf(n *Node, r *txncoord.Report, now kafka.Timestamp, keeps keeper) *verdict.Transactions {
+	t := &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds(),
+		Unloaded: r.Unloaded, Full: r.Full, IDs: r.IDs}
+	for i := range r.Unfinished {
+		t.Unfinished = append(t.Unfinished, unfinished(&r.Unfinished[i], now))
+	}
+	for _, p := range n.broker.Partitions() {
+		addOfPartition(t, p, now, n.transactions.Inspector(), keeps)
+	}
 	slices.Sort(t.Unwritable)
-	v.Checks = append(v.Checks, t.Checks()...)
+	return t
 }
 
 func unfinished(u *txncoord.Unfinished, now kafka.Timestamp) verdict.Transaction {
@@ -61,7 +78,7 @@ func unfinished(u *txncoord.Unfinished, now kafka.Timestamp) verdict.Transaction
 	return t
 }
 
-func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.Timestamp) {
+func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.Timestamp, inspector *txncoord.Inspector, keeps keeper) {
 	topic, index, of := p.Topic(), p.ID().Partition, partition.TransactionsOf(p)
 	if topic == kafka.TransactionsTopic && p.Offsets().Leading && p.Admits() != kafka.ErrNone {
 		t.Unwritable = append(t.Unwritable, index)
@@ -72,6 +89,9 @@ func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.T
 	for _, o := range of.Open() {
 		t.Open = append(t.Open, verdict.OpenTransaction{Topic: topic, Partition: index, ID: o.TransactionalID, Producer: o.Producer,
 			Epoch: o.Epoch, First: o.First, AgeMs: max(0, int64(now-o.Since)), Doubt: o.Doubt,
-			Weak: p.Config().Durability == config.DurabilityPageCache})
+			Weak: p.Config().Durability == config.DurabilityPageCache, Vouched: !inspector.Disowned(p.ID(), o.First)})
+		if last := len(t.Open) - 1; !keeps(t, &t.Open[last]) {
+			t.Open = t.Open[:last]
+		}
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// summary is a picture of the broker for the admin door, without its partitions and groups. What
-// it allocates does not depend on how many there are.
+// summary is a picture of the broker for the admin door, without its partitions, groups and transactions.
+// Its size does not depend on how many there are. Once there are transactions, it asks each partition for its open ones.
 func (n *Node) summary() admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
@@ -30,7 +30,7 @@ func (n *Node) summary() admin.View {
 	if c := verdict.OpenLosses(image); c.Damage {
 		v.Checks = append(v.Checks, c)
 	}
-	fillTransactions(n, image, &v)
+	v.Checks = append(v.Checks, checkTransactions(n, image)...)
 	d := n.quorum.Describe()
 	if d.Fork != "" {
 		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})
@@ -67,6 +67,7 @@ func (n *Node) view() admin.View {
 	}
 	n.fillRequests(&v)
 	n.fillGroups(&v)
+	fillTransactions(n, image, &v)
 	n.fillNetwork(&v)
 	n.fillStorage(&v)
 	n.fillCleaner(&v)

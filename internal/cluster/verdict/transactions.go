@@ -101,23 +101,48 @@ type OpenTransaction struct {
 	AgeMs     int64                `json:"age_ms"`          // at least; a replica that has restarted may not know when it began
 	Doubt     string               `json:"doubt,omitempty"` // why it is in doubt; empty: it is not
 	Weak      bool                 `json:"weak,omitempty"`  // the topic has durability=page-cache
+	// Vouched says that a coordinator will end it, or that the leader is about to ask whether one will.
+	Vouched bool `json:"vouched,omitempty"`
 }
 
 const (
 	// holdsLong is how long a transaction may hold readers back before it is named.
 	holdsLong = time.Minute
-	// endsLate is how long markers may take. An election of a leader takes a few seconds.
-	endsLate = 30 * time.Second
-	// timeoutSlack is how long a transaction may outlive the longest timeout: a new coordinator gives it five more minutes.
-	timeoutSlack = 6 * time.Minute
+	// EndsLate is how long markers may take. An election of a leader takes a few seconds.
+	EndsLate = 30 * time.Second
+	// timeoutSlack is how long a transaction may outlive the longest timeout although no coordinator vouches for it.
+	timeoutSlack = time.Minute
+	// TroubleMax is how many transactions of each kind of trouble Checks need.
+	TroubleMax = 1000
 )
 
 // IsStuck reports whether it is decided, and its markers are late.
-func (t *Transaction) IsStuck() bool { return !t.InDoubt && t.EndingMs > endsLate.Milliseconds() }
+func (t *Transaction) IsStuck() bool { return !t.InDoubt && t.EndingMs > EndsLate.Milliseconds() }
 
-// IsOverdue reports whether a transaction is older than any timeout explains.
+// IsOverdue reports whether a transaction is older than any timeout explains. A coordinator that vouches for it may
+// have given it its whole timeout again, any number of times.
 func (t *Transactions) IsOverdue(o *OpenTransaction) bool {
-	return o.Doubt == "" && o.AgeMs > t.MaxTimeoutMs+timeoutSlack.Milliseconds()
+	return o.Doubt == "" && !o.Vouched && o.AgeMs > t.MaxTimeoutMs+timeoutSlack.Milliseconds()
+}
+
+// Sieve keeps the open transactions that Checks speak of, TroubleMax of each kind.
+type Sieve struct{ doubted, overdue, long int }
+
+// Keeps reports whether o is to be added to t.
+func (s *Sieve) Keeps(t *Transactions, o *OpenTransaction) bool {
+	var count *int
+	switch {
+	case o.Doubt != "":
+		count = &s.doubted
+	case t.IsOverdue(o):
+		count = &s.overdue
+	case o.AgeMs > holdsLong.Milliseconds():
+		count = &s.long
+	default:
+		return false
+	}
+	*count++
+	return *count <= TroubleMax
 }
 
 // TransactionCounts are the numbers of Transactions that need somebody, or may.
@@ -232,7 +257,10 @@ func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, mo
 			}
 		}
 	}
-	if count > 1 {
+	switch {
+	case count >= TroubleMax:
+		more = fmt.Sprintf(" (and at least %d more: `holdfast txn list`)", count-1)
+	case count > 1:
 		more = fmt.Sprintf(" (and %d more: `holdfast txn list`)", count-1)
 	}
 	return first, more

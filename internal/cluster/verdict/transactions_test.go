@@ -25,6 +25,8 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 		"long": {verdict.Transactions{Open: open("my id", 3*minute, "")}, false,
 			"orders, partition 2 at offset 40 for 3m0s. Its producer or its timeout ends it, or `holdfast txn abort 'my id'`"},
 		"overdue": {verdict.Transactions{Open: open("a", 22*minute, "")}, true, "longer than any timeout: `holdfast txn describe a`"},
+		"old, with a renewed timeout": {verdict.Transactions{Open: []verdict.OpenTransaction{{ID: "a", AgeMs: 50 * minute, Vouched: true}}},
+			false, "Its producer or its timeout ends it"},
 		"in doubt, however young": {verdict.Transactions{Open: open("", 0, "no coordinator knows it")}, true,
 			"`holdfast txn describe --producer-id 7`, then `holdfast txn resolve`"},
 		"an id that would forge a line": {verdict.Transactions{Open: open("a\nhealthy", 0, "x")}, true, "the transaction of producer 7"},
@@ -45,5 +47,21 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 		if h.Well() == c.problem || !strings.Contains(said, c.says) || len(h.Reasons) != min(1, len(c.says)) {
 			t.Errorf("%s: well is %v, with %q", name, h.Well(), said)
 		}
+	}
+}
+
+// No flood of one kind hides another.
+func TestSieve_BoundsEachKind(t *testing.T) {
+	all, sieve := verdict.Transactions{MaxTimeoutMs: 900_000}, verdict.Sieve{}
+	for _, o := range []verdict.OpenTransaction{{AgeMs: 1000}, {AgeMs: 120_000}, {AgeMs: 9_000_000}, {Doubt: "lost"}} {
+		for range verdict.TroubleMax + 1 {
+			if sieve.Keeps(&all, &o) {
+				all.Open = append(all.Open, o)
+			}
+		}
+	}
+	checks := all.Checks()
+	if len(all.Open) != 3*verdict.TroubleMax || len(checks) != 3 || !strings.Contains(checks[0].Reason, "and at least 999 more") {
+		t.Errorf("%d are kept: %+v", len(all.Open), checks)
 	}
 }

@@ -386,3 +386,38 @@ func TestErrors_DependOnTheVersion(t *testing.T) {
 		}
 	}
 }
+
+// What health asks for costs nothing for transactions that are well, and has a bound for each kind of the others.
+func TestTroubled_IsBounded(t *testing.T) {
+	d := newDesk(t)
+	for _, id := range []string{"doubt 1", "doubt 2", "doubt 3", "lost"} {
+		d.verify(id, d.start(id), true, part(0))
+	}
+	d.giveUpLast()
+	d.load()
+	for _, id := range []string{"open", "late 1", "late 2", "late 3"} {
+		p := d.start(id)
+		d.verify(id, p, true, part(0))
+		if id != "open" {
+			d.end(5, id, p, true)
+		}
+	}
+	decided := d.m.Describe("late 1").Value.Updated
+	for _, c := range []struct {
+		before             kafka.Timestamp
+		most, doubts, late int
+	}{{decided, 9, 3, 0}, {decided + 1, 9, 3, 3}, {decided + 1, 2, 2, 2}} {
+		s, doubts := d.m.Troubled(&Trouble{DecidedBefore: c.before, InDoubt: c.most, Late: c.most}), 0
+		for _, x := range s.Unfinished {
+			if x.InDoubt {
+				doubts++
+			}
+		}
+		if doubts != c.doubts || len(s.Unfinished) != c.doubts+c.late || s.Open != 4 || s.Ending != 3 {
+			t.Errorf("%+v: %+v", c, s)
+		}
+	}
+	if n := testing.AllocsPerRun(1, func() { d.m.Troubled(&Trouble{}) }); n > 1 {
+		t.Errorf("%v allocations to list nothing", n)
+	}
+}

@@ -181,7 +181,30 @@ type Summary struct {
 }
 
 // Summary counts. Its work does not grow with the number of idle ids.
-func (m *Machine) Summary() Summary {
+func (m *Machine) Summary() Summary { return m.summarize(func(*entry) bool { return true }) }
+
+// Trouble selects transactions that are in doubt, or whose markers are late.
+type Trouble struct {
+	DecidedBefore kafka.Timestamp // by the wall clock: markers are late
+	InDoubt, Late int             // how many more of each kind are wanted
+}
+
+// Troubled is a Summary that lists only what t selects, and takes that off its numbers.
+func (m *Machine) Troubled(t *Trouble) Summary {
+	return m.summarize(func(e *entry) bool {
+		switch {
+		case e.trust == inDoubt:
+			t.InDoubt--
+			return t.InDoubt >= 0
+		case e.state.Ending() && e.updated < t.DecidedBefore:
+			t.Late--
+			return t.Late >= 0
+		}
+		return false
+	})
+}
+
+func (m *Machine) summarize(listed func(*entry) bool) Summary {
 	wall := m.moment.Wall
 	s := Summary{IDs: len(m.entries), Bytes: m.weight, MaxBytes: m.settings.MaxBytes}
 	for e := range m.busy {
@@ -191,7 +214,9 @@ func (m *Machine) Summary() Summary {
 			s.Ending++
 		}
 		s.Oldest = max(s.Oldest, time.Duration(wall-e.began)*time.Millisecond)
-		s.Unfinished = append(s.Unfinished, e.describe())
+		if listed(e) {
+			s.Unfinished = append(s.Unfinished, e.describe())
+		}
 	}
 	slices.SortFunc(s.Unfinished, byName)
 	return s

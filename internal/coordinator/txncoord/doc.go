@@ -15,7 +15,7 @@
 //
 // # Locks
 //
-// sender.mu guards the outbox. It is a leaf, and is never held across a wait.
+// sender.mu guards the outbox, and Inspector.mu what it has seen. Both are leaves, and are never held across a wait.
 //
 // Deviations from Apache Kafka:
 //   - The transactional ids of a cluster take at most 512 MiB, in equal shares of the partitions of __transaction_state.

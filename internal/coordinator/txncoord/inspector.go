@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -19,6 +20,8 @@ const (
 	inspectEvery = 15 * time.Second
 	// inspectAfter is how long one is open before the coordinators are asked about it.
 	inspectAfter = time.Minute
+	// vouchedFor is how long the word of a coordinator counts that it will end one. It outlasts inspectAfter and a fail-over.
+	vouchedFor = 2 * time.Minute
 	// questionsMax is how many transactions one request asks about.
 	questionsMax = 500
 )
@@ -32,8 +35,33 @@ const (
 // Inspector finds the transactions in this broker's partitions that nobody would end, and ends transactions for operators.
 type Inspector struct {
 	c *Coordinator
-	// seen is when each open transaction was first seen. A batch's own time is the client's word. It is inspect's.
-	seen map[place]time.Time
+
+	mu struct {
+		sync.Mutex
+		seen map[place]sighting // only inspect changes it
+	}
+}
+
+// sighting is what the inspector knows of an open transaction.
+type sighting struct {
+	since   time.Time // when it was first seen; a batch's own time is the client's word
+	vouched time.Time // when a coordinator last said that it will end it; until then, since
+}
+
+// Disowned reports whether coordinators have been asked about an open transaction, and for some time none has said that it
+// will end it. Its age says nothing about that: each load of its coordinator gives it the whole timeout again.
+func (in *Inspector) Disowned(id kafka.TopicIDPartition, first kafka.Offset) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	s, known := in.mu.seen[place{id, first}]
+	return known && in.c.o.Clock.Since(s.vouched) > vouchedFor
+}
+
+func (in *Inspector) vouch(t *open) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	at := place{t.partition.ID(), t.First}
+	in.mu.seen[at] = sighting{since: in.mu.seen[at].since, vouched: in.c.o.Clock.Now()}
 }
 
 // place names a transaction in a partition.
@@ -65,6 +93,9 @@ func (in *Inspector) inspect(ctx context.Context) {
 			return // nothing is decided by old metadata; the next look asks again
 		}
 		for i := range some {
+			if inquiry.Answer(i).Finding == delivery.Pending {
+				in.vouch(&some[i])
+			}
 			weak := some[i].partition.Config().Durability == config.DurabilityPageCache && !hasLostDecisions(image)
 			in.move(ctx, &some[i], inquiry.Move(i, weak), inquiry.Answer(i))
 		}
@@ -76,21 +107,24 @@ func (in *Inspector) suspects() (list []open) {
 	if o.Image().TopicByName(kafka.TransactionsTopic) == nil {
 		return nil // there has never been a transaction
 	}
-	before, now := in.seen, o.Clock.Now()
-	in.seen = make(map[place]time.Time, len(before))
+	before, now := in.mu.seen, o.Clock.Now()
+	seen := make(map[place]sighting, len(before))
 	for _, p := range o.Broker.Partitions() {
 		for _, t := range partition.TransactionsOf(p).Open() {
 			at := place{p.ID(), t.First}
-			since, known := before[at]
+			s, known := before[at]
 			if !known {
-				since = now
+				s = sighting{since: now, vouched: now}
 			}
-			in.seen[at] = since
-			if t.Doubt != "" || o.Clock.Since(since) >= inspectAfter {
+			seen[at] = s
+			if t.Doubt != "" || o.Clock.Since(s.since) >= inspectAfter {
 				list = append(list, open{t, p})
 			}
 		}
 	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.mu.seen = seen
 	return list
 }
 

@@ -32,20 +32,26 @@ type Unfinished struct {
 	Refusals map[kafka.TopicPartition]kafka.ErrorCode
 }
 
-// Report tells how things are, with at most so many unfinished transactions. Its work does not grow with the idle ids.
-func (c *Coordinator) Report(most int) Report {
+// Report tells how things are, with every unfinished transaction. Its work does not grow with the idle ids.
+func (c *Coordinator) Report() Report { return c.report((*txn.Machine).Summary) }
+
+// Troubled is a Report that lists, and counts as InDoubt, only the transactions that t selects.
+func (c *Coordinator) Troubled(t txn.Trouble) Report {
+	return c.report(func(m *txn.Machine) txn.Summary { return m.Troubled(&t) })
+}
+
+func (c *Coordinator) report(of func(*txn.Machine) txn.Summary) Report {
 	r := Report{Unloaded: c.host.Unloaded(c.o.Self),
 		Committed: c.ended.committed.Load(), Aborted: c.ended.aborted.Load(), TimedOut: c.ended.timedOut.Load()}
 	for _, s := range c.host.Shards() {
 		var summary txn.Summary
-		if s.Look(func(m *txn.Machine) { summary = m.Summary() }) {
+		if s.Look(func(m *txn.Machine) { summary = of(m) }) {
 			r.add(s.Index(), &summary)
 		}
 	}
 	slices.SortFunc(r.Unfinished, func(a, b Unfinished) int {
 		return cmp.Or(cmp.Compare(rank(&a), rank(&b)), cmp.Compare(a.Began, b.Began), cmp.Compare(a.TransactionalID, b.TransactionalID))
 	})
-	r.Unfinished = r.Unfinished[:min(len(r.Unfinished), most)]
 	c.sender.explain(&r)
 	return r
 }

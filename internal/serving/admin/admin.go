@@ -109,7 +109,7 @@ func reportRoutes(look, summary func() View) *http.ServeMux {
 	mux.HandleFunc("GET /v1/weak-acks", weakAckStatus(look))
 	mux.HandleFunc("GET /v1/access", accessStatus(summary))
 	mux.HandleFunc("GET "+LossesRoute, lossLedger(summary))
-	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(summary))
+	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(look))
 	return mux
 }
 
