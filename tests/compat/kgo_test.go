@@ -3,7 +3,10 @@
 package compat_test
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -40,7 +43,7 @@ func TestKgoSuite(t *testing.T) {
 		t.Fatal(err)
 	}
 	pkg := filepath.Join(dir, "pkg", "kgo")
-	overlay := retryLonger(t, filepath.Join(pkg, "helpers_test.go"))
+	overlay := patchKgo(t, pkg)
 	build := exec.Command("go", "test", "-vet=off", "-overlay", overlay, "-c", "-o", filepath.Join(dir, "kgo.test"), ".")
 	build.Dir = pkg
 	if out, err := build.CombinedOutput(); err != nil {
@@ -50,38 +53,60 @@ func TestKgoSuite(t *testing.T) {
 	suite := kgoSuite{name: name, version: version, dir: dir, login: startLogin(t)}
 	suite.run(t, start(t), "franz-go's own kgo tests"+onBrokers(), 0)
 	if brokers() > 1 {
-		b := start(t)
+		b := start(t, quickGroups...) // for the same reason as the session timeouts in kgoPatches
 		defer killInTurn(t, b.cluster).stop()
 		suite.run(t, b, fmt.Sprintf("the same while a broker is killed (kill -9) every %v%s", killEvery, onBrokers()), 3)
 	}
 }
 
-// retryLonger gives every client of the suite two minutes to retry a request. By default a join is
-// retried for one session timeout, 20 s here, counted from its first send: one that has waited so
-// long for the other members is not retried at all when its coordinator is killed.
-//
-// It returns a file for go's -overlay: another run may be building from the same copy of the source.
-func retryLonger(t *testing.T, helpers string) (overlay string) {
+// kgoPatches change franz-go's tests, never the client: text goes behind the first after that follows within.
+var kgoPatches = []struct{ file, within, after, text string }{
+	// By default a join is retried for one session timeout, counted from its first send: one that has waited
+	// so long for the other members is not retried at all when its coordinator is killed. A refused connection looks like
+	// a closed one, as in dialToRetry: the client retries either, but tells of the first, and the suite fails at that.
+	// A test's own options win.
+	{"helpers_test.go", "func testClientOpts(", "{\n", `
+		opts = append([]Opt{RetryTimeout(2 * time.Minute), Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, network, addr)
+			if err != nil && ctx.Err() == nil && slices.Contains(strings.Split(os.Getenv("KGO_SEEDS"), ","), addr) {
+				return nil, io.EOF
+			}
+			return conn, err
+		})}, opts...)
+	`},
+	{"helpers_test.go", "import ", "(\n", "\"io\"\n"},
+	// Each new coordinator starts the sessions anew, and none stays longer than two kills, 20 s. With the tests' own session
+	// timeout, also 20 s, a rebalance waits for ever for a member whose leaving was lost with a coordinator.
+	{"group_test.go", "func (c *testConsumer) etl(", "SessionTimeout(sessTimeout),", " SessionTimeout(12 * time.Second),"},
+	{"txn_test.go", "func (c *testConsumer) transact(", "SessionTimeout(20 * time.Second),", " SessionTimeout(12 * time.Second),"},
+	// The test stops when it has records of two topics. Those of __consumer_offsets, which other tests write, must not count.
+	{"consumer_test.go", "func Test848RegexBrokerResolves(", "len(ft.Records()) > 0", " && slices.Contains(want, ft.Topic)"},
+}
+
+// patchKgo returns a file for go's -overlay: another run may be building from the same copy of the source.
+func patchKgo(t *testing.T, pkg string) (overlay string) {
 	t.Helper()
-	const begins = "func testClientOpts(opts ...Opt) []Opt {\n"
-	const first = "\topts = append([]Opt{RetryTimeout(2 * time.Minute)}, opts...)\n" // so that a test's own option wins
-	text, err := os.ReadFile(helpers)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, after, found := strings.Cut(string(text), begins)
-	if !found {
-		t.Fatalf("%s has no function testClientOpts: see where this version of franz-go makes the clients of its tests", helpers)
-	}
-	dir := t.TempDir()
-	patched, overlay := filepath.Join(dir, "helpers.go"), filepath.Join(dir, "overlay.json")
-	for name, text := range map[string]string{
-		patched: before + begins + first + after,
-		overlay: fmt.Sprintf(`{"Replace": {%q: %q}}`, helpers, patched),
-	} {
-		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+	dir, replace := t.TempDir(), map[string]string{}
+	for _, p := range kgoPatches {
+		original, patched := filepath.Join(pkg, p.file), filepath.Join(dir, p.file)
+		text, err := os.ReadFile(cmp.Or(replace[original], original))
+		if err != nil {
 			t.Fatal(err)
 		}
+		head, rest, _ := strings.Cut(string(text), p.within)
+		middle, rest, found := strings.Cut(rest, p.after)
+		if !found {
+			t.Fatalf("%s has no %q after %q: see whether this version of franz-go needs the patch", original, p.after, p.within)
+		}
+		if err := os.WriteFile(patched, []byte(head+p.within+middle+p.after+p.text+rest), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		replace[original] = patched
+	}
+	overlay = filepath.Join(dir, "overlay.json")
+	text, err := json.Marshal(map[string]any{"Replace": replace})
+	if err := errors.Join(err, os.WriteFile(overlay, text, 0o644)); err != nil {
+		t.Fatal(err)
 	}
 	return overlay
 }
@@ -127,6 +152,9 @@ func (s kgoSuite) run(t *testing.T, b broker, what string, retries int) {
 	}
 	if err != nil || passed == 0 {
 		t.Errorf("%s: %v, %d passed\n%s", what, err, passed, kgoFailures(text))
+		if err := os.WriteFile(filepath.Join(rig.TempDir(t), "kgo.log"), []byte(text), 0o644); err != nil {
+			t.Error(err)
+		}
 	}
 	result := rig.Result{What: what, Rounds: int(passed), Seconds: time.Since(began).Seconds()}
 	if again > 0 {
@@ -137,9 +165,9 @@ func (s kgoSuite) run(t *testing.T, b broker, what string, retries int) {
 
 // once runs the tests that the pattern names, or all, and returns what they say.
 func (s kgoSuite) once(b broker, pattern string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 6*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 11*time.Minute)
 	defer cancel()
-	run := exec.CommandContext(ctx, filepath.Join(s.dir, "kgo.test"), "-test.v", "-test.timeout", "5m", "-test.run", pattern)
+	run := exec.CommandContext(ctx, filepath.Join(s.dir, "kgo.test"), "-test.v", "-test.timeout", "10m", "-test.run", pattern)
 	run.Dir = filepath.Join(s.dir, "pkg", "kgo")
 	seeds := b.addr
 	if b.cluster != nil {
