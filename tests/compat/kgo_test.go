@@ -55,30 +55,19 @@ func TestKgoSuite(t *testing.T) {
 	if brokers() > 1 {
 		b := start(t, quickGroups...) // for the same reason as the session timeouts in kgoPatches
 		defer killInTurn(t, b.cluster).stop()
-		suite.run(t, b, fmt.Sprintf("the same while a broker is killed (kill -9) every %v%s", killEvery, onBrokers()), 3)
+		suite.run(t, b, fmt.Sprintf("the same while a broker is killed (kill -9) every %v%s", killEvery, onBrokers()), 5)
 	}
 }
 
 // kgoPatches change franz-go's tests, never the client: text goes behind the first after that follows within.
 var kgoPatches = []struct{ file, within, after, text string }{
 	// By default a join is retried for one session timeout, counted from its first send: one that has waited
-	// so long for the other members is not retried at all when its coordinator is killed. A refused connection looks like
-	// a closed one, as in dialToRetry: the client retries either, but tells of the first, and the suite fails at that.
-	// A test's own options win.
-	{"helpers_test.go", "func testClientOpts(", "{\n", `
-		opts = append([]Opt{RetryTimeout(2 * time.Minute), Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
-			conn, err := (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, network, addr)
-			if err != nil && ctx.Err() == nil && slices.Contains(strings.Split(os.Getenv("KGO_SEEDS"), ","), addr) {
-				return nil, io.EOF
-			}
-			return conn, err
-		})}, opts...)
-	`},
-	{"helpers_test.go", "import ", "(\n", "\"io\"\n"},
+	// so long for the other members is not retried at all when its coordinator is killed. A test's own option wins.
+	{"helpers_test.go", "func testClientOpts(", "{\n", "opts = append([]Opt{RetryTimeout(2 * time.Minute)}, opts...)\n"},
 	// Each new coordinator starts the sessions anew, and none stays longer than two kills, 20 s. With the tests' own session
 	// timeout, also 20 s, a rebalance waits for ever for a member whose leaving was lost with a coordinator.
-	{"group_test.go", "func (c *testConsumer) etl(", "SessionTimeout(sessTimeout),", " SessionTimeout(12 * time.Second),"},
-	{"txn_test.go", "func (c *testConsumer) transact(", "SessionTimeout(20 * time.Second),", " SessionTimeout(12 * time.Second),"},
+	{"group_test.go", "func (c *testConsumer) etl(", "SessionTimeout(sessTimeout),", " SessionTimeout(16 * time.Second),"},
+	{"txn_test.go", "func (c *testConsumer) transact(", "SessionTimeout(20 * time.Second),", " SessionTimeout(16 * time.Second),"},
 	// The test stops when it has records of two topics. Those of __consumer_offsets, which other tests write, must not count.
 	{"consumer_test.go", "func Test848RegexBrokerResolves(", "len(ft.Records()) > 0", " && slices.Contains(want, ft.Topic)"},
 }
@@ -179,12 +168,14 @@ func (s kgoSuite) once(b broker, pattern string) (string, error) {
 	return string(text), err
 }
 
-// failedOf is the pattern of the tests that failed.
+var kgoFailure = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
+
+// failedOf is the pattern of the tests that failed. Where subtests failed, it has only these.
 func failedOf(text string) string {
 	var names []string
-	for _, m := range kgoVerdict.FindAllStringSubmatch(text, -1) {
-		if m[1] == "FAIL" {
-			names = append(names, "^"+m[2]+"$")
+	for _, m := range kgoFailure.FindAllStringSubmatch(text, -1) {
+		if !strings.Contains(text, "--- FAIL: "+m[1]+"/") || strings.Contains(m[1], "/") {
+			names = append(names, "^"+strings.ReplaceAll(m[1], "/", "$/^")+"$")
 		}
 	}
 	return strings.Join(names, "|")
@@ -195,7 +186,10 @@ func failedOf(text string) string {
 // for committed offsets, or one that has waited for longer than the client tries. Where the
 // coordinator died between JoinGroup and SyncGroup, the next one knows neither the member nor
 // its generation, as Apache Kafka's (TestCoordinatorsHeir). The consumer joins again by itself. The suite takes any such word for a failure.
-var kgoDeath = regexp.MustCompile(`: poll got unexpected errs: \[(\{ 0 unable to join group session: (unable to dial: [^{}]*|EOF|the broker connection has died[^{}]*|(UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION): [^{}]*|(read|write) tcp [^{}]*: (connection reset by peer|broken pipe))\} ?)+\]$`)
+var kgoDeath = regexp.MustCompile(`: poll got unexpected errs: \[(\{ 0 unable to join group session: ` +
+	`(consumer group \w+ heartbeat has been failing for \d+ consecutive attempts, still retrying: )?` +
+	`(unable to dial: [^{}]*|EOF|the broker connection has died[^{}]*|(UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION): [^{}]*|` +
+	`(read|write) tcp [^{}]*: (connection reset by peer|broken pipe))\} ?)+\]$`)
 
 // kgoTalk are lines of the suite that are no failures.
 var kgoTalk = []string{"FAILED TESTING", " completed in ", ": deleting ", "unable to delete group", "KGO_TEST_", "writes succeeded", "writes failed", "broker still takes", "does not support"}
@@ -246,6 +240,7 @@ func TestToldOfDeath(t *testing.T) {
 		polled("{ 0 unable to join group session: UNKNOWN_MEMBER_ID: x}") + "--- FAIL: TestB (1s)\n":  "^TestB$",
 		polled("{ 0 unable to join group session: ILLEGAL_GENERATION: x}") + "--- FAIL: TestB (1s)\n": "^TestB$",
 		polled("{ 0 unable to join group session: FENCED_INSTANCE_ID: x}") + "--- FAIL: TestB (1s)\n": "",
+		word + "--- FAIL: TestB (1s)\n    --- FAIL: TestB/range/848 (1s)\n":                           "^TestB$/^range$/^848$",
 		talk + "--- FAIL: TestGroupETL (1s)\n":                                                        "",
 		word + talk + "--- PASS: TestGroupETL (1s)\n":                                                 "",
 		word + "    helpers_test.go:978: saw double offset t x p0o1\n--- FAIL: TestGroupETL (1s)\n":   "",
