@@ -89,7 +89,7 @@ var toolRuns = []toolRun{
 	{name: "log-dirs", args: "org.apache.kafka.tools.LogDirsCommand --bootstrap-server $B --describe --topic-list t", unordered: true},
 	{name: "features describe",
 		args:    "org.apache.kafka.tools.FeatureCommand --bootstrap-server $B describe",
-		differs: "Feature: holdfast.version",
+		differs: "Feature: group.version",
 		reason: "Holdfast has features of its own: its format level, and metadata.version 4.0 as far as clients need it; no " +
 			"share groups or streams groups"},
 	{name: "metadata-quorum status", args: "org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server $B describe --status", differs: `CurrentVoters: [{"id": 1, "directoryId": "ID", "endpoints": ["PLAINTEXT://BROKER"]}`, reason: "the voter has a directory id, and one listener serves as controller and broker"},
