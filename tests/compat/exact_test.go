@@ -24,6 +24,7 @@ type exactApp struct {
 	pin string // finds its version in the first file of its dependencies
 	// givesUp is what it prints before it ends because a broker has died. It is started again then; any other end is a failure.
 	givesUp string
+	caveat  string // what its users have to know, for the table
 	resumes string // what it prints when it is started again
 }
 
@@ -32,9 +33,11 @@ var exactApps = []exactApp{
 	{app: app{client: goClient("sarama", "saramacopier", false)}, pin: `IBM/sarama v(\S+)`},
 	{app: copierOf("confluent-kafka (Python)", "venv/bin/python", "copier.py"), pin: `==(\S+)`},
 	{app: copierOf("kafka-python", "venv/bin/python", "copier.py"), pin: `==(\S+)`,
-		givesUp: `exception when trying to find a node to send a transactional request to`},
+		givesUp: `exception when trying to find a node to send a transactional request to`,
+		caveat:  "the client waits for ever when its coordinator refuses a connection, so the program has to end itself"},
 	{app: copierOf("kafkajs", "node", "copier.js"), pin: `"kafkajs": "([^"]+)`,
-		givesUp: `(?m)^KafkaJS(Connection|BrokerNotFound|ProtocolError: .*coordinator)`},
+		givesUp: `(?m)^KafkaJS(Connection|BrokerNotFound|ProtocolError: .*coordinator)`,
+		caveat:  "send to one partition a call, because it can drop records when it retries a call for several"},
 	{app: messageCopier(), pin: `<kafka>([0-9.]+)`},
 	{app: app{client: javaApp("Kafka Streams", "ExactStreams")}, pin: `<kafka>([0-9.]+)`},
 	{app: app{client: javaApp("Spring Kafka", "ExactSpring")}, pin: `spring-kafka</artifactId><version>([0-9.]+)`},
@@ -73,7 +76,11 @@ func TestExactlyOnce(t *testing.T) {
 				t.Parallel()
 				p := install(t, a.client)
 				b := bench{client: a.client, version: pinned(filepath.Join(p.dir, a.deps[0]), a.pin)}
-				b.feature(t, "transactions copy exactly once", func(t *testing.T) error { return a.copies(t, p) })
+				const feature = "transactions copy exactly once"
+				b.feature(t, feature, func(t *testing.T) error { return a.copies(t, p) })
+				if a.caveat != "" && !t.Failed() {
+					report(t, a.name, b.version, feature, "passed", a.caveat)
+				}
 			})
 		}
 	}

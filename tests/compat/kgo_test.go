@@ -192,7 +192,8 @@ var kgoDeath = regexp.MustCompile(`: poll got unexpected errs: \[(\{ 0 unable to
 	`(read|write) tcp [^{}]*: (connection reset by peer|broken pipe))\} ?)+\]$`)
 
 // kgoTalk are lines of the suite that are no failures.
-var kgoTalk = []string{"FAILED TESTING", " completed in ", ": deleting ", "unable to delete group", "KGO_TEST_", "writes succeeded", "writes failed", "broker still takes", "does not support"}
+var kgoTalk = []string{"FAILED TESTING", " completed in ", ": deleting ", "unable to delete group", "unable to delete topic",
+	"KGO_TEST_", "writes succeeded", "writes failed", "broker still takes", "does not support", "got expected error"}
 
 // toldOfDeath reports whether tests failed, and for nothing but kgoDeath.
 func toldOfDeath(text string) bool {
