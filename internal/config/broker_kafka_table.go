@@ -144,7 +144,7 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"share.fetch.purgatory.purge.interval.requests", Int, "1000", "fetch purgatory purge interval requests of share groups", notGroups},
 	{"socket.connection.setup.timeout.max.ms", Long, "30000", "connection setup timeout max ms of connections between brokers", notReplicated},
 	{"socket.connection.setup.timeout.ms", Long, "10000", "connection setup timeout ms of connections between brokers", notReplicated},
-	{"transaction.remove.expired.transaction.cleanup.interval.ms", Int, "3600000", "remove expired transaction cleanup interval ms of transactions", noTuning},
+	{"transaction.remove.expired.transaction.cleanup.interval.ms", Int, "3600000", "how often idle transactional ids go", noTuning},
 	{"transaction.state.log.load.buffer.size", Int, "5242880", "state log load buffer size of transactions", noTuning},
 	{"transaction.two.phase.commit.enable", Bool, "false", "two phase commit enable of transactions", "two-phase commit is not supported"},
 })

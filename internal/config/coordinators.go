@@ -29,7 +29,7 @@ type ConsumerGroups struct {
 
 var coordinatorsTable = []Key{
 	{Name: "transaction.state.log.num.partitions", Type: Int, Default: "50", Importance: High,
-		Doc: "The partitions of the internal topic of transactions, 1,000 at most. It applies when the first transaction creates the topic."},
+		Doc: "The partitions of the internal topic of transactions, 1,000 at most. It applies when the topic is created."},
 	{Name: "transaction.state.log.replication.factor", Type: Short, Derived: "as the internal topic of consumer groups", Importance: High,
 		Doc: "The replication factor of the internal topic of transactions. It never has fewer replicas than that of consumer groups."},
 	{Name: "transaction.state.log.segment.bytes", Type: Int, Default: "104857600", Importance: High,

@@ -309,7 +309,9 @@ func TestTransaction_ASequenceGoesOnWhereOnlyAMarkerIsLeft(t *testing.T) {
 	a.produceIn(txnOf(1), 0, "one")
 	a.end(txnOf(1), true)
 	a.flush()
-	a.DeleteRecords(1)
+	if _, code := a.DeleteRecords(1); code != kafka.ErrNone {
+		t.Fatal(code)
+	}
 	c.catchUp(b)
 	c.elect(b, b)
 	next := b.request(b.claim(txnOf(2)), 1, "two")

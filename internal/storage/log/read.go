@@ -29,9 +29,8 @@ type reading struct {
 	l    *Log
 	s    *Segment
 	from kafka.Offset
-	// The batches that may be read end at or below bound and at or below limit.
+	// The batches that may be read end at or below bound.
 	bound         kafka.Offset
-	limit         int64
 	size, skip    int64        // of the segment
 	end           kafka.Offset // of the segment
 	index         []logfile.IndexEntry

@@ -53,7 +53,8 @@ func (t *transactionsCheck) finish(s *segmentCheck, whole bool) {
 	case t.unread != nil:
 		add(s.severity(), t.unread)
 	case t.differs:
-		add(Fault, fmt.Errorf("lists other transactions than the batches have; delete it, and the broker rebuilds it: %w", logfile.ErrContent))
+		add(Fault, fmt.Errorf("lists other transactions than the batches have; delete it, and the broker rebuilds it: %w",
+			logfile.ErrContent))
 	case t.covered.Key != s.id.Key || t.covered.Base != s.Base || whole && !t.compared || s.side != nil && t.covered.Size != s.size:
 		add(s.severity(), fmt.Errorf("covers [%d, %d) in %d bytes, the segment has [%d, %d) in %d: %w",
 			t.covered.Base, t.covered.End, t.covered.Size, s.Base, s.known.end, s.size, logfile.ErrContent))

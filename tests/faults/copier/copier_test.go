@@ -72,7 +72,8 @@ func TestCopierCopiesOnce(t *testing.T) {
 	}
 	first, second := network.Ends[copier.Version1].Load(), network.Ends[copier.Version2].Load()
 	if first == 0 || second == 0 || network.Delayed.Load() == 0 {
-		t.Errorf("%d ends of version 1, %d of version 2 and %d late requests: some of each are needed", first, second, network.Delayed.Load())
+		t.Errorf("%d ends of version 1, %d of version 2 and %d late requests: some of each are needed",
+			first, second, network.Delayed.Load())
 	}
 	rig.Record(t, rig.Result{What: "copiers under kills, pauses, cut links, power cuts and late requests", Seed: seed, Rounds: rounds,
 		Lost: int64(len(found[copier.Lost])), Duplicated: int64(len(found[copier.Doubled])),
