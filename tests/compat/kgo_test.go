@@ -68,6 +68,8 @@ var kgoPatches = []struct{ file, within, after, text string }{
 	// timeout, also 20 s, a rebalance waits for ever for a member whose leaving was lost with a coordinator.
 	{"group_test.go", "func (c *testConsumer) etl(", "SessionTimeout(sessTimeout),", " SessionTimeout(16 * time.Second),"},
 	{"txn_test.go", "func (c *testConsumer) transact(", "SessionTimeout(20 * time.Second),", " SessionTimeout(16 * time.Second),"},
+	// Each of the twelve subtests of the chains takes a place here, and gives it back only if the pattern lets it run.
+	{"helpers_test.go", "var etlSem ", "chan struct{}, 4", ` + 12*min(1, strings.Count(strings.Join(os.Args, " "), "$/^"))`},
 	// The test stops when it has records of two topics. Those of __consumer_offsets, which other tests write, must not count.
 	{"consumer_test.go", "func Test848RegexBrokerResolves(", "len(ft.Records()) > 0", " && slices.Contains(want, ft.Topic)"},
 }
