@@ -28,7 +28,7 @@ func kafkaLog(t *testing.T, name string) []logged {
 			t.Fatal(err)
 		}
 		err = record.Iterate(batch, 0, func(r record.Record) error {
-			all = append(all, logged{Record{r.Key, r.Value}, 0, r.Timestamp})
+			all = append(all, logged{Record{Key: r.Key, Value: r.Value}, 0, r.Timestamp})
 			return nil
 		})
 		if err != nil {

@@ -16,7 +16,7 @@ func (d *desk) giveUpLast() {
 func TestGap_ALostCommitIsNotAborted(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")
-	d.verify("a", p, true, part(0), part(1))
+	d.must(d.verify("a", p, true, part(0), part(1)))
 	d.want("commit", second(d.end(5, "a", p, true)), ok)
 	d.giveUpLast()
 	d.load()
@@ -31,8 +31,8 @@ func TestGap_ALostCommitIsNotAborted(t *testing.T) {
 func TestGap_AMarkerOfVersion1IsNotRepeated(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")
-	d.add("a", p, part(0))
-	d.end(3, "a", p, true)
+	d.must(d.add("a", p, part(0)))
+	d.must(second(d.end(3, "a", p, true)))
 	d.deliver()
 	d.want("the next transaction", d.add("a", p, part(0)), ok)
 	d.giveUpLast()

@@ -191,6 +191,12 @@ func (d *desk) want(what string, got, want kafka.ErrorCode) {
 	}
 }
 
+// must is for a step that only prepares a test.
+func (d *desk) must(code kafka.ErrorCode) {
+	d.t.Helper()
+	d.want("a step that prepares the test", code, kafka.ErrNone)
+}
+
 func (d *desk) wantState(id string, want State) {
 	d.t.Helper()
 	if got := d.m.Describe(id).Value; !got.Found || got.State != want {

@@ -71,8 +71,8 @@ func TestBusyProducer_WritesTwoRecordsATransactionAndNeverRetries(t *testing.T) 
 func TestParkedCalls_AreToldToRetryInTime(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")
-	d.add("a", p, part(0))
-	d.end(3, "a", p, true)
+	d.must(d.add("a", p, part(0)))
+	d.must(second(d.end(3, "a", p, true)))
 	d.want("add", d.add("a", p, part(0)), parked)
 	add := d.calls
 	for range mostParked - 1 {
@@ -90,10 +90,10 @@ func TestParkedCalls_AreToldToRetryInTime(t *testing.T) {
 func TestReplies_WaitForTheirOwnIDOnly(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")
-	d.add("a", p, part(0))
+	d.must(d.add("a", p, part(0)))
 	own := d.replies[d.calls].After
 	d.start("b")
-	d.verify("a", p, false, part(0))
+	d.must(d.verify("a", p, false, part(0)))
 	if got := d.replies[d.calls].After; got != own || own == 0 {
 		t.Fatalf("waits for %d, want %d", got, own)
 	}
@@ -102,7 +102,7 @@ func TestReplies_WaitForTheirOwnIDOnly(t *testing.T) {
 func TestInitProducerID_FencesAndLetsAProducerRaiseItsOwnEpoch(t *testing.T) {
 	d := newDesk(t)
 	old := d.start("a")
-	d.add("a", old, part(0))
+	d.must(d.add("a", old, part(0)))
 	d.want("a new instance", second(d.initWith(5, initOf("a", nobody, minute))), parked)
 	init := d.calls
 	d.want("an abort without a producer", second(d.end(5, "a", nobody, false)), kafka.ErrInvalidProducerIDMapping)
@@ -147,10 +147,10 @@ func TestInitProducerID_RefusesBadInput(t *testing.T) {
 func TestAbandonedTransaction_TimesOutAndItsIDExpires(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")
-	d.verify("a", p, true, part(0))
+	d.must(d.verify("a", p, true, part(0)))
 	d.skew = 1000 * minute // a wall clock ends nothing
 	d.pass(minute - 1)
-	d.verify("a", p, true, part(1)) // nor does activity prolong anything
+	d.must(d.verify("a", p, true, part(1))) // nor does activity prolong anything
 	d.wantState("a", Ongoing)
 	d.pass(1)
 	if k := d.deliver(); len(k) != 1 || k[0].Commit || k[0].Cause != ByTimeout {
@@ -160,7 +160,7 @@ func TestAbandonedTransaction_TimesOutAndItsIDExpires(t *testing.T) {
 	next, code := d.end(5, "a", p, false)
 	d.want("abort", code, ok)
 	d.want("going on", d.verify("a", next, true, part(0)), ok)
-	d.end(5, "a", next, true)
+	d.must(second(d.end(5, "a", next, true)))
 	d.deliver()
 	d.pass(millis(testSettings.IDExpiration) - minute)
 	d.skew += 1000 * minute
@@ -178,8 +178,8 @@ func TestAbandonedTransaction_TimesOutAndItsIDExpires(t *testing.T) {
 func TestFullDisk_TransactionsEndAndNoneBegins(t *testing.T) {
 	d := newDesk(t)
 	a, b, c := d.start("a"), d.start("b"), d.start("c")
-	d.add("a", a, part(0))
-	d.add("b", b, part(0))
+	d.must(d.add("a", a, part(0)))
+	d.must(d.add("b", b, part(0)))
 	d.room = effect.NoRoom
 	d.want("commit", second(d.end(3, "a", a, true)), kafka.ErrCoordinatorNotAvailable)
 	d.want("a new instance", second(d.initWith(5, initOf("a", nobody, minute))), kafka.ErrCoordinatorNotAvailable)
@@ -229,8 +229,8 @@ func TestIdleIDs_TakeUnder1KBEach(t *testing.T) {
 	for i := range ids {
 		id := fmt.Sprintf("payments-sink-%d-checkpoint-%d", i%64, i)
 		p := d.start(id)
-		d.verify(id, p, true, part(0), part(1))
-		d.end(5, id, p, true)
+		d.must(d.verify(id, p, true, part(0), part(1)))
+		d.must(second(d.end(5, id, p, true)))
 		d.deliver()
 		d.log = nil
 		clear(d.replies)
@@ -273,7 +273,7 @@ func TestOperator_AbortsOnlyWhatIsUndecided(t *testing.T) {
 	p := d.start("a")
 	d.want("unknown", d.abort("b", nil), kafka.ErrTransactionalIDNotFound)
 	d.want("idle", d.abort("a", nil), kafka.ErrInvalidTxnState)
-	d.add("a", p, part(0), part(1))
+	d.must(d.add("a", p, part(0), part(1)))
 	d.want("another's", d.abort("a", &Producer{ID: p.ID, Epoch: 9}), kafka.ErrInvalidProducerEpoch)
 	d.want("not in doubt", d.resolve("a", true), kafka.ErrInvalidTxnState)
 	d.want("open", d.abort("a", &p), ok)
@@ -283,8 +283,8 @@ func TestOperator_AbortsOnlyWhatIsUndecided(t *testing.T) {
 		t.Fatalf("%+v", f)
 	}
 	p, _ = d.initWith(5, initOf("a", p, minute))
-	d.add("a", p, part(0), part(1))
-	d.end(3, "a", p, true)
+	d.must(d.add("a", p, part(0), part(1)))
+	d.must(second(d.end(3, "a", p, true)))
 	d.take(d.m.MarkerDone(d.now, "a", d.markers[0].Transaction, []Partition{part(0)}))
 	d.want("decided", d.abort("a", nil), kafka.ErrInvalidTxnState)
 	got := d.m.Describe("a").Value.Wire()
@@ -292,8 +292,8 @@ func TestOperator_AbortsOnlyWhatIsUndecided(t *testing.T) {
 		t.Fatalf("%+v", got)
 	}
 	d.deliver()
-	d.add("a", p, part(0))
-	d.end(3, "a", p, false)
+	d.must(d.add("a", p, part(0)))
+	d.must(second(d.end(3, "a", p, false)))
 	d.deliver()
 	if f := d.m.Inquire(p).Value; f.Outcome != Unknown {
 		t.Fatalf("two transactions had this epoch, yet %+v", f)
@@ -303,7 +303,7 @@ func TestOperator_AbortsOnlyWhatIsUndecided(t *testing.T) {
 func TestForcedRecovery_LeavesOpenTransactionsInDoubt(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")
-	d.verify("a", p, true, part(0))
+	d.must(d.verify("a", p, true, part(0)))
 	d.settings.TruncatedAt = d.settings.Epoch + 1
 	d.load()
 	d.pass(0)
@@ -333,10 +333,10 @@ func TestForcedRecovery_LeavesOpenTransactionsInDoubt(t *testing.T) {
 func TestList_Filters(t *testing.T) {
 	d := newDesk(t)
 	d.start("idle")
-	d.add("sink-1", d.start("sink-1"), part(0))
+	d.must(d.add("sink-1", d.start("sink-1"), part(0)))
 	d.pass(5000)
 	young := d.start("sink-22")
-	d.add("sink-22", young, part(0))
+	d.must(d.add("sink-22", young, part(0)))
 	text := func(s string) *string { return &s }
 	for want, q := range map[string]wire.ListTransactionsRequest{
 		"idle sink-1 sink-22 []": {DurationFilterMillis: -1, TransactionalIDPattern: text("")},
@@ -391,15 +391,15 @@ func TestErrors_DependOnTheVersion(t *testing.T) {
 func TestTroubled_IsBounded(t *testing.T) {
 	d := newDesk(t)
 	for _, id := range []string{"doubt 1", "doubt 2", "doubt 3", "lost"} {
-		d.verify(id, d.start(id), true, part(0))
+		d.must(d.verify(id, d.start(id), true, part(0)))
 	}
 	d.giveUpLast()
 	d.load()
 	for _, id := range []string{"open", "late 1", "late 2", "late 3"} {
 		p := d.start(id)
-		d.verify(id, p, true, part(0))
+		d.must(d.verify(id, p, true, part(0)))
 		if id != "open" {
-			d.end(5, id, p, true)
+			d.must(second(d.end(5, id, p, true)))
 		}
 	}
 	decided := d.m.Describe("late 1").Value.Updated

@@ -23,21 +23,21 @@ func history(t testing.TB, seed uint64) *desk {
 		p := d.m.Describe(id).Value.Producer
 		switch r.IntN(16) {
 		case 0, 1:
-			d.initWith(5, initOf(id, nobody, minute))
+			_, _ = d.initWith(5, initOf(id, nobody, minute)) // it may be refused
 		case 2:
-			d.initWith(5, initOf(id, p, minute))
+			_, _ = d.initWith(5, initOf(id, p, minute)) // it may be refused
 		case 3, 4:
-			d.add(id, p, part(r.IntN(3)), Partition{Topic: "orders", ID: kafka.TopicID{2}, LeaderEpoch: 7})
+			_ = d.add(id, p, part(r.IntN(3)), Partition{Topic: "orders", ID: kafka.TopicID{2}, LeaderEpoch: 7}) // it may be refused
 		case 5, 6:
-			d.verify(id, p, true, part(r.IntN(3)))
+			_ = d.verify(id, p, true, part(r.IntN(3))) // it may be refused
 		case 7, 8, 9:
-			d.end(int16(4+r.IntN(2)), id, p, r.IntN(2) == 0)
+			_, _ = d.end(int16(4+r.IntN(2)), id, p, r.IntN(2) == 0) // it may be refused
 		case 10, 11:
 			d.deliver()
 		case 12:
 			d.pass([]kafka.Timestamp{1000, minute, millis(testSettings.IDExpiration)}[r.IntN(3)])
 		case 13:
-			d.resolve(id, r.IntN(2) == 0)
+			_ = d.resolve(id, r.IntN(2) == 0) // it may be refused
 		case 14:
 			d.load()
 		case 15:
@@ -183,9 +183,9 @@ func FuzzReplay(f *testing.F) {
 		d.load()
 		for _, each := range d.m.List(Filter{}).Value {
 			each.Wire()
-			d.resolve(each.TransactionalID, true)
-			d.end(5, each.TransactionalID, each.Producer, false)
-			d.initWith(5, initOf(each.TransactionalID, nobody, minute))
+			_ = d.resolve(each.TransactionalID, true) // it may be refused
+			_, _ = d.end(5, each.TransactionalID, each.Producer, false) // it may be refused
+			_, _ = d.initWith(5, initOf(each.TransactionalID, nobody, minute)) // it may be refused
 		}
 		d.deliver()
 		d.pass(minute)

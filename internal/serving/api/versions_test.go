@@ -78,7 +78,8 @@ func TestBeyondTheAdvertised(t *testing.T) {
 					continue
 				}
 				p := kmsg.NewPtrApiVersionsResponse()
-				if err != nil || id != 7 || p.ReadFrom(reply) != nil || p.ErrorCode != 35 || len(p.ApiKeys) != 1 || p.ApiKeys[0].ApiKey != 18 {
+				if err != nil || id != 7 || p.ReadFrom(reply) != nil || p.ErrorCode != 35 ||
+					len(p.ApiKeys) != 1 || p.ApiKeys[0].ApiKey != 18 {
 					t.Errorf("ApiVersions version %d: %v, id %d, code %d, %d keys", v, err, id, p.ErrorCode, len(p.ApiKeys))
 				}
 				_ = x.c.Close()
