@@ -236,3 +236,12 @@ func TestGroup_WeightCoversTheHeap(t *testing.T) {
 		runtime.KeepAlive(groups)
 	}
 }
+
+// A commit may be under way while its static member joins again under a new id. Clients give up at FENCED_INSTANCE_ID.
+func TestCommit_OfAStaticMembersFormerID(t *testing.T) {
+	c, members := crowd(t, 1, 1, true)
+	late := Commit{MemberID: "former", Instance: new("i0"), Epoch: members[0].epoch, Partitions: slices.Values(members[0].holds)}
+	if got := c.g.CheckCommit(late); got != kafka.ErrUnknownMemberID {
+		t.Errorf("%v, want UNKNOWN_MEMBER_ID", got)
+	}
+}

@@ -18,6 +18,10 @@ type Commit struct {
 // got the partition to its own (KIP-1251): a commit that crosses a heartbeat is good, and one from before the partition left
 // and came back is not. For a partition that nobody holds, only its own epoch counts; for one that another member holds, none.
 func (g *Group) CheckCommit(c Commit) kafka.ErrorCode {
+	if owner := g.static[text(c.Instance)]; owner != nil && !owner.isClassic() && g.members[c.MemberID] == nil {
+		// It may be the owner's own, from before it joined again. Clients abort at this code, and give up at FENCED_INSTANCE_ID.
+		return kafka.ErrUnknownMemberID
+	}
 	m, no := g.identify(c.MemberID, text(c.Instance))
 	if no != nil {
 		return no.Code
