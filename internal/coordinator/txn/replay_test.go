@@ -183,8 +183,8 @@ func FuzzReplay(f *testing.F) {
 		d.load()
 		for _, each := range d.m.List(Filter{}).Value {
 			each.Wire()
-			_ = d.resolve(each.TransactionalID, true) // it may be refused
-			_, _ = d.end(5, each.TransactionalID, each.Producer, false) // it may be refused
+			_ = d.resolve(each.TransactionalID, true)                          // it may be refused
+			_, _ = d.end(5, each.TransactionalID, each.Producer, false)        // it may be refused
 			_, _ = d.initWith(5, initOf(each.TransactionalID, nobody, minute)) // it may be refused
 		}
 		d.deliver()
