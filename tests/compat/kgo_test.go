@@ -193,11 +193,14 @@ var kgoDeath = regexp.MustCompile(`: poll got unexpected errs: \[(\{ 0 unable to
 	`(unable to dial: [^{}]*|EOF|the broker connection has died[^{}]*|(UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION): [^{}]*|` +
 	`(read|write) tcp [^{}]*: (connection reset by peer|broken pipe))\} ?)+\]$`)
 
+// kgoGaveUp is the end of a transaction at which the client has stopped looking for a coordinator that lives.
+var kgoGaveUp = regexp.MustCompile(`: flush unexpected err: (unable to commit transaction offsets: )?unable to dial: `)
+
 // kgoTalk are lines of the suite that are no failures.
 var kgoTalk = []string{"FAILED TESTING", " completed in ", ": deleting ", "unable to delete group", "unable to delete topic",
 	"KGO_TEST_", "writes succeeded", "writes failed", "broker still takes", "does not support", "got expected error"}
 
-// toldOfDeath reports whether tests failed, and for nothing but kgoDeath.
+// toldOfDeath reports whether tests failed, and for nothing but kgoDeath and kgoGaveUp.
 func toldOfDeath(text string) bool {
 	told := false
 	for line := range strings.Lines(text) {
@@ -205,7 +208,7 @@ func toldOfDeath(text string) bool {
 		case strings.Contains(line, "panic: "):
 			return false
 		case !strings.Contains(line, "_test.go:"), slices.ContainsFunc(kgoTalk, func(s string) bool { return strings.Contains(line, s) }):
-		case kgoDeath.MatchString(strings.TrimSpace(line)):
+		case kgoDeath.MatchString(strings.TrimSpace(line)), kgoGaveUp.MatchString(line):
 			told = true
 		default:
 			return false
@@ -244,6 +247,8 @@ func TestToldOfDeath(t *testing.T) {
 		polled("{ 0 unable to join group session: ILLEGAL_GENERATION: x}") + "--- FAIL: TestB (1s)\n": "^TestB$",
 		polled("{ 0 unable to join group session: FENCED_INSTANCE_ID: x}") + "--- FAIL: TestB (1s)\n": "",
 		word + "--- FAIL: TestB (1s)\n    --- FAIL: TestB/range/848 (1s)\n":                           "^TestB$/^range$/^848$",
+		"    h_test.go:9: flush unexpected err: unable to dial: x\n--- FAIL: TestB (1s)\n":            "^TestB$",
+		"    h_test.go:9: flush unexpected err: INVALID_TXN_STATE: x\n--- FAIL: TestB (1s)\n":         "",
 		talk + "--- FAIL: TestGroupETL (1s)\n":                                                        "",
 		word + talk + "--- PASS: TestGroupETL (1s)\n":                                                 "",
 		word + "    helpers_test.go:978: saw double offset t x p0o1\n--- FAIL: TestGroupETL (1s)\n":   "",

@@ -200,7 +200,7 @@ func inTurn(steps ...func() error) error {
 
 // await waits for a condition.
 func (tr *trial) await(what string, holds func() bool) error {
-	limit := rig.Limit(90 * time.Second)
+	const limit = 5 * time.Minute // a program's start, or the end of a session, can take several kills
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		switch err := tr.attend(); {
 		case err != nil:
