@@ -72,7 +72,7 @@ func oneDash(cmd *cobra.Command, err error) string {
 // here, by command.
 var kafkaFlags = map[string]map[string]string{
 	"consume": {"from-beginning": "--offset start (the default)", "max-messages": "--num", "topic": "the topic without a flag", "include": "--regex",
-		"t": "the topic without a flag", "c": "-n", "e": "-o :end"},
+		"t": "the topic without a flag", "c": "-n", "e": "-o :end", "isolation-level": "--read-committed"},
 	"produce": {"topic": "the topic without a flag", "compression-codec": "--compression",
 		"t": "the topic without a flag", "K": "-f '%k:%v\\n'"},
 	"create": {"topic": "the topic without a flag"},

@@ -64,7 +64,8 @@ var clientOptions = []clientOption{
 		_, err := ParseCodec(v)
 		return err
 	}},
-	{"group.instance.id", "consume --group: fixed name of this member; after a crash, a new member with the same name replaces it at once",
+	{"group.instance.id", "consume --group: fixed name of this member, whose partitions wait for its next run; " +
+		"after a crash with group.protocol=consumer, that run is refused until the session has ended",
 		func(c *ClientConfig, v string) error {
 			c.Instance = v
 			return nil
@@ -85,7 +86,7 @@ var clientOptions = []clientOption{
 		c.requestMax, err = parseMillis(v)
 		return err
 	}},
-	{"session.timeout.ms", "consume --group: how long the group waits for a silent member; default 45000",
+	{"session.timeout.ms", "consume --group: how long a classic group waits for a silent member; default 45000",
 		func(c *ClientConfig, v string) (err error) {
 			c.SessionMax, err = parseMillis(v)
 			return err
@@ -164,6 +165,9 @@ func (a *App) WithOptions(c ClientConfig, options []string) (ClientConfig, error
 				return c, command.Usagef("-X %s: %v", command.Clean(client.Show(o)), err)
 			}
 			continue
+		}
+		if name == "transactional.id" {
+			return c, command.Usagef("-X %s: not a client property here; produce takes --transaction --transactional-id ID", name)
 		}
 		i := sort.Search(len(clientOptions), func(i int) bool { return clientOptions[i].name >= name })
 		if i == len(clientOptions) || clientOptions[i].name != name {

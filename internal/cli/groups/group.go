@@ -264,6 +264,8 @@ func (a *app) printGroup(g describedGroup, wide bool) error {
 		command.Clean(g.Group), g.State, command.Clean(command.Dash(g.Assignor)), g.Coordinator, len(g.Members), g.Lag, spell(g.BehindMs))
 	if g.Type == typeConsumer {
 		fmt.Fprintf(out, "Protocol:        consumer (KIP-848), group epoch %d\n", g.Epoch)
+	} else {
+		fmt.Fprintln(out, "Protocol:        classic")
 	}
 	if g.Unread > 0 {
 		fmt.Fprintf(out, "Expired unread:  %d offset(s) were deleted before the group read them\n", g.Unread)

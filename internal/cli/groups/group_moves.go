@@ -170,7 +170,7 @@ func (g *describedGroup) heldUpText() string {
 // printAssignments prints the members of a group of the consumer protocol.
 func (a *app) printAssignments(g describedGroup, wide bool) error {
 	header := []any{"MEMBER", "CLIENT", "HOST", "CURRENT", "TARGET"}
-	if wide {
+	if wide || slices.ContainsFunc(g.Members, func(m groupMember) bool { return m.Protocol == typeClassic }) {
 		header = append(header, "INSTANCE", "EPOCH", "PROTOCOL")
 	}
 	var grid [][]any

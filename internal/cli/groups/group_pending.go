@@ -31,11 +31,15 @@ func (a *app) findPending(ctx context.Context, adm *kadm.Client, list []describe
 	for _, g := range list {
 		names = append(names, g.Group)
 	}
-	unstable := false
+	unstable := map[string][]string{} // partitions by group
 	for _, g := range adm.FetchManyOffsets(kadm.RequireStable(ctx), names...) {
-		g.Fetched.Each(func(o kadm.OffsetResponse) { unstable = unstable || errors.Is(o.Err, kerr.UnstableOffsetCommit) })
+		g.Fetched.Each(func(o kadm.OffsetResponse) {
+			if errors.Is(o.Err, kerr.UnstableOffsetCommit) {
+				unstable[g.Group] = append(unstable[g.Group], fmt.Sprintf("%s-%d", command.Clean(o.Topic), o.Partition))
+			}
+		})
 	}
-	if !unstable {
+	if len(unstable) == 0 {
 		return
 	}
 	found, err := transactions.Survey(ctx, a.App, adm)
@@ -53,6 +57,13 @@ func (a *app) findPending(ctx context.Context, adm *kadm.Client, list []describe
 			Began: a.Streams.Clock.Now().UnixMilli() - p.AgeMs, AgeMs: p.AgeMs}
 		list[i].Pending = append(list[i].Pending,
 			pendingOffset{Topic: p.Topic, Partition: int32(p.Partition), Offset: int64(p.Offset), By: by})
+	}
+	for _, g := range list {
+		if places := unstable[g.Group]; len(places) > 0 && len(g.Pending) == 0 {
+			slices.Sort(places)
+			a.Talk("group %s has pending offsets for %s, of a transaction that has just ended or that no broker names to this user, "+
+				"who may lack the right Describe on the cluster", command.Clean(g.Group), command.SomeNames(places))
+		}
 	}
 }
 

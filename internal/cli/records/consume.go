@@ -126,6 +126,7 @@ type consuming struct {
 	out    *bufio.Writer
 	format *kgo.RecordFormatter // nil: JSON
 	left   int64                // records to go; -1: without limit
+	chosen []string             // the topics, with patterns resolved
 	least  int64                // records before this offset are not printed
 	// altered: it was said that records came with a wrong checksum.
 	altered bool
@@ -161,6 +162,7 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 		return endOfConsume(ctx, err)
 	}
 	c.o.committed = o.committed || client.ReadCommitted
+	c.tellUnused(client)
 	opts, err := c.planWhenPossible(ctx, planning{adm, client}, topics, span)
 	adm.Close()
 	if err != nil {
@@ -175,9 +177,13 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 		return command.Usagef("%v", err)
 	}
 	defer cl.CloseAllowingRebalance()
+	defer c.leaveForRestart(ctx, cl, client)
 	watched, stop := context.WithCancel(ctx)
 	defer stop()
 	go seen.watch(watched, a)
+	if c.o.committed && c.ends == nil {
+		go c.watchTransactions(watched, kadm.NewClient(cl))
+	}
 	err = c.poll(ctx, cl)
 	return endOfConsume(ctx, connect.Explain(client.Brokers, command.CmpOr(err, c.out.Flush())))
 }
@@ -236,6 +242,7 @@ func (c *consuming) plan(ctx context.Context, with planning, topics []string, r 
 	if err != nil {
 		return nil, err
 	}
+	c.chosen = topics
 	if r.From == (position.Point{Kind: position.PointExact}) {
 		r.From.Kind = position.PointStart // also of partitions that are added later
 	}
@@ -397,7 +404,7 @@ func (c *consuming) poll(ctx context.Context, cl *kgo.Client) error {
 // faultOf says what an error met. One of the group's session belongs to no topic.
 func faultOf(e kgo.FetchError) error {
 	if e.Topic == "" {
-		return e.Err
+		return inBrokersWords(e.Err)
 	}
 	return fmt.Errorf("read topic %s partition %d: %w", e.Topic, e.Partition, e.Err)
 }

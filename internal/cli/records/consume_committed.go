@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,6 +13,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/position"
+	"holdfast/internal/platform/clock"
 )
 
 // The client drops aborted records and does not say how far it has come. Their marker usually tells, but
@@ -30,6 +32,32 @@ func (c *consuming) marks(ctx context.Context, adm *kadm.Client, topics []string
 		return position.ListStableMarks(ctx, adm, topics)
 	}
 	return position.ListMarks(ctx, adm, topics)
+}
+
+// heldFor is how long a last stable offset stands still before a person is told.
+const heldFor = 3 * time.Second
+
+// watchTransactions says once that an open transaction holds records back, unless ctx ends first.
+func (c *consuming) watchTransactions(ctx context.Context, adm *kadm.Client) {
+	var before position.Marks
+	for {
+		now, _ := position.ListStableMarks(ctx, adm, c.chosen) // what is unknown is not held, and presence tells of the trouble
+		for topic, partitions := range now.Ends {
+			for number, stable := range partitions {
+				earlier, _ := before.Ends.Lookup(topic, number)
+				isRead := len(c.o.partitions) == 0 || slices.Contains(c.o.partitions, number)
+				if isRead && before.Held(topic, number) > 0 && now.Held(topic, number) > 0 && earlier.Offset == stable.Offset {
+					c.app.Talk("the records of topic %s partition %d from offset %d on wait for an open transaction (`holdfast txn list`)",
+						topic, number, stable.Offset)
+					return
+				}
+			}
+		}
+		before = now
+		if !clock.Wait(ctx, c.app.Streams.Clock, heldFor, nil) {
+			return
+		}
+	}
 }
 
 // pollRecords is the client's, but it returns without records when a bounded read of committed ones is quiet.

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/position"
@@ -40,6 +42,64 @@ func (c *consuming) groupOptions(client connect.ClientConfig, topics []string, f
 		opts = append(opts, kgo.SessionTimeout(client.SessionMax), kgo.HeartbeatInterval(max(client.SessionMax/10, time.Millisecond)))
 	}
 	return opts
+}
+
+// tellUnused names settings of groups that do nothing in this run. They are no error: a profile may hold them for other runs.
+func (c *consuming) tellUnused(client connect.ClientConfig) {
+	switch {
+	case !client.ConsumerProtocol:
+	case c.o.group == "":
+		c.app.Talk("group.protocol=consumer has no effect without --group")
+	case client.SessionMax > 0:
+		c.app.Talk("session.timeout.ms has no effect with group.protocol=consumer: the broker decides; see `holdfast group config`")
+	}
+}
+
+const (
+	epochAway = -2              // a static member leaves, and its partitions wait for its next run
+	leaveMax  = 5 * time.Second // also after Ctrl-C
+)
+
+// leaveForRestart frees the instance id of a static member of the consumer protocol. The client's own
+// request lacks that id and is refused, and the next run could not join until the session has ended.
+func (c *consuming) leaveForRestart(ctx context.Context, cl *kgo.Client, client connect.ClientConfig) {
+	member, _ := cl.GroupMetadata()
+	if member == "" || client.Instance == "" || !client.ConsumerProtocol {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveMax)
+	defer cancel()
+	cl.AllowRebalance()
+	err := cl.LeaveGroupContext(ctx) // this also ends the heartbeats, which would join again
+	if errors.Is(err, kerr.InvalidRequest) {
+		q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+		q.Group, q.MemberID, q.MemberEpoch, q.InstanceID = c.o.group, member, epochAway, &client.Instance
+		var answer *kmsg.ConsumerGroupHeartbeatResponse
+		if answer, err = q.RequestWith(ctx, cl); err == nil {
+			err = kerr.ErrorForCode(answer.ErrorCode)
+		}
+	}
+	if err != nil && transient(err) { // a refusal means that this run is no member
+		c.app.Talk("leaving the group is not confirmed (%v): the instance id may be taken until its session ends", err)
+	}
+}
+
+// reworded is an error with another text.
+type reworded struct {
+	error
+	text string
+}
+
+func (e reworded) Error() string { return e.text }
+func (e reworded) Unwrap() error { return e.error }
+
+// inBrokersWords drops the client's description of an error code where the broker's own message follows it.
+func inBrokersWords(err error) error {
+	code, ok := errors.AsType[*kerr.Error](err)
+	if !ok {
+		return err
+	}
+	return reworded{err, strings.Replace(err.Error(), code.Description+": ", "", 1)}
 }
 
 // commitMax bounds one try of a commit, and the last one, which Ctrl-C does not end:

@@ -28,6 +28,6 @@
 //	ledger_pipe_*.go   from a pipe into the unacked file, in the kernel
 //	consume.go         consume
 //	consume_group.go   consume: --group
-//	consume_committed.go  consume: --read-committed up to an end
+//	consume_committed.go  consume: --read-committed, its end and its waits
 //	consume_wait.go    consume: what it says while the broker is away
 package records

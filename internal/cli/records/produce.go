@@ -62,8 +62,9 @@ resuming again cannot help, because a record in FILE will never be accepted as i
 --transaction writes all of the input or none of it, for readers of committed records (consume
 --read-committed). It commits at the end of the input. Bad input, a refused record or Ctrl-C
 aborts; after kill -9 the broker does, once --transaction-timeout is over or the next run with the
-same --transactional-id begins. Status 11 means that the commit got no answer. If the program
-that feeds produce dies, that looks like the end of the input: where it can, write a file first.`
+same --transactional-id begins. The whole input has to arrive within that timeout. Status 11 means
+that the commit got no answer. If the program that feeds produce dies, that looks like the end of
+the input: where it can, write a file first.`
 
 const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders -f '%k %v\n' < pairs.txt

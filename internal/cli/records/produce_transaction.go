@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -133,6 +134,13 @@ func (t *transaction) begin(ctx context.Context, cl *kgo.Client) error {
 	return err
 }
 
+// whyFenced replaces Kafka's descriptions of two error codes, which know of one cause each. The producer cannot tell which it was.
+func whyFenced(text string) string {
+	const why = "the transaction was aborted: it took longer than --transaction-timeout, somebody ran `holdfast txn abort`, " +
+		"or another producer began with its --transactional-id"
+	return strings.NewReplacer(kerr.ProducerFenced.Description, why, kerr.InvalidProducerEpoch.Description, why).Replace(text)
+}
+
 // finishTransaction commits if every record of the input was acknowledged, and aborts otherwise.
 func (p *producing) finishTransaction(ctx context.Context, end ending, began time.Time) error {
 	p.stop()
@@ -144,10 +152,10 @@ func (p *producing) finishTransaction(ctx context.Context, end ending, began tim
 	faults, doubt := p.faults, p.doubt
 	p.mu.Unlock()
 	for _, f := range faults {
-		p.app.Talk("refused: %s", f)
+		p.app.Talk("refused: %s", whyFenced(f))
 	}
 	if doubt != "" {
-		p.app.Talk("not acknowledged: %s", doubt)
+		p.app.Talk("not acknowledged: %s", whyFenced(doubt))
 	}
 	whole := end.read == nil && !end.interrupted && !end.gaveUp && sent == counts[acknowledged]
 	if whole && !p.isInterruptedSoon() {
@@ -232,7 +240,7 @@ func (p *producing) commit(ctx context.Context, records int64, began time.Time) 
 		p.app.Talk("acknowledged=%d failed=0 unknown=0", records)
 		return nil
 	case isRefusal && p.txn.ends.Load() <= 1:
-		p.app.Talk("the commit was refused: %v", err)
+		p.app.Talk("the commit was refused: %s", whyFenced(err.Error()))
 		return p.abort(ctx, records, began, command.ExitFailed)
 	}
 	p.app.Talk("the commit is not confirmed (%v): either all records count or none, and `%s` says which", err,
@@ -271,6 +279,7 @@ func (p *producing) abort(ctx context.Context, records int64, began time.Time, c
 		switch {
 		case p.clock.Since(began) >= p.txn.timeout:
 			p.app.Talk("the transaction took longer than %s; --transaction-timeout gives it more time", p.txn.timeout)
+		case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch): // it is aborted already
 		case err != nil:
 			p.app.Talk("the abort is not confirmed (%v): readers may wait until the broker aborts it, after %s", err, p.txn.timeout)
 		}
