@@ -14,7 +14,8 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := shout(ctx, kgo.SeedBrokers("127.0.0.1:9092")); err != nil && ctx.Err() == nil {
+	brokers := kgo.SeedBrokers("127.0.0.1:9092", "127.0.0.1:9093", "127.0.0.1:9094") // any of them may be down
+	if err := shout(ctx, brokers); err != nil && ctx.Err() == nil {
 		log.Fatal(err)
 	}
 }
@@ -23,7 +24,7 @@ func shout(ctx context.Context, connection ...kgo.Opt) error {
 	session, err := kgo.NewGroupTransactSession(append(connection,
 		kgo.TransactionalID("shouter-1"), // the same after a restart, and another for each instance
 		kgo.ConsumerGroup("shouters"),
-		kgo.InstanceID("shouter-1"), // so that a restart need not wait for the old session to end
+		kgo.InstanceID("shouter-1"), // in a classic group, a restart need not wait for the old session to end
 		kgo.ConsumeTopics("words"),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 	)...)
