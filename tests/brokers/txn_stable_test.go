@@ -1,13 +1,11 @@
 package brokers_test
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -102,7 +100,7 @@ func TestTransactions_AMarkerCountsOnceItIsCommitted(t *testing.T) {
 }
 
 // TestTransactions_APowerCutTakesAMarkerFromThePageCache: the only copy has an aborted record and not its marker. The producer's
-// next transaction does not commit that record, and no operator is needed.
+// next transaction does not commit that record. Then nothing proves the result, and an operator decides as for any topic.
 func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := newTxnFlock(t, version, 1)
@@ -113,6 +111,7 @@ func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
 		}
 		p, b := f.producer("shop", kgo.TransactionTimeout(5*time.Minute)), f.boxes[0]
 		p.open("aborted", "a")
+		d := f.describe("shop")
 		if err := b.stop(); err != nil { // which syncs the record
 			t.Fatal(err)
 		}
@@ -133,13 +132,16 @@ func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
 			stable, high := f.ends("a")
 			return stable == 0 && high == 1
 		})
-		if err := errors.Join(p.BeginTransaction(), p.send("2", "a")); version == 1 && errors.Is(err, kerr.InvalidProducerEpoch) {
-			f.producer("shop").commit("2", "a") // the coordinator could not tell the two transactions apart, and has aborted
-		} else if err != nil {
+		if err := p.BeginTransaction(); err != nil {
 			t.Fatal(err)
-		} else {
-			p.mustEnd(kgo.TryCommit)
 		}
+		p.Produce(t.Context(), &kgo.Record{Topic: "a", Value: []byte("waits")}, nil)
+		f.within(5*time.Second, "the coordinator goes on", func() bool { return f.describe("shop").State == "Ongoing" })
+		<-time.After(100 * time.Millisecond)
+		p.Close()
+		f.wantOpen("a")
+		f.wantRefusal(f.operatorEnds(b, d, "a", false), "")
+		f.producer("shop").commit("2", "a")
 		f.wantCommitted([]string{"2"}, "a")
 	})
 }

@@ -13,7 +13,7 @@
 //     Once a later load of the shard has added markers, those of earlier loads are sent no more.
 //  3. A marker that a leader has kept waiting goes on in other requests than new ones, which it would hold up.
 //  4. A transaction is in doubt only if every coordinator has answered, and none knows it. A leader ends one by itself only
-//     with a result that the producer's epoch proves, or in a topic that has chosen the page cache.
+//     with a result that the producer's epoch proves, whatever the durability of its topic.
 //
 // # File map
 //

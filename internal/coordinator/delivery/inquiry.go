@@ -86,9 +86,8 @@ const (
 	AbortHere
 )
 
-// Move is what follows for question i. weak says that the topic has chosen the page cache and that no coordinator has lost
-// records: then the partition has lost a marker in a power cut, and must not wait for an operator.
-func (in *Inquiry) Move(i int, weak bool) Move {
+// Move is what follows for question i.
+func (in *Inquiry) Move(i int) Move {
 	answer := in.Answer(i)
 	open := answer.Finding == Unknown || in.questions[i].InDoubt // to an operator's decision
 	switch {
@@ -96,7 +95,7 @@ func (in *Inquiry) Move(i int, weak bool) Move {
 		return Leave
 	case answer.Finding == Committed, in.action == Commit && open:
 		return CommitHere
-	case answer.Finding == Aborted, in.action == Abort && open, answer.Finding == Unknown && weak:
+	case answer.Finding == Aborted, in.action == Abort && open:
 		return AbortHere
 	case answer.Finding == Unknown:
 		return Doubt

@@ -68,7 +68,11 @@ func (s situation) play(fault string) (Answer, Step, Move) {
 		answer, step = Judge(Action(request.Action), QuestionOf(&request.Transactions[0]), f)
 		in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 	}
-	return in.Answer(0), step, in.Move(0, fault == "every topic is weak")
+	move := in.Move(0)
+	if fault == "what nobody knows is aborted" && move == Doubt {
+		move = AbortHere
+	}
+	return in.Answer(0), step, move
 }
 
 // check says which rule is broken.
@@ -118,7 +122,7 @@ func TestInquiry_Model(t *testing.T) {
 func TestInquiry_RefutesMutants(t *testing.T) {
 	for fault, want := range map[string]string{
 		"an equal epoch proves the result":     "guessed",
-		"every topic is weak":                  "guessed",
+		"what nobody knows is aborted":         "guessed",
 		"silence means unknown":                "judged without a coordinator",
 		"an operator bypasses the coordinator": "torn",
 	} {
@@ -128,14 +132,14 @@ func TestInquiry_RefutesMutants(t *testing.T) {
 	}
 }
 
-// TestInquiry_InThePageCache: what a power cut has reopened there, and no coordinator remembers, is aborted.
-func TestInquiry_InThePageCache(t *testing.T) {
+// TestInquiry_WhatNobodyRemembers: what a loss has reopened, and no coordinator remembers, may have been committed.
+func TestInquiry_WhatNobodyRemembers(t *testing.T) {
 	in := NewInquiry(Ask, []Question{{InDoubt: true}}, 1)
-	if move := in.Move(0, true); move != Leave {
+	if move := in.Move(0); move != Leave {
 		t.Errorf("before the coordinator has answered: %v", move)
 	}
 	in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0, 7, -1}, Results: make([]wire.FindTransactionsResponseResult, 1)})
-	if move := in.Move(0, true); move != AbortHere {
+	if move := in.Move(0); move != Doubt {
 		t.Errorf("move %v", move)
 	}
 }

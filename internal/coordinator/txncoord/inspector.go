@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
 	"holdfast/internal/coordinator/delivery"
 	"holdfast/internal/coordinator/txn"
 	"holdfast/internal/protocol/kafka"
@@ -88,7 +87,7 @@ func (in *Inspector) inspect(ctx context.Context) {
 		for i := range some {
 			questions[i] = some[i].question()
 		}
-		inquiry, image, err := in.inquire(ctx, delivery.Ask, questions)
+		inquiry, err := in.inquire(ctx, delivery.Ask, questions)
 		if err != nil {
 			return // nothing is decided by old metadata; the next look asks again
 		}
@@ -96,8 +95,7 @@ func (in *Inspector) inspect(ctx context.Context) {
 			if inquiry.Answer(i).Finding == delivery.Pending {
 				in.vouch(&some[i])
 			}
-			weak := some[i].partition.Config().Durability == config.DurabilityPageCache && !hasLostDecisions(image)
-			in.move(ctx, &some[i], inquiry.Move(i, weak), inquiry.Answer(i))
+			_ = in.move(ctx, &some[i], inquiry.Move(i), inquiry.Answer(i)) // what stays open is asked about again
 		}
 	}
 }
@@ -128,31 +126,16 @@ func (in *Inspector) suspects() (list []open) {
 	return list
 }
 
-// hasLostDecisions reports whether a coordinator may ever have lost records: to a forced recovery, or in a gap.
-func hasLostDecisions(image *meta.Image) bool {
-	t := image.TopicByName(kafka.TransactionsTopic)
-	if t == nil || slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool { return p.Forced != nil }) {
-		return true
-	}
-	// Only the loss ledger tells of a gap. A full one may have dropped the entry, and a survivor's may never have had it.
-	losses := image.Losses()
-	return len(losses) >= meta.RingSize || slices.ContainsFunc(losses, func(x *meta.Incident) bool {
-		return x.Cause == meta.ClusterRecovered || slices.ContainsFunc(x.Ranges, func(r meta.Range) bool { return r.Topic == t.Name })
-	})
-}
-
 // inquire asks every coordinator of the cluster. The metadata is made current first: a coordinator that has been replaced
 // does not know the newest transactions.
-func (in *Inspector) inquire(ctx context.Context, action delivery.Action,
-	questions []delivery.Question) (*delivery.Inquiry, *meta.Image, error) {
+func (in *Inspector) inquire(ctx context.Context, action delivery.Action, questions []delivery.Question) (*delivery.Inquiry, error) {
 	confirming, cancel := context.WithTimeout(ctx, confirmLimit)
 	defer cancel()
 	if err := in.c.host.AwaitCurrent(confirming); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	image := in.c.o.Image()
 	var shards []meta.Partition
-	if t := image.TopicByName(kafka.TransactionsTopic); t != nil {
+	if t := in.c.o.Image().TopicByName(kafka.TransactionsTopic); t != nil {
 		shards = t.Partitions
 	}
 	var brokers []kafka.BrokerID
@@ -167,7 +150,7 @@ func (in *Inspector) inquire(ctx context.Context, action delivery.Action,
 			inquiry.Hear(response)
 		}
 	}
-	return inquiry, image, nil
+	return inquiry, nil
 }
 
 // move carries out what an inquiry has led to. The partition ignores all of it if the transaction has ended meanwhile.
@@ -209,7 +192,7 @@ func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Pr
 	if commit {
 		action = delivery.Commit
 	}
-	inquiry, _, err := in.inquire(ctx, action, []delivery.Question{question})
+	inquiry, err := in.inquire(ctx, action, []delivery.Question{question})
 	if err != nil {
 		return Result{Code: kafka.ErrCoordinatorNotAvailable, Message: fmt.Sprintf("the controller has not answered (%v); try again", err)}
 	}
@@ -218,7 +201,7 @@ func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Pr
 	switch {
 	case answer.Code != kafka.ErrNone:
 	case here != nil:
-		if result.Code = in.move(ctx, here, inquiry.Move(0, false), answer); result.Code != kafka.ErrNone {
+		if result.Code = in.move(ctx, here, inquiry.Move(0), answer); result.Code != kafka.ErrNone {
 			result.Message = fmt.Sprintf("the marker in %s-%d is not committed (%v); look again whether the transaction is open",
 				at.Topic, at.Partition, result.Code)
 		}

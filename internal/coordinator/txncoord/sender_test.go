@@ -68,7 +68,8 @@ func (o *office) commit() {
 			&wire.InitProducerIDRequest{TransactionalID: new("a"), TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1})
 	})
 	o.must(func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
-		return m.AddPartitions(now, id, txn.Client{}, txn.AddRequest{TransactionalID: "a", Producer: producer, Partitions: []txn.Partition{p}})
+		q := txn.AddRequest{TransactionalID: "a", Producer: producer, Partitions: []txn.Partition{p}}
+		return m.AddPartitions(now, id, txn.Client{}, q)
 	})
 	o.must(func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
 		return m.EndTxn(now, id, txn.Client{}, &wire.EndTxnRequest{TransactionalID: "a", ProducerID: 7, Commit: true})
