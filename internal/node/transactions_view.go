@@ -66,7 +66,7 @@ func transactionsOf(n *Node, r *txncoord.Report, now kafka.Timestamp, keeps keep
 
 func unfinished(u *txncoord.Unfinished, now kafka.Timestamp) verdict.Transaction {
 	t := verdict.Transaction{ID: u.TransactionalID, Producer: u.Producer.ID, Epoch: u.Producer.Epoch, Version: int8(u.Transaction.Version),
-		State: u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt}
+		State: u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number}
 	if u.State == txn.Ongoing {
 		return t
 	}
@@ -88,7 +88,7 @@ func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.T
 	}
 	for _, o := range of.Open() {
 		t.Open = append(t.Open, verdict.OpenTransaction{Topic: topic, Partition: index, ID: o.TransactionalID, Producer: o.Producer,
-			Epoch: o.Epoch, First: o.First, AgeMs: max(0, int64(now-o.Since)), Doubt: o.Doubt,
+			Epoch: o.Epoch, First: o.First, AgeMs: max(0, int64(now-o.Since)), Doubt: o.Doubt, Number: o.Number, Version: o.Version,
 			Weak: p.Config().Durability == config.DurabilityPageCache, Vouched: !inspector.Disowned(p.ID(), o.First)})
 		if last := len(t.Open) - 1; !keeps(t, &t.Open[last]) {
 			t.Open = t.Open[:last]

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/delivery"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/tests/harness/sizetest"
@@ -22,10 +23,15 @@ import (
 // operatorEnds sends what `holdfast txn abort` and `txn resolve` send, and returns the refusal, empty if there is none.
 func (f *txnFlock) operatorEnds(at *box, d kadm.DescribedTransaction, topic string, commit bool) string {
 	f.t.Helper()
+	return f.sendMarker(at, d, topic, commit, -1)
+}
+
+func (f *txnFlock) sendMarker(at *box, d kadm.DescribedTransaction, topic string, commit bool, coordinatorEpoch int32) string {
+	f.t.Helper()
 	l := f.stranger(at)
 	defer l.close()
 	q := &kmsg.WriteTxnMarkersRequest{Version: 2, Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: d.ProducerID,
-		ProducerEpoch: d.ProducerEpoch, Committed: commit,
+		ProducerEpoch: d.ProducerEpoch, Committed: commit, CoordinatorEpoch: coordinatorEpoch,
 		Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: topic, Partitions: []int32{0}}}}}}
 	l.send(q)
 	answer := hear[*kmsg.WriteTxnMarkersResponse](l, q, time.Minute)
@@ -163,6 +169,27 @@ func TestTransactions_TheCoordinatorLosesADecision(t *testing.T) {
 		if now := f.describe("shop"); now.ProducerID == d.ProducerID {
 			t.Errorf("the producer id %d is used again, though its epochs went back", d.ProducerID)
 		}
+	})
+}
+
+// TestTransactions_TheCoordinatorGoesBackToAnEarlierOne: it has 2 open, which was committed, and the partitions have 3 of the same
+// epoch. To commit 2 does not commit 3, not even at the broker that leads the partition.
+func TestTransactions_TheCoordinatorGoesBackToAnEarlierOne(t *testing.T) {
+	inVersion(t, 1, func(t *testing.T, version int) {
+		f, p, lose := startLosing(t, version, kafka.TransactionsTopic)
+		p.open("2", "a", "b")
+		d := f.describe("shop")
+		lose.begins()
+		p.mustEnd(kgo.TryCommit)
+		p.open("3", "a", "b")
+		lose.happens()
+		<-time.After(3 * time.Second) // the coordinator loads
+		f.wantRefusal(f.sendMarker(f.leader(f.admin, "a", 0), d, "a", true, delivery.CoordinatorOnly), "")
+		f.wantOpen("a")
+		for _, topic := range []string{"a", "b"} {
+			f.wantRefusal(f.operatorEnds(f.leader(f.admin, topic, 0), d, topic, false), "")
+		}
+		f.wantCommitted([]string{"1", "2"}, "a", "b")
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/coordinator/delivery"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/wire"
 )
@@ -45,8 +46,8 @@ const resolveLong = `End a transaction that is in doubt. That happens after reco
 recover"), when no log says any more whether it was committed. It holds readers back until you decide.
 
 --commit makes its surviving records visible: choose it if its producer was told that it committed,
-or if another of its partitions has the commit marker. --abort hides them for good. The wrong choice
-leaves a transaction half committed. The command needs the right to alter the cluster.`
+or, in version 2 only, if another of its partitions has the commit marker. --abort hides them for good.
+The wrong choice leaves a transaction half committed. The command needs the right to alter the cluster.`
 
 func (a *app) resolveCommand() *cobra.Command {
 	o := ending{resolve: true}
@@ -103,7 +104,8 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 		if err != nil {
 			return err
 		}
-		if again.Producer != t.Producer || again.Epoch != t.Epoch || t.Coordinator >= 0 && again.Began != t.Began {
+		if again.Producer != t.Producer || again.Epoch != t.Epoch || (again.Coordinator < 0) != (t.Coordinator < 0) ||
+			t.Coordinator >= 0 && again.Began != t.Began {
 			return fmt.Errorf("that transaction has ended meanwhile, and its producer has begun another: nothing was changed")
 		}
 	}
@@ -128,7 +130,7 @@ func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*Transact
 		return nil, err
 	}
 	fits := slices.DeleteFunc(slices.Clone(f.List), func(t *Transaction) bool {
-		return o.resolve && !t.IsInDoubt() || !o.resolve && t.State != stateOngoing
+		return t.behind || o.resolve && !t.IsInDoubt() || !o.resolve && t.State != stateOngoing
 	})
 	switch {
 	case !f.ours && len(f.Missing) == 0:
@@ -166,7 +168,8 @@ func (t *Transaction) refusal(resolve, several bool) error {
 // decide has the coordinator end it, and then each leader that has it in doubt.
 func (a *app) decide(ctx context.Context, t *Transaction, commit bool) error {
 	if t.Coordinator >= 0 {
-		if err := a.writeMarker(ctx, t.Coordinator, t, t.Partitions[0], commit); err != nil {
+		joined := max(0, slices.IndexFunc(t.Partitions, func(p *Partition) bool { return p.joined }))
+		if err := a.writeMarker(ctx, t.Coordinator, t.marker(t.Partitions[joined], commit, delivery.CoordinatorOnly)); err != nil {
 			return err
 		}
 	}
@@ -174,7 +177,7 @@ func (a *app) decide(ctx context.Context, t *Transaction, commit bool) error {
 		if p.Doubt == "" {
 			continue
 		}
-		err := a.writeMarker(ctx, p.Leader, t, p, commit)
+		err := a.writeMarker(ctx, p.Leader, t.marker(p, commit, -1))
 		if t.Coordinator >= 0 && errors.Is(err, kerr.InvalidTxnState) {
 			continue // the coordinator's own marker was faster
 		}
@@ -186,10 +189,14 @@ func (a *app) decide(ctx context.Context, t *Transaction, commit bool) error {
 	return nil
 }
 
-func (a *app) writeMarker(ctx context.Context, broker int32, t *Transaction, p *Partition, commit bool) error {
+func (t *Transaction) marker(p *Partition, commit bool, coordinatorEpoch int32) kmsg.WriteTxnMarkersRequestMarker {
 	m := kmsg.NewWriteTxnMarkersRequestMarker()
-	m.ProducerID, m.ProducerEpoch, m.Committed, m.CoordinatorEpoch = t.Producer, t.Epoch, commit, -1
+	m.ProducerID, m.ProducerEpoch, m.Committed, m.CoordinatorEpoch = t.Producer, t.Epoch, commit, coordinatorEpoch
 	m.Topics = []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: p.Topic, Partitions: []int32{p.Partition}}}
+	return m
+}
+
+func (a *app) writeMarker(ctx context.Context, broker int32, m kmsg.WriteTxnMarkersRequestMarker) error {
 	q := kmsg.NewPtrWriteTxnMarkersRequest()
 	q.Markers = append(q.Markers, m)
 	answer, err := q.RequestWith(ctx, a.Client.Broker(int(broker)))
@@ -229,9 +236,13 @@ func (a *app) awaitMarkers(ctx context.Context, adm *kadm.Client, t *Transaction
 	if a.Silence != nil {
 		a.Silence.Stop()
 	}
+	awaited := func(x *Transaction) bool { return !x.isFinished() && (x.Coordinator >= 0 || t.Coordinator < 0) }
 	for began := a.Streams.Clock.Now(); ; {
 		f, err := surveyOf(ctx, a.App, adm, choice{id: t.ID, producer: t.Producer, epoch: t.Epoch})
-		if err == nil && len(f.Missing) == 0 && !slices.ContainsFunc(f.List, func(t *Transaction) bool { return !t.isFinished() }) {
+		if err == nil && len(f.Missing) == 0 && !slices.ContainsFunc(f.List, awaited) {
+			if slices.ContainsFunc(f.List, func(x *Transaction) bool { return !x.isFinished() }) {
+				a.Talk("another transaction of this producer is still open: `%s` shows it", t.named("txn describe", false))
+			}
 			return
 		}
 		if a.Streams.Clock.Since(began) > markersMax || !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {

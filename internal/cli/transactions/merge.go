@@ -34,6 +34,9 @@ type Transaction struct {
 	Partitions []*Partition `json:"partitions"`
 
 	places map[place]*Partition
+	number int64 // its coordinator's; 0: unknown
+	// behind says that its coordinator is in doubt about another transaction of the same producer epoch.
+	behind bool
 }
 
 // Partition is one that a transaction has joined.
@@ -46,6 +49,10 @@ type Partition struct {
 	Marker string `json:"marker,omitempty"`
 	Doubt  string `json:"doubt,omitempty"`
 	Weak   bool   `json:"weak"`
+	// Ambiguous says that the transaction is in doubt, and that what is open here may be another one of its producer epoch.
+	Ambiguous bool `json:"ambiguous,omitempty"`
+
+	joined bool // its coordinator lists it
 }
 
 type place struct {
@@ -125,10 +132,10 @@ func merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 			if t == nil && o.Doubt == "" && o.AgeMs < justEnded.Milliseconds() {
 				continue
 			}
-			if t == nil || o.Doubt != "" && !t.IsInDoubt() { // the coordinator may be at a later one of the same epoch
+			if t == nil || !t.includes(o) {
 				if strays[by] == nil {
 					strays[by] = &Transaction{State: stateUnknown, Producer: by.id, Epoch: by.epoch, Coordinator: -1, TimeoutMs: -1,
-						places: map[place]*Partition{}}
+						places: map[place]*Partition{}, behind: t != nil && t.IsInDoubt()}
 					list = append(list, strays[by])
 				}
 				t = strays[by]
@@ -154,13 +161,13 @@ func ofCoordinator(d *kadm.DescribedTransaction, now time.Time) *Transaction {
 	if slices.Contains(unfinished, d.State) {
 		t.AgeMs = max(0, now.UnixMilli()-d.StartTimestamp)
 	}
-	d.Topics.Each(func(topic string, partition int32) { t.in(topic, partition) })
+	d.Topics.Each(func(topic string, partition int32) { t.in(topic, partition).joined = true })
 	return t
 }
 
 // learn adds what its coordinator has reported.
 func (t *Transaction) learn(x *verdict.Transaction) {
-	t.Version, t.Stuck = x.Version, x.IsStuck()
+	t.Version, t.number, t.Stuck = x.Version, x.Number, x.IsStuck()
 	if x.InDoubt {
 		t.State, t.Doubt = stateInDoubt, "its coordinator has lost records, and a decision may be among them"
 	}
@@ -168,6 +175,20 @@ func (t *Transaction) learn(x *verdict.Transaction) {
 		if p := t.places[place{m.Topic, int32(m.Partition)}]; p != nil {
 			p.Marker = m.Why
 		}
+	}
+}
+
+// includes reports whether what a leader has open under the same producer epoch is taken for a part of the coordinator's transaction.
+func (t *Transaction) includes(o *verdict.OpenTransaction) bool {
+	switch p := t.places[place{o.Topic, int32(o.Partition)}]; {
+	case !t.IsInDoubt():
+		return o.Doubt == "" // otherwise the coordinator may be at a later one
+	case t.Version >= 2:
+		return true
+	case o.Number != 0:
+		return o.Number == t.number
+	default:
+		return p != nil && p.joined
 	}
 }
 
@@ -179,7 +200,9 @@ func (t *Transaction) learnOfLeader(o *verdict.OpenTransaction, leader int32, no
 	if o.Doubt != "" {
 		t.State, t.Doubt = stateInDoubt, cmp.Or(t.Doubt, o.Doubt)
 	}
+	p.Ambiguous = t.IsInDoubt() && t.Version < 2 && o.Number == 0
 	if t.Coordinator < 0 {
+		t.Version = max(t.Version, o.Version)
 		t.AgeMs = max(t.AgeMs, o.AgeMs)
 		t.Began = now.UnixMilli() - t.AgeMs
 	}

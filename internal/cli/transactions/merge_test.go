@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +15,7 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
 	ongoing := []kadm.DescribedTransaction{{TxnID: "a", State: stateOngoing, ProducerID: 7, ProducerEpoch: 3, StartTimestamp: 999_000,
 		Topics: kadm.TopicsSet{"t": {1: {}}}}}
-	inDoubt := []verdict.Transaction{{ID: "a", Producer: 7, Epoch: 3, InDoubt: true}}
+	inDoubt := []verdict.Transaction{{ID: "a", Producer: 7, Epoch: 3, Version: 2, InDoubt: true}}
 	open := func(age int64, doubt string) []verdict.OpenTransaction {
 		return []verdict.OpenTransaction{{Topic: "t", Producer: 7, Epoch: 3, First: 40, AgeMs: age, Doubt: doubt, Weak: true}}
 	}
@@ -41,6 +42,44 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 		}
 		if holder := f.Holder("t", 0, 40); len(f.List) > 0 && holder != f.List[0] || f.Holder("t", 1, 0) != nil {
 			t.Errorf("%s: the wrong one holds readers back", name)
+		}
+	}
+}
+
+// The coordinator has gone back to transaction 2 of version 1, which has joined t-1.
+func TestMerge_BehindAStaleCoordinator(t *testing.T) {
+	described := []kadm.DescribedTransaction{{TxnID: "a", State: stateOngoing, ProducerID: 7, StartTimestamp: 1,
+		Topics: kadm.TopicsSet{"t": {1: {}}}}}
+	for name, c := range map[string]struct {
+		version int8
+		open    verdict.OpenTransaction
+		want    string
+		warns   bool // of the coordinator's
+	}{
+		"the same number":          {1, verdict.OpenTransaction{Partition: 1, Number: 2}, "a t-1; ", false},
+		"a later number":           {1, verdict.OpenTransaction{Partition: 1, Number: 3}, "a t-1; (producer 7) t-1; ", false},
+		"a later number, in doubt": {1, verdict.OpenTransaction{Partition: 1, Number: 3, Doubt: "x"}, "a t-1; (producer 7) t-1; ", false},
+		"no number":                {1, verdict.OpenTransaction{Partition: 1}, "a t-1; ", true},
+		"no number, not joined":    {1, verdict.OpenTransaction{Doubt: "x"}, "a t-1; (producer 7) t-0; ", false},
+		"version 2 needs none":     {2, verdict.OpenTransaction{}, "a t-0 t-1; ", false},
+	} {
+		c.open.Topic, c.open.Producer, c.open.First = "t", 7, 40
+		report := verdict.Transactions{Open: []verdict.OpenTransaction{c.open},
+			Unfinished: []verdict.Transaction{{ID: "a", Producer: 7, Version: c.version, Number: 2, InDoubt: true}}}
+		list, got := merge(described, []admin.TransactionStatus{{Broker: 1, Transactions: report}}, time.UnixMilli(9000)), ""
+		for _, x := range list {
+			got += x.Name() + " " + x.where() + "; "
+		}
+		if got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+			continue
+		}
+		text := list[0].table()
+		if strings.Contains(text, "may be a later transaction") != c.warns || strings.Contains(text, "t-1 from offset 40") != c.warns {
+			t.Errorf("%s: %s", name, text)
+		}
+		if len(list) > 1 && (list[0].Partitions[0].First != -1 || strings.Contains(list[1].advice(true), "--commit")) {
+			t.Errorf("%s: the other one is taken for the coordinator's: %s", name, list[1].advice(true))
 		}
 	}
 }

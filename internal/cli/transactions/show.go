@@ -236,7 +236,27 @@ func (t *Transaction) table() string {
 		}
 		grid = append(grid, []any{p.Topic, p.Partition, number(p.Leader), number(p.First), strings.Join(notes, "; ")})
 	}
-	return "\n" + command.GridText([]any{"TOPIC", "PARTITION", "LEADER", "FIRST-OFFSET", "NOTE"}, grid)
+	return "\n" + command.GridText([]any{"TOPIC", "PARTITION", "LEADER", "FIRST-OFFSET", "NOTE"}, grid) + t.ambiguity()
+}
+
+// ambiguity warns where nobody can tell which transaction is open.
+func (t *Transaction) ambiguity() string {
+	var places strings.Builder
+	for _, p := range t.Partitions {
+		if p.Ambiguous {
+			fmt.Fprintf(&places, "  %s-%d from offset %d\n", p.Topic, p.Partition, p.First)
+		}
+	}
+	if places.Len() == 0 {
+		return ""
+	}
+	other := "a later transaction than the coordinator's, which began at the time above"
+	if t.Coordinator < 0 {
+		other = "any transaction of this producer epoch, unless the producer uses version 2"
+	}
+	return "\nWarning: in version 1 the transactions of a producer epoch look alike. What is open in\n" + places.String() +
+		"may be " + other + ".\nA commit makes these records visible. Only the producer's own log, or the records themselves, " +
+		"prove their result.\n"
 }
 
 // named is a command about it. exactly tells it from others of its id.
@@ -249,6 +269,10 @@ func (t *Transaction) named(words string, exactly bool) shell.Command {
 
 // advice says what ends it.
 func (t *Transaction) advice(several bool) string {
+	if t.behind {
+		return "It is not the transaction that its coordinator is in doubt about, and may have another result.\n" +
+			"Resolve that one first, which leaves this one open. Then describe this one again."
+	}
 	switch t.State {
 	case stateOngoing:
 		return fmt.Sprintf("Its producer ends it, or its timeout. `%s` ends it now.", t.named("txn abort", several))
@@ -256,9 +280,12 @@ func (t *Transaction) advice(several bool) string {
 		return "It is decided, and nobody can change that. It ends by itself when these partitions take writes."
 	case stateInDoubt:
 		resolve := t.named("txn resolve", several)
+		proof := "from its log or from\nthe records"
+		if t.Version >= 2 {
+			proof = "or whether its other\npartitions have a commit marker"
+		}
 		return fmt.Sprintf("It is in doubt: %s.\nNo timeout ends it. Find out whether its producer was told that it committed, "+
-			"or whether its other\npartitions have a commit marker. Then run one of:\n  %s\n  %s",
-			command.Clean(t.Doubt), resolve.With("--commit"), resolve.With("--abort"))
+			"%s. Then run one of:\n  %s\n  %s", command.Clean(t.Doubt), proof, resolve.With("--commit"), resolve.With("--abort"))
 	case stateUnknown:
 		return "No coordinator has named it. One may be down (`holdfast cluster health`), or this login may not describe its id.\n" +
 			"If all are up and none knows it, it is in doubt about a minute later."

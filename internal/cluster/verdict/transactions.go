@@ -48,7 +48,8 @@ type Transaction struct {
 	Producer kafka.ProducerID    `json:"producer_id"`
 	Epoch    kafka.ProducerEpoch `json:"producer_epoch"`
 	Version  int8                `json:"version"`
-	State    string              `json:"state"` // by Kafka's name
+	Number   int64               `json:"number,omitempty"` // tells it from others of its epoch
+	State    string              `json:"state"`            // by Kafka's name
 	AgeMs    int64               `json:"age_ms"`
 	InDoubt  bool                `json:"in_doubt,omitempty"`
 	// Outstanding are the markers that have not been written, and EndingMs is for how long the oldest has been due.
@@ -101,6 +102,9 @@ type OpenTransaction struct {
 	AgeMs     int64                `json:"age_ms"`          // at least; a replica that has restarted may not know when it began
 	Doubt     string               `json:"doubt,omitempty"` // why it is in doubt; empty: it is not
 	Weak      bool                 `json:"weak,omitempty"`  // the topic has durability=page-cache
+	// Number and Version are its coordinator's. They are 0 unless it has written since the partition last got a leader.
+	Number  int64 `json:"number,omitempty"`
+	Version int8  `json:"version,omitempty"`
 	// Vouched says that a coordinator will end it, or that the leader is about to ask whether one will.
 	Vouched bool `json:"vouched,omitempty"`
 }

@@ -19,6 +19,10 @@ const (
 	Commit
 )
 
+// CoordinatorOnly, as the coordinator epoch of an operator's WriteTxnMarkers, means the transaction that the coordinator has,
+// whichever one of the same producer epoch is open in the partition that the request names.
+const CoordinatorOnly = -2
+
 // Question is a transaction as one partition knows it.
 type Question struct {
 	Partition kafka.TopicIDPartition

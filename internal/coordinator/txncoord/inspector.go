@@ -188,20 +188,12 @@ type Result struct {
 // it; one that is in doubt in the partition needs the partition's leader.
 func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
 	question, here, code := in.lookUp(at, by)
-	action := delivery.Abort
-	if commit {
-		action = delivery.Commit
-	}
-	inquiry, err := in.inquire(ctx, action, []delivery.Question{question})
-	if err != nil {
-		return Result{Code: kafka.ErrCoordinatorNotAvailable, Message: fmt.Sprintf("the controller has not answered (%v); try again", err)}
-	}
-	answer := inquiry.Answer(0)
+	answer, move := in.order(ctx, question, commit)
 	result := Result{Code: answer.Code, Message: answer.Message, TransactionalID: answer.TransactionalID}
 	switch {
 	case answer.Code != kafka.ErrNone:
 	case here != nil:
-		if result.Code = in.move(ctx, here, inquiry.Move(0), answer); result.Code != kafka.ErrNone {
+		if result.Code = in.move(ctx, here, move, answer); result.Code != kafka.ErrNone {
 			result.Message = fmt.Sprintf("the marker in %s-%d is not committed (%v); look again whether the transaction is open",
 				at.Topic, at.Partition, result.Code)
 		}
@@ -216,12 +208,42 @@ func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Pr
 	return result
 }
 
-// lookUp finds a producer's open transaction in a partition. The code says why the partition is not led here.
-func (in *Inspector) lookUp(at kafka.TopicPartition, by txn.Producer) (q delivery.Question, here *open, code kafka.ErrorCode) {
+// EndAtCoordinator is End for the coordinator's transaction only. The partition may have another one of the same epoch open.
+func (in *Inspector) EndAtCoordinator(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
+	answer, _ := in.order(ctx, in.about(at, by), commit)
+	if answer.Code == kafka.ErrNone && answer.Finding == delivery.Unknown {
+		return Result{Code: kafka.ErrInvalidTxnState, Message: fmt.Sprintf(
+			"no coordinator has an unfinished transaction of producer %d with epoch %d in %s-%d", by.ID, by.Epoch, at.Topic, at.Partition)}
+	}
+	return Result{Code: answer.Code, Message: answer.Message, TransactionalID: answer.TransactionalID}
+}
+
+// order takes an operator's wish to the coordinators.
+func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool) (delivery.Answer, delivery.Move) {
+	action := delivery.Abort
+	if commit {
+		action = delivery.Commit
+	}
+	inquiry, err := in.inquire(ctx, action, []delivery.Question{q})
+	if err != nil {
+		why := fmt.Sprintf("the controller has not answered (%v); try again", err)
+		return delivery.Answer{Code: kafka.ErrCoordinatorNotAvailable, Message: why}, delivery.Leave
+	}
+	return inquiry.Answer(0), inquiry.Move(0)
+}
+
+// about is a question with nothing that the partition knows.
+func (in *Inspector) about(at kafka.TopicPartition, by txn.Producer) (q delivery.Question) {
 	q.Producer, q.Partition.Partition = by, at.Partition
 	if t := in.c.o.Image().TopicByName(at.Topic); t != nil {
 		q.Partition.TopicID = t.ID
 	}
+	return q
+}
+
+// lookUp finds a producer's open transaction in a partition. The code says why the partition is not led here.
+func (in *Inspector) lookUp(at kafka.TopicPartition, by txn.Producer) (q delivery.Question, here *open, code kafka.ErrorCode) {
+	q = in.about(at, by)
 	p, code := in.c.o.Broker.ByName(at.Topic, at.Partition)
 	if code != kafka.ErrNone {
 		return q, nil, code

@@ -6,7 +6,8 @@ package api
 //   - The request never writes half of a transaction's markers. An abort goes to the coordinator, which ends the whole
 //     transaction and fences its producer, or refuses with INVALID_TXN_STATE because a commit is decided.
 //   - Only a transaction in doubt can be committed, or ended in one partition without its coordinator.
-//   - The coordinator epoch is ignored. A tagged field of the answer says why something was refused.
+//   - The coordinator epoch is ignored, unless it is delivery.CoordinatorOnly.
+//   - A tagged field of the answer says why something was refused.
 //   - Brokers do not send it.
 
 import (
@@ -14,6 +15,7 @@ import (
 	"context"
 	"fmt"
 
+	"holdfast/internal/coordinator/delivery"
 	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -67,7 +69,11 @@ func (c txnCall) endForOperator(ctx context.Context, m *wire.WriteTxnMarkersRequ
 	if ctx.Err() != nil {
 		return txncoord.Result{Code: kafka.ErrRequestTimedOut, Message: "the request has named more partitions than there was time for"}
 	}
-	result := c.coordinator.Inspector().End(ctx, p, producerOf(m.ProducerID, m.ProducerEpoch), m.Committed)
+	end := c.coordinator.Inspector().End
+	if m.CoordinatorEpoch == delivery.CoordinatorOnly {
+		end = c.coordinator.Inspector().EndAtCoordinator
+	}
+	result := end(ctx, p, producerOf(m.ProducerID, m.ProducerEpoch), m.Committed)
 	action := "abort"
 	if m.Committed {
 		action = "commit"
