@@ -193,7 +193,7 @@ func TestTransactions_TheCoordinatorGoesBackToAnEarlierOne(t *testing.T) {
 	})
 }
 
-// TestTransactions_TheCoordinatorLosesAWholeTransaction: nobody would ever end it. After a minute its leaders ask, and then
+// TestTransactions_TheCoordinatorLosesAWholeTransaction: nobody would ever end it. After the recovery its leaders ask at once, and
 // show it as in doubt; the operator ends it in each partition.
 func TestTransactions_TheCoordinatorLosesAWholeTransaction(t *testing.T) {
 	bubble(t, func(t *testing.T) {
@@ -203,7 +203,7 @@ func TestTransactions_TheCoordinatorLosesAWholeTransaction(t *testing.T) {
 		d := f.describe("shop")
 		lose.happens()
 		leader := f.leader(f.admin, "a", 0)
-		f.within(100*time.Second, "health names the transaction", func() bool {
+		f.within(5*time.Second, "health names the transaction", func() bool {
 			return slices.ContainsFunc(f.trouble(), func(line string) bool { return strings.Contains(line, "no coordinator knows it") })
 		})
 		f.wantRefusal(f.operatorEnds(leader, d, "a", false), "")

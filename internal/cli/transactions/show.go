@@ -288,7 +288,7 @@ func (t *Transaction) advice(several bool) string {
 			"%s. Then run one of:\n  %s\n  %s", command.Clean(t.Doubt), proof, resolve.With("--commit"), resolve.With("--abort"))
 	case stateUnknown:
 		return "No coordinator has named it. One may be down (`holdfast cluster health`), or this login may not describe its id.\n" +
-			"If all are up and none knows it, it is in doubt about a minute later."
+			"If all are up and none knows it, it is in doubt seconds after a recovery of theirs, or else in about a minute."
 	}
 	return "Nothing of this id is open at its coordinator."
 }

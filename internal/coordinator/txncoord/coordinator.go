@@ -70,12 +70,15 @@ func New(o Options) *Coordinator {
 		New: c.newMachine, Act: c.act})
 	c.sender = newSender(c)
 	c.leader = leader{o: &c.o}
-	c.inspector = &Inspector{c: c}
+	c.inspector = &Inspector{c: c, kick: make(chan struct{}, 1)}
 	return c
 }
 
 // Reconciled tells that the partitions here may have changed. It never waits.
-func (c *Coordinator) Reconciled() { c.host.Reconciled() }
+func (c *Coordinator) Reconciled() {
+	c.host.Reconciled()
+	c.inspector.noticeRecovery()
+}
 
 // Inspector is the one of this broker.
 func (c *Coordinator) Inspector() *Inspector { return c.inspector }

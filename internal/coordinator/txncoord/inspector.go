@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -19,6 +20,8 @@ const (
 	inspectEvery = 15 * time.Second
 	// inspectAfter is how long one is open before the coordinators are asked about it.
 	inspectAfter = time.Minute
+	// After a forced recovery of a coordinator they are asked about all, every hurryEvery for hurryFor: it has to load first.
+	hurryEvery, hurryFor = time.Second, 15 * time.Second
 	// vouchedFor is how long the word of a coordinator counts that it will end one. It outlasts inspectAfter and a fail-over.
 	vouchedFor = 2 * time.Minute
 	// questionsMax is how many transactions one request asks about.
@@ -33,7 +36,10 @@ const (
 
 // Inspector finds the transactions in this broker's partitions that nobody would end, and ends transactions for operators.
 type Inspector struct {
-	c *Coordinator
+	c    *Coordinator
+	kick chan struct{}
+	// recoveries is what countRecoveries gave when the inspector last hurried.
+	recoveries atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -80,9 +86,32 @@ func (t *open) question() delivery.Question {
 		Number: t.Number, InDoubt: t.Doubt != ""}
 }
 
-// inspect asks the coordinators about the transactions that are old or in doubt.
-func (in *Inspector) inspect(ctx context.Context) {
-	for some := range slices.Chunk(in.suspects(), questionsMax) {
+// countRecoveries gives a number that rises with each forced recovery of a coordinator.
+func countRecoveries(image *meta.Image) (sum int64) {
+	if t := image.TopicByName(kafka.TransactionsTopic); t != nil {
+		for _, p := range t.Partitions {
+			if p.Forced != nil {
+				sum += int64(p.Forced.LeaderEpoch) + 1
+			}
+		}
+	}
+	return sum
+}
+
+// noticeRecovery wakes the inspector if a coordinator has lost records since it last looked. It never waits.
+func (in *Inspector) noticeRecovery() {
+	if countRecoveries(in.c.o.Image()) == in.recoveries.Load() {
+		return
+	}
+	select {
+	case in.kick <- struct{}{}:
+	default:
+	}
+}
+
+// inspect asks the coordinators about the transactions that are in doubt, or have been seen open for so long.
+func (in *Inspector) inspect(ctx context.Context, after time.Duration) {
+	for some := range slices.Chunk(in.suspects(after), questionsMax) {
 		questions := make([]delivery.Question, len(some))
 		for i := range some {
 			questions[i] = some[i].question()
@@ -100,7 +129,7 @@ func (in *Inspector) inspect(ctx context.Context) {
 	}
 }
 
-func (in *Inspector) suspects() (list []open) {
+func (in *Inspector) suspects(after time.Duration) (list []open) {
 	o := &in.c.o
 	if o.Image().TopicByName(kafka.TransactionsTopic) == nil {
 		return nil // there has never been a transaction
@@ -115,7 +144,7 @@ func (in *Inspector) suspects() (list []open) {
 				s = sighting{since: now, vouched: now}
 			}
 			seen[at] = s
-			if t.Doubt != "" || o.Clock.Since(s.since) >= inspectAfter {
+			if t.Doubt != "" || o.Clock.Since(s.since) >= after {
 				list = append(list, open{t, p})
 			}
 		}

@@ -3,6 +3,7 @@ package txncoord
 import (
 	"context"
 	"sync"
+	"time"
 
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/platform/clock"
@@ -16,11 +17,24 @@ func (c *Coordinator) Start() {
 	c.stop = cancel
 	c.host.Start()
 	c.group.Go(func() { c.sender.run(ctx) })
-	c.group.Go(func() {
-		for clock.Wait(ctx, c.o.Clock, inspectEvery, nil) {
-			c.inspector.inspect(ctx)
+	c.group.Go(func() { c.inspector.run(ctx) })
+}
+
+func (in *Inspector) run(ctx context.Context) {
+	o := &in.c.o
+	var calmAt time.Time
+	for pause := inspectEvery; clock.Wait(ctx, o.Clock, pause, in.kick); {
+		if count := countRecoveries(o.Image()); in.recoveries.Swap(count) != count {
+			calmAt = o.Clock.Now().Add(hurryFor)
 		}
-	})
+		if o.Clock.Now().Before(calmAt) {
+			pause = hurryEvery
+			in.inspect(ctx, 0)
+		} else {
+			pause = inspectEvery
+			in.inspect(ctx, inspectAfter)
+		}
+	}
 }
 
 // Close ends the work. Whoever waits is told to find the coordinator again, and the next coordinators send the markers.
