@@ -92,6 +92,7 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 		p.waiter = purgatory.New(1+countPartitions(&q), r.Conn.Wake)
 	}
 	if q.TransactionID != nil {
+		r.Conn.inOrder.line.awaitInit(r)
 		p.claims = p.claimAll(&q)
 	}
 	if line := &r.Conn.inOrder.line; p.claims.needsVerifying() || line.isBusy() {

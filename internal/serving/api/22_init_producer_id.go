@@ -59,7 +59,8 @@ func (a *API) initProducerID(r *Request) (*Reply, Pending) {
 	case q.TransactionalID != nil && *q.TransactionalID == "":
 		return respond(r, refuse(kafka.ErrInvalidRequest)), nil
 	case q.TransactionalID != nil:
-		return newTxnCall(a, r).initProducer(&q)
+		done := r.Conn.inOrder.line.beginInit(r)
+		return newTxnCall(a, r).initProducer(&q, done)
 	case !a.may(r.Conn, wire.KeyInitProducerID, "", ""):
 		return respond(r, refuse(kafka.ErrClusterAuthorizationFailed)), nil
 	}
@@ -81,9 +82,10 @@ func (a *API) initProducerID(r *Request) (*Reply, Pending) {
 	})
 }
 
-// initProducer gives a transactional id its next epoch, which fences the producer that had it.
-func (c txnCall) initProducer(q *wire.InitProducerIDRequest) (*Reply, Pending) {
+// initProducer gives a transactional id its next epoch, which fences the producer that had it. It closes done at the outcome.
+func (c txnCall) initProducer(q *wire.InitProducerIDRequest, done chan<- struct{}) (*Reply, Pending) {
 	answer := func(value any, code kafka.ErrorCode) wire.Message {
+		close(done)
 		if code == kafka.ErrNone {
 			return value.(*wire.InitProducerIDResponse)
 		}
@@ -93,6 +95,9 @@ func (c txnCall) initProducer(q *wire.InitProducerIDRequest) (*Reply, Pending) {
 	}
 	if code := c.refusal(*q.TransactionalID); code != kafka.ErrNone {
 		return c.now(answer(nil, code))
+	}
+	if isClosed(c.request.Conn.Gone) { // while it waited; its client may have asked again, and would be fenced
+		return c.now(answer(nil, kafka.ErrCoordinatorNotAvailable))
 	}
 	return c.await(c.coordinator.InitProducerID(c.client(), q), answer)
 }

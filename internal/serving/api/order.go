@@ -24,7 +24,8 @@ const (
 	// Follows is for a question about what earlier writes have done.
 	Follows
 	// Alone is for administrative changes. Otherwise the second of two settings may reach the controller
-	// first, and a write may go to a topic that the same connection has deleted.
+	// first, and a write may go to a topic that the same connection has deleted. It is also for the steps of a
+	// transaction: an EndTxn that overtakes an AddPartitionsToTxn ends nothing, and leaves a transaction open.
 	Alone
 )
 

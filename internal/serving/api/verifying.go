@@ -17,6 +17,7 @@ import (
 type line struct {
 	length atomic.Int32
 	last   <-chan struct{} // closed when the newest request has left the line; nil before the first
+	init   <-chan struct{} // closed when the newest InitProducerId with a transactional id has its outcome; may be nil
 }
 
 // lineMax is as many requests as a producer has under way. With one more the reader waits.
@@ -25,6 +26,30 @@ const lineMax = producer.Remembered
 func (l *line) isBusy() bool { return l.length.Load() > 0 }
 
 func (l *line) hasRoom() bool { return l.length.Load() < lineMax }
+
+// awaitInit has the reader wait for the outcome of an InitProducerId, which may change the producer's epoch. The table of APIs
+// cannot ask for that: without a transactional id such a request waits for nothing, and nothing waits for it.
+func (l *line) awaitInit(r *Request) {
+	awaitInReader(r, l.init)
+	l.init = nil
+}
+
+// beginInit has the reader wait for earlier batches and an earlier InitProducerId. The caller closes the channel at its outcome.
+func (l *line) beginInit(r *Request) chan<- struct{} {
+	l.awaitInit(r)
+	awaitInReader(r, l.last)
+	done := make(chan struct{})
+	l.init = done
+	return done
+}
+
+func awaitInReader(r *Request, done <-chan struct{}) {
+	if done != nil {
+		r.waits(true)
+		<-done
+		r.waits(false)
+	}
+}
 
 // await has the reader verify a request itself, and wait until the line is empty.
 func (l *line) await(p *producing) {
