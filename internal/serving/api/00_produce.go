@@ -30,6 +30,7 @@ package api
 //   - A retry of a transactional batch counts only while that batch's transaction is open.
 
 import (
+	"fmt"
 	"runtime"
 	"strings"
 	"time"
@@ -278,7 +279,7 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 	out.Partition, out.BaseOffset = in.Partition, -1
 	part, claim, code := p.findClaimed(t, in)
 	if code != kafka.ErrNone {
-		p.a.complain(&p.request, code, t.Topic, "it wanted to write there")
+		p.complain(t, claim != nil, code, "")
 		out.ErrorCode = int16(code)
 		return out, appendWait{}
 	}
@@ -312,7 +313,7 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 		res.Code = transactionalCode(res.Code, p.request.Header.Version)
 	}
 	if res.Code != kafka.ErrNone {
-		p.a.complain(&p.request, res.Code, part.Topic(), res.Message)
+		p.complain(t, claim != nil, res.Code, res.Message)
 		out.ErrorCode = int16(res.Code)
 		if res.Message != "" {
 			out.ErrorMessage = &res.Message
@@ -325,6 +326,34 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 	}
 	out.BaseOffset, out.LogAppendTime, out.LogStartOffset = int64(res.Receipt.Base), int64(res.AppendTime), int64(res.LogStart)
 	return out, appendWait{waiting: res.Waiting, atLeast: rule.atLeast, parkedAppend: parkedAppend{partition: part, origin: res.Origin, receipt: res.Receipt, wait: rule.wait}}
+}
+
+// complain says in the log why a batch was refused. why is empty unless its partition gave a reason.
+func (p *producing) complain(t *wire.ProduceRequestTopic, transactional bool, code kafka.ErrorCode, why string) {
+	if !isClientsFault(code) {
+		return
+	}
+	switch {
+	case transactional && why == "":
+		why = whyRefused(p.claims.transactionalID, code, p.a.settings().Transactions.MaxTimeout)
+	case transactional:
+		why = fmt.Sprintf("transactional id %q: %s", clipName(p.claims.transactionalID), why)
+	case why == "":
+		why = "it wanted to write there"
+	}
+	p.a.complain(&p.request, code, topicNamed(p.a.o.Quorum.Image(), t), why)
+}
+
+// topicNamed is the name of a request's topic, or its id if no topic has that.
+func topicNamed(image *meta.Image, t *wire.ProduceRequestTopic) string {
+	id := kafka.TopicID(t.TopicID)
+	if id.IsZero() {
+		return t.Topic
+	}
+	if topic := image.TopicByID(id); topic != nil {
+		return topic.Name
+	}
+	return id.String()
 }
 
 func errorRecords(in []record.RecordError) []wire.ProduceResponseTopicPartitionErrorRecord {
@@ -426,7 +455,14 @@ func (p *producing) Idle() bool { return false }
 // produceRefused answers every partition of a request with one code.
 func (a *API) produceRefused(r *Request, q *wire.ProduceRequest, code kafka.ErrorCode) *Reply {
 	a.fail(r)
-	a.complain(r, code, "", "the whole request")
+	topic, why := "", "the whole request"
+	if len(q.Topics) > 0 {
+		topic = topicNamed(a.o.Quorum.Image(), &q.Topics[0])
+	}
+	if q.TransactionID != nil {
+		why = fmt.Sprintf("%s, of transactional id %q", why, clipName(*q.TransactionID))
+	}
+	a.complain(r, code, topic, why)
 	if q.Acks == 0 {
 		return r.drop(refusedUnheard, "code", code.Error())
 	}

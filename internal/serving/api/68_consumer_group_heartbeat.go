@@ -12,6 +12,8 @@ package api
 //   - Package consumer lists the others.
 
 import (
+	"fmt"
+
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/coord"
@@ -32,6 +34,7 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 	asked, no := checkedHeartbeat(a, r, &q)
 	if no != nil {
 		a.fail(r)
+		complainOfHeartbeat(a, r, q.Group, no.Code, no.Why)
 		return respond(r, group.RefusedHeartbeat(no)), nil
 	}
 	g := a.newGrouped(r, 1, groupWait)
@@ -39,8 +42,20 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(parts[0].Code)}
 		}
-		return parts[0].Value.(*wire.ConsumerGroupHeartbeatResponse)
+		out := parts[0].Value.(*wire.ConsumerGroupHeartbeatResponse)
+		if out.ErrorMessage != nil {
+			complainOfHeartbeat(a, &g.request, q.Group, kafka.ErrorCode(out.ErrorCode), *out.ErrorMessage)
+		}
+		return out
 	}, a.o.Coord.ConsumerHeartbeat(g.waiter, asked))
+}
+
+// complainOfHeartbeat names a refusal in the log, because some clients try again for ever and say nothing. It leaves out
+// those after which a member only joins again.
+func complainOfHeartbeat(a *API, r *Request, name string, code kafka.ErrorCode, why string) {
+	if code != kafka.ErrUnknownMemberID && code != kafka.ErrFencedMemberEpoch {
+		a.complain(r, code, "", fmt.Sprintf("group %q: %s", clipName(name), why))
+	}
 }
 
 // checkedHeartbeat does what needs no coordinator: rights, the feature level and the form of the request.
@@ -50,7 +65,6 @@ func checkedHeartbeat(a *API, r *Request, q *wire.ConsumerGroupHeartbeatRequest)
 		return nil, &consumer.Refusal{Code: code, Why: needs(r.Conn, key, "Group", q.Group)}
 	}
 	if a.o.Quorum.Image().FeatureLevel() < meta.LevelTransactions {
-		a.complain(r, kafka.ErrUnsupportedVersion, "", noConsumerProtocol)
 		return nil, &consumer.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noConsumerProtocol}
 	}
 	for _, topic := range q.SubscribedTopicNames {

@@ -31,6 +31,10 @@ func whyRefused(id string, code kafka.ErrorCode, maxTimeout time.Duration) strin
 		return fmt.Sprintf("%s: transaction.timeout.ms must be from 1 to %d (transaction.max.timeout.ms)", why, maxTimeout.Milliseconds())
 	case kafka.ErrProducerFenced, kafka.ErrInvalidProducerEpoch:
 		return why + ": another producer has taken the id, or the transaction was aborted by its timeout or by an operator"
+	case kafka.ErrInvalidProducerIDMapping:
+		return why + ": the id has expired, or belongs to another producer id; start the producer again"
+	case kafka.ErrTransactionAbortable, kafka.ErrInvalidTxnState:
+		return why + ": the transaction is not open, has ended the other way, or does not have this partition"
 	case kafka.ErrPolicyViolation:
 		return why + ": its coordinator has no room for more ids or partitions; reuse ids, or lower transactional.id.expiration.ms"
 	}
