@@ -26,7 +26,7 @@
 //   - A member that claims a partition which is not its own is fenced, and its commit for one that another member holds is refused.
 //   - OffsetFetch is answered for an older member epoch.
 //   - A member of a group that is gone gets UNKNOWN_MEMBER_ID, and joins again.
-//   - A pattern has at most 4,096 bytes and 5,000 instructions, and a group at most 100 different ones.
+//   - A pattern has the bounds of package pattern, and a group has at most 100 different ones.
 //   - A classic group is converted only between two rebalances, and back only when its members have settled.
 //   - DescribeGroups describes these groups, with the nearest state of a classic one.
 //

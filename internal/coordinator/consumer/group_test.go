@@ -171,6 +171,7 @@ func TestGroup_BadHeartbeatsAreRefusedAndChangeNothing(t *testing.T) {
 		{pattern("(?=a)"), kafka.ErrInvalidRegularExpression, "RE2"},
 		{pattern(strings.Repeat("a", 1<<20)), kafka.ErrInvalidRegularExpression, "may have 4096"},
 		{pattern(strings.Repeat(".{1000}", 6)), kafka.ErrInvalidRegularExpression, "too complex"},
+		{pattern("(?i)" + strings.Repeat("[B-\U0001e942]", 2)), kafka.ErrInvalidRegularExpression, "ignores case"},
 		{func(q *request) { q.ServerAssignor = new("sticky") }, kafka.ErrUnsupportedAssignor, "uniform, range"},
 		{claim(b.holds...), kafka.ErrFencedMemberEpoch, "not assigned to it"},
 		{claim(partition{TopicID: idOf("t"), Partition: -7}), kafka.ErrFencedMemberEpoch, "not assigned to it"},

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/coordinator/assignor"
+	"holdfast/internal/coordinator/pattern"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -100,20 +101,20 @@ func (v *view) wishOf(p *profile) *wish {
 	return v.byAsker[who]
 }
 
-func (v *view) match(pattern string) []string {
-	names, done := v.matches[pattern]
+func (v *view) match(expression string) []string {
+	names, done := v.matches[expression]
 	if done {
 		return names
 	}
 	// Every pattern was compiled before it was written to the log.
-	if re, err := compilePattern(pattern); err == nil {
+	if re, err := pattern.Compile(expression); err == nil {
 		for name := range v.metadata.Names() {
 			if re.MatchString(name) {
 				names = append(names, name)
 			}
 		}
 	}
-	v.matches[pattern] = names
+	v.matches[expression] = names
 	return names
 }
 

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/protocol/kafka"
 )
 
 func TestRecords_AreWhatTheFormatSays(t *testing.T) {
@@ -98,22 +97,6 @@ func FuzzEmbedded(f *testing.F) {
 			if p.TopicID != idOf("t") || p.Partition < 0 || p.Partition > 1 {
 				t.Fatalf("%v does not exist", p)
 			}
-		}
-	})
-}
-
-// FuzzPattern: a pattern that is let in compiles when a job needs it.
-func FuzzPattern(f *testing.F) {
-	for _, seed := range []string{"orders-.*", `\Qa`, "a)|(b", "(a{10}){10}", "(?i)x|y"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, pattern string) {
-		no := checkPattern(pattern)
-		if no != nil && no.Code != kafka.ErrInvalidRegularExpression {
-			t.Fatal(no.Code)
-		}
-		if _, err := compilePattern(pattern); no == nil && err != nil {
-			t.Fatal(err)
 		}
 	})
 }

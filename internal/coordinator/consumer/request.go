@@ -2,11 +2,10 @@ package consumer
 
 import (
 	"math"
-	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strings"
 
+	"holdfast/internal/coordinator/pattern"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -43,9 +42,9 @@ func NewRequest(q *wire.ConsumerGroupHeartbeatRequest, version int16, caller Cal
 	if why := r.malformed(); why != "" {
 		return nil, &Refusal{Code: kafka.ErrInvalidRequest, Why: why}
 	}
-	if pattern := text(q.SubscribedTopicRegex); pattern != "" {
-		if no := checkPattern(pattern); no != nil {
-			return nil, no
+	if expression := text(q.SubscribedTopicRegex); expression != "" {
+		if _, err := pattern.Compile(expression); err != nil {
+			return nil, &Refusal{Code: kafka.ErrInvalidRegularExpression, Why: err.Error()}
 		}
 	}
 	if q.SubscribedTopicNames != nil {
@@ -105,52 +104,6 @@ func (r *Request) malformed() string {
 		return "the first heartbeat has neither topics nor a pattern"
 	}
 	return ""
-}
-
-// The bounds of a pattern. Matching a name takes up to one step for each instruction and character, and a{1000} alone has
-// 1,000 instructions.
-const (
-	maxPatternBytes        = 4096
-	maxPatternInstructions = 5000
-)
-
-func checkPattern(pattern string) *Refusal {
-	if len(pattern) > maxPatternBytes {
-		return refuse(kafka.ErrInvalidRegularExpression, "the pattern has %d bytes, and may have %d: shorten it, or subscribe by name",
-			len(pattern), maxPatternBytes)
-	}
-	parsed, err := syntax.Parse(pattern, syntax.Perl)
-	if err == nil && instructions(parsed) > maxPatternInstructions {
-		return refuse(kafka.ErrInvalidRegularExpression, "the pattern is too complex, with over %d steps: use fewer repeats such as {100}",
-			maxPatternInstructions)
-	}
-	if err == nil {
-		_, err = compilePattern(pattern)
-	}
-	if err != nil {
-		return refuse(kafka.ErrInvalidRegularExpression, "the pattern is not a regular expression in RE2 syntax: %v", err)
-	}
-	return nil
-}
-
-// instructions is about the size of the compiled expression, without compiling it.
-func instructions(re *syntax.Regexp) int {
-	n := 1
-	if re.Op == syntax.OpLiteral {
-		n = len(re.Rune)
-	}
-	for _, sub := range re.Sub {
-		n += instructions(sub)
-	}
-	if re.Op == syntax.OpRepeat {
-		n *= max(re.Min, re.Max, 1)
-	}
-	return min(n, maxPatternInstructions+1)
-}
-
-// compilePattern makes a pattern match whole names only.
-func compilePattern(pattern string) (*regexp.Regexp, error) {
-	return regexp.Compile(`^(?:` + pattern + `)$`)
 }
 
 // over is the profile after the request: what it leaves out stays as in p.

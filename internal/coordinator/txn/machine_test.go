@@ -358,7 +358,8 @@ func TestList_Filters(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
-	for _, pattern := range []string{"(", "a)|(b", strings.Repeat("a", 5000), strings.Repeat("(a{1000})", 6)} {
+	for _, pattern := range []string{"(", "a)|(b", strings.Repeat("a", 5000), strings.Repeat("(a{1000})", 6),
+		"(?i)" + strings.Repeat("[B-\U0001e942]", 2)} {
 		_, _, code := NewFilter(&wire.ListTransactionsRequest{TransactionalIDPattern: &pattern})
 		d.want("a bad pattern", code, kafka.ErrInvalidRegularExpression)
 	}

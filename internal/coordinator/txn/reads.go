@@ -2,12 +2,12 @@ package txn
 
 import (
 	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strings"
 	"time"
 
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/pattern"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -78,12 +78,6 @@ type Filter struct {
 	pattern   *regexp.Regexp
 }
 
-// A pattern is run against every id, so its size is bounded, as text and compiled: "(a{30}){30}" has 900 steps.
-const (
-	mostPatternBytes = 4096
-	mostPatternSteps = 5000
-)
-
 // NewFilter compiles the filters of a ListTransactions. The code is INVALID_REGULAR_EXPRESSION for a pattern that is not
 // RE2 or is too large. A pattern must match the whole id.
 func NewFilter(q *wire.ListTransactionsRequest) (f Filter, unknownStates []string, code kafka.ErrorCode) {
@@ -107,31 +101,12 @@ func NewFilter(q *wire.ListTransactionsRequest) (f Filter, unknownStates []strin
 		f.longer = &longer
 	}
 	if q.TransactionalIDPattern != nil && *q.TransactionalIDPattern != "" {
-		if f.pattern = compile(*q.TransactionalIDPattern); f.pattern == nil {
+		var err error
+		if f.pattern, err = pattern.Compile(*q.TransactionalIDPattern); err != nil {
 			return Filter{}, nil, kafka.ErrInvalidRegularExpression
 		}
 	}
 	return f, unknownStates, kafka.ErrNone
-}
-
-// compile returns nil for a pattern that is refused.
-func compile(pattern string) *regexp.Regexp {
-	if len(pattern) > mostPatternBytes {
-		return nil
-	}
-	parsed, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil {
-		return nil
-	}
-	program, err := syntax.Compile(parsed.Simplify())
-	if err != nil || len(program.Inst) > mostPatternSteps {
-		return nil
-	}
-	compiled, err := regexp.Compile(`^(?:` + parsed.String() + `)$`)
-	if err != nil {
-		return nil
-	}
-	return compiled
 }
 
 func (f Filter) selects(e *entry, wall kafka.Timestamp) bool {
