@@ -181,7 +181,7 @@ func (d *decision) plan(t *NewTopic) (plan, *Error) {
 		p.partitions = d.settings().Partitions
 	}
 	if t.Name == kafka.TransactionsTopic {
-		p.factor = transactionsFactor(d.settings(), usable)
+		p.factor = max(transactionsFactor(d.settings(), usable), min(offsetsCopies(d.image), usable))
 	}
 	if p.factor == Default {
 		p.factor = d.settings().EffectiveReplicationFactor(usable)

@@ -143,11 +143,15 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 	}
 	const enough = 3 // with two, min ISR would be two: either of them could stop every write
 	left := movesMax(c.Max)
+	asOffsets := min(offsetsCopies(d.image), live)
 	var short []func()
 	look := func(t *meta.Topic, p meta.Partition) {
 		want := min(p.Regrow, live) // min ISR waits until it has all of them
 		if live >= enough && internal(t.Name) {
 			want = max(want, d.internalFactor(t.Name, live))
+		}
+		if t.Name == kafka.TransactionsTopic && d.image.FeatureLevel() >= meta.LevelTransactions {
+			want = max(want, asOffsets)
 		}
 		switch {
 		case p.IsReassigning() && (internal(t.Name) || p.Regrow > 0):

@@ -61,3 +61,13 @@ func offsetsFactor(s *config.Broker, brokers int) int {
 func transactionsFactor(s *config.Broker, brokers int) int {
 	return max(s.Transactions.ReplicationFactor, offsetsFactor(s, brokers))
 }
+
+// offsetsCopies is how many replicas the internal topic of groups has, or is being given, whatever the settings say.
+func offsetsCopies(image *meta.Image) (most int) {
+	if t := image.TopicByName(offsetsTopic); t != nil {
+		for _, p := range t.Partitions {
+			most = max(most, len(p.Replicas)-len(p.Removing))
+		}
+	}
+	return most
+}

@@ -61,3 +61,18 @@ func TestTransactionsTopic_OfAClient(t *testing.T) {
 		w.mustDo(controller.FinalizeLevel{Level: meta.LevelTransactions})
 	}
 }
+
+// TestTransactionsTopic_FollowsTheOffsets: an operator has given __consumer_offsets more replicas than the settings do.
+func TestTransactionsTopic_FollowsTheOffsets(t *testing.T) {
+	const newest = meta.FeatureLevelMax
+	offsets := create(topic(kafka.OffsetsTopic, 1, 4, "cleanup.policy", "compact"))
+	for _, order := range [][]controller.Command{{offsets, ownTopic}, {ownTopic, offsets, controller.EnsureReplication{}}} {
+		w := levelled(t, meta.LevelTransactions, newest, newest, newest, newest)
+		for _, command := range order {
+			w.mustDo(command)
+		}
+		if got := w.first(kafka.TransactionsTopic).Replicas; len(got) != 4 {
+			t.Errorf("after %d commands the replicas are %v", len(order), got)
+		}
+	}
+}
