@@ -26,6 +26,7 @@ func TestDev_Secure(t *testing.T) {
 		if topic == "first" {
 			hf(t, "a\n", "produce", topic, "--transaction", "-F", files.Properties).want(t, 0, "acknowledged=1")
 			hf(t, "", "txn", "list", "--all", "-F", files.Properties).want(t, 11, "CompleteCommit", "this login may not ask")
+			hf(t, "", "txn", "abort", "--producer-id", "99", "-F", files.Properties).want(t, 1, "Describe and Alter on the cluster")
 			hf(t, "", "txn", "list", "--all", "-F", files.Admin).want(t, 0, "CompleteCommit")
 		}
 		hf(t, "", "topic", "list", "-F", files.Admin).want(t, 0, topic, "first")

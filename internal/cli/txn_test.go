@@ -93,7 +93,8 @@ func TestTxn_AnOperatorFindsAndEndsOne(t *testing.T) {
 
 	b.run("", "txn resolve stalled").want(t, 2, "either --commit or --abort")
 	b.run("", "txn resolve stalled --commit --yes").want(t, 1, "is not in doubt")
-	b.run("", "txn abort stalled").want(t, 2, "--yes")
+	b.run("", "txn abort stalled").want(t, 2, "--yes", "would never get")
+	b.run("", "topic trim __transaction_state -o end --dry-run").want(t, 1, "the brokers keep their own state")
 	b.run("", "txn abort stalled --dry-run").want(t, 0, "stalled: would-abort")
 	b.wantCommitted("t", "plain\n")
 	b.run("", "txn abort stalled --yes").want(t, 0, "stalled: aborted")

@@ -66,7 +66,7 @@ func transactionsOf(n *Node, r *txncoord.Report, now kafka.Timestamp, keeps keep
 
 func unfinished(u *txncoord.Unfinished, now kafka.Timestamp) verdict.Transaction {
 	t := verdict.Transaction{ID: u.TransactionalID, Producer: u.Producer.ID, Epoch: u.Producer.Epoch, Version: int8(u.Transaction.Version),
-		State: u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number}
+		State: u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number, Cut: u.Cut}
 	if u.State == txn.Ongoing {
 		return t
 	}

@@ -50,3 +50,6 @@ func askPort(ctx context.Context, via *kgo.Broker, member int32, route string) (
 	}
 	return body, ""
 }
+
+// IsNotAllowed reports whether a door has given no answer because the login lacks the right.
+func IsNotAllowed(why string) bool { return why == notAllowed }

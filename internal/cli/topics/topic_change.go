@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/position"
 	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
 )
 
 type TopicAlter struct {
@@ -443,7 +444,11 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	var plan []topicResult
 	settings, _ := settingsBefore(ctx, adm, []string{topic}, TopicAlter{}) // only for words: the broker decides
 	if settings[topic].Values["cleanup.policy"] == "compact" {
-		return fmt.Errorf("%s cannot be trimmed: %s", command.Clean(topic), trimNeedsDelete)
+		why := trimNeedsDelete
+		if topic == kafka.OffsetsTopic || topic == kafka.TransactionsTopic {
+			why = "the brokers keep their own state there, and compaction removes what is outdated"
+		}
+		return fmt.Errorf("%s cannot be trimmed: %s", command.Clean(topic), why)
 	}
 	offsets, about := kadm.Offsets{}, settings[topic].about()
 	var lost int64

@@ -86,15 +86,16 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	if err != nil {
 		return err
 	}
-	verb, done, effect := "abort", "aborted", "Readers of committed records will never get what it wrote"
+	verb, done, effect := "abort", "aborted", "would never get what it wrote"
 	if o.commit {
-		verb, done, effect = "commit", "committed", "Readers of committed records will get what is left of it"
+		verb, done, effect = "commit", "committed", "would get what is left of it"
 	}
 	a.Talk("%s", t.head()+t.table())
 	if o.dryRun {
 		return a.printEnded(ended{t, "would-" + verb, a.Target})
 	}
-	if err := a.Confirm(o.yes, fmt.Sprintf("%s on %s, and that cannot be undone.", effect, a.Target)); err != nil {
+	question := fmt.Sprintf("To %s %s on %s cannot be undone: readers of committed records %s.", verb, t.Name(), a.Target, effect)
+	if err := a.Confirm(o.yes, question); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
@@ -135,9 +136,11 @@ func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*Transact
 	switch {
 	case !f.ours && len(f.Missing) == 0:
 		return nil, fmt.Errorf("the brokers at %s are not Holdfast's: use their own tool to end a transaction", a.Target)
+	case f.denied:
+		return nil, command.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")), rightsNeeded)
 	case !f.ours, o.resolve && len(f.Missing) > 0: // it may be in doubt in more partitions than are known
 		return nil, command.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")),
-			"`holdfast cluster health` says what is wrong. The command needs the rights Describe and Alter on the cluster.")
+			"`holdfast cluster health` says what is wrong. "+rightsNeeded)
 	case len(fits) > 1:
 		return nil, command.WithFix(fmt.Errorf("%d transactions fit", len(fits)), "`%s` shows each, with the command that ends it.",
 			fits[0].named("txn describe", false))

@@ -49,6 +49,8 @@ type Partition struct {
 	Marker string `json:"marker,omitempty"`
 	Doubt  string `json:"doubt,omitempty"`
 	Weak   bool   `json:"weak"`
+	// Cut says that it has lost records since it joined, so that the transaction cannot commit.
+	Cut bool `json:"cut,omitempty"`
 	// Ambiguous says that the transaction is in doubt, and that what is open here may be another one of its producer epoch.
 	Ambiguous bool `json:"ambiguous,omitempty"`
 
@@ -170,6 +172,11 @@ func (t *Transaction) learn(x *verdict.Transaction) {
 	t.Version, t.number, t.Stuck = x.Version, x.Number, x.IsStuck()
 	if x.InDoubt {
 		t.State, t.Doubt = stateInDoubt, "its coordinator has lost records, and a decision may be among them"
+	}
+	for _, cut := range x.Cut {
+		if p := t.places[place{cut.Topic, int32(cut.Partition)}]; p != nil {
+			p.Cut = true
+		}
 	}
 	for _, m := range x.Outstanding {
 		if p := t.places[place{m.Topic, int32(m.Partition)}]; p != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
@@ -81,5 +82,14 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 		if len(list) > 1 && (list[0].Partitions[0].First != -1 || strings.Contains(list[1].advice(true), "--commit")) {
 			t.Errorf("%s: the other one is taken for the coordinator's: %s", name, list[1].advice(true))
 		}
+	}
+}
+
+func TestMerge_SaysWhyItCannotCommit(t *testing.T) {
+	described := []kadm.DescribedTransaction{{TxnID: "a", State: stateOngoing, Topics: kadm.TopicsSet{"t": {1: {}}}}}
+	report := verdict.Transactions{Unfinished: []verdict.Transaction{{ID: "a", Cut: []kafka.TopicPartition{{Topic: "t", Partition: 1}}}}}
+	list := merge(described, []admin.TransactionStatus{{Transactions: report}}, time.UnixMilli(9000))
+	if text := list[0].table(); !strings.Contains(text, "cannot commit") {
+		t.Error(text)
 	}
 }

@@ -169,6 +169,8 @@ func (a *app) describeCommand() *cobra.Command {
 	return cmd
 }
 
+const rightsNeeded = "To see a transaction, a login needs Describe on its id; to end one, also Describe and Alter on the cluster."
+
 // find fails unless it finds a transaction.
 func (a *app) find(ctx context.Context, adm *kadm.Client, c choice) (*Findings, error) {
 	f, err := surveyOf(ctx, a.App, adm, c)
@@ -177,6 +179,8 @@ func (a *app) find(ctx context.Context, adm *kadm.Client, c choice) (*Findings, 
 		return nil, fmt.Errorf("%s: %w", c, err)
 	case len(f.List) > 0:
 		return f, nil
+	case f.denied:
+		return nil, command.WithFix(fmt.Errorf("%s cannot be looked for: %s", c, strings.Join(f.Missing, "; ")), rightsNeeded)
 	case len(f.Missing) > 0:
 		return nil, &command.Failure{Code: command.ExitUnknown, Fix: "`holdfast cluster health` says what is wrong.",
 			Err: fmt.Errorf("no %s was found, but %s", c, strings.Join(f.Missing, "; "))}
@@ -230,6 +234,9 @@ func (t *Transaction) table() string {
 		}
 		if p.Doubt != "" {
 			notes = append(notes, "in doubt: "+p.Doubt)
+		}
+		if p.Cut {
+			notes = append(notes, "lost records since it joined: the transaction cannot commit")
 		}
 		if p.Weak {
 			notes = append(notes, "weak: durability=page-cache")

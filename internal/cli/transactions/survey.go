@@ -40,6 +40,8 @@ type Findings struct {
 	hidden int
 	// ours says that some broker has answered as only Holdfast's do.
 	ours bool
+	// denied says that a broker has refused this login its report.
+	denied bool
 }
 
 // Survey finds the transactions that are unfinished.
@@ -157,6 +159,7 @@ func (f *Findings) reports(ctx context.Context, doors []connect.Door) []admin.Tr
 		if why == "" && json.Unmarshal(body, &s) != nil {
 			why = "its report cannot be read"
 		}
+		f.denied = f.denied || connect.IsNotAllowed(why)
 		if why != "" {
 			f.miss("broker %d has not said what is open or in doubt in its partitions: %s", d.Broker, command.Clean(why))
 			return

@@ -127,7 +127,7 @@ func (h *Health) broker(b Broker) {
 			severity = Problem
 		}
 		switch {
-		case severity == Warning && c.Reason == "":
+		case severity == Warning && c.Reason == "", h.repeats(c):
 		case c.isOfCluster():
 			h.addOnce(severity, c)
 		default:

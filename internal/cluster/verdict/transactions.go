@@ -52,6 +52,8 @@ type Transaction struct {
 	State    string              `json:"state"`            // by Kafka's name
 	AgeMs    int64               `json:"age_ms"`
 	InDoubt  bool                `json:"in_doubt,omitempty"`
+	// Cut are the partitions that have lost records since they joined it, so that it can only abort.
+	Cut []kafka.TopicPartition `json:"cut_partitions,omitempty"`
 	// Outstanding are the markers that have not been written, and EndingMs is for how long the oldest has been due.
 	Outstanding []Marker `json:"outstanding_markers,omitempty"`
 	EndingMs    int64    `json:"ending_ms,omitempty"`
@@ -224,18 +226,18 @@ func (t *Transactions) ofCoordinator() (list []Check) {
 func (t *Transactions) ofPartitions() (list []Check) {
 	age := func(o *OpenTransaction) int64 { return o.AgeMs }
 	if o, more := oldest(t.Open, age, func(o *OpenTransaction) bool { return o.Doubt != "" }); o != nil {
-		list = append(list, transactionProblem("%s is in doubt%s: %s. It %s, and no timeout ends it: `%s`, then `holdfast txn resolve`",
+		list = append(list, transactionProblem("%s is in doubt%s: %s. It%s, and no timeout ends it: `%s`, then `holdfast txn resolve`",
 			called(o.ID, o.Producer), more, o.Doubt, o.holds(), describing(o.ID, o.Producer)))
 	}
 	if o, more := oldest(t.Open, age, t.IsOverdue); o != nil {
-		list = append(list, transactionProblem("%s is stuck%s: it %s, which is longer than any timeout: `%s`",
+		list = append(list, transactionProblem("%s is stuck%s: it%s, which is longer than any timeout: `%s`",
 			called(o.ID, o.Producer), more, o.holds(), describing(o.ID, o.Producer)))
 	}
 	isLong := func(o *OpenTransaction) bool {
 		return o.Doubt == "" && !t.IsOverdue(o) && o.AgeMs > holdsLong.Milliseconds()
 	}
-	if o, more := oldest(t.Open, age, isLong); o != nil {
-		list = append(list, Check{Name: "transactions", OK: true, Reason: fmt.Sprintf("%s%s %s. Its producer or its timeout ends it, "+
+	if o, more := oldest(t.onePerProducer(isLong), age, isLong); o != nil {
+		list = append(list, Check{Name: "transactions", OK: true, Reason: fmt.Sprintf("%s%s%s. Its producer or its timeout ends it, "+
 			"or `%s`", called(o.ID, o.Producer), more, o.holds(), txnCommand("txn abort", o.ID, o.Producer))})
 	}
 	if len(t.Held) > 0 {
@@ -248,6 +250,35 @@ func (t *Transactions) ofPartitions() (list []Check) {
 			"That ends with the repair, or with `holdfast topic recover`", Some(names)))
 	}
 	return list
+}
+
+// onePerProducer keeps, of the partitions in which a transaction of some kind is open, the one where that has been longest.
+func (t *Transactions) onePerProducer(is func(*OpenTransaction) bool) (list []OpenTransaction) {
+	places := map[kafka.ProducerID]int{}
+	for i := range t.Open {
+		o := &t.Open[i]
+		switch at, known := places[o.Producer]; {
+		case !is(o):
+		case !known:
+			places[o.Producer] = len(list)
+			list = append(list, *o)
+		case o.AgeMs > list[at].AgeMs:
+			list[at] = *o
+		}
+	}
+	return list
+}
+
+// holdsReaders follows the name of a transaction in the warning that it has been open for long.
+const holdsReaders = " has held readers of "
+
+// repeats reports whether c warns of one transaction only, of which the leader of another partition has warned already.
+func (h *Health) repeats(c Check) bool {
+	name, _, found := strings.Cut(c.Reason, holdsReaders)
+	if !found || c.Name != "transactions" || c.Damage || strings.HasSuffix(name, ")") {
+		return false
+	}
+	return slices.ContainsFunc(h.Reasons, func(r Reason) bool { return strings.Contains(r.Text, ": "+name+holdsReaders) })
 }
 
 // oldest finds the oldest of a kind, nil if there is none, and says in brackets how many more there are.
@@ -271,7 +302,7 @@ func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, mo
 }
 
 func (o *OpenTransaction) holds() string {
-	return fmt.Sprintf("has held readers of topic %s, partition %d at offset %d for %s", o.Topic, o.Partition, o.First, spelt(o.AgeMs))
+	return fmt.Sprintf("%stopic %s, partition %d at offset %d for %s", holdsReaders, o.Topic, o.Partition, o.First, spelt(o.AgeMs))
 }
 
 func waitedFor(markers []Marker) string {

@@ -54,7 +54,8 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 func TestSieve_BoundsEachKind(t *testing.T) {
 	all, sieve := verdict.Transactions{MaxTimeoutMs: 900_000}, verdict.Sieve{}
 	for _, o := range []verdict.OpenTransaction{{AgeMs: 1000}, {AgeMs: 120_000}, {AgeMs: 9_000_000}, {Doubt: "lost"}} {
-		for range verdict.TroubleMax + 1 {
+		for id := range kafka.ProducerID(verdict.TroubleMax + 1) {
+			o.Producer = id
 			if sieve.Keeps(&all, &o) {
 				all.Open = append(all.Open, o)
 			}
@@ -63,5 +64,21 @@ func TestSieve_BoundsEachKind(t *testing.T) {
 	checks := all.Checks()
 	if len(all.Open) != 3*verdict.TroubleMax || len(checks) != 3 || !strings.Contains(checks[0].Reason, "and at least 999 more") {
 		t.Errorf("%d are kept: %+v", len(all.Open), checks)
+	}
+}
+
+func TestTransactions_OneWarningForAllItsPartitions(t *testing.T) {
+	var cluster verdict.Cluster
+	for id, name := range []string{"a", "a", "b"} {
+		of := verdict.Transactions{MaxTimeoutMs: 900_000}
+		for p := range kafka.PartitionIndex(2) {
+			of.Open = append(of.Open, verdict.OpenTransaction{Topic: "t", Partition: p, ID: name, Producer: kafka.ProducerID(name[0]),
+				AgeMs: int64(120_000 + 1000*id)})
+		}
+		cluster.Brokers = append(cluster.Brokers, verdict.Broker{ID: kafka.BrokerID(id), Checks: of.Checks()})
+	}
+	h := cluster.Health()
+	if said := h.Of(verdict.Warning); len(said) != 2 || strings.Contains(said[0], "more") || !strings.Contains(said[1], `"b"`) {
+		t.Errorf("%q", said)
 	}
 }

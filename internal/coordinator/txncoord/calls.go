@@ -88,7 +88,15 @@ func (c *Coordinator) AddPartitions(from txn.Client, q txn.AddRequest) *Call {
 
 // EndTxn handles EndTxn: *wire.EndTxnResponse.
 func (c *Coordinator) EndTxn(from txn.Client, q *wire.EndTxnRequest) *Call {
-	from.Truncated = c.truncated
+	id := q.TransactionalID
+	from.Truncated = func(p txn.Partition) bool {
+		cut := c.truncated(p)
+		if cut {
+			c.o.Log.Warn("a commit is refused: a partition has lost records since it joined the transaction, which can only abort",
+				"transactional_id", id, "topic", p.Topic, "partition", p.Index)
+		}
+		return cut
+	}
 	return c.call(from, func(w *purgatory.Waiter, from txn.Client) *host.Ticket {
 		return c.host.ShardOf(q.TransactionalID).Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
 			return m.EndTxn(now, id, from, q)

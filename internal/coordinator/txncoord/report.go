@@ -30,6 +30,8 @@ type Unfinished struct {
 	txn.Description
 	// Refusals has the last answer for each outstanding marker that has had one.
 	Refusals map[kafka.TopicPartition]kafka.ErrorCode
+	// Cut are the partitions of an open one that have lost records since they joined it.
+	Cut []kafka.TopicPartition
 }
 
 // Report tells how things are, with every unfinished transaction. Its work does not grow with the idle ids.
@@ -52,6 +54,14 @@ func (c *Coordinator) report(of func(*txn.Machine) txn.Summary) Report {
 	slices.SortFunc(r.Unfinished, func(a, b Unfinished) int {
 		return cmp.Or(cmp.Compare(rank(&a), rank(&b)), cmp.Compare(a.Began, b.Began), cmp.Compare(a.TransactionalID, b.TransactionalID))
 	})
+	for i := range r.Unfinished {
+		u := &r.Unfinished[i]
+		for _, p := range u.Partitions {
+			if u.State == txn.Ongoing && !u.InDoubt && c.truncated(p) {
+				u.Cut = append(u.Cut, kafka.TopicPartition{Topic: p.Topic, Partition: p.Index})
+			}
+		}
+	}
 	c.sender.explain(&r)
 	return r
 }
