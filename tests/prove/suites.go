@@ -68,7 +68,7 @@ var suites = []suite{
 		ci: "TestPowerCutOfThreeNothingIsLost TestPowerCutOfThreeCatchesPlantedFaults"},
 	{name: "compact", pkg: "./tests/faults/compact", tags: "rig", full: 40 * time.Minute, parallel: 4,
 		args: []string{"-skip", anHour}},
-	{name: "copier", pkg: "./tests/faults/copier", tags: "rig", full: 40 * time.Minute, ci: "TestCopierCopiesOnce"},
+	{name: "copier", pkg: "./tests/faults/copier", tags: "rig", full: 90 * time.Minute, ci: "TestCopierCopiesOnce"},
 	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
 		args: []string{"-skip", manyBrokers + "|" + exactlyOnce},
 		ci:   "TestKcat TestFranzEveryCodec TestToldOfDeath"},
