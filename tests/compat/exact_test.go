@@ -29,7 +29,7 @@ type exactApp struct {
 }
 
 var exactApps = []exactApp{
-	{app: app{client: goClient("franz-go", "franzcopier", false)}, pin: `franz-go v(\S+)`, givesUp: `end: .*unable to dial`},
+	{app: app{client: goClient("franz-go", "franzcopier", true)}, pin: `franz-go v(\S+)`, givesUp: `end: .*unable to dial`},
 	{app: app{client: goClient("sarama", "saramacopier", false)}, pin: `IBM/sarama v(\S+)`},
 	{app: copierOf("confluent-kafka (Python)", "venv/bin/python", "copier.py"), pin: `==(\S+)`},
 	{app: copierOf("kafka-python", "venv/bin/python", "copier.py"), pin: `==(\S+)`,
