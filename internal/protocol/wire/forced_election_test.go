@@ -15,7 +15,7 @@ func TestForcedElection(t *testing.T) {
 	o.ElectionType, o.Topics = ElectionForced, []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}
 	none := o.AppendTo(nil)
 	o.UnknownTags.Set(ForcedElectionTag, want.Append(nil))
-	o.UnknownTags.Set(ForcedElectionTag+1, []byte("later"))
+	o.UnknownTags.Set(UndecidedTag+1, []byte("later"))
 	body := o.AppendTo(nil)
 	q := NewElectLeadersRequest()
 	if err := q.Decode(body, 2); err != nil {
