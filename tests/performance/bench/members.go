@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,7 +34,7 @@ func formGroup(ctx context.Context, s *system, topic string, _ time.Duration) (m
 			return measurement{}, err
 		}
 		defer client.Close()
-		if err := kadm.NewClient(client).FindGroupCoordinators(ctx, topic).Error(); err != nil {
+		if err := awaitCoordinator(ctx, client, topic); err != nil {
 			return measurement{}, err
 		}
 		clients = append(clients, client)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/protocol/kafka"
@@ -105,7 +106,7 @@ func (t transactions) commitUntil(ctx context.Context, p *copier.Transactor, top
 // syncInternalTopics has Apache Kafka sync its coordinators' topics if it syncs the others, and not otherwise.
 func (s *system) syncInternalTopics(ctx context.Context, client *kgo.Client) error {
 	admin := kadm.NewClient(client)
-	if err := admin.FindGroupCoordinators(ctx, "bench").Error(); err != nil || s.maker != apacheKafka {
+	if err := awaitCoordinator(ctx, client, "bench"); err != nil || s.maker != apacheKafka {
 		return err
 	}
 	change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: "flush.messages"}
@@ -117,6 +118,17 @@ func (s *system) syncInternalTopics(ctx context.Context, client *kgo.Client) err
 		err = errors.Join(err, r.Err)
 	}
 	return err
+}
+
+// awaitCoordinator returns when the group has one. Apache Kafka has none while it creates the topic of groups.
+func awaitCoordinator(ctx context.Context, client *kgo.Client, group string) error {
+	for {
+		err := kadm.NewClient(client).FindGroupCoordinators(ctx, group).Error()
+		if !kerr.IsRetriable(err) || ctx.Err() != nil {
+			return err
+		}
+		pause(ctx, 100*time.Millisecond)
+	}
 }
 
 // warmCoordinators runs the loads of coordinators on Apache Kafka until its compiler has seen them.
