@@ -1,6 +1,9 @@
 package config
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -53,7 +56,8 @@ var coordinatorsTable = []Key{
 	{Name: "group.consumer.max.size", Type: Int, Default: "2147483647", Rule: atLeast(1), Importance: Medium,
 		Doc: "The maximum number of members of a group with group.protocol=consumer."},
 	{Name: "group.consumer.assignors", Type: List, Default: "uniform,range", Importance: Medium,
-		Doc: "The assignors that members may choose: uniform and range. The first is the default. Other names are skipped."},
+		Rule: Rule{Text: "with uniform or range among them", Check: someAssignor},
+		Doc:  "The assignors that members may choose: uniform and range. The first is the default. Other names are skipped."},
 	{Name: "group.consumer.migration.policy", Type: String, Default: "bidirectional", Importance: Medium,
 		Rule: Rule{Text: "bidirectional, upgrade, downgrade or disabled", Check: migrationPolicy},
 		Doc:  "In which directions a group with members may change between the classic protocol and the consumer protocol."},
@@ -96,10 +100,33 @@ func assignorsOf(list []string) (known []string) {
 			known = append(known, name)
 		}
 	}
-	if len(known) == 0 {
-		return []string{"uniform", "range"}
-	}
 	return known
+}
+
+func someAssignor(v Value) error {
+	if len(assignorsOf(v.List)) == 0 {
+		return errors.New("must name uniform or range")
+	}
+	return nil
+}
+
+// dropUnusable takes out the settings of coordinators whose values cannot be used, with a warning for each.
+// Older versions ignored these settings, whatever they said, and their files have to stay valid.
+func dropUnusable(static, origins map[string]string) (warnings []Warning) {
+	for _, k := range coordinatorsTable {
+		text, set := static[k.Name]
+		if !set {
+			continue
+		}
+		if _, err := k.Parse(text); err != nil {
+			delete(static, k.Name)
+			// The value may have come from a placeholder, so the warning does not repeat it.
+			warnings = append(warnings, Warning{Key: k.Name, Origin: origins[k.Name],
+				Text: fmt.Sprintf("%sthe value is not valid (%s), so the default applies: %s", WithoutEffect,
+					strings.TrimSuffix(k.Type.String()+", "+k.Rule.Text, ", "), cmp.Or(k.Default, k.Derived))})
+		}
+	}
+	return warnings
 }
 
 // migrationPolicy takes the words in any case, as Kafka does.

@@ -52,6 +52,7 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 	if len(refused) > 0 { // the other settings would be judged by the texts of placeholders
 		return nil, warnings, joinRefusals(refused, origins)
 	}
+	warnings = append(warnings, dropUnusable(static, origins)...)
 	l := layers{static: static, host: s.Hostname}
 	b, refused := build(l)
 	if b != nil {
