@@ -20,7 +20,7 @@ func checkTransactions(n *Node, image *meta.Image) []admin.Check {
 		return nil
 	}
 	if image.TopicByName(kafka.TransactionsTopic) == nil {
-		if c := verdict.UnmadeTransactions(n.broker.Settings().Transactions.ReplicationFactor, len(image.Hosts())); c.Reason != "" {
+		if c := verdict.UnmadeTransactions(n.broker.Settings(), len(image.Hosts())); c.Reason != "" {
 			return []admin.Check{c}
 		}
 		return nil

@@ -1,11 +1,13 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -349,11 +351,16 @@ func txnCommand(words, id string, producer kafka.ProducerID) shell.Command {
 func spelt(ms int64) time.Duration { return (time.Duration(ms) * time.Millisecond).Round(time.Second) }
 
 // UnmadeTransactions warns that the internal topic of transactions, which does not exist yet, cannot be created.
-func UnmadeTransactions(copies, brokers int) Check {
+// It gets as many replicas as its own setting asks for, or as that of the topic of groups.
+func UnmadeTransactions(s *config.Broker, brokers int) Check {
 	c := Check{Name: "transactions", OK: true}
+	setting, copies := "transaction.state.log.replication.factor", s.Transactions.ReplicationFactor
+	if ofGroups := cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor); ofGroups > copies {
+		setting, copies = "offsets.topic.replication.factor, or else default.replication.factor,", ofGroups
+	}
 	if copies > brokers {
-		c.Reason = fmt.Sprintf("no transaction can begin: transaction.state.log.replication.factor is %d, and the cluster has %d "+
-			"broker(s); start more, or remove the setting", copies, brokers)
+		c.Reason = fmt.Sprintf("no transaction can begin: %s is %d, and the cluster has %d broker(s); start more, or remove the setting",
+			setting, copies, brokers)
 	}
 	return c
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -80,5 +81,21 @@ func TestTransactions_OneWarningForAllItsPartitions(t *testing.T) {
 	h := cluster.Health()
 	if said := h.Of(verdict.Warning); len(said) != 2 || strings.Contains(said[0], "more") || !strings.Contains(said[1], `"b"`) {
 		t.Errorf("%q", said)
+	}
+}
+
+func TestUnmadeTransactions_NamesTheSettingThatAsksForTooMany(t *testing.T) {
+	for _, key := range []string{"transaction.state.log.replication.factor", "offsets.topic.replication.factor",
+		"default.replication.factor"} {
+		s, _, err := config.Load(config.Sources{File: []config.Setting{{Key: key, Value: "3"}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c := verdict.UnmadeTransactions(s, 2); !strings.Contains(c.Reason, key) {
+			t.Errorf("%s=3 with two brokers: %+v", key, c)
+		}
+		if c := verdict.UnmadeTransactions(s, 3); c.Reason != "" {
+			t.Errorf("%s=3 with three brokers: %+v", key, c)
+		}
 	}
 }
