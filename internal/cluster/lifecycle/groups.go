@@ -61,7 +61,7 @@ func (l *Lifecycle) lent(image *meta.Image) (list []kafka.TopicPartition) {
 }
 
 // groupsTopic holds what consumer groups have committed.
-const groupsTopic = "__consumer_offsets"
+const groupsTopic = kafka.OffsetsTopic
 
 // isLent reports whether this broker leads the partition, and the preferred leader could.
 func (l *Lifecycle) isLent(image *meta.Image, tp kafka.TopicPartition) bool {

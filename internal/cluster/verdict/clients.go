@@ -11,7 +11,7 @@ import (
 func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
 	c := Check{Name: "groups", OK: true, Damage: true}
 	if len(partitions) > 0 {
-		c.Reason = line("__consumer_offsets", partitions, "its groups are not loaded, so they cannot join or commit; "+
+		c.Reason = line(kafka.OffsetsTopic, partitions, "its groups are not loaded, so they cannot join or commit; "+
 			"if this stays, the broker's log says why")
 	}
 	return c

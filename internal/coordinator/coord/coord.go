@@ -20,7 +20,7 @@ import (
 )
 
 // OffsetsTopic is the internal topic of consumer groups.
-const OffsetsTopic = "__consumer_offsets"
+const OffsetsTopic = kafka.OffsetsTopic
 
 // The words of package host.
 type (

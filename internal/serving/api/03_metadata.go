@@ -246,7 +246,7 @@ func offlineReplicas(image *meta.Image, p meta.Partition) (out []int32) {
 
 // isInternal reports whether a topic belongs to the broker itself.
 func isInternal(name string) bool {
-	return name == "__consumer_offsets" || name == "__transaction_state"
+	return name == kafka.OffsetsTopic || name == kafka.TransactionsTopic
 }
 
 func brokerIDs(in []kafka.BrokerID) []int32 {
