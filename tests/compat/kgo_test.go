@@ -68,16 +68,46 @@ var kgoPatches = []struct{ file, within, after, text string }{
 	// timeout, also 20 s, a rebalance waits for ever for a member whose leaving was lost with a coordinator.
 	{"group_test.go", "func (c *testConsumer) etl(", "SessionTimeout(sessTimeout),", " SessionTimeout(16 * time.Second),"},
 	{"txn_test.go", "func (c *testConsumer) transact(", "SessionTimeout(20 * time.Second),", " SessionTimeout(16 * time.Second),"},
+	// The client gives a request up when two lookups of its coordinator in a row are refused, as by a killed broker and by the
+	// seed with the same address. After a timeout it goes on.
+	{"group_test.go", "func (c *testConsumer) etl(", "SessionTimeout(sessTimeout),", " Dialer(refusedAsTimeout),"},
+	{"txn_test.go", "func (c *testConsumer) transact(", "SessionTimeout(20 * time.Second),", " Dialer(refusedAsTimeout),"},
 	// Each of the twelve subtests of the chains takes a place here, and gives it back only if the pattern lets it run.
 	{"helpers_test.go", "var etlSem ", "chan struct{}, 4", ` + 12*min(1, strings.Count(strings.Join(os.Args, " "), "$/^"))`},
 	// The test stops when it has records of two topics. Those of __consumer_offsets, which other tests write, must not count.
 	{"consumer_test.go", "func Test848RegexBrokerResolves(", "len(ft.Records()) > 0", " && slices.Contains(want, ft.Topic)"},
 }
 
+// kgoDialer is a file that is added to franz-go's tests.
+const kgoDialer = `package kgo
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"syscall"
+	"time"
+)
+
+func refusedAsTimeout(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, network, address)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: os.NewSyscallError("connect", syscall.ETIMEDOUT)}
+	}
+	return conn, err
+}
+`
+
 // patchKgo returns a file for go's -overlay: another run may be building from the same copy of the source.
 func patchKgo(t *testing.T, pkg string) (overlay string) {
 	t.Helper()
-	dir, replace := t.TempDir(), map[string]string{}
+	dir := t.TempDir()
+	dialer := filepath.Join(dir, "dialer.go")
+	if err := os.WriteFile(dialer, []byte(kgoDialer), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	replace := map[string]string{filepath.Join(pkg, "refused_as_timeout_test.go"): dialer}
 	for _, p := range kgoPatches {
 		original, patched := filepath.Join(pkg, p.file), filepath.Join(dir, p.file)
 		text, err := os.ReadFile(cmp.Or(replace[original], original))
