@@ -26,6 +26,7 @@
 //	metricsport.go  the listener for metrics and health
 //	full_start.go   a start on a full disk
 //	view.go         what it shows
+//	selection.go    the same of one topic
 //	reporter.go     the same for clients of any broker
 //	trail.go        the audit log
 //	access.go       what access rules would refuse

@@ -45,6 +45,8 @@ func (n *Node) summary() admin.View {
 			v.Checks = append(v.Checks, c)
 		}
 	}
+	n.fillNetwork(&v)
+	n.fillStorage(&v)
 	return v
 }
 
@@ -68,8 +70,6 @@ func (n *Node) view() admin.View {
 	n.fillRequests(&v)
 	n.fillGroups(&v)
 	fillTransactions(n, image, &v)
-	n.fillNetwork(&v)
-	n.fillStorage(&v)
 	n.fillCleaner(&v)
 	n.fillTrail(&v)
 	if v.Quorum.IsLeader {
@@ -119,6 +119,7 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 		Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Leading: d.Leading,
 		Replicas: len(state.Replicas), InSync: len(state.ISR), Assigned: state.Replicas, ISR: state.ISR, Followers: n.followers(d.Replicas),
 		Waiting: d.Waiting, Fetches: d.Fetches, Fault: fault, Suspended: d.Suspended, MinISR: state.MinISR,
+		Electable: state.ELR, Refused: d.Refused,
 		PageCache: c.Durability == config.DurabilityPageCache, LastStable: min(d.LastStable, d.HighWatermark),
 		LogStart: d.LogStart, HighWatermark: d.HighWatermark, Durable: d.Durable, LogEnd: d.LogEnd,
 		LastEpoch: p.Log().LastEpoch(), Forced: forced, GivenUp: givenUp, Bytes: p.Log().Size(),
@@ -134,7 +135,8 @@ func (n *Node) followers(replicas []isr.ReplicaState) (list []admin.Follower) {
 		if r.ID == n.dir.Identity().NodeID {
 			continue
 		}
-		f := admin.Follower{Broker: r.ID, FetchEnd: r.FetchEnd, Durable: r.DurableEnd, InSync: r.InSync}
+		f := admin.Follower{Broker: r.ID, FetchEnd: r.FetchEnd, Durable: r.DurableEnd, InSync: r.InSync,
+			Joining: !r.InSync && (r.Proposed || r.Held)}
 		if !r.LagSince.IsZero() {
 			f.Lag = n.o.Env.Clock.Since(r.LagSince)
 		}
@@ -255,7 +257,8 @@ func (n *Node) fillNetwork(v *admin.View) {
 func (n *Node) fillStorage(v *admin.View) {
 	s, u := n.dir.Stats(), n.dir.Usage()
 	free, total := n.dir.Space()
-	v.Storage = admin.Storage{Failed: n.dir.Err() != nil, Full: n.dir.Full(), Free: free, Total: total,
+	v.Storage = admin.Storage{Path: n.dir.Path(), Failed: n.dir.Err() != nil, Full: n.dir.Full(),
+		Free: free, Total: total, Reserve: n.dir.Wanted(),
 		FlushRounds: s.Rounds.Load(), FlushedBytes: s.Bytes.Load(), FlushSeconds: float64(s.Nanoseconds.Load()) / 1e9,
 		JournalUsed: u.Used, JournalSize: u.Size, DirectSyncs: s.DirectSyncs.Load(), Checkpoints: s.Checkpoints.Load(),
 		CheckpointsFailed: s.CheckpointFailures.Load(), NoDescriptor: s.NoDescriptor.Load(), Strays: n.broker.Strays(),

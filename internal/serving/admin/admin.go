@@ -57,6 +57,8 @@ type Options struct {
 	// Look returns what there is to see. It is called for every scrape, and safe for
 	// concurrent use.
 	Look func() View
+	// Select returns some partitions of one topic, and who writes to it with weak acks.
+	Select func(Selection) View
 	// Summary returns the same without partitions and groups, for those who ask whether all is
 	// well. They ask often.
 	Summary  func() View
@@ -71,7 +73,7 @@ type Options struct {
 func New(o Options) *Server {
 	s := &Server{log: o.Log, profiles: o.Profiles, done: make(chan struct{})}
 	s.http = &http.Server{
-		Handler:           guarded(o.Gate, o.Operator, s.routes(o.Look, o.Summary)),
+		Handler:           guarded(o.Gate, o.Operator, s.routes(o)),
 		ConnContext:       withProof,
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
@@ -80,7 +82,8 @@ func New(o Options) *Server {
 	return s
 }
 
-func (s *Server) routes(look, summary func() View) http.Handler {
+func (s *Server) routes(o Options) http.Handler {
+	look, summary := o.Look, o.Summary
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
 		&collector{look: look},
@@ -88,7 +91,7 @@ func (s *Server) routes(look, summary func() View) http.Handler {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
-	mux := reportRoutes(look, summary)
+	mux := reportRoutes(o)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: scrapesInFlight}))
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { ready(w, summary(), false) })
@@ -98,18 +101,6 @@ func (s *Server) routes(look, summary func() View) http.Handler {
 	mux.HandleFunc("/debug/pprof/profile", s.profile(pprof.Profile))
 	mux.HandleFunc("/debug/pprof/symbol", s.profile(pprof.Symbol))
 	mux.HandleFunc("/debug/pprof/trace", s.profile(pprof.Trace))
-	return mux
-}
-
-// reportRoutes are those that Reports answers, too. They only read.
-func reportRoutes(look, summary func() View) *http.ServeMux {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /v1/status", status(summary))
-	mux.HandleFunc("GET /v1/partitions", partitions(look))
-	mux.HandleFunc("GET /v1/weak-acks", weakAckStatus(look))
-	mux.HandleFunc("GET /v1/access", accessStatus(summary))
-	mux.HandleFunc("GET "+LossesRoute, lossLedger(summary))
-	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(look))
 	return mux
 }
 

@@ -20,6 +20,7 @@ func TestGate(t *testing.T) {
 	}
 	look := func() View { return View{} }
 	o := Options{Look: look, Summary: look, Profiles: ProfilesAll, Gate: gate, Log: slog.New(slog.DiscardHandler)}
+	o.Select = selectAmong(look)
 	h := New(o).http.Handler
 	get := func(path string) *httptest.ResponseRecorder {
 		r := httptest.NewRequest("GET", path, nil)

@@ -15,9 +15,21 @@ type Reports struct {
 	turns  chan struct{} // as many at once as scrapes: each costs a whole View
 }
 
-// NewReports takes the Look and the Summary of Options.
-func NewReports(look, summary func() View) *Reports {
-	return &Reports{routes: reportRoutes(look, summary), turns: make(chan struct{}, scrapesInFlight)}
+// NewReports takes the Look, the Select and the Summary of Options.
+func NewReports(o Options) *Reports {
+	return &Reports{routes: reportRoutes(o), turns: make(chan struct{}, scrapesInFlight)}
+}
+
+// reportRoutes are on the admin listener, too. They only read.
+func reportRoutes(o Options) *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /v1/status", status(o.Summary))
+	mux.HandleFunc("GET "+PartitionsRoute, selected(o, partitionStatuses))
+	mux.HandleFunc("GET "+WeakAcksRoute, selected(o, weakAckStatus))
+	mux.HandleFunc("GET /v1/access", accessStatus(o.Summary))
+	mux.HandleFunc("GET "+LossesRoute, lossLedger(o.Summary))
+	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(o.Look))
+	return mux
 }
 
 // Get is what GET answers for a route, which may have a query.

@@ -21,6 +21,36 @@ type BrokerStatus struct {
 	Members   []Member       `json:"members,omitempty"` // none while it starts
 	// Access has the settings on access in its file, to be compared with those of others. Users are a digest.
 	Access map[string]string `json:"access_settings,omitempty"`
+	// A broker that starts, or is older, does not tell the rest.
+	Started kafka.Timestamp `json:"started_ms,omitempty"`
+	Disk    *DiskStatus     `json:"disk,omitempty"`
+	Network *NetworkStatus  `json:"network,omitempty"`
+}
+
+// DiskStatus is the data directory. Sizes are bytes, and counts begin with the broker's start.
+type DiskStatus struct {
+	Path  string `json:"path"`
+	Free  int64  `json:"free"`
+	Total int64  `json:"total"`
+	// Reserve is the free space with which a full directory takes writes again.
+	Reserve int64 `json:"reserve"`
+	Full    bool  `json:"full"`
+	// Failed: it has stopped after a failed write or sync. The check "storage" says why.
+	Failed          bool    `json:"failed"`
+	JournalUsed     int64   `json:"journal_used"`
+	JournalSize     int64   `json:"journal_size"`
+	FlushRounds     int64   `json:"flush_rounds"`
+	FlushedBytes    int64   `json:"flushed_bytes"`
+	FlushSeconds    float64 `json:"flush_seconds"`
+	ScrubbedBytes   int64   `json:"scrubbed_bytes"`
+	CorruptSegments int     `json:"corrupt_segments"`
+}
+
+// NetworkStatus is the open connections of all listeners, and their bytes since the broker's start.
+type NetworkStatus struct {
+	Connections int64 `json:"connections"`
+	BytesIn     int64 `json:"bytes_in"`
+	BytesOut    int64 `json:"bytes_out"`
 }
 
 // CheckStatus is one condition of readiness.
@@ -42,10 +72,12 @@ type QuorumStatus struct {
 }
 
 // PartitionStatuses is what GET /v1/partitions answers: the partitions of which
-// this broker holds a replica. ?topic=NAME gives those of one topic.
+// this broker holds a replica. It takes a Selection.
 type PartitionStatuses struct {
 	Broker     kafka.BrokerID    `json:"broker"`
 	Partitions []PartitionStatus `json:"partitions"`
+	// DiskFull: free space is below the reserve, and the broker takes no writes.
+	DiskFull bool `json:"disk_full,omitempty"`
 }
 
 // PartitionStatus is one replica. All ends are exclusive.
@@ -65,6 +97,12 @@ type PartitionStatus struct {
 	LogEnd        kafka.Offset         `json:"end"`
 	LastEpoch     kafka.LeaderEpoch    `json:"last_epoch"` // of the last batch; -1: there is none
 	Bytes         int64                `json:"bytes"`
+	// Electable may lead besides those in sync.
+	Electable []kafka.BrokerID `json:"electable,omitempty"`
+	// PageCache: a record counts before it is on stable storage.
+	PageCache bool `json:"page_cache,omitempty"`
+	// Refused names the error that the leader gives a write with acks=all now; empty: none.
+	Refused string `json:"refused,omitempty"`
 	// Fault says why the replica does not serve; empty: it does.
 	Fault string `json:"fault,omitempty"`
 	// Suspended: it leads and takes no writes, because it hears no controller and
@@ -96,6 +134,8 @@ type FollowerStatus struct {
 	FetchEnd kafka.Offset `json:"fetch_end"`
 	Durable  kafka.Offset `json:"durable_end"`
 	InSync   bool         `json:"in_sync"`
+	// Joining: it is not in sync yet, and the high watermark already waits for it.
+	Joining bool `json:"joining,omitempty"`
 	// LagMillis is for how long it has been behind; 0: it is not.
 	LagMillis int64 `json:"lag_ms"`
 }
@@ -111,23 +151,23 @@ func status(look func() View) http.HandlerFunc {
 		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings
 		q := v.Quorum
 		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, End: q.LogEnd, Voters: append([]kafka.BrokerID{}, q.Voters...)}
+		if d := v.Storage; d.Path != "" {
+			s.Started = kafka.Timestamp(v.Started.UnixMilli())
+			s.Disk = &DiskStatus{Path: d.Path, Free: d.Free, Total: d.Total, Reserve: d.Reserve, Full: d.Full, Failed: d.Failed,
+				JournalUsed: d.JournalUsed, JournalSize: d.JournalSize, FlushRounds: d.FlushRounds, FlushedBytes: d.FlushedBytes,
+				FlushSeconds: d.FlushSeconds, ScrubbedBytes: d.ScrubbedBytes, CorruptSegments: d.CorruptSegments}
+			s.Network = &NetworkStatus{Connections: v.Network.Open, BytesIn: v.Network.BytesIn, BytesOut: v.Network.BytesOut}
+		}
 		answer(w, s)
 	}
 }
 
-// partitions answers GET /v1/partitions.
-func partitions(look func() View) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		v := look()
-		topic := r.URL.Query().Get("topic")
-		s := PartitionStatuses{Broker: v.Broker, Partitions: []PartitionStatus{}}
-		for i := range v.Partitions {
-			if p := &v.Partitions[i]; topic == "" || p.Topic == topic {
-				s.Partitions = append(s.Partitions, p.status())
-			}
-		}
-		answer(w, s)
+func partitionStatuses(v View) PartitionStatuses {
+	s := PartitionStatuses{Broker: v.Broker, DiskFull: v.Storage.Full, Partitions: make([]PartitionStatus, len(v.Partitions))}
+	for i := range v.Partitions {
+		s.Partitions[i] = v.Partitions[i].status()
 	}
+	return s
 }
 
 func (p *Partition) status() PartitionStatus {
@@ -136,12 +176,17 @@ func (p *Partition) status() PartitionStatus {
 		Replicas: append([]kafka.BrokerID{}, p.Assigned...), ISR: append([]kafka.BrokerID{}, p.ISR...), MinISR: p.MinISR,
 		LogStart: p.LogStart, HighWatermark: p.HighWatermark, Durable: p.Durable, LogEnd: p.LogEnd, LastEpoch: p.LastEpoch, Bytes: p.Bytes,
 		LastStable: p.LastStable, Fault: p.Fault, Suspended: p.Suspended, Waiting: p.Waiting, Fetches: p.Fetches, GivenUp: p.GivenUp,
+		Electable: p.Electable, PageCache: p.PageCache,
+	}
+	if p.Leading && p.Refused != kafka.ErrNone {
+		s.Refused = p.Refused.String()
 	}
 	if f := p.Forced; f != nil {
 		s.Forced = &ForcedStatus{LeaderEpoch: f.LeaderEpoch, Cut: f.Cut, At: f.At, Reason: f.Reason}
 	}
 	for _, f := range p.Followers {
-		s.Followers = append(s.Followers, FollowerStatus{Broker: f.Broker, FetchEnd: f.FetchEnd, Durable: f.Durable, InSync: f.InSync, LagMillis: f.Lag.Milliseconds()})
+		s.Followers = append(s.Followers, FollowerStatus{Broker: f.Broker, FetchEnd: f.FetchEnd, Durable: f.Durable, InSync: f.InSync,
+			Joining: f.Joining, LagMillis: f.Lag.Milliseconds()})
 	}
 	return s
 }

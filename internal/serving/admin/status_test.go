@@ -33,7 +33,7 @@ func TestStatus_JSON(t *testing.T) {
 			},
 		}
 	}
-	s := New(Options{Look: look, Summary: look, Profiles: ProfilesLoopback, Log: slog.New(slog.DiscardHandler)})
+	s := New(Options{Look: look, Select: selectAmong(look), Summary: look, Profiles: ProfilesLoopback, Log: slog.New(slog.DiscardHandler)})
 	want := map[string]string{
 		"/v1/status": `{"broker":2,"cluster_id":"c","version":"v","ready":false,"fenced":true,"checks":[{"name":"quorum","ok":false,"reason":"no leader"}],
 			"quorum":{"leader":-1,"term":3,"committed_end":7,"end":9,"voters":[1,2]}}`,

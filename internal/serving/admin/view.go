@@ -114,6 +114,8 @@ type Partition struct {
 	InSync        int
 	Assigned      []kafka.BrokerID // the replicas, the preferred leader first
 	ISR           []kafka.BrokerID
+	Electable     []kafka.BrokerID // may lead besides those in sync
+	Refused       kafka.ErrorCode  // how a write with acks=all is answered now
 	MinISR        int
 	Followers     []Follower // what this broker knows of them, where it leads
 	Waiting       int        // writes that wait for the high watermark
@@ -165,6 +167,7 @@ type Follower struct {
 	// FetchEnd and Durable are exclusive, NoOffset while nothing matched in this epoch.
 	FetchEnd, Durable kafka.Offset
 	InSync            bool
+	Joining           bool          // not in sync yet, and the high watermark already waits for it
 	Lag               time.Duration // for how long it has been behind; 0: it is not
 }
 
@@ -198,8 +201,10 @@ type Certificate struct {
 
 // Storage describes the data directory.
 type Storage struct {
-	Failed            bool // stopped after a failed write or sync
-	Full              bool // below its reserve
+	Path              string
+	Reserve           int64 // the free space with which a full directory takes writes again
+	Failed            bool  // stopped after a failed write or sync
+	Full              bool  // below its reserve
 	Free, Total       int64
 	FlushRounds       int64
 	FlushedBytes      int64

@@ -1,30 +1,22 @@
 package admin
 
-import (
-	"net/http"
-
-	"holdfast/internal/protocol/kafka"
-)
+import "holdfast/internal/protocol/kafka"
 
 // WeakAckStatus is what GET /v1/weak-acks answers: the writes to this broker since its start that
-// asked for less than acks=all. Topics without any are left out.
+// asked for less than acks=all. Topics without any are left out. It takes a Selection.
 type WeakAckStatus struct {
 	Broker  kafka.BrokerID      `json:"broker"`
 	Topics  map[string]WeakAcks `json:"topics"`
 	Clients []WeakClient        `json:"clients"`
 }
 
-// weakAckStatus answers GET /v1/weak-acks.
-func weakAckStatus(look func() View) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
-		v := look()
-		s := WeakAckStatus{Broker: v.Broker, Topics: map[string]WeakAcks{}, Clients: append([]WeakClient{}, v.WeakClients...)}
-		for i := range v.Partitions {
-			if p := &v.Partitions[i]; p.WeakZero+p.WeakOne > 0 {
-				sum := s.Topics[p.Topic]
-				s.Topics[p.Topic] = WeakAcks{Zero: sum.Zero + p.WeakZero, One: sum.One + p.WeakOne}
-			}
+func weakAckStatus(v View) WeakAckStatus {
+	s := WeakAckStatus{Broker: v.Broker, Topics: map[string]WeakAcks{}, Clients: append([]WeakClient{}, v.WeakClients...)}
+	for i := range v.Partitions {
+		if p := &v.Partitions[i]; p.WeakZero+p.WeakOne > 0 {
+			sum := s.Topics[p.Topic]
+			s.Topics[p.Topic] = WeakAcks{Zero: sum.Zero + p.WeakZero, One: sum.One + p.WeakOne}
 		}
-		answer(w, s)
 	}
+	return s
 }

@@ -1,0 +1,82 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// The routes that take a Selection as their query.
+const (
+	PartitionsRoute = "/v1/partitions"
+	WeakAcksRoute   = "/v1/weak-acks"
+)
+
+// Selection names partitions of one topic. A report on them costs the same however many others there are.
+// An older broker answers with more than was selected.
+type Selection struct {
+	Topic string
+	From  kafka.PartitionIndex
+	Count int // 0: all from there on
+}
+
+// Query is the selection as it follows a route.
+func (s Selection) Query() string {
+	query := "?topic=" + url.QueryEscape(s.Topic)
+	if s.From > 0 {
+		query += fmt.Sprint("&from=", s.From)
+	}
+	if s.Count > 0 {
+		query += fmt.Sprint("&count=", s.Count)
+	}
+	return query
+}
+
+// Range is the selected indexes [from, to) of a topic with so many partitions.
+func (s Selection) Range(partitions int) (from, to int) {
+	from = min(int(s.From), partitions)
+	if s.Count == 0 {
+		return from, partitions
+	}
+	return from, from + min(s.Count, partitions-from)
+}
+
+// parseSelection is the reverse of Query. Without a topic, everything is meant.
+func parseSelection(query url.Values) (Selection, error) {
+	from, errFrom := wholeNumber(query, "from")
+	count, errCount := wholeNumber(query, "count")
+	s := Selection{Topic: query.Get("topic"), From: kafka.PartitionIndex(from), Count: count}
+	if s.Topic == "" && (from > 0 || count > 0) {
+		return Selection{}, errors.New("from and count choose among the partitions of one topic: add topic=NAME")
+	}
+	return s, errors.Join(errFrom, errCount)
+}
+
+func wholeNumber(query url.Values, key string) (int, error) {
+	if !query.Has(key) {
+		return 0, nil
+	}
+	n, err := strconv.ParseUint(query.Get(key), 10, 31)
+	if err != nil {
+		return 0, fmt.Errorf("%s: expected a whole number from 0 to 2147483647", key)
+	}
+	return int(n), nil
+}
+
+// selected answers with a report on what the query selects.
+func selected[R any](o Options, report func(View) R) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		switch s, err := parseSelection(r.URL.Query()); {
+		case err != nil:
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		case s.Topic == "":
+			answer(w, report(o.Look()))
+		default:
+			answer(w, report(o.Select(s)))
+		}
+	}
+}

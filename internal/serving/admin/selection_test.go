@@ -1,0 +1,63 @@
+package admin
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// selectAmong is Options.Select for a view that has everything.
+func selectAmong(look func() View) func(Selection) View {
+	return func(s Selection) View {
+		v := look()
+		v.Partitions = slices.DeleteFunc(v.Partitions, func(p Partition) bool { return p.Topic != s.Topic })
+		return v
+	}
+}
+
+func TestSelection_NeverTakesTheWholeView(t *testing.T) {
+	var asked []Selection
+	whole := func() View {
+		t.Error("a report on one topic has looked at all of them")
+		return View{}
+	}
+	reports := NewReports(Options{Look: whole, Summary: whole, Select: func(s Selection) View {
+		asked = append(asked, s)
+		return View{}
+	}})
+	want := Selection{Topic: "a&b", From: 50, Count: 25}
+	for _, route := range []string{PartitionsRoute, WeakAcksRoute} {
+		if _, err := reports.Get(t.Context(), route+want.Query()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, query := range []string{"?topic=t&from=-1", "?topic=t&count=x", "?topic=t&from=2147483648", "?topic=t&count=", "?from=1"} {
+		if _, err := reports.Get(t.Context(), PartitionsRoute+query); err == nil || !strings.Contains(err.Error(), "400") {
+			t.Errorf("%s: %v, want status 400", query, err)
+		}
+	}
+	if !slices.Equal(asked, []Selection{want, want}) {
+		t.Errorf("selected %+v", asked)
+	}
+}
+
+func FuzzSelection(f *testing.F) {
+	for _, seed := range []string{"topic=t", "topic=t&from=3&count=2", "topic=%ff&from=2147483647&count=2147483647", "from=-1", "count=0"} {
+		f.Add(seed, uint16(4))
+	}
+	f.Fuzz(func(t *testing.T, text string, partitions uint16) {
+		query, _ := url.ParseQuery(text) // as net/http does, it keeps the pairs that it could read
+		s, err := parseSelection(query)
+		if err != nil {
+			return
+		}
+		if from, to := s.Range(int(partitions)); from < 0 || from > to || to > int(partitions) || s.Count > 0 && to-from > s.Count {
+			t.Errorf("%+v selects [%d, %d) of %d", s, from, to, partitions)
+		}
+		query, err = url.ParseQuery(s.Query()[1:])
+		if again, bad := parseSelection(query); err != nil || bad != nil || again != s {
+			t.Errorf("%+v comes back as %+v: %v, %v", s, again, err, bad)
+		}
+	})
+}
