@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/tests/harness/history"
+	"holdfast/internal/cli/history"
 	"holdfast/tests/harness/rig"
 )
 

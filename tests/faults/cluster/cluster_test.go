@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/faults/cluster"
-	"holdfast/tests/harness/history"
 	"holdfast/tests/harness/rig"
 )
 

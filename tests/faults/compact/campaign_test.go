@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cli/history"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/faults/compact"
-	"holdfast/tests/harness/history"
 	"holdfast/tests/harness/rig"
 )
 

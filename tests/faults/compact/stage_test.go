@@ -18,10 +18,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/faults/compact"
-	"holdfast/tests/harness/history"
 	"holdfast/tests/harness/rig"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/harness/history"
+	"holdfast/internal/cli/history"
 	"holdfast/tests/harness/rig"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cli/history"
 	"holdfast/tests/faults/cluster"
-	"holdfast/tests/harness/history"
 	"holdfast/tests/harness/rig"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/tests/harness/history"
 )
 
 // WriterSpec is one producer of a load.

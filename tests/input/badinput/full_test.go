@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holdfast/internal/cli/history"
 	"holdfast/tests/faults/cluster"
-	"holdfast/tests/harness/history"
 	"holdfast/tests/harness/rig"
 )
 

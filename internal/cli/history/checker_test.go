@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/tests/harness/history"
 )
 
 var tp = kafka.TopicPartition{Topic: "t", Partition: 0}
