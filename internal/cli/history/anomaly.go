@@ -56,6 +56,7 @@ type Report struct {
 	Repeats  int64
 	Counts   map[Kind]int64
 	Examples []Anomaly // at most five of each kind
+	Spans    []Span    // where the findings and the repeats are
 }
 
 // OK reports whether nothing bad was found.

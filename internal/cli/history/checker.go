@@ -2,6 +2,8 @@ package history
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"holdfast/internal/protocol/kafka"
 )
@@ -10,31 +12,13 @@ import (
 // forwards. A reader that starts again is another Reader.
 type Reader int32
 
-// outcome is what the writer learned about a send.
-type outcome uint8
-
-const (
-	unknown outcome = iota // no answer, or one that leaves it open
-	acked
-	failed // refused for good: it must not be in the log
-)
-
-// send is one record that was sent. 24 bytes; there are millions.
-type send struct {
-	acked   kafka.Offset // where the acknowledgement put it, or NoOffset
-	seen    kafka.Offset // the first offset where a reader saw it, or NoOffset
-	key     int32
-	outcome outcome
-	final   bool // the current final read saw it
-	twice   bool // already reported or counted as standing at two offsets
-	lost    bool // already reported as lost
-}
-
 // partition is what is known of one log.
 type partition struct {
 	name  kafka.TopicPartition
-	log   []uint64 // by offset: the packed value known to stand there, 0 when none is known
-	sends []uint64 // packed values sent here
+	log   series       // by offset: the packed value last known to stand there, 0 when none is known
+	end   kafka.Offset // behind the highest offset in log
+	sends series       // packed values sent here
+	sent  int64
 }
 
 // cursor is where a reader stands in one log.
@@ -51,16 +35,18 @@ type gap struct {
 
 // Checker collects a history and judges it. It is not safe for concurrent use.
 type Checker struct {
+	folds      bool
 	report     Report
+	spans      spans
+	live       Live
 	keys       map[kafka.TopicPartition]int32
 	partitions []*partition
-	writers    [][]send
-	idempotent []bool
+	writers    []*sends
 	cursors    map[cursor]kafka.Offset
 	gaps       []gap
 }
 
-// New returns a checker of an empty history.
+// New returns a checker of an empty history. It takes about 40 bytes for each record.
 func New() *Checker {
 	return &Checker{
 		report:  Report{Counts: map[Kind]int64{}},
@@ -69,11 +55,19 @@ func New() *Checker {
 	}
 }
 
+// NewFolding returns a checker that gives the same verdicts, for histories in which each writer has one partition
+// to itself. Its memory grows with the places where offsets jump, not with the records. Other histories make it slow.
+func NewFolding() *Checker {
+	c := New()
+	c.folds = true
+	return c
+}
+
 // AddWriter registers a writer. Only an idempotent one promises that no value
 // of it stands twice.
 func (c *Checker) AddWriter(idempotent bool) Writer {
-	c.writers = append(c.writers, nil)
-	c.idempotent = append(c.idempotent, idempotent)
+	empty := series{folds: c.folds}
+	c.writers = append(c.writers, &sends{idempotent: idempotent, acked: empty, seen: empty, state: empty})
 	return Writer(len(c.writers) - 1)
 }
 
@@ -81,9 +75,12 @@ func (c *Checker) AddWriter(idempotent bool) Writer {
 // returns the value.
 func (c *Checker) Invoke(w Writer, tp kafka.TopicPartition) Value {
 	k := c.key(tp)
-	v := Value{Writer: w, Counter: uint32(len(c.writers[w]))}
-	c.writers[w] = append(c.writers[w], send{acked: kafka.NoOffset, seen: kafka.NoOffset, key: k})
-	c.partitions[k].sends = append(c.partitions[k].sends, pack(v))
+	v := Value{Writer: w, Counter: uint32(c.writers[w].count)}
+	c.writers[w].count++
+	c.writers[w].set(v.Counter, send{acked: kafka.NoOffset, seen: kafka.NoOffset, key: k})
+	p := c.partitions[k]
+	p.sends.set(p.sent, pack(v))
+	p.sent++
 	c.report.Sent++
 	return v
 }
@@ -96,37 +93,51 @@ func (c *Checker) Ack(v Value, offset kafka.Offset) {
 	c.report.Acknowledged++
 	if offset == kafka.NoOffset {
 		c.report.Unplaced++
+		c.store(v, s)
 		return
 	}
 	c.place(s.key, offset, v, "acknowledged")
+	s.marks &^= displaced
 	if s.seen != kafka.NoOffset {
-		c.seenAt(s, offset, v)
+		s = c.seenAt(s, offset, v)
 	}
+	c.store(v, s)
 }
 
 // Fail records that the value was refused in a way that promises its absence.
-func (c *Checker) Fail(v Value) { c.send(v).outcome = failed }
+func (c *Checker) Fail(v Value) {
+	s := c.send(v)
+	s.outcome = failed
+	c.store(v, s)
+}
 
 // Poll records that a reader was given the value at the offset.
 func (c *Checker) Poll(r Reader, tp kafka.TopicPartition, offset kafka.Offset, v Value) {
-	k := c.key(tp)
+	if s, sent := c.poll(r, c.key(tp), offset, v); sent {
+		c.store(v, s)
+	}
+}
+
+// poll returns what has become of the send, for the caller to store; false: there is none.
+func (c *Checker) poll(r Reader, k int32, offset kafka.Offset, v Value) (send, bool) {
+	tp := c.partitions[k].name
 	c.step(r, k, offset)
 	c.report.Polled++
-	if int(v.Writer) >= len(c.writers) || int(v.Counter) >= len(c.writers[v.Writer]) || c.writers[v.Writer][v.Counter].key != k {
-		c.find(Phantom, "%s at %s offset %d was never sent there", v, tp, offset)
-		return
+	if int(v.Writer) >= len(c.writers) || int64(v.Counter) >= c.writers[v.Writer].count || c.send(v).key != k {
+		c.find(Phantom, k, offset, "%s at %s offset %d was never sent there", v, tp, offset)
+		return send{}, false
 	}
 	s := c.send(v)
 	if s.outcome == failed {
-		c.find(FailedButPresent, "%s was refused and is at %s offset %d", v, tp, offset)
+		c.find(FailedButPresent, k, offset, "%s was refused and is at %s offset %d", v, tp, offset)
 	}
 	c.place(k, offset, v, "read")
-	c.seenAt(s, offset, v)
+	s.marks &^= displaced
+	return c.seenAt(s, offset, v), true
 }
 
 // seenAt compares an offset at which v stands with the ones known before.
-func (c *Checker) seenAt(s *send, offset kafka.Offset, v Value) {
-	name := c.partitions[s.key].name
+func (c *Checker) seenAt(s send, offset kafka.Offset, v Value) send {
 	if s.seen == kafka.NoOffset {
 		s.seen = offset
 	}
@@ -134,34 +145,52 @@ func (c *Checker) seenAt(s *send, offset kafka.Offset, v Value) {
 	if elsewhere == offset && s.acked != kafka.NoOffset {
 		elsewhere = s.acked
 	}
-	if elsewhere == offset || s.twice {
-		return
+	if elsewhere == offset || s.is(twice) {
+		return s
 	}
-	s.twice = true
-	if c.idempotent[v.Writer] {
-		c.find(Duplicate, "%s of %s is at %d and at %d", v, name, elsewhere, offset)
+	s.marks |= twice
+	name, second := c.partitions[s.key].name, max(offset, elsewhere)
+	if c.writers[v.Writer].idempotent {
+		c.find(Duplicate, s.key, second, "%s of %s is at %d and at %d", v, name, elsewhere, offset)
 	} else {
 		c.report.Repeats++
+		c.spans.add(Repeat, name, second)
 	}
+	return s
 }
 
 // PollCorrupt records that a reader was given bytes that Decode refused.
 func (c *Checker) PollCorrupt(r Reader, tp kafka.TopicPartition, offset kafka.Offset, cause error) {
-	c.step(r, c.key(tp), offset)
+	k := c.key(tp)
+	c.step(r, k, offset)
 	c.report.Polled++
-	c.find(Corrupt, "%s offset %d: %v", tp, offset, cause)
+	c.find(Corrupt, k, offset, "%s offset %d: %v", tp, offset, cause)
 }
+
+// PollForeign records that a reader was given a record of somebody who is not part of the history.
+func (c *Checker) PollForeign(r Reader, tp kafka.TopicPartition, offset kafka.Offset) {
+	k := c.key(tp)
+	c.step(r, k, offset)
+	if p := c.partitions[k]; offset >= 0 && offset < p.end {
+		c.vacate(k, offset, "a record of somebody else", "read")
+		p.log.set(int64(offset), 0)
+	}
+}
+
+// Seen reports whether a reader was given the value.
+func (c *Checker) Seen(v Value) bool { return c.send(v).seen != kafka.NoOffset }
 
 // Acknowledged is the end that an answer given from now on must cover: one past
 // the highest acknowledged or read offset of tp.
 func (c *Checker) Acknowledged(tp kafka.TopicPartition) kafka.Offset {
-	return kafka.Offset(len(c.partitions[c.key(tp)].log))
+	return c.partitions[c.key(tp)].end
 }
 
 // EndOffset records an end offset that was asked for when Acknowledged was floor.
 func (c *Checker) EndOffset(tp kafka.TopicPartition, end, floor kafka.Offset) {
 	if end < floor {
-		c.find(StaleEndOffset, "%s ends at %d, but offset %d was acknowledged or read before the question", tp, end, floor-1)
+		c.find(StaleEndOffset, c.key(tp), end,
+			"%s ends at %d, but offset %d was acknowledged or read before the question", tp, end, floor-1)
 	}
 }
 
@@ -173,103 +202,52 @@ func (c *Checker) step(r Reader, k int32, offset kafka.Offset) {
 	switch {
 	case !started:
 	case offset <= last:
-		c.find(NonmonotonicPoll, "reader %d of %s got offset %d after %d", r, c.partitions[k].name, offset, last)
+		c.find(NonmonotonicPoll, k, offset, "reader %d of %s got offset %d after %d", r, c.partitions[k].name, offset, last)
 	case offset > last+1:
-		c.gaps = append(c.gaps, gap{cursor: cur, from: last + 1, to: offset})
+		c.gaps = append(c.gaps, gap{cursor: cur, from: max(0, last+1), to: offset})
 	}
 }
 
 // place notes that v stands at the offset and complains when another value does.
 func (c *Checker) place(k int32, offset kafka.Offset, v Value, how string) {
 	p := c.partitions[k]
-	if offset < 0 {
-		c.find(InconsistentOffsets, "%s of %s %s at offset %d", v, p.name, how, offset)
+	if offset < 0 || offset >= placesMax {
+		c.find(InconsistentOffsets, k, offset, "%s of %s %s at offset %d", v, p.name, how, offset)
 		return
 	}
-	for int64(len(p.log)) <= int64(offset) {
-		p.log = append(p.log, 0)
+	if old := p.log.get(int64(offset)); old != 0 && old != pack(v) {
+		c.vacate(k, offset, v.String(), how)
 	}
-	switch p.log[offset] {
-	case 0:
-		p.log[offset] = pack(v)
-	case pack(v):
-	default:
-		c.find(InconsistentOffsets, "%s offset %d holds %s and, %s later, %s", p.name, offset, unpack(p.log[offset]), how, v)
-	}
+	p.log.set(int64(offset), pack(v))
+	p.end = max(p.end, offset+1)
 }
 
-// FinalRead is one complete read of a log from its start to its end, after
-// every fault has been healed and every writer has its answers.
-type FinalRead struct {
-	c    *Checker
-	r    Reader
-	tp   kafka.TopicPartition
-	key  int32
-	next map[Writer]uint32
-	seen []uint64 // packed values seen, to unmark them at the end
-}
-
-// BeginFinalRead starts a complete read of tp by reader r.
-func (c *Checker) BeginFinalRead(r Reader, tp kafka.TopicPartition) *FinalRead {
-	return &FinalRead{c: c, r: r, tp: tp, key: c.key(tp), next: map[Writer]uint32{}}
-}
-
-// Poll records the next record of the read.
-func (f *FinalRead) Poll(offset kafka.Offset, v Value) {
-	before := f.c.report.Counts[Phantom]
-	f.c.Poll(f.r, f.tp, offset, v)
-	if f.c.report.Counts[Phantom] != before {
+// vacate complains that the value which was known to stand at the offset, if any, has made room for something else.
+func (c *Checker) vacate(k int32, offset kafka.Offset, now, how string) {
+	p := c.partitions[k]
+	packed := p.log.get(int64(offset))
+	if packed == 0 {
 		return
 	}
-	s := f.c.send(v)
-	if s.final {
-		return // standing twice: told by Poll
+	old := unpack(packed)
+	c.find(InconsistentOffsets, k, offset, "%s offset %d holds %s and, %s later, %s", p.name, offset, old, how, now)
+	if s := c.send(old); s.at() == offset {
+		s.marks |= displaced
+		c.store(old, s)
 	}
-	s.final = true
-	f.seen = append(f.seen, pack(v))
-	if next := f.next[v.Writer]; v.Counter < next {
-		f.c.find(Reorder, "%s offset %d: %s stands behind w%d:%d", f.tp, offset, v, v.Writer, next-1)
-		return
-	}
-	f.next[v.Writer] = v.Counter + 1
 }
 
-// PollCorrupt records bytes that Decode refused.
-func (f *FinalRead) PollCorrupt(offset kafka.Offset, cause error) {
-	f.c.PollCorrupt(f.r, f.tp, offset, cause)
-}
-
-// End closes the read: the log ended at end. Whatever was acknowledged or seen
-// and did not come is lost.
-func (f *FinalRead) End(end kafka.Offset) {
-	p := f.c.partitions[f.key]
-	f.c.EndOffset(f.tp, end, kafka.Offset(len(p.log)))
-	for _, packed := range p.sends {
-		v := unpack(packed)
-		s := f.c.send(v)
-		if s.final || s.lost {
-			continue
-		}
-		if s.outcome == acked {
-			s.lost = true
-			f.c.find(LostWrite, "%s of %s acknowledged at %d; the log ends at %d", v, f.tp, s.acked, end)
-		} else if s.seen != kafka.NoOffset {
-			s.lost = true
-			f.c.find(LostWrite, "%s of %s was read at %d, and is gone; the log ends at %d", v, f.tp, s.seen, end)
-		}
-	}
-	for _, packed := range f.seen {
-		f.c.send(unpack(packed)).final = false
-	}
-}
+// gapMax is how many offsets of one gap are looked at: a broker may name any offset.
+const gapMax = 1 << 24
 
 // Report judges the history so far. It may be asked again later.
 func (c *Checker) Report() Report {
 	for _, g := range c.gaps {
 		p := c.partitions[g.key]
-		for o := g.from; o < g.to && int(o) < len(p.log); o++ {
-			if p.log[o] != 0 {
-				c.find(PollSkip, "reader %d of %s was led from %d to %d past %s at %d", g.reader, p.name, g.from-1, g.to, unpack(p.log[o]), o)
+		for o := g.from; o < min(g.to, p.end) && o-g.from < gapMax; o++ {
+			if packed := p.log.get(int64(o)); packed != 0 {
+				c.find(PollSkip, g.key, o,
+					"reader %d of %s was led from %d to %d past %s at %d", g.reader, p.name, g.from-1, g.to, unpack(packed), o)
 				break
 			}
 		}
@@ -277,12 +255,46 @@ func (c *Checker) Report() Report {
 	c.gaps = nil
 	r := c.report
 	r.Unknown = r.Sent - r.Acknowledged
-	r.Counts = map[Kind]int64{}
-	for k, n := range c.report.Counts {
-		r.Counts[k] = n
-	}
-	r.Examples = append([]Anomaly(nil), c.report.Examples...)
+	r.Counts = maps.Clone(c.report.Counts)
+	r.Examples = slices.Clone(c.report.Examples)
+	r.Spans = slices.Clone(c.spans.list)
 	return r
+}
+
+// Live counts the acknowledged records, as far as they can be judged while writers and readers are at work.
+type Live struct {
+	Acknowledged int64
+	Present      int64 // a reader has seen them
+	Displaced    int64 // something else has their offset now
+}
+
+func (l *Live) add(s send, n int64) {
+	if s.outcome != acked {
+		return
+	}
+	l.Acknowledged += n
+	switch {
+	case s.is(displaced):
+		l.Displaced += n
+	case s.seen != kafka.NoOffset:
+		l.Present += n
+	}
+}
+
+// Live costs nothing, and may be asked after every event.
+func (c *Checker) Live() Live { return c.live }
+
+// Bytes is about how much memory the history takes.
+func (c *Checker) Bytes() int64 {
+	const perEntry = 32
+	n := int64(len(c.gaps)+len(c.cursors)) * perEntry
+	for _, p := range c.partitions {
+		n += p.log.bytes() + p.sends.bytes()
+	}
+	for _, w := range c.writers {
+		n += w.acked.bytes() + w.seen.bytes() + w.state.bytes()
+	}
+	return n
 }
 
 func (c *Checker) key(tp kafka.TopicPartition) int32 {
@@ -290,21 +302,24 @@ func (c *Checker) key(tp kafka.TopicPartition) int32 {
 	if !ok {
 		k = int32(len(c.partitions))
 		c.keys[tp] = k
-		c.partitions = append(c.partitions, &partition{name: tp})
+		c.partitions = append(c.partitions, &partition{name: tp, log: series{folds: c.folds}, sends: series{folds: c.folds}})
 	}
 	return k
 }
 
-func (c *Checker) send(v Value) *send { return &c.writers[v.Writer][v.Counter] }
+func (c *Checker) send(v Value) send { return c.writers[v.Writer].get(v.Counter) }
 
-func (c *Checker) find(k Kind, format string, args ...any) {
-	c.report.Counts[k]++
-	if c.report.Counts[k] <= examplesMax {
-		c.report.Examples = append(c.report.Examples, Anomaly{Kind: k, Detail: fmt.Sprintf(format, args...)})
-	}
+func (c *Checker) store(v Value, s send) {
+	c.live.add(c.send(v), -1)
+	c.live.add(s, 1)
+	c.writers[v.Writer].set(v.Counter, s)
 }
 
-// pack puts a value into a word that is never 0.
-func pack(v Value) uint64 { return 1<<63 | uint64(v.Writer)<<32 | uint64(v.Counter) }
-
-func unpack(p uint64) Value { return Value{Writer: Writer(p >> 32 & 0x7fff), Counter: uint32(p)} }
+// find notes a finding about an offset of the partition with key k.
+func (c *Checker) find(kind Kind, k int32, offset kafka.Offset, format string, args ...any) {
+	c.report.Counts[kind]++
+	c.spans.add(kind, c.partitions[k].name, offset)
+	if c.report.Counts[kind] <= examplesMax {
+		c.report.Examples = append(c.report.Examples, Anomaly{Kind: kind, Detail: fmt.Sprintf(format, args...)})
+	}
+}

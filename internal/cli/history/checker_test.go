@@ -147,8 +147,7 @@ func TestGoldenHistories(t *testing.T) {
 		}, map[history.Kind]int64{history.FailedButPresent: 1}},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			c := history.New()
+		golden := func(t *testing.T, c *history.Checker) {
 			x := world{Checker: c, w: c.AddWriter(true), u: c.AddWriter(false)}
 			tt.run(x)
 			r := c.Report()
@@ -163,7 +162,9 @@ func TestGoldenHistories(t *testing.T) {
 			if r.OK() != (len(tt.want) == 0) {
 				t.Errorf("OK is %v with %v", r.OK(), r.Counts)
 			}
-		})
+		}
+		t.Run(tt.name, func(t *testing.T) { golden(t, history.New()) })
+		t.Run(tt.name+", folding", func(t *testing.T) { golden(t, history.NewFolding()) })
 	}
 }
 

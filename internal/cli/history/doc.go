@@ -2,8 +2,8 @@
 // promised: every acknowledged record is there, once, at the offset that the
 // acknowledgement named, unchanged and in its writer's order.
 //
-// It is pure: no clock, file, socket, lock or goroutine. The rigs feed it
-// events as they happen (Invoke, Ack, Fail, Poll, EndOffset, EndOfLog) and ask
+// It is pure: no clock, file, socket, lock or goroutine. Commands and rigs feed it
+// events as they happen (Invoke, Ack, Fail, Poll, EndOffset, a FinalRead) and ask
 // for the Report. It is NOT a model of the broker and knows nothing of leaders
 // or fsync; whatever the broker does inside, only these events count.
 //
@@ -12,13 +12,18 @@
 //  1. A value is unique: writer and counter name one record for ever, and the
 //     counters of a writer start at 0 and have no holes.
 //  2. Each event costs O(1); the whole check is O(history). Ten million records
-//     fit in about half a gigabyte.
+//     fit in about half a gigabyte, and with NewFolding in what their faults take.
 //  3. A verdict never rests on a silence: a send without an outcome may be in
-//     the log or not, and both are right, until a reader saw it.
+//     the log or not, and both are right, until a reader saw it. A record that a
+//     read could not reach is undecided.
 //
 // File map:
 //
 //	checker.go  the events and the state that they build
+//	final.go    the complete read, which finds what is lost
+//	sends.go    what is known of each record
+//	series.go   arrays of numbers that fold into runs
+//	spans.go    the offsets of findings
 //	anomaly.go  the kinds of anomaly, and the report
 //	value.go    how a record's value carries its name and its checksum
 package history
