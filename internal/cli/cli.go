@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/cli/simulate"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cli/transactions"
+	"holdfast/internal/cli/verify"
 )
 
 // Program is what the command line is made of.
@@ -107,7 +108,7 @@ func (a *app) root() *cobra.Command {
 	for id, list := range map[string][]*cobra.Command{
 		"broker": serve.Commands(client),
 		"client": slices.Concat(topics.Commands(client), records.Commands(client), groups.Commands(client),
-			transactions.Commands(client), security.Commands(client), cluster.Commands(client)),
+			transactions.Commands(client), security.Commands(client), cluster.Commands(client), verify.Commands(client)),
 		"tools": slices.Concat(logs.Commands(a.App), simulate.Commands(a.App), settings.Commands(a.App),
 			profiles.Commands(client), []*cobra.Command{a.versionCommand()}),
 	} {

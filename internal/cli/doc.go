@@ -18,6 +18,7 @@
 //	profiles  profile, doctor
 //	logs      log
 //	simulate  sim
+//	verify    verify
 //
 // They are made of command (streams, errors, output), connect (the way to a cluster), client (TLS and
 // logins), position (places in a partition) and locks. A new family embeds command.App or connect.App in a

@@ -1,0 +1,66 @@
+package verify
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/verify/witness"
+)
+
+// A terminal has one line, which is drawn again and again. A log gets a new one now and then.
+const (
+	drawEvery = 250 * time.Millisecond
+	logEvery  = 10 * time.Second
+)
+
+func writingLine(p witness.Progress) string {
+	return fmt.Sprintf("acknowledged %d, present %d, lost %d, longest pause %s",
+		p.Acknowledged, p.Present, p.Displaced, p.LongestPause.Round(time.Millisecond))
+}
+
+func stoppingLine(witness.Progress) string { return "waiting for the last answers" }
+
+func readingLine(p witness.Progress) string {
+	return fmt.Sprintf("read %d of %d", min(p.Checked, p.Acknowledged), p.Acknowledged)
+}
+
+// showProgress says how far the run is, until the function that it returns is called.
+func (a *app) showProgress(w *witness.Witness, line func(witness.Progress) string) (end func()) {
+	show, every := func(text string) { a.Talk("%s", text) }, logEvery
+	if a.Streams.ErrTTY {
+		show, every = a.draw, drawEvery
+	}
+	began, done := a.Streams.Clock.Now(), make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() {
+		t := a.Streams.Clock.NewTimer(every)
+		defer t.Stop()
+		for ; ; t.Reset(every) {
+			select {
+			case <-done:
+				return
+			case <-t.C():
+			}
+			p := w.Progress()
+			text := fmt.Sprintf("%s: %s", a.Streams.Clock.Since(began).Truncate(time.Second), line(p))
+			if p.Trouble != "" {
+				text += "; " + command.Clean(p.Trouble)
+			}
+			show(text)
+		}
+	})
+	return func() {
+		close(done)
+		running.Wait()
+		if a.Streams.ErrTTY {
+			a.draw("")
+		}
+	}
+}
+
+// draw replaces the last line of the terminal. It switches wrapping off meanwhile: a long text would scroll.
+func (a *app) draw(text string) {
+	fmt.Fprintf(command.Verbatim(a.Streams.Err), "\r\x1b[K\x1b[?7l%s\x1b[?7h", text)
+}

@@ -1,0 +1,108 @@
+package verify
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/verify/witness"
+)
+
+const timeLayout = "2006-01-02 15:04:05 UTC"
+
+// rangesShown is how many rows of offsets the text has without -O wide.
+const rangesShown = 30
+
+// report prints the verdict and returns its status. A loss is never hidden behind an output that was closed.
+func (a *app) report(v witness.Verdict) error {
+	err := a.Print(command.Listing{Value: v, Text: func(wide bool) error {
+		_, err := io.WriteString(a.Streams.Out, verdictText(v, wide))
+		return err
+	}})
+	if v.Result == witness.OK {
+		return err
+	}
+	if err != nil && !command.QuietEnd(err) {
+		a.Talk("error: print the verdict: %v", err)
+	}
+	if v.Result == witness.Broken {
+		return command.Exit(command.ExitBad)
+	}
+	return command.Exit(command.ExitUnknown)
+}
+
+func verdictText(v witness.Verdict, wide bool) string {
+	var b strings.Builder
+	row := func(name string, value any) { fmt.Fprintf(&b, "%-18s %v\n", name, value) }
+	fmt.Fprintf(&b, "%s\n\n", headline(v))
+	row("topic", command.Clean(v.Topic))
+	row("acknowledged", fmt.Sprintf("%d (acks=%s)", v.Acknowledged, command.Clean(v.Acks)))
+	row("present", v.Present)
+	row("lost", v.Lost)
+	row("undecided", v.Undecided)
+	if v.Doubled > 0 && !v.Idempotent {
+		row("doubled", fmt.Sprintf("%d (allowed without idempotence)", v.Doubled))
+	} else {
+		row("doubled", v.Doubled)
+	}
+	row("reordered", v.Reordered)
+	for _, what := range slices.Sorted(maps.Keys(v.Other)) {
+		row(what, v.Other[what])
+	}
+	row("longest pause", pauseText(v.LongestPause))
+	if len(v.Offsets) > 0 {
+		b.WriteString("\n" + offsetsText(v.Offsets, wide))
+	}
+	if len(v.Doubts)+len(v.Notes) > 0 {
+		b.WriteString("\n")
+	}
+	for _, doubt := range v.Doubts {
+		fmt.Fprintf(&b, "undecided: %s\n", command.Clean(doubt))
+	}
+	for _, note := range v.Notes {
+		fmt.Fprintf(&b, "note: %s\n", command.Clean(note))
+	}
+	return b.String()
+}
+
+func headline(v witness.Verdict) string {
+	switch {
+	case v.Lost > 0:
+		return fmt.Sprintf("LOST: %d of %d acknowledged records are gone", v.Lost, v.Acknowledged)
+	case v.Result == witness.Broken:
+		return "BROKEN: the log is not what writers and readers were told"
+	case v.Result == witness.Undecided:
+		return "UNDECIDED: no loss was found, but not everything could be checked"
+	}
+	return fmt.Sprintf("OK: all %d acknowledged records are there", v.Acknowledged)
+}
+
+func pauseText(p witness.Pause) string {
+	if p.Millis == 0 {
+		return "0s"
+	}
+	return fmt.Sprintf("%s, in partition %d, until %s", time.Duration(p.Millis)*time.Millisecond, p.Partition, p.Ended.Format(timeLayout))
+}
+
+func offsetsText(ranges []witness.Range, wide bool) string {
+	var rows [][]any
+	for _, r := range ranges {
+		if len(rows) == rangesShown && !wide {
+			break
+		}
+		offsets := command.Offset(r.First)
+		if r.Last != r.First {
+			offsets += fmt.Sprintf("-%d", r.Last)
+		}
+		rows = append(rows, []any{r.What, r.Partition, offsets})
+	}
+	text := command.GridText([]any{"RECORDS", "PARTITION", "OFFSETS"}, rows)
+	if left := len(ranges) - len(rows); left > 0 {
+		text += fmt.Sprintf("and %d more rows, which -O wide shows\n", left)
+	}
+	return text
+}

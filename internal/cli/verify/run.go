@@ -1,0 +1,188 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/verify/ackfile"
+	"holdfast/internal/cli/verify/witness"
+	"holdfast/internal/platform/shell"
+)
+
+// settle is long enough for a new leader to hear from followers that answer.
+const settle = 5 * time.Second
+
+func (a *app) witnessOptions(c connect.ClientConfig) witness.Options {
+	return witness.Options{Client: c.Options(), Clock: a.Streams.Clock, Patience: a.wait, Settle: settle}
+}
+
+// run writes, and then checks. Each Ctrl-C ends the step that is under way.
+func (a *app) run(ctx context.Context) error {
+	c, err := a.ClientConfig()
+	if err != nil {
+		return err
+	}
+	acksOne, err := isAcksOne(cmp.Or(a.acks, c.Acks))
+	if err != nil {
+		return err
+	}
+	run := fmt.Sprintf("%s-%06x", a.Streams.Clock.Now().UTC().Format("20060102-150405"), rand.IntN(1<<24))
+	load := witness.Load{Run: run, Topic: cmp.Or(a.existing, a.topic, "holdfast-verify-"+run),
+		AcksOne: acksOne, Idempotent: !acksOne && !a.noIdempotence, Rate: a.rate, Size: a.size}
+	name := cmp.Or(a.file, "holdfast-verify-"+run+".acks")
+	file, err := createFile(name) // first, so that a directory without room leaves no topic behind
+	if err != nil {
+		return err
+	}
+	defer file.Close() // everything in it is synced
+	w, err := a.start(ctx, load, file)
+	if err != nil {
+		return errors.Join(err, file.Close(), os.Remove(name))
+	}
+	defer w.Close()
+	a.write(ctx, w)
+	halt := a.stop(ctx, w)
+	if halt != nil && w.Progress().Acknowledged == 0 {
+		return explainRefusal(halt)
+	}
+	err = a.report(a.judge(ctx, w))
+	a.Talk("to check again: %s", shell.Program(a.Called(), "verify").With("--check", name).With(a.where()...))
+	if a.existing == "" {
+		a.Talk("to clean up:    %s", shell.Program(a.Called(), "topic delete", load.Topic).With(a.where()...))
+	}
+	return err
+}
+
+// where are the flags that have chosen the cluster. Those of a login are left out: they may have a password.
+func (a *app) where() (flags []any) {
+	if a.Profile != "" {
+		flags = append(flags, "--profile", a.Profile)
+	}
+	for _, b := range a.Brokers {
+		flags = append(flags, "-b", b)
+	}
+	return flags
+}
+
+func createFile(name string) (*os.File, error) {
+	file, err := ackfile.Create(name)
+	if errors.Is(err, fs.ErrExist) {
+		return nil, command.WithFix(fmt.Errorf("%s exists already", name),
+			"`%s` checks it again; a new run needs a new file.", shell.Holdfast("verify").With("--check", name))
+	}
+	return file, command.WithFix(err, "--file names another place for the acknowledgements.")
+}
+
+func explainRefusal(err error) error {
+	return command.WithFix(err, "verify needs the rights to write and read its topic. "+
+		"For a cluster without idempotent producers, add --no-idempotence.")
+}
+
+// start finds or makes the topic, and begins to write.
+func (a *app) start(ctx context.Context, load witness.Load, file *os.File) (*witness.Witness, error) {
+	ctx, cancel := a.Interruptible(ctx)
+	defer cancel()
+	adm, c, err := a.Admin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer adm.Close()
+	topic, err := a.prepare(ctx, adm, load.Topic)
+	if err != nil {
+		return nil, connect.Explain(c.Brokers, err)
+	}
+	load.Partitions = len(topic.Partitions)
+	w, err := witness.Start(ctx, a.witnessOptions(c), load, file)
+	if err != nil {
+		return nil, connect.Explain(c.Brokers, err)
+	}
+	a.announce(topic, file.Name())
+	return w, nil
+}
+
+func (a *app) announce(topic kadm.TopicDetail, file string) {
+	until := "until Ctrl-C"
+	if a.duration > 0 {
+		until = "for " + a.duration.String()
+	}
+	a.Talk("writing %d records a second to %s on %s, %s", a.rate, command.Clean(topic.Topic), a.Target, until)
+	a.Talk("partitions: %d, replicas of each: %d; acknowledgements go to %s", len(topic.Partitions), topic.Partitions.NumReplicas(), file)
+}
+
+// write returns when the time is over, at Ctrl-C, or when the run cannot go on.
+func (a *app) write(ctx context.Context, w *witness.Witness) {
+	ctx, cancel := a.Interruptible(ctx)
+	defer cancel()
+	defer a.showProgress(w, writingLine)()
+	var over <-chan time.Time
+	if a.duration > 0 {
+		t := a.Streams.Clock.NewTimer(a.duration)
+		defer t.Stop()
+		over = t.C()
+	}
+	select {
+	case <-over:
+	case <-ctx.Done():
+	case <-w.Halted():
+	}
+}
+
+func (a *app) stop(ctx context.Context, w *witness.Witness) error {
+	ctx, cancel := a.Interruptible(ctx)
+	defer cancel()
+	defer a.showProgress(w, stoppingLine)()
+	return w.Stop(ctx)
+}
+
+func (a *app) judge(ctx context.Context, w *witness.Witness) witness.Verdict {
+	ctx, cancel := a.Interruptible(ctx)
+	defer cancel()
+	a.Talk("reading everything back")
+	defer a.showProgress(w, readingLine)()
+	return w.Check(ctx)
+}
+
+// checkAgain judges the file of an earlier run.
+func (a *app) checkAgain(ctx context.Context) error {
+	w, err := a.recall(ctx)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	return a.report(a.judge(ctx, w))
+}
+
+func (a *app) recall(ctx context.Context) (*witness.Witness, error) {
+	ctx, cancel := a.Interruptible(ctx)
+	defer cancel()
+	file, err := os.Open(a.check)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	acks, err := ackfile.NewReader(file)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", a.check, err)
+	}
+	adm, c, err := a.Admin(ctx) // which says why, where no broker lets us in
+	if err != nil {
+		return nil, err
+	}
+	adm.Close()
+	a.Talk("checking the run of %s in %s on %s", acks.Header.Began.UTC().Format(timeLayout), command.Clean(acks.Header.Topic), a.Target)
+	w, err := witness.Recall(ctx, a.witnessOptions(c), acks)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", a.check, err)
+	}
+	return w, nil
+}

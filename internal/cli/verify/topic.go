@@ -1,0 +1,184 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/verify/ackfile"
+	"holdfast/internal/platform/shell"
+)
+
+// kept is how long the records of a run stay after its end, for --check.
+const kept = 7 * 24 * time.Hour
+
+// prepare returns the topic to write to.
+func (a *app) prepare(ctx context.Context, adm *kadm.Client, name string) (kadm.TopicDetail, error) {
+	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax+a.wait)
+	defer cancel()
+	find := a.create
+	if a.existing != "" {
+		find = a.findExisting
+	}
+	m, err := find(ctx, adm, name)
+	if err != nil {
+		return kadm.TopicDetail{}, err
+	}
+	topic := m.Topics[name]
+	if idle := withoutLeader(m.Brokers, topic); len(idle) > 0 {
+		a.Talk("warning: %s not the leader of any partition of the topic, and so hardly tested", command.AreText(idle))
+	}
+	if topic.Partitions.NumReplicas() == 1 && len(m.Brokers) > 1 {
+		a.Talk("warning: each partition has a single replica, so replication is not tested; -r 3 gives a new topic three")
+	}
+	return topic, nil
+}
+
+func (a *app) findExisting(ctx context.Context, adm *kadm.Client, name string) (kadm.Metadata, error) {
+	m, err := adm.Metadata(ctx, name)
+	if err != nil {
+		return m, err
+	}
+	switch topic := m.Topics[name]; {
+	case topic.Err != nil:
+		return m, fmt.Errorf("topic %s: %w", name, topic.Err)
+	case topic.IsInternal:
+		return m, command.Usagef("topic %s belongs to the brokers; choose another one", name)
+	case len(topic.Partitions) > ackfile.PartitionsMax:
+		return m, command.Usagef("topic %s has %d partitions, and verify takes at most %d", name, len(topic.Partitions), ackfile.PartitionsMax)
+	}
+	return m, nil
+}
+
+// create lets the cluster place the partitions, as it would for anybody. It then adds one for each broker that leads none.
+func (a *app) create(ctx context.Context, adm *kadm.Client, name string) (kadm.Metadata, error) {
+	m, err := adm.BrokerMetadata(ctx)
+	if err != nil {
+		return m, err
+	}
+	count := int(a.partitions)
+	if count == 0 {
+		count = max(1, min(len(m.Brokers), ackfile.PartitionsMax))
+	}
+	answer, err := adm.CreateTopic(ctx, int32(count), a.replicas, a.topicSettings(), name)
+	switch {
+	case errors.Is(err, kerr.TopicAlreadyExists):
+		return m, command.WithFix(fmt.Errorf("topic %s exists already, and verify writes only to a topic of its own", name),
+			"Choose another name. If its consumers may get test records: `%s`.", shell.Holdfast("verify").With("--existing-topic", name))
+	case answer.Err != nil:
+		return m, command.WithFix(fmt.Errorf("create topic %s: %s", name, command.Detailed(err, answer.ErrMessage)),
+			"-p, -r and --set change what is asked for. --existing-topic takes a topic that was created for you.")
+	case err != nil:
+		return m, fmt.Errorf("create topic %s: %w", name, err)
+	}
+	a.Talk("created topic %s", command.Clean(name))
+	if m, err = a.awaitLeaders(ctx, adm, name, count); err != nil {
+		return m, err
+	}
+	more := assignments(m.Brokers, m.Topics[name])
+	if a.partitions != 0 || len(more) == 0 || count+len(more) > ackfile.PartitionsMax {
+		return m, nil
+	}
+	if err := a.addPartitions(ctx, name, count, more); err != nil {
+		a.Talk("warning: partitions for the brokers that lead none cannot be added: %v", err)
+		return m, nil
+	}
+	return a.awaitLeaders(ctx, adm, name, count+len(more))
+}
+
+// topicSettings keep the records. What decides how safe they are is left to the cluster: that is being tested.
+func (a *app) topicSettings() map[string]*string {
+	settings := map[string]*string{
+		"cleanup.policy": kadm.StringPtr("delete"), "retention.bytes": kadm.StringPtr("-1"),
+		"retention.ms": kadm.StringPtr(strconv.FormatInt(a.duration.Milliseconds()+kept.Milliseconds(), 10)),
+	}
+	for _, setting := range a.settings {
+		key, value, _ := strings.Cut(setting, "=")
+		settings[key] = &value
+	}
+	return settings
+}
+
+// awaitLeaders waits until the topic has so many partitions, each with a leader.
+func (a *app) awaitLeaders(ctx context.Context, adm *kadm.Client, name string, count int) (kadm.Metadata, error) {
+	for {
+		m, err := adm.Metadata(ctx, name)
+		if _, refused := errors.AsType[*kadm.AuthError](err); refused {
+			return m, fmt.Errorf("describe topic %s: %w", name, err)
+		}
+		partitions := m.Topics[name].Partitions.Sorted()
+		led := !slices.ContainsFunc(partitions, func(p kadm.PartitionDetail) bool { return p.Leader < 0 })
+		if err == nil && len(partitions) >= count && led {
+			return m, nil
+		}
+		t := a.Streams.Clock.NewTimer(connect.HealthEvery)
+		select {
+		case <-t.C():
+		case <-ctx.Done():
+			t.Stop()
+			return m, fmt.Errorf("wait for the leaders of topic %s: %w", name, command.CmpOr(err, ctx.Err()))
+		}
+	}
+}
+
+func (a *app) addPartitions(ctx context.Context, name string, count int, more [][]int32) error {
+	topic := kmsg.CreatePartitionsRequestTopic{Topic: name, Count: int32(count + len(more))}
+	for _, replicas := range more {
+		topic.Assignment = append(topic.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: replicas})
+	}
+	request := kmsg.NewPtrCreatePartitionsRequest()
+	request.Topics = append(request.Topics, topic)
+	answer, err := request.RequestWith(ctx, a.Client)
+	if err != nil {
+		return err
+	}
+	for _, t := range answer.Topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			return errors.New(command.Detailed(err, command.Deref(t.ErrorMessage)))
+		}
+	}
+	return nil
+}
+
+// withoutLeader are the brokers that lead no partition of the topic.
+func withoutLeader(brokers kadm.BrokerDetails, topic kadm.TopicDetail) []int32 {
+	ids := brokers.NodeIDs()
+	for _, p := range topic.Partitions {
+		ids = slices.DeleteFunc(ids, func(id int32) bool { return id == p.Leader })
+	}
+	return ids
+}
+
+// assignments are the replicas of one more partition for each broker that leads none. Its followers are the next
+// brokers in the list, those of other racks first.
+func assignments(brokers kadm.BrokerDetails, topic kadm.TopicDetail) (more [][]int32) {
+	idle, factor := withoutLeader(brokers, topic), topic.Partitions.NumReplicas()
+	if factor > len(brokers) { // a broker that has replicas is away
+		return nil
+	}
+	for i, leader := range brokers {
+		if !slices.Contains(idle, leader.NodeID) {
+			continue
+		}
+		var replicas []int32
+		racks := map[string]bool{}
+		for rest := slices.Concat(brokers[i:], brokers[:i]); len(replicas) < factor; {
+			next := max(0, slices.IndexFunc(rest, func(b kadm.BrokerDetail) bool { return !racks[command.Deref(b.Rack)] }))
+			racks[command.Deref(rest[next].Rack)] = true
+			replicas = append(replicas, rest[next].NodeID)
+			rest = slices.Delete(rest, next, next+1)
+		}
+		more = append(more, replicas)
+	}
+	return more
+}

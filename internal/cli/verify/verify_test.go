@@ -1,0 +1,186 @@
+package verify
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/verify/witness"
+	"holdfast/internal/platform/clock"
+)
+
+// stage is a fake cluster of three brokers with the topic orders, and the name of a file.
+type stage struct {
+	*kfake.Cluster
+	t          *testing.T
+	file       string
+	interrupts chan os.Signal
+}
+
+func newStage(t *testing.T) *stage {
+	t.Parallel()
+	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(1, "orders"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return &stage{Cluster: c, t: t, file: filepath.Join(t.TempDir(), "run.acks"), interrupts: make(chan os.Signal, 1)}
+}
+
+// verify runs the command, and returns its stdout. It must end with the status, and say the parts.
+func (s *stage) verify(args string, status int, parts ...string) string {
+	s.t.Helper()
+	var out, talk bytes.Buffer
+	streams := command.Streams{Out: &out, Err: &talk, Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return s.interrupts }}
+	cmd := Commands(connect.New(command.Program{Streams: streams}))[0]
+	cmd.SilenceErrors, cmd.SilenceUsage = true, true
+	cmd.SetArgs(strings.Fields(strings.ReplaceAll(args, "FILE", s.file) + " -b " + s.ListenAddrs()[0]))
+	err := cmd.ExecuteContext(s.t.Context())
+	if ran, ok := errors.AsType[*command.RanError](err); ok {
+		err = ran.Err
+	}
+	got := command.Report(streams, err)
+	for _, part := range append(parts, "") {
+		if got != status || !strings.Contains(out.String()+talk.String(), part) {
+			s.t.Fatalf("%s: status %d, want %d and %q\n%s%s", args, got, status, part, &talk, &out)
+		}
+	}
+	return out.String()
+}
+
+// interruptWhenWritten presses Ctrl-C when each partition of the topic has records.
+func (s *stage) interruptWhenWritten(topic string) {
+	written := func() bool {
+		text, _ := os.ReadFile(s.file) // not there yet
+		partitions := s.PartitionInfos(topic)
+		for p := range partitions {
+			if !bytes.Contains(text, fmt.Appendf(nil, " ack %d ", p)) {
+				return false
+			}
+		}
+		return len(partitions) > 0 && bytes.Contains(text, []byte(" ack "))
+	}
+	go func() {
+		for s.t.Context().Err() == nil && !written() {
+			time.Sleep(20 * time.Millisecond)
+		}
+		s.interrupts <- os.Interrupt
+	}()
+}
+
+func TestARunIsCheckedAgainUntilItsRecordsAreDeleted(t *testing.T) {
+	s := newStage(t)
+	s.interruptWhenWritten("mine")
+	out := s.verify("--duration 0 --rate 100 --topic mine --file FILE -O json", 0, "verify --check "+s.file, "topic delete mine")
+	var v witness.Verdict
+	if err := json.Unmarshal([]byte(out), &v); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	stored, leaders := int64(0), map[int32]bool{}
+	for _, p := range s.PartitionInfos("mine") {
+		stored += p.HighWatermark
+		leaders[p.Leader] = true
+	}
+	if v.Result != witness.OK || v.Present != stored || v.Acknowledged != stored || !v.Idempotent || len(leaders) != 3 {
+		t.Errorf("%d records are stored, with the leaders %v: %+v", stored, leaders, v)
+	}
+	s.verify("--check FILE", 0, fmt.Sprintf("OK: all %d acknowledged records are there", stored))
+	s.verify("--topic other --file FILE", 1, "exists already")
+	if err := s.DeleteRecords("mine", 1, 1); err != nil {
+		t.Fatal(err)
+	}
+	s.verify("--check FILE", 11, "UNDECIDED", "undecided          1  0\n", "partition 1 now starts at offset 1")
+	if s.TopicInfo("other") != nil {
+		t.Error("a run that was refused has left a topic")
+	}
+}
+
+func TestTheDurationEndsARun(t *testing.T) {
+	newStage(t).verify("--duration 1ns --rate 1 --file FILE", 11, "nothing was tested there")
+}
+
+func TestATopicOfOthersIsWrittenToOnlyWhenToldSo(t *testing.T) {
+	s := newStage(t)
+	s.verify("--topic orders --file FILE", 1, "only to a topic of its own", "--existing-topic orders")
+	s.verify("--existing-topic missing --file FILE", 1, "UNKNOWN_TOPIC")
+	if _, err := os.Stat(s.file); err == nil || s.PartitionInfo("orders", 0).HighWatermark != 0 || s.TopicInfo("missing") != nil {
+		t.Fatal("a run that was refused has left a file, records or a topic")
+	}
+	s.interruptWhenWritten("orders")
+	s.verify("--existing-topic orders --duration 0 --rate 100 --acks 1 --file FILE", 0, "(acks=1)", "hardly tested")
+	if n := len(s.PartitionInfos("orders")); n != 1 {
+		t.Errorf("the topic has %d partitions now", n)
+	}
+}
+
+func TestARunWithoutTheRightToWriteEndsAtOnce(t *testing.T) {
+	s := newStage(t)
+	s.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+	s.verify("--duration 0 --rate 100 --file FILE", 1, "TOPIC_AUTHORIZATION_FAILED", "needs the rights")
+}
+
+func TestWrongCommandLines(t *testing.T) {
+	s := newStage(t)
+	for args, says := range map[string]string{
+		"--check FILE --duration 1s": "no effect with --check", "--existing-topic orders -p 3": "is for a new topic",
+		"--existing-topic __consumer_offsets": "belong to the brokers", "--existing-topic=": "name of a topic",
+		"--acks 0": "nothing to verify", "-X acks=0": "nothing to verify", "--acks 2": "expected all", "--rate 0": "expected 1 to",
+		"--record-size 15": "expected 16 to", "--duration -1s": "expected a time", "--wait 0s": "expected a time",
+		"-p 513": "at most 512", "--set x": "KEY=VALUE",
+	} {
+		s.verify(args, command.ExitUsage, says)
+	}
+	s.verify("--check FILE", 1, "no such file")
+	s.verify("--check verify.go", 1, "not a file of holdfast verify")
+	s.verify("--file FILE/below", 1, "--file names another place")
+}
+
+func TestAddedPartitionsSpanRacks(t *testing.T) {
+	var brokers kadm.BrokerDetails
+	for i, rack := range []string{"a", "a", "b", "b"} {
+		brokers = append(brokers, kadm.BrokerDetail{NodeID: int32(i + 1), Rack: &rack})
+	}
+	for factor, want := range map[int][][]int32{1: {{1}, {3}, {4}}, 3: {{1, 3, 2}, {3, 1, 4}, {4, 1, 2}}, 5: nil} {
+		topic := kadm.TopicDetail{Partitions: kadm.PartitionDetails{0: {Leader: 2, Replicas: make([]int32, factor)}}}
+		if got := assignments(brokers, topic); !reflect.DeepEqual(got, want) {
+			t.Errorf("%d replicas: %v, want %v", factor, got, want)
+		}
+	}
+}
+
+var aLoss = witness.Verdict{Result: witness.Broken, Topic: "holdfast-verify-20270115-080000-5eed01", Acks: "all", Idempotent: true,
+	Acknowledged: 52_310, Present: 52_273, Lost: 37,
+	Offsets:      []witness.Range{{What: "lost", Partition: 0, First: 6120, Last: 6155}, {What: "lost", Partition: 2, First: 6131, Last: 6131}},
+	LongestPause: witness.Pause{Millis: 7690, Partition: 2, Ended: time.Date(2027, 1, 15, 8, 0, 26, 0, time.UTC)}}
+
+func TestTheGuideShowsAVerdictAsItIsPrinted(t *testing.T) {
+	guide, err := os.ReadFile("../../../docs/guide/verify.md")
+	if text := verdictText(aLoss, false); err != nil || !strings.Contains(string(guide), "```text\n"+text+"```") {
+		t.Errorf("the guide lacks (%v)\n%s", err, text)
+	}
+}
+
+func TestALossHasItsStatusWhenNobodyReadsTheOutput(t *testing.T) {
+	r, w := io.Pipe()
+	r.Close()
+	streams := command.Streams{Out: w, Err: io.Discard}
+	a := &app{App: connect.New(command.Program{Streams: streams})}
+	if got := command.Report(streams, a.report(aLoss)); got != command.ExitBad {
+		t.Errorf("status %d", got)
+	}
+}

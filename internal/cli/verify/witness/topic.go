@@ -1,0 +1,195 @@
+package witness
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// requestMax is how long one request may take. A frozen broker never answers.
+	requestMax = 10 * time.Second
+	fetchBytes = 256 << 10
+)
+
+// The timestamps with which ListOffsets asks for the ends of a log.
+const (
+	logEnd   = -1
+	logStart = -2
+)
+
+var (
+	errOtherTopic = errors.New("the topic is not the one that was written to: it was created again, or this is another cluster")
+	errNoTopic    = errors.New("the cluster does not know the topic: it was deleted, the cluster has lost it, or this is another cluster")
+	errNoLeader   = errors.New("it has no leader")
+	errNoAnswer   = errors.New("the broker's answer says nothing about it")
+)
+
+// topic asks a cluster about one topic. It never creates it.
+type topic struct {
+	client *kgo.Client
+	name   string
+	is     identity // zero: not known yet
+}
+
+// identity tells a topic from another one of its name.
+type identity struct{ cluster, topic string }
+
+// same goes by the topic's id where there is one: a cluster that was recovered may have a new id and the old topics.
+func (i identity) same(other identity) bool {
+	if i.topic != "" {
+		return i.topic == other.topic
+	}
+	return i.cluster == "" || i.cluster == other.cluster
+}
+
+func openTopic(o Options, name string, is identity) (*topic, error) {
+	client, err := kgo.NewClient(append(slices.Clone(o.Client), kgo.RequestRetries(0), kgo.AlwaysRetryEOF())...)
+	if err != nil {
+		return nil, err
+	}
+	return &topic{client: client, name: name, is: is}, nil
+}
+
+// describe asks one broker, or any, for the metadata of the topic.
+func (t *topic) describe(ctx context.Context, broker kmsg.Requestor) (kmsg.MetadataResponseTopic, identity, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestMax)
+	defer cancel()
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &t.name}}
+	answer, err := request.RequestWith(ctx, broker)
+	if err != nil {
+		return kmsg.MetadataResponseTopic{}, identity{}, err
+	}
+	if len(answer.Topics) != 1 {
+		return kmsg.MetadataResponseTopic{}, identity{}, errNoAnswer
+	}
+	about := answer.Topics[0]
+	var is identity
+	if answer.ClusterID != nil {
+		is.cluster = *answer.ClusterID
+	}
+	if about.TopicID != [16]byte{} {
+		is.topic = base64.RawURLEncoding.EncodeToString(about.TopicID[:])
+	}
+	switch err = kerr.ErrorForCode(about.ErrorCode); {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		err = errNoTopic
+	case err == nil && !t.is.same(is):
+		err = errOtherTopic
+	}
+	return about, is, err
+}
+
+// seat is where a partition is, by the word of one broker.
+type seat struct {
+	kmsg.MetadataResponseTopicPartition
+	topicID [16]byte
+}
+
+// locate asks one broker, or any, who leads a partition.
+func (t *topic) locate(ctx context.Context, broker kmsg.Requestor, partition int32) (*seat, error) {
+	about, _, err := t.describe(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range about.Partitions {
+		if p.Partition == partition && p.Leader >= 0 {
+			return &seat{MetadataResponseTopicPartition: p, topicID: about.TopicID}, nil
+		}
+	}
+	return nil, errNoLeader
+}
+
+// unanimous returns nil if every replica answers, names the same leader, and counts all replicas as in sync. A leader
+// that was replaced and does not know yet would pass by its own word, with a log that ends too early.
+func (t *topic) unanimous(ctx context.Context, s *seat) error {
+	for _, id := range s.Replicas {
+		theirs, err := t.locate(ctx, t.client.Broker(int(id)), s.Partition)
+		switch {
+		case err != nil:
+			return fmt.Errorf("broker %d, which may have more, cannot be asked: %w", id, err)
+		case theirs.Leader != s.Leader || theirs.LeaderEpoch != s.LeaderEpoch:
+			return fmt.Errorf("broker %d names another leader", id)
+		case len(theirs.ISR) < len(theirs.Replicas):
+			return errors.New("a replica that may have more is not in sync")
+		}
+	}
+	return nil
+}
+
+// offset asks the leader for logStart or logEnd.
+func (t *topic) offset(ctx context.Context, s *seat, which int64) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestMax)
+	defer cancel()
+	p := kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.CurrentLeaderEpoch, p.Timestamp = s.Partition, s.LeaderEpoch, which
+	request := kmsg.NewPtrListOffsetsRequest()
+	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: t.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	answer, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
+	if err != nil {
+		return 0, err
+	}
+	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return 0, errNoAnswer
+	}
+	got := answer.Topics[0].Partitions[0]
+	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
+		return 0, err
+	}
+	if got.Offset < 0 {
+		return 0, errNoAnswer
+	}
+	return got.Offset, nil
+}
+
+// fetched is what a leader has from an offset on.
+type fetched struct {
+	records []*kgo.Record
+	next    int64 // where to go on
+	more    bool  // there are records from next on
+}
+
+var decompressor = kgo.DefaultDecompressor()
+
+// fetch does not wait for records: the partitions of a broker share a connection, and would wait for each other.
+func (t *topic) fetch(ctx context.Context, s *seat, offset int64) (fetched, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestMax)
+	defer cancel()
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = s.Partition, s.LeaderEpoch, offset, fetchBytes
+	request := kmsg.NewPtrFetchRequest()
+	request.MaxBytes = fetchBytes
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: t.name, TopicID: s.topicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	answer, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
+	if err == nil {
+		err = kerr.ErrorForCode(answer.ErrorCode)
+	}
+	if err != nil {
+		return fetched{}, err
+	}
+	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return fetched{}, errNoAnswer
+	}
+	how := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset, Topic: t.name, Partition: s.Partition}
+	got, next := kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], decompressor, nil)
+	if got.Err != nil && len(got.Records) == 0 {
+		return fetched{}, got.Err
+	}
+	if got.Err != nil { // the next fetch meets the error again, and has nothing before it
+		next = got.Records[len(got.Records)-1].Offset + 1
+	}
+	return fetched{records: got.Records, next: next, more: offset < next && next < got.HighWatermark}, nil
+}
+
+// isFinal reports whether it is of no use to ask again.
+func isFinal(err error) bool {
+	return errors.Is(err, errOtherTopic) || errors.Is(err, errTooLong) || errors.Is(err, kerr.TopicAuthorizationFailed)
+}
