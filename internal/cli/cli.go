@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli/cluster"
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/doctor"
 	"holdfast/internal/cli/groups"
 	"holdfast/internal/cli/logs"
 	"holdfast/internal/cli/profiles"
@@ -110,7 +111,7 @@ func (a *app) root() *cobra.Command {
 		"client": slices.Concat(topics.Commands(client), records.Commands(client), groups.Commands(client),
 			transactions.Commands(client), security.Commands(client), cluster.Commands(client), verify.Commands(client)),
 		"tools": slices.Concat(logs.Commands(a.App), simulate.Commands(a.App), settings.Commands(a.App),
-			profiles.Commands(client), []*cobra.Command{a.versionCommand()}),
+			profiles.Commands(client), doctor.Commands(client), []*cobra.Command{a.versionCommand()}),
 	} {
 		for _, c := range list {
 			c.GroupID = id

@@ -15,7 +15,8 @@
 //	cluster   cluster, upgrade-check, loss, api
 //	serve     server, dev
 //	settings  config
-//	profiles  profile, doctor
+//	profiles  profile
+//	doctor    doctor
 //	logs      log
 //	simulate  sim
 //	verify    verify

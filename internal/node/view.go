@@ -40,6 +40,7 @@ func (n *Node) summary() admin.View {
 	for _, x := range d.Voters {
 		v.Quorum.Voters = append(v.Quorum.Voters, x.Node)
 	}
+	v.Risks = risksOf(n, image, v.Quorum)
 	if v.Quorum.IsLeader {
 		if c := verdict.FewerCopies(image); c.Reason != "" {
 			v.Checks = append(v.Checks, c)

@@ -14,13 +14,14 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vnet"
 )
 
-// health is the verdict over a cluster.
-type health struct {
+// Health is the verdict over a cluster.
+type Health struct {
 	Healthy  bool     `json:"healthy"`
 	Reasons  []string `json:"reasons"`  // why not; empty where it is
 	Warnings []string `json:"warnings"` // what does not stop anything yet, or could not be asked
@@ -32,6 +33,9 @@ type health struct {
 	Leaderless      int `json:"leaderless_partitions"`
 	Refusing        int `json:"refusing_partitions"`
 	UnderReplicated int `json:"under_replicated_partitions"`
+	// Seen and Metadata are what the verdict goes by.
+	Seen     *verdict.Cluster `json:"-"`
+	Metadata kadm.Metadata    `json:"-"`
 	// mayPass: what was found may come from answers of different moments.
 	mayPass bool
 }
@@ -141,11 +145,7 @@ const refusalLooks = 3
 func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
 	began := a.Streams.Clock.Now()
 	for {
-		h, err := a.judge(ctx, adm)
-		for look := 0; look < refusalLooks && err == nil && h.mayPass && clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil); look++ {
-			// The in-sync sets are older than the settings, or of a broker that learns later, or a topic has just been deleted.
-			h, err = a.judge(ctx, adm)
-		}
+		h, err := Judge(ctx, a.App.App, adm)
 		if err != nil && a.Streams.Clock.Since(began) >= wait {
 			return err
 		}
@@ -165,23 +165,34 @@ func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Dur
 	}
 }
 
+// Judge is the verdict of cluster health, without its warning about feature levels.
+func Judge(ctx context.Context, with *connect.App, adm *kadm.Client) (Health, error) {
+	a := &app{App: &topics.App{App: with}}
+	h, err := a.judge(ctx, adm)
+	for look := 0; look < refusalLooks && err == nil && h.mayPass && clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil); look++ {
+		// The in-sync sets are older than the settings, or of a broker that learns later, or a topic has just been deleted.
+		h, err = a.judge(ctx, adm)
+	}
+	return h, err
+}
+
 // judge asks everybody once.
-func (a *app) judge(ctx context.Context, adm *kadm.Client) (health, error) {
+func (a *app) judge(ctx context.Context, adm *kadm.Client) (Health, error) {
 	s, m, err := a.Survey(ctx, adm)
 	if err != nil {
-		return health{}, err
+		return Health{}, err
 	}
 	v := s.Judge()
 	v.Reasons = append(v.Reasons, a.stalls(ctx, adm, s.Brokers)...)
-	return health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
+	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
 		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
-		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated,
+		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated, Seen: &s.Cluster, Metadata: m,
 		mayPass: v.Refusing > 0 || s.HasNewcomer() ||
 			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}, nil
 }
 
-func (a *app) printHealth(h health) error {
+func (a *app) printHealth(h Health) error {
 	return a.Print(command.Listing{Value: h, Text: func(bool) error {
 		out := a.Streams.Out
 		verdict := "healthy"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
@@ -106,6 +107,7 @@ func (a *App) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, si
 		s.Brokers = append(s.Brokers, x)
 	}
 	s.addUnlisted(why)
+	s.addRegistrations()
 	if err == nil {
 		s.markLackingListener(registered)
 	}
@@ -158,6 +160,20 @@ func (s *survey) addUnlisted(silent map[int32]string) {
 		s.Brokers = append(s.Brokers, x)
 	}
 }
+
+// addRegistrations adds what only the brokers know of each other.
+func (s *survey) addRegistrations() {
+	for _, status := range s.Statuses {
+		for _, m := range status.Members {
+			if b := s.member(m.ID); b != nil {
+				b.Peer, b.Rack, b.NeverVotes = command.Clean(m.Address), cmp.Or(command.Clean(m.Rack), b.Rack), !m.MayVote
+			}
+		}
+	}
+}
+
+// Doors are the ways to all members, for further questions.
+func (s *survey) Doors() []Door { return s.doors }
 
 // impostor is who else answers at the address of a listed broker; empty: nobody.
 func (s *survey) impostor(id int32, cluster string) string {
@@ -246,8 +262,8 @@ func OfItself(s admin.BrokerStatus) verdict.Broker {
 }
 
 // partitions are those of all topics, as the metadata has them.
-func (a *App) partitions(ctx context.Context, adm *kadm.Client, m kadm.Metadata) (list []verdict.Partition) {
-	minISRs := a.minISRs(ctx, adm, m.Topics)
+func (a *App) partitions(ctx context.Context, m kadm.Metadata) (list []verdict.Partition) {
+	minISRs := a.minISRs(ctx, m.Topics)
 	for _, t := range m.Topics.Sorted() {
 		for _, p := range t.Partitions.Sorted() {
 			list = append(list, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: command.Clean(t.Topic),
@@ -258,10 +274,10 @@ func (a *App) partitions(ctx context.Context, adm *kadm.Client, m kadm.Metadata)
 	return list
 }
 
-// Survey asks everybody once, for all that a verdict goes by.
-func (a *App) Survey(ctx context.Context, adm *kadm.Client) (*survey, kadm.Metadata, error) {
+// Survey asks everybody once, for all that a verdict goes by. It has all topics unless some are named.
+func (a *App) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (*survey, kadm.Metadata, error) {
 	silent := a.leaveSilent(ctx)
-	m, err := a.Metadata(ctx, adm)
+	m, err := a.Metadata(ctx, adm, topics...)
 	if err != nil {
 		return nil, m, err
 	}
@@ -281,10 +297,10 @@ func (a *App) Survey(ctx context.Context, adm *kadm.Client) (*survey, kadm.Metad
 			s.Unanswered = append(s.Unanswered, fmt.Sprintf("topic %s has not been described: %v", command.Clean(t.Topic), t.Err))
 		}
 	}
-	s.Partitions = a.partitions(ctx, adm, m)
-	hidden := s.Topics() > len(m.Topics) // this login may not see them, or they are new
+	s.Partitions = a.partitions(ctx, m)
+	hidden := len(topics) == 0 && s.Topics() > len(m.Topics) // this login may not see them, or they are new
 	if v := s.Judge(); hidden || !v.Well() {
-		s.leadersSay(ctx, hidden)
+		s.leadersSay(ctx, topics, hidden)
 	}
 	return s, m, ctx.Err() // who has not answered may not even have been asked
 }
@@ -300,9 +316,9 @@ func (s *survey) Topics() (most int) {
 // leadersSay adds what only the leaders know: which partitions take no writes, and the min ISR
 // in force. It is lower than the setting while partitions are getting more copies. With hidden
 // it also adds the partitions that the metadata has left out.
-func (s *survey) leadersSay(ctx context.Context, hidden bool) {
+func (s *survey) leadersSay(ctx context.Context, topics []string, hidden bool) {
 	said := map[kafka.TopicPartition]admin.PartitionStatus{}
-	statuses, silent := ReplicaStatuses(ctx, s.doors, nil)
+	statuses, silent := ReplicaStatuses(ctx, s.doors, topics)
 	for _, list := range statuses {
 		for _, p := range list {
 			if key := (kafka.TopicPartition{Topic: command.Clean(p.Topic), Partition: p.Index}); !said[key].Leading {
@@ -360,21 +376,42 @@ func (a *App) askRegistered(ctx context.Context) ([]kmsg.DescribeClusterResponse
 }
 
 // minISRs are the min.insync.replicas of the topics, as far as brokers tell.
-func (a *App) minISRs(ctx context.Context, adm *kadm.Client, topics kadm.TopicDetails) map[string]int {
+func (a *App) minISRs(ctx context.Context, topics kadm.TopicDetails) map[string]int {
 	all := map[string]int{}
 	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
 	defer cancel()
-	configs, err := adm.DescribeTopicConfigs(ctx, topics.Names()...)
-	var some *kadm.ShardErrors
-	if err != nil && !errors.As(err, &some) {
-		return all
-	}
-	for _, r := range configs {
+	for _, r := range TopicSettings(ctx, a.Client, topics.Names(), "min.insync.replicas") {
 		if n, ok := command.NumberOf(r, "min.insync.replicas"); ok {
 			all[r.Name] = int(n)
 		}
 	}
 	return all
+}
+
+// TopicSettings asks for a few settings of many topics: all settings of 10,000 topics are 400,000 values. A topic
+// for which no broker has answered is left out.
+func TopicSettings(ctx context.Context, cl *kgo.Client, topics []string, keys ...string) (list []kadm.ResourceConfig) {
+	if len(topics) == 0 {
+		return nil
+	}
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range topics {
+		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic,
+			ResourceName: name, ConfigNames: keys})
+	}
+	for _, shard := range cl.RequestSharded(ctx, q) {
+		if shard.Err != nil {
+			continue
+		}
+		for _, r := range shard.Resp.(*kmsg.DescribeConfigsResponse).Resources {
+			x := kadm.ResourceConfig{Name: r.ResourceName, Err: kerr.ErrorForCode(r.ErrorCode)}
+			for _, c := range r.Configs {
+				x.Configs = append(x.Configs, kadm.Config{Key: c.Name, Value: c.Value, Source: c.Source})
+			}
+			list = append(list, x)
+		}
+	}
+	return list
 }
 
 // LevelOf is the newest feature level that a member has registered which clients cannot ask; 0 for others.

@@ -23,14 +23,14 @@ func (a *App) someListens() bool {
 	return err == nil && slices.ContainsFunc(c.Brokers, Listens)
 }
 
-// Metadata asks for that of the cluster, past brokers that are down.
-func (a *App) Metadata(ctx context.Context, adm *kadm.Client) (kadm.Metadata, error) {
-	m, err := adm.Metadata(ctx)
+// Metadata asks for that of the cluster, past brokers that are down. It has all topics unless some are named.
+func (a *App) Metadata(ctx context.Context, adm *kadm.Client, topics ...string) (kadm.Metadata, error) {
+	m, err := adm.Metadata(ctx, topics...)
 	for range metadataTries {
 		if !errors.Is(err, errAside) && (!vnet.IsRefused(err) || !a.someListens()) {
 			break
 		}
-		m, err = adm.Metadata(ctx) // the client asked one that is down
+		m, err = adm.Metadata(ctx, topics...) // the client asked one that is down
 	}
 	return m, err
 }

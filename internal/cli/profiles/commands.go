@@ -12,5 +12,5 @@ type app struct{ *connect.App }
 // Commands are the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
-	return []*cobra.Command{a.profileCommand(), a.doctorCommand()}
+	return []*cobra.Command{a.profileCommand()}
 }

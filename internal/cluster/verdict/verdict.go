@@ -62,6 +62,12 @@ type Broker struct {
 	Impostor string
 	// Access has the settings on access in its file; none: it does not tell.
 	Access map[string]string
+	// Peer is where other brokers reach it; empty: nobody tells.
+	Peer string
+	// Rack is its broker.rack; empty: it has none, or nobody tells.
+	Rack string
+	// NeverVotes: it runs with process.roles=broker.
+	NeverVotes bool
 	// OnlyController: it holds no partitions.
 	OnlyController bool
 	// Instead is an address where somebody answers that no broker names; asked where nobody

@@ -35,6 +35,7 @@
 //	access.go   what access rules would refuse
 //	weak_acks.go who writes with less than acks=all
 //	losses.go   the loss ledger, and its metrics
+//	risks.go    metrics of the failures that the cluster survives
 //	transactions.go  transactions, and their metrics
 //	metrics.go  the View as Prometheus metrics, metrics_groups.go its consumer groups
 //	metrics_cleaner.go  those of compaction

@@ -27,6 +27,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e.network(&v)
 	e.quorum(&v)
 	e.losses(&v)
+	e.risks(&v)
 	e.transactions(&v)
 	for i := range v.Partitions {
 		e.replica(&v.Partitions[i])

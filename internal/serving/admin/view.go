@@ -3,6 +3,7 @@ package admin
 import (
 	"time"
 
+	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 )
@@ -49,6 +50,8 @@ type View struct {
 	Access func() AccessStatus
 	// Losses tells the loss ledger; nil while the broker starts.
 	Losses func() LossLedger
+	// Risks tells which failures the cluster survives; nil while the broker starts.
+	Risks func() risk.Report
 }
 
 // Member is a broker or a controller that is registered.
@@ -59,6 +62,7 @@ type Member struct {
 	MayVote bool           `json:"may_vote"`
 	Fenced  bool           `json:"fenced"`
 	Level   int            `json:"newest_feature_level"`
+	Rack    string         `json:"rack,omitempty"`
 }
 
 // QuotaWait is for how long clients had to wait because of a kind of quota.

@@ -1,4 +1,4 @@
-package profiles
+package doctor
 
 import (
 	"context"
@@ -11,12 +11,6 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 )
-
-func (a *app) doctorCommand() *cobra.Command {
-	c := command.Parent("doctor", "Find out why something does not work", nil, a.doctorConnectCommand())
-	c.Example = "  holdfast doctor connect broker-1:9093"
-	return c
-}
 
 const doctorConnectLong = `Check the connection from here to a broker, step by step: its name, the port, TLS and the
 certificate, the login, and the protocol; then the same for every address that the brokers

@@ -1,0 +1,203 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+)
+
+// The timestamps by which ListOffsets asks for the ends of a partition.
+const (
+	atStart = -2
+	atEnd   = -1
+)
+
+// readers collects the positions of groups. A partition that does not answer a question drops out, and is named.
+type readers struct {
+	cl      *kgo.Client
+	cluster *risk.Cluster
+	topics  map[string]*risk.Topic
+	all     map[kafka.TopicPartition][]risk.Reader
+}
+
+// AddReaders adds the groups that have records left to read in topics with retention.
+func AddReaders(ctx context.Context, cl *kgo.Client, c *risk.Cluster, now time.Time) {
+	r := &readers{cl: cl, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.Reader{}}
+	r.addCommitted(ctx)
+	r.addLimits(ctx)
+	r.list(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.Reader, found kafka.Offset, _ int64) { x.End = found })
+	r.keep(func(x risk.Reader) bool { return x.Committed < x.End })
+	r.list(ctx, func(*risk.Topic) int64 { return atStart }, func(x *risk.Reader, found kafka.Offset, _ int64) { x.Start = found })
+	r.list(ctx, func(t *risk.Topic) int64 {
+		if t.RetentionMs < 0 {
+			return atStart
+		}
+		return max(0, now.UnixMilli()-risk.AgeOfWarning(t.RetentionMs))
+	}, func(x *risk.Reader, found kafka.Offset, _ int64) {
+		if x.Young = found; found < 0 {
+			x.Young = x.End
+		}
+	})
+	r.list(ctx, func(*risk.Topic) int64 { return 0 }, func(x *risk.Reader, _ kafka.Offset, ms int64) {
+		if ms >= 0 {
+			x.Oldest = now.Sub(time.UnixMilli(ms))
+		}
+	})
+	r.addSizes(ctx)
+	for at, list := range r.all {
+		r.topics[at.Topic].Readers = append(r.topics[at.Topic].Readers, list...)
+	}
+}
+
+func (r *readers) unknown(format string, args ...any) {
+	if text := command.Clean(fmt.Sprintf(format, args...)); !slices.Contains(r.cluster.UnknownOfClients, text) {
+		r.cluster.UnknownOfClients = append(r.cluster.UnknownOfClients, text)
+	}
+}
+
+// keep drops the other positions.
+func (r *readers) keep(is func(risk.Reader) bool) {
+	for at, list := range r.all {
+		if r.all[at] = slices.DeleteFunc(list, func(x risk.Reader) bool { return !is(x) }); len(r.all[at]) == 0 {
+			delete(r.all, at)
+		}
+	}
+}
+
+// dropUnanswered drops the partitions that have not answered a question, and names their topics.
+func (r *readers) dropUnanswered(what string, answered func(kafka.TopicPartition) bool) {
+	var names []string
+	for at := range r.all {
+		if !answered(at) {
+			names = append(names, at.Topic)
+			delete(r.all, at)
+		}
+	}
+	if slices.Sort(names); len(names) > 0 {
+		r.unknown("how near groups are to retention is not known for %s: no broker has told %s", verdict.Some(slices.Compact(names)), what)
+	}
+}
+
+func (r *readers) addCommitted(ctx context.Context) {
+	adm := kadm.NewClient(r.cl)
+	groups, err := adm.ListGroups(ctx)
+	if err != nil {
+		r.unknown("not all groups were listed: %v", err)
+	}
+	if len(groups) == 0 {
+		return
+	}
+	var silent []string
+	fetched := adm.FetchManyOffsets(ctx, groups.Groups()...)
+	for _, name := range groups.Groups() {
+		g, answered := fetched[name]
+		if !answered || g.Err != nil || g.Fetched.Error() != nil {
+			silent = append(silent, name)
+		}
+		g.Fetched.Each(func(o kadm.OffsetResponse) {
+			if t := r.topics[o.Topic]; t != nil && o.Err == nil && o.At >= 0 && int(o.Partition) < len(t.Partitions) {
+				at := kafka.TopicPartition{Topic: o.Topic, Partition: kafka.PartitionIndex(o.Partition)}
+				r.all[at] = append(r.all[at], risk.Reader{Group: name, Partition: at.Partition, Committed: kafka.Offset(o.At)})
+			}
+		})
+	}
+	if len(silent) > 0 {
+		r.unknown("the offsets of these groups are not known: %s", verdict.Some(silent))
+	}
+}
+
+// addLimits reads the retention of the topics that have readers. It drops those that only compact, and keep the newest record of each key.
+func (r *readers) addLimits(ctx context.Context) {
+	deletes := map[string]bool{}
+	names := map[string]bool{}
+	for at := range r.all {
+		names[at.Topic] = true
+	}
+	for _, said := range connect.TopicSettings(ctx, r.cl, slices.Collect(maps.Keys(names)), "cleanup.policy", "retention.ms", "retention.bytes") {
+		ms, hasMs := command.NumberOf(said, "retention.ms")
+		bytes, hasBytes := command.NumberOf(said, "retention.bytes")
+		at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == "cleanup.policy" })
+		if t := r.topics[said.Name]; t != nil && hasMs && hasBytes && at >= 0 {
+			t.RetentionMs, t.RetentionBytes = ms, bytes
+			deletes[t.Name] = strings.Contains(said.Configs[at].MaybeValue(), "delete")
+		}
+	}
+	r.dropUnanswered("their settings", func(at kafka.TopicPartition) bool { _, told := deletes[at.Topic]; return told })
+	maps.DeleteFunc(r.all, func(at kafka.TopicPartition, _ []risk.Reader) bool { return !deletes[at.Topic] })
+}
+
+// list asks every partition for the offset at a timestamp, in one request to each leader.
+func (r *readers) list(ctx context.Context, when func(*risk.Topic) int64, take func(x *risk.Reader, found kafka.Offset, ms int64)) {
+	if len(r.all) == 0 {
+		return
+	}
+	q, places := kmsg.NewPtrListOffsetsRequest(), map[string]int{}
+	for at := range r.all {
+		if _, known := places[at.Topic]; !known {
+			places[at.Topic], q.Topics = len(q.Topics), append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: at.Topic})
+		}
+		p, t := kmsg.NewListOffsetsRequestTopicPartition(), &q.Topics[places[at.Topic]]
+		p.Partition, p.Timestamp = int32(at.Partition), when(r.topics[at.Topic])
+		t.Partitions = append(t.Partitions, p)
+	}
+	answered := map[kafka.TopicPartition]bool{}
+	for _, shard := range r.cl.RequestSharded(ctx, q) {
+		if shard.Err != nil {
+			continue
+		}
+		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				at := kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}
+				answered[at] = kerr.ErrorForCode(p.ErrorCode) == nil
+				for i := range r.all[at] {
+					take(&r.all[at][i], kafka.Offset(p.Offset), p.Timestamp)
+				}
+			}
+		}
+	}
+	r.dropUnanswered("their offsets", func(at kafka.TopicPartition) bool { return answered[at] })
+}
+
+// addSizes asks for the partitions that have a limit of bytes. Of the replicas the largest counts.
+func (r *readers) addSizes(ctx context.Context) {
+	var limited kadm.TopicsSet
+	for at := range r.all {
+		if r.topics[at.Topic].RetentionBytes >= 0 {
+			limited.Add(at.Topic, int32(at.Partition))
+		}
+	}
+	if len(limited) == 0 {
+		return
+	}
+	sizes := map[kafka.TopicPartition]int64{}
+	brokers, _ := kadm.NewClient(r.cl).DescribeAllLogDirs(ctx, limited) // one replica's answer is enough; a partition without any is named
+	brokers.Each(func(dir kadm.DescribedLogDir) {
+		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
+			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
+			sizes[at] = max(sizes[at], p.Size)
+		})
+	})
+	r.dropUnanswered("their sizes", func(at kafka.TopicPartition) bool {
+		_, told := sizes[at]
+		return told || r.topics[at.Topic].RetentionBytes < 0
+	})
+	for at, list := range r.all {
+		for i := range list {
+			list[i].Bytes = sizes[at]
+		}
+	}
+}

@@ -1,0 +1,232 @@
+package risk
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Assess works out what can go wrong in a cluster. It keeps nothing, and changes nothing of c.
+func Assess(c Cluster) Report {
+	a := newAssessment(c)
+	r := Report{Findings: slices.Concat(a.ofAll, a.ofVoters), Unknown: slices.Concat(a.unknown, c.UnknownOfClients),
+		Assumed: a.assumed(), Topics: make([]TopicReport, len(c.Topics))}
+	r.Level = levelOf(r.Findings, r.Unknown)
+	r.Margin = Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}
+	doubtful := len(a.unknown) > 0
+	for i := range c.Topics {
+		t, least := a.topic(&c.Topics[i])
+		t.Level = max(t.Level, levelOf(nil, r.Unknown))
+		r.Topics[i], r.Level = t, max(r.Level, t.Level)
+		r.ToLoss, r.ToStop = min(r.ToLoss, least.ToLoss), min(r.ToStop, least.ToStop)
+		doubtful = doubtful || len(t.Unknown) > 0
+	}
+	if len(c.Topics) == 0 && a.majority != nil {
+		r.ToStop = a.majority.Count
+	}
+	r.Margin = r.settled(doubtful)
+	r.noTopic = len(c.Topics) == 0 && !doubtful
+	return r
+}
+
+// settled takes back what a doubt could make smaller. The failure of one broker is known to be enough all the same.
+func (m Margin) settled(doubtful bool) Margin {
+	settle := func(n int) int {
+		if n == math.MaxInt || doubtful && n > 1 {
+			return NotKnown
+		}
+		return n
+	}
+	return Margin{ToLoss: settle(m.ToLoss), ToStop: settle(m.ToStop)}
+}
+
+func levelOf(findings []Finding, unknown []string) (level Level) {
+	if len(unknown) > 0 {
+		level = Unknown
+	}
+	for _, f := range findings {
+		level = max(level, f.Level)
+	}
+	return level
+}
+
+// assessment is what all topics of a cluster share.
+type assessment struct {
+	members members
+	places  []place // but those that hold the whole cluster
+	load    map[kafka.BrokerID]int
+	// majority is the failure that leaves no controller; nil: not known.
+	majority *Failure
+	ofAll    []Finding // that touch every topic
+	ofVoters []Finding // that touch the topics which need a controller
+	unknown  []string
+
+	// Partitions with the same replicas, state and settings are judged once.
+	shapes map[string]*shape
+	key    []byte
+}
+
+func newAssessment(c Cluster) *assessment {
+	a := &assessment{members: members{}, load: map[kafka.BrokerID]int{}, shapes: map[string]*shape{}, unknown: slices.Clone(c.Unknown)}
+	for _, m := range c.Members {
+		a.members[m.ID] = m
+	}
+	for i := range c.Topics {
+		for _, p := range c.Topics[i].Partitions {
+			for _, id := range p.Replicas {
+				a.load[id]++
+			}
+		}
+	}
+	for _, p := range a.members.places() {
+		if len(p.members) == len(a.members) {
+			a.ofAll = append(a.ofAll, allTogether(p))
+			continue
+		}
+		a.places = append(a.places, p)
+	}
+	a.doubtPlaces()
+	a.judgeVoters(c.NoController)
+	return a
+}
+
+// doubtPlaces names the members of which it is not known with whom they fail.
+func (a *assessment) doubtPlaces() {
+	if ids := a.members.where(func(m Member) bool { return m.Host == "" && !m.Down }); len(ids) > 0 {
+		a.unknown = append(a.unknown, "the host of "+brokers(ids, "and")+" is not known")
+	}
+	without := a.members.where(func(m Member) bool { return m.Rack == "" && !m.Down && (m.Votes || !m.OnlyController) })
+	if len(without) > 0 && a.hasRacks() {
+		a.unknown = append(a.unknown, "broker.rack is not set on "+brokers(without, "and")+", though it is on others")
+	}
+}
+
+func (a *assessment) hasRacks() bool {
+	return len(a.members.where(func(m Member) bool { return m.Rack != "" })) > 0
+}
+
+func (a *assessment) assumed() []string {
+	list := []string{"disks keep what they have synced", "brokers with different host names are on different machines"}
+	if !a.hasRacks() {
+		list = append(list, "hosts fail one by one (broker.rack names those that do not)")
+	}
+	return list
+}
+
+// shape is the judgement of a partition, apart from its topic's name and its index.
+type shape struct {
+	loses, stops []Failure
+	least        Margin
+	flaws        []flaw
+	unknown      []string
+}
+
+func (a *assessment) shapeOf(p Partition, how acking) *shape {
+	key := append(a.key[:0], byte(how.forgets))
+	if how.leaderAlone {
+		key[0] |= 0x80
+	}
+	key = binary.AppendVarint(binary.AppendVarint(key, int64(p.MinISR)), int64(p.Leader))
+	for _, ids := range [...][]kafka.BrokerID{p.Replicas, p.ISR, p.ELR} {
+		key = binary.AppendVarint(key, int64(len(ids)))
+		for _, id := range ids {
+			key = binary.AppendVarint(key, int64(id))
+		}
+	}
+	a.key = key
+	s := a.shapes[string(key)]
+	if s == nil {
+		s = a.judge(p, how)
+		a.shapes[string(key)] = s
+	}
+	return s
+}
+
+func (a *assessment) judge(p Partition, how acking) *shape {
+	s := &shape{least: Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}}
+	if p.MinISR < 1 || len(p.Replicas) == 0 {
+		s.unknown = []string{"its min.insync.replicas or its replicas are not known"}
+		return s
+	}
+	s.loses, s.stops, s.flaws = losses(p, how), []Failure{a.members.tooFewInSync(p)}, a.flaws(p)
+	if needsController(p) && a.majority != nil {
+		s.stops = append(s.stops, *a.majority)
+	}
+	for _, f := range s.stops {
+		s.least.ToStop = min(s.least.ToStop, f.Count)
+	}
+	if len(s.loses) == 0 {
+		s.unknown = append(s.unknown, "no replica of a partition is known to have every acknowledged record")
+	} else { // the disk of a broker that is down may be gone already
+		s.least.ToLoss = max(1, len(a.members.running(s.loses[0].Of)))
+	}
+	for _, id := range sorted(p.Replicas) {
+		if m := a.members[id]; m.Doubt != "" && !m.Down {
+			s.unknown = append(s.unknown, fmt.Sprintf("broker %d cannot be counted on: %s", id, m.Doubt))
+		}
+	}
+	return s
+}
+
+// topic also returns its Margin before doubts count.
+func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
+	how, unknown := ackingOf(t)
+	r = TopicReport{Name: t.Name, Unknown: slices.Concat(t.Unknown, unknown), Loses: []Failure{}, Stops: []Failure{}}
+	least = Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}
+	var found []flawed
+	for _, p := range t.Partitions {
+		s := a.shapeOf(p, how)
+		r.Loses, r.Stops = withFailures(r.Loses, s.loses, p.Index), withFailures(r.Stops, s.stops, p.Index)
+		least.ToLoss, least.ToStop = min(least.ToLoss, s.least.ToLoss), min(least.ToStop, s.least.ToStop)
+		found = withFlaws(found, s.flaws, p)
+		for _, text := range s.unknown {
+			if !slices.Contains(r.Unknown, text) {
+				r.Unknown = append(r.Unknown, text)
+			}
+		}
+	}
+	if len(t.Partitions) == 0 && len(r.Unknown) == 0 {
+		r.Unknown = []string{"its partitions are not known"}
+	}
+	for _, f := range found {
+		r.Findings = append(r.Findings, a.finding(t, f))
+	}
+	r.Findings = slices.Concat(r.Findings, ofSettings(t, how), ofWriters(t), ofReaders(t), a.ofAll)
+	if slices.ContainsFunc(t.Partitions, needsController) {
+		r.Findings = append(r.Findings, a.ofVoters...)
+	}
+	slices.SortStableFunc(r.Findings, func(x, y Finding) int { return cmp.Compare(y.Level, x.Level) })
+	slices.SortStableFunc(r.Loses, mildestFirst)
+	slices.SortStableFunc(r.Stops, mildestFirst)
+	r.Level, r.Margin = levelOf(r.Findings, r.Unknown), least.settled(len(r.Unknown)+len(a.unknown) > 0)
+	return r, least
+}
+
+// mildestFirst puts what can happen at once before what needs replicas to fall behind.
+func mildestFirst(f, g Failure) int {
+	switch {
+	case f.Later == g.Later:
+		return cmp.Compare(f.Count, g.Count)
+	case f.Later:
+		return 1
+	}
+	return -1
+}
+
+// withFailures adds those of a partition to those of its topic.
+func withFailures(list, more []Failure, index kafka.PartitionIndex) []Failure {
+	for _, f := range more {
+		at := slices.IndexFunc(list, f.equals)
+		if at < 0 {
+			at, list = len(list), append(list, f)
+		}
+		if known := list[at].Partitions; len(known) == 0 || known[len(known)-1] != index {
+			list[at].Partitions = append(known, index)
+		}
+	}
+	return list
+}

@@ -1,0 +1,162 @@
+package risk
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// ackingOf reads the settings of a topic. What it does not know it takes for the default, and names.
+func ackingOf(t *Topic) (how acking, unknown []string) {
+	how = strict
+	switch t.Durability {
+	case "fsync":
+	case "page-cache":
+		how.forgets = PowerCut
+	default:
+		unknown = append(unknown, "its setting durability is not known")
+	}
+	switch t.AcksPolicy {
+	case "upgrade", "reject":
+	case "allow", "warn":
+		how.leaderAlone = true
+	default:
+		unknown = append(unknown, "its setting acks.policy is not known")
+	}
+	return how, unknown
+}
+
+func ofSettings(t *Topic, how acking) (list []Finding) {
+	if how.forgets == PowerCut {
+		list = append(list, Finding{Level: CanLose, Cause: PageCache,
+			What:     "acknowledged records are lost if all replicas in sync lose power together",
+			Why:      "with durability=page-cache a write is acknowledged before it is on disk",
+			Commands: []string{set(t.Name, "durability", "fsync")}})
+	}
+	if how.leaderAlone && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return len(p.Replicas) > 1 }) {
+		f := Finding{Level: CanLose, Cause: WeakAcks, What: "records acknowledged with acks=1 are lost if their leader stops",
+			Why:      "with acks.policy=" + t.AcksPolicy + " the leader answers before its followers have the record",
+			Commands: []string{set(t.Name, "acks.policy", "upgrade")}}
+		if who := writers(t, 1); who != "" {
+			f.Why += "; acks=1 was used by " + who
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+func ofWriters(t *Topic) []Finding {
+	who := writers(t, 0)
+	if who == "" || t.AcksPolicy == "reject" {
+		return nil
+	}
+	return []Finding{{Level: Warning, Cause: NoAcks, What: "records sent with acks=0 can be lost, and their producer never learns of it",
+		Why: "acks=0 was used by " + who, Advice: "set acks=all there; then have the topic refuse acks=0 and acks=1",
+		Commands: []string{set(t.Name, "acks.policy", "reject")}}}
+}
+
+// writers names the clients that have used these acks; empty: none has.
+func writers(t *Topic, acks int16) string {
+	var names []string
+	for _, w := range t.Writers {
+		switch {
+		case w.Acks != acks:
+		case w.ClientID == "":
+			names = append(names, "an unnamed client")
+		default:
+			names = append(names, "client "+strconv.QuoteToGraphic(w.ClientID))
+		}
+	}
+	slices.Sort(names)
+	return some(slices.Compact(names), "and")
+}
+
+// warningAt is the share of a limit of retention from which on unread records are in danger: after 5.6 of 7 days.
+const warningAt = 0.8
+
+// AgeOfWarning is the age in milliseconds from which on a group should have read a record.
+func AgeOfWarning(retentionMs int64) int64 { return int64(warningAt * float64(retentionMs)) }
+
+// unreadBytes is an estimate: it takes all records of the partition to be of one size.
+func (r Reader) unreadBytes() float64 {
+	if r.End <= r.Start {
+		return 0
+	}
+	return float64(r.Bytes) * float64(r.End-max(r.Committed, r.Start)) / float64(r.End-r.Start)
+}
+
+// ofReaders has up to three findings for each group.
+func ofReaders(t *Topic) (list []Finding) {
+	rest := slices.SortedFunc(slices.Values(t.Readers), func(a, b Reader) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
+	})
+	for len(rest) > 0 {
+		n := slices.IndexFunc(rest, func(r Reader) bool { return r.Group != rest[0].Group })
+		if n < 0 {
+			n = len(rest)
+		}
+		list, rest = append(list, ofGroup(t, rest[:n])...), rest[n:]
+	}
+	return list
+}
+
+func ofGroup(t *Topic, readers []Reader) (list []Finding) {
+	var expired, old, large []kafka.PartitionIndex
+	var missed kafka.Offset
+	keepMs, keepBytes := t.RetentionMs, t.RetentionBytes
+	for _, r := range readers {
+		if r.Committed < r.Start {
+			expired, missed = append(expired, r.Partition), missed+r.Start-r.Committed
+		}
+		if t.RetentionMs >= 0 && max(r.Committed, r.Start) < r.Young {
+			old, keepMs = append(old, r.Partition), max(keepMs, r.Oldest.Milliseconds())
+		}
+		if t.RetentionBytes >= 0 && r.unreadBytes() > warningAt*float64(t.RetentionBytes) {
+			large, keepBytes = append(large, r.Partition), max(keepBytes, r.Bytes)
+		}
+	}
+	name := "group " + strconv.QuoteToGraphic(readers[0].Group)
+	near := Finding{Level: Warning, Cause: NearRetention, What: "retention is about to delete records that " + name + " has not read",
+		Advice: "get the group's consumers going, or delete the group if nobody needs it; until then keep more"}
+	if len(old) > 0 {
+		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, span(t.RetentionMs))
+		near.Commands, near.Partitions = []string{set(t.Name, "retention.ms", twice(keepMs))}, old
+		list = append(list, near)
+	}
+	if len(large) > 0 {
+		near.Why = fmt.Sprintf("they fill more than %.0f %% of retention.bytes, which is %d", 100*warningAt, t.RetentionBytes)
+		near.Commands, near.Partitions = []string{set(t.Name, "retention.bytes", twice(keepBytes))}, large
+		list = append(list, near)
+	}
+	if len(expired) > 0 {
+		seek := shell.Holdfast("group seek", readers[0].Group).With("--topic", t.Name, "-p", commas(expired), "--to", "start", "--execute")
+		list = append(list, Finding{Level: Warning, Cause: BehindRetention, Partitions: expired, Commands: []string{seek.String()},
+			What:   name + " has missed records, and can skip those that are left when it starts",
+			Why:    counted(int(missed), "offset was", "offsets were") + " deleted before it came to them",
+			Advice: "stop the group's consumers, and move it to the oldest record that is left"})
+	}
+	return list
+}
+
+// twice is a limit with room to spare; -1, no limit, where that is too large to write.
+func twice(limit int64) int64 {
+	if limit > math.MaxInt64/2 {
+		return -1
+	}
+	return 2 * max(limit, 1)
+}
+
+// span is milliseconds in the largest unit that fits.
+func span(ms int64) string {
+	const day = int64(24 * time.Hour / time.Millisecond)
+	if ms >= day {
+		return strconv.FormatFloat(math.Round(10*float64(ms)/float64(day))/10, 'f', -1, 64) + " d"
+	}
+	return (time.Duration(ms) * time.Millisecond).String()
+}

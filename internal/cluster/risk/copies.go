@@ -1,0 +1,191 @@
+package risk
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// enoughCopies is the fewest replicas of which one can be missing while two have every record.
+const enoughCopies = 3
+
+// awaitHealth returns when every replica is in sync and every voter is up.
+var awaitHealth = shell.Holdfast("cluster health").With("--wait", "10m").String()
+
+// flaw is why one failure is too many for a partition.
+type flaw struct {
+	cause     Cause
+	exposures []exposure       // none: writes are stopped
+	target    []kafka.BrokerID // replicas without the flaw; none: there are none, or others would not help
+}
+
+// exposuresOf are those that the replicas of a partition have with default settings. Other settings have findings of their own.
+func (a *assessment) exposuresOf(p Partition, among members) (list []exposure) {
+	for _, f := range losses(p, strict) {
+		list = append(list, exposures(f, CanLose, a.places)...)
+	}
+	return append(list, exposures(among.tooFewInSync(p), CanStop, a.places)...)
+}
+
+// whenWell are the exposures that replicas have while all of them run and are in sync.
+func (a *assessment) whenWell(replicas []kafka.BrokerID, minISR int) []exposure {
+	all := members{}
+	for _, id := range replicas {
+		all[id] = Member{ID: id}
+	}
+	return a.exposuresOf(Partition{Leader: replicas[0], Replicas: replicas, ISR: replicas, MinISR: minISR}, all)
+}
+
+func (a *assessment) flaws(p Partition) (list []flaw) {
+	lasting := a.whenWell(p.Replicas, p.MinISR)
+	for _, e := range lasting {
+		cause := e.cause
+		switch {
+		case cause != "":
+		case len(p.Replicas) < enoughCopies:
+			cause = FewCopies
+		case e.level == CanLose:
+			cause = LowMinISR
+		default:
+			cause = HighMinISR
+		}
+		at := slices.IndexFunc(list, func(f flaw) bool { return f.cause == cause })
+		if at < 0 {
+			at, list = len(list), append(list, flaw{cause: cause, target: a.target(p, cause)})
+		}
+		list[at].exposures = append(list[at].exposures, e)
+	}
+	passing := slices.DeleteFunc(a.exposuresOf(p, a.members), func(e exposure) bool { return slices.Contains(lasting, e) })
+	switch {
+	case a.members.tooFewInSync(p).Count == 0:
+		list = append(list, flaw{cause: OutOfSync})
+		if slices.ContainsFunc(passing, func(e exposure) bool { return e.level == CanLose }) {
+			list = append(list, flaw{cause: OutOfSync, exposures: passing})
+		}
+	case len(passing) > 0:
+		list = append(list, flaw{cause: OutOfSync, exposures: passing})
+	}
+	return list
+}
+
+// flawed are the partitions of a topic that have the same kind of flaw.
+type flawed struct {
+	cause      Cause
+	stopped    bool
+	exposures  []exposure
+	partitions []Partition
+	targets    [][]kafka.BrokerID // of each partition
+}
+
+func withFlaws(list []flawed, more []flaw, p Partition) []flawed {
+	for _, f := range more {
+		stopped := len(f.exposures) == 0
+		at := slices.IndexFunc(list, func(x flawed) bool { return x.cause == f.cause && x.stopped == stopped })
+		if at < 0 {
+			at, list = len(list), append(list, flawed{cause: f.cause, stopped: stopped})
+		}
+		x := &list[at]
+		x.partitions, x.targets = append(x.partitions, p), append(x.targets, f.target)
+		for _, e := range f.exposures {
+			if !slices.Contains(x.exposures, e) {
+				x.exposures = append(x.exposures, e)
+			}
+		}
+	}
+	return list
+}
+
+// finding words a flaw.
+func (a *assessment) finding(t *Topic, x flawed) Finding {
+	f := Finding{Cause: x.cause, Level: Stopped, What: "writes are stopped"}
+	if !x.stopped {
+		f.What, f.Level = effect(x.exposures)
+	}
+	if len(x.partitions) < len(t.Partitions) {
+		for _, p := range x.partitions {
+			f.Partitions = append(f.Partitions, p.Index)
+		}
+	}
+	first := slices.MinFunc(x.partitions, func(p, q Partition) int { return len(p.Replicas) - len(q.Replicas) })
+	copies := len(first.Replicas)
+	switch x.cause {
+	case FewCopies:
+		f.Why = fmt.Sprintf("each record has only %s", counted(copies, "copy", "copies"))
+		if copies > 1 {
+			f.Why += fmt.Sprintf(", and min.insync.replicas is %d", first.MinISR)
+		}
+		f.Advice, f.Commands = a.moreCopies(t, x)
+	case LowMinISR:
+		f.Why = "with min.insync.replicas=1 the last replica in sync acknowledges alone"
+		f.Commands = []string{setMinISR(t.Name, copies)}
+	case HighMinISR:
+		f.Why = fmt.Sprintf("min.insync.replicas is %d, and there are only %d replicas", first.MinISR, copies)
+		f.Commands = []string{setMinISR(t.Name, copies)}
+	case OutOfSync:
+		f.Why, f.Advice = a.missing(x.partitions)
+		f.Commands = []string{awaitHealth}
+	default:
+		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", copies, noun(x.cause), first.MinISR)
+		if f.Commands = moves(t.Name, x); f.Commands == nil {
+			f.Advice = fmt.Sprintf("start a broker in another %s; the doctor then names the replicas to move", noun(x.cause))
+		}
+	}
+	return f
+}
+
+func set(topic, key string, value any) string {
+	return shell.Holdfast("topic alter", topic).With("--set", fmt.Sprint(key, "=", value)).String()
+}
+
+func setMinISR(topic string, copies int) string { return set(topic, "min.insync.replicas", copies/2+1) }
+
+// moreCopies is the fix of FewCopies.
+func (a *assessment) moreCopies(t *Topic, x flawed) (advice string, commands []string) {
+	// The short command gives every partition three replicas, and knows racks but not hosts.
+	commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", enoughCopies).String()}
+	sharesHosts := slices.ContainsFunc(a.places, func(p place) bool { return p.cause == SameHost })
+	if exact := moves(t.Name, x); exact != nil && (sharesHosts || len(x.partitions) < len(t.Partitions)) {
+		commands = exact
+	}
+	if lacking := enoughCopies - len(a.members.where(holdsPartitions)); lacking > 0 {
+		advice = "start " + counted(lacking, "more broker on another host", "more brokers on other hosts")
+	}
+	if p := x.partitions[0]; p.MinISR == 1 && (t.MinISRSet || len(p.Replicas) > 1) {
+		commands = append(commands, awaitHealth, setMinISR(t.Name, enoughCopies))
+	}
+	return advice, commands
+}
+
+// missing names the replicas that do not count.
+func (a *assessment) missing(partitions []Partition) (why, advice string) {
+	var down, behind []kafka.BrokerID
+	for _, p := range partitions {
+		for _, id := range p.Replicas {
+			switch {
+			case !a.members.runs(id):
+				down = append(down, id)
+			case !slices.Contains(p.ISR, id):
+				behind = append(behind, id)
+			}
+		}
+	}
+	down, behind = sorted(down), sorted(behind)
+	switch {
+	case len(down) > 0 && len(behind) > 0:
+		return are(down, "down") + ", and " + are(behind, "not in sync"), "start " + brokers(down, "and")
+	case len(down) > 0:
+		return are(down, "down"), "start " + brokers(down, "and")
+	case len(behind) > 0:
+		return are(behind, "not in sync"), "stop no broker until the replicas have caught up"
+	}
+	return "there is no leader, or min.insync.replicas is above the number of replicas", "`holdfast cluster health` says which"
+}
+
+// allTogether is the finding of a place that holds the whole cluster.
+func allTogether(p place) Finding {
+	what, level := effect([]exposure{{level: CanLose, cause: p.cause, name: p.name}})
+	return Finding{Level: level, Cause: p.cause, What: what, Why: fmt.Sprintf("all %d brokers share this %s", len(p.members), noun(p.cause)),
+		Advice: fmt.Sprintf("for records that matter, spread the brokers over three %ss", noun(p.cause))}
+}

@@ -1,0 +1,89 @@
+package risk
+
+import (
+	"net/netip"
+	"strings"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Cluster is what an assessment goes by.
+type Cluster struct {
+	Members []Member
+	Topics  []Topic
+	// NoController: nobody leads the metadata quorum.
+	NoController bool
+	// Unknown says what could not be found out about brokers and partitions, each as a sentence.
+	Unknown []string
+	// UnknownOfClients says the same of writers and groups, on which no Margin depends.
+	UnknownOfClients []string
+}
+
+// Member is a broker or a controller.
+type Member struct {
+	ID             kafka.BrokerID
+	Host           string // see HostOf; empty: not known
+	Rack           string // empty: it has none
+	OnlyController bool
+	Votes          bool
+	NeverVotes     bool // process.roles=broker
+	Down           bool
+	// Doubt says why it cannot be counted on although it runs, such as "it does not answer".
+	Doubt string
+}
+
+// Topic is a topic with the settings in force.
+type Topic struct {
+	Name string
+	// The values of durability and acks.policy; empty: not known.
+	Durability, AcksPolicy string
+	// MinISRSet: min.insync.replicas does not follow the number of replicas.
+	MinISRSet bool
+	// The limits of retention; -1: none. They matter only for Readers.
+	RetentionMs, RetentionBytes int64
+
+	Partitions []Partition
+	Writers    []Writer
+	Readers    []Reader
+	Unknown    []string
+}
+
+// Partition is a partition as the metadata has it.
+type Partition struct {
+	Index         kafka.PartitionIndex
+	Leader        kafka.BrokerID // kafka.NoBroker: none
+	Replicas, ISR []kafka.BrokerID
+	ELR           []kafka.BrokerID // have every committed record without being in sync
+	MinISR        int              // 0: not known
+}
+
+// Writer is a client that has written with acks=0 or acks=1.
+type Writer struct {
+	ClientID string // empty: it has none, or the broker has not kept it
+	Acks     int16
+}
+
+// Reader is the position of a group in a partition.
+type Reader struct {
+	Group                 string
+	Partition             kafka.PartitionIndex
+	Start, Committed, End kafka.Offset
+	// Young is the first offset whose record is younger than AgeOfWarning; End if there is none.
+	Young kafka.Offset
+	// Oldest is the age of the partition's first record. It is needed only where Committed is below Young.
+	Oldest time.Duration
+	Bytes  int64 // of the partition; needed only with RetentionBytes
+}
+
+// Localhost is the host of all loopback addresses.
+const Localhost = "localhost"
+
+// HostOf is the host of the address at which other brokers reach a member.
+func HostOf(address string) string {
+	host := strings.Trim(address[:max(0, strings.LastIndex(address, ":"))], "[]")
+	if ip, err := netip.ParseAddr(host); err == nil && ip.IsLoopback() {
+		return Localhost
+	}
+	return strings.ToLower(strings.TrimSuffix(host, "."))
+}

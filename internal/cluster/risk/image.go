@@ -1,0 +1,47 @@
+package risk
+
+import (
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// settingKeys are the settings of a topic that failures depend on.
+var settingKeys = [...]string{"durability", "acks.policy", meta.MinISRKey}
+
+// FromImage is the cluster as a broker's metadata has it: without writers and groups, and without what other brokers
+// find in themselves. addressOf is where the broker reaches another.
+func FromImage(image *meta.Image, settings *config.Broker, voters []kafka.BrokerID, addressOf func(*meta.Broker) string) (c Cluster) {
+	for _, b := range image.Brokers() {
+		c.Members = append(c.Members, Member{ID: b.ID, Host: HostOf(addressOf(b)), Rack: b.Rack, OnlyController: !b.Role.HoldsPartitions(),
+			Votes: slices.Contains(voters, b.ID), NeverVotes: !b.Role.MayVote(), Down: b.Fenced})
+	}
+	for _, id := range voters {
+		if image.Broker(id) == nil { // it was removed, and keeps its vote
+			c.Members = append(c.Members, Member{ID: id, OnlyController: true, Votes: true, Down: true})
+		}
+	}
+	resolved := map[[len(settingKeys)]string]Topic{} // most topics agree in these few
+	c.Topics = make([]Topic, 0, image.TopicCount())
+	for t := range image.EachTopic() {
+		var own [len(settingKeys)]string
+		for i, key := range settingKeys {
+			own[i] = t.Configs[key]
+		}
+		x, known := resolved[own]
+		if !known {
+			inForce, _ := settings.TopicInForce(t.Configs) // an invalid value is not in force, and cluster health names it
+			x = Topic{Durability: inForce.Durability.String(), AcksPolicy: inForce.AcksPolicy.String(), MinISRSet: inForce.MinISR > 0}
+			resolved[own] = x
+		}
+		x.Name = t.Name
+		for _, p := range t.Partitions {
+			x.Partitions = append(x.Partitions, Partition{Index: p.Index, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR,
+				MinISR: p.MinISR})
+		}
+		c.Topics = append(c.Topics, x)
+	}
+	return c
+}

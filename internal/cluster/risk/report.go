@@ -1,0 +1,182 @@
+package risk
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Level is how bad it is. The worst one counts.
+type Level int
+
+// The levels.
+const (
+	Safe    Level = iota
+	Unknown       // something could not be found out
+	Warning       // records can be missed, but none that the promise covers
+	CanStop       // one failure stops writes
+	Stopped       // writes are stopped now
+	CanLose       // one failure can lose an acknowledged record
+)
+
+var levelNames = [...]string{"safe", "unknown", "warning", "can stop", "stopped", "can lose"}
+
+// Levels are all of them, the best first.
+func Levels() []Level { return []Level{Safe, Unknown, Warning, CanStop, Stopped, CanLose} }
+
+// String is the level for people.
+func (l Level) String() string { return levelNames[l] }
+
+// MarshalText implements encoding.TextMarshaler.
+func (l Level) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
+
+// Cause is the kind of a finding.
+type Cause string
+
+// The causes.
+const (
+	FewCopies       Cause = "few-copies"
+	LowMinISR       Cause = "low-min-isr"
+	HighMinISR      Cause = "high-min-isr"
+	SameHost        Cause = "same-host"
+	SameRack        Cause = "same-rack"
+	OutOfSync       Cause = "out-of-sync"
+	PageCache       Cause = "page-cache"
+	WeakAcks        Cause = "weak-acks"
+	NoAcks          Cause = "no-acks"
+	NearRetention   Cause = "near-retention"
+	BehindRetention Cause = "behind-retention"
+	FewVoters       Cause = "few-voters"
+	VotersTogether  Cause = "voters-together"
+	VotersDown      Cause = "voters-down"
+)
+
+// Finding is one thing to fix.
+type Finding struct {
+	Level Level  `json:"level"`
+	Cause Cause  `json:"cause"`
+	What  string `json:"what"` // which failure has which effect
+	Why   string `json:"why"`
+	// Advice is what to do that no command does. It comes before the Commands.
+	Advice   string   `json:"advice,omitempty"`
+	Commands []string `json:"commands,omitempty"`
+	// Partitions are those that it is about; none: the whole topic.
+	Partitions []kafka.PartitionIndex `json:"partitions,omitempty"`
+}
+
+// NotKnown is a number of a Margin that could not be worked out.
+const NotKnown = -1
+
+// Margin is the fewest brokers that have to fail at one moment. Brokers that share a host or a rack count one each.
+type Margin struct {
+	ToLoss int `json:"failures_to_loss"` // to lose an acknowledged record
+	ToStop int `json:"failures_to_stop"` // to stop writes; 0: they are stopped
+
+	noTopic bool
+}
+
+// LossText is ToLoss as a sentence.
+func (m Margin) LossText() string {
+	switch {
+	case m.noTopic:
+		return "There is no topic yet, and so no record to lose"
+	case m.ToLoss == NotKnown:
+		return "How many failures lose a record is not known"
+	case m.ToLoss == 1:
+		return "The failure of one broker can lose an acknowledged record"
+	}
+	return fmt.Sprintf("No acknowledged record is lost if any %s at once, disks included", counted(m.ToLoss-1, "broker fails", "brokers fail"))
+}
+
+// StopText is ToStop as a sentence.
+func (m Margin) StopText() string {
+	switch m.ToStop {
+	case NotKnown:
+		return "How many failures stop writes is not known"
+	case 0:
+		return "Some writes are stopped now"
+	case 1:
+		return "The failure of one broker can stop writes"
+	}
+	return "Writes go on if any " + counted(m.ToStop-1, "broker stops", "brokers stop")
+}
+
+// TopicReport is the assessment of one topic.
+type TopicReport struct {
+	Name  string `json:"topic"`
+	Level Level  `json:"level"`
+	Margin
+	// Loses are the smallest failures that lose an acknowledged record, Stops those that stop writes with acks=all.
+	Loses []Failure `json:"loses"`
+	Stops []Failure `json:"stops"`
+	// Findings come worst first, and include those of the cluster that touch the topic.
+	Findings []Finding `json:"findings,omitempty"`
+	Unknown  []string  `json:"unknown,omitempty"`
+}
+
+// Report is the assessment of a cluster.
+type Report struct {
+	Level Level `json:"level"`
+	Margin
+	// Findings and Unknown are of the cluster as a whole.
+	Findings []Finding     `json:"findings,omitempty"`
+	Unknown  []string      `json:"unknown,omitempty"`
+	Assumed  []string      `json:"assumed"` // what no broker can tell
+	Topics   []TopicReport `json:"topics"`  // in the order in which they were given
+}
+
+// Topic is the report of one topic; nil if there is none.
+func (r *Report) Topic(name string) *TopicReport {
+	if at := slices.IndexFunc(r.Topics, func(t TopicReport) bool { return t.Name == name }); at >= 0 {
+		return &r.Topics[at]
+	}
+	return nil
+}
+
+// Count is how many topics have the level.
+func (r *Report) Count(l Level) (count int) {
+	for i := range r.Topics {
+		if r.Topics[i].Level == l {
+			count++
+		}
+	}
+	return count
+}
+
+// Shared is a finding that reads the same for some topics. Its Commands and Partitions are those of the first.
+type Shared struct {
+	Finding
+	Topics []string
+	Fixes  [][]string // the Commands for each of Topics
+	// OfCluster: its Commands help all topics.
+	OfCluster bool
+}
+
+// Summary has each finding once, the worst first.
+func (r *Report) Summary() (list []Shared) {
+	type text struct{ what, why, advice string }
+	places := map[text]int{}
+	placeOf := func(f Finding) int {
+		at, known := places[text{f.What, f.Why, f.Advice}]
+		if !known {
+			at, list = len(list), append(list, Shared{Finding: f})
+			places[text{f.What, f.Why, f.Advice}] = at
+		}
+		return at
+	}
+	for _, f := range r.Findings {
+		at := placeOf(f)
+		list[at].OfCluster = true
+	}
+	for i := range r.Topics {
+		for _, f := range r.Topics[i].Findings {
+			at := placeOf(f)
+			list[at].Topics = append(list[at].Topics, r.Topics[i].Name)
+			list[at].Fixes = append(list[at].Fixes, f.Commands)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b Shared) int { return cmp.Compare(b.Level, a.Level) })
+	return list
+}

@@ -1,0 +1,66 @@
+package risk
+
+import (
+	"cmp"
+	"slices"
+
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+func holdsPartitions(m Member) bool { return !m.Down && !m.OnlyController }
+
+// target are replicas for the partition that do not have the flaw; none if the cluster has no such brokers.
+func (a *assessment) target(p Partition, cause Cause) []kafka.BrokerID {
+	// Who has the records already comes first, so that little is copied.
+	others := a.members.where(holdsPartitions)
+	slices.SortStableFunc(others, func(x, y kafka.BrokerID) int { return cmp.Compare(a.load[x], a.load[y]) })
+	wanted := slices.DeleteFunc(slices.Concat(p.Replicas, others), func(id kafka.BrokerID) bool { return !a.members.runs(id) })
+	switch cause {
+	case FewCopies:
+		return a.members.spread(wanted, enoughCopies)
+	case SameHost, SameRack:
+		target := a.members.spread(wanted, len(p.Replicas))
+		if target != nil && !slices.ContainsFunc(a.whenWell(target, p.MinISR), func(e exposure) bool { return e.cause == cause }) {
+			return target
+		}
+	}
+	return nil
+}
+
+// spread chooses so many members, on as many hosts and racks as there are, and else in their order. None: they are too few.
+func (m members) spread(wanted []kafka.BrokerID, count int) (chosen []kafka.BrokerID) {
+	hosts, racks := map[string]int{}, map[string]int{}
+	for left := slices.Clone(wanted); len(chosen) < count; {
+		if len(left) == 0 {
+			return nil
+		}
+		next := slices.MinFunc(left, func(x, y kafka.BrokerID) int {
+			return cmp.Or(cmp.Compare(hosts[m[x].Host], hosts[m[y].Host]), cmp.Compare(racks[m[x].Rack], racks[m[y].Rack]))
+		})
+		hosts[m[next].Host]++
+		racks[m[next].Rack]++
+		chosen, left = append(chosen, next), slices.DeleteFunc(left, func(id kafka.BrokerID) bool { return id == next })
+	}
+	return chosen
+}
+
+// moves are the commands that bring each partition to its target; none if one has no target.
+func moves(topic string, x flawed) (commands []string) {
+	var order []string
+	byTarget := map[string][]kafka.PartitionIndex{}
+	for i, p := range x.partitions {
+		if x.targets[i] == nil {
+			return nil
+		}
+		to := commas(x.targets[i])
+		if byTarget[to] == nil {
+			order = append(order, to)
+		}
+		byTarget[to] = append(byTarget[to], p.Index)
+	}
+	for _, to := range order {
+		commands = append(commands, shell.Holdfast("topic move", topic).With("-p", commas(byTarget[to]), "--to", to).String())
+	}
+	return commands
+}

@@ -1,0 +1,66 @@
+package risk
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// namedMost is how many things a sentence lists.
+const namedMost = 7
+
+// some is "a, b and c", or with more than namedMost "a, b, ... and 12 more".
+func some(names []string, and string) string {
+	switch n := len(names); {
+	case n < 2:
+		return strings.Join(names, "")
+	case n > namedMost:
+		return fmt.Sprintf("%s %s %d more", strings.Join(names[:namedMost-1], ", "), and, n-namedMost+1)
+	default:
+		return strings.Join(names[:n-1], ", ") + " " + and + " " + names[n-1]
+	}
+}
+
+func numbers[T ~int32](list []T) []string {
+	texts := make([]string, len(list))
+	for i, n := range list {
+		texts[i] = strconv.Itoa(int(n))
+	}
+	return texts
+}
+
+// commas is a list as a flag takes it.
+func commas[T ~int32](list []T) string { return strings.Join(numbers(list), ",") }
+
+// brokers is "broker 1", "brokers 1 and 2" or "broker 1 or 2".
+func brokers(ids []kafka.BrokerID, and string) string {
+	if len(ids) > 1 && and == "and" {
+		return "brokers " + some(numbers(ids), and)
+	}
+	return "broker " + some(numbers(ids), and)
+}
+
+// are is "broker 1 is down" or "brokers 1 and 2 are down".
+func are(ids []kafka.BrokerID, state string) string {
+	if len(ids) == 1 {
+		return brokers(ids, "and") + " is " + state
+	}
+	return brokers(ids, "and") + " are " + state
+}
+
+func counted(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return strconv.Itoa(n) + " " + many
+}
+
+// PartitionsText is "partition 0" or "partitions 0, 3 and 4".
+func PartitionsText(list []kafka.PartitionIndex) string {
+	if len(list) == 1 {
+		return "partition " + commas(list)
+	}
+	return "partitions " + some(numbers(list), "and")
+}
