@@ -132,6 +132,11 @@ func TestAssess_TheDiskOfABrokerThatIsDownDoesNotCount(t *testing.T) {
 	}
 }
 
+func findings(c risk.Cluster) []risk.Shared {
+	r := risk.Assess(c)
+	return r.Summary()
+}
+
 // obey changes the facts as the command would.
 func obey(t *testing.T, c *risk.Cluster, line string) {
 	words := strings.Fields(line)
@@ -195,12 +200,12 @@ func TestAssess_CommandsFix(t *testing.T) {
 			}
 		})
 		for step := 0; risk.Assess(c).Level != risk.Safe; step++ {
-			found := risk.Assess(c).Summary()
+			found := findings(c)
 			f := found[dice.IntN(len(found))]
 			for _, line := range f.Commands {
 				obey(t, &c, line)
 			}
-			stays := slices.ContainsFunc(risk.Assess(c).Summary(), func(g risk.Shared) bool { return g.Cause == f.Cause })
+			stays := slices.ContainsFunc(findings(c), func(g risk.Shared) bool { return g.Cause == f.Cause })
 			if len(f.Commands) > 0 && stays || step == 100 {
 				t.Fatalf("seed %d, step %d: %+v is not fixed in %+v", seed, step, f, c)
 			}
