@@ -95,7 +95,7 @@ check: ## what CI runs: .ci/run
 accident: ## the classic accident with three real brokers: it happens where it is allowed, and does not by default (under 60 s)
 	@go test -count 1 -vet=off -tags rig -v -run '^TestAccident$$' ./tests/faults/accident
 
-rigs: ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, kcat, the quick start
+rigs: ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, kcat, Chromium, the quick start
 	go run ./tests/prove -ci $(PROVEFLAGS)
 
 prove: ## every test and rig at full size, for hours; writes proof.md and clients.md (needs root, kcat, debootstrap, ip, Java, Maven)

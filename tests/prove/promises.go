@@ -242,6 +242,11 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text:   "The pages of the console and the lab work in Chromium, keep names and records as text, and load nothing from elsewhere",
+		suites: "browser",
+		plain:  true,
+	},
+	{
 		text:   "The commands in README.md and docs/guide/no-loss.md do what the pages say",
 		suites: "quickstart",
 		tests:  "TestQuickStart TestNoLoss",

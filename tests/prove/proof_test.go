@@ -40,6 +40,7 @@ func TestPromisesHaveTheTests(t *testing.T) {
 		if !slices.ContainsFunc(promises, func(p promise) bool { return p.needs(s.name) }) {
 			t.Errorf("no promise needs the suite %s; add one to promises.go", s.name)
 		}
+		repeats := slices.ContainsFunc(suites, func(other suite) bool { return other.pkg == s.pkg && other.name != s.name })
 		files, err := filepath.Glob(filepath.Join(rig.Root(), s.pkg, "*_test.go"))
 		if err != nil {
 			t.Fatal(err)
@@ -55,7 +56,7 @@ func TestPromisesHaveTheTests(t *testing.T) {
 			for _, m := range regexp.MustCompile(`(?m)^func (Test\w+)\(t `).FindAllStringSubmatch(string(b), -1) {
 				in := 0
 				for _, p := range promises {
-					if slices.Contains(strings.Fields(p.tests), m[1]) {
+					if slices.Contains(strings.Fields(p.tests), m[1]) || p.tests == "" && p.needs(s.name) && !repeats {
 						shown[m[1]]++
 						in++
 					}

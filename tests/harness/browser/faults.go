@@ -1,0 +1,105 @@
+//go:build rig
+
+package browser
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/runtime"
+)
+
+// faults collects what a page has done that no page may do.
+type faults struct {
+	mu       sync.Mutex
+	hosts    []string // HOST:PORT that it may ask
+	found    []string
+	expected []string
+	dismiss  func() // closes a dialog, without waiting
+}
+
+// assets are what a page is broken without. An error of a document or of a fetch is for the test to judge.
+var assets = []network.ResourceType{network.ResourceTypeScript, network.ResourceTypeStylesheet, network.ResourceTypeImage,
+	network.ResourceTypeFont}
+
+// hear takes an event of the page. Chromium's answers wait meanwhile.
+func (f *faults) hear(event any) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch e := event.(type) {
+	case *runtime.EventExceptionThrown:
+		f.add("script error: %s %s", e.ExceptionDetails.Text, describe(e.ExceptionDetails.Exception))
+	case *runtime.EventConsoleAPICalled:
+		if e.Type == runtime.ConsoleAPICalledTypeError {
+			f.add("script error: console.error %s", describe(e.Args...))
+		}
+	case *log.EventEntryAdded: // violations of the content security policy come this way
+		if e.Entry.Level == log.EntryLevelError && e.Entry.Source != log.EntrySourceNetwork {
+			f.add("%s error: %s", e.Entry.Source, e.Entry.Text)
+		}
+	case *network.EventRequestWillBeSent:
+		f.asks(e.Request.URL)
+	case *network.EventWebSocketCreated:
+		f.asks(e.URL)
+	case *network.EventResponseReceived:
+		if e.Response.Status >= http.StatusBadRequest && slices.Contains(assets, e.Type) {
+			f.add("missing asset: %s has status %d", e.Response.URL, e.Response.Status)
+		}
+	case *page.EventJavascriptDialogOpening:
+		f.add("dialog: %s", e.Message)
+		f.dismiss()
+	}
+}
+
+func (f *faults) add(format string, args ...any) {
+	f.found = append(f.found, fmt.Sprintf(format, args...))
+}
+
+func (f *faults) asks(address string) {
+	u, err := url.Parse(address)
+	if err != nil || strings.Contains(" http https ws wss ", " "+u.Scheme+" ") && !slices.Contains(f.hosts, u.Host) {
+		f.add("request to another host: %s", address)
+	}
+}
+
+func describe(objects ...*runtime.RemoteObject) string {
+	var words []string
+	for _, o := range objects {
+		if o != nil {
+			words = append(words, o.Description+string(o.Value))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+func (f *faults) trust(host string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.hosts = append(f.hosts, host)
+}
+
+func (f *faults) expect(text string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.expected = append(f.expected, text)
+}
+
+// judge returns the faults that nobody has expected, and the expectations that none has met.
+func (f *faults) judge() (unexpected, unmet []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	unexpected = slices.DeleteFunc(slices.Clone(f.found), func(fault string) bool {
+		return slices.ContainsFunc(f.expected, func(text string) bool { return strings.Contains(fault, text) })
+	})
+	unmet = slices.DeleteFunc(slices.Clone(f.expected), func(text string) bool {
+		return slices.ContainsFunc(f.found, func(fault string) bool { return strings.Contains(fault, text) })
+	})
+	return unexpected, unmet
+}

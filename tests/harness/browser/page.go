@@ -1,0 +1,255 @@
+//go:build rig
+
+package browser
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+const (
+	// patience only guards against a hang.
+	patience = 3 * time.Minute
+	// lookEvery is the pause between two looks at a condition.
+	lookEvery = 50 * time.Millisecond
+)
+
+// Keys for Press.
+const (
+	Enter  = kb.Enter
+	Tab    = kb.Tab
+	Escape = kb.Escape
+)
+
+// Page is a tab. Elements are named by CSS selectors.
+type Page struct {
+	tb     testing.TB
+	ctx    context.Context
+	faults *faults
+}
+
+// Open shows an address in a new tab of 1280 by 900 pixels, which is closed and judged at the end of the test.
+func Open(tb testing.TB, address string) *Page {
+	tb.Helper()
+	p := &Page{tb: tb, faults: &faults{}}
+	ctx, closeTab := chromedp.NewContext(started(tb), chromedp.WithNewBrowserContext(), chromedp.WithListener(p.faults.hear))
+	p.ctx = ctx
+	p.faults.dismiss = func() {
+		go chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{}) //nolint:errcheck // the test has failed already
+	}
+	if err := chromedp.Do(ctx); err != nil { // without a time limit, which would end the tab
+		closeTab()
+		tb.Fatalf("open a tab: %v", err)
+	}
+	tb.Cleanup(func() {
+		defer closeTab()
+		p.judge()
+	})
+	p.Size(1280, 900)
+	p.Go(address)
+	return p
+}
+
+func (p *Page) judge() {
+	if _, err := run(p, chromedp.Evaluate[bool]("true")); err != nil { // events that are under way come before the answer
+		p.tb.Logf("the page has not answered at the end: %v", err)
+	}
+	unexpected, unmet := p.faults.judge()
+	for _, fault := range unexpected {
+		p.tb.Errorf("in the browser: %s", fault)
+	}
+	for _, text := range unmet {
+		p.tb.Errorf("the browser has reported no fault with %q", text)
+	}
+}
+
+func run[T any](p *Page, action chromedp.Action[T]) (T, error) {
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	defer cancel()
+	return chromedp.Run(ctx, action)
+}
+
+func must[T any](p *Page, what string, action chromedp.Action[T]) T {
+	p.tb.Helper()
+	value, err := run(p, action)
+	if err != nil {
+		p.tb.Fatalf("%s: %v", what, err)
+	}
+	return value
+}
+
+// Trust lets the page ask the host and port of an address. Open and Go do that for theirs.
+func (p *Page) Trust(address string) {
+	p.tb.Helper()
+	u, err := url.Parse(address)
+	if err != nil {
+		p.tb.Fatal(err)
+	}
+	p.faults.trust(u.Host)
+}
+
+// Expect waits for a fault whose text contains this, and does not count such faults against the test.
+func (p *Page) Expect(text string) {
+	p.tb.Helper()
+	p.faults.expect(text)
+	p.until("a fault with "+text, func() bool {
+		_, unmet := p.faults.judge()
+		return len(unmet) == 0
+	})
+}
+
+// Go loads an address, whatever its status is.
+func (p *Page) Go(address string) {
+	p.tb.Helper()
+	p.Trust(address)
+	must(p, "load "+address, chromedp.Navigate(address))
+}
+
+// Size sets that of the window, in pixels.
+func (p *Page) Size(width, height int) {
+	p.tb.Helper()
+	must(p, "set the size", chromedp.EmulateViewport(int64(width), int64(height)))
+}
+
+// Dark has the user prefer dark pages.
+func (p *Page) Dark() {
+	p.tb.Helper()
+	dark := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}}
+	must(p, "prefer dark", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, dark)
+		return err
+	}))
+}
+
+// Eval is the value of a JavaScript expression; of a promise, what that gives. The page's policy does not apply to it.
+func Eval[T any](p *Page, expression string) T {
+	p.tb.Helper()
+	return must(p, expression, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+}
+
+// quote is a text in JavaScript.
+func quote(text string) string {
+	quoted, _ := json.Marshal(text) // every string has a form in JSON
+	return string(quoted)
+}
+
+// textOf is the expression for Text.
+func textOf(selector string) string {
+	return fmt.Sprintf(`[...document.querySelectorAll(%s)].filter(e => e.checkVisibility()).map(e => e.innerText ?? e.textContent)
+		.join(" ").replace(/\s+/g, " ").trim()`, quote(selector))
+}
+
+// Text is what the visible elements show, with all white space as single spaces.
+func (p *Page) Text(selector string) string {
+	p.tb.Helper()
+	return Eval[string](p, textOf(selector))
+}
+
+// Count is the number of elements, visible or not.
+func (p *Page) Count(selector string) int {
+	p.tb.Helper()
+	return Eval[int](p, fmt.Sprintf("document.querySelectorAll(%s).length", quote(selector)))
+}
+
+// URL is what the address bar shows.
+func (p *Page) URL() string {
+	p.tb.Helper()
+	return Eval[string](p, "location.href")
+}
+
+func (p *Page) until(what string, isSo func() bool) {
+	p.tb.Helper()
+	for began := time.Now(); !isSo(); time.Sleep(lookEvery) {
+		if time.Since(began) > patience {
+			shown, err := run(p, chromedp.Evaluate[string]("location.href + '\\n' + document.body.innerText.slice(0, 4000)"))
+			p.tb.Fatalf("waited in vain for %s; the page shows (%v):\n%s", what, err, shown)
+		}
+	}
+}
+
+// AwaitTrue waits until a JavaScript expression is true in a page that has loaded. It goes on while another page loads.
+func (p *Page) AwaitTrue(expression string) {
+	p.tb.Helper()
+	p.await(expression, expression)
+}
+
+func (p *Page) await(what, expression string) {
+	p.tb.Helper()
+	p.until(what, func() bool {
+		isSo, err := run(p, chromedp.Evaluate[bool](fmt.Sprintf("document.readyState == 'complete' && Boolean(%s)", expression)))
+		return err == nil && isSo
+	})
+}
+
+// Await waits until an element is visible, and Text contains the text.
+func (p *Page) Await(selector, text string) {
+	p.tb.Helper()
+	p.await(fmt.Sprintf("%q in %s", text, selector), fmt.Sprintf("[...document.querySelectorAll(%s)].some(e => e.checkVisibility()) && %s.includes(%s)",
+		quote(selector), textOf(selector), quote(text)))
+}
+
+// AwaitGone waits until no such element is visible.
+func (p *Page) AwaitGone(selector string) {
+	p.tb.Helper()
+	p.await("the end of "+selector, fmt.Sprintf("![...document.querySelectorAll(%s)].some(e => e.checkVisibility())", quote(selector)))
+}
+
+// Click clicks with the mouse on the first element that is visible, enabled and not covered, as soon as there is one.
+func (p *Page) Click(selector string) {
+	p.tb.Helper()
+	p.ClickText(selector, "")
+}
+
+// ClickText is Click for an element that shows the text.
+func (p *Page) ClickText(selector, text string) {
+	p.tb.Helper()
+	find := fmt.Sprintf(`(() => {
+		const e = [...document.querySelectorAll(%s)].find(e => e.checkVisibility() && !e.disabled && e.textContent.includes(%s))
+		if (!e || document.readyState != "complete") return []
+		e.scrollIntoView({block: "center", behavior: "instant"})
+		const box = e.getClientRects()[0], x = box.left + box.width / 2, y = box.top + box.height / 2
+		return e.contains(document.elementFromPoint(x, y)) ? [x, y] : []
+	})()`, quote(selector), quote(text))
+	var at []float64
+	p.until(fmt.Sprintf("%s %q to click on", selector, text), func() bool {
+		var err error
+		at, err = run(p, chromedp.Evaluate[[]float64](find))
+		return err == nil && len(at) == 2
+	})
+	must(p, "click on "+selector, chromedp.MouseClickXY(at[0], at[1]))
+}
+
+// Type replaces the text of a field, key by key.
+func (p *Page) Type(selector, text string) {
+	p.tb.Helper()
+	p.Click(selector)
+	Eval[bool](p, "document.activeElement.select(), true")
+	if text == "" {
+		text = kb.Backspace
+	}
+	p.Press(text)
+}
+
+// Press presses keys where the focus is.
+func (p *Page) Press(keys string) {
+	p.tb.Helper()
+	must(p, fmt.Sprintf("press %q", keys), chromedp.KeyEvent(keys))
+}
+
+// Shot writes a picture of the window to a PNG file.
+func (p *Page) Shot(file string) {
+	p.tb.Helper()
+	if err := os.WriteFile(file, must(p, "take a picture", chromedp.CaptureScreenshot()), 0o644); err != nil {
+		p.tb.Fatal(err)
+	}
+}
