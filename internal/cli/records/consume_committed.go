@@ -3,16 +3,15 @@ package records
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/position"
+	"holdfast/internal/cli/scan"
 	"holdfast/internal/platform/clock"
 )
 
@@ -84,8 +83,12 @@ func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) k
 // isAllAborted reports whether nothing is left to print of a partition before its end. In doubt there is:
 // the client meets the same trouble, and tells of it.
 func (c *consuming) isAllAborted(ctx context.Context, cl *kgo.Client, topic string, number int32, end int64) bool {
+	leaders, err := scan.Open(ctx, cl, topic)
+	if err != nil {
+		return false
+	}
 	for from := c.next[topic][number]; from < end; from = c.next[topic][number] {
-		got, err := fetchCommitted(ctx, cl, topic, number, from)
+		got, err := leaders.Fetch(ctx, scan.Fetch{Partition: number, From: from, Bytes: 4 << 20, Committed: true})
 		if err != nil {
 			return false
 		}
@@ -97,27 +100,4 @@ func (c *consuming) isAllAborted(ctx context.Context, cl *kgo.Client, topic stri
 		command.Put(c.next, topic, number, next)
 	}
 	return true
-}
-
-// fetchCommitted asks the leader of a partition once.
-func fetchCommitted(ctx context.Context, cl *kgo.Client, topic string, number int32, from int64) (
-	*kmsg.FetchResponseTopicPartition, error) {
-	topics, err := kadm.NewClient(cl).ListTopicsWithInternal(ctx, topic)
-	if err != nil {
-		return nil, err
-	}
-	const bytesMost = 4 << 20
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = number, from, bytesMost
-	q := kmsg.NewPtrFetchRequest()
-	q.IsolationLevel, q.MaxBytes = 1, bytesMost
-	q.Topics = []kmsg.FetchRequestTopic{{Topic: topic, TopicID: topics[topic].ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	answer, err := q.RequestWith(ctx, cl.Broker(int(topics[topic].Partitions[number].Leader)))
-	if err != nil {
-		return nil, err
-	}
-	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("the answer to a fetch lacks the partition (error %d)", answer.ErrorCode)
-	}
-	return &answer.Topics[0].Partitions[0], nil
 }

@@ -78,16 +78,22 @@ func (o inputOptions) template() (kgo.Record, error) {
 		r.Key = []byte(o.Key)
 	}
 	for _, h := range o.Headers {
-		name, value, ok := strings.Cut(h, ":")
+		header, ok := ParseHeader(h)
 		if !ok {
-			name, value, ok = strings.Cut(h, "=")
-		}
-		if !ok || name == "" {
 			return r, command.Usagef("-H %s: expected NAME:VALUE", h)
 		}
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+		r.Headers = append(r.Headers, header)
 	}
 	return r, nil
+}
+
+// ParseHeader reads NAME:VALUE or NAME=VALUE.
+func ParseHeader(text string) (h kgo.RecordHeader, ok bool) {
+	name, value, ok := strings.Cut(text, ":")
+	if !ok {
+		name, value, ok = strings.Cut(text, "=")
+	}
+	return kgo.RecordHeader{Key: name, Value: []byte(value)}, ok && name != ""
 }
 
 // lines reports whether every record ends at the end of a line.

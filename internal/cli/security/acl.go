@@ -3,7 +3,6 @@ package security
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,9 +10,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
@@ -147,19 +148,24 @@ func aclRows(rules []access.Rule, result string) []aclRow {
 	return rows
 }
 
-// aclTable joins rules that differ in their operation alone.
-func aclTable(rows []aclRow) (header []any, grid [][]any) {
-	header = []any{"USER", "MAY", "RESOURCE", "NAME", "FROM"}
-	operations := map[aclRow][]string{}
-	var order []aclRow
+// joinRows joins rules that differ in their operation alone.
+func joinRows(rows []aclRow) (joined []aclRow, operations map[aclRow][]string) {
+	operations = map[aclRow][]string{}
 	for _, r := range rows {
 		operation := r.Operation
 		r.Operation = ""
 		if operations[r] == nil {
-			order = append(order, r)
+			joined = append(joined, r)
 		}
 		operations[r] = append(operations[r], operation)
 	}
+	return joined, operations
+}
+
+// aclTable has a line for rules that differ in their operation alone.
+func aclTable(rows []aclRow) (header []any, grid [][]any) {
+	header = []any{"USER", "MAY", "RESOURCE", "NAME", "FROM"}
+	order, operations := joinRows(rows)
 	for _, r := range order {
 		may := strings.Join(operations[r], ", ")
 		if r.Permission == "deny" {
@@ -232,6 +238,20 @@ func (a *App) aclListCommand() *cobra.Command {
 }
 
 func (a *App) listACLs(ctx context.Context, who []kafka.Principal, places []aclPlace) error {
+	rules, err := applying(ctx, a.Client, who, places)
+	if err != nil {
+		return err
+	}
+	for _, r := range rules {
+		if why := r.WhyIdle(); why != "" {
+			a.Talk("warning: the rule that %s can match no request: %s", r, why)
+		}
+	}
+	return a.printACLs(aclRows(rules, ""))
+}
+
+// applying are the rules that apply to one of the users at one of the places; none of either stands for all.
+func applying(ctx context.Context, cl *kgo.Client, who []kafka.Principal, places []aclPlace) ([]access.Rule, error) {
 	filters := []access.Filter{access.Everything()}
 	if len(places) > 0 {
 		filters = nil
@@ -244,30 +264,21 @@ func (a *App) listACLs(ctx context.Context, who []kafka.Principal, places []aclP
 		}
 		filters = append(filters, f)
 	}
-	rules, err := a.findACLs(ctx, filters...)
-	if err != nil {
-		return err
-	}
-	rules = slices.DeleteFunc(rules, func(r access.Rule) bool {
+	rules, err := findACLs(ctx, cl, filters...)
+	return slices.DeleteFunc(rules, func(r access.Rule) bool {
 		return len(who) > 0 && r.Principal != access.Everybody && !slices.Contains(who, r.Principal)
-	})
-	for _, r := range rules {
-		if why := r.WhyIdle(); why != "" {
-			a.Talk("warning: the rule that %s can match no request: %s", r, why)
-		}
-	}
-	return a.printACLs(aclRows(rules, ""))
+	}), err
 }
 
 // findACLs asks for the rules that any of the filters chooses, sorted by user.
-func (a *App) findACLs(ctx context.Context, filters ...access.Filter) ([]access.Rule, error) {
+func findACLs(ctx context.Context, cl *kgo.Client, filters ...access.Filter) ([]access.Rule, error) {
 	found := []access.Rule{}
 	for _, f := range filters {
 		q := kmsg.NewPtrDescribeACLsRequest()
 		q.ResourceType, q.ResourcePatternType = kmsg.ACLResourceType(f.Resource), kmsg.ACLResourcePatternType(f.Pattern)
 		q.ResourceName, q.Principal, q.Host = f.Name, (*string)(f.Principal), f.Host
 		q.Operation, q.PermissionType = kmsg.ACLOperation(f.Operation), kmsg.ACLPermissionType(f.Permission)
-		answer, err := q.RequestWith(ctx, a.Client)
+		answer, err := q.RequestWith(ctx, cl)
 		if err == nil {
 			err = aclError(answer.ErrorCode, answer.ErrorMessage)
 		}
@@ -295,7 +306,7 @@ func (a *App) findACLs(ctx context.Context, filters ...access.Filter) ([]access.
 // aclError is the answer's error in the broker's words.
 func aclError(code int16, message *string) error {
 	if err := kerr.ErrorForCode(code); err != nil {
-		return errors.New(command.Detailed(err, command.Deref(message)))
+		return &connect.Answered{Err: err, Message: command.Deref(message)}
 	}
 	return nil
 }

@@ -211,7 +211,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 				return command.Usagef("say which rules: a user, --topic, --group, --allow, --deny or --host; --all deletes every rule")
 			}
 			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
-				rules, err := a.findACLs(ctx, rulesOf(who)...)
+				rules, err := findACLs(ctx, a.Client, rulesOf(who)...)
 				if err != nil {
 					return err
 				}

@@ -31,7 +31,7 @@ func (a *App) aclGrantCommand() *cobra.Command {
 			"  holdfast acl grant streams counts --topic words --group word-count\n" +
 			"  holdfast acl grant admin root --yes",
 	}, func(ctx context.Context, rules []access.Rule, o aclRules) error {
-		there, err := a.findACLs(ctx, rulesOf([]kafka.Principal{rules[0].Principal})...)
+		there, err := findACLs(ctx, a.Client, rulesOf([]kafka.Principal{rules[0].Principal})...)
 		if err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (a *App) aclRevokeCommand() *cobra.Command {
 			"If another role of the user needs some of them, too, grant that role again.\n\n" + aclRolesHelp,
 		Example: "  holdfast acl revoke producer ann --topic orders\n  holdfast acl revoke admin root --dry-run",
 	}, func(ctx context.Context, rules []access.Rule, o aclRules) error {
-		there, err := a.findACLs(ctx, rulesOf([]kafka.Principal{rules[0].Principal})...)
+		there, err := findACLs(ctx, a.Client, rulesOf([]kafka.Principal{rules[0].Principal})...)
 		if err != nil {
 			return err
 		}

@@ -43,7 +43,7 @@ func (a *App) aclReportCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return cmp.Or(a.printAccessReport(r), r.failure())
+				return cmp.Or(a.printAccessReport(r), r.Failure())
 			})
 		})}
 	a.OutputFlag(cmd)
@@ -51,19 +51,19 @@ func (a *App) aclReportCommand() *cobra.Command {
 	return cmd
 }
 
-// accessReport is what all brokers have seen.
-type accessReport struct {
+// AccessReport is what all brokers have seen.
+type AccessReport struct {
 	Mode    string           `json:"mode"`
 	Since   time.Time        `json:"since,omitzero"` // every broker has watched from then on
-	Refused []refusedUser    `json:"refused"`
+	Refused []RefusedUser    `json:"refused"`
 	Lost    int64            `json:"lost,omitempty"` // refusals that brokers had no room for
 	Unasked map[int32]string `json:"unasked,omitempty"`
 	// Open are the brokers that do not enforce the rules although others do. Mode is theirs then.
 	Open []int32 `json:"open_brokers,omitempty"`
 }
 
-// failure is why the report must not be relied on; nil: it may.
-func (r accessReport) failure() error {
+// Failure is why the report must not be relied on; nil: it may.
+func (r AccessReport) Failure() error {
 	switch {
 	case len(r.Open) > 0:
 		return command.WithFix(fmt.Errorf("only some brokers enforce the rules: %s open to every client", command.AreText(r.Open)),
@@ -75,15 +75,16 @@ func (r accessReport) failure() error {
 	return nil
 }
 
-// refusedUser is somebody who would be refused something.
-type refusedUser struct {
+// RefusedUser is somebody who would be refused something.
+type RefusedUser struct {
 	Principal kafka.Principal `json:"principal"`
-	Needs     []refusedNeed   `json:"needs"`
+	Needs     []RefusedNeed   `json:"needs"`
 	// Steps let the user in: commands, or what to do first.
 	Steps []string `json:"steps"`
 }
 
-type refusedNeed struct {
+// RefusedNeed is one right that somebody lacks.
+type RefusedNeed struct {
 	Operation string    `json:"operation"`
 	Resource  string    `json:"resource"`
 	Name      string    `json:"name"`
@@ -93,17 +94,22 @@ type refusedNeed struct {
 	Last      time.Time `json:"last"`
 }
 
-func (a *App) accessReport(ctx context.Context, adm *kadm.Client) (accessReport, error) {
+func (a *App) accessReport(ctx context.Context, adm *kadm.Client) (AccessReport, error) {
 	m, err := a.Metadata(ctx, adm)
 	if err != nil {
-		return accessReport{}, err
+		return AccessReport{}, err
 	}
+	return Report(ctx, m, connect.WithUnlisted(a.Doors(ctx, adm, m.Brokers)))
+}
+
+// Report asks the members of a cluster what they have seen.
+func Report(ctx context.Context, m kadm.Metadata, doors []connect.Door) (AccessReport, error) {
 	var all []admin.AccessStatus
 	unasked := map[int32]string{}
 	for _, b := range m.Brokers {
 		unasked[b.NodeID] = "it has no admin listener"
 	}
-	connect.AskDoors(ctx, connect.WithUnlisted(a.Doors(ctx, adm, m.Brokers)), "/v1/access", func(d connect.Door, body []byte, why string) {
+	connect.AskDoors(ctx, doors, "/v1/access", func(d connect.Door, body []byte, why string) {
 		var s admin.AccessStatus
 		if why == "" && json.Unmarshal(body, &s) != nil {
 			why = "its admin listener answers something else"
@@ -117,7 +123,7 @@ func (a *App) accessReport(ctx context.Context, adm *kadm.Client) (accessReport,
 		}
 	})
 	if len(all) == 0 {
-		return accessReport{}, fmt.Errorf("no broker tells what it has seen: %s", firstReason(unasked))
+		return AccessReport{}, fmt.Errorf("no broker tells what it has seen: %s", firstReason(unasked))
 	}
 	r := joinAccess(all)
 	r.Unasked = unasked
@@ -132,9 +138,9 @@ func firstReason(unasked map[int32]string) string {
 }
 
 // joinAccess joins what several brokers have seen.
-func joinAccess(all []admin.AccessStatus) accessReport {
-	r := accessReport{Mode: all[0].Mode, Refused: []refusedUser{}}
-	users := map[kafka.Principal]map[refusedKey]*refusedNeed{}
+func joinAccess(all []admin.AccessStatus) AccessReport {
+	r := AccessReport{Mode: all[0].Mode, Refused: []RefusedUser{}}
+	users := map[kafka.Principal]map[refusedKey]*RefusedNeed{}
 	var logins []string
 	enforcing := slices.ContainsFunc(all, func(s admin.AccessStatus) bool { return s.Mode == config.SecurityEnforce })
 	for _, s := range all {
@@ -151,12 +157,12 @@ func joinAccess(all []admin.AccessStatus) accessReport {
 		}
 		for _, x := range s.Refusals {
 			if users[x.Principal] == nil {
-				users[x.Principal] = map[refusedKey]*refusedNeed{}
+				users[x.Principal] = map[refusedKey]*RefusedNeed{}
 			}
 			key := refusedKey{flagWord(x.Operation), flagWord(x.Resource), x.Name}
 			need := users[x.Principal][key]
 			if need == nil {
-				need = &refusedNeed{Operation: key.operation, Resource: key.resource, Name: key.name}
+				need = &RefusedNeed{Operation: key.operation, Resource: key.resource, Name: key.name}
 				users[x.Principal][key] = need
 			}
 			need.Count += x.Count
@@ -170,13 +176,13 @@ func joinAccess(all []admin.AccessStatus) accessReport {
 	slices.Sort(logins)
 	slices.Sort(r.Open)
 	for _, principal := range slices.Sorted(maps.Keys(users)) {
-		u := refusedUser{Principal: principal}
+		u := RefusedUser{Principal: principal}
 		for _, need := range users[principal] {
 			if !isImplied(users[principal], need) {
 				u.Needs = append(u.Needs, *need)
 			}
 		}
-		slices.SortFunc(u.Needs, func(a, b refusedNeed) int {
+		slices.SortFunc(u.Needs, func(a, b RefusedNeed) int {
 			return cmp.Or(strings.Compare(a.Resource, b.Resource), strings.Compare(a.Name, b.Name), strings.Compare(a.Operation,
 				b.Operation))
 		})
@@ -201,7 +207,7 @@ func with(list []string, text string) []string {
 func flagWord(name string) string { return strings.ReplaceAll(strings.ToLower(name), "_", "-") }
 
 // isImplied reports whether another need of the same user brings this one along.
-func isImplied(needs map[refusedKey]*refusedNeed, n *refusedNeed) bool {
+func isImplied(needs map[refusedKey]*RefusedNeed, n *RefusedNeed) bool {
 	stronger := map[string][]string{"describe": {"read", "write", "delete", "alter"}, "describe-configs": {"alter-configs"}}
 	for _, op := range stronger[n.Operation] {
 		if needs[refusedKey{op, n.Resource, n.Name}] != nil {
@@ -219,7 +225,7 @@ func isImplied(needs map[refusedKey]*refusedNeed, n *refusedNeed) bool {
 }
 
 // grants are the commands that let somebody in: one for all resources that need the same.
-func grants(u refusedUser) (steps []string) {
+func grants(u RefusedUser) (steps []string) {
 	if why := noRuleFor("user", strings.TrimPrefix(string(u.Principal), "User:")); why != "" {
 		return []string{why}
 	}
@@ -278,7 +284,7 @@ func loginSteps(logins []string) []string {
 		"let it connect with that login to " + strings.Join(logins, " or ")}
 }
 
-func (a *App) printAccessReport(r accessReport) error {
+func (a *App) printAccessReport(r AccessReport) error {
 	for id, why := range r.Unasked {
 		a.Talk("warning: what broker %d has seen is unknown: %s", id, command.Clean(why))
 	}

@@ -246,6 +246,27 @@ func (a *App) quotaListCommand() *cobra.Command {
 	return cmd
 }
 
+// QuotaLine is one limit for people. A part of its entity is a name, "(default)", or empty.
+type QuotaLine struct{ User, ClientID, Address, Quota, Value string }
+
+// QuotaLines has a line for each limit.
+func QuotaLines(all kadm.DescribedClientQuotas) (lines []QuotaLine) {
+	for _, q := range all {
+		names := map[string]string{}
+		for _, c := range q.Entity {
+			names[c.Type] = "(default)"
+			if c.Name != nil {
+				names[c.Type] = command.Clean(*c.Name)
+			}
+		}
+		for _, v := range q.Values {
+			lines = append(lines,
+				QuotaLine{names[quota.TypeUser], names[quota.TypeClientID], names[quota.TypeIP], v.Key, amountText(v.Key, v.Value)})
+		}
+	}
+	return lines
+}
+
 func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity) error {
 	all, err := adm.DescribeClientQuotas(ctx, false, matchOf(e))
 	if err != nil {
@@ -253,19 +274,17 @@ func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 	}
 	list, rows, grid := []listedQuota{}, []any{}, [][]any{}
 	for _, q := range all {
-		row, names := listedQuota{Entity: map[string]*string{}, Quotas: map[string]float64{}}, map[string]string{}
+		row := listedQuota{Entity: map[string]*string{}, Quotas: map[string]float64{}}
 		for _, c := range q.Entity {
-			row.Entity[c.Type], names[c.Type] = c.Name, "(default)"
-			if c.Name != nil {
-				names[c.Type] = command.Clean(*c.Name)
-			}
+			row.Entity[c.Type] = c.Name
 		}
 		for _, v := range q.Values {
 			row.Quotas[v.Key] = v.Value
-			grid = append(grid, []any{command.Dash(names[quota.TypeUser]), command.Dash(names[quota.TypeClientID]), command.Dash(names[quota.TypeIP]),
-				v.Key, amountText(v.Key, v.Value)})
 		}
 		list, rows = append(list, row), append(rows, row)
+	}
+	for _, l := range QuotaLines(all) {
+		grid = append(grid, []any{command.Dash(l.User), command.Dash(l.ClientID), command.Dash(l.Address), l.Quota, l.Value})
 	}
 	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
 		return a.Grid([]any{"USER", "CLIENT ID", "ADDRESS", "QUOTA", "VALUE"}, grid)

@@ -297,7 +297,7 @@ func (a *App) warnOfRules(ctx context.Context, names []string) {
 	if err != nil {
 		return
 	}
-	rules, err := a.findACLs(ctx, rulesOf(who)...)
+	rules, err := findACLs(ctx, a.Client, rulesOf(who)...)
 	if err != nil || len(rules) == 0 {
 		return // perhaps nobody may look, and there is nothing to say
 	}

@@ -1,5 +1,5 @@
 // Package transactions is holdfast txn: list, describe, abort, resolve. It also finds the transactions that
-// hold readers back, for other commands.
+// hold readers back, for other commands and the console.
 //
 // A transaction has two sides. Its coordinator knows its id, its state and its partitions, and says so in
 // Kafka's protocol. The leaders of its partitions know where it begins and whether it is in doubt, and say so

@@ -161,11 +161,11 @@ func (t *Transaction) refusal(resolve, several bool) error {
 	case t.IsInDoubt():
 		why = "is in doubt, and may have been committed"
 	case t.State == statePrepareCommit:
-		why = "cannot be aborted, because its commit is decided; markers are outstanding for " + t.where()
+		why = "cannot be aborted, because its commit is decided; markers are outstanding for " + t.Where()
 	case t.State == statePrepareAbort:
-		why = "is being aborted already; markers are outstanding for " + t.where()
+		why = "is being aborted already; markers are outstanding for " + t.Where()
 	}
-	return command.WithFix(fmt.Errorf("transaction %s %s", t.Name(), why), "%s", t.advice(several))
+	return command.WithFix(fmt.Errorf("transaction %s %s", t.Name(), why), "%s", t.Advice(several))
 }
 
 // decide has the coordinator end it, and then each leader that has it in doubt.
@@ -239,11 +239,11 @@ func (a *app) awaitMarkers(ctx context.Context, adm *kadm.Client, t *Transaction
 	if a.Silence != nil {
 		a.Silence.Stop()
 	}
-	awaited := func(x *Transaction) bool { return !x.isFinished() && (x.Coordinator >= 0 || t.Coordinator < 0) }
+	awaited := func(x *Transaction) bool { return !x.IsFinished() && (x.Coordinator >= 0 || t.Coordinator < 0) }
 	for began := a.Streams.Clock.Now(); ; {
 		f, err := surveyOf(ctx, a.App, adm, choice{id: t.ID, producer: t.Producer, epoch: t.Epoch})
 		if err == nil && len(f.Missing) == 0 && !slices.ContainsFunc(f.List, awaited) {
-			if slices.ContainsFunc(f.List, func(x *Transaction) bool { return !x.isFinished() }) {
+			if slices.ContainsFunc(f.List, func(x *Transaction) bool { return !x.IsFinished() }) {
 				a.Talk("another transaction of this producer is still open: `%s` shows it", t.named("txn describe", false))
 			}
 			return

@@ -79,7 +79,13 @@ func (t *Transaction) Name() string {
 // IsInDoubt reports whether only an operator can end it.
 func (t *Transaction) IsInDoubt() bool { return t.State == stateInDoubt }
 
-func (t *Transaction) isFinished() bool { return t.AgeMs < 0 }
+// IsFinished reports whether its id is idle.
+func (t *Transaction) IsFinished() bool { return t.AgeMs < 0 }
+
+// HasJoined reports whether one of its partitions belongs to one of the topics.
+func (t *Transaction) HasJoined(topics ...string) bool {
+	return slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return slices.Contains(topics, p.Topic) })
+}
 
 // in returns its partition of that name, which is added if need be.
 func (t *Transaction) in(topic string, partition int32) *Partition {
@@ -114,7 +120,7 @@ func merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 	coordinated, strays := map[producer]*Transaction{}, map[producer]*Transaction{}
 	for i := range described {
 		t := ofCoordinator(&described[i], now)
-		if list = append(list, t); !t.isFinished() {
+		if list = append(list, t); !t.IsFinished() {
 			coordinated[producer{t.Producer, t.Epoch}] = t
 		}
 	}

@@ -36,7 +36,7 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 		f, got := Findings{ours: true}, ""
 		f.List = merge(c.described, []admin.TransactionStatus{{Broker: 1, Transactions: c.report}}, now)
 		for _, x := range f.List {
-			got += x.Name() + " " + x.standing() + " " + x.where() + "; "
+			got += x.Name() + " " + x.Standing() + " " + x.Where() + "; "
 		}
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -69,7 +69,7 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 			Unfinished: []verdict.Transaction{{ID: "a", Producer: 7, Version: c.version, Number: 2, InDoubt: true}}}
 		list, got := merge(described, []admin.TransactionStatus{{Broker: 1, Transactions: report}}, time.UnixMilli(9000)), ""
 		for _, x := range list {
-			got += x.Name() + " " + x.where() + "; "
+			got += x.Name() + " " + x.Where() + "; "
 		}
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -79,8 +79,8 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 		if strings.Contains(text, "may be a later transaction") != c.warns || strings.Contains(text, "t-1 from offset 40") != c.warns {
 			t.Errorf("%s: %s", name, text)
 		}
-		if len(list) > 1 && (list[0].Partitions[0].First != -1 || strings.Contains(list[1].advice(true), "--commit")) {
-			t.Errorf("%s: the other one is taken for the coordinator's: %s", name, list[1].advice(true))
+		if len(list) > 1 && (list[0].Partitions[0].First != -1 || strings.Contains(list[1].Advice(true), "--commit")) {
+			t.Errorf("%s: the other one is taken for the coordinator's: %s", name, list[1].Advice(true))
 		}
 	}
 }

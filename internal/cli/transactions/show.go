@@ -51,18 +51,11 @@ func (a *app) listCommand() *cobra.Command {
 }
 
 func (a *app) list(ctx context.Context, adm *kadm.Client, all bool, topics []string) error {
-	states := unfinished
-	if all {
-		states = nil
-	}
-	f, err := survey(ctx, a.App, adm, func(f *Findings) ([]string, error) { return f.listed(ctx, adm, nil, states) })
+	f, err := Look(ctx, a.App, adm, Question{Idle: all})
 	if err != nil {
 		return err
 	}
-	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool {
-		joined := slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return slices.Contains(topics, p.Topic) })
-		return t.isFinished() && !all || len(topics) > 0 && !joined
-	})
+	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool { return len(topics) > 0 && !t.HasJoined(topics...) })
 	return a.print(f, func(wide bool) error {
 		header := []any{"TRANSACTIONAL-ID", "STATE", "AGE", "TIMEOUT", "PARTITIONS"}
 		if wide {
@@ -70,7 +63,7 @@ func (a *app) list(ctx context.Context, adm *kadm.Client, all bool, topics []str
 		}
 		var grid [][]any
 		for _, t := range f.List {
-			row := []any{t.Name(), t.standing(), Spell(t.AgeMs), Spell(int64(t.TimeoutMs)), t.where(),
+			row := []any{t.Name(), t.Standing(), Spell(t.AgeMs), Spell(int64(t.TimeoutMs)), t.Where(),
 				t.Producer, t.Epoch, number(t.Coordinator)}
 			grid = append(grid, row[:len(header)])
 		}
@@ -87,10 +80,7 @@ func (a *app) print(f *Findings, text func(wide bool) error) error {
 	if err := a.Print(command.Listing{Value: append([]*Transaction{}, f.List...), Rows: rows, Text: text}); err != nil {
 		return err
 	}
-	lacks := f.Missing
-	if f.hidden > 0 {
-		lacks = append(slices.Clip(lacks), fmt.Sprintf("the brokers have left out the %d youngest entries", f.hidden))
-	}
+	lacks := f.Lacks()
 	for _, m := range lacks {
 		a.Talk("warning: %s", m)
 	}
@@ -100,8 +90,8 @@ func (a *app) print(f *Findings, text func(wide bool) error) error {
 	return nil
 }
 
-// standing is its state, with what is unusual about it.
-func (t *Transaction) standing() string {
+// Standing is its state, with what is unusual about it.
+func (t *Transaction) Standing() string {
 	text := t.State
 	if t.Stuck {
 		text += ", stuck"
@@ -112,8 +102,8 @@ func (t *Transaction) standing() string {
 	return text
 }
 
-// where names its first few partitions.
-func (t *Transaction) where() string {
+// Where names its first few partitions.
+func (t *Transaction) Where() string {
 	const shown = 3
 	var names []string
 	for _, p := range t.Partitions[:min(shown, len(t.Partitions))] {
@@ -190,7 +180,7 @@ func (a *app) find(ctx context.Context, adm *kadm.Client, c choice) (*Findings, 
 
 func (a *app) printEach(list []*Transaction) error {
 	for i, t := range list {
-		text := t.head() + t.table() + "\n" + t.advice(len(list) > 1) + "\n"
+		text := t.head() + t.table() + "\n" + t.Advice(len(list) > 1) + "\n"
 		if i > 0 {
 			text = "\n" + text
 		}
@@ -203,14 +193,14 @@ func (a *app) printEach(list []*Transaction) error {
 
 func (t *Transaction) head() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Transaction:  %s\nState:        %s\nProducer:     %d, epoch %d", t.Name(), t.standing(), t.Producer, t.Epoch)
+	fmt.Fprintf(&b, "Transaction:  %s\nState:        %s\nProducer:     %d, epoch %d", t.Name(), t.Standing(), t.Producer, t.Epoch)
 	if t.Version > 0 {
 		fmt.Fprintf(&b, ", transaction version %d", t.Version)
 	}
 	fmt.Fprintf(&b, "\nCoordinator:  %s\n", number(t.Coordinator))
 	if t.Began > 0 {
 		fmt.Fprintf(&b, "Began:        %s", time.UnixMilli(t.Began).UTC().Format("2006-01-02 15:04:05 UTC"))
-		if !t.isFinished() {
+		if !t.IsFinished() {
 			fmt.Fprintf(&b, ", %s ago", Spell(t.AgeMs))
 		}
 		if t.Coordinator < 0 { // a leader that has restarted counts from its start
@@ -228,26 +218,31 @@ func (t *Transaction) table() string {
 	}
 	var grid [][]any
 	for _, p := range t.Partitions {
-		var notes []string
-		if t.State == statePrepareCommit || t.State == statePrepareAbort {
-			notes = append(notes, "marker outstanding: "+cmp.Or(p.Marker, "under way"))
-		}
-		if p.Doubt != "" {
-			notes = append(notes, "in doubt: "+p.Doubt)
-		}
-		if p.Cut {
-			notes = append(notes, "lost records since it joined: the transaction cannot commit")
-		}
-		if p.Weak {
-			notes = append(notes, "weak: durability=page-cache")
-		}
-		grid = append(grid, []any{p.Topic, p.Partition, number(p.Leader), number(p.First), strings.Join(notes, "; ")})
+		grid = append(grid, []any{p.Topic, p.Partition, number(p.Leader), number(p.First), t.Note(p)})
 	}
-	return "\n" + command.GridText([]any{"TOPIC", "PARTITION", "LEADER", "FIRST-OFFSET", "NOTE"}, grid) + t.ambiguity()
+	return "\n" + command.GridText([]any{"TOPIC", "PARTITION", "LEADER", "FIRST-OFFSET", "NOTE"}, grid) + t.Ambiguity()
 }
 
-// ambiguity warns where nobody can tell which transaction is open.
-func (t *Transaction) ambiguity() string {
+// Note says what is unusual about one of its partitions.
+func (t *Transaction) Note(p *Partition) string {
+	var notes []string
+	if t.State == statePrepareCommit || t.State == statePrepareAbort {
+		notes = append(notes, "marker outstanding: "+cmp.Or(p.Marker, "under way"))
+	}
+	if p.Doubt != "" {
+		notes = append(notes, "in doubt: "+p.Doubt)
+	}
+	if p.Cut {
+		notes = append(notes, "lost records since it joined: the transaction cannot commit")
+	}
+	if p.Weak {
+		notes = append(notes, "weak: durability=page-cache")
+	}
+	return strings.Join(notes, "; ")
+}
+
+// Ambiguity warns where nobody can tell which transaction is open.
+func (t *Transaction) Ambiguity() string {
 	var places strings.Builder
 	for _, p := range t.Partitions {
 		if p.Ambiguous {
@@ -274,8 +269,8 @@ func (t *Transaction) named(words string, exactly bool) shell.Command {
 	return shell.Holdfast(words, t.ID)
 }
 
-// advice says what ends it.
-func (t *Transaction) advice(several bool) string {
+// Advice says what ends it. several: its id has others, from which a command must tell it.
+func (t *Transaction) Advice(several bool) string {
 	if t.behind {
 		return "It is not the transaction that its coordinator is in doubt about, and may have another result.\n" +
 			"Resolve that one first, which leaves this one open. Then describe this one again."

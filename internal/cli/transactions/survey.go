@@ -42,16 +42,57 @@ type Findings struct {
 	ours bool
 	// denied says that a broker has refused this login its report.
 	denied bool
+	// noReports says that none was asked for.
+	noReports bool
+}
+
+// Lacks says, in sentences, why the list may be incomplete.
+func (f *Findings) Lacks() []string {
+	if f.hidden == 0 {
+		return f.Missing
+	}
+	return append(slices.Clip(f.Missing), fmt.Sprintf("the brokers have left out the %d youngest entries", f.hidden))
 }
 
 // Survey finds the transactions that are unfinished.
 func Survey(ctx context.Context, a *connect.App, adm *kadm.Client) (*Findings, error) {
-	return survey(ctx, a, adm, func(f *Findings) ([]string, error) { return f.listed(ctx, adm, nil, unfinished) })
+	f := &Findings{}
+	return f.survey(ctx, a, adm, func() ([]string, error) { return f.listed(ctx, adm, nil, unfinished) })
+}
+
+// Question narrows or widens a Look.
+type Question struct {
+	Idle bool   // also ids whose last transaction is finished
+	ID   string // only this one; empty: all
+	// NoReports leaves the leaders unasked, for a login that they would refuse. Offsets and doubts are unknown then.
+	NoReports bool
+}
+
+// Look lists transactions. It describes only ids that a coordinator has listed, so that it never creates their topic.
+func Look(ctx context.Context, a *connect.App, adm *kadm.Client, q Question) (*Findings, error) {
+	states := unfinished
+	if q.Idle {
+		states = nil
+	}
+	f := &Findings{noReports: q.NoReports}
+	_, err := f.survey(ctx, a, adm, func() ([]string, error) {
+		ids, err := f.listed(ctx, adm, nil, states)
+		return slices.DeleteFunc(ids, func(id string) bool { return q.ID != "" && id != q.ID }), err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if q.ID != "" {
+		f.keep(choice{id: q.ID, producer: -1, epoch: -1})
+	}
+	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool { return t.IsFinished() && !q.Idle })
+	return f, nil
 }
 
 // surveyOf finds those of a choice, also an id that is idle.
 func surveyOf(ctx context.Context, a *connect.App, adm *kadm.Client, c choice) (*Findings, error) {
-	f, err := survey(ctx, a, adm, func(f *Findings) ([]string, error) {
+	f := &Findings{}
+	_, err := f.survey(ctx, a, adm, func() ([]string, error) {
 		if c.id != "" {
 			return []string{c.id}, nil
 		}
@@ -60,6 +101,12 @@ func surveyOf(ctx context.Context, a *connect.App, adm *kadm.Client, c choice) (
 	if err != nil {
 		return nil, err
 	}
+	f.keep(c)
+	return f, nil
+}
+
+// keep drops what a choice does not take.
+func (f *Findings) keep(c choice) {
 	// A leader that has taken over knows the producer of a transaction, but not its id.
 	for _, t := range f.List {
 		sameProducer := func(named *Transaction) bool { return named.ID != "" && named.Producer == t.Producer }
@@ -68,11 +115,10 @@ func surveyOf(ctx context.Context, a *connect.App, adm *kadm.Client, c choice) (
 		}
 	}
 	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool { return !c.takes(t) })
-	return f, nil
 }
 
 // survey asks the leaders first: what ends meanwhile is then young, and can be told from what no coordinator knows.
-func survey(ctx context.Context, a *connect.App, adm *kadm.Client, choose func(*Findings) ([]string, error)) (*Findings, error) {
+func (f *Findings) survey(ctx context.Context, a *connect.App, adm *kadm.Client, choose func() ([]string, error)) (*Findings, error) {
 	m, err := adm.Metadata(ctx, kafka.TransactionsTopic)
 	if _, hidden := errors.AsType[*kadm.AuthError](err); hidden { // the owner of an id need not see the internal topic
 		m, err = adm.BrokerMetadata(ctx)
@@ -80,8 +126,11 @@ func survey(ctx context.Context, a *connect.App, adm *kadm.Client, choose func(*
 	if err != nil {
 		return nil, err
 	}
-	f := &Findings{}
-	coordinators, doors := m.Topics[kafka.TransactionsTopic], a.Doors(ctx, adm, m.Brokers)
+	var doors []connect.Door
+	if !f.noReports {
+		doors = a.Doors(ctx, adm, m.Brokers)
+	}
+	coordinators := m.Topics[kafka.TransactionsTopic]
 	if len(doors) > 0 && errors.Is(coordinators.Err, kerr.UnknownTopicOrPartition) {
 		return f, nil // there has never been a transaction, and a question about one would create the topic
 	}
@@ -95,7 +144,7 @@ func survey(ctx context.Context, a *connect.App, adm *kadm.Client, choose func(*
 	if len(offline) > 0 {
 		f.miss("%d partition(s) of %s have no leader", len(offline), kafka.TransactionsTopic)
 	}
-	ids, err := choose(f)
+	ids, err := choose()
 	if err != nil {
 		return nil, err
 	}

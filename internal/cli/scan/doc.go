@@ -1,0 +1,28 @@
+// Package scan looks through the records of a topic for a person: newest or oldest first, filtered, a page at a time.
+//
+// A scan goes in rounds. Each takes a Cursor and returns the one that is left, so nothing is kept between two of
+// them: a scan is stopped by not asking again, and any broker can continue it.
+//
+// It fetches and unpacks batches itself. The client's consumer would unpack a whole answer at once, whatever that
+// grows to, and cannot tell aborted records from the others without dropping them.
+//
+// # Invariants
+//
+//  1. The rounds of a scan return every match once, those of a partition in the order of their offsets. What could
+//     not be looked at is never passed over in silence: it is an entry of its own, a Trouble, or Page.Deleted.
+//  2. A record is called committed or aborted only if its leader has said so, or its marker was read.
+//  3. No byte of a batch with a wrong checksum is returned.
+//  4. Whatever the records are, a round holds one answer of a leader, one unpacked batch of at most UnpackedMax,
+//     and clipped copies of its matches.
+//
+// # File map
+//
+//	cursor.go   what is left to read, and its form in a link
+//	topic.go    asking the leaders for offsets and batches
+//	begin.go    where a scan and a tail begin
+//	batches.go  the batches of an answer, and what became of their transactions
+//	entry.go    the records of a batch, clipped
+//	filter.go   which records match
+//	reader.go   one partition, forwards or backwards
+//	round.go    the partitions, merged by time
+package scan

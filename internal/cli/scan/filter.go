@@ -1,0 +1,82 @@
+package scan
+
+import (
+	"bytes"
+	"encoding/hex"
+	"slices"
+	"strings"
+)
+
+// Filter chooses records. All of its parts must hold; the zero value chooses every record.
+type Filter struct {
+	Key     Text
+	KeyPart bool // the key contains Key; otherwise it is Key
+	Value   Text // the value contains it
+	// Header is contained in the name or the value of a header. NAME:TEXT is also a header of that name whose value
+	// contains the text.
+	Header Text
+	// Committed leaves out what a reader of committed records does not get.
+	Committed bool
+}
+
+// Text is the bytes that somebody may mean by what they typed; none: they typed nothing.
+type Text [][]byte
+
+// ParseText takes 0x6869 both as these six letters and as the two bytes that they spell.
+func ParseText(typed string) Text {
+	if typed == "" {
+		return nil
+	}
+	t := Text{[]byte(typed)}
+	if digits, ok := strings.CutPrefix(typed, "0x"); ok {
+		if b, err := hex.DecodeString(strings.ReplaceAll(digits, " ", "")); err == nil && len(b) > 0 {
+			t = append(t, b)
+		}
+	}
+	return t
+}
+
+func (t Text) is(b []byte) bool {
+	return slices.ContainsFunc(t, func(meant []byte) bool { return bytes.Equal(b, meant) })
+}
+
+func (t Text) isIn(b []byte) bool {
+	return slices.ContainsFunc(t, func(meant []byte) bool { return bytes.Contains(b, meant) })
+}
+
+func (t Text) isInHeader(name, value []byte) bool {
+	if t.isIn(name) || t.isIn(value) {
+		return true
+	}
+	rest, named := bytes.CutPrefix(t[0], name)
+	rest, parted := bytes.CutPrefix(rest, []byte(":"))
+	return named && parted && bytes.Contains(value, bytes.TrimPrefix(rest, []byte(" ")))
+}
+
+// IsSet reports whether it may leave a record out.
+func (f *Filter) IsSet() bool {
+	return f.Key != nil || f.Value != nil || f.Header != nil || f.Committed
+}
+
+func (f *Filter) takesBatch(b *batch) bool {
+	return !f.Committed || !b.held && (b.outcome == NoTransaction || b.outcome == Committed)
+}
+
+func (f *Filter) takes(s *stored) bool {
+	switch {
+	case f.Key != nil && f.KeyPart && !f.Key.isIn(s.Key):
+		return false
+	case f.Key != nil && !f.KeyPart && !f.Key.is(s.Key):
+		return false
+	case f.Value != nil && !f.Value.isIn(s.Value):
+		return false
+	case f.Header == nil:
+		return true
+	}
+	for name, value := range s.headers() {
+		if f.Header.isInHeader(name, value) {
+			return true
+		}
+	}
+	return false
+}
