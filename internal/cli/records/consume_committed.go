@@ -83,7 +83,7 @@ func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) k
 // isAllAborted reports whether nothing is left to print of a partition before its end. In doubt there is:
 // the client meets the same trouble, and tells of it.
 func (c *consuming) isAllAborted(ctx context.Context, cl *kgo.Client, topic string, number int32, end int64) bool {
-	leaders, err := scan.Open(ctx, cl, topic)
+	leaders, err := scan.OpenTopic(ctx, cl, topic)
 	if err != nil {
 		return false
 	}

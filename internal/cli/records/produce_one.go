@@ -27,7 +27,7 @@ const oneAnswerMax = 10 * time.Second
 // chooses it. The client has to have acks=all, which is its default. An error that is not ErrUnknownFate means that
 // nothing was stored: a producer that retries could not say so.
 func ProduceOne(ctx context.Context, cl *kgo.Client, r *kgo.Record) error {
-	topic, err := scan.Open(ctx, cl, r.Topic)
+	topic, err := scan.OpenTopic(ctx, cl, r.Topic)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ var errNothing = errors.New("its leader returns no records there at present")
 func fetchBatches(ctx context.Context, l Leaders, f Fetch) ([]batch, error) {
 	f.Committed = true
 	got, err := l.Fetch(ctx, f)
-	if err == nil && len(got.RecordBatches) == 0 && f.From >= got.LastStableOffset {
+	if err == nil && len(got.RecordBatches) == 0 { // nothing is left below the last stable offset
 		f.Committed = false
 		got, err = l.Fetch(ctx, f)
 	}
@@ -135,6 +135,8 @@ func judgeUnstable(batches []batch, got *kmsg.FetchResponseTopicPartition) {
 			b.outcome = b.marker()
 			next[b.ProducerID] = cmp.Or(b.outcome, Unstable)
 		case !b.Attributes.Transactional():
+		case !b.held: // it has ended since the first fetch
+			b.outcome = cmp.Or(next[b.ProducerID], Unstable)
 		case b.base() == got.LastStableOffset: // it is what holds that offset back
 			b.outcome = cmp.Or(next[b.ProducerID], Open)
 		default:

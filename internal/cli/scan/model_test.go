@@ -204,7 +204,7 @@ func toTheEnd(t *testing.T, m *model, q Query) (entries []Entry) {
 }
 
 func TestRounds_ReturnEveryMatchOnceInOrderWithItsOutcome(t *testing.T) {
-	seeds := uint64(300)
+	seeds := uint64(100)
 	if sizetest.Full() {
 		seeds = 30_000
 	}

@@ -160,12 +160,11 @@ func TestRun_FindsTheNewestAmongMorePartitionsThanItHoldsMatches(t *testing.T) {
 func TestRun_BackwardsTakesFewFetches(t *testing.T) {
 	m := newModel(1)
 	for i := range int64(200) {
-		m.logs[0].add(t, record.Options{}, 0, i, slices.Repeat([]string{"k"}, 50)...)
+		m.logs[0].add(t, record.Options{}, 0, i, slices.Repeat([]string{strings.Repeat("k", 1000)}, 50)...)
 	}
-	m.most = 20 * len(m.logs[0].batches[0])
 	q := query(t, m)
 	q.Backward, q.Filter.Key = true, ParseText("nowhere")
-	if page := run(t, m, q); len(page.Left) > 0 || m.fetches > 30 {
+	if page := run(t, m, q); len(page.Left) > 0 || m.fetches > 2*10 {
 		t.Errorf("%d fetches for what 10 can hold, and %v is left", m.fetches, page.Left)
 	}
 }
@@ -230,7 +229,7 @@ func TestFollow_MissesNothingWhileALeaderIsAway(t *testing.T) {
 	look := func(e Ends, want string) {
 		t.Helper()
 		got := Follow(t.Context(), m, e, seen)
-		if seen = got.Seen; fmt.Sprint(got.New, len(got.Troubles)) != want {
+		if seen = got.Seen; fmt.Sprint([]Span(got.New), len(got.Troubles)) != want {
 			t.Errorf("%+v, want %s", got, want)
 		}
 	}

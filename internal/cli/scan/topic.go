@@ -49,8 +49,8 @@ type Topic struct {
 	client *kgo.Client
 }
 
-// Open looks a topic up.
-func Open(ctx context.Context, cl *kgo.Client, name string) (*Topic, error) {
+// OpenTopic looks a topic up.
+func OpenTopic(ctx context.Context, cl *kgo.Client, name string) (*Topic, error) {
 	// Asking for the operations also gets past the client's cache, which may name a leader that has gone.
 	topics, err := kadm.NewClient(cl).ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx), name)
 	if err != nil {
