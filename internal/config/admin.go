@@ -22,6 +22,8 @@ func (b *Broker) fillAdmin(v map[string]Value) []*ValueError {
 		return []*ValueError{{Key: "admin.listen", Value: clip(text), Cause: err.Error()}}
 	}
 	b.AdminListen = address
+	b.AdminConsole = v["admin.console"].Text
+	b.AdminConsoleHosts = v["admin.console.hosts"].List
 	accepted, _ := b.layers.valueFor(AdminListener, kafka.Plain, plainInClear) // what is not true allows nothing
 	b.AdminPlain = accepted.Bool
 	if encrypted {

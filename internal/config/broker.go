@@ -49,6 +49,8 @@ type Doors struct {
 	AdminListen         string     // HOST:PORT; empty: none
 	AdminTLS            *TLS       // nil: the admin listener does not encrypt
 	AdminPlain          bool       // it takes passwords in the clear, from everywhere
+	AdminConsole        string     // who gets the console: auto, loopback, all or off
+	AdminConsoleHosts   []string   // more names that browsers may call it by
 	AdminProfiles       string     // who gets profiles: loopback, all or off
 }
 

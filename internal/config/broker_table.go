@@ -73,6 +73,12 @@ var brokerTable = []Key{
 		Doc: "Whether everybody may use a resource that no access rule names."},
 	{Name: "admin.listen", Type: String, Default: "127.0.0.1:9644", Importance: Medium,
 		Doc: "HOST:PORT for metrics, health and profiles; https://HOST:PORT encrypts them as listeners with TLS do. Empty disables them."},
+	{Name: "admin.console", Type: String, Default: "auto", Rule: oneOf("auto", "loopback", "all", "off"), Importance: Medium,
+		Doc: "Who may open the web console on admin.listen: browsers on this machine, everybody or nobody. " +
+			"auto is all while security.mode is enforce, and loopback otherwise."},
+	{Name: "admin.console.hosts", Type: List, Importance: Low,
+		Doc: "More host names by which browsers may open the console, separated by commas. IP addresses, localhost " +
+			"and the names in advertised.listeners and admin.listen always work."},
 	{Name: "admin.profiles", Type: String, Default: "loopback", Rule: oneOf("loopback", "all", "off"), Importance: Low,
 		Doc: "Who may read the profiles under /debug/pprof/ of admin.listen: programs on this machine, everybody or nobody."},
 	{Name: "num.partitions", Type: Int, Default: "1", Rule: between(1, PartitionsMax), Importance: Medium, Dynamic: true,

@@ -25,6 +25,7 @@
 //	vnet.go      the interface; TCP
 //	errors_*.go  how a system says that a connection was refused or cut
 //	ended*.go    whether the other side has closed, behind unread bytes
+//	pipe.go      a connection within one process
 //	mem.go       Mem: hosts, links, relays, listening and dialling
 //	mem_conn.go  Mem: connections
 //	stream.go    Mem: one direction of a connection
