@@ -24,6 +24,7 @@
 //	transactions.go the coordinator of transactions, and its way to other brokers
 //	tls.go          certificates of the listeners, and who may use them without one
 //	metricsport.go  the listener for metrics and health
+//	console.go      what the web console gets of the broker
 //	full_start.go   a start on a full disk
 //	view.go         what it shows
 //	selection.go    the same of one topic

@@ -66,7 +66,11 @@ func (a *App) Doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDe
 	found := make([]*Door, len(brokers))
 	var wg sync.WaitGroup
 	for i, b := range brokers {
-		wg.Go(func() { found[i] = findDoor(ctx, adm, a.Client.Broker(int(b.NodeID)), b, a.askedAs(ctx, b)) })
+		wg.Go(func() {
+			if found[i] = a.doorThroughSeed(ctx, b); found[i] == nil {
+				found[i] = findDoor(ctx, adm, a.Client.Broker(int(b.NodeID)), b, a.askedAs(ctx, b))
+			}
+		})
 	}
 	wg.Wait()
 	var list []Door

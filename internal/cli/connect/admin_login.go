@@ -20,6 +20,7 @@ type DoorLogin struct {
 	user, password string
 	inClear        bool        // the password may be sent without TLS to other machines
 	tls            *tls.Config // nil: the system's authorities
+	closed         bool        // the App speaks for somebody elsewhere, who must not gain this machine's address
 	secret         auth.Secret // the broker's, with which an operator has logged in; zero: nobody has
 }
 
@@ -29,13 +30,16 @@ func (a *App) DoorLogin() (l DoorLogin) {
 	if err != nil {
 		return l // whoever connects to brokers says it
 	}
-	l.tls = c.Secured.tls
+	l.tls, l.closed = c.Secured.tls, c.Secured.through != nil
 	l.user, l.password, l.inClear = c.Security.Basic()
 	return l
 }
 
 // Do sends a request to an admin listener.
 func (l DoorLogin) Do(q *http.Request) (*http.Response, error) {
+	if l.closed {
+		return nil, errors.New("the console does not ask admin listeners")
+	}
 	if !l.secret.IsZero() {
 		conn, err := (&net.Dialer{}).DialContext(q.Context(), "tcp", q.URL.Host)
 		if err != nil {

@@ -22,6 +22,8 @@ import (
 type Secured struct {
 	tls  *tls.Config // without the broker's name
 	sasl []sasl.Mechanism
+	// through makes the connections in place of the network; nil: it does not.
+	through Dialer
 }
 
 // Secure reads what the properties name.
@@ -48,6 +50,9 @@ func (s Secured) options() []kgo.Opt {
 
 // dial connects to a broker.
 func (s Secured) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if s.through != nil {
+		return s.through(ctx, address)
+	}
 	conn, err := (&net.Dialer{Timeout: DialMax}).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err

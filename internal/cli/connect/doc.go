@@ -8,6 +8,7 @@
 // # File map
 //
 //	app.go                App: the flags of a client, and its connection
+//	through.go            an App for the console, whose broker makes the connections
 //	client.go             the flags of a client, the admin client, completion of topic names
 //	client_config.go      -b, -X, properties files, environment and profile, put together
 //	client_security.go    connections with TLS and a login

@@ -525,6 +525,9 @@ func (d *devCluster) welcome(e devEvent) error {
 	if err := a.Grid([]any{"BROKER", "PROCESS", "LISTENER", "METRICS", "DATA DIRECTORY"}, grid); err != nil {
 		return err
 	}
+	if at := consoleText(d.first, d.brokers[0].Admin); at != "off" {
+		fmt.Fprintf(a.Streams.Out, "\nconsole   %s\n", at)
+	}
 	flag, anyOf := "", "" // once a broker is dead, another one has to be asked
 	if e.Clients != nil {
 		flag = " --profile " + e.Clients.Profile

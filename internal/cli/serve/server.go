@@ -395,7 +395,8 @@ func (a *app) welcome(b *config.Broker, r command.Running, took time.Duration) {
 
   listener        %s
   data directory  %s
-  metrics         %s
+  console         %[8]s
+  metrics         %[5]s
   survives        one broker: survives kill -9 and power cuts; losing this disk
                   loses the data, because no follower holds a copy
 
@@ -406,7 +407,8 @@ Next, in another terminal:
   %[7]s consume hello -o :end%[6]s
 
 Ctrl-C stops it.
-`, a.Version, took.Milliseconds(), listener, b.DataDir, adminText(b, r.Admin()), flag, shell.Word(a.Called()))
+`, a.Version, took.Milliseconds(), listener, b.DataDir, adminText(b, r.Admin()), flag, shell.Word(a.Called()),
+		consoleText(b, r.Admin()))
 }
 
 // adminText is where the metrics of a broker are that listens there.

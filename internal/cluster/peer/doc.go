@@ -27,6 +27,7 @@
 //	connection.go  one connection: the proof, who waits, reading
 //	members.go     the metadata quorum's way to its other members
 //	recall.go      a starting broker's question to the voters
+//	tunnel.go      a connection that is given up to the guest of a console
 //	errors.go      what can go wrong
 //	run.go         the goroutines
 package peer

@@ -30,6 +30,7 @@ type Server struct {
 	http     *http.Server
 	log      *slog.Logger
 	profiles Profiles
+	console  Console
 	done     chan struct{}
 }
 
@@ -66,12 +67,13 @@ type Options struct {
 	Gate     Gate // nil: everybody may read
 	// Operator begins the login of an operator (auth.OperatorMechanism). Nil: there is no such login.
 	Operator func(listener string, at auth.Connection) *auth.OperatorServer
+	Console  Console // nil: there is none
 	Log      *slog.Logger
 }
 
 // New makes a server.
 func New(o Options) *Server {
-	s := &Server{log: o.Log, profiles: o.Profiles, done: make(chan struct{})}
+	s := &Server{log: o.Log, profiles: o.Profiles, console: o.Console, done: make(chan struct{})}
 	s.http = &http.Server{
 		Handler:           guarded(o.Gate, o.Operator, s.routes(o)),
 		ConnContext:       withProof,
@@ -79,6 +81,7 @@ func New(o Options) *Server {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytesMax,
 	}
+	s.http.Handler = withConsole(o.Console, s.http.Handler)
 	return s
 }
 
@@ -150,6 +153,9 @@ func (s *Server) Serve(l net.Listener) {
 
 // Stop lets requests finish until ctx ends, then closes everything.
 func (s *Server) Stop(ctx context.Context) {
+	if s.console != nil { // its streams would never finish
+		s.console.Close()
+	}
 	if s.http.Shutdown(ctx) != nil {
 		_ = s.http.Close()
 	}

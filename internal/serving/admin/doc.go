@@ -2,7 +2,7 @@
 // profiles. It listens on loopback unless it is told otherwise.
 //
 // What it is not: it changes nothing and computes nothing; it shows a View, the
-// one query layer that metrics, health and later the console share. Nothing is
+// one query layer that metrics, health and the console share. Nothing is
 // counted on the hot path for its sake: counters are read when somebody looks.
 //
 //	GET /metrics        Prometheus text: our own names (holdfast_...) and the
@@ -21,13 +21,14 @@
 // /v1/partitions and /v1/weak-acks take ?topic=NAME, and with it &from=PARTITION and &count=N. They then
 // look at no other partition.
 //
-// /livez and /readyz are open to everybody. Who may read the others, the Gate says.
+// /livez and /readyz are open to everybody. Who may read the others, the Gate says. Every other path is the Console's.
 //
 // File map
 //
 //	view.go     what there is to see
 //	admin.go    the HTTP server
 //	reports.go  the routes below /v1, for the port of clients
+//	console.go  what the web console gets: every other path, and a way to the brokers
 //	gate.go     who may read
 //	operator.go the login of whoever can read the broker's secret
 //	status.go   the View as JSON

@@ -31,6 +31,8 @@ type Conn struct {
 	// Number rises with every connection that the broker accepts, from 1. 0: nobody counts.
 	Number   uint64
 	Listener string // name of the listener it came in through
+	// Console: a console speaks for a browser on it (guest.go).
+	Console bool
 	// Login: a client has to log in before it may ask for anything but how.
 	Login bool
 	// Certificate is who the client is by the certificate that it has shown, empty without
@@ -79,6 +81,7 @@ type Conn struct {
 	asked     bool
 	handshake *auth.Responder
 	channel   *auth.Channel
+	guest     *Guest // for whom a broker has just asked for the connection
 }
 
 // TakeChannel is what everything after the reply to the last request goes through,

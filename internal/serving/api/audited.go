@@ -23,7 +23,7 @@ func (r *Request) caller() audit.Caller {
 }
 
 func (c *Conn) caller() audit.Caller {
-	return audit.Caller{Principal: c.Principal, Host: c.Host(), Listener: c.Listener}
+	return audit.Caller{Principal: c.Principal, Host: c.Host(), Listener: c.entrance()}
 }
 
 // failedLogin is what the audit log hears of a login that was refused.

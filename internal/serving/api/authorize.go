@@ -23,7 +23,7 @@ func (a *API) may(c *Conn, key kafka.APIKey, field, name string) bool {
 		return true
 	}
 	q := question(c, x.op, x.resource, name)
-	a.o.Audit.Refused(audit.Refusal{Caller: audit.Caller{Principal: c.Principal, Host: q.Host, Listener: c.Listener},
+	a.o.Audit.Refused(audit.Refusal{Caller: audit.Caller{Principal: c.Principal, Host: q.Host, Listener: c.entrance()},
 		Operation: x.op.String(), Resource: x.resource.String(), Name: q.Name})
 	return false
 }

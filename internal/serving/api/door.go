@@ -87,6 +87,8 @@ func (d *Door) Begin(r *Request) (*Reply, Pending) {
 		return d.private(r)
 	case a == nil:
 		return awayReply(), nil // starting: the client comes again
+	case key == wire.KeySASLAuthenticate && isBroker(r.Conn):
+		return d.handOver(r), nil
 	}
 	return a.Begin(r)
 }

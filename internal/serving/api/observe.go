@@ -37,7 +37,7 @@ func (w *watch) end() {
 
 // observe notes that the client would have been refused.
 func (a *API) observe(c *Conn, x *right, name string) {
-	asked := access.Asked{Question: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.Listener}
+	asked := access.Asked{Question: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.entrance()}
 	now := a.o.Clock.Now()
 	a.watch.mu.Lock()
 	defer a.watch.mu.Unlock()

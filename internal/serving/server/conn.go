@@ -124,6 +124,9 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 	c.lastFrame.Store(c.acceptedAt)
 	c.api = api.Conn{Listener: listener.Name, Login: listener.Login, Principal: kafka.Anonymous,
 		Client: nc.RemoteAddr().String(), Local: nc.LocalAddr().String(), Wake: c.poke, Gone: c.gone, Quiet: c.isQuiet}
+	if listener.guest != "" {
+		c.api.Principal, c.api.Console = listener.guest, true
+	}
 	if s.o.Accepted != nil {
 		c.api.Number = s.o.Accepted.Add(1)
 	}
@@ -200,6 +203,10 @@ func (c *conn) serve() {
 				return
 			}
 			c.stream = seal.New(c.stream, channel)
+		}
+		if guest := c.api.TakeGuest(); guest != nil {
+			handOver(c, *guest)
+			return
 		}
 	}
 	c.awaitQuiet()

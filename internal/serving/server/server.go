@@ -89,6 +89,8 @@ type Listener struct {
 	// for one.
 	User  func(*x509.Certificate) (kafka.Principal, error)
 	Login bool // clients have to log in before they may ask for anything
+	// guest is who speaks on the one connection of a listener that ServeGuest has made up.
+	guest kafka.Principal
 }
 
 // Options are what a server is made of. All fields but Connections are set.

@@ -1,0 +1,30 @@
+// Package console is the frame of the web console: who gets in, how a page reaches the cluster, and how it is drawn.
+// The pages are in the packages below, one Family each, which cli/serve puts together.
+//
+// The console is a client of the cluster and has no right of its own. Every connection that a page uses is one of the
+// user who logged in, from the browser's address, so brokers authorise, limit and audit it as they do any other.
+//
+// Invariants
+//
+//  1. GET changes nothing.
+//  2. What was read for one user and address is never shown to another: each has a seat with its own client and cache.
+//  3. Nothing is asked of the cluster unless a request waits for it, and a seat that nobody uses is closed.
+//
+// # Locks
+//
+// sessions.mu, seats.mu and cache.mu are leaves; no wait happens under them.
+//
+// # File map
+//
+//	console.go   the handler, and what a family of pages is
+//	entry.go     who gets in
+//	login.go     the login form
+//	sessions.go  who has logged in
+//	seats.go     the client of each user and address
+//	cache.go     what was read lately
+//	request.go   what a page gets
+//	page.go      what it answers; frame.html draws the rest
+//	pager.go     long lists
+//	stream.go    answers that come piece by piece
+//	problem.go   errors, for people
+package console

@@ -1,0 +1,117 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/shell"
+)
+
+// Problem is an error as the template "problem" shows it.
+type Problem struct {
+	Status int // of HTTP
+	Title  string
+	Text   string
+	Fix    string // what the user can do; may be empty
+}
+
+// refusal is an error of the console itself.
+type refusal struct {
+	status int
+	text   string
+}
+
+func (r *refusal) Error() string { return r.text }
+
+// NotFound is the error for a page about something that does not exist.
+func NotFound(format string, args ...any) error {
+	return &refusal{http.StatusNotFound, fmt.Sprintf(format, args...)}
+}
+
+var (
+	denials = []error{kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed,
+		kerr.TransactionalIDAuthorizationFailed}
+	absences = []error{kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound}
+	titles   = map[int]string{http.StatusBadRequest: "That does not work", http.StatusUnauthorized: "Logged out",
+		http.StatusForbidden: "You lack the right for this", http.StatusNotFound: "Not found", http.StatusTooManyRequests: "Too busy",
+		http.StatusInternalServerError: "This page has failed", http.StatusBadGateway: "The cluster could not do this",
+		http.StatusServiceUnavailable: "This broker is not serving", http.StatusGatewayTimeout: "The cluster does not answer"}
+)
+
+// Explain says what has failed and what to do about it.
+func Explain(err error) Problem {
+	p := Problem{Status: http.StatusBadGateway, Text: sentence(err.Error())}
+	failure, explained := errors.AsType[*command.Failure](err)
+	if explained {
+		p.Fix = shell.Lines(failure.Fix)
+	}
+	own, isOwn := errors.AsType[*refusal](err)
+	_, denied := errors.AsType[*kadm.AuthError](err)
+	is := func(target error) bool { return errors.Is(err, target) }
+	switch {
+	case isOwn:
+		p.Status = own.status
+	case denied, slices.ContainsFunc(denials, is):
+		p.Status = http.StatusForbidden
+		p.Fix = "The console has the rights of whoever is logged in. Log in as another user, or ask an administrator for an access rule."
+	case slices.ContainsFunc(absences, is):
+		p.Status = http.StatusNotFound
+	case explained && failure.Code == command.ExitUsage:
+		p.Status = http.StatusBadRequest
+	case is(context.DeadlineExceeded), is(kerr.RequestTimedOut):
+		p.Status = http.StatusGatewayTimeout
+		p.Text = strings.NewReplacer("Context deadline exceeded", "No answer came in time",
+			"context deadline exceeded", "no answer came in time").Replace(p.Text)
+		fallthrough
+	case connect.IsAway(err):
+		p.Fix = "A broker may be down or frozen: the overview says which. A change that was asked for may have been made all the same."
+	}
+	p.Title = titles[p.Status]
+	return p
+}
+
+// sentence begins with a capital, ends with a full stop, and has no character that cannot be seen.
+func sentence(text string) string {
+	text = strings.TrimSpace(shell.Lines(text))
+	if text == "" {
+		return ""
+	}
+	if word, _, _ := strings.Cut(text, " "); !strings.ContainsAny(word, "._=-") { // a setting or a name keeps its case
+		first, size := utf8.DecodeRuneInString(text)
+		text = string(unicode.ToUpper(first)) + text[size:]
+	}
+	return strings.TrimSuffix(text, ".") + "."
+}
+
+// finish shows the error of a handler, if it has one.
+func (r *Request) finish(err error) {
+	cause := context.Cause(r.Context())
+	if cause != nil && (errors.Is(err, context.Canceled) || err == nil && r.stream != nil) {
+		err = cause
+	}
+	switch {
+	case r.stream != nil:
+		r.stream.end(err)
+	case err == nil:
+	case r.Header.Get("Accept") == eventStream: // a browser does not read the answer to such a request unless it is a stream
+		html, _ := r.draw("problem", Explain(err)) // without it, the page says that the stream has failed
+		r.w.Header().Set("Content-Type", eventStream)
+		_ = (&Stream{r: r}).send(event{Do: "failed", HTML: html}) // nobody may be left to tell
+	default:
+		p := Explain(err)
+		if failed := r.Render(Page{Title: p.Title, Template: "failed", Data: p, Status: p.Status}); failed != nil {
+			http.Error(r.w, p.Text, p.Status)
+		}
+	}
+}

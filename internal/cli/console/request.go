@@ -1,0 +1,168 @@
+package console
+
+import (
+	"context"
+	"html/template"
+	"mime"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// Request is a request of a user who may use the console. Its context ends after answerMax, unless it is a Stream.
+type Request struct {
+	*http.Request
+	// App and Admin are connected as the user. Other requests share them: nobody changes or closes them.
+	App   *connect.App
+	Admin *kadm.Client
+	User  kafka.Principal
+
+	console   *Console
+	w         http.ResponseWriter
+	templates *template.Template
+	entry     admin.Entry
+	visitor   visitor
+	seat      *seat
+	limit     clock.Timer
+	cancel    context.CancelCauseFunc
+	stream    *Stream      // nil: the answer is none
+	late      atomic.Int64 // the age of a cached value that should have been newer; 0: there is none
+
+	mu      sync.Mutex
+	clients []*kgo.Client // of this request alone
+}
+
+// isRefresh reports whether the script of an open page asks.
+func isRefresh(r *http.Request) bool { return r.Header.Get("X-Refresh") != "" }
+
+// page is the handler of a route.
+func (c *Console) page(templates *template.Template, answer func(*Request) error) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		e := c.o.Host.Entry()
+		if e.Starting != "" {
+			c.showStart(w, e)
+			return
+		}
+		v := c.identify(q, e)
+		if v.user == "" {
+			askToLogIn(w, q)
+			return
+		}
+		ctx, cancel := context.WithCancelCause(q.Context())
+		defer cancel(nil)
+		defer context.AfterFunc(c.ctx, func() { cancel(errStopping) })()
+		r := &Request{Request: q.WithContext(ctx), User: v.user, console: c, w: w, templates: templates, entry: e, visitor: v, cancel: cancel}
+		r.limit = c.o.Env.Clock.AfterFunc(answerMax, func() { cancel(context.DeadlineExceeded) })
+		defer r.limit.Stop()
+		r.finish(r.serve(answer))
+	})
+}
+
+func (r *Request) serve(answer func(*Request) error) (err error) {
+	if err := r.ParseForm(); err != nil { // or else a form that was cut off would count as one with empty fields
+		return command.Usagef("the request cannot be read: %v", err)
+	}
+	if r.seat, err = r.console.seats.take(r.User, addressOf(r.Request), r.entry.Address); err != nil {
+		return err
+	}
+	defer r.console.seats.leave(r.seat)
+	defer r.closeClients()
+	if r.Method == http.MethodPost {
+		defer r.seat.cache.forget()
+	}
+	r.App, r.Admin = r.seat.app, kadm.NewClient(r.seat.app.Client)
+	return answer(r)
+}
+
+// NewClient is a client of the user for this request alone, to consume or produce with. It is closed with the request.
+func (r *Request) NewClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	c, err := r.App.ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	cl, err := kgo.NewClient(append(c.Options(), opts...)...)
+	if err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.clients = append(r.clients, cl)
+	return cl, nil
+}
+
+func (r *Request) closeClients() {
+	r.mu.Lock()
+	all := r.clients
+	r.mu.Unlock()
+	for _, cl := range all {
+		cl.Close()
+	}
+}
+
+// Redirect answers a form with the address of a page, which shows the notice once.
+func (r *Request) Redirect(url, notice string) error {
+	r.seat.cache.swapNotice(notice)
+	r.w.Header().Set("Location", ownPath(url))
+	r.w.WriteHeader(http.StatusSeeOther)
+	return nil
+}
+
+// Download answers with a file, which the browser saves and never shows.
+func (r *Request) Download(filename string, body []byte) error {
+	r.w.Header().Set("Content-Type", "application/octet-stream")
+	r.w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": filename}))
+	_, _ = r.w.Write(body) // a browser that went away
+	return nil
+}
+
+// pictureEvery is how old the shared picture of the cluster may be.
+const pictureEvery = 2 * time.Second
+
+// Metadata has the live brokers, and every topic that the user may see. It is cached.
+func (r *Request) Metadata() (kadm.Metadata, error) {
+	return Cached(r, "metadata", pictureEvery, func(ctx context.Context) (kadm.Metadata, error) { return r.Admin.Metadata(ctx) })
+}
+
+// SeesCluster reports whether the user may describe the cluster. Asking this is no refusal in the audit log.
+func (r *Request) SeesCluster() bool {
+	sees, err := r.seesCluster()
+	return err == nil && sees
+}
+
+func (r *Request) seesCluster() (bool, error) {
+	return Cached(r, "sees the cluster", pictureEvery, func(ctx context.Context) (bool, error) {
+		q := kmsg.NewPtrDescribeClusterRequest()
+		q.IncludeClusterAuthorizedOperations = true
+		answer, err := q.RequestWith(ctx, r.App.Client.SeedBrokers()[0])
+		if err != nil {
+			return false, err
+		}
+		return slices.Contains(kadm.DecodeACLOperations(answer.ClusterAuthorizedOperations), kadm.OpDescribe), nil
+	})
+}
+
+// Doors lead to the reports of all members. A user who may not describe the cluster has none. They are cached.
+func (r *Request) Doors() ([]connect.Door, error) {
+	if sees, err := r.seesCluster(); err != nil || !sees {
+		return nil, err
+	}
+	return Cached(r, "doors", pictureEvery, func(ctx context.Context) ([]connect.Door, error) {
+		m, err := r.Admin.BrokerMetadata(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return connect.WithUnlisted(r.App.Doors(ctx, r.Admin, m.Brokers)), nil
+	})
+}

@@ -1,0 +1,100 @@
+package console
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// A session ends after sessionIdle without a request, and after sessionLife in any case.
+	sessionIdle = time.Hour
+	sessionLife = 12 * time.Hour
+	// One more than sessionsPerUser ends that user's oldest, so that nobody uses up sessionsMax alone.
+	sessionsPerUser = 32
+	sessionsMax     = 4096
+)
+
+// sessions are the logins of browsers. They are in memory, and hold no password.
+type sessions struct {
+	clock clock.Clock
+	rand  interface{ Read([]byte) }
+
+	mu  sync.Mutex
+	all map[digest]*session
+}
+
+// digest is that of a token: how long a look-up takes tells nothing about the tokens.
+type digest [sha256.Size]byte
+
+type session struct {
+	user        kafka.Principal
+	holds       func() bool // the password is still the user's
+	began, used time.Time
+}
+
+func (s *session) isOver(now time.Time) bool {
+	return now.Sub(s.used) >= sessionIdle || now.Sub(s.began) >= sessionLife || !s.holds()
+}
+
+// begin returns the token of a new session.
+func (s *sessions) begin(user kafka.Principal, holds func() bool) (string, error) {
+	var random [32]byte
+	s.rand.Read(random[:])
+	token, now := hex.EncodeToString(random[:]), s.clock.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.all, func(_ digest, x *session) bool { return x.isOver(now) })
+	s.makeRoomLocked(user)
+	if len(s.all) >= sessionsMax {
+		return "", errors.New("too many users are logged in to this broker's console: try that of another broker")
+	}
+	if s.all == nil {
+		s.all = map[digest]*session{}
+	}
+	s.all[sha256.Sum256([]byte(token))] = &session{user: user, holds: holds, began: now, used: now}
+	return token, nil
+}
+
+func (s *sessions) makeRoomLocked(user kafka.Principal) {
+	var oldest digest
+	count := 0
+	for key, x := range s.all {
+		if x.user != user {
+			continue
+		}
+		if count == 0 || x.used.Before(s.all[oldest].used) {
+			oldest = key
+		}
+		count++
+	}
+	if count >= sessionsPerUser {
+		delete(s.all, oldest)
+	}
+}
+
+// user is empty for a token whose session has ended, or never was.
+func (s *sessions) user(token string) kafka.Principal {
+	key, now := digest(sha256.Sum256([]byte(token))), s.clock.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	x := s.all[key]
+	if x == nil || x.isOver(now) {
+		delete(s.all, key)
+		return ""
+	}
+	x.used = now
+	return x.user
+}
+
+func (s *sessions) end(token string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.all, sha256.Sum256([]byte(token)))
+}

@@ -1,0 +1,138 @@
+package web
+
+import (
+	"fmt"
+	"html/template"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+
+	"holdfast/internal/platform/shell"
+)
+
+// Funcs are the functions of every template. Numbers may be of any type.
+func Funcs() template.FuncMap {
+	return template.FuncMap{
+		"count":    func(n any) string { return Count(whole(n)) },
+		"bytes":    func(n any) string { return Bytes(whole(n)) },
+		"plural":   func(n any, noun string) string { return Plural(whole(n), noun) },
+		"percent":  func(part, all any) float64 { return percent(fraction(part), fraction(all)) },
+		"text":     func(name any) string { return shell.Visible(fmt.Sprint(name)) },
+		"duration": Duration,
+		"when":     when,
+		"bar":      bar,
+		"icon":     icon,
+	}
+}
+
+// whole panics for what is no number, which a template turns into its error.
+func whole(n any) int64 {
+	return reflect.Indirect(reflect.ValueOf(n)).Convert(reflect.TypeFor[int64]()).Int()
+}
+
+func fraction(n any) float64 {
+	return reflect.Indirect(reflect.ValueOf(n)).Convert(reflect.TypeFor[float64]()).Float()
+}
+
+func percent(part, all float64) float64 {
+	if all <= 0 {
+		return 0
+	}
+	return float64(int(min(max(part/all, 0), 1)*1000)) / 10
+}
+
+// Count writes 1234567 as 1,234,567.
+func Count(n int64) string {
+	text := strconv.FormatInt(n, 10)
+	for at := len(text) - 3; at > 0 && text[at-1] != '-'; at -= 3 {
+		text = text[:at] + "," + text[at:]
+	}
+	return text
+}
+
+// Plural writes "1 topic" and "3 topics".
+func Plural(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	if stem, ok := strings.CutSuffix(noun, "y"); ok && !strings.HasSuffix(stem, "e") && !strings.HasSuffix(stem, "a") {
+		return Count(n) + " " + stem + "ies"
+	}
+	return Count(n) + " " + noun + "s"
+}
+
+// Bytes writes 1536 as 1.5 KiB.
+func Bytes(n int64) string {
+	if n < 1024 {
+		return Count(n) + " B"
+	}
+	size, unit := float64(n)/1024, 0
+	for ; size >= 1024; unit++ {
+		size /= 1024
+	}
+	return fmt.Sprintf("%.1f %ciB", size, "KMGTPE"[unit])
+}
+
+// Duration writes the two largest units: 3 min 20 s.
+func Duration(d time.Duration) string {
+	const day = 24 * time.Hour
+	two := func(large time.Duration, name string, small time.Duration, lesser string) string {
+		if rest := d % large / small; rest > 0 {
+			return fmt.Sprintf("%d %s %d %s", d/large, name, rest, lesser)
+		}
+		return fmt.Sprintf("%d %s", d/large, name)
+	}
+	switch {
+	case d >= day:
+		return two(day, "d", time.Hour, "h")
+	case d >= time.Hour:
+		return two(time.Hour, "h", time.Minute, "min")
+	case d >= time.Minute:
+		return two(time.Minute, "min", time.Second, "s")
+	case d >= 10*time.Second:
+		return fmt.Sprintf("%d s", d/time.Second)
+	case d >= time.Second:
+		return fmt.Sprintf("%g s", d.Truncate(100*time.Millisecond).Seconds())
+	}
+	return fmt.Sprintf("%d ms", d.Milliseconds())
+}
+
+// when is in UTC until the script has put the browser's time zone in.
+func when(t time.Time) template.HTML {
+	if t.IsZero() {
+		return "–"
+	}
+	t = t.UTC()
+	return template.HTML(`<time datetime="` + t.Format("2006-01-02T15:04:05.000Z") + `">` + t.Format(time.DateTime) + ` UTC</time>`)
+}
+
+// bar is drawn with attributes, since the policy forbids styles in a page.
+func bar(filled any, tone string) template.HTML {
+	const shape = `<svg class="bar" role="img" aria-label="%.0f%%"><rect class="fill-track" width="100%%" height="100%%"/>` +
+		`<rect class="fill-%s" width="%.1f%%" height="100%%"/></svg>`
+	width := percent(fraction(filled), 100)
+	return template.HTML(fmt.Sprintf(shape, width, template.HTMLEscapeString(tone), width))
+}
+
+// icons are lines on a grid of 24 by 24.
+var icons = map[string]string{
+	"check":        "M5 12.5l4.5 4.5L19 7.5",
+	"alert":        "M12 4L2.5 20h19zM12 10v4.5M12 17.2v.1",
+	"info":         "M12 3a9 9 0 100 18 9 9 0 000-18zM12 11v5.5M12 7.7v.1",
+	"search":       "M10.5 4a6.5 6.5 0 100 13 6.5 6.5 0 000-13zM15.5 15.5L20 20",
+	"plus":         "M12 5v14M5 12h14",
+	"x":            "M6 6l12 12M18 6L6 18",
+	"lock":         "M5 11h14v9H5zM8 11V8a4 4 0 018 0v3",
+	"theme":        "M12 4a8 8 0 100 16 8 8 0 000-16zM12 4v16M12 8l6 0M12 12h8M12 16h6",
+	"overview":     "M3 12h4l3-7 4 14 3-7h4",
+	"topics":       "M4 6h16M4 12h16M4 18h10",
+	"groups":       "M5 10a2 2 0 100 4 2 2 0 000-4zM7 12h5M12 6v12M12 6h8M12 12h8M12 18h8",
+	"transactions": "M4 8h15l-4-4M20 16H5l4 4",
+	"brokers":      "M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.1M8 16.5h.1",
+	"users":        "M12 4a4 4 0 100 8 4 4 0 000-8zM4.5 20c1-6.5 14-6.5 15 0",
+}
+
+func icon(name string) template.HTML {
+	return template.HTML(`<svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d="` + icons[name] + `"/></svg>`)
+}
