@@ -252,7 +252,7 @@ func awaitAudit(t *testing.T, c *consoletest.Cluster, broker int, texts ...strin
 // Rules that are off do not make a cluster open whose clients all have to log in.
 func TestLoginsWithoutRules(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{Secure: true, Set: []string{"security.mode=off"}}, probe())
+	c := consoletest.Start(t, consoletest.Options{Secure: true, Unruled: true}, probe())
 	expect(t, c.Browser().Get("/"), 200, "Log in")
 	expect(t, c.Login("admin").Get("/"), 200, "User:admin sees")
 }

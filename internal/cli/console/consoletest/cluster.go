@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,6 +36,7 @@ const patience = 2 * time.Minute
 type Options struct {
 	Brokers int      // 0 is one
 	Secure  bool     // clients log in, and rules are enforced. The user admin may do everything
+	Unruled bool     // with Secure: clients log in, but rules are off
 	Set     []string // settings of every broker, as KEY=VALUE
 }
 
@@ -85,7 +87,25 @@ func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
 		m, err := c.Admin.BrokerMetadata(t.Context())
 		return err == nil && len(m.Brokers) == len(c.nodes)
 	})
+	if o.Secure && !o.Unruled {
+		c.enforce()
+	}
 	return c
+}
+
+// enforce switches the rules on, and waits until every broker goes by them.
+func (c *Cluster) enforce() {
+	c.AddUser("admin")
+	done, err := c.Admin.AlterBrokerConfigs(c.t.Context(), []kadm.AlterConfig{{Name: "security.mode", Value: new("enforce")}})
+	c.must(err)
+	if done[0].Err != nil {
+		c.t.Fatal(done[0].Err, done[0].ErrMessage)
+	}
+	b := c.Browser()
+	for i := range c.nodes {
+		b.Base = c.URL(i)
+		c.Await("rules are enforced", func() bool { return b.Get("/healthz").Status == http.StatusUnauthorized })
+	}
 }
 
 // freeAddresses are for the brokers. Several have to know each other's before they start.
@@ -109,7 +129,8 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 		lines = append(lines, "bootstrap="+strings.Join(c.Addresses, ","))
 	}
 	if o.Secure {
-		lines = append(lines, "listeners=SASL_PLAINTEXT://"+c.Addresses[i], "security.mode=enforce", "super.users=User:admin",
+		lines = append(lines, "listeners=SASL_PLAINTEXT://"+c.Addresses[i], "super.users=User:admin",
+			"listener.name.sasl_plaintext.sasl.plain.without.encryption=true",
 			"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", "listener.name.sasl_plaintext.plain.sasl.jaas.config="+
 				`org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="`+Password+`";`)
 	}

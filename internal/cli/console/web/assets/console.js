@@ -217,7 +217,7 @@
   });
 
   function step(by) {
-    const rows = all("main tbody tr").filter((row) => one("a, summary", row));
+    const rows = all("main tbody tr, main [data-item]").filter((row) => one("a, summary", row));
     const at = rows.findIndex((row) => row.contains(document.activeElement));
     const next = rows[Math.min(Math.max(at + by, 0), rows.length - 1)];
     if (next) one("a, summary", next).focus();
