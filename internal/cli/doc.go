@@ -22,7 +22,8 @@
 //	verify    verify
 //
 // They are made of command (streams, errors, output), connect (the way to a cluster), client (TLS and
-// logins), position (places in a partition) and locks. A new family embeds command.App or connect.App in a
+// logins), position (places in a partition), plan (what a change would lose), lag (how far groups are behind)
+// and locks. A new family embeds command.App or connect.App in a
 // type of its own, and adds its Commands in cli.go. Tests that run whole command lines are here.
 //
 // # Invariants

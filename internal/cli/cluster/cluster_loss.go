@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/plan"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
@@ -81,8 +82,8 @@ func (s defaultsSeen) change(changes []kadm.AlterConfig, brokers []int32) defaul
 }
 
 // of is the change as if it were made to one topic.
-func (x defaultsChange) of(configs []kadm.Config) (before topics.SettingsOf, changes []kadm.AlterConfig) {
-	before = topics.SettingsFrom(configs)
+func (x defaultsChange) of(configs []kadm.Config) (before plan.Settings, changes []kadm.AlterConfig) {
+	before = plan.SettingsFrom(configs)
 	for _, c := range configs {
 		l, is := x.lowered[c.Key]
 		if !is || c.Source == kmsg.ConfigSourceDynamicTopicConfig {
@@ -163,9 +164,9 @@ func (a *app) defaultsLosses(ctx context.Context, adm *kadm.Client, changes []ka
 	return a.topicLosses(ctx, adm, x, configs), nil
 }
 
-func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x defaultsChange, topics kadm.ResourceConfigs) (losses []string) {
+func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x defaultsChange, all kadm.ResourceConfigs) (losses []string) {
 	counted := 0
-	for _, t := range topics {
+	for _, t := range all {
 		before, changes := x.of(t.Configs)
 		compacts, expires := before.BecomesCompacted(changes), len(before.Losses(changes)) > 0
 		if t.Err == nil && !compacts && !expires {
@@ -176,13 +177,14 @@ func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x defaultsChang
 			continue
 		}
 		if expires {
-			if l := a.LossNow(ctx, adm, t.Name, before, changes); l.Records > 0 {
-				losses = append(losses, l.String())
+			c := plan.Change{Topic: t.Name, Before: before, Configs: changes}
+			if e := plan.Expire(ctx, adm, c, a.Streams.Clock.Now()); e.Records > 0 {
+				losses = append(losses, topics.ExpiryText(t.Name, e))
 				continue
 			}
 		}
 		if compacts {
-			if loss := a.CompactionLoss(ctx, adm, t.Name); loss != "" {
+			if loss := a.CompactionLoss(ctx, t.Name); loss != "" {
 				losses = append(losses, loss)
 			}
 		}

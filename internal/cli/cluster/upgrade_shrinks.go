@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/plan"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/verdict"
 )
@@ -39,7 +40,7 @@ func (a *app) shrinking(ctx context.Context, adm *kadm.Client, l featureLevels) 
 	}
 	var list []topics.DescribedTopic
 	for _, c := range configs {
-		if err = command.CmpOr(err, c.Err); strings.Contains(topics.SettingsFrom(c.Configs).Values["cleanup.policy"], "compact") {
+		if err = command.CmpOr(err, c.Err); strings.Contains(plan.SettingsFrom(c.Configs).Values["cleanup.policy"], "compact") {
 			list = append(list, topics.DescribeTopic(details[c.Name], nil, nil))
 		}
 	}

@@ -15,6 +15,8 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/lag"
+	"holdfast/internal/cli/plan"
 	"holdfast/internal/platform/clock"
 )
 
@@ -22,52 +24,6 @@ func (a *app) groupCommand() *cobra.Command {
 	return command.Parent("group", "List, describe, move and delete consumer groups", []string{"groups", "g"},
 		a.groupListCommand(), a.groupDescribeCommand(), a.groupSeekCommand(), a.groupOffsetDeleteCommand(), a.groupDeleteCommand(),
 		a.groupConfigCommand())
-}
-
-// describedGroup is everything that group describe says of a group.
-type describedGroup struct {
-	Group       string          `json:"group"`
-	State       string          `json:"state"`
-	Type        string          `json:"type"`                  // classic, or consumer (KIP-848)
-	Epoch       int32           `json:"group_epoch,omitempty"` // of the type consumer
-	Protocol    string          `json:"protocol_type"`
-	Assignor    string          `json:"assignor"`
-	Coordinator int32           `json:"coordinator"`
-	Members     []groupMember   `json:"members"`
-	Lag         int64           `json:"lag"`            // records, over all partitions that are known
-	StableLag   int64           `json:"stable_lag"`     // the same up to the last stable offsets
-	BehindMs    int64           `json:"behind_ms"`      // age of the oldest record that was not consumed; 0: none; -1: unknown
-	Unread      int64           `json:"expired_unread"` // offsets that were deleted before the group came to them
-	Offsets     []groupPosition `json:"offsets"`
-	Pending     []pendingOffset `json:"pending_offsets,omitempty"`
-}
-
-type groupMember struct {
-	Member       string `json:"member"`
-	Instance     string `json:"instance,omitempty"`
-	Client       string `json:"client"`
-	Host         string `json:"host"`
-	Partitions   int    `json:"partitions"`
-	*reconciling        // nil in a classic group
-}
-
-// groupPosition is how far a group came in one partition.
-type groupPosition struct {
-	Topic     string  `json:"topic"`
-	Partition int32   `json:"partition"`
-	Committed int64   `json:"committed"` // -1: nothing was committed
-	Start     int64   `json:"start_offset"`
-	End       int64   `json:"end_offset"`
-	Lag       int64   `json:"lag"`                // -1: unknown
-	BehindMs  int64   `json:"behind_ms"`          // -1: unknown
-	Stable    int64   `json:"last_stable_offset"` // -1: unknown
-	StableLag int64   `json:"stable_lag"`         // -1: unknown
-	HeldBy    *holder `json:"held_by,omitempty"`
-	Member    string  `json:"member,omitempty"`
-	Client    string  `json:"client,omitempty"`
-	Host      string  `json:"host,omitempty"`
-	Metadata  string  `json:"metadata,omitempty"`
-	Error     string  `json:"error,omitempty"`
 }
 
 const groupDescribeLong = `Show members, committed offsets and lag of consumer groups.
@@ -116,16 +72,23 @@ func matchingGroups(ctx context.Context, adm *kadm.Client, names []string) ([]st
 // has gone.
 const coordinatorMax = 5 * time.Second
 
+// describeMax is how long group describe waits for each round of answers: three fit into the time of a command.
+const describeMax = connect.AnswerMax / 3
+
+func (a *app) source(patience time.Duration) lag.Source {
+	return lag.Source{App: a.App, Patience: patience}
+}
+
 // lags waits for coordinators that are being replaced.
-func (a *app) lags(ctx context.Context, adm *kadm.Client, names []string) (kadm.DescribedGroupLags, error) {
+func (a *app) lags(ctx context.Context, names []string) ([]lag.Group, error) {
 	for began := a.Streams.Clock.Now(); ; {
-		lags, err := adm.Lag(ctx, names...)
-		gone := err
+		lags := a.source(describeMax).Lags(ctx, names)
+		var gone error
 		for _, l := range lags {
-			gone = command.CmpOr(gone, l.Error())
+			gone = command.CmpOr(gone, l.Err)
 		}
 		if !connect.IsAway(gone) && !errors.Is(gone, kerr.CoordinatorNotAvailable) && !errors.Is(gone, kerr.NotCoordinator) {
-			return lags, err
+			return lags, nil
 		}
 		if a.Streams.Clock.Since(began) > coordinatorMax || !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
 			return nil, command.WithFix(fmt.Errorf("the coordinator of group %s is down, and no other broker has taken over: %w", command.Clean(strings.Join(names, ", ")), gone),
@@ -139,31 +102,22 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 	if err != nil {
 		return err
 	}
-	lags, err := a.lags(ctx, adm, names)
+	list, err := a.lags(ctx, names)
 	if err != nil {
 		return err
 	}
-	list := []describedGroup{}
+	for _, g := range list {
+		if _, denied := errors.AsType[*kadm.AuthError](g.Err); denied {
+			return g.Err
+		}
+		if g.Err != nil || g.IsNotFound() {
+			return fmt.Errorf("describe group %s: %w", command.Clean(g.Group), command.CmpOr(g.Err, kerr.GroupIDNotFound))
+		}
+	}
+	a.tellGaps(a.source(describeMax).Explain(ctx, list, lag.Effort{}))
 	var rows []any
-	for _, name := range names {
-		l := lags[name]
-		if err := l.Error(); err != nil {
-			return fmt.Errorf("describe group %s: %w", command.Clean(name), err)
-		}
-		if l.State == "Dead" && len(l.Members) == 0 && len(l.Lag) == 0 {
-			return fmt.Errorf("describe group %s: %w", command.Clean(name), kerr.GroupIDNotFound)
-		}
-		list = append(list, describeGroup(l))
-	}
-	a.findAssignments(ctx, list)
-	a.findHolders(ctx, adm, list)
-	a.findPending(ctx, adm, list)
-	if err := a.behind(ctx, list); err != nil {
-		return err
-	}
-	for i := range list {
-		list[i].sumUp()
-		rows = append(rows, list[i])
+	for _, g := range list {
+		rows = append(rows, g)
 	}
 	defer a.TellTroubles(ctx)
 	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
@@ -179,90 +133,30 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 	}})
 }
 
-func describeGroup(l kadm.DescribedGroupLag) describedGroup {
-	g := describedGroup{Group: l.Group, State: l.State, Protocol: l.ProtocolType, Assignor: l.Protocol, Coordinator: l.Coordinator.NodeID,
-		Type: typeClassic, Members: []groupMember{}, Offsets: []groupPosition{}}
-	for _, m := range l.Members {
-		row := groupMember{Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost}
-		if m.InstanceID != nil {
-			row.Instance = *m.InstanceID
-		}
-		if c, ok := m.Assigned.AsConsumer(); ok {
-			for _, t := range c.Topics {
-				row.Partitions += len(t.Partitions)
-			}
-		}
-		g.Members = append(g.Members, row)
+// recordsText is a lag for people.
+func recordsText(n int64) string {
+	if n == lag.Unknown {
+		return "unknown"
 	}
-	for _, p := range l.Lag.Sorted() {
-		row := groupPosition{Topic: p.Topic, Partition: p.Partition, Committed: p.Commit.At, Start: -1, End: -1, Lag: p.Lag, BehindMs: -1, Metadata: p.Commit.Metadata}
-		row.Stable, row.StableLag = -1, -1
-		if p.Start.Err == nil {
-			row.Start = p.Start.Offset
-		}
-		if p.End.Err == nil {
-			row.End = p.End.Offset
-		}
-		_, atEnd := errors.AsType[*kerr.Error](p.End.Err)
-		switch {
-		case p.End.Err != nil && (!atEnd || errors.Is(p.End.Err, kerr.UnknownTopicOrPartition)):
-			row.Error, row.Lag = "the partition no longer exists", 0
-		case p.Err != nil:
-			row.Error = p.Err.Error()
-		case row.Committed < 0: // where the group will begin is up to its members
-			row.Lag = -1
-		}
-		if m := p.Member; m != nil {
-			row.Member, row.Client, row.Host = m.MemberID, m.ClientID, m.ClientHost
-		}
-		if row.Lag > 0 {
-			g.Lag += row.Lag
-		}
-		if row.Committed >= 0 && row.Start > row.Committed {
-			g.Unread += row.Start - row.Committed
-		}
-		g.Offsets = append(g.Offsets, row)
-	}
-	return g
+	return fmt.Sprintf("%d record(s)", n)
 }
 
-// behind finds out how old the first record is that each partition's group did
-// not consume. What cannot be found out in time stays unknown.
-func (a *app) behind(ctx context.Context, list []describedGroup) error {
-	for i := range list {
-		g := &list[i]
-		times, err := a.recordTimes(ctx, g.Offsets)
-		if err != nil {
-			return err
-		}
-		now := a.Streams.Clock.Now()
-		for j := range g.Offsets {
-			p := &g.Offsets[j]
-			at, found := times[p.Topic][p.Partition]
-			if found && at.IsZero() { // no program would get anything more, and most commit before a marker
-				p.Lag = 0
-			}
-			if p.Lag == 0 {
-				p.BehindMs = 0
-			} else if found {
-				p.BehindMs = max(0, now.Sub(at).Milliseconds())
-			}
-			switch {
-			case p.BehindMs < 0 && p.Lag > 0:
-				g.BehindMs = -1
-			case g.BehindMs >= 0:
-				g.BehindMs = max(g.BehindMs, p.BehindMs)
-			}
-		}
+func lagText(g lag.Group) string {
+	switch {
+	case g.Lag != lag.Unknown:
+		return fmt.Sprintf("%s, %s behind", recordsText(g.Lag), spell(g.BehindMs))
+	case g.LeastLag > 0:
+		return "unknown, at least " + recordsText(g.LeastLag)
 	}
-	return nil
+	return "unknown"
 }
 
-func (a *app) printGroup(g describedGroup, wide bool) error {
+func (a *app) printGroup(g lag.Group, wide bool) error {
 	out := a.Streams.Out
-	fmt.Fprintf(out, "Group:           %s\nState:           %s\nAssignor:        %s\nCoordinator:     %d\nMembers:         %d\nLag:             %d record(s), %s behind\n",
-		command.Clean(g.Group), g.State, command.Clean(command.Dash(g.Assignor)), g.Coordinator, len(g.Members), g.Lag, spell(g.BehindMs))
-	if g.Type == typeConsumer {
+	fmt.Fprintf(out, "Group:           %s\nState:           %s\nAssignor:        %s\nCoordinator:     %d\nMembers:         %d\n",
+		command.Clean(g.Group), g.State, command.Clean(command.Dash(g.Assignor)), g.Coordinator, len(g.Members))
+	fmt.Fprintf(out, "Lag:             %s\n", lagText(g))
+	if g.Type == lag.Consumer {
 		fmt.Fprintf(out, "Protocol:        consumer (KIP-848), group epoch %d\n", g.Epoch)
 	} else {
 		fmt.Fprintln(out, "Protocol:        classic")
@@ -270,8 +164,8 @@ func (a *app) printGroup(g describedGroup, wide bool) error {
 	if g.Unread > 0 {
 		fmt.Fprintf(out, "Expired unread:  %d offset(s) were deleted before the group read them\n", g.Unread)
 	}
-	held := g.heldText()
-	fmt.Fprint(out, held, g.pendingText(), g.heldUpText())
+	held := heldText(g)
+	fmt.Fprint(out, held, pendingText(g), heldUpText(g))
 	if len(g.Offsets) > 0 {
 		fmt.Fprintln(out)
 		members := wide || alike(g.Members)
@@ -323,15 +217,15 @@ func (a *app) printGroup(g describedGroup, wide bool) error {
 const afterLag = 5
 
 // stableLag is the cell of that lag. Where there is no lag, it is the same sign.
-func stableLag(p groupPosition, lag string) string {
+func stableLag(p lag.Position, sign string) string {
 	if p.Lag < 0 {
-		return lag
+		return sign
 	}
 	return command.Offset(p.StableLag)
 }
 
 // alike reports whether client and host do not tell the members apart.
-func alike(members []groupMember) bool {
+func alike(members []lag.Member) bool {
 	seen := map[[2]string]bool{}
 	for _, m := range members {
 		who := [2]string{m.Client, m.Host}
@@ -343,12 +237,12 @@ func alike(members []groupMember) bool {
 	return false
 }
 
-func (a *app) printMembers(out io.Writer, g describedGroup, wide bool) error {
-	if !wide && g.Type == typeClassic || len(g.Members) == 0 {
+func (a *app) printMembers(out io.Writer, g lag.Group, wide bool) error {
+	if !wide && g.Type == lag.Classic || len(g.Members) == 0 {
 		return nil
 	}
 	fmt.Fprintln(out)
-	if g.Type == typeConsumer {
+	if g.Type == lag.Consumer {
 		return a.printAssignments(g, wide)
 	}
 	var grid [][]any
@@ -477,27 +371,15 @@ func (a *app) deleteGroups(ctx context.Context, adm *kadm.Client, names []string
 }
 
 // groupPlan is what a deletion takes.
-func (a *app) groupPlan(ctx context.Context, adm *kadm.Client, names []string) (plan []groupResult, offsets int, err error) {
-	groups, err := adm.DescribeGroups(ctx, names...)
-	if err != nil {
-		return nil, 0, err
+func (a *app) groupPlan(ctx context.Context, adm *kadm.Client, names []string) (list []groupResult, offsets int, err error) {
+	deletions, err := plan.DeleteGroups(ctx, adm, names...)
+	for i, d := range deletions {
+		offsets += d.Offsets
+		state := strings.ToLower(a.stateOf(ctx, d.DescribedGroup))
+		detail := fmt.Sprintf("%s, %d members, %d committed offsets", state, len(d.Members), d.Offsets)
+		list = append(list, groupResult{Group: names[i], Result: "would-delete", Detail: detail})
 	}
-	for _, name := range names {
-		g := groups[name]
-		committed, err := adm.FetchOffsets(ctx, name)
-		if err = command.CmpOr(g.Err, err); err != nil {
-			return nil, 0, fmt.Errorf("group %s: %w", command.Clean(name), err)
-		}
-		n := 0
-		committed.Each(func(kadm.OffsetResponse) { n++ })
-		if g.State == "Dead" && n == 0 {
-			return nil, 0, fmt.Errorf("group %s: %w", command.Clean(name), kerr.GroupIDNotFound)
-		}
-		offsets += n
-		detail := fmt.Sprintf("%s, %d members, %d committed offsets", strings.ToLower(a.stateOf(ctx, g)), len(g.Members), n)
-		plan = append(plan, groupResult{Group: name, Result: "would-delete", Detail: detail})
-	}
-	return plan, offsets, nil
+	return list, offsets, err
 }
 
 func (a *app) groupOffsetDeleteCommand() *cobra.Command {

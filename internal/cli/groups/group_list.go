@@ -2,13 +2,13 @@ package groups
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/position"
 )
 
@@ -35,7 +35,7 @@ func (a *app) groupListCommand() *cobra.Command {
 		Long:    groupListLong,
 		Example: "  holdfast group list\n  holdfast group list --states Stable,Empty -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
-			list := func(ctx context.Context, adm *kadm.Client) error { return a.listGroups(ctx, adm, states) }
+			list := func(ctx context.Context, _ *kadm.Client) error { return a.listGroups(ctx, states) }
 			if watch {
 				return a.Watch(cmd, list)
 			}
@@ -49,28 +49,19 @@ func (a *app) groupListCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) listGroups(ctx context.Context, adm *kadm.Client, states []string) error {
-	found, err := adm.ListGroups(ctx, states...)
-	var some *kadm.ShardErrors
-	if err != nil && (!errors.As(err, &some) || some.AllFailed) {
+func (a *app) listGroups(ctx context.Context, states []string) error {
+	found, silent, err := a.source(position.OffsetsMax).List(ctx, connect.AnswerMax, states...)
+	if err != nil {
 		return err
 	}
-	if some != nil {
-		for _, missing := range some.Errs {
-			a.Talk("warning: no answer from broker %d, and the groups that it coordinates are not listed: %v", missing.Broker.NodeID, missing.Err)
-		}
+	for _, missing := range silent {
+		a.Talk("warning: no answer from broker %d, and the groups that it coordinates are not listed: %v",
+			missing.Broker.NodeID, missing.Err)
 	}
 	list := []listedGroup{}
 	var rows []any
-	lags, newer := lagsOf(ctx, adm, found.Groups()), a.consumerGroups(ctx)
-	for _, g := range found.Sorted() {
-		row := listedGroup{Group: g.Group, State: g.State, Protocol: g.ProtocolType, Coordinator: g.Coordinator, Lag: -1}
-		if row.Type = typeClassic; newer[g.Group] {
-			row.Type = typeConsumer
-		}
-		if l, ok := lags[g.Group]; ok && l.Error() == nil {
-			row.Lag = describeGroup(l).Lag
-		}
+	for _, g := range found {
+		row := listedGroup{Group: g.Group, State: g.State, Type: g.Type, Protocol: g.Protocol, Coordinator: g.Coordinator, Lag: g.Lag}
 		list, rows = append(list, row), append(rows, row)
 	}
 	if err := a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
@@ -87,19 +78,8 @@ func (a *app) listGroups(ctx context.Context, adm *kadm.Client, states []string)
 			grid = append(grid, row)
 		}
 		return a.Grid(header, grid)
-	}}); err != nil || some == nil {
+	}}); err != nil || len(silent) == 0 {
 		return err
 	}
 	return command.Exit(command.ExitUnknown)
-}
-
-// lagsOf are the lags of groups, as far as they can be told soon.
-func lagsOf(ctx context.Context, adm *kadm.Client, names []string) kadm.DescribedGroupLags {
-	if len(names) == 0 {
-		return nil // to the client, none are all
-	}
-	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
-	defer cancel()
-	lags, _ := adm.Lag(ctx, names...) // some may be known
-	return lags
 }

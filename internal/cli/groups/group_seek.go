@@ -2,7 +2,6 @@ package groups
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/plan"
 	"holdfast/internal/cli/position"
 	"holdfast/internal/platform/shell"
 )
@@ -101,67 +100,57 @@ type seekRow struct {
 }
 
 func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o groupSeek) error {
-	known, err := a.refuseMembers(ctx, adm, group)
+	s, err := plan.StandingOf(ctx, adm, group)
 	if err != nil {
 		return err
 	}
-	committed, err := adm.FetchOffsets(ctx, group)
-	if err != nil {
-		return fmt.Errorf("group %s: %w", group, err)
+	if s.Busy != nil {
+		return a.refuseMembers(ctx, group, *s.Busy)
 	}
-	rows, err := a.seekPlan(ctx, adm, group, o, committed)
+	wanted, err := a.seekTargets(ctx, adm, o, s)
 	if err != nil {
 		return err
 	}
-	known = known || len(committed) > 0
+	move, err := s.Move(ctx, adm, wanted, o.partitions)
+	for _, step := range move.Steps {
+		if step.Open >= 0 {
+			a.Talk("warning: topic %s partition %d: a transaction has been open since offset %d, and the group will "+
+				"miss its first records", command.Clean(step.Topic), step.Partition, step.Open)
+		}
+	}
+	if err != nil {
+		return err
+	}
 	switch {
-	case len(rows) == 0 && known:
+	case len(move.Steps) == 0 && s.Exists:
 		return command.WithFix(fmt.Errorf("group %s has nothing to move", group), "The group has committed no matching offsets; name the topics with --topic to set offsets anyway.")
-	case len(rows) == 0:
+	case len(move.Steps) == 0:
 		return command.WithFix(fmt.Errorf("there is no group %s", group), "`holdfast group list` shows what exists; use --topic to create the group with offsets for these topics.")
-	case !known && !o.execute && !o.yes:
+	case !s.Exists && !o.execute && !o.yes:
 		a.Talk("there is no group %s yet: --execute creates it; `holdfast group list` shows what exists", group)
 	}
-	var firstErr error
+	result := "would-seek"
 	if o.execute || o.yes {
-		offsets := kadm.Offsets{}
-		for _, r := range rows {
-			offsets.AddOffset(r.Topic, r.Partition, r.To, -1)
+		if err := move.Make(ctx, adm); err != nil {
+			return err
 		}
-		resp, err := adm.CommitOffsets(ctx, group, offsets)
-		if err != nil {
-			return fmt.Errorf("group %s: %w", group, err)
+		result = "moved"
+	}
+	var rows []seekRow
+	var firstErr error
+	for _, step := range move.Steps {
+		r := seekRow{Group: group, Topic: step.Topic, Partition: step.Partition, From: step.From, To: step.To, Again: step.Again,
+			Skipped: step.Skipped, Result: result, Cluster: a.Target}
+		if step.Err != nil {
+			r.Result, r.Error, firstErr = "failed", step.Err.Error(), command.CmpOr(firstErr, step.Err)
 		}
-		for i := range rows {
-			r := &rows[i]
-			r.Result = "moved"
-			if done, ok := resp.Lookup(r.Topic, r.Partition); !ok || done.Err != nil {
-				err := command.CmpOr(done.Err, kerr.UnknownServerError)
-				r.Result, r.Error, firstErr = "failed", err.Error(), command.CmpOr(firstErr, err)
-			}
-		}
+		rows = append(rows, r)
 	}
 	return a.printSeek(rows, o, firstErr)
 }
 
-// refuseMembers fails for a group that consumers are in: they would overwrite
-// what is moved under them. It also tells whether the broker knows the group, which
-// some answer with the state Dead for a group that never was.
-func (a *app) refuseMembers(ctx context.Context, adm *kadm.Client, group string) (known bool, err error) {
-	groups, err := adm.DescribeGroups(ctx, group)
-	if err != nil {
-		return false, err
-	}
-	g := groups[group]
-	if errors.Is(g.Err, kerr.GroupIDNotFound) {
-		return false, nil
-	}
-	if g.Err != nil {
-		return false, fmt.Errorf("group %s: %w", group, g.Err)
-	}
-	if g.State == "Empty" || g.State == "Dead" || g.State == "" {
-		return g.State == "Empty", nil
-	}
+// refuseMembers is the error for a group that consumers are in.
+func (a *app) refuseMembers(ctx context.Context, group string, g kadm.DescribedGroup) error {
 	clients := map[string]bool{}
 	for _, m := range g.Members {
 		clients[command.Clean(m.ClientID)+" at "+command.Clean(m.ClientHost)] = true
@@ -172,68 +161,19 @@ func (a *app) refuseMembers(ctx context.Context, adm *kadm.Client, group string)
 		who = append(who[:shown], "...")
 	}
 	state := a.stateOf(ctx, g)
-	return true, command.WithFix(fmt.Errorf("group %s is %s with %d member(s): %s", group, state, len(g.Members), strings.Join(who, ", ")),
+	return command.WithFix(fmt.Errorf("group %s is %s with %d member(s): %s", group, state, len(g.Members), strings.Join(who, ", ")),
 		"Stop its consumers first; a consumer that was killed leaves the group after its session timeout. `%s` shows them.",
 		shell.Holdfast("group describe", group))
 }
 
-// seekPlan decides where each partition goes.
-func (a *app) seekPlan(ctx context.Context, adm *kadm.Client, group string, o groupSeek, committed kadm.OffsetResponses) ([]seekRow, error) {
-	wanted, err := a.seekTargets(ctx, adm, group, o, committed)
-	if err != nil {
-		return nil, err
-	}
-	topics := slices.Sorted(maps.Keys(wanted))
-	if len(topics) == 0 {
-		return nil, nil
-	}
-	all, err := position.ListStableMarks(ctx, adm, topics)
-	if err != nil {
-		return nil, err
-	}
-	var rows []seekRow
-	for _, topic := range topics {
-		for _, number := range slices.Sorted(maps.Keys(wanted[topic])) {
-			if len(o.partitions) > 0 && !slices.Contains(o.partitions, number) {
-				continue
-			}
-			start, ok := all.Starts.Lookup(topic, number)
-			end, ok2 := all.Written.Lookup(topic, number)
-			if err := command.CmpOr(start.Err, end.Err); err != nil || !ok || !ok2 {
-				return nil, position.InPartition(topic, number, command.CmpOr(err, kerr.UnknownTopicOrPartition))
-			}
-			r := seekRow{Group: group, Topic: topic, Partition: number, From: -1, To: min(max(wanted[topic][number], start.Offset), end.Offset), Result: "would-seek", Cluster: a.Target}
-			if c, ok := committed.Lookup(topic, number); ok && c.Err == nil {
-				r.From = c.At
-			}
-			if open := end.Offset - all.Held(topic, number); r.To > open {
-				a.Talk("warning: topic %s partition %d: a transaction has been open since offset %d, and the group will "+
-					"miss its first records", command.Clean(topic), number, open)
-			}
-			from := r.From
-			if from < 0 {
-				from = start.Offset
-			}
-			from = min(max(from, start.Offset), end.Offset)
-			r.Again, r.Skipped = max(0, from-r.To), max(0, r.To-from)
-			if r.From < 0 {
-				r.Again = 0
-			}
-			rows = append(rows, r)
-		}
-	}
-	return rows, nil
-}
-
 // seekTargets are the offsets that were asked for, before they are brought into
 // the partitions' bounds.
-func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, group string, o groupSeek, committed kadm.OffsetResponses) (
-	map[string]map[int32]int64, error) {
-	var found map[string]map[int32]int64
+func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, s plan.Standing) (plan.Offsets, error) {
+	var found plan.Offsets
 	switch {
 	case o.fromFile != "":
 		var err error
-		if found, err = a.readOffsets(o.fromFile, group); err != nil {
+		if found, err = a.readOffsets(o.fromFile, s.Group); err != nil {
 			return nil, err
 		}
 	case o.toGroup != "":
@@ -241,13 +181,13 @@ func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, group string, o
 		if err != nil {
 			return nil, fmt.Errorf("group %s: %w", o.toGroup, err)
 		}
-		if found = committedOf(other, 0); len(found) == 0 {
+		if found = plan.Shifted(other, 0); len(found) == 0 {
 			return nil, command.WithFix(fmt.Errorf("--to-group %s: that group has no committed offsets", o.toGroup), "`holdfast group list` shows what exists.")
 		}
 	case o.to == "":
-		found = committedOf(committed, o.shift)
+		found = plan.Shifted(s.Committed, o.shift)
 	default:
-		return a.seekTo(ctx, adm, o, committed)
+		return a.seekTo(ctx, adm, o, s)
 	}
 	if len(o.topics) > 0 {
 		maps.DeleteFunc(found, func(topic string, _ map[int32]int64) bool { return !slices.Contains(o.topics, topic) })
@@ -255,19 +195,8 @@ func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, group string, o
 	return found, nil
 }
 
-func committedOf(list kadm.OffsetResponses, shift int64) map[string]map[int32]int64 {
-	found := map[string]map[int32]int64{}
-	list.Each(func(r kadm.OffsetResponse) {
-		if r.Err == nil && r.At >= 0 {
-			command.Put(found, r.Topic, r.Partition, r.At+shift)
-		}
-	})
-	return found
-}
-
-// seekTo is --to: a place in every partition of the named topics, or of those that the
-// group has committed for. One without a commit is read from its beginning otherwise.
-func (a *app) seekTo(ctx context.Context, adm *kadm.Client, o groupSeek, committed kadm.OffsetResponses) (map[string]map[int32]int64, error) {
+// seekTo is --to.
+func (a *app) seekTo(ctx context.Context, adm *kadm.Client, o groupSeek, s plan.Standing) (plan.Offsets, error) {
 	r, err := position.ParseOffsets(o.to, a.Streams.Clock.Now())
 	if err == nil && r.To.Kind != position.PointNone {
 		err = fmt.Errorf("expected a single position, not a range")
@@ -275,18 +204,7 @@ func (a *app) seekTo(ctx context.Context, adm *kadm.Client, o groupSeek, committ
 	if err != nil {
 		return nil, command.Usagef("--to %s: %v", o.to, err)
 	}
-	topics := o.topics
-	if len(topics) == 0 {
-		topics = slices.Sorted(maps.Keys(committedOf(committed, 0)))
-	}
-	if len(topics) == 0 {
-		return nil, nil
-	}
-	all, err := position.ListMarks(ctx, adm, topics)
-	if err != nil {
-		return nil, err
-	}
-	return all.Resolve(ctx, adm, r.From, topics)
+	return s.At(ctx, adm, r.From, o.topics)
 }
 
 // readOffsets reads the offsets that a file has for a group.

@@ -11,7 +11,7 @@
 //	topic_change.go      topic alter, delete, trim
 //	topic_copies.go      topic alter --replicas
 //	topic_move.go        topic move
-//	topic_loss.go        what a change of settings deletes now
+//	topic_loss.go        what a change of settings deletes now, in words
 //	topic_compact.go     topic compact
 //	topic_compaction.go  what brokers say about compaction, for compact, alter and describe
 //	topic_apply.go       topic apply

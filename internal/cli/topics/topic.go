@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/plan"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -91,18 +91,8 @@ func settingFlags(list []string) (map[string]*string, error) {
 
 // warnCosts says what the settings cost the promise.
 func (a *App) warnCosts(settings map[string]*string) {
-	names := make([]string, 0, len(settings))
-	for name := range settings {
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	for _, name := range names {
-		if settings[name] == nil {
-			continue
-		}
-		if cost := config.Cost(name, *settings[name]); cost != "" {
-			a.Talk("warning: %s=%s: %s", name, *settings[name], cost)
-		}
+	for _, c := range plan.Costs(settings) {
+		a.Talk("warning: %s=%s: %s", c.Key, c.Value, c.Why)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/plan"
 )
 
 const topicApplyLong = `Create and change topics to match a file: create missing topics, change settings, add
@@ -205,7 +206,7 @@ type appliedTopic struct {
 	isNew bool
 	steps []applyStep
 
-	before  SettingsOf
+	before  plan.Settings
 	changes []kadm.AlterConfig // of settings
 }
 
@@ -219,11 +220,7 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 		list, err = runSteps(ctx, plan, true)
 	}
 	if err == nil {
-		before, changes := map[string]SettingsOf{}, map[string][]kadm.AlterConfig{}
-		for _, t := range plan {
-			before[t.name], changes[t.name] = t.before, t.changes
-		}
-		if err := a.allowLosses(ctx, adm, before, changes, o.yes || o.dryRun); err != nil {
+		if err := a.allowLosses(ctx, changesOf(plan), o.yes || o.dryRun); err != nil {
 			return err
 		}
 	}
@@ -234,6 +231,14 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 		list, err = runSteps(ctx, plan, false)
 	}
 	return a.resultsHere(list, err)
+}
+
+func changesOf(topics []appliedTopic) map[string]plan.Change {
+	changes := map[string]plan.Change{}
+	for _, t := range topics {
+		changes[t.name] = plan.Change{Topic: t.name, Before: t.before, Configs: t.changes}
+	}
+	return changes
 }
 
 func runSteps(ctx context.Context, plan []appliedTopic, check bool) (list []topicResult, firstErr error) {
@@ -273,7 +278,7 @@ func (t appliedTopic) run(ctx context.Context, check bool) (topicResult, error) 
 
 // planTopics compares the topics with what is there. The results are those of topics
 // that cannot become what the file says.
-func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedTopic) (plan []appliedTopic, bad []topicResult, firstErr error) {
+func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedTopic) (list []appliedTopic, bad []topicResult, firstErr error) {
 	all, err := adm.ListTopicsWithInternal(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -309,15 +314,15 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 		case w.Replicas > len(brokers):
 			err = fmt.Errorf("the file says %d replicas, but the cluster has only %d brokers", w.Replicas, len(brokers))
 		default:
-			t.before = SettingsFrom(resource.Configs)
+			t.before = plan.SettingsFrom(resource.Configs)
 			t.steps, t.changes = a.alterSteps(adm, w, has, resource.Configs, spread)
 		}
 		if err != nil {
 			bad, firstErr = append(bad, failed(w.Topic, err, "")), command.CmpOr(firstErr, err)
 		}
-		plan = append(plan, t)
+		list = append(list, t)
 	}
-	return plan, bad, firstErr
+	return list, bad, firstErr
 }
 
 func (a *App) createStep(adm *kadm.Client, w wantedTopic) applyStep {
@@ -381,7 +386,7 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 		}
 	}
 	if n := int(w.Partitions); n > len(has.Partitions) {
-		a.warnMovedKeys(w.Topic, SettingsFrom(configs), changes)
+		a.warnMovedKeys(w.Topic, plan.SettingsFrom(configs), changes)
 		steps = append(steps, applyStep{text: fmt.Sprintf("partitions: %d -> %d", len(has.Partitions), n), do: func(ctx context.Context, check bool) (string, error) {
 			grow := adm.UpdatePartitions
 			if check {
@@ -415,7 +420,7 @@ func reassign(ctx context.Context, adm *kadm.Client, q kadm.AlterPartitionAssign
 // same value does not count: it may change. needsCopies: the broker takes
 // min.insync.replicas only when the topic has more replicas.
 func (a *App) settingsStep(adm *kadm.Client, w wantedTopic, configs []kadm.Config, needsCopies bool) (applyStep, []kadm.AlterConfig) {
-	before, own := SettingsOf{Values: map[string]string{}}, map[string]string{}
+	before, own := plan.Settings{Values: map[string]string{}}, map[string]string{}
 	for _, c := range configs {
 		if c.Value == nil {
 			continue
@@ -437,7 +442,7 @@ func (a *App) settingsStep(adm *kadm.Client, w wantedTopic, configs []kadm.Confi
 		}
 	}
 	a.warnCosts(settings)
-	return applyStep{text: before.change(changes, 0), do: func(ctx context.Context, check bool) (string, error) {
+	return applyStep{text: changeText(before, changes, 0, 0), do: func(ctx context.Context, check bool) (string, error) {
 		alter, now := adm.AlterTopicConfigs, changes
 		if check {
 			alter = adm.ValidateAlterTopicConfigs

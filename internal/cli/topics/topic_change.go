@@ -12,11 +12,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/plan"
 	"holdfast/internal/cli/position"
-	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -113,18 +112,18 @@ func (a *App) alterTopics(ctx context.Context, adm *kadm.Client, names []string,
 	if o.dryRun {
 		alter, grow, done = adm.ValidateAlterTopicConfigs, adm.ValidateUpdatePartitions, "would-alter"
 	}
-	before, err := settingsBefore(ctx, adm, names, o)
+	before, had, err := settingsBefore(ctx, adm, names, o)
 	if err != nil {
 		return err
 	}
-	same := map[string][]kadm.AlterConfig{}
+	same := map[string]plan.Change{}
 	for _, name := range names {
-		same[name] = changes
-		if o.partitions > before[name].partitions {
+		same[name] = plan.Change{Topic: name, Before: before[name], Configs: changes}
+		if o.partitions > len(had[name].Partitions) {
 			a.warnMovedKeys(name, before[name], changes)
 		}
 	}
-	if err := a.allowLosses(ctx, adm, before, same, o.yes || o.dryRun); err != nil {
+	if err := a.allowLosses(ctx, same, o.yes || o.dryRun); err != nil {
 		return err
 	}
 	errs := map[string]topicResult{}
@@ -158,67 +157,26 @@ func (a *App) alterTopics(ctx context.Context, adm *kadm.Client, names []string,
 	for _, name := range names {
 		r, bad := errs[name]
 		if !bad {
-			r = topicResult{Topic: name, Result: done, Detail: before[name].change(changes, o.partitions)}
+			r = topicResult{Topic: name, Result: done, Detail: changeText(before[name], changes, len(had[name].Partitions), o.partitions)}
 		}
 		list = append(list, r)
 	}
 	return a.resultsHere(list, firstErr)
 }
 
-// SettingsOf are the settings and the number of partitions that a topic has.
-type SettingsOf struct {
-	Values     map[string]string
-	defaults   map[string]string // that hold once the topic has no value of its own
-	partitions int
-}
-
-func SettingsFrom(configs []kadm.Config) SettingsOf {
-	s := SettingsOf{Values: map[string]string{}, defaults: map[string]string{}}
-	for _, c := range configs {
-		if s.Values[c.Key] = "unset"; c.Value != nil {
-			s.Values[c.Key] = *c.Value
-		}
-		if c.Key == "retention.ms" { // its built-in default is not among the synonyms
-			s.defaults[c.Key] = config.BuiltIn(config.RetentionMsKey)
-		}
-		for _, other := range c.Synonyms { // the one that counts first
-			if other.Source != kmsg.ConfigSourceDynamicTopicConfig && other.Value != nil {
-				s.defaults[c.Key] = *other.Value
-				if ms, is := config.PolicyIn(map[string]string{other.Key: *other.Value})[config.RetentionMsKey]; is { // from hours
-					s.defaults[c.Key] = ms
-				}
-				break
-			}
-		}
-	}
-	return s
-}
-
-// settingsBefore asks what the topics have before they are altered.
-func settingsBefore(ctx context.Context, adm *kadm.Client, names []string, o TopicAlter) (map[string]SettingsOf, error) {
-	configs, err := adm.DescribeTopicConfigs(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]SettingsOf{}
-	for _, name := range names {
-		resource, _ := configs.On(name, nil) // one that is unknown has none
-		all[name] = SettingsFrom(resource.Configs)
-	}
-	if o.partitions == 0 {
-		return all, nil
+// settingsBefore asks what the topics have before they are altered: their partitions only if those change.
+func settingsBefore(ctx context.Context, adm *kadm.Client, names []string, o TopicAlter) (
+	map[string]plan.Settings, kadm.TopicDetails, error) {
+	all, err := plan.SettingsOf(ctx, adm, names...)
+	if err != nil || o.partitions == 0 {
+		return all, nil, err
 	}
 	details, err := adm.ListTopicsWithInternal(ctx, names...)
-	for _, name := range names {
-		s := all[name]
-		s.partitions = len(details[name].Partitions)
-		all[name] = s
-	}
-	return all, err
+	return all, details, err
 }
 
-// change says what is altered: old -> new.
-func (s SettingsOf) change(changes []kadm.AlterConfig, partitions int) string {
+// changeText says what is altered: old -> new.
+func changeText(s plan.Settings, changes []kadm.AlterConfig, had, partitions int) string {
 	var list []string
 	for _, c := range changes {
 		old, ok := s.Values[c.Name]
@@ -245,7 +203,7 @@ func (s SettingsOf) change(changes []kadm.AlterConfig, partitions int) string {
 		}
 	}
 	if partitions > 0 {
-		list = append(list, fmt.Sprintf("partitions: %d -> %d", s.partitions, partitions))
+		list = append(list, fmt.Sprintf("partitions: %d -> %d", had, partitions))
 	}
 	return strings.Join(list, "; ")
 }
@@ -276,7 +234,7 @@ func (a *App) addPartitions(ctx context.Context, adm *kadm.Client, names []strin
 	if err != nil {
 		return err
 	}
-	settings, _ := settingsBefore(ctx, adm, names, TopicAlter{}) // only for a warning
+	settings, _ := plan.SettingsOf(ctx, adm, names...) // only for a warning
 	for _, name := range names {
 		a.warnMovedKeys(name, settings[name], nil)
 	}
@@ -349,59 +307,18 @@ func (a *App) deleteTopics(ctx context.Context, adm *kadm.Client, names []string
 	return a.resultsHere(list, firstErr)
 }
 
-// extents asks for the first offsets and the ends of topics, for a count. Partitions that
-// nobody serves are left out: they must not keep the rest waiting.
-func extents(ctx context.Context, adm *kadm.Client, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
-	short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
-	defer cancel()
-	asked := make(chan error, 1)
-	go func() {
-		var err error
-		starts, err = adm.ListStartOffsets(short, topics...)
-		asked <- err
-	}()
-	ends, err = adm.ListEndOffsets(short, topics...)
-	err = command.CmpOr(err, <-asked)
-	if some, part := errors.AsType[*kadm.ShardErrors](err); part && some != nil || short.Err() != nil {
-		err = ctx.Err()
-	}
-	return starts, ends, err
-}
-
 // recordsIn is the plan of a deletion: what each topic holds.
-func recordsIn(ctx context.Context, adm *kadm.Client, names []string) (plan []topicResult, total int64, err error) {
-	details, err := adm.ListTopicsWithInternal(ctx, names...)
-	if err != nil {
-		return nil, 0, err
-	}
-	for _, name := range names {
-		if err := details[name].Err; err != nil {
-			return nil, 0, fmt.Errorf("topic %s: %w", name, err)
+func recordsIn(ctx context.Context, adm *kadm.Client, names []string) (list []topicResult, total int64, err error) {
+	deletions, err := plan.DeleteTopics(ctx, adm, names...)
+	for _, d := range deletions {
+		total += d.Records
+		detail := fmt.Sprintf("%d partitions, %s %d records", d.Partitions, about(d.AtMost), d.Records)
+		if d.Uncounted > 0 {
+			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", d.Uncounted)
 		}
+		list = append(list, topicResult{Topic: d.Topic, Result: "would-delete", Detail: detail})
 	}
-	starts, ends, err := extents(ctx, adm, names...)
-	if err != nil {
-		return nil, 0, err
-	}
-	settings, _ := settingsBefore(ctx, adm, names, TopicAlter{}) // only for a word
-	for _, name := range names {
-		var records int64
-		counted := 0
-		for p := range details[name].Partitions {
-			start, okStart := starts.Lookup(name, p)
-			if end, ok := ends.Lookup(name, p); ok && okStart && end.Err == nil && start.Err == nil {
-				records += end.Offset - start.Offset
-				counted++
-			}
-		}
-		total += records
-		detail := fmt.Sprintf("%d partitions, %s %d records", len(details[name].Partitions), settings[name].about(), records)
-		if silent := len(details[name].Partitions) - counted; silent > 0 {
-			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", silent)
-		}
-		plan = append(plan, topicResult{Topic: name, Result: "would-delete", Detail: detail})
-	}
-	return plan, total, nil
+	return list, total, err
 }
 
 type topicTrim struct {
@@ -441,8 +358,8 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	if err != nil {
 		return err
 	}
+	settings, _ := plan.SettingsOf(ctx, adm, topic) // only for words: the broker decides
 	var plan []topicResult
-	settings, _ := settingsBefore(ctx, adm, []string{topic}, TopicAlter{}) // only for words: the broker decides
 	if settings[topic].Values["cleanup.policy"] == "compact" {
 		why := trimNeedsDelete
 		if topic == kafka.OffsetsTopic || topic == kafka.TransactionsTopic {
@@ -450,7 +367,7 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 		}
 		return fmt.Errorf("%s cannot be trimmed: %s", command.Clean(topic), why)
 	}
-	offsets, about := kadm.Offsets{}, settings[topic].about()
+	offsets, about := kadm.Offsets{}, about(settings[topic].IsCompacted())
 	var lost int64
 	for _, t := range targets {
 		start, ok := starts.Lookup(topic, t.Partition)

@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/plan"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/wire"
@@ -62,13 +63,13 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 	if err != nil {
 		return err
 	}
-	settings, err := settingsBefore(short, adm, names, TopicAlter{})
+	settings, err := plan.SettingsOf(short, adm, names...)
 	if err != nil {
 		return err
 	}
 	isPlain := func(name string) bool {
 		_, known := settings[name].Values["cleanup.policy"]
-		return known && !settings[name].isCompacted() && !o.dryRun
+		return known && !settings[name].IsCompacted() && !o.dryRun
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return !isPlain(name) }) { // a pattern chooses compacted topics only
 		names = slices.DeleteFunc(names, func(name string) bool { return isPlain(name) && !slices.Contains(named, name) })
@@ -90,7 +91,7 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 	for _, name := range names {
 		r := topicResult{Topic: name, Result: "would-compact"}
 		if o.dryRun {
-			e, estimateErr := a.estimateCompaction(ctx, details[name])
+			e, estimateErr := plan.Estimate(ctx, a.Client, details[name])
 			r.Detail, err = estimateText(e), estimateErr
 			if lag := settings[name].Values["min.compaction.lag.ms"]; lag != "" && lag != "0" {
 				r.Detail += "; those younger than min.compaction.lag.ms stay for now"
@@ -130,11 +131,11 @@ const (
 
 // compactTopic asks the in-sync replicas for a round. The others compact when they have caught up.
 func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDetail, wait bool) (result, detail string, err error) {
-	_, ends, err := extents(ctx, adm, d.Topic)
+	_, ends, err := plan.Extents(ctx, adm, d.Topic)
 	if err != nil {
 		return "", "", err
 	}
-	todo := map[replicaOf]int64{}
+	todo := map[plan.Replica]int64{}
 	for _, p := range d.Partitions.Sorted() {
 		end, ok := ends.Lookup(d.Topic, p.Partition)
 		if !ok || end.Err != nil {
@@ -142,17 +143,17 @@ func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 		}
 		for _, broker := range p.Replicas {
 			if slices.Contains(p.ISR, broker) {
-				todo[replicaOf{broker, p.Partition}] = end.Offset
+				todo[plan.Replica{Broker: broker, Partition: p.Partition}] = end.Offset
 			} else {
 				a.Talk("warning: broker %d is not in sync with partition %d of %s, and is left out", broker, p.Partition, d.Topic)
 			}
 		}
 	}
 	var sum compactedSum
-	ran := map[replicaOf]bool{}
+	ran := map[plan.Replica]bool{}
 	ask, began, told := maps.Clone(todo), a.Streams.Clock.Now(), false
 	for pause := compactEveryFirst; ; pause = min(2*pause, compactEveryMost) {
-		reports, err := a.askReplicas(ctx, d.Topic, wire.OffsetCompact, ask)
+		reports, err := plan.AskReplicas(ctx, a.Client, d.Topic, wire.OffsetCompact, ask)
 		if err != nil {
 			return "", "", err
 		}
@@ -160,11 +161,11 @@ func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 		for _, r := range reports {
 			switch {
 			case r.Stuck:
-				return "", "", fmt.Errorf("partition %d on broker %d: %s", r.partition, r.broker, command.Clean(r.State))
+				return "", "", fmt.Errorf("partition %d on broker %d: %s", r.Partition, r.Broker, command.Clean(r.State))
 			case r.Busy:
-				ask[r.replicaOf], ran[r.replicaOf] = 0, true
-			case r.broker == d.Partitions[r.partition].Leader:
-				sum.add(r.Report, todo[r.replicaOf], ran[r.replicaOf])
+				ask[r.Replica], ran[r.Replica] = 0, true
+			case r.Broker == d.Partitions[r.Partition].Leader:
+				sum.add(r.Report, todo[r.Replica], ran[r.Replica])
 			}
 		}
 		switch {

@@ -2,13 +2,13 @@ package topics
 
 import (
 	"context"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/plan"
 )
 
-// copiesWarner tells of topics that get too few copies. The broker knows best, because it applies
-// the defaults and counts brokers that are down; older ones and Apache Kafka say nothing.
+// copiesWarner tells of topics that get too few copies.
 type copiesWarner struct {
 	a       *App
 	adm     *kadm.Client
@@ -17,13 +17,10 @@ type copiesWarner struct {
 
 // created warns of a new topic. factor and settings are what was asked for.
 func (w *copiesWarner) created(ctx context.Context, r kadm.CreateTopicResponse, factor int16, settings map[string]*string) {
-	_, asked := settings[minISRKey]
-	switch {
-	case r.Err != nil:
-	case asked && strings.HasPrefix(r.ErrMessage, minISRKey): // warnCosts has said it
-	case r.ErrMessage != "":
-		w.a.Talk("warning: %s: %s", r.Topic, r.ErrMessage)
-	case (factor == 1 || r.ReplicationFactor == 1) && !w.ownSaid:
+	switch few := plan.CopiesOf(r, factor, settings); {
+	case few.Warning != "":
+		w.a.Talk("warning: %s: %s", r.Topic, few.Warning)
+	case few.Single && !w.ownSaid:
 		w.ownSaid = true
 		if brokers, err := w.adm.ListBrokers(ctx); err == nil {
 			w.a.warnOneCopy(len(brokers))

@@ -1,0 +1,45 @@
+package cli_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A leader that does not tell the end of a partition leaves its lag unknown. It is neither 0 nor gone.
+func TestGroupList_ALagWithoutAnEndIsUnknown(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []string{"silence", "error"} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			c, addr := fake(t, "t")
+			hf(t, "a\nb\nc\n", "produce", "t", "-p", "0", "-b", addr).want(t, 0)
+			hf(t, "", "consume", "t", "-g", "g", "-n", "1", "-b", addr).want(t, 0)
+			hf(t, "", "group", "list", "-O", "json", "-b", addr).want(t, 0, `"lag": 2`)
+			c.ControlKey(kmsg.ListOffsets.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
+				c.KeepControl()
+				if fault == "silence" {
+					return nil, nil, true
+				}
+				answer := request.ResponseKind().(*kmsg.ListOffsetsResponse)
+				answer.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: "t",
+					Partitions: []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: kerr.UnknownServerError.Code}}}}
+				return answer, nil, true
+			})
+			if r := hf(t, "", "group", "list", "-b", addr).want(t, 0); !regexp.MustCompile(`(?m)^g +Empty +\?$`).MatchString(r.out) {
+				t.Errorf("%s", r.out)
+			}
+			if fault == "silence" {
+				return // the other commands would wait as long
+			}
+			hf(t, "", "group", "list", "-O", "json", "-b", addr).want(t, 0, `"lag": -1`)
+			r := hf(t, "", "group", "describe", "g", "-b", addr).want(t, 0, "Lag:             unknown\n", "UNKNOWN_SERVER_ERROR")
+			if strings.Contains(r.out, "no longer exists") {
+				t.Errorf("%s", r.out)
+			}
+		})
+	}
+}

@@ -1,0 +1,176 @@
+package lag
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/position"
+)
+
+// Effort bounds how much FindAges reads. 0 is no bound.
+type Effort struct {
+	Partitions int // of each group: those with the largest lags
+	Bytes      int // from each leader
+}
+
+// One batch of each partition is enough. A broker sends the first batch of an answer however large it is, and others
+// only if they fit.
+const (
+	probesAtOnce = 64
+	probeBytes   = 32 << 10
+)
+
+// probe looks for the first record at or after an offset. Groups that stand at the same offset share one.
+type probe struct {
+	Place
+	route     route
+	next, end int64
+	outcome   outcome
+	at        time.Time // of outcome found
+}
+
+type outcome uint8
+
+const (
+	looking outcome = iota
+	found
+	onlyMarkers // up to the end: no program would get anything more, and most commit before a marker
+	refused
+)
+
+// FindAges reads the first record that was not consumed in the partitions that lag, and notes its age. What does
+// not answer in time, or may not be read, stays Unknown.
+func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
+	type start struct {
+		Place
+		offset int64
+	}
+	probes, of, byLeader := map[start]*probe{}, map[*Position]*probe{}, map[int32][]*probe{}
+	for i := range list {
+		for _, p := range list[i].lagging(e.Partitions) {
+			at := start{p.Place, max(p.Committed, p.Start)}
+			if probes[at] == nil {
+				probes[at] = &probe{Place: p.Place, route: p.route, next: at.offset, end: p.End}
+				byLeader[p.route.leader] = append(byLeader[p.route.leader], probes[at])
+			}
+			of[p] = probes[at]
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(position.OffsetsMax, s.Patience))
+	defer cancel()
+	var all sync.WaitGroup
+	for leader, some := range byLeader {
+		all.Go(func() { s.read(ctx, leader, some, e.Bytes) })
+	}
+	all.Wait()
+	now := s.App.Streams.Clock.Now()
+	for p, probe := range of {
+		switch probe.outcome {
+		case found:
+			p.BehindMs = max(0, now.Sub(probe.at).Milliseconds())
+		case onlyMarkers:
+			p.Lag = 0
+		}
+	}
+	for i := range list {
+		if list[i].Err == nil {
+			list[i].sumUp()
+		}
+	}
+}
+
+// lagging are the positions that have a record left, the largest lags first, up to a number of them.
+func (g *Group) lagging(most int) (list []*Position) {
+	for i := range g.Offsets {
+		if p := &g.Offsets[i]; p.Lag > 0 && p.Start >= 0 && p.Start < p.End {
+			list = append(list, p)
+		}
+	}
+	slices.SortStableFunc(list, func(x, y *Position) int { return cmp.Compare(y.Lag, x.Lag) })
+	if most > 0 && len(list) > most {
+		return list[:most]
+	}
+	return list
+}
+
+// read asks one leader until every probe has its outcome, or an answer brings none of them further.
+func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMax int) {
+	decompressor, _ := s.App.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // every client has one
+	for bytes, moved := 0, true; moved && len(probes) > 0 && (bytesMax == 0 || bytes < bytesMax); {
+		asked, q := fetchRequest(probes)
+		answer, err := q.RequestWith(ctx, s.App.Client.Broker(int(leader)))
+		if err != nil {
+			return
+		}
+		names := map[[16]byte]string{}
+		for _, p := range asked {
+			names[p.route.topic] = p.Topic
+		}
+		moved = false
+		for _, t := range answer.Topics {
+			for _, part := range t.Partitions {
+				if p := asked[Place{cmp.Or(t.Topic, names[t.TopicID]), part.Partition}]; p != nil {
+					moved = p.take(part, decompressor) || moved
+					bytes += len(part.RecordBatches)
+				}
+			}
+		}
+		probes = slices.DeleteFunc(probes, func(p *probe) bool { return p.outcome != looking })
+	}
+}
+
+// fetchRequest asks for the first probes. A request names a partition once.
+func fetchRequest(probes []*probe) (map[Place]*probe, *kmsg.FetchRequest) {
+	asked, topics := map[Place]*probe{}, map[string]kmsg.FetchRequestTopic{}
+	for _, p := range probes {
+		if asked[p.Place] != nil {
+			continue
+		}
+		part := kmsg.NewFetchRequestTopicPartition()
+		part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.Partition, p.next, probeBytes
+		topics[p.Topic] = kmsg.FetchRequestTopic{Topic: p.Topic, TopicID: p.route.topic,
+			Partitions: append(topics[p.Topic].Partitions, part)}
+		if asked[p.Place] = p; len(asked) == probesAtOnce {
+			break
+		}
+	}
+	q := kmsg.NewPtrFetchRequest()
+	q.MaxBytes, q.SessionEpoch, q.Topics = probesAtOnce*probeBytes, -1, slices.Collect(maps.Values(topics))
+	return asked, q
+}
+
+// take decodes no more batches than it needs, and reports whether the probe has come further.
+func (p *probe) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) (moved bool) {
+	if part.ErrorCode != 0 {
+		p.outcome = refused
+		return true
+	}
+	const lengthAt, lengthEnd = 8, 12
+	began := p.next
+	for rest := part.RecordBatches; len(rest) >= lengthEnd && p.outcome == looking; {
+		size := lengthEnd + int64(binary.BigEndian.Uint32(rest[lengthAt:]))
+		if size > int64(len(rest)) {
+			break
+		}
+		part.RecordBatches, rest = rest[:size], rest[size:]
+		batch, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: p.next}, &part, d, nil)
+		first := slices.IndexFunc(batch.Records, func(r *kgo.Record) bool { return !r.Attrs.IsControl() })
+		switch p.next = max(p.next, next); {
+		case first >= 0:
+			p.outcome, p.at = found, batch.Records[first].Timestamp
+		case batch.Err != nil:
+			p.outcome = refused
+		case p.next >= p.end:
+			p.outcome = onlyMarkers
+		}
+	}
+	return p.outcome != looking || p.next > began
+}

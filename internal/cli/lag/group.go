@@ -1,0 +1,210 @@
+package lag
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Unknown stands for an offset, a lag or an age that cannot be worked out.
+const Unknown = -1
+
+// The types of groups.
+const (
+	Classic  = "classic"
+	Consumer = "consumer" // KIP-848
+)
+
+// Group is everything that is known of a group. Its JSON is that of group describe.
+type Group struct {
+	Group       string     `json:"group"`
+	State       string     `json:"state"`
+	Type        string     `json:"type"`                  // Classic or Consumer
+	Epoch       int32      `json:"group_epoch,omitempty"` // of the type Consumer
+	Protocol    string     `json:"protocol_type"`
+	Assignor    string     `json:"assignor"`
+	Coordinator int32      `json:"coordinator"`
+	Members     []Member   `json:"members"`
+	Lag         int64      `json:"lag"`            // records, over all partitions; or Unknown
+	StableLag   int64      `json:"stable_lag"`     // the same up to the last stable offsets
+	BehindMs    int64      `json:"behind_ms"`      // age of the oldest record that was not consumed; 0: none; or Unknown
+	Unread      int64      `json:"expired_unread"` // offsets that were deleted before the group came to them
+	Offsets     []Position `json:"offsets"`
+	Pending     []Pending  `json:"pending_offsets,omitempty"`
+
+	// LeastLag and LeastBehindMs are of the partitions that are known.
+	LeastLag      int64 `json:"-"`
+	LeastBehindMs int64 `json:"-"`
+	// Err is why the coordinator has not described the group or told its offsets.
+	Err error `json:"-"`
+}
+
+// Member is one consumer.
+type Member struct {
+	Member       string `json:"member"`
+	Instance     string `json:"instance,omitempty"`
+	Client       string `json:"client"`
+	Host         string `json:"host"`
+	Partitions   int    `json:"partitions"`
+	*Reconciling        // nil in a classic group
+}
+
+// Place is a partition.
+type Place struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
+// Position is how far a group came in one partition. Each offset, lag and age may be Unknown.
+type Position struct {
+	Place
+	Committed int64   `json:"committed"` // -1: nothing was committed
+	Start     int64   `json:"start_offset"`
+	End       int64   `json:"end_offset"`
+	Lag       int64   `json:"lag"`
+	BehindMs  int64   `json:"behind_ms"`
+	Stable    int64   `json:"last_stable_offset"`
+	StableLag int64   `json:"stable_lag"`
+	HeldBy    *Holder `json:"held_by,omitempty"`
+	Member    string  `json:"member,omitempty"`
+	Client    string  `json:"client,omitempty"`
+	Host      string  `json:"host,omitempty"`
+	Metadata  string  `json:"metadata,omitempty"`
+	Error     string  `json:"error,omitempty"`
+
+	route route
+}
+
+// IsHeld reports whether readers of committed records cannot come to the end.
+func (p Position) IsHeld() bool { return p.Stable >= 0 && p.Stable < p.End }
+
+// Expired is how many offsets were deleted before the group came to them.
+func (p Position) Expired() int64 {
+	if p.Committed < 0 {
+		return 0
+	}
+	return max(0, p.Start-p.Committed)
+}
+
+// hasFailed reports whether the lag is unknown for lack of an answer.
+func (p Position) hasFailed() bool { return p.Lag == Unknown && p.Error != "" }
+
+// IsIdle reports whether the partition holds no records, and the group has committed nothing there.
+func (p Position) IsIdle() bool { return p.Lag == Unknown && p.Error == "" && p.End <= max(p.Start, 0) }
+
+// isUnstarted reports whether the partition may hold records, and the group has committed nothing there.
+func (p Position) isUnstarted() bool { return p.Lag == Unknown && p.Error == "" && !p.IsIdle() }
+
+// groupOf puts together what the coordinator and the leaders have said.
+func groupOf(d kadm.DescribedGroup, committed kadm.OffsetResponses, m *marks) Group {
+	g := Group{Group: d.Group, State: d.State, Protocol: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.Coordinator.NodeID,
+		Type: Classic, Members: []Member{}, Offsets: []Position{}}
+	for _, member := range d.Members {
+		row := Member{Member: member.MemberID, Client: member.ClientID, Host: member.ClientHost}
+		if member.InstanceID != nil {
+			row.Instance = *member.InstanceID
+		}
+		if c, ok := member.Assigned.AsConsumer(); ok {
+			for _, t := range c.Topics {
+				row.Partitions += len(t.Partitions)
+			}
+		}
+		g.Members = append(g.Members, row)
+	}
+	for _, l := range kadm.CalculateGroupLagWithStartOffsets(d, committed, m.starts, m.ends).Sorted() {
+		g.Offsets = append(g.Offsets, positionOf(l, m))
+	}
+	g.sumUp()
+	return g
+}
+
+func positionOf(l kadm.GroupMemberLag, m *marks) Position {
+	p := Position{Place: Place{l.Topic, l.Partition}, Committed: l.Commit.At, Metadata: l.Commit.Metadata, Lag: l.Lag,
+		Start: Unknown, End: Unknown, Stable: Unknown, StableLag: Unknown, BehindMs: Unknown}
+	p.route = m.routes[p.Place]
+	if l.Start.Err == nil {
+		p.Start = l.Start.Offset
+	}
+	if l.End.Err == nil {
+		p.End = l.End.Offset
+	}
+	if o, ok := m.stables.Lookup(p.Topic, p.Partition); ok && o.Err == nil && p.End >= 0 {
+		p.Stable = min(o.Offset, p.End) // it was asked later
+	}
+	switch err := m.whyNot(p.Place); {
+	case errors.Is(err, errGone):
+		p.Error, p.Lag = err.Error(), 0
+	case err != nil:
+		p.Error, p.Lag = err.Error(), Unknown
+	case l.Err != nil:
+		p.Error, p.Lag = l.Err.Error(), Unknown
+	case p.Committed < 0: // where the group will begin is up to its members
+		p.Lag = Unknown
+	}
+	if member := l.Member; member != nil {
+		p.Member, p.Client, p.Host = member.MemberID, member.ClientID, member.ClientHost
+	}
+	return p
+}
+
+// failedGroup is one of which nothing is known.
+func failedGroup(name string, err error) Group {
+	return Group{Group: name, Type: Classic, Coordinator: -1, Lag: Unknown, StableLag: Unknown, BehindMs: Unknown, Err: err}
+}
+
+// IsNotFound reports whether there is no such group. Some brokers call one dead that never was.
+func (g *Group) IsNotFound() bool {
+	return errors.Is(g.Err, kerr.GroupIDNotFound) || g.Err == nil && g.State == "Dead" && len(g.Members) == 0 && len(g.Offsets) == 0
+}
+
+// Sum adds up some positions, as if they were those of a group.
+func Sum(positions []Position) Group {
+	g := Group{Offsets: slices.Clone(positions)}
+	g.sumUp()
+	return g
+}
+
+// sumUp adds up the partitions. One without a commit counts for nothing, but the sum is not called 0 while it holds records.
+func (g *Group) sumUp() {
+	g.LeastLag, g.LeastBehindMs, g.StableLag, g.Unread = 0, 0, 0, 0
+	for i := range g.Offsets {
+		p := &g.Offsets[i]
+		switch {
+		case p.Lag == 0:
+			p.StableLag, p.BehindMs = 0, 0
+		case p.Lag > 0 && p.Stable >= 0:
+			p.StableLag = max(0, p.Stable-p.Committed)
+		}
+		g.LeastLag += max(0, p.Lag)
+		g.LeastBehindMs = max(g.LeastBehindMs, p.BehindMs)
+		g.StableLag += max(0, p.StableLag)
+		g.Unread += p.Expired()
+	}
+	g.Lag, g.BehindMs = g.LeastLag, g.LeastBehindMs
+	if g.has(func(p Position) bool { return p.Lag > 0 && p.BehindMs == Unknown }) {
+		g.BehindMs = Unknown
+	}
+	if g.has(func(p Position) bool { return p.Lag > 0 && p.StableLag == Unknown }) {
+		g.StableLag = Unknown
+	}
+	if g.has(Position.hasFailed) || g.Lag == 0 && g.has(Position.isUnstarted) {
+		g.Lag, g.StableLag, g.BehindMs = Unknown, Unknown, Unknown
+	}
+}
+
+func (g *Group) has(is func(Position) bool) bool { return slices.ContainsFunc(g.Offsets, is) }
+
+// HasStarts reports whether Unread is whole: it is known where each partition begins that the group has an offset for.
+func (g *Group) HasStarts() bool {
+	return !g.has(func(p Position) bool { return p.Committed >= 0 && p.Start == Unknown && p.Lag != 0 })
+}
+
+// Topics are those that the group reads or has offsets for, sorted.
+func (g *Group) Topics() (topics []string) {
+	for _, p := range g.Offsets {
+		topics = append(topics, p.Topic)
+	}
+	return slices.Compact(topics)
+}

@@ -1,0 +1,123 @@
+package lag
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/connect"
+)
+
+// Source asks a cluster about its groups.
+type Source struct {
+	App *connect.App // connected
+	// Patience bounds each round of questions, so that a silent broker does not keep the rest from being shown.
+	Patience time.Duration
+}
+
+func (s Source) admin() *kadm.Client { return kadm.NewClient(s.App.Client) }
+
+var errNoAnswer = errors.New("no answer in time")
+
+// inTime has plainer words for the end of a context.
+func inTime(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return errNoAnswer
+	}
+	return err
+}
+
+// List finds the groups in some states, or all, sorted and with their lags in records. silent are the brokers
+// whose groups are missing.
+func (s Source) List(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
+	newer := make(chan map[string]bool, 1)
+	go func() { newer <- s.consumerGroups(ctx) }()
+	short, cancel := context.WithTimeout(ctx, listing)
+	defer cancel()
+	found, err := s.admin().ListGroups(short, states...)
+	isNewer := <-newer
+	if some, partly := errors.AsType[*kadm.ShardErrors](err); partly && !some.AllFailed {
+		silent = some.Errs
+	} else if err != nil {
+		return nil, nil, err
+	}
+	list = s.Lags(ctx, found.Groups())
+	for i := range list {
+		g, listed := &list[i], found[list[i].Group]
+		g.State, g.Protocol, g.Coordinator = listed.State, listed.ProtocolType, listed.Coordinator
+		if isNewer[g.Group] {
+			g.Type = Consumer
+		}
+	}
+	return list, silent, nil
+}
+
+// Lags describes groups as classic ones, with their lags in records. The result has the order of the names.
+func (s Source) Lags(ctx context.Context, names []string) []Group {
+	// The offsets come first: they are refused group by group, where one refusal would end the whole description.
+	short, cancel := context.WithTimeout(ctx, s.Patience)
+	committed := s.admin().FetchManyOffsets(short, names...)
+	cancel()
+	var answered []string
+	for name, r := range committed {
+		if r.Err == nil {
+			answered = append(answered, name)
+		}
+	}
+	described, failed := s.describe(ctx, answered)
+	read := described.AssignedPartitions()
+	read.MergeTopics(described.JoinTopics())
+	read.Merge(committed.CommittedPartitions())
+	m := s.marksOf(ctx, read.Topics())
+	list := make([]Group, len(names))
+	for i, name := range names {
+		d, isDescribed := described[name]
+		if err := cmp.Or(committed[name].Err, d.Err); err != nil || !isDescribed {
+			list[i] = failedGroup(name, cmp.Or(err, failed, errNoAnswer))
+			continue
+		}
+		list[i] = groupOf(d, committed[name].Fetched, m)
+	}
+	return list
+}
+
+// describe returns the groups that have been described, and why others have not.
+func (s Source) describe(ctx context.Context, names []string) (kadm.DescribedGroups, error) {
+	if len(names) == 0 {
+		return nil, nil // to the client, none are all
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
+	return s.admin().DescribeGroups(ctx, names...)
+}
+
+// Gap is a question of Explain that has had no answer.
+type Gap struct {
+	What    Question
+	Group   string  // empty: all
+	Err     error   // nil for WhosePending
+	Message string  // that a broker has given with Err
+	Places  []Place // of WhosePending
+}
+
+// Question is what a Gap is about.
+type Question uint8
+
+// What Explain may not find out.
+const (
+	WhichAssignments Question = iota // of a group of the consumer protocol
+	WhichOpen                        // transactions
+	WhichPending                     // transactions have sent offsets
+	WhosePending                     // the offsets of a group are: nobody names the transaction to this user
+)
+
+// Explain adds to the groups of Lags their assignments, the transactions that they wait for, and the ages of their lags.
+func (s Source) Explain(ctx context.Context, list []Group, e Effort) []Gap {
+	gaps := s.findAssignments(ctx, list)
+	gaps = append(gaps, s.findTransactions(ctx, list)...)
+	s.FindAges(ctx, list, e)
+	return gaps
+}
