@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/console/topicpages"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/serving/admin"
@@ -12,7 +13,9 @@ import (
 
 // ConsolePages are all pages of the console.
 func ConsolePages() []console.Family {
-	return []console.Family{}
+	return []console.Family{
+		topicpages.Pages(),
+	}
 }
 
 func newConsole(o command.BrokerOptions) func(admin.Host) admin.Console {

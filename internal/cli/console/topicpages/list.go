@@ -1,0 +1,135 @@
+package topicpages
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/console"
+)
+
+// listEvery is rare, because each refresh reads the metadata of all topics.
+const listEvery = 10 * time.Second
+
+// The values of the parameter show. Without one, a list has all but the internal topics.
+const (
+	showTrouble  = "trouble"
+	showInternal = "internal"
+)
+
+type listPage struct {
+	Segments []segment
+	Rows     []listRow
+	Pager    console.Pager
+	Filtered bool
+	Sizes    bool // the user may see them
+}
+
+type listRow struct {
+	Name                 string
+	Internal             bool
+	Partitions, Replicas int
+	Records, Bytes       sum
+	State                remark
+}
+
+func showList(r *console.Request) error {
+	m, err := allTopics(r)
+	if err != nil {
+		return err
+	}
+	kinds := map[string][]*kmsg.MetadataResponseTopic{}
+	for i := range m.Topics {
+		t, kind := &m.Topics[i], ""
+		if !r.Matches(*t.Topic) {
+			continue
+		}
+		if t.IsInternal {
+			kind = showInternal
+		}
+		kinds[kind] = append(kinds[kind], t)
+		if slices.ContainsFunc(t.Partitions, isTroubled) {
+			kinds[showTrouble] = append(kinds[showTrouble], t)
+		}
+	}
+	shown, pager := console.Paginate(r, kinds[r.FormValue("show")])
+	page := listPage{Pager: pager, Filtered: r.FormValue("q") != "" || r.FormValue("show") != "", Sizes: r.SeesCluster(),
+		Segments: []segment{
+			newSegment(r, "Topics", "", len(kinds[""])),
+			newSegment(r, "Not in sync", showTrouble, len(kinds[showTrouble])),
+			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
+		}}
+	page.Rows = listRows(r, shown, m.Brokers)
+	return r.Render(console.Page{Title: "Topics", Template: "list", Data: page, Live: listEvery})
+}
+
+// listRows asks the brokers for records and bytes, of the topics on the page only.
+func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []kmsg.MetadataResponseBroker) []listRow {
+	topics := make([]topic, len(shown))
+	for i, t := range shown {
+		topics[i] = topic{name: *t.Topic, partitions: t.Partitions}
+	}
+	var sizes answers[map[place]stored]
+	var asking sync.WaitGroup
+	if len(topics) > 0 && r.SeesCluster() {
+		var brokers []int32
+		for _, b := range live {
+			brokers = append(brokers, b.NodeID)
+		}
+		asking.Go(func() { sizes = askLogDirs(r.Context(), r, brokers, logDirsOf(topics...)) })
+	}
+	spans := spansOf(r.Context(), r, topics)
+	asking.Wait()
+	rows := make([]listRow, len(topics))
+	for i, t := range topics {
+		row := listRow{Name: t.name, Internal: shown[i].IsInternal, Partitions: len(t.partitions), Replicas: t.factor(), State: t.state()}
+		for _, p := range t.partitions {
+			at := place{t.name, p.Partition}
+			s, known := spans[at]
+			row.Records.add(s.end-s.start, known)
+			for _, id := range p.Replicas {
+				replica, known := sizes.of[id][at]
+				row.Bytes.add(replica.Size, known)
+			}
+		}
+		rows[i] = row
+	}
+	return rows
+}
+
+func isTroubled(p kmsg.MetadataResponseTopicPartition) bool {
+	return p.Leader < 0 || len(p.ISR) < len(p.Replicas)
+}
+
+// factor is the number of replicas of the partition that has the fewest.
+func (t topic) factor() (least int) {
+	for i, p := range t.partitions {
+		if i == 0 || len(p.Replicas) < least {
+			least = len(p.Replicas)
+		}
+	}
+	return least
+}
+
+// state is what the metadata says of all partitions.
+func (t topic) state() remark {
+	leaderless, behind := 0, 0
+	for _, p := range t.partitions {
+		switch {
+		case p.Leader < 0:
+			leaderless++
+		case isTroubled(p):
+			behind++
+		}
+	}
+	switch all := len(t.partitions); {
+	case leaderless > 0:
+		return remark{bad, "no leader", fmt.Sprintf("in %d of %d partitions", leaderless, all)}
+	case behind > 0:
+		return remark{warning, "not in sync", fmt.Sprintf("in %d of %d partitions", behind, all)}
+	}
+	return remark{Tone: good, Word: "in sync"}
+}

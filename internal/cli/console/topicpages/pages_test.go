@@ -1,0 +1,148 @@
+package topicpages_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/cli/console/topicpages"
+)
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	for _, err := range errs {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func create(t *testing.T, c *consoletest.Cluster, partitions int32, settings map[string]*string, names ...string) {
+	t.Helper()
+	made, err := c.Admin.CreateTopics(t.Context(), partitions, int16(len(c.Addresses)), settings, names...)
+	must(t, err, made.Error())
+}
+
+func write(t *testing.T, client *kgo.Client, topic string, records int) {
+	t.Helper()
+	for range records {
+		must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Key: []byte("key"), Value: []byte("value")}).FirstErr())
+	}
+}
+
+// says checks the text of an answer. A ! in front of a text says that it must not be there.
+func says(t *testing.T, got consoletest.Answer, status int, texts ...string) {
+	t.Helper()
+	if got.Status != status {
+		t.Errorf("%s: status %d, want %d: %s", got.URL, got.Status, status, got.Text())
+	}
+	for _, text := range texts {
+		if bare, absent := strings.CutPrefix(text, "!"); strings.Contains(got.Text(), bare) == absent {
+			t.Errorf("%s: want %q in: %s", got.URL, text, got.Text())
+		}
+	}
+}
+
+func TestOneBroker(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, topicpages.Pages())
+	b := c.Browser()
+	says(t, b.Get("/topics"), http.StatusOK, "No topics yet")
+	var names []string
+	for i := range console.PageSize {
+		names = append(names, fmt.Sprintf("many-%02d", i))
+	}
+	create(t, c, 1, nil, names...)
+	create(t, c, 1, map[string]*string{"cleanup.policy": new("compact"), "acks.policy": new("allow"), "segment.ms": new("90000")}, "table")
+	const hostile = "<img src=x onerror=alert(1)>\u202e"
+	hasty, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.ClientID(hostile), kgo.RequiredAcks(kgo.LeaderAck()),
+		kgo.DisableIdempotentWrite())
+	must(t, err)
+	defer hasty.Close()
+	write(t, hasty, "table", 3)
+
+	says(t, b.Await("/topics", "1–50 of 51"), http.StatusOK, "many-00", "many-49", "!table")
+	says(t, b.Get("/topics?page=2"), http.StatusOK, "table 1 1 3 ", "in sync", "!many-")
+	says(t, b.Get("/topics?q=ANY-4"), http.StatusOK, "many-40", "many-49", "!many-39")
+	says(t, b.Get("/topics?show=trouble"), http.StatusOK, "No topic matches")
+
+	got := b.Await("/topics/table", "A record is lost if")
+	says(t, got, http.StatusOK, "on disk at broker 1", "broker 1 loses its disk", "<img src=x onerror=alert(1)>", "!\u202e",
+		"1 3 can lose the leader acknowledges alone")
+	if strings.Contains(got.Body, "<img src=x") {
+		t.Error("a client id has become markup")
+	}
+	says(t, b.Get("/topics/table/partitions/0"), http.StatusOK, "High watermark 3", "a box is 1 record", "In sync 1 of 1")
+	says(t, b.Get("/topics/table/settings"), http.StatusOK, "90000 1 min 30 s this topic", "retention.ms", "!segment.jitter.ms")
+	says(t, b.Get("/topics/table/settings?q=jitter"), http.StatusOK, "segment.jitter.ms", "!retention.ms")
+	says(t, b.Get("/topics/table/compaction"), http.StatusOK, "below offset 0", "none yet")
+	says(t, b.Get("/topics/many-00/compaction"), http.StatusOK, "not compacted")
+	says(t, b.Get("/brokers"), http.StatusOK, "Broker 1", " 51 51 ", "free of", "active")
+	says(t, b.Get("/brokers/1"), http.StatusOK, c.Dir(0), "Size here table 1 1")
+	says(t, b.Get("/brokers/1/settings?q=node.id"), http.StatusOK, "node.id")
+
+	for _, path := range []string{"/topics/none", "/topics/%3Cb%3E/settings", "/topics/none/compaction", "/topics/table/partitions/1",
+		"/topics/table/partitions/-1", "/topics/table/partitions/x", "/brokers/2", "/brokers/x/settings"} {
+		says(t, b.Get(path), http.StatusNotFound)
+	}
+	if topics, err := c.Admin.ListTopics(t.Context()); err != nil || topics.Has("none") {
+		t.Errorf("a look has created a topic, or %v", err)
+	}
+}
+
+func TestAUserSeesWhatTheRulesAllow(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Secure: true}, topicpages.Pages())
+	create(t, c, 1, nil, "orders", "salaries")
+	write(t, c.Client, "orders", 7)
+	allow := func(user string, rule *kadm.ACLBuilder) *consoletest.Browser {
+		c.AddUser(user)
+		_, err := c.Admin.CreateACLs(t.Context(), rule.Allow("User:"+user).Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral))
+		must(t, err)
+		return c.Login(user)
+	}
+	ann, bob := allow("ann", kadm.NewACLs().Topics("orders")), allow("bob", kadm.NewACLs().Clusters())
+
+	says(t, ann.Await("/topics", "orders 1 1 7"), http.StatusOK, "!salaries", "!Size")
+	says(t, ann.Get("/topics/orders"), http.StatusOK, "Records 7", "DESCRIBE on the cluster", "!durable ends", "!acks.policy")
+	says(t, ann.Get("/topics/orders/partitions/0"), http.StatusOK, "High watermark 7", "!Durable end")
+	says(t, ann.Get("/topics/orders/compaction"), http.StatusOK, "DESCRIBE on the cluster")
+	says(t, ann.Get("/brokers"), http.StatusOK, "Broker 1", "!free of")
+	says(t, ann.Get("/brokers/1"), http.StatusOK, "orders", "!salaries", "!"+c.Dir(0))
+	for _, path := range []string{"/topics/salaries", "/topics/salaries/partitions/0", "/topics/salaries/compaction", "/topics/none",
+		"/topics/orders/settings", "/brokers/1/settings"} {
+		says(t, ann.Get(path), http.StatusForbidden)
+	}
+
+	says(t, bob.Await("/brokers/1", c.Dir(0)), http.StatusOK, "!orders", "!salaries")
+	says(t, bob.Get("/topics/orders"), http.StatusForbidden)
+	says(t, c.Login("admin").Get("/brokers/1/settings?q=jaas"), http.StatusOK, "hidden", "!"+consoletest.Password)
+}
+
+func TestABrokerThatIsGoneFailsNoPage(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3}, topicpages.Pages())
+	create(t, c, 3, map[string]*string{"cleanup.policy": new("compact")}, "orders")
+	write(t, c.Client, "orders", 2)
+	b := c.Browser()
+	b.Await("/topics/orders/partitions/0", "on disk at brokers 1, 2 and 3")
+	c.Stop(2)
+	everyPage := func() {
+		for _, path := range []string{"/topics", "/topics/orders", "/topics/orders/partitions/0", "/topics/orders/settings",
+			"/topics/orders/compaction", "/brokers", "/brokers/2", "/brokers/3", "/brokers/3/settings"} {
+			says(t, b.Get(path), http.StatusOK)
+		}
+	}
+	everyPage()
+	says(t, b.Await("/topics/orders/partitions/0", "on disk at brokers 1 and 2"), http.StatusOK, "In sync 2 of 3", "Broker 3 down")
+	says(t, b.Await("/topics?show=trouble", "in 3 of 3 partitions"), http.StatusOK, "orders", "≥")
+	says(t, b.Await("/brokers/3", "State down"), http.StatusOK)
+	says(t, b.Get("/topics/orders/compaction"), http.StatusOK, "Broker 3 is left out")
+	everyPage()
+}

@@ -1,0 +1,106 @@
+package topicpages
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Writes says what an acknowledgement waits for, or why writes are refused.
+func (p *partition) Writes() remark {
+	if text := p.judged().Writes(); text != "" {
+		return remark{bad, "stopped", text}
+	}
+	leader := p.leader()
+	switch {
+	case p.Lead == nil && leader.Silent == "" && leader.Durable == unknown && leader.Fault == "":
+		return remark{} // nobody was asked
+	case p.Lead == nil:
+		why := cmp.Or(leader.Silent, leader.Fault, "it has not begun to lead yet")
+		return remark{warning, "unknown", fmt.Sprintf("broker %d is the leader, but %s", p.Leader, why)}
+	case p.Lead.Refused != "" && leader.diskFull:
+		return remark{bad, "stopped", fmt.Sprintf("writes are refused (%s): the disk of broker %d is full", p.Lead.Refused, p.Leader)}
+	case p.Lead.Refused != "":
+		why := cmp.Or(leader.Fault, "the leader's page says how it is")
+		return remark{bad, "stopped", fmt.Sprintf("writes are refused (%s): %s", p.Lead.Refused, why)}
+	case p.HighWatermark < p.End:
+		return p.pending()
+	}
+	return p.idle()
+}
+
+// judged is the partition for a verdict on what stops writes. Writes that only wait are for pending.
+func (p *partition) judged() *verdict.Partition {
+	v := &verdict.Partition{Leader: kafka.BrokerID(p.Leader), MinISR: p.MinISR, Electable: p.electable,
+		Suspended: p.Lead != nil && p.Lead.Suspended}
+	for _, x := range p.Replicas {
+		id, member := kafka.BrokerID(x.Broker), x.Role == leads || x.Role == inSync
+		if member {
+			v.ISR = append(v.ISR, id)
+		}
+		v.States = append(v.States, verdict.Replica{Broker: id, InSync: member, Lacks: p.lacks(x), Down: x.Down, Silent: x.Silent,
+			Fault: x.Fault})
+	}
+	return v
+}
+
+func (p *partition) leader() replica {
+	if at := slices.IndexFunc(p.Replicas, func(x replica) bool { return x.Role == leads }); at >= 0 {
+		return p.Replicas[at]
+	}
+	return replica{Durable: unknown}
+}
+
+// pending says who holds back the oldest record that is not acknowledged. Its offset is the high watermark.
+func (p *partition) pending() remark {
+	var silent, copying, syncing []int32
+	for _, x := range p.awaited() {
+		switch {
+		case p.held(x) > p.HighWatermark:
+		case x.isAbsent():
+			silent = append(silent, x.Broker)
+		case x.Received <= p.HighWatermark:
+			copying = append(copying, x.Broker)
+		default:
+			syncing = append(syncing, x.Broker)
+		}
+	}
+	text := fmt.Sprintf("offset %d waits for ", p.HighWatermark)
+	if silent != nil {
+		return remark{warning, "waiting", text + brokersText(silent) + ", from which no answer comes. " +
+			"Writes go on when it does, or when the in-sync set has shrunk"}
+	}
+	var causes []string
+	if copying != nil {
+		causes = append(causes, brokersText(copying)+" to copy it")
+	}
+	if syncing != nil {
+		causes = append(causes, brokersText(syncing)+" to write it to disk")
+	}
+	return remark{busy, "waiting", text + cmp.Or(listed(causes), "the followers to report to the new leader")}
+}
+
+// idle says what the next write will wait for.
+func (p *partition) idle() remark {
+	var ids, silent []int32
+	for _, x := range p.awaited() {
+		ids = append(ids, x.Broker)
+		if x.isAbsent() {
+			silent = append(silent, x.Broker)
+		}
+	}
+	slices.Sort(ids)
+	switch {
+	case silent != nil:
+		return remark{warning, "would wait", "the next write waits for " + brokersText(silent) + ", from which no answer comes"}
+	case p.PageCache:
+		return remark{good, "ready", "the next write is acknowledged once it is in the memory of " + brokersText(ids)}
+	}
+	return remark{good, "ready", "the next write is acknowledged once it is on disk at " + brokersText(ids)}
+}
+
+// isAbsent reports whether the broker is gone, and not only unable to tell of itself, as an old version is.
+func (x replica) isAbsent() bool { return x.Down || x.Silent == verdict.Paused }
