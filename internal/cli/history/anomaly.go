@@ -68,7 +68,8 @@ func (r Report) Count(k Kind) int64 { return r.Counts[k] }
 // String is one line of figures and one line for each example.
 func (r Report) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "sent %d, acknowledged %d, unknown %d, polled %d, repeats without idempotence %d", r.Sent, r.Acknowledged, r.Unknown, r.Polled, r.Repeats)
+	fmt.Fprintf(&b, "sent %d, acknowledged %d, unknown %d, polled %d, repeats without idempotence %d",
+		r.Sent, r.Acknowledged, r.Unknown, r.Polled, r.Repeats)
 	kinds := make([]string, 0, len(r.Counts))
 	for k := range r.Counts {
 		kinds = append(kinds, string(k))

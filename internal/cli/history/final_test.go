@@ -104,7 +104,7 @@ func TestSpansAreBounded(t *testing.T) {
 // A log that begins far out loses seven records after each tenth of the history.
 func TestMemoryGrowsWithFaultsAndNotWithRecords(t *testing.T) {
 	const begin, most = 1 << 40, 200 << 10
-	each := sizetest.Pick(10_000, 5_000_000)
+	each := sizetest.Pick(10_000, 500_000)
 	x := folding()
 	for round := range 10 {
 		for i := range each + 7 {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -45,12 +46,15 @@ func (a *app) run(ctx context.Context) error {
 		return err
 	}
 	defer file.Close() // everything in it is synced
-	w, err := a.start(ctx, load, file)
+	writing, done := a.Interruptible(ctx)
+	defer done()
+	w, err := a.start(writing, load, file)
 	if err != nil {
 		return errors.Join(err, file.Close(), os.Remove(name))
 	}
 	defer w.Close()
-	a.write(ctx, w)
+	a.write(writing, w)
+	done()
 	halt := a.stop(ctx, w)
 	if halt != nil && w.Progress().Acknowledged == 0 {
 		return explainRefusal(halt)
@@ -68,8 +72,8 @@ func (a *app) where() (flags []any) {
 	if a.Profile != "" {
 		flags = append(flags, "--profile", a.Profile)
 	}
-	for _, b := range a.Brokers {
-		flags = append(flags, "-b", b)
+	if len(a.Brokers) > 0 {
+		flags = append(flags, "-b", strings.Join(a.Brokers, ","))
 	}
 	return flags
 }
@@ -90,8 +94,6 @@ func explainRefusal(err error) error {
 
 // start finds or makes the topic, and begins to write.
 func (a *app) start(ctx context.Context, load witness.Load, file *os.File) (*witness.Witness, error) {
-	ctx, cancel := a.Interruptible(ctx)
-	defer cancel()
 	adm, c, err := a.Admin(ctx)
 	if err != nil {
 		return nil, err
@@ -121,8 +123,6 @@ func (a *app) announce(topic kadm.TopicDetail, file string) {
 
 // write returns when the time is over, at Ctrl-C, or when the run cannot go on.
 func (a *app) write(ctx context.Context, w *witness.Witness) {
-	ctx, cancel := a.Interruptible(ctx)
-	defer cancel()
 	defer a.showProgress(w, writingLine)()
 	var over <-chan time.Time
 	if a.duration > 0 {

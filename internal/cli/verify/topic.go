@@ -55,7 +55,8 @@ func (a *app) findExisting(ctx context.Context, adm *kadm.Client, name string) (
 	case topic.IsInternal:
 		return m, command.Usagef("topic %s belongs to the brokers; choose another one", name)
 	case len(topic.Partitions) > ackfile.PartitionsMax:
-		return m, command.Usagef("topic %s has %d partitions, and verify takes at most %d", name, len(topic.Partitions), ackfile.PartitionsMax)
+		return m, command.Usagef("topic %s has %d partitions, and verify takes at most %d",
+			name, len(topic.Partitions), ackfile.PartitionsMax)
 	}
 	return m, nil
 }

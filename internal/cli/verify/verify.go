@@ -69,7 +69,7 @@ func Commands(with *connect.App) []*cobra.Command {
 	f.Int32VarP(&a.partitions, "partitions", "p", 0, "number of partitions; 0: as many as give every broker a leader")
 	f.Int16VarP(&a.replicas, "replication-factor", "r", -1, "replicas of each partition; -1 uses the cluster's default")
 	f.StringArrayVarP(&a.settings, "set", "s", nil, "setting of the new topic, KEY=VALUE; may be repeated")
-	f.IntVar(&a.rate, "rate", 1000, "records a second, over all partitions")
+	f.IntVar(&a.rate, "rate", 1000, "records a second, over all partitions; fewer if the cluster is slower")
 	f.IntVar(&a.size, "record-size", 100, "bytes in the value of a record")
 	f.StringVar(&a.acks, "acks", "", "all (-1), or 1, which is without idempotence (default all)")
 	f.BoolVar(&a.noIdempotence, "no-idempotence", false, "write without idempotence; a retry may then store a record twice")

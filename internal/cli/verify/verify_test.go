@@ -34,7 +34,7 @@ type stage struct {
 
 func newStage(t *testing.T) *stage {
 	t.Parallel()
-	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(1, "orders"))
+	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(1, "orders"), kfake.AllowAutoTopicCreation())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestARunIsCheckedAgainUntilItsRecordsAreDeleted(t *testing.T) {
 }
 
 func TestTheDurationEndsARun(t *testing.T) {
-	newStage(t).verify("--duration 1ns --rate 1 --file FILE", 11, "nothing was tested there")
+	newStage(t).verify("--duration 1ns --rate 1 -p 30 --file FILE", 11, "nothing was tested there")
 }
 
 func TestATopicOfOthersIsWrittenToOnlyWhenToldSo(t *testing.T) {
@@ -165,7 +165,7 @@ func TestAddedPartitionsSpanRacks(t *testing.T) {
 
 var aLoss = witness.Verdict{Result: witness.Broken, Topic: "holdfast-verify-20270115-080000-5eed01", Acks: "all", Idempotent: true,
 	Acknowledged: 52_310, Present: 52_273, Lost: 37,
-	Offsets:      []witness.Range{{What: "lost", Partition: 0, First: 6120, Last: 6155}, {What: "lost", Partition: 2, First: 6131, Last: 6131}},
+	Offsets:      []witness.Range{{What: "lost", First: 6120, Last: 6155}, {What: "lost", Partition: 2, First: 6131, Last: 6131}},
 	LongestPause: witness.Pause{Millis: 7690, Partition: 2, Ended: time.Date(2027, 1, 15, 8, 0, 26, 0, time.UTC)}}
 
 func TestTheGuideShowsAVerdictAsItIsPrinted(t *testing.T) {

@@ -25,7 +25,7 @@ func Recall(ctx context.Context, o Options, file *ackfile.Reader) (*Witness, err
 	}
 	w.longest = file.Pause
 	if !file.Ended {
-		w.notes = append(w.notes, "the file has no end, because its run was killed or still goes on: the last acknowledgements may be missing")
+		w.notes = append(w.notes, "the run was killed or still goes on, so its last acknowledgements may be missing from the file")
 	}
 	if file.Torn > 0 {
 		w.notes = append(w.notes, fmt.Sprintf("the last %d bytes of the file were not written completely, and do not count", file.Torn))
