@@ -270,6 +270,22 @@ var promises = []promise{
 		tests:  "TestPowerCutOfThreeOfApacheKafka",
 	},
 	{
+		text:   "`holdfast verify` finds no record lost beside `kill -9` and power cuts, and its file outlives its own death",
+		suites: "verify",
+		tests:  "TestVerifyFindsNothingLost TestVerifyKilledLeavesItsFile TestVerifySurvivesCompaction",
+	},
+	{
+		text:   "`holdfast verify` catches each planted fault that loses or doubles records, and names the offsets",
+		suites: "verify",
+		tests:  "TestVerifyCatchesPlantedFaults",
+	},
+	{
+		text:    "For comparison: what `holdfast verify` says of Apache Kafka with its defaults, in the same accidents",
+		suites:  "verify",
+		tests:   "TestVerifyNamesWhatApacheKafkaLoses",
+		figures: true,
+	},
+	{
 		text:   "Unit tests: rules, models, formats, crashes at every write",
 		suites: unitSuite,
 	},

@@ -82,6 +82,8 @@ var suites = []suite{
 	{name: "kill9", pkg: "./tests/faults/kill9", tags: "rig", full: 30 * time.Minute,
 		ci: "TestKillNothingIsLost TestKillCatchesPlantedFaults"},
 	{name: "browser", pkg: "./tests/harness/browser", tags: "rig", full: 20 * time.Minute, parallel: 2, ci: everyTest},
+	{name: "verify", pkg: "./tests/faults/verify", tags: "rig", full: time.Hour, parallel: 3,
+		ci: "TestVerifyKilledLeavesItsFile TestVerifyCatchesPlantedFaults"},
 	{name: "idle", pkg: "./tests/performance/idle", tags: "rig", full: 10 * time.Minute},
 	{name: "visits", pkg: "./tests/performance/visits", tags: "rig", full: 10 * time.Minute},
 	{name: "badinput", pkg: "./tests/input/badinput", tags: "rig", full: 20 * time.Minute,
