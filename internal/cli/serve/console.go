@@ -5,6 +5,8 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/console/grouppages"
+	"holdfast/internal/cli/console/planpages"
 	"holdfast/internal/cli/console/topicpages"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
@@ -15,6 +17,8 @@ import (
 func ConsolePages() []console.Family {
 	return []console.Family{
 		topicpages.Pages(),
+		grouppages.Pages(),
+		planpages.Pages(),
 	}
 }
 

@@ -1,0 +1,84 @@
+package grouppages
+
+import (
+	"embed"
+	"fmt"
+	"html/template"
+	"net/url"
+	"time"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/lag"
+)
+
+//go:embed *.html
+var templates embed.FS
+
+const (
+	listURL = "/groups"
+	// every is how often the brokers are asked while somebody looks. Most clients commit no more often.
+	every = 5 * time.Second
+	// patience is how long a page waits for each round of answers.
+	patience = 2 * time.Second
+	// ageBytes is how much is read from each leader for the ages on one page.
+	ageBytes = 8 << 20
+)
+
+// Pages are the list of groups and the page of one.
+func Pages() console.Family {
+	return console.Family{
+		Templates: templates,
+		Nav:       []console.Link{{Title: "Groups", URL: listURL}},
+		Routes:    map[string]func(*console.Request) error{"GET " + listURL: listGroups, "GET /group": showGroup},
+		Funcs: template.FuncMap{
+			"ms":        func(ms int64) time.Duration { return time.Duration(min(ms, agesMax)) * time.Millisecond },
+			"label":     func(r lag.Reason) label { return labels[r] },
+			"places":    placesText,
+			"recordURL": recordURL,
+			"holderURL": holderURL,
+		},
+	}
+}
+
+// agesMax keeps the age of a record with an absurd timestamp within a Duration: 200 years.
+const agesMax = 200 * 365 * 24 * int64(time.Hour/time.Millisecond)
+
+func source(r *console.Request) lag.Source { return lag.Source{App: r.App, Patience: patience} }
+
+// label is a reason in a few words. The template "cause" goes by its Name.
+type label struct{ Name, Class string }
+
+var labels = map[lag.Reason]label{
+	lag.NoMembers:       {"no members", "warn"},
+	lag.OpenTransaction: {"open transaction", "warn"},
+	lag.PendingOffsets:  {"pending offsets", "warn"},
+	lag.HeldUpMove:      {"move held up", "warn"},
+	lag.Rebalancing:     {"rebalancing", "info"},
+	lag.Unassigned:      {"not assigned", "warn"},
+	lag.SlowMember:      {"slow member", "warn"},
+	lag.ExpiredUnread:   {"expired unread", "bad"},
+	lag.NoCommit:        {"nothing committed", "info"},
+	lag.NoAnswer:        {"no answer", "bad"},
+}
+
+// placesText names the first few partitions.
+func placesText(places []lag.Place) string {
+	names := make([]string, len(places))
+	for i, p := range places {
+		names[i] = fmt.Sprintf("%s/%d", command.Clean(p.Topic), p.Partition)
+	}
+	return command.SomeNames(names)
+}
+
+// recordURL leads to the first record that the group has not consumed.
+func recordURL(p lag.Position) string {
+	return fmt.Sprintf("%s/records?partition=%d&offset=%d", console.TopicURL(p.Topic), p.Partition, max(p.Committed, p.Start))
+}
+
+func holderURL(h *lag.Holder) string {
+	if h.ID == "" {
+		return fmt.Sprintf("/transaction?producer=%d", h.Producer)
+	}
+	return "/transaction?id=" + url.QueryEscape(h.ID)
+}
