@@ -7,7 +7,10 @@ import (
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cli/console/grouppages"
 	"holdfast/internal/cli/console/planpages"
+	"holdfast/internal/cli/console/recordpages"
 	"holdfast/internal/cli/console/topicpages"
+	"holdfast/internal/cli/console/txnpages"
+	"holdfast/internal/cli/console/userpages"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/serving/admin"
@@ -19,6 +22,9 @@ func ConsolePages() []console.Family {
 		topicpages.Pages(),
 		grouppages.Pages(),
 		planpages.Pages(),
+		recordpages.Pages(),
+		txnpages.Pages(),
+		userpages.Pages(),
 	}
 }
 
