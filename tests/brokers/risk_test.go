@@ -1,0 +1,410 @@
+package brokers_test
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/doctor"
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
+)
+
+// fates are how brokers fail; one that is not named goes on.
+type fates map[kafka.BrokerID]risk.Kind
+
+// complete reports whether the fates are one of the failures, or worse.
+func (all fates) complete(failures []risk.Failure, later bool) bool {
+	return slices.ContainsFunc(failures, func(f risk.Failure) bool {
+		hit := 0
+		for _, id := range f.Of {
+			if kind, fails := all[id]; fails && kind >= f.Kind {
+				hit++
+			}
+		}
+		return hit >= f.Count && (later || !f.Later)
+	})
+}
+
+// riskTopic has one partition.
+type riskTopic struct {
+	name             string
+	replicas         []int32
+	minISR           int
+	durability, acks string
+}
+
+// riskPlan is a cluster, and the state that it is in when the doctor is asked.
+type riskPlan struct {
+	brokers int
+	// apart: one more member, the first, is the only controller. Otherwise three of the brokers vote.
+	apart  bool
+	racks  []string
+	topics []riskTopic
+	away   []kafka.BrokerID // killed before, one after another
+}
+
+// drawRiskPlan draws three or four brokers, and six topics with any number of replicas and any settings.
+func drawRiskPlan(seed uint64) (p riskPlan) {
+	dice := rand.New(rand.NewPCG(seed, 33))
+	p.brokers, p.apart = 3+dice.IntN(4)/3, dice.IntN(2) == 0
+	ids, racks := p.ids(), 2+dice.IntN(3)
+	for range len(ids) + 1 {
+		p.racks = append(p.racks, fmt.Sprint("rack", dice.IntN(racks)))
+	}
+	for i := range 6 {
+		x := riskTopic{name: fmt.Sprint("t", i), durability: []string{"fsync", "page-cache"}[dice.IntN(2)],
+			acks: []string{"upgrade", "upgrade", "allow"}[dice.IntN(3)]}
+		for _, at := range dice.Perm(len(ids))[:1+max(dice.IntN(len(ids)), dice.IntN(len(ids)))] {
+			x.replicas = append(x.replicas, int32(ids[at]))
+		}
+		x.minISR = 1 + dice.IntN(len(x.replicas))
+		p.topics = append(p.topics, x)
+	}
+	away := dice.IntN(2)
+	if p.apart {
+		away = dice.IntN(3)
+	}
+	for _, at := range dice.Perm(len(ids))[:away] {
+		p.away = append(p.away, ids[at])
+	}
+	return p
+}
+
+// ids are those of the brokers that hold partitions.
+func (p riskPlan) ids() (ids []kafka.BrokerID) {
+	for i := range p.brokers {
+		if ids = append(ids, kafka.BrokerID(i+1)); p.apart {
+			ids[i]++
+		}
+	}
+	return ids
+}
+
+// everyFate lists what can happen to the brokers. Where they vote, the metadata keeps a majority of its disks:
+// else only an operator can go on.
+func (p riskPlan) everyFate() (list []fates) {
+	for n := range 1 << (2 * p.brokers) {
+		all, disks := fates{}, 0
+		for i, id := range p.ids() {
+			if digit := n >> (2 * i) & 3; digit > 0 {
+				all[id], disks = risk.Kind(digit-1), disks+digit/3
+			}
+		}
+		if p.apart || disks <= 1 {
+			list = append(list, all)
+		}
+	}
+	if p.apart {
+		list = append(list, fates{1: risk.PowerCut})
+	}
+	return list
+}
+
+// riskTrial is a cluster that is about to fail.
+type riskTrial struct {
+	*flock
+	plan  riskPlan
+	c     *kgo.Client
+	acked map[string][]string // by topic
+	sent  int
+}
+
+func newRiskTrial(t *testing.T, seed uint64, plan riskPlan) *riskTrial {
+	x := &riskTrial{flock: newFlock(t, seed, int(slices.Max(plan.ids()))), plan: plan, acked: map[string][]string{}}
+	x.doors = true
+	for i, b := range x.boxes {
+		b.extra = append(b.extra, setting("broker.rack", plan.racks[i]))
+		if plan.apart {
+			b.role = []string{"controller", "broker"}[min(i, 1)]
+		}
+	}
+	x.startAll()
+	x.c = x.client()
+	q := kmsg.NewPtrCreateTopicsRequest()
+	for _, topic := range plan.topics {
+		q.Topics = append(q.Topics, kmsg.CreateTopicsRequestTopic{Topic: topic.name, NumPartitions: -1, ReplicationFactor: -1,
+			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: topic.replicas}},
+			Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new(fmt.Sprint(topic.minISR))},
+				{Name: "durability", Value: &topic.durability}, {Name: "acks.policy", Value: &topic.acks}}})
+	}
+	for _, r := range request[*kmsg.CreateTopicsResponse](t, x.c, q).Topics {
+		if r.ErrorCode != 0 {
+			t.Fatalf("create %s: %d", r.Topic, r.ErrorCode)
+		}
+	}
+	for _, topic := range plan.topics {
+		x.awaitISR(x.c, topic.name, 0, len(topic.replicas))
+	}
+	<-time.After(time.Second) // the followers have begun to fetch
+	return x
+}
+
+// offer sends a new record to every replica that runs, and returns it if one of them acknowledges it.
+func (x *riskTrial) offer(topic riskTopic, acks int16) (value string, acked bool) {
+	x.sent++
+	value = fmt.Sprint("record ", x.sent)
+	one := kmsg.Record{Value: []byte(value)}
+	one.Length = int32(len(one.AppendTo(nil)) - 1)
+	now := time.Now().UnixMilli()
+	batch := kmsg.RecordBatch{Magic: 2, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
+		NumRecords: 1, Records: one.AppendTo(nil)}
+	const beforeLength, beforeChecked = 12, 21
+	bytes := batch.AppendTo(nil)
+	batch.Length, batch.CRC = int32(len(bytes)-beforeLength), int32(crc32.Checksum(bytes[beforeChecked:], crc32.MakeTable(crc32.Castagnoli)))
+	q := &kmsg.ProduceRequest{Version: 8, Acks: acks, TimeoutMillis: 1000, Topics: []kmsg.ProduceRequestTopic{{Topic: topic.name,
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.AppendTo(nil)}}}}}
+	for _, id := range topic.replicas {
+		if b := x.boxes[id-1]; b.node != nil && !acked {
+			l := x.stranger(b)
+			l.send(q)
+			answer, err := l.receive(q, 20*time.Millisecond)
+			l.close()
+			acked = err == nil && answer.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0
+		}
+	}
+	return value, acked
+}
+
+// writeAll writes to every topic, and keeps what is acknowledged.
+func (x *riskTrial) writeAll(acks int16) {
+	for _, topic := range x.plan.topics {
+		if value, acked := x.offer(topic, acks); acked {
+			x.acked[topic.name] = append(x.acked[topic.name], value)
+		}
+	}
+}
+
+// ask is the doctor's report. The survey is made here: that of the command dials real addresses.
+func (x *riskTrial) ask() risk.Report {
+	m, err := metadata(x.c)
+	if err != nil {
+		x.t.Fatal(err)
+	}
+	var seen verdict.Cluster
+	for i, b := range x.boxes {
+		seen.Brokers = append(seen.Brokers, verdict.Broker{ID: b.id, Peer: b.address(), Rack: x.plan.racks[i], Fenced: b.node == nil,
+			OnlyController: b.role == "controller"})
+	}
+	for _, voter := range x.voters(x.c) {
+		seen.Controllers = append(seen.Controllers, verdict.Controller{ID: kafka.BrokerID(voter.ReplicaID), Up: x.boxes[voter.ReplicaID-1].node != nil})
+	}
+	for _, topic := range x.plan.topics {
+		p := m.Topics[topic.name].Partitions[0]
+		seen.Partitions = append(seen.Partitions, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: topic.name},
+			Leader: kafka.BrokerID(p.Leader), Replicas: connect.BrokerIDs(p.Replicas), ISR: connect.BrokerIDs(p.ISR), MinISR: topic.minISR})
+	}
+	return risk.Assess(doctor.Gather(x.t.Context(), x.c, &seen, m))
+}
+
+// strike has brokers fail at the worst moment: just after a write, and after one with acks=1 that no follower has.
+func (x *riskTrial) strike(all fates) {
+	var hosts []string
+	for _, id := range x.plan.ids() {
+		hosts = append(hosts, x.boxes[id-1].host)
+	}
+	links := func(do func(one, other string)) {
+		for i, one := range hosts {
+			for _, other := range hosts[:i] {
+				do(one, other)
+			}
+		}
+	}
+	x.writeAll(-1)
+	links(func(one, other string) { x.world.Network.Partition([]string{one}, []string{other}, true) })
+	x.writeAll(1)
+	links(x.world.Network.Reset) // what is under way does not arrive
+	for _, b := range x.boxes {
+		kind, fails := all[b.id]
+		if fails && b.node != nil {
+			b.kill(uint64(100 + b.id))
+		}
+		switch kind {
+		case risk.Stop:
+		case risk.PowerCut:
+			b.restore(b.ground.Disk.CrashWith(vfs.CrashOptions{Seed: uint64(b.id), Kind: vfs.CrashDrop}))
+		case risk.DiskLoss:
+			b.ground = x.world.Host(b.host, uint64(2000+b.id))
+		}
+	}
+	links(func(one, other string) { x.world.Network.Partition([]string{one}, []string{other}, false) })
+}
+
+// bringBack starts the brokers that were away first, which is the worse order.
+func (x *riskTrial) bringBack() {
+	var all sync.WaitGroup
+	var first, second []*box
+	for _, b := range x.boxes {
+		switch {
+		case b.node != nil:
+		case slices.Contains(x.plan.away, b.id):
+			first = append(first, b)
+		default:
+			second = append(second, b)
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	for _, turn := range [][]*box{first, second} {
+		for _, b := range turn {
+			all.Go(func() {
+				if err := b.start(ctx); err != nil {
+					x.t.Errorf("broker %d does not start: %v", b.id, err)
+				}
+			})
+		}
+		<-time.After(time.Duration(min(1, len(turn))) * 4 * time.Second)
+	}
+	all.Wait()
+	<-time.After(3 * time.Second)
+}
+
+// lost names the topics whose leader lacks an acknowledged record. Where nobody leads, an operator chooses the best replica.
+func (x *riskTrial) lost() map[string]bool {
+	m, err := metadata(x.c)
+	if err != nil {
+		x.t.Fatal(err)
+	}
+	x.stopAll()
+	lost := map[string]bool{}
+	for _, topic := range x.plan.topics {
+		candidates := topic.replicas
+		if leader := m.Topics[topic.name].Partitions[0].Leader; leader > 0 {
+			candidates = []int32{leader}
+		}
+		lost[topic.name] = !slices.ContainsFunc(candidates, func(id int32) bool {
+			has := x.boxes[id-1].pairs(topic.name + "-0")
+			return !slices.ContainsFunc(x.acked[topic.name], func(value string) bool { return !slices.Contains(has, "="+value) })
+		})
+	}
+	return lost
+}
+
+// electionsEnd is long enough for a new controller, and for it to fence the dead.
+const electionsEnd = 7 * time.Second
+
+// tryRisk compares what happens with what the doctor has said, and counts the outcomes.
+func tryRisk(t *testing.T, seed uint64, plan riskPlan, all fates, seen map[string]int) {
+	x := newRiskTrial(t, seed, plan)
+	defer x.stopAll()
+	defer x.c.Close()
+	whenWell := x.ask()
+	for _, id := range plan.away {
+		x.writeAll(-1)
+		x.boxes[id-1].kill(uint64(id))
+		<-time.After(electionsEnd)
+	}
+	said := x.ask()
+	x.strike(all)
+	<-time.After(electionsEnd)
+	stopped := map[string]bool{}
+	for _, topic := range plan.topics {
+		_, acked := x.offer(topic, -1)
+		stopped[topic.name] = !acked
+	}
+	x.bringBack()
+	lost := x.lost()
+	racks := map[string]bool{}
+	for id := range all {
+		racks[plan.racks[id-1]] = true
+	}
+	for i, topic := range plan.topics {
+		r, isLost, isStopped := said.Topics[i], lost[topic.name], stopped[topic.name]
+		// A leader that has answered alone keeps its record if all who could replace it fail as well.
+		alone := len(r.Loses) > 0 && r.Loses[0].Kind == risk.Stop
+		wrong := func(what string) {
+			t.Errorf("%s\n%+v after %v, away %v\nloses %q\nstops %q", what, topic, all, plan.away, r.Loses, r.Stops)
+		}
+		switch named := all.complete(r.Loses, false); {
+		case isLost && !named:
+			wrong("a record is lost, and the doctor has not named the failure")
+		case named && !isLost && (!alone || len(all) == 1):
+			wrong("the doctor has named the failure, and no record is lost")
+		case isLost && topic.acks == "upgrade" && !all.complete(whenWell.Topics[i].Loses, true):
+			wrong("a record is lost, and the doctor had not said so while all replicas were in sync")
+		case isStopped != all.complete(r.Stops, false):
+			wrong(fmt.Sprintf("writes are stopped: %v, and the doctor has said the opposite", isStopped))
+		case len(racks) == 1 && (isLost && r.Level < risk.CanLose || isStopped && r.Level < risk.CanStop):
+			wrong(fmt.Sprintf("one rack has been enough, and the topic was only %q", r.Level))
+		case isLost && len(all) < r.ToLoss, isStopped && len(all) < r.ToStop:
+			wrong(fmt.Sprintf("the margin was %+v", r.Margin))
+		}
+		seen[fmt.Sprint(topic.durability, " ", topic.acks, " lost: ", isLost)]++
+		seen[fmt.Sprint("stopped: ", isStopped)]++
+	}
+}
+
+// TestRisk_BrokersLoseWhatTheDoctorNames: in small random clusters, records are lost and writes stop after exactly the
+// failures that the doctor has named. At full size it also tries every combination of failures in four clusters.
+func TestRisk_BrokersLoseWhatTheDoctorNames(t *testing.T) {
+	sizetest.SkipSweep(t)
+	seen := map[string]int{}
+	try := func(seed uint64, all fates) {
+		t.Run(fmt.Sprint(seed, all), func(t *testing.T) {
+			bubble(t, func(t *testing.T) { tryRisk(t, seed, drawRiskPlan(seed), all, seen) })
+		})
+	}
+	for seed := range uint64(sizetest.Pick(6, 200)) {
+		every := drawRiskPlan(seed).everyFate()
+		dice := rand.New(rand.NewPCG(seed, 1))
+		one, other := every[dice.IntN(len(every))], every[dice.IntN(len(every))]
+		if len(other) < len(one) { // few failures tell more
+			one = other
+		}
+		try(seed, one)
+	}
+	for seed := range uint64(sizetest.Pick(0, 4)) {
+		for _, all := range drawRiskPlan(1000 + seed).everyFate() {
+			try(1000+seed, all)
+		}
+	}
+	t.Log(seen)
+	if !t.Failed() && len(seen) < 10 {
+		t.Errorf("some outcome has never happened: %v", seen)
+	}
+}
+
+// TestRisk_MetricsOfThreeHosts: with default settings nothing is at risk, internal topics included, until a broker is gone.
+func TestRisk_MetricsOfThreeHosts(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 33, 3)
+		f.doors = true
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		f.createTopic(c, "t", 3, -1)
+		f.commitOffset(c, "g", "t", 0)
+		want := func(text string) {
+			t.Helper()
+			<-time.After(electionsEnd)
+			all := (&rig{t: t, world: f.world}).familiesAt(f.boxes[0].door())
+			got := fmt.Sprint(valueOf(all["holdfast_failures_to_loss"].Metric[0]), " ", valueOf(all["holdfast_failures_to_stop"].Metric[0]))
+			for _, m := range all["holdfast_topics_by_risk"].Metric {
+				if valueOf(m) > 0 {
+					got += fmt.Sprint(", ", valueOf(m), " ", m.Label[0].GetValue())
+				}
+			}
+			if got != text {
+				t.Errorf("got %s, want %s", got, text)
+			}
+		}
+		want("3 2, 2 safe")
+		f.boxes[2].kill(1)
+		want("2 1, 2 can stop")
+		f.boxes[1].kill(2)
+		want("2 0, 2 stopped")
+	})
+}
