@@ -3,7 +3,6 @@ package brokers_test
 import (
 	"context"
 	"fmt"
-	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 	"holdfast/tests/harness/sizetest"
 )
 
@@ -156,16 +156,14 @@ func newRiskTrial(t *testing.T, seed uint64, plan riskPlan) *riskTrial {
 func (x *riskTrial) offer(topic riskTopic, acks int16) (value string, acked bool) {
 	x.sent++
 	value = fmt.Sprint("record ", x.sent)
-	one := kmsg.Record{Value: []byte(value)}
-	one.Length = int32(len(one.AppendTo(nil)) - 1)
-	now := time.Now().UnixMilli()
-	batch := kmsg.RecordBatch{Magic: 2, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
-		NumRecords: 1, Records: one.AppendTo(nil)}
-	const beforeLength, beforeChecked = 12, 21
-	bytes := batch.AppendTo(nil)
-	batch.Length, batch.CRC = int32(len(bytes)-beforeLength), int32(crc32.Checksum(bytes[beforeChecked:], crc32.MakeTable(crc32.Castagnoli)))
+	builder := record.NewBuilder(record.Options{})
+	builder.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, []byte(value))
+	batch, err := builder.Build(nil)
+	if err != nil {
+		x.t.Fatal(err)
+	}
 	q := &kmsg.ProduceRequest{Version: 8, Acks: acks, TimeoutMillis: 1000, Topics: []kmsg.ProduceRequestTopic{{Topic: topic.name,
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.AppendTo(nil)}}}}}
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}}
 	for _, id := range topic.replicas {
 		if b := x.boxes[id-1]; b.node != nil && !acked {
 			l := x.stranger(b)

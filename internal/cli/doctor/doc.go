@@ -2,9 +2,9 @@
 //
 // # Invariants
 //
-//  1. It changes nothing, and reads no record's key or value.
+//  1. It changes nothing. It fetches records only to see whether a group has more left than markers.
 //  2. A question that is not answered becomes an Unknown of the facts, never a default.
-//  3. The number of requests does not grow with the number of topics.
+//  3. One request asks about all topics, or all groups, at once.
 //
 // # File map
 //

@@ -64,7 +64,7 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 		return err
 	}
 	addWriters(ctx, doors, &facts)
-	AddReaders(ctx, a.Client, &facts, a.Streams.Clock.Now())
+	addReaders(ctx, a.App, &facts)
 	r := risk.Assess(facts)
 	rows := []any{map[string]any{"level": r.Level, "failures_to_loss": r.ToLoss, "failures_to_stop": r.ToStop,
 		"findings": r.Findings, "unknown": r.Unknown}}

@@ -15,6 +15,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/lag"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
@@ -34,9 +35,10 @@ type readers struct {
 	all     map[kafka.TopicPartition][]risk.Reader
 }
 
-// AddReaders adds the groups that have records left to read in topics with retention.
-func AddReaders(ctx context.Context, cl *kgo.Client, c *risk.Cluster, now time.Time) {
-	r := &readers{cl: cl, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.Reader{}}
+// addReaders adds the groups that have records left to read in topics with retention.
+func addReaders(ctx context.Context, a *connect.App, c *risk.Cluster) {
+	now := a.Streams.Clock.Now()
+	r := &readers{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.Reader{}}
 	r.addCommitted(ctx)
 	r.addLimits(ctx)
 	r.list(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.Reader, found kafka.Offset, _ int64) { x.End = found })
@@ -52,6 +54,7 @@ func AddReaders(ctx context.Context, cl *kgo.Client, c *risk.Cluster, now time.T
 			x.Young = x.End
 		}
 	})
+	r.dropMarkers(ctx, lag.Source{App: a, Patience: 2 * connect.DoorAnswerMax})
 	r.list(ctx, func(*risk.Topic) int64 { return 0 }, func(x *risk.Reader, _ kafka.Offset, ms int64) {
 		if ms >= 0 {
 			x.Oldest = now.Sub(time.UnixMilli(ms))
@@ -170,6 +173,36 @@ func (r *readers) list(ctx context.Context, when func(*risk.Topic) int64, take f
 		}
 	}
 	r.dropUnanswered("their offsets", func(at kafka.TopicPartition) bool { return answered[at] })
+}
+
+// markersMost is how many offsets at the end of a partition are looked at to see whether all of them are markers.
+const markersMost = 100
+
+// dropMarkers drops the positions behind which only old markers are left: most consumers commit before the last marker of
+// a partition, and would seem to be behind for ever. A position that cannot be read stays.
+func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
+	suspects := map[string][]lag.Place{}
+	for at, list := range r.all {
+		for _, x := range list {
+			if x.Start <= x.Committed && x.Committed < x.Young && x.End-x.Committed <= markersMost {
+				suspects[x.Group] = append(suspects[x.Group], lag.Place{Topic: at.Topic, Partition: int32(at.Partition)})
+			}
+		}
+	}
+	if len(suspects) == 0 {
+		return
+	}
+	groups := source.Lags(ctx, slices.Collect(maps.Keys(suspects)))
+	for i, g := range groups {
+		groups[i].Offsets = slices.DeleteFunc(g.Offsets, func(p lag.Position) bool { return !slices.Contains(suspects[g.Group], p.Place) })
+	}
+	source.FindAges(ctx, groups, lag.Effort{})
+	for _, g := range groups {
+		for _, p := range g.Offsets {
+			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
+			r.all[at] = slices.DeleteFunc(r.all[at], func(x risk.Reader) bool { return x.Group == g.Group && p.Lag == 0 && p.Error == "" })
+		}
+	}
 }
 
 // addSizes asks for the partitions that have a limit of bytes. Of the replicas the largest counts.

@@ -1,0 +1,150 @@
+package cli_test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/console/consoletest"
+)
+
+// patient is a cluster for the doctor.
+type patient struct {
+	*consoletest.Cluster
+	t *testing.T
+}
+
+func (p patient) run(line string) result {
+	p.t.Helper()
+	return hf(p.t, "", append(strings.Fields(line), "-b", strings.Join(p.Addresses, ","))...)
+}
+
+type doctorsFinding struct {
+	Cause    string
+	Commands []string
+}
+
+// findings are those of a topic, apart from that all brokers of a test share a host.
+func (p patient) findings(topic string) (list []doctorsFinding, ok bool) {
+	var report struct {
+		Unknown []string
+		Topics  []struct {
+			Findings []doctorsFinding
+			Unknown  []string
+		}
+	}
+	r := p.run("doctor -O json -t " + topic)
+	if json.Unmarshal([]byte(r.out), &report) != nil || len(report.Topics) != 1 || len(report.Unknown)+len(report.Topics[0].Unknown) > 0 {
+		p.t.Logf("%s%s", r.out, r.err)
+		return nil, false
+	}
+	return slices.DeleteFunc(report.Topics[0].Findings, func(f doctorsFinding) bool { return f.Cause == "same-host" }), true
+}
+
+// cure waits for exactly these causes, runs the doctor's commands, and waits until it finds nothing.
+func (p patient) cure(topic string, causes ...string) {
+	p.t.Helper()
+	var found []doctorsFinding
+	await := func(causes []string) {
+		p.Await(topic+" has the findings "+strings.Join(causes, ", "), func() (ok bool) {
+			found, ok = p.findings(topic)
+			return ok && slices.EqualFunc(found, causes, func(f doctorsFinding, cause string) bool { return f.Cause == cause })
+		})
+	}
+	await(causes)
+	for _, f := range found {
+		for _, line := range f.Commands {
+			p.run(strings.TrimPrefix(line, "holdfast ")).want(p.t, 0)
+		}
+	}
+	await(nil)
+}
+
+// write writes ten records of an age to partition 0, and has a group stand at an offset.
+func (p patient) write(topic string, age time.Duration, committed int64, opts ...kgo.Opt) {
+	p.t.Helper()
+	must := func(err error) {
+		p.t.Helper()
+		if err != nil {
+			p.t.Fatal(err)
+		}
+	}
+	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(p.Addresses...), kgo.MetadataMinAge(10*time.Millisecond))...)
+	must(err)
+	defer cl.Close()
+	transactional := cl.OptValues(kgo.TransactionalID)[1] == true
+	if transactional {
+		must(cl.BeginTransaction())
+	}
+	var records []*kgo.Record
+	for range 10 {
+		records = append(records, &kgo.Record{Topic: topic, Value: make([]byte, 100), Timestamp: time.Now().Add(-age)})
+	}
+	must(cl.ProduceSync(p.t.Context(), records...).FirstErr())
+	if transactional {
+		must(cl.EndTransaction(p.t.Context(), kgo.TryCommit))
+	}
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, 0, committed, -1)
+	p.Await("the group has committed", func() bool { return committed < 0 || p.Admin.CommitAllOffsets(p.t.Context(), "g-"+topic, offsets) == nil })
+}
+
+func TestDoctor_ItsCommandsFix(t *testing.T) {
+	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 3,
+		Set: []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}}), t}
+	p.run("topic create weak -r 1 -c min.insync.replicas=1 -c durability=page-cache").want(t, 0)
+	p.run("topic create strict -r 3 -c min.insync.replicas=3 -c acks.policy=allow").want(t, 0)
+	p.Await("the doctor sees both", func() bool { return strings.HasPrefix(p.run("doctor").out, "can lose: 2 topic(s); 2 can lose") })
+	p.run("doctor").want(t, 10, "CAN LOSE: the cluster", "host localhost", "CAN STOP: topic strict", "fix:  holdfast topic alter weak -r 3")
+	p.run("doctor -t nothing").want(t, 1, "topic nothing")
+
+	p.run("topic move strict --to 1,2").want(t, 2, "has 3 replicas")
+	p.run("topic move weak --to 9").want(t, 2, "broker 9 does not run")
+	p.run("topic move weak --to 1,1").want(t, 2, "different brokers")
+	p.run("topic move weak -p 1 --to 1").want(t, 2, "has 1 partition(s)")
+	p.run("topic move strict --to 3,2,1 --dry-run").want(t, 0, "would-move")
+	for _, to := range []string{"1", "2"} {
+		p.run("topic move weak -p 0 --to "+to).want(t, 0)
+		p.Await("it has moved", func() bool { return strings.Contains(p.run("doctor -t weak").out, "broker "+to+" loses power") })
+	}
+	p.cure("weak", "few-copies", "page-cache")
+	p.cure("strict", "weak-acks", "high-min-isr")
+
+	p.run("topic create old trimmed careless read").want(t, 0)
+	p.run("topic create large -c retention.bytes=100").want(t, 0)
+	p.write("old", 6*24*time.Hour, 9)
+	p.cure("old", "near-retention")
+	p.write("read", 6*24*time.Hour, 10)
+	p.write("read", 0, 10)
+	p.cure("read")
+	p.write("large", 0, 0, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	p.cure("large", "near-retention")
+	p.write("trimmed", 0, 2)
+	p.run("topic trim trimmed --offset 5 --yes").want(t, 0)
+	p.cure("trimmed", "behind-retention")
+	p.write("careless", 0, -1, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+	p.cure("careless", "no-acks")
+}
+
+// A consumer commits before the last marker, which then grows old without being a record that it lacks.
+func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {
+	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1",
+		"transaction.state.log.num.partitions=1", "log.retention.check.interval.ms=3600000"}}), t}
+	p.run("topic create behind done -c retention.ms=1").want(t, 0)
+	p.write("done", 0, 10, kgo.TransactionalID("a"))
+	p.write("behind", 0, 9, kgo.TransactionalID("b"))
+	p.Await("the group is behind", func() bool { return strings.Contains(p.run("doctor").out, `group "g-behind" has not read`) })
+	if r := p.run("doctor"); strings.Contains(r.out, "g-done") {
+		t.Error(r.out)
+	}
+}
+
+func TestDoctor_OtherBrokersAreNotCalledSafe(t *testing.T) {
+	_, addr := fake(t, "t")
+	hf(t, "", "doctor", "-b", addr).want(t, 10, "UNKNOWN", "not Holdfast's", "its setting durability is not known")
+}
