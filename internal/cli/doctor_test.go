@@ -91,7 +91,9 @@ func (p patient) write(topic string, age time.Duration, committed int64, opts ..
 	}
 	var offsets kadm.Offsets
 	offsets.AddOffset(topic, 0, committed, -1)
-	p.Await("the group has committed", func() bool { return committed < 0 || p.Admin.CommitAllOffsets(p.t.Context(), "g-"+topic, offsets) == nil })
+	p.Await("the group has committed", func() bool {
+		return committed < 0 || p.Admin.CommitAllOffsets(p.t.Context(), "g-"+topic, offsets) == nil
+	})
 }
 
 func TestDoctor_ItsCommandsFix(t *testing.T) {
