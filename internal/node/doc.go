@@ -28,6 +28,7 @@
 //	full_start.go   a start on a full disk
 //	view.go         what it shows
 //	selection.go    the same of one topic
+//	peek.go         one replica and its records, for the lab
 //	reporter.go     the same for clients of any broker
 //	trail.go        the audit log
 //	access.go       what access rules would refuse
