@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/doctor"
 	"holdfast/internal/cli/groups"
+	"holdfast/internal/cli/lab"
 	"holdfast/internal/cli/logs"
 	"holdfast/internal/cli/profiles"
 	"holdfast/internal/cli/records"
@@ -107,7 +108,7 @@ func (a *app) root() *cobra.Command {
 	root.SetCompletionCommandGroupID("tools")
 	root.AddGroup(&cobra.Group{ID: "broker", Title: "Run a broker:"}, &cobra.Group{ID: "client", Title: "Use a broker:"}, &cobra.Group{ID: "tools", Title: "Tools:"})
 	for id, list := range map[string][]*cobra.Command{
-		"broker": serve.Commands(client),
+		"broker": slices.Concat(serve.Commands(client), lab.Commands(a.App)),
 		"client": slices.Concat(topics.Commands(client), records.Commands(client), groups.Commands(client),
 			transactions.Commands(client), security.Commands(client), cluster.Commands(client), verify.Commands(client)),
 		"tools": slices.Concat(logs.Commands(a.App), simulate.Commands(a.App), settings.Commands(a.App),

@@ -14,6 +14,7 @@
 //	security  acl, user, quota
 //	cluster   cluster, upgrade-check, loss, api
 //	serve     server, dev
+//	lab       lab
 //	settings  config
 //	profiles  profile
 //	doctor    doctor

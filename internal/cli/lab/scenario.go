@@ -1,0 +1,128 @@
+package lab
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cli/history"
+	"holdfast/internal/cli/lab/testbed"
+)
+
+// scenario is a story that a testbed acts out.
+type scenario struct {
+	Name    string `json:"name"`
+	Title   string `json:"title"`
+	Summary string `json:"summary"`
+	// Loses says how it should end: with acknowledged records lost, or with none.
+	Loses bool `json:"loses"`
+	setup setup
+	steps []step
+}
+
+// step is one click. do returns what has come of it.
+type step struct {
+	label string
+	do    func(*stage) (string, error)
+}
+
+// The same steps lose a record or keep it: only the settings differ.
+var (
+	accidentSteps = []step{
+		{"Write three records", writeThree},
+		{"Cut the leader off from its followers", isolateLeader},
+		{"Write a fourth record", writeAlone},
+		{"Kill the leader", killLeader},
+		{"Write one more record", writeLast},
+		{"Bring the old leader back", bringBack},
+	}
+	powerSteps = []step{
+		{"Write three records", writeThree},
+		{"Write a fourth, and cut all power at its acknowledgement", writeAndBlackOut},
+		{"Switch the power on", powerOn},
+	}
+)
+
+var scenarios = []scenario{
+	{Name: "accident", Title: "The classic accident", Loses: true, setup: withWeakAcks, steps: accidentSteps,
+		Summary: "The leader acknowledges a record, and dies before a follower has it."},
+	{Name: "defaults", Title: "The same with the defaults", setup: withAcksOne, steps: accidentSteps,
+		Summary: "The same writer and the same faults, with no setting changed."},
+	{Name: "too-few-replicas", Title: "Too few replicas", setup: withDefaults,
+		Summary: "Two of three brokers die. Writes fail, and the writer tries again.",
+		steps: []step{
+			{"Write three records", writeThree},
+			{"Kill a follower, and write", killOneAndWrite},
+			{"Kill the other follower, and write", killOtherAndWrite},
+			{"Bring the followers back", bringBackForWriter},
+		}},
+	{Name: "power-cut", Title: "A power cut of all three", setup: withDefaults,
+		Summary: "All machines lose power in the moment of an acknowledgement.",
+		steps:   slices.Concat(powerSteps, []step{{"Write one more record", writeLast}})},
+	{Name: "power-cut-without-fsync", Title: "The same without fsync", Loses: true, setup: withPageCache,
+		Summary: "The brokers acknowledge what they have in memory, and then the power goes.",
+		steps:   slices.Concat(powerSteps, []step{{"Go on with what is left", force}, {"Write one more record", writeLast}})},
+}
+
+func scenarioNamed(name string) (scenario, bool) {
+	i := slices.IndexFunc(scenarios, func(s scenario) bool { return s.Name == name })
+	if i < 0 {
+		return scenario{}, false
+	}
+	return scenarios[i], true
+}
+
+// result is how a scenario has ended.
+type result string
+
+const (
+	expected   result = "expected"
+	unexpected result = "unexpected"
+	undecided  result = "undecided"
+)
+
+// verdict is the end of a scenario.
+type verdict struct {
+	Result result `json:"result"`
+	Text   string `json:"text"`
+	testbed.Count
+}
+
+// judge compares what the clients have seen with how the scenario should end.
+func (sc scenario) judge(s *stage) (verdict, error) {
+	if err := s.await(normal, "the reader has the last record", isRead); err != nil {
+		return verdict{}, err
+	}
+	report, c := s.bed.Judge(), s.now.Count
+	v := verdict{Result: expected, Count: c, Text: fmt.Sprintf("%d acknowledged, %d present, %d lost", c.Acknowledged, c.Present, len(c.Lost))}
+	switch {
+	case report.Count(history.LostWrite) != int64(len(c.Lost)), len(c.Lost) == 0 && !report.OK():
+		v.Result, v.Text = unexpected, v.Text+". The checker finds: "+report.String()
+	case sc.Loses && len(c.Lost) == 0:
+		v.Result, v.Text = unexpected, v.Text+". This scenario should have lost records."
+	case !sc.Loses && len(c.Lost) > 0:
+		v.Result, v.Text = unexpected, v.Text+". These settings must lose nothing: please report this as a bug."
+	case sc.Loses:
+		v.Text += ": the price of " + sc.setup.Said + "."
+	default:
+		v.Text += "."
+	}
+	return v, nil
+}
+
+// play does the steps. before is called ahead of each, and tell with what has come of it.
+func (sc scenario) play(s *stage, before func(step) error, tell func(step, string)) (verdict, error) {
+	if err := s.begin(); err != nil {
+		return verdict{}, err
+	}
+	for _, st := range sc.steps {
+		if err := before(st); err != nil {
+			return verdict{}, err
+		}
+		text, err := st.do(s)
+		if err != nil {
+			return verdict{}, err
+		}
+		tell(st, text)
+	}
+	return sc.judge(s)
+}

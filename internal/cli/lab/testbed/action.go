@@ -1,0 +1,149 @@
+package testbed
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Verb names what is done.
+type Verb string
+
+// The verbs.
+const (
+	// To one broker.
+	Kill     Verb = "kill"
+	Freeze   Verb = "freeze"
+	Thaw     Verb = "thaw"
+	PowerOff Verb = "power-off"
+	Start    Verb = "start"
+	Fill     Verb = "fill"
+	Free     Verb = "free"
+	Isolate  Verb = "isolate" // cuts both of its links; clients still reach it
+	Join     Verb = "join"
+	// To the link between two.
+	Cut     Verb = "cut"
+	Connect Verb = "connect"
+	// To all.
+	Blackout Verb = "blackout"
+	Repair   Verb = "repair"  // undoes every fault
+	Recover  Verb = "recover" // as holdfast topic recover: the longest log leads, whatever it lacks
+)
+
+// Action is one thing that is done to a testbed.
+type Action struct {
+	Verb          Verb
+	Broker, Other kafka.BrokerID
+}
+
+// Do does it in no time, or says why it cannot be done.
+func (t *Testbed) Do(a Action) error {
+	now := t.Look() // the last look at a process that is about to end
+	switch a.Verb {
+	case Blackout:
+		for _, m := range t.machines {
+			m.powerOff()
+		}
+		return nil
+	case Repair:
+		t.repair()
+		return nil
+	case Recover:
+		return t.recover(&now)
+	case Cut, Connect:
+		l := Link{min(a.Broker, a.Other), max(a.Broker, a.Other)}
+		if !slices.Contains(Links, l) {
+			return fmt.Errorf("there is no link between brokers %d and %d", a.Broker, a.Other)
+		}
+		t.setCut(l, a.Verb == Cut)
+		return nil
+	}
+	if a.Broker < 1 || a.Broker > Brokers {
+		return fmt.Errorf("there is no broker %d", a.Broker)
+	}
+	if a.Verb != Isolate && a.Verb != Join {
+		return t.machines[a.Broker-1].do(a.Verb)
+	}
+	for _, l := range Links {
+		if slices.Contains(l[:], a.Broker) {
+			t.setCut(l, a.Verb == Isolate)
+		}
+	}
+	return nil
+}
+
+func (m *machine) do(v Verb) error {
+	switch alive := m.process != nil; {
+	case v == Kill && alive:
+		m.kill()
+	case v == Freeze && alive && m.seen.State != Frozen:
+		m.freeze()
+	case v == Thaw && m.seen.State == Frozen:
+		m.thaw()
+	case v == PowerOff && m.seen.State != Off:
+		m.powerOff()
+	case v == Start && !alive:
+		m.start()
+	case v == Fill, v == Free:
+		m.fill(v == Fill)
+	default:
+		return fmt.Errorf("%q cannot be done to broker %d, which is %s", v, m.id, m.seen.State)
+	}
+	return nil
+}
+
+func (t *Testbed) setCut(l Link, cut bool) {
+	t.cut[l] = cut
+	t.network.Partition([]string{hostOf(l[0])}, []string{hostOf(l[1])}, cut)
+}
+
+func (t *Testbed) repair() {
+	for _, l := range Links {
+		t.setCut(l, false)
+	}
+	for _, m := range t.machines {
+		m.fill(false)
+		switch {
+		case m.process == nil:
+			m.start()
+		case m.seen.State == Frozen:
+			m.thaw()
+		}
+	}
+}
+
+// recoverAttempts is few: a decision must not wait, and meet another accident than the one that it was about.
+const recoverAttempts = 20
+
+// recover has an operator ask for a forced election until it is done, or not needed.
+func (t *Testbed) recover(now *Picture) error {
+	if !now.IsStranded() || !t.recovering.CompareAndSwap(false, true) {
+		return errors.New("a forced recovery is only for a partition that gets no leader although all brokers are back")
+	}
+	longest := slices.MaxFunc(now.Brokers, func(a, b Broker) int { return cmp.Compare(a.End, b.End) }).ID
+	q := kmsg.NewPtrElectLeadersRequest()
+	q.Version, q.ElectionType = 2, wire.ElectionForced
+	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: Topic, Partitions: []int32{0}}}
+	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: int32(longest), Reason: "decided in the lab"}.Append(nil))
+	c := t.client(operatorHost)
+	t.running.Go(func() {
+		defer t.recovering.Store(false)
+		defer c.close()
+		for attempt := 0; attempt < recoverAttempts && c.pause(t.ctx); attempt++ {
+			answer, err := ask[*kmsg.ElectLeadersResponse](c, c.next(), q, slowLimit)
+			if err != nil || len(answer.Topics) == 0 {
+				continue
+			}
+			if code := kafka.ErrorCode(answer.Topics[0].Partitions[0].ErrorCode); code == kafka.ErrNone || code == kafka.ErrElectionNotNeeded {
+				return
+			}
+		}
+	})
+	return nil
+}

@@ -1,0 +1,108 @@
+package testbed
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// fetchWait is how long the leader may keep the reader waiting for records.
+const fetchWait = 500 * time.Millisecond
+
+// Cell is a record in a log.
+type Cell struct {
+	Offset kafka.Offset `json:"offset"`
+	Number int          `json:"number"` // that the writer gave it, from 1
+}
+
+// batchOf is a batch of one record, whose value is its number.
+func batchOf(number int, from *record.Producer, at time.Time) ([]byte, error) {
+	builder := record.NewBuilder(record.Options{Producer: from})
+	builder.Append(kafka.Timestamp(at.UnixMilli()), nil, []byte(strconv.Itoa(number)))
+	return builder.Build(nil)
+}
+
+// cellsOf reads whole batches. The testbed's records are so small that no fetch ends in the middle of one.
+func cellsOf(batches []byte) (cells []Cell, err error) {
+	for len(batches) > 0 {
+		h, err := record.ParseHeader(batches)
+		if err != nil {
+			return nil, err
+		}
+		batch := batches[:min(h.Size(), len(batches))]
+		if err := record.Verify(batch); err != nil {
+			return nil, err
+		}
+		err = record.Iterate(batch, 0, func(r record.Record) error {
+			number, err := strconv.Atoi(string(r.Value))
+			cells = append(cells, Cell{Offset: r.Offset, Number: number})
+			return err
+		})
+		if err != nil {
+			return nil, fmt.Errorf("the record at offset %d: %w", h.BaseOffset, err)
+		}
+		batches = batches[len(batch):]
+	}
+	return cells, nil
+}
+
+// reader follows the log. After anything has happened to its leader it reads the log again from the start: that
+// it had a record once does not show that the record is still there.
+type reader struct {
+	*client
+	tally *tally
+}
+
+func (r *reader) run(ctx context.Context) {
+	defer r.close()
+	for r.pause(ctx) {
+		if r.findLeader(); r.leader != kafka.NoBroker {
+			r.follow(ctx)
+		}
+	}
+}
+
+// follow reads from one leader for as long as that works.
+func (r *reader) follow(ctx context.Context) {
+	defer r.tally.reading(kafka.NoBroker)
+	leader, epoch := r.leader, r.epoch
+	for next := kafka.Offset(0); ctx.Err() == nil && r.epoch == epoch; {
+		cells, err := r.fetch(leader, next)
+		if err != nil {
+			return
+		}
+		r.tally.reading(leader)
+		r.tally.found(next == 0, cells)
+		if len(cells) == 0 {
+			r.findLeader() // one that is cut off does not know that it was replaced
+			continue
+		}
+		next = cells[len(cells)-1].Offset + 1
+	}
+}
+
+func (r *reader) fetch(from kafka.BrokerID, next kafka.Offset) ([]Cell, error) {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = int64(next), r.epoch, answerBytesMax/2
+	q := kmsg.NewPtrFetchRequest()
+	q.Version, q.MinBytes, q.MaxWaitMillis = 11, 1, int32(fetchWait.Milliseconds())
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	answer, err := ask[*kmsg.FetchResponse](r.client, from, q, fetchWait+quickLimit)
+	if err != nil {
+		return nil, err
+	}
+	if len(answer.Topics) == 0 {
+		return nil, errorOf(answer.ErrorCode)
+	}
+	got := answer.Topics[0].Partitions[0]
+	if err := errorOf(got.ErrorCode); err != nil {
+		return nil, err
+	}
+	return cellsOf(got.RecordBatches)
+}

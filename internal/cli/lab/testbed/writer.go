@@ -1,0 +1,154 @@
+package testbed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// AcksAll is acks=all.
+const AcksAll = -1
+
+var errNoLeader = errors.New("no leader")
+
+// writer makes the topic, and writes the records that are wanted.
+type writer struct {
+	*client
+	tally    *tally
+	acks     int16
+	settings map[string]string
+	// producer makes it idempotent; nil: it has no id.
+	producer *record.Producer
+}
+
+func (w *writer) run(ctx context.Context) {
+	defer w.close()
+	for w.prepare() != nil {
+		if !w.pause(ctx) {
+			return
+		}
+	}
+	w.tally.prepared()
+	for number, ok := w.tally.take(ctx); ok; number, ok = w.tally.take(ctx) {
+		w.write(ctx, number)
+	}
+}
+
+// prepare does all that precedes the first record.
+func (w *writer) prepare() error {
+	if live := w.findLeader(); live < Brokers { // or else broker 1 may not be the first leader
+		return errNoLeader
+	}
+	topic := kmsg.NewCreateTopicsRequestTopic()
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = Topic, -1, -1
+	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}}
+	for name, value := range w.settings {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	q := kmsg.NewPtrCreateTopicsRequest()
+	q.Version, q.Topics = 4, []kmsg.CreateTopicsRequestTopic{topic}
+	answer, err := ask[*kmsg.CreateTopicsResponse](w.client, w.asked, q, slowLimit)
+	if err != nil {
+		return err
+	}
+	if err := errorOf(answer.Topics[0].ErrorCode); err != nil && !errors.Is(err, kafka.ErrTopicAlreadyExists) {
+		return err
+	}
+	if w.findLeader(); w.leader == kafka.NoBroker {
+		return errNoLeader
+	}
+	return w.identify()
+}
+
+// identify gets a producer id where one is needed.
+func (w *writer) identify() error {
+	if w.acks != AcksAll || w.producer != nil {
+		return nil
+	}
+	q := kmsg.NewPtrInitProducerIDRequest()
+	q.Version = 1
+	answer, err := ask[*kmsg.InitProducerIDResponse](w.client, w.leader, q, slowLimit)
+	if err != nil {
+		return err
+	}
+	if err := errorOf(answer.ErrorCode); err != nil {
+		return err
+	}
+	w.producer = &record.Producer{ID: kafka.ProducerID(answer.ProducerID), Epoch: kafka.ProducerEpoch(answer.ProducerEpoch)}
+	return nil
+}
+
+// write sends a record until it is acknowledged.
+func (w *writer) write(ctx context.Context, number int) {
+	for {
+		w.tally.sending(w.leader)
+		offset, err := w.send(number)
+		if err == nil {
+			w.tally.acknowledged(offset)
+			return
+		}
+		w.tally.failed(explain(w.leader, err))
+		if !w.pause(ctx) {
+			return
+		}
+		w.findLeader()
+	}
+}
+
+func (w *writer) send(number int) (kafka.Offset, error) {
+	if w.leader == kafka.NoBroker {
+		return 0, errNoLeader
+	}
+	if err := w.identify(); err != nil {
+		return 0, err
+	}
+	batch, err := batchOf(number, w.producer, w.time.Now())
+	if err != nil {
+		return 0, err
+	}
+	q := kmsg.NewPtrProduceRequest()
+	q.Version, q.Acks, q.TimeoutMillis = 8, w.acks, int32((slowLimit - quickLimit).Milliseconds())
+	q.Topics = []kmsg.ProduceRequestTopic{{Topic: Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
+	answer, err := ask[*kmsg.ProduceResponse](w.client, w.leader, q, slowLimit)
+	if err != nil {
+		return 0, err
+	}
+	p := answer.Topics[0].Partitions[0]
+	err = errorOf(p.ErrorCode)
+	switch {
+	case errors.Is(err, kafka.ErrOutOfOrderSequenceNumber), errors.Is(err, kafka.ErrUnknownProducerID):
+		w.producer = nil // the log has lost its earlier records
+	case err == nil && w.producer != nil:
+		w.producer.BaseSequence++
+	}
+	return kafka.Offset(p.BaseOffset), err
+}
+
+// explain says why an attempt has failed.
+func explain(to kafka.BrokerID, err error) string {
+	code, refused := errors.AsType[kafka.ErrorCode](err)
+	switch {
+	case errors.Is(err, errNoLeader):
+		return "there is no leader"
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return fmt.Sprintf("broker %d does not answer", to)
+	case !refused:
+		return fmt.Sprintf("the connection to broker %d has ended", to)
+	}
+	because := map[kafka.ErrorCode]string{
+		kafka.ErrNotLeaderOrFollower:          "is not sure that it leads",
+		kafka.ErrNotEnoughReplicas:            "cannot make enough copies",
+		kafka.ErrNotEnoughReplicasAfterAppend: "could not make enough copies",
+		kafka.ErrRequestTimedOut:              "has waited for its followers in vain",
+	}[code]
+	if because == "" {
+		because = "refuses it"
+	}
+	return fmt.Sprintf("broker %d %s (%s)", to, because, code)
+}
