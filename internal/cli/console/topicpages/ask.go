@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
 )
 
 const (
@@ -26,7 +28,20 @@ const (
 )
 
 // here is the broker that serves the page. The client would choose any, also one that is frozen.
-func here(r *console.Request) kmsg.Requestor { return r.App.Client.SeedBrokers()[0] }
+func here(r *console.Request) kmsg.Requestor { return retrying{r.App.Client.SeedBrokers()[0]} }
+
+// broker is one of those that clients are told of.
+func broker(r *console.Request, id int32) kmsg.Requestor {
+	return retrying{r.App.Client.Broker(int(id))}
+}
+
+// retrying asks again after a connection has ended. The tabs of a user share it, and one that gives up closes it for all.
+type retrying struct{ to *kgo.Broker }
+
+// Request implements kmsg.Requestor.
+func (b retrying) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+	return b.to.RetriableRequest(ctx, q)
+}
 
 // allTopics is the metadata of the topics that the user may see, in the order of their names. It must not be changed.
 func allTopics(r *console.Request) (*kmsg.MetadataResponse, error) {
@@ -98,7 +113,7 @@ func (a answers[T]) missing() (list []string) {
 }
 
 // askEach asks brokers side by side.
-func askEach[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, broker int32) (T, error)) answers[T] {
+func askEach[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, id int32) (T, error)) answers[T] {
 	ctx, cancel := context.WithTimeout(ctx, answerMax)
 	defer cancel()
 	got, errs := make([]T, len(brokers)), make([]error, len(brokers))
@@ -109,16 +124,24 @@ func askEach[T any](ctx context.Context, brokers []int32, ask func(ctx context.C
 	all.Wait()
 	a := newAnswers[T]()
 	for i, id := range brokers {
-		switch refusal, refused := errors.AsType[*kerr.Error](errs[i]); {
-		case refused:
-			a.silent[id] = "it answers " + refusal.Message
-		case errs[i] != nil:
-			a.silent[id] = verdict.Paused
-		default:
-			a.of[id] = got[i]
+		if errs[i] != nil {
+			a.silent[id] = silence(errs[i])
+			continue
 		}
+		a.of[id] = got[i]
 	}
 	return a
+}
+
+// silence says why a broker has not told what it was asked.
+func silence(err error) string {
+	if refusal, refused := errors.AsType[*kerr.Error](err); refused {
+		return "it answers " + refusal.Message
+	}
+	if errors.Is(err, kafka.ErrUnsupportedVersion) {
+		return "it runs an older version"
+	}
+	return verdict.Paused
 }
 
 // everybody stands for all members, also those that clients are not told of.

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/console"
-	"holdfast/internal/cluster/verdict"
 )
 
 type brokerPage struct {
@@ -112,16 +111,16 @@ func showBrokerSettings(r *console.Request) error {
 		return err
 	}
 	if m.Fenced || m.OnlyController {
-		return r.Render(m.page("no-settings", "clients cannot reach it"))
+		return r.Render(m.page("no-settings", "it is down, or takes no clients"))
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerMax)
 	defer cancel()
-	all, err := settingsOf(ctx, r.App.Client.Broker(int(m.ID)), kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(m.ID)), nil)
+	all, err := settingsOf(ctx, broker(r, m.ID), kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(m.ID)), nil)
 	if _, refused := errors.AsType[*kerr.Error](err); refused {
 		return err
 	}
 	if err != nil {
-		return r.Render(m.page("no-settings", verdict.Paused))
+		return r.Render(m.page("no-settings", silence(err)))
 	}
 	return r.Render(m.page("settings", newSettingsPage(r, all)))
 }

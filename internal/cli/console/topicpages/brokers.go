@@ -134,8 +134,8 @@ type disk struct {
 	*admin.DiskStatus
 	Used int64
 	Tone tone
-	// Flush is the mean time of a flush round.
-	Flush time.Duration
+	// FlushMillis is the mean time of a flush round.
+	FlushMillis float64
 }
 
 // Disk is nil where the member does not tell.
@@ -152,7 +152,7 @@ func (m member) Disk() *disk {
 		d.Tone = warning
 	}
 	if s.FlushRounds > 0 {
-		d.Flush = time.Duration(s.FlushSeconds / float64(s.FlushRounds) * float64(time.Second)).Round(time.Microsecond)
+		d.FlushMillis = 1000 * s.FlushSeconds / float64(s.FlushRounds)
 	}
 	return d
 }

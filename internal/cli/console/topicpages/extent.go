@@ -37,13 +37,13 @@ func spansOf(ctx context.Context, r *console.Request, topics []topic) map[place]
 			}
 		}
 	}
-	told := askEach(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, broker int32) (map[place]span, error) {
-		leader := r.App.Client.Broker(int(broker))
-		starts, err := listOffsets(ctx, leader, led[broker], earliest)
+	told := askEach(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[place]span, error) {
+		leader := broker(r, id)
+		starts, err := listOffsets(ctx, leader, led[id], earliest)
 		if err != nil {
 			return nil, err
 		}
-		ends, err := listOffsets(ctx, leader, led[broker], latest)
+		ends, err := listOffsets(ctx, leader, led[id], latest)
 		spans := map[place]span{}
 		for at, end := range ends {
 			if start, ok := starts[at]; ok {
@@ -106,12 +106,12 @@ func logDirsOf(topics ...topic) *wire.DescribeLogDirsRequest {
 func askLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wire.DescribeLogDirsRequest) answers[map[place]stored] {
 	const firstWithTags = 2
 	question := q.Append(nil, firstWithTags)
-	return askEach(ctx, brokers, func(ctx context.Context, broker int32) (map[place]stored, error) {
+	return askEach(ctx, brokers, func(ctx context.Context, id int32) (map[place]stored, error) {
 		carrier := &kmsg.DescribeLogDirsRequest{Version: firstWithTags}
 		if err := carrier.ReadFrom(question); err != nil {
 			return nil, err
 		}
-		reply, err := carrier.RequestWith(ctx, r.App.Client.Broker(int(broker)))
+		reply, err := carrier.RequestWith(ctx, broker(r, id))
 		if err != nil {
 			return nil, err
 		}

@@ -5,7 +5,6 @@ import (
 	"html/template"
 
 	"holdfast/internal/cli/console"
-	"holdfast/internal/cluster/risk"
 )
 
 var (
@@ -19,7 +18,7 @@ var (
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
-		Funcs:     template.FuncMap{"sentence": sentence, "toneOf": toneOf, "partitionsText": risk.PartitionsText},
+		Funcs:     template.FuncMap{"sentence": sentence, "toneOf": toneOf},
 		Style:     style,
 		Nav:       []console.Link{{Title: "Topics", URL: "/topics"}, {Title: "Brokers", URL: "/brokers"}},
 		TopicTabs: []console.Link{{Title: "Partitions"}, {Title: "Settings", URL: "/settings"}, {Title: "Compaction", URL: "/compaction"}},

@@ -96,7 +96,7 @@ func outcome(acks int16, policy string) remark {
 	case policy == "reject":
 		return remark{warning, "refused", "this topic takes only acks=all"}
 	case acks == 0:
-		return remark{bad, "can lose", "it asks for no acknowledgement, and does not learn of a lost record"}
+		return remark{warning, "not covered", "it asks for no acknowledgement, and does not learn of a lost record"}
 	case policy == "upgrade":
 		return remark{good, "safe", "it is treated as acks=all"}
 	case policy == "":

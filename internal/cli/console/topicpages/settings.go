@@ -30,11 +30,11 @@ type setting struct {
 }
 
 // settingsOf asks for the keys, or without any for all.
-func settingsOf(ctx context.Context, broker kmsg.Requestor, kind kmsg.ConfigResourceType, name string, keys []string) ([]setting, error) {
+func settingsOf(ctx context.Context, asked kmsg.Requestor, kind kmsg.ConfigResourceType, name string, keys []string) ([]setting, error) {
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}}
 	q.IncludeDocumentation = keys == nil
-	answer, err := q.RequestWith(ctx, broker)
+	answer, err := q.RequestWith(ctx, asked)
 	if err != nil {
 		return nil, fmt.Errorf("read the settings: %w", err)
 	}
@@ -124,5 +124,12 @@ func showTopicSettings(r *console.Request) error {
 		return err
 	}
 	page := newSettingsPage(r, all)
-	return r.Render(console.Page{Topic: t.name, Template: "settings", Data: page})
+	if t.may(kmsg.ACLOperationAlterConfigs) {
+		page.Change = "/change/topic-settings" + t.query()
+	}
+	var actions []console.Link
+	if t.may(kmsg.ACLOperationDelete) {
+		actions = []console.Link{{Title: "Delete topic", URL: "/change/delete-topic" + t.query(), Class: "danger"}}
+	}
+	return r.Render(console.Page{Topic: t.name, Template: "settings", Data: page, Actions: actions})
 }

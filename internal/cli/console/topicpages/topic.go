@@ -3,6 +3,7 @@ package topicpages
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
 	"sync"
@@ -60,8 +61,12 @@ func showTopic(r *console.Request) error {
 		}
 	}
 	every := time.Duration(1+len(chosen)/rowsPerSecond) * time.Second
-	return r.Render(console.Page{Topic: t.name, Template: "topic", Data: page, Live: every})
+	return r.Render(console.Page{Topic: t.name, Template: "topic", Data: page, Live: every,
+		Actions: []console.Link{{Title: "Groups that read it", URL: "/groups" + t.query()}}})
 }
+
+// query names the topic to other families of pages.
+func (t topic) query() string { return "?topic=" + url.QueryEscape(t.name) }
 
 // partitionsOf asks the brokers about the partitions, which are in order. A user who may not describe the cluster
 // gets what every client can ask for.
@@ -106,7 +111,11 @@ func showPartition(r *console.Request) error {
 	}
 	p := &partitionsOf(r.Context(), r, topic{name: t.name, partitions: t.partitions[n : n+1]})[0]
 	page := partitionPage{Topic: t.name, Partition: p, Ends: r.SeesCluster(), Losses: p.losses()}
-	return r.Render(console.Page{Topic: t.name, Title: fmt.Sprintf("%s, partition %d", t.name, n), Template: "partition", Data: page,
+	var actions []console.Link
+	if t.may(kmsg.ACLOperationRead) {
+		actions = []console.Link{{Title: "Its records", URL: fmt.Sprint(console.TopicURL(t.name), "/records?partition=", n)}}
+	}
+	return r.Render(console.Page{Topic: t.name, Title: fmt.Sprint("Partition ", n), Template: "partition", Data: page, Actions: actions,
 		Live: time.Second})
 }
 
