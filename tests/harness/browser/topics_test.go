@@ -1,0 +1,68 @@
+//go:build rig
+
+package browser_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/cli/console/topicpages"
+	"holdfast/tests/harness/browser"
+)
+
+// lanesAtTheMark is a script that counts the replicas whose green boxes end at the high watermark, as they are drawn.
+const lanesAtTheMark = `[...document.querySelectorAll("svg.lane:not(.scale)")].filter((lane) => {
+	const green = lane.querySelector(".fill-ok").getBoundingClientRect(), mark = lane.querySelector(".lane-mark")?.getBoundingClientRect();
+	return mark && green.width > 0 && Math.abs(green.right - mark.right) < 1;
+}).length`
+
+func TestTopics_ReplicasMove_AndOneStaysBehind(t *testing.T) {
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3}, topicpages.Pages())
+	if _, err := c.Admin.CreateTopics(t.Context(), 1, 3, nil, "clicks", "orders"); err != nil {
+		t.Fatal(err)
+	}
+	const hostile = `<img src=x onerror=alert(1)>`
+	hasty, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses[0]), kgo.ClientID(hostile), kgo.RequiredAcks(kgo.LeaderAck()),
+		kgo.DisableIdempotentWrite())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer hasty.Close()
+	write := func(records int) {
+		for range records {
+			if err := hasty.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("v")}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	write(2)
+
+	p := browser.Open(t, c.URL(0)+"/topics")
+	p.Type("input[name=q]", "ord")
+	p.AwaitGone(`a[href="/topics/clicks"]`)
+	p.ClickText("#topics a", "orders")
+	p.Await("#promise", hostile)
+	p.Click(`a[aria-label="Partition 0"]`)
+	p.Await("#partition", "on disk at brokers 1, 2 and 3")
+	p.AwaitTrue(lanesAtTheMark + " === 3")
+
+	topics, err := c.Admin.ListTopics(t.Context(), "orders")
+	if err != nil {
+		t.Fatal(err)
+	}
+	follower := 2
+	if topics["orders"].Partitions[0].Leader == 2 {
+		follower = 3
+	}
+	c.Stop(follower - 1)
+	write(5)
+	p.Await(fmt.Sprint("#replica-", follower), "down")
+	p.Await("text.named", "7")
+	p.AwaitTrue(lanesAtTheMark + " === 2")
+
+	p.Size(390, 800)
+	p.AwaitTrue("document.documentElement.scrollWidth <= innerWidth")
+}
