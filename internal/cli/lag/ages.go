@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -53,19 +54,21 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 		Place
 		offset int64
 	}
-	probes, of, byLeader := map[start]*probe{}, map[*Position]*probe{}, map[int32][]*probe{}
-	for i := range list {
-		for _, p := range list[i].lagging(e.Partitions) {
-			at := start{p.Place, max(p.Committed, p.Start)}
-			if probes[at] == nil {
-				probes[at] = &probe{Place: p.Place, route: p.route, next: at.offset, end: p.End}
-				byLeader[p.route.leader] = append(byLeader[p.route.leader], probes[at])
-			}
-			of[p] = probes[at]
-		}
-	}
 	ctx, cancel := context.WithTimeout(ctx, min(position.OffsetsMax, s.Patience))
 	defer cancel()
+	var lagging []*Position
+	for i := range list {
+		lagging = append(lagging, list[i].lagging(e.Partitions)...)
+	}
+	probes, of, byLeader := map[start]*probe{}, map[*Position]*probe{}, map[int32][]*probe{}
+	for _, p := range s.readable(ctx, lagging) {
+		at := start{p.Place, max(p.Committed, p.Start)}
+		if probes[at] == nil {
+			probes[at] = &probe{Place: p.Place, route: p.route, next: at.offset, end: p.End}
+			byLeader[p.route.leader] = append(byLeader[p.route.leader], probes[at])
+		}
+		of[p] = probes[at]
+	}
 	var all sync.WaitGroup
 	for leader, some := range byLeader {
 		all.Go(func() { s.read(ctx, leader, some, e.Bytes) })
@@ -99,6 +102,23 @@ func (g *Group) lagging(most int) (list []*Position) {
 		return list[:most]
 	}
 	return list
+}
+
+// readable leaves out the topics that the user may only describe. Otherwise a page that is left open would fill
+// the audit log with refused reads.
+func (s Source) readable(ctx context.Context, positions []*Position) []*Position {
+	topics := map[string]bool{}
+	for _, p := range positions {
+		topics[p.Topic] = true
+	}
+	if len(topics) == 0 {
+		return nil // to the client, none are all
+	}
+	m, _ := s.admin().Metadata(kadm.WithAuthorizedOps(ctx), slices.Collect(maps.Keys(topics))...) // without it, the leaders decide
+	return slices.DeleteFunc(positions, func(p *Position) bool {
+		rights := m.Topics[p.Topic].AuthorizedOperations
+		return slices.Contains(rights, kadm.OpDescribe) && !slices.Contains(rights, kadm.OpRead)
+	})
 }
 
 // read asks one leader until every probe has its outcome, or an answer brings none of them further.

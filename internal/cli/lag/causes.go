@@ -19,6 +19,7 @@ const (
 	Unassigned                    // Records: the group has members, and none has the partitions
 	SlowMember                    // Member, Records, BehindMs: it commits slowly, or not at all
 	ExpiredUnread                 // Records: deleted before the group read them
+	BeyondEnd                     // the group has committed offsets that the partitions have not reached
 	NoCommit                      // the partitions hold records, and where the group begins is up to its members
 	NoAnswer                      // the lag of the partitions is unknown
 )
@@ -80,6 +81,8 @@ func (c *causes) ofPosition(g *Group, p Position) {
 	switch {
 	case p.hasFailed():
 		c.add(p, Cause{Reason: NoAnswer})
+	case p.End >= 0 && p.Committed > p.End:
+		c.add(p, Cause{Reason: BeyondEnd})
 	case p.isUnstarted():
 		c.add(p, Cause{Reason: NoCommit})
 	}

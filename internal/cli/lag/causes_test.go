@@ -8,7 +8,7 @@ import (
 
 // at is a partition that holds the offsets 10 to 99, and of which member m has committed some.
 func at(partition int32, committed int64, change ...func(*Position)) Position {
-	p := Position{Place: Place{"t", partition}, Committed: committed, Start: 10, End: 100, Stable: 100, Lag: 100 - committed,
+	p := Position{Place: Place{"t", partition}, Committed: committed, Start: 10, End: 100, Stable: 100, Lag: max(0, 100-committed),
 		StableLag: Unknown, BehindMs: 60_000, Member: "m"}
 	if committed < 0 {
 		p.Lag, p.BehindMs = Unknown, Unknown
@@ -33,7 +33,7 @@ func heldAt(stable, ageMs int64) func(*Position) {
 
 func TestGroup_Causes(t *testing.T) {
 	names := map[Reason]string{NoMembers: "nobody", OpenTransaction: "transaction", Rebalancing: "rebalancing", Unassigned: "unassigned",
-		SlowMember: "slow", ExpiredUnread: "expired", NoCommit: "uncommitted", NoAnswer: "silent"}
+		SlowMember: "slow", ExpiredUnread: "expired", BeyondEnd: "beyond", NoCommit: "uncommitted", NoAnswer: "silent"}
 	for _, c := range []struct {
 		name, state string
 		positions   []Position
@@ -52,6 +52,7 @@ func TestGroup_Causes(t *testing.T) {
 		{"before an old transaction", "Stable", []Position{at(0, 50, heldAt(90, 60_000))}, 50, "transaction:10 slow:40"},
 		{"before a young transaction", "Stable", []Position{at(0, 50, heldAt(90, 100), young)}, 50, ""},
 		{"past a transaction", "Stable", []Position{at(0, 95, heldAt(90, 60_000))}, 5, "slow:5"},
+		{"beyond the end", "Stable", []Position{at(0, 101)}, 0, "beyond:0"},
 		{"rebalancing", "PreparingRebalance", []Position{at(0, 90, unowned)}, 10, "rebalancing:10"},
 		{"no longer subscribed", "Stable", []Position{at(0, 90, unowned)}, 10, "unassigned:10"},
 		{"no commit and no records", "Stable", []Position{at(0, -1, empty)}, 0, ""},

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/protocol/kafka"
 )
 
 // Source asks a cluster about its groups.
@@ -31,7 +32,7 @@ func inTime(err error) error {
 }
 
 // List finds the groups in some states, or all, sorted and with their lags in records. silent are the brokers
-// whose groups are missing.
+// whose groups are missing, because they have not answered within listing.
 func (s Source) List(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
 	newer := make(chan map[string]bool, 1)
 	go func() { newer <- s.consumerGroups(ctx) }()
@@ -53,6 +54,21 @@ func (s Source) List(ctx context.Context, listing time.Duration, states ...strin
 		}
 	}
 	return list, silent, nil
+}
+
+// Uncoordinated counts the partitions of the topic of groups that have no leader. No broker lists their groups, and none
+// says so. The user needs the right to describe that topic; without it the count is 0.
+func Uncoordinated(ctx context.Context, adm *kadm.Client) (partitions int, err error) {
+	m, err := adm.Metadata(ctx, kafka.OffsetsTopic)
+	if _, hidden := errors.AsType[*kadm.AuthError](err); hidden {
+		return 0, nil
+	}
+	for _, p := range m.Topics[kafka.OffsetsTopic].Partitions {
+		if p.Leader < 0 {
+			partitions++
+		}
+	}
+	return partitions, err
 }
 
 // Lags describes groups as classic ones, with their lags in records. The result has the order of the names.

@@ -24,6 +24,7 @@ type Change struct {
 type Alteration struct {
 	Costs      []Cost
 	Limits     []Limit
+	Sooner     []string    // MinLagKey, TombstonesKey: delays of compaction that get shorter
 	Idle       []string    // limits that are set, and have no effect while the topic is only compacted
 	Expiry     Expiry      // what the Limits take of the records that exist now
 	Compaction *Compaction // nil unless the topic becomes a compacted one
@@ -53,7 +54,7 @@ func Alter(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Alterat
 		}
 	}
 	a := Alteration{Costs: Costs(values), Limits: c.Before.Losses(c.Configs), Idle: c.Before.idle(c.Configs),
-		Unknown: c.Before.doubt(c.Configs)}
+		Sooner: c.Before.sooner(c.Configs), Unknown: c.Before.doubt(c.Configs)}
 	if c.Before.BecomesCompacted(c.Configs) {
 		a.Compaction = new(Compact(ctx, cl, c.Topic))
 		a.Unknown = cmp.Or(a.Unknown, a.Compaction.Unknown)
@@ -70,6 +71,9 @@ func (a Alteration) Kinds() []Kind {
 	kinds := append(costKinds(a.Costs), unreadKinds(a.Expiry.Unread)...)
 	for _, l := range a.Limits {
 		kinds = append(kinds, Kind{LowerLimit, l.Key})
+	}
+	for _, key := range a.Sooner {
+		kinds = append(kinds, Kind{LowerLimit, key})
 	}
 	if a.Expiry.Records > 0 {
 		kinds = append(kinds, Kind{ExistingRecords, "delete"})

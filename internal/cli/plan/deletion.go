@@ -58,9 +58,6 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list
 
 // FindUnread adds the groups that have not read all of the records. It asks for the offsets of every group.
 func (d *TopicDeletion) FindUnread(ctx context.Context, adm *kadm.Client) {
-	if d.Records == 0 {
-		return
-	}
 	unread, unknown := unreadIn(ctx, adm, d.Topic, d.spans)
 	d.Unread, d.Unknown = unread, cmp.Or(d.Unknown, unknown)
 }

@@ -18,9 +18,11 @@ import (
 
 // The settings that say what a topic keeps.
 const (
-	PolicyKey = "cleanup.policy"
-	AgeKey    = "retention.ms"
-	SizeKey   = "retention.bytes"
+	PolicyKey     = "cleanup.policy"
+	AgeKey        = "retention.ms"
+	SizeKey       = "retention.bytes"
+	MinLagKey     = "min.compaction.lag.ms"
+	TombstonesKey = "delete.retention.ms"
 )
 
 // Settings are those that a topic has.
@@ -116,6 +118,21 @@ func (s Settings) Losses(changes []kadm.AlterConfig) (list []Limit) {
 		}
 	}
 	return list
+}
+
+// sooner lists the delays of compaction that the changes shorten.
+func (s Settings) sooner(changes []kadm.AlterConfig) (keys []string) {
+	if !s.IsCompactedAfter(changes) {
+		return nil
+	}
+	for _, key := range []string{MinLagKey, TombstonesKey} {
+		was, err := strconv.ParseInt(s.Values[key], 10, 64)
+		to, err2 := strconv.ParseInt(s.after(changes)(key), 10, 64)
+		if err == nil && err2 == nil && to < was {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
 
 // idle lists the limits that are set although the topic is only compacted.

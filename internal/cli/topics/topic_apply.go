@@ -278,7 +278,8 @@ func (t appliedTopic) run(ctx context.Context, check bool) (topicResult, error) 
 
 // planTopics compares the topics with what is there. The results are those of topics
 // that cannot become what the file says.
-func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedTopic) (list []appliedTopic, bad []topicResult, firstErr error) {
+func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedTopic) (
+	list []appliedTopic, bad []topicResult, firstErr error) {
 	all, err := adm.ListTopicsWithInternal(ctx)
 	if err != nil {
 		return nil, nil, err

@@ -39,7 +39,8 @@ func limitText(l plan.Limit) string {
 	case plan.SizeKey:
 		return fmt.Sprintf("retention.bytes=%d: the oldest records of a partition above %s %s", l.Size, command.BytesText(l.Size), deleted)
 	}
-	return fmt.Sprintf("cleanup.policy=%s: records beyond retention.ms and retention.bytes are permanently deleted", command.Clean(l.Policy))
+	return fmt.Sprintf("cleanup.policy=%s: records beyond retention.ms and retention.bytes are permanently deleted",
+		command.Clean(l.Policy))
 }
 
 // allowLosses says what the changes delete. Where that is something that exists now it is

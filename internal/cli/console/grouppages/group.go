@@ -56,7 +56,9 @@ type member struct {
 func showGroup(r *console.Request) error {
 	q := r.URL.Query()
 	name := q.Get("name")
-	e, err := console.Cached(r, "group/"+name, every, func(ctx context.Context) (*explained, error) { return explain(ctx, source(r), name) })
+	e, err := console.Cached(r, "group/"+name, every, func(ctx context.Context) (*explained, error) {
+		return explain(ctx, source(r), name)
+	})
 	if err != nil {
 		return err
 	}

@@ -13,8 +13,9 @@ import (
 
 // picture is all groups that a user may see, by name. It is shared between requests.
 type picture struct {
-	groups []lag.Group
-	silent []int32 // brokers whose groups are missing
+	groups        []lag.Group
+	silent        []int32 // brokers whose groups are missing
+	uncoordinated int     // partitions whose groups are missing
 }
 
 func pictureOf(r *console.Request) (picture, error) {
@@ -23,6 +24,9 @@ func pictureOf(r *console.Request) (picture, error) {
 		p := picture{groups: groups}
 		for _, s := range silent {
 			p.silent = append(p.silent, s.Broker.NodeID)
+		}
+		if err == nil && r.SeesCluster() {
+			p.uncoordinated, err = lag.Uncoordinated(ctx, r.Admin)
 		}
 		return p, err
 	})
@@ -51,6 +55,7 @@ type segment struct {
 type listView struct {
 	Total            int // without any filter
 	Silent           []int32
+	Uncoordinated    int
 	Topic, AllTopics string // the only topic, and the address without it
 	Segments         []segment
 	ByName           bool
@@ -74,7 +79,8 @@ func listGroups(r *console.Request) error {
 		return err
 	}
 	q := r.URL.Query()
-	v := listView{Total: len(all.groups), Silent: all.silent, Topic: q.Get("topic"), AllTopics: r.With("topic", ""),
+	v := listView{Total: len(all.groups), Silent: all.silent, Uncoordinated: all.uncoordinated,
+		Topic: q.Get("topic"), AllTopics: r.With("topic", ""),
 		ByName: q.Get("sort") == "name", NameURL: r.With("sort", "name"), LagURL: r.With("sort", "")}
 	var matching []*lag.Group
 	for i := range all.groups {

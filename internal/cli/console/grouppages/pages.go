@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html/template"
 	"net/url"
+	"strings"
 	"time"
 
 	"holdfast/internal/cli/command"
@@ -34,6 +35,7 @@ func Pages() console.Family {
 		Funcs: template.FuncMap{
 			"ms":        func(ms int64) time.Duration { return time.Duration(min(ms, agesMax)) * time.Millisecond },
 			"label":     func(r lag.Reason) label { return labels[r] },
+			"host":      func(host string) string { return command.Clean(strings.TrimPrefix(host, "/")) },
 			"places":    placesText,
 			"recordURL": recordURL,
 			"holderURL": holderURL,
@@ -58,17 +60,26 @@ var labels = map[lag.Reason]label{
 	lag.Unassigned:      {"not assigned", "warn"},
 	lag.SlowMember:      {"slow member", "warn"},
 	lag.ExpiredUnread:   {"expired unread", "bad"},
+	lag.BeyondEnd:       {"beyond the end", "bad"},
 	lag.NoCommit:        {"nothing committed", "info"},
 	lag.NoAnswer:        {"no answer", "bad"},
 }
 
-// placesText names the first few partitions.
+// placesText names the first few runs of sorted partitions: orders/0–3, orders/7.
 func placesText(places []lag.Place) string {
-	names := make([]string, len(places))
-	for i, p := range places {
-		names[i] = fmt.Sprintf("%s/%d", command.Clean(p.Topic), p.Partition)
+	var runs []string
+	for len(places) > 0 {
+		first, n := places[0], 1
+		for n < len(places) && places[n] == (lag.Place{Topic: first.Topic, Partition: first.Partition + int32(n)}) {
+			n++
+		}
+		run := fmt.Sprintf("%s/%d", command.Clean(first.Topic), first.Partition)
+		if n > 1 {
+			run += fmt.Sprintf("–%d", places[n-1].Partition)
+		}
+		runs, places = append(runs, run), places[n:]
 	}
-	return command.SomeNames(names)
+	return command.SomeNames(runs)
 }
 
 // recordURL leads to the first record that the group has not consumed.

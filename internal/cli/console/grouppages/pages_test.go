@@ -116,6 +116,8 @@ func noMembers(d desk) {
 	}
 	d.commit(group, "idle", 10)
 	d.shows(path, "has consumed everything")
+	d.commit(group, "idle", 11)
+	d.shows(path, "beyond the end of 1 partition")
 }
 
 func slowMembers(d desk) {
@@ -123,7 +125,7 @@ func slowMembers(d desk) {
 		d.topic(protocol)
 		d.commit(protocol, protocol, 2)
 		d.client(append(opts, kgo.ClientID("snail"), kgo.ConsumerGroup(protocol), kgo.ConsumeTopics(protocol), kgo.DisableAutoCommit())...)
-		d.shows("/group?name="+protocol, "Slow member: snail at /127.0.0.1 is 8 records and 8 d behind", "Protocol "+protocol)
+		d.shows("/group?name="+protocol, "Slow member: snail at 127.0.0.1 is 8 records and 8 d behind", "Protocol "+protocol)
 		d.shows("/groups?q="+protocol, "Stable 1 "+protocol+" 8 8 d slow member")
 	}
 }

@@ -46,6 +46,7 @@ type dialog struct {
 	section string
 	back    string // where Cancel leads
 	name    string // of its templates NAME-form and NAME-plan
+	group   string // that it is about, if any
 	form    any    // nil: there is nothing to fill in
 	propose func() (proposal, error)
 }
@@ -55,7 +56,7 @@ type proposal struct {
 	plan    any // for the template
 	kinds   []plan.Kind
 	unknown error
-	command shell.Command // makes the same change
+	command shell.Command // asks for the same change
 	button  string
 	loses   bool   // the button is red
 	retype  string // what has to be typed to confirm; empty: nothing
@@ -109,6 +110,9 @@ func (d dialog) serve(r *console.Request) error {
 	grown := plan.Grown(kinds, shown)
 	v.Plan, v.Command, v.Button, v.Loses, v.Retype = p.plan, p.command.String(), p.button, p.loses, p.retype
 	v.Action, v.Shown = r.URL.RequestURI(), withTokens(shown, grown)
+	if !shell.CanPass(d.group) { // a shell would cut the name, and reach another group
+		v.Command = ""
+	}
 	if d.form != nil {
 		v.Edit = r.With("plan", "")
 	}

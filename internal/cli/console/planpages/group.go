@@ -78,7 +78,8 @@ func moveGroup(r *console.Request) (dialog, error) {
 	if err != nil {
 		return dialog{}, err
 	}
-	d := dialog{title: "Move group " + command.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group), name: "move"}
+	d := dialog{title: "Move group " + command.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group), name: "move",
+		group: s.Group}
 	if s.Busy != nil {
 		return refuseBusy(d, s.Busy), nil
 	}
@@ -121,7 +122,7 @@ func proposeMove(r *console.Request, s plan.Standing, f moveForm) (proposal, err
 			shown.Open++
 		}
 	}
-	return proposal{plan: shown, kinds: m.Kinds(), unknown: m.Unknown, command: line.With("--execute"), button: "Move the group",
+	return proposal{plan: shown, kinds: m.Kinds(), unknown: m.Unknown, command: line, button: "Move the group",
 		loses: shown.Skipped > 0, next: console.GroupURL(s.Group), done: "The group was moved.",
 		make: func() error { return makeMove(r, m) }}, nil
 }
@@ -192,7 +193,8 @@ func deleteGroup(r *console.Request) (dialog, error) {
 	if err != nil {
 		return dialog{}, err
 	}
-	d := dialog{title: "Delete group " + command.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group), name: "delete-group"}
+	d := dialog{title: "Delete group " + command.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group),
+		name: "delete-group", group: s.Group}
 	if s.Busy != nil {
 		return refuseBusy(d, s.Busy), nil
 	}

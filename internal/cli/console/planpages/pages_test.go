@@ -2,6 +2,7 @@ package planpages_test
 
 import (
 	"cmp"
+	"fmt"
 	"html"
 	"net/http"
 	"net/url"
@@ -26,7 +27,7 @@ type desk struct {
 }
 
 func start(t *testing.T, o consoletest.Options) desk {
-	o.Set = append(o.Set, "offsets.topic.num.partitions=1")
+	o.Set = append([]string{"offsets.topic.num.partitions=1"}, o.Set...)
 	c := consoletest.Start(t, o, planpages.Pages())
 	return desk{c, t, c.Browser()}
 }
@@ -133,7 +134,8 @@ func creation(d desk) {
 	const form = "/change/create-topic"
 	d.get(form, "Show the plan")
 	for query, says := range map[string]string{"topic=a+b": "INVALID_TOPIC", "topic=": "no plan", "topic=new&partitions=0": "from 1",
-		"topic=new&replicas=2": "INVALID_REPLICATION_FACTOR", "topic=new&settings=x": "KEY=VALUE", "topic=new&settings=x%3D1": "INVALID_CONFIG"} {
+		"topic=new&replicas=2": "INVALID_REPLICATION_FACTOR", "topic=new&settings=x": "KEY=VALUE",
+		"topic=new&settings=x%3D1": "INVALID_CONFIG"} {
 		d.want(d.b.Get(form+"?plan&"+query), http.StatusUnprocessableEntity, says, "Show the plan")
 	}
 	const asked = form + "?plan&topic=new&partitions=2&settings=durability%3Dpage-cache"
@@ -194,6 +196,7 @@ func compaction(d desk) {
 	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "about 2 of the 3 records")
 	d.done(shown, "", "/topics/keyed/settings")
 	d.get("/change/topic-settings?topic=keyed&key=retention.ms&plan=set&value=5", "has no effect while cleanup.policy is compact")
+	d.get("/change/topic-settings?topic=keyed&key=delete.retention.ms&plan=set&value=5", "Tombstones are removed sooner")
 	d.get("/change/delete-topic?topic=keyed", "at most 3 records")
 }
 
@@ -267,7 +270,8 @@ func members(d desk) {
 	d.topic("read", 0)
 	d.commit("busy", "read", 1)
 	plans := []consoletest.Answer{d.get("/change/move-group?name=busy&plan&to=start"), d.get("/change/delete-group?name=busy")}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(d.Addresses...), kgo.ClientID("latecomer"), kgo.ConsumerGroup("busy"), kgo.ConsumeTopics("read"))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(d.Addresses...), kgo.ClientID("latecomer"), kgo.ConsumerGroup("busy"),
+		kgo.ConsumeTopics("read"))
 	d.must(err)
 	defer cl.Close()
 	d.b.Await("/change/move-group?name=busy", "latecomer")
@@ -321,4 +325,26 @@ func TestForms_HaveOnlyTheRightsOfTheUser(t *testing.T) {
 	if d.setting("t", "retention.bytes") != "-1" || d.setting("u", "retention.ms") != "" || d.committed("g", "t") != 1 {
 		t.Error("something was changed")
 	}
+}
+
+func TestForms_RefuseWhatABrokerThatIsDownWouldHaveToTell(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{Brokers: 3, Set: []string{"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=1"}})
+	on := map[int32]string{} // a topic that each broker leads
+	for i := 0; on[1] == "" || on[3] == ""; i++ {
+		name := fmt.Sprint("t", i)
+		d.topic(name, 0)
+		leader, _, err := d.Client.PartitionLeader(name, 0)
+		d.must(err)
+		on[leader] = name
+	}
+	d.commit("g", on[1], 0)
+	plans := map[string]consoletest.Answer{}
+	for _, topic := range on {
+		plans[topic] = d.b.Await("/change/delete-topic?topic="+topic, "to confirm")
+	}
+	d.Stop(2)
+	d.b.Await("/change/delete-topic?topic="+on[1], "1 partition(s) of __consumer_offsets have no leader")
+	d.want(d.confirm(plans[on[1]], on[1]), http.StatusConflict, unknown)
+	d.want(d.confirm(plans[on[3]], on[3]), http.StatusConflict, unknown, "1 partition that no broker serves now")
 }

@@ -18,9 +18,11 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/lag"
 	"holdfast/internal/cli/plan"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
 )
 
 const topicsURL = "/topics"
@@ -158,6 +160,18 @@ func firstUnread(all []plan.Unread) unread {
 	return unread{Groups: all[:min(shown, len(all))], More: max(0, len(all)-shown)}
 }
 
+// missingGroups is an error while groups with unread records may be missing from a plan.
+func missingGroups(r *console.Request) error {
+	if !r.SeesCluster() {
+		return nil // the plan says that it has only the groups that the user sees
+	}
+	n, err := lag.Uncoordinated(r.Context(), r.Admin)
+	if err == nil && n > 0 {
+		err = fmt.Errorf("some groups cannot be asked what they have read: %d partition(s) of %s have no leader", n, kafka.OffsetsTopic)
+	}
+	return err
+}
+
 func changeSetting(r *console.Request) (dialog, error) {
 	t, err := topicOf(r)
 	if err != nil {
@@ -191,6 +205,9 @@ func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings
 		return proposal{}, err
 	}
 	a := plan.Alter(r.Context(), r.App.Client, c, r.App.Streams.Clock.Now())
+	if a.Expiry.Records > 0 {
+		a.Unknown = cmp.Or(a.Unknown, missingGroups(r))
+	}
 	to, _ := before.NewValue(change) // a default that no broker names is shown without its value
 	key, _ := config.TopicKey(change.Name)
 	shown := settingPlan{Alteration: a, Topic: t.Topic, From: setting{key.Name, before.Values[key.Name]}, To: setting{key.Name, to},
@@ -229,7 +246,10 @@ func deleteTopic(r *console.Request) (dialog, error) {
 			return proposal{}, err
 		}
 		d := list[0]
-		d.FindUnread(r.Context(), r.Admin)
+		if d.Records > 0 {
+			d.FindUnread(r.Context(), r.Admin)
+			d.Unknown = cmp.Or(d.Unknown, missingGroups(r))
+		}
 		return proposal{plan: topicDeletionPlan{d, firstUnread(d.Unread)}, kinds: d.Kinds(), unknown: d.Unknown,
 			command: shell.Holdfast("topic delete", d.Topic), button: "Delete the topic", loses: true, retype: d.Topic,
 			next: topicsURL, done: "Topic " + d.Topic + " was deleted.", make: func() error { return deleteByID(r, d.ID) }}, nil
