@@ -36,7 +36,7 @@ func (n *Node) openAdmin(ctx context.Context) error {
 		l = tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current(), nil }})
 	}
 	n.admin = admin.New(admin.Options{Look: n.view, Summary: n.summary, Profiles: admin.Profiles(n.o.Config.AdminProfiles), Gate: n.admit,
-		Select: selector{n}.view, Operator: n.operator, Console: newConsole(n), Log: n.o.Log})
+		Select: selector{n}.view, Operator: n.operator, Traffic: consoleHost{n}.traffic, Console: newConsole(n), Log: n.o.Log})
 	n.admin.Serve(l)
 	return nil
 }

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,6 +28,7 @@ type App struct {
 	notOperator error
 	secret      auth.Secret // the broker's, with which the command has logged in; zero: it has not
 	told        atomic.Bool // people know what is wrong with the brokers
+	older       sync.Map    // of an App made by Through: the addresses of brokers that are too old for its connections
 	Silence     clock.Timer // ends in a word about what is waited for; nil before
 }
 

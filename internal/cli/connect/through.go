@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -13,9 +14,10 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
 )
 
-// Dialer connects to the broker at an address.
+// Dialer connects to the broker at an address. One that is too old for that is kafka.ErrUnsupportedVersion.
 type Dialer func(ctx context.Context, address string) (net.Conn, error)
 
 // Through is an App without a terminal, whose connections dial makes: they need no TLS and no login. It reads no
@@ -23,10 +25,20 @@ type Dialer func(ctx context.Context, address string) (net.Conn, error)
 func Through(dial Dialer, seed, clientID string, now clock.Clock) (*App, error) {
 	a := New(command.Program{Streams: command.Streams{In: strings.NewReader(""), Out: io.Discard, Err: io.Discard, Clock: now,
 		Interrupts: func() <-chan os.Signal { return nil }}})
+	noting := func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := dial(ctx, address)
+		if errors.Is(err, kafka.ErrUnsupportedVersion) {
+			a.older.Store(address, true)
+		} else {
+			a.older.Delete(address)
+		}
+		return conn, err
+	}
 	c := DefaultClient()
-	c.Brokers, c.Secured, c.clientID = []string{seed}, Secured{through: dial}, clientID
+	c.Brokers, c.Secured, c.clientID = []string{seed}, Secured{through: noting}, clientID
 	// The page behind a change has to show it, so the client remembers metadata for as short as it can.
-	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(3), kgo.RetryTimeout(DialMax), kgo.MetadataMinAge(10*time.Millisecond))...)
+	own := []kgo.Opt{kgo.RequestRetries(3), kgo.RetryTimeout(DialMax), kgo.MetadataMinAge(10 * time.Millisecond)}
+	cl, err := kgo.NewClient(append(c.Options(), own...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -34,20 +46,12 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock) (*App, error) 
 	return a, nil
 }
 
-// doorThroughSeed is the way of such an App to a broker's reports: its own broker passes the questions on, which older
-// brokers answer, too. It is nil for any other App, and where there is no answer.
-func (a *App) doorThroughSeed(ctx context.Context, b kadm.BrokerDetail) *Door {
-	if a.config == nil || a.config.Secured.through == nil {
-		return nil
+// doorThrough is the way to the reports of a broker that cannot be connected to: another one passes the questions on.
+func doorThrough(ctx context.Context, via *kgo.Broker, b kadm.BrokerDetail) *Door {
+	body, why := askPort(ctx, via, b.NodeID, statusRoute)
+	if why != "" {
+		return &Door{Broker: b.NodeID, why: why, Older: why == olderVersion}
 	}
-	seed := a.Client.SeedBrokers()[0]
-	body, why := askPort(ctx, seed, b.NodeID, statusRoute)
-	if why == notAllowed {
-		return &Door{Broker: b.NodeID, why: why}
-	}
-	status, wrong := statusOf(b.NodeID, body)
-	if why != "" || wrong != "" {
-		return nil
-	}
-	return &Door{Broker: b.NodeID, Via: seed, Cluster: status.ClusterID, members: status.Members}
+	status, why := statusOf(b.NodeID, body)
+	return &Door{Broker: b.NodeID, Via: via, why: why, Cluster: status.ClusterID, members: status.Members}
 }

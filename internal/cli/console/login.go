@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 
+	"holdfast/internal/cli/console/web"
 	"holdfast/internal/serving/admin"
 )
 
@@ -82,13 +83,13 @@ func (c *Console) logIn(w http.ResponseWriter, r *http.Request) {
 	user, holds, err := c.o.Host.LogIn(ctx, admin.Visitor{From: r.RemoteAddr, Encrypted: r.TLS != nil,
 		User: r.PostFormValue("user"), Password: r.PostFormValue("password")})
 	if err != nil {
-		c.showLogin(w, r, http.StatusForbidden, sentence(err.Error()))
+		c.showLogin(w, r, http.StatusForbidden, web.Sentence(err.Error()))
 		return
 	}
 	c.sessions.end(tokenOf(r))
 	token, err := c.sessions.begin(user, holds)
 	if err != nil {
-		c.showLogin(w, r, http.StatusTooManyRequests, sentence(err.Error()))
+		c.showLogin(w, r, http.StatusTooManyRequests, web.Sentence(err.Error()))
 		return
 	}
 	c.o.Log.Info("a user has logged in to the console", "principal", user, "client", r.RemoteAddr)

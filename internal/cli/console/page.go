@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cli/console/web"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -129,7 +130,7 @@ func (r *Request) tabs(p Page) (tabs []place) {
 
 // showStart is the page of a broker that does not serve yet, or any more.
 func (c *Console) showStart(w http.ResponseWriter, e admin.Entry) {
-	c.write(w, http.StatusServiceUnavailable, "starting", Problem{Title: "This broker is not serving", Text: sentence(e.Starting)})
+	c.write(w, http.StatusServiceUnavailable, "starting", Problem{Title: "This broker is not serving", Text: web.Sentence(e.Starting)})
 }
 
 // write answers with a template of the frame.

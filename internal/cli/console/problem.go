@@ -7,14 +7,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/console/web"
 	"holdfast/internal/platform/shell"
 )
 
@@ -51,7 +50,7 @@ var (
 
 // Explain says what has failed and what to do about it.
 func Explain(err error) Problem {
-	p := Problem{Status: http.StatusBadGateway, Text: sentence(err.Error())}
+	p := Problem{Status: http.StatusBadGateway, Text: web.Sentence(err.Error())}
 	failure, explained := errors.AsType[*command.Failure](err)
 	if explained {
 		p.Fix = shell.Lines(failure.Fix)
@@ -79,19 +78,6 @@ func Explain(err error) Problem {
 	}
 	p.Title = titles[p.Status]
 	return p
-}
-
-// sentence begins with a capital, ends with a full stop, and has no character that cannot be seen.
-func sentence(text string) string {
-	text = strings.TrimSpace(shell.Lines(text))
-	if text == "" {
-		return ""
-	}
-	if word, _, _ := strings.Cut(text, " "); !strings.ContainsAny(word, "._=-") { // a setting or a name keeps its case
-		first, size := utf8.DecodeRuneInString(text)
-		text = string(unicode.ToUpper(first)) + text[size:]
-	}
-	return strings.TrimSuffix(text, ".") + "."
 }
 
 // finish shows the error of a handler, if it has one.

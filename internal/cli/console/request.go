@@ -137,11 +137,12 @@ func (r *Request) Metadata() (kadm.Metadata, error) {
 
 // SeesCluster reports whether the user may describe the cluster. Asking this is no refusal in the audit log.
 func (r *Request) SeesCluster() bool {
-	sees, err := r.seesCluster()
+	sees, err := r.MaySeeCluster()
 	return err == nil && sees
 }
 
-func (r *Request) seesCluster() (bool, error) {
+// MaySeeCluster is SeesCluster for a page that must not take a failure for a refusal.
+func (r *Request) MaySeeCluster() (bool, error) {
 	return Cached(r, "sees the cluster", pictureEvery, func(ctx context.Context) (bool, error) {
 		q := kmsg.NewPtrDescribeClusterRequest()
 		q.IncludeClusterAuthorizedOperations = true
@@ -155,7 +156,7 @@ func (r *Request) seesCluster() (bool, error) {
 
 // Doors lead to the reports of all members. A user who may not describe the cluster has none. They are cached.
 func (r *Request) Doors() ([]connect.Door, error) {
-	if sees, err := r.seesCluster(); err != nil || !sees {
+	if sees, err := r.MaySeeCluster(); err != nil || !sees {
 		return nil, err
 	}
 	return Cached(r, "doors", pictureEvery, func(ctx context.Context) ([]connect.Door, error) {

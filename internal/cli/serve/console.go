@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cli/console/grouppages"
+	"holdfast/internal/cli/console/overview"
 	"holdfast/internal/cli/console/planpages"
 	"holdfast/internal/cli/console/recordpages"
 	"holdfast/internal/cli/console/topicpages"
@@ -25,6 +26,7 @@ func ConsolePages() []console.Family {
 		recordpages.Pages(),
 		txnpages.Pages(),
 		userpages.Pages(),
+		overview.Pages(),
 	}
 }
 

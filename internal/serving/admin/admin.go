@@ -60,6 +60,8 @@ type Options struct {
 	Look func() View
 	// Select returns some partitions of one topic, and who writes to it with weak acks.
 	Select func(Selection) View
+	// Traffic returns what has been written and read here.
+	Traffic func() Traffic
 	// Summary returns the same without partitions and groups, for those who ask whether all is
 	// well. They ask often.
 	Summary  func() View

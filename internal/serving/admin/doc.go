@@ -13,6 +13,7 @@
 //	GET /v1/status      this broker and the cluster as it sees it, in JSON
 //	GET /v1/partitions  its replicas, and what leaders know of followers, in JSON
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
+//	GET /v1/traffic     counters of what was written and read, and of how long that took, in JSON
 //	GET /v1/losses      the loss ledger, in JSON
 //	GET /v1/weak-acks   who has written with less than acks=all, in JSON
 //	GET /v1/transactions  those that are unfinished, in JSON
@@ -28,6 +29,7 @@
 //	view.go     what there is to see
 //	admin.go    the HTTP server
 //	reports.go  the routes below /v1, for the port of clients
+//	traffic.go  what the console plots
 //	console.go  what the web console gets: every other path, and a way to the brokers
 //	gate.go     who may read
 //	operator.go the login of whoever can read the broker's secret

@@ -407,6 +407,7 @@ func (p *producing) Finish(expired bool) (*Reply, bool) {
 	if p.request.Header.Version >= 10 {
 		p.hint()
 	}
+	p.a.stats.Acks.stop(p.request.Received, p.a.o.Clock)
 	return respond(&p.request, &p.response), true
 }
 

@@ -286,6 +286,8 @@ type Stats struct {
 	// Unheard counts changes of partitions that a fetch session found out by itself: none, unless
 	// there is a fault in the broker.
 	Unheard atomic.Int64
+	// Acks is how long produce requests have waited for their answers.
+	Acks Stopwatch
 }
 
 const apiKeys = 128

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"holdfast/internal/platform/shell"
 )
@@ -19,6 +21,8 @@ func Funcs() template.FuncMap {
 		"plural":   func(n any, noun string) string { return Plural(whole(n), noun) },
 		"percent":  func(part, all any) float64 { return percent(fraction(part), fraction(all)) },
 		"text":     func(name any) string { return shell.Visible(fmt.Sprint(name)) },
+		"sentence": Sentence,
+		"prose":    prose,
 		"duration": Duration,
 		"when":     when,
 		"bar":      bar,
@@ -96,6 +100,40 @@ func Duration(d time.Duration) string {
 		return fmt.Sprintf("%g s", d.Truncate(100*time.Millisecond).Seconds())
 	}
 	return fmt.Sprintf("%d ms", d.Milliseconds())
+}
+
+// Sentence begins with a capital, ends with a full stop, and has no character that cannot be seen.
+func Sentence(text string) string {
+	text = strings.TrimSpace(shell.Lines(text))
+	if text == "" {
+		return ""
+	}
+	if word, _, _ := strings.Cut(text, " "); !strings.ContainsAny(word, "._=-") { // a setting or a name keeps its case
+		first, size := utf8.DecodeRuneInString(text)
+		text = string(unicode.ToUpper(first)) + text[size:]
+	}
+	if strings.ContainsAny(text[len(text)-1:], ".?:") {
+		return text
+	}
+	return text + "."
+}
+
+// prose is a Sentence in which what stands between two backquotes is set as code.
+func prose(text string) template.HTML {
+	parts := strings.Split(Sentence(text), "`")
+	var out strings.Builder
+	for i, part := range parts {
+		part = template.HTMLEscapeString(part)
+		switch {
+		case i%2 == 0:
+			out.WriteString(part)
+		case i == len(parts)-1:
+			out.WriteString("`" + part)
+		default:
+			out.WriteString("<code>" + part + "</code>")
+		}
+	}
+	return template.HTML(out.String())
 }
 
 // when is in UTC until the script has put the browser's time zone in.

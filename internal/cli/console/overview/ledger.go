@@ -1,0 +1,94 @@
+package overview
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/console"
+	"holdfast/internal/serving/admin"
+)
+
+const (
+	ledgerEvery  = 4 * time.Second
+	entriesShown = 5
+)
+
+// ledger is some entries of the loss ledger.
+type ledger struct {
+	Entries             []admin.Incident
+	Total, Losses, Open int
+	Pager               console.Pager
+}
+
+// readLedger believes the broker with the newest metadata. Open losses come first, then the newest entries.
+func readLedger(ctx context.Context, r *console.Request) (l ledger, err error) {
+	doors, err := r.Doors()
+	if err != nil {
+		return l, err
+	}
+	var newest *admin.LossLedger
+	var silent []string
+	connect.AskDoors(ctx, doors, admin.LossesRoute, func(d connect.Door, body []byte, why string) {
+		var told admin.LossLedger
+		if why == "" && (json.Unmarshal(body, &told) != nil || told.Entries == nil) {
+			why = "it answers something else"
+		}
+		if why != "" {
+			silent = append(silent, fmt.Sprintf("broker %d: %s", d.Broker, why))
+		} else if newest == nil || told.Offset > newest.Offset {
+			newest = &told
+		}
+	})
+	slices.Sort(silent)
+	switch { // an empty list would say that nothing was lost
+	case newest == nil:
+		return l, fmt.Errorf("no broker has shown the loss ledger: %s", strings.Join(silent, "; "))
+	case !newest.Kept:
+		return l, errors.New("the cluster keeps no loss ledger yet: when every broker runs this version, run `holdfast cluster upgrade`")
+	}
+	var others []admin.Incident
+	for _, x := range slices.Backward(newest.Entries) {
+		if x.Loss {
+			l.Losses++
+		}
+		if x.Open {
+			l.Entries = append(l.Entries, x)
+		} else {
+			others = append(others, x)
+		}
+	}
+	l.Open, l.Total = len(l.Entries), len(newest.Entries)
+	l.Entries = append(l.Entries, others...)
+	return l, nil
+}
+
+func newestEntries(r *console.Request) (ledger, error) {
+	l, err := console.CachedIfReady(r, "", ledgerEvery, func(ctx context.Context) (ledger, error) { return readLedger(ctx, r) })
+	l.Entries = first(l.Entries, entriesShown)
+	return l, err
+}
+
+func ledgerPage(r *console.Request) error {
+	sees, err := r.MaySeeCluster()
+	if err != nil {
+		return err
+	}
+	if !sees {
+		return &connect.Answered{Err: kerr.ClusterAuthorizationFailed, Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
+	}
+	l, err := console.Cached(r, "", ledgerEvery, func(ctx context.Context) (ledger, error) { return readLedger(ctx, r) })
+	if err != nil {
+		return err
+	}
+	l.Entries, l.Pager = console.Paginate(r, l.Entries)
+	return r.Render(console.Page{Title: "Loss ledger", Section: "/", Template: "ledger", Data: l, Live: ledgerEvery,
+		Lead: "Every loss, forced decision and destructive change. Retention, compaction and trims are in the brokers' logs."})
+}

@@ -1,0 +1,117 @@
+package overview
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/cli/cluster"
+	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/doctor"
+	"holdfast/internal/cluster/risk"
+)
+
+const (
+	// restPerTopic lets a verdict stand for longer where it is dear: for a minute with 10,000 topics.
+	restPerTopic = 6 * time.Millisecond
+	// So many lines of each kind are shown; the commands list all.
+	reasonsShown  = 12
+	findingsShown = 6
+	topicsShown   = 5
+)
+
+// verdict is what cluster health and doctor say of one look at the cluster.
+type verdict struct {
+	cluster.Health
+	At         time.Time
+	Registered int // brokers, also those that are down
+	Answering  int
+	More       int // reasons and warnings that are left out
+	Loss, Stop margin
+	Findings   []finding
+	Unlisted   int // findings
+	Unknown    []string
+}
+
+// margin is how many brokers may fail.
+type margin struct {
+	Count string
+	Tone  string
+	Text  string
+}
+
+type finding struct {
+	risk.Finding
+	Tone   string
+	Topics []string
+	// Count is how many topics it is about, Others how many of them are not named.
+	Count, Others int
+}
+
+func (p *pages) verdict(r *console.Request) (verdict, error) {
+	key, every := "", max(refreshEvery, time.Duration(p.topics.Load())*restPerTopic)
+	if every > 2*refreshEvery { // a verdict that stands for long falls with any broker
+		live, err := console.CachedIfReady(r, "live brokers", refreshEvery, func(ctx context.Context) ([]int32, error) {
+			m, err := r.Admin.BrokerMetadata(ctx)
+			return m.Brokers.NodeIDs(), err
+		})
+		if err != nil {
+			return verdict{}, err
+		}
+		key = fmt.Sprint(live)
+	}
+	return console.CachedIfReady(r, key, every, func(ctx context.Context) (verdict, error) {
+		at := r.App.Streams.Clock.Now()
+		h, err := cluster.Judge(ctx, r.App, r.Admin)
+		if err != nil {
+			return verdict{}, fmt.Errorf("check the cluster: %w", err)
+		}
+		p.topics.Store(int64(h.Topics))
+		return summarise(at, h, risk.Assess(doctor.Gather(ctx, r.App.Client, h.Seen, h.Metadata))), nil
+	})
+}
+
+// summarise keeps what the page shows, and lets go of what grows with the cluster.
+func summarise(at time.Time, h cluster.Health, report risk.Report) verdict {
+	v := verdict{At: at, Unknown: first(report.Unknown, reasonsShown),
+		Health: cluster.Health{Healthy: h.Healthy, Reasons: first(h.Reasons, reasonsShown), Warnings: first(h.Warnings, reasonsShown),
+			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated},
+		Loss: marginOf(report.ToLoss, report.LossText(), "bad"), Stop: marginOf(report.ToStop, report.StopText(), "warn")}
+	v.More = len(h.Reasons) + len(h.Warnings) - len(v.Reasons) - len(v.Warnings)
+	for _, b := range h.Seen.Brokers {
+		if b.OnlyController {
+			continue
+		}
+		v.Registered++
+		if !b.Fenced && b.Silent == "" {
+			v.Answering++
+		}
+	}
+	all := report.Summary()
+	for _, s := range first(all, findingsShown) {
+		f := finding{Finding: s.Finding, Tone: "warn", Topics: first(s.Topics, topicsShown), Count: len(s.Topics)}
+		f.Others = f.Count - len(f.Topics)
+		if s.Level >= risk.Stopped {
+			f.Tone = "bad"
+		}
+		v.Findings = append(v.Findings, f)
+	}
+	v.Unlisted = len(all) - len(v.Findings)
+	return v
+}
+
+// marginOf turns the fewest failures that do harm into the most that do none. tight is the tone where that is none.
+func marginOf(harmful int, text, tight string) margin {
+	switch harmful {
+	case risk.NotKnown:
+		return margin{Count: "–", Text: text}
+	case 0:
+		return margin{Count: "0", Tone: "bad", Text: text}
+	case 1:
+		return margin{Count: "0", Tone: tight, Text: text}
+	}
+	return margin{Count: fmt.Sprint(harmful - 1), Tone: "ok", Text: text}
+}
+
+func first[T any](all []T, most int) []T { return slices.Clone(all[:min(len(all), most)]) }
