@@ -10,6 +10,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+
+	"holdfast/internal/cli/console/web"
 )
 
 var noticeFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)`)
@@ -70,5 +72,6 @@ func (r *release) noticesOf(p program) file {
 	for _, name := range names {
 		text += "==== " + name + "\n\n" + r.notices[name]
 	}
+	text += web.Licences()
 	return file{path: "THIRD_PARTY_LICENSES", mode: 0o644, content: []byte(text)}
 }

@@ -13,6 +13,18 @@ import (
 //go:embed assets
 var assets embed.FS
 
+var (
+	//go:embed assets/vendor/idiomorph-LICENSE.txt
+	idiomorphLicence string
+	//go:embed assets/vendor/uPlot-LICENSE.txt
+	uPlotLicence string
+)
+
+// Licences are those of the scripts in assets/vendor, for the notices of a release.
+func Licences() string {
+	return "==== idiomorph 0.8.0\n\n" + idiomorphLicence + "\n==== uPlot 1.6.32\n\n" + uPlotLicence
+}
+
 var contentTypes = map[string]string{".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8",
 	".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8"}
 

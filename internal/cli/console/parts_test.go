@@ -1,0 +1,194 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// loneHost is a broker that nothing connects to.
+type loneHost struct {
+	admin.Host
+	entry admin.Entry
+}
+
+func (h loneHost) Entry() admin.Entry { return h.entry }
+
+func (loneHost) Dial(context.Context, string, kafka.Principal, netip.AddrPort) (net.Conn, error) {
+	return nil, errors.New("no broker")
+}
+
+func TestWhoIsAnswered(t *testing.T) {
+	const page, login, closed, starting = 404, 303, 403, 503 // the console has no pages
+	open, enforced := admin.Entry{Address: "a:1", Open: true}, admin.Entry{Address: "a:1", Open: true, Enforced: true}
+	for _, c := range []struct {
+		setting     string
+		entry       admin.Entry
+		here, there int
+	}{
+		{"auto", open, page, closed},
+		{"auto", enforced, login, login},
+		{"auto", admin.Entry{Address: "a:1"}, login, closed},
+		{"auto", admin.Entry{Starting: "it waits"}, starting, closed},
+		{"loopback", enforced, login, closed},
+		{"all", open, page, page},
+		{"all", admin.Entry{Address: "a:1"}, login, login},
+		{"off", enforced, closed, closed},
+		{"", open, closed, closed},
+	} {
+		console := New(Options{Host: loneHost{entry: c.entry}, Config: &config.Broker{AdminConsole: c.setting}, Env: env.NewReal()})
+		for from, want := range map[string]int{"127.0.0.1:5": c.here, "[::ffff:127.0.0.1]:5": c.here, "192.0.2.1:5": c.there, "": c.there} {
+			q, got := httptest.NewRequest(http.MethodGet, "http://127.0.0.1:9644/", nil), httptest.NewRecorder()
+			q.RemoteAddr = from
+			if console.ServeHTTP(got, q); got.Code != want {
+				t.Errorf("admin.console=%s, %+v, from %q: %d, want %d", c.setting, c.entry, from, got.Code, want)
+			}
+		}
+		console.Close()
+	}
+}
+
+func FuzzOwnPath(f *testing.F) {
+	for _, seed := range []string{"", "/topics?q=a", "//other.example", `/\other.example`, "/\t/other.example", "https://other.example",
+		"javascript:x", "/group?name=//", "///other.example"} {
+		f.Add(seed)
+	}
+	base := &url.URL{Scheme: "http", Host: "broker"}
+	f.Fuzz(func(t *testing.T, next string) {
+		asRead := strings.NewReplacer(`\`, "/", "\t", "", "\n", "", "\r", "").Replace(ownPath(next)) // by a browser
+		if to, err := base.Parse(asRead); err == nil && to.Host != "broker" || strings.HasPrefix(asRead, "//") {
+			t.Errorf("%q leads to %q", next, asRead)
+		}
+	})
+}
+
+func TestSessions_End(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := sessions{clock: clock.Real{}, rand: env.NewReal().Rand}
+		begin := func(user kafka.Principal) string {
+			token, err := s.begin(user, func() bool { return true })
+			if err != nil {
+				t.Fatal(err)
+			}
+			return token
+		}
+		idle, busy := begin("User:a"), begin("User:a")
+		for lived := time.Duration(0); lived < sessionLife; lived += sessionIdle / 2 {
+			if s.user(busy) != "User:a" || lived == sessionIdle && s.user(idle) != "" {
+				t.Fatalf("after %s: %q and %q", lived, s.user(busy), s.user(idle))
+			}
+			time.Sleep(sessionIdle / 2)
+		}
+		if s.user(busy) != "" || s.user("") != "" {
+			t.Error("a session outlives its time")
+		}
+		other, oldest := begin("User:b"), begin("User:a")
+		for range sessionsPerUser {
+			time.Sleep(time.Second)
+			begin("User:a")
+		}
+		if s.user(oldest) != "" || s.user(other) != "User:b" {
+			t.Errorf("too many sessions of one user leave %q and %q", s.user(oldest), s.user(other))
+		}
+	})
+}
+
+func TestSeats_AreBoundedAndEndWhenNobodyLooks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := seats{ctx: t.Context(), clock: clock.Real{}, host: loneHost{}}
+		take := func(i int) (*seat, error) {
+			return s.take(kafka.Principal(fmt.Sprint("User:", i)), netip.MustParseAddrPort("127.0.0.1:1"), "a:1")
+		}
+		var taken []*seat
+		for i := range seatsMax {
+			x, err := take(i)
+			if err != nil {
+				t.Fatal(err)
+			}
+			taken = append(taken, x)
+		}
+		if _, err := take(seatsMax); err != errBusy {
+			t.Fatalf("one too many: %v", err)
+		}
+		s.leave(taken[0])
+		var err error
+		if taken[0], err = take(seatsMax); err != nil {
+			t.Fatalf("after one was left: %v", err)
+		}
+		time.Sleep(2 * seatIdle)
+		for _, x := range taken {
+			if x.cache.ctx.Err() != nil {
+				t.Fatal("a seat was closed while it was used")
+			}
+			s.leave(x)
+		}
+		time.Sleep(seatIdle)
+		synctest.Wait()
+		if len(s.all) > 0 {
+			t.Errorf("%d seats are left", len(s.all))
+		}
+	})
+}
+
+func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := &seat{cache: &cache{ctx: t.Context(), clock: clock.Real{}}}
+		var loads, takes atomic.Int64
+		expect := func(value int64, late, waited time.Duration) {
+			t.Helper()
+			r, began := &Request{seat: x}, time.Now()
+			got, err := Cached(r, "", time.Second, func(context.Context) (int64, error) {
+				time.Sleep(time.Duration(takes.Load()))
+				return loads.Add(1), nil
+			})
+			if got != value || err != nil || time.Duration(r.late.Load()) != late || time.Since(began) != waited {
+				t.Errorf("value %d, error %v, %s old, after %s", got, err, time.Duration(r.late.Load()), time.Since(began))
+			}
+		}
+		expect(1, 0, 0)
+		expect(1, 0, 0)
+		time.Sleep(time.Second)
+		expect(2, 0, 0)
+		takes.Store(int64(10 * time.Second)) // a broker is frozen
+		time.Sleep(time.Second)
+		expect(2, 0, patience)
+		time.Sleep(6*time.Second - patience)
+		expect(2, 7*time.Second, 0)
+		time.Sleep(time.Hour)
+		expect(4, 0, 10*time.Second)
+		x.cache.forget()
+		expect(5, 0, 10*time.Second)
+		if _, err := Cached(&Request{seat: x}, "", 0, func(context.Context) (bool, error) { panic("a fault") }); err == nil {
+			t.Error("a panic has given a value")
+		}
+	})
+}
+
+func TestPaginate(t *testing.T) {
+	for query, want := range map[string]string{
+		"q=a":         "50 {1 50 101  /l?page=2&q=a  /l?page=3&q=a}",
+		"page=x":      "50 {1 50 101  /l?page=2  /l?page=3}",
+		"page=999999": "1 {101 101 101 /l?page=2  /l }",
+	} {
+		rows, p := Paginate(&Request{Request: httptest.NewRequest(http.MethodGet, "/l?"+query, nil)}, make([]int, 101))
+		if got := fmt.Sprint(len(rows), " ", p); got != want {
+			t.Errorf("%s: %s, want %s", query, got, want)
+		}
+	}
+}

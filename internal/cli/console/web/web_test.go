@@ -1,0 +1,65 @@
+package web
+
+import (
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestAssets_AreSmallAndLoadNothingFromOutside(t *testing.T) {
+	outside := regexp.MustCompile(`(url\(|@import|src=|fetch\()\s*["']?(https?:)?//`)
+	size := 0
+	err := fs.WalkDir(assets, ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		got := httptest.NewRecorder()
+		Assets("").ServeHTTP(got, httptest.NewRequest(http.MethodGet, "/assets/"+e.Name(), nil))
+		if got.Code != http.StatusOK || got.Header().Get("Content-Type") == "" || outside.Match(got.Body.Bytes()) {
+			t.Errorf("%s: status %d, type %q, outside: %q", name, got.Code, got.Header().Get("Content-Type"), outside.Find(got.Body.Bytes()))
+		}
+		size += got.Body.Len()
+		return nil
+	})
+	const most = 200_000 // leaves 50 KB for the styles of the pages
+	if err != nil || size == 0 || size > most {
+		t.Errorf("%d bytes, error %v", size, err)
+	}
+}
+
+func TestFuncs(t *testing.T) {
+	for _, c := range [][2]string{
+		{Count(0), "0"}, {Count(-123456), "-123,456"}, {Count(1234567), "1,234,567"},
+		{Plural(1, "topic"), "1 topic"}, {Plural(2, "copy"), "2 copies"}, {Plural(0, "key"), "0 keys"},
+		{Bytes(1023), "1,023 B"}, {Bytes(1536), "1.5 KiB"}, {Bytes(1<<63 - 1), "8.0 EiB"},
+		{Duration(1250 * time.Millisecond), "1.2 s"}, {Duration(200 * time.Second), "3 min 20 s"}, {Duration(48 * time.Hour), "2 d"},
+		{Sentence("retention.ms is low"), "retention.ms is low."}, {Sentence("it ends."), "It ends."}, {Sentence(" "), ""},
+		{string(prose("run `a <b>` or ` <i>")), "Run <code>a &lt;b&gt;</code> or ` &lt;i&gt;."},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("got %q, want %q", c[0], c[1])
+		}
+	}
+}
+
+// No name but a known one, however it is written, is let in.
+func FuzzIsKnown(f *testing.F) {
+	for _, seed := range []string{"", ".", ":80", "localhost.", "known.example:1", "known.example.other.example", "[::1]:9644",
+		"other.example#localhost", "localhost@other.example", "127.0.0.1.other.example", "[other.example]"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, header string) {
+		name := strings.TrimSuffix((&url.URL{Host: header}).Hostname(), ".")
+		_, notAddress := netip.ParseAddr(name)
+		mayPass := notAddress == nil || strings.EqualFold(name, "localhost") || strings.EqualFold(name, "known.example")
+		if got := isKnown([]string{"", "known.example"}, header); got != mayPass {
+			t.Errorf("%q is known: %t", header, got)
+		}
+	})
+}

@@ -1,0 +1,23 @@
+package api
+
+import (
+	"strings"
+	"testing"
+)
+
+// Whatever a message says, it makes nobody a broker or an operator.
+func FuzzParseGuest(f *testing.F) {
+	for _, seed := range []string{"", "192.0.2.1:5 User:CN=a b", "[::1]:5 User:a", "127.0.0.1:5 Operator:local", "127.0.0.1:5 Broker:1",
+		"console User:a", "127.0.0.1:5"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, message string) {
+		guest, ok := parseGuest([]byte(message))
+		if !ok {
+			return
+		}
+		if again, _ := parseGuest(guest.Message()); again != guest || !strings.HasPrefix(string(guest.Principal), "User:") {
+			t.Errorf("%q is %v, and then %v", message, guest, again)
+		}
+	})
+}

@@ -1,0 +1,128 @@
+//go:build rig
+
+package browser_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/cli/serve"
+	"holdfast/tests/harness/browser"
+)
+
+func consoleLogIn(p *browser.Page, user string) {
+	p.Type("input[name=user]", user)
+	p.Type("input[name=password]", consoletest.Password)
+	p.Click("button.primary")
+	p.Await("#user", user)
+}
+
+func TestConsole_BrokersDieWhileThePageIsOpen(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3}, serve.ConsolePages()...)
+	if _, err := c.Admin.CreateTopic(t.Context(), 3, 3, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	p := browser.Open(t, c.URL(0))
+	p.Await("#health", "Healthy")
+	p.Await("#to-stop", "Writes go on if any")
+	p.AwaitTrue(`document.querySelectorAll("[data-plot] canvas").length === 3`)
+
+	c.Stop(2)
+	p.Await("#health", "Not healthy")
+	p.Await(".ov-reasons", "roker 3")
+
+	c.Stop(0)
+	p.Await("#stale", "This broker does not answer")
+	p.Await("#pulse", "Stale")
+	if !browser.Eval[bool](p, `document.querySelector("#stale").checkVisibility() && document.querySelector("#health") !== null`) {
+		t.Error("the sign is hidden, or the page has lost what it showed")
+	}
+}
+
+func TestConsole_AUserWithoutRights(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Secure: true}, serve.ConsolePages()...)
+	c.AddUser("alice")
+	if _, err := c.Admin.CreateTopic(t.Context(), 1, 1, nil, "salaries"); err != nil {
+		t.Fatal(err)
+	}
+	p := browser.Open(t, c.URL(0)+"/topics/salaries") // a link that somebody has shared
+	consoleLogIn(p, "alice")
+	p.Await("h1", "You lack the right")
+	p.Press("1")
+	p.Await("main", "You may not see how the cluster is")
+	p.Press("2")
+	p.Await("h1", "Topics")
+	if text := p.Text("main"); strings.Contains(text, "salaries") || browser.Eval[string](p, "document.cookie") != "" {
+		t.Errorf("a script can read the session, or the page says: %s", text)
+	}
+
+	p.ClickText("button", "Log out")
+	p.Await("h1", "Log in")
+	p.Go(c.URL(0) + "/topics")
+	consoleLogIn(p, "admin")
+	p.Await("main", "salaries")
+}
+
+// Another port is another origin, and the same site: the browser sends the session's cookie along.
+func TestConsole_AnotherOrigin(t *testing.T) {
+	t.Parallel()
+	var changes atomic.Int64
+	change := console.Family{Routes: map[string]func(*console.Request) error{"POST /probe": func(r *console.Request) error {
+		changes.Add(1)
+		return r.Redirect("/", "changed")
+	}}}
+	c := consoletest.Start(t, consoletest.Options{Secure: true}, append(serve.ConsolePages(), change)...)
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprintf(w, `<!doctype html><link rel="icon" href="/"><a href="%[1]s/topics">link</a>`+ // the test sees what came
+			`<form method="post" action="%[1]s/probe"><button>send</button></form>`, c.URL(0))
+	}))
+	defer other.Close()
+	p := browser.Open(t, c.URL(0))
+	consoleLogIn(p, "admin")
+	p.Trust(other.URL)
+
+	p.Go(other.URL)
+	p.Click("button")
+	p.Await("body", "Requests from other origins are refused")
+	if changes.Load() != 0 {
+		t.Error("another origin has made a change")
+	}
+	p.Go(other.URL)
+	p.Click("a")
+	p.Await("#user", "admin")
+	const post = `(() => { const q = new XMLHttpRequest(); q.open("POST", "/probe", false); q.send(); return q.status })()`
+	if status := browser.Eval[int](p, post); status != 200 || changes.Load() != 1 {
+		t.Errorf("the console's own origin gets %d, and has made %d changes", status, changes.Load())
+	}
+}
+
+func TestConsole_KeyboardAndPhone(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, serve.ConsolePages()...)
+	if _, err := c.Admin.CreateTopics(t.Context(), 1, 1, nil, "orders", strings.Repeat("long", 60)); err != nil {
+		t.Fatal(err)
+	}
+	p := browser.Open(t, c.URL(0))
+	p.Size(375, 700)
+	for path, text := range map[string]string{"/": "Can lose", "/topics": "longlong"} {
+		p.Go(c.URL(0) + path)
+		p.AwaitTrue(fmt.Sprintf(`document.body.textContent.toLowerCase().includes(%q)`, strings.ToLower(text)))
+		if width := browser.Eval[int](p, "document.documentElement.scrollWidth"); width > 375 {
+			t.Errorf("%s is %d pixels wide on a phone", path, width)
+		}
+	}
+	p.Go(c.URL(0) + "/topics")
+	p.Press("/ord")
+	p.AwaitTrue(`location.search === "?q=ord" && !document.body.textContent.includes("longlong")`)
+	browser.Eval[bool](p, "document.activeElement.blur(), true")
+	p.Press("j" + browser.Enter)
+	p.Await("h1", "orders")
+}
