@@ -52,7 +52,9 @@ func TestWhoIsAnswered(t *testing.T) {
 		{"off", enforced, closed, closed},
 		{"", open, closed, closed},
 	} {
-		console := New(Options{Host: loneHost{entry: c.entry}, Config: &config.Broker{AdminConsole: c.setting}, Env: env.NewReal()})
+		settings := &config.Broker{}
+		settings.AdminConsole = c.setting
+		console := New(Options{Host: loneHost{entry: c.entry}, Config: settings, Env: env.NewReal()})
 		for from, want := range map[string]int{"127.0.0.1:5": c.here, "[::ffff:127.0.0.1]:5": c.here, "192.0.2.1:5": c.there, "": c.there} {
 			q, got := httptest.NewRequest(http.MethodGet, "http://127.0.0.1:9644/", nil), httptest.NewRecorder()
 			q.RemoteAddr = from
