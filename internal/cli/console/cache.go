@@ -52,7 +52,7 @@ type loading struct {
 // Cached is what load has returned for this user and address within the last every. One load of a key runs at a time.
 // If it takes long, the value before it is returned, and the page shows that. Nobody may change the value.
 //
-// load may outlive the request: it uses its own context, and of the request only App, Admin and what is cached.
+// load may outlive the request: it uses its own context, and of the request only its clients and what is cached.
 func Cached[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
 	got, next := r.seat.cache.get(keyOf[T](key), every, func(ctx context.Context) (any, error) { return load(ctx) })
 	if next != nil && (got == nil || got.err != nil) {

@@ -37,6 +37,13 @@ func probe() console.Family {
 				}
 				return show(r, fmt.Sprint(r.User, " sees ", m.Topics.Names(), " and the cluster: ", r.SeesCluster()))
 			},
+			"GET /live": func(r *console.Request) error {
+				brokers, err := r.Brokers()
+				if err != nil {
+					return err
+				}
+				return show(r, brokers.NodeIDs())
+			},
 			"POST /create": func(r *console.Request) error {
 				if _, err := r.Admin.CreateTopic(r.Context(), 1, -1, nil, r.FormValue("topic")); err != nil {
 					return err
@@ -213,6 +220,12 @@ func TestSecureCluster(t *testing.T) {
 		expect(t, alice.Post("/write", orders), 403, "You lack the right")
 		expect(t, there.Post("/create", url.Values{"topic": {"theirs"}}), 403, "You lack the right")
 		awaitAudit(t, c, -1, `"User:alice"`, `"listener":"console"`, elsewhere, "theirs")
+	})
+
+	t.Run("an open console notices that a broker has gone", func(t *testing.T) {
+		admin.Await("/live", "[1 2 3]")
+		c.Stop(2)
+		admin.Await("/live", "[1 2]")
 	})
 
 	t.Run("a session ends with its logout, and with its user", func(t *testing.T) {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"html/template"
 	"mime"
@@ -27,7 +28,10 @@ type Request struct {
 	// App and Admin are connected as the user. Other requests share them: nobody changes or closes them.
 	App   *connect.App
 	Admin *kadm.Client
-	User  kafka.Principal
+	// Surveyor is the same with connections of its own, for questions that a frozen broker can hold up for seconds:
+	// answers on a connection come in order.
+	Surveyor *connect.App
+	User     kafka.Principal
 
 	console   *Console
 	w         http.ResponseWriter
@@ -83,6 +87,7 @@ func (r *Request) serve(answer func(*Request) error) (err error) {
 		defer r.seat.cache.forget()
 	}
 	r.App, r.Admin = r.seat.app, kadm.NewClient(r.seat.app.Client)
+	r.Surveyor = r.seat.surveyor
 	return answer(r)
 }
 
@@ -146,11 +151,12 @@ func (r *Request) MaySeeCluster() (bool, error) {
 	return Cached(r, "sees the cluster", pictureEvery, func(ctx context.Context) (bool, error) {
 		q := kmsg.NewPtrDescribeClusterRequest()
 		q.IncludeClusterAuthorizedOperations = true
-		answer, err := q.RequestWith(ctx, r.App.Client.SeedBrokers()[0])
+		answer, err := r.App.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
 		if err != nil {
 			return false, err
 		}
-		return slices.Contains(kadm.DecodeACLOperations(answer.ClusterAuthorizedOperations), kadm.OpDescribe), nil
+		allowed := kadm.DecodeACLOperations(answer.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations)
+		return slices.Contains(allowed, kadm.OpDescribe), nil
 	})
 }
 
@@ -160,10 +166,27 @@ func (r *Request) Doors() ([]connect.Door, error) {
 		return nil, err
 	}
 	return Cached(r, "doors", pictureEvery, func(ctx context.Context) ([]connect.Door, error) {
-		m, err := r.Admin.BrokerMetadata(ctx)
+		brokers, err := r.Brokers()
 		if err != nil {
 			return nil, err
 		}
-		return connect.WithUnlisted(r.App.Doors(ctx, r.Admin, m.Brokers)), nil
+		return connect.WithUnlisted(r.App.Doors(ctx, r.Admin, brokers)), nil
+	})
+}
+
+// Brokers are the live ones, by their ids. They are cached. Admin.BrokerMetadata may answer with what was so minutes ago.
+func (r *Request) Brokers() (kadm.BrokerDetails, error) {
+	return Cached(r, "brokers", pictureEvery/2, func(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
+		q := kmsg.NewPtrMetadataRequest()
+		q.Topics = []kmsg.MetadataRequestTopic{} // null would be all
+		answer, err := r.App.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		for _, b := range answer.(*kmsg.MetadataResponse).Brokers {
+			brokers = append(brokers, kadm.BrokerDetail{NodeID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack})
+		}
+		slices.SortFunc(brokers, func(a, b kadm.BrokerDetail) int { return cmp.Compare(a.NodeID, b.NodeID) })
+		return brokers, nil
 	})
 }

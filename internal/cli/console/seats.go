@@ -32,9 +32,9 @@ type seatKey struct {
 
 // seat is what all tabs of one user at one address share.
 type seat struct {
-	app    *connect.App
-	cache  *cache
-	cancel context.CancelFunc
+	app, surveyor *connect.App
+	cache         *cache
+	cancel        context.CancelFunc
 	// Guarded by seats.mu.
 	busy int
 	left time.Time
@@ -45,6 +45,7 @@ func (s *seat) close() {
 	s.idle.Stop()
 	s.cancel()
 	s.app.Client.Close()
+	s.surveyor.Client.Close()
 }
 
 type seats struct {
@@ -78,8 +79,13 @@ func (s *seats) take(user kafka.Principal, from netip.AddrPort, seed string) (*s
 		if err != nil {
 			return nil, err
 		}
+		surveyor, err := connect.Through(dial, seed, clientID, s.clock)
+		if err != nil {
+			app.Client.Close()
+			return nil, err
+		}
 		ctx, cancel := context.WithCancel(s.ctx)
-		x = &seat{app: app, cache: &cache{ctx: ctx, clock: s.clock}, cancel: cancel}
+		x = &seat{app: app, surveyor: surveyor, cache: &cache{ctx: ctx, clock: s.clock}, cancel: cancel}
 		x.idle = s.clock.AfterFunc(seatIdle, func() { s.expire(key) })
 		s.all[key] = x
 	}

@@ -84,7 +84,7 @@ func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
 	t.Cleanup(c.Client.Close)
 	c.Admin = kadm.NewClient(c.Client)
 	c.Await("all brokers are live", func() bool {
-		m, err := c.Admin.BrokerMetadata(t.Context())
+		m, err := c.Admin.Metadata(t.Context()) // BrokerMetadata would repeat its first answer
 		return err == nil && len(m.Brokers) == len(c.nodes)
 	})
 	if o.Secure && !o.Unruled {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"holdfast/internal/cli/cluster"
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cli/doctor"
@@ -52,23 +54,20 @@ type finding struct {
 func (p *pages) verdict(r *console.Request) (verdict, error) {
 	key, every := "", max(refreshEvery, time.Duration(p.topics.Load())*restPerTopic)
 	if every > 2*refreshEvery { // a verdict that stands for long falls with any broker
-		live, err := console.CachedIfReady(r, "live brokers", refreshEvery, func(ctx context.Context) ([]int32, error) {
-			m, err := r.Admin.BrokerMetadata(ctx)
-			return m.Brokers.NodeIDs(), err
-		})
+		live, err := r.Brokers()
 		if err != nil {
 			return verdict{}, err
 		}
-		key = fmt.Sprint(live)
+		key = fmt.Sprint(live.NodeIDs())
 	}
 	return console.CachedIfReady(r, key, every, func(ctx context.Context) (verdict, error) {
 		at := r.App.Streams.Clock.Now()
-		h, err := cluster.Judge(ctx, r.App, r.Admin)
+		h, err := cluster.Judge(ctx, r.Surveyor, kadm.NewClient(r.Surveyor.Client))
 		if err != nil {
 			return verdict{}, fmt.Errorf("check the cluster: %w", err)
 		}
 		p.topics.Store(int64(h.Topics))
-		return summarise(at, h, risk.Assess(doctor.Gather(ctx, r.App.Client, h.Seen, h.Metadata))), nil
+		return summarise(at, h, risk.Assess(doctor.Gather(ctx, r.Surveyor.Client, h.Seen, h.Metadata))), nil
 	})
 }
 
