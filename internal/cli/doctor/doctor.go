@@ -59,11 +59,10 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 			return err
 		}
 	}
-	facts, doors, err := survey(ctx, a.App, adm, topics)
+	facts, err := survey(ctx, a.App, adm, topics)
 	if err != nil {
 		return err
 	}
-	addWriters(ctx, doors, &facts)
 	addReaders(ctx, a.App, &facts)
 	r := risk.Assess(facts)
 	rows := []any{map[string]any{"level": r.Level, "failures_to_loss": r.ToLoss, "failures_to_stop": r.ToStop,
@@ -86,23 +85,25 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 	return nil
 }
 
-// survey gathers the facts of some topics; none: of all.
-func survey(ctx context.Context, a *connect.App, adm *kadm.Client, topics []string) (risk.Cluster, []connect.Door, error) {
+// survey gathers the facts of some topics, or of all, with their writers.
+func survey(ctx context.Context, a *connect.App, adm *kadm.Client, topics []string) (risk.Cluster, error) {
 	s, m, err := a.Survey(ctx, adm, topics...)
 	if err != nil {
-		return risk.Cluster{}, nil, err
+		return risk.Cluster{}, err
 	}
 	for _, name := range topics {
 		if err := m.Topics[name].Err; err != nil {
-			return risk.Cluster{}, nil, fmt.Errorf("topic %s: %w", command.Clean(name), err)
+			return risk.Cluster{}, fmt.Errorf("topic %s: %w", command.Clean(name), err)
 		}
 	}
-	return Gather(ctx, a.Client, &s.Cluster, m), s.Doors(), nil
+	facts := Gather(ctx, a.Client, &s.Cluster, m)
+	addWriters(ctx, s.Doors(), &facts)
+	return facts, nil
 }
 
-// OfTopic assesses one topic, without its writers and groups.
+// OfTopic assesses one topic, without its groups.
 func OfTopic(ctx context.Context, a *connect.App, adm *kadm.Client, name string) (risk.TopicReport, error) {
-	facts, _, err := survey(ctx, a, adm, []string{name})
+	facts, err := survey(ctx, a, adm, []string{name})
 	if err != nil {
 		return risk.TopicReport{}, err
 	}

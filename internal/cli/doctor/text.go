@@ -23,8 +23,14 @@ const (
 func text(r *risk.Report, whole bool) string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "%s\n%s.\n%s.\n", headline(r), r.LossText(), r.StopText())
-	if len(r.Topics) > 0 {
-		writeTopics(&out, r, whole)
+	topics := slices.SortedStableFunc(slices.Values(r.Topics), func(a, b risk.TopicReport) int { return cmp.Compare(b.Level, a.Level) })
+	switch {
+	case whole:
+		for _, t := range topics {
+			writeFailures(&out, t)
+		}
+	case len(topics) > 0:
+		writeTable(&out, topics)
 	}
 	findings := r.Summary()
 	for i, f := range findings {
@@ -50,42 +56,41 @@ func headline(r *risk.Report) string {
 	return line
 }
 
-// writeTopics is the table, the worst topics first. Unless it is whole, each has only its mildest failures.
-func writeTopics(out *strings.Builder, r *risk.Report, whole bool) {
-	topics := slices.SortedStableFunc(slices.Values(r.Topics), func(a, b risk.TopicReport) int { return cmp.Compare(b.Level, a.Level) })
-	if !whole {
-		topics = topics[:min(len(topics), topicsShown)]
-	}
+// writeTable has the worst topics, each with its mildest failures.
+func writeTable(out *strings.Builder, topics []risk.TopicReport) {
 	var rows [][]any
-	for _, t := range topics {
-		lines := 1
-		if whole {
-			lines = max(1, len(t.Loses), len(t.Stops))
-		}
-		row := []any{t.Name, t.Level.String()}
-		for line := range lines {
-			rows = append(rows, append(row, cell(t.Loses, line, whole), cell(t.Stops, line, whole)))
-			row = []any{"", ""}
-		}
+	for _, t := range topics[:min(len(topics), topicsShown)] {
+		rows = append(rows, []any{t.Name, t.Level.String(), mildest(t.Loses), mildest(t.Stops)})
 	}
 	out.WriteString("\n" + command.GridText([]any{"TOPIC", "VERDICT", "A RECORD IS LOST IF", "WRITES STOP IF"}, rows))
-	if more := len(r.Topics) - len(topics); more > 0 {
+	if more := len(topics) - len(rows); more > 0 {
 		fmt.Fprintf(out, "and %d more topics, none of them worse; -O wide shows all\n", more)
 	}
 }
 
-func cell(list []risk.Failure, line int, whole bool) string {
+func mildest(list []risk.Failure) string {
 	switch {
-	case len(list) == 0 && line == 0:
+	case len(list) == 0:
 		return "?"
-	case line >= len(list):
-		return ""
-	case whole && slices.ContainsFunc(list, func(f risk.Failure) bool { return !slices.Equal(f.Partitions, list[0].Partitions) }):
-		return fmt.Sprintf("%s (%s)", list[line], risk.PartitionsText(list[line].Partitions))
-	case !whole && len(list) > 1 && !list[1].Later && list[1].Count == list[0].Count:
+	case len(list) > 1 && !list[1].Later && list[1].Count == list[0].Count:
 		return list[0].String() + ", or ..."
 	}
-	return list[line].String()
+	return list[0].String()
+}
+
+// writeFailures has all those of a topic.
+func writeFailures(out *strings.Builder, t risk.TopicReport) {
+	fmt.Fprintf(out, "\n%s: %s\n", t.Name, t.Level)
+	for _, f := range t.Loses {
+		fmt.Fprintf(out, "  a record is lost if %s (%s)\n", f, risk.PartitionsText(f.Partitions))
+	}
+	for _, f := range t.Stops {
+		text := "writes are stopped now"
+		if f.Count > 0 {
+			text = "writes stop if " + f.String()
+		}
+		fmt.Fprintf(out, "  %s (%s)\n", text, risk.PartitionsText(f.Partitions))
+	}
 }
 
 func writeFinding(out *strings.Builder, f risk.Shared, whole bool) {

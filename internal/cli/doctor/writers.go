@@ -17,8 +17,12 @@ func addWriters(ctx context.Context, doors []connect.Door, c *risk.Cluster) {
 		return slices.ContainsFunc(c.Members, func(m risk.Member) bool { return int32(m.ID) == d.Broker && (m.Down || m.OnlyController) })
 	})
 	topics := byName(c.Topics)
+	route := admin.WeakAcksRoute
+	if len(c.Topics) == 1 {
+		route += admin.Selection{Topic: c.Topics[0].Name}.Query()
+	}
 	var silent []string
-	connect.AskDoors(ctx, doors, "/v1/weak-acks", func(d connect.Door, body []byte, why string) {
+	connect.AskDoors(ctx, doors, route, func(d connect.Door, body []byte, why string) {
 		var said admin.WeakAckStatus
 		if why == "" && json.Unmarshal(body, &said) != nil {
 			why = "it answers something else"

@@ -32,10 +32,10 @@ type Failure struct {
 	Partitions []kafka.PartitionIndex `json:"partitions"`
 }
 
-// String is a clause that can follow "if".
+// String is a clause that can follow "if", unless the failure has happened.
 func (f Failure) String() string {
 	if f.Count == 0 {
-		return "nothing changes: they are stopped now"
+		return "they are stopped now"
 	}
 	who := brokers(f.Of, "and")
 	switch {
@@ -101,11 +101,14 @@ func losses(p Partition, a acking) []Failure {
 // tooFewInSync is the failure that leaves the partition below its min ISR.
 func (m members) tooFewInSync(p Partition) Failure {
 	live := m.running(p.ISR)
-	if !slices.Contains(live, p.Leader) {
-		return Failure{Of: live}
+	if !slices.Contains(live, p.Leader) || len(live) < p.MinISR {
+		return happened()
 	}
-	return Failure{Count: max(0, len(live)-p.MinISR+1), Of: live}
+	return Failure{Count: len(live) - p.MinISR + 1, Of: live}
 }
+
+// happened is the failure of a partition whose writes are stopped.
+func happened() Failure { return Failure{Of: []kafka.BrokerID{}} }
 
 // needsController reports whether the leader takes no writes without one. It goes on only if nobody could replace it.
 func needsController(p Partition) bool { return len(p.ISR)+len(p.ELR) > 1 }

@@ -86,8 +86,10 @@ func (m Margin) LossText() string {
 		return "How many failures lose a record is not known"
 	case m.ToLoss == 1:
 		return "The failure of one broker can lose an acknowledged record"
+	case m.ToLoss == 2:
+		return "No acknowledged record is lost if any 1 broker fails, disk included"
 	}
-	return fmt.Sprintf("No acknowledged record is lost if any %s at once, disks included", counted(m.ToLoss-1, "broker fails", "brokers fail"))
+	return fmt.Sprintf("No acknowledged record is lost if any %d brokers fail at once, disks included", m.ToLoss-1)
 }
 
 // StopText is ToStop as a sentence.

@@ -19,7 +19,7 @@ func (a *assessment) judgeVoters(noController bool) {
 	need := len(voters)/2 + 1
 	switch {
 	case noController, len(voters) > 0 && len(up) < need:
-		a.majority = &Failure{Of: up}
+		a.majority = new(happened())
 		a.ofVoters = []Finding{{Level: Stopped, Cause: VotersDown, What: "writes are stopped", Why: "there is no active controller",
 			Advice: "start the voters that are down, until a majority of them reach each other", Commands: []string{awaitHealth}}}
 		return
@@ -47,7 +47,7 @@ func (a *assessment) judgeVoters(noController bool) {
 		f.Cause, f.Why = FewVoters, "writes need a controller, and only "+counted(len(voters), "member votes", "members vote")
 		f.Advice, f.Commands = a.otherVoters(voters)
 	default:
-		f.Cause, f.Why = VotersTogether, fmt.Sprintf("%d of the %d controllers that vote must run, and too many are there", need, len(voters))
+		f.Cause, f.Why = VotersTogether, fmt.Sprintf("%d of the %d controllers that vote must run, and too many of them fail together", need, len(voters))
 		f.Advice, f.Commands = a.otherVoters(voters)
 	}
 	a.ofVoters = []Finding{f}
