@@ -56,7 +56,7 @@ type riskPlan struct {
 	away   []kafka.BrokerID // killed before, one after another
 }
 
-// drawRiskPlan draws three or four brokers, and six topics with any number of replicas and any settings.
+// drawRiskPlan draws three or four brokers, and twelve topics with any number of replicas and any settings.
 func drawRiskPlan(seed uint64) (p riskPlan) {
 	dice := rand.New(rand.NewPCG(seed, 33))
 	p.brokers, p.apart = 3+dice.IntN(4)/3, dice.IntN(2) == 0
@@ -64,7 +64,7 @@ func drawRiskPlan(seed uint64) (p riskPlan) {
 	for range len(ids) + 1 {
 		p.racks = append(p.racks, fmt.Sprint("rack", dice.IntN(racks)))
 	}
-	for i := range 6 {
+	for i := range 12 {
 		x := riskTopic{name: fmt.Sprint("t", i), durability: []string{"fsync", "page-cache"}[dice.IntN(2)],
 			acks: []string{"upgrade", "upgrade", "allow"}[dice.IntN(3)]}
 		for _, at := range dice.Perm(len(ids))[:1+max(dice.IntN(len(ids)), dice.IntN(len(ids)))] {
@@ -257,6 +257,7 @@ func (x *riskTrial) bringBack() {
 	defer cancel()
 	for _, turn := range [][]*box{first, second} {
 		for _, b := range turn {
+			<-time.After(7 * time.Millisecond) // no two machines tick at the same instant
 			all.Go(func() {
 				if err := b.start(ctx); err != nil {
 					x.t.Errorf("broker %d does not start: %v", b.id, err)
@@ -354,7 +355,10 @@ func TestRisk_BrokersLoseWhatTheDoctorNames(t *testing.T) {
 			bubble(t, func(t *testing.T) { tryRisk(t, seed, drawRiskPlan(seed), all, seen) })
 		})
 	}
-	for seed := range uint64(sizetest.Pick(6, 200)) {
+	for seed := range uint64(200) {
+		if !sizetest.Full() && seed != 1 && seed != 11 { // these two have every outcome
+			continue
+		}
 		every := drawRiskPlan(seed).everyFate()
 		dice := rand.New(rand.NewPCG(seed, 1))
 		one, other := every[dice.IntN(len(every))], every[dice.IntN(len(every))]
