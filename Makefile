@@ -29,10 +29,10 @@ FAULTY = $(shell grep -rl --include='*.go' '^//go:build faults' ./internal ./tes
 FAULTY_TESTS = $(filter %_test.go,$(FAULTY))
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build test changed race race-full planted modules vet fmt rules lint fuzz check accident rigs prove bench gen dist install clean
+.PHONY: help dev build test changed race race-full planted modules vet fmt rules lint fuzz check accident rigs prove bench gen screenshots dist install clean
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## bin/holdfast, static
 	$(ROOMY) go build -o bin/holdfast ./cmd/holdfast
@@ -67,6 +67,7 @@ modules: ## the modules of their own: the load generator, the maker of releases,
 vet: ## go vet, with the rigs and the planted faults too
 	$(ROOMY) go vet -tags rig ./...
 	$(ROOMY) go vet -tags rig,faults $(sort $(dir $(FAULTY)))
+	$(ROOMY) go vet -tags rig,screenshots ./tests/harness/browser
 	$(ROOMY) go vet -tags invariants ./internal/platform/invariant
 	cd tests/performance/bench/kbench && $(ROOMY) go vet .
 
@@ -82,6 +83,9 @@ lint: rules ## these, and golangci-lint on new code
 gen: ## regenerate generated code, and the reference of settings, commands, metrics and requests
 	go run ./internal/protocol/wire/gen
 	go run ./tools/reference
+
+screenshots: ## the README's pictures of the console and the lab (needs Chromium)
+	go test -count 1 -vet=off -tags rig,screenshots -run '^TestScreenshot' ./tests/harness/browser
 
 fuzz: ## every fuzz target for FUZZTIME (default 10s)
 	@set -e; for pkg in $$(go list ./...); do \
