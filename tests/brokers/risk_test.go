@@ -197,7 +197,8 @@ func (x *riskTrial) ask() risk.Report {
 			OnlyController: b.role == "controller"})
 	}
 	for _, voter := range x.voters(x.c) {
-		seen.Controllers = append(seen.Controllers, verdict.Controller{ID: kafka.BrokerID(voter.ReplicaID), Up: x.boxes[voter.ReplicaID-1].node != nil})
+		b := x.boxes[voter.ReplicaID-1]
+		seen.Controllers = append(seen.Controllers, verdict.Controller{ID: b.id, Up: b.node != nil})
 	}
 	for _, topic := range x.plan.topics {
 		p := m.Topics[topic.name].Partitions[0]

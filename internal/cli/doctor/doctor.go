@@ -37,7 +37,8 @@ const doctorExample = `  holdfast doctor
 
 func (a *app) doctorCommand() *cobra.Command {
 	var topics []string
-	cmd := command.Parent("doctor", "Say which failures would lose records or stop writes, and how to fix that", nil, a.doctorConnectCommand())
+	cmd := command.Parent("doctor", "Say which failures would lose records or stop writes, and how to fix that", nil,
+		a.doctorConnectCommand())
 	cmd.Long, cmd.Example = doctorLong, doctorExample
 	cmd.RunE = command.Run(func(cmd *cobra.Command, _ []string) error {
 		return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.doctor(ctx, adm, topics) })

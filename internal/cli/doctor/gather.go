@@ -44,7 +44,8 @@ func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
 	for _, voter := range seen.Controllers {
 		at := slices.IndexFunc(list, func(x risk.Member) bool { return x.ID == voter.ID })
 		if at < 0 {
-			at, list = len(list), append(list, risk.Member{ID: voter.ID, Host: risk.HostOf(command.Clean(voter.Address)), OnlyController: true})
+			host := risk.HostOf(command.Clean(voter.Address))
+			at, list = len(list), append(list, risk.Member{ID: voter.ID, Host: host, OnlyController: true})
 		}
 		x := &list[at]
 		x.Votes = true
@@ -78,7 +79,8 @@ func topicsOf(partitions []verdict.Partition) (list []risk.Topic) {
 			list = append(list, risk.Topic{Name: p.Topic, RetentionMs: -1, RetentionBytes: -1})
 		}
 		t := &list[len(list)-1]
-		t.Partitions = append(t.Partitions, risk.Partition{Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR})
+		t.Partitions = append(t.Partitions, risk.Partition{Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR,
+			MinISR: p.MinISR})
 	}
 	return list
 }
@@ -122,8 +124,9 @@ func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 // addElectable asks for the replicas that have every record without being in sync. There are some only where writes are stopped.
 func addElectable(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 	q, asked := kmsg.NewPtrDescribeTopicPartitionsRequest(), map[string]*risk.Topic{}
+	isStopped := func(p risk.Partition) bool { return p.Leader == kafka.NoBroker || len(p.ISR) < p.MinISR }
 	for i := range topics {
-		if slices.ContainsFunc(topics[i].Partitions, func(p risk.Partition) bool { return p.Leader == kafka.NoBroker || len(p.ISR) < p.MinISR }) {
+		if slices.ContainsFunc(topics[i].Partitions, isStopped) {
 			q.Topics, asked[topics[i].Name] = append(q.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: topics[i].Name}), &topics[i]
 		}
 	}

@@ -130,7 +130,8 @@ func (r *readers) addLimits(ctx context.Context) {
 	for at := range r.all {
 		names[at.Topic] = true
 	}
-	for _, said := range connect.TopicSettings(ctx, r.cl, slices.Collect(maps.Keys(names)), "cleanup.policy", "retention.ms", "retention.bytes") {
+	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
+	for _, said := range connect.TopicSettings(ctx, r.cl, slices.Collect(maps.Keys(names)), keys...) {
 		ms, hasMs := command.NumberOf(said, "retention.ms")
 		bytes, hasBytes := command.NumberOf(said, "retention.bytes")
 		at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == "cleanup.policy" })

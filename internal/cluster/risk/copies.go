@@ -186,6 +186,7 @@ func (a *assessment) missing(partitions []Partition) (why, advice string) {
 // allTogether is the finding of a place that holds the whole cluster.
 func allTogether(p place) Finding {
 	what, level := effect([]exposure{{level: CanLose, cause: p.cause, name: p.name}})
-	return Finding{Level: level, Cause: p.cause, What: what, Why: fmt.Sprintf("all %d brokers share this %s", len(p.members), noun(p.cause)),
+	return Finding{Level: level, Cause: p.cause, What: what,
+		Why:    fmt.Sprintf("all %d brokers share this %s", len(p.members), noun(p.cause)),
 		Advice: fmt.Sprintf("for records that matter, spread the brokers over three %ss", noun(p.cause))}
 }

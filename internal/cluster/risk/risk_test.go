@@ -20,7 +20,8 @@ type ids = []kafka.BrokerID
 func cluster(places ...string) (c risk.Cluster) {
 	for i, place := range places {
 		host, rack, _ := strings.Cut(place, "/")
-		c.Members = append(c.Members, risk.Member{ID: kafka.BrokerID(i + 1), Host: host, Rack: rack, Votes: i == 0 || i < 3 && len(places) >= 3})
+		c.Members = append(c.Members, risk.Member{ID: kafka.BrokerID(i + 1), Host: host, Rack: rack,
+			Votes: i == 0 || i < 3 && len(places) >= 3})
 	}
 	return c
 }
@@ -46,7 +47,8 @@ func TestAssess_DefaultsOnThreeHostsAreSafe(t *testing.T) {
 		if r.Level != risk.Safe || len(r.Summary())+len(r.Unknown) > 0 || r.ToLoss != 3 || r.ToStop != 2 {
 			t.Errorf("%+v", r)
 		}
-		const want = "[brokers 1, 2 and 3 lose their disks any 2 of brokers 1, 2 and 3 lose their disks while no other replica is in sync] " +
+		const want = "[brokers 1, 2 and 3 lose their disks " +
+			"any 2 of brokers 1, 2 and 3 lose their disks while no other replica is in sync] " +
 			"[any 2 of brokers 1, 2 and 3 stop]"
 		if got := fmt.Sprint(r.Topics[0].Loses, r.Topics[0].Stops); got != want {
 			t.Errorf("got %s", got)
@@ -57,11 +59,14 @@ func TestAssess_DefaultsOnThreeHostsAreSafe(t *testing.T) {
 func TestAssess_NamesCauseAndFix(t *testing.T) {
 	const week = 7 * 24 * 3600 * 1000
 	for want, c := range map[string]risk.Cluster{
-		"can lose few-copies: acknowledged records are lost if broker 2 is lost: holdfast topic alter t -r 3": with(cluster("a", "b", "c"), ids{2}),
-		"can stop few-copies: writes stop if broker 1 or 2 goes down: holdfast topic alter t -r 3":            with(cluster("a", "b", "c"), ids{1, 2}),
-		"can lose few-copies: acknowledged records are lost if broker 1 is lost: start 2 more brokers":        with(cluster("a"), ids{1}),
+		"can lose few-copies: acknowledged records are lost if broker 2 is lost: holdfast topic alter t -r 3": with(
+			cluster("a", "b", "c"), ids{2}),
+		"can stop few-copies: writes stop if broker 1 or 2 goes down: holdfast topic alter t -r 3": with(
+			cluster("a", "b", "c"), ids{1, 2}),
+		"can lose few-copies: acknowledged records are lost if broker 1 is lost: start 2 more brokers": with(cluster("a"), ids{1}),
 		"can lose low-min-isr: acknowledged records are lost if broker 1, 2 or 3 is lost while no replica elsewhere is in sync: " +
-			"holdfast topic alter t --set min.insync.replicas=2": three(func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.MinISR = 1 }),
+			"holdfast topic alter t --set min.insync.replicas=2": three(
+			func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.MinISR = 1 }),
 		"can stop high-min-isr": three(func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.MinISR = 3 }),
 		"can lose same-host: acknowledged records are lost if host a is lost while no replica elsewhere is in sync: " +
 			"holdfast topic move t -p 0 --to 1,2,3": with(cluster("a", "b", "c", "a"), ids{1, 4, 2}),
@@ -76,12 +81,14 @@ func TestAssess_NamesCauseAndFix(t *testing.T) {
 		"can lose page-cache": three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.Durability = "page-cache" }),
 		"can lose weak-acks":  three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.AcksPolicy = "warn" }),
 		"warning no-acks":     three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.Writers = []risk.Writer{{Acks: 1}, {}} }),
-		"until then keep more holdfast topic alter t --set retention.ms=1728000000": three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
-			t.RetentionMs, t.Readers = week, []risk.Reader{{Group: "g", Committed: 4, Young: 5, End: 9, Oldest: 240 * time.Hour}}
-		}),
-		"until then keep more holdfast topic alter t --set retention.bytes=2000": three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
-			t.RetentionBytes, t.Readers = 1000, []risk.Reader{{Group: "g", Committed: 1, End: 100, Bytes: 900}}
-		}),
+		"until then keep more holdfast topic alter t --set retention.ms=1728000000": three(
+			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
+				t.RetentionMs, t.Readers = week, []risk.Reader{{Group: "g", Committed: 4, Young: 5, End: 9, Oldest: 240 * time.Hour}}
+			}),
+		"until then keep more holdfast topic alter t --set retention.bytes=2000": three(
+			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
+				t.RetentionBytes, t.Readers = 1000, []risk.Reader{{Group: "g", Committed: 1, End: 100, Bytes: 900}}
+			}),
 		`holdfast group seek $'g\n;' --topic t -p 0 --to start --execute`: three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 			t.Readers = []risk.Reader{{Group: "g\n;", Committed: 1, Start: 3, Young: 3, End: 9}}
 		}),

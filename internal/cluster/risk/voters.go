@@ -38,16 +38,17 @@ func (a *assessment) judgeVoters(noController bool) {
 		return
 	}
 	var f Finding
+	rule := fmt.Sprintf("%d of the %d controllers that vote must run", need, len(voters))
 	f.What, f.Level = effect(exposed)
 	switch {
 	case len(down) > 0:
-		f.Cause, f.Why = VotersDown, fmt.Sprintf("%d of the %d controllers that vote must run, and %s", need, len(voters), are(down, "down"))
+		f.Cause, f.Why = VotersDown, rule+", and "+are(down, "down")
 		f.Advice, f.Commands = "start "+brokers(down, "and"), []string{awaitHealth}
 	case len(voters) < enoughVoters:
 		f.Cause, f.Why = FewVoters, "writes need a controller, and only "+counted(len(voters), "member votes", "members vote")
 		f.Advice, f.Commands = a.otherVoters(voters)
 	default:
-		f.Cause, f.Why = VotersTogether, fmt.Sprintf("%d of the %d controllers that vote must run, and too many of them fail together", need, len(voters))
+		f.Cause, f.Why = VotersTogether, rule+", and too many of them fail together"
 		f.Advice, f.Commands = a.otherVoters(voters)
 	}
 	a.ofVoters = []Finding{f}

@@ -9,12 +9,14 @@ func (e emitter) risks(v *View) {
 	}
 	r := v.Risks()
 	e.gauge("holdfast_failures_to_loss",
-		"The fewest brokers whose failure at one moment can lose an acknowledged record; -1: not known, or there is no topic.", float64(r.ToLoss))
+		"The fewest brokers whose failure at one moment can lose an acknowledged record; -1: not known, or there is no topic.",
+		float64(r.ToLoss))
 	e.gauge("holdfast_failures_to_stop",
 		"The fewest brokers whose failure stops writes; 0: some are stopped now; -1: not known.", float64(r.ToStop))
 	for _, level := range risk.Levels() {
 		if level != risk.Warning { // which takes the clients of all brokers
-			e.gauge("holdfast_topics_by_risk", "Topics of the cluster by the verdict of holdfast doctor, apart from its warnings about clients.",
+			e.gauge("holdfast_topics_by_risk",
+				"Topics of the cluster by the verdict of holdfast doctor, apart from its warnings about clients.",
 				float64(r.Count(level)), "level", level.String())
 		}
 	}

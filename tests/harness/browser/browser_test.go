@@ -59,7 +59,8 @@ func TestHarness_FailsATestForEachFault(t *testing.T) {
 }
 
 func TestHarness_ActsAsAPerson(t *testing.T) {
-	p := browser.Open(t, servePage(t, "", `<form><input name="q" value="old"><button>Find</button></form><p hidden>unseen</p><p id="got"></p>
+	p := browser.Open(t, servePage(t, "", `<form><input name="q" value="old"><button>Find</button></form>
+		<p hidden>unseen</p><p id="got"></p>
 		<script>got.textContent = location.search + " " + matchMedia("(prefers-color-scheme: dark)").matches</script>`))
 	p.Dark()
 	p.Type("input", "new")

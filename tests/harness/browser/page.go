@@ -45,7 +45,9 @@ func Open(tb testing.TB, address string) *Page {
 	ctx, closeTab := chromedp.NewContext(started(tb), chromedp.WithNewBrowserContext(), chromedp.WithListener(p.faults.hear))
 	p.ctx = ctx
 	p.faults.dismiss = func() {
-		go chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{}) //nolint:errcheck // the test has failed already
+		go func() {
+			_, _ = chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{}) // the test has failed already
+		}()
 	}
 	if err := chromedp.Do(ctx); err != nil { // without a time limit, which would end the tab
 		closeTab()
@@ -194,8 +196,9 @@ func (p *Page) await(what, expression string) {
 // Await waits until an element is visible, and Text contains the text.
 func (p *Page) Await(selector, text string) {
 	p.tb.Helper()
-	p.await(fmt.Sprintf("%q in %s", text, selector), fmt.Sprintf("[...document.querySelectorAll(%s)].some(e => e.checkVisibility()) && %s.includes(%s)",
-		quote(selector), textOf(selector), quote(text)))
+	p.await(fmt.Sprintf("%q in %s", text, selector),
+		fmt.Sprintf("[...document.querySelectorAll(%s)].some(e => e.checkVisibility()) && %s.includes(%s)",
+			quote(selector), textOf(selector), quote(text)))
 }
 
 // AwaitGone waits until no such element is visible.

@@ -53,7 +53,7 @@ func TestScreenshot_Console(t *testing.T) {
 	}
 	write(4200)
 	p := browser.Open(t, "http://"+places[1].Admin+"/topics/orders/partitions/0")
-	p.Size(1280, 800)
+	p.Size(1280, 732)
 	p.Await("#partition", "Leader broker 1")
 	p.Await("#partition", "3 of 3")
 	brokers[0].Kill()
@@ -66,7 +66,7 @@ func TestScreenshot_Console(t *testing.T) {
 // TestScreenshot_Lab shows the lab after the click that kills the leader.
 func TestScreenshot_Lab(t *testing.T) {
 	p := browser.Open(t, labAddress(t, labProcess(t, "--listen", "127.0.0.1:0")))
-	p.Size(1440, 860)
+	p.Size(1440, 820)
 	p.AwaitTrue(`document.querySelectorAll('#reader .lab-cell').length > 7`)
 	p.ClickText("#main", "Kill the leader")
 	p.Await("#lesson", "Nothing was lost")
