@@ -34,10 +34,9 @@ var errReplaced = errors.New("something else was chosen")
 // view is all that the page shows.
 type view struct {
 	testbed.Picture
-	// Round counts the testbeds.
-	Round    int     `json:"round"`
 	Begun    bool    `json:"begun"`
 	Setup    setup   `json:"setup"`
+	Unsafe   bool    `json:"unsafe"` // the setup is
 	Speed    speed   `json:"speed"`
 	Now      string  `json:"now"`
 	Stranded bool    `json:"stranded"`
@@ -82,7 +81,6 @@ type conductor struct {
 	// The rest belongs to run.
 	chosen   choice
 	replaced bool
-	round    int
 	stage    *stage
 	speed    speed
 	story    *story
@@ -101,7 +99,6 @@ func (c *conductor) run(ctx context.Context) {
 }
 
 func (c *conductor) play(ctx context.Context) {
-	c.round++
 	c.replaced, c.speed, c.story, c.trouble = false, atNormal, nil, ""
 	c.stage = newStage(ctx, c.clock, c.version, c.chosen.setup)
 	c.stage.wait = func(d time.Duration) error { return c.serve(ctx, d) }
@@ -190,7 +187,7 @@ func (c *conductor) serve(ctx context.Context, d time.Duration) error {
 
 func (c *conductor) show() {
 	s := c.stage
-	v := &view{Picture: s.now, Round: c.round, Begun: s.diary.open, Setup: s.setup, Speed: c.speed, Trouble: c.trouble,
+	v := &view{Picture: s.now, Begun: s.diary.open, Setup: s.setup, Unsafe: s.setup.risk != noRisk, Speed: c.speed, Trouble: c.trouble,
 		Now: nowText(s.setup.risk, &s.now), Stranded: s.now.IsStranded(), Entries: s.diary.entries, Lesson: s.diary.lesson}
 	if c.story != nil {
 		v.Story = new(*c.story)

@@ -10,8 +10,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// entriesKept is how many entries a diary has at most.
-const entriesKept = 40
+const (
+	// entriesKept is how many entries a diary has at most.
+	entriesKept = 40
+	// settled is the time after which an action has had its effects.
+	settled = 15 * time.Second
+)
 
 // tone is the colour of an entry.
 type tone string
@@ -26,7 +30,6 @@ const (
 
 // entry is one thing that has happened.
 type entry struct {
-	Serial int    `json:"serial"`
 	Millis int64  `json:"ms"` // since the diary began, in the testbed's time
 	Tone   tone   `json:"tone"`
 	Text   string `json:"text"`
@@ -38,16 +41,18 @@ type diary struct {
 	open    bool
 	began   time.Duration
 	entries []entry // replaced, never changed
-	serial  int
 	// idle is when the writer last waited for nothing.
 	idle time.Duration
 	// led is the last epoch whose leader has taken up its work.
 	led kafka.LeaderEpoch
-	// harmed is when something was last done to a leader; 0: another has taken over since.
-	harmed time.Duration
+	// touched is the time of the last action. harmed: it has hit the leader, and nobody has taken over since.
+	touched time.Duration
+	harmed  bool
 	// takeover waits for the reader to confirm it; nil: none does.
 	takeover *takeover
 	lesson   *lesson
+	// explained are the records that were lost when the last lesson was given.
+	explained []int
 }
 
 func (d *diary) begin(p *testbed.Picture) {
@@ -56,8 +61,7 @@ func (d *diary) begin(p *testbed.Picture) {
 }
 
 func (d *diary) add(p *testbed.Picture, t tone, format string, args ...any) {
-	d.serial++
-	e := entry{Serial: d.serial, Millis: (p.At - d.began).Milliseconds(), Tone: t, Text: fmt.Sprintf(format, args...)}
+	e := entry{Millis: (p.At - d.began).Milliseconds(), Tone: t, Text: fmt.Sprintf(format, args...)}
 	d.entries = append(slices.Clone(d.entries[max(0, len(d.entries)+1-entriesKept):]), e)
 }
 
@@ -85,8 +89,9 @@ func (d *diary) did(a testbed.Action, p *testbed.Picture) {
 		testbed.Recover:  "An operator decides to go on with the longest log.",
 	}[a.Verb])
 	harms := slices.Contains([]testbed.Verb{testbed.Kill, testbed.Freeze, testbed.PowerOff, testbed.Fill, testbed.Isolate}, a.Verb)
-	if harms && a.Broker == p.Partition.Leader || a.Verb == testbed.Blackout {
-		d.harmed = p.At
+	d.touched, d.harmed = p.At, harms && a.Broker == p.Partition.Leader || a.Verb == testbed.Blackout
+	if d.harmed {
+		d.lesson, d.takeover = nil, nil // they would be taken for those of this fault
 	}
 }
 
@@ -131,14 +136,17 @@ func (d *diary) comparePartition(was, now *testbed.Picture) {
 	if p.Epoch == d.led || leader.Role != testbed.Leader || leader.Epoch != p.Epoch {
 		return
 	}
-	after := ""
-	if d.harmed > 0 {
-		after = fmt.Sprintf(", %s after the fault", web.Duration(now.At-d.harmed))
+	why := ""
+	switch since := now.At - d.touched; {
+	case d.harmed:
+		why = fmt.Sprintf(", %s after the fault", web.Duration(since))
+	case since > settled && leader.ID == testbed.Preferred && len(p.InSync) == testbed.Brokers:
+		why = ": a healthy cluster gives the lead back to the broker that it prefers"
 	}
-	d.add(now, good, "Broker %d is the leader now%s.", leader.ID, after)
-	d.led, d.harmed = p.Epoch, 0
+	d.add(now, good, "Broker %d is the leader now%s.", leader.ID, why)
+	d.led, d.harmed = p.Epoch, false
 	d.takeover = &takeover{leader: leader.ID, acknowledged: now.Count.Acknowledged, onDisk: lastOnDisk(leader),
-		pending: now.Writer.Pending, lostBefore: len(now.Count.Lost)}
+		pending: now.Writer.Pending, lostBefore: d.explained}
 }
 
 func (d *diary) compareClients(was, now *testbed.Picture) {
@@ -152,13 +160,20 @@ func (d *diary) compareClients(was, now *testbed.Picture) {
 	if before := was.Writer; before.Failure != "" && before.Pending > 0 && now.Count.Acknowledged >= before.Pending {
 		d.add(now, good, "Record %d is acknowledged after all.", before.Pending)
 	}
-	lost := slices.DeleteFunc(slices.Clone(now.Count.Lost), func(n int) bool { return slices.Contains(was.Count.Lost, n) })
-	if len(lost) > 0 {
+	if lost := lostSince(was.Count.Lost, now); len(lost) > 0 {
 		d.add(now, bad, "Acknowledged and lost: %s. The reader finds a later record there.", recordsText(lost))
 	}
 	if t := d.takeover; t != nil && now.Count.Acknowledged > t.acknowledged && isRead(now) {
-		d.lesson, d.takeover = t.explain(d.risk, now), nil
+		d.lesson, d.takeover, d.explained = t.explain(d.risk, now), nil, now.Count.Lost
 	}
+}
+
+// lostSince lists the lost records that are not among those of before, which are sorted.
+func lostSince(before []int, p *testbed.Picture) []int {
+	return slices.DeleteFunc(slices.Clone(p.Count.Lost), func(n int) bool {
+		_, known := slices.BinarySearch(before, n)
+		return known
+	})
 }
 
 // goneFrom lists the records that a broker had, and has not. Those that are merely too old to be shown do not count.

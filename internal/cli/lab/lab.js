@@ -227,10 +227,12 @@ function drawStory(story, tab) {
   setText(byId("story-title"), tab.textContent);
   setText(byId("story-summary"), tab.dataset.summary);
   redraw(byId("steps"), [story.steps, told], () => story.steps.map((label, i) => {
-    const item = make("li"), text = make("p");
-    item.dataset.is = i >= told.length ? "ahead" : i === told.length - 1 ? "last" : "done";
-    text.append(...withCode(told[i] ?? ""));
-    item.append(make("strong", label), text);
+    if (i >= told.length) return make("li", label, "ahead");
+    const item = make("li", "", i === told.length - 1 ? "last" : "done"), details = make("details"), text = make("p");
+    text.append(...withCode(told[i]));
+    details.append(make("summary", label), text);
+    details.open = item.className === "last";
+    item.append(details);
     return item;
   }));
   const { verdict } = story;
@@ -241,7 +243,7 @@ function drawStory(story, tab) {
   }
   const lost = verdict.lost.length > 0;
   byId("verdict").className = `notice ${lost || verdict.result !== "expected" ? "bad" : "ok"}`;
-  setText(byId("verdict").querySelector("strong"), lost ? "The promise is broken." : "Nothing was lost.");
+  setText(byId("verdict").querySelector("strong"), lost ? "Acknowledged, and lost." : "Nothing was lost.");
   setText(byId("verdict").querySelector("p"), verdict.text);
   const following = tab.nextElementSibling ?? document.querySelector('[data-tab=""]');
   setOrder(byId("next"), `Next: ${following.textContent}`, following.dataset.order);
@@ -266,6 +268,7 @@ function draw() {
   byId("time-stands").hidden = !story || !stands;
   byId("stage").dataset.time = stands || away ? "stands" : view.speed;
   setText(byId("said"), view.setup.said);
+  byId("unsafe").hidden = !view.unsafe;
   setText(byId("waits"), view.begun ? view.now : "The brokers are starting.");
   setText(byId("output"), (view.output ?? []).toReversed().join("\n"));
   if (story) drawStory(story, document.querySelector('[data-tab][aria-current="true"]'));

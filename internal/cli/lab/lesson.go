@@ -15,7 +15,7 @@ type takeover struct {
 	leader kafka.BrokerID
 	// Numbers of records: the last one that was acknowledged, the last one on the leader's disk, and the one that waited.
 	acknowledged, onDisk, pending int
-	lostBefore                    int
+	lostBefore                    []int
 }
 
 // lesson says why a change of leader has lost records, or has not.
@@ -34,14 +34,17 @@ func (t *takeover) explain(r risk, p *testbed.Picture) *lesson {
 	}[r]
 	read := fmt.Sprintf("The reader has read the whole log again, from broker %d: of %s, it finds %d.",
 		t.leader, web.Plural(int64(p.Count.Acknowledged), "acknowledged record"), p.Count.Present)
-	if lost := p.Count.Lost; len(lost) > t.lostBefore {
+	if earlier := len(t.lostBefore); earlier > 0 {
+		read += fmt.Sprintf(" Earlier faults have lost %d.", earlier)
+	}
+	if lost := lostSince(t.lostBefore, p); len(lost) > 0 {
 		return &lesson{Tone: bad, Title: "Acknowledged records were lost. Here is why.", Reasons: []string{rule,
 			fmt.Sprintf("Broker %d took over without %s. The writer had its acknowledgement, and sent nothing again.",
-				t.leader, recordsText(lost[t.lostBefore:])), read}}
+				t.leader, recordsText(lost)), read}}
 	}
 	if r != noRisk {
 		return &lesson{Tone: uneasy, Title: "Nothing was lost this time.", Reasons: []string{rule,
-			fmt.Sprintf("This fault has left broker %d with all of them. Another one may not.", t.leader), read}}
+			fmt.Sprintf("This fault has left broker %d with every record. Another one may not.", t.leader), read}}
 	}
 	had := fmt.Sprintf("When broker %d took over, the last acknowledged record was %d, and it had everything up to record %d on its disk.",
 		t.leader, t.acknowledged, t.onDisk)
@@ -51,7 +54,8 @@ func (t *takeover) explain(r risk, p *testbed.Picture) *lesson {
 	l := &lesson{Tone: good, Title: "Nothing was lost. Here is why.",
 		Reasons: []string{rule, "Only such a broker can be the next leader. " + had}}
 	if t.pending > 0 {
-		l.Reasons = append(l.Reasons, fmt.Sprintf("Record %d had no acknowledgement yet, so the writer kept it and sent it again.", t.pending))
+		again := fmt.Sprintf("Record %d had no acknowledgement yet, so the writer kept it and sent it again.", t.pending)
+		l.Reasons = append(l.Reasons, again)
 	}
 	l.Reasons = append(l.Reasons, read)
 	return l
@@ -75,6 +79,9 @@ func nowText(r risk, p *testbed.Picture) string {
 	switch {
 	case p.IsStranded():
 		return "No broker is sure to have every record, so none is elected. An operator has to decide."
+	case w.Pending > 0 && answering(p) < p.Partition.MinInSync:
+		return fmt.Sprintf("Too few brokers run: %d are needed. The writer keeps record %d, and tries again.",
+			p.Partition.MinInSync, w.Pending)
 	case w.Pending == 0 && p.Count.Acknowledged == 0:
 		return "Nothing is written yet."
 	case w.Pending == 0:
@@ -108,6 +115,16 @@ func nowText(r risk, p *testbed.Picture) string {
 		return fmt.Sprintf("Record %d waits until %d brokers are in sync.", w.Pending, p.Partition.MinInSync)
 	}
 	return fmt.Sprintf("Record %d is stored, and waits for its acknowledgement.", w.Pending)
+}
+
+// answering is how many brokers run.
+func answering(p *testbed.Picture) (n int) {
+	for _, b := range p.Brokers {
+		if b.State == testbed.Running {
+			n++
+		}
+	}
+	return n
 }
 
 func numbersOf(cells []testbed.Cell) (numbers []int) {

@@ -86,6 +86,11 @@ func TestFreePlay_OneClickKillsTheLeader_AndThePageSaysWhyNothingWasLost(t *test
 		if got.Tone != good || !strings.Contains(strings.Join(got.Reasons, " "), want) {
 			v.t.Errorf("%+v", got)
 		}
+		v.order("verb=freeze&broker=2", http.StatusNoContent)
+		stuck := v.await("a word on the writer", func(now *view) bool { return strings.HasPrefix(now.Now, "Too few brokers run") })
+		if stuck.Lesson != nil {
+			v.t.Errorf("the lesson of the first fault is shown for the second: %+v", stuck.Lesson)
+		}
 
 		v.order("setup=weak-acks", http.StatusNoContent)
 		v.await("another cluster", func(now *view) bool { return now.Setup.risk == loneLeader && now.Count.Present == 1 })
@@ -114,11 +119,11 @@ func TestOrders_ThatAreRefused_DoNothing(t *testing.T) {
 		for _, order := range []string{"", "scenario=none", "setup=none", "speed=9", "%", kill + "&x=" + strings.Repeat("x", formBytesMax)} {
 			v.order(order, http.StatusBadRequest)
 		}
-		for _, order := range []string{"step=next", "verb=kill&broker=4", "verb=kill", "verb=melt&broker=1", "verb=cut&broker=1&other=1",
-			"verb=start&broker=1", "verb=recover"} {
+		for _, order := range []string{"step=next", "verb=kill&broker=4", "verb=kill", "verb=melt&broker=1",
+			"verb=cut&broker=1&other=1", "verb=start&broker=1", "verb=recover"} {
 			v.order(order, http.StatusConflict)
 		}
-		if now := v.latest.Load(); len(now.Entries) != 1 || now.Round != 1 {
+		if now := v.latest.Load(); len(now.Entries) != 1 || now.Story != nil {
 			v.t.Errorf("something has happened: %+v", now)
 		}
 		v.order("scenario=defaults", http.StatusNoContent)

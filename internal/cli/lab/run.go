@@ -38,10 +38,10 @@ func (a *app) listCommand() *cobra.Command {
 		var grid [][]any
 		for _, sc := range scenarios {
 			rows = append(rows, sc)
-			grid = append(grid, []any{sc.Name, sc.setup.Said, map[bool]string{true: "records", false: "nothing"}[sc.Loses], sc.Summary})
+			grid = append(grid, []any{sc.Name, sc.Title, sc.setup.Said, map[bool]string{true: "records", false: "nothing"}[sc.Loses]})
 		}
 		return a.Print(command.Listing{Value: scenarios, Rows: rows, Text: func(bool) error {
-			return a.Grid([]any{"SCENARIO", "SETTINGS", "LOSES", "WHAT HAPPENS"}, grid)
+			return a.Grid([]any{"SCENARIO", "TITLE", "SETTINGS", "LOSES"}, grid)
 		}})
 	})
 	return c
@@ -49,7 +49,8 @@ func (a *app) listCommand() *cobra.Command {
 
 func (a *app) runCommand() *cobra.Command {
 	c := &cobra.Command{Use: "run [SCENARIO...]", Short: "Play scenarios without a browser", Long: runLong,
-		Example: "  holdfast lab run\n  holdfast lab run accident -O json", ValidArgs: scenarioNames(), Args: command.Words(0, command.NoMost)}
+		Example: "  holdfast lab run\n  holdfast lab run accident -O json", ValidArgs: scenarioNames(),
+		Args: command.Words(0, command.NoMost)}
 	a.OutputFlag(c)
 	c.RunE = command.Run(func(cmd *cobra.Command, names []string) error {
 		if len(names) == 0 {

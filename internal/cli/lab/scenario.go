@@ -44,9 +44,9 @@ var (
 
 var scenarios = []scenario{
 	{Name: "accident", Title: "The classic accident", Loses: true, setup: withWeakAcks, steps: accidentSteps,
-		Summary: "The leader acknowledges a record, and dies before a follower has it."},
+		Summary: "With an unsafe setting, the leader acknowledges a record, and dies before a follower has it."},
 	{Name: "defaults", Title: "The same with the defaults", setup: withAcksOne, steps: accidentSteps,
-		Summary: "The same writer and the same faults, with no setting changed."},
+		Summary: "The writer and the faults of the accident, with Holdfast's default settings."},
 	{Name: "too-few-replicas", Title: "Too few replicas", setup: withDefaults,
 		Summary: "Two of three brokers die. Writes fail, and the writer tries again.",
 		steps: []step{
@@ -59,7 +59,7 @@ var scenarios = []scenario{
 		Summary: "All machines lose power in the moment of an acknowledgement.",
 		steps:   slices.Concat(powerSteps, []step{{"Write one more record", writeLast}})},
 	{Name: "power-cut-without-fsync", Title: "The same without fsync", Loses: true, setup: withPageCache,
-		Summary: "The brokers acknowledge what they have in memory, and then the power goes.",
+		Summary: "With an unsafe setting, brokers acknowledge what they have in memory. Then the power goes.",
 		steps:   slices.Concat(powerSteps, []step{{"Go on with what is left", force}, {"Write one more record", writeLast}})},
 }
 
@@ -93,7 +93,8 @@ func (sc scenario) judge(s *stage) (verdict, error) {
 		return verdict{}, err
 	}
 	report, c := s.bed.Judge(), s.now.Count
-	v := verdict{Result: expected, Count: c, Text: fmt.Sprintf("%d acknowledged, %d present, %d lost", c.Acknowledged, c.Present, len(c.Lost))}
+	v := verdict{Result: expected, Count: c}
+	v.Text = fmt.Sprintf("%d acknowledged, %d present, %d lost", c.Acknowledged, c.Present, len(c.Lost))
 	switch {
 	case report.Count(history.LostWrite) != int64(len(c.Lost)), len(c.Lost) == 0 && !report.OK():
 		v.Result, v.Text = unexpected, v.Text+". The checker finds: "+report.String()

@@ -18,6 +18,8 @@ import (
 const (
 	// Brokers is how many there are. Their ids begin at 1.
 	Brokers = 3
+	// Preferred is the first leader.
+	Preferred = 1
 	// Topic has one partition, with a replica on every broker.
 	Topic = "orders"
 	// Step is the time that one Tick lets pass. A message and a sync each take one, so that every hop can be seen.

@@ -42,12 +42,12 @@ func (w *writer) run(ctx context.Context) {
 
 // prepare does all that precedes the first record.
 func (w *writer) prepare() error {
-	if live := w.findLeader(); live < Brokers { // or else broker 1 may not be the first leader
+	if live := w.findLeader(); live < Brokers { // or else the preferred one may be passed over
 		return errNoLeader
 	}
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = Topic, -1, -1
-	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}}
+	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{Preferred, 2, 3}}}
 	for name, value := range w.settings {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
