@@ -116,7 +116,8 @@ func TestOrders_ThatAreRefused_DoNothing(t *testing.T) {
 		if w.Code != http.StatusMethodNotAllowed {
 			v.t.Errorf("with GET: status %d", w.Code)
 		}
-		for _, order := range []string{"", "scenario=none", "setup=none", "speed=9", "%", kill + "&x=" + strings.Repeat("x", formBytesMax)} {
+		tooLong := kill + "&x=" + strings.Repeat("x", formBytesMax)
+		for _, order := range []string{"", "scenario=none", "setup=none", "speed=9", "%", tooLong} {
 			v.order(order, http.StatusBadRequest)
 		}
 		for _, order := range []string{"step=next", "verb=kill&broker=4", "verb=kill", "verb=melt&broker=1",

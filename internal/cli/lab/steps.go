@@ -66,7 +66,7 @@ func killLeader(s *stage) (string, error) {
 	next := s.now.Broker(s.now.Partition.Leader)
 	text := fmt.Sprintf("The followers have noticed that broker %d is silent, and broker %d leads now.", old, next.ID)
 	if pending > 0 {
-		return text + fmt.Sprintf(" The writer had no acknowledgement for record %d, so it has sent it again, and has got one.", pending), err
+		return text + fmt.Sprintf(" Record %d had no acknowledgement, so the writer has sent it again, with success.", pending), err
 	}
 	return text + fmt.Sprintf(" Its log ends with record %d. The writer was told that record %d is safe, and does not send it again.",
 		lastOf(next.Records), s.now.Count.Acknowledged), err
@@ -125,7 +125,9 @@ func killOtherAndWrite(s *stage) (string, error) {
 	if err := s.write(1); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "the write has an end", func(p *testbed.Picture) bool { return p.Writer.Idle || p.Writer.Attempts > failuresShown })
+	err := s.await(normal, "the write has an end", func(p *testbed.Picture) bool {
+		return p.Writer.Idle || p.Writer.Attempts > failuresShown
+	})
 	if s.now.Writer.Idle {
 		return fmt.Sprintf("Record %d is acknowledged with a single copy.", s.now.Count.Acknowledged), err
 	}

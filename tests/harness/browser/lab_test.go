@@ -23,7 +23,8 @@ const (
 // labProcess runs holdfast lab with a home that must be empty at the end of the test.
 func labProcess(t *testing.T, args ...string) *rig.Process {
 	home := t.TempDir()
-	p, err := rig.Start(rig.Command{Path: rig.Binary(t), Args: append([]string{"lab"}, args...), Dir: home, Log: filepath.Join(t.TempDir(), "log"),
+	p, err := rig.Start(rig.Command{Path: rig.Binary(t), Args: append([]string{"lab"}, args...), Dir: home,
+		Log: filepath.Join(t.TempDir(), "log"),
 		Env: []string{"HOME=" + home, "TMPDIR=" + home, "XDG_CONFIG_HOME=" + home, "XDG_DATA_HOME=" + home, "XDG_CACHE_HOME=" + home}})
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +70,7 @@ func TestLab_ANewcomerKillsTheLeader_AndThenSeesTheAccident(t *testing.T) {
 	p.Size(390, 800)
 	p.ClickText("[data-tab]", "The classic accident")
 	p.ClickText(labNext, "Write three records")
-	for _, step := range []string{"Cut the leader off", "Write a fourth", "Kill the leader", "Write one more", "Bring the old leader back"} {
+	for _, step := range []string{"Cut the leader off", "Write a fourth", "Kill the leader", "Write one more", "Bring the old"} {
 		p.Await(labNext, step)
 		p.Press(browser.Enter) // the button keeps the focus
 	}
@@ -91,7 +92,8 @@ func TestLab_RunsAScenarioWithoutABrowser(t *testing.T) {
 	t.Parallel()
 	lab := labProcess(t, "run", "power-cut")
 	status, err := lab.WaitExit(labPatience)
-	if said := lab.Tail(1000); status != 0 || err != nil || !strings.Contains(said, "power-cut: expected: 5 acknowledged, 5 present, 0 lost.") {
+	const want = "power-cut: expected: 5 acknowledged, 5 present, 0 lost."
+	if said := lab.Tail(1000); status != 0 || err != nil || !strings.Contains(said, want) {
 		t.Errorf("exit status %d (%v):\n%s", status, err, said)
 	}
 }

@@ -140,7 +140,8 @@ func (t *Testbed) recover(now *Picture) error {
 			if err != nil || len(answer.Topics) == 0 {
 				continue
 			}
-			if code := kafka.ErrorCode(answer.Topics[0].Partitions[0].ErrorCode); code == kafka.ErrNone || code == kafka.ErrElectionNotNeeded {
+			code := kafka.ErrorCode(answer.Topics[0].Partitions[0].ErrorCode)
+			if code == kafka.ErrNone || code == kafka.ErrElectionNotNeeded {
 				return
 			}
 		}

@@ -90,13 +90,15 @@ func TestEachFaultOfTheLeader_MovesIt_AndLosesNothing(t *testing.T) {
 }
 
 func TestRandomButtons_LoseNothing(t *testing.T) {
-	verbs := []Verb{Kill, Freeze, Thaw, PowerOff, Start, Start, Start, Fill, Free, Isolate, Join, Cut, Connect, Blackout, Repair, Repair, Recover}
+	verbs := []Verb{Kill, Freeze, Thaw, PowerOff, Start, Start, Start, Fill, Free, Isolate, Join, Cut, Connect,
+		Blackout, Repair, Repair, Recover}
 	for seed := range sizetest.Pick[uint64](1, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			drive(t, func(d *driven) {
 				dice := rand.New(rand.NewPCG(seed, 0))
 				for range 20 {
-					a := Action{Verb: verbs[dice.IntN(len(verbs))], Broker: kafka.BrokerID(dice.IntN(4)), Other: kafka.BrokerID(dice.IntN(4))}
+					a := Action{Verb: verbs[dice.IntN(len(verbs))]}
+					a.Broker, a.Other = kafka.BrokerID(dice.IntN(4)), kafka.BrokerID(dice.IntN(4))
 					d.t.Log(d.now.At, a, d.Do(a)) // a refusal is right, too
 					for range dice.IntN(1 << dice.IntN(9)) {
 						d.tick()
