@@ -169,7 +169,7 @@ function drawWires() {
   }
   const x = (right + byId("stage").clientWidth) / 2;
   const { writer, reader } = view;
-  const failing = !isRunning(writer.to) || (writer.pending && writer.failure);
+  const failing = writer.to !== leader || (writer.pending && writer.failure);
   drawWire("wire-writer", writer.to < 1 ? "none" : failing ? "fails" : "flows",
     writer.to > 0 && bracket(right, x, middle("writer"), middle(`broker-${writer.to}`) - 12));
   drawWire("wire-reader", reader.from < 1 ? "none" : isRunning(reader.from) ? "flows" : "fails",
@@ -178,15 +178,23 @@ function drawWires() {
 
 // The words
 
+// doubtOf says why the reader cannot vouch for every acknowledged record; empty: it can.
+function doubtOf({ acknowledged, present, lost }) {
+  const unread = acknowledged - present - lost.length;
+  const underWay = !view.story && view.speed === "normal" ? 1 : 0; // the newest record, for a blink
+  if (acknowledged > 0 && view.reader.from !== leaderId()) return "so far; the reader cannot check now";
+  return unread > underWay ? `so far; ${unread} not found yet` : "";
+}
+
 function drawCounter() {
   const { acknowledged, present, lost, doubled } = view.count;
-  const unread = acknowledged - present - lost.length;
+  const doubt = doubtOf(view.count);
   setText(byId("acknowledged"), acknowledged.toLocaleString("en"));
   setText(byId("present"), present.toLocaleString("en"));
-  setText(byId("present-note"), "found by the reader" + (unread > 1 ? `; ${unread} not yet` : "") + (doubled ? `; ${doubled} twice` : ""));
+  setText(byId("present-note"), (doubt ? "at the reader's last look" : "found by the reader") + (doubled ? `; ${doubled} twice` : ""));
   setText(byId("lost"), lost.length.toLocaleString("en"));
-  setText(byId("lost-note"), lost.length ? "promised, and gone" : "no promise is broken");
-  byId("lost-box").className = `stat ${lost.length ? "bad" : "ok"}`;
+  setText(byId("lost-note"), doubt || (lost.length ? "promised, and gone" : "no promise is broken"));
+  byId("lost-box").className = `stat ${lost.length ? "bad" : doubt ? "" : "ok"}`;
 }
 
 function drawFreePlay() {

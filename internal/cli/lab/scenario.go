@@ -103,7 +103,7 @@ func (sc scenario) judge(s *stage) (verdict, error) {
 	case !sc.Loses && len(c.Lost) > 0:
 		v.Result, v.Text = unexpected, v.Text+". These settings must lose nothing: please report this as a bug."
 	case sc.Loses:
-		v.Text += ": the price of " + sc.setup.Said + "."
+		v.Text += ": the price of " + sc.setup.changed() + "."
 	default:
 		v.Text += "."
 	}

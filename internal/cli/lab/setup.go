@@ -1,6 +1,9 @@
 package lab
 
 import (
+	"slices"
+	"strings"
+
 	"holdfast/internal/cli/lab/testbed"
 )
 
@@ -34,3 +37,13 @@ var (
 
 	setups = []setup{withDefaults, withAcksOne, withWeakAcks, withPageCache}
 )
+
+// changed names the settings of the topic that are not the defaults.
+func (s setup) changed() string {
+	var pairs []string
+	for name, value := range s.settings {
+		pairs = append(pairs, name+"="+value)
+	}
+	slices.Sort(pairs)
+	return strings.Join(pairs, " and ")
+}

@@ -72,6 +72,9 @@ func TestLab_ANewcomerKillsTheLeader_AndThenSeesTheAccident(t *testing.T) {
 	p.ClickText(labNext, "Write three records")
 	for _, step := range []string{"Cut the leader off", "Write a fourth", "Kill the leader", "Write one more", "Bring the old"} {
 		p.Await(labNext, step)
+		if note := p.Text("#lost-note"); step == "Write one more" && strings.Contains(note, "no promise is broken") {
+			t.Errorf("the new leader lacks record 4, and the counter says %q", note)
+		}
 		p.Press(browser.Enter) // the button keeps the focus
 	}
 	p.Await("#verdict", "5 acknowledged, 4 present, 1 lost")
