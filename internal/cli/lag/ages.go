@@ -35,14 +35,14 @@ type probe struct {
 	route     route
 	next, end int64
 	outcome   outcome
-	at        time.Time // of outcome found
+	at        time.Time // of hasRecord
 }
 
 type outcome uint8
 
 const (
 	looking outcome = iota
-	found
+	hasRecord
 	onlyMarkers // up to the end: no program would get anything more, and most commit before a marker
 	refused
 )
@@ -74,11 +74,10 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 		all.Go(func() { s.read(ctx, leader, some, e.Bytes) })
 	}
 	all.Wait()
-	now := s.App.Streams.Clock.Now()
 	for p, probe := range of {
 		switch probe.outcome {
-		case found:
-			p.BehindMs = max(0, now.Sub(probe.at).Milliseconds())
+		case hasRecord:
+			p.BehindMs = max(0, p.asOf.Sub(probe.at).Milliseconds())
 		case onlyMarkers:
 			p.Lag = 0
 		}
@@ -185,7 +184,7 @@ func (p *probe) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) 
 		first := slices.IndexFunc(batch.Records, func(r *kgo.Record) bool { return !r.Attrs.IsControl() })
 		switch p.next = max(p.next, next); {
 		case first >= 0:
-			p.outcome, p.at = found, batch.Records[first].Timestamp
+			p.outcome, p.at = hasRecord, batch.Records[first].Timestamp
 		case batch.Err != nil:
 			p.outcome = refused
 		case p.next >= p.end:

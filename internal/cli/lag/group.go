@@ -3,6 +3,7 @@ package lag
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -75,6 +76,7 @@ type Position struct {
 	Error     string  `json:"error,omitempty"`
 
 	route route
+	asOf  time.Time // when the offset was asked for: the group may have come further since
 }
 
 // IsHeld reports whether readers of committed records cannot come to the end.
@@ -98,7 +100,7 @@ func (p Position) IsIdle() bool { return p.Lag == Unknown && p.Error == "" && p.
 func (p Position) isUnstarted() bool { return p.Lag == Unknown && p.Error == "" && !p.IsIdle() }
 
 // groupOf puts together what the coordinator and the leaders have said.
-func groupOf(d kadm.DescribedGroup, committed kadm.OffsetResponses, m *marks) Group {
+func groupOf(d kadm.DescribedGroup, committed kadm.OffsetResponses, m *marks, asOf time.Time) Group {
 	g := Group{Group: d.Group, State: d.State, Protocol: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.Coordinator.NodeID,
 		Type: Classic, Members: []Member{}, Offsets: []Position{}}
 	for _, member := range d.Members {
@@ -114,16 +116,16 @@ func groupOf(d kadm.DescribedGroup, committed kadm.OffsetResponses, m *marks) Gr
 		g.Members = append(g.Members, row)
 	}
 	for _, l := range kadm.CalculateGroupLagWithStartOffsets(d, committed, m.starts, m.ends).Sorted() {
-		g.Offsets = append(g.Offsets, positionOf(l, m))
+		g.Offsets = append(g.Offsets, positionOf(l, m, asOf))
 	}
 	g.sumUp()
 	return g
 }
 
-func positionOf(l kadm.GroupMemberLag, m *marks) Position {
+func positionOf(l kadm.GroupMemberLag, m *marks, asOf time.Time) Position {
 	p := Position{Place: Place{l.Topic, l.Partition}, Committed: l.Commit.At, Metadata: l.Commit.Metadata, Lag: l.Lag,
 		Start: Unknown, End: Unknown, Stable: Unknown, StableLag: Unknown, BehindMs: Unknown}
-	p.route = m.routes[p.Place]
+	p.route, p.asOf = m.routes[p.Place], asOf
 	if l.Start.Err == nil {
 		p.Start = l.Start.Offset
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -77,17 +79,17 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 	short, cancel := context.WithTimeout(ctx, s.Patience)
 	committed := s.admin().FetchManyOffsets(short, names...)
 	cancel()
-	var answered []string
+	asOf := s.App.Streams.Clock.Now()
+	var answered, topics []string
 	for name, r := range committed {
 		if r.Err == nil {
-			answered = append(answered, name)
+			answered, topics = append(answered, name), slices.AppendSeq(topics, maps.Keys(r.Fetched))
 		}
 	}
 	described, failed := s.describe(ctx, answered)
-	read := described.AssignedPartitions()
-	read.MergeTopics(described.JoinTopics())
-	read.Merge(committed.CommittedPartitions())
-	m := s.marksOf(ctx, read.Topics())
+	topics = slices.Concat(topics, described.AssignedPartitions().Topics(), described.JoinTopics())
+	slices.Sort(topics)
+	m := s.marksOf(ctx, slices.Compact(topics))
 	list := make([]Group, len(names))
 	for i, name := range names {
 		d, isDescribed := described[name]
@@ -95,7 +97,7 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 			list[i] = failedGroup(name, cmp.Or(err, failed, errNoAnswer))
 			continue
 		}
-		list[i] = groupOf(d, committed[name].Fetched, m)
+		list[i] = groupOf(d, committed[name].Fetched, m, asOf)
 	}
 	return list
 }

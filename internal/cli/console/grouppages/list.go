@@ -6,6 +6,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cli/lag"
@@ -13,15 +15,28 @@ import (
 
 // picture is all groups that a user may see, by name. It is shared between requests.
 type picture struct {
+	made          time.Time
 	groups        []lag.Group
 	silent        []int32 // brokers whose groups are missing
 	uncoordinated int     // partitions whose groups are missing
 }
 
-func pictureOf(r *console.Request) (picture, error) {
-	return console.Cached(r, "groups", every, func(ctx context.Context) (picture, error) {
+// paceOf is how often the picture is made. That costs in proportion to the groups, so 1,000 of them get 20 s.
+func paceOf(r *console.Request) time.Duration {
+	const perGroup, slowest, recount = 20 * time.Millisecond, 30 * time.Second, time.Minute
+	n, _ := console.Cached(r, "number of groups", recount, func(ctx context.Context) (int, error) { // the picture has the error
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		listed, err := r.Admin.ListGroups(ctx)
+		return len(listed), err
+	})
+	return min(max(time.Duration(n)*perGroup, every), slowest).Round(time.Second)
+}
+
+func pictureOf(r *console.Request, pace time.Duration) (picture, error) {
+	return console.Cached(r, "groups", pace, func(ctx context.Context) (picture, error) {
 		groups, silent, err := source(r).List(ctx, patience)
-		p := picture{groups: groups}
+		p := picture{groups: groups, made: r.App.Streams.Clock.Now()}
 		for _, s := range silent {
 			p.silent = append(p.silent, s.Broker.NodeID)
 		}
@@ -55,6 +70,8 @@ type segment struct {
 type listView struct {
 	Total            int // without any filter
 	Silent           []int32
+	Made             time.Time
+	Pace             time.Duration
 	Uncoordinated    int
 	Topic, AllTopics string // the only topic, and the address without it
 	Segments         []segment
@@ -74,13 +91,14 @@ type row struct {
 }
 
 func listGroups(r *console.Request) error {
-	all, err := pictureOf(r)
+	pace := paceOf(r)
+	all, err := pictureOf(r, pace)
 	if err != nil {
 		return err
 	}
 	q := r.URL.Query()
 	v := listView{Total: len(all.groups), Silent: all.silent, Uncoordinated: all.uncoordinated,
-		Topic: q.Get("topic"), AllTopics: r.With("topic", ""),
+		Made: all.made, Pace: pace, Topic: q.Get("topic"), AllTopics: r.With("topic", ""),
 		ByName: q.Get("sort") == "name", NameURL: r.With("sort", "name"), LagURL: r.With("sort", "")}
 	var matching []*lag.Group
 	for i := range all.groups {
@@ -104,7 +122,7 @@ func listGroups(r *console.Request) error {
 		slices.SortStableFunc(chosen, byLag)
 	}
 	chosen, v.Pager = console.Paginate(r, chosen)
-	if v.Rows, err = rowsOf(r, chosen); err != nil {
+	if v.Rows, err = rowsOf(r, all, chosen); err != nil {
 		return err
 	}
 	return r.Render(console.Page{Title: "Groups", Lead: "How far consumers are behind, and why.", Template: "list", Data: v, Live: every})
@@ -119,15 +137,15 @@ func byLag(x, y *lag.Group) int {
 const probesPerPage = 400
 
 // rowsOf adds the ages. They take a read each, so only the groups of one page get them.
-func rowsOf(r *console.Request, groups []*lag.Group) ([]row, error) {
+func rowsOf(r *console.Request, of picture, groups []*lag.Group) ([]row, error) {
 	if len(groups) == 0 {
 		return nil, nil
 	}
-	var names []byte
+	names := fmt.Append(nil, of.made.UnixNano()) // rows belong to one picture
 	for _, g := range groups {
-		names = fmt.Appendf(names, "%q %d ", g.Group, g.Lag) // so that the rows are never older than their order
+		names = strconv.AppendQuote(names, g.Group)
 	}
-	return console.Cached(r, fmt.Sprintf("groups/%x", sha256.Sum256(names)), every, func(ctx context.Context) ([]row, error) {
+	return console.Cached(r, fmt.Sprintf("groups/%x", sha256.Sum256(names)), time.Minute, func(ctx context.Context) ([]row, error) {
 		aged := make([]lag.Group, len(groups))
 		for i, g := range groups {
 			aged[i] = *g

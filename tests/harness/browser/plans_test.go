@@ -1,0 +1,59 @@
+//go:build rig
+
+package browser_test
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/cli/serve"
+	"holdfast/tests/harness/browser"
+)
+
+// A newcomer creates a topic, finds out why its group lags, moves the group and deletes the topic, by clicks alone.
+func TestPlans_FromATopicToItsDeletion(t *testing.T) {
+	t.Parallel()
+	const group = "<img src=x onerror=alert(1)>\n/.."
+	c := consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}}, serve.ConsolePages()...)
+	write := func() {
+		if err := c.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("v")}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p := browser.Open(t, c.URL(0)+"/change/create-topic")
+	p.Type("input[name=topic]", "orders")
+	p.Press(browser.Enter)
+	p.Await("main", "Each partition has a single copy")
+	p.ClickText("button", "Create the topic")
+	p.Await("#notice", "was created")
+
+	write()
+	write()
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("orders", 0, 0, -1)
+	c.Await("the group exists", func() bool { return c.Admin.CommitAllOffsets(t.Context(), group, offsets) == nil })
+	p.ClickText(".sidebar a", "Groups")
+	p.Await("#groups", "no members")
+	p.ClickText("#groups a", "<img src=x")
+	p.Await("#group", "nobody reads 2 records")
+
+	p.ClickText("a", "Move offsets")
+	p.Click("input[value=end]")
+	p.ClickText("button", "Show the plan")
+	p.Await("main", "will never read 2 records")
+	p.ClickText("button", "Move the group")
+	p.Await("#group", "has consumed everything")
+
+	p.Go(c.URL(0) + "/change/delete-topic?topic=orders")
+	p.Await("main", "about 2 records")
+	p.AwaitTrue(`document.querySelector("form[method=post] button.danger").disabled`)
+	write() // which the group has not read
+	for _, answer := range []string{"this is not the plan that you were shown", "Topic orders was deleted"} {
+		p.Type("input[name=typed]", "orders")
+		p.ClickText("button", "Delete the topic")
+		p.Await("main", answer)
+	}
+}
