@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/connect"
@@ -35,12 +34,17 @@ func broker(r *console.Request, id int32) kmsg.Requestor {
 	return retrying{r.App.Client.Broker(int(id))}
 }
 
-// retrying asks again after a connection has ended. The tabs of a user share it, and one that gives up closes it for all.
-type retrying struct{ to *kgo.Broker }
+// retrying asks a second time: the tabs of a user share a connection, and one that gives up closes it for all. The
+// client's own retries would spend all of answerMax on a broker that is down.
+type retrying struct{ to kmsg.Requestor }
 
 // Request implements kmsg.Requestor.
 func (b retrying) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
-	return b.to.RetriableRequest(ctx, q)
+	answer, err := b.to.Request(ctx, q)
+	if err != nil && ctx.Err() == nil {
+		return b.to.Request(ctx, q)
+	}
+	return answer, err
 }
 
 // allTopics is the metadata of the topics that the user may see, in the order of their names. It must not be changed.
@@ -85,6 +89,12 @@ func topicOf(r *console.Request) (topic, error) {
 
 // may reports whether the user has a right on the topic. A page that tried would fill the audit log with refusals.
 func (t topic) may(op kmsg.ACLOperation) bool { return t.operations&(1<<op) != 0 }
+
+// only is the topic with some of its partitions.
+func (t topic) only(partitions []kmsg.MetadataResponseTopicPartition) topic {
+	t.partitions = partitions
+	return t
+}
 
 // holders are the brokers that have replicas of the partitions, sorted.
 func holders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {

@@ -21,12 +21,14 @@ const (
 
 // promise is what an acknowledgement of a topic is worth.
 type promise struct {
-	// The values of the settings; empty: the user may not see them.
-	Durability, AcksPolicy, MinISR string
+	terms
 	// Weak is nil for a user who may not describe the cluster.
 	Weak    *weakWriters
 	Problem *console.Problem
 }
+
+// terms are the values of the settings on acknowledgements; empty: the user may not see them.
+type terms struct{ Durability, AcksPolicy, MinISR string }
 
 // weakWriters are the clients that have asked for less than acks=all.
 type weakWriters struct {
@@ -41,24 +43,26 @@ type weakWriter struct {
 	Outcome remark
 }
 
-// promiseOf never fails the page.
-func promiseOf(r *console.Request, t topic) promise {
-	sees := r.SeesCluster()
-	p, err := console.Cached(r, "promise/"+t.name, promiseKeptFor, func(ctx context.Context) (p promise, err error) {
-		if t.may(kmsg.ACLOperationDescribeConfigs) {
-			keys := []string{"durability", "acks.policy", "min.insync.replicas"}
-			list, err := settingsOf(ctx, here(r), kmsg.ConfigResourceTypeTopic, t.name, keys)
-			if err != nil {
-				return p, err
-			}
-			p.Durability, p.AcksPolicy, p.MinISR = valueOf(list, keys[0]), valueOf(list, keys[1]), valueOf(list, keys[2])
-		}
-		if sees {
-			route := admin.WeakAcksRoute + admin.Selection{Topic: t.name}.Query()
-			p.Weak = newWeakWriters(t.name, p.AcksPolicy, askRoute[admin.WeakAckStatus](ctx, r, holders(t.partitions), route))
-		}
-		return p, nil
+func termsOf(r *console.Request, t topic) (terms, error) {
+	if !t.may(kmsg.ACLOperationDescribeConfigs) {
+		return terms{}, nil
+	}
+	return console.Cached(r, t.name, promiseKeptFor, func(ctx context.Context) (terms, error) {
+		keys := []string{"durability", "acks.policy", "min.insync.replicas"}
+		list, err := settingsOf(ctx, here(r), kmsg.ConfigResourceTypeTopic, t.name, keys)
+		return terms{Durability: valueOf(list, keys[0]), AcksPolicy: valueOf(list, keys[1]), MinISR: valueOf(list, keys[2])}, err
 	})
+}
+
+// promiseOf never fails the page.
+func promiseOf(r *console.Request, t topic) (p promise) {
+	var err error
+	if p.terms, err = termsOf(r, t); err == nil && r.SeesCluster() {
+		policy, route := p.AcksPolicy, admin.WeakAcksRoute+admin.Selection{Topic: t.name}.Query()
+		p.Weak, err = console.Cached(r, t.name+"/"+policy, promiseKeptFor, func(ctx context.Context) (*weakWriters, error) {
+			return newWeakWriters(t.name, policy, askRoute[admin.WeakAckStatus](ctx, r, holders(t.partitions), route)), nil
+		})
+	}
 	if err != nil {
 		p.Problem = new(console.Explain(err))
 	}

@@ -79,7 +79,7 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition
 	}
 	if l := p.Lead; l != nil {
 		p.Start, p.HighWatermark, p.End = int64(l.LogStart), int64(l.HighWatermark), int64(l.LogEnd)
-		p.MinISR, p.PageCache = l.MinISR, l.PageCache
+		p.MinISR = l.MinISR
 	}
 	for _, id := range m.Replicas {
 		x := replica{Broker: id, Role: outOfSync, Durable: unknown, Received: unknown, Bytes: unknown,
@@ -103,7 +103,8 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition
 
 // learn takes what any replica knows of the whole partition.
 func (p *partition) learn(own *admin.PartitionStatus) {
-	p.MinISR, p.PageCache, p.electable = own.MinISR, own.PageCache, own.Electable
+	p.MinISR, p.electable = own.MinISR, own.Electable
+	p.PageCache = p.PageCache || own.PageCache
 	if f := own.Forced; f != nil && (p.Forced == nil || f.LeaderEpoch > p.Forced.LeaderEpoch) {
 		p.Forced = f
 	}

@@ -55,6 +55,7 @@ func TestWrites(t *testing.T) {
 	}{
 		{"at rest", func(*scene) {}, good, "once it is on disk at brokers 1, 2 and 3"},
 		{"page cache", func(s *scene) { s.own(1).PageCache = true }, good, "in the memory of brokers 1, 2 and 3"},
+		{"page cache, with a leader too old to say so", func(s *scene) { s.own(2).PageCache = true }, good, "in the memory of"},
 		{"not copied", (*scene).write, busy, "offset 100 waits for broker 3 to copy it"},
 		{"not synced", func(s *scene) { s.write(); s.own(1).Durable, s.follower(3).FetchEnd = 100, 105 }, busy,
 			"offset 100 waits for brokers 1 and 3 to write it to disk"},

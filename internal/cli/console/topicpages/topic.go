@@ -48,7 +48,7 @@ func showTopic(r *console.Request) error {
 	chosen, page.Pager = console.Paginate(r, chosen)
 	page.Whole = len(chosen) == len(t.partitions)
 	var asking sync.WaitGroup // a silent broker is waited for once
-	asking.Go(func() { page.Rows = partitionsOf(r.Context(), r, topic{name: t.name, partitions: chosen}) })
+	asking.Go(func() { page.Rows = partitionsOf(r.Context(), r, t.only(chosen)) })
 	if page.Ends {
 		asking.Go(func() { page.Findings = findingsOf(r, t) })
 	}
@@ -83,9 +83,11 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 	} else {
 		spans = spansOf(ctx, r, []topic{t})
 	}
+	set, _ := termsOf(r, t) // only for brokers of an older version, whose reports do not name the mode
 	list := make([]partition, len(t.partitions))
 	for i, m := range t.partitions {
 		list[i] = newPartition(m, told)
+		list[i].PageCache = list[i].PageCache || set.Durability == "page-cache"
 		if s, ok := spans[place{t.name, m.Partition}]; ok {
 			list[i].Start, list[i].HighWatermark = s.start, s.end
 		}
@@ -109,7 +111,7 @@ func showPartition(r *console.Request) error {
 	if err != nil || n < 0 || n >= len(t.partitions) {
 		return console.NotFound("topic %q has no partition %q: it has 0 to %d", t.name, r.PathValue("n"), len(t.partitions)-1)
 	}
-	p := &partitionsOf(r.Context(), r, topic{name: t.name, partitions: t.partitions[n : n+1]})[0]
+	p := &partitionsOf(r.Context(), r, t.only(t.partitions[n:n+1]))[0]
 	page := partitionPage{Topic: t.name, Partition: p, Ends: r.SeesCluster(), Losses: p.losses()}
 	var actions []console.Link
 	if t.may(kmsg.ACLOperationRead) {
