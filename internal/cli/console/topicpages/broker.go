@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,53 +57,60 @@ func showBroker(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	topics, err := hostedBy(r, m)
+	all, err := allTopics(r)
 	if err != nil {
 		return err
 	}
 	page := brokerPage{brokerRow: brokerRow{member: m}, Allowed: r.SeesCluster()}
-	var matching []hosted
-	for _, t := range topics {
-		page.share = share{page.Replicas + t.Replicas, page.Leads + t.Leads, page.Behind + t.Behind}
-		if r.Matches(t.Name) {
-			matching = append(matching, t)
+	var list []hosted
+	sizes := sizesOn(r, m)
+	for i := range all.Topics {
+		t := &all.Topics[i]
+		page.add(m.ID, t.Partitions)
+		h := hosted{Name: *t.Topic, Bytes: unknown}
+		h.add(m.ID, t.Partitions)
+		if size, known := sizes[h.Name]; known {
+			h.Bytes = size
+		}
+		if h.Replicas > 0 && r.Matches(h.Name) {
+			list = append(list, h)
 		}
 	}
-	page.Topics, page.Pager = console.Paginate(r, matching)
+	slices.SortFunc(list, hosted.compare)
+	page.Topics, page.Pager = console.Paginate(r, list)
 	p := m.page("broker", page)
 	p.Live = membersEvery
 	return r.Render(p)
 }
 
-// hostedBy lists the topics on a broker that the user may see: those that it lags in, and then the largest first.
-func hostedBy(r *console.Request, m member) ([]hosted, error) {
-	return console.Cached(r, fmt.Sprint("hosted/", m.ID), membersEvery, func(ctx context.Context) (list []hosted, err error) {
-		all, err := allTopics(r)
-		if err != nil {
-			return nil, err
+// compare puts the topics first in which the broker is behind, and then the largest.
+func (a hosted) compare(b hosted) int {
+	if order := cmp.Or(min(b.Behind, 1)-min(a.Behind, 1), cmp.Compare(b.Bytes, a.Bytes)); order != 0 {
+		return order
+	}
+	return cmp.Compare(a.Name, b.Name)
+}
+
+// sizesKeptFor is long, because the broker lists every replica for them.
+const sizesKeptFor = 30 * time.Second
+
+// sizesOn has the bytes of each topic on a broker, also of those that the user may not see. It is nil without an answer.
+func sizesOn(r *console.Request, m member) map[string]int64 {
+	if m.Status == nil || m.OnlyController {
+		return nil
+	}
+	sizes, _ := console.Cached(r, fmt.Sprint("sizes/", m.ID), sizesKeptFor, func(ctx context.Context) (map[string]int64, error) {
+		told := askLogDirs(ctx, r, []int32{m.ID}, logDirsOf())
+		if why := told.silent[m.ID]; why != "" {
+			return nil, errors.New(why) // so that it is asked again soon
 		}
-		var told answers[map[place]stored]
-		if m.Status != nil && !m.OnlyController {
-			told = askLogDirs(ctx, r, []int32{m.ID}, logDirsOf())
+		sizes := map[string]int64{}
+		for at, replica := range told.of[m.ID] {
+			sizes[at.topic] += replica.Size
 		}
-		sizes, known := told.of[m.ID]
-		for _, t := range all.Topics {
-			h := hosted{Name: *t.Topic}
-			for _, p := range t.Partitions {
-				h.Bytes += sizes[place{h.Name, p.Partition}].Size
-			}
-			if !known {
-				h.Bytes = unknown
-			}
-			if h.add(m.ID, t.Partitions); h.Replicas > 0 {
-				list = append(list, h)
-			}
-		}
-		slices.SortFunc(list, func(a, b hosted) int {
-			return cmp.Or(cmp.Compare(min(b.Behind, 1), min(a.Behind, 1)), cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Name, b.Name))
-		})
-		return list, nil
+		return sizes, nil
 	})
+	return sizes
 }
 
 func showBrokerSettings(r *console.Request) error {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cli/doctor"
 	"holdfast/internal/cluster/risk"
@@ -30,7 +32,7 @@ func findingsOf(r *console.Request, t topic) *findings {
 	}
 	key := fmt.Sprint("findings/", t.name, "/", inSync, "/", t.state())
 	report, err := console.CachedIfReady(r, key, findingsKeptFor, func(ctx context.Context) (risk.TopicReport, error) {
-		return doctor.OfTopic(ctx, r.App, r.Admin, t.name)
+		return doctor.OfTopic(ctx, r.Surveyor, kadm.NewClient(r.Surveyor.Client), t.name)
 	})
 	switch {
 	case errors.Is(err, console.ErrPending):

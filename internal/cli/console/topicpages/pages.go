@@ -18,7 +18,7 @@ var (
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
-		Funcs:     template.FuncMap{"sentence": sentence, "toneOf": toneOf},
+		Funcs:     template.FuncMap{"toneOf": toneOf},
 		Style:     style,
 		Nav:       []console.Link{{Title: "Topics", URL: "/topics"}, {Title: "Brokers", URL: "/brokers"}},
 		TopicTabs: []console.Link{{Title: "Partitions"}, {Title: "Settings", URL: "/settings"}, {Title: "Compaction", URL: "/compaction"}},

@@ -3,8 +3,6 @@ package topicpages
 import (
 	"fmt"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"holdfast/internal/cli/console"
 )
@@ -28,15 +26,6 @@ type remark struct {
 
 // unknown stands for an offset or a size that nobody has told.
 const unknown = -1
-
-// sentence makes one of a clause.
-func sentence(clause string) string {
-	if clause == "" {
-		return ""
-	}
-	first, size := utf8.DecodeRuneInString(clause)
-	return string(unicode.ToUpper(first)) + strings.TrimSuffix(clause[size:], ".") + "."
-}
 
 // brokersText is "broker 1", or "brokers 1, 2 and 3".
 func brokersText(ids []int32) string {
