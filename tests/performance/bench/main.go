@@ -38,6 +38,7 @@ type options struct {
 	last, lead time.Duration
 	rest       time.Duration
 	idle       int
+	topics     int
 	warm       time.Duration
 	commit     time.Duration
 	sustain    time.Duration
@@ -60,7 +61,8 @@ func main() {
 	flag.DurationVar(&o.last, "last", 30*time.Second, "length of a measurement of a sustained load; each half of the row cold has a third")
 	flag.DurationVar(&o.lead, "lead", 10*time.Second, "load before each measurement of a sustained load")
 	flag.IntVar(&o.idle, "idle", idleDefault(), "partitions that nobody uses in the row idle")
-	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of that row rest; then they are watched for a third of that")
+	flag.IntVar(&o.topics, "topics", 10_000, "topics in the row console; it has a tenth as many groups")
+	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of these rows rest; then they are watched for a part of that")
 	flag.DurationVar(&o.warm, "warm", 2*time.Minute, "load on Apache Kafka before the first block")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
@@ -112,8 +114,9 @@ func bench(ctx context.Context, o options, brokers int) error {
 	if err != nil || len(rows) == 0 {
 		return err
 	}
+	sizes := strings.NewReplacer("%d", strconv.Itoa(o.idle), "%t", strconv.Itoa(o.topics), "%g", strconv.Itoa(o.topics/topicsPerGroup))
 	for i := range rows {
-		rows[i].title = strings.Replace(rows[i].title, "%d", strconv.Itoa(o.idle), 1)
+		rows[i].title = sizes.Replace(rows[i].title)
 	}
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {

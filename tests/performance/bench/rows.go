@@ -36,6 +36,7 @@ type row struct {
 	cold       bool // compares its load beside a reader of history with the load alone
 	compacts   bool // has a log compacted, alone and beside its load
 	rests      bool // measures a broker with compacted partitions that nobody uses
+	console    bool // measures the console of a cluster with many topics
 	plot       *plot
 	commit     int  // partitions written in each round, or 0
 	once       bool // in the last block only: its partitions weigh on no earlier row
@@ -131,6 +132,7 @@ func table() []row {
 				{"more CPUs at rest", "cores", "", floors{3: {most("", 0.02)}}},
 				{"memory per replica", "KB", "KB", floors{3: {most("", 5)}}},
 			}},
+		consoleRow(),
 		{name: "prod100", title: "produce 100 B, sustained", lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "100", "-linger", "5ms"},
 			figures: []figure{
@@ -281,7 +283,7 @@ func commitFigures(p50, p99 float64) []figure {
 }
 
 // alone: the row is measured while no other broker runs.
-func (r row) alone() bool { return r.starts || r.lasts || r.idle || r.rests }
+func (r row) alone() bool { return r.starts || r.lasts || r.idle || r.rests || r.console }
 
 // timed are the arguments of kbench, with how long it runs.
 func (r row) timed(o options) []string {
@@ -347,6 +349,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	}
 	if r.idle {
 		return r.idlePartitions(ctx, f, s)
+	}
+	if r.console {
+		return consoleCost(ctx, f, s)
 	}
 	if r.rests {
 		return r.compactedAtRest(ctx, f, s)
