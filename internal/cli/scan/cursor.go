@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 )
 
 // Span is the offsets [From, To) of a partition.
@@ -29,6 +30,9 @@ func (c Cursor) Offsets() (n int64) {
 	}
 	return n
 }
+
+// IsWhole reports whether it knows the offsets of all its partitions. Otherwise only a new scan can be complete.
+func (c Cursor) IsWhole() bool { return !slices.ContainsFunc(c, Span.isUnknown) }
 
 // String is the cursor in letters that need no escape in an address.
 func (c Cursor) String() string {

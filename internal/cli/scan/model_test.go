@@ -234,7 +234,8 @@ func TestRounds_ReturnEveryMatchOnceInOrderWithItsOutcome(t *testing.T) {
 				return e.Offset == w.offset && string(e.Value.Bytes) == fmt.Sprint("value of ", w.offset) && e.Held == held &&
 					(e.Outcome == w.outcome || e.Outcome == Unstable && held && w.outcome != NoTransaction)
 			}) {
-				t.Fatalf("seed %d, partition %d: %d entries where %d are wanted, or other ones: %+v", seed, p, len(ofPartition), len(want), q)
+				t.Fatalf("seed %d, partition %d: %d entries where %d are wanted, or other ones: %+v",
+					seed, p, len(ofPartition), len(want), q)
 			}
 		}
 		if q.Backward {

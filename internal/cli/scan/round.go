@@ -14,7 +14,7 @@ import (
 
 const (
 	// roundsMax is how many rounds run at once; the others wait their turn.
-	roundsMax = 4
+	roundsMax = 8
 	// foundMax is about how many matches a round holds while it finds out which come first.
 	foundMax = 1000
 	// A round shares roundBytes among its first fetches.

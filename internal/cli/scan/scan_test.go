@@ -104,7 +104,8 @@ func TestRun_WhatCannotBeSearchedIsAnEntryWhateverTheFilter(t *testing.T) {
 	q := query(t, m)
 	q.Filter.Key = ParseText("wanted")
 	got := toTheEnd(t, m, q)
-	if len(got) != 3 || got[0].Kind != TooLarge || got[1].Kind != GivenUp || string(got[1].Value.Bytes) != "a disk burnt" || got[2].Offset != 7 {
+	if len(got) != 3 || got[0].Kind != TooLarge || got[1].Kind != GivenUp || string(got[1].Value.Bytes) != "a disk burnt" ||
+		got[2].Offset != 7 {
 		t.Errorf("%+v", got)
 	}
 }
@@ -208,7 +209,8 @@ func TestOne_SaysWhatIsThereOrWhyNothingIs(t *testing.T) {
 	l.finish(7, 0, Aborted)
 	l.start, l.end = 1, 4
 	l.add(t, record.Options{}, 7, 0, "open")
-	for offset, want := range []string{"deleted", fmt.Sprint(Data, Aborted), fmt.Sprint(Marker, Aborted), "compaction", fmt.Sprint(Data, Open), "yet"} {
+	for offset, want := range []string{"deleted", fmt.Sprint(Data, Aborted), fmt.Sprint(Marker, Aborted), "compaction",
+		fmt.Sprint(Data, Open), "yet"} {
 		e, err := NewScanner(clock.Real{}).One(t.Context(), m, 0, int64(offset), wholeClip)
 		got := fmt.Sprint(e.Kind, e.Outcome)
 		if errors.Is(err, ErrNoRecord) {

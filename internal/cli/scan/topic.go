@@ -43,10 +43,12 @@ type Leaders interface {
 	Fetch(ctx context.Context, f Fetch) (*kmsg.FetchResponseTopicPartition, error)
 }
 
-// Topic is the Leaders of a cluster, as they were when it was opened.
+// Topic is the Leaders of a cluster, as they were when it was opened. It serves one round, or one page.
 type Topic struct {
 	kadm.TopicDetail
 	client *kgo.Client
+	// failed are the leaders that have not answered a fetch. One that is frozen would cost seconds for each of its partitions.
+	failed map[int]error
 }
 
 // OpenTopic looks a topic up.
@@ -63,7 +65,7 @@ func OpenTopic(ctx context.Context, cl *kgo.Client, name string) (*Topic, error)
 	if detail.Err != nil {
 		return nil, fmt.Errorf("topic %s: %w", name, detail.Err)
 	}
-	return &Topic{TopicDetail: detail, client: cl}, nil
+	return &Topic{TopicDetail: detail, client: cl, failed: map[int]error{}}, nil
 }
 
 // MayRead reports whether the brokers would let this client fetch from it.
@@ -142,6 +144,9 @@ func (t *Topic) Fetch(ctx context.Context, f Fetch) (*kmsg.FetchResponseTopicPar
 	if err != nil {
 		return nil, err
 	}
+	if err := t.failed[leader]; err != nil {
+		return nil, err
+	}
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = f.Partition, f.From, f.Bytes
 	q := kmsg.NewPtrFetchRequest()
@@ -152,7 +157,8 @@ func (t *Topic) Fetch(ctx context.Context, f Fetch) (*kmsg.FetchResponseTopicPar
 	q.Topics = []kmsg.FetchRequestTopic{{Topic: t.Topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	answer, err := q.RequestWith(ctx, t.client.Broker(leader))
 	if err != nil {
-		return nil, silent(leader, err)
+		t.failed[leader] = silent(leader, err)
+		return nil, t.failed[leader]
 	}
 	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
 		return nil, err

@@ -48,7 +48,8 @@ func TestContent(t *testing.T) {
 }
 
 func FuzzContent(f *testing.F) {
-	for _, seed := range []string{`{"a":[1,{"b":null}],"":"\\"}`, strings.Repeat("[", 3000), "[" + strings.Repeat("1,", 3000), "\xff\xfe", "\xc3"} {
+	for _, seed := range []string{`{"a":[1,{"b":null}],"":"\\"}`, strings.Repeat("[", 3000), "[" + strings.Repeat("1,", 3000),
+		"\xff\xfe", "\xc3"} {
 		f.Add(seed, uint16(4096))
 		f.Add(seed, uint16(len(seed)-1))
 	}

@@ -158,6 +158,17 @@ func (p *pages) list(r *console.Request) error {
 	return r.Render(page)
 }
 
+// nextRound looks the leaders up again: a search outlasts their changes.
+func (p *pages) nextRound(r *console.Request, g *progress) ([]row, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), roundMax)
+	defer cancel()
+	topic, err := scan.OpenTopic(ctx, r.App.Client, g.Search.topic)
+	if err != nil {
+		return nil, err
+	}
+	return p.advance(ctx, topic, g, p.pace.Round)
+}
+
 // stream runs rounds until the page is full, or the browser hangs up.
 func (p *pages) stream(r *console.Request) error {
 	topic, err := openTopic(r)
@@ -177,9 +188,7 @@ func (p *pages) stream(r *console.Request) error {
 	}
 	clock := r.App.Streams.Clock
 	for began := clock.Now(); g.GoesOn(); {
-		ctx, cancel := context.WithTimeout(r.Context(), roundMax)
-		rows, err := p.advance(ctx, topic, g, p.pace.Round)
-		cancel()
+		rows, err := p.nextRound(r, g)
 		if err != nil {
 			return err
 		}

@@ -48,10 +48,14 @@ func (p *pages) one(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	data := onePage{row: e, View: r.FormValue("view"), After: recordURL(e.Topic, e.Partition, e.End),
+	first, end := e.Offset, e.End
+	if !e.IsData() { // it stands for its whole batch
+		first, end = int64(e.Batch.BaseOffset), int64(e.Batch.End())
+	}
+	data := onePage{row: e, View: r.FormValue("view"), After: recordURL(e.Topic, e.Partition, end),
 		From: fmt.Sprintf("%s?partition=%d&offset=%d", recordsURL(e.Topic), e.Partition, e.Offset)}
-	if e.Offset > 0 {
-		data.Before = recordURL(e.Topic, e.Partition, e.Offset-1)
+	if first > 0 {
+		data.Before = recordURL(e.Topic, e.Partition, first-1)
 	}
 	return r.Render(console.Page{Topic: e.Topic, Template: "record", Data: data})
 }

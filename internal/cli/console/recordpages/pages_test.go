@@ -2,6 +2,7 @@ package recordpages
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"html"
@@ -18,6 +19,7 @@ import (
 
 	"holdfast/internal/cli/console/consoletest"
 	"holdfast/internal/cli/scan"
+	"holdfast/tests/harness/sizetest"
 )
 
 // fixture is a cluster, and a browser without scripts.
@@ -167,8 +169,9 @@ func seekAndFilter(f fixture) {
 			f.t.Errorf("%s: %q, want %q", query, got, want)
 		}
 	}
-	f.page("/topics/orders/records?key=k", "No record matches", "All 120 offsets were searched", "Search for keys that contain it")
-	f.page("/topics/orders/records/2/3", "k11", `{ "n" : 11 }`, "tens 1x", "2026-01-31 12:00:11.000 UTC", "holdfast consume orders -p 2 -o 3:4")
+	f.page("/topics/orders/records?key=k", "No record matches", "120 offsets searched, to the end", "Search for keys that contain it")
+	f.page("/topics/orders/records/2/3", "k11", `{ "n" : 11 }`, "tens 1x", "2026-01-31 12:00:11.000 UTC",
+		"holdfast consume orders -p 2 -o 3:4")
 	f.page("/topics/orders/records/2/3?view=hex", "7b 22 6e 22")
 }
 
@@ -185,7 +188,8 @@ func marksTransactions(f fixture) {
 		}
 	}
 	f.produce(f.producer(), &kgo.Record{Topic: "ledger", Key: []byte("erased")})
-	f.page("/topics/ledger/records", "0 kept v", "2 undone aborted v", "4 pending open v", "5 erased tombstone held back null", "4 records.")
+	f.page("/topics/ledger/records", "0 kept v", "2 undone aborted v", "4 pending open v",
+		"5 erased tombstone held back null", "4 records.")
 	f.page("/topics/ledger/records?committed=1", "kept", "1 record.")
 	f.page("/topics/ledger/records/0/0", "Transaction committed")
 	f.page("/topics/ledger/records/0/3", "the marker that aborts")
@@ -210,12 +214,14 @@ func keepsTextText(f fixture) {
 		f.page("/topics/odd/records/0/0"), f.page("/topics/odd/records/0/1"), f.page("/topics/odd/records/0/2?view=text", `\x00\xff`),
 		f.page("/topics/odd/records/0/2?view=" + typed), f.b.Get("/topics/" + url.PathEscape(hostile) + "/records"),
 		f.b.Get("/topics/odd/records/" + url.PathEscape(hostile) + "/0"),
-		f.b.Post("/topics/odd/records/write", url.Values{"key": {hostile}, "value": {hostile}, "headers": {hostile}, "partition": {hostile}})}
+		f.b.Post("/topics/odd/records/write", url.Values{"key": {hostile}, "value": {hostile},
+			"headers": {hostile}, "partition": {hostile}})}
 	for _, name := range append([]string{"cursor", "total"}, fields...) {
 		answers = append(answers, f.b.Get("/topics/odd/records?"+name+"="+typed))
 	}
 	for _, got := range answers {
-		if strings.Contains(got.Body, "<img src=x") || got.Status >= http.StatusInternalServerError && strings.HasPrefix(got.URL.Path, "/topics/odd") {
+		if strings.Contains(got.Body, "<img src=x") ||
+			got.Status >= http.StatusInternalServerError && strings.HasPrefix(got.URL.Path, "/topics/odd") {
 			f.t.Errorf("%s: status %d, or markup in %s", got.URL, got.Status, got.Body)
 		}
 	}
@@ -237,8 +243,11 @@ func boundsHugeRecords(f fixture) {
 	cl := f.producer(kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 	deep := strings.Repeat("[", 5000) + strings.Repeat("1,", 500_000)
 	f.produce(cl, &kgo.Record{Topic: "huge", Key: []byte(deep), Value: []byte(deep), Headers: make([]kgo.RecordHeader, 10_000)})
-	f.produce(cl, &kgo.Record{Topic: "huge", Value: make([]byte, scan.UnpackedMax)})
-	if got := f.page("/topics/huge/records", "unpacks to more than 16 MiB", "consume huge -p 0 -o 1:2", "And 9,984 more"); len(got.Body) > 32<<10 {
+	if sizetest.Full() { // package scan tests the bound itself in every run
+		f.produce(cl, &kgo.Record{Topic: "huge", Value: make([]byte, scan.UnpackedMax)})
+		f.page("/topics/huge/records", "unpacks to more than 16 MiB", "consume huge -p 0 -o 1:2")
+	}
+	if got := f.page("/topics/huge/records", "And 9,984 more"); len(got.Body) > 32<<10 {
 		f.t.Errorf("the list has %d bytes", len(got.Body))
 	}
 	if got := f.page("/topics/huge/records/0/0", "of 981.4 KiB"); len(got.Body) > 512<<10 {
@@ -334,11 +343,20 @@ func TestALongSearch_ShowsProgress_Continues_AndNamesWhatIsDown(t *testing.T) {
 		keys, last = append(keys, found(keyPattern, e.HTML)...), last+e.HTML
 		return e.Do != "done"
 	})
-	if slices.Sort(keys); strings.Join(keys, " ") != "k13 k23 k3 k30 k31 k32 k33 k34 k35" || !strings.Contains(last, "That is all: 36 offsets") {
+	if slices.Sort(keys); strings.Join(keys, " ") != "k13 k23 k3 k30 k31 k32 k33 k34 k35" ||
+		!strings.Contains(last, "That is all: 36 offsets") {
 		t.Errorf("%v, and in the end %s", keys, last)
 	}
 
+	page = f.page("/topics/long/records?key=nowhere&partition=0-5")
 	f.Stop(2)
+	f.listen(page, func(e event) bool {
+		last = cmp.Or(e.HTML, last)
+		return e.Do != "done"
+	})
+	if !strings.Contains(last, "cannot be read at present") || !strings.Contains(last, "Try to continue") {
+		t.Errorf("a search whose broker dies ends with %s", last)
+	}
 	page, last = f.page("/topics/long/records?key=nowhere", "2 partitions cannot be read"), ""
 	f.listen(page, func(e event) bool {
 		last += e.HTML
@@ -367,7 +385,8 @@ func TestRights_AreThoseOfTheUser(t *testing.T) {
 		f.want(nobody.Get("/topics/pay/records"+path), http.StatusForbidden, "!salary")
 		f.want(writer.Get("/topics/pay/records"+path), http.StatusForbidden, "!salary")
 	}
-	if got := writer.Get("/topics/pay/records/scan?cursor=" + cursor); strings.Contains(got.Body, "salary") || !strings.Contains(got.Body, "lack the right") {
+	if got := writer.Get("/topics/pay/records/scan?cursor=" + cursor); strings.Contains(got.Body, "salary") ||
+		!strings.Contains(got.Body, "lack the right") {
 		t.Errorf("the stream of somebody who may not read: %s", got.Body)
 	}
 	f.want(reader.Post("/topics/pay/records/write", form), http.StatusUnprocessableEntity, "Nothing was written", "You lack the right")

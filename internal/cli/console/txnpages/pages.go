@@ -106,7 +106,8 @@ func list(r *console.Request) error {
 	}
 	data.seen = what
 	data.List, data.Pager = console.Paginate(r, chosen)
-	return r.Render(console.Page{Title: "Transactions", Lead: "Readers of committed records wait at the first record of each that is unfinished.",
+	return r.Render(console.Page{Title: "Transactions",
+		Lead:     "Readers of committed records wait at the first record of each that is unfinished.",
 		Template: "transactions", Data: data, Live: every})
 }
 

@@ -32,14 +32,17 @@ func Pages() console.Family {
 	}
 }
 
-func render(r *console.Request, template string, data any) error {
-	return r.Render(console.Page{Title: "Users and rules", Section: "/users", Tabs: tabs, Template: template, Data: data})
+func render(r *console.Request, title, template string, data any) error {
+	return r.Render(console.Page{Title: title, Section: "/users", Tabs: tabs, Template: template, Data: data})
 }
 
 // report says whether the rules are enforced, and whom they would refuse.
 func report(r *console.Request) (security.AccessReport, error) {
 	return console.Cached(r, "access report", every, func(ctx context.Context) (security.AccessReport, error) {
-		m, err := r.Admin.BrokerMetadata(ctx)
+		m, err := r.Admin.BrokerMetadata(ctx) // for the cluster's id; its brokers may be those of minutes ago
+		if err == nil {
+			m.Brokers, err = r.Brokers()
+		}
 		if err != nil {
 			return security.AccessReport{}, err
 		}

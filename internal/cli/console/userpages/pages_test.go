@@ -40,8 +40,10 @@ func TestPages_ListUsersRulesAndQuotas_ToThoseWhoMaySeeThem(t *testing.T) {
 	for _, rules := range []*kadm.ACLBuilder{
 		kadm.NewACLs().Allow("User:ann").AllowHosts().Topics("orders-").Operations(kadm.OpRead, kadm.OpWrite).
 			ResourcePatternType(kadm.ACLPatternPrefixed),
-		kadm.NewACLs().Deny("User:*").DenyHosts("10.0.0.7").Topics("pay").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral),
-		kadm.NewACLs().Allow("User:" + hostile).AllowHosts().Groups(hostile).Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral),
+		kadm.NewACLs().Deny("User:*").DenyHosts("10.0.0.7").Topics("pay").Operations(kadm.OpRead).
+			ResourcePatternType(kadm.ACLPatternLiteral),
+		kadm.NewACLs().Allow("User:" + hostile).AllowHosts().Groups(hostile).Operations(kadm.OpRead).
+			ResourcePatternType(kadm.ACLPatternLiteral),
 	} {
 		created, err := c.Admin.CreateACLs(t.Context(), rules)
 		must(t, err)

@@ -47,7 +47,7 @@ func rules(r *console.Request) error {
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l security.RuleLine) bool {
 		return !slices.ContainsFunc([]string{l.User, l.Resource, l.Name, l.Host}, r.Matches)
 	}))
-	return render(r, "rules", data)
+	return render(r, "Access rules", "rules", data)
 }
 
 // need is a line of the report. The last of a user has the steps that let that user in.
@@ -83,5 +83,5 @@ func refused(r *console.Request) error {
 	}
 	data := refusedPage{Mode: mode{AccessReport: told}}
 	data.List, data.Pager = console.Paginate(r, all)
-	return render(r, "refused", data)
+	return render(r, "Access rules", "refused", data)
 }

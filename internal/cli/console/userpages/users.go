@@ -33,7 +33,7 @@ func users(r *console.Request) error {
 	}
 	data := usersPage{Mode: modeOf(r), Total: len(all)}
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(u *user) bool { return !r.Matches(u.Name) }))
-	return render(r, "users", data)
+	return render(r, "Users", "users", data)
 }
 
 func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
@@ -83,5 +83,5 @@ func quotas(r *console.Request) error {
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l security.QuotaLine) bool {
 		return !slices.ContainsFunc([]string{l.User, l.ClientID, l.Address, l.Quota}, r.Matches)
 	}))
-	return render(r, "quotas", data)
+	return render(r, "Quotas", "quotas", data)
 }

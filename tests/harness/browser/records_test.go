@@ -1,0 +1,152 @@
+//go:build rig
+
+package browser_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/cli/console/recordpages"
+	"holdfast/internal/cli/console/txnpages"
+	"holdfast/internal/cli/console/userpages"
+	"holdfast/tests/harness/browser"
+)
+
+// recordsCluster has the topic orders, with 60 records in 3 partitions.
+func recordsCluster(t *testing.T, families ...console.Family) *consoletest.Cluster {
+	t.Helper()
+	c := consoletest.Start(t, consoletest.Options{Set: []string{"transaction.state.log.num.partitions=1"}}, families...)
+	if _, err := c.Admin.CreateTopic(t.Context(), 3, 1, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	var list []*kgo.Record
+	for i := range 60 {
+		list = append(list, &kgo.Record{Key: fmt.Append(nil, "order-", i), Value: fmt.Appendf(nil, `{"cents":%d}`, 100*i)})
+	}
+	putOrders(t, c.Client, list...)
+	return c
+}
+
+func putOrders(t *testing.T, cl *kgo.Client, list ...*kgo.Record) {
+	t.Helper()
+	for _, r := range list {
+		r.Topic = "orders"
+	}
+	if err := cl.ProduceSync(t.Context(), list...).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestRecords_ANewcomerFindsOneByItsKey_AndWritesOne(t *testing.T) {
+	c := recordsCluster(t, recordpages.Pages())
+	p := browser.Open(t, c.URL(0)+"/topics/orders/records")
+	p.Type("#key", "order-4"+browser.Enter)
+	p.Await("#progress", "1 record. That is all")
+	p.Click("#rows summary")
+	p.Await("#rows pre", `"cents": 400`)
+	p.ClickText("#rows a", "Open this record")
+	p.Await("h2", "offset")
+	browser.Open(t, p.URL()).Await("pre", `"cents": 400`) // somebody else, with the link
+
+	p.ClickText("a", "Records from here on")
+	p.ClickText("a", "Write a record")
+	p.Await("h2", "Write a record")
+	p.Type("#key", "typed")
+	p.Type("[name=value]", "one"+browser.Enter+"two")
+	p.ClickText("button", "Write")
+	p.Await("main", "The record was acknowledged")
+	if got := browser.Eval[string](p, `document.querySelectorAll("pre")[1].textContent`); got != "one\ntwo" {
+		t.Errorf("the value is %q", got)
+	}
+}
+
+func TestRecords_ASearchIsStoppedAndContinued(t *testing.T) {
+	pages := recordpages.Paced(recordpages.Pace{Stream: time.Hour})
+	const route = "GET /topics/{topic}/records/scan"
+	stream, released := pages.Routes[route], make(chan struct{})
+	pages.Routes[route] = func(r *console.Request) error {
+		select {
+		case <-released:
+			return stream(r)
+		case <-r.Context().Done():
+			return nil
+		}
+	}
+	c := recordsCluster(t, pages)
+	p := browser.Open(t, c.URL(0)+"/topics/orders/records?key=nowhere")
+	p.Await("#progress", "Searching:")
+	p.ClickText("button", "Stop")
+	p.Await("#progress", "Paused:")
+	close(released)
+	p.ClickText("a", "Continue")
+	p.Await("#progress", "That is all: 60 offsets searched")
+	p.AwaitGone("[data-stop]")
+}
+
+const recordsHostile = `"'></pre></textarea><img src=x onerror=alert(1)><script>alert(2)</script>` + "\u202e"
+
+func recordsStayText(t *testing.T, p *browser.Page, selector string) {
+	t.Helper()
+	p.Await(selector, "<img src=x")
+	if p.Count("main img, main script") > 0 || browser.Eval[bool](p, "document.documentElement.scrollWidth > innerWidth") {
+		t.Errorf("%s: a text has become markup, or has made the page wider than the window", p.URL())
+	}
+}
+
+func TestRecords_HostileOnesStayText_AlsoInALiveTail(t *testing.T) {
+	const hostile = recordsHostile + "\n\ndata: {}\n\n" // that would be an event of the stream
+	c := recordsCluster(t, recordpages.Pages(), txnpages.Pages())
+	p := browser.Open(t, c.URL(0)+"/topics/orders/records")
+	p.Size(390, 800)
+	p.ClickText("button", "Live tail")
+	p.Await("#progress", "Waiting for new records")
+
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.TransactionalID(hostile), kgo.TransactionTimeout(10*time.Minute))
+	if err == nil {
+		t.Cleanup(cl.Close)
+		err = cl.BeginTransaction()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	long := []byte(hostile + strings.Repeat("W", 5000))
+	putOrders(t, cl, &kgo.Record{Key: long, Value: long, Headers: []kgo.RecordHeader{{Key: string(long), Value: long}}})
+	p.Await("#rows .badge", "open")
+	p.Click("#rows summary")
+	recordsStayText(t, p, "#rows table")
+	p.ClickText("button", "Stop")
+	putOrders(t, c.Client, &kgo.Record{Key: []byte("meanwhile")})
+	record := browser.Eval[string](p, `document.querySelector("#rows a").href`)
+	p.ClickText("a", "Continue")
+	p.Await("#rows", "meanwhile")
+
+	p.Go(record)
+	recordsStayText(t, p, "pre")
+	p.ClickText("dd a", "open")
+	recordsStayText(t, p, "h2")
+	p.Go(c.URL(0) + "/transactions")
+	recordsStayText(t, p, "td")
+}
+
+func TestRules_HostileNamesStayText(t *testing.T) {
+	c := consoletest.Start(t, consoletest.Options{Secure: true}, userpages.Pages())
+	created, err := c.Admin.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:"+recordsHostile).AllowHosts().Groups(recordsHostile).
+		Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral))
+	if err != nil || created[0].Err != nil {
+		t.Fatal(err, created)
+	}
+	p := browser.Open(t, c.URL(0)+"/users")
+	p.Type("[name=user]", "admin")
+	p.Type("[name=password]", consoletest.Password+browser.Enter)
+	recordsStayText(t, p, "td")
+	p.ClickText("td a", "<img")
+	recordsStayText(t, p, ".toolbar")
+	recordsStayText(t, p, "td .mono")
+}
