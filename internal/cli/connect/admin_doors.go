@@ -47,6 +47,9 @@ type Door struct {
 	unlisted *admin.Member
 }
 
+// IsShut reports whether the member cannot be asked.
+func (d Door) IsShut() bool { return d.why != "" }
+
 // The bounds of asking brokers for what Kafka's protocol does not tell. A broker
 // that is paused never answers; a command waits for it no longer than this.
 const (

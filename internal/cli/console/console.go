@@ -63,7 +63,6 @@ type Console struct {
 	tabs     []Link
 	sessions sessions
 	seats    seats
-	streams  chan struct{} // one for each that is open
 	ctx      context.Context
 	cancel   context.CancelFunc
 }
@@ -79,7 +78,7 @@ var (
 
 // New makes a console. It panics for a template that is malformed.
 func New(o Options) *Console {
-	c := &Console{o: o, frame: parse(Family{}), streams: make(chan struct{}, streamsMax)}
+	c := &Console{o: o, frame: parse(Family{})}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.sessions = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
 	c.seats = seats{ctx: c.ctx, clock: o.Env.Clock, host: o.Host}

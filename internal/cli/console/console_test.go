@@ -45,20 +45,34 @@ func probe() console.Family {
 				return show(r, brokers.NodeIDs())
 			},
 			"POST /create": func(r *console.Request) error {
-				if _, err := r.Admin.CreateTopic(r.Context(), 1, -1, nil, r.FormValue("topic")); err != nil {
+				if _, err := r.Admin.CreateTopic(r.Context(), -1, -1, nil, r.FormValue("topic")); err != nil {
 					return err
 				}
 				return r.Redirect("/", "Created "+r.FormValue("topic"))
 			},
 			"POST /write": func(r *console.Request) error {
-				cl, err := r.NewClient(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+				cl, err := r.NewClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 				for p := int32(0); p < 3 && err == nil; p++ {
-					err = cl.ProduceSync(r.Context(), &kgo.Record{Topic: r.FormValue("topic"), Partition: p}).FirstErr()
+					record := &kgo.Record{Topic: r.FormValue("topic"), Partition: p, Value: make([]byte, 200_000)}
+					err = cl.ProduceSync(r.Context(), record).FirstErr()
 				}
 				if err != nil {
 					return err
 				}
 				return show(r, "written")
+			},
+			"GET /read": func(r *console.Request) error {
+				cl, err := r.NewClient(kgo.ConsumeTopics(r.FormValue("topic")))
+				records, size := 0, 0
+				for records < 3 && err == nil {
+					got := cl.PollFetches(r.Context())
+					got.EachRecord(func(x *kgo.Record) { records, size = records+1, size+len(x.Value) })
+					err = got.Err()
+				}
+				if err != nil {
+					return err
+				}
+				return show(r, fmt.Sprint(size, " bytes"))
 			},
 			"GET /stream": func(r *console.Request) error {
 				s, err := r.Stream()
@@ -135,7 +149,8 @@ func TestOpenCluster(t *testing.T) {
 		got := b.Get("/?title=" + url.QueryEscape("</title><script>x</script>\u202e"))
 		expect(t, got, 200, `</title><script>x</script>\u202e`)
 		policy := got.Header.Get("Content-Security-Policy")
-		if strings.Contains(got.Body, "<script>") || !strings.HasPrefix(policy, "default-src 'none'") || strings.Contains(policy, "unsafe") {
+		if strings.Contains(got.Body, "<script>") || !strings.HasPrefix(policy, "default-src 'none'") ||
+			strings.Contains(policy, "unsafe") {
 			t.Errorf("policy %q, page %s", policy, got.Body)
 		}
 	})
@@ -202,6 +217,8 @@ func TestSecureCluster(t *testing.T) {
 		expect(t, alice.Post("/create", url.Values{"topic": {"mine"}}), 403, "You lack the right")
 		expect(t, alice.Post("/write", orders), 403, "You lack the right")
 		expect(t, admin.Post("/write", orders), 200, "written")
+		expect(t, admin.Get("/read?topic=orders"), 200, "600000 bytes")
+		expect(t, alice.Get("/read?topic=orders"), 403, "You lack the right")
 	})
 
 	t.Run("every broker goes by the browser's address", func(t *testing.T) {
@@ -233,7 +250,8 @@ func TestSecureCluster(t *testing.T) {
 		expect(t, admin.Post("/logout", nil), 200, "Log in")
 		expect(t, c.Browser().Do("GET", "/", "", "Cookie", cookies[0].String(), "X-Refresh", "1"), 401, "Log in again")
 		rest := openStream(t, alice)
-		if _, err := c.Admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "alice", Mechanism: kadm.ScramSha256}}, nil); err != nil {
+		password := []kadm.DeleteSCRAM{{User: "alice", Mechanism: kadm.ScramSha256}}
+		if _, err := c.Admin.AlterUserSCRAMs(t.Context(), password, nil); err != nil {
 			t.Fatal(err)
 		}
 		if text, err := io.ReadAll(rest); err != nil || !strings.Contains(string(text), "The session has ended") {

@@ -128,6 +128,16 @@ func TestSeats_AreBoundedAndEndWhenNobodyLooks(t *testing.T) {
 		if _, err := take(seatsMax); err != errBusy {
 			t.Fatalf("one too many: %v", err)
 		}
+		streams := 0
+		for _, x := range taken {
+			for s.beginStream(x) {
+				streams++
+			}
+		}
+		s.endStream(taken[0])
+		if streams != streamsMax || taken[1].streams != streamsPerSeat || !s.beginStream(taken[9]) {
+			t.Errorf("%d streams, %d of one seat, or none after one has ended", streams, taken[1].streams)
+		}
 		s.leave(taken[0])
 		var err error
 		if taken[0], err = take(seatsMax); err != nil {

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"html/template"
 	"mime"
 	"net/http"
@@ -67,7 +68,8 @@ func (c *Console) page(templates *template.Template, answer func(*Request) error
 		ctx, cancel := context.WithCancelCause(q.Context())
 		defer cancel(nil)
 		defer context.AfterFunc(c.ctx, func() { cancel(errStopping) })()
-		r := &Request{Request: q.WithContext(ctx), User: v.user, console: c, w: w, templates: templates, entry: e, visitor: v, cancel: cancel}
+		r := &Request{Request: q.WithContext(ctx), User: v.user, console: c, w: w, templates: templates,
+			entry: e, visitor: v, cancel: cancel}
 		r.limit = c.o.Env.Clock.AfterFunc(answerMax, func() { cancel(context.DeadlineExceeded) })
 		defer r.limit.Stop()
 		r.finish(r.serve(answer))
@@ -132,8 +134,11 @@ func (r *Request) Download(filename string, body []byte) error {
 	return nil
 }
 
-// pictureEvery is how old the shared picture of the cluster may be.
-const pictureEvery = 2 * time.Second
+// How old the shared picture of the cluster may be.
+const (
+	pictureEvery   = 2 * time.Second
+	openDoorsEvery = 15 * time.Second
+)
 
 // Metadata has the live brokers, and every topic that the user may see. It is cached.
 func (r *Request) Metadata() (kadm.Metadata, error) {
@@ -165,13 +170,20 @@ func (r *Request) Doors() ([]connect.Door, error) {
 	if sees, err := r.MaySeeCluster(); err != nil || !sees {
 		return nil, err
 	}
-	return Cached(r, "doors", pictureEvery, func(ctx context.Context) ([]connect.Door, error) {
-		brokers, err := r.Brokers()
-		if err != nil {
-			return nil, err
-		}
-		return connect.WithUnlisted(r.App.Doors(ctx, r.Admin, brokers)), nil
-	})
+	brokers, err := r.Brokers()
+	if err != nil {
+		return nil, err
+	}
+	find := func(ctx context.Context) ([]connect.Door, error) {
+		return connect.WithUnlisted(r.App.Doors(ctx, r.Admin, brokers)), ctx.Err()
+	}
+	// Finding them costs every broker a look at all its replicas. Those that are open stay so while the same brokers live.
+	key := fmt.Sprint(brokers.NodeIDs())
+	doors, err := Cached(r, key, openDoorsEvery, find)
+	if err == nil && slices.ContainsFunc(doors, connect.Door.IsShut) {
+		return Cached(r, key+" with some shut", pictureEvery, find)
+	}
+	return doors, err
 }
 
 // Brokers are the live ones, by their ids. They are cached. Admin.BrokerMetadata may answer with what was so minutes ago.

@@ -20,6 +20,9 @@ const (
 	seatIdle = 2 * time.Minute
 	// requestsPerSeat bounds the pages and streams that are under way for one seat.
 	requestsPerSeat = 64
+	// A stream has a client of its own, with megabytes of records. Nobody takes all of them.
+	streamsMax     = 32
+	streamsPerSeat = 12
 	// clientID is what the console is called in quotas and logs.
 	clientID = "holdfast-console"
 )
@@ -36,9 +39,10 @@ type seat struct {
 	cache         *cache
 	cancel        context.CancelFunc
 	// Guarded by seats.mu.
-	busy int
-	left time.Time
-	idle clock.Timer
+	busy    int
+	streams int
+	left    time.Time
+	idle    clock.Timer
 }
 
 func (s *seat) close() {
@@ -53,8 +57,9 @@ type seats struct {
 	clock clock.Clock
 	host  admin.Host
 
-	mu  sync.Mutex
-	all map[seatKey]*seat
+	mu      sync.Mutex
+	all     map[seatKey]*seat
+	streams int
 }
 
 var errBusy = &refusal{http.StatusTooManyRequests, "the console of this broker is busy: close some tabs, or use that of another broker"}
@@ -127,6 +132,25 @@ func (s *seats) leave(x *seat) {
 	if s.ctx.Err() == nil {
 		x.idle.Reset(seatIdle)
 	}
+}
+
+// beginStream reports whether there is room for one more.
+func (s *seats) beginStream(x *seat) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.streams >= streamsMax || x.streams >= streamsPerSeat {
+		return false
+	}
+	s.streams++
+	x.streams++
+	return true
+}
+
+func (s *seats) endStream(x *seat) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.streams--
+	x.streams--
 }
 
 func (s *seats) expire(key seatKey) {

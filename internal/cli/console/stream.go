@@ -16,7 +16,6 @@ const (
 	eventStream = "text/event-stream"
 	// streamLook is how often a stream looks whether its user is still let in, and shows the browser that it lives.
 	streamLook = 2 * time.Second
-	streamsMax = 32
 )
 
 var (
@@ -41,9 +40,7 @@ type event struct {
 // Stream answers with server-sent events. From here on the context of the request has no limit: it ends when the browser
 // leaves, the session ends or the broker stops.
 func (r *Request) Stream() (*Stream, error) {
-	select {
-	case r.console.streams <- struct{}{}:
-	default:
+	if !r.console.seats.beginStream(r.seat) {
 		return nil, errBusy
 	}
 	r.limit.Stop()
@@ -117,7 +114,7 @@ func (s *Stream) send(e event) error {
 func (s *Stream) end(err error) {
 	s.r.cancel(nil)
 	s.watch.Wait()
-	<-s.r.console.streams
+	s.r.console.seats.endStream(s.r.seat)
 	last := event{Do: "done"}
 	if err != nil {
 		last.Do = "failed"

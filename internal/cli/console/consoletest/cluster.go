@@ -152,7 +152,8 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 	log := slog.New(slog.DiscardHandler)
 	return node.Start(ctx, node.Options{Env: env.NewReal(), Config: settings, DataDir: c.Dir(i), Version: "test", Log: log,
 		Console: func(host admin.Host) admin.Console {
-			return console.New(console.Options{Host: host, Config: settings, Env: env.NewReal(), Version: "test", Log: log, Families: families})
+			return console.New(console.Options{Host: host, Config: settings, Env: env.NewReal(), Version: "test", Log: log,
+				Families: families})
 		}})
 }
 

@@ -56,7 +56,8 @@ func TestOverview_FollowsTheCluster(t *testing.T) {
 }
 
 func TestBetween(t *testing.T) {
-	before := sample{1: {Started: 1, BytesIn: 100, Acks: map[int64]int64{1000: 5, 64000: 7}}, 2: {Started: 1}, 3: {Started: 1, BytesIn: 9000}}
+	before := sample{1: {Started: 1, BytesIn: 100, Acks: map[int64]int64{1000: 5, 64000: 7}},
+		2: {Started: 1}, 3: {Started: 1, BytesIn: 9000}}
 	after := sample{
 		1: {Started: 1, BytesIn: 300, RecordsIn: 4, Flushes: 2, FlushMicros: 3000, Acks: map[int64]int64{1000: 103, 8000: 2, 64000: 7}},
 		2: {Started: 2, BytesIn: 5000}, // has started again
@@ -77,7 +78,8 @@ func TestHistory_ShowsWhatNobodyLookedAtAsAGap(t *testing.T) {
 	for _, second := range []int64{0, 1, 2, 60, 62} { // the second one is of another user, and too soon
 		h.add(start.Add(time.Duration(second)*time.Second), sample{1: {Started: 1, RecordsIn: 10 * second}})
 	}
-	if got := plots(h.upTo(start.Add(63 * time.Second)))[1]; got.Data != "[[1000,1002,1060,1062],[null,10,null,10]]" || got.Lines[0].Now != "10/s" {
+	got := plots(h.upTo(start.Add(63 * time.Second)))[1]
+	if got.Data != "[[1000,1002,1060,1062],[null,10,null,10]]" || got.Lines[0].Now != "10/s" {
 		t.Errorf("got %v", got)
 	}
 	if got := plots(h.upTo(start.Add(time.Hour)))[1]; got.Data != "[[4600],[null]]" || got.Lines[0].Now != "–" {

@@ -29,6 +29,7 @@ type verdict struct {
 	At         time.Time
 	Registered int // brokers, also those that are down
 	Answering  int
+	Internal   int // topics
 	More       int // reasons and warnings that are left out
 	Loss, Stop margin
 	Findings   []finding
@@ -78,6 +79,11 @@ func summarise(at time.Time, h cluster.Health, report risk.Report) verdict {
 			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated},
 		Loss: marginOf(report.ToLoss, report.LossText(), "bad"), Stop: marginOf(report.ToStop, report.StopText(), "warn")}
 	v.More = len(h.Reasons) + len(h.Warnings) - len(v.Reasons) - len(v.Warnings)
+	for _, t := range h.Metadata.Topics {
+		if t.IsInternal {
+			v.Internal++
+		}
+	}
 	for _, b := range h.Seen.Brokers {
 		if b.OnlyController {
 			continue
@@ -104,7 +110,7 @@ func summarise(at time.Time, h cluster.Health, report risk.Report) verdict {
 func marginOf(harmful int, text, tight string) margin {
 	switch harmful {
 	case risk.NotKnown:
-		return margin{Count: "–", Text: text}
+		return margin{Count: "?", Tone: "muted", Text: text}
 	case 0:
 		return margin{Count: "0", Tone: "bad", Text: text}
 	case 1:

@@ -22,7 +22,7 @@ func TestAssets_AreSmallAndLoadNothingFromOutside(t *testing.T) {
 		got := httptest.NewRecorder()
 		Assets("").ServeHTTP(got, httptest.NewRequest(http.MethodGet, "/assets/"+e.Name(), nil))
 		if got.Code != http.StatusOK || got.Header().Get("Content-Type") == "" || outside.Match(got.Body.Bytes()) {
-			t.Errorf("%s: status %d, type %q, outside: %q", name, got.Code, got.Header().Get("Content-Type"), outside.Find(got.Body.Bytes()))
+			t.Errorf("%s: status %d, headers %v, outside: %q", name, got.Code, got.Header(), outside.Find(got.Body.Bytes()))
 		}
 		size += got.Body.Len()
 		return nil

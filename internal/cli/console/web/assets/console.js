@@ -32,7 +32,7 @@
   // ---- Live pages: the same address is fetched again, and its live elements take the place of these.
 
   const slowAfter = 5000, giveUpAfter = 20000;
-  const slow = "The cluster is slow to answer. A broker may be down or frozen.";
+  const slow = "Newer data is being loaded. If this stays, a broker may be down or frozen.";
   const silent = "This broker does not answer. The page keeps trying; the console of any other broker shows the same cluster.";
   const live = {
     every: Number(document.body.dataset.every) || 0,
@@ -50,7 +50,11 @@
     document.body.classList.toggle("is-stale", Boolean(trouble));
     if (banner) {
       banner.hidden = !trouble;
-      if (trouble) say(banner, `Stale: this is ${span(Date.now() - live.shown)} old`, trouble);
+      const headline = `Stale: this is ${span(Date.now() - live.shown)} old`;
+      // Screen readers hear the reason once, and not every second of the age.
+      banner.ariaLive = one("p", banner)?.textContent === trouble ? "off" : "polite";
+      if (trouble) say(banner, headline, trouble);
+      else banner.replaceChildren();
     }
     if (pulse) {
       pulse.dataset.state = trouble ? "stale" : live.paused ? "paused" : "live";
@@ -64,7 +68,7 @@
       const fresh = page.getElementById(old.id);
       if (!fresh || !old.isConnected) continue;
       Idiomorph.morph(old, document.importNode(fresh, true), {
-        ignoreActiveValue: true,
+        ignoreActiveValue: document.activeElement.matches("input, textarea"),
         callbacks: { beforeAttributeUpdated: (name, node) => !(name === "open" && node.tagName === "DETAILS") },
       });
     }
@@ -100,7 +104,8 @@
 
   function schedule() {
     clearTimeout(live.timer);
-    if (live.every && !live.paused && !document.hidden) live.timer = setTimeout(refresh, live.trouble ? Math.max(live.every, 1000) : live.every);
+    const wait = live.trouble && one("[data-live]") ? Math.max(live.every, 1000) : live.every;
+    if (wait && !live.paused && !document.hidden) live.timer = setTimeout(refresh, wait);
   }
 
   function pause() {
