@@ -118,7 +118,8 @@ func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err e
 func (f *field) populate(ctx context.Context, s *system) error {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
 	defer cancel()
-	cl, err := kgo.NewClient(rig.Options(s.addr, kgo.RequestTimeoutOverhead(time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	opts := rig.Options(s.addr, kgo.RequestTimeoutOverhead(time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		return err
 	}
@@ -127,12 +128,14 @@ func (f *field) populate(ctx context.Context, s *system) error {
 	adm.SetTimeoutMillis(120_000)
 	var records []*kgo.Record
 	for name, policy := range map[string]string{"orders": "delete", "table": "compact"} {
-		t := rig.Topic{Name: name, Partitions: busyPartitions, Replicas: int16(f.brokers), Configs: map[string]string{"cleanup.policy": policy}}
+		t := rig.Topic{Name: name, Partitions: busyPartitions, Replicas: int16(f.brokers),
+			Configs: map[string]string{"cleanup.policy": policy}}
 		if err := rig.CreateTopic(ctx, adm, t); err != nil {
 			return err
 		}
 		for i := range int32(100 * busyPartitions) {
-			records = append(records, &kgo.Record{Topic: name, Partition: i % busyPartitions, Key: fmt.Append(nil, i), Value: []byte(`{"n":1}`)})
+			records = append(records, &kgo.Record{Topic: name, Partition: i % busyPartitions, Key: fmt.Append(nil, i),
+				Value: []byte(`{"n":1}`)})
 		}
 	}
 	if err := cl.ProduceSync(ctx, records...).FirstErr(); err != nil {

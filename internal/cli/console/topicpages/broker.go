@@ -99,6 +99,7 @@ func sizesOn(r *console.Request, m member) map[string]int64 {
 	if m.Status == nil || m.OnlyController {
 		return nil
 	}
+	// After an error, the page shows the sizes as unknown.
 	sizes, _ := console.Cached(r, fmt.Sprint("sizes/", m.ID), sizesKeptFor, func(ctx context.Context) (map[string]int64, error) {
 		told := askLogDirs(ctx, r, []int32{m.ID}, logDirsOf())
 		if why := told.silent[m.ID]; why != "" {

@@ -41,10 +41,10 @@ func (p *partition) Picture() picture {
 	if p.HighWatermark != unknown {
 		v.Mark = v.width(v.From, p.HighWatermark)
 	}
-	left := max(v.From, p.Start)
+	left := max(v.From, p.kept.start)
 	for _, x := range p.Replicas {
 		v.Lanes = append(v.Lanes, lane{replica: x, Lacks: p.lacks(x), Left: v.width(v.From, left), InMemory: v.width(left, x.Received),
-			OnDisk: v.width(left, x.Durable), Committed: v.width(left, min(x.Durable, p.HighWatermark))})
+			OnDisk: v.width(left, x.Durable), Committed: v.width(left, min(x.Durable, p.kept.end))})
 	}
 	return v
 }

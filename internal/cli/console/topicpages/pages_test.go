@@ -3,6 +3,7 @@ package topicpages_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,11 +50,22 @@ func says(t *testing.T, got consoletest.Answer, status int, texts ...string) {
 	}
 }
 
+// shows waits until a page has the texts, since a slow broker is left out. Those with a ! must not be there then.
+func shows(t *testing.T, c *consoletest.Cluster, b *consoletest.Browser, path string, texts ...string) (got consoletest.Answer) {
+	t.Helper()
+	defer func() { says(t, got, http.StatusOK, texts...) }()
+	c.Await(fmt.Sprintf("%s says %q", path, texts), func() bool {
+		got = b.Get(path)
+		return !slices.ContainsFunc(texts, func(text string) bool { return text[0] != '!' && !strings.Contains(got.Text(), text) })
+	})
+	return got
+}
+
 func TestOneBroker(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, consoletest.Options{}, topicpages.Pages())
 	b := c.Browser()
-	says(t, b.Get("/topics"), http.StatusOK, "No topics yet")
+	shows(t, c, b, "/topics", "No topics yet")
 	var names []string
 	for i := range console.PageSize {
 		names = append(names, fmt.Sprintf("many-%02d", i))
@@ -67,25 +79,24 @@ func TestOneBroker(t *testing.T) {
 	defer hasty.Close()
 	write(t, hasty, "table", 3)
 
-	says(t, b.Await("/topics", "1–50 of 51"), http.StatusOK, "many-00", "many-49", "!table")
-	says(t, b.Get("/topics?page=2"), http.StatusOK, "table 1 1 3 ", "in sync", "!many-")
-	says(t, b.Get("/topics?q=ANY-4"), http.StatusOK, "many-40", "many-49", "!many-39")
-	says(t, b.Get("/topics?show=trouble"), http.StatusOK, "No topic matches")
+	shows(t, c, b, "/topics", "1–50 of 51", "many-00", "many-49", "!table")
+	shows(t, c, b, "/topics?page=2", "table 1 1 3 ", "in sync", "!many-")
+	shows(t, c, b, "/topics?q=ANY-4", "many-40", "many-49", "!many-39")
+	shows(t, c, b, "/topics?show=trouble", "No topic matches")
 
-	got := b.Await("/topics/table", "A record is lost if")
-	says(t, got, http.StatusOK, "on disk at broker 1", "broker 1 loses its disk", "<img src=x onerror=alert(1)>", "!\u202e",
+	got := shows(t, c, b, "/topics/table", "on disk at broker 1", "broker 1 loses its disk", "<img src=x onerror=alert(1)>", "!\u202e",
 		"1 3 can lose the leader acknowledges alone")
 	if strings.Contains(got.Body, "<img src=x") {
 		t.Error("a client id has become markup")
 	}
-	says(t, b.Get("/topics/table/partitions/0"), http.StatusOK, "High watermark 3", "a box is 1 record", "In sync 1 of 1")
-	says(t, b.Get("/topics/table/settings"), http.StatusOK, "90000 1 min 30 s this topic", "retention.ms", "!segment.jitter.ms")
-	says(t, b.Get("/topics/table/settings?q=jitter"), http.StatusOK, "segment.jitter.ms", "!retention.ms")
-	says(t, b.Get("/topics/table/compaction"), http.StatusOK, "below offset 0", "none yet")
-	says(t, b.Get("/topics/many-00/compaction"), http.StatusOK, "not compacted")
-	says(t, b.Get("/brokers"), http.StatusOK, "Broker 1", " 51 51 ", "free of", "active")
-	says(t, b.Get("/brokers/1"), http.StatusOK, c.Dir(0), "Size here table 1 1")
-	says(t, b.Get("/brokers/1/settings?q=node.id"), http.StatusOK, "node.id")
+	shows(t, c, b, "/topics/table/partitions/0", "High watermark 3", "a box is 1 record", "In sync 1 of 1")
+	shows(t, c, b, "/topics/table/settings", "90000 1 min 30 s this topic", "retention.ms", "!segment.jitter.ms")
+	shows(t, c, b, "/topics/table/settings?q=jitter", "segment.jitter.ms", "!retention.ms")
+	shows(t, c, b, "/topics/table/compaction", "below offset 0", "none yet")
+	shows(t, c, b, "/topics/many-00/compaction", "not compacted")
+	shows(t, c, b, "/brokers", "Broker 1", " 51 51 ", "free of", "active")
+	shows(t, c, b, "/brokers/1", c.Dir(0), "Size here table 1 1")
+	shows(t, c, b, "/brokers/1/settings?q=node.id", "node.id")
 
 	for _, path := range []string{"/topics/none", "/topics/%3Cb%3E/settings", "/topics/none/compaction", "/topics/table/partitions/1",
 		"/topics/table/partitions/-1", "/topics/table/partitions/x", "/brokers/2", "/brokers/x/settings"} {
@@ -103,24 +114,25 @@ func TestAUserSeesWhatTheRulesAllow(t *testing.T) {
 	write(t, c.Client, "orders", 7)
 	allow := func(user string, rule *kadm.ACLBuilder) *consoletest.Browser {
 		c.AddUser(user)
-		_, err := c.Admin.CreateACLs(t.Context(), rule.Allow("User:"+user).Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral))
+		rule.Allow("User:" + user).Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral)
+		_, err := c.Admin.CreateACLs(t.Context(), rule)
 		must(t, err)
 		return c.Login(user)
 	}
 	ann, bob := allow("ann", kadm.NewACLs().Topics("orders")), allow("bob", kadm.NewACLs().Clusters())
 
-	says(t, ann.Await("/topics", "orders 1 1 7"), http.StatusOK, "!salaries", "!Size")
-	says(t, ann.Get("/topics/orders"), http.StatusOK, "Records 7", "DESCRIBE on the cluster", "!durable ends", "!acks.policy")
-	says(t, ann.Get("/topics/orders/partitions/0"), http.StatusOK, "High watermark 7", "!Durable end")
-	says(t, ann.Get("/topics/orders/compaction"), http.StatusOK, "DESCRIBE on the cluster")
-	says(t, ann.Get("/brokers"), http.StatusOK, "Broker 1", "!free of")
-	says(t, ann.Get("/brokers/1"), http.StatusOK, "orders", "!salaries", "!"+c.Dir(0))
+	shows(t, c, ann, "/topics", "orders 1 1 7", "!salaries", "!Size")
+	shows(t, c, ann, "/topics/orders", "Records 7", "DESCRIBE on the cluster", "!durable ends", "!acks.policy")
+	shows(t, c, ann, "/topics/orders/partitions/0", "High watermark 7", "!Durable end")
+	shows(t, c, ann, "/topics/orders/compaction", "DESCRIBE on the cluster")
+	shows(t, c, ann, "/brokers", "Broker 1", "!free of")
+	shows(t, c, ann, "/brokers/1", "orders", "!salaries", "!"+c.Dir(0))
 	for _, path := range []string{"/topics/salaries", "/topics/salaries/partitions/0", "/topics/salaries/compaction", "/topics/none",
 		"/topics/orders/settings", "/brokers/1/settings"} {
 		says(t, ann.Get(path), http.StatusForbidden)
 	}
 
-	says(t, bob.Await("/brokers/1", c.Dir(0)), http.StatusOK, "!orders", "!salaries")
+	shows(t, c, bob, "/brokers/1", c.Dir(0), "!orders", "!salaries")
 	says(t, bob.Get("/topics/orders"), http.StatusForbidden)
 	says(t, c.Login("admin").Get("/brokers/1/settings?q=jaas"), http.StatusOK, "hidden", "!"+consoletest.Password)
 }
@@ -140,9 +152,9 @@ func TestABrokerThatIsGoneFailsNoPage(t *testing.T) {
 		}
 	}
 	everyPage()
-	says(t, b.Await("/topics/orders/partitions/0", "on disk at brokers 1 and 2"), http.StatusOK, "In sync 2 of 3", "Broker 3 down")
-	says(t, b.Await("/topics?show=trouble", "in 3 of 3 partitions"), http.StatusOK, "orders", "≥")
-	says(t, b.Await("/brokers/3", "State down"), http.StatusOK)
-	says(t, b.Get("/topics/orders/compaction"), http.StatusOK, "Broker 3 is left out")
+	shows(t, c, b, "/topics/orders/partitions/0", "on disk at brokers 1 and 2", "In sync 2 of 3", "Broker 3 down")
+	shows(t, c, b, "/topics?show=trouble", "in 3 of 3 partitions", "orders", "≥")
+	shows(t, c, b, "/brokers/3", "State down")
+	shows(t, c, b, "/topics/orders/compaction", "Broker 3 is left out")
 	everyPage()
 }

@@ -23,6 +23,8 @@ type partition struct {
 	Forced    *admin.ForcedStatus
 	GivenUp   []admin.GivenUp
 	electable []kafka.BrokerID
+	// kept are the offsets that are committed at least: the leader's, or else the highest that a replica knows.
+	kept span
 }
 
 // role is the part that a replica has in acknowledgements.
@@ -79,7 +81,7 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition
 	}
 	if l := p.Lead; l != nil {
 		p.Start, p.HighWatermark, p.End = int64(l.LogStart), int64(l.HighWatermark), int64(l.LogEnd)
-		p.MinISR = l.MinISR
+		p.MinISR, p.kept = l.MinISR, span{p.Start, p.HighWatermark}
 	}
 	for _, id := range m.Replicas {
 		x := replica{Broker: id, Role: outOfSync, Durable: unknown, Received: unknown, Bytes: unknown,
@@ -105,6 +107,7 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition
 func (p *partition) learn(own *admin.PartitionStatus) {
 	p.MinISR, p.electable = own.MinISR, own.Electable
 	p.PageCache = p.PageCache || own.PageCache
+	p.kept = span{max(p.kept.start, int64(own.LogStart)), max(p.kept.end, int64(own.HighWatermark))}
 	if f := own.Forced; f != nil && (p.Forced == nil || f.LeaderEpoch > p.Forced.LeaderEpoch) {
 		p.Forced = f
 	}

@@ -61,18 +61,22 @@ func TestWrites(t *testing.T) {
 			"offset 100 waits for brokers 1 and 3 to write it to disk"},
 		{"no disk is waited for in page-cache mode", func(s *scene) { s.write(); s.own(1).Durable, s.own(1).PageCache = 0, true }, busy,
 			"offset 100 waits for broker 3 to copy it"},
-		{"a follower is frozen", func(s *scene) { s.write(); s.silence(3, verdict.Paused) }, warning, "offset 100 waits for broker 3, from which"},
+		{"a follower is frozen", func(s *scene) { s.write(); s.silence(3, verdict.Paused) }, warning,
+			"offset 100 waits for broker 3, from which"},
 		{"frozen at rest", func(s *scene) { s.silence(3, verdict.Paused) }, warning, "the next write waits for broker 3"},
 		{"an old follower is not gone", func(s *scene) { s.silence(3, "it runs an older version") }, good, "brokers 1, 2 and 3"},
 		{"nobody waits for who is out", func(s *scene) { s.follower(3).InSync = false }, good, "on disk at brokers 1 and 2"},
-		{"but for who joins", func(s *scene) { s.write(); s.follower(3).InSync, s.follower(3).Joining = false, true }, busy, "broker 3 to copy"},
-		{"too few", func(s *scene) { s.follower(2).InSync, s.follower(3).InSync = false, false }, bad, "1 in sync, min.insync.replicas is 2"},
+		{"but for who joins", func(s *scene) { s.write(); s.follower(3).InSync, s.follower(3).Joining = false, true }, busy,
+			"broker 3 to copy"},
+		{"too few", func(s *scene) { s.follower(2).InSync, s.follower(3).InSync = false, false }, bad,
+			"1 in sync, min.insync.replicas is 2"},
 		{"a full disk", func(s *scene) {
 			s.own(1).Refused = "NOT_ENOUGH_REPLICAS"
 			s.told.of[1] = admin.PartitionStatuses{Partitions: s.told.of[1].Partitions, DiskFull: true}
 		}, bad, "the disk of broker 1 is full"},
 		{"a silent leader", func(s *scene) { s.silence(1, verdict.Paused) }, warning, "broker 1 is the leader, but it does not answer"},
-		{"a deposed leader", func(s *scene) { s.m.Leader, s.m.LeaderEpoch = 2, 5 }, warning, "broker 2 is the leader, but it has not begun"},
+		{"a deposed leader", func(s *scene) { s.m.Leader, s.m.LeaderEpoch = 2, 5 }, warning,
+			"broker 2 is the leader, but it has not begun"},
 		{"no leader", func(s *scene) { s.silence(1, verdict.Paused); s.m.Leader, s.m.ISR = -1, []int32{1} }, bad, "wait for broker 1"},
 	} {
 		s := newScene()
@@ -96,12 +100,18 @@ func TestPartition_IsOfTheLeadersMoment(t *testing.T) {
 	}
 }
 
-func TestPartition_WhatNobodyTellsIsUnknown(t *testing.T) {
+// Without the leader the high watermark is not known, and what the followers know to be committed still is.
+func TestPicture_WithoutTheLeader(t *testing.T) {
 	s := newScene()
 	s.silence(1, verdict.Paused)
+	s.own(2).HighWatermark, s.own(3).Durable, s.own(3).LogEnd = 98, 102, 102
 	p := newPartition(s.m, s.told)
-	if v := p.Picture(); p.HighWatermark != unknown || v.Mark != "" || v.Lanes[0].Durable != unknown || v.Lanes[1].Committed != "0.00%" {
-		t.Errorf("without its leader the partition is drawn as %+v", v)
+	v := p.Picture()
+	if p.HighWatermark != unknown || v.Mark != "" || v.Lanes[0].Durable != unknown || v.Lanes[0].Committed != "0.00%" {
+		t.Errorf("the leader is drawn as %+v", v)
+	}
+	if second, third := v.Lanes[1], v.Lanes[2]; second.Committed != second.OnDisk || third.Committed != second.Committed {
+		t.Errorf("100 records are committed, and the followers are drawn as %+v and %+v", second, third)
 	}
 }
 
@@ -120,7 +130,8 @@ func TestPicture_HasEveryEnd(t *testing.T) {
 		if low := int64(s.follower(3).Durable); v.From > 0 && low < v.From+v.Unit || int64(end) >= v.To {
 			t.Fatalf("the ends from %d to %d are drawn from %d to %d", low, end, v.From, v.To)
 		}
-		if l := v.Lanes[0]; l.Committed != v.Mark || percentOf(t, l.InMemory) > 100 || percentOf(t, l.OnDisk) < percentOf(t, l.Committed) {
+		l := v.Lanes[0]
+		if l.Committed != v.Mark || percentOf(t, l.InMemory) > 100 || percentOf(t, l.OnDisk) < percentOf(t, l.Committed) {
 			t.Fatalf("the leader's lane is %+v, the high watermark at %s", l, v.Mark)
 		}
 	}

@@ -44,8 +44,8 @@ func settingsOf(ctx context.Context, asked kmsg.Requestor, kind kmsg.ConfigResou
 			return nil, fmt.Errorf("read the settings: %w", err)
 		}
 		for _, c := range resource.Configs {
-			list = append(list, setting{Key: c.Name, Value: command.Deref(c.Value), Doc: command.Deref(c.Documentation), Secret: c.IsSensitive,
-				source: c.Source})
+			list = append(list, setting{Key: c.Name, Value: command.Deref(c.Value), Doc: command.Deref(c.Documentation),
+				Secret: c.IsSensitive, source: c.Source})
 		}
 	}
 	slices.SortFunc(list, func(a, b setting) int { return strings.Compare(a.Key, b.Key) })

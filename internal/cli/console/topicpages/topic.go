@@ -124,8 +124,8 @@ func showPartition(r *console.Request) error {
 // losses are the decisions of operators to go on without records.
 func (p *partition) losses() (list []string) {
 	if f := p.Forced; f != nil {
-		list = append(list, fmt.Sprintf("a forced recovery began epoch %d, and gave up what stood from offset %d on%s", f.LeaderEpoch, f.Cut,
-			circumstances(f.At, f.Reason)))
+		list = append(list, fmt.Sprintf("a forced recovery began epoch %d, and gave up what stood from offset %d on%s",
+			f.LeaderEpoch, f.Cut, circumstances(f.At, f.Reason)))
 	}
 	for _, g := range p.GivenUp {
 		list = append(list, fmt.Sprintf("offsets %d to %d were given up%s", g.From, g.To-1, circumstances(g.At, g.Reason)))
