@@ -150,7 +150,8 @@ func percentOf(t *testing.T, width string) float64 {
 func TestWeakWriters_AreAddedUp(t *testing.T) {
 	told := newAnswers[admin.WeakAckStatus]()
 	told.of[1] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 5, Zero: 4}, "secret": {One: 9}},
-		Clients: []admin.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 5}, {Topic: "secret", ClientID: "b", Acks: 1, Batches: 9}}}
+		Clients: []admin.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 5},
+			{Topic: "secret", ClientID: "b", Acks: 1, Batches: 9}}}
 	told.of[2] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 2}},
 		Clients: []admin.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 2}}}
 	told.silent[3] = verdict.Paused
