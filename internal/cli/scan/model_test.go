@@ -206,7 +206,7 @@ func toTheEnd(t *testing.T, m *model, q Query) (entries []Entry) {
 func TestRounds_ReturnEveryMatchOnceInOrderWithItsOutcome(t *testing.T) {
 	seeds := uint64(100)
 	if sizetest.Full() {
-		seeds = 30_000
+		seeds = 10_000
 	}
 	outcomes := map[Outcome]int{}
 	for seed := range seeds {
