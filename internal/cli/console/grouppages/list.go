@@ -24,7 +24,8 @@ type picture struct {
 // paceOf is how often the picture is made. That costs in proportion to the groups, so 1,000 of them get 20 s.
 func paceOf(r *console.Request) time.Duration {
 	const perGroup, slowest, recount = 20 * time.Millisecond, 30 * time.Second, time.Minute
-	n, _ := console.Cached(r, "number of groups", recount, func(ctx context.Context) (int, error) { // the picture has the error
+	// Without a count the pace is that of few groups, and the picture has the error.
+	n, _ := console.CachedIfReady(r, "number of groups", recount, func(ctx context.Context) (int, error) {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 		listed, err := r.Admin.ListGroups(ctx)

@@ -20,8 +20,8 @@ const (
 	listURL = "/groups"
 	// every is how often the brokers are asked while somebody looks. Most clients commit no more often.
 	every = 5 * time.Second
-	// patience is how long a page waits for each round of answers.
-	patience = 2 * time.Second
+	// patience is how long a page waits for each round of answers. The client leaves a frozen broker for another after 3 s.
+	patience = 4 * time.Second
 	// ageBytes is how much is read from each leader for the ages on one page.
 	ageBytes = 8 << 20
 )

@@ -212,6 +212,7 @@ func topicDeletion(d desk) {
 	shown = d.want(d.confirm(shown, "doomed"), http.StatusConflict, grown) // it is another topic
 	d.write("doomed", 0, 0)
 	d.commit("reader", "doomed", 1)
+	d.want(d.b.Get("/change/delete-topic?topic=__consumer_offsets"), http.StatusBadRequest, "cannot be deleted")
 	shown = d.want(d.confirm(shown, "doomed"), http.StatusConflict, grown, "1 partition with about 2 records", "reader 1")
 	d.want(d.confirm(shown, "doome"), http.StatusConflict, "is not doomed")
 	if d.setting("doomed", "retention.ms") == "" {
@@ -220,6 +221,8 @@ func topicDeletion(d desk) {
 	d.write("doomed", 0)
 	d.done(shown, "doomed", "/topics")
 	d.Await("the topic is gone", func() bool { return d.setting("doomed", "retention.ms") == "" })
+	d.topic("doomed")
+	d.Await("its offsets are gone, as the plan says", func() bool { return d.committed("reader", "doomed") == -1 })
 }
 
 func move(d desk) {

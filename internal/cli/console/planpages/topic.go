@@ -240,6 +240,9 @@ type topicDeletionPlan struct {
 
 func deleteTopic(r *console.Request) (dialog, error) {
 	t, err := topicOf(r)
+	if t.IsInternal {
+		return dialog{}, command.Usagef("%s cannot be deleted: the brokers keep their own state there", t.Topic)
+	}
 	propose := func() (proposal, error) {
 		list, err := plan.DeleteTopics(r.Context(), r.Admin, t.Topic)
 		if err != nil {
