@@ -87,6 +87,19 @@ func TestRun_NeverReturnsABatchWithAWrongChecksum(t *testing.T) {
 	}
 }
 
+func TestRun_AnAbortEndsWithItsMarker(t *testing.T) {
+	m := newModel(1)
+	outcomes := []Outcome{Committed, Aborted, Committed, Aborted, Open}
+	for _, outcome := range outcomes {
+		if m.logs[0].add(t, record.Options{}, 7, 0, "k"); outcome != Open {
+			m.logs[0].finish(7, 0, outcome)
+		}
+	}
+	if got := run(t, m, query(t, m)).Entries; !slices.EqualFunc(got, outcomes, func(e Entry, o Outcome) bool { return e.Outcome == o }) {
+		t.Errorf("%+v", got)
+	}
+}
+
 var zstd = record.Options{Compression: record.Compression{Codec: record.Zstd}}
 
 func TestRun_WhatCannotBeSearchedIsAnEntryWhateverTheFilter(t *testing.T) {
