@@ -84,23 +84,27 @@ func (n *node) remake(storage partition.Storage, faults partition.Faults) {
 		Clock: n.c.clock, Config: &n.c.settings, Faults: faults})
 }
 
+// findingOf runs a world up to its first finding.
+func findingOf(t *testing.T, world func(tester)) (found string) {
+	v := &verdict{T: t}
+	defer func() {
+		if x := recover(); x != nil && x != (ended{}) {
+			panic(x)
+		}
+		for _, cleanup := range v.cleanups {
+			cleanup()
+		}
+		found = v.found
+	}()
+	world(v)
+	return ""
+}
+
 // refuting runs a scenario, which has to pass, and to fail with each of the faults.
 func refuting(t *testing.T, scenario func(tester, partition.Faults), faults ...partition.Faults) {
 	scenario(t, partition.Faults{})
 	for _, f := range faults {
-		v := &verdict{T: t}
-		func() {
-			defer func() {
-				if x := recover(); x != nil && x != (ended{}) {
-					panic(x)
-				}
-			}()
-			scenario(v, f)
-		}()
-		for _, cleanup := range v.cleanups {
-			cleanup()
-		}
-		if v.found == "" {
+		if findingOf(t, func(v tester) { scenario(v, f) }) == "" {
 			t.Errorf("the scenario passes with %+v", f)
 		}
 	}

@@ -159,8 +159,7 @@ func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *
 		switch {
 		case h.BaseOffset < t.End():
 		case h.Attributes.Transactional() && !h.Attributes.Control() && next <= t.l.Start():
-			h.Attributes = 0 // it opens nothing: it was decided when the start rose, and the cleaner may have removed its marker since
-			t.Apply(h, t.now)
+			t.ApplyDecided(h, t.now) // it was when the start rose, and the cleaner may have removed its marker since
 		case h.Attributes.Transactional():
 			t.l.transactions.apply(t.Table, &h, t.batch, t.now)
 		default:

@@ -165,6 +165,24 @@ func (t *Table) Apply(h record.Header, now kafka.Timestamp) {
 	if !t.advance(h) {
 		return
 	}
+	e := t.remember(h, now)
+	if h.Attributes.Transactional() && e.txnFirst == kafka.NoOffset {
+		e.txnFirst = h.BaseOffset
+		t.txns.begin(opened{producer: e.id, first: e.txnFirst, since: now})
+	}
+}
+
+// ApplyDecided is Apply for a batch of a transaction that is known to have ended, though no marker may follow. It opens
+// none. Its sequences count: in version 1 the producer's next transaction goes on from them.
+func (t *Table) ApplyDecided(h record.Header, now kafka.Timestamp) {
+	if t.advance(h) {
+		e := t.remember(h, now)
+		e.coordinatorEpoch = max(e.coordinatorEpoch, 0) // as after a marker
+	}
+}
+
+// remember adds a data batch to its producer's entry.
+func (t *Table) remember(h record.Header, now kafka.Timestamp) *entry {
 	e := t.touch(h, now)
 	if e.count == 0 && h.BaseSequence > 0 {
 		t.stats.UnknownAccepted++
@@ -175,10 +193,7 @@ func (t *Table) Apply(h record.Header, now kafka.Timestamp) {
 		lastSequence: h.LastSequence(),
 		offsetDelta:  h.LastOffsetDelta,
 	})
-	if h.Attributes.Transactional() && e.txnFirst == kafka.NoOffset {
-		e.txnFirst = h.BaseOffset
-		t.txns.begin(opened{producer: e.id, first: e.txnFirst, since: now})
-	}
+	return e
 }
 
 // ApplyEndTxn is Apply for the control batch with the marker given: it ends the
