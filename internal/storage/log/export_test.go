@@ -1,6 +1,10 @@
 package log
 
-import "holdfast/internal/storage/logfile"
+import (
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/logfile"
+	"holdfast/internal/storage/producer"
+)
 
 // Mutant plants a fault of recovery.
 func (o Options) Mutant(m uint8) Options {
@@ -29,6 +33,31 @@ const (
 	SwallowMarkers = uint8(swallowMarkers)
 	KeepHole       = uint8(keepHole)
 )
+
+// KeepIndexes is a planted fault. What it returns gives the transaction indexes of now to the segments that have replaced theirs.
+func (l *Log) KeepIndexes() func() {
+	old := map[kafka.Offset]*segmentTransactions{}
+	for _, s := range l.mu.segments {
+		old[s.base] = s.transactions
+	}
+	return func() {
+		for _, s := range l.mu.segments {
+			if x := old[s.base]; x.loaded() != nil && s.transactions != nil {
+				s.transactions = x
+			}
+		}
+	}
+}
+
+// SuspectMarkers is a planted fault: it rebuilds the producer table as if any segment could hold a marker.
+func (l *Log) SuspectMarkers() error {
+	for _, s := range l.mu.segments {
+		if s.transactions == nil {
+			s.transactions = &segmentTransactions{index: &logfile.TransactionIndex{}}
+		}
+	}
+	return l.replay(producer.NewAt(l.Start()))
+}
 
 // FileName is the name of a file of a segment.
 var FileName = logfile.FileName

@@ -68,6 +68,7 @@ func TestTransactions_Mutants(t *testing.T) {
 		"the index keeps markers that were cut":  {log.KeepCutMarkers, "a reader"},
 		"a marker in a later segment is missed":  {log.OneSegment, "gets the aborted"},
 		"old records meet the indexes of others": {log.MixSegments, "a reader"},
+		"an entry outlives its abort marker":     {keepIndexes, "drops the committed"},
 	} {
 		found := false
 		for seed := uint64(0); seed < 200 && !found; seed++ {
@@ -268,6 +269,18 @@ func TestTransactions_BelowTheStart(t *testing.T) {
 		if err := w.verify(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// TestTransactions_SequencesOutliveATrim: the producer's only batch is below the log start, and the table is rebuilt.
+func TestTransactions_SequencesOutliveATrim(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	must(t, errors.Join(w.write(1), w.mark(1, true), w.write(0), w.commit(w.l.End()), w.l.SetStart(3)))
+	must(t, errors.Join(w.reopen(w.disk.Kill(), ".window"), w.verify()))
+	next := w.story[0]
+	next.BaseSequence = 2
+	if _, err := w.l.Producers().Check(next, 0); err != nil {
+		t.Errorf("the next batch gets %v: %+v", err, w.l.Producers().Producers())
 	}
 }
 

@@ -29,10 +29,17 @@ type txnWorld struct {
 	high, committed kafka.Offset
 	coordinator     int32
 	damaged         bool // markers may be lost, and their coordinators with them
+	mutant          uint8
 }
 
+// Planted faults that the world plays itself.
+const (
+	keepIndexes    uint8 = 100 + iota // a cleaned segment has the transaction index of the one that it replaces
+	suspectMarkers                    // damage holds readers back in a log without transactions, too
+)
+
 func newTxnWorld(seed uint64, mutant uint8) *txnWorld {
-	w := &txnWorld{dice: rand.New(rand.NewPCG(seed, 7)), disk: newMem(seed), ends: map[kafka.Offset]record.EndTxn{}}
+	w := &txnWorld{dice: rand.New(rand.NewPCG(seed, 7)), disk: newMem(seed), ends: map[kafka.Offset]record.EndTxn{}, mutant: mutant}
 	w.o = testOptions(w.disk).Mutant(mutant)
 	w.o.Config.SegmentBytes, w.o.Config.IndexIntervalBytes, w.o.Config.RetentionMs = 700, 150, -1
 	var err error
@@ -244,6 +251,9 @@ func (w *txnWorld) cleanSegment(round log.Cleaning, s log.Extent, left map[kafka
 		if err := r.Add(b); err != nil {
 			return err
 		}
+	}
+	if w.mutant == keepIndexes {
+		defer w.l.KeepIndexes()()
 	}
 	return round.Replace(r, s.End, reaped)
 }

@@ -384,6 +384,7 @@ var termMutants = []struct {
 	{"no marker where nothing is open", mutantNoEmptyMarker, termBudget{version: 2, batches: 1, failOvers: 2}, "nothing open"},
 	{"any marker ends a transaction in doubt", mutantEndsDoubt, termBudget{version: 1, batches: 1, loss: forcedLoss}, "own marker"},
 	{"a batch joins a transaction in doubt", mutantJoinsDoubt, termBudget{version: 1, batches: 1, loss: forcedLoss}, "true answer"},
+	{"a copy that comes back short is not marked", 0, termBudget{version: 1, batches: 1, loss: silentLoss}, "true answer"},
 	{"a higher epoch joins the open one", mutantHigherEpochJoins, termBudget{version: 2, batches: 1, loss: silentLoss}, "own marker"},
 	{"nothing is verified", mutantUnverified, termBudget{version: 1, batches: 1}, "nothing open"},
 	{"a verification outlives a marker", mutantVerificationOutlivesMarker, termBudget{version: 1, batches: 1}, "nothing open"},
