@@ -151,34 +151,36 @@ func TestResolve_EndsPendingOffsets(t *testing.T) {
 	})
 }
 
+var deskMutants = map[string]func(d *desk){
+	"markers go past the shard": func(d *desk) {
+		d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
+			s := d.shardOf("g")
+			return s.CallAfter(w, func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode) {
+				ending := partition.TransactionsOf(s.Partition()).End(m, w)
+				return ending.Receipt, ending.Code
+			}, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+				return m.EndTransaction(now, id, group.Marker{})
+			})
+		}
+	},
+	"a marker is answered when it is appended": func(d *desk) {
+		d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
+			d.Mark(nobody(), 0, m)
+			return Refused(w, kafka.ErrNone)
+		}
+	},
+	"a commit that was verified once is admitted": func(d *desk) {
+		d.admitted = func(claim producer.Claim) producer.Claim {
+			if partition.TransactionsOf(d.b.Partitions[0]).Admit(claim, 7, claim.Txn.Epoch) != kafka.ErrNone {
+				claim.Txn = txnOf(100)
+			}
+			return claim
+		}
+	},
+}
+
 func TestTransactions_MutantsAreRefuted(t *testing.T) {
-	for name, mutate := range map[string]func(d *desk){
-		"markers go past the shard": func(d *desk) {
-			d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
-				s := d.shardOf("g")
-				return s.CallAfter(w, func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode) {
-					ending := partition.TransactionsOf(s.Partition()).End(m, w)
-					return ending.Receipt, ending.Code
-				}, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
-					return m.EndTransaction(now, id, group.Marker{})
-				})
-			}
-		},
-		"a marker is answered when it is appended": func(d *desk) {
-			d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
-				d.Mark(nobody(), 0, m)
-				return Refused(w, kafka.ErrNone)
-			}
-		},
-		"a commit that was verified once is admitted": func(d *desk) {
-			d.admitted = func(claim producer.Claim) producer.Claim {
-				if partition.TransactionsOf(d.b.Partitions[0]).Admit(claim, 7, claim.Txn.Epoch) != kafka.ErrNone {
-					claim.Txn = txnOf(100)
-				}
-				return claim
-			}
-		},
-	} {
+	for name, mutate := range deskMutants {
 		synctest.Test(t, func(t *testing.T) {
 			d := newDesk(t)
 			mutate(d)

@@ -2,6 +2,8 @@ package group
 
 import (
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/tests/harness/sizetest"
 )
 
 type txnCommitter func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects
@@ -114,28 +117,89 @@ func TestTxnCommit_WhoMay(t *testing.T) {
 	}
 }
 
+// asOffsetCommit is a mutant that refuses what an OffsetCommit is refused with a code for.
+func asOffsetCommit(code kafka.ErrorCode) txnCommitter {
+	return func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
+		if _, got := m.begin(now).checkCommit(&r.CommitRequest); got == code {
+			return m.Commit(now, c, r.CommitRequest)
+		}
+		return m.CommitInTransaction(now, c, r)
+	}
+}
+
+var memberMutants = map[string]txnCommitter{
+	"only members commit while there are any":     asOffsetCommit(kafka.ErrUnknownMemberID),
+	"nobody commits until there is an assignment": asOffsetCommit(kafka.ErrRebalanceInProgress),
+	"the generation does not count": func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
+		r.MemberID, r.Generation = "", -1
+		return m.CommitInTransaction(now, c, r)
+	},
+}
+
 func TestTxnCommit_MutantsAreRefuted(t *testing.T) {
-	asOffsetCommit := func(code kafka.ErrorCode) txnCommitter {
-		return func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
-			if _, got := m.begin(now).checkCommit(&r.CommitRequest); got == code {
-				return m.Commit(now, c, r.CommitRequest)
-			}
-			return m.CommitInTransaction(now, c, r)
+	mutants := maps.Clone(memberMutants)
+	mutants["the connection does not count"] = func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
+		r.Connection = 0
+		return m.CommitInTransaction(now, c, r)
+	}
+	for name, commit := range mutants {
+		if err := checkTxnCommits(t, commit); err == nil {
+			t.Errorf("mutant %q was not refuted", name)
+		} else {
+			t.Logf("mutant %q: %v", name, err)
 		}
 	}
-	for name, commit := range map[string]txnCommitter{
-		"only members commit while there are any":     asOffsetCommit(kafka.ErrUnknownMemberID),
-		"nobody commits until there is an assignment": asOffsetCommit(kafka.ErrRebalanceInProgress),
-		"the generation does not count": func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
-			r.MemberID, r.Generation = "", -1
-			return m.CommitInTransaction(now, c, r)
-		},
-		"the connection does not count": func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
-			r.Connection = 0
-			return m.CommitInTransaction(now, c, r)
-		},
-	} {
-		if err := checkTxnCommits(t, commit); err == nil {
+}
+
+// tryProducers has one producer commit without a member, and one for each classic member. The transaction aborts.
+func (x *mixer) tryProducers(commit txnCommitter) error {
+	type sender struct {
+		member     string
+		generation int32
+	}
+	wanted := map[sender]kafka.ErrorCode{{"", -1}: kafka.ErrNone}
+	if g := x.m.groups["g"]; g != nil && g.consumer == nil && g.generation > 0 {
+		for m := g.first; m != nil; m = m.next {
+			wanted[sender{m.id, g.generation}] = kafka.ErrNone
+			wanted[sender{m.id, g.generation - 1}] = kafka.ErrIllegalGeneration
+		}
+	}
+	for s, want := range wanted {
+		q := txnCommit(1, 0, 7)
+		q.MemberID, q.Generation = s.member, s.generation
+		e := commit(x.m, x.now, x.call(), q)
+		if got := txnCode(e); got != want || (len(e.Records) > 0) != (want == kafka.ErrNone) {
+			return fmt.Errorf("%+v gets %v and %d records from the group %q, want %v", s, got, len(e.Records), x.listed(), want)
+		}
+	}
+	x.m.EndTransaction(x.now, x.call(), Marker{Producer: 1, Written: true})
+	return nil
+}
+
+// exploreProducers tries producers after each of any requests of both protocols, and in the middle of rebalances.
+func exploreProducers(t *testing.T, commit txnCommitter) error {
+	for seed := range sizetest.Pick[uint64](10, 1000) {
+		s, _ := consumerSettings()
+		x := &mixer{rig: newRig(t, s), random: rand.New(rand.NewPCG(seed, 2)), epochs: map[string]int32{}}
+		for step := range 100 {
+			if x.act(); x.random.IntN(4) == 0 {
+				x.advance(4 * time.Second) // a rebalance gets as far as its assignment
+			}
+			if err := x.tryProducers(commit); err != nil {
+				return fmt.Errorf("seed %d, step %d: %w", seed, step, err)
+			}
+		}
+	}
+	return nil
+}
+
+// TestTxnCommit_Model: in every state of a group, a transaction is refused only for a member's old generation.
+func TestTxnCommit_Model(t *testing.T) {
+	if err := exploreProducers(t, (*Machine).CommitInTransaction); err != nil {
+		t.Fatal(err)
+	}
+	for name, commit := range memberMutants {
+		if err := exploreProducers(t, commit); err == nil {
 			t.Errorf("mutant %q was not refuted", name)
 		} else {
 			t.Logf("mutant %q: %v", name, err)

@@ -76,7 +76,7 @@ func (c *client) hear(f func(kafka.ErrorCode)) func(kafka.ErrorCode) {
 		c.w.send(func() {
 			switch {
 			case turn != c.turn || code == ErrOldConnection:
-			case code == kafka.ErrConcurrentTransactions:
+			case code == kafka.ErrConcurrentTransactions, code == kafka.ErrCoordinatorNotAvailable:
 				c.asking = false
 			default:
 				c.asking = false
@@ -148,8 +148,7 @@ func (c *client) add() {
 		}
 	})
 	w.send(func() {
-		p := part(s.index)
-		p.LeaderEpoch = s.epoch
+		p := s.partition()
 		w.changes++ // in version 1 a late one begins a transaction that nobody wants
 		w.serve(from, func(m *Machine, id effect.CallID, from Client) Effects {
 			return w.noteBegin(m.AddPartitions(w.now, id, from, AddRequest{theID, producer, []Partition{p}}))

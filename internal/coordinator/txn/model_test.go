@@ -13,7 +13,8 @@ import (
 )
 
 // The model is one transactional id with a few instances of its producer, two partitions, and a coordinator whose log commits
-// late. Messages arrive in any order, or never, and requests are repeated. A seed draws what happens next.
+// late. Messages arrive in any order, or never, and requests are repeated. A seed draws what happens next. In some worlds logs
+// are cut, the coordinator's disk fills up, or topics are deleted and made again.
 
 const (
 	theID        = "id"
@@ -28,14 +29,22 @@ type work struct {
 	answer   *Producer // the first answer to its EndTxn
 	promised bool      // a coordinator has told somebody that it commits
 	results  [2]step   // by partition
+	deleted  bool      // a topic went while it was open there
 }
 
 // shelf is a partition. It keeps the rules of partitions, so that only the coordinator can be at fault.
 type shelf struct {
 	index     int
+	topic     kafka.TopicID
 	producers map[kafka.ProducerID]*standing
 	stored    map[*work]bool
 	epoch     kafka.LeaderEpoch // rises with each forced recovery
+}
+
+func (s *shelf) partition() Partition {
+	p := part(s.index)
+	p.ID, p.LeaderEpoch = s.topic, s.epoch
+	return p
 }
 
 type standing struct {
@@ -49,6 +58,7 @@ type model struct {
 	r        *rand.Rand
 	now      kafka.Timestamp
 	skew     kafka.Timestamp
+	room     effect.Room
 	settings Settings
 
 	m        *Machine
@@ -73,10 +83,12 @@ type model struct {
 	fresh       kafka.ProducerID
 	changes     int // counts what may rightly change the answer to a repeated EndTxn
 	losses      bool
+	fills       bool
+	remakes     bool
 	stats       *stats
 }
 
-type stats struct{ commits, aborts, newIDs, timeouts, doubts int }
+type stats struct{ commits, aborts, newIDs, timeouts, doubts, endsOnFullDisk, remakes int }
 
 type held struct {
 	after effect.Seq
@@ -90,7 +102,11 @@ func fail(format string, args ...any) { panic(violation(fmt.Sprintf(format, args
 func (w *model) send(f func()) { w.network = append(w.network, f) }
 
 func (w *model) at() *Machine {
-	w.m.At(effect.Moment{Now: w.now, Wall: w.now + wallAhead + w.skew})
+	moment := effect.Moment{Now: w.now, Wall: w.now + wallAhead + w.skew, Room: w.room}
+	if w.moment != nil {
+		w.moment(&moment)
+	}
+	w.m.At(moment)
 	return w.m
 }
 
@@ -133,6 +149,12 @@ func (w *model) store() {
 func (w *model) take(e Effects) {
 	if w.effects != nil {
 		w.effects(&e)
+	}
+	if len(e.Records) > 0 && (w.room == effect.NoRoom || w.room == effect.ReserveOnly && !e.Reserve) {
+		fail("the log refuses a record, which unloads the coordinator")
+	}
+	if w.room == effect.ReserveOnly && len(e.Records) > 0 {
+		w.stats.endsOnFullDisk += len(e.Actions)
 	}
 	if e.Seq != 0 {
 		w.pending = append(w.pending, e)
@@ -222,7 +244,9 @@ func (w *model) repeat(k *Marker) {
 			if cut != w.settings.TruncatedAt {
 				return // a forced recovery outlasts any message
 			}
-			w.shelves[p.Index].mark(*k, w.numberless)
+			if s := w.shelves[p.Index]; s.topic == p.ID {
+				s.mark(*k, w.numberless)
+			}
 			w.send(func() {
 				if m == w.m {
 					w.markerDone(k, p)
@@ -272,15 +296,17 @@ func (s *shelf) settle(p *standing, commits func(*work) bool) {
 
 // produce is a leader's part in a Produce.
 func (w *model) produce(s *shelf, from Producer, each *work, version int8, answer func(kafka.ErrorCode)) {
-	partition := part(s.index)
-	partition.LeaderEpoch = s.epoch
+	partition := s.partition()
 	q := VerifyRequest{AddRequest{theID, from, []Partition{partition}}, version == 2, 100 * time.Millisecond}
 	w.send(func() {
+		if w.verifying != nil {
+			w.verifying(w.m.entries[theID], &q.Partitions[0])
+		}
 		w.call(func(m *Machine, id effect.CallID) Effects { return w.noteBegin(m.Verify(w.now, id, q)) }, func(response any) {
 			w.send(func() {
 				if a, _ := response.(*Admission); a.Code != ok {
 					answer(a.Code)
-				} else if s.epoch == partition.LeaderEpoch {
+				} else if s.epoch == partition.LeaderEpoch && (s.topic == partition.ID || w.appendsByName) {
 					answer(w.append(s, a.Transaction, each))
 				}
 			})
@@ -346,6 +372,18 @@ func (w *model) cutShelf(s *shelf) {
 	}
 }
 
+// remake deletes the topic of a partition, and makes one of the same name.
+func (w *model) remake(s *shelf) {
+	for _, p := range s.producers {
+		for _, each := range p.works {
+			each.deleted = true
+		}
+	}
+	w.stats.remakes++
+	s.topic[1]++
+	clear(s.producers)
+}
+
 // resolve is an operator who knows what was promised. It ends what the coordinator does not know, or doubts.
 func (w *model) resolve() {
 	if w.settings.TruncatedAt == 0 {
@@ -403,6 +441,10 @@ func (w *model) delay(late *[]func()) {
 
 func (w *model) step(late *[]func()) {
 	switch n := w.r.IntN(1000); {
+	case n%100 == 0 && w.fills:
+		w.room = []effect.Room{effect.HasRoom, effect.HasRoom, effect.ReserveOnly, effect.NoRoom}[w.r.IntN(4)]
+	case n%200 == 1 && w.remakes:
+		w.remake(w.shelves[w.r.IntN(len(w.shelves))])
 	case n < 500 && len(w.network) > 0:
 		w.deliver()
 	case n < 650 && len(w.pending) > 0:
@@ -445,8 +487,12 @@ func (w *model) repeatAll() {
 	}
 }
 
-// peace lets everything arrive and time out, and judges the partitions.
+// peace lets everything arrive and time out, and judges the partitions. A disk that fills stays full: only the end of
+// a transaction lets retention free it.
 func (w *model) peace() {
+	if w.fills {
+		w.room = effect.ReserveOnly
+	}
 	for range 4 {
 		w.repeatAll()
 		for len(w.network)+len(w.pending) > 0 {
@@ -470,6 +516,7 @@ func (w *model) peace() {
 	for _, each := range w.works {
 		whole := each.results == [2]step{committed, committed}
 		switch {
+		case each.deleted:
 		case !whole && slices.Contains(each.results[:], committed):
 			fail("transaction %d is torn", each.number)
 		case !whole && each.told == committed:
@@ -495,7 +542,7 @@ func explore(seed uint64, broken mutant, s *stats) (found violation) {
 	w := &model{
 		mutant: broken, r: rand.New(rand.NewPCG(seed, 4)), settings: testSettings, losses: seed%3 == 0, stats: s, fresh: 1,
 		carried: map[Transaction][]*work{}, began: map[Transaction]kafka.Timestamp{}, granted: map[Producer]*client{},
-		highest: map[kafka.ProducerID]kafka.ProducerEpoch{},
+		highest: map[kafka.ProducerID]kafka.ProducerEpoch{}, fills: seed%5 == 1, remakes: seed%5 == 2,
 	}
 	first := saved{producer: Producer{ID: 1}, timeout: modelTimeout, updated: wallAhead, last: noMemory, txn: Transaction{Producer: nobody}}
 	if seed%4 == 0 {
@@ -503,7 +550,7 @@ func explore(seed uint64, broken mutant, s *stats) (found violation) {
 	}
 	w.log = []effect.Stored{{Record: effect.Record{Key: encodeKey(theID), Value: encodeValue(&first)}}}
 	for i := range w.shelves {
-		w.shelves[i] = &shelf{index: i, producers: map[kafka.ProducerID]*standing{}, stored: map[*work]bool{}}
+		w.shelves[i] = &shelf{index: i, topic: part(i).ID, producers: map[kafka.ProducerID]*standing{}, stored: map[*work]bool{}}
 	}
 	w.load()
 	w.addClient()
@@ -523,7 +570,7 @@ func TestModel_KeepsTransactionsWhole(t *testing.T) {
 		}
 	}
 	t.Logf("%+v", s)
-	if min(s.commits, s.aborts, s.newIDs, s.timeouts, s.doubts) < 20 {
+	if min(s.commits, s.aborts, s.newIDs, s.timeouts, s.doubts, s.endsOnFullDisk, s.remakes) < 20 {
 		t.Fatalf("too little has happened: %+v", s)
 	}
 }

@@ -3,20 +3,25 @@ package txn
 import (
 	"testing"
 
+	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
 // mutant breaks one rule of the coordinator in the model. The zero value breaks none.
 type mutant struct {
-	effects    func(*Effects)
-	request    func(*Client, *entry) // before a client's request
-	aborting   func(*entry)          // before an operator's
-	replaying  func(*Machine)
-	replayed   func(*entry)
-	loaded     func(*model, *entry)
-	reported   func(*entry, Transaction, []Partition) (Transaction, []Partition)
-	numberless bool // markers do not say which transaction of an epoch they end
+	effects   func(*Effects)
+	request   func(*Client, *entry) // before a client's request
+	aborting  func(*entry)          // before an operator's
+	replaying func(*Machine)
+	replayed  func(*entry)
+	loaded    func(*model, *entry)
+	reported  func(*entry, Transaction, []Partition) (Transaction, []Partition)
+	moment    func(*effect.Moment)
+	verifying func(*entry, *Partition)
+
+	numberless    bool // markers do not say which transaction of an epoch they end
+	appendsByName bool // a leader looks the topic up again after the verification
 }
 
 // early lets replies of type T leave at once.
@@ -98,6 +103,20 @@ var mutants = map[string]mutant{
 		}
 	}},
 	"a transaction commits although a partition was cut": {request: func(from *Client, _ *entry) { from.Truncated = nil }},
+	"a decision needs as much room as any record": {moment: func(m *effect.Moment) {
+		if m.Room == effect.ReserveOnly {
+			m.Room = effect.NoRoom
+		}
+	}},
+	"a decision does not ask for the reserve":      {effects: func(e *Effects) { e.Reserve = false }},
+	"a verified batch goes to the topic of a name": {appendsByName: true},
+	"a verification goes by the topic's name": {verifying: func(e *entry, asked *Partition) {
+		for _, p := range e.partitions {
+			if p.Topic == asked.Topic && p.Index == asked.Index {
+				asked.ID = p.ID
+			}
+		}
+	}},
 	"an operator aborts what is decided": {aborting: func(e *entry) {
 		if e.state == PrepareCommit && e.trust == whole {
 			e.state = Ongoing

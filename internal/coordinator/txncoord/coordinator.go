@@ -69,7 +69,7 @@ func New(o Options) *Coordinator {
 		Broker: o.Broker, Image: o.Image, Submit: o.Submit, Wall: o.Broker.Confirmer().Stamp, Clock: o.Clock, Log: o.Log,
 		New: c.newMachine, Act: c.act})
 	c.sender = newSender(c)
-	c.leader = leader{o: &c.o}
+	c.leader = leader{o: &c.o, partitions: o.Broker}
 	c.inspector = &Inspector{c: c, kick: make(chan struct{}, 1)}
 	return c
 }

@@ -13,7 +13,10 @@ import (
 )
 
 // leader writes markers into the partitions that are led here.
-type leader struct{ o *Options }
+type leader struct {
+	o          *Options
+	partitions host.Partitions
+}
 
 // outcome says what has become of a marker: ErrNone once it is committed, REQUEST_TIMED_OUT while it may still be.
 type outcome func() kafka.ErrorCode
@@ -34,7 +37,7 @@ func (l leader) write(ctx context.Context, q *wire.WriteMarkersRequest) *wire.Wr
 }
 
 func (l leader) end(w *purgatory.Waiter, in *wire.WriteMarkersRequestMarker) outcome {
-	p, code := l.o.Broker.ByID(in.TopicID, kafka.PartitionIndex(in.Partition))
+	p, code := l.partitions.ByID(in.TopicID, kafka.PartitionIndex(in.Partition))
 	if code != kafka.ErrNone {
 		return ending(w, nil, partition.Ending{Code: code})
 	}

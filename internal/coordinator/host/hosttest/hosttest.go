@@ -3,6 +3,7 @@ package hosttest
 
 import (
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -23,7 +24,25 @@ type Broker struct {
 	Partitions []*partition.Partition
 	t          *testing.T
 	image      *meta.Image
-	dir        *datadir.Dir
+	dir        *disk
+}
+
+// disk is a data directory that is as full as a test says.
+type disk struct {
+	*datadir.Dir
+	used atomic.Int64 // eighths of the reserve
+}
+
+// Full implements partition.Storage.
+func (d *disk) Full() bool { return d.used.Load() > 0 || d.Dir.Full() }
+
+// Space implements partition.Storage.
+func (d *disk) Space() (free, total int64) {
+	free, total = d.Dir.Space()
+	if used := d.used.Load(); used > 0 {
+		free = d.Wanted() / 5 * 4 * (8 - used) / 8
+	}
+	return free, total
 }
 
 var topicID = kafka.TopicID{0xff}
@@ -34,7 +53,7 @@ func New(t *testing.T, topic string, partitions int) *Broker {
 	b := &Broker{Test: env.NewTest(1), t: t, image: meta.Empty()}
 	dir, err := datadir.Open(datadir.Options{Env: b.Env, Dir: "/data", NodeID: kafka.NoBroker, Log: slog.New(slog.DiscardHandler)})
 	b.must(err)
-	b.dir = dir
+	b.dir = &disk{Dir: dir}
 	t.Cleanup(func() { b.must(dir.Close()) })
 	settings, err := config.ResolveTopic(nil, nil)
 	b.must(err)
@@ -44,7 +63,7 @@ func New(t *testing.T, topic string, partitions int) *Broker {
 		id := kafka.TopicIDPartition{TopicID: topicID, Partition: i}
 		l, _, err := dir.OpenLog(topic, id, log.DefaultConfig())
 		b.must(err)
-		p := partition.New(partition.Options{Topic: topic, ID: id, Self: 1, Log: l, Storage: dir, Clock: b.Clock, Config: &settings})
+		p := partition.New(partition.Options{Topic: topic, ID: id, Self: 1, Log: l, Storage: b.dir, Clock: b.Clock, Config: &settings})
 		b.Partitions = append(b.Partitions, p)
 		b.Lead(i, 1, 2)
 		both := []kafka.BrokerID{1, 2}
@@ -77,6 +96,9 @@ func (b *Broker) Lead(index kafka.PartitionIndex, epoch kafka.LeaderEpoch, minIS
 	b.Partitions[index].Lead(partition.Leadership{Epoch: epoch, Replicas: both, ISR: both, MinISR: minISR,
 		Candidates: []isr.Candidate{{ID: 1}, {ID: 2}}})
 }
+
+// Fill has the disk use so many eighths of its reserve. With 0 it has room again.
+func (b *Broker) Fill(eighths int64) { b.dir.used.Store(eighths) }
 
 // Commit has broker 2 report that it has the partition's whole log.
 func (b *Broker) Commit(index kafka.PartitionIndex) {
