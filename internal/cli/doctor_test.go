@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/config"
 )
 
 // patient is a cluster for the doctor.
@@ -29,7 +30,7 @@ type doctorsFinding struct {
 	Commands []string
 }
 
-// findings are those of a topic, apart from that all brokers of a test share a host.
+// findings are those of a topic, apart from where the brokers of a test run.
 func (p patient) findings(topic string) (list []doctorsFinding, ok bool) {
 	var report struct {
 		Unknown []string
@@ -43,7 +44,9 @@ func (p patient) findings(topic string) (list []doctorsFinding, ok bool) {
 		p.t.Logf("%s%s", r.out, r.err)
 		return nil, false
 	}
-	return slices.DeleteFunc(report.Topics[0].Findings, func(f doctorsFinding) bool { return f.Cause == "same-host" }), true
+	return slices.DeleteFunc(report.Topics[0].Findings, func(f doctorsFinding) bool {
+		return f.Cause == "same-host" || f.Cause == "temporary-directories"
+	}), true
 }
 
 // cure waits for exactly these causes, runs the doctor's commands, and waits until it finds nothing.
@@ -141,7 +144,8 @@ func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {
 	p.write("done", 0, 10, kgo.TransactionalID("a"))
 	p.write("behind", 0, 9, kgo.TransactionalID("b"))
 	p.Await("the group is behind", func() bool { return strings.Contains(p.run("doctor").out, `group "g-behind" has not read`) })
-	if r := p.run("doctor"); strings.Contains(r.out, "g-done") {
+	r := p.run("doctor")
+	if strings.Contains(r.out, "g-done") || strings.Contains(r.out, "temporary directory") != config.Temporary(p.Dir(0)) {
 		t.Error(r.out)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,6 +35,9 @@ func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
 	for _, b := range seen.Brokers {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
 			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Doubt: doubt(b)}
+		x.Temporary = slices.ContainsFunc(b.Checks, func(c verdict.Check) bool {
+			return c.Name == "unsafe setting" && strings.Contains(c.Reason, "is a temporary directory")
+		})
 		at := slices.IndexFunc(m.Brokers, func(listed kadm.BrokerDetail) bool { return listed.NodeID == int32(b.ID) })
 		if at >= 0 {
 			x.Rack = command.Clean(command.Deref(m.Brokers[at].Rack))
@@ -107,6 +111,11 @@ func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 		}
 		if r.Err != nil {
 			t.Unknown = append(t.Unknown, "its settings were not described: "+r.Err.Error())
+		}
+		if minISR, told := command.NumberOf(r, "min.insync.replicas"); told {
+			for i := range t.Partitions { // the survey has less patience, but knows better where a leader has told it
+				t.Partitions[i].MinISR = cmp.Or(t.Partitions[i].MinISR, int(minISR))
+			}
 		}
 		for _, c := range r.Configs {
 			switch c.Key {

@@ -183,6 +183,20 @@ func (a *assessment) missing(partitions []Partition) (why, advice string) {
 	return "there is no leader, or min.insync.replicas is above the number of replicas", "`holdfast cluster health` says which"
 }
 
+// ofDirectories finds the partitions that only temporary directories hold.
+func (m members) ofDirectories(t *Topic) []Finding {
+	lasts := func(id kafka.BrokerID) bool { return !m[id].Temporary }
+	isExposed := func(p Partition) bool {
+		return len(p.ISR) > 0 && !slices.ContainsFunc(p.ISR, lasts) && !slices.ContainsFunc(p.ELR, lasts)
+	}
+	if !slices.ContainsFunc(t.Partitions, isExposed) {
+		return nil
+	}
+	return []Finding{{Level: CanLose, Cause: TemporaryDirs, What: "acknowledged records can be lost if the machines boot together",
+		Why:    "log.dirs is a temporary directory on " + brokers(m.where(func(x Member) bool { return x.Temporary }), "and"),
+		Advice: "one broker at a time: stop it, move its whole data directory to a place that lasts, set log.dirs, and start it"}}
+}
+
 // allTogether is the finding of a place that holds the whole cluster.
 func allTogether(p place) Finding {
 	what, level := effect([]exposure{{level: CanLose, cause: p.cause, name: p.name}})

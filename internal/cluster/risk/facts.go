@@ -29,6 +29,8 @@ type Member struct {
 	Votes          bool
 	NeverVotes     bool // process.roles=broker
 	Down           bool
+	// Temporary: its data directory is one that the system may empty at boot.
+	Temporary bool
 	// Doubt says why it cannot be counted on although it runs, such as "it does not answer".
 	Doubt string
 }

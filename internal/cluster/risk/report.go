@@ -44,6 +44,7 @@ const (
 	SameRack        Cause = "same-rack"
 	OutOfSync       Cause = "out-of-sync"
 	PageCache       Cause = "page-cache"
+	TemporaryDirs   Cause = "temporary-directories"
 	WeakAcks        Cause = "weak-acks"
 	NoAcks          Cause = "no-acks"
 	NearRetention   Cause = "near-retention"

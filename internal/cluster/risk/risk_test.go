@@ -77,6 +77,9 @@ func TestAssess_NamesCauseAndFix(t *testing.T) {
 			cluster("a", "a", "b", "c"), ids{1, 3, 4}),
 		"can stop out-of-sync: writes stop if broker 1 or 2 goes down: stop no broker": three(
 			func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.ISR = ids{1, 2} }),
+		"can lose temporary-directories": three(func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
+			c.Members[0].Temporary, c.Members[1].Temporary, c.Members[2].Temporary = true, true, true
+		}),
 		"stopped voters-down": three(func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.NoController = true }),
 		"can lose page-cache": three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.Durability = "page-cache" }),
 		"can lose weak-acks":  three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.AcksPolicy = "warn" }),
