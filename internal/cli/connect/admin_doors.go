@@ -70,10 +70,11 @@ func (a *App) Doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDe
 	var wg sync.WaitGroup
 	for i, b := range brokers {
 		wg.Go(func() {
-			found[i] = findDoor(ctx, adm, a.Client.Broker(int(b.NodeID)), b, a.askedAs(ctx, b))
-			if _, older := a.older.Load(Address(b.Host, b.Port)); older {
-				found[i] = doorThrough(ctx, a.Client.SeedBrokers()[0], b)
+			if login.closed {
+				found[i] = a.guestDoor(ctx, b)
+				return
 			}
+			found[i] = findDoor(ctx, adm, a.Client.Broker(int(b.NodeID)), b, a.askedAs(ctx, b))
 		})
 	}
 	wg.Wait()

@@ -37,7 +37,8 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock) (*App, error) 
 	c := DefaultClient()
 	c.Brokers, c.Secured, c.clientID = []string{seed}, Secured{through: noting}, clientID
 	// The page behind a change has to show it, so the client remembers metadata for as short as it can.
-	own := []kgo.Opt{kgo.RequestRetries(3), kgo.RetryTimeout(DialMax), kgo.MetadataMinAge(10 * time.Millisecond)}
+	own := []kgo.Opt{kgo.RequestRetries(3), kgo.RetryTimeout(DialMax), kgo.MetadataMinAge(10 * time.Millisecond),
+		kgo.RetryBackoffFn(func(tries int) time.Duration { return time.Duration(tries) * 30 * time.Millisecond })} // somebody waits
 	cl, err := kgo.NewClient(append(c.Options(), own...)...)
 	if err != nil {
 		return nil, err
@@ -46,7 +47,16 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock) (*App, error) 
 	return a, nil
 }
 
-// doorThrough is the way to the reports of a broker that cannot be connected to: another one passes the questions on.
+// guestDoor is findDoor for an App made by Through. Its own broker passes questions on to one that is too old, and only
+// to those: answers on a connection come in order, so a frozen broker would hold up those of all others.
+func (a *App) guestDoor(ctx context.Context, b kadm.BrokerDetail) *Door {
+	d := doorThrough(ctx, a.Client.Broker(int(b.NodeID)), b)
+	if _, older := a.older.Load(Address(b.Host, b.Port)); older {
+		return doorThrough(ctx, a.Client.SeedBrokers()[0], b)
+	}
+	return d
+}
+
 func doorThrough(ctx context.Context, via *kgo.Broker, b kadm.BrokerDetail) *Door {
 	body, why := askPort(ctx, via, b.NodeID, statusRoute)
 	if why != "" {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -19,8 +20,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/cluster/verdict"
 )
 
 // probe has pages that do what the real ones do, and no more.
@@ -43,6 +46,23 @@ func probe() console.Family {
 					return err
 				}
 				return show(r, brokers.NodeIDs())
+			},
+			"GET /survey": func(r *console.Request) error {
+				s, _, err := r.Surveyor.Survey(r.Context(), kadm.NewClient(r.Surveyor.Client))
+				if err != nil {
+					return err
+				}
+				v := s.Judge()
+				reasons := v.Of(verdict.Problem, verdict.Unknown)
+				return show(r, fmt.Sprint(len(s.Statuses), " answer, ", len(s.Partitions), " partitions, reasons ", reasons))
+			},
+			"GET /reports": func(r *console.Request) error {
+				doors, err := r.Doors()
+				if err != nil {
+					return err
+				}
+				told, _ := connect.BrokerStatuses(r.Context(), doors)
+				return show(r, fmt.Sprint(slices.Sorted(maps.Keys(told)), " answer"))
 			},
 			"POST /create": func(r *console.Request) error {
 				if _, err := r.Admin.CreateTopic(r.Context(), -1, -1, nil, r.FormValue("topic")); err != nil {

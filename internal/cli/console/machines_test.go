@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -20,10 +21,21 @@ import (
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/certs/certstest"
 	"holdfast/internal/serving/admin"
 )
+
+// olderForBob shows one user a cluster whose third broker runs a version without the console.
+type olderForBob struct{ admin.Host }
+
+func (h olderForBob) Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
+	if who == "User:CN=bob" && address == "broker3:9092" {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("it is older: %w", kafka.ErrUnsupportedVersion)}
+	}
+	return h.Host.Dial(ctx, address, who, from)
+}
 
 // startOn starts a broker on a simulated machine that has those files.
 func startOn(ground *env.Test, secret auth.Secret, files map[string]string, lines ...string) (*node.Node, error) {
@@ -44,7 +56,8 @@ func startOn(ground *env.Test, secret auth.Secret, files map[string]string, line
 	log := slog.New(slog.DiscardHandler)
 	return node.Start(context.Background(), node.Options{Env: ground.Env, Config: c, DataDir: "/data", Secret: secret, Log: log,
 		Console: func(host admin.Host) admin.Console {
-			return console.New(console.Options{Host: host, Config: c, Env: ground.Env, Log: log, Families: []console.Family{probe()}})
+			return console.New(console.Options{Host: olderForBob{host}, Config: c, Env: ground.Env, Log: log,
+				Families: []console.Family{probe()}})
 		}})
 }
 
@@ -115,5 +128,13 @@ func TestCertificatesOnSeveralMachines(t *testing.T) {
 		ask(monitors.Issue(t, pkix.Name{CommonName: "alice"}, time.Hour), "GET", "https://broker2:9644/", "<h1>Log in")
 		ask(alice, "GET", "https://broker3:9644/", "answers only on the broker's own machine")
 		ask(alice, "GET", "https://broker3:9644/metrics", "holdfast_")
+
+		bob := users.Issue(t, pkix.Name{CommonName: "bob"}, time.Hour)
+		for range 6 { // the client chooses among the brokers
+			ask(bob, "GET", "https://broker1:9644/survey", "3 answer, 3 partitions, reasons []")
+		}
+
+		world.Network.Partition([]string{"broker2"}, []string{"broker1", "broker3"}, true)
+		ask(alice, "GET", "https://broker1:9644/reports", "[1 3] answer") // one that is silent holds nobody up
 	})
 }

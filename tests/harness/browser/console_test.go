@@ -120,7 +120,10 @@ func TestConsole_KeyboardAndPhone(t *testing.T) {
 		}
 	}
 	p.Go(c.URL(0) + "/topics")
-	p.Press("/ord")
+	p.Press("/")
+	// The driver sends the character by itself, also after the page has taken the key.
+	p.AwaitTrue(`document.activeElement.name === "q" && (document.activeElement.value = "") === ""`)
+	p.Press("ord")
 	p.AwaitTrue(`location.search === "?q=ord" && !document.body.textContent.includes("longlong")`)
 	browser.Eval[bool](p, "document.activeElement.blur(), true")
 	p.Press("j" + browser.Enter)
