@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -38,10 +39,13 @@ type Competing struct {
 
 // DescribeTopic describes every setting of a topic with these overrides and
 // replication factor, sorted by name. Deprecated settings appear where they are set.
-func (b *Broker) DescribeTopic(overrides map[string]string, replicationFactor int) []Described {
+func (b *Broker) DescribeTopic(overrides map[string]string, replicationFactor int, only ...string) []Described {
 	derived := map[string]string{"min.insync.replicas": fmt.Sprint(Topic{}.EffectiveMinISR(replicationFactor))}
 	var list []Described
 	for _, k := range topicIndex.keys {
+		if len(only) > 0 && !slices.Contains(only, k.Name) { // a survey asks every topic for one or two
+			continue
+		}
 		var competing []Competing
 		if text, ok := overrides[k.Name]; ok {
 			competing = append(competing, Competing{Name: k.Name, Value: &text, Source: SourceTopic})

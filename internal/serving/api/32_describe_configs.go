@@ -97,7 +97,7 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 		if t == nil {
 			return refuse(kafka.ErrUnknownTopicOrPartition, "no such topic")
 		}
-		list = a.settings().DescribeTopic(image.TopicConfig(t.Name), leastFactor(t))
+		list = a.settings().DescribeTopic(image.TopicConfig(t.Name), leastFactor(t), in.ConfigNames...)
 	case wire.ConfigResourceTypeBroker:
 		if in.ResourceName != "" {
 			if code, why := a.thisBroker(in.ResourceName); code != kafka.ErrNone {
