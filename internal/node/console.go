@@ -47,15 +47,23 @@ func (h consoleHost) address() string {
 	return h.n.bound[max(at, 0)].Advertised.String()
 }
 
-// passwordListener is the first listener that takes passwords; empty: none does.
+// passwordListener is the first listener that takes passwords, and demands no more than the console; empty: none does.
 func passwordListener(c *config.Broker) string {
 	isPassword := func(m string) bool { return m == kafka.Plain || m == kafka.ScramSHA256 || m == kafka.ScramSHA512 }
 	for _, l := range c.Listeners {
-		if slices.ContainsFunc(c.Login(l.Name).Mechanisms, isPassword) {
+		if slices.ContainsFunc(c.Login(l.Name).Mechanisms, isPassword) && !demandsMore(l.TLS, c.AdminTLS) {
 			return l.Name
 		}
 	}
 	return ""
+}
+
+// demandsMore reports whether a listener wants a certificate that a visitor of the admin listener need not have.
+func demandsMore(listener, own *config.TLS) bool {
+	if listener == nil || listener.ClientAuth != config.ClientAuthRequired {
+		return false
+	}
+	return own == nil || own.ClientAuth != config.ClientAuthRequired || !reflect.DeepEqual(listener.Truststore, own.Truststore)
 }
 
 // LogIn implements admin.Host.
