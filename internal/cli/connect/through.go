@@ -17,6 +17,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
+// unpackedMax bounds what a batch that is read for its time may take of a broker's memory. A larger one has no known time.
+const unpackedMax = 4 << 20
+
 // Dialer connects to the broker at an address. One that is too old for that is kafka.ErrUnsupportedVersion.
 type Dialer func(ctx context.Context, address string) (net.Conn, error)
 
@@ -37,7 +40,8 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock) (*App, error) 
 	c := DefaultClient()
 	c.Brokers, c.Secured, c.clientID = []string{seed}, Secured{through: noting}, clientID
 	// The page behind a change has to show it, so the client remembers metadata for as short as it can.
-	own := []kgo.Opt{kgo.RequestRetries(3), kgo.RetryTimeout(DialMax), kgo.MetadataMinAge(10 * time.Millisecond),
+	own := []kgo.Opt{kgo.MaxDecompressBatchBytes(unpackedMax),
+		kgo.RequestRetries(3), kgo.RetryTimeout(DialMax), kgo.MetadataMinAge(10 * time.Millisecond),
 		kgo.RetryBackoffFn(func(tries int) time.Duration { return time.Duration(tries) * 30 * time.Millisecond })} // somebody waits
 	cl, err := kgo.NewClient(append(c.Options(), own...)...)
 	if err != nil {

@@ -166,6 +166,9 @@ func fetchRequest(probes []*probe) (map[Place]*probe, *kmsg.FetchRequest) {
 	return asked, q
 }
 
+// unpacking lets a broker unpack one batch at a time, however many pages of its console ask.
+var unpacking sync.Mutex
+
 // take decodes no more batches than it needs, and reports whether the probe has come further.
 func (p *probe) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) (moved bool) {
 	if part.ErrorCode != 0 {
@@ -180,7 +183,9 @@ func (p *probe) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) 
 			break
 		}
 		part.RecordBatches, rest = rest[:size], rest[size:]
+		unpacking.Lock()
 		batch, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: p.next}, &part, d, nil)
+		unpacking.Unlock()
 		first := slices.IndexFunc(batch.Records, func(r *kgo.Record) bool { return !r.Attrs.IsControl() })
 		switch p.next = max(p.next, next); {
 		case first >= 0:
