@@ -22,6 +22,7 @@ const refreshEvery = 2 * time.Second
 // pages is what the overviews of one console share.
 type pages struct {
 	history history
+	live    liveBrokers
 	topics  atomic.Int64 // how many the cluster had at the last verdict
 }
 

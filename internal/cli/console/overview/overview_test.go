@@ -86,3 +86,11 @@ func TestHistory_ShowsWhatNobodyLookedAtAsAGap(t *testing.T) {
 		t.Errorf("an hour later: %v", got)
 	}
 }
+
+func TestLiveBrokers_OneThatIsBackBeginsANewPeriod(t *testing.T) {
+	var live liveBrokers
+	before, same, without, back := live.period("1 2 3"), live.period("1 2 3"), live.period("1 2"), live.period("1 2 3")
+	if same != before || without == before || back == before || back == without {
+		t.Errorf("periods %s, %s, %s, %s", before, same, without, back)
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -52,6 +54,24 @@ type finding struct {
 	Count, Others int
 }
 
+// liveBrokers counts the changes of who is live. A broker that is back does not bring back the verdict from before it left.
+type liveBrokers struct {
+	mu      sync.Mutex
+	ids     string
+	changes int
+}
+
+// period names the time since the last change.
+func (l *liveBrokers) period(ids string) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ids != l.ids {
+		l.ids = ids
+		l.changes++
+	}
+	return strconv.Itoa(l.changes)
+}
+
 func (p *pages) verdict(r *console.Request) (verdict, error) {
 	key, every := "", max(refreshEvery, time.Duration(p.topics.Load())*restPerTopic)
 	if every > 2*refreshEvery { // a verdict that stands for long falls with any broker
@@ -59,7 +79,7 @@ func (p *pages) verdict(r *console.Request) (verdict, error) {
 		if err != nil {
 			return verdict{}, err
 		}
-		key = fmt.Sprint(live.NodeIDs())
+		key = p.live.period(fmt.Sprint(live.NodeIDs()))
 	}
 	return console.CachedIfReady(r, key, every, func(ctx context.Context) (verdict, error) {
 		at := r.App.Streams.Clock.Now()
