@@ -101,6 +101,9 @@ func (r *readers) addCommitted(ctx context.Context) {
 	if err != nil {
 		r.unknown("not all groups were listed: %v", err)
 	}
+	if leaderless, err := lag.Uncoordinated(ctx, adm); err != nil || leaderless > 0 {
+		r.unknown("not all groups were listed: partitions of %s have no leader, or were not described", kafka.OffsetsTopic)
+	}
 	if len(groups) == 0 {
 		return
 	}
