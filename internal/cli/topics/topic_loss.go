@@ -16,6 +16,9 @@ import (
 // ExpiryText says what a change of settings deletes of the records that a topic has now.
 func ExpiryText(topic string, e plan.Expiry) string {
 	const shown = 5
+	if e.Records == 0 && e.Unknown != nil {
+		return fmt.Sprintf("perhaps records of %s, which could not be counted", command.Clean(topic))
+	}
 	text := fmt.Sprintf("%s %d record(s) of %s that exist now", about(e.AtMost), e.Records, command.Clean(topic))
 	var groups []string
 	for _, g := range e.Unread[:min(shown, len(e.Unread))] {
@@ -63,7 +66,7 @@ func (a *App) allowLosses(ctx context.Context, changes map[string]plan.Change, y
 				all = append(all, loss)
 			}
 		}
-		if p.Expiry.Records > 0 {
+		if p.Expiry.Records > 0 || p.Expiry.Unknown != nil {
 			all = append(all, ExpiryText(topic, p.Expiry))
 		}
 	}
