@@ -45,7 +45,7 @@ func (a *app) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close() // everything in it is synced
+	defer func() { _ = file.Close() }() // everything in it is synced
 	writing, done := a.Interruptible(ctx)
 	defer done()
 	w, err := a.start(writing, load, file)

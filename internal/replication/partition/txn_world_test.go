@@ -165,7 +165,7 @@ func (w *txnChaos) copy() {
 func (w *txnChaos) acknowledge() {
 	w.leader.flush()
 	w.follower().flush()
-	w.follower().report()
+	_ = w.follower().report() // the world goes on after a refusal
 }
 
 func (w *txnChaos) trim() {
