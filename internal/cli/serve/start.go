@@ -13,7 +13,7 @@ import (
 func StartNode(ctx context.Context, o command.BrokerOptions) (command.Running, error) {
 	n, err := node.Start(ctx, node.Options{Env: plantedEnv(env.NewReal()), Config: o.Config, Memory: o.Memory,
 		DataDir: o.Config.DataDir, Version: o.Version, Log: o.Log, UserSecret: o.UserSecret,
-		Faults: os.Getenv("HOLDFAST_FAULT"),
+		Faults:  os.Getenv("HOLDFAST_FAULT"),
 		Console: newConsole(o)})
 	if err != nil {
 		return nil, err
