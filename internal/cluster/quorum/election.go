@@ -52,14 +52,15 @@ func (c *core) votes() bool {
 
 // rank counts the voters that campaign before this one: those with smaller ids, a
 // leader that is gone left out.
-func (c *core) rank() uint64 { return c.rankWithout(c.pace.last) }
+func (c *core) rank() uint64 { return c.store.membership.votersBefore(c.id, c.pace.last) }
 
-func (c *core) rankWithout(gone uint64) (n uint64) {
-	for _, x := range c.store.membership.members {
-		if x.raftID >= c.id {
+// votersBefore counts the voters with a smaller raft id, except one.
+func (m membership) votersBefore(id, except uint64) (n uint64) {
+	for _, x := range m.members {
+		if x.raftID >= id {
 			break
 		}
-		if x.roles&(roleVoter|roleOutgoing) != 0 && x.raftID != gone {
+		if x.roles&(roleVoter|roleOutgoing) != 0 && x.raftID != except {
 			n++
 		}
 	}
@@ -124,7 +125,7 @@ func (c *core) noteElection(leader uint64) {
 // last leader could have the same, and would split the vote again and again.
 func (c *core) noteVote(h *pb.HardState) {
 	if h.GetVote() != raft.None {
-		c.pace.campaignAt = c.pace.leaderless + voteTicks + rankTicks*c.rankWithout(raft.None)
+		c.pace.campaignAt = c.pace.leaderless + voteTicks + rankTicks*c.store.membership.votersBefore(c.id, raft.None)
 		c.pace.voted = c.pace.campaignAt
 	}
 }
