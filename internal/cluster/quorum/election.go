@@ -52,12 +52,14 @@ func (c *core) votes() bool {
 
 // rank counts the voters that campaign before this one: those with smaller ids, a
 // leader that is gone left out.
-func (c *core) rank() (n uint64) {
+func (c *core) rank() uint64 { return c.rankWithout(c.pace.last) }
+
+func (c *core) rankWithout(gone uint64) (n uint64) {
 	for _, x := range c.store.membership.members {
 		if x.raftID >= c.id {
 			break
 		}
-		if x.roles&(roleVoter|roleOutgoing) != 0 && x.raftID != c.pace.last {
+		if x.roles&(roleVoter|roleOutgoing) != 0 && x.raftID != gone {
 			n++
 		}
 	}
@@ -118,10 +120,11 @@ func (c *core) noteElection(leader uint64) {
 	}
 }
 
-// noteVote gives whoever has the vote time to win.
+// noteVote gives whoever has the vote time to win. No voter is left out of the rank here: two that differ about the
+// last leader could have the same, and would split the vote again and again.
 func (c *core) noteVote(h *pb.HardState) {
 	if h.GetVote() != raft.None {
-		c.pace.campaignAt = c.pace.leaderless + voteTicks + rankTicks*c.rank()
+		c.pace.campaignAt = c.pace.leaderless + voteTicks + rankTicks*c.rankWithout(raft.None)
 		c.pace.voted = c.pace.campaignAt
 	}
 }

@@ -43,6 +43,31 @@ func TestElection_KilledLeaderIsReplaced(t *testing.T) {
 	}
 }
 
+// TestElection_ASplitVoteIsNotRepeated: two of three voters are left, and their ticks are in step. One has started again,
+// and so does not know which leader the other leaves out of its rank.
+func TestElection_ASplitVoteIsNotRepeated(t *testing.T) {
+	for _, c := range []struct{ gone, back kafka.BrokerID }{{gone: 3, back: 1}, {gone: 1, back: 2}} {
+		for ticks := range 12 {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				w := newTeam(t, 1)
+				w.found(1, 2, 3)
+				if l := w.leader(2 * time.Second); l.id != 1 {
+					t.Fatalf("node %d leads, want the first in rank", l.id)
+				}
+				w.seats[2].must(register(1))
+				w.agree(1, 2, 3)
+				w.kill(max(c.gone, c.back))
+				w.kill(1)
+				time.Sleep(time.Until(began.Add(3*time.Second + time.Duration(ticks)*100*time.Millisecond)))
+				w.open(c.back, nil)
+				w.leader(15 * time.Second) // five of them pass before the one that is back may vote
+				w.close()
+			})
+		}
+	}
+}
+
 // TestElection_SilentLeaderIsReplaced: cut off, without any proof.
 func TestElection_SilentLeaderIsReplaced(t *testing.T) {
 	var gaps []time.Duration
