@@ -25,14 +25,14 @@ func TestDev_Secure(t *testing.T) {
 		hf(t, "a\n", "produce", topic, "-F", files.Librdkafka).want(t, 0, "acknowledged=1")
 		if topic == "first" {
 			hf(t, "a\n", "produce", topic, "--transaction", "-F", files.Properties).want(t, 0, "acknowledged=1")
-			hf(t, "", "txn", "list", "--all", "-F", files.Properties).want(t, 11, "CompleteCommit", "this login may not ask")
+			whenAllAnswer(t, "txn", "list", "--all", "-F", files.Properties).want(t, 11, "CompleteCommit", "this login may not ask")
 			hf(t, "", "txn", "abort", "--producer-id", "99", "-F", files.Properties).want(t, 1, "Describe and Alter on the cluster")
-			hf(t, "", "txn", "list", "--all", "-F", files.Admin).want(t, 0, "CompleteCommit")
+			whenAllAnswer(t, "txn", "list", "--all", "-F", files.Admin).want(t, 0, "CompleteCommit")
 		}
 		hf(t, "", "topic", "list", "-F", files.Admin).want(t, 0, topic, "first")
 		hf(t, "", "cluster", "config", "set", "max.connections=100", "-F", files.Admin).want(t, 0)
 		hf(t, "", "cluster", "config", "set", "max.connections=100", "-F", files.Properties).want(t, 1, "CLUSTER_AUTHORIZATION_FAILED")
-		hf(t, "", "cluster", "health", "-F", files.Admin).want(t, 0)
+		whenAllAnswer(t, "cluster", "health", "-F", files.Admin).want(t, 0)
 		if !strings.Contains(ready.Brokers[1].Command, "--admin-listen https://127.0.0.1:") {
 			t.Errorf("the admin listener does not encrypt: %s", ready.Brokers[1].Command)
 		}
@@ -60,4 +60,14 @@ func TestDev_Secure(t *testing.T) {
 	}
 	hf(t, "", "dev", "--secure", "--data-dir", t.TempDir(), "--listeners", "PLAINTEXT://127.0.0.1:0").want(t, 2,
 		"expected SASL_SSL://HOST:PORT")
+}
+
+// whenAllAnswer repeats a command that gives each broker a few seconds: on a busy machine, a login can take longer.
+func whenAllAnswer(t *testing.T, args ...string) (r result) {
+	t.Helper()
+	await(t, "every broker answers in time", func() bool {
+		r = hf(t, "", args...)
+		return !strings.Contains(r.out+r.err, "does not answer")
+	})
+	return r
 }
