@@ -293,17 +293,26 @@ func TestTransactions_SurviveAKillAtEachStep(t *testing.T) {
 		for _, topic := range []string{kafka.TransactionsTopic, "a"} {
 			for step := range 4 {
 				victim, value := f.leader(f.admin, topic, 0), fmt.Sprint(topic, step)
-				steps := []func(){
-					func() { p.open(value, "a") },
-					func() {
-						if err := p.send(value, "b"); err != nil {
-							t.Fatalf("%s: %v", value, err)
-						}
-					},
-					func() { p.mustEnd(kgo.TryCommit) },
+				steps := []func() error{
+					func() error { return errors.Join(p.BeginTransaction(), p.send(value, "a")) },
+					func() error { return p.send(value, "b") },
+					func() error { return p.end(kgo.TryCommit) },
 				}
-				for _, do := range slices.Insert(steps, step, func() { victim.powerCut(uint64(step)) }) {
-					do()
+				cut := func() error {
+					victim.powerCut(uint64(step))
+					return nil
+				}
+				for _, do := range slices.Insert(steps, step, cut) {
+					err := do()
+					// franz-go fails for good if its coordinator leaves the metadata just before it sends AddPartitionsToTxn.
+					if version == 1 && err != nil && err.Error() == "unknown broker" {
+						p = f.producer("shop", kgo.TransactionTimeout(time.Minute))
+						p.commit(value, "a", "b")
+						break
+					}
+					if err != nil {
+						t.Fatalf("%s: %v", value, err)
+					}
 				}
 				want = append(want, value)
 				f.startAll()
