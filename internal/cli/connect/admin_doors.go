@@ -45,7 +45,12 @@ type Door struct {
 	// unlisted is set for a member that clients are not told of: it is fenced, only a controller, or
 	// lacks their listener.
 	unlisted *admin.Member
+	// took is how long it took the console to find the door open. It waits that much longer for answers there.
+	took time.Duration
 }
+
+// Patience is how long a page waits for an answer at the door.
+func (d Door) Patience() time.Duration { return DoorAnswerMax + d.took }
 
 // IsShut reports whether the member cannot be asked.
 func (d Door) IsShut() bool { return d.why != "" }
@@ -57,13 +62,39 @@ const (
 	doorAnswerBytesMax = 64 << 20
 	// reportMax is for one that has just answered, and may have to ask another.
 	reportMax = 2 * DoorAnswerMax
+	// slowDoorMax is for the console's second try. A question that is given up ends its connection, so a broker that
+	// needs 2 s would miss every try of 1.5 s.
+	slowDoorMax = 3 * DoorAnswerMax
 )
+
+// Late is why the console has no answer of a broker that it has not given up on yet.
+const Late = "it has not answered in time: it may only be busy"
 
 const statusRoute = "/v1/status"
 
 // Doors finds the way to each of the brokers. Those that are not Holdfast's are left out.
 func (a *App) Doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails) []Door {
-	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
+	return doorsWithin(ctx, a, adm, brokers, DoorAnswerMax)
+}
+
+// DoorsAgain is Doors for a second try, after which a broker without an answer counts as silent. The console
+// has more time for it than a command: no page waits for a frozen broker meanwhile.
+func DoorsAgain(ctx context.Context, a *App, adm *kadm.Client, brokers kadm.BrokerDetails) []Door {
+	limit := DoorAnswerMax
+	if a.DoorLogin().closed {
+		limit = slowDoorMax
+	}
+	list := doorsWithin(ctx, a, adm, brokers, limit)
+	for i := range list {
+		if list[i].why == Late {
+			list[i].why = verdict.Paused
+		}
+	}
+	return list
+}
+
+func doorsWithin(ctx context.Context, a *App, adm *kadm.Client, brokers kadm.BrokerDetails, limit time.Duration) []Door {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	login := a.DoorLogin()
 	found := make([]*Door, len(brokers))
@@ -209,7 +240,7 @@ func AskDoors(ctx context.Context, list []Door, path string, take func(d Door, b
 
 func askDoor(ctx context.Context, d Door, path string) (body []byte, why string) {
 	if d.Via != nil {
-		ctx, cancel := context.WithTimeout(ctx, reportMax)
+		ctx, cancel := context.WithTimeout(ctx, reportMax+d.took)
 		defer cancel()
 		return askPort(ctx, d.Via, d.Broker, path)
 	}

@@ -130,8 +130,8 @@ func (a *App) listedDoors(ctx context.Context, adm *kadm.Client, brokers kadm.Br
 		return is
 	})
 	open := a.Doors(ctx, adm, answering)
-	if slices.ContainsFunc(open, func(d Door) bool { return d.why == verdict.Paused }) {
-		open = a.Doors(ctx, adm, answering) // it may have been busy
+	if slices.ContainsFunc(open, func(d Door) bool { return d.why == verdict.Paused || d.why == Late }) {
+		open = DoorsAgain(ctx, a, adm, answering) // it may have been busy
 	}
 	return append(open, quiet...)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -54,9 +55,16 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock) (*App, error) 
 // guestDoor is findDoor for an App made by Through. Its own broker passes questions on to one that is too old, and only
 // to those: answers on a connection come in order, so a frozen broker would hold up those of all others.
 func (a *App) guestDoor(ctx context.Context, b kadm.BrokerDetail) *Door {
+	began := a.Streams.Clock.Now()
 	d := doorThrough(ctx, a.Client.Broker(int(b.NodeID)), b)
 	if _, older := a.older.Load(Address(b.Host, b.Port)); older {
-		return doorThrough(ctx, a.Client.SeedBrokers()[0], b)
+		d = doorThrough(ctx, a.Client.SeedBrokers()[0], b)
+	}
+	switch {
+	case !d.IsShut():
+		d.took = a.Streams.Clock.Since(began)
+	case d.why == verdict.Paused && ctx.Err() != nil:
+		d.why = Late
 	}
 	return d
 }

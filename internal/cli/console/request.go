@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"html/template"
 	"mime"
@@ -180,8 +181,24 @@ func (r *Request) Doors() ([]connect.Door, error) {
 	// Finding them costs every broker a look at all its replicas. Those that are open stay so while the same brokers live.
 	key := fmt.Sprint(brokers.NodeIDs())
 	doors, err := Cached(r, key, openDoorsEvery, find)
-	if err == nil && slices.ContainsFunc(doors, connect.Door.IsShut) {
-		return Cached(r, key+" with some shut", pictureEvery, find)
+	if err != nil || !slices.ContainsFunc(doors, connect.Door.IsShut) {
+		return doors, err
+	}
+	return r.doorsAgain(key+" with some shut", brokers, doors)
+}
+
+// doorsAgain gives slow brokers more time. The page goes on with the first doors meanwhile, unless even that of its own
+// broker is shut: this one is not frozen, so the machine is busy.
+func (r *Request) doorsAgain(key string, brokers kadm.BrokerDetails, first []connect.Door) ([]connect.Door, error) {
+	find := func(ctx context.Context) ([]connect.Door, error) {
+		return connect.WithUnlisted(connect.DoorsAgain(ctx, r.App, r.Admin, brokers)), ctx.Err()
+	}
+	if !slices.ContainsFunc(first, func(d connect.Door) bool { return d.Broker == int32(r.entry.Broker) && !d.IsShut() }) {
+		return Cached(r, key, pictureEvery, find)
+	}
+	doors, err := CachedIfReady(r, key, pictureEvery, find)
+	if errors.Is(err, ErrPending) {
+		return first, nil
 	}
 	return doors, err
 }

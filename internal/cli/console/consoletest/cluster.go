@@ -38,6 +38,8 @@ type Options struct {
 	Secure  bool     // clients log in, and rules are enforced. The user admin may do everything
 	Unruled bool     // with Secure: clients log in, but rules are off
 	Set     []string // settings of every broker, as KEY=VALUE
+	// Host stands between each console and its broker; nil: nothing does.
+	Host func(admin.Host) admin.Host
 }
 
 // Cluster is some brokers, with the ids 1, 2 and so on. They are numbered from 0 in calls.
@@ -152,6 +154,9 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 	log := slog.New(slog.DiscardHandler)
 	return node.Start(ctx, node.Options{Env: env.NewReal(), Config: settings, DataDir: c.Dir(i), Version: "test", Log: log,
 		Console: func(host admin.Host) admin.Console {
+			if o.Host != nil {
+				host = o.Host(host)
+			}
 			return console.New(console.Options{Host: host, Config: settings, Env: env.NewReal(), Version: "test", Log: log,
 				Families: families})
 		}})

@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// answerMax is how long a page waits for other brokers. It is drawn without those that take longer.
+	// answerMax is how long a page waits for other brokers. It is drawn without those that take longer, unless
+	// they are known to be slow.
 	answerMax = connect.DoorAnswerMax
 	// keptFor is how long answers about the whole cluster are used again.
 	keptFor = 2 * time.Second
@@ -151,6 +152,9 @@ func silence(err error) string {
 	if errors.Is(err, kafka.ErrUnsupportedVersion) {
 		return "it runs an older version"
 	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return connect.Late
+	}
 	return verdict.Paused
 }
 
@@ -170,9 +174,16 @@ func askRoute[T any](ctx context.Context, r *console.Request, brokers []int32, r
 	if brokers != nil {
 		doors = slices.DeleteFunc(slices.Clone(doors), func(d connect.Door) bool { return !slices.Contains(brokers, d.Broker) })
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerMax)
+	patience := answerMax
+	for _, d := range doors {
+		patience = max(patience, d.Patience())
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	connect.AskDoors(ctx, doors, route, func(d connect.Door, body []byte, why string) {
+		if why == verdict.Paused && !d.IsShut() && ctx.Err() != nil {
+			why = connect.Late
+		}
 		var report T
 		if why == "" && json.Unmarshal(body, &report) != nil {
 			why = "its report cannot be read"

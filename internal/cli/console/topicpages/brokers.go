@@ -99,7 +99,7 @@ func (m member) State() remark {
 	case m.Fenced:
 		return remark{bad, "down", "it has stopped, is cut off, or has not caught up: the controller does not count on it"}
 	case m.Silent != "":
-		return remark{warning, "silent", m.Silent}
+		return unanswered(m.Silent)
 	case m.Status == nil:
 		return remark{Word: "registered"}
 	}
@@ -107,6 +107,14 @@ func (m member) State() remark {
 		return remark{checks[0].Tone, map[tone]string{bad: "unhealthy", warning: "warning"}[checks[0].Tone], checks[0].Text}
 	}
 	return remark{Tone: good, Word: "healthy"}
+}
+
+// unanswered is the state of a broker that has not told of itself.
+func unanswered(why string) remark {
+	if why == connect.Late {
+		return remark{busy, "slow", why}
+	}
+	return remark{warning, "silent", why}
 }
 
 // Checks are what the member has looked at in itself, the worst first.

@@ -5,8 +5,8 @@
 //
 // Invariants
 //
-//  1. Only the broker that serves a page can fail it. The others have answerMax, and what they have not told is shown
-//     as unknown, never as zero or as healthy.
+//  1. Only the broker that serves a page can fail it. The others have answerMax, slow ones more, and what they have not
+//     told is shown as unknown, never as zero or as healthy.
 //  2. The pages of one topic ask about no other. Lists ask for offsets and sizes of the rows on the page only.
 //  3. The ends of a partition are of one moment, the leader's.
 //

@@ -175,7 +175,7 @@ func (x replica) State() remark {
 	case x.Down:
 		return remark{bad, "down", "the controller does not count on this broker"}
 	case x.Silent != "":
-		return remark{warning, "silent", x.Silent}
+		return unanswered(x.Silent)
 	case x.Fault != "":
 		return remark{bad, "offline", x.Fault}
 	case x.diskFull:

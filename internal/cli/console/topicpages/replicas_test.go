@@ -1,6 +1,8 @@
 package topicpages
 
 import (
+	"context"
+	"io"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -158,5 +160,15 @@ func TestWeakWriters_AreAddedUp(t *testing.T) {
 	w := newWeakWriters("t", "allow", told)
 	if len(w.Rows) != 1 || w.Rows[0].Batches != 7 || w.Rows[0].Outcome.Tone != bad || w.Others != 4 || len(w.Missing) != 1 {
 		t.Errorf("got %+v", w)
+	}
+}
+
+func TestALateAnswerIsNoSilence(t *testing.T) {
+	for want, err := range map[string]error{"slow": context.DeadlineExceeded, "silent": io.EOF} {
+		why := silence(err)
+		x, m := replica{Silent: why}, member{Silent: why}
+		if x.State().Word != want || m.State().Word != want || x.isAbsent() != (want == "silent") {
+			t.Errorf("after %v the replica is %v, and the broker %v", err, x.State(), m.State())
+		}
 	}
 }
