@@ -119,6 +119,9 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 	}
 	p.cure("weak", "few-copies", "page-cache")
 	p.cure("strict", "weak-acks", "high-min-isr")
+	p.Await("the table names the host", func() bool {
+		return strings.Contains(p.run("doctor").out, "strict  can lose  host localhost is lost")
+	})
 
 	p.run("topic create old trimmed careless read").want(t, 0)
 	p.run("topic create large -c retention.bytes=100").want(t, 0)

@@ -60,7 +60,7 @@ func headline(r *risk.Report) string {
 func writeTable(out *strings.Builder, topics []risk.TopicReport) {
 	var rows [][]any
 	for _, t := range topics[:min(len(topics), topicsShown)] {
-		rows = append(rows, []any{t.Name, t.Level.String(), mildest(t.Loses), mildest(t.Stops)})
+		rows = append(rows, []any{t.Name, t.Level.String(), cmp.Or(t.OneEvent(), mildest(t.Loses)), mildest(t.Stops)})
 	}
 	out.WriteString("\n" + command.GridText([]any{"TOPIC", "VERDICT", "A RECORD IS LOST IF", "WRITES STOP IF"}, rows))
 	if more := len(topics) - len(rows); more > 0 {
@@ -81,6 +81,9 @@ func mildest(list []risk.Failure) string {
 // writeFailures has all those of a topic.
 func writeFailures(out *strings.Builder, t risk.TopicReport) {
 	fmt.Fprintf(out, "\n%s: %s\n", t.Name, t.Level)
+	if event := t.OneEvent(); event != "" {
+		fmt.Fprintf(out, "  a record is lost if %s\n", event)
+	}
 	for _, f := range t.Loses {
 		fmt.Fprintf(out, "  a record is lost if %s (%s)\n", f, risk.PartitionsText(f.Partitions))
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/internal/protocol/kafka"
 )
@@ -117,6 +118,20 @@ type TopicReport struct {
 	// Findings come worst first, and include those of the cluster that touch the topic.
 	Findings []Finding `json:"findings,omitempty"`
 	Unknown  []string  `json:"unknown,omitempty"`
+}
+
+// OneEvent is what makes a topic CanLose although Loses begins with a failure of several brokers, such as "host a is
+// lost". It can follow "if". It is empty where the topic is not CanLose, or the first of Loses is the reason.
+func (t *TopicReport) OneEvent() string {
+	if t.Level != CanLose || len(t.Loses) > 0 && t.Loses[0].Count == 1 {
+		return ""
+	}
+	worst := t.Findings[0]
+	if worst.Cause == PageCache {
+		return ""
+	}
+	_, event, _ := strings.Cut(worst.What, " lost if ")
+	return event
 }
 
 // Report is the assessment of a cluster.

@@ -262,3 +262,25 @@ func TestHostOf(t *testing.T) {
 		}
 	}
 }
+
+func TestTopicReport_OneEventIsWhyItCanLose(t *testing.T) {
+	for _, x := range []struct {
+		c    risk.Cluster
+		want string
+	}{
+		{with(cluster("a", "b", "c"), ids{1, 2, 3}), ""},
+		{with(cluster("a", "a", "a"), ids{1}), ""},
+		{three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.Durability = "page-cache" }), ""},
+		{with(cluster("a", "a", "a"), ids{1, 2, 3}), "host a is lost"},
+		{with(cluster("a/x", "b/y", "c/z", "d/x", "e/x"), ids{1, 4, 5}), "rack x is lost"},
+		{three(func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.MinISR = 1 }),
+			"broker 1, 2 or 3 is lost while no replica elsewhere is in sync"},
+		{three(func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
+			c.Members[0].Temporary, c.Members[1].Temporary, c.Members[2].Temporary = true, true, true
+		}), "the machines boot together"},
+	} {
+		if topic := risk.Assess(x.c).Topics[0]; topic.OneEvent() != x.want {
+			t.Errorf("got %q, want %q: %+v", topic.OneEvent(), x.want, topic)
+		}
+	}
+}
