@@ -23,6 +23,8 @@ type Problem struct {
 	Title  string
 	Text   string
 	Fix    string // what the user can do; may be empty
+
+	unanswered bool // the cluster may have done what it was asked
 }
 
 // refusal is an error of the console itself.
@@ -74,9 +76,19 @@ func Explain(err error) Problem {
 			"context deadline exceeded", "no answer came in time").Replace(p.Text)
 		fallthrough
 	case connect.IsAway(err):
-		p.Fix = "A broker may be down or frozen: the overview says which. A change that was asked for may have been made all the same."
+		p.Fix = "A broker may be down or frozen: the overview says which."
+		p.unanswered = true
 	}
 	p.Title = titles[p.Status]
+	return p
+}
+
+// explainAfter is Explain for the error that has ended a request. Only a form can have changed something.
+func explainAfter(method string, err error) Problem {
+	p := Explain(err)
+	if p.unanswered && method == http.MethodPost {
+		p.Fix += " The change may have been made all the same."
+	}
 	return p
 }
 
@@ -95,7 +107,7 @@ func (r *Request) finish(err error) {
 		r.w.Header().Set("Content-Type", eventStream)
 		_ = (&Stream{r: r}).send(event{Do: "failed", HTML: html}) // nobody may be left to tell
 	default:
-		p := Explain(err)
+		p := explainAfter(r.Method, err)
 		if failed := r.Render(Page{Title: p.Title, Template: "failed", Data: p, Status: p.Status}); failed != nil {
 			http.Error(r.w, p.Text, p.Status)
 		}
