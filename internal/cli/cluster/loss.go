@@ -174,9 +174,14 @@ func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Inci
 	if err != nil {
 		return nil, err
 	}
+	return LossLedger(ctx, a.Doors(ctx, adm, brokers), a.Target)
+}
+
+// LossLedger has the entries of the broker with the newest metadata. Errors call the cluster by that name.
+func LossLedger(ctx context.Context, doors []connect.Door, name string) ([]admin.Incident, error) {
 	var newest *admin.LossLedger
 	var silent []string
-	connect.AskDoors(ctx, a.Doors(ctx, adm, brokers), admin.LossesRoute, func(d connect.Door, body []byte, why string) {
+	connect.AskDoors(ctx, doors, admin.LossesRoute, func(d connect.Door, body []byte, why string) {
 		var ledger admin.LossLedger
 		if why != "" && d.Older {
 			why = "it runs an older version, which has none"
@@ -193,10 +198,10 @@ func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Inci
 	slices.Sort(silent)
 	switch {
 	case newest == nil:
-		return nil, fmt.Errorf("no broker of %s has shown the loss ledger: %s", a.Target,
+		return nil, fmt.Errorf("no broker of %s has shown the loss ledger: %s", name,
 			cmp.Or(strings.Join(silent, "; "), "this command is for clusters of Holdfast"))
 	case !newest.Kept: // an empty list would say that nothing was lost
-		return nil, fmt.Errorf("%s keeps no loss ledger yet: when every broker runs this version, run `holdfast cluster upgrade`", a.Target)
+		return nil, fmt.Errorf("%s keeps no loss ledger yet: when every broker runs this version, run `holdfast cluster upgrade`", name)
 	}
 	return newest.Entries, nil
 }

@@ -2,15 +2,12 @@ package overview
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/cli/cluster"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/console"
 	"holdfast/internal/serving/admin"
@@ -28,34 +25,18 @@ type ledger struct {
 	Pager               console.Pager
 }
 
-// readLedger believes the broker with the newest metadata. Open losses come first, then the newest entries.
+// readLedger has the open losses first, then the newest entries.
 func readLedger(ctx context.Context, r *console.Request) (l ledger, err error) {
 	doors, err := r.Doors()
 	if err != nil {
 		return l, err
 	}
-	var newest *admin.LossLedger
-	var silent []string
-	connect.AskDoors(ctx, doors, admin.LossesRoute, func(d connect.Door, body []byte, why string) {
-		var told admin.LossLedger
-		if why == "" && (json.Unmarshal(body, &told) != nil || told.Entries == nil) {
-			why = "it answers something else"
-		}
-		if why != "" {
-			silent = append(silent, fmt.Sprintf("broker %d: %s", d.Broker, why))
-		} else if newest == nil || told.Offset > newest.Offset {
-			newest = &told
-		}
-	})
-	slices.Sort(silent)
-	switch { // an empty list would say that nothing was lost
-	case newest == nil:
-		return l, fmt.Errorf("no broker has shown the loss ledger: %s", strings.Join(silent, "; "))
-	case !newest.Kept:
-		return l, errors.New("the cluster keeps no loss ledger yet: when every broker runs this version, run `holdfast cluster upgrade`")
+	entries, err := cluster.LossLedger(ctx, doors, "the cluster")
+	if err != nil {
+		return l, err
 	}
 	var others []admin.Incident
-	for _, x := range slices.Backward(newest.Entries) {
+	for _, x := range slices.Backward(entries) {
 		if x.Loss {
 			l.Losses++
 		}
@@ -65,7 +46,7 @@ func readLedger(ctx context.Context, r *console.Request) (l ledger, err error) {
 			others = append(others, x)
 		}
 	}
-	l.Open, l.Total = len(l.Entries), len(newest.Entries)
+	l.Open, l.Total = len(l.Entries), len(entries)
 	l.Entries = append(l.Entries, others...)
 	return l, nil
 }

@@ -46,6 +46,22 @@ type busyForm struct {
 	More    int
 }
 
+// groupDialog opens a dialog about the group that the query names. fill adds its form and its proposal, unless the
+// group has members.
+func groupDialog(r *console.Request, verb, name string, fill func(*dialog, plan.Standing)) (dialog, error) {
+	s, err := standingOf(r)
+	if err != nil {
+		return dialog{}, err
+	}
+	d := dialog{title: verb + " group " + command.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group), name: name,
+		group: s.Group}
+	if s.Busy != nil {
+		return refuseBusy(d, s.Busy), nil
+	}
+	fill(&d, s)
+	return d, nil
+}
+
 // refuseBusy is a dialog that has no way forward.
 func refuseBusy(d dialog, g *kadm.DescribedGroup) dialog {
 	shown := min(command.SomeShown, len(g.Members))
@@ -74,21 +90,13 @@ func exportCommand(group string) string {
 }
 
 func moveGroup(r *console.Request) (dialog, error) {
-	s, err := standingOf(r)
-	if err != nil {
-		return dialog{}, err
-	}
-	d := dialog{title: "Move group " + command.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group), name: "move",
-		group: s.Group}
-	if s.Busy != nil {
-		return refuseBusy(d, s.Busy), nil
-	}
-	q := r.URL.Query()
-	field := func(name string) string { return strings.TrimSpace(q.Get(name)) }
-	f := moveForm{Escaped: url.QueryEscape(s.Group), Topics: s.Topics(), To: field("to"), Time: field("time"), Offset: field("offset"),
-		Shift: field("shift"), Other: q.Get("other"), Topic: field("topic"), Partitions: field("partitions")}
-	d.form, d.propose = f, func() (proposal, error) { return proposeMove(r, s, f) }
-	return d, nil
+	return groupDialog(r, "Move", "move", func(d *dialog, s plan.Standing) {
+		q := r.URL.Query()
+		field := func(name string) string { return strings.TrimSpace(q.Get(name)) }
+		f := moveForm{Escaped: url.QueryEscape(s.Group), Topics: s.Topics(), To: field("to"), Time: field("time"), Offset: field("offset"),
+			Shift: field("shift"), Other: q.Get("other"), Topic: field("topic"), Partitions: field("partitions")}
+		d.form, d.propose = f, func() (proposal, error) { return proposeMove(r, s, f) }
+	})
 }
 
 func proposeMove(r *console.Request, s plan.Standing, f moveForm) (proposal, error) {
@@ -189,28 +197,22 @@ type groupDeletionPlan struct {
 }
 
 func deleteGroup(r *console.Request) (dialog, error) {
-	s, err := standingOf(r)
+	return groupDialog(r, "Delete", "delete-group", func(d *dialog, s plan.Standing) {
+		d.propose = func() (proposal, error) { return proposeGroupDeletion(r, s) }
+	})
+}
+
+func proposeGroupDeletion(r *console.Request, s plan.Standing) (proposal, error) {
+	list, err := plan.DeleteGroups(r.Context(), r.Admin, s.Group)
 	if err != nil {
-		return dialog{}, err
+		return proposal{}, err
 	}
-	d := dialog{title: "Delete group " + command.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group),
-		name: "delete-group", group: s.Group}
-	if s.Busy != nil {
-		return refuseBusy(d, s.Busy), nil
-	}
-	d.propose = func() (proposal, error) {
-		list, err := plan.DeleteGroups(r.Context(), r.Admin, s.Group)
-		if err != nil {
-			return proposal{}, err
-		}
-		shown := groupDeletionPlan{GroupDeletion: list[0], Export: exportCommand(s.Group)}
-		shown.Topics, shown.Pager = console.Paginate(r, slices.Sorted(maps.Keys(shown.ByTopic)))
-		return proposal{plan: shown, kinds: shown.Kinds(), command: shell.Holdfast("group delete", s.Group), button: "Delete the group",
-			loses: true, next: groupsURL, done: fmt.Sprintf("Group %s was deleted.", command.Clean(s.Group)),
-			make: func() error {
-				answer, err := r.Admin.DeleteGroup(r.Context(), s.Group)
-				return cmp.Or(answerOf(answer.Err, answer.ErrMessage), err)
-			}}, nil
-	}
-	return d, nil
+	shown := groupDeletionPlan{GroupDeletion: list[0], Export: exportCommand(s.Group)}
+	shown.Topics, shown.Pager = console.Paginate(r, slices.Sorted(maps.Keys(shown.ByTopic)))
+	return proposal{plan: shown, kinds: shown.Kinds(), command: shell.Holdfast("group delete", s.Group), button: "Delete the group",
+		loses: true, next: groupsURL, done: fmt.Sprintf("Group %s was deleted.", command.Clean(s.Group)),
+		make: func() error {
+			answer, err := r.Admin.DeleteGroup(r.Context(), s.Group)
+			return cmp.Or(answerOf(answer.Err, answer.ErrMessage), err)
+		}}, nil
 }
