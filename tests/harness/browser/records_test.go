@@ -90,6 +90,32 @@ func TestRecords_ASearchIsStoppedAndContinued(t *testing.T) {
 	p.AwaitGone("[data-stop]")
 }
 
+func TestRecords_ATailRestsInAHiddenTab(t *testing.T) {
+	pages := recordpages.Pages()
+	const route = "GET /topics/{topic}/records/tail"
+	stream, ended := pages.Routes[route], make(chan struct{}, 10)
+	pages.Routes[route] = func(r *console.Request) error {
+		defer func() { ended <- struct{}{} }()
+		return stream(r)
+	}
+	c := recordsCluster(t, pages)
+	p := browser.Open(t, c.URL(0)+"/topics/orders/records?live=1")
+	hide := func(hidden bool) {
+		browser.Eval[bool](p, fmt.Sprintf(`Object.defineProperty(document, "hidden", {value: %t, configurable: true}),
+			document.dispatchEvent(new Event("visibilitychange"))`, hidden))
+	}
+	putOrders(t, c.Client, &kgo.Record{Key: []byte("before")})
+	p.Await("#rows", "before")
+	hide(true)
+	c.Await("the stream has ended", func() bool { return len(ended) > 0 })
+	putOrders(t, c.Client, &kgo.Record{Key: []byte("meanwhile")})
+	hide(false)
+	p.Await("#rows", "meanwhile")
+	if rows := p.Count("#rows details"); rows != 2 {
+		t.Errorf("two records make %d rows: %s", rows, p.Text("#rows"))
+	}
+}
+
 const recordsHostile = `"'></pre></textarea><img src=x onerror=alert(1)><script>alert(2)</script>` + "\u202e"
 
 func recordsStayText(t *testing.T, p *browser.Page, selector string) {

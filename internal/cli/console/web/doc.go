@@ -7,6 +7,7 @@
 //	data-live        with an id: the element takes the new content
 //	data-filter      on a form: the same, as the user types
 //	data-stream      the URL of server-sent events that fill elements; data-stop ends them, data-keep bounds an element
+//	data-resume      within a stream: the URL that goes on from here. The stream then rests while its tab is hidden
 //	data-plot        the id of a live element whose data-points it draws
 //	data-copy        a button that copies this text; data-copy-link copies the URL of this path
 //	data-must-equal  an input that has to hold this text before its form can be sent

@@ -151,6 +151,7 @@
   });
 
   // ---- Streams. One that breaks is not opened again: it would repeat what it has sent.
+  // One that says where it goes on rests while its tab is hidden.
 
   function put({ do: how, id, html }) {
     const target = document.getElementById(id), part = document.createElement("template");
@@ -165,8 +166,10 @@
 
   function stream(box) {
     const silenceMax = 15000;
-    const source = new EventSource(box.dataset.stream);
-    let watch = 0;
+    const resumption = () => one("[data-resume]", box)?.dataset.resume ?? "";
+    let source, watch = 0;
+    let place = resumption(); // the address that goes on behind what is shown; empty: there is none, or rows have come since
+    let resting = false;
     const end = (state, html) => {
       source.close();
       clearTimeout(watch);
@@ -182,14 +185,30 @@
     box.dataset.state = "running";
     box.addEventListener("click", ({ target }) => target.closest("[data-stop]") && end("stopped"));
     addEventListener("pagehide", () => end("stopped"));
-    source.onerror = () => end("failed");
-    source.onmessage = ({ data }) => {
+    const rest = () => {
+      source.close();
+      clearTimeout(watch);
+      resting = true;
+    };
+    const hear = ({ data }) => {
       const event = JSON.parse(data);
       clearTimeout(watch);
       watch = setTimeout(() => end("failed"), silenceMax);
-      if (event.do === "done" || event.do === "failed") end(event.do, event.html);
-      else if (event.do !== "alive") put(event);
+      if (event.do === "done" || event.do === "failed") return end(event.do, event.html);
+      if (event.do !== "alive") {
+        put(event);
+        place = event.do === "replace" ? resumption() : "";
+      }
+      if (document.hidden && place) rest();
     };
+    const open = (address) => {
+      resting = false;
+      source = new EventSource(address);
+      source.onerror = () => end("failed");
+      source.onmessage = hear;
+    };
+    document.addEventListener("visibilitychange", () => resting && !document.hidden && box.dataset.state === "running" && open(place));
+    open(box.dataset.stream);
   }
 
   // ---- Buttons and keys.
