@@ -2,16 +2,20 @@ package cli_test
 
 import (
 	"encoding/json"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/console/consoletest"
 	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
 )
 
 // patient is a cluster for the doctor.
@@ -156,4 +160,32 @@ func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {
 func TestDoctor_OtherBrokersAreNotCalledSafe(t *testing.T) {
 	_, addr := fake(t, "t")
 	hf(t, "", "doctor", "-b", addr).want(t, 10, "UNKNOWN", "not Holdfast's", "its setting durability is not known")
+}
+
+// No broker lists the groups of a partition without a leader, and none reports an error.
+func TestDoctor_GroupsWithoutACoordinatorAreUnknown(t *testing.T) {
+	const unknown = "not all groups were listed: partitions of __consumer_offsets have no leader"
+	for leader, want := range map[int32]bool{0: false, -1: true} {
+		c, addr := fake(t, "t")
+		_, port, err := net.SplitHostPort(addr)
+		number, bad := strconv.Atoi(port)
+		if err != nil || bad != nil {
+			t.Fatal(err, bad)
+		}
+		c.ControlKey(int16(kmsg.Metadata), func(request kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			q := request.(*kmsg.MetadataRequest)
+			if len(q.Topics) != 1 || q.Topics[0].Topic == nil || *q.Topics[0].Topic != kafka.OffsetsTopic {
+				return nil, nil, false
+			}
+			answer := q.ResponseKind().(*kmsg.MetadataResponse)
+			answer.Brokers = []kmsg.MetadataResponseBroker{{Host: "127.0.0.1", Port: int32(number)}}
+			answer.Topics = []kmsg.MetadataResponseTopic{{Topic: q.Topics[0].Topic, IsInternal: true,
+				Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: leader}}}}
+			return answer, nil, true
+		})
+		if r := hf(t, "", "doctor", "-b", addr); strings.Contains(r.out, unknown) != want {
+			t.Errorf("with the leader %d: %s%s", leader, r.out, r.err)
+		}
+	}
 }

@@ -3,6 +3,9 @@ package cli_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Retention deletes without asking, as no other command does: what exists now is counted,
@@ -33,5 +36,32 @@ func TestTopicAlter_CountsWhatItDeletes(t *testing.T) {
 	// What is younger stays, and nobody is asked for it.
 	if r := hf(t, "", "topic", "alter", "t", "--set", "retention.ms=3600000", "-b", addr).want(t, 0); strings.Contains(r.err, "exist now") {
 		t.Errorf("%s", r.err)
+	}
+}
+
+func TestRetention_AsksBeforeItDeletesWhatWasNotCounted(t *testing.T) {
+	c, addr := fake(t, "t")
+	c.ControlKey(int16(kmsg.ListOffsets), func(request kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		answer := request.ResponseKind().(*kmsg.ListOffsetsResponse)
+		for _, asked := range request.(*kmsg.ListOffsetsRequest).Topics {
+			topic := kmsg.ListOffsetsResponseTopic{Topic: asked.Topic}
+			for _, p := range asked.Partitions {
+				topic.Partitions = append(topic.Partitions,
+					kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.UnknownServerError.Code})
+			}
+			answer.Topics = append(answer.Topics, topic)
+		}
+		return answer, nil, true
+	})
+	for _, line := range []string{"topic alter t --set retention.ms=1", "cluster config set log.retention.ms=1"} {
+		call := newCall("no\n")
+		call.inTTY = true
+		code := call.run(t, append(strings.Fields(line), "-b", addr)...)
+		said := call.err.String()
+		asked := strings.Contains(said, "perhaps records of t, which could not be counted")
+		if code != 1 || !asked || !strings.Contains(said, "nothing was changed") {
+			t.Errorf("%s: status %d: %s%s", line, code, call.out, said)
+		}
 	}
 }
