@@ -91,34 +91,59 @@ func (r Reader) unreadBytes() float64 {
 	return float64(r.Bytes) * float64(r.End-max(r.Committed, r.Start)) / float64(r.End-r.Start)
 }
 
+func (r Reader) isNearAgeLimit(t *Topic) bool {
+	return t.RetentionMs >= 0 && max(r.Committed, r.Start) < r.Young
+}
+
+func (r Reader) isNearSizeLimit(t *Topic) bool {
+	return t.RetentionBytes >= 0 && r.unreadBytes() > warningAt*float64(t.RetentionBytes)
+}
+
+// retention is the values of retention.ms and retention.bytes.
+type retention struct{ ms, bytes int64 }
+
+// enoughForAll keeps what any group has yet to read. With a value for each group, the last command would undo the others.
+func enoughForAll(t *Topic) retention {
+	keep := retention{t.RetentionMs, t.RetentionBytes}
+	for _, r := range t.Readers {
+		if r.isNearAgeLimit(t) {
+			keep.ms = max(keep.ms, r.Oldest.Milliseconds())
+		}
+		if r.isNearSizeLimit(t) {
+			keep.bytes = max(keep.bytes, r.Bytes)
+		}
+	}
+	return retention{twice(keep.ms), twice(keep.bytes)}
+}
+
 // ofReaders has up to three findings for each group.
 func ofReaders(t *Topic) (list []Finding) {
 	rest := slices.SortedFunc(slices.Values(t.Readers), func(a, b Reader) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
 	})
+	enough := enoughForAll(t)
 	for len(rest) > 0 {
 		n := slices.IndexFunc(rest, func(r Reader) bool { return r.Group != rest[0].Group })
 		if n < 0 {
 			n = len(rest)
 		}
-		list, rest = append(list, ofGroup(t, rest[:n])...), rest[n:]
+		list, rest = append(list, ofGroup(t, rest[:n], enough)...), rest[n:]
 	}
 	return list
 }
 
-func ofGroup(t *Topic, readers []Reader) (list []Finding) {
+func ofGroup(t *Topic, readers []Reader, enough retention) (list []Finding) {
 	var expired, old, large []kafka.PartitionIndex
 	var missed kafka.Offset
-	keepMs, keepBytes := t.RetentionMs, t.RetentionBytes
 	for _, r := range readers {
 		if r.Committed < r.Start {
 			expired, missed = append(expired, r.Partition), missed+r.Start-r.Committed
 		}
-		if t.RetentionMs >= 0 && max(r.Committed, r.Start) < r.Young {
-			old, keepMs = append(old, r.Partition), max(keepMs, r.Oldest.Milliseconds())
+		if r.isNearAgeLimit(t) {
+			old = append(old, r.Partition)
 		}
-		if t.RetentionBytes >= 0 && r.unreadBytes() > warningAt*float64(t.RetentionBytes) {
-			large, keepBytes = append(large, r.Partition), max(keepBytes, r.Bytes)
+		if r.isNearSizeLimit(t) {
+			large = append(large, r.Partition)
 		}
 	}
 	name := "group " + strconv.QuoteToGraphic(readers[0].Group)
@@ -126,12 +151,12 @@ func ofGroup(t *Topic, readers []Reader) (list []Finding) {
 		Advice: "get the group's consumers going, or delete the group if nobody needs it; until then keep more"}
 	if len(old) > 0 {
 		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, span(t.RetentionMs))
-		near.Commands, near.Partitions = []string{set(t.Name, "retention.ms", twice(keepMs))}, old
+		near.Commands, near.Partitions = []string{set(t.Name, "retention.ms", enough.ms)}, old
 		list = append(list, near)
 	}
 	if len(large) > 0 {
 		near.Why = fmt.Sprintf("they fill more than %.0f %% of retention.bytes, which is %d", 100*warningAt, t.RetentionBytes)
-		near.Commands, near.Partitions = []string{set(t.Name, "retention.bytes", twice(keepBytes))}, large
+		near.Commands, near.Partitions = []string{set(t.Name, "retention.bytes", enough.bytes)}, large
 		list = append(list, near)
 	}
 	if len(expired) > 0 {
