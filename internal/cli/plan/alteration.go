@@ -34,6 +34,7 @@ type Alteration struct {
 // Expiry is what retention deletes of the records that a topic has now.
 type Expiry struct {
 	Records int64
+	Most    int64    // above Records where a limit of bytes decides: so many can go if the oldest records are the smallest
 	AtMost  bool     // otherwise it is about so many: whole segments go
 	Unread  []Unread // the groups that have not read all of them, the farthest behind first
 	Unknown error
@@ -115,17 +116,20 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 		sizes, unknown = sizesOf(ctx, adm, c.Topic, kept)
 		e.Unknown = cmp.Or(e.Unknown, unknown)
 	}
-	lost := map[int32]span{}
+	lost := map[int32]loss{}
 	for p, s := range kept {
-		cut := max(s.from, young[p])
+		l := certainLoss(span{s.from, max(s.from, young[p])})
 		if size, known := sizes[p]; known && size > most {
+			// No broker tells at which offset the limit lies. It may be behind 5,000 small records and before 20 large ones.
 			share := float64(size-most) / float64(size)
-			e.AtMost = false // the oldest records may be smaller than the others
-			cut = max(cut, s.from+int64(share*float64(s.to-s.from)))
+			e.AtMost = false
+			l.likely.to = max(l.likely.to, s.from+max(1, int64(share*float64(s.to-s.from))))
+			l.possible.to = max(l.likely.to, s.to)
 		}
-		if cut > s.from {
-			lost[p] = span{s.from, cut}
-			e.Records += cut - s.from
+		if l.likely.to > s.from {
+			lost[p] = l
+			e.Records += l.likely.to - s.from
+			e.Most += l.possible.to - s.from
 		}
 	}
 	if e.Records > 0 {

@@ -58,7 +58,11 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list
 
 // FindUnread adds the groups that have not read all of the records. It asks for the offsets of every group.
 func (d *TopicDeletion) FindUnread(ctx context.Context, adm *kadm.Client) {
-	unread, unknown := unreadIn(ctx, adm, d.Topic, d.spans)
+	lost := map[int32]loss{}
+	for p, s := range d.spans {
+		lost[p] = certainLoss(s)
+	}
+	unread, unknown := unreadIn(ctx, adm, d.Topic, lost)
 	d.Unread, d.Unknown = unread, cmp.Or(d.Unknown, unknown)
 }
 

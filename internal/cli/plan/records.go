@@ -54,6 +54,14 @@ func Extents(ctx context.Context, adm *kadm.Client, topics ...string) (starts, e
 // span is the offsets from one up to before another.
 type span struct{ from, to int64 }
 
+// countFrom is how many of the offsets are at or behind one.
+func (s span) countFrom(offset int64) int64 { return max(0, s.to-max(s.from, offset)) }
+
+// loss is the offsets of a partition that go by an estimate, and those that go at worst.
+type loss struct{ likely, possible span }
+
+func certainLoss(s span) loss { return loss{s, s} }
+
 // offsetOf is what has been listed for a partition, or why nothing has.
 func offsetOf(listed kadm.ListedOffsets, topic string, partition int32) (int64, error) {
 	o, ok := listed.Lookup(topic, partition)
@@ -139,6 +147,7 @@ func sizesOf(ctx context.Context, adm *kadm.Client, topic string, of map[int32]s
 type Unread struct {
 	Group   string
 	Records int64
+	Most    int64 // as in Expiry. Records can be 0 beside it
 }
 
 func unreadKinds(list []Unread) (kinds []Kind) {
@@ -152,7 +161,7 @@ func unreadKinds(list []Unread) (kinds []Kind) {
 const groupsAtOnce = 1000
 
 // unreadIn counts the lost records that groups have not read, of the groups that read the partition and that the user may see.
-func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int32]span) (list []Unread, unknown error) {
+func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int32]loss) (list []Unread, unknown error) {
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
 	groups, err := adm.ListGroups(ctx) // some may be known
@@ -162,22 +171,23 @@ func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int3
 	for some := range slices.Chunk(groups.Groups(), groupsAtOnce) {
 		for group, r := range adm.FetchManyOffsets(ctx, some...) {
 			u, err := Unread{Group: group}, r.Err
-			for p, s := range lost {
+			for p, l := range lost {
 				c, committed := r.Fetched.Lookup(topic, p)
 				if err = cmp.Or(err, c.Err); committed && c.Err == nil && c.At >= 0 {
-					u.Records += max(0, s.to-max(s.from, c.At))
+					u.Records += l.likely.countFrom(c.At)
+					u.Most += l.possible.countFrom(c.At)
 				}
 			}
 			if err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.GroupIDNotFound) {
 				unknown = cmp.Or(unknown, fmt.Errorf("the offsets of group %q: %w", group, err))
 			}
-			if u.Records > 0 {
+			if u.Most > 0 {
 				list = append(list, u)
 			}
 		}
 	}
 	slices.SortFunc(list, func(x, y Unread) int {
-		return cmp.Or(cmp.Compare(y.Records, x.Records), strings.Compare(x.Group, y.Group))
+		return cmp.Or(cmp.Compare(y.Most, x.Most), strings.Compare(x.Group, y.Group))
 	})
 	return list, unknown
 }

@@ -20,17 +20,30 @@ func ExpiryText(topic string, e plan.Expiry) string {
 		return fmt.Sprintf("perhaps records of %s, which could not be counted", command.Clean(topic))
 	}
 	text := fmt.Sprintf("%s %d record(s) of %s that exist now", about(e.AtMost), e.Records, command.Clean(topic))
-	var groups []string
+	var details []string
+	if e.Most > e.Records {
+		details = append(details, fmt.Sprintf("up to %d if the oldest are the smallest", e.Most))
+	}
 	for _, g := range e.Unread[:min(shown, len(e.Unread))] {
-		groups = append(groups, fmt.Sprintf("%d unread by group %s", g.Records, command.Clean(g.Group)))
+		details = append(details, fmt.Sprintf("%s unread by group %s", unreadCount(g), command.Clean(g.Group)))
 	}
 	if more := len(e.Unread) - shown; more > 0 {
-		groups = append(groups, fmt.Sprintf("%d more group(s) have unread records there", more))
+		details = append(details, fmt.Sprintf("%d more group(s) have unread records there", more))
 	}
-	if len(groups) > 0 {
-		text += " (" + strings.Join(groups, ", ") + ")"
+	if len(details) > 0 {
+		text += " (" + strings.Join(details, ", ") + ")"
 	}
 	return text
+}
+
+func unreadCount(u plan.Unread) string {
+	switch {
+	case u.Most <= u.Records:
+		return fmt.Sprint(u.Records)
+	case u.Records == 0:
+		return fmt.Sprintf("up to %d", u.Most)
+	}
+	return fmt.Sprintf("%d or up to %d", u.Records, u.Most)
 }
 
 // limitText says which records a limit deletes, soon and for ever.

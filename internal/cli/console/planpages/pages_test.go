@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"html"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -125,7 +126,7 @@ func TestForms(t *testing.T) {
 	t.Parallel()
 	all := start(t, consoletest.Options{})
 	for name, test := range map[string]func(desk){"create": creation, "retention": retention, "compaction": compaction,
-		"delete topic": topicDeletion, "move": move, "delete group": groupDeletion, "members": members} {
+		"delete topic": topicDeletion, "move": move, "delete group": groupDeletion, "members": members, "sizes": unevenSizes} {
 		t.Run(name, func(t *testing.T) { test(desk{all.Cluster, t, all.b}) })
 	}
 }
@@ -186,6 +187,22 @@ func retention(d desk) {
 	if got := d.setting("kept", "retention.ms"); got != "604800000" {
 		d.t.Errorf("retention.ms is %s, and not its default", got)
 	}
+}
+
+// Half of the bytes are not half of the records: here all the small ones are in the older half.
+func unevenSizes(d desk) {
+	const form = "/change/topic-settings?topic=uneven&key=retention.bytes&plan=set&value="
+	d.topic("uneven", 0, 0, 0, 0, 0, 0, 0, 0)
+	for range 2 {
+		large := make([]byte, 10_000)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(large) // it never fails, and the bytes cannot be compressed
+		d.must(d.Client.ProduceSync(d.t.Context(), &kgo.Record{Topic: "uneven", Value: large}).FirstErr())
+	}
+	d.commit("far", "uneven", 1)
+	shown := d.get(form+"10000", "about 5 records", "up to 10 go", "far 4 or up to 9")
+	d.commit("near", "uneven", 7)
+	d.want(d.confirm(shown, ""), http.StatusConflict, grown, "near up to 3")
+	d.get(form+"20000", "about 1 record", "far up to 9") // by its share of the bytes, less than one would go
 }
 
 func compaction(d desk) {
