@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
@@ -88,6 +89,10 @@ func createFile(name string) (*os.File, error) {
 }
 
 func explainRefusal(err error) error {
+	if errors.Is(err, kerr.MessageTooLarge) {
+		return command.WithFix(err, "Raise the topic's max.message.bytes, or lower --record-size. "+
+			"To keep its batches below that limit, verify needs the right to describe the topic's settings.")
+	}
 	return command.WithFix(err, "verify needs the rights to write and read its topic. "+
 		"For a cluster without idempotent producers, add --no-idempotence.")
 }
@@ -104,6 +109,7 @@ func (a *app) start(ctx context.Context, load witness.Load, file *os.File) (*wit
 		return nil, connect.Explain(c.Brokers, err)
 	}
 	load.Partitions = len(topic.Partitions)
+	load.BatchBytes = a.batchLimit(ctx, load.Topic)
 	w, err := witness.Start(ctx, a.witnessOptions(c), load, file)
 	if err != nil {
 		return nil, connect.Explain(c.Brokers, err)

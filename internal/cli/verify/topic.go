@@ -110,6 +110,22 @@ func (a *app) topicSettings() map[string]*string {
 	return settings
 }
 
+// batchLimit is the topic's max.message.bytes, or 0 if it is not told: a run needs no right to describe settings.
+func (a *app) batchLimit(ctx context.Context, name string) int64 {
+	const key = "max.message.bytes"
+	if limit, err := strconv.ParseInt(command.Deref(a.topicSettings()[key]), 10, 64); err == nil {
+		return limit // the broker that would be asked may not know of the new topic yet
+	}
+	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	defer cancel()
+	for _, said := range connect.TopicSettings(ctx, a.Client, []string{name}, key) {
+		if limit, told := command.NumberOf(said, key); told {
+			return limit
+		}
+	}
+	return 0
+}
+
 // awaitLeaders waits until the topic has so many partitions, each with a leader.
 func (a *app) awaitLeaders(ctx context.Context, adm *kadm.Client, name string, count int) (kadm.Metadata, error) {
 	for {

@@ -134,6 +134,19 @@ func TestARunWithoutTheRightToWriteEndsAtOnce(t *testing.T) {
 	s.verify("--duration 0 --rate 100 --file FILE", 1, "TOPIC_AUTHORIZATION_FAILED", "needs the rights")
 }
 
+func TestBatchesStayWithinTheLimitOfTheTopic(t *testing.T) {
+	s := newStage(t)
+	const load = " --duration 0 --rate 2000 --record-size 1000" // only one record fits into a batch
+	for _, topic := range []string{"--topic small -p 1 --set max.message.bytes=2000 --file FILE", "--existing-topic small --file FILE"} {
+		s.file += ".next"
+		s.interruptWhenWritten("small")
+		if out := s.verify(topic+load, 0, "OK: all"); strings.Contains(out, "refused") {
+			t.Errorf("%s:\n%s", topic, out)
+		}
+	}
+	s.verify("--existing-topic small --duration 0 --record-size 3000 --file FILE.large", 1, "MESSAGE_TOO_LARGE", "lower --record-size")
+}
+
 func TestWrongCommandLines(t *testing.T) {
 	s := newStage(t)
 	for args, says := range map[string]string{

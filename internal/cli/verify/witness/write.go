@@ -25,6 +25,7 @@ type Load struct {
 	Idempotent bool   // needs acks=all
 	Rate       int    // records a second, over all partitions
 	Size       int    // of a value, at least history.ValueSizeMin
+	BatchBytes int64  // the topic's max.message.bytes; 0: not known
 }
 
 const (
@@ -33,6 +34,9 @@ const (
 	// A partition has at most windowMax records without an answer, and all of them together windowBytes.
 	windowMax   = 4096
 	windowBytes = 32 << 20
+	// The client takes no lower limit for a batch than batchBytesMin, and has batchBytesMax by default.
+	batchBytesMin = 512
+	batchBytesMax = 1_000_012
 )
 
 // writing is what only a run has that writes.
@@ -125,6 +129,9 @@ func (s *writing) options(partitions int) []kgo.Opt {
 		kgo.MaxBufferedRecords(2 * s.window * partitions), // more than there are, so that no send waits
 		kgo.RetryBackoffFn(func(int) time.Duration { return again }), kgo.MetadataMinAge(again),
 		kgo.UnknownTopicRetries(-1), kgo.ConsiderMissingTopicDeletedAfter(never), kgo.AlwaysRetryEOF(),
+	}
+	if s.BatchBytes > 0 { // the records that gather during a fault would be refused as one large batch
+		list = append(list, kgo.ProducerBatchMaxBytes(int32(min(max(s.BatchBytes, batchBytesMin), batchBytesMax))))
 	}
 	if s.AcksOne {
 		list = append(list, kgo.RequiredAcks(kgo.LeaderAck()))
