@@ -23,10 +23,11 @@ import (
 func Gather(ctx context.Context, cl *kgo.Client, seen *verdict.Cluster, m kadm.Metadata) risk.Cluster {
 	c := risk.Cluster{Members: members(seen, m), Topics: topicsOf(seen.Partitions), Unknown: slices.Clone(seen.Unanswered),
 		NoController: seen.NoController || len(seen.Controllers) == 0 && verdict.NoController(seen.Brokers) != ""}
+	addSettings(ctx, cl, c.Topics)
 	if seen.Foreign {
 		c.Unknown = append(c.Unknown, "these brokers are not Holdfast's, and may acknowledge and elect by other rules")
+		doubtHighMinISR(c.Topics)
 	}
-	addSettings(ctx, cl, c.Topics)
 	addElectable(ctx, cl, c.Topics)
 	return c
 }
@@ -126,6 +127,22 @@ func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 			case "min.insync.replicas":
 				t.MinISRSet = c.Source != kmsg.ConfigSourceDefaultConfig
 			}
+		}
+	}
+}
+
+// doubtHighMinISR is for brokers that are not Holdfast's. With one replica and min.insync.replicas=2, some refuse writes and
+// others, such as Kafka 4.3, acknowledge with the one. The assessment takes the case that can lose a record.
+func doubtHighMinISR(topics []risk.Topic) {
+	for i := range topics {
+		t, lowered := &topics[i], false
+		for j := range t.Partitions {
+			if p := &t.Partitions[j]; len(p.Replicas) > 0 && p.MinISR > len(p.Replicas) {
+				p.MinISR, lowered = len(p.Replicas), true
+			}
+		}
+		if lowered {
+			t.Unknown = append(t.Unknown, "whether it takes writes is not known: min.insync.replicas is above the number of replicas")
 		}
 	}
 }
