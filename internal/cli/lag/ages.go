@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -35,7 +36,7 @@ type probe struct {
 	route     route
 	next, end int64
 	outcome   outcome
-	at        time.Time // of hasRecord
+	at        time.Time // of hasRecord; zero: the record has no time
 }
 
 type outcome uint8
@@ -77,7 +78,7 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 	for p, probe := range of {
 		switch probe.outcome {
 		case hasRecord:
-			p.BehindMs = max(0, p.asOf.Sub(probe.at).Milliseconds())
+			p.BehindMs = probe.age(p.asOf)
 		case onlyMarkers:
 			p.Lag = 0
 		}
@@ -87,6 +88,14 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 			list[i].sumUp()
 		}
 	}
+}
+
+// age is that of the record that was found, in milliseconds.
+func (p *probe) age(now time.Time) int64 {
+	if p.at.IsZero() {
+		return Unknown
+	}
+	return max(0, now.Sub(p.at).Milliseconds())
 }
 
 // lagging are the positions that have a record left, the largest lags first, up to a number of them.
@@ -166,6 +175,18 @@ func fetchRequest(probes []*probe) (map[Place]*probe, *kmsg.FetchRequest) {
 	return asked, q
 }
 
+// timeOf is zero for a record without a timestamp (-1), and for one that is no time in milliseconds. The client
+// turns timestamps into nanoseconds, which overflow after the year 2262.
+func timeOf(r *kgo.Record, batch []byte) time.Time {
+	const latest = math.MaxInt64 / int64(time.Millisecond)
+	var h kmsg.RecordBatch
+	hasHeader := h.ReadFrom(batch) == nil && h.Magic == 2 // the formats before batches have none
+	if r.Timestamp.UnixMilli() < 0 || hasHeader && h.MaxTimestamp > latest {
+		return time.Time{}
+	}
+	return r.Timestamp
+}
+
 // unpacking lets a broker unpack one batch at a time, however many pages of its console ask.
 var unpacking sync.Mutex
 
@@ -189,7 +210,7 @@ func (p *probe) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) 
 		first := slices.IndexFunc(batch.Records, func(r *kgo.Record) bool { return !r.Attrs.IsControl() })
 		switch p.next = max(p.next, next); {
 		case first >= 0:
-			p.outcome, p.at = hasRecord, batch.Records[first].Timestamp
+			p.outcome, p.at = hasRecord, timeOf(batch.Records[first], part.RecordBatches)
 		case batch.Err != nil:
 			p.outcome = refused
 		case p.next >= p.end:

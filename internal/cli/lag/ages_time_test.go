@@ -1,0 +1,39 @@
+package lag
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// stamped is a batch with one record of that timestamp.
+func stamped(timestamp int64) []byte {
+	var r kmsg.Record
+	r.Length = int32(len(r.AppendTo(nil)) - 1)
+	records := r.AppendTo(nil)
+	const crcAt, crcEnd = 17, 21
+	batch := kmsg.RecordBatch{Length: int32(49 + len(records)), Magic: 2, NumRecords: 1, Records: records,
+		FirstTimestamp: timestamp, MaxTimestamp: timestamp}
+	whole := batch.AppendTo(nil)
+	binary.BigEndian.PutUint32(whole[crcAt:], crc32.Checksum(whole[crcEnd:], crc32.MakeTable(crc32.Castagnoli)))
+	return whole
+}
+
+func TestProbe_ARecordWithoutATimeHasNoAge(t *testing.T) {
+	const now = 1_800_000_000_000
+	for timestamp, want := range map[int64]int64{
+		now - 5000: 5000, now + 5000: 0, 0: now,
+		-1: Unknown, -5000: Unknown, now * 1000: Unknown, now * 1_000_000: Unknown, math.MaxInt64: Unknown,
+	} {
+		p := probe{end: 1}
+		p.take(kmsg.FetchResponseTopicPartition{RecordBatches: stamped(timestamp)}, kgo.DefaultDecompressor())
+		if got := p.age(time.UnixMilli(now)); p.outcome != hasRecord || got != want {
+			t.Errorf("timestamp %d: outcome %d and an age of %d, want %d", timestamp, p.outcome, got, want)
+		}
+	}
+}
