@@ -38,6 +38,8 @@ type Group struct {
 	// LeastLag and LeastBehindMs are of the partitions that are known.
 	LeastLag      int64 `json:"-"`
 	LeastBehindMs int64 `json:"-"`
+	// HasUnstarted says that Lag leaves out partitions with records, in which the group has committed nothing.
+	HasUnstarted bool `json:"-"`
 	// Err is why the coordinator has not described the group or told its offsets.
 	Err error `json:"-"`
 }
@@ -191,7 +193,8 @@ func (g *Group) sumUp() {
 	if g.has(func(p Position) bool { return p.Lag > 0 && p.StableLag == Unknown }) {
 		g.StableLag = Unknown
 	}
-	if g.has(Position.hasFailed) || g.Lag == 0 && g.has(Position.isUnstarted) {
+	g.HasUnstarted = g.has(Position.isUnstarted)
+	if g.has(Position.hasFailed) || g.Lag == 0 && g.HasUnstarted {
 		g.Lag, g.StableLag, g.BehindMs = Unknown, Unknown, Unknown
 	}
 }

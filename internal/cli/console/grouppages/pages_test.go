@@ -158,9 +158,18 @@ func expired(d desk) {
 
 func noCommit(d desk) {
 	d.topic("fresh")
-	d.client(kgo.ConsumerGroup("new"), kgo.ConsumeTopics("fresh"), kgo.DisableAutoCommit())
+	member := d.client(kgo.ConsumerGroup("new"), kgo.ConsumeTopics("fresh"), kgo.DisableAutoCommit())
 	d.shows("/group?name=new", "Lag unknown", "has committed nothing in 1 partition with records")
 	d.shows("/groups?show=unknown", "new Stable 1 fresh unknown unknown nothing committed")
+	member.LeaveGroup()
+	d.shows("/groups?q=new", "new Empty 0 0 – no offsets")
+
+	// 3 records are left of one topic, and of the other none or all 10.
+	d.topic("begun")
+	d.commit("half", "begun", 7)
+	d.client(kgo.ConsumerGroup("half"), kgo.ConsumeTopics("begun", "fresh"), kgo.DisableAutoCommit())
+	d.shows("/group?name=half", "Lag at least 3 records")
+	d.shows("/groups?q=half", "begun and 1 more at least 3 3 d")
 }
 
 func pages(d desk) {
