@@ -502,12 +502,28 @@ func (d *devCluster) tell(e devEvent) error {
 			process = fmt.Sprintf(" (process %d)", e.PID)
 		}
 		_, err = fmt.Fprintf(d.a.Streams.Out, "\nBroker %d%s is gone: %s. To bring it back, run this in another terminal:\n\n  %s\n", e.Broker, process, e.Status, e.Command)
+		if at := d.otherConsole(); err == nil && at != "" {
+			_, err = fmt.Fprintf(d.a.Streams.Out, "\nMeanwhile, the console is at %s\n", at)
+		}
 	case "back":
 		_, err = fmt.Fprintf(d.a.Streams.Out, "\nBroker %d is back. It now runs in the terminal that started it.\n", e.Broker)
 	case "stopped":
 		_, err = fmt.Fprintln(d.a.Streams.Out, "stopped")
 	}
 	return err
+}
+
+// otherConsole is the console of a broker that runs, while the one that welcome has printed is gone. Otherwise it is empty.
+func (d *devCluster) otherConsole() string {
+	if !d.brokers[0].down {
+		return ""
+	}
+	for _, b := range d.brokers {
+		if at := consoleText(d.first, b.Admin); !b.down && at != "off" {
+			return at
+		}
+	}
+	return ""
 }
 
 // welcome tells a person where everything is and what to do next.
