@@ -107,6 +107,13 @@ function notesOn(b) {
   return notes.join(", ");
 }
 
+// drawEarlier keeps a log whose records have all slid out of view from looking empty.
+function drawEarlier(lane, b, from) {
+  const box = lane.querySelector(".lab-cells");
+  const note = box.querySelector(".lab-earlier") ?? box.appendChild(make("span", "", "lab-earlier"));
+  setText(note, b.end > 0 && b.end <= from ? `← ${b.end} earlier ${b.end === 1 ? "record" : "records"}` : "");
+}
+
 function drawBroker(b, from, room) {
   const lane = byId(`broker-${b.id}`);
   const [look, badge, tone] = standing(b);
@@ -115,6 +122,7 @@ function drawBroker(b, from, room) {
   lane.querySelector(".badge").className = `badge ${tone}`;
   setText(lane.querySelector("small"), notesOn(b));
   drawCells(lane, logCells(b.records, from, (r) => (r.offset < b.durable ? "disk" : "memory")), room);
+  drawEarlier(lane, b, from);
   const mark = lane.querySelector(".lab-mark");
   mark.hidden = look !== "leader" || b.high_watermark <= from;
   mark.style.setProperty("--at", b.high_watermark - from);

@@ -32,7 +32,7 @@ func (t *takeover) explain(r risk, p *testbed.Picture) *lesson {
 		loneLeader:   "With these settings the leader acknowledges a record before its followers have it.",
 		unsyncedData: "With these settings a record is acknowledged when the brokers have it in memory, before it is on a disk.",
 	}[r]
-	read := fmt.Sprintf("The reader has read the whole log again, from broker %d: of %s, it finds %d.",
+	read := fmt.Sprintf("The reader then read the whole log again, from broker %d: of %s so far, it found %d.",
 		t.leader, web.Plural(int64(p.Count.Acknowledged), "acknowledged record"), p.Count.Present)
 	if earlier := len(t.lostBefore); earlier > 0 {
 		read += fmt.Sprintf(" Earlier faults have lost %d.", earlier)
