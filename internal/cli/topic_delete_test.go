@@ -13,11 +13,15 @@ import (
 func TestTopicDelete_NobodyServesIt(t *testing.T) {
 	t.Parallel()
 	c, addr := fake(t, "served", "closed")
-	var asked atomic.Int32
+	var forStarts, forEnds atomic.Int32 // the two questions are asked side by side, and each has its own tries
 	c.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		asked.Add(1)
 		q := req.(*kmsg.ListOffsetsRequest)
+		if q.Topics[0].Partitions[0].Timestamp == -1 {
+			forEnds.Add(1)
+		} else {
+			forStarts.Add(1)
+		}
 		r := q.ResponseKind().(*kmsg.ListOffsetsResponse)
 		for _, t := range q.Topics {
 			answer := kmsg.NewListOffsetsResponseTopic()
@@ -39,8 +43,8 @@ func TestTopicDelete_NobodyServesIt(t *testing.T) {
 	})
 	hf(t, "", "topic", "delete", "served", "closed", "--yes", "-b", addr).want(t, 0, "served: 3 partitions, about 15 records\n",
 		"closed: 3 partitions, about 0 records, and those of 3 partitions that no broker serves now", "closed: deleted")
-	const allTries = 7 // as many as the client makes if nothing stops it; the last one comes after 7 s
-	if n := asked.Load(); n >= allTries {
+	const allTries = 6 // as many as the client makes if nothing stops it; the last one comes after 7 s
+	if n := max(forStarts.Load(), forEnds.Load()); n >= allTries {
 		t.Errorf("it has asked %d times: until the client gave up", n)
 	}
 }
