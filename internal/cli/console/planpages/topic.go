@@ -162,7 +162,11 @@ func firstUnread(all []plan.Unread) unread {
 
 // missingGroups is an error while groups with unread records may be missing from a plan.
 func missingGroups(r *console.Request) error {
-	if !r.SeesCluster() {
+	sees, err := r.MaySeeCluster()
+	if err != nil {
+		return fmt.Errorf("ask whether all groups can be seen: %w", err)
+	}
+	if !sees {
 		return nil // the plan says that it has only the groups that the user sees
 	}
 	n, err := lag.Uncoordinated(r.Context(), r.Admin)

@@ -65,8 +65,12 @@ type refusedPage struct {
 
 // refused is acl report.
 func refused(r *console.Request) error {
-	if !r.SeesCluster() {
-		return fmt.Errorf("ask who would be refused: %w", kerr.ClusterAuthorizationFailed)
+	sees, err := r.MaySeeCluster()
+	if err == nil && !sees {
+		err = kerr.ClusterAuthorizationFailed
+	}
+	if err != nil {
+		return fmt.Errorf("ask who would be refused: %w", err)
 	}
 	told, err := report(r)
 	if err != nil {
