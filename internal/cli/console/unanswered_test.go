@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/cli/console/consoletest"
 	"holdfast/internal/cli/console/planpages"
+	"holdfast/internal/cli/console/txnpages"
 	"holdfast/internal/cli/console/userpages"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -43,7 +44,7 @@ func (c deafConn) Write(request []byte) (int, error) {
 func TestAFailedQuestionIsNoMissingRight(t *testing.T) {
 	t.Parallel()
 	host := func(h admin.Host) admin.Host { return deafHost{h} }
-	c := consoletest.Start(t, consoletest.Options{Host: host}, planpages.Pages(), userpages.Pages())
+	c := consoletest.Start(t, consoletest.Options{Host: host}, planpages.Pages(), txnpages.Pages(), userpages.Pages())
 	if _, err := c.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +53,9 @@ func TestAFailedQuestionIsNoMissingRight(t *testing.T) {
 	}
 	b := c.Browser()
 	b.Await("/change/delete-topic?topic=orders", "whether all groups can be seen")
-	if got := b.Get("/rules/refused"); got.Status == http.StatusForbidden || got.Status == http.StatusOK {
-		t.Errorf("status %d: %s", got.Status, got.Text())
+	for _, path := range []string{"/rules/refused", "/transactions"} {
+		if got := b.Get(path); got.Status < http.StatusInternalServerError {
+			t.Errorf("%s has status %d: %s", path, got.Status, got.Text())
+		}
 	}
 }

@@ -65,11 +65,15 @@ type seen struct {
 
 // look returns findings that other requests share.
 func look(r *console.Request, q transactions.Question) (*transactions.Findings, seen, error) {
-	q.NoReports = !r.SeesCluster()
+	sees, err := r.MaySeeCluster()
+	if err != nil {
+		return nil, seen{}, err
+	}
+	q.NoReports = !sees
 	load := func(ctx context.Context) (*transactions.Findings, error) {
 		return transactions.Look(ctx, r.App, r.Admin, q)
 	}
-	f, err := console.Cached(r, fmt.Sprintf("transactions %t %q", q.Idle, q.ID), every, load)
+	f, err := console.Cached(r, fmt.Sprintf("transactions %t %t %q", q.Idle, q.NoReports, q.ID), every, load)
 	if err != nil {
 		return nil, seen{}, err
 	}
