@@ -36,9 +36,14 @@ func (h consoleHost) Entry() admin.Entry {
 		}
 		return admin.Entry{Starting: "the broker is starting or stopping"}
 	}
-	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(),
+	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(),
 		Enforced: n.broker.Settings().Access.Mode == config.SecurityEnforce, Passwords: passwordListener(c) != "",
 		Open: slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return !l.Proves() })}
+}
+
+// revision counts a change twice: when it is in the image, and when the settings have followed.
+func (h consoleHost) revision() int64 {
+	return int64(h.n.quorum.Image().Offset()) + int64(h.n.broker.Applied())
 }
 
 // address is where other brokers reach this one.

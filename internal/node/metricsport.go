@@ -35,8 +35,10 @@ func (n *Node) openAdmin(ctx context.Context) error {
 	if current := n.adminDoor.TLS; current != nil {
 		l = tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current(), nil }})
 	}
-	n.admin = admin.New(admin.Options{Look: n.view, Summary: n.summary, Profiles: admin.Profiles(n.o.Config.AdminProfiles), Gate: n.admit,
-		Select: selector{n}.view, Operator: n.operator, Traffic: consoleHost{n}.traffic, Console: newConsole(n), Log: n.o.Log})
+	o := reportOptions(n)
+	o.Profiles, o.Gate, o.Operator = admin.Profiles(n.o.Config.AdminProfiles), n.admit, n.operator
+	o.Console, o.Log = newConsole(n), n.o.Log
+	n.admin = admin.New(o)
 	n.admin.Serve(l)
 	return nil
 }

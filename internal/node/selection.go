@@ -5,8 +5,37 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// selector shows some partitions of one topic, and looks at no others.
+// selector shows parts of the broker, and looks at nothing else.
 type selector struct{ n *Node }
+
+// reportOptions are what the routes below /v1 read.
+func reportOptions(n *Node) admin.Options {
+	x := selector{n}
+	return admin.Options{Look: n.view, Summary: n.summary, Select: x.view, Brief: x.brief, Transactions: x.transactions,
+		Traffic: consoleHost{n}.traffic}
+}
+
+// brief has who this broker is, the members and the loss ledger.
+func (x selector) brief() admin.View {
+	n := x.n
+	if !n.built.Load() {
+		return n.viewOfStart()
+	}
+	image, id := n.quorum.Image(), n.dir.Identity()
+	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: membersOf(image, n.addressOf),
+		Losses: func() admin.LossLedger { return lossLedger(image) }}
+}
+
+// transactions has all that the broker knows of them.
+func (x selector) transactions() admin.View {
+	n := x.n
+	if !n.built.Load() {
+		return n.viewOfStart()
+	}
+	v := admin.View{Broker: n.dir.Identity().NodeID}
+	fillTransactions(n, n.quorum.Image(), &v)
+	return v
+}
 
 // view has the selected replicas that are open here, and who writes to their topic with weak acks.
 func (x selector) view(s admin.Selection) admin.View {

@@ -64,9 +64,13 @@ type Options struct {
 	Traffic func() Traffic
 	// Summary returns the same without partitions and groups, for those who ask whether all is
 	// well. They ask often.
-	Summary  func() View
-	Profiles Profiles
-	Gate     Gate // nil: everybody may read
+	Summary func() View
+	// Brief returns who this broker is, the Members and the Losses, without a look at any partition. Nil: Summary does.
+	Brief func() View
+	// Transactions returns the Transactions, and no partitions or groups. Nil: Look does.
+	Transactions func() View
+	Profiles     Profiles
+	Gate         Gate // nil: everybody may read
 	// Operator begins the login of an operator (auth.OperatorMechanism). Nil: there is no such login.
 	Operator func(listener string, at auth.Connection) *auth.OperatorServer
 	Console  Console // nil: there is none

@@ -38,6 +38,8 @@ type Entry struct {
 	Broker   kafka.BrokerID
 	Address  string // its own, for Dial
 	Enforced bool   // access rules are
+	// Revision grows with every change of the metadata here: of topics, leaders, rules and settings.
+	Revision int64
 	// Open: some listener takes clients that do not say who they are. Passwords: some listener takes those.
 	Open, Passwords bool
 }

@@ -10,7 +10,7 @@
 //	GET /livez          200 while the process can answer at all
 //	GET /readyz         200 when the broker serves; otherwise 503 and the reasons
 //	GET /healthz        the same as /readyz with one line per check
-//	GET /v1/status      this broker and the cluster as it sees it, in JSON
+//	GET /v1/status      this broker and the cluster as it sees it, in JSON; with ?brief only the ids and the members
 //	GET /v1/partitions  its replicas, and what leaders know of followers, in JSON
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
 //	GET /v1/traffic     counters of what was written and read, and of how long that took, in JSON

@@ -15,21 +15,27 @@ type Reports struct {
 	turns  chan struct{} // as many at once as scrapes: each costs a whole View
 }
 
-// NewReports takes the Look, the Select and the Summary of Options.
+// NewReports takes the functions of Options that return a View or the Traffic.
 func NewReports(o Options) *Reports {
 	return &Reports{routes: reportRoutes(o), turns: make(chan struct{}, scrapesInFlight)}
 }
 
 // reportRoutes are on the admin listener, too. They only read.
 func reportRoutes(o Options) *http.ServeMux {
+	if o.Brief == nil {
+		o.Brief = o.Summary
+	}
+	if o.Transactions == nil {
+		o.Transactions = o.Look
+	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /v1/status", status(o.Summary))
+	mux.HandleFunc("GET /v1/status", orIntroduction(o.Brief, status(o.Summary)))
 	mux.HandleFunc("GET "+PartitionsRoute, selected(o, partitionStatuses))
 	mux.HandleFunc("GET "+WeakAcksRoute, selected(o, weakAckStatus))
 	mux.HandleFunc("GET "+TrafficRoute, func(w http.ResponseWriter, _ *http.Request) { answer(w, o.Traffic()) })
 	mux.HandleFunc("GET /v1/access", accessStatus(o.Summary))
-	mux.HandleFunc("GET "+LossesRoute, lossLedger(o.Summary))
-	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(o.Look))
+	mux.HandleFunc("GET "+LossesRoute, lossLedger(o.Brief))
+	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(o.Transactions))
 	return mux
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"holdfast/internal/cluster/verdict"
 )
 
 // selectAmong is Options.Select for a view that has everything.
@@ -39,6 +41,27 @@ func TestSelection_NeverTakesTheWholeView(t *testing.T) {
 	}
 	if !slices.Equal(asked, []Selection{want, want}) {
 		t.Errorf("selected %+v", asked)
+	}
+}
+
+func TestReports_ThatNeedNoPartitionLookAtNone(t *testing.T) {
+	whole := func() View {
+		t.Error("a report has looked at all partitions")
+		return View{}
+	}
+	brief := func() View {
+		return View{Broker: 2, ClusterID: "c", Members: []Member{{ID: 7}}, Losses: func() LossLedger { return LossLedger{Offset: 9} }}
+	}
+	reports := NewReports(Options{Look: whole, Summary: whole, Brief: brief,
+		Transactions: func() View { return View{Broker: 3, Transactions: &verdict.Transactions{}} }})
+	for route, want := range map[string]string{
+		IntroductionRoute: `{"broker":2,"cluster_id":"c","members":[{"id":7,`,
+		LossesRoute:       `"metadata_offset":9`,
+		TransactionsRoute: `{"broker":3`,
+	} {
+		if got, err := reports.Get(t.Context(), route); err != nil || !strings.Contains(string(got), want) {
+			t.Errorf("%s: %s, %v; want %s", route, got, err, want)
+		}
 	}
 }
 

@@ -27,6 +27,16 @@ type BrokerStatus struct {
 	Network *NetworkStatus  `json:"network,omitempty"`
 }
 
+// IntroductionRoute answers with an Introduction. An older broker answers with its whole status, which has the same fields.
+const IntroductionRoute = "/v1/status?brief"
+
+// Introduction is who a broker is and whom it knows. It says nothing of health, and costs no look at any partition.
+type Introduction struct {
+	Broker    kafka.BrokerID `json:"broker"`
+	ClusterID string         `json:"cluster_id"`
+	Members   []Member       `json:"members,omitempty"` // none while it starts
+}
+
 // DiskStatus is the data directory. Sizes are bytes, and counts begin with the broker's start.
 type DiskStatus struct {
 	Path  string `json:"path"`
@@ -138,6 +148,18 @@ type FollowerStatus struct {
 	Joining bool `json:"joining,omitempty"`
 	// LagMillis is for how long it has been behind; 0: it is not.
 	LagMillis int64 `json:"lag_ms"`
+}
+
+// orIntroduction answers IntroductionRoute, and leaves every other question to whole.
+func orIntroduction(brief func() View, whole http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !r.URL.Query().Has("brief") {
+			whole(w, r)
+			return
+		}
+		v := brief()
+		answer(w, Introduction{Broker: v.Broker, ClusterID: v.ClusterID, Members: v.Members})
+	}
 }
 
 // status answers GET /v1/status.
