@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -47,6 +48,16 @@ type loading struct {
 	value any
 	err   error
 	due   time.Time
+	// revision is that of the metadata from which the value follows, or unrelated.
+	revision int64
+}
+
+// unrelated is the revision of a value that may change while the metadata does not.
+const unrelated = math.MinInt64
+
+// holdsAt reports whether another load would bring the same.
+func (l *loading) holdsAt(revision int64) bool {
+	return l.err == nil && revision != unrelated && revision == l.revision
 }
 
 // Cached is what load has returned for this user and address within the last every. One load of a key runs at a time.
@@ -54,10 +65,24 @@ type loading struct {
 //
 // load may outlive the request: it uses its own context, and of the request only its clients and what is cached.
 func Cached[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
-	got, next := r.seat.cache.get(keyOf[T](key), every, func(ctx context.Context) (any, error) { return load(ctx) })
+	return awaited(r, key, every, unrelated, load)
+}
+
+// CachedWhileUnchanged is Cached for a value that follows from the metadata of this broker alone, rules and settings
+// included. It is not loaded again until that changes, and then no sooner than Cached would.
+func CachedWhileUnchanged[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
+	return awaited(r, key, every, r.entry.Revision, load)
+}
+
+func awaited[T any](r *Request, key string, every time.Duration, revision int64, load func(ctx context.Context) (T, error)) (T, error) {
+	got, next := r.seat.cache.get(keyOf[T](key), every, revision, func(ctx context.Context) (any, error) { return load(ctx) })
 	if next != nil && (got == nil || got.err != nil) {
 		<-next.done
 		got = next
+	}
+	if got.holdsAt(revision) { // however old it is, it is not late
+		value, _ := got.value.(T)
+		return value, nil
 	}
 	return valueOf[T](r, got)
 }
@@ -67,7 +92,7 @@ var ErrPending = errors.New("the answer is not there yet")
 
 // CachedIfReady is Cached for a live page that can do without the value: instead of waiting, it returns ErrPending.
 func CachedIfReady[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (value T, err error) {
-	got, _ := r.seat.cache.get(keyOf[T](key), every, func(ctx context.Context) (any, error) { return load(ctx) })
+	got, _ := r.seat.cache.get(keyOf[T](key), every, unrelated, func(ctx context.Context) (any, error) { return load(ctx) })
 	if got == nil {
 		return value, ErrPending
 	}
@@ -86,17 +111,17 @@ func valueOf[T any](r *Request, got *loading) (T, error) {
 }
 
 // get returns the best value that there is within patience, or else the load that will bring one.
-func (c *cache) get(key string, every time.Duration, load func(context.Context) (any, error)) (got, next *loading) {
+func (c *cache) get(key string, every time.Duration, revision int64, load func(context.Context) (any, error)) (got, next *loading) {
 	now := c.clock.Now()
 	c.mu.Lock()
 	e := c.entryLocked(key, now)
 	last := e.last
-	if last != nil && now.Before(last.due) {
+	if last != nil && (now.Before(last.due) || last.holdsAt(revision)) {
 		c.mu.Unlock()
 		return last, nil
 	}
 	if e.next == nil {
-		e.next = &loading{began: now, done: make(chan struct{})}
+		e.next = &loading{began: now, revision: revision, done: make(chan struct{})}
 		go c.run(e, e.next, every, load)
 	}
 	next = e.next

@@ -192,6 +192,37 @@ func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
 	})
 }
 
+func TestCachedWhileUnchanged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := &seat{cache: &cache{ctx: t.Context(), clock: clock.Real{}}}
+		var loads int
+		var failure error
+		expect := func(after time.Duration, revision int64, value int) {
+			t.Helper()
+			time.Sleep(after)
+			r := &Request{seat: x, entry: admin.Entry{Revision: revision}}
+			got, err := CachedWhileUnchanged(r, "", time.Second, func(context.Context) (int, error) {
+				loads++
+				return loads, failure
+			})
+			if got != value || !errors.Is(err, failure) || r.late.Load() != 0 {
+				t.Errorf("value %d, error %v, %s old; want %d", got, err, time.Duration(r.late.Load()), value)
+			}
+		}
+		expect(0, 7, 1)
+		expect(time.Hour, 7, 1)
+		expect(0, 8, 2)
+		expect(0, 9, 2) // a change does not make it due sooner
+		expect(time.Second, 9, 3)
+		failure = errors.New("no answer")
+		expect(time.Second, 10, 4)
+		failure = nil
+		expect(time.Second, 10, 5)
+		x.cache.forget()
+		expect(0, 10, 6)
+	})
+}
+
 func TestPaginate(t *testing.T) {
 	for query, want := range map[string]string{
 		"q=a":         "50 {1 50 101  /l?page=2&q=a  /l?page=3&q=a}",

@@ -87,6 +87,18 @@ func TestHistory_ShowsWhatNobodyLookedAtAsAGap(t *testing.T) {
 	}
 }
 
+func TestHistory_TakesOneSampleForAllUsers(t *testing.T) {
+	var h history
+	start := time.Unix(1000, 0)
+	if !h.begin(start) || h.begin(start) || h.begin(start.Add(sampleEvery-1)) || !h.begin(start.Add(sampleEvery)) {
+		t.Errorf("not one sample every %s", sampleEvery)
+	}
+	h.add(start, sample{1: {Started: 1}}, 2)
+	if silent := h.uncounted(); len(silent) != 1 || silent[0] != 2 {
+		t.Errorf("%v are not counted, want broker 2", silent)
+	}
+}
+
 func TestLiveBrokers_OneThatIsBackBeginsANewPeriod(t *testing.T) {
 	var live liveBrokers
 	before, same, without, back := live.period("1 2 3"), live.period("1 2 3"), live.period("1 2"), live.period("1 2 3")

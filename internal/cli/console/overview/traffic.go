@@ -48,6 +48,8 @@ type sample map[int32]admin.Traffic
 // history is the same for all users. Only those who may describe the cluster add to it, and see it.
 type history struct {
 	mu     sync.Mutex
+	asked  time.Time // when the newest sample was begun
+	silent []int32   // who is not in the last one
 	at     time.Time
 	last   sample
 	points []point
@@ -70,22 +72,26 @@ type line struct{ Name, Now string }
 
 // traffic has plots in any case, so that they are on the page when the first sample comes.
 func (p *pages) traffic(r *console.Request) traffic {
-	load := func(ctx context.Context) ([]int32, error) { return p.sample(ctx, r) }
+	load := func(ctx context.Context) (struct{}, error) { return struct{}{}, p.sample(ctx, r) }
 	sampled := partOf(console.CachedIfReady(r, "traffic", sampleEvery, load))
 	t := traffic{Plots: plots(p.history.upTo(r.App.Streams.Clock.Now())), Problem: sampled.Problem}
 	if sampled.Value != nil {
-		t.Silent = *sampled.Value
+		t.Silent = p.history.uncounted()
 	}
 	return t
 }
 
-// sample asks every broker, and returns those that have not told.
-func (p *pages) sample(ctx context.Context, r *console.Request) (silent []int32, err error) {
+// sample asks every broker, unless another user has just done so: each broker looks at all its replicas for the answer.
+func (p *pages) sample(ctx context.Context, r *console.Request) error {
 	doors, err := r.Doors()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	now, counted := r.App.Streams.Clock.Now(), sample{}
+	if !p.history.begin(now) {
+		return nil
+	}
+	var silent []int32
 	connect.AskDoors(ctx, doors, admin.TrafficRoute, func(d connect.Door, body []byte, why string) {
 		var x admin.Traffic
 		if why != "" || json.Unmarshal(body, &x) != nil || x.Started == 0 {
@@ -94,12 +100,30 @@ func (p *pages) sample(ctx context.Context, r *console.Request) (silent []int32,
 		}
 		counted[d.Broker] = x
 	})
-	p.history.add(now, counted)
 	slices.Sort(silent)
-	return silent, nil
+	p.history.add(now, counted, silent...)
+	return nil
 }
 
-func (h *history) add(now time.Time, s sample) {
+// begin reports whether it is time for a sample. The caller takes it then.
+func (h *history) begin(now time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if now.Sub(h.asked) < sampleEvery {
+		return false
+	}
+	h.asked = now
+	return true
+}
+
+// uncounted are the brokers that the last sample lacks.
+func (h *history) uncounted() []int32 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.silent
+}
+
+func (h *history) add(now time.Time, s sample, silent ...int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	since, before := now.Sub(h.at), h.last
@@ -111,7 +135,7 @@ func (h *history) add(now time.Time, s sample) {
 	}
 	h.points = append(h.points, point{now, between(before, s, since)})
 	h.points = slices.DeleteFunc(h.points, func(p point) bool { return now.Sub(p.at) > plotted })
-	h.at, h.last = now, s
+	h.at, h.last, h.silent = now, s, silent
 }
 
 // upTo returns the points that are plotted. The last one is the present: it knows nothing if no sample is recent.
