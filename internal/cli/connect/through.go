@@ -2,7 +2,9 @@ package connect
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -16,6 +18,7 @@ import (
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
 )
 
 // unpackedMax bounds what a batch that is read for its time may take of a broker's memory. A larger one has no known time.
@@ -70,10 +73,16 @@ func (a *App) guestDoor(ctx context.Context, b kadm.BrokerDetail) *Door {
 }
 
 func doorThrough(ctx context.Context, via *kgo.Broker, b kadm.BrokerDetail) *Door {
-	body, why := askPort(ctx, via, b.NodeID, statusRoute)
+	body, why := askPort(ctx, via, b.NodeID, admin.IntroductionRoute)
 	if why != "" {
 		return &Door{Broker: b.NodeID, why: why, Older: why == olderVersion}
 	}
-	status, why := statusOf(b.NodeID, body)
-	return &Door{Broker: b.NodeID, Via: via, why: why, Cluster: status.ClusterID, members: status.Members}
+	var said admin.Introduction
+	if json.Unmarshal(body, &said) != nil || said.ClusterID == "" {
+		return &Door{Broker: b.NodeID, Via: via, why: "its admin listener answers something else"}
+	}
+	if int32(said.Broker) != b.NodeID {
+		return &Door{Broker: b.NodeID, Via: via, why: fmt.Sprintf("broker %d answers in its place", said.Broker)}
+	}
+	return &Door{Broker: b.NodeID, Via: via, Cluster: said.ClusterID, members: said.Members}
 }

@@ -178,7 +178,7 @@ func (r *Request) Doors() ([]connect.Door, error) {
 	find := func(ctx context.Context) ([]connect.Door, error) {
 		return connect.WithUnlisted(r.App.Doors(ctx, r.Admin, brokers)), ctx.Err()
 	}
-	// Finding them costs every broker a look at all its replicas. Those that are open stay so while the same brokers live.
+	// Finding them takes a question to every broker. Those that are open stay so while the same brokers live.
 	key := fmt.Sprint(brokers.NodeIDs())
 	doors, err := Cached(r, key, openDoorsEvery, find)
 	if err != nil || !slices.ContainsFunc(doors, connect.Door.IsShut) {

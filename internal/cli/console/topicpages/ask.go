@@ -50,7 +50,7 @@ func (b retrying) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, e
 
 // allTopics is the metadata of the topics that the user may see, in the order of their names. It must not be changed.
 func allTopics(r *console.Request) (*kmsg.MetadataResponse, error) {
-	return console.Cached(r, "topics", keptFor, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
+	return console.CachedWhileUnchanged(r, "topics", keptFor, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
 		m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, here(r))
 		if err != nil {
 			return nil, fmt.Errorf("list the topics: %w", err)

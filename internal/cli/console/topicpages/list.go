@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cli/console"
 )
 
-// listEvery is rare, because each refresh reads the metadata of all topics.
+// listEvery is rare, because a refresh after a change reads the metadata of all topics.
 const listEvery = 10 * time.Second
 
 // The values of the parameter show. Without one, a list has all but the internal topics.

@@ -135,6 +135,12 @@ func TestAUserSeesWhatTheRulesAllow(t *testing.T) {
 	shows(t, c, bob, "/brokers/1", c.Dir(0), "!orders", "!salaries")
 	says(t, bob.Get("/topics/orders"), http.StatusForbidden)
 	says(t, c.Login("admin").Get("/brokers/1/settings?q=jaas"), http.StatusOK, "hidden", "!"+consoletest.Password)
+
+	// The list is kept while the metadata stays the same, and a rule is part of that.
+	denial := kadm.NewACLs().Topics("orders").Deny("User:ann").Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral)
+	_, err := c.Admin.CreateACLs(t.Context(), denial)
+	must(t, err)
+	shows(t, c, ann, "/topics", "No topics yet")
 }
 
 func TestABrokerThatIsGoneFailsNoPage(t *testing.T) {
