@@ -23,12 +23,13 @@ const refreshEvery = 2 * time.Second
 type pages struct {
 	history history
 	live    liveBrokers
+	turn    turn
 	topics  atomic.Int64 // how many the cluster had at the last verdict
 }
 
 // Pages are the overview and the ledger.
 func Pages() console.Family {
-	p := &pages{}
+	p := &pages{turn: make(turn, 1)}
 	return console.Family{Templates: templates, Style: style, Nav: []console.Link{{Title: "Overview", URL: "/"}},
 		Routes: map[string]func(*console.Request) error{"GET /{$}": p.overview, "GET /ledger": ledgerPage}}
 }

@@ -5,11 +5,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/platform/clock"
 )
 
 func TestOverview_FollowsTheCluster(t *testing.T) {
@@ -97,6 +99,25 @@ func TestHistory_TakesOneSampleForAllUsers(t *testing.T) {
 	if silent := h.uncounted(); len(silent) != 1 || silent[0] != 2 {
 		t.Errorf("%v are not counted, want broker 2", silent)
 	}
+}
+
+func TestTurn_IsNotWaitedForWithoutEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := make(turn, 1)
+		take := func(want time.Duration) (leave func()) {
+			t.Helper()
+			began := time.Now()
+			if leave = x.take(clock.Real{}); time.Since(began) != want {
+				t.Errorf("waited for %s, want %s", time.Since(began), want)
+			}
+			return leave
+		}
+		leaveFirst := take(0)
+		take(turnMax)() // it has not had the turn, and frees none
+		time.AfterFunc(turnMax/2, leaveFirst)
+		take(turnMax / 2)()
+		take(0)()
+	})
 }
 
 func TestLiveBrokers_OneThatIsBackBeginsANewPeriod(t *testing.T) {

@@ -14,11 +14,14 @@ import (
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cli/doctor"
 	"holdfast/internal/cluster/risk"
+	"holdfast/internal/platform/clock"
 )
 
 const (
 	// restPerTopic lets a verdict stand for longer where it is dear: for a minute with 10,000 topics.
 	restPerTopic = 6 * time.Millisecond
+	// turnMax is how long a verdict waits for those of other users, which a frozen broker may hold up.
+	turnMax = 2 * time.Second
 	// So many lines of each kind are shown; the commands list all.
 	reasonsShown  = 12
 	findingsShown = 6
@@ -72,6 +75,22 @@ func (l *liveBrokers) period(ids string) string {
 	return strconv.Itoa(l.changes)
 }
 
+// turn has verdicts made one after another. With 10,000 topics each takes a processor for half a second, and five at once
+// would leave none for other pages.
+type turn chan struct{}
+
+// take waits for turnMax at most. The caller goes on in any case, and calls leave when it is done.
+func (t turn) take(now clock.Clock) (leave func()) {
+	limit := now.NewTimer(turnMax)
+	defer limit.Stop()
+	select {
+	case t <- struct{}{}:
+		return func() { <-t }
+	case <-limit.C():
+		return func() {}
+	}
+}
+
 func (p *pages) verdict(r *console.Request) (verdict, error) {
 	key, every := "", max(refreshEvery, time.Duration(p.topics.Load())*restPerTopic)
 	if every > 2*refreshEvery { // a verdict that stands for long falls with any broker
@@ -82,6 +101,8 @@ func (p *pages) verdict(r *console.Request) (verdict, error) {
 		key = p.live.period(fmt.Sprint(live.NodeIDs()))
 	}
 	return console.CachedIfReady(r, key, every, func(ctx context.Context) (verdict, error) {
+		leave := p.turn.take(r.App.Streams.Clock)
+		defer leave()
 		at := r.App.Streams.Clock.Now()
 		h, err := cluster.Judge(ctx, r.Surveyor, kadm.NewClient(r.Surveyor.Client))
 		if err != nil {
