@@ -436,14 +436,16 @@ func TestTransactions_TakeFourRounds(t *testing.T) {
 		for _, b := range f.boxes {
 			b.ground.Disk.SetLatency(b.ground.Clock, flushesTake(7*time.Millisecond))
 		}
+		// The median, because now and then a round waits for a flush that the broker has begun for something else.
 		each := func(do func()) time.Duration {
-			const times = 5
-			do()
-			began := time.Now()
-			for range times {
+			took := make([]time.Duration, 9)
+			for i := range took {
+				began := time.Now()
 				do()
+				took[i] = time.Since(began)
 			}
-			return time.Since(began) / times
+			slices.Sort(took)
+			return took[len(took)/2]
 		}
 		round := each(func() { f.produce(f.admin, "b", 0, 0, 1) })
 		for want, do := range map[int]func(){4: plain, 6: withOffsets} {
