@@ -125,6 +125,10 @@ func ParseHeader(b []byte) (Header, error) {
 	return h, nil
 }
 
+// HasMagic tells whether the HeaderSize bytes of b have the magic byte of a batch. It is for a search through
+// corrupt bytes, where the error that ParseHeader makes for each position would take nearly all the time.
+func HasMagic(b []byte) bool { return b[posMagic] == magic2 }
+
 // parseFields is ParseHeader without belief in any field but magic and length;
 // the header is returned even with an error about one of these.
 func parseFields(b []byte) (Header, error) {

@@ -102,6 +102,9 @@ func (w *Walk) Resume() (found bool, err error) {
 			return false, fmt.Errorf("read segment %s at %d: %w", w.Name, at, err)
 		}
 		for i := range max(len(chunk)-record.HeaderSize+1, 0) {
+			if !record.HasMagic(chunk[i:]) {
+				continue
+			}
 			h, err := record.ParseHeader(chunk[i:][:record.HeaderSize])
 			if err != nil || at+int64(i)+int64(h.Size()) > w.end {
 				continue
