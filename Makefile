@@ -22,8 +22,11 @@ TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p 4 -timeout 1h -vet=off -ldflags='-s
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
 PURE = $(shell sed -n 's|^pure \([^:]*\):.*|holdfast/internal/\1|p' tools/lint/layers.txt)
 CONCURRENT = $(filter-out $(PURE) holdfast/internal/sim% %/gen,$(shell go list ./internal/...))
+# The packages with goroutines that a record passes on its way to the disks.
+WRITE_PATH := $(addprefix ./internal/,serving/server serving/api replication/partition replication/fetcher \
+  storage/log storage/datadir storage/journal)
 # Tests that show the race detector nothing new: mutants, and one goroutine with many seeds or wrong bits.
-SWEEPS := Mutant|^Test(Flock_|Recall_NoCopy|Crash_Nothing|Joining_Survives|FullDisk_SnapshotWaits|Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
+SWEEPS := Mutant|^Test(Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
 # The files that only a build with planted faults has, and their packages.
 FAULTY = $(shell grep -rl --include='*.go' '^//go:build faults' ./internal ./tests)
 FAULTY_TESTS = $(filter %_test.go,$(FAULTY))
@@ -47,11 +50,10 @@ test: ## unit, model, scenario and crash tests, and fuzz seeds; HOLDFAST_RIG_FUL
 changed: ## the tests that the uncommitted changes touch; BASE=main: all changes since the branch left main
 	@packages=$$(go run ./tools/changed "$(BASE)") && { [ -z "$$packages" ] || $(TEST) $(GOTESTFLAGS) $$packages; }
 
-race: ## the tests of the broker under the race detector, where there is more than one goroutine, without the sweeps
-	@$(ROOMY) GOTESTFLAGS='-short -skip $(SWEEPS) $(GOTESTFLAGS)' \
-	  .ci/race ./tests/brokers/... $(filter-out holdfast/internal/cli%,$(CONCURRENT))
+race: ## under the race detector: busy whole brokers, and the packages on the path of a write without their sweeps
+	@$(ROOMY) GOTESTFLAGS='-short -skip $(SWEEPS) $(GOTESTFLAGS)' .ci/race ./tests/brokers/... $(WRITE_PATH)
 
-race-full: ## the same with the commands and the sweeps too, and with every test of whole brokers
+race-full: ## under the race detector: every package with more than one goroutine, and every test of whole brokers
 	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race $(CONCURRENT) ./tests/harness/...
 	@$(ROOMY) GOTESTFLAGS='$(GOTESTFLAGS)' .ci/race ./tests/brokers/...
 
