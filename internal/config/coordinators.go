@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -118,13 +120,19 @@ func dropUnusable(static, origins map[string]string) (warnings []Warning) {
 		if !set {
 			continue
 		}
-		if _, err := k.Parse(text); err != nil {
-			delete(static, k.Name)
-			// The value may have come from a placeholder, so the warning does not repeat it.
-			warnings = append(warnings, Warning{Key: k.Name, Origin: origins[k.Name],
-				Text: fmt.Sprintf("%sthe value is not valid (%s), so the default applies: %s", WithoutEffect,
-					strings.TrimSuffix(k.Type.String()+", "+k.Rule.Text, ", "), cmp.Or(k.Default, k.Derived))})
+		if _, err := k.Parse(text); err == nil {
+			continue
 		}
+		delete(static, k.Name)
+		instead := "the default applies: " + cmp.Or(k.Default, k.Derived)
+		if k.Name == "transactional.id.expiration.ms" { // it deletes, and -1 may have meant never
+			static[k.Name] = strconv.Itoa(math.MaxInt32)
+			instead = "the largest applies: " + static[k.Name]
+		}
+		// The value may have come from a placeholder, so the warning does not repeat it.
+		warnings = append(warnings, Warning{Key: k.Name, Origin: origins[k.Name],
+			Text: fmt.Sprintf("%sthe value is not valid (%s), so %s", WithoutEffect,
+				strings.TrimSuffix(k.Type.String()+", "+k.Rule.Text, ", "), instead)})
 	}
 	return warnings
 }

@@ -1,9 +1,11 @@
 package config
 
 import (
+	"math"
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Versions without transactions and KIP-848 started with any value of these settings.
@@ -23,11 +25,15 @@ func TestUnusableSettingsOfCoordinatorsOnlyWarn(t *testing.T) {
 			t.Errorf("%v: %v", s, err)
 			continue
 		}
-		if len(warnings) != 1 || warnings[0].Key != s.Key || !strings.Contains(warnings[0].Text, "the default applies") {
+		want, says := plain.Transactions, "the default applies"
+		if s.Key == "transactional.id.expiration.ms" { // nothing is forgotten sooner than it has to be
+			want.IDExpiration, says = math.MaxInt32*time.Millisecond, "the largest applies"
+		}
+		if len(warnings) != 1 || warnings[0].Key != s.Key || !strings.Contains(warnings[0].Text, says) {
 			t.Errorf("%v: warnings %v", s, warnings)
 		}
-		if b.Transactions != plain.Transactions || !reflect.DeepEqual(b.ConsumerGroups, plain.ConsumerGroups) {
-			t.Errorf("%v: got %+v and %+v, want the defaults", s, b.Transactions, b.ConsumerGroups)
+		if b.Transactions != want || !reflect.DeepEqual(b.ConsumerGroups, plain.ConsumerGroups) {
+			t.Errorf("%v: got %+v and %+v, want %+v and the defaults", s, b.Transactions, b.ConsumerGroups, want)
 		}
 		if found := Check(file); len(found) != 1 || found[0].Verdict != VerdictIgnored {
 			t.Errorf("%v: findings %v", s, found)
