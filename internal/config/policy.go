@@ -52,22 +52,34 @@ func PolicyValue(name, text string) (canonical string, valid bool) {
 func PolicyIn(settings map[string]string) map[string]string {
 	found := map[string]string{}
 	for _, name := range PolicyKeys() {
-		names := topicKeyOf(name).Broker
-		if len(names) == 0 {
-			names = one(name)
-		}
-		for _, s := range slices.Backward(names) { // the strongest comes last
-			if text, set := settings[s.Name]; set {
-				found[name] = scaled(text, s.Unit)
-			}
-		}
-		if text, set := found[name]; set {
-			if canonical, valid := PolicyValue(name, text); valid {
-				found[name] = canonical
-			}
+		if text, set := policyOf(settings, name); set {
+			found[name] = text
 		}
 	}
 	return found
+}
+
+// policyOf is PolicyIn for one of PolicyKeys.
+func policyOf(settings map[string]string, name string) (text string, set bool) {
+	if len(settings) == 0 {
+		return "", false
+	}
+	names := topicKeyOf(name).Broker
+	if len(names) == 0 {
+		names = one(name)
+	}
+	for _, s := range names { // the strongest comes first
+		written, found := settings[s.Name]
+		if !found {
+			continue
+		}
+		text = scaled(written, s.Unit)
+		if canonical, valid := PolicyValue(name, text); valid {
+			return canonical, true
+		}
+		return text, true
+	}
+	return "", false
 }
 
 // Stated is the policy that flags, environment and file set.
@@ -123,7 +135,7 @@ func (b *Broker) outranking(name, derived string) (c Competing, found bool) {
 	}
 	l, alone := b.layers, BuiltIn(name)
 	for _, settings := range []map[string]string{l.static, l.cluster, l.own} {
-		if text, set := PolicyIn(settings)[name]; set {
+		if text, set := policyOf(settings, name); set {
 			alone = text
 		}
 	}
@@ -132,7 +144,7 @@ func (b *Broker) outranking(name, derived string) (c Competing, found bool) {
 		return c, false
 	}
 	c = Competing{Name: name, Value: &value, Source: SourceStatic}
-	if text, set := PolicyIn(l.cluster)[name]; set && text == value {
+	if text, set := policyOf(l.cluster, name); set && text == value {
 		c.Source = SourceDynamicCluster
 	} else if value == BuiltIn(name) {
 		c.Source = SourceDefault
