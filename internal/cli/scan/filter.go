@@ -3,8 +3,11 @@ package scan
 import (
 	"bytes"
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // Filter chooses records. All of its parts must hold; the zero value chooses every record.
@@ -34,6 +37,33 @@ func ParseText(typed string) Text {
 		}
 	}
 	return t
+}
+
+// ParseValue is ParseText for values, which are often JSON. It also takes Müller as M\u00fcller, which Python writes,
+// and as M\u00FCller, which .NET writes.
+func ParseValue(typed string) Text {
+	t := ParseText(typed)
+	if t == nil || !utf8.ValidString(typed) {
+		return t
+	}
+	for _, format := range []string{`\u%04x`, `\u%04X`} {
+		if form := escaped(typed, format); !t.is(form) {
+			t = append(t, form)
+		}
+	}
+	return t
+}
+
+// escaped leaves ASCII as it is: a quote that was typed is more likely one of the JSON than one within a string.
+func escaped(text, format string) (form []byte) {
+	for _, unit := range utf16.Encode([]rune(text)) {
+		if unit < utf8.RuneSelf {
+			form = append(form, byte(unit))
+		} else {
+			form = fmt.Appendf(form, format, unit)
+		}
+	}
+	return form
 }
 
 func (t Text) is(b []byte) bool {

@@ -42,7 +42,7 @@ func parseSearch(topic string, count int32, query url.Values, now time.Time) (s 
 			s.typed.Set(name, text)
 		}
 	}
-	s.filter = scan.Filter{Key: scan.ParseText(s.Get("key")), KeyPart: s.Get("match") == "part", Value: scan.ParseText(s.Get("value")),
+	s.filter = scan.Filter{Key: scan.ParseText(s.Get("key")), KeyPart: s.Get("match") == "part", Value: scan.ParseValue(s.Get("value")),
 		Header: scan.ParseText(s.Get("header")), Committed: s.typed.Has("committed")}
 	s.backward = s.Get("order") != "oldest" && !s.typed.Has("offset") && !s.typed.Has("time")
 	if s.start.Partitions, err = parsePartitions(s.Get("partition"), count); err != nil {
