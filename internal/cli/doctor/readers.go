@@ -55,11 +55,7 @@ func addReaders(ctx context.Context, a *connect.App, c *risk.Cluster) {
 		}
 	})
 	r.dropMarkers(ctx, lag.Source{App: a, Patience: 2 * connect.DoorAnswerMax})
-	r.list(ctx, func(*risk.Topic) int64 { return 0 }, func(x *risk.Reader, _ kafka.Offset, ms int64) {
-		if ms >= 0 {
-			x.Oldest = now.Sub(time.UnixMilli(ms))
-		}
-	})
+	r.addOldest(ctx, now)
 	r.addSizes(ctx)
 	for at, list := range r.all {
 		r.topics[at.Topic].Readers = append(r.topics[at.Topic].Readers, list...)
@@ -206,6 +202,33 @@ func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
 			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
 			r.all[at] = slices.DeleteFunc(r.all[at], func(x risk.Reader) bool { return x.Group == g.Group && p.Lag == 0 && p.Error == "" })
 		}
+	}
+}
+
+// earliestAppend is 2016-01-01 in milliseconds, the year in which Kafka's records got timestamps. A record with an
+// earlier one (-1 for none, 0, seconds instead of milliseconds) was not appended at that time.
+const earliestAppend = 1_451_606_400_000
+
+// addOldest finds the age of each partition's first record that has a time. Retention ages the others by the time of
+// their append, which no client can ask for. So a group that has only such records to read before the young ones is
+// named as not known: they may be a second old, or about to go.
+func (r *readers) addOldest(ctx context.Context, now time.Time) {
+	r.list(ctx, func(*risk.Topic) int64 { return earliestAppend }, func(x *risk.Reader, found kafka.Offset, ms int64) {
+		if found >= 0 && found < x.Young {
+			x.Oldest = max(time.Millisecond, now.Sub(time.UnixMilli(ms))) // 0 stays for none
+		}
+	})
+	var names []string
+	for at, list := range r.all {
+		for i, x := range list {
+			if x.Oldest == 0 && max(x.Committed, x.Start) < x.Young {
+				list[i].Young, names = x.Start, append(names, at.Topic)
+			}
+		}
+	}
+	if slices.Sort(names); len(names) > 0 {
+		r.unknown("how near groups are to retention.ms is not known for %s: unread records have no timestamp, or one before 2016, "+
+			"and are kept by the time of their append", verdict.Some(slices.Compact(names)))
 	}
 }
 

@@ -73,7 +73,7 @@ type Reader struct {
 	Start, Committed, End kafka.Offset
 	// Young is the first offset whose record is younger than AgeOfWarning; End if there is none.
 	Young kafka.Offset
-	// Oldest is the age of the partition's first record. It is needed only where Committed is below Young.
+	// Oldest is the age of the partition's first record that has a time. It is needed only where Committed is below Young.
 	Oldest time.Duration
 	Bytes  int64 // of the partition; needed only with RetentionBytes
 }
