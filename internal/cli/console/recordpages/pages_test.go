@@ -173,6 +173,10 @@ func seekAndFilter(f fixture) {
 	f.page("/topics/orders/records/2/3", "k11", `{ "n" : 11 }`, "tens 1x", "2026-01-31 12:00:11.000 UTC",
 		"holdfast consume orders -p 2 -o 3:4")
 	f.page("/topics/orders/records/2/3?view=hex", "7b 22 6e 22")
+	f.produce(f.producer(), &kgo.Record{Topic: "orders", Key: []byte("escaped"), Value: []byte(`{"name": "M\u00fcller"}`)})
+	if got := found(keyPattern, f.page("/topics/orders/records?value=M%C3%BCller").Body); !slices.Equal(got, []string{"escaped"}) {
+		f.t.Errorf("the search for Müller finds %q", got)
+	}
 }
 
 func marksTransactions(f fixture) {
