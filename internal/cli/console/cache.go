@@ -33,7 +33,6 @@ type cache struct {
 
 	mu      sync.Mutex
 	entries map[string]*entry
-	notice  string // for the next page
 }
 
 type entry struct {
@@ -186,12 +185,4 @@ func (c *cache) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.entries = nil
-}
-
-// swapNotice leaves a notice for the next page, and returns the one that was there.
-func (c *cache) swapNotice(notice string) (before string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	before, c.notice = c.notice, notice
-	return before
 }

@@ -131,6 +131,20 @@ func TestOpenCluster(t *testing.T) {
 		expect(t, b.Get("/nothing"), 404, "There is no page at this address")
 	})
 
+	t.Run("a notice is for the browser that sent the form", func(t *testing.T) {
+		senders := map[string]*consoletest.Browser{"first": c.Browser(), "second": c.Browser()}
+		for topic, sender := range senders {
+			sender.Client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+			expect(t, sender.Post("/create", url.Values{"topic": {topic}}), http.StatusSeeOther, "")
+		}
+		if got := b.Get("/").Text(); strings.Contains(got, "Created") {
+			t.Errorf("another browser reads %q", got)
+		}
+		for topic, sender := range senders {
+			expect(t, sender.Get("/"), 200, "Created "+topic)
+		}
+	})
+
 	t.Run("other origins change nothing", func(t *testing.T) {
 		for _, headers := range [][]string{{"Origin", "http://other.example"}, {"Origin", "null"}, {"Origin", "http://127.0.0.1:1"},
 			{"Sec-Fetch-Site", "cross-site", "Sec-Fetch-Dest", "document"}, {"Sec-Fetch-Site", "same-site", "Origin", b.Base}, {}} {

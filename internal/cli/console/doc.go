@@ -12,7 +12,7 @@
 //
 // # Locks
 //
-// sessions.mu, seats.mu and cache.mu are leaves; no wait happens under them.
+// sessions.mu, seats.mu, notices.mu and cache.mu are leaves; no wait happens under them.
 //
 // # File map
 //
@@ -24,6 +24,7 @@
 //	cache.go     what was read lately
 //	request.go   what a page gets
 //	page.go      what it answers; frame.html draws the rest
+//	notices.go   what a form tells the next page of its browser
 //	pager.go     long lists
 //	stream.go    answers that come piece by piece
 //	problem.go   errors, for people

@@ -66,7 +66,7 @@ func (r *Request) Render(p Page) error {
 		l.User = strings.TrimPrefix(string(r.User), "User:")
 	}
 	if r.seat != nil && r.Method == http.MethodGet && !isRefresh(r.Request) {
-		l.Notice = r.seat.cache.swapNotice("")
+		l.Notice = r.takeNotice()
 	}
 	if r.Method != http.MethodGet { // the same address would give another page
 		l.Live = 0

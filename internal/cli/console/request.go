@@ -119,9 +119,9 @@ func (r *Request) closeClients() {
 	}
 }
 
-// Redirect answers a form with the address of a page, which shows the notice once.
+// Redirect answers a form with the address of a page, which shows the notice once, and only in this browser.
 func (r *Request) Redirect(url, notice string) error {
-	r.seat.cache.swapNotice(notice)
+	r.leaveNotice(notice)
 	r.w.Header().Set("Location", ownPath(url))
 	r.w.WriteHeader(http.StatusSeeOther)
 	return nil

@@ -37,6 +37,7 @@ type seatKey struct {
 type seat struct {
 	app, surveyor *connect.App
 	cache         *cache
+	notices       notices
 	cancel        context.CancelFunc
 	// Guarded by seats.mu.
 	busy    int
