@@ -63,6 +63,7 @@ type Console struct {
 	tabs     []Link
 	sessions sessions
 	seats    seats
+	pace     pace
 	ctx      context.Context
 	cancel   context.CancelFunc
 }

@@ -12,7 +12,7 @@
 //
 // # Locks
 //
-// sessions.mu, seats.mu, notices.mu and cache.mu are leaves; no wait happens under them.
+// sessions.mu, seats.mu, pace.mu, notices.mu and cache.mu are leaves; no wait happens under them.
 //
 // # File map
 //
@@ -25,6 +25,7 @@
 //	request.go   what a page gets
 //	page.go      what it answers; frame.html draws the rest
 //	notices.go   what a form tells the next page of its browser
+//	pace.go      how often live pages are fetched again
 //	pager.go     long lists
 //	stream.go    answers that come piece by piece
 //	problem.go   errors, for people

@@ -26,6 +26,7 @@ type Page struct {
 	Tabs    []Link
 	Actions []Link
 	// Live is how often the browser fetches the page again, for the elements with an id and data-live; 0: never.
+	// It is less often while many pages are open.
 	Live   time.Duration
 	Plots  bool // it has elements with data-plot
 	Status int  // 0 is 200
@@ -70,6 +71,9 @@ func (r *Request) Render(p Page) error {
 	}
 	if r.Method != http.MethodGet { // the same address would give another page
 		l.Live = 0
+	}
+	if l.Live > 0 {
+		l.Live = r.console.pace.grant(r.console.o.Env.Clock.Now(), l.Live)
 	}
 	l.Nav, l.Crumbs = r.whereabouts(p)
 	l.Tabs = r.tabs(p)

@@ -91,14 +91,14 @@ func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err e
 	}
 	atRest, users := watched(), &visitors{door: own.admin}
 	m.values = map[string]float64{}
-	var live []livePage
+	var live []string
 	for _, p := range consolePages {
 		var every time.Duration
 		if m.values[p.path], every, err = users.firstVisits(ctx, p.path, f.o.blocks); err != nil {
 			return m, err
 		}
 		if every > 0 {
-			live = append(live, livePage{p.path, every})
+			live = append(live, p.path)
 		}
 	}
 	for key, distinct := range map[string]int{"one": 1, "twenty": openConsoles} {
@@ -216,13 +216,9 @@ func (v *visitors) firstVisits(ctx context.Context, path string, visits int) (mi
 	return median(took), every, nil
 }
 
-type livePage struct {
-	path  string
-	every time.Duration
-}
-
 // look keeps the consoles of so many users open until ctx ends, each on the next of the pages.
-func (v *visitors) look(ctx context.Context, pages []livePage, distinct int) (ended func() error) {
+// Like a browser, it fetches a page again when that page has said.
+func (v *visitors) look(ctx context.Context, pages []string, distinct int) (ended func() error) {
 	if len(pages) == 0 {
 		return func() error { return errors.New("no page says that it refreshes itself") }
 	}
@@ -234,10 +230,13 @@ func (v *visitors) look(ctx context.Context, pages []livePage, distinct int) (en
 	var open sync.WaitGroup
 	for i := range openConsoles {
 		open.Go(func() {
-			for p := pages[i%len(pages)]; ctx.Err() == nil && errs[i] == nil; pause(ctx, p.every) {
-				if _, err := v.get(ctx, users[i%distinct], p.path); ctx.Err() == nil {
-					errs[i] = err
+			for errs[i] == nil {
+				every, err := v.get(ctx, users[i%distinct], pages[i%len(pages)])
+				if ctx.Err() != nil {
+					return
 				}
+				errs[i] = err
+				pause(ctx, every)
 			}
 		})
 	}

@@ -73,6 +73,7 @@
       });
     }
     const late = Number(page.body.dataset.late) || 0;
+    live.every = Number(page.body.dataset.every) || live.every;
     live.shown = Date.now() - late;
     live.trouble = late ? slow : "";
     document.dispatchEvent(new Event("refreshed"));
