@@ -256,7 +256,10 @@ func (x *riskTrial) bringBack() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
-	for _, turn := range [][]*box{first, second} {
+	// A voter that starts while another is dead waits for that one's word, and only then takes part in an election.
+	// The others stay away until it has had the time to take over their partitions.
+	waits := []time.Duration{2 * electionsEnd, 4 * time.Second}
+	for i, turn := range [][]*box{first, second} {
 		for _, b := range turn {
 			<-time.After(7 * time.Millisecond) // no two machines tick at the same instant
 			all.Go(func() {
@@ -265,7 +268,7 @@ func (x *riskTrial) bringBack() {
 				}
 			})
 		}
-		<-time.After(time.Duration(min(1, len(turn))) * 4 * time.Second)
+		<-time.After(time.Duration(min(1, len(turn))) * waits[i])
 	}
 	all.Wait()
 	<-time.After(3 * time.Second)
