@@ -45,6 +45,7 @@ type cause struct {
 	Next    *lag.Position // the one of its partitions with the oldest record
 	Members int           // of the group
 	IsAlone bool          // no other member is slow
+	IsPart  bool          // the lag of some partition of the group is unknown
 }
 
 type member struct {
@@ -110,7 +111,7 @@ func causesOf(g *lag.Group) (list []cause, more int) {
 		if len(list) >= causesShown && c.Reason == all[i-1].Reason {
 			continue
 		}
-		shown := cause{Cause: c, Members: len(g.Members), IsAlone: counts[c.Reason] == 1}
+		shown := cause{Cause: c, Members: len(g.Members), IsAlone: counts[c.Reason] == 1, IsPart: g.Lag < 0 || g.HasUnstarted}
 		for _, place := range c.Places {
 			if p := positions[place]; p != nil && (shown.Next == nil || p.BehindMs > shown.Next.BehindMs) {
 				shown.Next = p

@@ -226,4 +226,5 @@ func TestPages_ADeadLeaderLeavesOnlyItsLagsUnknown(t *testing.T) {
 	d.Stop(2)
 	d.shows("/groups", "whole Empty 0 "+on[1]+" 6 6 d", "at least 3 at least 3 d", "none Empty 0 "+on[3]+" unknown unknown no answer")
 	d.shows("/group?name=none", "Lag unknown", "Expired unread unknown", "The lag of 1 partition is unknown")
+	d.shows("/group?name=partly", "Lag at least 3", "nobody reads at least 3 records")
 }
