@@ -22,11 +22,10 @@ TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p 4 -timeout 1h -vet=off -ldflags='-s
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
 PURE = $(shell sed -n 's|^pure \([^:]*\):.*|holdfast/internal/\1|p' tools/lint/layers.txt)
 CONCURRENT = $(filter-out $(PURE) holdfast/internal/sim% %/gen,$(shell go list ./internal/...))
-# The packages with goroutines that a record passes on its way to the disks.
-WRITE_PATH := $(addprefix ./internal/,serving/server serving/api replication/partition replication/fetcher \
-  storage/log storage/datadir storage/journal)
-# Tests that show the race detector nothing new: mutants, and one goroutine with many seeds or wrong bits.
-SWEEPS := Mutant|^Test(Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
+# The packages that hand a record from one goroutine to the next on its way to the disks.
+WRITE_PATH := $(addprefix ./internal/,serving/server replication/partition replication/fetcher storage/datadir)
+# Tests that show the race detector nothing new: mutants, and one run that is repeated with a failure at each step.
+SWEEPS := Mutant|CrashAtEveryWrite|^TestNoDescriptor
 # The files that only a build with planted faults has, and their packages.
 FAULTY = $(shell grep -rl --include='*.go' '^//go:build faults' ./internal ./tests)
 FAULTY_TESTS = $(filter %_test.go,$(FAULTY))
