@@ -22,10 +22,6 @@ TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p 4 -timeout 1h -vet=off -ldflags='-s
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
 PURE = $(shell sed -n 's|^pure \([^:]*\):.*|holdfast/internal/\1|p' tools/lint/layers.txt)
 CONCURRENT = $(filter-out $(PURE) holdfast/internal/sim% %/gen,$(shell go list ./internal/...))
-# The packages that hand a record from one goroutine to the next on its way to the disks.
-WRITE_PATH := $(addprefix ./internal/,serving/server replication/partition replication/fetcher storage/datadir)
-# Tests that show the race detector nothing new: mutants, and one run that is repeated with a failure at each step.
-SWEEPS := Mutant|CrashAtEveryWrite|^TestNoDescriptor
 # The files that only a build with planted faults has, and their packages.
 FAULTY = $(shell grep -rl --include='*.go' '^//go:build faults' ./internal ./tests)
 FAULTY_TESTS = $(filter %_test.go,$(FAULTY))
@@ -49,8 +45,8 @@ test: ## unit, model, scenario and crash tests, and fuzz seeds; HOLDFAST_RIG_FUL
 changed: ## the tests that the uncommitted changes touch; BASE=main: all changes since the branch left main
 	@packages=$$(go run ./tools/changed "$(BASE)") && { [ -z "$$packages" ] || $(TEST) $(GOTESTFLAGS) $$packages; }
 
-race: ## under the race detector: busy whole brokers, and the packages on the path of a write without their sweeps
-	@$(ROOMY) GOTESTFLAGS='-short -skip $(SWEEPS) $(GOTESTFLAGS)' .ci/race ./tests/brokers/... $(WRITE_PATH)
+race: ## under the race detector: busy whole brokers
+	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race ./tests/brokers/...
 
 race-full: ## under the race detector: every package with more than one goroutine, and every test of whole brokers
 	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race $(CONCURRENT) ./tests/harness/...
