@@ -418,6 +418,9 @@ func TestGroupList_WithoutABroker(t *testing.T) {
 	}
 	defer c.Close()
 	c.ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) { // of one of them
+		if len(req.(*kmsg.ListGroupsRequest).TypesFilter) > 0 { // the question for the groups' types goes out at the same time
+			return nil, nil, false
+		}
 		out := req.ResponseKind().(*kmsg.ListGroupsResponse)
 		out.ErrorCode = kerr.UnknownServerError.Code
 		return out, nil, true
