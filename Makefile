@@ -22,12 +22,16 @@ TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p 4 -timeout 1h -vet=off -ldflags='-s
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
 PURE = $(shell sed -n 's|^pure \([^:]*\):.*|holdfast/internal/\1|p' tools/lint/layers.txt)
 CONCURRENT = $(filter-out $(PURE) holdfast/internal/sim% %/gen,$(shell go list ./internal/...))
+WRITE_PATH := $(addprefix ./internal/,serving/server serving/api replication/partition replication/fetcher \
+  storage/log storage/datadir storage/journal)
+# Tests that show the race detector nothing new: mutants, and one goroutine with many seeds or wrong bits.
+SWEEPS := Mutant|^Test(Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
 # The files that only a build with planted faults has, and their packages.
 FAULTY = $(shell grep -rl --include='*.go' '^//go:build faults' ./internal ./tests)
 FAULTY_TESTS = $(filter %_test.go,$(FAULTY))
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build test changed race race-full planted modules vet fmt rules lint fuzz check accident rigs prove bench gen screenshots dist install clean
+.PHONY: help dev build test changed race race-libraries race-full planted modules vet fmt rules lint fuzz check accident rigs prove bench gen screenshots dist install clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -45,8 +49,12 @@ test: ## unit, model, scenario and crash tests, and fuzz seeds; HOLDFAST_RIG_FUL
 changed: ## the tests that the uncommitted changes touch; BASE=main: all changes since the branch left main
 	@packages=$$(go run ./tools/changed "$(BASE)") && { [ -z "$$packages" ] || $(TEST) $(GOTESTFLAGS) $$packages; }
 
-race: ## under the race detector: busy whole brokers
-	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race ./tests/brokers/...
+race: ## under the race detector: busy whole brokers, and the packages on the path of a write without their sweeps
+	@$(ROOMY) GOTESTFLAGS='-short -skip $(SWEEPS) $(GOTESTFLAGS)' .ci/race ./tests/brokers/... $(WRITE_PATH)
+
+# What .ci/race would compile first, one large package after the other.
+race-libraries:
+	$(ROOMY) CGO_ENABLED=1 go build -race -gcflags=all=-dwarf=false github.com/twmb/franz-go/pkg/kadm
 
 race-full: ## under the race detector: every package with more than one goroutine, and every test of whole brokers
 	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race $(CONCURRENT) ./tests/harness/...
