@@ -44,6 +44,9 @@ type Group struct {
 	Err error `json:"-"`
 }
 
+// IsLagWhole reports whether Lag is known, and counts every partition that has records.
+func (g Group) IsLagWhole() bool { return g.Lag >= 0 && !g.HasUnstarted }
+
 // Member is one consumer.
 type Member struct {
 	Member       string `json:"member"`
