@@ -243,6 +243,9 @@ func TestTrail_FullDisk(t *testing.T) {
 				began := time.Now()
 				for i := range events {
 					r.change(fmt.Sprint(i))
+					if i == 0 {
+						synctest.Wait() // a write that fails later makes room, and the gap is not at the end
+					}
 				}
 				if d := time.Since(began); d != 0 {
 					t.Error("waited for", d)
