@@ -15,6 +15,8 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/tests/harness/sizetest"
@@ -67,6 +69,27 @@ func TestTransactions_AnOperatorAborts(t *testing.T) {
 		if err := p.end(kgo.TryCommit); !isFenced(err) {
 			t.Errorf("its producer commits: %v", err)
 		}
+	})
+}
+
+// An abort takes longer to store than a request of another broker may wait. The operator need not repeat it.
+func TestTransactions_AnOperatorAbortsOnSlowDisks(t *testing.T) {
+	inVersion(t, 1, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version)
+		p := f.producer("shop")
+		p.commit("1", "a", "b")
+		p.open("2", "a", "b")
+		d := f.describe("shop")
+		for _, b := range f.boxes {
+			b.ground.Disk.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
+				if op == vfs.OpWrite && strings.Contains(name, "journal") {
+					return 300 * time.Millisecond
+				}
+				return 0
+			})
+		}
+		f.wantRefusal(f.operatorEnds(f.boxes[0], d, "a", false), "")
+		f.wantCommitted([]string{"1"}, "a", "b")
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/delivery"
 	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 )
@@ -24,6 +25,8 @@ const (
 	hurryEvery, hurryFor = time.Second, 15 * time.Second
 	// vouchedFor is how long the word of a coordinator counts that it will end one. It outlasts inspectAfter and a fail-over.
 	vouchedFor = 2 * time.Minute
+	// An operator's wish is repeated for orderFor: a coordinator answers after answerWithin, and its disk may need longer.
+	orderFor, orderPause = 5 * time.Second, 10 * time.Millisecond
 	// questionsMax is how many transactions one request asks about.
 	questionsMax = 500
 )
@@ -253,12 +256,18 @@ func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool
 	if commit {
 		action = delivery.Commit
 	}
-	inquiry, err := in.inquire(ctx, action, []delivery.Question{q})
-	if err != nil {
-		why := fmt.Sprintf("the controller has not answered (%v); try again", err)
-		return delivery.Answer{Code: kafka.ErrCoordinatorNotAvailable, Message: why}, delivery.Leave
+	now := in.c.o.Clock
+	for began := now.Now(); ; {
+		inquiry, err := in.inquire(ctx, action, []delivery.Question{q})
+		if err != nil {
+			why := fmt.Sprintf("the controller has not answered (%v); try again", err)
+			return delivery.Answer{Code: kafka.ErrCoordinatorNotAvailable, Message: why}, delivery.Leave
+		}
+		answer := inquiry.Answer(0)
+		if !answer.Code.Retriable() || now.Since(began) >= orderFor || !clock.Wait(ctx, now, orderPause, nil) {
+			return answer, inquiry.Move(0)
+		}
 	}
-	return inquiry.Answer(0), inquiry.Move(0)
 }
 
 // about is a question with nothing that the partition knows.
