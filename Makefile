@@ -110,7 +110,7 @@ rigs: ## what CI runs of the rigs: brokers killed and without power, the acciden
 prove: ## every test and rig at full size, for hours; writes proof.md and clients.md (needs root, kcat, debootstrap, ip, Java, Maven)
 	go run ./tests/prove $(PROVEFLAGS)
 
-bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance.md (two hours on a quiet machine)
+bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance*.md (three hours on a quiet machine)
 	go run ./tests/performance/bench $(BENCHFLAGS)
 
 dist: ## a release in dist/, the same bytes each time: archives, .deb, .rpm, container image, components, checksums; PLATFORMS=linux/amd64 makes less

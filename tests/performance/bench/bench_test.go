@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -178,17 +179,89 @@ func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 
 // Reading the real page and writing it again loses nothing.
 func TestThePageIsReadAsItIsWritten(t *testing.T) {
-	b, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "reference", "performance.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, brokers := range []int{1, 3} {
+		b, err := os.ReadFile(pageOf(filepath.Join(rig.Root(), "docs", "reference", "performance.md"), brokers))
+		if err != nil {
+			t.Fatal(err)
+		}
 		start, end := marks(brokers)
 		_, rest, _ := strings.Cut(string(b), start)
 		text, _, _ := strings.Cut(rest, end)
 		if again := readSection(text).text(brokers); again != text {
 			t.Errorf("the section for %d would become\n%s", brokers, again)
 		}
+	}
+}
+
+// With every row measured, in runs of their own, a page stays within the limit for pages.
+func TestAFullPageFits(t *testing.T) {
+	for _, brokers := range []int{1, 3} {
+		b, err := os.ReadFile(pageOf(filepath.Join(rig.Root(), "docs", "reference", "performance.md"), brokers))
+		path := filepath.Join(t.TempDir(), "p.md")
+		if err := errors.Join(err, os.WriteFile(path, b, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		r := measured(t, brokers, 123_456)
+		for _, got := range r.got {
+			for _, s := range everybody(brokers) {
+				got[s.name] = got["holdfast"]
+			}
+		}
+		err = r.writePage(path)
+		b, _ = os.ReadFile(path)
+		const runs = 10 * 250
+		if err != nil || len(b)+runs > 20_000 {
+			t.Errorf("%d brokers: %d bytes, %v", brokers, len(b), err)
+		}
+		_, rest, _ := strings.Cut(string(b), "limit broker (journal) |")
+		if line := "(`prod16k1`) | records/s" + strings.Repeat(" | 123.5 k", 4) + " | 1.00 | 1.00 |"; !strings.Contains(rest, line) ||
+			strings.Index(rest, line) > strings.Index(rest, "limit broker (fsync) |") {
+			t.Errorf("%d brokers: the first table lacks %q", brokers, line)
+		}
+	}
+}
+
+func TestResultsOfClients(t *testing.T) {
+	const (
+		produced = "900 records sent, 180.0 records/sec (0.18 MB/sec), 9.0 ms avg latency, 20.0 ms max latency.\n" +
+			"1000 records sent, 190.500000 records/sec (0.19 MB/sec), 9.00 ms avg latency, 20.00 ms max latency, " +
+			"8 ms 50th, 15 ms 95th, 19 ms 99th, 20 ms 99.9th.\n"
+		consumed = "2026-01-01 10:00:00:000, 2026-01-01 10:00:04:000, 0.9766, 0.2441, 1000, 250.0000, 3000, 1000, 0.9766, 1000.0000\n"
+		waited   = "0\t40.1\nAvg latency: 2.2500 ms\nPercentiles: 50th = 1, 99th = 7, 99.9th = 30\n"
+	)
+	for _, c := range []struct {
+		client   *client
+		out, key string
+		count    int
+		want     float64 // 0: an error
+	}{
+		{javaProducer, produced, "msgs/s", 1000, 190.5}, {javaProducer, produced, "msgs/s", 1001, 0},
+		{javaProducer, waited, "msgs/s", 1, 0},
+		{javaConsumer, consumed, "msgs/s", 1000, 1000}, {javaConsumer, consumed, "msgs/s", 1001, 0},
+		{javaLatency, waited, "mean", 1000, 2.25}, {javaLatency, waited, "p99", 1000, 7},
+		{kcatProducer, "", "msgs/s", 1000, 500}, {kcatProducer, "", "brokerCPUs/GB", 1_000_000, 1},
+	} {
+		m, err := c.client.result(c.out, c.count, usage{seconds: 2, brokers: 1.024})
+		if m.values[c.key] != c.want || (err != nil) != (c.want == 0) {
+			t.Errorf("%s of %d, %s: %v, %v; want %v", c.client.name, c.count, c.key, m, err, c.want)
+		}
+	}
+}
+
+func TestWarmUpsAreThoseOfTheRows(t *testing.T) {
+	rows, err := chosen([]string{"javaprod1", "javaprod6", "young", "sync1", "sync32", "txn1", "sustained"}, 3)
+	want := []warmUp{{client: javaProducer}, {args: "sync -clients 32 -size 1024"}}
+	if got := warmUpsOf(rows, []*system{{name: "kafka", maker: apacheKafka}}); err != nil || !slices.Equal(got, want) {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+func TestYoungRatio(t *testing.T) {
+	if m, err := youngRatio(parse("each[3 6 9 1 1 1 12 12 12 12]")); err != nil || m.values["ratio"] != 0.5 {
+		t.Errorf("%v, %v", m, err)
+	}
+	if _, err := youngRatio(parse("each[3 6]")); err == nil {
+		t.Error("two seconds have a ratio")
 	}
 }
 

@@ -1,7 +1,8 @@
 // Command bench measures one broker and three of Holdfast beside as many of a
 // warmed-up Apache Kafka (its default, and with an fsync for every append) and of
 // the limit brokers of kbench, the load generator beside it, in alternating blocks.
-// It replaces the rows that it has measured in docs/reference/performance.md, and their plots in
+// The first rows are loaded by Kafka's own tools and by kcat (clients.go), the others by kbench.
+// It replaces the rows that it has measured in docs/reference/performance*.md, and their plots in
 // docs/reference/plots, and writes everything that it measured to bin/bench.
 //
 //	go run ./tests/performance/bench                         everything, five blocks
@@ -39,6 +40,7 @@ type options struct {
 	rest       time.Duration
 	idle       int
 	topics     int
+	records    int
 	warm       time.Duration
 	commit     time.Duration
 	sustain    time.Duration
@@ -62,11 +64,13 @@ func main() {
 	flag.DurationVar(&o.lead, "lead", 10*time.Second, "load before each measurement of a sustained load")
 	flag.IntVar(&o.idle, "idle", idleDefault(), "partitions that nobody uses in the row idle")
 	flag.IntVar(&o.topics, "topics", 10_000, "topics in the row console; it has a tenth as many groups")
+	flag.IntVar(&o.records, "records", 300_000, "records of one run of Kafka's producer tool; the other clients' runs are in proportion")
 	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of these rows rest; then they are watched for a part of that")
-	flag.DurationVar(&o.warm, "warm", 2*time.Minute, "load on Apache Kafka before the first block")
+	flag.DurationVar(&o.warm, "warm", 2*time.Minute, "load on Apache Kafka before the first block, of the kinds that the rows use")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
-	flag.StringVar(&o.out, "out", "docs/reference/performance.md", "file whose measured sections are written, below the repository's root")
+	flag.StringVar(&o.out, "out", "docs/reference/performance.md",
+		"page for three brokers, below the repository's root; that for one has "+oneBroker+" behind its name")
 	flag.BoolVar(&o.print, "print", false, "print only")
 	flag.StringVar(&o.beside, "beside", "", "another build of Holdfast, measured in the same blocks")
 	flag.IntVar(&o.tries, "tries", 3, "runs of one measurement while others use more than a quarter of a core")
@@ -128,7 +132,7 @@ func bench(ctx context.Context, o options, brokers int) error {
 		return err
 	}
 	defer f.stop()
-	r := newReport(o, f, rows)
+	r := newReport(o, f, f.runnable(rows))
 	if err := r.all(ctx, f); err != nil {
 		fmt.Println(r.full()) // what there is; it is not written
 		return err
@@ -141,7 +145,7 @@ func bench(ctx context.Context, o options, brokers int) error {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(full), 0o755), os.WriteFile(full, []byte(r.full()), 0o644)); err != nil {
 		return err
 	}
-	page := o.out
+	page := pageOf(o.out, brokers)
 	if !filepath.IsAbs(page) {
 		page = filepath.Join(rig.Root(), page)
 	}
@@ -166,10 +170,8 @@ func (r *report) all(ctx context.Context, f *field) error {
 	if err := f.start(ctx); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(r.rows, func(r row) bool { return loaded(r) && r.coordinated == nil }) {
-		if err := f.warm(ctx, r.o.warm, slices.ContainsFunc(r.rows, func(r row) bool { return r.tls })); err != nil {
-			return err
-		}
+	if err := f.warm(ctx, r.o.warm, r.rows); err != nil {
+		return err
 	}
 	if slices.ContainsFunc(r.rows, func(r row) bool { return r.coordinated != nil }) {
 		if err := f.warmCoordinators(ctx, r.o.warm); err != nil {
@@ -198,7 +200,7 @@ func (r *report) run(ctx context.Context, f *field, wanted func(row) bool) error
 				if err != nil {
 					return fmt.Errorf("block %d, %s on %s: %w", block, row.name, s.name, err)
 				}
-				fmt.Printf("block %d %-9s %-9s %3.0f s %s\n", block, row.name, s.name, time.Since(began).Seconds(), m)
+				fmt.Printf("block %d %-11s %-9s %3.0f s %s\n", block, row.name, s.name, time.Since(began).Seconds(), m)
 				r.add(block, row, s, m)
 			}
 		}

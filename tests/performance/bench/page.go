@@ -18,6 +18,17 @@ import (
 // reportOnly are figures that say how long a row took, and not how fast a broker is.
 var reportOnly = []string{"rounds", "wraps"}
 
+// oneBroker ends the name of the page for one broker.
+const oneBroker = "-one-broker"
+
+// pageOf is the page for the number of brokers, given that for three.
+func pageOf(three string, brokers int) string {
+	if brokers == 1 {
+		return strings.TrimSuffix(three, ".md") + oneBroker + ".md"
+	}
+	return three
+}
+
 // marks are the lines between which a run writes its section of the page.
 func marks(brokers int) (start, end string) {
 	return fmt.Sprintf("<!-- written by tests/performance/bench -brokers %d; do not edit between these lines -->", brokers),
@@ -64,35 +75,50 @@ func readSection(text string) section {
 
 // text has the rows in the order of the table; one that the table does not have any more is left out.
 func (s section) text(brokers int) string {
-	var figures, runs []string
-	rowsOf := map[string][]string{}
+	var runs []string
+	figures, rowsOf := map[bool][]string{}, map[string][]string{}
 	for _, row := range table() {
 		e := s[row.name]
 		if e == nil {
 			continue
 		}
-		figures = append(figures, e.figures...)
+		figures[row.leads] = append(figures[row.leads], e.figures...)
 		if rowsOf[e.run] == nil {
 			runs = append(runs, e.run)
 		}
 		rowsOf[e.run] = append(rowsOf[e.run], row.name)
 	}
-	head := "| load | figure |"
-	for _, s := range columns(brokers) {
-		head += " " + s.title + " |"
-	}
-	head += " ratio to Kafka without fsync | ratio to Kafka with fsync |"
-	rule := "|" + strings.Repeat("---|", strings.Count(head, "|")-1)
-	lines := slices.Concat([]string{"", "", head, rule}, figures, []string{""})
+	lines := slices.Concat([]string{"", ""},
+		pageTable("Clients with their default settings", columns(brokers, true), figures[true]),
+		pageTable("Large batches, single records and other loads", columns(brokers, false), figures[false]))
 	for _, run := range runs {
 		lines = append(lines, fmt.Sprintf("- %s: %s", strings.Join(rowsOf[run], ", "), run))
 	}
 	return strings.Join(lines, "\n") + "\n\n"
 }
 
-// columns are the systems on the page, whether a run has measured them or not.
-func columns(brokers int) []*system {
-	return slices.DeleteFunc(everybody(brokers), func(s *system) bool { return s.maker == limitBroker && s.mode != "fsync" })
+// pageTable is a table with its heading, or nothing if it has no figures.
+func pageTable(heading string, systems []*system, figures []string) []string {
+	if len(figures) == 0 {
+		return nil
+	}
+	head := "| load | figure |"
+	for _, s := range systems {
+		head += " " + s.title + " |"
+	}
+	head += " ratio to Kafka without fsync | ratio to Kafka with fsync |"
+	rule := "|" + strings.Repeat("---|", strings.Count(head, "|")-1)
+	return slices.Concat([]string{"### " + heading, "", head, rule}, figures, []string{""})
+}
+
+// columns are the systems in the leading table or in the other, whether a run has measured them or not.
+func columns(brokers int, leading bool) []*system {
+	return slices.DeleteFunc(everybody(brokers), func(s *system) bool {
+		if leading {
+			return s.name == "cached" || s.maker == limitBroker && s.mode != "journal"
+		}
+		return s.maker == limitBroker && s.mode != "fsync"
+	})
 }
 
 // entry is what the run has to say of a row; nil: nobody was measured.
@@ -111,7 +137,7 @@ func (r *report) entry(row row) *entry {
 		}
 		line := fmt.Sprintf("| %s | %s |", title, strings.TrimSuffix(fig.title+", "+fig.unit, ", "))
 		cells := map[string]string{}
-		for _, s := range columns(r.f.brokers) {
+		for _, s := range columns(r.f.brokers, row.leads) {
 			cells[s.name] = middle(r.values(row, fig, s.name))
 			line += " " + cells[s.name] + " |"
 		}

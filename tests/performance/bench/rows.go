@@ -27,7 +27,10 @@ type row struct {
 	args       []string // of kbench
 	fill       []string // load before it, on the same topic, or nil
 	systems    []string // none: every one
+	client     *client  // runs instead of kbench
 	figures    []figure
+	leads      bool // it is in the first table of the page
+	young      bool // compares the first seconds of a new cluster with later ones
 	tls        bool // clients use it
 	starts     bool // measures a start, not a load
 	lasts      bool // one long load, with retention
@@ -48,7 +51,7 @@ type row struct {
 // measures reports whether the row is run on the system.
 func (r row) measures(s *system) bool {
 	if s.maker == otherBuild {
-		return !r.tls && !r.alone() && r.commit == 0 && r.coordinated == nil
+		return r.young || !r.tls && !r.alone() && r.commit == 0 && r.coordinated == nil
 	}
 	return (r.systems == nil || slices.Contains(r.systems, s.name)) && (s.rows == nil || slices.Contains(s.rows, r.name))
 }
@@ -102,11 +105,13 @@ var (
 )
 
 // inTheClear is what TLS may cost.
-var inTheClear = floor{against: "holdfast", inRow: "prod1k", least: 0.75}
+var inTheClear = floor{against: "holdfast", inRow: "prod1k", least: 0.8}
 
 var (
-	readers   = []string{"holdfast", "kafka", "l1"}
-	defaults  = []string{"holdfast", "kafka"}
+	readers  = []string{"holdfast", "kafka", "l1"}
+	defaults = []string{"holdfast", "kafka"}
+	// likeJava has the batches of the Java client. Like it, kbench keeps five requests in flight to each broker.
+	likeJava  = []string{"prod", "-size", "1024", "-batch", "16384", "-linger", "5ms"}
 	oneInTurn = []string{"sync", "-clients", "1", "-size", "100"}
 )
 
@@ -115,6 +120,14 @@ var (
 //lint:table
 func table() []row {
 	return []row{
+		javaProducer.row(1, least("kafka", 1)), javaProducer.row(6, least("kafka", 1.5)), javaProducer.row(100),
+		javaConsumer.row(1), javaConsumer.row(6), javaConsumer.row(100),
+		javaLatency.row(1), javaLatency.row(6), javaLatency.row(100),
+		kcatProducer.row(1), kcatProducer.row(6), kcatProducer.row(100),
+		smallBatches(1), smallBatches(6),
+		{name: "young", title: "batches of 16 KB, a new cluster", leads: true, young: true, partitions: 1, systems: []string{"holdfast"},
+			args:    likeJava,
+			figures: []figure{{"rate of the first 3 s to that later", "ratio", "", floors{1: {least("", 0.9)}, 3: {least("", 0.9)}}}}},
 		{name: "start", title: "start to open port, empty directory", brokers: []int{1}, starts: true, systems: []string{"holdfast", "kafka"},
 			figures: []figure{{"seconds", "seconds", "s", floors{1: {most("kafka", 0.05)}}}}},
 		{name: "first", title: "empty directories to first acknowledged record", brokers: []int{3}, starts: true, systems: []string{"holdfast", "kafka"},
@@ -164,7 +177,7 @@ func table() []row {
 			figures: []figure{
 				{"p50", "p50", "µs", floors{
 					1: {most("kafkaf", 0.6), most("l1f", 1.1)},
-					3: {most("kafkaf", 0.5), most("kafka", 1.3), most("l3f", 1.2), less}}},
+					3: {most("kafkaf", 0.5), most("kafka", 1), most("l3f", 1.2), less}}},
 				{"p99", "p99", "µs", nil},
 				{"requests/s", "req/s", "", nil},
 				{"CPU µs per request", "brokerCPUus/req", "", nil},
@@ -186,7 +199,7 @@ func table() []row {
 		openLoop("lat1k", "1,000", floors{3: {most("kafkaf", 0.25), most("kafka", 0.6), most("l3f", 2), less}}, 3),
 		openLoop("lat10k", "10,000", floors{
 			1: {most("kafkaf", 0.35), most("kafka", 1.5), most("l1f", 1.5)},
-			3: {most("kafkaf", 0.25), most("kafka", 0.6), most("l3f", 2), less}}),
+			3: {most("kafkaf", 0.25), most("kafka", 0.33), most("l3f", 2), less}}),
 		transactions{producers: 1}.row("txn1", "1 producer, transactions of 100 records"),
 		transactions{producers: 1, offsets: true}.row("txn1offsets", "1 producer, transactions of 100 records and an offset"),
 		transactions{producers: 32}.row("txn32", "32 producers, transactions of 100 records"),
@@ -227,6 +240,16 @@ func table() []row {
 		{name: "commit10000", title: "10,000 partitions, a record to each, then wait for all", brokers: []int{1},
 			commit: 10000, systems: []string{"holdfast"}, once: true, figures: commitFigures(0, 0)},
 	}
+}
+
+// smallBatches is the load of the Java client without the cost of that client, beside the limit broker with a journal.
+func smallBatches(partitions int) row {
+	return row{name: fmt.Sprint("prod16k", partitions), title: "batches of 16 KB, " + partitionWords(partitions), leads: true,
+		partitions: partitions, args: append(slices.Clone(likeJava), "-warm", "2s"), systems: []string{"holdfast", "kafka", "l1j", "l3j"},
+		figures: []figure{
+			{"records/s", "msgs/s", "", floors{3: {least("l3j", 0.9)}}},
+			{"CPU seconds per GB", "brokerCPUs/GB", "", floors{3: {most("l3j", 1.3)}}},
+		}}
 }
 
 // openLoop sends rate records a second, whatever becomes of them.
@@ -283,7 +306,7 @@ func commitFigures(p50, p99 float64) []figure {
 }
 
 // alone: the row is measured while no other broker runs.
-func (r row) alone() bool { return r.starts || r.lasts || r.idle || r.rests || r.console }
+func (r row) alone() bool { return r.starts || r.lasts || r.idle || r.rests || r.console || r.young }
 
 // timed are the arguments of kbench, with how long it runs.
 func (r row) timed(o options) []string {
@@ -293,6 +316,8 @@ func (r row) timed(o options) []string {
 		dur = nil
 	case r.lasts:
 		dur[1] = o.sustain.String()
+	case r.young:
+		dur = []string{"-warm", "0s", "-dur", fmt.Sprint(youngAll, "s")}
 	case r.cold:
 		dur[1] = (o.last / 3).String()
 	case r.lasting:
@@ -347,6 +372,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	if r.starts {
 		return r.start(ctx, f, s)
 	}
+	if r.young {
+		return r.firstSeconds(ctx, f, s)
+	}
 	if r.idle {
 		return r.idlePartitions(ctx, f, s)
 	}
@@ -390,6 +418,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 
 // attempt is one run: a topic of its own, or a fresh limit broker.
 func (r row) attempt(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
+	if r.client != nil {
+		return r.client.measure(ctx, f, s, topic, r.partitions)
+	}
 	if s.maker == limitBroker {
 		c, err := f.launchLimit(s, r.partitions)
 		if err != nil {

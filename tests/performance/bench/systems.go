@@ -102,7 +102,7 @@ func everybody(brokers int) []*system {
 	}
 	cached := &system{name: "cached", title: "Holdfast without fsync", configs: map[string]string{"durability": "page-cache"}}
 	return append(slices.Insert(all, 1, cached),
-		limit("", "page cache", "file"), limit("f", "fsync", "fsync"), limit("j", "journal", "journal", "sync32"))
+		limit("", "page cache", "file"), limit("f", "fsync", "fsync"), limit("j", "journal", "journal", "prod16k1", "prod16k6", "sync32"))
 }
 
 // newField builds the load generator and our broker, and fetches the peers.
@@ -131,6 +131,20 @@ func newField(dir string, o options, brokers int) (*field, error) {
 		f.systems = append(f.systems, &system{name: "beside", title: "Holdfast, " + filepath.Base(o.beside), maker: otherBuild})
 	}
 	return f, nil
+}
+
+// runnable leaves out the rows whose client is not installed, and has the report say so.
+func (f *field) runnable(rows []row) []row {
+	return slices.DeleteFunc(rows, func(r row) bool {
+		if r.client == nil {
+			return false
+		}
+		err := r.client.missing()
+		if err != nil && !slices.Contains(f.notShown, r.client.title+": "+err.Error()) {
+			f.notShown = append(f.notShown, r.client.title+": "+err.Error())
+		}
+		return err != nil
+	})
 }
 
 // buildKbench compiles the load generator, which is a module of its own.
@@ -294,42 +308,6 @@ func (f *field) order(block int) []*system {
 		slices.Reverse(out)
 	}
 	return out
-}
-
-// warm loads Apache Kafka until its compiler has seen every path; what is to be
-// flushed and what is not share the time.
-func (f *field) warm(ctx context.Context, d time.Duration, tls bool) error {
-	type load struct {
-		tls  bool
-		args []string
-	}
-	loads := []load{
-		{args: []string{"prod", "-size", "100", "-linger", "5ms"}},
-		{args: []string{"prod", "-size", "1024", "-linger", "5ms"}},
-		{args: []string{"prod", "-size", "1024", "-linger", "5ms"}, tls: true},
-		{args: []string{"sync", "-clients", "32", "-size", "1024"}},
-		{args: []string{"lat", "-rate", "10000", "-size", "1024"}},
-		{args: []string{"lat", "-rate", "10000", "-size", "1024"}, tls: true},
-	}
-	loads = slices.DeleteFunc(loads, func(l load) bool { return l.tls && !tls })
-	peers := slices.DeleteFunc(slices.Clone(f.systems), func(s *system) bool { return s.maker != apacheKafka })
-	if d == 0 || len(peers) == 0 {
-		return nil
-	}
-	fmt.Printf("warming Apache Kafka for %v\n", d)
-	part := (d / time.Duration(len(loads)*len(peers))).String()
-	for i, load := range loads {
-		for _, s := range peers {
-			args := append(slices.Clone(load.args), "-dur", part)
-			if load.tls {
-				args = s.overTLS(args)
-			}
-			if _, err := f.load(ctx, s.withRetention(), fmt.Sprintf("warm-%s-%d", s.name, i), 6, args); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // load runs kbench against the system on a topic of its own, each of args after
