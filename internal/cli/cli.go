@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"holdfast/internal/cli/bench"
 	"holdfast/internal/cli/cluster"
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
@@ -110,7 +111,8 @@ func (a *app) root() *cobra.Command {
 	for id, list := range map[string][]*cobra.Command{
 		"broker": slices.Concat(serve.Commands(client), lab.Commands(a.App)),
 		"client": slices.Concat(topics.Commands(client), records.Commands(client), groups.Commands(client),
-			transactions.Commands(client), security.Commands(client), cluster.Commands(client), verify.Commands(client)),
+			transactions.Commands(client), security.Commands(client), cluster.Commands(client), verify.Commands(client),
+			bench.Commands(client)),
 		"tools": slices.Concat(logs.Commands(a.App), simulate.Commands(a.App), settings.Commands(a.App),
 			profiles.Commands(client), doctor.Commands(client), []*cobra.Command{a.versionCommand()}),
 	} {

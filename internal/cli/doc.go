@@ -21,6 +21,7 @@
 //	logs      log
 //	simulate  sim
 //	verify    verify
+//	bench     bench
 //
 // They are made of command (streams, errors, output), connect (the way to a cluster), client (TLS and
 // logins), position (places in a partition), plan (what a change would lose), lag (how far groups are behind)

@@ -34,6 +34,7 @@ type ClientConfig struct {
 	clientID    string
 	Acks        string
 	Linger      time.Duration
+	HasLinger   bool // linger.ms was given, perhaps as 0
 	Compression string
 	SecretFile  string // of the broker; empty: where it usually is
 	requestMax  time.Duration
@@ -80,6 +81,7 @@ var clientOptions = []clientOption{
 	}},
 	{"linger.ms", "produce: how long a batch waits for more records; default 0", func(c *ClientConfig, v string) (err error) {
 		c.Linger, err = parseMillis(v)
+		c.HasLinger = true
 		return err
 	}},
 	{"request.timeout.ms", "how long the broker may take for one request; default 10000", func(c *ClientConfig, v string) (err error) {

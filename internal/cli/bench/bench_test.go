@@ -1,0 +1,259 @@
+package bench
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/clock"
+)
+
+// stage is a fake cluster of three brokers with the topic orders.
+type stage struct {
+	*kfake.Cluster
+	t          *testing.T
+	interrupts chan os.Signal
+}
+
+func newStage(t *testing.T) *stage {
+	t.Parallel()
+	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(1, "orders"), kfake.AllowAutoTopicCreation())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return &stage{Cluster: c, t: t, interrupts: make(chan os.Signal, 1)}
+}
+
+// untilCtrlC is a light load that does not end by itself.
+const untilCtrlC = " --warm-up 0 --duration 1h --pending 1 --linger 0"
+
+// talk is stderr, to which a timer may write too.
+type talk struct {
+	sync.Mutex
+	text bytes.Buffer
+}
+
+func (t *talk) Write(b []byte) (int, error) {
+	t.Lock()
+	defer t.Unlock()
+	return t.text.Write(b)
+}
+
+// bench runs the command, and returns its stdout. It must end with the status, and say the parts.
+func (s *stage) bench(args string, status int, parts ...string) string {
+	s.t.Helper()
+	var out bytes.Buffer
+	var said talk
+	streams := command.Streams{Out: &out, Err: &said, Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return s.interrupts }}
+	cmd := Commands(connect.New(command.Program{Streams: streams}))[0]
+	cmd.SilenceErrors, cmd.SilenceUsage = true, true
+	cmd.SetArgs(strings.Fields(args + " -b " + s.ListenAddrs()[0]))
+	err := cmd.ExecuteContext(s.t.Context())
+	if ran, ok := errors.AsType[*command.RanError](err); ok {
+		err = ran.Err
+	}
+	got := command.Report(streams, err)
+	said.Lock()
+	defer said.Unlock()
+	for _, part := range append(parts, "") {
+		if got != status || !strings.Contains(out.String()+said.text.String(), part) {
+			s.t.Fatalf("%s: status %d, want %d and %q\n%s%s", args, got, status, part, &said.text, &out)
+		}
+	}
+	return out.String()
+}
+
+// onProduce has f see the number of each produce request, from 1. An error code other than 0 answers it.
+func (s *stage) onProduce(f func(n int64) int16) {
+	var count atomic.Int64
+	s.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		s.KeepControl()
+		code := f(count.Add(1))
+		answer := r.ResponseKind().(*kmsg.ProduceResponse)
+		for _, t := range r.(*kmsg.ProduceRequest).Topics {
+			answer.Topics = append(answer.Topics, kmsg.ProduceResponseTopic{Topic: t.Topic, TopicID: t.TopicID,
+				Partitions: []kmsg.ProduceResponseTopicPartition{{Partition: t.Partitions[0].Partition, ErrorCode: code}}})
+		}
+		return answer, nil, code != 0
+	})
+}
+
+// interruptAt presses Ctrl-C at a produce request.
+func (s *stage) interruptAt(request int64) {
+	s.onProduce(func(n int64) int16 {
+		if n == request {
+			s.interrupts <- os.Interrupt
+		}
+		return 0
+	})
+}
+
+func TestCtrlCGivesTheResultAndRemovesTheTopic(t *testing.T) {
+	s := newStage(t)
+	s.interruptAt(20)
+	var r result
+	if err := json.Unmarshal([]byte(s.bench("--end-to-end -O json"+untilCtrlC, 0, "deleted topic holdfast-bench-")), &r); err != nil {
+		t.Fatal(err)
+	}
+	if r.Records < 19 || r.Latency == nil || r.EndToEnd == nil || r.Load.Partitions != 6 || r.Load.Replicas != 3 || !r.Load.Idempotent {
+		t.Errorf("%+v", r)
+	}
+	if s.TopicInfo(r.Load.Topic) != nil || s.TopicInfo("orders") == nil {
+		t.Error("the wrong topics are left")
+	}
+}
+
+func TestCtrlCDuringTheCreationLeavesNoTopic(t *testing.T) {
+	s := newStage(t)
+	s.ControlKey(int16(kmsg.CreateTopics), func(kmsg.Request) (kmsg.Response, error, bool) {
+		s.DropControl()
+		s.interrupts <- os.Interrupt
+		return nil, nil, false
+	})
+	s.bench("--topic mine --warm-up 1h --pending 1", 11, "deleted topic mine")
+	if s.TopicInfo("mine") != nil {
+		t.Error("the topic is left")
+	}
+}
+
+func TestTheDurationEndsARun(t *testing.T) {
+	s := newStage(t)
+	out := s.bench("--topic mine --keep -p 1 --warm-up 0 --duration 50ms --rate 100 --producers 2 --record-size 20000 "+
+		"-X linger.ms=0 -O json", 0, `"linger_ms": 0`, "topic delete mine")
+	var r result
+	if err := json.Unmarshal([]byte(out), &r); err != nil || s.PartitionInfo("mine", 0).HighWatermark+r.Unsent != 5 {
+		t.Errorf("not 5 records in 50 ms at 100 a second: %v\n%s", err, out)
+	}
+}
+
+func TestATopicOfOthersIsWrittenToOnlyWhenToldSoAndStays(t *testing.T) {
+	s := newStage(t)
+	s.bench("--topic orders", 1, "only to a topic of its own", "--existing-topic orders")
+	s.bench("--existing-topic missing", 1, "UNKNOWN_TOPIC")
+	if s.PartitionInfo("orders", 0).HighWatermark != 0 || s.TopicInfo("missing") != nil {
+		t.Fatal("a run that was refused has left records or a topic")
+	}
+	s.interruptAt(3)
+	s.bench("--existing-topic orders --acks 1 --end-to-end"+untilCtrlC, 0, "acks=1, not idempotent", "end to end")
+	if s.TopicInfo("orders") == nil {
+		t.Error("the topic is gone")
+	}
+}
+
+func TestATopicThatHasTakenTheNameStays(t *testing.T) {
+	s := newStage(t)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(s.ListenAddrs()...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	adm := kadm.NewClient(cl)
+	ours := &topic{app: &app{App: &connect.App{App: &command.App{}, Client: cl}, topic: "mine", partitions: 1}, adm: adm}
+	ours.app.Streams.Clock = clock.Real{}
+	if err := ours.create(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	_, errDelete := adm.DeleteTopic(t.Context(), "mine")
+	_, errCreate := adm.CreateTopic(t.Context(), 1, 1, nil, "mine")
+	if err := errors.Join(errDelete, errCreate, ours.remove(t.Context())); err != nil || s.TopicInfo("mine") == nil {
+		t.Errorf("the other topic is gone, or: %v", err)
+	}
+}
+
+func TestFailedWritesAreCounted(t *testing.T) {
+	s := newStage(t)
+	s.onProduce(func(n int64) int16 {
+		if n == 3 {
+			return kerr.InvalidRecord.Code
+		}
+		if n == 5 {
+			s.interrupts <- os.Interrupt
+		}
+		return 0
+	})
+	s.bench("--no-idempotence"+untilCtrlC, 10, "; 1 failed", "1 writes were refused, the first with: INVALID_RECORD", "deleted topic")
+}
+
+func TestWritesWithoutAnAnswerFail(t *testing.T) {
+	s := newStage(t)
+	s.onProduce(func(int64) int16 { return kerr.NotEnoughReplicas.Code })
+	s.ControlKey(int16(kmsg.InitProducerID), func(kmsg.Request) (kmsg.Response, error, bool) {
+		s.DropControl()
+		go func() {
+			for ; s.t.Context().Err() == nil; (clock.Real{}).Sleep(lookEvery) {
+				select {
+				case s.interrupts <- os.Interrupt:
+				default:
+				}
+			}
+		}()
+		return nil, nil, false
+	})
+	s.bench("--warm-up 0 --duration 1h --pending 1", 10, "1 writes were not acknowledged", "deleted topic")
+}
+
+func TestARefusalEndsTheRun(t *testing.T) {
+	s := newStage(t)
+	s.onProduce(func(int64) int16 { return kerr.MessageTooLarge.Code })
+	s.bench(untilCtrlC, 1, "refuses the first records", "max.message.bytes", "deleted topic")
+}
+
+func TestATopicThatCannotBeRemovedIsNamed(t *testing.T) {
+	s := newStage(t)
+	s.ControlKey(int16(kmsg.DeleteTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		answer := r.ResponseKind().(*kmsg.DeleteTopicsResponse)
+		answer.Topics = []kmsg.DeleteTopicsResponseTopic{{ErrorCode: kerr.TopicDeletionDisabled.Code}}
+		return answer, nil, true
+	})
+	s.interruptAt(3)
+	s.bench("--topic mine"+untilCtrlC, 1, "records/s", "TOPIC_DELETION_DISABLED", "topic delete mine -b ")
+}
+
+func TestWrongFlags(t *testing.T) {
+	s := newStage(t)
+	for _, args := range []string{"--duration 0", "--warm-up -1s", "--wait 0", "--rate -1", "--producers 0", "--record-size 0",
+		"--record-size 15 --end-to-end", "--batch-size 511", "--pending -1", "--pending 9223372036854775807", "--linger 2m",
+		"--producers 1000 --record-size 1000000", "--acks 0", "-X acks=0", "--acks 2", "-z rar", "-p 0", "-r -2", "-s x", "--topic __x",
+		"--existing-topic=", "--existing-topic __consumer_offsets", "--existing-topic orders -p 3", "--existing-topic orders --keep"} {
+		s.bench(args, 2)
+	}
+}
+
+func TestMeaning(t *testing.T) {
+	for _, c := range []struct {
+		settings, acks string
+		replicas       int
+		stored, text   string
+	}{
+		{"durability=fsync min.insync.replicas=2", "all", 3, onDisk, "disk of every in-sync replica, at least 2 of 3"},
+		{"durability=fsync acks.policy=upgrade", "1", 3, onDisk, "every in-sync replica"},
+		{"durability=page-cache flush.messages=1", "all", 1, inMemory, "memory of the only replica"},
+		{"flush.messages=9223372036854775807", "1", 3, inMemory, "memory of the leader alone, if this is Apache Kafka"},
+		{"flush.messages=1", "all", 3, onDisk, "if this is Apache Kafka"},
+		{"durability=other flush.messages=1", "all", 3, unknown, "does not tell"},
+		{"", "all", 3, unknown, "does not tell"},
+	} {
+		settings := map[string]string{}
+		for word := range strings.FieldsSeq(c.settings) {
+			key, value, _ := strings.Cut(word, "=")
+			settings[key] = value
+		}
+		if got := meaningOf(settings, c.acks, c.replicas); got.Stored != c.stored || !strings.Contains(got.Text, c.text) {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}

@@ -1,0 +1,35 @@
+package bench
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+// plotLines is the height of a plot. Each line has eight steps.
+const plotLines = 4
+
+var eighths = []rune(" ▁▂▃▄▅▆▇█")
+
+// plot has a bar for each point, on an axis that begins at 0. Only 0 itself has no bar, so that a pause shows as a gap.
+func plot(title string, points []point, value func(point) float64) string {
+	top := 0.0
+	for _, p := range points {
+		top = max(top, value(p))
+	}
+	if len(points) < 2 || top == 0 {
+		return ""
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n%s\n", title)
+	for line, label := plotLines-1, number(top); line >= 0; line, label = line-1, "" {
+		var bars []rune
+		for _, p := range points {
+			height := int(math.Ceil(value(p) / top * plotLines * 8))
+			bars = append(bars, eighths[min(max(height-line*8, 0), 8)])
+		}
+		fmt.Fprintf(&b, "%9s │%s\n", label, strings.TrimRight(string(bars), " "))
+	}
+	fmt.Fprintf(&b, "%9s └%s %g s\n", "0", strings.Repeat("─", len(points)), points[len(points)-1].Until)
+	return b.String()
+}

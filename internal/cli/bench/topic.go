@@ -1,0 +1,168 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
+)
+
+// topic is what a run writes to.
+type topic struct {
+	app      *app
+	adm      *kadm.Client
+	name     string
+	id       kadm.TopicID // of one that was created; zero where the cluster tells none
+	replicas int
+	ends     map[int32]int64 // of each partition, before the run
+}
+
+// create makes the topic. Ctrl-C does not cut the request short: only its answer says whether there is a topic to remove.
+func (t *topic) create(ctx context.Context) error {
+	a := t.app
+	t.name = cmp.Or(a.topic, fmt.Sprintf("holdfast-bench-%s-%06x", a.Streams.Clock.Now().UTC().Format("20060102-150405"), rand.IntN(1<<24)))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connect.AnswerMax)
+	defer cancel()
+	m, err := t.adm.BrokerMetadata(ctx)
+	if err != nil {
+		return err
+	}
+	answer, err := t.adm.CreateTopic(ctx, a.partitions, cmp.Or(a.replicas, int16(min(3, len(m.Brokers)))), a.topicSettings(), t.name)
+	switch {
+	case errors.Is(err, kerr.TopicAlreadyExists):
+		return command.WithFix(fmt.Errorf("topic %s exists already, and bench writes only to a topic of its own", t.name),
+			"Choose another name. If its consumers may get test records: `%s`.", shell.Holdfast("bench").With("--existing-topic", t.name))
+	case answer.Err != nil && !errors.Is(err, kerr.RequestTimedOut):
+		return command.WithFix(fmt.Errorf("create topic %s: %s", t.name, command.Detailed(err, answer.ErrMessage)),
+			"-p, -r and --set change what is asked for. --existing-topic takes a topic that was created for you.")
+	case err != nil:
+		return command.WithFix(fmt.Errorf("create topic %s: %w", t.name, err),
+			"It may have been created all the same. If it is new and empty, `%s` removes it.", t.removal())
+	}
+	t.id = answer.ID
+	return nil
+}
+
+// topicSettings limit what a long run, or one that is killed, leaves on the disks. How safe a record is, is left to the cluster.
+func (a *app) topicSettings() map[string]*string {
+	settings := map[string]*string{"cleanup.policy": new("delete"), "retention.bytes": new("1073741824"), "retention.ms": new("3600000")}
+	for _, setting := range a.settings {
+		key, value, _ := strings.Cut(setting, "=")
+		settings[key] = &value
+	}
+	return settings
+}
+
+// await returns when the leader of every partition answers, so that no election is measured.
+func (t *topic) await(ctx context.Context) error {
+	waiting, cancel := clock.Within(ctx, t.app.Streams.Clock, t.app.plan.wait)
+	defer cancel()
+	for {
+		err := t.look(waiting)
+		_, refused := errors.AsType[*kadm.AuthError](err)
+		switch {
+		case ctx.Err() != nil:
+			t.app.Talk("interrupted before the first record")
+			return command.Exit(command.ExitUnknown)
+		case err == nil:
+			return nil
+		case refused || t.app.existing != "" && errors.Is(err, kerr.UnknownTopicOrPartition):
+			return fmt.Errorf("topic %s: %w", t.name, err)
+		case !clock.Wait(waiting, t.app.Streams.Clock, connect.HealthEvery, nil) && ctx.Err() == nil:
+			return command.WithFix(fmt.Errorf("the leaders of topic %s have not answered within %s: %w", t.name, t.app.plan.wait, err),
+				"Every broker must be reachable from here, at the address that it advertises. --wait gives them more time.")
+		}
+	}
+}
+
+func (t *topic) look(ctx context.Context) error {
+	m, err := t.adm.Metadata(ctx, t.name)
+	about := m.Topics[t.name]
+	if err := cmp.Or(err, about.Err); err != nil {
+		return err
+	}
+	ends, err := t.adm.ListEndOffsets(ctx, t.name)
+	if err := cmp.Or(err, ends.Error()); err != nil {
+		return err
+	}
+	t.replicas, t.ends = about.Partitions.NumReplicas(), map[int32]int64{}
+	for partition, end := range ends[t.name] {
+		t.ends[partition] = end.Offset
+	}
+	if len(t.ends) == 0 || len(t.ends) < len(about.Partitions) {
+		return kerr.LeaderNotAvailable
+	}
+	return nil
+}
+
+// settings are those that say what an acknowledgement means; none where the cluster does not tell them.
+func (t *topic) settings(ctx context.Context) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, connect.DialMax)
+	defer cancel()
+	values := map[string]string{}
+	for _, said := range connect.TopicSettings(ctx, t.app.Client, []string{t.name}, meaningKeys...) {
+		for _, c := range said.Configs {
+			values[c.Key] = c.MaybeValue()
+		}
+	}
+	return values
+}
+
+// leave removes the topic that create has made, unless it is to be kept. Ctrl-C does not end that.
+func (t *topic) leave(ctx context.Context) error {
+	if t.app.keep {
+		t.app.Talk("to clean up: %s", t.removal())
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connect.AnswerMax)
+	defer cancel()
+	if err := t.remove(ctx); err != nil {
+		return command.WithFix(fmt.Errorf("delete topic %s, which bench has created: %w", t.name, err), "`%s` removes it.", t.removal())
+	}
+	t.app.Talk("deleted topic %s", command.Clean(t.name))
+	return nil
+}
+
+// remove names the topic by its id: by now, somebody may have given its name to another one.
+func (t *topic) remove(ctx context.Context) error {
+	request := kmsg.NewPtrDeleteTopicsRequest()
+	request.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: t.id}}
+	if t.id == (kadm.TopicID{}) {
+		request.Topics[0].Topic, request.TopicNames = &t.name, []string{t.name}
+	}
+	answer, err := request.RequestWith(ctx, t.app.Client)
+	if err != nil {
+		return err
+	}
+	if len(answer.Topics) != 1 {
+		return fmt.Errorf("the broker has answered for %d topics", len(answer.Topics))
+	}
+	err = kerr.ErrorForCode(answer.Topics[0].ErrorCode)
+	if err == nil || errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil
+	}
+	return errors.New(command.Detailed(err, command.Deref(answer.Topics[0].ErrorMessage)))
+}
+
+// removal is the command that deletes the topic. The flags of a login are left out: they may have a password.
+func (t *topic) removal() fmt.Stringer {
+	line := shell.Program(t.app.Called(), "topic delete", t.name)
+	if t.app.Profile != "" {
+		line = line.With("--profile", t.app.Profile)
+	}
+	if len(t.app.Brokers) > 0 {
+		line = line.With("-b", strings.Join(t.app.Brokers, ","))
+	}
+	return line
+}
