@@ -8,7 +8,9 @@
 //	exit.go        exit statuses, errors with cause and fix
 //	usage.go       what a wrong flag or format is answered
 //	output.go      -O, tables, confirmation
-//	visible.go     names stay text: in a terminal, in JSON and in YAML
+//	visible.go     names stay text in a terminal
+//	json.go        JSON, an item of a list at a time
+//	yaml.go        the same as YAML
 //	pattern.go     names with * and ?
 //	text_input.go  byte order marks, UTF-16, CR LF
 //	start.go       what a broker is started with

@@ -17,28 +17,37 @@ func IsPattern(name string) bool { return strings.ContainsAny(name, "*?[") }
 // named. What is no pattern is chosen whether it is there or not: the broker says what is
 // wrong with it. A group may be called like a pattern. what is "topic" or "group".
 func Matching(names, all []string, what string) (chosen []string, err error) {
+	isChosen := map[string]bool{}
 	for _, name := range names {
-		before := len(chosen)
-		for _, x := range all {
-			if ok, err := path.Match(name, x); err != nil && !slices.Contains(all, name) {
-				return nil, Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
-			} else if (ok || x == name) && !slices.Contains(chosen, x) {
-				chosen = append(chosen, x)
+		found := []string{name}
+		if IsPattern(name) {
+			if found, err = matches(name, all, what); err != nil {
+				return nil, err
 			}
 		}
-		switch {
-		case !IsPattern(name) && !slices.Contains(chosen, name):
-			chosen = append(chosen, name)
-		case IsPattern(name) && len(chosen) == before && !slices.ContainsFunc(chosen, matches(name)):
-			return nil, WithFix(fmt.Errorf("no %s matches %s", what, Clean(name)), "`%s` shows what exists.", shell.Holdfast(what+" list"))
+		for _, x := range found {
+			if !isChosen[x] {
+				chosen, isChosen[x] = append(chosen, x), true
+			}
 		}
 	}
 	return chosen, nil
 }
 
-func matches(pattern string) func(string) bool {
-	return func(name string) bool {
-		ok, _ := path.Match(pattern, name)
-		return ok
+// matches are those of all that one pattern chooses, at least one.
+func matches(pattern string, all []string, what string) (found []string, err error) {
+	isName := slices.Contains(all, pattern)
+	for _, x := range all {
+		ok, err := path.Match(pattern, x)
+		if err != nil && !isName {
+			return nil, Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", pattern)
+		}
+		if ok || x == pattern {
+			found = append(found, x)
+		}
 	}
+	if len(found) == 0 {
+		return nil, WithFix(fmt.Errorf("no %s matches %s", what, Clean(pattern)), "`%s` shows what exists.", shell.Holdfast(what+" list"))
+	}
+	return found, nil
 }
