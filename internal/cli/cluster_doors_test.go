@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -94,6 +95,36 @@ func TestACLReport_FailsWhereOnlySomeBrokersEnforce(t *testing.T) {
 			t.Errorf("%v: %s", modes, r.out)
 		}
 	}
+}
+
+// overdue is a clock by which everything has taken an hour.
+type overdue struct{ unhurried }
+
+func (overdue) Since(time.Time) time.Duration { return time.Hour }
+
+// The broker that describes the topics has not applied a change that another one has.
+func TestHealth_WaitsForABrokerThatLacksAChange(t *testing.T) {
+	t.Parallel()
+	lagging := func(looks int) string {
+		p := newPair(admin.Member{Broker: true})
+		p.registered = []kmsg.DescribeClusterResponseBroker{{NodeID: 7, Host: "127.0.0.1", Port: 1}}
+		p.statuses[0].Ready, p.statuses[0].Quorum = true, admin.QuorumStatus{Committed: 9, Applied: 8}
+		p.statuses[7].Ready, p.statuses[7].Quorum = true, admin.QuorumStatus{Committed: 9, Applied: 9}
+		answer := p.onPort
+		p.onPort = func(q *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse) {
+			if looks--; looks == 0 {
+				p.statuses[0].Quorum.Applied = 9
+				p.topics = []kmsg.MetadataResponseTopic{topicOf("t", replicated(0, 0, 1))}
+			}
+			answer(q, out)
+		}
+		return p.start(t)
+	}
+	hf(t, "", "cluster", "health", "-b", lagging(6)).want(t, 10, "1 with a replica not in sync")
+	c := newCall("")
+	c.clock = overdue{}
+	result{c.run(t, "cluster", "health", "-b", lagging(-1)), c.out.String(), c.err.String()}.
+		want(t, 10, "- broker 0 has not applied the newest changes of metadata")
 }
 
 // TestHealth_CountsABrokerThatHasJustJoined: the metadata is older than what the members say.

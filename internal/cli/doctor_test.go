@@ -66,12 +66,7 @@ func (p patient) cure(topic string, causes ...string) {
 	await(causes)
 	for _, f := range found {
 		for _, line := range f.Commands {
-			// min.insync.replicas is refused while replicas are being added, and `cluster health --wait` can end before that.
-			p.Await(line+" succeeds", func() bool {
-				r := p.run(strings.TrimPrefix(line, "holdfast "))
-				p.t.Log(line, r.err)
-				return r.code == 0
-			})
+			p.run(strings.TrimPrefix(line, "holdfast ")).want(p.t, 0)
 		}
 	}
 	await(nil)

@@ -36,7 +36,7 @@ func (n *Node) summary() admin.View {
 		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})
 	}
 	v.Quorum = admin.Quorum{Leader: d.Leader, Vote: d.Vote, Term: int64(d.Term), HighWatermark: d.HighWatermark, LogEnd: d.LogEnd,
-		IsLeader: d.Leader == id.NodeID}
+		Applied: image.Offset() + 1, IsLeader: d.Leader == id.NodeID}
 	for _, x := range d.Voters {
 		v.Quorum.Voters = append(v.Quorum.Voters, x.Node)
 	}

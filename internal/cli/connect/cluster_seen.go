@@ -286,6 +286,14 @@ func (a *App) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (*
 		return nil, m, command.WithFix(&Answered{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
 			"Log in as an administrator, with --command-config FILE or --profile NAME.")
 	}
+	if s.mayDiffer(m) {
+		s.awaitNewest(ctx, a.Streams.Clock, m.Brokers.NodeIDs())
+		anew, err := a.metadataAnew(ctx, adm, topics)
+		if err != nil {
+			return nil, m, err
+		}
+		m.Topics = anew.Topics
+	}
 	if len(m.Brokers) == 0 {
 		s.Unanswered = append(s.Unanswered, "the cluster names no broker to its clients")
 	}

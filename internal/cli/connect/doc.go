@@ -17,6 +17,7 @@
 //	client_known.go       other brokers of a cluster, where the named ones are silent
 //	client_links.go       connections of a client: who owes an answer
 //	cluster_seen.go       what cluster health and upgrade-check ask for their verdicts
+//	cluster_newest.go     waits until the brokers know the same, before a verdict
 //	cluster_troubles.go   what health knows, for the other commands
 //	advertised.go         brokers that tell clients a wrong address
 //	operator.go           a login with the broker's secret, for commands that manage users and rights

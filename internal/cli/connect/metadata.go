@@ -1,12 +1,14 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/platform/vnet"
 )
@@ -25,12 +27,46 @@ func (a *App) someListens() bool {
 
 // Metadata asks for that of the cluster, past brokers that are down. It has all topics unless some are named.
 func (a *App) Metadata(ctx context.Context, adm *kadm.Client, topics ...string) (kadm.Metadata, error) {
-	m, err := adm.Metadata(ctx, topics...)
+	return a.pastDown(func() (kadm.Metadata, error) { return adm.Metadata(ctx, topics...) })
+}
+
+// ListBrokers asks which brokers run, sorted by id. That of kadm has every topic described for it.
+func (a *App) ListBrokers(ctx context.Context) (kadm.BrokerDetails, error) {
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{}
+	answer, err := q.RequestWith(ctx, a.Client)
+	if err != nil {
+		return nil, err
+	}
+	list := make(kadm.BrokerDetails, len(answer.Brokers))
+	for i, b := range answer.Brokers {
+		list[i] = kadm.BrokerDetail{NodeID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack}
+	}
+	slices.SortFunc(list, func(x, y kadm.BrokerDetail) int { return cmp.Compare(x.NodeID, y.NodeID) })
+	return list, nil
+}
+
+// metadataAnew is Metadata without the client's cache, which it fills first.
+func (a *App) metadataAnew(ctx context.Context, adm *kadm.Client, topics []string) (kadm.Metadata, error) {
+	q := kmsg.NewPtrMetadataRequest()
+	for _, topic := range topics {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	}
+	return a.pastDown(func() (kadm.Metadata, error) {
+		if _, err := a.Client.RequestCachedMetadata(ctx, q, time.Nanosecond); err != nil {
+			return kadm.Metadata{}, err
+		}
+		return adm.Metadata(ctx, topics...)
+	})
+}
+
+func (a *App) pastDown(ask func() (kadm.Metadata, error)) (kadm.Metadata, error) {
+	m, err := ask()
 	for range metadataTries {
 		if !errors.Is(err, errAside) && (!vnet.IsRefused(err) || !a.someListens()) {
 			break
 		}
-		m, err = adm.Metadata(ctx, topics...) // the client asked one that is down
+		m, err = ask() // the client asked one that is down
 	}
 	return m, err
 }

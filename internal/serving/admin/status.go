@@ -79,6 +79,8 @@ type QuorumStatus struct {
 	Committed kafka.Offset     `json:"committed_end"`
 	End       kafka.Offset     `json:"end"`
 	Voters    []kafka.BrokerID `json:"voters"`
+	// Applied is the end of what this broker answers from; 0: it is too old to tell.
+	Applied kafka.Offset `json:"applied_end,omitempty"`
 }
 
 // PartitionStatuses is what GET /v1/partitions answers: the partitions of which
@@ -172,7 +174,8 @@ func status(look func() View) http.HandlerFunc {
 		}
 		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings
 		q := v.Quorum
-		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, End: q.LogEnd, Voters: append([]kafka.BrokerID{}, q.Voters...)}
+		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, Applied: q.Applied, End: q.LogEnd,
+			Voters: append([]kafka.BrokerID{}, q.Voters...)}
 		if d := v.Storage; d.Path != "" {
 			s.Started = kafka.Timestamp(v.Started.UnixMilli())
 			s.Disk = &DiskStatus{Path: d.Path, Free: d.Free, Total: d.Total, Reserve: d.Reserve, Full: d.Full, Failed: d.Failed,

@@ -236,6 +236,7 @@ type Quorum struct {
 	Vote          kafka.BrokerID
 	Term          int64
 	HighWatermark kafka.Offset
+	Applied       kafka.Offset // the end of what requests are answered from
 	LogEnd        kafka.Offset
 	IsLeader      bool
 	Voters        []kafka.BrokerID
