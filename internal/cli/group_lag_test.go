@@ -36,7 +36,8 @@ func TestGroupList_ALagWithoutAnEndIsUnknown(t *testing.T) {
 				return // the other commands would wait as long
 			}
 			hf(t, "", "group", "list", "-O", "json", "-b", addr).want(t, 0, `"lag": -1`)
-			r := hf(t, "", "group", "describe", "g", "-b", addr).want(t, 0, "Lag:             unknown\n", "UNKNOWN_SERVER_ERROR")
+			r := hf(t, "", "group", "describe", "g", "-b", addr).want(t, 11, "Lag:             unknown\n", "UNKNOWN_SERVER_ERROR",
+				"warning: the lag of 1 of 1 group(s) is unknown")
 			if strings.Contains(r.out, "no longer exists") {
 				t.Errorf("%s", r.out)
 			}

@@ -36,7 +36,9 @@ While a transaction is open, readers of committed records stop at STABLE, the la
 offset. STABLE-LAG counts up to there, and the transaction is named with its age.
 
 For group.protocol=consumer, each member is shown with its CURRENT and its TARGET
-partitions. One that has yet to give a partition up holds up the move, and is named.`
+partitions. One that has yet to give a partition up holds up the move, and is named.
+
+The exit status is 11 if an answer is missing. A warning says what is unknown.`
 
 func (a *app) groupDescribeCommand() *cobra.Command {
 	var watch bool
@@ -114,13 +116,13 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 			return fmt.Errorf("describe group %s: %w", command.Clean(g.Group), command.CmpOr(g.Err, kerr.GroupIDNotFound))
 		}
 	}
-	a.tellGaps(a.source(describeMax).Explain(ctx, list, lag.Effort{}))
+	gaps := a.source(describeMax).Explain(ctx, list, lag.Effort{})
 	var rows []any
 	for _, g := range list {
 		rows = append(rows, g)
 	}
 	defer a.TellTroubles(ctx)
-	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
+	err = a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
 		for i, g := range list {
 			if i > 0 {
 				fmt.Fprintln(a.Streams.Out)
@@ -131,6 +133,13 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 		}
 		return nil
 	}})
+	if err != nil {
+		return err
+	}
+	if hasGaps, hasUnanswered := a.tellGaps(gaps), a.tellUnanswered(list); hasGaps || hasUnanswered {
+		return command.Exit(command.ExitUnknown)
+	}
+	return nil
 }
 
 // recordsText is a lag for people.

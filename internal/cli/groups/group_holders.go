@@ -64,12 +64,17 @@ func placesText(places []lag.Place) string {
 	return command.SomeNames(names)
 }
 
-// tellGaps warns of what has not been found out.
-func (a *app) tellGaps(gaps []lag.Gap) {
+// tellGaps warns of what has not been found out, and reports whether an answer is missing that the user has the right to.
+func (a *app) tellGaps(gaps []lag.Gap) (isPartial bool) {
 	for _, g := range gaps {
+		isPartial = isPartial || g.Err != nil && !lag.IsDenied(g.Err)
 		switch g.What {
 		case lag.WhichAssignments:
-			a.Talk("warning: the assignments of group %s are unknown: %s", command.Clean(g.Group), command.Detailed(g.Err, g.Message))
+			whose := "the groups"
+			if g.Group != "" {
+				whose = "group " + command.Clean(g.Group)
+			}
+			a.Talk("warning: the assignments of %s are unknown: %s", whose, command.Detailed(g.Err, g.Message))
 		case lag.WhichOpen:
 			a.Talk("warning: the open transactions are unknown: %v", g.Err)
 		case lag.WhichPending:
@@ -79,4 +84,27 @@ func (a *app) tellGaps(gaps []lag.Gap) {
 				"who may lack the right Describe on the cluster", command.Clean(g.Group), placesText(g.Places))
 		}
 	}
+	return isPartial
+}
+
+// tellUnanswered warns of the groups of which leaders have left something unknown, and reports whether there are any.
+func (a *app) tellUnanswered(list []lag.Group) (isPartial bool) {
+	var noLag, noAge []string
+	for i := range list {
+		switch lags, ages := list[i].Unanswered(); {
+		case lags > 0:
+			noLag = append(noLag, command.Clean(list[i].Group))
+		case ages > 0:
+			noAge = append(noAge, command.Clean(list[i].Group))
+		}
+	}
+	if len(noLag) > 0 {
+		a.Talk("warning: the lag of %d of %d group(s) is unknown, as leaders have not told where partitions end: %s",
+			len(noLag), len(list), command.SomeNames(noLag))
+	}
+	if len(noAge) > 0 {
+		a.Talk("warning: BEHIND of %d of %d group(s) is unknown, as leaders have not sent their next records in time: %s",
+			len(noAge), len(list), command.SomeNames(noAge))
+	}
+	return len(noLag)+len(noAge) > 0
 }

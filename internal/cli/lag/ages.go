@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -46,16 +47,17 @@ const (
 	hasRecord
 	onlyMarkers // up to the end: no program would get anything more, and most commit before a marker
 	refused
+	forbidden // to this user
 )
 
 // FindAges reads the first record that was not consumed in the partitions that lag, and notes its age. What does
-// not answer in time, or may not be read, stays Unknown.
+// not answer in time, or may not be read, stays Unknown. Group.Unanswered counts the former.
 func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 	type start struct {
 		Place
 		offset int64
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(position.OffsetsMax, s.Patience))
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
 	var lagging []*Position
 	for i := range list {
@@ -81,6 +83,8 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 			p.BehindMs = probe.age(p.asOf)
 		case onlyMarkers:
 			p.Lag = 0
+		case looking, refused:
+			p.lacksAge = true
 		}
 	}
 	for i := range list {
@@ -129,50 +133,70 @@ func (s Source) readable(ctx context.Context, positions []*Position) []*Position
 	})
 }
 
+// queue is the probes of one partition that are still looking, by offset. A request names a partition once, so it
+// asks for the first of them, and the answer serves as many as it reaches.
+type queue []*probe
+
+// queuesOf keeps the order in which the partitions first come.
+func queuesOf(probes []*probe) (list []*queue) {
+	of := map[Place]*queue{}
+	for _, p := range probes {
+		if of[p.Place] == nil {
+			of[p.Place] = &queue{}
+			list = append(list, of[p.Place])
+		}
+		*of[p.Place] = append(*of[p.Place], p)
+	}
+	for _, q := range list {
+		slices.SortFunc(*q, func(x, y *probe) int { return cmp.Compare(x.next, y.next) })
+	}
+	return list
+}
+
 // read asks one leader until every probe has its outcome, or an answer brings none of them further.
 func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMax int) {
 	decompressor, _ := s.App.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // every client has one
-	for bytes, moved := 0, true; moved && len(probes) > 0 && (bytesMax == 0 || bytes < bytesMax); {
-		asked, q := fetchRequest(probes)
-		answer, err := q.RequestWith(ctx, s.App.Client.Broker(int(leader)))
+	var open []*queue
+	waiting := queuesOf(probes)
+	for bytes, moved := 0, true; moved && len(open)+len(waiting) > 0 && (bytesMax == 0 || bytes < bytesMax); {
+		room := min(probesAtOnce-len(open), len(waiting))
+		open, waiting = append(open, waiting[:room]...), waiting[room:]
+		short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
+		answer, err := fetchRequest(open).RequestWith(short, s.App.Client.Broker(int(leader)))
+		cancel()
 		if err != nil {
 			return
 		}
-		names := map[[16]byte]string{}
-		for _, p := range asked {
-			names[p.route.topic] = p.Topic
+		asked, names := map[Place]*queue{}, map[[16]byte]string{}
+		for _, q := range open {
+			p := (*q)[0]
+			asked[p.Place], names[p.route.topic] = q, p.Topic
 		}
 		moved = false
 		for _, t := range answer.Topics {
 			for _, part := range t.Partitions {
-				if p := asked[Place{cmp.Or(t.Topic, names[t.TopicID]), part.Partition}]; p != nil {
-					moved = p.take(part, decompressor) || moved
+				if q := asked[Place{cmp.Or(t.Topic, names[t.TopicID]), part.Partition}]; q != nil && len(*q) > 0 {
+					moved = q.take(part, decompressor) || moved
 					bytes += len(part.RecordBatches)
 				}
 			}
 		}
-		probes = slices.DeleteFunc(probes, func(p *probe) bool { return p.outcome != looking })
+		open = slices.DeleteFunc(open, func(q *queue) bool { return len(*q) == 0 })
 	}
 }
 
-// fetchRequest asks for the first probes. A request names a partition once.
-func fetchRequest(probes []*probe) (map[Place]*probe, *kmsg.FetchRequest) {
-	asked, topics := map[Place]*probe{}, map[string]kmsg.FetchRequestTopic{}
-	for _, p := range probes {
-		if asked[p.Place] != nil {
-			continue
-		}
-		part := kmsg.NewFetchRequestTopicPartition()
+// fetchRequest asks for the first probe of each queue.
+func fetchRequest(queues []*queue) *kmsg.FetchRequest {
+	topics := map[string]kmsg.FetchRequestTopic{}
+	for _, q := range queues {
+		p, part := (*q)[0], kmsg.NewFetchRequestTopicPartition()
 		part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.Partition, p.next, probeBytes
 		topics[p.Topic] = kmsg.FetchRequestTopic{Topic: p.Topic, TopicID: p.route.topic,
 			Partitions: append(topics[p.Topic].Partitions, part)}
-		if asked[p.Place] = p; len(asked) == probesAtOnce {
-			break
-		}
 	}
 	q := kmsg.NewPtrFetchRequest()
 	q.MaxBytes, q.SessionEpoch, q.Topics = probesAtOnce*probeBytes, -1, slices.Collect(maps.Values(topics))
-	return asked, q
+	return q
 }
 
 // timeOf is zero for a record without a timestamp (-1), and for one that is no time in milliseconds. The client
@@ -190,32 +214,61 @@ func timeOf(r *kgo.Record, batch []byte) time.Time {
 // unpacking lets a broker unpack one batch at a time, however many pages of its console ask.
 var unpacking sync.Mutex
 
-// take decodes no more batches than it needs, and reports whether the probe has come further.
-func (p *probe) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) (moved bool) {
+// take decodes no more batches than it needs, each of them once, and reports whether the queue has come further.
+func (q *queue) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) (moved bool) {
+	first := (*q)[0]
+	began := first.next
+	if part.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+		for len(*q) > 0 {
+			q.pop(forbidden)
+		}
+		return true
+	}
 	if part.ErrorCode != 0 {
-		p.outcome = refused
+		q.pop(refused)
 		return true
 	}
 	const lengthAt, lengthEnd = 8, 12
-	began := p.next
-	for rest := part.RecordBatches; len(rest) >= lengthEnd && p.outcome == looking; {
+	for rest := part.RecordBatches; len(rest) >= lengthEnd && len(*q) > 0; {
 		size := lengthEnd + int64(binary.BigEndian.Uint32(rest[lengthAt:]))
 		if size > int64(len(rest)) {
 			break
 		}
 		part.RecordBatches, rest = rest[:size], rest[size:]
-		unpacking.Lock()
-		batch, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: p.next}, &part, d, nil)
-		unpacking.Unlock()
-		first := slices.IndexFunc(batch.Records, func(r *kgo.Record) bool { return !r.Attrs.IsControl() })
-		switch p.next = max(p.next, next); {
-		case first >= 0:
-			p.outcome, p.at = hasRecord, timeOf(batch.Records[first], part.RecordBatches)
-		case batch.Err != nil:
-			p.outcome = refused
-		case p.next >= p.end:
-			p.outcome = onlyMarkers
+		if !q.takeBatch(part, d) {
+			q.pop(refused)
+			return true // the next probe may be for the same batch, and must not take a later record for its own
 		}
 	}
-	return p.outcome != looking || p.next > began
+	return first.outcome != looking || first.next > began
+}
+
+// takeBatch reports false if the batch cannot be read.
+func (q *queue) takeBatch(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) bool {
+	unpacking.Lock()
+	batch, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: (*q)[0].next}, &part, d, nil)
+	unpacking.Unlock()
+	for _, r := range batch.Records {
+		for len(*q) > 0 && (*q)[0].next <= r.Offset && !r.Attrs.IsControl() {
+			(*q)[0].at = timeOf(r, part.RecordBatches)
+			q.pop(hasRecord)
+		}
+	}
+	if len(*q) == 0 || batch.Err != nil {
+		return len(*q) == 0
+	}
+	(*q)[0].next = max((*q)[0].next, next)
+	for len(*q) > 0 && (*q)[0].next >= (*q)[0].end {
+		q.pop(onlyMarkers)
+	}
+	return true
+}
+
+// pop ends the first probe. The next one need not look at the markers that it has passed.
+func (q *queue) pop(o outcome) {
+	first := (*q)[0]
+	first.outcome, *q = o, (*q)[1:]
+	if len(*q) > 0 {
+		(*q)[0].next = max((*q)[0].next, first.next)
+	}
 }

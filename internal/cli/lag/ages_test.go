@@ -23,7 +23,7 @@ func FuzzProbe_Take(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x00\x00\xff\xff\xff\xff"))
 	f.Fuzz(func(t *testing.T, batches []byte) {
 		p := probe{next: 5, end: 10}
-		moved := p.take(kmsg.FetchResponseTopicPartition{RecordBatches: batches}, kgo.DefaultDecompressor())
+		moved := (&queue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: batches}, kgo.DefaultDecompressor())
 		if p.next < 5 || moved != (p.outcome != looking || p.next > 5) || p.outcome == onlyMarkers && p.next < p.end {
 			t.Errorf("moved: %v, %+v", moved, p)
 		}
@@ -69,7 +69,7 @@ func TestProbe_TheConsoleUnpacksOneSmallBatchAtATime(t *testing.T) {
 	d := alone{app.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor), t}
 	for size, want := range map[int]outcome{1 << 20: hasRecord, 4<<20 + 1: refused} {
 		p := probe{end: 1}
-		if p.take(kmsg.FetchResponseTopicPartition{RecordBatches: packed(t, size)}, d); p.outcome != want {
+		if (&queue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: packed(t, size)}, d); p.outcome != want {
 			t.Errorf("a record of %d bytes has the outcome %d, want %d", size, p.outcome, want)
 		}
 	}

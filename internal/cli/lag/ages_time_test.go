@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -31,9 +32,28 @@ func TestProbe_ARecordWithoutATimeHasNoAge(t *testing.T) {
 		-1: Unknown, -5000: Unknown, now * 1000: Unknown, now * 1_000_000: Unknown, math.MaxInt64: Unknown,
 	} {
 		p := probe{end: 1}
-		p.take(kmsg.FetchResponseTopicPartition{RecordBatches: stamped(timestamp)}, kgo.DefaultDecompressor())
+		(&queue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: stamped(timestamp)}, kgo.DefaultDecompressor())
 		if got := p.age(time.UnixMilli(now)); p.outcome != hasRecord || got != want {
 			t.Errorf("timestamp %d: outcome %d and an age of %d, want %d", timestamp, p.outcome, got, want)
+		}
+	}
+}
+
+// The batch at offset 1 is corrupt, and that at offset 3 is not in the answer.
+func TestQueue_EachProbeGetsItsOwnRecord(t *testing.T) {
+	batches := [][]byte{stamped(1000), stamped(1001), stamped(1002)}
+	for offset, batch := range batches {
+		binary.BigEndian.PutUint64(batch, uint64(offset))
+	}
+	batches[1][len(batches[1])-1]++
+	probes := []*probe{{next: 0, end: 4}, {next: 1, end: 4}, {next: 1, end: 4}, {next: 2, end: 4}, {next: 3, end: 4}}
+	q := queue(probes)
+	for q.take(kmsg.FetchResponseTopicPartition{RecordBatches: slices.Concat(batches[min(q[0].next, 2):]...)}, kgo.DefaultDecompressor()) {
+		t.Log(len(q), "probes are left")
+	}
+	for i, want := range []outcome{hasRecord, refused, refused, hasRecord, looking} {
+		if p := probes[i]; p.outcome != want || want == hasRecord && p.at.UnixMilli() != 1000+p.next {
+			t.Errorf("probe %d: %+v, want the outcome %d", i, p, want)
 		}
 	}
 }

@@ -73,7 +73,11 @@ func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) 
 	for i := range list {
 		q.Groups, byName[list[i].Group] = append(q.Groups, list[i].Group), &list[i]
 	}
-	for _, shard := range s.App.Client.RequestSharded(ctx, q) {
+	shards := s.App.Client.RequestSharded(ctx, q)
+	if ctx.Err() != nil {
+		gaps = append(gaps, Gap{What: WhichAssignments, Err: inTime(ctx.Err())})
+	}
+	for _, shard := range shards {
 		answer, ok := shard.Resp.(*kmsg.ConsumerGroupDescribeResponse)
 		if !ok || shard.Err != nil { // a broker without the protocol does not know the request
 			continue

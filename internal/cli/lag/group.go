@@ -82,6 +82,10 @@ type Position struct {
 
 	route route
 	asOf  time.Time // when the offset was asked for: the group may have come further since
+	// lacksAge: the leader has not sent the record that BehindMs is of.
+	lacksAge bool
+	// isHidden: the user may not see the topic.
+	isHidden bool
 }
 
 // IsHeld reports whether readers of committed records cannot come to the end.
@@ -144,7 +148,7 @@ func positionOf(l kadm.GroupMemberLag, m *marks, asOf time.Time) Position {
 	case errors.Is(err, errGone):
 		p.Error, p.Lag = err.Error(), 0
 	case err != nil:
-		p.Error, p.Lag = err.Error(), Unknown
+		p.Error, p.Lag, p.isHidden = err.Error(), Unknown, IsDenied(err)
 	case l.Err != nil:
 		p.Error, p.Lag = l.Err.Error(), Unknown
 	case p.Committed < 0: // where the group will begin is up to its members
@@ -203,6 +207,27 @@ func (g *Group) sumUp() {
 }
 
 func (g *Group) has(is func(Position) bool) bool { return slices.ContainsFunc(g.Offsets, is) }
+
+// Unanswered counts the partitions whose lag, and those whose age, is unknown for lack of an answer. What the user
+// may not see does not count.
+func (g *Group) Unanswered() (lags, ages int) {
+	for _, p := range g.Offsets {
+		switch {
+		case p.hasFailed() && !p.isHidden:
+			lags++
+		case p.lacksAge, p.Lag > 0 && p.Start == Unknown:
+			ages++
+		}
+	}
+	return lags, ages
+}
+
+// IsDenied reports whether an answer was refused because the user lacks a right.
+func IsDenied(err error) bool {
+	_, denied := errors.AsType[*kadm.AuthError](err)
+	return denied || slices.ContainsFunc([]error{kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed,
+		kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed}, func(code error) bool { return errors.Is(err, code) })
+}
 
 // HasStarts reports whether Unread is whole: it is known where each partition begins that the group has an offset for.
 func (g *Group) HasStarts() bool {

@@ -98,8 +98,11 @@ func (g *Group) learnHolders(found *transactions.Findings) {
 
 func (g *Group) learnPending(found *transactions.Findings, nowMs int64) {
 	for _, p := range found.Pending {
+		if p.Group != g.Group {
+			continue
+		}
 		at := slices.IndexFunc(found.List, func(t *transactions.Transaction) bool { return t.Producer == int64(p.Producer) })
-		if p.Group != g.Group || at < 0 { // it has ended meanwhile
+		if at < 0 { // it has ended meanwhile
 			continue
 		}
 		by := holderOf(found.List[at])
