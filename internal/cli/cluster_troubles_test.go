@@ -40,7 +40,7 @@ func TestTroubles_NameAnAdvertisedAddress(t *testing.T) {
 		return addr, "broker 0 tells clients to connect to 127.0.0.1:1, but nothing answers there. If it is the broker at " + addr +
 			", set its advertised.listeners"
 	}
-	for line, code := range map[string]int{"cluster health": 10, "cluster info": 0, "group describe g": 1, "topic describe t": 0} {
+	for line, code := range map[string]int{"cluster health": 10, "cluster info": 0, "group describe g": 1, "topic describe t": 11} {
 		t.Run(line, func(t *testing.T) {
 			addr, says := misled(t)
 			hf(t, "", append(strings.Fields(line), "-b", addr)...).want(t, code, says)

@@ -191,7 +191,7 @@ func TestDev_GrowsFromOneBroker(t *testing.T) {
 	at = ready.Brokers[0].Listener
 	hf(t, "d\n", "produce", "old", "-b", at).want(t, 0, "acknowledged=1")
 	thinnest := func() int { // in-sync replicas of the groups' positions
-		r := hf(t, "", "topic", "describe", "__consumer_offsets", "-O", "jsonl", "-b", at).want(t, 0)
+		r := hf(t, "", "topic", "describe", "__consumer_offsets", "-O", "jsonl", "-b", at) // offsets may be unknown while leaders move
 		var d struct{ Partitions []struct{ ISR []int } }
 		if err := json.Unmarshal([]byte(r.out), &d); err != nil || len(d.Partitions) != partitions {
 			t.Fatalf("%v: %s", err, r.out)

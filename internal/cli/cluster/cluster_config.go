@@ -53,7 +53,7 @@ func (a *app) clusterConfigGetCommand() *cobra.Command {
 }
 
 func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []string) error {
-	brokers, err := adm.ListBrokers(ctx)
+	brokers, err := a.ListBrokers(ctx)
 	if err != nil {
 		return err
 	}
@@ -154,7 +154,7 @@ type configSet struct {
 func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, o configSet) error {
 	brokers, yes := o.brokers, o.yes || o.dryRun
 	if len(brokers) > 0 {
-		known, err := adm.ListBrokers(ctx)
+		known, err := a.ListBrokers(ctx)
 		if err != nil {
 			return err
 		}

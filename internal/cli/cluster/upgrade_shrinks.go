@@ -48,7 +48,7 @@ func (a *app) shrinking(ctx context.Context, adm *kadm.Client, l featureLevels) 
 		s.Unknown = err.Error()
 	}
 	if len(list) > 0 {
-		topics.Sizes(ctx, adm, list)
+		_ = topics.Sizes(ctx, adm, list) // a size that is unknown stays nil
 	}
 	for _, t := range list {
 		s.Topics = append(s.Topics, shrinking{t.Topic, *cmp.Or(t.Bytes, new(int64(-1)))})

@@ -308,10 +308,7 @@ func statusOf(member int32, body []byte) (s admin.BrokerStatus, why string) {
 // ReplicaStatuses asks each broker for its replicas of the topics.
 func ReplicaStatuses(ctx context.Context, list []Door, topics []string) (all map[int32][]admin.PartitionStatus, silent map[int32]string) {
 	all, silent = map[int32][]admin.PartitionStatus{}, map[int32]string{}
-	path := "/v1/partitions"
-	if len(topics) == 1 && strings.IndexFunc(topics[0], func(r rune) bool { return !plainInURL(r) }) < 0 {
-		path += "?topic=" + topics[0]
-	}
+	path := admin.PartitionsRoute + admin.TopicsQuery(topics)
 	AskDoors(ctx, list, path, func(d Door, body []byte, why string) {
 		var s admin.PartitionStatuses
 		if why == "" && json.Unmarshal(body, &s) != nil {
@@ -324,10 +321,4 @@ func ReplicaStatuses(ctx context.Context, list []Door, topics []string) (all map
 		all[d.Broker] = s.Partitions
 	})
 	return all, silent
-}
-
-// plainInURL reports whether a character of a topic's name needs no escape. Names
-// that Kafka allows have no other.
-func plainInURL(r rune) bool {
-	return r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || strings.ContainsRune("._-", r)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"holdfast/internal/cli/connect"
@@ -17,10 +18,7 @@ func addWriters(ctx context.Context, doors []connect.Door, c *risk.Cluster) {
 		return slices.ContainsFunc(c.Members, func(m risk.Member) bool { return int32(m.ID) == d.Broker && (m.Down || m.OnlyController) })
 	})
 	topics := byName(c.Topics)
-	route := admin.WeakAcksRoute
-	if len(c.Topics) == 1 {
-		route += admin.Selection{Topic: c.Topics[0].Name}.Query()
-	}
+	route := admin.WeakAcksRoute + admin.TopicsQuery(slices.Collect(maps.Keys(topics)))
 	var silent []string
 	connect.AskDoors(ctx, doors, route, func(d connect.Door, body []byte, why string) {
 		var said admin.WeakAckStatus

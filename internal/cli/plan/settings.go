@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
@@ -62,13 +62,28 @@ func SettingsOf(ctx context.Context, adm *kadm.Client, topics ...string) (map[st
 		return nil, err
 	}
 	all := map[string]Settings{}
+	byName := ByName(configs)
 	for _, topic := range topics {
-		resource, missing := configs.On(topic, nil)
+		resource := byName(topic)
 		s := SettingsFrom(resource.Configs)
-		s.Err = cmp.Or(resource.Err, missing)
+		s.Err = resource.Err
 		all[topic] = s
 	}
 	return all, nil
+}
+
+// ByName finds the settings of a topic without a search through all. Those of one that is missing have an error.
+func ByName(configs kadm.ResourceConfigs) func(topic string) kadm.ResourceConfig {
+	all := make(map[string]kadm.ResourceConfig, len(configs))
+	for _, c := range configs {
+		all[c.Name] = c
+	}
+	return func(topic string) kadm.ResourceConfig {
+		if c, ok := all[topic]; ok {
+			return c
+		}
+		return kadm.ResourceConfig{Name: topic, Err: kerr.UnknownTopicOrPartition}
+	}
 }
 
 // IsCompacted reports whether compaction may have left offsets without a record. A count of offsets is then an upper bound.

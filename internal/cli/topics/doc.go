@@ -8,6 +8,7 @@
 //	topic_short.go       topic describe --short
 //	topic_traffic.go     topic describe: size, rate, weak acks
 //	topic_replicas.go    topic describe: what each replica holds, what writes wait for
+//	topic_unknown.go     topic describe: which answers are missing, and how long they are waited for
 //	topic_change.go      topic alter, delete, trim
 //	topic_copies.go      topic alter --replicas
 //	topic_move.go        topic move

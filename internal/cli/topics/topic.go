@@ -167,7 +167,7 @@ func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string
 		return err
 	}
 	a.warnCosts(settings)
-	warner := copiesWarner{a: a, adm: adm}
+	warner := copiesWarner{a: a}
 	create := adm.CreateTopics
 	done := "created"
 	if o.dryRun {
@@ -244,8 +244,11 @@ func matchingTopics(ctx context.Context, adm *kadm.Client, names []string) ([]st
 func keepMatches(details kadm.TopicDetails, names []string) error {
 	chosen := map[string]bool{}
 	for _, name := range names {
-		if !command.IsPattern(name) && !details.Has(name) {
-			return fmt.Errorf("%s: no such topic", name)
+		if !command.IsPattern(name) {
+			if chosen[name] = true; !details.Has(name) {
+				return fmt.Errorf("%s: no such topic", name)
+			}
+			continue
 		}
 		for topic := range details {
 			ok, err := path.Match(name, topic)

@@ -300,12 +300,12 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 			return nil, nil, err
 		}
 	}
-	spread := newSpread(brokers, all)
+	spread, byName := newSpread(brokers, all), plan.ByName(configs)
 	for _, w := range wanted {
 		t := appliedTopic{name: w.Topic, isNew: !all.Has(w.Topic)}
 		has := all[w.Topic]
-		resource, err := configs.On(w.Topic, nil)
-		err = command.CmpOr(has.Err, command.CmpOr(err, resource.Err))
+		resource := byName(w.Topic)
+		err := command.CmpOr(has.Err, resource.Err)
 		switch {
 		case t.isNew:
 			t.steps, err = []applyStep{a.createStep(adm, w)}, nil
@@ -350,7 +350,7 @@ func (a *App) createStep(adm *kadm.Client, w wantedTopic) applyStep {
 		}
 		resp, err := create(ctx, partitions, factor, settings, w.Topic)
 		if check && err == nil { // every step is checked before any is made
-			(&copiesWarner{a: a, adm: adm}).created(ctx, resp[w.Topic], factor, settings)
+			(&copiesWarner{a: a}).created(ctx, resp[w.Topic], factor, settings)
 		}
 		return resp[w.Topic].ErrMessage, command.CmpOr(err, resp[w.Topic].Err)
 	}}

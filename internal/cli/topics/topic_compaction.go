@@ -85,8 +85,8 @@ type describedCompaction struct {
 }
 
 // describeCompaction asks every broker how far its replicas of the compacted topics are. What is not
-// answered is left out.
-func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails, list []DescribedTopic) {
+// answered is left out. The error says that the time was up.
+func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails, list []DescribedTopic) error {
 	q, places := &wire.DescribeLogDirsRequest{Compaction: 1}, map[string]*DescribedTopic{}
 	for i, t := range list {
 		if slices.ContainsFunc(t.Configs, describedConfig.isCompact) {
@@ -98,9 +98,9 @@ func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails
 		}
 	}
 	if len(q.Topics) == 0 {
-		return
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, patience(connect.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	answers := make([]wire.DescribeLogDirsResponse, len(brokers))
 	var all sync.WaitGroup
@@ -110,6 +110,7 @@ func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails
 		})
 	}
 	all.Wait()
+	late := ctx.Err()
 	for i, b := range brokers {
 		for _, dir := range answers[i].Dirs {
 			for _, t := range dir.Topics {
@@ -123,6 +124,7 @@ func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails
 			}
 		}
 	}
+	return late
 }
 
 func (c describedConfig) isCompact() bool {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/plan"
 	"holdfast/internal/cli/position"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
@@ -105,71 +107,101 @@ min.insync.replicas always, other settings if they differ from the default. It a
 much was written in the last minute, by the records' timestamps, and which clients write with
 weak acks. For topics with several replicas it shows what each broker has on stable storage,
 and why writes wait or are refused. For compacted topics it shows clean and dirty bytes, the live
-keys that the last round counted, and what the next round waits for.`
+keys that the last round counted, and what the next round waits for.
+
+The exit status is 11 if an answer is missing, such as the offsets of a partition without a
+leader. A warning says what is unknown.`
 
 func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []string, o topicDescribe) error {
 	names, err := matchingTopics(ctx, adm, names)
 	if err != nil {
 		return err
 	}
-	details, err := adm.ListTopicsWithInternal(ctx, names...)
+	m, err := adm.Metadata(ctx, names...)
 	if err != nil {
 		return err
 	}
+	details, brokers := m.Topics, m.Brokers
 	for _, name := range names {
 		if err := details[name].Err; err != nil {
 			return fmt.Errorf("describe topic %s: %w", name, err)
 		}
 	}
-	brokers, err := adm.ListBrokers(ctx)
+	var unknown unknowns
+	list, err := a.withOffsets(ctx, adm, names, details, &unknown)
 	if err != nil {
 		return err
 	}
-	starts, ends, recent, err := a.offsets(ctx, adm, names)
-	if err != nil {
+	if err := describeSettings(ctx, adm, list, o.all, &unknown); err != nil {
 		return err
 	}
-	configs, err := adm.DescribeTopicConfigs(ctx, names...)
-	if err != nil {
-		return err
-	}
-	var list []DescribedTopic
-	var rows []any
-	for _, name := range names {
-		t := DescribeTopic(details[name], starts, ends)
-		t.addConfigs(configs, o.all)
-		t.rateOf(recent)
-		list = append(list, t)
-	}
-	Sizes(ctx, adm, list)
-	a.describeCompaction(ctx, brokers, list)
-	open := a.describeReplicas(ctx, adm, brokers, list)
-	if o.admin == "" && a.Profile == "" {
-		o.admin = a.Streams.Getenv("HOLDFAST_ADMIN")
-	}
-	if _, p, err := a.ChosenProfile(); err == nil && o.admin == "" {
-		o.admin = p.Admin
-	}
-	var admins []string
-	if o.admin != "" {
-		admins = append(admins, o.admin)
-	}
-	for _, d := range open {
-		if d.Address != "" && d.Address != o.admin {
-			admins = append(admins, d.Address)
-		}
-	}
-	a.weakAcks(ctx, open, admins, list)
+	unknown.addSizes(list, Sizes(ctx, adm, list))
+	unknown.add("the states of compaction", a.describeCompaction(ctx, brokers, list))
+	open := a.describeReplicas(ctx, adm, brokers, list, &unknown)
+	unknown.add("weak acks", a.weakAcks(ctx, open, a.adminListeners(o.admin, open), list))
 	if err := a.rates(ctx, adm, list, o.over); err != nil {
 		return err
 	}
 	stale := knownFromBefore(ctx, open)
+	rows := make([]any, len(list))
 	for i := range list {
-		list[i].Stale = stale
-		rows = append(rows, list[i])
+		list[i].Stale, rows[i] = stale, &list[i]
 	}
 	defer a.TellTroubles(ctx)
-	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error { return a.printTopics(list, o.short) }})
+	if err := a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error { return a.printTopics(list, o.short) }}); err != nil {
+		return err
+	}
+	return unknown.tell(a.App.App)
+}
+
+// adminListeners are the one that the user has named, and those of brokers that answer nowhere else.
+func (a *App) adminListeners(named string, open []connect.Door) (list []string) {
+	if named == "" && a.Profile == "" {
+		named = a.Streams.Getenv("HOLDFAST_ADMIN")
+	}
+	if _, p, err := a.ChosenProfile(); err == nil && named == "" {
+		named = p.Admin
+	}
+	if named != "" {
+		list = append(list, named)
+	}
+	for _, d := range open {
+		if d.Address != "" && d.Address != named {
+			list = append(list, d.Address)
+		}
+	}
+	return list
+}
+
+func namesOf(list []DescribedTopic) []string {
+	names := make([]string, len(list))
+	for i := range list {
+		names[i] = list[i].Topic
+	}
+	return names
+}
+
+// topicsAtOnce bounds a question about topics whose answer is large: all settings of 10,000 topics are 400,000 values.
+const topicsAtOnce = 500
+
+func describeSettings(ctx context.Context, adm *kadm.Client, list []DescribedTopic, all bool, unknown *unknowns) error {
+	var lacking []string
+	var why error
+	for some := range slices.Chunk(list, topicsAtOnce) {
+		configs, err := adm.DescribeTopicConfigs(ctx, namesOf(some)...)
+		if err != nil {
+			return err
+		}
+		byName := plan.ByName(configs)
+		for i := range some {
+			resource := byName(some[i].Topic)
+			if some[i].addConfigs(resource.Configs, all); resource.Err != nil {
+				lacking, why = append(lacking, some[i].Topic), command.CmpOr(why, resource.Err)
+			}
+		}
+	}
+	unknown.add("the settings of "+command.SomeNames(lacking), why)
+	return nil
 }
 
 func (a *App) printTopics(list []DescribedTopic, short bool) error {
@@ -197,22 +229,36 @@ func knownFromBefore(ctx context.Context, open []connect.Door) string {
 	return verdict.NoController(brokers)
 }
 
-// offsets asks for the first and the last offset of every partition, and for the
-// first one of the last minute. Those of a partition whose leader does not answer
-// stay unknown, unless none answers.
-func (a *App) offsets(ctx context.Context, adm *kadm.Client, names []string) (starts, ends, recent kadm.ListedOffsets, err error) {
-	short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
+// withOffsets describes the topics with the first and the last offset of every partition, and the rate of the last minute.
+// The three questions go at once, or a leader that does not answer the first would leave no time for the others.
+func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string, details kadm.TopicDetails, unknown *unknowns) (
+	[]DescribedTopic, error) {
+	partitions := 0
+	for _, d := range details {
+		partitions += len(d.Partitions)
+	}
+	short, cancel := context.WithTimeout(ctx, patience(position.OffsetsMax, partitions))
 	defer cancel()
-	var some *kadm.ShardErrors
-	if starts, err = adm.ListStartOffsets(short, names...); err != nil && !errors.As(err, &some) && short.Err() == nil {
-		return nil, nil, nil, err
+	var starts, ends, recent kadm.ListedOffsets
+	var failed [2]error
+	var all sync.WaitGroup
+	since := a.Streams.Clock.Now().Add(-recentWrites).UnixMilli()
+	all.Go(func() { starts, failed[0] = adm.ListStartOffsets(short, names...) })
+	all.Go(func() { recent, _ = adm.ListOffsetsAfterMilli(short, since, names...) })
+	all.Go(func() { ends, failed[1] = adm.ListEndOffsets(short, names...) })
+	all.Wait()
+	for _, err := range failed {
+		if _, partly := errors.AsType[*kadm.ShardErrors](err); err != nil && !partly && short.Err() == nil {
+			return nil, err
+		}
 	}
-	// Before the ends: what is written in between is of the last minute.
-	recent, _ = adm.ListOffsetsAfterMilli(short, a.Streams.Clock.Now().Add(-recentWrites).UnixMilli(), names...)
-	if ends, err = adm.ListEndOffsets(short, names...); err != nil && !errors.As(err, &some) && short.Err() == nil {
-		return nil, nil, nil, err
+	list := make([]DescribedTopic, len(names))
+	for i, name := range names {
+		list[i] = DescribeTopic(details[name], starts, ends)
+		list[i].rateOf(recent)
 	}
-	return starts, ends, recent, ctx.Err()
+	unknown.addOffsets(list, recent)
+	return list, ctx.Err()
 }
 
 func DescribeTopic(d kadm.TopicDetail, starts, ends kadm.ListedOffsets) DescribedTopic {
@@ -231,7 +277,7 @@ func DescribeTopic(d kadm.TopicDetail, starts, ends kadm.ListedOffsets) Describe
 			row.Start = start.Offset
 		}
 		if okEnd && end.Err == nil {
-			row.End = end.Offset
+			row.End = max(end.Offset, row.Start) // which may have been told later
 		}
 		t.Partitions = append(t.Partitions, row)
 	}
@@ -241,13 +287,9 @@ func DescribeTopic(d kadm.TopicDetail, starts, ends kadm.ListedOffsets) Describe
 // alwaysShown are settings that decide what an acknowledgement is worth.
 var alwaysShown = []string{"acks.policy", "durability", "min.insync.replicas"}
 
-func (t *DescribedTopic) addConfigs(configs kadm.ResourceConfigs, all bool) {
+func (t *DescribedTopic) addConfigs(configs []kadm.Config, all bool) {
 	t.Configs = []describedConfig{}
-	resource, err := configs.On(t.Topic, nil)
-	if err != nil || resource.Err != nil {
-		return
-	}
-	for _, c := range resource.Configs {
+	for _, c := range configs {
 		if c.Value != nil && c.Key == "acks.policy" {
 			t.AcksPolicy = *c.Value
 		}

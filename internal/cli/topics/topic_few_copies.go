@@ -11,7 +11,6 @@ import (
 // copiesWarner tells of topics that get too few copies.
 type copiesWarner struct {
 	a       *App
-	adm     *kadm.Client
 	ownSaid bool
 }
 
@@ -22,7 +21,7 @@ func (w *copiesWarner) created(ctx context.Context, r kadm.CreateTopicResponse, 
 		w.a.Talk("warning: %s: %s", r.Topic, few.Warning)
 	case few.Single && !w.ownSaid:
 		w.ownSaid = true
-		if brokers, err := w.adm.ListBrokers(ctx); err == nil {
+		if brokers, err := w.a.ListBrokers(ctx); err == nil {
 			w.a.warnOneCopy(len(brokers))
 		}
 	}

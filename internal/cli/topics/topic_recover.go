@@ -120,13 +120,13 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	case o.execute && o.from < 0:
 		return command.Usagef("partition %d of %s has no leader: --execute needs --from BROKER as well", o.partition, topic)
 	}
-	brokers, err := adm.ListBrokers(ctx)
+	brokers, err := a.ListBrokers(ctx)
 	if err != nil {
 		return err
 	}
 	t := DescribeTopic(details[topic], nil, nil)
 	t.Partitions = slices.DeleteFunc(t.Partitions, func(p describedPartition) bool { return p.Partition != o.partition })
-	a.describeReplicas(ctx, adm, brokers, []DescribedTopic{t})
+	a.describeReplicas(ctx, adm, brokers, []DescribedTopic{t}, new(unknowns))
 	r := recoveryOf(topic, &t.Partitions[0])
 	r.Cluster, r.Transactions = a.Target, lossOfTransactions(ctx, adm, topic)
 	if o.from >= 0 {

@@ -40,14 +40,13 @@ type describedReplica struct {
 
 // describeReplicas adds to the topics what their brokers say of the replicas, and
 // what a write waits for.
-func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, list []DescribedTopic) []connect.Door {
+func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, list []DescribedTopic,
+	unknown *unknowns) []connect.Door {
 	open := a.Doors(ctx, adm, brokers)
-	names := make([]string, len(list))
-	for i := range list {
-		names[i] = list[i].Topic
-	}
-	statuses, silent := connect.ReplicaStatuses(ctx, open, names)
-	electable := a.electable(ctx, names)
+	statuses, silent := connect.ReplicaStatuses(ctx, open, namesOf(list))
+	told := indexReplicas(statuses)
+	electable, late := a.electable(ctx, list)
+	unknown.add("the replicas that may be elected", late)
 	live := answering(brokers, silent)
 	for i := range list {
 		for j := range list[i].Partitions {
@@ -56,12 +55,29 @@ func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers ka
 			if len(statuses)+len(silent) == 0 {
 				continue // brokers of another make: nobody could tell
 			}
-			p.addReplicas(list[i].Topic, list[i].Durability == pageCacheMode, statuses)
+			p.addReplicas(list[i].Topic, list[i].Durability == pageCacheMode, told)
 			p.addSilence(live, silent)
 			p.Waits = p.judged().Writes()
 		}
 	}
+	unknown.addReplicas(list, open)
 	return open
+}
+
+// replicaID is one broker's replica of a partition.
+type replicaID struct {
+	topic             string
+	partition, broker int32
+}
+
+func indexReplicas(statuses map[int32][]admin.PartitionStatus) map[replicaID]*admin.PartitionStatus {
+	all := map[replicaID]*admin.PartitionStatus{}
+	for broker, list := range statuses {
+		for i := range list {
+			all[replicaID{list[i].Topic, int32(list[i].Index), broker}] = &list[i]
+		}
+	}
+	return all
 }
 
 // answering are the brokers that are not down: without a controller the metadata goes on
@@ -76,56 +92,38 @@ func answering(brokers kadm.BrokerDetails, silent map[int32]string) (live []int3
 }
 
 // electable asks for the replicas that could be elected besides those in sync
-// (KIP-966). A broker that does not know the question leaves it unanswered.
-func (a *App) electable(ctx context.Context, topics []string) map[string]map[int32][]int32 {
-	if a.Client == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+// (KIP-966). A broker that does not know the question leaves it unanswered. The error says that the time was up.
+func (a *App) electable(ctx context.Context, list []DescribedTopic) (map[string]map[int32][]int32, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience(connect.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	all := map[string]map[int32][]int32{}
-	r := kmsg.NewPtrDescribeTopicPartitionsRequest()
-	for _, name := range topics {
-		t := kmsg.NewDescribeTopicPartitionsRequestTopic()
-		t.Topic = name
-		r.Topics = append(r.Topics, t)
+	for some := range slices.Chunk(list, topicsAtOnce) { // the request for each page names its topics again
+		r := kmsg.NewPtrDescribeTopicPartitionsRequest()
+		for _, name := range namesOf(some) {
+			r.Topics = append(r.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
+		}
+		for more := true; more; {
+			answer, err := r.RequestWith(ctx, a.Client)
+			if err != nil {
+				return all, ctx.Err()
+			}
+			for _, t := range answer.Topics {
+				for _, p := range t.Partitions {
+					command.Put(all, command.Deref(t.Topic), p.Partition, p.EligibleLeaderReplicas)
+				}
+			}
+			if more = answer.NextCursor != nil; more {
+				r.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: answer.NextCursor.Topic, Partition: answer.NextCursor.Partition}
+			}
+		}
 	}
-	const pages = 1000 // of 2000 partitions
-	for range pages {
-		answer, err := r.RequestWith(ctx, a.Client)
-		if err != nil {
-			return all
-		}
-		for _, t := range answer.Topics {
-			if t.Topic == nil {
-				continue
-			}
-			if all[*t.Topic] == nil {
-				all[*t.Topic] = map[int32][]int32{}
-			}
-			for _, p := range t.Partitions {
-				all[*t.Topic][p.Partition] = p.EligibleLeaderReplicas
-			}
-		}
-		if answer.NextCursor == nil {
-			return all
-		}
-		r.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: answer.NextCursor.Topic, Partition: answer.NextCursor.Partition}
-	}
-	return all
+	return all, nil
 }
 
 // addReplicas fills in what each broker says of its own replica, and where it says
 // nothing, what the leader knows. cached: the topic is in page-cache mode.
-func (p *describedPartition) addReplicas(topic string, cached bool, statuses map[int32][]admin.PartitionStatus) {
-	find := func(broker int32) *admin.PartitionStatus {
-		for i, s := range statuses[broker] {
-			if s.Topic == topic && int32(s.Index) == p.Partition {
-				return &statuses[broker][i]
-			}
-		}
-		return nil
-	}
+func (p *describedPartition) addReplicas(topic string, cached bool, told map[replicaID]*admin.PartitionStatus) {
+	find := func(broker int32) *admin.PartitionStatus { return told[replicaID{topic, p.Partition, broker}] }
 	leader := find(p.Leader)
 	if leader != nil && !leader.Leading {
 		leader = nil

@@ -46,7 +46,7 @@ func TestDescribe_WhatAWriteWaitsFor(t *testing.T) {
 		{"no leader", -1, []int32{1}, []int32{2}, map[int32][]admin.PartitionStatus{2: status(false, 7, 7, 0)}, nil, "no leader: writes and reads wait for broker 1 or 2, which may lead", "?, 7, down"},
 	} {
 		p := describedPartition{Leader: c.leader, Replicas: []int32{1, 2, 3}, ISR: c.isr, ELR: c.elr}
-		p.addReplicas("t", false, c.statuses)
+		p.addReplicas("t", false, indexReplicas(c.statuses))
 		live := []int32{1, 2}
 		if c.statuses[3] != nil || c.silent[3] != "" {
 			live = append(live, 3)
@@ -71,13 +71,15 @@ func TestDescribe_CatchingUp(t *testing.T) {
 		return []admin.PartitionStatus{{Topic: "t", Leading: leading, Durable: end, LogEnd: end, Bytes: size}}
 	}
 	p := describedPartition{Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}}
-	p.addReplicas("t", false, map[int32][]admin.PartitionStatus{1: status(true, 900, 9_000_000), 2: status(false, 800, 8_000_000), 3: status(false, 100, 1_000_000)})
+	p.addReplicas("t", false, indexReplicas(map[int32][]admin.PartitionStatus{1: status(true, 900, 9_000_000),
+		2: status(false, 800, 8_000_000), 3: status(false, 100, 1_000_000)}))
 	if got, want := p.copies(), "broker 3 is catching up: 800 record(s) and about "+command.BytesText(8_000_000)+" to go"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	// In page-cache mode what is there counts, and hardly any of it is durable.
 	cached := describedPartition{Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}}
-	cached.addReplicas("t", true, map[int32][]admin.PartitionStatus{1: {{Topic: "t", Leading: true, LogEnd: 900}}, 2: {{Topic: "t", LogEnd: 880}}})
+	cached.addReplicas("t", true, indexReplicas(map[int32][]admin.PartitionStatus{1: {{Topic: "t", Leading: true, LogEnd: 900}},
+		2: {{Topic: "t", LogEnd: 880}}}))
 	if one, two := cached.States[0].cell(), cached.States[1].cell(); one != "900" || two != "880 -20" {
 		t.Errorf("page-cache mode: %q and %q", one, two)
 	}
@@ -98,7 +100,7 @@ func TestDescribe_Replicas(t *testing.T) {
 		{Partition: 1, Leader: 2, Replicas: []int32{2, 1}, ISR: []int32{2}, ELR: []int32{1}},
 	}}
 	for i := range topic.Partitions {
-		topic.Partitions[i].addReplicas("t", false, statuses)
+		topic.Partitions[i].addReplicas("t", false, indexReplicas(statuses))
 		topic.Partitions[i].addSilence([]int32{1, 2}, nil)
 	}
 	var page strings.Builder

@@ -68,39 +68,39 @@ type weakClient struct {
 }
 
 // Sizes asks the brokers how many bytes each topic takes. What is not answered
-// stays unknown.
-func Sizes(ctx context.Context, adm *kadm.Client, list []DescribedTopic) {
+// stays unknown, and the error says why.
+func Sizes(ctx context.Context, adm *kadm.Client, list []DescribedTopic) error {
 	set := kadm.TopicsSet{}
 	for _, t := range list {
 		for _, p := range t.Partitions {
 			set.Add(t.Topic, p.Partition)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, patience(connect.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	dirs, err := adm.DescribeAllLogDirs(ctx, set)
-	var some *kadm.ShardErrors
-	if err != nil && !errors.As(err, &some) {
-		return
-	}
-	for i := range list {
-		t := &list[i]
-		var total int64
-		found := false
-		dirs.Each(func(d kadm.DescribedLogDir) {
-			for n, p := range d.Topics[t.Topic] {
-				total, found = total+p.Size, true
-				for j := range t.Partitions {
-					q := &t.Partitions[j]
-					if q.Partition == n && (q.Bytes == nil || d.Broker == q.Leader) {
-						size := p.Size
-						q.Bytes = &size
-					}
-				}
-			}
-		})
-		if found {
-			t.Bytes = &total
+	dirs.Each(func(d kadm.DescribedLogDir) {
+		for i := range list {
+			list[i].addSizes(d)
+		}
+	})
+	return err
+}
+
+// addSizes counts the replicas in one directory. A partition has the size of its leader's, if that is told.
+func (t *DescribedTopic) addSizes(d kadm.DescribedLogDir) {
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		replica, here := d.Topics[t.Topic][p.Partition]
+		if !here {
+			continue
+		}
+		if t.Bytes == nil {
+			t.Bytes = new(int64)
+		}
+		*t.Bytes += replica.Size
+		if p.Bytes == nil || d.Broker == p.Leader {
+			p.Bytes = new(replica.Size)
 		}
 	}
 }
@@ -110,10 +110,7 @@ func (a *App) rates(ctx context.Context, adm *kadm.Client, list []DescribedTopic
 	if over <= 0 {
 		return nil
 	}
-	names := make([]string, len(list))
-	for i, t := range list {
-		names[i] = t.Topic
-	}
+	names := namesOf(list)
 	first, err := adm.ListEndOffsets(ctx, names...)
 	if err != nil {
 		return err
@@ -144,15 +141,15 @@ func (a *App) rates(ctx context.Context, adm *kadm.Client, list []DescribedTopic
 	return nil
 }
 
-// weakAcks asks brokers who writes with less than acks=all: each counts what came to it. Those
-// that do not tell on the port for clients have it in the metrics of their admin listeners.
-func (a *App) weakAcks(ctx context.Context, open []connect.Door, admins []string, list []DescribedTopic) {
+// weakAcks asks brokers who writes with less than acks=all: each counts what came to it. Those that do not tell
+// on the port for clients do at their admin listeners. The error is of one that has just answered on that port.
+func (a *App) weakAcks(ctx context.Context, open []connect.Door, admins []string, list []DescribedTopic) (missed error) {
 	open = slices.DeleteFunc(slices.Clone(open), func(d connect.Door) bool { return d.Via == nil })
 	if len(open)+len(admins) == 0 {
 		for i := range list {
 			list[i].WeakWhy = "use --admin HOST:PORT with the broker's admin listener, which counts them (holdfast_partition_weak_acks_total)"
 		}
-		return
+		return nil
 	}
 	asked := map[string]bool{} // brokers: one may be named under two addresses
 	add := func(broker string, counts map[string]weakRequests, err error) {
@@ -172,20 +169,29 @@ func (a *App) weakAcks(ctx context.Context, open []connect.Door, admins []string
 			list[i].Weak = &w
 		}
 	}
-	connect.AskDoors(ctx, open, "/v1/weak-acks", func(d connect.Door, body []byte, why string) { add(reportedWeakAcks(d, body, why)) })
-	for _, admin := range admins {
-		add(scrapeWeakAcks(ctx, a.DoorLogin(), admin))
+	route := admin.WeakAcksRoute + admin.TopicsQuery(namesOf(list))
+	connect.AskDoors(ctx, open, route, func(d connect.Door, body []byte, why string) {
+		broker, counts, err := reportedWeakAcks(body)
+		if why != "" {
+			err = errors.New(why)
+		}
+		if err != nil {
+			err = fmt.Errorf("broker %d: %w", d.Broker, err)
+			missed = cmp.Or(missed, err)
+		}
+		add(broker, counts, err)
+	})
+	for _, listener := range admins {
+		add(listenerWeakAcks(ctx, a.DoorLogin(), listener, route))
 	}
+	return missed
 }
 
-// reportedWeakAcks is scrapeWeakAcks for the answer of a door.
-func reportedWeakAcks(d connect.Door, body []byte, why string) (broker string, counts map[string]weakRequests, err error) {
-	if why != "" {
-		return "", nil, fmt.Errorf("broker %d: %s", d.Broker, why)
-	}
+// reportedWeakAcks returns the counts by topic, and which broker has told them.
+func reportedWeakAcks(body []byte) (broker string, counts map[string]weakRequests, err error) {
 	var s admin.WeakAckStatus
-	if err := json.Unmarshal(body, &s); err != nil {
-		return "", nil, fmt.Errorf("broker %d: %w", d.Broker, err)
+	if err := json.Unmarshal(body, &s); err != nil || s.Topics == nil {
+		return "", nil, errors.New("it answers something else")
 	}
 	counts = map[string]weakRequests{}
 	for topic, w := range s.Topics {
@@ -226,44 +232,59 @@ const metricsMax = 64 << 20
 // weakShown is how many clients with weak acks are named; -O json has them all.
 const weakShown = 10
 
-// metricsURL is where a broker's metrics are: its admin listener may be named as
-// HOST:PORT, as a URL, or as the URL of the metrics that a starting broker prints.
-func metricsURL(admin string) string {
-	if !strings.Contains(admin, "://") {
-		admin = "http://" + admin
+// listenerURL is that of a broker's admin listener, which may be named as HOST:PORT, as a URL, or as the
+// URL of the metrics that a starting broker prints.
+func listenerURL(listener string) string {
+	if !strings.Contains(listener, "://") {
+		listener = "http://" + listener
 	}
-	return strings.TrimSuffix(strings.TrimSuffix(admin, "/"), "/metrics") + "/metrics"
+	return strings.TrimSuffix(strings.TrimSuffix(listener, "/"), "/metrics")
 }
 
-// scrapeWeakAcks returns the counts by topic, and which broker has told them.
-func scrapeWeakAcks(ctx context.Context, login connect.DoorLogin, admin string) (broker string, counts map[string]weakRequests, err error) {
+// listenerWeakAcks is reportedWeakAcks at an admin listener. Only a broker that is too old for the route has to
+// build all its metrics, 19 MB with 10,000 topics.
+func listenerWeakAcks(ctx context.Context, login connect.DoorLogin, listener, route string) (string, map[string]weakRequests, error) {
+	body, status, err := askListener(ctx, login, listener, route)
+	if err == nil {
+		if broker, counts, err := reportedWeakAcks(body); err == nil {
+			return broker, counts, nil
+		}
+	} else if status != http.StatusNotFound {
+		return "", nil, err
+	}
+	if body, _, err = askListener(ctx, login, listener, "/metrics"); err != nil {
+		return "", nil, err
+	}
+	broker, counts := parseWeakAcks(body)
+	return broker, counts, nil
+}
+
+// askListener reads a route. The status is that of HTTP, 0 without an answer.
+func askListener(ctx context.Context, login connect.DoorLogin, listener, route string) (body []byte, status int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, metricsURL(admin), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, listenerURL(listener)+route, nil)
 	if err != nil {
-		return "", nil, fmt.Errorf("--admin %s: expected HOST:PORT", admin)
+		return nil, 0, fmt.Errorf("--admin %s: expected HOST:PORT", listener)
 	}
 	resp, err := login.Do(req)
 	switch {
 	case vnet.IsRefused(err):
-		return "", nil, fmt.Errorf("%s: connection refused; is that the broker's admin listener (--admin-listen)?", req.URL.Host)
+		return nil, 0, fmt.Errorf("%s: connection refused; is that the broker's admin listener (--admin-listen)?", req.URL.Host)
 	case errors.Is(err, io.EOF), vnet.IsReset(err):
-		return "", nil, fmt.Errorf("%s does not speak HTTP; is that the broker's admin listener (--admin-listen)?", req.URL.Host)
+		return nil, 0, fmt.Errorf("%s does not speak HTTP; is that the broker's admin listener (--admin-listen)?", req.URL.Host)
 	case ctx.Err() != nil:
-		return "", nil, fmt.Errorf("%s does not answer", req.URL.Host)
+		return nil, 0, fmt.Errorf("%s does not answer", req.URL.Host)
 	case err != nil:
-		return "", nil, err
+		return nil, 0, err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return "", nil, fmt.Errorf("%s answers %s%s", req.URL, resp.Status, connect.Unread(resp.StatusCode))
+		req.URL.RawQuery = "" // it may name 256 topics
+		return nil, resp.StatusCode, fmt.Errorf("%s answers %s%s", req.URL, resp.Status, connect.Unread(resp.StatusCode))
 	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, metricsMax))
-	if err != nil {
-		return "", nil, err
-	}
-	broker, counts = parseWeakAcks(body)
-	return broker, counts, nil
+	body, err = io.ReadAll(io.LimitReader(resp.Body, metricsMax))
+	return body, resp.StatusCode, err
 }
 
 // The metrics that say who writes with weak acks: by partition, and by client.

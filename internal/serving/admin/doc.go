@@ -19,8 +19,8 @@
 //	GET /v1/transactions  those that are unfinished, in JSON
 //	    /debug/pprof    profiles, for programs of this machine unless admin.profiles says otherwise
 //
-// /v1/partitions and /v1/weak-acks take ?topic=NAME, and with it &from=PARTITION and &count=N. They then
-// look at no other partition.
+// /v1/partitions and /v1/weak-acks take ?topic=NAME, and with it &from=PARTITION and &count=N, or
+// ?topics=NAME,NAME. They then look at no other partition.
 //
 // /livez and /readyz are open to everybody. Who may read the others, the Gate says. Every other path is the Console's.
 //
@@ -34,7 +34,7 @@
 //	gate.go     who may read
 //	operator.go the login of whoever can read the broker's secret
 //	status.go   the View as JSON
-//	selection.go reports on some partitions of one topic
+//	selection.go reports on some topics, or some partitions of one
 //	access.go   what access rules would refuse
 //	weak_acks.go who writes with less than acks=all
 //	losses.go   the loss ledger, and its metrics

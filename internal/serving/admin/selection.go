@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 
 	"holdfast/internal/protocol/kafka"
 )
@@ -36,6 +38,25 @@ func (s Selection) Query() string {
 	return query
 }
 
+// The bounds of a query that names topics. Headers may have 16 KiB.
+const (
+	topicsMax      = 256
+	topicsBytesMax = 8 << 10
+)
+
+// TopicsQuery follows a route to select whole topics. It is empty, which means all of them, for none and for too many.
+// Several have a key of their own: an older broker would take only the first topic=, and answers topics= with all.
+func TopicsQuery(topics []string) string {
+	if len(topics) == 1 {
+		return Selection{Topic: topics[0]}.Query()
+	}
+	list := url.QueryEscape(strings.Join(topics, ","))
+	if list == "" || len(topics) > topicsMax || len(list) > topicsBytesMax {
+		return ""
+	}
+	return "?topics=" + list
+}
+
 // Range is the selected indexes [from, to) of a topic with so many partitions.
 func (s Selection) Range(partitions int) (from, to int) {
 	from = min(int(s.From), partitions)
@@ -56,6 +77,25 @@ func parseSelection(query url.Values) (Selection, error) {
 	return s, errors.Join(errFrom, errCount)
 }
 
+// parseSelections is the reverse of Query and of TopicsQuery. Without any, everything is meant.
+func parseSelections(query url.Values) (list []Selection, err error) {
+	one, err := parseSelection(query)
+	topics := strings.FieldsFunc(query.Get("topics"), func(r rune) bool { return r == ',' })
+	switch {
+	case err != nil:
+		return nil, err
+	case len(topics) > topicsMax, len(topics) > 0 && one.Topic != "":
+		return nil, fmt.Errorf("topics: expected at most %d names with commas between them, and no topic= beside them", topicsMax)
+	case one.Topic != "":
+		return []Selection{one}, nil
+	}
+	slices.Sort(topics)
+	for _, topic := range slices.Compact(topics) {
+		list = append(list, Selection{Topic: topic})
+	}
+	return list, nil
+}
+
 func wholeNumber(query url.Values, key string) (int, error) {
 	if !query.Has(key) {
 		return 0, nil
@@ -70,13 +110,18 @@ func wholeNumber(query url.Values, key string) (int, error) {
 // selected answers with a report on what the query selects.
 func selected[R any](o Options, report func(View) R) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		switch s, err := parseSelection(r.URL.Query()); {
+		switch list, err := parseSelections(r.URL.Query()); {
 		case err != nil:
 			http.Error(w, err.Error(), http.StatusBadRequest)
-		case s.Topic == "":
+		case len(list) == 0:
 			answer(w, report(o.Look()))
 		default:
-			answer(w, report(o.Select(s)))
+			v := o.Select(list[0])
+			for _, s := range list[1:] {
+				more := o.Select(s)
+				v.Partitions, v.WeakClients = append(v.Partitions, more.Partitions...), append(v.WeakClients, more.WeakClients...)
+			}
+			answer(w, report(v))
 		}
 	}
 }

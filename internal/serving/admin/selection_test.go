@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"encoding/json"
 	"net/url"
 	"slices"
 	"strings"
@@ -44,6 +45,28 @@ func TestSelection_NeverTakesTheWholeView(t *testing.T) {
 	}
 }
 
+func TestTopicsQuery_SelectsFewTopicsAndElseAll(t *testing.T) {
+	reports := NewReports(Options{Look: func() View { return View{WeakClients: []WeakClient{{Topic: "all"}}} },
+		Select: func(s Selection) View { return View{WeakClients: []WeakClient{{Topic: s.Topic}}} }})
+	many, long := slices.Repeat([]string{"t"}, topicsMax+1), slices.Repeat([]string{strings.Repeat("t", 249)}, 40)
+	for _, c := range []struct{ topics, want []string }{
+		{[]string{"a"}, []string{"a"}}, {[]string{"b&c", "a", "a"}, []string{"a", "b&c"}},
+		{nil, []string{"all"}}, {many, []string{"all"}}, {long, []string{"all"}},
+	} {
+		var said WeakAckStatus
+		body, err := reports.Get(t.Context(), WeakAcksRoute+TopicsQuery(c.topics))
+		if err != nil || json.Unmarshal(body, &said) != nil ||
+			!slices.EqualFunc(said.Clients, c.want, func(w WeakClient, topic string) bool { return w.Topic == topic }) {
+			t.Errorf("%d topics: %s, %v, want %v", len(c.topics), body, err, c.want)
+		}
+	}
+	for _, query := range []string{"?topics=a&topic=b", "?topics=a&from=1", "?topics=" + strings.Join(many, ",")} {
+		if _, err := reports.Get(t.Context(), PartitionsRoute+query); err == nil || !strings.Contains(err.Error(), "400") {
+			t.Errorf("%s: %v, want status 400", query, err)
+		}
+	}
+}
+
 func TestReports_ThatNeedNoPartitionLookAtNone(t *testing.T) {
 	whole := func() View {
 		t.Error("a report has looked at all partitions")
@@ -66,11 +89,15 @@ func TestReports_ThatNeedNoPartitionLookAtNone(t *testing.T) {
 }
 
 func FuzzSelection(f *testing.F) {
-	for _, seed := range []string{"topic=t", "topic=t&from=3&count=2", "topic=%ff&from=2147483647&count=2147483647", "from=-1", "count=0"} {
+	for _, seed := range []string{"topic=t", "topic=t&from=3&count=2", "topic=%ff&from=2147483647&count=2147483647", "from=-1", "count=0",
+		"topics=a,,b,a"} {
 		f.Add(seed, uint16(4))
 	}
 	f.Fuzz(func(t *testing.T, text string, partitions uint16) {
 		query, _ := url.ParseQuery(text) // as net/http does, it keeps the pairs that it could read
+		if list, _ := parseSelections(query); len(list) > topicsMax || slices.Contains(list, Selection{}) {
+			t.Errorf("%q selects %+v", text, list)
+		}
 		s, err := parseSelection(query)
 		if err != nil {
 			return

@@ -1,0 +1,30 @@
+package topics
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/connect"
+)
+
+func TestUnknowns_OnlyAnswersThatWereDue(t *testing.T) {
+	list := []DescribedTopic{{Topic: "t", Partitions: []describedPartition{
+		{Leader: -1, States: []describedReplica{{Broker: 1, Unknown: isDown}}},
+		{Leader: 2, Bytes: new(int64), States: []describedReplica{{Broker: 2, Unknown: "it has no admin listener"}}},
+		{Leader: 3, States: []describedReplica{{Broker: 3, Unknown: "it does not answer"}}},
+	}}}
+	var u unknowns
+	u.addSizes(list, nil)
+	u.addSizes(list, &kadm.AuthError{Err: kerr.ClusterAuthorizationFailed})
+	u.addSizes(list, context.DeadlineExceeded)
+	u.addReplicas(list, []connect.Door{{Broker: 2, Older: true}, {Broker: 3}})
+	const want = "the sizes of 1 of 3 partition(s) are unknown: no answer in time\n" +
+		"replicas of 1 of 3 partition(s) are unknown: broker 3: it does not answer"
+	if got := strings.Join(u, "\n"); got != want {
+		t.Error(got)
+	}
+}
