@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/config"
 )
@@ -53,7 +54,7 @@ func (a *app) clusterConfigGetCommand() *cobra.Command {
 }
 
 func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []string) error {
-	brokers, err := a.ListBrokers(ctx)
+	brokers, err := connect.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return err
 	}
@@ -154,7 +155,7 @@ type configSet struct {
 func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, o configSet) error {
 	brokers, yes := o.brokers, o.yes || o.dryRun
 	if len(brokers) > 0 {
-		known, err := a.ListBrokers(ctx)
+		known, err := connect.ListBrokers(ctx, a.Client)
 		if err != nil {
 			return err
 		}

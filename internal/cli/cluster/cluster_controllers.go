@@ -98,7 +98,7 @@ func (a *app) listControllers(ctx context.Context, _ *kadm.Client) error {
 // setControllers names the voters, and waits until they are; none: the cluster chooses.
 func (a *app) setControllers(ctx context.Context, adm *kadm.Client, voters []int32, wait time.Duration) error {
 	if len(voters) == 1 {
-		if brokers, err := a.ListBrokers(ctx); err == nil && len(brokers) > 1 {
+		if brokers, err := connect.ListBrokers(ctx, a.Client); err == nil && len(brokers) > 1 {
 			a.Talk("warning: --set %d: while %d is down there is no controller, and soon all writes wait; losing its disk loses the metadata of all topics", voters[0], voters[0])
 		}
 	}

@@ -29,7 +29,7 @@ type defaultsSeen struct {
 
 // askDefaults asks every running broker for its settings. level is the feature level in force.
 func (a *app) askDefaults(ctx context.Context, adm *kadm.Client, level int) (seen defaultsSeen, err error) {
-	brokers, err := a.ListBrokers(ctx)
+	brokers, err := connect.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return seen, err
 	}

@@ -170,7 +170,7 @@ func openLosses(entries []admin.Incident) []admin.Incident {
 
 // readLossLedger asks every broker, and believes the one with the newest metadata.
 func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Incident, error) {
-	brokers, err := a.ListBrokers(ctx)
+	brokers, err := connect.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return nil, err
 	}

@@ -38,8 +38,8 @@ func treeOf(t *testing.T, dec *json.Decoder) *yaml.Node {
 // FuzzPrint_InPiecesAsInOne: the bytes are those that the libraries write for a whole document.
 func FuzzPrint_InPiecesAsInOne(f *testing.F) {
 	const shapes = `[T,{T:T},{T:[T,[],{}]},{T:{T:{T:[[T,1],{"a":null,"b":[{T:true}]}]},"z":{}}},[[[T]],[]],{T:[],"z":-1.5e30}]`
-	for _, text := range []string{"", "a", "é", "no", "1:30", "? a", "a: 0", "- a", "---", "'", " a ", "a\nb", "\u2028", "\u202e", "😀", "<<",
-		"\U000e0001", strings.Repeat("k", 128), strings.Repeat("long key ", 30)} {
+	for _, text := range []string{"", "a", "é", "no", "1:30", "? a", "a: 0", "- a", "---", "'", " a ", "a\nb", "\u2028", "\u202e",
+		"😀", "<<", "\U000e0001", strings.Repeat("k", 128), strings.Repeat("long key ", 30)} {
 		quoted, _ := json.Marshal(text)
 		f.Add(strings.ReplaceAll(shapes, "T", string(quoted)))
 		f.Add(string(quoted))

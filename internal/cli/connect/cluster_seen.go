@@ -288,7 +288,7 @@ func (a *App) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (*
 	}
 	if s.mayDiffer(m) {
 		s.awaitNewest(ctx, a.Streams.Clock, m.Brokers.NodeIDs())
-		anew, err := a.metadataAnew(ctx, adm, topics)
+		anew, err := metadataAnew(ctx, a, adm, topics)
 		if err != nil {
 			return nil, m, err
 		}

@@ -49,7 +49,7 @@ func (a *App) Troubles(ctx context.Context) []string {
 	asks := &App{App: &command.App{Program: a.Program}, config: &c, Client: cl, links: links}
 	adm := kadm.NewClient(cl)
 	silent := asks.leaveSilent(ctx)
-	m, err := asks.pastDown(func() (kadm.Metadata, error) { return adm.BrokerMetadata(ctx) })
+	m, err := pastDown(asks, func() (kadm.Metadata, error) { return adm.BrokerMetadata(ctx) })
 	if err != nil {
 		return a.startingBrokers(ctx, c.Brokers)
 	}

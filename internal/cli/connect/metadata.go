@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/platform/vnet"
@@ -27,14 +28,14 @@ func (a *App) someListens() bool {
 
 // Metadata asks for that of the cluster, past brokers that are down. It has all topics unless some are named.
 func (a *App) Metadata(ctx context.Context, adm *kadm.Client, topics ...string) (kadm.Metadata, error) {
-	return a.pastDown(func() (kadm.Metadata, error) { return adm.Metadata(ctx, topics...) })
+	return pastDown(a, func() (kadm.Metadata, error) { return adm.Metadata(ctx, topics...) })
 }
 
 // ListBrokers asks which brokers run, sorted by id. That of kadm has every topic described for it.
-func (a *App) ListBrokers(ctx context.Context) (kadm.BrokerDetails, error) {
+func ListBrokers(ctx context.Context, cl *kgo.Client) (kadm.BrokerDetails, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = []kmsg.MetadataRequestTopic{}
-	answer, err := q.RequestWith(ctx, a.Client)
+	answer, err := q.RequestWith(ctx, cl)
 	if err != nil {
 		return nil, err
 	}
@@ -47,12 +48,12 @@ func (a *App) ListBrokers(ctx context.Context) (kadm.BrokerDetails, error) {
 }
 
 // metadataAnew is Metadata without the client's cache, which it fills first.
-func (a *App) metadataAnew(ctx context.Context, adm *kadm.Client, topics []string) (kadm.Metadata, error) {
+func metadataAnew(ctx context.Context, a *App, adm *kadm.Client, topics []string) (kadm.Metadata, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {
 		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
-	return a.pastDown(func() (kadm.Metadata, error) {
+	return pastDown(a, func() (kadm.Metadata, error) {
 		if _, err := a.Client.RequestCachedMetadata(ctx, q, time.Nanosecond); err != nil {
 			return kadm.Metadata{}, err
 		}
@@ -60,7 +61,7 @@ func (a *App) metadataAnew(ctx context.Context, adm *kadm.Client, topics []strin
 	})
 }
 
-func (a *App) pastDown(ask func() (kadm.Metadata, error)) (kadm.Metadata, error) {
+func pastDown(a *App, ask func() (kadm.Metadata, error)) (kadm.Metadata, error) {
 	m, err := ask()
 	for range metadataTries {
 		if !errors.Is(err, errAside) && (!vnet.IsRefused(err) || !a.someListens()) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/plan"
 )
 
@@ -21,7 +22,7 @@ func (w *copiesWarner) created(ctx context.Context, r kadm.CreateTopicResponse, 
 		w.a.Talk("warning: %s: %s", r.Topic, few.Warning)
 	case few.Single && !w.ownSaid:
 		w.ownSaid = true
-		if brokers, err := w.a.ListBrokers(ctx); err == nil {
+		if brokers, err := connect.ListBrokers(ctx, w.a.Client); err == nil {
 			w.a.warnOneCopy(len(brokers))
 		}
 	}

@@ -120,7 +120,7 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	case o.execute && o.from < 0:
 		return command.Usagef("partition %d of %s has no leader: --execute needs --from BROKER as well", o.partition, topic)
 	}
-	brokers, err := a.ListBrokers(ctx)
+	brokers, err := connect.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return err
 	}
