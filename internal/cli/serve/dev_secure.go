@@ -190,7 +190,7 @@ ssl.truststore.type=PEM
 ssl.truststore.location=%s
 `, at, client.SASLSSL, kafka.ScramSHA512, user, s.passwords[user], strings.ReplaceAll(files.Authorities, `\`, `\\`))
 	}
-	librdkafka := fmt.Sprintf(`# SCRAM-SHA-512 works, too, from librdkafka 2.6.1 on.
+	librdkafka := fmt.Sprintf(`# SCRAM-SHA-512 works, too.
 bootstrap.servers=%s
 security.protocol=%s
 sasl.mechanisms=%s

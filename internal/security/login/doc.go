@@ -19,6 +19,7 @@
 //
 //	exchange.go  what every login has
 //	scram.go     SCRAM-SHA-256 and SCRAM-SHA-512
+//	doubled.go   the last message of SCRAM as old librdkafka writes it
 //	plain.go     PLAIN
 //	bearer.go    OAUTHBEARER
 //	token.go     which tokens count

@@ -20,6 +20,7 @@ type SCRAM struct {
 	known *credential.Credential // nil: the user does not exist
 	name  string
 	step  int
+	old   doubledNonce
 }
 
 func hashOf(m credential.Mechanism) func() hash.Hash {
@@ -31,12 +32,13 @@ func hashOf(m credential.Mechanism) func() hash.Hash {
 
 // NewSCRAM begins a login. nonce is random, printable and without commas.
 func NewSCRAM(users Users, m credential.Mechanism, nonce string) *SCRAM {
-	s := &SCRAM{users: users}
+	s := &SCRAM{users: users, old: doubledNonce{hash: hashOf(m), own: nonce}}
 	server, err := scram.HashGeneratorFcn(hashOf(m)).NewServer(func(name string) (scram.StoredCredentials, error) {
 		c := users.Credential(name, m)
 		if s.known = c; c == nil {
 			c = users.Decoy.credential(name, m)
 		}
+		s.old.keys = c
 		return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: c.Iterations},
 			StoredKey: c.StoredKey, ServerKey: c.ServerKey}, nil
 	})
@@ -58,9 +60,9 @@ func (s *SCRAM) Step(message []byte) (reply []byte, done bool, err error) {
 	case 2:
 		text := ""
 		err := s.users.compare(s.name, func() bool {
-			var err error
-			text, err = s.talk.Step(string(message))
-			return err == nil && s.talk.Valid() && s.known != nil
+			var proved bool
+			text, proved = s.final(string(message))
+			return proved && s.known != nil
 		})
 		return []byte(text), err == nil, err
 	}
@@ -80,7 +82,17 @@ func (s *SCRAM) first(message string) ([]byte, error) {
 	if as := s.talk.AuthzID(); as != "" && as != s.name {
 		return nil, otherAuthorizationID(s.name)
 	}
+	s.old.begin(message, text)
 	return []byte(text), nil
+}
+
+// final checks the client's proof, and returns the server's.
+func (s *SCRAM) final(message string) (reply string, proved bool) {
+	if proof, ok := s.old.proofIn(message); ok {
+		return s.old.verify(proof)
+	}
+	reply, err := s.talk.Step(message)
+	return reply, err == nil && s.talk.Valid()
 }
 
 // isToken reports whether the extensions of a first message say that the name is the id of a
