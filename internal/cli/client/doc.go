@@ -18,6 +18,7 @@
 //	settings.go    what they add up to
 //	jaas.go        users and tokens in a sasl.jaas.config
 //	tls.go         the TLS configuration
+//	name.go        which certificates are for a host
 //	sasl.go        the SASL mechanism
 //	basic.go       the same login for HTTP
 //	oauth.go       tokens

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/security/certs"
 )
@@ -43,26 +44,26 @@ func (s Settings) TLS(fs vfs.FS) (*tls.Config, error) {
 	case s.unverified:
 		c.InsecureSkipVerify = true
 	case s.anyName:
-		c.InsecureSkipVerify = true // verifyChain does the rest of it
-		c.VerifyConnection = func(state tls.ConnectionState) error { return verifyChain(state, c.RootCAs) }
+		c.InsecureSkipVerify = true // verify does the rest of it
+		c.VerifyConnection = func(state tls.ConnectionState) error {
+			_, err := verify(state, c.RootCAs, "")
+			return err
+		}
 	}
 	return c, nil
 }
 
-// verifyChain verifies a certificate as TLS does, but for the name.
-func verifyChain(state tls.ConnectionState, roots *x509.CertPool) error {
+// verify verifies a certificate as TLS does, and its name unless host is empty.
+func verify(state tls.ConnectionState, roots *x509.CertPool, host string) ([][]*x509.Certificate, error) {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("the broker has sent no certificate")
+		return nil, errors.New("the broker has sent no certificate")
 	}
-	between := x509.NewCertPool()
-	for _, c := range state.PeerCertificates[1:] {
-		between.AddCert(c)
-	}
-	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between})
+	between := certs.Pool(state.PeerCertificates[1:])
+	chains, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, DNSName: host})
 	if err != nil {
-		return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+		return nil, &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 	}
-	return nil
+	return chains, nil
 }
 
 // read returns the text of a source.
@@ -87,11 +88,7 @@ func (s source) pool(fs vfs.FS) (*x509.CertPool, error) {
 	if err != nil {
 		return nil, s.named(err)
 	}
-	pool := x509.NewCertPool()
-	for _, c := range all {
-		pool.AddCert(c)
-	}
-	return pool, nil
+	return certs.Pool(all), nil
 }
 
 // named puts the property that was set into an error, in place of Java's that says the same.
@@ -126,7 +123,7 @@ func (s Settings) certificate(fs vfs.FS) (*tls.Certificate, error) {
 		}
 		store, from = config.Keystore{KeyPassword: s.key.password, Key: key, Chain: chain}, s.key
 	}
-	pair, err := certs.ReadKeystore(fs, store)
+	pair, err := certs.ReadKeystore(fs, store, certs.Use{As: x509.ExtKeyUsageClientAuth, Now: clock.Real{}.Now()})
 	if err != nil {
 		return nil, from.named(err)
 	}

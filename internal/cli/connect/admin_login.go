@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 
+	"holdfast/internal/cli/client"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/security/auth"
 )
@@ -57,7 +58,7 @@ func (l DoorLogin) Do(q *http.Request) (*http.Response, error) {
 	if !encrypted || l.tls == nil {
 		return http.DefaultClient.Do(q)
 	}
-	c := http.Client{Transport: &http.Transport{TLSClientConfig: l.tls.Clone(), DisableKeepAlives: true}}
+	c := http.Client{Transport: &http.Transport{TLSClientConfig: client.ForHost(l.tls, q.URL.Hostname()), DisableKeepAlives: true}}
 	return c.Do(q)
 }
 

@@ -181,6 +181,9 @@ func namesIn(c *x509.Certificate) []string {
 	for _, ip := range c.IPAddresses {
 		names = append(names, ip.String())
 	}
+	if len(names) == 0 && c.Subject.CommonName != "" {
+		return []string{fmt.Sprintf("the common name %q and no alternative name", c.Subject.CommonName)}
+	}
 	if len(names) == 0 {
 		return []string{"no name"}
 	}

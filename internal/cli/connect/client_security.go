@@ -77,12 +77,10 @@ func (s Secured) encrypt(ctx context.Context, conn net.Conn, address string) (ne
 }
 
 func (s Secured) tlsFor(address string) *tls.Config {
-	c := s.tls.Clone()
-	c.ServerName = address
 	if host, _, err := net.SplitHostPort(address); err == nil {
-		c.ServerName = host
+		return client.ForHost(s.tls, host)
 	}
-	return c
+	return client.ForHost(s.tls, address)
 }
 
 // The environment's names of client properties: HOLDFAST_CLIENT_SASL_PASSWORD is

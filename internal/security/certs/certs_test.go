@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"log/slog"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -63,7 +64,7 @@ func TestReadKeystore(t *testing.T) {
 	lockedPEM := strings.NewReplacer("PRIVATE", "ENCRYPTED PRIVATE").Replace(certstest.Text("PRIVATE KEY", locked))
 	pbes2 := []byte("\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0d") // the last byte says how it is encrypted
 	oldPEM := strings.NewReplacer("PRIVATE", "ENCRYPTED PRIVATE").Replace(certstest.Text("PRIVATE KEY",
-		bytes.Replace(locked, pbes2, append(pbes2[:8:8], 3), 1)))
+		bytes.Replace(locked, pbes2, append(pbes2[:8:8], 1), 1)))
 	java := jks(t, func(ks keystore.KeyStore) {
 		chain := []keystore.Certificate{{Type: "X509", Content: own.Cert.Raw}, {Type: "X509", Content: authority.Cert.Raw}}
 		entry := keystore.PrivateKeyEntry{PrivateKey: der, CertificateChain: chain}
@@ -105,7 +106,7 @@ func TestReadKeystore(t *testing.T) {
 				write(t, fs, "/broker.store", tc.file)
 			}
 			tc.k.Location = "/broker.store"
-			pair, err := certs.ReadKeystore(fs, tc.k)
+			pair, err := certs.ReadKeystore(fs, tc.k, serving)
 			switch {
 			case tc.want == "" && (err != nil || len(pair.Certificate) != 2 || !pair.Leaf.Equal(own.Cert)):
 				t.Errorf("%d certificates, %v", len(pair.Certificate), err)
@@ -118,7 +119,7 @@ func TestReadKeystore(t *testing.T) {
 			}
 		})
 	}
-	if _, err := certs.ReadKeystore(vfs.NewMem(1), config.Keystore{Key: own.KeyPEM(t), Chain: own.PEM()}); err != nil {
+	if _, err := certs.ReadKeystore(vfs.NewMem(1), config.Keystore{Key: own.KeyPEM(t), Chain: own.PEM()}, serving); err != nil {
 		t.Error(err)
 	}
 }
@@ -333,7 +334,8 @@ func FuzzPEM(f *testing.F) {
 	f.Add(i.KeyPEM(f), i.PEM())
 	f.Add("-----BEGIN PRIVATE KEY-----", "-----BEGIN -----END -----")
 	f.Fuzz(func(t *testing.T, key, chain string) {
-		if pair, err := certs.ReadKeystore(vfs.NewMem(1), config.Keystore{Key: key, Chain: chain}); err == nil && pair.Leaf == nil {
+		pair, err := certs.ReadKeystore(vfs.NewMem(1), config.Keystore{Key: key, Chain: chain, KeyPassword: "changeit"}, serving)
+		if err == nil && pair.Leaf == nil {
 			t.Fatal("a pair without a certificate")
 		}
 	})
@@ -343,10 +345,16 @@ func FuzzBinary(f *testing.F) {
 	i := certstest.New(f).Issue(f, pkix.Name{CommonName: "broker"}, time.Hour)
 	f.Add(must(pkcs12.Passwordless.Encode(i.Key, i.Cert, nil, "")))
 	f.Add(jks(f, func(keystore.KeyStore) {}))
+	for _, name := range []string{"all.jks", "no-mac.p12", "java8.p12"} {
+		f.Add(must(os.ReadFile("testdata/" + name)))
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		fs := vfs.NewMem(1)
 		write(t, fs, "/x", data)
-		if pair, err := certs.ReadKeystore(fs, config.Keystore{Location: "/x"}); err == nil && pair.Leaf == nil {
+		if list, err := certs.ReadTruststore(fs, config.Truststore{Location: "/x"}); err == nil && len(list) == 0 {
+			t.Fatal("a truststore without a certificate")
+		}
+		if pair, err := certs.ReadKeystore(fs, config.Keystore{Location: "/x", KeyPassword: "changeit"}, serving); err == nil && pair.Leaf == nil {
 			t.Fatal("a pair without a certificate")
 		}
 	})

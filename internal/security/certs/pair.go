@@ -1,51 +1,97 @@
 package certs
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
-// pairOf puts the certificate of the key first, and behind it what signed it, in any order
+// Use is what a key is wanted for. It decides between the keys of a store that has several.
+type Use struct {
+	As  x509.ExtKeyUsage // a server or a client
+	Now time.Time
+}
+
+// compare is positive where a is better than b: made for the use, no authority, valid, and valid for longer.
+func (u Use) compare(a, b tls.Certificate) int {
+	return cmp.Or(cmp.Compare(u.merit(a.Leaf), u.merit(b.Leaf)), a.Leaf.NotAfter.Compare(b.Leaf.NotAfter))
+}
+
+func (u Use) merit(c *x509.Certificate) (points int) {
+	if len(c.ExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, u.As) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny) {
+		points += 4
+	}
+	if !c.IsCA {
+		points += 2
+	}
+	if validAt(c, u.Now) == nil {
+		points++
+	}
+	return points
+}
+
+// pairOf puts the certificate of a key first, and behind it what signed it, in any order
 // that the file has them.
-func pairOf(found entries) (tls.Certificate, error) {
-	signer, ok := found.key.(crypto.Signer)
+func pairOf(found entries, use Use) (tls.Certificate, error) {
 	switch {
-	case found.key == nil:
+	case len(found.keys) == 0:
 		return tls.Certificate{}, errors.New("it has no private key")
 	case len(found.certs) == 0:
-		return tls.Certificate{}, errors.New("it has no certificate")
-	case !ok:
-		return tls.Certificate{}, errors.New("its private key cannot sign; use RSA, ECDSA or Ed25519")
+		return tls.Certificate{}, found.lacking(errors.New("it has no certificate"))
 	}
-	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
-	at := slices.IndexFunc(found.certs, func(c *x509.Certificate) bool { return ok && public.Equal(c.PublicKey) })
-	if at < 0 {
-		return tls.Certificate{}, fmt.Errorf("the private key does not belong to the certificate of %q", found.certs[0].Subject.String())
+	var pairs []tls.Certificate
+	why := errors.New("its private key cannot sign; use RSA, ECDSA or Ed25519")
+	for _, key := range found.keys {
+		signer, ok := key.(crypto.Signer)
+		if !ok {
+			continue
+		}
+		public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
+		if at := slices.IndexFunc(found.certs, func(c *x509.Certificate) bool { return ok && public.Equal(c.PublicKey) }); at >= 0 {
+			pairs = append(pairs, tls.Certificate{PrivateKey: key, Leaf: found.certs[at]})
+		}
+		why = found.lacking(fmt.Errorf("the private key does not belong to the certificate of %q", found.certs[0].Subject.String()))
 	}
-	pair := tls.Certificate{PrivateKey: found.key, Leaf: found.certs[at]}
-	for next := found.certs[at]; next != nil; {
-		pair.Certificate = append(pair.Certificate, next.Raw)
-		next = issuerOf(next, found.certs, len(pair.Certificate))
+	if len(pairs) == 0 {
+		return tls.Certificate{}, why
+	}
+	pair := slices.MaxFunc(pairs, use.compare)
+	for _, c := range withIssuers(nil, pair.Leaf, found.certs) {
+		pair.Certificate = append(pair.Certificate, c.Raw)
 	}
 	return pair, nil
 }
 
-// issuerOf is what signed c, nil where that is not there, or where c has signed itself.
-func issuerOf(c *x509.Certificate, all []*x509.Certificate, depth int) *x509.Certificate {
-	if depth > len(all) || string(c.RawIssuer) == string(c.RawSubject) {
-		return nil
-	}
+// chainMax bounds the search for issuers. Java's clients take 10 certificates.
+const chainMax = 32
+
+// withIssuers adds c to a chain, and then whatever leads from it to a root. An authority that two
+// others have signed has two such ways, and clients may trust either.
+func withIssuers(chain []*x509.Certificate, c *x509.Certificate, all []*x509.Certificate) []*x509.Certificate {
+	chain = append(chain, c)
 	for _, other := range all {
-		if string(other.RawSubject) == string(c.RawIssuer) && other != c && c.CheckSignatureFrom(other) == nil {
-			return other
+		if len(chain) < chainMax && !slices.ContainsFunc(chain, other.Equal) && hasSigned(other, c) {
+			chain = withIssuers(chain, other, all)
 		}
 	}
-	return nil
+	return chain
+}
+
+// hasSigned compares names as RFC 5280 does, whatever their string type, case and spaces. Whether the
+// issuer was allowed to sign, and in that way, is for the client to judge.
+func hasSigned(issuer, c *x509.Certificate) bool {
+	if !slices.EqualFunc(strings.Fields(issuer.Subject.String()), strings.Fields(c.Issuer.String()), strings.EqualFold) {
+		return false
+	}
+	err := issuer.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature)
+	_, weak := errors.AsType[x509.InsecureAlgorithmError](err)
+	return err == nil || weak || errors.Is(err, x509.ErrUnsupportedAlgorithm)
 }
 
 // validAt refuses a certificate that clients would refuse at that time.

@@ -76,18 +76,16 @@ func parsePEM(text []byte, password string) (found entries, err error) {
 		text = rest
 		switch {
 		case b.label == "CERTIFICATE":
-			c, err := x509.ParseCertificate(b.der)
-			if err != nil {
-				return found, fmt.Errorf("a certificate cannot be read: %w", err)
-			}
-			found.certs = append(found.certs, c)
+			found.addCertificate(b.der)
 		case strings.HasSuffix(b.label, "PRIVATE KEY"):
-			if found.key != nil {
+			if len(found.keys) > 0 {
 				return found, errors.New("it has several private keys; keep one")
 			}
-			if found.key, err = parseKey(b, password); err != nil {
+			key, err := parseKey(b, password)
+			if err != nil {
 				return found, err
 			}
+			found.keys = append(found.keys, key)
 		}
 	}
 }
@@ -95,18 +93,7 @@ func parsePEM(text []byte, password string) (found entries, err error) {
 func parseKey(b block, password string) (key crypto.PrivateKey, err error) {
 	switch b.label {
 	case "ENCRYPTED PRIVATE KEY":
-		if password == "" {
-			return nil, errors.New("the private key is encrypted; set ssl.key.password")
-		}
-		key, _, err = pkcs8.ParsePrivateKey(b.der, []byte(password))
-		switch {
-		case err == nil:
-			return key, nil
-		case strings.Contains(err.Error(), "supported"): // the way, not the password
-			return nil, errors.New("the private key is encrypted in a way that is not supported; convert it with " +
-				"`openssl pkcs8 -topk8 -v2 aes-256-cbc`")
-		}
-		return nil, errors.New("the private key cannot be decrypted; check ssl.key.password")
+		return parseEncryptedKey(b.der, password)
 	case "PRIVATE KEY":
 		key, err = x509.ParsePKCS8PrivateKey(b.der)
 	case "RSA PRIVATE KEY":
@@ -120,4 +107,32 @@ func parseKey(b block, password string) (key crypto.PrivateKey, err error) {
 		return nil, errors.New("the private key cannot be read: it is damaged, or neither RSA, ECDSA nor Ed25519")
 	}
 	return key, nil
+}
+
+var errKeyPassword = errors.New("the private key cannot be decrypted; check ssl.key.password")
+
+func parseEncryptedKey(der []byte, password string) (crypto.PrivateKey, error) {
+	if password == "" {
+		return nil, errors.New("the private key is encrypted; set ssl.key.password")
+	}
+	info, err := readSequence(der)
+	if err != nil {
+		return nil, errors.New("the private key cannot be read: it is damaged")
+	}
+	plain, err := decryptKey(info, password)
+	if err == nil {
+		return parseKey(block{label: "PRIVATE KEY", der: plain}, "")
+	}
+	if errors.Is(err, errPassword) {
+		return nil, errKeyPassword
+	}
+	key, _, err := pkcs8.ParsePrivateKey(der, []byte(password)) // it knows scrypt, too
+	switch {
+	case err == nil:
+		return key, nil
+	case strings.Contains(err.Error(), "supported"): // the way, not the password
+		return nil, errors.New("the private key is encrypted in a way that is not supported; convert it with " +
+			"`openssl pkcs8 -topk8 -v2 aes-256-cbc`")
+	}
+	return nil, errKeyPassword
 }

@@ -16,8 +16,16 @@ const lookEvery = 5 * time.Second
 
 // Run looks at the files until ctx ends.
 func (s *Source) Run(ctx context.Context) {
-	for clock.Wait(ctx, s.o.Clock, lookEvery, nil) {
+	for clock.Wait(ctx, s.o.Clock, lookEvery, s.asked) {
 		s.Look()
+	}
+}
+
+// Reload has Run look at the files now. It never waits.
+func (s *Source) Reload() {
+	select {
+	case s.asked <- struct{}{}:
+	default: // somebody has asked already
 	}
 }
 

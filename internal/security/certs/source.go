@@ -29,6 +29,7 @@ type Options struct {
 type Source struct {
 	o       Options
 	current atomic.Pointer[state]
+	asked   chan struct{} // capacity 1: somebody wants a look now
 	// The looker's own: why the last look changed nothing, and whether that was said.
 	refused string
 	said    bool
@@ -36,15 +37,16 @@ type Source struct {
 
 // state is one pair of key and certificate in use.
 type state struct {
-	config *tls.Config
-	leaf   *x509.Certificate
-	files  [2]string // what it was read from
+	config  *tls.Config
+	leaf    *x509.Certificate
+	files   [2]string // what it was read from
+	remarks []string  // about these
 }
 
 // Open reads the files of a listener. An expired certificate is an error of nobody here: a
 // broker that would not start for it would take its partitions away from everybody.
 func Open(o Options) (*Source, error) {
-	s := &Source{o: o}
+	s := &Source{o: o, asked: make(chan struct{}, 1)}
 	next, err := s.read()
 	if err != nil {
 		return nil, err
@@ -55,8 +57,15 @@ func Open(o Options) (*Source, error) {
 	if err := validAt(next.leaf, o.Clock.Now()); err != nil {
 		o.Log.Warn("clients will refuse this listener", "listener", o.Name, "error", err)
 	}
-	s.current.Store(next)
+	s.use(next)
 	return s, nil
+}
+
+func (s *Source) use(next *state) {
+	for _, remark := range next.remarks {
+		s.o.Log.Warn("a part of a keystore or truststore is not used", "listener", s.o.Name, "what", remark)
+	}
+	s.current.Store(next)
 }
 
 // Config is what a new connection is encrypted with. It never waits.
@@ -116,7 +125,7 @@ func (s *Source) Look() {
 		s.refuse(err)
 		return
 	}
-	s.current.Store(next)
+	s.use(next)
 	s.refused, s.said = "", false
 	s.o.Log.Info("using a new certificate", "listener", s.o.Name, "expires", next.leaf.NotAfter.UTC().Format(time.RFC3339))
 }
@@ -157,7 +166,7 @@ func (s *Source) read() (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	pair, err := ReadKeystore(s.o.FS, t.Keystore)
+	pair, remarks, err := readKeystore(s.o.FS, t.Keystore, Use{As: x509.ExtKeyUsageServerAuth, Now: s.o.Clock.Now()})
 	if err != nil {
 		return nil, err
 	}
@@ -170,18 +179,16 @@ func (s *Source) read() (*state, error) {
 		// Small first records help pages to appear, not batches to arrive.
 		DynamicRecordSizingDisabled: true,
 	}
-	next := &state{config: c, leaf: pair.Leaf, files: files}
+	next := &state{config: c, leaf: pair.Leaf, files: files, remarks: remarks}
 	if t.ClientAuth == config.ClientAuthNone {
 		return next, nil
 	}
-	authorities, err := ReadTruststore(s.o.FS, t.Truststore)
+	authorities, remarks, err := readTruststore(s.o.FS, t.Truststore)
 	if err != nil {
 		return nil, err
 	}
-	c.ClientCAs = x509.NewCertPool()
-	for _, a := range authorities {
-		c.ClientCAs.AddCert(a)
-	}
+	next.remarks = append(next.remarks, remarks...)
+	c.ClientCAs = Pool(authorities)
 	c.ClientAuth = tls.VerifyClientCertIfGiven
 	if t.ClientAuth == config.ClientAuthRequired {
 		c.ClientAuth = tls.RequireAndVerifyClientCert
