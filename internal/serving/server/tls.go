@@ -82,6 +82,9 @@ func (c *conn) endTLS() {
 // nameBy takes the client's name from its certificate.
 func (c *conn) nameBy(shown *x509.Certificate) bool {
 	who, err := c.listener.User(shown)
+	if err != nil && c.api.Login { // the login will name it
+		return true
+	}
 	if err != nil {
 		c.s.stats.HandshakesFailed.Add(1)
 		c.refuse(err.Error())
