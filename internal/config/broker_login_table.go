@@ -9,11 +9,13 @@ var brokerLoginTable = perListener([]Key{
 		Doc: "How clients may log in on SASL_PLAINTEXT and SASL_SSL listeners: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER."},
 	{Name: "sasl.jaas.config", Type: Password, NoDefault: true, Sensitive: true, Importance: Medium,
 		Doc: "Users and passwords of PLAIN, as Kafka's PlainLoginModule has them, in listener.name.NAME.plain.sasl.jaas.config. Users " +
-			"of the cluster can log in with PLAIN as well."},
+			"of the cluster can log in with PLAIN as well. In the line of OAUTHBEARER, the options ssl.truststore.* name the " +
+			"authorities of the identity provider."},
 	{Name: plainInClear, Type: Bool, Default: "false", Importance: Medium,
 		Doc: "Allows PLAIN on SASL_PLAINTEXT listeners. Everybody who can read the network traffic then learns the passwords."},
 	{Name: "sasl.server.max.receive.size", Type: Int, Default: "65536", Most: loginMessageMax, Importance: Medium,
-		Doc: "The largest message before a client has logged in, from 4 KiB to 512 KiB."},
+		Doc: "The largest message before a client has logged in, from 4 KiB to 512 KiB. While it is not set, a listener with " +
+			"OAUTHBEARER takes 512 KiB."},
 	{Name: "sasl.server.callback.handler.class", Type: Class, NoDefault: true, Importance: Low,
 		Doc: "Kafka's class that checks passwords or tokens. Only Kafka's own for the mechanism is accepted, which says what " +
 			"happens here anyway."},
@@ -25,7 +27,8 @@ var brokerLoginTable = perListener([]Key{
 	{Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String, NoDefault: true, Importance: Medium,
 		Doc: "Where the keys are that sign the tokens of OAUTHBEARER: an https or file URL of a JSON Web Key Set."},
 	{Name: "sasl.oauthbearer.expected.audience", Type: List, NoDefault: true, Importance: Medium,
-		Doc: "For whom a token has to be. One of the listed audiences is enough. OAUTHBEARER needs it."},
+		Doc: "For whom a token has to be. One of the listed audiences is enough. A token without aud has to have one of them " +
+			"as its client_id. OAUTHBEARER needs it."},
 	{Name: "sasl.oauthbearer.expected.issuer", Type: String, NoDefault: true, Importance: Medium,
 		Doc: "Who has to have issued a token. OAUTHBEARER needs it."},
 	{Name: "sasl.oauthbearer.sub.claim.name", Type: String, Default: "sub", Importance: Low,

@@ -29,6 +29,8 @@ type Tokens struct {
 	UserClaim string
 	Skew      time.Duration
 	Refresh   time.Duration
+	// Authorities sign the certificate of the server that has the keys; zero: the system's.
+	Authorities Truststore
 }
 
 // Passwords are passwords by user. They are never printed.
@@ -156,6 +158,10 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 				Issuer:    value(m, "sasl.oauthbearer.expected.issuer").Text, UserClaim: value(m, "sasl.oauthbearer.sub.claim.name").Text,
 				Skew:    time.Duration(min(max(value(m, "sasl.oauthbearer.clock.skew.seconds").Int, 0), tokenSkewMax)) * time.Second,
 				Refresh: max(millis(value(m, "sasl.oauthbearer.jwks.endpoint.refresh.ms").Int), time.Minute)}
+			login.Tokens.Authorities = l.providerAuthorities(on)
+			if !l.isSetFor(on.Name, "sasl.server.max.receive.size") { // a token may list thousands of groups
+				login.MessageMax = loginMessageMax
+			}
 			if err := login.Tokens.check(); err != nil {
 				return login, err
 			}
@@ -241,7 +247,8 @@ func (t Tokens) check() *ValueError {
 			Cause: "OAUTHBEARER needs it: an https or file URL of the keys that sign the tokens"}
 	case len(t.Audiences) == 0:
 		return &ValueError{Key: prefix + "expected.audience",
-			Cause: "OAUTHBEARER needs it: otherwise tokens for any other service would be accepted"}
+			Cause: "OAUTHBEARER needs it: otherwise tokens for any other service would be accepted; for tokens " +
+				"without aud, name their client_id"}
 	case t.Issuer == "":
 		return &ValueError{Key: prefix + "expected.issuer",
 			Cause: "OAUTHBEARER needs it: otherwise tokens of anybody whose key is in the set would be accepted"}

@@ -42,6 +42,25 @@ func TestLogin_Settings(t *testing.T) {
 	}
 }
 
+// TestLogin_Provider: a JAAS line names the authorities of its own listener, and tokens may be large.
+func TestLogin_Provider(t *testing.T) {
+	b, _, err := config.Load(config.Sources{Hostname: "h", File: set("listeners=A://:9092,B://:9093",
+		"listener.security.protocol.map=A:SASL_PLAINTEXT,B:SASL_PLAINTEXT", "sasl.enabled.mechanisms=OAUTHBEARER",
+		"sasl.oauthbearer.jwks.endpoint.url=https://id.test/keys", "sasl.oauthbearer.expected.issuer=id",
+		"sasl.oauthbearer.expected.audience=kafka", "listener.name.b.sasl.server.max.receive.size=65536",
+		"listener.name.a.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required "+
+			`ssl.truststore.location="/id.p12" ssl.truststore.password="hush";`)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a := b.Login("A"); a.Tokens.Authorities != (config.Truststore{Location: "/id.p12", Password: "hush"}) || a.MessageMax != 512<<10 {
+		t.Errorf("%+v", a)
+	}
+	if other := b.Login("B"); !other.Tokens.Authorities.IsZero() || other.MessageMax != 64<<10 {
+		t.Errorf("%+v", other)
+	}
+}
+
 // TestLogin_WithoutMechanism: a JAAS line that is for no login of clients is not taken silently.
 func TestLogin_WithoutMechanism(t *testing.T) {
 	for name, want := range map[string]config.Fate{

@@ -2,8 +2,13 @@ package node
 
 import (
 	"context"
+	"crypto/x509"
 	"fmt"
+	"net/http"
 
+	"holdfast/internal/config"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/security/certs"
 	"holdfast/internal/security/login/jwks"
 	"holdfast/internal/serving/api"
 )
@@ -18,7 +23,8 @@ func (n *Node) loginOptions(ctx context.Context) (api.LoginOptions, error) {
 			continue
 		}
 		keys, err := jwks.New(jwks.Options{URL: t.Keys, Refresh: t.Refresh, FS: n.o.Env.FS, Net: n.o.Env.Net,
-			Clock: n.o.Env.Clock, Log: n.o.Log})
+			Clock: n.o.Env.Clock, Log: n.o.Log, Authorities: providerAuthorities(n.o.Env.FS, t.Authorities),
+			Proxy: http.ProxyFromEnvironment})
 		if err != nil {
 			return api.LoginOptions{}, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
 		}
@@ -28,6 +34,20 @@ func (n *Node) loginOptions(ctx context.Context) (api.LoginOptions, error) {
 	n.tokenKeys = all
 	return api.LoginOptions{Rand: n.o.Env.Rand, Key: n.loginKey(),
 		TokenKeys: func(listener string) api.TokenKeys { return all[listener] }}, nil
+}
+
+// providerAuthorities reads the truststore of a JAAS line; nil: it names none.
+func providerAuthorities(fs vfs.FS, t config.Truststore) func() (*x509.CertPool, error) {
+	if t.IsZero() {
+		return nil
+	}
+	return func() (*x509.CertPool, error) {
+		authorities, err := certs.ReadTruststore(fs, t)
+		if err != nil {
+			return nil, fmt.Errorf("sasl.jaas.config of OAUTHBEARER: %w", err)
+		}
+		return certs.Pool(authorities), nil
+	}
 }
 
 // loginKey is the same on all brokers that share a secret. One without it has no others.

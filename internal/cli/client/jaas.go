@@ -44,6 +44,10 @@ func (s *Settings) setTokenOptions(options map[string]string) {
 			*to = v
 		}
 	}
+	if t := config.TruststoreOf(options); !t.IsZero() {
+		s.oauth.authorities = source{file: t.Location, text: t.Certificates, password: t.Password,
+			property: "the truststore in sasl.jaas.config"}
+	}
 	extensions := maps.Clone(s.oauth.extensions)
 	for key, v := range options {
 		if name, ok := strings.CutPrefix(key, "extension_"); ok && name != "" {

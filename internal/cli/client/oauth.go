@@ -23,7 +23,7 @@ import (
 const tokenMax = 10 * time.Second
 
 // tokenFileMax bounds a file with a token.
-const tokenFileMax = 64 << 10
+const tokenFileMax = 512 << 10
 
 // tokens say where the tokens of OAUTHBEARER come from.
 type tokens struct {

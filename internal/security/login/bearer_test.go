@@ -4,8 +4,10 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -87,6 +89,10 @@ func TestJudge(t *testing.T) {
 		"without an end":            {good.sign(t, claims("exp", nil)), "no end"},
 		"for others":                {good.sign(t, claims("aud", "mail")), "audience"},
 		"for nobody":                {good.sign(t, claims("aud", nil)), "audience"},
+		"for a client, without aud": {good.sign(t, claims("aud", nil, "client_id", "logs")), ""},
+		"for another client":        {good.sign(t, claims("aud", nil, "client_id", "mail")), "audience"},
+		"of our client for others":  {good.sign(t, claims("aud", "mail", "client_id", "logs")), "audience"},
+		"of our client for nobody":  {good.sign(t, claims("aud", []string{}, "client_id", "logs")), "audience"},
 		"another issuer":            {good.sign(t, claims("iss", "https://evil")), "issuer"},
 		"no user":                   {good.sign(t, claims("sub", nil)), "names no user"},
 		"a number for a user":       {good.sign(t, claims("sub", 7)), ""},
@@ -110,6 +116,28 @@ func TestJudge(t *testing.T) {
 		}
 		if err != nil && strings.Contains(err.Error(), unsigned[1]) {
 			t.Errorf("%s: the error has the token: %v", what, err)
+		}
+	}
+}
+
+// TestParseKeys_Padded: the key is the same however its numbers are written.
+func TestParseKeys_Padded(t *testing.T) {
+	good := newIssuer(t, "a")
+	point, err := good.key.PublicKey.Bytes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules := login.TokenRules{Audiences: []string{"kafka"}, UserClaim: "sub"}
+	token := good.sign(t, map[string]any{"aud": "kafka", "sub": "alice", "exp": 100})
+	for what, write := range map[string]func([]byte) string{
+		"with =":             base64.URLEncoding.EncodeToString,
+		"the other alphabet": base64.StdEncoding.EncodeToString,
+		"a zero in front":    func(b []byte) string { return base64.RawURLEncoding.EncodeToString(append([]byte{0}, b...)) },
+	} {
+		keys, err := login.ParseKeys(fmt.Appendf(nil, `{"keys":[{"kty":"EC","crv":"P-256","kid":"a","x":%q,"y":%q},
+			{"kty":"RSA","e":%q,"n":%q}]}`, write(point[1:33]), write(point[33:]), write([]byte{3}), write([]byte(strings.Repeat("\xff", 256)))))
+		if _, refused := rules.Judge(token, keys, time.Unix(50, 0)); err != nil || refused != nil || keys.Len() != 2 {
+			t.Errorf("%s: %d keys, %v, %v", what, keys.Len(), err, refused)
 		}
 	}
 }

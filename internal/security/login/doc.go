@@ -23,6 +23,7 @@
 //	plain.go     PLAIN
 //	bearer.go    OAUTHBEARER
 //	token.go     which tokens count
+//	padding.go   keys as providers write them
 //	memory.go    passwords that were right
 //	decoy.go     what users seem to have that do not exist
 //	tries.go     how often a password may be guessed

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -31,7 +32,7 @@ func ParseKeys(text []byte) (KeySet, error) {
 	var s KeySet
 	for _, raw := range set.Keys {
 		var k jose.JSONWebKey
-		if k.UnmarshalJSON(raw) == nil && k.IsPublic() && k.Valid() && (k.Use == "" || k.Use == "sig") {
+		if k.UnmarshalJSON(tidyKey(raw)) == nil && k.IsPublic() && k.Valid() && (k.Use == "" || k.Use == "sig") {
 			s.keys = append(s.keys, k)
 		}
 	}
@@ -50,7 +51,7 @@ var algorithms = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, j
 
 // TokenRules say which tokens count.
 type TokenRules struct {
-	Audiences []string // one of them is enough
+	Audiences []string // one of them is enough: in aud, or in client_id of a token without aud
 	Issuer    string
 	UserClaim string // has the name of the user
 	Skew      time.Duration
@@ -69,6 +70,14 @@ func (r *TokenRules) Judge(token string, keys KeySet, now time.Time) (Identity, 
 	}
 	if standard.Expiry == nil {
 		return Identity{}, errors.New("the token has no end (exp)")
+	}
+	if _, has := all["aud"]; !has { // Amazon Cognito says for whom an access token is in this way
+		client, _ := all["client_id"].(string)
+		if client == "" || !slices.Contains(r.Audiences, client) {
+			return Identity{}, errors.New("the token does not count here: it has no audience (aud), and no client_id that is in " +
+				"sasl.oauthbearer.expected.audience")
+		}
+		standard.Audience = jwt.Audience{client}
 	}
 	if err := standard.ValidateWithLeeway(jwt.Expected{Issuer: r.Issuer, AnyAudience: r.Audiences, Time: now}, r.Skew); err != nil {
 		return Identity{}, fmt.Errorf("the token does not count here: %w", err)

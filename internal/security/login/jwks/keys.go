@@ -2,6 +2,7 @@ package jwks
 
 import (
 	"context"
+	"crypto/x509"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -14,7 +15,7 @@ import (
 	"holdfast/internal/security/login"
 )
 
-// Options are what a set of keys is made of. All fields are set.
+// Options are what a set of keys is made of. All fields but the last two are set.
 type Options struct {
 	URL     string // https, http or file; the configuration has checked it
 	Refresh time.Duration
@@ -22,14 +23,17 @@ type Options struct {
 	Net     vnet.Net
 	Clock   clock.Clock
 	Log     *slog.Logger
+	// Authorities are whom an https server needs its certificate from, asked for each look. Nil: the system's.
+	Authorities func() (*x509.CertPool, error)
+	// Proxy is that of a request by https. Nil: there is none.
+	Proxy func(*http.Request) (*url.URL, error)
 }
 
 // Keys are the keys of one source. It is safe for concurrent use.
 type Keys struct {
-	o         Options
-	source    *url.URL
-	transport *http.Transport
-	wake      chan struct{} // capacity 1: somebody wants newer keys
+	o      Options
+	source *url.URL
+	wake   chan struct{} // capacity 1: somebody wants newer keys
 
 	mu struct {
 		sync.Mutex
@@ -54,7 +58,7 @@ func New(o Options) (*Keys, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &Keys{o: o, source: source, transport: transport(o.Net), wake: make(chan struct{}, 1)}
+	k := &Keys{o: o, source: source, wake: make(chan struct{}, 1)}
 	k.mu.changed = make(chan struct{})
 	return k, nil
 }

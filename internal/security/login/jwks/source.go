@@ -2,6 +2,8 @@ package jwks
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +12,6 @@ import (
 	"time"
 
 	"holdfast/internal/platform/vfs"
-	"holdfast/internal/platform/vnet"
 	"holdfast/internal/security/login"
 )
 
@@ -36,9 +37,21 @@ func (k *Keys) read(ctx context.Context) (login.KeySet, error) {
 
 // transport makes a connection for each look: there is one in an hour. A connection that is being
 // made outlives the look, and so it has limits of its own.
-func transport(n vnet.Net) *http.Transport {
-	return &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10, TLSHandshakeTimeout: readLimit,
-		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return n.Dial(address, readLimit) }}
+func (k *Keys) transport() (*http.Transport, error) {
+	t := &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10, TLSHandshakeTimeout: readLimit,
+		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return k.o.Net.Dial(address, readLimit) }}
+	if k.source.Scheme != "https" { // it is on this machine, and a proxy could replace the keys
+		return t, nil
+	}
+	t.Proxy = k.o.Proxy
+	if k.o.Authorities != nil {
+		roots, err := k.o.Authorities()
+		if err != nil {
+			return nil, err
+		}
+		t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+	}
+	return t, nil
 }
 
 func (k *Keys) fetch(ctx context.Context) ([]byte, error) {
@@ -48,10 +61,18 @@ func (k *Keys) fetch(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.Header.Set("Accept", "application/json")
-	client := http.Client{Transport: k.transport,
+	q.Header.Set("Accept", "application/json, application/jwk-set+json, */*;q=0.1") // Kubernetes has only the second
+	transport, err := k.transport()
+	if err != nil {
+		return nil, err
+	}
+	client := http.Client{Transport: transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	p, err := client.Do(q)
+	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+		return nil, fmt.Errorf("%w; name its authority with the option ssl.truststore.location in "+
+			"listener.name.NAME.oauthbearer.sasl.jaas.config", err)
+	}
 	if err != nil {
 		return nil, err
 	}
