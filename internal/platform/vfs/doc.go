@@ -37,6 +37,7 @@
 //	private.go     whether others than this process may read a file
 //	os_linux.go    fdatasync, O_DIRECT, fallocate, syncfs
 //	os_other.go    the same on other Unix systems, with what they have
+//	sync_darwin.go, sync_other.go  their syncs: F_FULLFSYNC on macOS
 //	os_windows.go  what client commands need there; the rest is refused
 //	mem.go         Mem: names, directories, locks, space
 //	mem_file.go    Mem: the pages of a file, which of them are dirty, syncing

@@ -15,9 +15,6 @@ const (
 	flagDataSync = unix.O_SYNC
 )
 
-// The development systems get fsync; only Linux keeps the promise.
-func syncData(fd int) error { return unix.Fsync(fd) }
-
 func syncFileSystem(int) error { return unix.EOPNOTSUPP }
 
 func syncsWhole(string) bool { return false }
