@@ -47,6 +47,10 @@ type Options struct {
 	// UserSecret is the file that holds the secret of this user's brokers on this
 	// machine; the first broker makes it. Empty: there is none.
 	UserSecret string
+	// OnlyOurs is asked about a secret's file whose mode looks as if others could read it. Nil: they can.
+	OnlyOurs func(name string) bool
+	// Reloads has something whenever certificates should be read at once. It may be nil.
+	Reloads <-chan struct{}
 	// Level is the newest metadata feature level that the broker says it knows, which lets a
 	// test play an older version; 0: meta.FeatureLevelMax.
 	Level meta.FeatureLevel

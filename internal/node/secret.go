@@ -107,7 +107,7 @@ func (n *Node) readSecret(name string) (auth.Secret, error) {
 	if err != nil {
 		return auth.Secret{}, fmt.Errorf("read the broker secret: %w", err)
 	}
-	if info.Shared {
+	if info.Shared && (n.o.OnlyOurs == nil || !n.o.OnlyOurs(name)) {
 		return auth.Secret{}, fmt.Errorf("the broker secret %s can be read by other users: chmod 600 it, or chmod 440 if root owns it and this process is in its group", name)
 	}
 	b, err := vfs.ReadFile(n.o.Env.FS, name, secretMax)

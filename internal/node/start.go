@@ -116,7 +116,13 @@ func (n *Node) listen(background context.Context) error {
 		n.doors = append(n.doors, door)
 		n.bound = append(n.bound, Bound{Name: l.Name, Address: nl.Addr().String(), Advertised: advertise(l, nl.Addr())})
 	}
-	return n.encrypt(background, &n.adminDoor, config.Listener{Name: config.AdminListener, TLS: n.o.Config.AdminTLS})
+	if err := n.encrypt(background, &n.adminDoor, config.Listener{Name: config.AdminListener, TLS: n.o.Config.AdminTLS}); err != nil {
+		return err
+	}
+	if n.o.Reloads != nil {
+		n.group.Go(func() { passReloads(background, n.o.Reloads, n.certificates) })
+	}
+	return nil
 }
 
 // advertise fills in the port when the listener was told to take any.

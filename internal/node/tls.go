@@ -29,6 +29,20 @@ func (n *Node) encrypt(background context.Context, door *server.Listener, l conf
 	return nil
 }
 
+// passReloads tells every listener of each wish, until ctx ends.
+func passReloads(ctx context.Context, wishes <-chan struct{}, sources []*certs.Source) {
+	for {
+		select {
+		case <-wishes:
+			for _, s := range sources {
+				s.Reload()
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 const replaceFile = "replace the file that ssl.keystore.location names"
 
 // oldCertificates tells of certificates that clients refuse, and of those that they soon will.

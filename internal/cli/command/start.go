@@ -17,6 +17,8 @@ type BrokerOptions struct {
 	// UserSecret is where the secret of this user's brokers is, or will be; empty:
 	// the user has no place for it.
 	UserSecret string
+	// Reloads has something whenever certificates should be read at once; nil: never.
+	Reloads <-chan struct{}
 }
 
 // Running is a broker that serves.

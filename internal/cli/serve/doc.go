@@ -12,6 +12,9 @@
 //	start.go        starts the broker of this process
 //	console.go      the pages of its console
 //	notify.go       what systemd is told
+//	hangup.go       what SIGHUP does
+//	credential_*.go a secret that systemd hands over
+//	flushing.go     the journal's writes on macOS
 //	memory.go       the memory limit of a container
 //	volume_*.go     a container whose data has no volume
 //	orphans*.go     what process 1 of a container owes the others

@@ -196,6 +196,8 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 	if err != nil {
 		return err
 	}
+	reloads, stop := hangups(logger, o.dev && a.Streams.OutTTY)
+	defer stop()
 	if o.dev && o.dataDir == "" && !a.saysDataDir(o) {
 		if o.dataDir, err = a.userDataDir(); err != nil {
 			return err
@@ -223,7 +225,7 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 		logger.Info("the memory limit of the container could not be read, and is ignored", "error", err)
 	}
 	begun := a.Streams.Clock.Now()
-	running, signal, err := a.start(ctx, b, memory, logger)
+	running, signal, err := a.start(ctx, command.BrokerOptions{Config: b, Memory: memory, Log: logger, Reloads: reloads})
 	switch {
 	case err != nil && signal != nil:
 		logger.Info("stopped before it was ready", "signal", fmt.Sprint(signal))
@@ -276,7 +278,7 @@ func sayReady(logger *slog.Logger, b *config.Broker, running command.Running) {
 
 // start starts the broker. One that waits for the others of its cluster can wait
 // for long: a signal ends the wait and is returned.
-func (a *app) start(ctx context.Context, b *config.Broker, memory int64, logger *slog.Logger) (running command.Running, signal os.Signal, err error) {
+func (a *app) start(ctx context.Context, o command.BrokerOptions) (running command.Running, signal os.Signal, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	done, heard := make(chan struct{}), make(chan os.Signal, 1)
 	go func() {
@@ -288,9 +290,8 @@ func (a *app) start(ctx context.Context, b *config.Broker, memory int64, logger 
 		case <-done:
 		}
 	}()
-	running, err = a.StartBroker(ctx, command.BrokerOptions{
-		Config: b, Memory: memory, Log: logger, Version: a.Version, UserSecret: a.UserSecret(b.DataDir),
-	})
+	o.Version, o.UserSecret = a.Version, a.UserSecret(o.Config.DataDir)
+	running, err = a.StartBroker(ctx, o)
 	close(done)
 	signal = <-heard
 	if err != nil {

@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"os"
+	"runtime"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/node"
@@ -11,8 +12,12 @@ import (
 
 // StartNode is the StartBroker of the program.
 func StartNode(ctx context.Context, o command.BrokerOptions) (command.Running, error) {
-	n, err := node.Start(ctx, node.Options{Env: plantedEnv(env.NewReal()), Config: o.Config, Memory: o.Memory,
-		DataDir: o.Config.DataDir, Version: o.Version, Log: o.Log, UserSecret: o.UserSecret,
+	ground := env.NewReal()
+	if runtime.GOOS == "darwin" {
+		ground.FS = flushingFS{}
+	}
+	n, err := node.Start(ctx, node.Options{Env: plantedEnv(ground), Config: o.Config, Memory: o.Memory,
+		DataDir: o.Config.DataDir, Version: o.Version, Log: o.Log, UserSecret: o.UserSecret, OnlyOurs: onlyOurs, Reloads: o.Reloads,
 		Faults:  os.Getenv("HOLDFAST_FAULT"),
 		Console: newConsole(o)})
 	if err != nil {

@@ -1,0 +1,20 @@
+package serve
+
+import (
+	"log/slog"
+	"os"
+	"syscall"
+	"testing"
+)
+
+// TestHangups: the process lives on, and each signal is a wish.
+func TestHangups(t *testing.T) {
+	reloads, stop := hangups(slog.New(slog.DiscardHandler), false)
+	defer stop()
+	for range 2 {
+		if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
+			t.Fatal(err)
+		}
+		<-reloads
+	}
+}
