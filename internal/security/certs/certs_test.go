@@ -354,7 +354,8 @@ func FuzzBinary(f *testing.F) {
 		if list, err := certs.ReadTruststore(fs, config.Truststore{Location: "/x"}); err == nil && len(list) == 0 {
 			t.Fatal("a truststore without a certificate")
 		}
-		if pair, err := certs.ReadKeystore(fs, config.Keystore{Location: "/x", KeyPassword: "changeit"}, serving); err == nil && pair.Leaf == nil {
+		pair, err := certs.ReadKeystore(fs, config.Keystore{Location: "/x", KeyPassword: "changeit"}, serving)
+		if err == nil && pair.Leaf == nil {
 			t.Fatal("a pair without a certificate")
 		}
 	})

@@ -49,7 +49,8 @@ func TestReadKeystore_OfOtherPrograms(t *testing.T) {
 			t.Errorf("%s: %q, %v", c.file, names(pair.Certificate), err)
 		}
 		k.Password += "x"
-		if _, err := certs.ReadKeystore(vfs.OS{}, k, serving); err == nil || !strings.Contains(err.Error(), "check ssl.keystore.password") {
+		_, err := certs.ReadKeystore(vfs.OS{}, k, serving)
+		if err == nil || !strings.Contains(err.Error(), "check ssl.keystore.password") {
 			t.Errorf("%s with a wrong password: %v", c.file, err)
 		}
 	}
@@ -147,8 +148,8 @@ func TestReadKeystore_ChoosesAmongKeys(t *testing.T) {
 func TestSource_SaysWhatIsLeftOut(t *testing.T) {
 	var said logtest.Buffer
 	_, err := certs.Open(certs.Options{Name: "SSL", FS: vfs.OS{}, Clock: clock.Real{}, Log: slog.New(slog.NewTextHandler(&said, nil)),
-		TLS: config.TLS{Keystore: config.Keystore{Location: "testdata/all.jks", Password: "changeit"}, ClientAuth: config.ClientAuthRequired,
-			Truststore: config.Truststore{Location: "testdata/bundle.pem"}}})
+		TLS: config.TLS{Keystore: config.Keystore{Location: "testdata/all.jks", Password: "changeit"},
+			Truststore: config.Truststore{Location: "testdata/bundle.pem"}, ClientAuth: config.ClientAuthRequired}})
 	for _, want := range []string{`of 2 private keys, only that of \"CN=broker\"`, "bundle.pem: 1 of its certificates", "negative serial"} {
 		if err != nil || !strings.Contains(said.String(), want) {
 			t.Errorf("%v; the log lacks %q: %s", err, want, said.String())

@@ -14,7 +14,8 @@ import (
 // With the nonces C of the client and S of the server, RFC 5802 has r=CS in the last message, and
 // these clients write r=CCS. Their proof signs S twice, so that it is good for this login alone.
 //
-// Deviations from Apache Kafka: version 4 refuses these clients. Here this one form passes.
+// Deviations from Apache Kafka:
+//   - This form passes, so that the kcat of Debian and Ubuntu can log in.
 type doubledNonce struct {
 	hash func() hash.Hash
 	own  string                 // the server's part of the nonce
