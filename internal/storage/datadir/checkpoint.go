@@ -172,21 +172,54 @@ func (d *Dir) checkpoint(upTo uint64, all bool) bool {
 		regained = d.regainable()
 	}
 	states := d.states(upTo, all)
-	together := len(states) > d.o.syncAllAbove && d.whole != nil
-	if together {
-		if err := d.syncTogether(states); err != nil {
-			// It may be another program's file. Each log's own syncs find its own errors.
-			d.o.Log.Warn("the file system cannot be synced as a whole; syncing each log instead", "dir", d.o.Dir, "error", err)
-			together = false
-		}
-	}
-	ok := d.eachState(states, func(s *logState) bool { return d.checkpointLog(s, together) })
+	ok := batch(states).checkpoint(d)
 	if !ok {
 		for _, s := range states {
 			d.changed.add(s.log)
 		}
 	}
 	return d.storePoints() == nil && d.release() && ok && d.regainPoints(regained) == nil
+}
+
+// batch are logs that get a checkpoint at the same time.
+type batch []*logState
+
+// isLarge reports whether syncs of the whole file system are better than those of each file.
+func (b batch) isLarge(d *Dir) bool {
+	return d.whole != nil && (len(b) > d.o.syncAllAbove || b.unsealed() > d.o.syncAllAbove)
+}
+
+func (b batch) unsealed() (n int) {
+	for _, s := range b {
+		n += log.Unsealed(s.log)
+	}
+	return n
+}
+
+// checkpoint reports false when it should be tried again soon. Each state's seen is up to date.
+func (b batch) checkpoint(d *Dir) bool {
+	together := b.isLarge(d)
+	if together {
+		err := d.syncTogether(b)
+		if err == nil && b.unsealed() > d.o.syncAllAbove {
+			err = b.seal(d)
+		}
+		if err != nil {
+			// It may be another program's file. Each log's own syncs find its own errors.
+			d.o.Log.Warn("the file system cannot be synced as a whole; syncing each log instead", "dir", d.o.Dir, "error", err)
+			together = false
+		}
+	}
+	return d.eachState(b, func(s *logState) bool { return d.checkpointLog(s, together) })
+}
+
+// seal seals the closed segments that syncTogether has covered.
+func (b batch) seal(d *Dir) error {
+	logs := make([]*log.Log, len(b))
+	for i, s := range b {
+		logs[i] = s.log
+	}
+	return log.SealAll(logs, d.whole.SyncAll)
 }
 
 // syncTogether makes durable what many logs hold, with one sync for all of them, or two.

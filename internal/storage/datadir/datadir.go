@@ -533,7 +533,7 @@ func (d *Dir) closeLogs() error {
 	slices.SortFunc(states, func(a, b *logState) int { return cmp.Compare(a.log.Dir(), b.log.Dir()) })
 	d.hurry.Store(true) // there is nobody left to whom the disk would be left
 	synced := false
-	if len(states) > d.o.syncAllAbove && d.whole != nil {
+	if batch(states).isLarge(d) {
 		// The last sync covers what the checkpoints have noted. An error of it may be another
 		// program's: each log's own syncs find its own.
 		synced = d.checkpoint(d.noted(), true) && d.whole.SyncAll() == nil

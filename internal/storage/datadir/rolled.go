@@ -45,6 +45,7 @@ func (r *rolledLogs) seal(d *Dir) bool {
 	d.mu.Lock()
 	for l := range logs {
 		if s := d.mu.logs[l]; s != nil {
+			s.seen = s.newest
 			states = append(states, s)
 		}
 	}
@@ -53,7 +54,7 @@ func (r *rolledLogs) seal(d *Dir) bool {
 		return true
 	}
 	slices.SortFunc(states, func(a, b *logState) int { return cmp.Compare(a.log.Dir(), b.log.Dir()) })
-	return d.storePoints() == nil && d.eachState(states, func(s *logState) bool { return d.checkpointLog(s, false) })
+	return d.storePoints() == nil && batch(states).checkpoint(d)
 }
 
 // Files is the bound on open files of closed segments.

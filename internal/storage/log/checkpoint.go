@@ -165,6 +165,9 @@ func (l *Log) store(p snapshot, closing bool) error {
 		return fmt.Errorf("write what was given up: %w", err)
 	}
 	for _, s := range p.closed {
+		if s.sealed { // by SealAll; it changes under the turn only
+			continue
+		}
 		if err := l.seal(s, p.epochs); err != nil {
 			return err
 		}
@@ -185,10 +188,10 @@ func (l *Log) store(p snapshot, closing bool) error {
 	if err := l.pruneWindows(); err != nil {
 		return err
 	}
-	if err := l.writeIndexes(p.active, p.known.index, p.known.times); err != nil {
+	if err := l.writeIndexes(p.active, &p.known, false); err != nil {
 		return err
 	}
-	if err := l.transactions.write(p.active, &p.known, p.transactions); err != nil {
+	if err := l.transactions.write(p.active, &p.known, p.transactions, false); err != nil {
 		return err
 	}
 	if err := l.saveState(p); err != nil {
@@ -256,12 +259,13 @@ func (l *Log) storeBounds(b logfile.Bounds) error {
 	return nil
 }
 
-// writeIndexes brings the index files of s up to these entries and notes their
-// checksums. Those of a closed segment are synced: nobody writes them again.
-func (l *Log) writeIndexes(s *Segment, index []logfile.IndexEntry, times []logfile.TimeEntry) error {
+// writeIndexes brings the index files of s up to the entries of k and notes their
+// checksums. Those of a closed segment have to be synced: nobody writes them again.
+func (l *Log) writeIndexes(s *Segment, k *segmentState, durable bool) error {
+	index, times := k.index, k.times
 	l.mu.Lock()
 	indexAt, timesAt := s.indexWritten, s.timesWritten
-	how := extension{durable: s.closed, trim: !s.indexTrimmed}
+	how := extension{durable: durable, trim: !s.indexTrimmed}
 	l.mu.Unlock()
 	indexBytes, timesBytes := logfile.AppendIndex(nil, index[indexAt:]), logfile.AppendTimeIndex(nil, times[timesAt:])
 	if err := l.extend(s, logfile.SuffixIndex, indexBytes, int64(indexAt)*logfile.IndexEntrySize, how); err != nil {
@@ -346,50 +350,6 @@ func lastPosition(index []logfile.IndexEntry) int64 {
 		return 0
 	}
 	return int64(index[len(index)-1].Position)
-}
-
-// seal syncs a closed segment for the last time and writes its sidecar.
-func (l *Log) seal(s *Segment, all logfile.Epochs) error {
-	l.mu.Lock()
-	size, index, times := s.size, s.index, s.times
-	known, transactions := s.segmentState, s.transactions.list()
-	l.mu.Unlock()
-	// Give the blocks that were reserved and not used back.
-	if err := s.writer().Truncate(size); err != nil {
-		return fmt.Errorf("trim segment %s: %w", s.name, err)
-	}
-	if err := s.SyncData(); err != nil {
-		return err
-	}
-	if err := l.writeIndexes(s, index, times); err != nil {
-		return err
-	}
-	if err := l.transactions.write(s, &known, transactions); err != nil {
-		return err
-	}
-	missing, rot, err := l.missingSums(s)
-	if err != nil {
-		return err
-	}
-	l.mu.Lock()
-	side := logfile.Sidecar{Key: l.key, Base: s.base, End: s.end, Size: s.size,
-		FirstAppend: s.firstAppend, LastAppend: s.lastAppend, MaxTimestamp: s.maxTimestamp, MaxLast: s.maxLast,
-		Index: int32(len(s.index)), Times: int32(len(s.times)), IndexCRC: s.indexCRC, TimesCRC: s.timesCRC,
-		Epochs: all.CutSuffix(s.end).Within(s.base), Blocks: s.position.sums.all(missing), Transactional: s.transactions != nil}
-	l.mu.Unlock()
-	if err := vfs.WriteFile(l.fsys, s.file(logfile.SuffixSidecar), side.Encode()); err != nil {
-		return fmt.Errorf("write sidecar: %w", err)
-	}
-	l.mu.Lock()
-	s.sealed = true
-	s.disinherit()
-	if rot != nil { // the scrub says so now, and whoever reads there looks again
-		s.unsaid, s.checked = rot, make([]uint64, s.size/logfile.BlockSize/64+1)
-	}
-	l.mu.Unlock()
-	s.complete.Store(true)
-	s.endWriting()
-	return nil
 }
 
 // missingSums computes the checksums of the blocks that were written before this

@@ -110,7 +110,8 @@
 //	manifest.go    storing which segments took the place of others
 //	cleaning.go    what a round of compaction sees and does
 //	ledger.go      storing how far the log is compacted
-//	checkpoint.go  Checkpoint, Close, sealing closed segments
+//	checkpoint.go  Checkpoint, Close
+//	seal.go        the sidecars of closed segments, one by one or under two syncs
 //	together.go    the checkpoint of many logs under one sync
 //	window.go      producer tables on disk
 //	producers.go   making the producer table anew from headers

@@ -10,7 +10,7 @@ import (
 
 // Many logs are checkpointed under syncs of the whole file system instead of two or
 // three for each log: Prepare all, sync, Renew all, sync again if any of them says so,
-// CheckpointSynced all. With a thousand partitions the syncs were most of a checkpoint,
+// SealAll, CheckpointSynced all. With a thousand partitions the syncs were most of a checkpoint,
 // and ten thousand held writes up for many seconds.
 
 // Prepare gives everything that a checkpoint needs to the system, and lets the disk begin

@@ -114,7 +114,7 @@ func (t *Transactions) load(s *Segment, held *segmentTransactions) (*logfile.Tra
 	ours := k.sealed && t.l.usableLocked() == nil && slices.Contains(t.l.mu.segments, s)
 	t.l.mu.Unlock()
 	if ours {
-		_ = t.write(s, &k, list) // the index in memory is right, and without the file it is only rebuilt again
+		_ = t.write(s, &k, list, k.closed) // the index in memory is right, and without the file it is only rebuilt again
 	}
 	return index, nil
 }
@@ -220,11 +220,11 @@ func (t *Transactions) restore(s *Segment) error {
 }
 
 // write stores the index of the batches that k describes, durably for a closed segment. The caller has the turn.
-func (t *Transactions) write(s *Segment, k *segmentState, list *logfile.TransactionList) error {
+func (t *Transactions) write(s *Segment, k *segmentState, list *logfile.TransactionList, durable bool) error {
 	if list == nil {
 		return nil
 	}
-	return t.l.extend(s, logfile.SuffixTransactions, list.Encode(t.covered(k)), 0, extension{durable: k.closed})
+	return t.l.extend(s, logfile.SuffixTransactions, list.Encode(t.covered(k)), 0, extension{durable: durable})
 }
 
 // remove deletes the file of an index that is no longer true.
