@@ -9,7 +9,8 @@
 //
 //  1. The closed segments are synced, and the plan is made.
 //  2. The records that no round has seen are read. Round and receipt each note their keys.
-//     Where they belong to transactions, the markers are found first.
+//     Where they belong to transactions, the markers are found first. Keys that do not fit take
+//     further passes, which only read, and mark what is superseded.
 //  3. From the log start on, a few segments at a time: what stays is written to new files and
 //     synced, the receipt compares the files with the log, and only then are they exchanged.
 //  4. The ledger notes how far the log is clean.
@@ -35,6 +36,7 @@
 //	run.go       the goroutines
 //	turns.go     pauses of a round beside writes
 //	round.go     the beginning and the end of a round
+//	passes.go    reading the dirty records, more than once where their keys do not fit
 //	piece.go     a few segments: written, proven, exchanged
 //	batches.go   reading verified batches
 //	status.go    what people and metrics see

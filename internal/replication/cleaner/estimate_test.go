@@ -35,3 +35,24 @@ func TestEstimate(t *testing.T) {
 		}
 	}
 }
+
+// TestEstimate_LoadedTwice: ranges of a log do not stand for the rest if they hold the same keys.
+func TestEstimate_LoadedTwice(t *testing.T) {
+	const keys = 12_800
+	r := newReplica(t, 1)
+	r.log.SetConfig(log.DefaultConfig())
+	for i := 0; i < 2*keys; i += 50 {
+		batch := make([]record.Record, 50)
+		for k := range batch {
+			batch[k].Key = fmt.Append(nil, (i+k)%keys)
+		}
+		r.append(record.Options{}, batch...)
+	}
+	for _, most := range []int{64, 128, 256} {
+		ranges := 0
+		e, err := r.job.Estimate(r.log, r.log.End(), func() bool { ranges++; return ranges <= most })
+		if must(t, err); max(e.Go-keys, keys-e.Go) > keys/5 {
+			t.Errorf("%d of 256 ranges read: %+v, expected that about %d go", most, e, keys)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package cleaner
 import (
 	"holdfast/internal/platform/plant"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/compaction"
 )
 
@@ -19,6 +20,10 @@ type Faults struct {
 	OwnHorizon bool
 	// PassOpen cleans as if open transactions were committed. DropMarkers removes markers whose records stay.
 	PassOpen, DropMarkers bool
+	// Of a round with several passes: SkipClean marks nothing in the clean part, and MarkNeighbour the wrong record there.
+	// ForgetUnmarked begins another pass although the marks are full. UnusedAhead does not tell the ledger of
+	// records that supersede others from beyond the end of the round.
+	SkipClean, MarkNeighbour, ForgetUnmarked, UnusedAhead bool
 }
 
 // bend edits what a round and its receipt go by.
@@ -48,6 +53,14 @@ func (f Faults) stable(t *compaction.Transactions) kafka.Offset {
 		return t.Below
 	}
 	return t.Stable(t.Below)
+}
+
+// neighbour is the record that a round is shown.
+func (f Faults) neighbour(x *record.Record) *record.Record {
+	if f.Plants(f.MarkNeighbour) {
+		return &record.Record{Key: x.Key, Offset: x.Offset + 1}
+	}
+	return x
 }
 
 func (f Faults) noReceipt() bool { return f.Plants(f.NoReceipt) }

@@ -1,8 +1,10 @@
 package cleaner_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -16,28 +18,35 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
+// played is what the rounds of some plays have done.
+type played struct {
+	removed, reaped int64
+	refused         int // by their receipt
+	passes, ahead   int // rounds with several passes; those that have relied on records beyond their end
+}
+
 // play writes and cleans a log at random, and returns the first thing that is wrong with it.
-func play(t *testing.T, seed uint64, faults cleaner.Faults, sum *compaction.Tally) error {
+func play(t *testing.T, seed uint64, faults cleaner.Faults, sum *played) error {
 	dice, r := rand.New(rand.NewPCG(seed, 3)), newReplica(t, seed)
 	r.job.Faults = faults
 	for range 8 {
 		before := r.log.End()
 		r.scribble(dice, 25)
 		r.uncommitted, r.lacking = kafka.Offset(dice.Int64N(int64(r.log.End()-before))), kafka.Offset(dice.IntN(2)*dice.IntN(100))
-		r.job.Settings.KeyMemory = compaction.KeyBytes * int64(2+dice.IntN(20))
+		r.job.Settings.KeyMemory = compaction.KeyBytes * int64(2+dice.IntN(1+dice.IntN(20))) // of 12 keys, mostly few fit
 		r.now += kafka.Timestamp(dice.IntN(1500))
 		round, err := r.clean()
 		if _, refused := errors.AsType[*compaction.MismatchError](err); refused && faults.Collide {
-			sum.Sum++
+			sum.refused++
 		} else if err != nil && !errors.Is(err, cleaner.ErrOpenTransaction) {
 			return err
 		} else if round != nil {
-			sum.Removed, sum.Reaped = sum.Removed+round.Summary.Removed, sum.Reaped+round.Summary.Reaped
+			sum.add(round, r.log.Ledger())
 		}
 		if marks, _ := r.Cleanable(0); round != nil && round.Summary.Reaped > 0 && r.log.Ledger().Reaped > marks.Everywhere {
 			return fmt.Errorf("tombstones up to %d are gone, and a replica ends at %d", r.log.Ledger().Reaped, marks.Everywhere)
 		}
-		if err := r.verify(); err != nil {
+		if err := cmp.Or(r.verify(), r.ledgerIsTrue()); err != nil {
 			return err
 		}
 		if dice.IntN(3) == 0 {
@@ -47,18 +56,49 @@ func play(t *testing.T, seed uint64, faults cleaner.Faults, sum *compaction.Tall
 	return nil
 }
 
+func (p *played) add(round *cleaner.Round, after compaction.Ledger) {
+	p.removed, p.reaped = p.removed+round.Summary.Removed, p.reaped+round.Summary.Reaped
+	if round.Passes > 1 {
+		p.passes++
+	}
+	if after.Used > after.Cleaned {
+		p.ahead++
+	}
+}
+
+// ledgerIsTrue: below Cleaned no two records share a key, and a log that is cut at Used has lost no value.
+func (r *replica) ledgerIsTrue() error {
+	_, records := r.read()
+	ledger, seen := r.log.Ledger(), map[string]bool{}
+	for _, x := range records {
+		if x.Offset >= ledger.Cleaned || x.Key == nil || x.batch.Attributes.Control() {
+			continue
+		}
+		if seen[string(x.Key)] {
+			return fmt.Errorf("key %s is there twice below %d", x.Key, ledger.Cleaned)
+		}
+		seen[string(x.Key)] = true
+	}
+	all := slices.SortedFunc(maps.Values(r.written), func(x, y stored) int { return cmp.Compare(x.Offset, y.Offset) })
+	above := func(x stored) bool { return x.Offset >= ledger.Used }
+	if got, want := table(slices.DeleteFunc(records, above)), table(slices.DeleteFunc(all, above)); !maps.Equal(got, want) {
+		return fmt.Errorf("after a cut at %d, readers end with %v, expected %v", ledger.Used, got, want)
+	}
+	return nil
+}
+
 // TestModel: whatever is written and however often it is cleaned, readers of committed records end with
 // the same values, what stays is unchanged, and retries, epochs and times get the same answers.
 func TestModel(t *testing.T) {
 	sizetest.SkipSweep(t)
-	var sum compaction.Tally
+	var sum played
 	for seed := range uint64(60) {
 		if err := play(t, seed, cleaner.Faults{}, &sum); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
-	if sum.Removed < 5000 || sum.Reaped < 50 {
-		t.Errorf("only %d records and %d tombstones went: the test shows too little", sum.Removed, sum.Reaped)
+	if sum.removed < 5000 || sum.reaped < 50 || sum.passes < 100 || sum.ahead < 50 {
+		t.Errorf("the test shows too little: %+v", sum)
 	}
 }
 
@@ -76,10 +116,14 @@ func TestModel_Mutants(t *testing.T) {
 		"open transactions supersede":     {cleaner.Faults{PassOpen: true}, "readers end with"},
 		"markers go before their records": {cleaner.Faults{DropMarkers: true, NoReceipt: true}, "has no marker"},
 		"the receipt misses a marker":     {cleaner.Faults{DropMarkers: true}, "does not match the log"},
+		"a pass skips the clean part":     {cleaner.Faults{SkipClean: true}, "twice below"},
+		"keys go before they are marked":  {cleaner.Faults{ForgetUnmarked: true}, "twice below"},
+		"records ahead are not used":      {cleaner.Faults{UnusedAhead: true}, "a cut at"},
+		"the receipt has its own marks":   {cleaner.Faults{MarkNeighbour: true}, "does not match the log"},
 	} {
 		var err error
 		for seed := uint64(0); seed < 60 && err == nil; seed++ {
-			err = play(t, seed, m.Faults, &compaction.Tally{})
+			err = play(t, seed, m.Faults, &played{})
 		}
 		if err == nil || !strings.Contains(err.Error(), m.found) {
 			t.Errorf("%s: found %v, expected %q", name, err, m.found)
@@ -89,13 +133,13 @@ func TestModel_Mutants(t *testing.T) {
 
 // TestModel_ReceiptRefuses: a round that takes different keys for one loses nothing.
 func TestModel_ReceiptRefuses(t *testing.T) {
-	var sum compaction.Tally
+	var sum played
 	for seed := range uint64(8) {
 		if err := play(t, seed, cleaner.Faults{Collide: true}, &sum); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
-	if sum.Sum == 0 {
+	if sum.refused == 0 {
 		t.Error("no round was refused")
 	}
 }
@@ -107,7 +151,8 @@ func TestCrashAtEveryWrite(t *testing.T) {
 	for k, crashed := 0, true; crashed; k++ {
 		for _, after := range []func(*vfs.Mem) *vfs.Mem{(*vfs.Mem).Kill, func(m *vfs.Mem) *vfs.Mem { return m.Crash(uint64(k)) }} {
 			r := newReplica(t, 1)
-			r.topic.SegmentBytes = 300 // several pieces
+			r.topic.SegmentBytes = 300                         // several pieces
+			r.job.Settings.KeyMemory = 8 * compaction.KeyBytes // two passes
 			r.put("a=1", "b=1", "c=1", "d=1", "e=1", "f=1", "g=1", "h=1", "a=2", "i=1", "j=1", "k=1", "l=1", "m=1", "n=1", "b", "c=2",
 				"d", "o=1")
 			must(t, errors.Join(r.log.Roll(), r.log.Sync()))

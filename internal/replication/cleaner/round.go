@@ -114,6 +114,8 @@ var errNotClosed = errors.New("cannot close the segment that is being written")
 type Round struct {
 	// Why it is due.
 	Why string
+	// Passes is how many went over the dirty records, to find those that are superseded.
+	Passes int
 	// Summary is complete when Step has said done.
 	Summary compaction.Summary
 
@@ -226,7 +228,7 @@ func (r *Round) note(t *compaction.Transactions) error {
 	own.Secret, other.Secret = r.job.secret(), r.job.secret()
 	r.job.Faults.bend(&own, &other)
 	r.round, r.receipt = compaction.NewRound(own), compaction.NewReceipt(other, plan.Dirty, limit)
-	r.cleaned, r.reapBelow = limit, min(plan.ReapBelow, limit)
+	r.Passes, r.reapBelow = 0, min(plan.ReapBelow, limit)
 	err := r.records(plan.ReapFrom, r.reapBelow, nil, func(h *record.Header, x *record.Record) bool {
 		if !r.receipt.Expect(h, x) {
 			r.reapOnlyBelow(x.Offset)
@@ -237,14 +239,7 @@ func (r *Round) note(t *compaction.Transactions) error {
 		return err
 	}
 	unknown := func(h *record.Header) bool { return t == nil && h.Attributes.Transactional() }
-	err = r.records(plan.Dirty, limit, unknown, func(h *record.Header, x *record.Record) bool {
-		if !r.round.Note(h, x) {
-			r.cleaned = x.Offset
-			return false
-		}
-		r.receipt.Witness(h, x)
-		return true
-	})
+	err = r.passes(limit, unknown)
 	r.todo = slices.DeleteFunc(r.todo, func(s compaction.Segment) bool { return s.Base >= r.cleaned })
 	r.used = max(r.used, r.cleaned) // the markers that were read count, too
 	r.Why, r.Summary = plan.Run, compaction.Summary{From: r.began.Start, To: r.todo[len(r.todo)-1].End}

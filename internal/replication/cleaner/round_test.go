@@ -66,7 +66,7 @@ func TestLags(t *testing.T) {
 	}
 }
 
-// TestMoreKeysThanMemory: they take more rounds, and all are cleaned.
+// TestMoreKeysThanMemory: they take more passes and rounds, and all are cleaned.
 func TestMoreKeysThanMemory(t *testing.T) {
 	r := newReplica(t, 1)
 	r.job.Settings.KeyMemory = 8 * compaction.KeyBytes
@@ -83,6 +83,34 @@ func TestMoreKeysThanMemory(t *testing.T) {
 	r.now += 2000
 	r.settle()
 	r.want(append(want, "last=1")...)
+}
+
+// TestPasses: a table that was loaded twice is rewritten once, also where a third of its keys fit.
+func TestPasses(t *testing.T) {
+	const keys = 3000
+	cost := func(fit int64) (bytes, passes int) {
+		r := newReplica(t, 1)
+		r.log.SetConfig(log.DefaultConfig())
+		for i := 0; i < 2*keys; i += 100 {
+			batch := make([]record.Record, 100)
+			for k := range batch {
+				batch[k] = record.Record{Key: fmt.Append(nil, (i+k)%keys), Value: []byte("v")}
+			}
+			r.append(record.Options{}, batch...)
+		}
+		must(t, r.log.Roll())
+		r.job.Settings.KeyMemory, r.job.Pace = fit*compaction.KeyBytes, func(n int) error { bytes += n; return nil }
+		round, err := r.clean()
+		must(t, err)
+		if _, left := r.read(); len(left) != keys || left[0].Offset != keys || r.log.Ledger().Cleaned != 2*keys {
+			t.Errorf("with room for %d keys, a round leaves %d records and %+v", fit, len(left), r.log.Ledger())
+		}
+		return bytes, round.Passes
+	}
+	least, one := cost(keys)
+	if bytes, three := cost(keys / 3); one != 1 || three != 3 || bytes > least*3/2 {
+		t.Errorf("%d pass(es) and %d bytes where all keys fit, %d and %d where a third does", one, least, three, bytes)
+	}
 }
 
 // TestDeleteRecords: the log may start anywhere, and what is deleted does not come back.

@@ -95,7 +95,7 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 		s := r.Summary
 		c.counts.add(s)
 		say.Info("log compacted", "reason", r.Why, "to", s.To, "bytes_before", s.Before, "bytes_after", s.After, "keys", s.Keys,
-			"removed", s.Removed, "removed_tombstones", s.Reaped, "took", time.Duration(s.Millis)*time.Millisecond)
+			"removed", s.Removed, "removed_tombstones", s.Reaped, "passes", r.Passes, "took", time.Duration(s.Millis)*time.Millisecond)
 	}
 	c.ended(e, err, interrupted)
 }

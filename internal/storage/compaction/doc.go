@@ -30,6 +30,7 @@
 //	round.go         what becomes of a record and of a batch
 //	transactions.go  which records were aborted
 //	keys.go          keys and their offsets, in bounded memory
+//	marks.go         which records are superseded, beyond the keys that fit
 //	receipt.go       whether what was written may take the place of what was read
 //	estimate.go      about what a round would remove, from a sample
 //	report.go        what a replica says of its compaction

@@ -45,8 +45,8 @@ func (t *Tally) AddBatch(h *record.Header) {
 	}
 }
 
-// Receipt proves a round before it counts. It shares no decision with the round: it has tables and
-// a secret of its own, reads the files that were written, and asks of each missing record why it
+// Receipt proves a round before it counts. It shares no decision with the round: it has tables, marks
+// and a secret of its own, reads the files that were written, and asks of each missing record why it
 // may be missing.
 //
 // First it is told of the tombstones that may go (Expect) and of the records that may supersede
@@ -60,7 +60,7 @@ type Receipt struct {
 
 	terms        Terms
 	dirty, limit kafka.Offset
-	witnesses    keyTable
+	witnesses    newest
 	// graves are the tombstones that may go. One that hides a record which stays is raised to hiding.
 	graves keyTable
 	left   map[kafka.ProducerID]bool // a batch of the producer's open transaction stays
@@ -72,7 +72,7 @@ const hiding kafka.Offset = 1 << 62
 // NewReceipt begins one. Records in [dirty, limit) may supersede others.
 func NewReceipt(t Terms, dirty, limit kafka.Offset) *Receipt {
 	return &Receipt{terms: t, dirty: dirty, limit: limit, left: map[kafka.ProducerID]bool{},
-		witnesses: keyTable{secret: t.Secret, most: t.Keys}, graves: keyTable{secret: t.Secret, most: t.Keys/4 + 1}}
+		witnesses: newNewest(&t), graves: keyTable{secret: t.Secret, most: t.Keys/4 + 1}}
 }
 
 // Expect tells of a record among which tombstones may go. It is false where there is no room for
@@ -81,15 +81,26 @@ func (r *Receipt) Expect(h *record.Header, x *record.Record) bool {
 	if x.Key == nil || x.Value != nil || !r.isData(h) || x.Offset < r.terms.ReapFrom || x.Offset >= r.terms.ReapBelow {
 		return true
 	}
-	return r.graves.raise(x.Key, x.Offset)
+	_, room := r.graves.raise(x.Key, x.Offset)
+	return room
 }
 
 // Witness tells of a record that is in the log.
 func (r *Receipt) Witness(h *record.Header, x *record.Record) {
 	if x.Key != nil && x.Offset < r.limit && r.isData(h) {
-		r.witnesses.raise(x.Key, x.Offset) // without room, nothing may be missing for its sake
+		r.witnesses.note(x.Key, x.Offset) // without room, nothing may be missing for its sake
 	}
 }
+
+// Mark shows a record that may be missing if a witness of this pass supersedes it.
+func (r *Receipt) Mark(h *record.Header, x *record.Record) {
+	if x.Key != nil && r.isData(h) {
+		r.witnesses.mark(x.Key, x.Offset)
+	}
+}
+
+// ForgetKeys makes room for the witnesses of the next pass. What the earlier ones supersede stays marked.
+func (r *Receipt) ForgetKeys() { r.witnesses.table.forget() }
 
 func (r *Receipt) isData(h *record.Header) bool {
 	return !h.Attributes.Control() && !r.terms.Transactions.isAborted(h)
@@ -227,7 +238,7 @@ func (r *Receipt) goes(h *record.Header, x *record.Record) (why string) {
 		return ""
 	case x.Key == nil:
 		return "a record without a key is missing"
-	case r.witnesses.get(x.Key) > x.Offset:
+	case r.witnesses.supersedes(x.Key, x.Offset):
 		return ""
 	case x.Value != nil:
 		return "the newest value of a key is missing"

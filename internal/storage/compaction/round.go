@@ -54,10 +54,15 @@ func (t *Terms) keepsHeader(h *record.Header) bool {
 }
 
 // Round decides about one round of cleaning. First it is told the records that no earlier round has
-// seen (Note). Then it is given all batches from the log start on, in order (Filter).
+// seen (Note). Where their keys do not fit, that takes several passes, and between two of them it is shown
+// the older records (Mark) and makes room (ForgetKeys). Then it is given all batches from the log start on,
+// in order (Filter).
 type Round struct {
 	terms  Terms
-	latest keyTable
+	latest newest
+	// full: a key has found no room in this pass. The next one begins there, and passes over what was noted ahead.
+	full  bool
+	ahead offsetSet
 	// left are the producers of whose open transaction a batch stays.
 	left map[kafka.ProducerID]bool
 
@@ -68,13 +73,54 @@ type Round struct {
 
 // NewRound begins one.
 func NewRound(t Terms) *Round {
-	return &Round{terms: t, latest: keyTable{secret: t.Secret, most: t.Keys}, left: map[kafka.ProducerID]bool{}}
+	return &Round{terms: t, latest: newNewest(&t), ahead: newOffsetSet(t.Keys), left: map[kafka.ProducerID]bool{}}
 }
 
-// Note tells of a record in the batch with header h. It is false where its key finds no room in the
-// memory: this round cleans up to that record, and the next one goes on there.
-func (r *Round) Note(h *record.Header, x *record.Record) bool {
-	return x.Key == nil || h.Attributes.Control() || r.terms.Transactions.isAborted(h) || r.latest.raise(x.Key, x.Offset)
+// Noting is what a round has made of a record that it was told of.
+type Noting uint8
+
+// The notings.
+const (
+	NoNews Noting = iota // it supersedes nothing, or an earlier pass has noted it
+	Noted                // it supersedes the older records of its key
+	NoRoom               // its key is left to another pass, or to another round
+)
+
+// Note tells of a record in the batch with header h.
+func (r *Round) Note(h *record.Header, x *record.Record) Noting {
+	switch {
+	case !r.counts(h, x) || r.ahead.has(x.Offset):
+		return NoNews
+	case !r.latest.note(x.Key, x.Offset):
+		r.full = true
+		return NoRoom
+	case r.full:
+		r.ahead.add(x.Offset)
+	}
+	return Noted
+}
+
+// counts reports whether a record has a say about a key.
+func (r *Round) counts(h *record.Header, x *record.Record) bool {
+	return x.Key != nil && !h.Attributes.Control() && !r.terms.Transactions.isAborted(h)
+}
+
+// Reach is over how many dirty offsets several passes may go.
+func (r *Round) Reach() kafka.Offset { return kafka.Offset(r.terms.Keys) * reachPerKey }
+
+// Mark shows a record that an earlier round has left, and reports whether one of this pass supersedes it.
+func (r *Round) Mark(h *record.Header, x *record.Record) bool {
+	return r.counts(h, x) && r.latest.mark(x.Key, x.Offset)
+}
+
+// HasMarkedAll is false once a superseded record has found no room among the marks. Then this pass is
+// the last: only its keys say that the record goes.
+func (r *Round) HasMarkedAll() bool { return !r.latest.marked.lacking }
+
+// ForgetKeys makes room for the next pass.
+func (r *Round) ForgetKeys() {
+	r.latest.table.forget()
+	r.full = false
 }
 
 // ReapOnlyBelow keeps the tombstones and markers from an offset on.
@@ -89,7 +135,7 @@ func (r *Round) Fate(h *record.Header, x *record.Record) Fate {
 		return Aborted
 	case x.Key == nil:
 		return Keyless
-	case r.latest.get(x.Key) > x.Offset:
+	case r.latest.supersedes(x.Key, x.Offset):
 		return Superseded
 	case x.Value != nil:
 		return Latest

@@ -88,7 +88,7 @@ func TestRound_Fates(t *testing.T) {
 	r := compaction.NewRound(compaction.Terms{Keys: 3, ReapBelow: 5, Transactions: log.transactions()})
 	var got []string
 	log.each(func(h *record.Header, x *record.Record) {
-		if x.Offset > 0 && !r.Note(h, x) {
+		if x.Offset > 0 && r.Note(h, x) == compaction.NoRoom {
 			got = append(got, fmt.Sprint("no room at ", x.Offset))
 		}
 	})
@@ -105,7 +105,7 @@ func TestRound_KeysUpToTheLimit(t *testing.T) {
 	for _, most := range []int{1, 2, 9, 255, 256, 513, 5000} {
 		r := compaction.NewRound(compaction.Terms{Keys: most})
 		for i := range most + 3 {
-			if x := (record.Record{Offset: kafka.Offset(i + 1), Key: fmt.Append(nil, i)}); r.Note(h, &x) != (i < most) {
+			if x := (record.Record{Offset: kafka.Offset(i + 1), Key: fmt.Append(nil, i)}); (r.Note(h, &x) == compaction.Noted) != (i < most) {
 				t.Fatalf("key %d of at most %d", i, most)
 			}
 		}
