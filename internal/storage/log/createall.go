@@ -28,8 +28,7 @@ func CreateAll(parent string, list []Options, each func(n int, f func(int))) (lo
 	if err = vfs.SyncAll(fsys, parent); err == nil {
 		each(len(list), func(i int) {
 			if failed[i] == nil {
-				name := path.Join(list[i].Dir, logfile.NameIdentity)
-				failed[i] = fsys.Rename(name+draftSuffix, name)
+				failed[i] = nameDraft(fsys, path.Join(list[i].Dir, logfile.NameIdentity))
 			}
 		})
 		err = vfs.SyncAll(fsys, parent)
@@ -52,6 +51,9 @@ func CreateAll(parent string, list []Options, each func(n int, f func(int))) (lo
 
 // draftSuffix is that of vfs.WriteFile: recovery knows it as a left-over.
 const draftSuffix = ".tmp"
+
+// nameDraft puts the draft of a small file in its place, after a sync has made it durable.
+func nameDraft(fsys vfs.FS, name string) error { return fsys.Rename(name+draftSuffix, name) }
 
 // draft is Create without a sync, up to the name of the identity.
 func draft(o Options) (*Log, error) {

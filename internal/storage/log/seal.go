@@ -152,8 +152,7 @@ func (g *sealings) finish(syncAll func() error) error {
 		if x.l == stuck {
 			continue
 		}
-		name := x.s.file(logfile.SuffixSidecar)
-		if err := x.l.fsys.Rename(name+draftSuffix, name); err != nil {
+		if err := nameDraft(x.l.fsys, x.s.file(logfile.SuffixSidecar)); err != nil {
 			stuck = x.l
 			x.leave(err)
 			continue

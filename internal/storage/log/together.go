@@ -45,8 +45,7 @@ func (l *Log) Renew() bool {
 		return false
 	}
 	l.disk.epochsUnsure = true // until CheckpointSynced; whoever comes before writes them anew
-	name := path.Join(l.dir, logfile.NameEpochs)
-	if l.fsys.Rename(name+draftSuffix, name) != nil {
+	if nameDraft(l.fsys, path.Join(l.dir, logfile.NameEpochs)) != nil {
 		l.disk.prepared = nil
 		return false
 	}
