@@ -104,5 +104,6 @@ func (s *Sample) Estimate(covered, all int64) Estimate {
 	}
 	round := func(x float64) int64 { return int64(math.Round(max(x, 0))) }
 	keyed, keyless := float64(s.keyed)/share, float64(s.keyless)/share
-	return Estimate{Records: round(keyed + keyless), Go: round(keyed - keys), Keyless: round(keyless), Exact: covered == all && s.without == 0}
+	exact := covered == all && s.without == 0
+	return Estimate{Records: round(keyed + keyless), Go: round(keyed - keys), Keyless: round(keyless), Exact: exact}
 }

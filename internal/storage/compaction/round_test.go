@@ -105,7 +105,8 @@ func TestRound_KeysUpToTheLimit(t *testing.T) {
 	for _, most := range []int{1, 2, 9, 255, 256, 513, 5000} {
 		r := compaction.NewRound(compaction.Terms{Keys: most})
 		for i := range most + 3 {
-			if x := (record.Record{Offset: kafka.Offset(i + 1), Key: fmt.Append(nil, i)}); (r.Note(h, &x) == compaction.Noted) != (i < most) {
+			x := record.Record{Offset: kafka.Offset(i + 1), Key: fmt.Append(nil, i)}
+			if (r.Note(h, &x) == compaction.Noted) != (i < most) {
 				t.Fatalf("key %d of at most %d", i, most)
 			}
 		}
