@@ -25,6 +25,7 @@ type Broker struct {
 	Access
 	Transactions   Transactions
 	ConsumerGroups ConsumerGroups
+	Container      Container
 
 	strict bool // access rules are enforced, whatever the cluster says
 
@@ -411,9 +412,27 @@ func (b *Broker) closedListeners(v map[string]Value) []string {
 	return splitList(v["controller.listener.names"].Text)
 }
 
+// protocols is listener.security.protocol.map. As in Kafka, its default also makes the listeners of controllers
+// PLAINTEXT, unless a listener is called after a protocol that is not.
+func (b *Broker) protocols(v map[string]Value) []string {
+	const key = "listener.security.protocol.map"
+	list, controllers := v[key].List, splitList(v["controller.listener.names"].Text)
+	secure := func(item string) bool {
+		item = strings.ToUpper(item)
+		return strings.HasPrefix(item, "SSL") || strings.HasPrefix(item, "SASL")
+	}
+	if _, written := b.layers.static[key]; written || slices.ContainsFunc(slices.Concat(controllers, v["listeners"].List), secure) {
+		return list
+	}
+	for _, name := range controllers {
+		list = append(slices.Clip(list), name+":PLAINTEXT")
+	}
+	return list
+}
+
 func (b *Broker) fillDoors(v map[string]Value, host string) []*ValueError {
 	list, refusal := listenerSettings{
-		listeners: v["listeners"].List, advertised: v["advertised.listeners"].List, protocols: v["listener.security.protocol.map"].List,
+		listeners: v["listeners"].List, advertised: v["advertised.listeners"].List, protocols: b.protocols(v),
 		controllers: b.closedListeners(v), hostname: host, tls: b.layers.tls,
 	}.resolve()
 	if refusal != nil {
@@ -432,6 +451,9 @@ func (b *Broker) fillDoors(v map[string]Value, host string) []*ValueError {
 			b.InterBrokerListener = l.Name
 			return nil
 		}
+	}
+	if !b.Role.HoldsPartitions() { // Kafka's controllers are told the brokers' listener, and have none of that name
+		return nil
 	}
 	return []*ValueError{{Key: "inter.broker.listener.name", Value: clip(wanted), Cause: "no listener has that name"}}
 }

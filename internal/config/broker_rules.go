@@ -77,7 +77,10 @@ var kafkaControllers = []string{"controller.quorum.voters", "controller.quorum.b
 func (b *Broker) needBootstrap(v map[string]Value) []*ValueError {
 	for _, key := range kafkaControllers {
 		if list := v[key].List; len(list) > 1 && len(b.Bootstrap) == 0 {
-			return []*ValueError{{Key: key, Value: clip(v[key].Text), Cause: "list the brokers of a cluster in bootstrap=HOST:PORT,HOST:PORT,... instead, with the same list on each broker"}}
+			return []*ValueError{{Key: key, Value: clip(v[key].Text),
+				Cause: "list the brokers of a cluster in bootstrap=HOST:PORT,HOST:PORT,... instead, with the same list on each broker: " +
+					"the addresses of their inter-broker listeners. On several machines or in containers they also need " +
+					"the same secret, in broker.secret.file=FILE"}}
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -95,10 +96,25 @@ func check(s Sources, env []string) []Finding {
 			list = append(list, Finding{Verdict: VerdictUnsafe, Key: s.Key, Value: f.Value, Origin: s.Origin, Text: cost})
 		}
 	}
-	for _, k := range BrokerKeys() { // refused although the file does not set it: by what it sets elsewhere
-		if e, ok := refused[k.Name]; ok {
-			list = append(list, Finding{Verdict: VerdictRefused, Key: e.Key, Value: e.Value, Text: e.Cause})
+	return append(list, besideSettings(refused, warnings)...)
+}
+
+// besideSettings are the findings on what is not written as a setting: keys that are refused by what is set
+// elsewhere, and the variables of Kafka's start scripts.
+func besideSettings(refused map[string]*ValueError, warnings []Warning) (list []Finding) {
+	for _, key := range slices.Sorted(maps.Keys(refused)) {
+		e := refused[key]
+		list = append(list, Finding{Verdict: VerdictRefused, Key: e.Key, Value: e.Value, Text: e.Cause})
+	}
+	for _, w := range warnings {
+		if !isVariable(w.Key) {
+			continue
 		}
+		f := Finding{Verdict: VerdictAccepted, Key: w.Key, Text: w.Text}
+		if why, idle := strings.CutPrefix(w.Text, WithoutEffect); idle || strings.HasSuffix(why, passedOver) {
+			f.Verdict, f.Text = VerdictIgnored, why
+		}
+		list = append(list, f)
 	}
 	return list
 }

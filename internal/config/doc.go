@@ -54,6 +54,11 @@
 //	load.go          flags over environment over file; known, ignored, unknown
 //	alone.go         settings that suggest other brokers
 //	environment.go   settings from environment variables
+//	script.go        what the start scripts of Kafka's images make of variables
+//	script_listeners.go  listeners derived from the advertised ones
+//	script_tls.go    stores and their passwords, named by variables or mounted
+//	script_users.go  users in variables and in a JAAS file
+//	image.go         the container image: its settings, and which directory holds the data
 //	synonyms.go      settings that say the same under two names
 //	as_written.go    comments and quotes that became part of a value
 //	properties.go    java.util.Properties

@@ -20,8 +20,16 @@ func fromEnv(env []string) [][]Setting {
 	lists := make([][]Setting, len(prefixes))
 	for _, line := range env {
 		name, value, _ := strings.Cut(line, "=")
-		if at := prefixOf(name); at >= 0 && !foreign(prefixes[at], name[len(prefixes[at]):], value) {
-			lists[at] = append(lists[at], Setting{Key: envKey(name[len(prefixes[at]):]), Value: value, Origin: name})
+		at := prefixOf(name)
+		if at < 0 || foreign(prefixes[at], name[len(prefixes[at]):], value) || scriptVariable.MatchString(name) {
+			continue
+		}
+		key := envKey(name[len(prefixes[at]):])
+		if prefixes[at] == "KAFKA_CFG_" {
+			key = withProtocolName(key)
+		}
+		if key != "listeners" || value != "" { // to Kafka's images an empty one says nothing
+			lists[at] = append(lists[at], Setting{Key: key, Value: unescaped(key, value), Origin: name})
 		}
 	}
 	for _, list := range lists {
@@ -53,6 +61,19 @@ func envKey(rest string) string {
 		return "cluster.id"
 	}
 	return strings.ToLower(envReplacer.Replace(rest))
+}
+
+// withProtocolName reads LISTENER_NAME_SASL_SSL_ as the listener SASL_SSL, as bitnami/kafka does, unless that leaves
+// no setting: listener.name.sasl.ssl.client.auth is for a listener called SASL.
+func withProtocolName(key string) string {
+	for _, name := range []string{"sasl_ssl", "sasl_plaintext"} {
+		if rest, ok := strings.CutPrefix(key, listenerPrefix+strings.ReplaceAll(name, "_", ".")+"."); ok {
+			if listener, _, known := ofListener(listenerPrefix + name + "." + rest); known && listener == name {
+				return listenerPrefix + name + "." + rest
+			}
+		}
+	}
+	return key
 }
 
 var variableReplacer = strings.NewReplacer("-", "___", "_", "__", ".", "_")

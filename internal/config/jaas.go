@@ -3,6 +3,9 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -24,7 +27,56 @@ func ParseJAAS(text string) (class string, options map[string]string, err error)
 
 // parseJAAS reads one line. No error repeats any of it, because it has passwords.
 func parseJAAS(text string) (m loginModule, err error) {
-	p := jaasReader{rest: text, size: len(text)}
+	p := jaasReader{rest: text, text: text}
+	if m, err = p.module(); err != nil {
+		return m, err
+	}
+	if p.space(); p.rest != "" {
+		return m, errors.New("there is more than one login module; only one is allowed")
+	}
+	return m, nil
+}
+
+// parseJAASFile reads the modules of each section: NAME { MODULE... };
+func parseJAASFile(text string) (map[string][]loginModule, error) {
+	p := jaasReader{rest: strings.TrimPrefix(text, "\ufeff"), text: text, file: true}
+	sections := map[string][]loginModule{}
+	for p.space(); p.rest != ""; p.space() {
+		name, err := p.word("the name of a section")
+		if err != nil {
+			return nil, err
+		}
+		if _, twice := sections[name]; twice {
+			return nil, p.fail("each section only once")
+		}
+		if !p.take('{') {
+			return nil, p.fail("an opening brace")
+		}
+		for sections[name] = nil; !p.take('}'); {
+			m, err := p.module()
+			if err != nil {
+				return nil, err
+			}
+			sections[name] = append(sections[name], m)
+		}
+		p.take(';')
+	}
+	return sections, nil
+}
+
+var jaasEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`)
+
+// line is the module as parseJAAS reads it.
+func (m loginModule) line() string {
+	words := []string{m.class, "required"}
+	for _, name := range slices.Sorted(maps.Keys(m.options)) {
+		words = append(words, `"`+jaasEscaper.Replace(name)+`"="`+jaasEscaper.Replace(m.options[name])+`"`)
+	}
+	return strings.Join(words, " ") + ";"
+}
+
+// module reads one, up to its semicolon.
+func (p *jaasReader) module() (m loginModule, err error) {
 	m.options = map[string]string{}
 	if m.class, err = p.word("the class of a login module"); err != nil {
 		return m, err
@@ -50,22 +102,35 @@ func parseJAAS(text string) (m loginModule, err error) {
 			return m, err
 		}
 	}
-	if p.space(); p.rest != "" {
-		return m, errors.New("there is more than one login module; only one is allowed")
-	}
 	return m, nil
 }
 
 type jaasReader struct {
-	rest string
-	size int
+	rest, text string
+	file       bool // errors name a line
 }
 
 func (p *jaasReader) fail(want string) error {
-	return fmt.Errorf("expected %s at character %d of the login configuration", want, p.size-len(p.rest)+1)
+	read := p.text[:len(p.text)-len(p.rest)]
+	if p.file {
+		return fmt.Errorf("expected %s in line %d", want, strings.Count(read, "\n")+1)
+	}
+	return fmt.Errorf("expected %s at character %d of the login configuration", want, len(read)+1)
 }
 
-func (p *jaasReader) space() { p.rest = strings.TrimLeftFunc(p.rest, unicode.IsSpace) }
+// filler is what may stand between words: a comment, or what is left of a line break that was escaped for a properties file.
+var filler = regexp.MustCompile(`^(//[^\n]*|(?s:/\*.*?\*/)|\\(\s|[nrt]|$))`)
+
+func (p *jaasReader) space() {
+	for {
+		p.rest = strings.TrimLeftFunc(p.rest, unicode.IsSpace)
+		skipped := filler.FindString(p.rest)
+		if skipped == "" {
+			return
+		}
+		p.rest = p.rest[len(skipped):]
+	}
+}
 
 func (p *jaasReader) take(c byte) bool {
 	p.space()

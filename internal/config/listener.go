@@ -229,6 +229,9 @@ func (s listenerSettings) advertise(l Listener, advertised []named) (Endpoint, *
 		if a.name != l.Name {
 			continue
 		}
+		if a.at.Host == "" { // PLAINTEXT://:9092 is this machine's name, as in Kafka
+			a.at.Host = s.hostname
+		}
 		if a.at.Wildcard() {
 			return Endpoint{}, &ValueError{Key: "advertised.listeners", Value: a.name + "://" + a.at.String(),
 				Cause: "clients cannot connect to a wildcard address; use a host name or address of this machine that they can reach"}

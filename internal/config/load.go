@@ -23,8 +23,10 @@ type Sources struct {
 	Hostname string
 	// Holds reports whether a broker's files are at exactly that path. Nil: nowhere.
 	Holds func(path string) bool
-	// ReadFile reads a file that a placeholder names, up to one byte more than PropertiesMax. Nil: none can be read.
+	// ReadFile reads a file that a placeholder or a variable names, up to one byte more than PropertiesMax. Nil: none can be read.
 	ReadFile func(path string) ([]byte, error)
+	// OnVolume reports whether a directory is, or would be, on something that was mounted into the container. Nil: none is.
+	OnVolume func(dir string) bool
 }
 
 // Warning is something that the operator should know and that stops nothing.
@@ -47,13 +49,21 @@ func Load(s Sources) (*Broker, []Warning, error) { return load(s, s.Env) }
 
 // load takes settings from the variables in env.
 func load(s Sources, env []string) (*Broker, []Warning, error) {
-	static, warnings, origins := merge(Sources{File: s.File, Env: env, Flags: s.Flags})
+	file, unread := fileInImage(s)
+	if unread != nil {
+		return nil, nil, errors.Join(unread)
+	}
+	static, warnings, origins := merge(Sources{File: file, Env: env, Flags: s.Flags})
 	resolved, refused := resolveProviders(static, s)
 	if len(refused) > 0 { // the other settings would be judged by the texts of placeholders
 		return nil, warnings, joinRefusals(refused, origins)
 	}
 	warnings = append(warnings, dropUnusable(static, origins)...)
 	l := layers{static: static, host: s.Hostname}
+	script := runScript(l, origins, s, env)
+	if warnings = append(warnings, script.warnings...); len(script.refused) > 0 { // the settings would be judged with gaps
+		return nil, warnings, joinRefusals(script.refused, origins)
+	}
 	b, refused := build(l)
 	if b != nil {
 		refused = b.checkAdmission(origins)
@@ -61,11 +71,13 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 	misread, taken := checkPaths(static, s.Holds)
 	refused, warnings = append(refused, misread...), slices.Concat(warnings, taken, l.idleListenerSettings(origins))
 	if len(refused) == 0 {
-		b.SuggestOthers = suggestingOthers(slices.Concat([][]Setting{s.File}, fromEnv(env), [][]Setting{s.Flags}))
+		b.SuggestOthers = suggestingOthers(slices.Concat([][]Setting{file}, fromEnv(env), [][]Setting{s.Flags}))
+		b.Container = script.made
 		return b, warnings, nil
 	}
 	for _, e := range refused {
 		e.explain(static[e.Key])
+		e.spellVariables(origins[e.Key])
 		if p, ok := resolved[e.Key]; ok {
 			p.hideIn(e)
 		}

@@ -191,10 +191,7 @@ func (l layers) tls(listener Listener) (*TLS, *ValueError) {
 			KeyPassword: get("ssl.key.password"), Key: get("ssl.keystore.key"), Chain: get("ssl.keystore.certificate.chain")},
 		Truststore: Truststore{Location: get("ssl.truststore.location"), Password: get("ssl.truststore.password"),
 			Certificates: get("ssl.truststore.certificates")},
-		ClientAuth: ClientAuth(get("ssl.client.auth")),
-	}
-	if _, set := l.forListener(listener.Name, "ssl.client.auth"); listener.Login() && !strings.HasPrefix(set, listenerPrefix) {
-		t.ClientAuth = ClientAuthNone // who logs in needs no certificate, unless this listener says so
+		ClientAuth: l.clientAuth(listener),
 	}
 	switch k := t.Keystore; {
 	case !isKafkas(get("ssl.engine.factory.class"), "DefaultSslEngineFactory"):
@@ -219,6 +216,15 @@ func (l layers) tls(listener Listener) (*TLS, *ValueError) {
 		return refuse("ssl.cipher.suites", err.Error())
 	}
 	return t, nil
+}
+
+// clientAuth says whether the clients of a listener with TLS show a certificate.
+func (l layers) clientAuth(on Listener) ClientAuth {
+	text, set := l.forListener(on.Name, clientAuthKey)
+	if on.Login() && !strings.HasPrefix(set, listenerPrefix) {
+		return ClientAuthNone // who logs in needs no certificate, unless this listener says so
+	}
+	return ClientAuth(text)
 }
 
 // versions are the limits of what ssl.enabled.protocols allows, which names one at least.

@@ -1,0 +1,61 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// deriveListeners opens what a variable advertises, where no variable or flag says where to listen.
+//
+// It replaces nothing but one PLAINTEXT listener, such as the default or the image's, and keeps its host: a
+// broker that was told to listen on loopback, or with TLS, is opened no wider.
+func (x *script) deriveListeners() {
+	const key = "advertised.listeners"
+	if !isVariable(x.origins[key]) || x.outranksFiles("listeners") {
+		return
+	}
+	text := func(name string) []string {
+		text, _ := x.settings.forListener("", name)
+		return splitList(text)
+	}
+	given, err := parseNamedList(text("listeners"))
+	if err != nil || len(given) != 1 || given[0].name != "PLAINTEXT" {
+		return
+	}
+	if x.settings.doors()[0].Protocol != "PLAINTEXT" && !x.outranksFiles("listener.security.protocol.map") {
+		return // a file has secured it under that name
+	}
+	advertised, _ := parseNamedList(text(key)) // a wrong list is refused with the other settings
+	closed := listenerSettings{controllers: text("controller.listener.names")}
+	advertised = slices.DeleteFunc(advertised, func(a named) bool { return closed.controller(a.name) })
+	switch {
+	case len(advertised) == 0:
+	case len(advertised) == 1 && advertised[0].name == given[0].name:
+		x.addSecondAddress(given[0], advertised[0].at.Port)
+	default:
+		x.listenAsAdvertised(given[0].at.Host, advertised)
+	}
+}
+
+// addSecondAddress serves two kinds of files that advertise PLAINTEXT://HOST:29092 and nothing else: those for
+// Kafka's images expect a listener on 29092, and others map that port to the image's 9092.
+func (x *script) addSecondAddress(given named, port int) {
+	admin, _ := x.settings.forListener("", "admin.listen")
+	if x.origins["listeners"] == imageOrigin && port != 0 && port != given.at.Port && !strings.HasSuffix(admin, fmt.Sprintf(":%d", port)) {
+		x.made.SecondAddresses[given.name] = Endpoint{Host: given.at.Host, Port: port}
+	}
+}
+
+func (x *script) listenAsAdvertised(host string, advertised []named) {
+	origin := x.origins["advertised.listeners"]
+	var listeners []string
+	for i, a := range advertised {
+		if j := slices.IndexFunc(advertised, func(b named) bool { return b.at.Port == a.at.Port }); j < i && a.at.Port != 0 {
+			x.refuse("advertised.listeners", fmt.Sprintf("listeners %s and %s would both listen on port %d; give each its own in %s",
+				advertised[j].name, a.name, a.at.Port, spelledAs(origin, "listeners")))
+		}
+		listeners = append(listeners, Listener{Name: a.name, Bind: Endpoint{Host: host, Port: a.at.Port}}.String())
+	}
+	x.set("listeners", strings.Join(listeners, ","), origin)
+}

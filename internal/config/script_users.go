@@ -1,0 +1,177 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// usersMax bounds the users in variables: each costs some milliseconds at the start.
+const usersMax = 200
+
+// admitUsers gives a listener with logins the users that variables and a JAAS file name. As in bitnami/kafka,
+// a JAAS line counts first, then that image's own JAAS file, then its variables, then the file in KAFKA_OPTS.
+func (x *script) admitUsers(on Listener) {
+	if file := x.find(bitnamiFiles("kafka_jaas.conf")...); file != "" {
+		x.readJAASFile(on, file, file)
+	}
+	x.admitListed(on)
+	for _, variable := range []string{"KAFKA_OPTS", "EXTRA_ARGS"} {
+		if found := jaasOption.FindAllStringSubmatch(x.variables[variable], -1); found != nil {
+			x.readJAASFile(on, found[len(found)-1][1], variable)
+			return
+		}
+	}
+}
+
+var jaasOption = regexp.MustCompile(`-Djava\.security\.auth\.login\.config==?["']?(?:file:(?://)?)?([^\s"']+)`)
+
+func (x *script) mechanisms(on Listener) []string {
+	text, _ := x.settings.forListener(on.Name, "sasl.enabled.mechanisms")
+	return splitList(strings.ToUpper(text))
+}
+
+// lacksJAAS reports whether the listener offers the mechanism, and has no JAAS line for it.
+func (x *script) lacksJAAS(on Listener, mechanism string) bool {
+	name, text := x.settings.forMechanism(on.Name, mechanism, "sasl.jaas.config")
+	return slices.Contains(x.mechanisms(on), mechanism) && (text == "" || isForNobody(name))
+}
+
+func (x *script) setJAAS(on Listener, mechanism string, m loginModule, origin string) {
+	x.setFor(on, strings.ToLower(mechanism)+".sasl.jaas.config", m.line(), origin)
+}
+
+// admitListed admits the users of KAFKA_CLIENT_USERS.
+func (x *script) admitListed(on Listener) {
+	if slices.Equal(x.mechanisms(on), []string{kafka.OAuthBearer}) {
+		return
+	}
+	users := x.listedUsers(on)
+	if len(users) == 0 {
+		return
+	}
+	x.offerPlain(on)
+	if slices.ContainsFunc(x.mechanisms(on), func(m string) bool { return m == kafka.ScramSHA256 || m == kafka.ScramSHA512 }) {
+		x.made.ScramUsers[on.Name] = users
+	}
+	if x.lacksJAAS(on, kafka.Plain) {
+		m := loginModule{class: modules[kafka.Plain], options: map[string]string{}}
+		for user, password := range users {
+			m.options["user_"+user] = password
+		}
+		x.setJAAS(on, kafka.Plain, m, "KAFKA_CLIENT_USERS")
+	}
+}
+
+// listedUsers pairs names with passwords. Unlike bitnami/kafka it knows no default password.
+func (x *script) listedUsers(on Listener) Passwords {
+	list := func(variable, older string) []string {
+		text := x.variable(variable)
+		if text == "" {
+			text = x.variable(older)
+		}
+		return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",; \t\r\n", r) })
+	}
+	names, passwords := list("KAFKA_CLIENT_USERS", "KAFKA_BROKER_USER"), list("KAFKA_CLIENT_PASSWORDS", "KAFKA_BROKER_PASSWORD")
+	if len(names) == 0 && len(passwords) == 1 {
+		names = []string{"user"}
+	}
+	switch {
+	case len(x.refused) > 0: // a file with one of the lists may be missing
+		return nil
+	case len(names) != len(passwords):
+		x.refuse("KAFKA_CLIENT_PASSWORDS", fmt.Sprintf("it has %d passwords for the %d users of KAFKA_CLIENT_USERS; list one for each, "+
+			"separated by commas, and without commas, semicolons or blanks in them", len(passwords), len(names)))
+		return nil
+	case len(names) > usersMax:
+		x.refuse("KAFKA_CLIENT_USERS", fmt.Sprintf(
+			"%d users, at most %d; create the others with `holdfast user create`", len(names), usersMax))
+		return nil
+	}
+	users := Passwords{}
+	between, _ := x.settings.forListener("", "inter.broker.listener.name")
+	if strings.EqualFold(between, on.Name) || between == "" && on.Name == "INTERNAL" {
+		if name, password := x.variable("KAFKA_INTER_BROKER_USER"), x.variable("KAFKA_INTER_BROKER_PASSWORD"); name != "" && password != "" {
+			users[name] = password
+		}
+	}
+	for i, name := range names {
+		users[name] = passwords[i]
+	}
+	if _, ok := users[strings.TrimPrefix(string(kafka.Anonymous), "User:")]; ok {
+		x.refuse("KAFKA_CLIENT_USERS", "ANONYMOUS stands for all clients that have not logged in; choose another name")
+	}
+	return users
+}
+
+// offerPlain adds PLAIN to the default mechanisms, as bitnami/kafka does, where it shows no password to others.
+func (x *script) offerPlain(on Listener) {
+	const setting = "sasl.enabled.mechanisms"
+	if _, written := x.settings.static[x.keyOf(on, setting)]; written {
+		return
+	}
+	accepted, _ := x.settings.valueFor(on.Name, kafka.Plain, plainInClear) // what is not true allows nothing
+	if on.Protocol == "SASL_SSL" || accepted.Bool {
+		x.setFor(on, setting, strings.Join(append(x.mechanisms(on), kafka.Plain), ","), "KAFKA_CLIENT_USERS")
+		return
+	}
+	x.warn("KAFKA_CLIENT_USERS", "listener "+on.Name+" is not encrypted, so it offers SCRAM and not PLAIN; to offer both, set "+
+		spelledAs("KAFKA_CFG_", plainInClear)+"=true")
+}
+
+// readJAASFile gives each mechanism without a JAAS line the module that the file has for it. A file that is of no use
+// stops the start only where the users of PLAIN would come from it.
+func (x *script) readJAASFile(on Listener, file, origin string) {
+	if !x.lacksJAAS(on, kafka.Plain) && !x.lacksJAAS(on, kafka.OAuthBearer) {
+		return // a module of SCRAM says nothing about clients
+	}
+	fail := x.warn
+	if x.lacksJAAS(on, kafka.Plain) {
+		fail = x.refuse
+	}
+	text, err := readText(x.sources, file)
+	if err != nil {
+		fail(origin, "the JAAS file cannot be read: "+cannotRead(err))
+		return
+	}
+	sections, err := parseJAASFile(text)
+	if err != nil {
+		fail(origin, fmt.Sprintf("JAAS file %s: %v", clip(file), err))
+		return
+	}
+	section, own := sections[strings.ToLower(on.Name)+".KafkaServer"]
+	if !own {
+		section = sections["KafkaServer"]
+	}
+	for _, mechanism := range []string{kafka.Plain, kafka.OAuthBearer} {
+		if !x.lacksJAAS(on, mechanism) {
+			continue
+		}
+		m, found := moduleFor(section, mechanism)
+		switch {
+		case slices.ContainsFunc(slices.Collect(maps.Values(m.options)), func(value string) bool { return strings.Contains(value, "${") }):
+			fail(origin, "JAAS file "+clip(file)+": properties of Java, ${NAME}, are not filled in; write the value itself")
+		case found:
+			x.setJAAS(on, mechanism, m, origin)
+		case mechanism == kafka.Plain:
+			x.warn(origin, "JAAS file "+clip(file)+" has no PlainLoginModule of Kafka's in a section KafkaServer, so it gives listener "+
+				on.Name+" no users")
+		}
+	}
+}
+
+// moduleFor joins the modules of a section that are Kafka's own for the mechanism. Of two values the first counts.
+func moduleFor(section []loginModule, mechanism string) (joined loginModule, found bool) {
+	joined = loginModule{class: modules[mechanism], options: map[string]string{}}
+	for _, m := range slices.Backward(section) {
+		if m.class != "" && isKafkas(m.class, modules[mechanism]) {
+			maps.Copy(joined.options, m.options)
+			found = true
+		}
+	}
+	return joined, found
+}
