@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/security/certs"
+	"holdfast/internal/security/login"
 	"holdfast/internal/security/login/jwks"
 	"holdfast/internal/serving/api"
 )
@@ -32,7 +33,14 @@ func (n *Node) loginOptions(ctx context.Context) (api.LoginOptions, error) {
 		n.group.Go(func() { keys.Run(ctx) })
 	}
 	n.tokenKeys = all
-	return api.LoginOptions{Rand: n.o.Env.Rand, Key: n.loginKey(),
+	key, written := n.loginKey(), map[string]login.Written{}
+	for listener, passwords := range n.o.Config.Container.ScramUsers {
+		var err error
+		if written[listener], err = login.NewWritten(key, passwords); err != nil {
+			return api.LoginOptions{}, fmt.Errorf("KAFKA_CLIENT_USERS: %w", err)
+		}
+	}
+	return api.LoginOptions{Rand: n.o.Env.Rand, Key: key, Written: written,
 		TokenKeys: func(listener string) api.TokenKeys { return all[listener] }}, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"path"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/security/auth"
@@ -52,7 +53,7 @@ func (n *Node) findSecret(ctx context.Context) (secret auth.Secret, file string,
 	err = fs.ErrNotExist
 	switch {
 	case file == "":
-	case loopback:
+	case loopback, file == config.ImageSecret && !several:
 		secret, err = n.sharedSecret(ctx, file)
 	default: // not made here: each machine would make its own
 		secret, err = n.readSecret(file)

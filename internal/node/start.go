@@ -115,6 +115,13 @@ func (n *Node) listen(background context.Context) error {
 		}
 		n.doors = append(n.doors, door)
 		n.bound = append(n.bound, Bound{Name: l.Name, Address: nl.Addr().String(), Advertised: advertise(l, nl.Addr())})
+		if second, ok := n.o.Config.Container.SecondAddresses[l.Name]; ok {
+			if door.Listener, err = n.o.Env.Net.Listen(second.String()); err != nil { // a proxy may have it
+				n.o.Log.Warn("the advertised port is not opened", "listener", l.Name, "error", err)
+				continue
+			}
+			n.doors = append(n.doors, door)
+		}
 	}
 	if err := n.encrypt(background, &n.adminDoor, config.Listener{Name: config.AdminListener, TLS: n.o.Config.AdminTLS}); err != nil {
 		return err

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/security/auth"
@@ -180,7 +181,7 @@ func (a *App) BrokerSecrets(c ClientConfig) (list []auth.Secret, err error) {
 		return []auth.Secret{secret}, err
 	}
 	err = errors.New("no place is known where this user has a secret")
-	for _, name := range []string{a.UserSecret(""), serviceSecret} {
+	for _, name := range []string{config.ImageSecret, a.UserSecret(""), serviceSecret} {
 		var secret auth.Secret
 		if name == "" {
 			continue

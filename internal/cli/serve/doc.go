@@ -17,5 +17,7 @@
 //	flushing.go     the journal's writes on macOS
 //	memory.go       the memory limit of a container
 //	volume_*.go     a container whose data has no volume
+//	image.go        the secret of a broker that is alone in the container image
+//	advertised.go   an advertised port on which nobody listens
 //	orphans*.go     what process 1 of a container owes the others
 package serve

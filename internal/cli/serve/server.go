@@ -119,7 +119,7 @@ func (a *app) devCommand() *cobra.Command {
 
 // brokerConfig merges flags, environment and file.
 func (a *app) brokerConfig(o serverOptions) (*config.Broker, []config.Warning, error) {
-	s := config.Sources{Env: a.Streams.Env, Holds: holdsBroker, ReadFile: command.ReadProvided}
+	s := config.Sources{Env: a.Streams.Env, Holds: holdsBroker, ReadFile: command.ReadProvided, OnVolume: onVolume}
 	var err error
 	if s.Hostname, err = os.Hostname(); err != nil {
 		s.Hostname = ""
@@ -290,7 +290,7 @@ func (a *app) start(ctx context.Context, o command.BrokerOptions) (running comma
 		case <-done:
 		}
 	}()
-	o.Version, o.UserSecret = a.Version, a.UserSecret(o.Config.DataDir)
+	o.Version, o.UserSecret = a.Version, secretFor(o.Config, a.UserSecret(o.Config.DataDir), exists)
 	running, err = a.StartBroker(ctx, o)
 	close(done)
 	signal = <-heard
@@ -342,6 +342,10 @@ func explainStart(b *config.Broker, err error) error {
 		return command.WithFix(err, "Another program is already listening there; `holdfast cluster info` shows if it is a broker.\n--listeners PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644 selects other ports.")
 	case errors.Is(err, vfs.ErrNoSpace):
 		return command.WithFix(err, "The disk of %s is full. Make it larger, or delete other files on it; every file in that directory is needed.\nThen start the broker again: `holdfast topic delete` and a shorter retention.ms free space.", b.DataDir)
+	case errors.Is(err, os.ErrPermission) && inImage(exists):
+		return command.WithFix(err,
+			"The container runs as user %d. Let that user read the files and write to %s, or name their owner in `user:`.",
+			os.Getuid(), b.DataDir)
 	case errors.Is(err, syscall.EACCES), errors.Is(err, os.ErrPermission):
 		return command.WithFix(err, "This user may not write to %s; choose another directory with --data-dir.", b.DataDir)
 	}

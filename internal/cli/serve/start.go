@@ -23,6 +23,7 @@ func StartNode(ctx context.Context, o command.BrokerOptions) (command.Running, e
 	if err != nil {
 		return nil, err
 	}
+	go warnUnheard(ctx, o.Log, o.Config.Listeners)
 	return runningNode{n, make([]byte, heapFloor)}, nil
 }
 

@@ -2,6 +2,8 @@ package serve
 
 import (
 	"os"
+	"path"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -27,6 +29,18 @@ func volumeMissing(kind uint32, own bool) string {
 		return "the data directory is in the container's own file system: removing the container deletes all records; mount a volume there"
 	}
 	return ""
+}
+
+// onVolume reports whether dir is, or would be made, on another file system than the container's own.
+func onVolume(dir string) bool {
+	own := "/"
+	if strings.HasPrefix(dir, "/tmp/") { // containers that cannot write elsewhere mount one for it
+		own = "/tmp"
+	}
+	for dir != path.Dir(dir) && !exists(dir) {
+		dir = path.Dir(dir)
+	}
+	return deviceOf(dir) != deviceOf(own)
 }
 
 // deviceOf is the file system that a path is on, 0 where the system does not tell.

@@ -26,5 +26,6 @@
 //	padding.go   keys as providers write them
 //	memory.go    passwords that were right
 //	decoy.go     what users seem to have that do not exist
+//	written.go   credentials of users that a broker's variables name
 //	tries.go     how often a password may be guessed
 package login

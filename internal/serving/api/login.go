@@ -103,9 +103,9 @@ func (a *API) exchange(c *Conn, mechanism string) login.Exchange {
 	}
 	switch mechanism {
 	case kafka.ScramSHA256:
-		return login.NewSCRAM(a.users(c), meta.SCRAMSHA256, a.nonce())
+		return login.NewSCRAM(a.logins.withWritten(a.users(c), c.Listener), meta.SCRAMSHA256, a.nonce())
 	case kafka.ScramSHA512:
-		return login.NewSCRAM(a.users(c), meta.SCRAMSHA512, a.nonce())
+		return login.NewSCRAM(a.logins.withWritten(a.users(c), c.Listener), meta.SCRAMSHA512, a.nonce())
 	case kafka.Plain:
 		return login.NewPlain(a.users(c))
 	case kafka.OAuthBearer:
@@ -161,6 +161,8 @@ type LoginOptions struct {
 	Key [32]byte
 	// TokenKeys returns the keys of a listener with OAUTHBEARER.
 	TokenKeys func(listener string) TokenKeys
+	// Written are the users of SCRAM that this broker's variables name, by listener.
+	Written map[string]login.Written
 }
 
 // TokenKeys are the keys that sign the tokens of a listener's clients.
@@ -209,7 +211,7 @@ func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err err
 			c.Principal, who.Principal),
 			Why: "the client logged in again as somebody else"}
 	}
-	if who.Credential != nil {
+	if proved := who.Credential; proved != nil && proved != a.logins.written[c.Listener].Credential(proved.User, proved.Mechanism) {
 		if err := a.logins.connections.add(c, (*meta.Credential)(who.Credential), a.o.Quorum.Image); err != nil {
 			return nil, false, err
 		}
@@ -306,6 +308,20 @@ type logins struct {
 	liked time.Time // when decoy was made like the credentials that there are
 
 	connections loggedIn
+	written     map[string]login.Written // by listener; never changes
+}
+
+// withWritten adds the users that variables name for a listener. A user of the cluster outranks one of the same name,
+// so that `holdfast user` can replace a password.
+func (l *logins) withWritten(users login.Users, listener string) login.Users {
+	stored := users.Credential
+	users.Credential = func(user string, m meta.Mechanism) *credential.Credential {
+		if stored(user, meta.SCRAMSHA256) != nil || stored(user, meta.SCRAMSHA512) != nil {
+			return stored(user, m)
+		}
+		return l.written[listener].Credential(user, m)
+	}
+	return users
 }
 
 const (
@@ -336,7 +352,7 @@ func newLogins(o LoginOptions) *logins {
 	var key [32]byte
 	o.Rand.Read(key[:])
 	return &logins{plain: make(turns, min(max(1, runtime.GOMAXPROCS(0)/loginShare), turnsMax)), scram: make(turns, turnsMax),
-		known: login.NewMemory(key), decoy: login.Decoy{Key: o.Key}}
+		known: login.NewMemory(key), decoy: login.Decoy{Key: o.Key}, written: o.Written}
 }
 
 // enter waits for a turn. It is false when the client has gone meanwhile.
