@@ -2,11 +2,15 @@ package main
 
 import (
 	"bytes"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -14,17 +18,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/google/go-containerregistry/pkg/v1/types"
+	"golang.org/x/crypto/x509roots/fallback/bundle"
+
+	"holdfast/internal/config"
 )
-
-// imageUser is who the broker is in a container.
-const imageUser = 65532
-
-// imageSettings are weaker than flags and variables; a file mounted in their place replaces
-// them. In a container, 127.0.0.1 would be heard by nobody.
-const imageSettings = `log.dirs=/var/lib/holdfast
-listeners=PLAINTEXT://:9092
-admin.listen=:9644
-`
 
 // writeImage writes one OCI archive with an image for each platform: the program and
 // nothing else that runs.
@@ -75,7 +72,8 @@ func (r *release) image(p program) (v1.Image, error) {
 	c = c.DeepCopy()
 	c.OS, c.Architecture, c.Created = p.os, p.arch, when
 	c.Config = v1.Config{
-		User: fmt.Sprintf("%d:%[1]d", imageUser), WorkingDir: "/var/lib/holdfast", Env: []string{"PATH=/usr/bin", "HOME=/var/lib/holdfast"},
+		User: fmt.Sprintf("%d:%[1]d", config.ImageUser), WorkingDir: config.ImageData,
+		Env:        []string{"PATH=/usr/bin", "HOME=" + config.ImageData},
 		Entrypoint: []string{"/usr/bin/holdfast"}, Cmd: []string{"server", "--config", "/etc/holdfast/server.properties"},
 		ExposedPorts: map[string]struct{}{"9092/tcp": {}, "9644/tcp": {}}, StopSignal: "SIGTERM",
 		Labels: map[string]string{
@@ -99,13 +97,17 @@ func (r *release) layer(p program) (v1.Layer, error) {
 	}
 	notices := r.noticesOf(p)
 	notices.path = "usr/share/doc/holdfast/" + notices.path
-	user := fmt.Sprintf("holdfast:x:%d:%[1]d:Holdfast:/var/lib/holdfast:/sbin/nologin\n", imageUser)
+	user := fmt.Sprintf("holdfast:x:%d:%[1]d:Holdfast:/var/lib/holdfast:/sbin/nologin\n", config.ImageUser)
 	files := []file{
 		{path: "etc/", mode: 0o755},
-		{path: "etc/group", mode: 0o644, content: fmt.Appendf(nil, "root:x:0:\nholdfast:x:%d:\n", imageUser)},
+		{path: "etc/group", mode: 0o644, content: fmt.Appendf(nil, "root:x:0:\nholdfast:x:%d:\n", config.ImageUser)},
 		{path: "etc/holdfast/", mode: 0o755},
-		{path: "etc/holdfast/server.properties", mode: 0o644, content: []byte(imageSettings)},
+		{path: "etc/holdfast/server.properties", mode: 0o644, content: []byte(config.ImageSettings)},
 		{path: "etc/passwd", mode: 0o644, content: []byte("root:x:0:0:root:/:/sbin/nologin\n" + user)},
+		{path: "etc/ssl/", mode: 0o755},
+		{path: "etc/ssl/certs/", mode: 0o755},
+		{path: "etc/ssl/certs/ca-certificates.crt", mode: 0o644, content: authorities()},
+		{path: "run/", mode: 0o755},
 		{path: "tmp/", mode: 0o1777},
 		{path: "usr/", mode: 0o755},
 		{path: "usr/bin/", mode: 0o755},
@@ -116,8 +118,8 @@ func (r *release) layer(p program) (v1.Layer, error) {
 		licence, notices,
 		{path: "var/", mode: 0o755},
 		{path: "var/lib/", mode: 0o755},
-		{path: "var/lib/holdfast/", mode: 0o750, owner: imageUser},
 	}
+	files = withOpenDirectories(files, append(config.KafkaDataDirs(), config.ImageData, path.Dir(config.ImageSecret)))
 	var layer bytes.Buffer
 	if err := writeTar(&layer, files, r.time); err != nil {
 		return nil, err
@@ -126,13 +128,40 @@ func (r *release) layer(p program) (v1.Layer, error) {
 		tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 }
 
+// withOpenDirectories adds directories that every user may write to, with those above them that are missing. A new volume
+// takes its mode from the directory that it covers, and files for Kafka's images often name a user of their own.
+func withOpenDirectories(files []file, dirs []string) []file {
+	for _, dir := range dirs {
+		for ; dir != "/"; dir = path.Dir(dir) {
+			name := dir[1:] + "/"
+			if !slices.ContainsFunc(files, func(f file) bool { return f.path == name }) {
+				files = append(files, file{path: name, mode: 0o777, owner: config.ImageUser})
+			}
+		}
+	}
+	slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.path, b.path) })
+	return files
+}
+
+// authorities are those that Mozilla trusts, as PEM. One that it trusts only with a limit is left out: PEM cannot say so.
+func authorities() []byte {
+	text := []byte("# The certificate authorities of Mozilla's NSS, from golang.org/x/crypto/x509roots/fallback.\n" +
+		"# Their list is under the Mozilla Public License 2.0: https://mozilla.org/MPL/2.0/\n")
+	for root := range bundle.Roots() {
+		if root.Constraint == nil {
+			text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate})...)
+		}
+	}
+	return text
+}
+
 // filesBelow reads a directory with all that is below it, sorted.
 func filesBelow(dir string) (files []file, err error) {
-	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || path == dir {
+	err = filepath.WalkDir(dir, func(at string, d fs.DirEntry, err error) error {
+		if err != nil || at == dir {
 			return err
 		}
-		name, err := filepath.Rel(dir, path)
+		name, err := filepath.Rel(dir, at)
 		if err != nil {
 			return err
 		}
@@ -140,7 +169,7 @@ func filesBelow(dir string) (files []file, err error) {
 			files = append(files, file{path: filepath.ToSlash(name) + "/", mode: 0o755})
 			return nil
 		}
-		content, err := os.ReadFile(path)
+		content, err := os.ReadFile(at)
 		files = append(files, file{path: filepath.ToSlash(name), mode: 0o644, content: content})
 		return err
 	})
