@@ -10,6 +10,7 @@
 //	dev_child_*.go  what binds their processes to dev
 //	faults_*.go     links between brokers that rigs can cut, in no build that ships
 //	start.go        starts the broker of this process
+//	slack_*.go      how late its timers may be
 //	console.go      the pages of its console
 //	notify.go       what systemd is told
 //	hangup.go       what SIGHUP does

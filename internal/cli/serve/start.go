@@ -12,6 +12,9 @@ import (
 
 // StartNode is the StartBroker of the program.
 func StartNode(ctx context.Context, o command.BrokerOptions) (command.Running, error) {
+	if err := relaxTimers(); err != nil {
+		o.Log.Debug("the slack of timers cannot be set, so that small batches cost more processor time", "error", err)
+	}
 	ground := env.NewReal()
 	if runtime.GOOS == "darwin" {
 		ground.FS = flushingFS{}
