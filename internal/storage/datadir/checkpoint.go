@@ -60,7 +60,7 @@ func (d *Dir) muchToReread() bool {
 }
 
 // threshold is how much of the ring may be live before something is done about
-// it. A ring that can still grow does that first.
+// it: it grows, or a checkpoint runs, or both.
 func threshold(u journal.Usage) int64 { return u.Size / 2 }
 
 // pause leaves the disk and the processors to the flush rounds for a moment, where there is
@@ -97,6 +97,17 @@ func (c *changedLogs) take() map[*log.Log]struct{} {
 	return all
 }
 
+// fewLogs is how many logs a checkpoint syncs so soon that a small ring is enough for them.
+const fewLogs = 16
+
+// growsSlowly reports whether checkpoints keep up with the ring as it is. Growing then only makes them
+// rarer, and must not take the disk from the writes of a new broker.
+func growsSlowly(d *Dir) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.mu.held) <= fewLogs && !d.pressed()
+}
+
 // upkeep is one look at the ring: it grows, or space is given back. With all,
 // every log that has changed is checkpointed, also where the journal does not know of it. It
 // returns false when it should be tried again soon.
@@ -104,11 +115,16 @@ func (d *Dir) upkeep(all bool) bool {
 	if d.Err() != nil {
 		return true
 	}
-	if grew, err := d.journal.Grow(); err != nil {
+	before := d.journal.Usage()
+	grow, slowly := d.journal.Grow, growsSlowly(d)
+	if slowly {
+		grow = d.journal.GrowSlowly
+	}
+	if grew, err := grow(); err != nil {
 		d.stop(err)
 		return true
 	} else if grew {
-		d.o.Log.Info("journal grew", "bytes", d.journal.Usage().Size)
+		d.o.Log.Debug("journal grew", "bytes", d.journal.Usage().Size)
 		d.signalFreed()
 		d.watchRing()
 	}
@@ -116,7 +132,8 @@ func (d *Dir) upkeep(all bool) bool {
 	much := d.muchToReread()
 	// A round may wait although little is live: a ring that grew while its live
 	// rounds lapped its end has its room behind them.
-	if !all && !much && !d.stuck.Load() && u.Used < threshold(u) {
+	due := u.Used >= threshold(u) || slowly && before.Used >= threshold(before)
+	if !all && !much && !d.stuck.Load() && !due {
 		return true
 	}
 	upTo := d.noted()

@@ -18,6 +18,14 @@ const (
 	directPerRound = 1 << 20
 )
 
+// Batches of up to smallBatch bytes may take smallPerLog bytes of a round. Java's producer has five batches of 16 KB
+// under way, and waits for each: one write of the journal is sooner done than a sync of the segment and that write.
+// Batches of 128 KB would lose 8 % of their rate.
+const (
+	smallBatch  = 32 << 10
+	smallPerLog = 256 << 10
+)
+
 // A log with less than littlePerLog bytes in a round costs more to sync than its bytes do in the
 // journal, however many such logs there are: they stay in rounds of up to littlePerRound bytes.
 // With less than tinyPerLog it stays also where the ring is nearly full: the entry that would
@@ -192,7 +200,7 @@ func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *jo
 	gap := span.Base > state.covered
 	state.covered = max(state.covered, span.End)
 	g := d.mu.fill
-	most := mostPerLog(g.round.Bytes()+span.Length, d.tight.Load())
+	most := mostPerLog(g.round.Bytes()+span.Length, span.Largest, d.tight.Load())
 	if (state.bulk == 0 || d.o.Plants(mutantOvertake)) && !gap && span.Length <= most && !d.o.noPayload {
 		if s := g.slotOf(state); len(s.later) == 0 && s.small+span.Length <= most {
 			s.target, s.end = target, span.End
@@ -212,8 +220,8 @@ func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *jo
 	return false
 }
 
-// mostPerLog is how many bytes of one log go into a round of the journal that has so many.
-func mostPerLog(round int64, tight bool) int64 {
+// mostPerLog is how many bytes of one log go into a round of the journal that has so many, in batches of that size.
+func mostPerLog(round int64, batch int, tight bool) int64 {
 	switch {
 	case round > littlePerRound:
 		return 0
@@ -221,6 +229,8 @@ func mostPerLog(round int64, tight bool) int64 {
 		return tinyPerLog
 	case round > directPerRound:
 		return littlePerLog
+	case batch <= smallBatch:
+		return smallPerLog
 	}
 	return directPerLog
 }

@@ -205,10 +205,19 @@ func (j *Journal) Release(upTo uint64) error {
 // growRetry is how many calls of Grow pass after one that found the disk full.
 const growRetry = 256
 
-// Grow prewrites another step of the ring when it is smaller than it may become
-// and more than half of it is live. It reports whether it grew. A full disk is
-// no error: the ring works as it is.
+// Grow doubles the ring when it is smaller than it may become and more than half of
+// it is live. It reports whether it grew. A full disk is no error: the ring works as it is.
 func (j *Journal) Grow() (bool, error) {
+	return j.grow(func(size int64) int64 { return max(size, j.step) })
+}
+
+// GrowSlowly is Grow by an eighth. With a checkpoint after each such step, the zeroes that are prewritten
+// are a quarter of what the rounds take; doubling writes twice as much as they do.
+func (j *Journal) GrowSlowly() (bool, error) {
+	return j.grow(func(size int64) int64 { return aligned(size / 8) })
+}
+
+func (j *Journal) grow(step func(size int64) int64) (bool, error) {
 	j.mu.Lock()
 	size, used, failed := j.mu.size, j.mu.used, j.mu.failed
 	s := super{tail: j.mu.tail, lap: j.mu.lap}
@@ -220,7 +229,7 @@ func (j *Journal) Grow() (bool, error) {
 		j.growPause--
 		return false, nil
 	}
-	s.size = min(j.o.Size, size+max(size, j.step))
+	s.size = min(j.o.Size, size+step(size))
 	if err := prewrite(j.file, size, s.size); errors.Is(err, vfs.ErrNoSpace) {
 		j.growPause = growRetry
 		// Give back what was taken; a longer file than the superblock says is no

@@ -33,6 +33,7 @@ type Span struct {
 	Base, End        kafka.Offset
 	Epoch            kafka.LeaderEpoch // of the last batch
 	Checksum         uint32            // CRC32C of the bytes
+	Largest          int               // bytes of the largest batch
 }
 
 // Append writes whole batches at the end of the log: all of them or none. data
@@ -83,7 +84,14 @@ func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, 
 	}
 	l.mu.Unlock()
 	return Span{Segment: s, Position: at, Length: int64(len(data)), Base: headers[0].BaseOffset, End: last.End(), Epoch: last.LeaderEpoch,
-		Checksum: spanChecksum(data, headers)}, nil
+		Checksum: spanChecksum(data, headers), Largest: largest(headers)}, nil
+}
+
+func largest(headers []record.Header) (size int) {
+	for i := range headers {
+		size = max(size, headers[i].Size())
+	}
+	return size
 }
 
 // combineFrom is the size of a batch from which on its own checksum is carried
