@@ -48,7 +48,6 @@ type session struct {
 	failures int       // in a row
 	began    time.Time // of the last request
 	read     int       // bytes of records in the last answer
-	batches  int       // how many they are; more than one counts as two
 	poor     int       // answers in a row without a record, which came at once
 	missed   int       // requests in a row that were made while some were fetched beside
 }
@@ -58,7 +57,7 @@ func (s *session) next(now time.Time) (*Ask, time.Duration) {
 	if wait, ok := s.compose(now); !ok {
 		return nil, wait
 	}
-	s.began, s.read, s.batches = now, 0, 0
+	s.began, s.read = now, 0
 	s.ask = Ask{Call: peer.Call{Key: wire.KeyFetch, Version: fetchVersion, Request: &s.request, Response: &s.response, Here: true},
 		Limit: s.l.f.o.Wait + callMax, Parks: true}
 	return &s.ask, 0
@@ -295,7 +294,10 @@ func appendTopics(dst []wire.FetchRequestTopic, list []wanted, bytesMax int) []w
 	return dst
 }
 
-// flush has the round begun that makes durable what the last answer brought. A single batch
+// shortAnswer is as many bytes of records as one write of the journal takes of a log.
+const shortAnswer = 256 << 10
+
+// flush has the round begun that makes durable what the last answer brought. A short answer
 // is flushed here and now: the next fetch then carries the progress, and each write costs a
 // follower one request instead of two. With more, fetching and flushing had better overlap,
 // and topics in page-cache mode wait for no disk. It runs whatever ctx says: nobody else
@@ -304,23 +306,12 @@ func (s *session) flush() {
 	switch {
 	case s.read == 0:
 		return
-	case s.batches == 1 && !s.l.anyCached():
+	case s.read <= shortAnswer && !s.l.anyCached():
 		s.l.hush()
 		s.l.f.o.Flusher.FlushHere()
 	default:
 		s.l.f.o.Flusher.Flush()
 	}
-}
-
-// fewBatches counts the batches in b, up to two.
-func fewBatches(b []byte) int {
-	if len(b) == 0 {
-		return 0
-	}
-	if partition.IsOneBatch(b) {
-		return 1
-	}
-	return 2
 }
 
 // settle takes the answer over. It is false where there is none: the session is
@@ -351,7 +342,6 @@ func (s *session) settle(code kafka.ErrorCode, err error) bool {
 	for i := range s.answers {
 		l.apply(&s.answers[i], true)
 		s.read += s.answers[i].read
-		s.batches += fewBatches(s.answers[i].part.RecordBatches)
 		if code := kafka.ErrorCode(s.answers[i].part.ProgressCode); isEarly(code) {
 			early = append(early, s.answers[i].n)
 		}

@@ -214,12 +214,6 @@ func (p *Partition) freshLocked(r Replicated) bool {
 	return p.mu.role == follows && !p.mu.following.cutting && p.mu.following.rules.Accepts(r.Epoch, r.From, p.log.End())
 }
 
-// IsOneBatch reports whether records are a single whole batch.
-func IsOneBatch(records []byte) bool {
-	h, err := record.ParseHeader(records)
-	return err == nil && h.Size() == len(records)
-}
-
 // examine verifies the batches of an answer and lists their headers in p.received.
 func (p *Partition) examine(r Replicated) error {
 	p.received = p.received[:0]
