@@ -108,6 +108,7 @@ type Cluster struct {
 	SecretFile        string   // empty: the one of this user, on loopback only
 	NetworkTrusted    bool
 	ReplicaLagMax     time.Duration
+	ReplicaPush       bool
 	LeaderThrottle    int64         // bytes a second to throttled replicas
 	FollowerThrottle  int64         // bytes a second of throttled replicas here
 	InSyncWait        time.Duration // for how long replicas that are not in sync keep a broker from being ready
@@ -331,6 +332,7 @@ func (b *Broker) fill(v map[string]Value) {
 		SecretFile:        v["broker.secret.file"].Text,
 		NetworkTrusted:    v["broker.network.trusted"].Bool,
 		ReplicaLagMax:     millis(v["replica.lag.time.max.ms"].Int),
+		ReplicaPush:       v["replica.push.enable"].Bool,
 		LeaderThrottle:    v["leader.replication.throttled.rate"].Int,
 		FollowerThrottle:  v["follower.replication.throttled.rate"].Int,
 		InSyncWait:        millis(v["ready.in.sync.wait.ms"].Int),

@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/cleaner"
 	"holdfast/internal/replication/fetcher"
+	"holdfast/internal/replication/push"
 	"holdfast/internal/security/audit/trail"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/certs"
@@ -74,6 +75,7 @@ type Node struct {
 	founder    *lifecycle.Founder
 	peers      *peer.Peers
 	fetcher    *fetcher.Fetcher
+	pushes     *push.Streams
 	quorum     *quorum.Quorum
 	broker     *broker.Broker
 	cleaner    *cleaner.Cleaner
@@ -193,6 +195,7 @@ func (n *Node) shutdown(ctx context.Context) error {
 	n.cancel()
 	if n.fetcher != nil {
 		n.fetcher.Close()
+		n.pushes.Close()
 	}
 	if n.peers != nil {
 		n.peers.Close()

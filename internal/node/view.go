@@ -197,7 +197,7 @@ func (n *Node) fillRequests(v *admin.View) {
 			v.QuotaWaits = append(v.QuotaWaits, admin.QuotaWait{Quota: k.String(), Waited: time.Duration(waited)})
 		}
 	}
-	v.UnheardChanges = s.Unheard.Load()
+	v.UnheardChanges, v.PushedBytes = s.Unheard.Load(), n.pushes.Taken()
 	for _, k := range wire.APIs() {
 		if total, failed := s.Requests(k.Key); total > 0 {
 			v.Requests = append(v.Requests, admin.Requests{API: k.Name, Total: total, Failed: failed})

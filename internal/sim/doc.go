@@ -5,7 +5,7 @@
 //
 // What it is not: the shells of a broker do not run here; node, reconcile, serve, lives and
 // control do the same in a few lines, one event at a time. What they decide is the product's own:
-// what followers ask, and what they do with the answers, is fetcher's; how long a leader keeps
+// what followers ask, and what they do with the answers, is fetcher's, and pushes are push's; how long a leader keeps
 // them waiting is session's Wait; heartbeats, sessions, deaths and leaving are lifecycle's Pulse,
 // Sessions, Witness and Farewell; roles and changes of ISRs are broker's Standing and Proposals.
 // Transactions are decided by txn's Machine on host's shards, and their markers sent as delivery's Outbox says.
@@ -61,6 +61,7 @@
 //	reconcile.go    metadata to roles; proposals of ISRs
 //	replicate.go    followers: the fetcher's lanes, as events
 //	serve.go        their leaders
+//	stream.go       what these push instead
 //	damage.go       replicas that have lost records
 //	lives.go        heartbeats, leaving, deaths that were seen
 //	control.go      commands, registration, sessions, recovery

@@ -49,17 +49,22 @@ func (w *World) send(from, to *node, life int, arrive func()) {
 		copies = 2
 	}
 	for range copies {
-		d := w.between(hopMin, hopMax)
-		if w.net.delay > 0 && w.chance(w.net.delay) {
-			w.count("messages late")
-			d += w.upTo(w.net.late)
-		}
-		w.push(&event{at: w.now + d, node: to, life: life, run: func() {
+		w.push(&event{at: w.now + w.net.hop(w), node: to, life: life, run: func() {
 			if !w.isCut(from, to) {
 				arrive()
 			}
 		}})
 	}
+}
+
+// hop draws the time that a message takes.
+func (x *network) hop(w *World) time.Duration {
+	d := w.between(hopMin, hopMax)
+	if x.delay > 0 && w.chance(x.delay) {
+		w.count("messages late")
+		d += w.upTo(x.late)
+	}
+	return d
 }
 
 // isCut reports whether nothing gets from one place to another.

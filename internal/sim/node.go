@@ -64,6 +64,7 @@ type process struct {
 	replicas    map[kafka.TopicIDPartition]*replica
 	fetcher     *fetcher.Fetcher
 	sessions    map[kafka.BrokerID]*openSession // of followers
+	pushings    map[kafka.BrokerID]*pushing     // to followers
 	sessionID   int32                           // the last one
 	order       []*replica
 	proposals   broker.Proposals
@@ -170,6 +171,7 @@ func (n *node) openDir() error {
 	n.running = true
 	n.process = process{epoch: -1, applied: kafka.NoOffset, replicas: map[kafka.TopicIDPartition]*replica{}, damage: broker.Damages{},
 		sessions: map[kafka.BrokerID]*openSession{}, proposals: broker.Proposals{}, asksISR: n.loop(n.sendProposals)}
+	n.pushings = map[kafka.BrokerID]*pushing{}
 	n.presence, n.file = n.newPresence(), n.nextFile
 	n.time = walltime.New(n.clock, n.log(), func() bool { return true })
 	n.incarnation = kafka.NewUUID(n.rand)

@@ -118,6 +118,8 @@ var plants = map[string]plant{
 		seeds: 30, from: 4, faults: []string{"bit rot"}, serveKnown: true},
 	"forget-change": {text: "the session of a follower does not hear of every change",
 		seeds: 20, from: 6, forgetChange: true},
+	"push-on": {text: "a leader goes on pushing after a piece was lost or refused",
+		seeds: 20, faults: []string{"loss"}, partition: partition.Faults{PushesOn: true}},
 	"never-forgive": {text: "who was taken for dead is not believed when it answers",
 		seeds: 20, from: 1, faults: []string{shortCut}, neverForgive: true},
 	"own-horizon": {text: "a tombstone goes when its time is over, and nobody asks who has it",

@@ -63,11 +63,13 @@ type hearing struct {
 	of *openSession
 	at *session.Partition
 	to *partition.Partition
+	// pushed: the last look has found that.
+	pushed bool
 }
 
 // Changed implements partition.Subscriber.
 func (h *hearing) Changed(c partition.Change) {
-	if h.of.n.w.plant.forgetChange && h.of.n.w.chance(10) {
+	if h.pushed && c.IsPushed() || h.of.n.w.plant.forgetChange && h.of.n.w.chance(10) {
 		return
 	}
 	news := session.Mark
@@ -156,8 +158,7 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found ses
 		w, x := p.Want, partition.ReadResult{Code: kafka.ErrNotLeaderOrFollower}
 		if r := f.n.replicas[w.Key.ID]; r != nil {
 			f.hear(p, r.p)
-			x = r.p.Read(partition.ReadRequest{From: w.From, MaxBytes: w.MaxBytes, MinOne: true, CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch,
-				Replica: f.from, ReplicaEpoch: kafka.BrokerEpoch(f.q.ReplicaState.Epoch), LogStart: w.LogStart, Again: p.AsksAgain()})
+			x = f.readOne(p, r.p)
 		}
 		row := wire.NewFetchResponseTopicPartition()
 		if x.Range.Source != nil {
@@ -175,7 +176,8 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found ses
 			row.DivergingEpoch.Epoch, row.DivergingEpoch.EndOffset = int32(x.Diverging.Epoch), int64(x.Diverging.End)
 		}
 		answer := session.Answer{HighWatermark: x.Offsets.HighWatermark, LogStart: x.Offsets.LogStart, Code: x.Code, Bytes: len(row.RecordBatches),
-			Special: x.Diverging != nil || row.ProgressCode != 0, More: x.More, Everywhere: x.Told.Everywhere, Wanted: x.Told.Wanted}
+			Special: x.Diverging != nil || row.ProgressCode != 0 || x.Urgent, More: x.More, Everywhere: x.Told.Everywhere,
+			Wanted: x.Told.Wanted, Pushed: x.Pushed}
 		found.Bytes += answer.Bytes
 		found.Failed = found.Failed || x.Code != kafka.ErrNone || answer.Special
 		found.Open = found.Open || x.Offsets.HighWatermark < x.Offsets.LogEnd
@@ -186,6 +188,23 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found ses
 		}
 	}
 	return out, seen, found
+}
+
+func (f *serving) readOne(at *session.Partition, p *partition.Partition) partition.ReadResult {
+	w := at.Want
+	q := partition.ReadRequest{From: w.From, MaxBytes: w.MaxBytes, MinOne: true, CurrentEpoch: w.CurrentEpoch,
+		LastFetchedEpoch: w.LastFetchedEpoch, Replica: f.from, ReplicaEpoch: kafka.BrokerEpoch(f.q.ReplicaState.Epoch),
+		LogStart: w.LogStart, Again: at.AsksAgain()}
+	h, hears := at.Source.(*hearing)
+	if !hears {
+		return p.Read(q)
+	}
+	if f.q.TakesPushes && at.IsSettled() && f.refused[w.Key.ID] == kafka.ErrNone {
+		q.Pusher = pusherOf(f.n, f.from)
+	}
+	x := p.Read(q)
+	h.pushed = x.Pushed
+	return x
 }
 
 // bytesOf reads a range and lets go of it.

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"time"
@@ -13,15 +14,46 @@ import (
 // the message names. The caller speaks on it as that client, and closes it. A broker of an older version is
 // ErrUnsupportedVersion.
 func (p *Peers) Tunnel(broker kafka.BrokerID, guest []byte) (net.Conn, error) {
+	return p.giveAway(p.ctx, broker, func(c *connection) error { return c.handOver(guest) })
+}
+
+// Pushes makes such a connection, on which the broker has agreed to take the pushes of this one. The caller closes it.
+func (p *Peers) Pushes(ctx context.Context, follower kafka.BrokerID) (net.Conn, error) {
+	return p.giveAway(ctx, follower, func(c *connection) error {
+		var answer wire.BeginPushesResponse
+		if err := c.ask(wire.KeyBeginPushes, &wire.BeginPushesRequest{BrokerID: int32(c.self.Broker)}, &answer); err != nil {
+			return err
+		}
+		if code := kafka.ErrorCode(answer.ErrorCode); code != kafka.ErrNone {
+			return fmt.Errorf("broker %d takes no pushes: %w", follower, code)
+		}
+		return nil
+	})
+}
+
+// giveAway makes a proven connection that carries no requests after those of agree.
+func (p *Peers) giveAway(ctx context.Context, broker kafka.BrokerID, agree func(*connection) error) (net.Conn, error) {
 	at := p.Address(broker)
 	if at == "" {
 		return nil, ErrUnknown
 	}
-	c, err := newLink(p, linkKey{broker: broker, purpose: Report}).open(at, false)
+	l := newLink(p, linkKey{broker: broker, purpose: Report})
+	defer context.AfterFunc(ctx, func() {
+		if c := l.current.Load(); c != nil {
+			c.fail(ErrClosed)
+		}
+	})()
+	c, err := l.open(at, false)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.handOver(guest); err != nil {
+	if err = c.nc.SetDeadline(c.now().Add(proofMax)); err == nil {
+		err = agree(c)
+	}
+	if err == nil {
+		err = c.nc.SetDeadline(time.Time{})
+	}
+	if err != nil {
 		c.fail(ErrClosed)
 		return nil, err
 	}
@@ -29,9 +61,6 @@ func (p *Peers) Tunnel(broker kafka.BrokerID, guest []byte) (net.Conn, error) {
 }
 
 func (c *connection) handOver(guest []byte) error {
-	if err := c.nc.SetDeadline(c.now().Add(proofMax)); err != nil {
-		return err
-	}
 	q, answer := wire.NewSASLAuthenticateRequest(), wire.NewSASLAuthenticateResponse()
 	q.SASLAuthBytes = guest
 	if err := c.ask(wire.KeySASLAuthenticate, &q, &answer); err != nil {
@@ -40,5 +69,5 @@ func (c *connection) handOver(guest []byte) error {
 	if answer.ErrorCode != int16(kafka.ErrNone) { // the connection is still a broker's, and must not get to the guest
 		return fmt.Errorf("broker %d runs an older version, which a console cannot ask: %w", c.other.Broker, kafka.ErrUnsupportedVersion)
 	}
-	return c.nc.SetDeadline(time.Time{})
+	return nil
 }

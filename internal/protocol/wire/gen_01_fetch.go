@@ -21,6 +21,7 @@ type FetchRequest struct {
 	SessionID       int32 // since version 7
 	SessionEpoch    int32 // since version 7, default -1
 	IsolationLevel  int8  // since version 4
+	TakesPushes     bool  // tag 100
 }
 
 // NewFetchRequest returns the defaults.
@@ -107,6 +108,9 @@ func (v *FetchRequest) decode(r *bin.Reader, version int16, flex bool) {
 		case 1:
 			v.ReplicaState.decode(r, version, flex)
 			r.CloseTag(rest)
+		case 100:
+			v.TakesPushes = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -156,6 +160,10 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 	if hasReplicaState {
 		n++
 	}
+	hasTakesPushes := v.TakesPushes
+	if hasTakesPushes {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasClusterID {
 		dst = append(dst, 0)
@@ -167,6 +175,12 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 		dst = append(dst, 1)
 		mark := len(dst)
 		dst = v.ReplicaState.append(dst, version, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasTakesPushes {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.TakesPushes)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

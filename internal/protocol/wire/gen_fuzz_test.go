@@ -228,3 +228,5 @@ func FuzzVerifyTransactionRequest(f *testing.F)   { fuzzMessage(f, NewRequest(Ke
 func FuzzVerifyTransactionResponse(f *testing.F)  { fuzzMessage(f, NewResponse(KeyVerifyTransaction)) }
 func FuzzFindTransactionsRequest(f *testing.F)    { fuzzMessage(f, NewRequest(KeyFindTransactions)) }
 func FuzzFindTransactionsResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeyFindTransactions)) }
+func FuzzBeginPushesRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyBeginPushes)) }
+func FuzzBeginPushesResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyBeginPushes)) }

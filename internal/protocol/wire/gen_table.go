@@ -288,6 +288,7 @@ const (
 	KeyWriteMarkers      kafka.APIKey = 30011
 	KeyVerifyTransaction kafka.APIKey = 30012
 	KeyFindTransactions  kafka.APIKey = 30013
+	KeyBeginPushes       kafka.APIKey = 30014
 )
 
 // private is indexed by key minus PrivateFirst.
@@ -306,6 +307,7 @@ var private = [...]API{
 	11: {Key: KeyWriteMarkers, Name: "WriteMarkers", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 	12: {Key: KeyVerifyTransaction, Name: "VerifyTransaction", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 3},
 	13: {Key: KeyFindTransactions, Name: "FindTransactions", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
+	14: {Key: KeyBeginPushes, Name: "BeginPushes", MaxVersion: 0, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 2},
 }
 
 // privateMakers is indexed as private.
@@ -324,4 +326,5 @@ var privateMakers = [...]maker{
 	11: {freshRequest[WriteMarkersRequest], freshResponse[WriteMarkersResponse]},
 	12: {freshRequest[VerifyTransactionRequest], freshResponse[VerifyTransactionResponse]},
 	13: {freshRequest[FindTransactionsRequest], freshResponse[FindTransactionsResponse]},
+	14: {freshRequest[BeginPushesRequest], freshResponse[BeginPushesResponse]},
 }

@@ -43,6 +43,8 @@ type Options struct {
 	Log           *slog.Logger
 	// Flusher makes durable what was fetched; it is the data directory.
 	Flusher Flusher
+	// TakesPushes tells leaders that they may push instead of answering; see package push.
+	TakesPushes bool
 	// Driver runs the lanes; nil: with goroutines.
 	Driver Driver
 

@@ -246,6 +246,11 @@ const noHurry = time.Minute
 // offline.
 func (l *leader) positionLocked(n *follower, now time.Time) (partition.FetchPosition, bool) {
 	pos, ok := n.p.FetchPosition()
+	if pos.Pushed { // the leader may not have heard the last report on that stream
+		partition.PushesOf(n.p).Recall()
+		l.reportLocked(n)
+		l.progress.wake()
+	}
 	switch {
 	case ok && pos.Pause > 0:
 		l.waitLocked(n, now.Add(pos.Pause), false)

@@ -16,7 +16,7 @@
 //     knows.
 //  4. Waiters complete, and others are told, after the mutex has been released.
 //     Subscribers hear of whatever can change the answer to a fetch.
-//  5. A follower's log changes by the leader's answers only, each of which is of
+//  5. A follower's log changes by the leader's answers and pushes only, each of which is of
 //     the present epoch and begins at the log's end. Bytes below the own high
 //     watermark are never cut: the replica goes offline with them instead.
 //  6. What a follower may report durable was matched with the leader in the present
@@ -49,6 +49,7 @@
 //	repeated.go   whether a batch with known numbers is a retry
 //	read.go       the fetch walk of consumers and followers, look-ups, waiting for data
 //	replica.go    a follower: what to fetch, what to take over, what to report
+//	pushes.go     small batches without a fetch: when a leader pushes, and what a follower takes
 //	trim.go       deleting the oldest records, so that no election brings them back
 //	cleaning.go   compaction: what every replica has, and who begins anew
 //	ripe.go       compaction: where tombstones have had their time

@@ -144,6 +144,7 @@ type Partition struct {
 		txns  *producer.Term // of the epoch; nil until it leads and has to do with a transaction
 		// following is the state of a follower.
 		following following
+		pushes    *pushes  // of a leader; nil before the first small append of its epoch
 		lastCut   *Cut     // since the partition was opened; nil without one
 		reaping   *reaping // nil where compaction has never mattered
 		// high is the largest high watermark that this replica knew when its role

@@ -41,6 +41,8 @@ type ReadRequest struct {
 	Again bool
 	// Mends: the records are to replace another replica's, with all that belongs to them.
 	Mends bool
+	// Pusher is set for a follower that takes pushes, whose session has been answered in this epoch and subscribes.
+	Pusher Pusher
 }
 
 // ReadResult is what there is to read. Range.Source, when set, is retained: the
@@ -56,6 +58,10 @@ type ReadResult struct {
 	// records that found no room or are held back by a throttle, some that are not committed
 	// yet, or a proposal that the reader's next fetch brings about.
 	More bool
+	// Pushed: there is nothing to say, because the follower learns everything by pushes. Subscribers hear when that ends.
+	Pushed bool
+	// Urgent: the follower is to get this answer now, whatever it has been told before.
+	Urgent bool
 	// Told is for followers, and for who mends.
 	Told     compaction.Told
 	standing standing
@@ -209,10 +215,21 @@ func (p *Partition) readAsReplica(r ReadRequest) ReadResult {
 	var a after
 	now := p.clock.Now()
 	p.mu.Lock()
+	turn := Pushes{p}.fetchedLocked(r, &a)
+	if turn == isPushed {
+		p.mu.Unlock()
+		return ReadResult{Pushed: true}
+	}
 	result := p.matchLocked(r, now, &a)
+	matched := result.Code == kafka.ErrNone && result.Diverging == nil
+	begun := matched && turn == fetches && Pushes{p}.beginLocked(r, now)
 	throttle := p.sendThrottleLocked(r.Replica)
 	p.release(&a)
-	if result.Code != kafka.ErrNone || result.Diverging != nil {
+	if begun {
+		return ReadResult{Pushed: true}
+	}
+	result.Urgent = turn != fetches
+	if !matched || turn == overtaken {
 		return result
 	}
 	if throttle == nil {

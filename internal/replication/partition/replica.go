@@ -21,6 +21,8 @@ type following struct {
 	// cutting: the log is being cut, outside of the lock.
 	cutting bool
 	rules   isr.Follower
+	// reporter hears of progress since records were pushed; see Pushes.Take.
+	reporter Reporter
 }
 
 // history is the log as the rules of matching see it.
@@ -57,6 +59,8 @@ type FetchPosition struct {
 	Pause time.Duration
 	// Room is how many bytes it lets through at once; 0: any number.
 	Room int
+	// Pushed: records were pushed since the last fetch. See Pushes.Recall.
+	Pushed bool
 }
 
 // FetchPosition says what to ask the leader for next. It is false where there is
@@ -69,6 +73,7 @@ func (p *Partition) FetchPosition() (FetchPosition, bool) {
 	}
 	last, end := p.log.Tail()
 	pos := FetchPosition{Epoch: p.mu.epoch, From: end, LastEpoch: last, LogStart: p.log.Start(), HighWatermark: p.highLocked()}
+	pos.Pushed = p.mu.following.reporter != nil
 	if t := p.copyThrottleLocked(); t != nil {
 		room, pause := t.room()
 		pos.Room, pos.Pause = int(room), pause
@@ -195,9 +200,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 	p.mu.Lock()
 	err := p.takeOverLocked(r, a)
 	p.mu.Unlock()
-	if cap(p.received) > receivedKeep {
-		p.received = nil
-	}
+	forgetReceived(p)
 	if err != nil {
 		return err
 	}
@@ -207,6 +210,12 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 // receivedKeep is how many headers are kept room for between two answers: there may
 // be many partitions.
 const receivedKeep = 64
+
+func forgetReceived(p *Partition) {
+	if cap(p.received) > receivedKeep {
+		p.received = nil
+	}
+}
 
 // freshLocked reports whether the answer is to what this replica would ask now.
 // The caller has the turn, so that it stays so.

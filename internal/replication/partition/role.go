@@ -63,8 +63,9 @@ type after struct {
 	wake       []*purgatory.Waiter
 	proposal   *isr.Proposal
 	progressed bool
-	starved    bool // records were refused for want of space
-	ticks      bool // time may change what the leader wants, see Partition.Tick
+	reporter   Reporter // hears of that; nil: Options.Progressed does
+	starved    bool     // records were refused for want of space
+	ticks      bool     // time may change what the leader wants, see Partition.Tick
 	// missed is what Options.Missed is told; 0 for nothing.
 	missed kafka.Offset
 	// change is what subscribers are told.
@@ -92,7 +93,11 @@ func (p *Partition) finish(a *after) {
 	if a.ticks && p.outward.ticks != nil {
 		p.outward.ticks(p)
 	}
-	if a.progressed && p.outward.progressed != nil {
+	switch {
+	case !a.progressed:
+	case a.reporter != nil:
+		a.reporter.Progressed(p)
+	case p.outward.progressed != nil:
 		p.outward.progressed(p)
 	}
 }
@@ -230,6 +235,9 @@ func (p *Partition) endTermLocked(epoch kafka.LeaderEpoch, next role, a *after) 
 	}
 	p.mu.role, p.mu.epoch, p.mu.suspended = next, epoch, false
 	p.mu.lead, p.mu.term = isr.Leader{}, &noTerm // a follower does not pay for having led
+	if p.mu.pushes != nil {
+		p.mu.pushes, a.change = nil, a.change|Unpushed
+	}
 	a.wake = p.parkedLocked(a.wake)
 }
 
@@ -256,7 +264,7 @@ func (p *Partition) Flushed(end kafka.Offset) {
 		p.applyLocked(p.mu.lead.Flushed(end, p.clock.Now()), &a)
 	case p.mu.role == follows:
 		_, matched := p.mu.following.rules.Progress(end)
-		a.progressed = grew && matched
+		a.progressed, a.reporter = grew && matched, p.mu.following.reporter
 	}
 	p.noteLocked()
 	p.release(&a)

@@ -28,7 +28,12 @@ const (
 	// Altered is everything else: the role, its epoch, who belongs to it, the start of the
 	// log, a failure.
 	Altered
+	// Unpushed: the pushing to a follower has ended. While it lasts, Grown and Committed are no news to that follower's fetch.
+	Unpushed
 )
+
+// IsPushed reports whether pushes tell a follower all of the change.
+func (c Change) IsPushed() bool { return c&^(Grown|Committed) == 0 }
 
 // face is what the answer to a fetch depends on, and what subscribers were told of last.
 type face struct {
@@ -82,6 +87,8 @@ func (p *Partition) tell(c Change) {
 // noticeLocked finds out what subscribers are to hear. Every change of the partition ends with it.
 func (p *Partition) noticeLocked(a *after) {
 	if len(p.mu.subscribers) == 0 {
+		a.change |= Altered // no session is left that pushes would stand in for
+		Pushes{p}.changedLocked(a)
 		return
 	}
 	was, is := p.mu.shown, p.faceLocked()
@@ -95,5 +102,6 @@ func (p *Partition) noticeLocked(a *after) {
 	if was != is {
 		a.change |= Altered
 	}
+	Pushes{p}.changedLocked(a)
 	a.subscribers = p.mu.subscribers
 }

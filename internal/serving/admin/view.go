@@ -33,14 +33,16 @@ type View struct {
 	QuotaWaits   []QuotaWait
 	// UnheardChanges are those of partitions that fetch sessions were not told of.
 	UnheardChanges int64
-	Storage        Storage
-	Cleaner        Cleaner
-	Quorum         Quorum
-	Audit          Audit
-	WeakAcks       WeakAcks
-	WeakClients    []WeakClient
-	Address        string // host:port that clients are told
-	Groups         []Group
+	// PushedBytes are those of records that leaders have pushed to this broker.
+	PushedBytes int64
+	Storage     Storage
+	Cleaner     Cleaner
+	Quorum      Quorum
+	Audit       Audit
+	WeakAcks    WeakAcks
+	WeakClients []WeakClient
+	Address     string // host:port that clients are told
+	Groups      []Group
 	// GroupsHidden is how many positions Groups leaves out.
 	GroupsHidden int
 	// Transactions is nil while the broker starts.

@@ -18,7 +18,8 @@ package api
 // broker fetches for its own replicas, to the end of the log; its position says what it
 // has, and a tag of our own, which only brokers are heard with, what it has on its disk
 // (decisions/0008). A high watermark that moves is told to it as well: with the
-// next records, or alone when none come for a few milliseconds.
+// next records, or alone when none come for a few milliseconds. Partitions whose
+// records are pushed to it (decisions/0028) are left out for as long as that lasts.
 //
 // Deviations from Apache Kafka:
 //   - A replica id of 0 or above closes a client's connection, and so does another
@@ -70,6 +71,7 @@ type fetching struct {
 	full    bool                // every partition is answered, not only what changed
 	started bool
 	reader  reader
+	pusher  partition.Pusher                           // the way to a follower that takes pushes
 	refused map[kafka.TopicIDPartition]kafka.ErrorCode // progress that was not taken
 }
 
@@ -96,6 +98,9 @@ func (a *API) fetch(r *Request) (*Reply, Pending) {
 	f.wait = session.NewWait(r.Received, wait, f.reader.isReplica())
 	if f.reader.isReplica() {
 		f.takeProgress()
+	}
+	if f.reader.isReplica() && f.q.TakesPushes && a.o.Pushes != nil {
+		f.pusher = a.o.Pushes.To(f.reader.replica)
 	}
 	return nil, f
 }

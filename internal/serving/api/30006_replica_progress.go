@@ -19,6 +19,8 @@ func (a *API) privateOfAPI(r *Request, from auth.Identity, q wire.Request) *Repl
 		return a.replicaProgress(r, from, q)
 	case *wire.ReplicaLogsRequest:
 		return a.replicaLogs(r, q)
+	case *wire.BeginPushesRequest:
+		return beginPushes(a.o.Pushes, r, from, q)
 	case *wire.ReportUsageRequest:
 		return a.reportUsage(r, from, q)
 	}

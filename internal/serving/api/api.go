@@ -82,6 +82,7 @@ type Conn struct {
 	handshake *auth.Responder
 	channel   *auth.Channel
 	guest     *Guest // for whom a broker has just asked for the connection
+	heir      func(net.Conn)
 }
 
 // TakeChannel is what everything after the reply to the last request goes through,
@@ -224,6 +225,8 @@ type Options struct {
 	Broker *broker.Broker
 	// Flusher makes durable what is appended here; *datadir.Dir is the real one.
 	Flusher Flusher
+	// Pushes carry records between leaders and followers without fetches; nil: there are none.
+	Pushes Pushes
 	// Cleaner compacts; nil: nobody does.
 	Cleaner Cleaner
 	Coord   *coord.Coordinator

@@ -109,8 +109,9 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 	part, code := f.find(w)
 	if out.Code = code; code == kafka.ErrNone {
 		again := f.mends()
+		var hears *subscription
 		if s != nil {
-			f.session.subscribe(s, part, f.reader.isReplica())
+			hears = f.session.subscribe(s, part, f.reader.isReplica())
 			again = again || s.AsksAgain()
 		}
 		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.found.Bytes == 0,
@@ -120,7 +121,12 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		if out.preferred = f.prefer(part, w); out.preferred != kafka.NoBroker {
 			read.MaxBytes, read.MinOne = 0, false
 		}
-		out.ReadResult = part.Read(read)
+		if s != nil && s.IsSettled() && out.progress == kafka.ErrNone {
+			read.Pusher = f.pusher
+		}
+		if out.ReadResult = part.Read(read); out.Pushed {
+			hears.pushed.Store(true)
+		}
 	}
 	if out.Code != kafka.ErrNone && out.Code != kafka.ErrOffsetOutOfRange && !f.reader.isReplica() {
 		f.a.complain(&f.request, out.Code, w.Key.Name, "it asked for records")
@@ -146,8 +152,8 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
 	if s != nil {
 		answer := session.Answer{HighWatermark: res.Offsets.HighWatermark, LogStart: res.Offsets.LogStart, Code: res.Code, Bytes: n,
-			Special: failed || res.progress != kafka.ErrNone, More: res.More, Everywhere: res.Told.Everywhere, Wanted: res.Told.Wanted,
-			LastStable: res.Offsets.LastStable}
+			Special: failed || res.progress != kafka.ErrNone || res.Urgent, More: res.More, Everywhere: res.Told.Everywhere,
+			Wanted: res.Told.Wanted, LastStable: res.Offsets.LastStable, Pushed: res.Pushed}
 		told := !f.wait.Found(&b.found, s, answer) || f.full
 		if b.seen = append(b.seen, session.Seen{Partition: s, Answer: answer, Told: told}); !told {
 			return

@@ -2,6 +2,7 @@ package api
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
@@ -56,12 +57,14 @@ type subscription struct {
 	at       *session.Partition
 	to       *partition.Partition
 	follower bool
+	pushed   atomic.Bool // the last look has found that
 }
 
 // Changed implements partition.Subscriber.
 func (s *subscription) Changed(c partition.Change) {
 	switch {
-	case c&partition.Altered != 0, s.follower && c&partition.Grown != 0, !s.follower && c&partition.Committed != 0:
+	case c.IsPushed() && s.pushed.Load():
+	case c&partition.Altered != 0, s.follower && c&(partition.Grown|partition.Unpushed) != 0, !s.follower && c&partition.Committed != 0:
 		s.mail.put(s.at, session.Urgent)
 	case s.follower:
 		s.mail.put(s.at, session.Mark)
@@ -79,16 +82,18 @@ func (s *subscription) Waits() bool {
 func (s *subscription) Close() { s.to.Unsubscribe(s) }
 
 // subscribe has the session hear of the partition that p is about. It comes before p is read.
-func (n *openSession) subscribe(p *session.Partition, to *partition.Partition, follower bool) {
+func (n *openSession) subscribe(p *session.Partition, to *partition.Partition, follower bool) *subscription {
 	if old, ok := p.Source.(*subscription); ok {
 		if old.to == to {
-			return
+			old.pushed.Store(false)
+			return old
 		}
 		old.Close()
 	}
 	s := &subscription{mail: &n.mail, at: p, to: to, follower: follower}
 	p.Source = s
 	to.Subscribe(s)
+	return s
 }
 
 // end ends a session that was taken out of the list. Its fetch, if one waits, is told so.

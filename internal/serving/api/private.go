@@ -1,6 +1,6 @@
 package api
 
-// The requests of other brokers, keys 30002 to 30013. They come on broker
+// The requests of other brokers, keys 30002 to 30014. They come on broker
 // connections only and are never advertised.
 
 import (
@@ -122,6 +122,8 @@ func notYet(key kafka.APIKey) wire.Message {
 	case *wire.VerifyTransactionResponse:
 		out.ErrorCode = notThere
 	case *wire.FindTransactionsResponse:
+		out.ErrorCode = notThere
+	case *wire.BeginPushesResponse:
 		out.ErrorCode = notThere
 	}
 	return out

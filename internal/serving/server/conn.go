@@ -204,8 +204,7 @@ func (c *conn) serve() {
 			}
 			c.stream = seal.New(c.stream, channel)
 		}
-		if guest := c.api.TakeGuest(); guest != nil {
-			handOver(c, *guest)
+		if handOver(c) {
 			return
 		}
 	}

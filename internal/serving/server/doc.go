@@ -76,6 +76,6 @@
 //	pack.go     the same where bytes have to be copied
 //	progress.go how fast requests come, and who makes room for others
 //	strangers.go  clients that have not logged in
-//	guest.go    connections on which a console speaks for a browser
+//	guest.go    connections that are given away: to a console's guest, to a leader's pushes
 //	unread.go   memory for replies that clients do not take
 package server

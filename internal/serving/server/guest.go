@@ -38,10 +38,20 @@ func (s *Server) ServeGuest(nc net.Conn, listener string, g api.Guest) {
 	}
 }
 
-// handOver gives a broker's connection to a guest. Nothing of what the broker had proved goes with it.
-func handOver(c *conn, g api.Guest) {
-	c.awaitQuiet()
-	if c.start == c.end { // the console waits for the answer before it says more
-		c.s.ServeGuest(c.stream, c.listener.Name, g)
+// handOver gives a broker's connection away if its last request has asked for that, and then returns true when it has ended.
+// Nothing of what the broker had proved goes to a guest.
+func handOver(c *conn) bool {
+	guest, heir := c.api.TakeGuest(), c.api.Heir()
+	if guest == nil && heir == nil {
+		return false
 	}
+	c.awaitQuiet()
+	switch {
+	case c.start != c.end: // the other side waits for the answer before it says more
+	case guest != nil:
+		c.s.ServeGuest(c.stream, c.listener.Name, *guest)
+	default:
+		heir(c.stream)
+	}
+	return true
 }

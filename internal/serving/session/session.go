@@ -107,6 +107,8 @@ type Answer struct {
 	// More: there may be another answer later though nobody tells of a change, because there
 	// are records that found no room, or some that are not committed yet.
 	More bool
+	// Pushed: the follower learns everything in another way, and the other fields mean nothing.
+	Pushed bool
 }
 
 // Partition is what a session remembers of one.
@@ -134,10 +136,16 @@ type Source interface {
 // Knows reports whether the client knows an answer already; but for the high watermark: or
 // all of it except a high watermark that has moved.
 func (p *Partition) Knows(a Answer) (all, butHighWatermark bool) {
+	if a.Pushed {
+		return true, true
+	}
 	known := p.told && a.Bytes == 0 && a.Code == kafka.ErrNone && !a.Special && p.last.Code == kafka.ErrNone && p.last.LogStart == a.LogStart
 	marks := p.last.HighWatermark == a.HighWatermark && p.last.LastStable == a.LastStable
 	return known && marks && p.last.Everywhere == a.Everywhere && p.last.Wanted == a.Wanted, known
 }
+
+// IsSettled reports whether the client has had an answer without an error to where it is, or to an earlier position.
+func (p *Partition) IsSettled() bool { return p.told && p.last.Code == kafka.ErrNone }
 
 // AsksAgain reports whether the last answer had the records that are asked for. Who asks for
 // them again could perhaps not use them.

@@ -1,0 +1,194 @@
+package push
+
+import (
+	"log/slog"
+	"testing"
+
+	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/datadir"
+	"holdfast/internal/storage/log"
+)
+
+// Broker 1 leads, and broker 2 follows in its incarnation 20.
+const (
+	leads, follows kafka.BrokerID    = 1, 2
+	incarnation    kafka.BrokerEpoch = 20
+)
+
+// pair is a partition on both, and the two ends of a stream. Nothing moves unless the test moves it.
+type pair struct {
+	t                *testing.T
+	settings         config.Topic
+	clock            *clock.Sim
+	leader, follower replica
+	epoch            kafka.LeaderEpoch
+	sender           *Sender
+	receiver         *Receiver
+	asked            partition.FetchPosition // by the fetch that is parked
+	heard            partition.Change        // by its session
+}
+
+type replica struct {
+	*partition.Partition
+	dir *datadir.Dir
+}
+
+// The pair is the driver of its sender, and the follower's session.
+func (x *pair) Open()                      {}
+func (x *pair) Send()                      {}
+func (x *pair) SendSoon()                  {}
+func (x *pair) Changed(c partition.Change) { x.heard |= c }
+func (x *pair) Waits() bool                { return false }
+
+// newPair has both at the same end, and the leader pushing.
+func newPair(t *testing.T) *pair {
+	t.Helper()
+	x := &pair{t: t, clock: clock.NewSim(env.NewTest(1).Clock.Now())}
+	var err error
+	x.settings, err = config.ResolveTopic(nil, nil)
+	x.must(err)
+	x.leader, x.follower = x.open(leads), x.open(follows)
+	x.leader.Subscribe(x)
+	x.sender = NewSender(follows, x)
+	x.sender.Opened()
+	x.receiver = NewReceiver(Follower{Epoch: func() kafka.BrokerEpoch { return incarnation },
+		Find: func(kafka.TopicIDPartition) *partition.Partition { return x.follower.Partition }}, leads, func() {})
+	x.elect(leads, follows)
+	x.beginPushing()
+	return x
+}
+
+func (x *pair) must(err error) {
+	x.t.Helper()
+	if err != nil {
+		x.t.Fatal(err)
+	}
+}
+
+func (x *pair) open(self kafka.BrokerID) replica {
+	d, err := datadir.Open(datadir.Options{Env: env.NewTest(uint64(self)).Env, Dir: "/data", NodeID: self, JournalBytes: 1, Stepped: true,
+		Log: slog.New(slog.DiscardHandler)})
+	x.must(err)
+	x.t.Cleanup(func() { x.must(d.Close()) })
+	id := kafka.TopicIDPartition{TopicID: kafka.TopicID{7}}
+	l, _, err := d.OpenLog("t", id, log.DefaultConfig())
+	x.must(err)
+	return replica{partition.New(partition.Options{Topic: "t", ID: id, Self: self, Log: l, Storage: d, Clock: x.clock, Config: &x.settings}), d}
+}
+
+// elect begins an epoch on both brokers.
+func (x *pair) elect(inSync ...kafka.BrokerID) {
+	x.epoch++
+	x.lead(inSync...)
+	x.follower.Follow(partition.Following{Epoch: x.epoch, Leader: leads})
+}
+
+func (x *pair) lead(inSync ...kafka.BrokerID) {
+	x.leader.Lead(partition.Leadership{Epoch: x.epoch, PartitionEpoch: kafka.PartitionEpoch(10*int(x.epoch) - len(inSync)), MinISR: 1,
+		Replicas: []kafka.BrokerID{leads, follows}, ISR: inSync,
+		Candidates: []isr.Candidate{{ID: leads, Epoch: 10}, {ID: follows, Epoch: incarnation}}})
+}
+
+func (x *pair) beginPushing() {
+	x.t.Helper()
+	if !x.writeAndFetch() {
+		x.t.Fatal("the leader does not push")
+	}
+	x.heard = 0
+}
+
+// writeAndFetch has a few small writes copied, and reports whether the leader pushes from there on.
+func (x *pair) writeAndFetch() bool {
+	for range 3 {
+		x.write(10)
+	}
+	return x.fetchAll()
+}
+
+// write appends a record, which is durable at the leader.
+func (x *pair) write(size int) {
+	x.t.Helper()
+	b := record.NewBuilder(record.Options{})
+	b.Append(1000, nil, make([]byte, size))
+	batch, err := b.Build(nil)
+	x.must(err)
+	if got := x.leader.Append(partition.AppendRequest{Records: batch, Asked: -1, Wait: partition.WaitISR}); got.Code != kafka.ErrNone {
+		x.t.Fatalf("append: %v %s", got.Code, got.Message)
+	}
+	x.must(x.leader.dir.Barrier(x.t.Context()))
+}
+
+// look is the session's look at the fetch that is parked. The follower takes the answer over.
+func (x *pair) look() partition.ReadResult {
+	x.t.Helper()
+	got := x.leader.Read(partition.ReadRequest{From: x.asked.From, CurrentEpoch: x.asked.Epoch, LastFetchedEpoch: x.asked.LastEpoch,
+		LogStart: x.asked.LogStart, MaxBytes: 4 << 20, Replica: follows, ReplicaEpoch: incarnation, Pusher: x.sender})
+	if got.Pushed {
+		return got
+	}
+	records := make([]byte, got.Range.Length)
+	if source := got.Range.Source; source != nil {
+		_, err := source.ReadAt(records, got.Range.Position)
+		source.Release()
+		x.must(err)
+	}
+	x.must(x.follower.Replicate(partition.Replicated{Epoch: x.asked.Epoch, From: x.asked.From, Records: records, Code: got.Code,
+		HighWatermark: got.Offsets.HighWatermark, LogStart: got.Offsets.LogStart}))
+	return got
+}
+
+// fetchAll fetches, flushes and reports until there is nothing more, and reports whether the leader pushes from there on.
+func (x *pair) fetchAll() bool {
+	x.t.Helper()
+	for range 4 {
+		x.asked, _ = x.follower.FetchPosition()
+		partition.PushesOf(x.follower.Partition).Recall()
+		x.must(x.follower.dir.Barrier(x.t.Context()))
+		if p, matched := x.follower.Progress(); matched {
+			x.leader.ReplicaDurable(follows, incarnation, p.Epoch, p.Durable)
+		}
+		if x.look().Pushed {
+			return true
+		}
+	}
+	return false
+}
+
+// deliver carries what is queued to the follower, and returns how many bytes of records it has taken.
+func (x *pair) deliver() int {
+	x.t.Helper()
+	b := x.sender.Next(nil)
+	used, taken, err := x.receiver.Take(b)
+	if err != nil || used != len(b) {
+		x.t.Fatalf("%d of %d bytes are used: %v", used, len(b), err)
+	}
+	return taken
+}
+
+// report carries the follower's reports back.
+func (x *pair) report() { x.sender.Hear(x.receiver.Next(nil)) }
+
+func (x *pair) flush() { x.must(x.follower.dir.Barrier(x.t.Context())) }
+
+func (x *pair) committed() kafka.Offset { return x.leader.Offsets().HighWatermark }
+
+// wantFetching checks that the session has heard of the end of the pushing, and that fetching brings the follower everything.
+func (x *pair) wantFetching() {
+	x.t.Helper()
+	if x.heard.IsPushed() {
+		x.t.Fatalf("the session has heard nothing that ends its wait: %04b", x.heard)
+	}
+	if got := x.look(); got.Pushed || !got.Urgent && got.Code == kafka.ErrNone {
+		x.t.Fatalf("the parked fetch is not answered: %+v", got)
+	}
+	x.fetchAll()
+	if end := x.leader.Log().End(); x.follower.Log().End() != end || x.committed() != end {
+		x.t.Errorf("the follower ends at %d and %d is committed, of %d", x.follower.Log().End(), x.committed(), end)
+	}
+}

@@ -1,0 +1,164 @@
+package sim
+
+import (
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/push"
+)
+
+// pushing drives the product's push.Sender of one process to one follower.
+type pushing struct {
+	from, to *node
+	sender   *push.Sender
+	stream   *stream // nil: none is open
+}
+
+// stream is one connection. Its bytes come in order, late and in any portions; what the network loses or cuts off ends it
+// without a word to either side.
+type stream struct {
+	*pushing
+	receiver        *push.Receiver
+	pieces, reports pipe
+	broken          bool
+}
+
+// pipe is one direction of it.
+type pipe struct {
+	from, to *node
+	life     int    // of to
+	bytes    []byte // sent and not used
+	arrived  int    // of them
+	// take returns how many bytes it has used.
+	take func([]byte) (used int)
+}
+
+// pusherOf is the way from a leader to a follower.
+func pusherOf(n *node, follower kafka.BrokerID) partition.Pusher {
+	if n.pushings[follower] == nil {
+		x := &pushing{from: n, to: n.w.node(follower)}
+		x.sender = push.NewSender(follower, x)
+		n.pushings[follower] = x
+	}
+	return n.pushings[follower].sender
+}
+
+// Open implements push.Driver.
+func (x *pushing) Open() {
+	ask(x.from.w, rpc[*stream]{from: x.from, to: x.to, limit: commandLimit,
+		handle: func(reply func(*stream)) { reply(x.accept()) },
+		done: func(s *stream, ok bool) {
+			if !ok {
+				x.lose()
+				return
+			}
+			x.stream, s.reports.life = s, x.from.life
+			x.sender.Opened()
+			x.sweepLater()
+		}})
+}
+
+// accept is the follower's part.
+func (x *pushing) accept() *stream {
+	n, s := x.to, &stream{pushing: x}
+	find := func(id kafka.TopicIDPartition) *partition.Partition {
+		if r := n.replicas[id]; r != nil {
+			return r.p
+		}
+		return nil
+	}
+	s.receiver = push.NewReceiver(push.Follower{Find: find, Epoch: func() kafka.BrokerEpoch { return n.epoch }}, x.from.id,
+		func() { n.after(0, s.report) })
+	s.pieces = pipe{from: x.from, to: n, life: n.life, take: s.takePieces}
+	s.reports = pipe{from: n, to: x.from, take: s.hear}
+	return s
+}
+
+// Send implements push.Driver.
+func (x *pushing) Send() { x.sendAfter(x.from.w.upTo(hopMin)) }
+
+// SendSoon implements push.Driver.
+func (x *pushing) SendSoon() { x.sendAfter(push.NewsWait) }
+
+func (x *pushing) sendAfter(d time.Duration) {
+	x.from.after(d, func() {
+		if s := x.stream; s != nil {
+			s.carry(&s.pieces, x.sender.Next(nil))
+		}
+	})
+}
+
+func (x *pushing) sweepLater() {
+	x.from.after(push.SweepEvery, func() {
+		if x.sender.Sweep() != nil {
+			x.lose()
+			return
+		}
+		x.sweepLater()
+	})
+}
+
+// lose closes the leader's end. What is on its way still arrives at the follower.
+func (x *pushing) lose() {
+	x.from.w.count("streams lost")
+	x.stream = nil
+	x.sender.Lost()
+	x.from.after(push.RetryAfter, x.sender.Retry)
+}
+
+func (s *stream) takePieces(b []byte) int {
+	used, taken, err := s.receiver.Take(b)
+	if err != nil {
+		s.to.w.find("%s cannot read what %s pushes: %v", s.to, s.from, err)
+	}
+	if taken == 0 {
+		s.to.gate.Flush()
+		return used
+	}
+	s.to.w.count("pushes taken")
+	s.receiver.Hush()
+	s.to.gate.FlushHere()
+	s.report()
+	return used
+}
+
+func (s *stream) report() { s.carry(&s.reports, s.receiver.Next(nil)) }
+
+func (s *stream) hear(b []byte) int {
+	if s.stream != s {
+		return len(b)
+	}
+	return s.sender.Hear(b)
+}
+
+// carry sends bytes, at times in two portions.
+func (s *stream) carry(p *pipe, b []byte) {
+	w := p.from.w
+	if len(b) == 0 || s.broken {
+		return
+	}
+	if s.broken = w.isCut(p.from, p.to) || w.net.loss > 0 && w.chance(w.net.loss); s.broken {
+		return
+	}
+	p.bytes = append(p.bytes, b...)
+	first := len(b)
+	if w.chance(8) {
+		first = w.r.IntN(len(b))
+		s.arriveLater(p, len(b)-first)
+	}
+	s.arriveLater(p, first)
+}
+
+func (s *stream) arriveLater(p *pipe, n int) {
+	w := p.from.w
+	w.push(&event{at: w.now + w.net.hop(w), node: p.to, life: p.life, run: func() {
+		if w.isCut(p.from, p.to) {
+			s.broken = true
+			return
+		}
+		p.arrived += n
+		used := p.take(p.bytes[:p.arrived])
+		p.bytes, p.arrived = p.bytes[used:], p.arrived-used
+	}})
+}
