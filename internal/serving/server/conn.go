@@ -42,6 +42,7 @@ type conn struct {
 	buf        [smallFrame]byte
 	start, end int
 	sequence   sequence
+	decrypter  decrypter
 
 	// Times in nanoseconds, 0 for none, for the watch.
 	acceptedAt int64
@@ -119,6 +120,7 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 		more: make(chan struct{}, 1), retire: make(chan struct{})}
 	c.alarm = s.o.Clock.AfterFunc(time.Hour, c.poke)
 	c.alarm.Stop() // until somebody sets it
+	c.decrypter.buffers = s.decryptBuffers
 	c.sequence.wake = make(chan struct{}, 1)
 	c.acceptedAt = s.ticks.Now()
 	c.lastFrame.Store(c.acceptedAt)
@@ -149,6 +151,7 @@ func (c *conn) serve() {
 	defer c.s.forget(c)
 	defer c.api.Close()
 	defer c.part()
+	defer c.decrypter.release()
 	if c.listener.TLS != nil && !c.openTLS() {
 		return
 	}
@@ -248,6 +251,8 @@ func (c *conn) begin(f *frame, now time.Time) (*api.Reply, api.Pending, error) {
 	if err := r.Parse(f.bytes); err != nil {
 		return nil, nil, &badFrame{err.Error()}
 	}
+	c.decrypter.begin(c, len(f.bytes))
+	defer c.decrypter.end()
 	reply, pending := c.s.o.Handler.Begin(&r)
 	return reply, pending, nil
 }

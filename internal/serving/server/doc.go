@@ -64,6 +64,7 @@
 //	order.go    a request that waits for earlier ones
 //	tls.go      the first byte on a listener with TLS, and who a certificate names
 //	handshakes.go  their number, their time and their share of the processor
+//	decrypt.go  the next request is decrypted while one is appended
 //	turns.go    which of them is next
 //	press.go    a client that is not read while much of what it sent waits
 //	mute.go     clients that have used more than their quotas

@@ -159,7 +159,7 @@ func (c *conn) readLarge(size int) (frame, error) {
 		c.start, c.end = 0, 0
 	}
 	for n < size {
-		got, err := c.stream.Read(f.bytes[n:])
+		got, err := c.decrypter.read(c, f.bytes[n:])
 		n += got
 		c.frameGot.Store(int64(n))
 		if err != nil && n < size {
@@ -183,7 +183,7 @@ func (c *conn) need(n int) error {
 		c.start = 0
 	}
 	for c.end < n {
-		got, err := c.stream.Read(c.buf[c.end:])
+		got, err := c.decrypter.read(c, c.buf[c.end:])
 		c.end += got
 		c.sequence.fresh = true
 		if err != nil {

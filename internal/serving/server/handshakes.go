@@ -37,7 +37,7 @@ type handshake struct {
 	most  int    // bytes that the client may send for it
 	got   int    // of them, without first
 	over  bool
-	dry   bool // the reader only asks for what TLS has already
+	reads reading
 	holds bool // a turn
 	// answered: the client has something from us, and what it says next is its answer.
 	answered bool
@@ -72,12 +72,21 @@ func (all *handshakes) end(h *handshake) {
 	all.mu.Unlock()
 }
 
+// reading is how far TLS may go for more bytes.
+type reading uint8
+
+const (
+	patiently  reading = iota
+	fromSocket         // what has come
+	notAtAll           // it gives what it has already
+)
+
 // errDry ends a read that may not wait. TLS goes on after it.
 var errDry = os.ErrDeadlineExceeded
 
 // Read implements net.Conn.
 func (h *handshake) Read(p []byte) (int, error) {
-	if h.dry {
+	if h.reads == notAtAll || h.reads == fromSocket && !h.c.hasInput() {
 		return 0, errDry
 	}
 	if h.over {

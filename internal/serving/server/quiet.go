@@ -34,6 +34,9 @@ func newSocket(nc net.Conn) *socket {
 // isQuiet reports whether nothing more has come from the client than what is being
 // handled. The reader asks.
 func (c *conn) isQuiet() bool {
+	if c.decrypter.isAhead() {
+		return false
+	}
 	if c.start != c.end || c.socket != nil && (c.socket.raw.Read(c.socket.ask) != nil || c.socket.waiting) {
 		return false
 	}
@@ -50,9 +53,9 @@ func (c *conn) isDecrypted(t *tls.Conn) bool {
 	if !ok || c.end == len(c.buf) {
 		return false
 	}
-	below.dry = true
+	below.reads = notAtAll
 	n, err := t.Read(c.buf[c.end:])
-	below.dry = false
+	below.reads = patiently
 	c.end += n
 	return n == 0 && err == errDry
 }

@@ -154,9 +154,10 @@ type Server struct {
 	group     sync.WaitGroup
 	frames    framePool
 	// handshakes are those of TLS under way.
-	handshakes *handshakes
-	waiting    atomic.Int64 // bytes of clients' memory that requests wait for
-	pressed    int          // the watch's own: how often in a row it saw some
+	handshakes     *handshakes
+	decryptBuffers decryptBuffers
+	waiting        atomic.Int64 // bytes of clients' memory that requests wait for
+	pressed        int          // the watch's own: how often in a row it saw some
 
 	mu struct {
 		sync.Mutex
@@ -174,7 +175,7 @@ type Server struct {
 // New makes a server that listens nowhere yet.
 func New(o Options) *Server {
 	s := &Server{o: o, ticks: clock.NewTicks(o.Clock), memory: newPool(o.Limits.ClientMemory), brokers: newPool(o.Limits.BrokerMemory),
-		strangers: newPool(strangersMemory), handshakes: newHandshakes()}
+		strangers: newPool(strangersMemory), handshakes: newHandshakes(), decryptBuffers: newDecryptBuffers()}
 	s.closings.since = s.ticks.Now()
 	s.unread.max = o.Limits.ReplyMemory
 	s.ctx, s.cancel = context.WithCancel(context.Background())

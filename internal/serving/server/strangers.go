@@ -32,7 +32,7 @@ func (c *conn) readStrangers(size int) (frame, error) {
 			f.reserved += int64(more)
 			f.bytes = append(make([]byte, 0, have+more), f.bytes...)
 		}
-		n, err := c.stream.Read(f.bytes[len(f.bytes):min(cap(f.bytes), size)])
+		n, err := c.decrypter.read(c, f.bytes[len(f.bytes):min(cap(f.bytes), size)])
 		f.bytes = f.bytes[:len(f.bytes)+n]
 		c.frameGot.Store(int64(len(f.bytes)))
 		if err != nil && len(f.bytes) < size {
