@@ -26,6 +26,7 @@
 //	metricsport.go  the listener for metrics and health
 //	console.go      what the web console gets of the broker
 //	full_start.go   a start on a full disk
+//	pushes.go       the streams on which leaders push to followers
 //	view.go         what it shows
 //	selection.go    the same of one topic
 //	peek.go         one replica and its records, for the lab
