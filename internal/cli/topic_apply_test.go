@@ -52,6 +52,25 @@ func TestTopicApply_ChangesWhatDiffers(t *testing.T) {
 	}
 }
 
+func TestTopicApply_ReadsWhatPeopleWrite(t *testing.T) {
+	_, addr := fake(t)
+	const quoted = "name: t\npartitions: \"2\"\nreplicas: '1'\n"
+	for text, says := range map[string]string{
+		quoted: "t: would-create (partitions: 2; replicas: 1)",
+		"name: t\nconfigs: {cleanup.policy: [compact, delete]}":                              "(cleanup.policy: compact,delete)",
+		"topics:\n- name: t\n  partitions: 010\n":                                            "t: would-create (partitions: 10)",
+		"topics:\n  007: {partitions: '010'}\n  u:\n":                                        "007: would-create (partitions: 10)\nu: would-create",
+		"- name: 010\n- name: 2024-01-31\n":                                                  "010: would-create\n2024-01-31: would-create",
+		"name: t\nconfigs: {retention.ms: 0100, segment.bytes: 1.048576e+06}":                "(retention.ms: 100; segment.bytes: 1048576)",
+		"- &a {name: a, partitions: 4}\n- {<<: *a, name: b}\n":                               "b: would-create (partitions: 4)",
+		"topics: [{name: t}]\nusers: [{name: u}]\n":                                          "`holdfast user apply` does that",
+		"{apiVersion: v1, kind: KafkaTopic, metadata: {name: 010}, spec: {partitions: 010}}": "010: would-create (partitions: 10)",
+	} {
+		hf(t, text, "topic", "apply", "-f", "-", "--dry-run", "-b", addr).want(t, 0, says)
+	}
+	hf(t, "topics: [{name: t}]\ndefaults: {replicas: 3}", "topic", "apply", "-f", "-", "-b", addr).want(t, 2, "line 2: unknown field")
+}
+
 func TestTopicApply_ChangesReplicas(t *testing.T) {
 	c, err := kfake.NewCluster(kfake.NumBrokers(3))
 	if err != nil {
@@ -78,7 +97,7 @@ func TestTopicApply_RefusesWhatItDoesNotUnderstand(t *testing.T) {
 		"name: t\npartitions: -1\n":         "expected a number",
 		"name: t\nreplicas: -1\n":           "expected a number",
 		"name: t\nconfigs: 3\n":             "expected KEY: VALUE",
-		"name: t\nconfigs: {a: [1]}\n":      "expected a single value",
+		"name: t\nconfigs: {a: [[1]]}\n":    "expected a single value",
 		"name: t\nname: u\n":                "already defined",
 		"just text\n":                       "is not allowed here",
 		"- name: t\n  configs:\n  - wrong:": "expected KEY: VALUE",

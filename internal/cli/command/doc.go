@@ -11,6 +11,7 @@
 //	visible.go     names stay text in a terminal
 //	json.go        JSON, an item of a list at a time
 //	yaml.go        the same as YAML
+//	document.go    YAML and JSON files that people write
 //	pattern.go     names with * and ?
 //	text_input.go  byte order marks, UTF-16, CR LF
 //	start.go       what a broker is started with

@@ -16,7 +16,7 @@
 //	topic_compact.go     topic compact
 //	topic_compaction.go  what brokers say about compaction, for compact, alter and describe
 //	topic_apply.go       topic apply
-//	topic_strimzi.go     topic apply: KafkaTopic resources
+//	topic_file.go        topic apply: the forms of a file, KafkaTopic resources
 //	topic_recover.go     topic recover: partitions without a leader
 //	topic_given_up.go    what recover went on without, in describe
 //	topic_goon.go        topic recover: partitions that lack records

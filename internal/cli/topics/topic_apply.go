@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -16,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.yaml.in/yaml/v3"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/plan"
@@ -31,8 +29,10 @@ with -O yaml or -O json, or written by hand:
     replicas: 3
     configs:
       retention.ms: 86400000
+      cleanup.policy: [compact, delete]
 
-or KafkaTopic resources of Strimzi.
+The list may stand below "topics:". KafkaTopic resources of Strimzi work, too. Users and quotas
+in the file are left to "user apply".
 
 Topics and settings that are not in the file stay as they are. Nothing is deleted, and a topic
 with more partitions than in the file is an error. The broker checks everything first; if it
@@ -68,12 +68,26 @@ const minISRKey = "min.insync.replicas"
 type wantedTopic struct {
 	DescribedTopic
 	Name       string           `json:"name"`
-	Replicas   int              `json:"replicas"`   // 0: not said
+	Replicas   wantedReplicas   `json:"replicas"`   // 0: not said
 	Partitions wantedPartitions `json:"partitions"` // 0: not said
 	Configs    wantedSettings   `json:"configs"`
+	// Factor is Replicas by the name that describe has for it.
+	Factor wantedReplicas `json:"replication_factor"`
 }
 
-// wantedPartitions is a number, or the length of a list.
+// wantedReplicas is a number, with or without quotes.
+type wantedReplicas int
+
+func (n *wantedReplicas) UnmarshalJSON(data []byte) error {
+	count, err := strconv.ParseUint(strings.Trim(string(data), `"`), 10, 15)
+	if err != nil && string(data) != "null" {
+		return errors.New("replicas: expected a number")
+	}
+	*n = wantedReplicas(count)
+	return nil
+}
+
+// wantedPartitions is a number, with or without quotes, or the length of a list.
 type wantedPartitions int
 
 func (n *wantedPartitions) UnmarshalJSON(data []byte) error {
@@ -82,8 +96,8 @@ func (n *wantedPartitions) UnmarshalJSON(data []byte) error {
 		*n = wantedPartitions(len(list))
 		return nil
 	}
-	var count int32
-	if err := json.Unmarshal(bytes.Trim(data, `"`), &count); err != nil || count < 1 {
+	count, err := strconv.ParseUint(strings.Trim(string(data), `"`), 10, 31)
+	if err != nil || count < 1 {
 		return errors.New("partitions: expected a number")
 	}
 	*n = wantedPartitions(count)
@@ -115,58 +129,46 @@ func (s *wantedSettings) UnmarshalJSON(data []byte) error {
 		return errors.New("configs: expected KEY: VALUE")
 	}
 	for key, value := range values {
-		switch value.(type) {
-		case string, bool, json.Number:
-			(*s)[key] = fmt.Sprint(value)
-		default:
-			return fmt.Errorf("configs: %s: expected a single value", key)
+		text, ok := settingText(value)
+		if !ok {
+			return fmt.Errorf("configs: %s: expected a single value, or a list of them", key)
 		}
+		(*s)[key] = text
 	}
 	return nil
 }
 
 // readTopics reads the topics of a file, and refuses what it does not understand.
 func (a *App) readTopics(name string) ([]wantedTopic, error) {
-	const most = 64 << 20
-	data, err := a.Streams.ReadText(name, most+1)
+	documents, err := a.Streams.ReadDocuments(name)
 	if err != nil {
-		return nil, fmt.Errorf("-f: %w", err)
-	}
-	if len(data) > most {
-		return nil, fmt.Errorf("-f %s: longer than %s", name, command.BytesText(most))
+		return nil, err
 	}
 	var all []wantedTopic
-	for dec := yaml.NewDecoder(bytes.NewReader(data)); ; {
-		var document any
-		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return nil, command.Usagef("-f %s: %v", name, err)
-		}
-		document, err := ofStrimzi(document)
+	others := 0
+	for _, document := range documents {
+		topics, skipped, err := topicsIn(document)
 		if err != nil {
-			return nil, command.Usagef("-f %s: %v", name, err)
-		}
-		if _, one := document.(map[string]any); one {
-			document = []any{document}
+			return nil, err
 		}
 		var list []wantedTopic
-		if err := strictly(document, &list); err != nil {
+		if err := strictly(topics, &list); err != nil {
 			return nil, command.Usagef("-f %s: %v", name, err)
 		}
-		all = append(all, list...)
+		all, others = append(all, list...), others+skipped
+	}
+	if others > 0 {
+		a.Talk("the users, quotas and secrets in the file are not applied: `holdfast user apply` does that")
 	}
 	seen := map[string]bool{}
 	for i := range all {
 		t := &all[i]
-		t.Topic, t.Replicas = cmp.Or(t.Topic, t.Name), cmp.Or(t.Replicas, t.ReplicationFactor)
+		t.Topic, t.Replicas = cmp.Or(t.Topic, t.Name), cmp.Or(t.Replicas, t.Factor)
 		switch {
 		case t.Topic == "":
 			return nil, command.Usagef("-f %s: topic %d of the file has no name", name, i+1)
 		case seen[t.Topic]:
 			return nil, command.Usagef("-f %s: topic %s is listed twice", name, command.Clean(t.Topic))
-		case t.Replicas < 0 || t.Replicas > 1<<15-1:
-			return nil, command.Usagef("-f %s: topic %s: replicas: expected a number", name, command.Clean(t.Topic))
 		}
 		seen[t.Topic] = true
 	}
@@ -312,7 +314,7 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 		case err != nil:
 		case w.Partitions > 0 && int(w.Partitions) < len(has.Partitions):
 			err = fmt.Errorf("it has %d partitions, and the file says %d: the number of partitions cannot be reduced", len(has.Partitions), w.Partitions)
-		case w.Replicas > len(brokers):
+		case int(w.Replicas) > len(brokers):
 			err = fmt.Errorf("the file says %d replicas, but the cluster has only %d brokers", w.Replicas, len(brokers))
 		default:
 			t.before = plan.SettingsFrom(resource.Configs)
@@ -362,10 +364,10 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 	var q kadm.AlterPartitionAssignmentsReq
 	had := 0
 	if w.Replicas > 0 {
-		had = spread.resizeTopic(has, w.Replicas, &q)
+		had = spread.resizeTopic(has, int(w.Replicas), &q)
 	}
 	minISR, _ := strconv.Atoi(w.Configs[minISRKey])
-	needsCopies := had > 0 && had < minISR && minISR <= w.Replicas
+	needsCopies := had > 0 && had < minISR && minISR <= int(w.Replicas)
 	s, changes := a.settingsStep(adm, w, configs, needsCopies)
 	if len(changes) > 0 {
 		steps = append(steps, s)

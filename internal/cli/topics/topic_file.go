@@ -1,0 +1,104 @@
+package topics
+
+import (
+	"fmt"
+	"strings"
+
+	"holdfast/internal/cli/command"
+)
+
+// nameKeys hold names, which stay as they are written: 007 is not 7.
+var nameKeys = []string{"name", "topic", "topicName"}
+
+// topicsIn makes a list in the short form of one document. others counts what is there for user apply.
+func topicsIn(document *command.Node) (topics any, others int, err error) {
+	switch kind := document.Kind(); kind {
+	case "":
+	case "KafkaTopic":
+		short, err := ofStrimzi(document)
+		return []any{short}, 0, err
+	case "KafkaUser", "Secret":
+		return nil, 1, nil
+	default:
+		return nil, 0, document.Faultf("a resource of kind %s is not a KafkaTopic", command.Clean(kind))
+	}
+	if document.Get("topics") == nil && document.Get("users") == nil && document.Get("quotas") == nil {
+		if document.Shape == command.Map {
+			return []any{document.Plain(nameKeys...)}, 0, nil
+		}
+		return document.Plain(nameKeys...), 0, nil
+	}
+	for _, section := range document.Items {
+		switch section.Key {
+		case "topics":
+			if topics, err = topicsSection(section); err != nil {
+				return nil, 0, err
+			}
+		case "users", "quotas":
+			others++
+		default:
+			return nil, 0, section.Faultf("unknown field %q; expected topics, users or quotas", section.Key)
+		}
+	}
+	return topics, others, nil
+}
+
+// topicsSection reads a list of topics, or a map with their names as keys.
+func topicsSection(section *command.Node) (any, error) {
+	if section.Shape != command.Map {
+		return section.Plain(nameKeys...), nil
+	}
+	var list []any
+	for _, topic := range section.Items {
+		short, isMap := topic.Plain().(map[string]any)
+		switch {
+		case topic.Shape == command.Empty:
+			short = map[string]any{}
+		case !isMap || topic.Get("name") != nil || topic.Get("topic") != nil:
+			return nil, topic.Faultf("expected a list of topics, or NAME: with partitions, replicas and configs below it")
+		}
+		short["name"] = topic.Key
+		list = append(list, short)
+	}
+	return list, nil
+}
+
+// ofStrimzi makes the short form of a KafkaTopic resource.
+func ofStrimzi(resource *command.Node) (map[string]any, error) {
+	short := map[string]any{"name": resource.TextAt("metadata", "name")}
+	if spec := resource.Get("spec"); spec != nil {
+		for _, field := range spec.Items {
+			switch field.Key {
+			case "topicName":
+				short["name"] = field.Text
+			case "partitions", "replicas":
+				short[field.Key] = field.Plain()
+			case "config":
+				short["configs"] = field.Plain()
+			default:
+				return nil, field.Faultf("KafkaTopic %v: spec.%s is unknown", short["name"], command.Clean(field.Key))
+			}
+		}
+	}
+	if short["name"] == "" {
+		return nil, resource.Faultf("a KafkaTopic has neither metadata.name nor spec.topicName")
+	}
+	return short, nil
+}
+
+// settingText is a value as brokers take it: [compact, delete] is compact,delete.
+func settingText(value any) (text string, ok bool) {
+	list, isList := value.([]any)
+	if !isList {
+		list = []any{value}
+	}
+	items := make([]string, len(list))
+	for i, item := range list {
+		switch item.(type) {
+		case nil, []any, map[string]any:
+			return "", false
+		}
+		items[i] = fmt.Sprint(item)
+	}
+	return strings.Join(items, ","), true
+}
