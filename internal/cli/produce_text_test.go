@@ -98,6 +98,29 @@ func TestProduce_TextOfWindows(t *testing.T) {
 	}
 }
 
+func TestProduce_KeepsPartitionsOfJSONL(t *testing.T) {
+	_, addr := fake(t, "kept", "moved")
+	const lines = `{"partition":2,"key":"k","value":"a"}
+{"partition":0,"key":"k","value":"b"}
+{"partition":1,"key":"k","value":"c"}
+`
+	keep := []string{"produce", "kept", "-f", "jsonl", "--keep-partitions", "--ack-format", `%v=%p\n`, "-b", addr}
+	if r := hf(t, lines, keep...).want(t, 0, "a=2\n", "b=0\n", "c=1\n"); strings.Contains(r.err, "warning") {
+		t.Errorf("nothing has moved: %s", r.err)
+	}
+	if r := hf(t, lines, "produce", "moved", "-f", "jsonl", "-b", addr).want(t, 0); strings.Count(r.err, "--keep-partitions") != 1 {
+		t.Errorf("not one warning: %s", r.err)
+	}
+	hf(t, `{"value":"d"}`, keep...).want(t, 1, `line 1: --keep-partitions needs "partition"`, "acknowledged=0")
+	hf(t, "", append(keep, "-p", "1")...).want(t, 2)
+	hf(t, "", "produce", "kept", "--keep-partitions", "-b", addr).want(t, 2, "needs -f jsonl")
+
+	left := t.TempDir() + "/left"
+	hf(t, `{"partition":3,"value":"e"}`+"\n", append(keep, "--unacked-file", left)...).want(t, 1, "has no partition 3", "failed=1")
+	hf(t, "name: kept\npartitions: 4\n", "topic", "apply", "-f", "-", "-b", addr).want(t, 0)
+	hf(t, "", "produce", "--resume", left, "--ack-format", `%v=%p\n`, "-b", addr).want(t, 0, "e=3\n")
+}
+
 func TestTopicApply_TakesStrimzi(t *testing.T) {
 	_, addr := fake(t, "old")
 	one := `apiVersion: kafka.strimzi.io/v1beta2

@@ -46,7 +46,9 @@ a second one gives up.
 -f is the format of the input: %v value, %k key, %h headers, %t topic,
 %p partition, %K %V lengths, and {hex}, {base64}, {json} behind a verb. The
 default '%v\n' makes a record of every line. -f jsonl reads what consume -f jsonl
-writes: keys, values, headers and times. --csv turns every row into a JSON object.
+writes: keys, values, headers and times, and with --keep-partitions the partition. Without
+that, keys choose the partition as in Java's client, which differs from librdkafka's.
+--csv turns every row into a JSON object.
 
 --unacked-file FILE keeps the input that was not acknowledged. All input is saved to the
 file before it is sent, and the file is removed once everything is acknowledged. After a
@@ -70,7 +72,7 @@ const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders -f '%k %v\n' < pairs.txt
   echo tea | holdfast produce prices -f '%k\n' -Z     delete a key of a compacted topic
   holdfast produce orders --csv --key-column id < orders.csv
-  holdfast consume orders -o :end -f jsonl | holdfast produce copy -f jsonl
+  holdfast consume orders -o :end -f jsonl | holdfast produce copy -f jsonl --keep-partitions
   holdfast produce orders -k customer-7 -H source:import -z zstd < lines.txt
   holdfast produce orders --transaction < lines.txt   all lines or none
   holdfast produce orders --unacked-file left.txt < lines.txt || holdfast produce --resume left.txt`
@@ -96,6 +98,7 @@ func (a *app) produceCommand() *cobra.Command {
 	f.StringVarP(&o.input.Key, "key", "k", "", "key for every record, unless the format has one")
 	f.StringArrayVarP(&o.input.Headers, "header", "H", nil, "header NAME:VALUE for every record; may be repeated")
 	f.Int32VarP(&o.input.Partition, "partition", "p", -1, "partition for every record; -1 chooses by key")
+	f.BoolVar(&o.input.KeepPartitions, "keep-partitions", false, "with -f jsonl: write each record to the partition that its line names")
 	f.BoolVarP(&o.input.Tombstone, "tombstone", "Z", false, "send an empty value as a tombstone (null)")
 	f.BoolVar(&o.input.Text, "text", false, "the input is text from Windows: drop the byte order mark and the CR of CR LF, and convert UTF-16 to UTF-8")
 	f.BoolVar(&o.input.CSV, "csv", false, "the input is CSV with column names in the first row; each other row becomes a JSON object")
@@ -113,6 +116,7 @@ func (a *app) produceCommand() *cobra.Command {
 	o.transaction.addFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("unacked-file", "resume")
 	cmd.MarkFlagsMutuallyExclusive("csv", "format")
+	cmd.MarkFlagsMutuallyExclusive("keep-partitions", "partition")
 	_ = cmd.RegisterFlagCompletionFunc("compression", cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("acks", cobra.FixedCompletions([]string{"all", "1", "0"}, cobra.ShellCompDirectiveNoFileComp))
 	a.ClientFlags(cmd)
@@ -212,7 +216,7 @@ func producerOptions(c connect.ClientConfig, in inputOptions) ([]kgo.Opt, error)
 	if acks != kgo.AllISRAcks() {
 		opts = append(opts, kgo.DisableIdempotentWrite())
 	}
-	if in.Partition >= 0 || strings.Contains(in.Format, "%p") {
+	if in.Partition >= 0 || in.KeepPartitions || strings.Contains(in.Format, "%p") {
 		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
 	return opts, nil
@@ -239,12 +243,16 @@ func fateOf(err error) fate {
 	if errors.As(err, &code) && !code.Retriable && !slices.Contains(ambiguous, code) {
 		return refused
 	}
-	// The client has no name for this one: a partition that does not exist, before
-	// anything was sent.
-	if code == nil && strings.Contains(err.Error(), "invalid record partitioning choice") {
+	if code == nil && lacksPartition(err) {
 		return refused
 	}
 	return unknownFate
+}
+
+// lacksPartition finds an error for which the client has no name: a partition that does not exist, before
+// anything was sent.
+func lacksPartition(err error) bool {
+	return strings.Contains(err.Error(), "invalid record partitioning choice")
 }
 
 // batchBytes is the largest batch where a topic says nothing else: Kafka's default of

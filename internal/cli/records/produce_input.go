@@ -24,6 +24,8 @@ type inputOptions struct {
 	Partition int32    `json:"partition"`
 	Tombstone bool     `json:"tombstone,omitempty"`
 	Text      bool     `json:"text,omitempty"` // without byte order mark and CR, UTF-16 as UTF-8
+	// KeepPartitions: a record of -f jsonl goes to the partition that its line names.
+	KeepPartitions bool `json:"keep_partitions,omitempty"`
 	// CSV: rows of columns, the first with their names.
 	CSV       bool   `json:"csv,omitempty"`
 	KeyColumn string `json:"key_column,omitempty"`
@@ -36,6 +38,8 @@ func (o inputOptions) asWritten() bool { return !o.CSV && o.Format == command.Fo
 // check refuses what does not fit together.
 func (o inputOptions) check(kept bool) error {
 	switch {
+	case o.KeepPartitions && !o.asWritten():
+		return command.Usagef("--keep-partitions needs -f jsonl; in another format, %%p reads the partition")
 	case o.CSV && kept:
 		return command.Usagef("--csv cannot be combined with --unacked-file or --resume, because the rest of the input would lack the first row")
 	case !o.CSV && (o.KeyColumn != "" || o.Separator != ""):
@@ -62,7 +66,7 @@ func (o inputOptions) parser(s *source) (recordParser, error) {
 		}
 		return &csvParser{lines: newLineReader(s), key: o.KeyColumn, comma: comma}, nil
 	case o.asWritten():
-		return jsonlParser{newLineReader(s)}, nil
+		return jsonlParser{newLineReader(s), o.KeepPartitions}, nil
 	}
 	p, err := kgo.NewRecordReader(s, o.Format)
 	if err != nil {
@@ -118,6 +122,7 @@ type input struct {
 	record     *kgo.Record
 	start, end int64  // bytes of the kept input; meaningful with a ledger only
 	where      string // for people: "line 7"
+	from       int32  // the partition that a line of -f jsonl names; -1: none
 }
 
 // source turns bytes into records and knows where each one begins and ends.
@@ -176,7 +181,7 @@ func newSource(in io.Reader, o inputOptions, keep *ledger, say func(format strin
 // next returns the next record. io.EOF is the end of the input; any other error
 // names the line.
 func (s *source) next() (input, error) {
-	in := input{start: s.handed, where: s.where()}
+	in := input{start: s.handed, where: s.where(), from: -1}
 	before := s.newlines
 	var err error
 	in.record, err = s.parser.ReadRecord()
@@ -189,6 +194,9 @@ func (s *source) next() (input, error) {
 			// The parser looks for a separator past the end of the line, and would make
 			// one record of two.
 			return in, fmt.Errorf("input %s does not match the format given with -f; nothing from there on was sent", in.where)
+		}
+		if _, copied := s.parser.(jsonlParser); copied {
+			in.from = in.record.Partition
 		}
 		s.records++
 		return in, nil

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -50,12 +51,16 @@ func (l lineReader) next() ([]byte, error) {
 }
 
 // jsonlParser reads what consume -f jsonl writes: one record a line. Key, value, headers and
-// time count; where the record was does not.
-type jsonlParser struct{ lines lineReader }
+// time count; the partition is passed on, and is -1 where a line names none.
+type jsonlParser struct {
+	lines          lineReader
+	needsPartition bool
+}
 
 // writtenRecord is printedRecord, as far as it says what to write. What a line may lack is
 // a pointer.
 type writtenRecord struct {
+	Partition   json.RawMessage         `json:"partition"` // any value will do where partitions are not kept
 	Timestamp   *int64                  `json:"timestamp"`
 	Headers     []command.PrintedHeader `json:"headers"`
 	Key         *string                 `json:"key"`
@@ -72,7 +77,11 @@ func (p jsonlParser) ReadRecord() (*kgo.Record, error) {
 			return nil, err
 		}
 		if line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(command.ByteOrderMark))); len(line) > 0 {
-			return parseWritten(line)
+			r, err := parseWritten(line)
+			if err == nil && p.needsPartition && r.Partition < 0 {
+				return nil, errors.New(`--keep-partitions needs "partition" in every line, with a number from 0`)
+			}
+			return r, err
 		}
 	}
 }
@@ -94,7 +103,10 @@ func parseWritten(line []byte) (*kgo.Record, error) {
 	if w.Value == nil && w.ValueBase64 == "" {
 		return nil, errors.New(`not a record as written by consume -f jsonl: "value" is missing; without -f, each line is sent as it is`)
 	}
-	r := &kgo.Record{}
+	r := &kgo.Record{Partition: -1}
+	if n, err := strconv.ParseUint(string(w.Partition), 10, 31); err == nil {
+		r.Partition = int32(n)
+	}
 	if w.Timestamp != nil {
 		r.Timestamp = time.UnixMilli(*w.Timestamp)
 	}

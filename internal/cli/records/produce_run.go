@@ -53,6 +53,7 @@ type producing struct {
 	counts   [3]int64 // by fate
 	faults   []string // the first few refusals, for people
 	doubt    string   // the first record that may be stored or not, and why
+	moved    bool     // people know that records of -f jsonl change their partition
 	outErr   error    // of writing acknowledged records
 }
 
@@ -260,6 +261,10 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 		p.faults = append(p.faults, in.where+": "+refusal(r, err))
 	case f == unknownFate && err != nil && p.doubt == "":
 		p.doubt = in.where + ": " + err.Error()
+	case err == nil && in.from >= 0 && in.from != r.Partition && p.o.input.Partition < 0 && !p.moved && !p.finished:
+		p.moved = true
+		p.app.Talk("warning: records do not keep their partitions: %s went from %d to %d; --keep-partitions keeps them",
+			in.where, in.from, r.Partition)
 	}
 	empty := len(p.pending) == 0
 	p.mu.Unlock()
@@ -284,6 +289,10 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 
 // refusal is why a record was refused, with what can be done about it.
 func refusal(r *kgo.Record, err error) string {
+	if lacksPartition(err) {
+		return fmt.Sprintf("topic %s has no partition %d (%v); `holdfast topic alter` adds partitions",
+			command.Clean(r.Topic), r.Partition, err)
+	}
 	if errors.Is(err, kerr.InvalidRecord) && r.Key == nil {
 		return err.Error() + " A compacted topic (cleanup.policy) needs a key in every record: use -k KEY, or %k in -f. " +
 			"An empty key counts as none."
