@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
@@ -148,6 +149,17 @@ func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
 
 // CreateACLs creates rules and prints what became of them.
 func (a *App) CreateACLs(ctx context.Context, rules []access.Rule) error {
+	refusals, err := createRules(ctx, a.Client, rules)
+	if err != nil {
+		return err
+	}
+	list := aclRows(rules, "created")
+	noteRefused(list, refusals)
+	return a.printACLs(list)
+}
+
+// createRules returns for each rule why the broker has refused it, or nil.
+func createRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]error, error) {
 	q := kmsg.NewPtrCreateACLsRequest()
 	for _, r := range rules {
 		q.Creations = append(q.Creations, kmsg.CreateACLsRequestCreation{
@@ -160,29 +172,30 @@ func (a *App) CreateACLs(ctx context.Context, rules []access.Rule) error {
 			PermissionType:      kmsg.ACLPermissionType(r.Permission),
 		})
 	}
-	answer, err := q.RequestWith(ctx, a.Client)
+	answer, err := q.RequestWith(ctx, cl)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	list := aclRows(rules, "created")
-	err = noteRefused(list, answer.Results, func(r *kmsg.CreateACLsResponseResult) error { return aclError(r.ErrorCode, r.ErrorMessage) })
-	if err != nil {
-		return err
+	return refusalsOf(rules, answer.Results, func(r *kmsg.CreateACLsResponseResult) error { return aclError(r.ErrorCode, r.ErrorMessage) })
+}
+
+func refusalsOf[Answer any](rules []access.Rule, answers []Answer, refusal func(*Answer) error) (list []error, err error) {
+	if len(answers) != len(rules) {
+		return nil, fmt.Errorf("the broker answered for %d of %d rules", len(answers), len(rules))
 	}
-	return a.printACLs(list)
+	for i := range answers {
+		list = append(list, refusal(&answers[i]))
+	}
+	return list, nil
 }
 
 // noteRefused notes in list which rules the broker has refused to create or delete.
-func noteRefused[Answer any](list []aclRow, answers []Answer, refusal func(*Answer) error) error {
-	if len(answers) != len(list) {
-		return fmt.Errorf("the broker answered for %d of %d rules", len(answers), len(list))
-	}
-	for i := range list {
-		if err := refusal(&answers[i]); err != nil {
+func noteRefused(list []aclRow, refusals []error) {
+	for i, err := range refusals {
+		if err != nil {
 			list[i].Result, list[i].Error = "failed", err.Error()
 		}
 	}
-	return nil
 }
 
 const aclDeleteLong = `Delete the access rules that the flags describe: of these users, for exactly these names,
@@ -276,9 +289,11 @@ func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclRules) e
 	list := aclRows(rules, "deleted")
 	for first := 0; first < len(rules); first += deletionsMax {
 		last := min(first+deletionsMax, len(rules))
-		if err := a.deleteStep(ctx, rules[first:last], list[first:last]); err != nil {
+		refusals, err := deleteRules(ctx, a.Client, rules[first:last])
+		if err != nil {
 			return err
 		}
+		noteRefused(list[first:last], refusals)
 	}
 	return a.printACLs(list)
 }
@@ -286,8 +301,8 @@ func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclRules) e
 // deletionsMax is how many rules one request deletes: a broker takes no request of any size.
 const deletionsMax = 5_000
 
-// deleteStep deletes rules, and notes in list what failed.
-func (a *App) deleteStep(ctx context.Context, rules []access.Rule, list []aclRow) error {
+// deleteRules returns for each rule why the broker has not deleted it, or nil.
+func deleteRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]error, error) {
 	q := kmsg.NewPtrDeleteACLsRequest()
 	for i := range rules {
 		r := &rules[i]
@@ -301,11 +316,11 @@ func (a *App) deleteStep(ctx context.Context, rules []access.Rule, list []aclRow
 			PermissionType:      kmsg.ACLPermissionType(r.Permission),
 		})
 	}
-	answer, err := q.RequestWith(ctx, a.Client)
+	answer, err := q.RequestWith(ctx, cl)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return noteRefused(list, answer.Results, func(r *kmsg.DeleteACLsResponseResult) error { return aclError(r.ErrorCode, r.ErrorMessage) })
+	return refusalsOf(rules, answer.Results, func(r *kmsg.DeleteACLsResponseResult) error { return aclError(r.ErrorCode, r.ErrorMessage) })
 }
 
 // showACLs shows people what a question is about.

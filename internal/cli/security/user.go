@@ -19,7 +19,7 @@ import (
 
 func (a *App) userCommand() *cobra.Command {
 	c := command.Parent("user", "Create, list, alter and delete users who log in with a password", []string{"users"},
-		a.userCreateCommand(), a.userListCommand(), a.userAlterCommand(), a.userDeleteCommand())
+		a.userCreateCommand(), a.userListCommand(), a.userAlterCommand(), a.userDeleteCommand(), a.userApplyCommand())
 	c.Long = c.Short + ".\n\n" +
 		"On a broker's machine, anyone who can read the broker's secret needs no login for this. That\n" +
 		"is how to create the first user, and how to get back in if nobody can log in."

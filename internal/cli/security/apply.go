@@ -1,0 +1,182 @@
+package security
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+)
+
+const userApplyLong = `Create and change users, access rules and quotas to match a file:
+
+  users:
+    - name: billing
+      password_file: billing.password     # or password_env: VARIABLE
+      acls:
+        - {role: consumer, topic: "orders-*", group: billing}
+        - {deny: read, topic: orders-raw}
+      quotas:
+        consumer_byte_rate: 50MiB
+  quotas:
+    - {default_user: true, request_percentage: 50}
+
+The fields are named after the flags of "acl grant", "acl create" and "quota set". KafkaUser
+resources of Strimzi work, too; their passwords come from Secret resources or from --secrets.
+
+The whole file is checked first; if it has a fault or an unknown field, nothing is changed. Nothing
+is removed without --prune, and whoever is not in the file stays as they are. A user who has a
+password keeps it without --set-passwords. Passwords are never shown.`
+
+// applyOptions are the flags of user apply.
+type applyOptions struct {
+	files        []string
+	secrets      string
+	prune        bool
+	setPasswords bool
+	dryRun, yes  bool
+}
+
+func (a *App) userApplyCommand() *cobra.Command {
+	var o applyOptions
+	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change users, access rules and quotas to match a file",
+		Long: userApplyLong, Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast user apply -f users.yaml --dry-run\n  holdfast user apply -f users.yaml --prune\n" +
+			"  holdfast user apply -f kafkausers.yaml -f secrets.yaml",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			var documents []*command.Node
+			for _, file := range o.files {
+				more, err := a.Streams.ReadDocuments(file)
+				if err != nil {
+					return err
+				}
+				documents = append(documents, more...)
+			}
+			w, err := wantedIn(documents)
+			if err != nil {
+				return err
+			}
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.apply(ctx, applier{a.Client, adm}, w, o) })
+		})}
+	f := cmd.Flags()
+	f.StringArrayVarP(&o.files, "file", "f", nil, "YAML or JSON file; - is stdin; may be repeated")
+	f.BoolVar(&o.dryRun, "dry-run", false, "show the changes, but make none")
+	f.BoolVar(&o.prune, "prune", false, "for those whom the file lists, remove the rules, quotas and mechanisms that it does not")
+	f.BoolVar(&o.setPasswords, "set-passwords", false, "also set the passwords of users who have one")
+	f.StringVar(&o.secrets, "secrets", "", "directory with a file SECRET/KEY for each KafkaUser's password; random ones are written there")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation before --prune removes something")
+	_ = cmd.MarkFlagRequired("file")
+	_ = cmd.MarkFlagDirname("secrets")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// apply plans and checks all changes, and then makes them.
+func (a *App) apply(ctx context.Context, cluster applier, w *wanted, o applyOptions) error {
+	has, err := cluster.read(ctx)
+	p := planner{has: has, o: o, passwords: passwordStore{a, w.secrets, o.secrets}}
+	if err == nil {
+		err = p.plan(w.subjects)
+	}
+	if err == nil {
+		err = cluster.check(ctx, p.changes)
+	}
+	if err != nil {
+		a.Talk("nothing was changed")
+		return err
+	}
+	notes := slices.Concat(w.notes, p.notes())
+	if w.rules > 0 {
+		if mode := cluster.laxMode(ctx); mode != "" {
+			notes = append(notes, "warning: access rules keep no client from its topics until security.mode is enforce; it is "+mode)
+		}
+	}
+	if !o.dryRun {
+		if err := a.confirmRemovals(p.changes, o.yes); err != nil {
+			return err
+		}
+		err = cluster.run(ctx, p.changes)
+	}
+	printErr := a.printApplied(appliedRows(w.subjects, p.changes, o.dryRun))
+	if err != nil {
+		a.Talk("stopped at a change that failed; applying the file again makes the rest")
+		return err
+	}
+	for _, note := range notes {
+		a.Talk("%s", note)
+	}
+	return printErr
+}
+
+func (p *planner) notes() (list []string) {
+	if p.unchecked > 0 && p.o.setPasswords {
+		list = append(list, fmt.Sprintf("%d user(s) keep their password, because no Secret has one for them", p.unchecked))
+	} else if p.unchecked > 0 {
+		list = append(list, fmt.Sprintf("%d user(s) keep their password unchecked; --set-passwords replaces it", p.unchecked))
+	}
+	if p.surplus > 0 {
+		list = append(list, fmt.Sprintf("warning: those in the file have %d rule(s), quota(s) or mechanism(s) that it does not list; "+
+			"--prune --dry-run shows them", p.surplus))
+	}
+	return list
+}
+
+func (a *App) confirmRemovals(changes []*change, yes bool) error {
+	var grid [][]any
+	for _, c := range changes {
+		if c.stage.removes() {
+			grid = append(grid, []any{c.of.String(), c.text})
+		}
+	}
+	if len(grid) == 0 || yes {
+		return nil
+	}
+	fmt.Fprint(a.Streams.Err, command.GridText([]any{"FOR", "TO BE DELETED"}, grid))
+	return a.Confirm(false, fmt.Sprintf("%d rule(s), quota(s) or mechanism(s) on %s will be deleted.", len(grid), a.Target))
+}
+
+// appliedRow is what became of one change, or of a subject that needs none.
+type appliedRow struct {
+	For    string `json:"for"`
+	Change string `json:"change,omitempty"`
+	Result string `json:"result"` // created, altered, deleted, would-..., unchanged, failed, skipped
+	Error  string `json:"error,omitempty"`
+}
+
+var pastTense = map[string]string{"create": "created", "alter": "altered", "delete": "deleted"}
+
+func appliedRows(subjects []*subject, changes []*change, dryRun bool) (rows []appliedRow) {
+	bySubject := map[*subject][]appliedRow{}
+	for _, c := range changes {
+		row := appliedRow{For: c.of.String(), Change: c.text, Result: "skipped"}
+		switch {
+		case dryRun:
+			row.Result = "would-" + c.verb
+		case c.done:
+			row.Result = pastTense[c.verb]
+		case c.refusal != nil:
+			row.Result, row.Error = "failed", c.refusal.Error()
+		}
+		bySubject[c.of] = append(bySubject[c.of], row)
+	}
+	for _, s := range subjects {
+		if rows = append(rows, bySubject[s]...); len(bySubject[s]) == 0 {
+			rows = append(rows, appliedRow{For: s.String(), Result: "unchanged"})
+		}
+	}
+	return rows
+}
+
+func (a *App) printApplied(list []appliedRow) error {
+	rows, grid := make([]any, len(list)), make([][]any, len(list))
+	for i, r := range list {
+		rows[i], grid[i] = r, []any{r.For, r.Result, r.Change}
+	}
+	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
+		return a.Grid([]any{"FOR", "RESULT", "CHANGE"}, grid)
+	}})
+}

@@ -1,0 +1,205 @@
+package security
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+	"holdfast/internal/security/quota"
+)
+
+// applier reads and changes the users, rules and quotas of a cluster.
+type applier struct {
+	cl  *kgo.Client
+	adm *kadm.Client
+}
+
+func (x applier) read(ctx context.Context) (present, error) {
+	has := present{map[kafka.Principal][]access.Rule{}, map[quota.Entity]quota.Values{}, map[string][]kadm.ScramMechanism{}}
+	rules, err := findACLs(ctx, x.cl, access.Everything())
+	if err != nil {
+		return has, fmt.Errorf("read the access rules: %w", err)
+	}
+	for _, r := range rules {
+		has.rules[r.Principal] = append(has.rules[r.Principal], r)
+	}
+	users, err := x.adm.DescribeUserSCRAMs(ctx)
+	if err = cmp.Or(err, users.Error()); err != nil {
+		return has, fmt.Errorf("read the users: %w", err)
+	}
+	for name, u := range users {
+		for _, c := range u.CredInfos {
+			has.mechanisms[name] = append(has.mechanisms[name], c.Mechanism)
+		}
+		slices.Sort(has.mechanisms[name])
+	}
+	quotas, err := x.adm.DescribeClientQuotas(ctx, false, nil)
+	if err != nil {
+		return has, fmt.Errorf("read the quotas: %w", err)
+	}
+	for _, q := range quotas {
+		var values quota.Values
+		for _, v := range q.Values {
+			if kind, known := quota.KindOf(v.Key); known {
+				values[kind] = v.Value
+			}
+		}
+		has.quotas[entityFrom(q.Entity)] = values
+	}
+	return has, nil
+}
+
+// entityFrom undoes entityOf. With a part that is unknown here, it is nobody.
+func entityFrom(parts kadm.ClientQuotaEntity) (e quota.Entity) {
+	for _, c := range parts {
+		switch part := e.Part(c.Type); {
+		case part == nil:
+			return quota.Entity{}
+		case c.Name == nil:
+			*part = quota.Everybody()
+		default:
+			*part = quota.Only(*c.Name)
+		}
+	}
+	return e
+}
+
+// changesMax is how many changes one request has. Brokers take 1,000.
+const changesMax = 500
+
+func inStage(changes []*change, s stage) []*change {
+	return slices.DeleteFunc(slices.Clone(changes), func(c *change) bool { return c.stage != s })
+}
+
+// check lets the brokers check the quotas. Kafka's protocol has no such question for rules and users.
+func (x applier) check(ctx context.Context, changes []*change) error {
+	for batch := range slices.Chunk(slices.Concat(inStage(changes, setQuota), inStage(changes, removeQuota)), changesMax) {
+		if err := cmp.Or(alterQuotas(ctx, batch, x.adm.ValidateAlterClientQuotas), firstRefusal(batch)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// run makes the changes stage by stage, and stops at the first request of which anything fails.
+func (x applier) run(ctx context.Context, changes []*change) error {
+	for s := range stages {
+		size := changesMax
+		if s == setPassword || s == removePassword {
+			size = 1
+		}
+		for batch := range slices.Chunk(inStage(changes, s), size) {
+			if err := x.send(ctx, batch); err != nil {
+				for _, c := range batch {
+					c.refusal = err
+				}
+			}
+			for _, c := range batch {
+				c.done = c.refusal == nil
+			}
+			if err := firstRefusal(batch); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func firstRefusal(batch []*change) error {
+	for _, c := range batch {
+		if c.refusal != nil {
+			return fmt.Errorf("%s: %s %s: %w", c.of, c.verb, c.text, c.refusal)
+		}
+	}
+	return nil
+}
+
+// send makes changes of one stage, and notes in each what the broker has against it.
+func (x applier) send(ctx context.Context, batch []*change) error {
+	switch first := batch[0]; first.stage {
+	case addDeny, addAllow:
+		return x.alterRules(ctx, batch, createRules)
+	case removeAllow, removeDeny:
+		return x.alterRules(ctx, batch, deleteRules)
+	case setQuota, removeQuota:
+		return alterQuotas(ctx, batch, x.adm.AlterClientQuotas)
+	case removePassword:
+		return NewPassword{User: first.of.name(), has: first.mechanisms}.Set(ctx, x.adm)
+	default:
+		if err := first.password.keep(); err != nil {
+			return err
+		}
+		return NewPassword{first.of.name(), first.password.text, DefaultIterations, first.mechanisms, nil}.Set(ctx, x.adm)
+	}
+}
+
+func (x applier) alterRules(ctx context.Context, batch []*change,
+	alter func(context.Context, *kgo.Client, []access.Rule) ([]error, error)) error {
+	rules := make([]access.Rule, len(batch))
+	for i, c := range batch {
+		rules[i] = c.rule
+	}
+	refusals, err := alter(ctx, x.cl, rules)
+	for i, refusal := range refusals {
+		batch[i].refusal = refusal
+	}
+	return err
+}
+
+func alterQuotas(ctx context.Context, batch []*change,
+	alter func(context.Context, []kadm.AlterClientQuotaEntry) (kadm.AlteredClientQuotas, error)) error {
+	var entries []kadm.AlterClientQuotaEntry
+	places := map[quota.Entity]int{} // a request may name each once
+	for _, c := range batch {
+		i, ok := places[c.of.entity]
+		if !ok {
+			i, entries = len(entries), append(entries, kadm.AlterClientQuotaEntry{Entity: entityOf(c.of.entity)})
+			places[c.of.entity] = i
+		}
+		entries[i].Ops = append(entries[i].Ops, c.quota)
+	}
+	answers, err := alter(ctx, entries)
+	if err != nil {
+		return err
+	}
+	byEntity := map[quota.Entity]kadm.AlteredClientQuota{}
+	for _, r := range answers {
+		byEntity[entityFrom(r.Entity)] = r
+	}
+	for _, c := range batch {
+		if r, answered := byEntity[c.of.entity]; !answered {
+			c.refusal = fmt.Errorf("the broker did not answer for %s", c.of)
+		} else if r.Err != nil {
+			c.refusal = &connect.Answered{Err: r.Err, Message: r.ErrMessage}
+		}
+	}
+	return nil
+}
+
+// laxMode is the security.mode of a cluster that does not enforce rules; empty: it does, or does not say.
+func (x applier) laxMode(ctx context.Context) string {
+	brokers, err := x.adm.ListBrokers(ctx)
+	if err != nil || len(brokers) == 0 {
+		return ""
+	}
+	all, err := x.adm.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
+	if err != nil || len(all) == 0 {
+		return ""
+	}
+	values := map[string]string{}
+	for _, c := range all[0].Configs {
+		values[c.Key] = c.MaybeValue()
+	}
+	if values[config.SecurityModeKey] == config.SecurityEnforce || values["authorizer.class.name"] != "" {
+		return ""
+	}
+	return values[config.SecurityModeKey]
+}

@@ -1,0 +1,214 @@
+package security
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/security/access"
+	"holdfast/internal/security/quota"
+)
+
+// addDocument reads sections, a list of users, or one user.
+func (w *wanted) addDocument(d *command.Node) error {
+	users, quotas := d, (*command.Node)(nil)
+	if d.Shape == command.Map && d.Get("name") == nil {
+		if err := only(d, "users", "quotas", "topics"); err != nil {
+			return err
+		}
+		users, quotas = d.Get("users"), d.Get("quotas")
+		if d.Get("topics") != nil {
+			w.note(topicsNote)
+		}
+	}
+	for _, n := range users.Each() {
+		if err := w.readUser(n); err != nil {
+			return err
+		}
+	}
+	for _, n := range quotas.Each() {
+		if err := w.readQuota(n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *wanted) readUser(n *command.Node) error {
+	if err := only(n, "name", "password_file", "password_env", "password", "mechanisms", "acls", "quotas"); err != nil {
+		return err
+	}
+	name, err := required(n, "name")
+	if err != nil {
+		return err
+	}
+	if strings.HasPrefix(name, "Group:") {
+		return n.Faultf("there are no groups of users: list each user")
+	}
+	s, err := w.addUser(strings.TrimPrefix(name, "User:"), n)
+	if err != nil {
+		return err
+	}
+	for _, entry := range n.Get("acls").Each() {
+		if err := w.readRules(s, entry); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(only(n.Get("quotas"), quotaNames()...), s.readAmounts(n.Get("quotas")), s.readLogin(n))
+}
+
+func (s *subject) readLogin(n *command.Node) error {
+	var origins []passwordOrigin
+	for _, key := range []string{"password_file", "password_env", "password"} {
+		if _, err := single(n, key); err != nil {
+			return err
+		}
+		if field := n.Get(key); field != nil {
+			origins = append(origins, fieldPassword{field})
+		}
+	}
+	names, err := texts(n, "mechanisms")
+	switch {
+	case err != nil:
+		return err
+	case len(origins) == 0 && len(names) == 0:
+		return nil
+	case len(origins) != 1:
+		return n.Faultf("%s: expected one of password_file, password_env and password", s)
+	}
+	mechanisms, err := (&userPassword{mechanisms: names, iterations: DefaultIterations}).parsed()
+	if err != nil {
+		return n.Get("mechanisms").Faultf("%s", withoutFlags.Replace(err.Error()))
+	}
+	return s.setLogin(wantedLogin{mechanisms, origins[0]})
+}
+
+// withoutFlags turns a message about flags into one about the fields that have their names.
+var withoutFlags = strings.NewReplacer("--topic ", "topic: ", "--group out", "it out", "--group ", "group: ", "--mechanism", "mechanism")
+
+// readRules reads what the flags of acl grant or acl create would say.
+func (w *wanted) readRules(s *subject, n *command.Node) error {
+	if err := only(n, "role", "allow", "deny", "topic", "group", "transactional_id", "cluster", "host"); err != nil {
+		return err
+	}
+	topics, err1 := texts(n, "topic")
+	groups, err2 := texts(n, "group")
+	ids, err3 := texts(n, "transactional_id")
+	cluster, err4 := isSet(n, "cluster")
+	hosts, err5 := texts(n, "host")
+	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
+		return err
+	}
+	names, read := aclNames{topics: topics, groups: groups, ids: ids, cluster: cluster}, s.saidRules
+	if n.Get("role") != nil {
+		read = s.roleRules
+	}
+	rules, err := read(n, names)
+	if err != nil {
+		return err
+	}
+	if len(hosts) == 0 {
+		hosts = []string{access.Wildcard}
+	}
+	for _, r := range rules {
+		for _, r.Host = range hosts {
+			if err := w.addRule(s, r, n); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *subject) roleRules(n *command.Node, names aclNames) ([]access.Rule, error) {
+	if n.Get("allow") != nil || n.Get("deny") != nil || n.Get("cluster") != nil {
+		return nil, n.Faultf("a role cannot be combined with allow, deny or cluster: give those an entry of their own")
+	}
+	role, err := single(n, "role")
+	if err != nil {
+		return nil, err
+	}
+	rules, err := names.role(role, string(s.principal()))
+	if err != nil {
+		return nil, n.Faultf("%s", withoutFlags.Replace(err.Error()))
+	}
+	return rules, nil
+}
+
+func (s *subject) saidRules(n *command.Node, names aclNames) (rules []access.Rule, err error) {
+	allowed, err1 := operationsAt(n, "allow")
+	denied, err2 := operationsAt(n, "deny")
+	places, err3 := names.places()
+	switch err := cmp.Or(err1, err2, err3); {
+	case err != nil:
+		return nil, err
+	case len(allowed)+len(denied) == 0:
+		return nil, n.Faultf("say what the user may do: role, allow or deny")
+	case len(places) == 0:
+		return nil, n.Faultf("say on what: topic, group, transactional_id or cluster")
+	}
+	for _, p := range places {
+		r := access.Rule{Resource: p.resource, Pattern: p.name.Pattern, Name: p.name.Text, Principal: s.principal()}
+		for r.Operation = access.All; r.Operation <= access.TwoPhaseCommit; r.Operation++ {
+			if r.Permission = access.Allow; slices.Contains(allowed, r.Operation) {
+				rules = append(rules, r)
+			}
+			if r.Permission = access.Deny; slices.Contains(denied, r.Operation) {
+				rules = append(rules, r)
+			}
+		}
+	}
+	return rules, nil
+}
+
+func quotaNames() (names []string) {
+	for _, k := range quota.Kinds() {
+		names = append(names, k.String())
+	}
+	return names
+}
+
+// readQuota reads what the arguments of quota set would say.
+func (w *wanted) readQuota(n *command.Node) error {
+	keys := append(quotaNames(), "user", "client_id", "ip", "default_user", "default_client_id", "default_ip")
+	if err := only(n, keys...); err != nil {
+		return err
+	}
+	var e quota.Entity
+	for _, kind := range quota.Types() {
+		key := strings.ReplaceAll(kind, "-", "_")
+		name, err1 := single(n, key)
+		isDefault, err2 := isSet(n, "default_"+key)
+		switch err := cmp.Or(err1, err2); {
+		case err != nil:
+			return err
+		case isDefault && name != "":
+			return n.Faultf("%s and default_%s exclude each other", key, key)
+		case isDefault:
+			*e.Part(kind) = quota.Everybody()
+		case name != "":
+			*e.Part(kind) = quota.Only(name)
+		}
+	}
+	e.User.Text, e.IP.Text = strings.TrimPrefix(e.User.Text, "User:"), quota.Address(e.IP.Text)
+	if !e.IsValid() {
+		return n.Faultf("a quota is for a user, a client_id, both together, or one ip, such as 10.0.0.7")
+	}
+	s, err := w.add(e, n)
+	if err != nil {
+		return err
+	}
+	return s.readAmounts(n)
+}
+
+func (s *subject) readAmounts(n *command.Node) error {
+	for _, kind := range quota.Kinds() {
+		if field := n.Get(kind.String()); field != nil {
+			if err := s.setQuota(kind, field); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,165 @@
+package security
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/platform/vfs"
+)
+
+// passwordOrigin is where a file has a password. It is read only when it is to be set, so that whoever changes
+// rules needs no passwords. Errors never show one.
+type passwordOrigin interface {
+	// read finds the password. isNew: the user has none yet. errNoPassword: nobody has given one, and none is needed.
+	read(from passwordStore, isNew bool) (foundPassword, error)
+}
+
+var errNoPassword = errors.New("no password is given")
+
+type foundPassword struct {
+	text   string
+	keepIn string // the file for one that was drawn here
+}
+
+// passwordStore is what passwords are read from.
+type passwordStore struct {
+	app     *App
+	secrets map[string][]*command.Node
+	dir     string // --secrets
+}
+
+// fieldPassword is the field password, password_file or password_env.
+type fieldPassword struct{ field *command.Node }
+
+func (p fieldPassword) read(from passwordStore, _ bool) (found foundPassword, err error) {
+	switch value := p.field.Text; p.field.Key {
+	case "password_env":
+		if found.text = from.app.Streams.Getenv(value); found.text == "" {
+			// Its name is not shown: a shell may have put the password in its place.
+			return found, p.field.Faultf("password_env: the variable is not set, or empty")
+		}
+	case "password_file":
+		if !filepath.IsAbs(value) {
+			value = filepath.Dir(p.field.File) + string(filepath.Separator) + value
+		}
+		found.text, err = from.file(value)
+	default:
+		found.text, err = value, checkFilled(value)
+	}
+	return checked(found, err, p.field)
+}
+
+func checked(found foundPassword, err error, at *command.Node) (foundPassword, error) {
+	if err == nil {
+		err = checkPassword(found.text)
+	}
+	if err != nil {
+		return foundPassword{}, at.Faultf("%v", err)
+	}
+	return found, nil
+}
+
+// checkFilled keeps ${PASSWORD} from becoming a password that everybody can read in the file.
+func checkFilled(password string) error {
+	if strings.HasSuffix(password, "}") && (strings.HasPrefix(password, "${") || strings.HasPrefix(password, "{{")) {
+		return errors.New("the password is a placeholder that nothing has filled; password_env names a variable")
+	}
+	return nil
+}
+
+// file reads a password as people save it, also on Windows.
+func (s passwordStore) file(name string) (string, error) {
+	text, err := s.app.Streams.ReadText(name, 4*passwordMax)
+	if err != nil {
+		return "", fmt.Errorf("read the password: %w", err)
+	}
+	return strings.TrimSuffix(string(text), "\n"), nil
+}
+
+// secretPassword is a key of a Kubernetes Secret.
+type secretPassword struct {
+	at                   *command.Node
+	namespace, name, key string
+	mayBeDrawn           bool
+}
+
+func (p secretPassword) read(from passwordStore, isNew bool) (found foundPassword, err error) {
+	secrets := slices.DeleteFunc(slices.Clone(from.secrets[p.name]), func(secret *command.Node) bool {
+		namespace := secret.TextAt("metadata", "namespace")
+		return namespace != "" && p.namespace != "" && namespace != p.namespace
+	})
+	switch {
+	case len(secrets) > 1:
+		return found, secrets[1].Faultf("Secret %q is listed twice", p.name)
+	case len(secrets) == 1:
+		found.text, err = p.valueIn(secrets[0])
+		return checked(found, err, secrets[0])
+	case !isFileName(p.name) || !isFileName(p.key):
+		return found, p.at.Faultf("%q and %q are not the name and a key of a Secret", p.name, p.key)
+	}
+	file := filepath.Join(from.dir, p.name, p.key)
+	if from.dir != "" {
+		if found.text, err = from.file(file); !errors.Is(err, fs.ErrNotExist) {
+			return checked(found, err, p.at)
+		}
+	}
+	switch {
+	case p.mayBeDrawn && !isNew:
+		return found, errNoPassword
+	case p.mayBeDrawn && from.dir != "":
+		found.text, _, err = from.app.Password(PasswordSource{})
+		found.keepIn = file
+		return found, err
+	case p.mayBeDrawn:
+		return found, p.at.Faultf("the new user has no password: add Strimzi's Secret %q with another -f, "+
+			"or use --secrets DIR, where a random one is then written", p.name)
+	}
+	return found, p.at.Faultf("the password is in Secret %q, which is missing: add it with another -f, "+
+		"or use --secrets DIR with the file %q in it", p.name, filepath.Join(p.name, p.key))
+}
+
+func isFileName(name string) bool {
+	return filepath.IsLocal(name) && filepath.Base(name) == name && name != "."
+}
+
+func (p secretPassword) valueIn(secret *command.Node) (string, error) {
+	if plain := secret.Get("stringData", p.key); plain != nil {
+		return plain.Text, checkFilled(plain.Text)
+	}
+	encoded := secret.Get("data", p.key)
+	if encoded == nil {
+		return "", fmt.Errorf("the Secret %q has no key %q", p.name, p.key)
+	}
+	password, err := base64.StdEncoding.DecodeString(encoded.Text)
+	if err != nil {
+		return "", fmt.Errorf("key %q of the Secret is not base64; plain text belongs below stringData", p.key)
+	}
+	return string(password), nil
+}
+
+// keep makes a password that was drawn durable before any broker gets it: nobody could find it out afterwards.
+func (p foundPassword) keep() error {
+	if p.keepIn == "" {
+		return nil
+	}
+	dir := filepath.Dir(p.keepIn)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(p.keepIn, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(p.text)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(p.keepIn))
+	}
+	return errors.Join(vfs.OS{}.SyncDir(dir), vfs.OS{}.SyncDir(filepath.Dir(dir)))
+}

@@ -1,0 +1,184 @@
+package security
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+	"holdfast/internal/security/quota"
+)
+
+// stage is a kind of change. They are made in this order, so that a run that ends half way allows nothing that
+// neither the old nor the new rules allow, and a new user gets in only when all of its limits are in place.
+type stage uint8
+
+const (
+	addDeny stage = iota
+	setQuota
+	addAllow
+	removeAllow
+	removeDeny
+	removeQuota
+	setPassword
+	removePassword
+	stages
+)
+
+func (s stage) removes() bool { return s >= removeAllow && s != setPassword }
+
+// change is one difference between the files and the cluster.
+type change struct {
+	of    *subject
+	stage stage
+	text  string
+	verb  string // create, alter or delete
+
+	rule       access.Rule
+	quota      kadm.AlterClientQuotaOp
+	mechanisms []kadm.ScramMechanism
+	password   foundPassword
+
+	done    bool
+	refusal error
+}
+
+// present is what the cluster has.
+type present struct {
+	rules      map[kafka.Principal][]access.Rule
+	quotas     map[quota.Entity]quota.Values
+	mechanisms map[string][]kadm.ScramMechanism
+}
+
+// planner compares the files with the cluster.
+type planner struct {
+	has       present
+	o         applyOptions
+	passwords passwordStore
+
+	changes   []*change
+	surplus   int // removals that were not asked for
+	unchecked int // passwords that stay, and may differ from those of the files
+}
+
+func (p *planner) add(c change) {
+	if c.stage.removes() && !p.o.prune {
+		p.surplus++
+		return
+	}
+	p.changes = append(p.changes, &c)
+}
+
+func (p *planner) plan(subjects []*subject) error {
+	for _, s := range subjects {
+		if s.login != nil {
+			if err := p.planLogin(s); err != nil {
+				return err
+			}
+		}
+		if s.isUser {
+			p.planRules(s)
+		}
+		p.planQuotas(s)
+	}
+	return nil
+}
+
+func (p *planner) planRules(s *subject) {
+	has := p.has.rules[s.principal()]
+	for _, r := range lacking(s.rules, has) {
+		c := change{of: s, stage: addAllow, verb: "create", text: ruleText(r), rule: r}
+		if r.Permission == access.Deny {
+			c.stage = addDeny
+		}
+		p.add(c)
+	}
+	for _, r := range lacking(has, s.rules) {
+		c := change{of: s, stage: removeAllow, verb: "delete", text: ruleText(r), rule: r}
+		if r.Permission == access.Deny {
+			c.stage = removeDeny
+		}
+		p.add(c)
+	}
+}
+
+// lacking are the items that the others lack, each once.
+func lacking[T comparable](items, others []T) (list []T) {
+	seen := map[T]bool{}
+	for _, item := range others {
+		seen[item] = true
+	}
+	for _, item := range items {
+		if !seen[item] {
+			seen[item], list = true, append(list, item)
+		}
+	}
+	return list
+}
+
+func (p *planner) planQuotas(s *subject) {
+	for _, kind := range quota.Kinds() {
+		key, old, want := kind.String(), p.has.quotas[s.entity][kind], s.quotas[kind]
+		c := change{of: s, stage: setQuota, quota: kadm.AlterClientQuotaOp{Key: key, Value: want, Remove: want == 0}}
+		switch {
+		case old == want:
+			continue
+		case want == 0:
+			c.stage, c.verb, c.text = removeQuota, "delete", key+" "+amountText(key, old)
+		case old == 0:
+			c.verb, c.text = "create", key+" "+amountText(key, want)
+		default:
+			c.verb, c.text = "alter", fmt.Sprintf("%s %s -> %s", key, amountText(key, old), amountText(key, want))
+		}
+		p.add(c)
+	}
+}
+
+// planLogin replaces a password only when asked to: brokers do not tell whether it is the one of the file.
+func (p *planner) planLogin(s *subject) error {
+	has, want := p.has.mechanisms[s.name()], s.login.mechanisms
+	switch {
+	case len(want) > 0:
+	case len(has) > 0:
+		want = has
+	default:
+		want = []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
+	}
+	missing, extra := lacking(want, has), lacking(has, want)
+	if len(extra) > 0 {
+		p.add(change{of: s, stage: removePassword, verb: "delete", text: passwordText(extra), mechanisms: extra})
+	}
+	if !p.o.prune { // the old password must not stay good for those
+		want = slices.Concat(want, extra)
+	}
+	found, err := foundPassword{}, errNoPassword
+	if len(has) == 0 || p.o.setPasswords {
+		found, err = s.login.origin.read(p.passwords, len(has) == 0)
+	}
+	switch {
+	case errors.Is(err, errNoPassword) && len(missing) > 0:
+		return s.at.Faultf("%s has no %s: --set-passwords sets the one of the file, for every mechanism", s, passwordText(missing))
+	case errors.Is(err, errNoPassword):
+		p.unchecked++
+		return nil
+	case err != nil:
+		return err
+	}
+	c := change{of: s, stage: setPassword, verb: "alter", text: passwordText(want), mechanisms: want, password: found}
+	if len(has) == 0 {
+		c.verb = "create"
+	}
+	if found.keepIn != "" {
+		c.text += ", random, in " + found.keepIn
+	}
+	p.add(c)
+	return nil
+}
+
+func passwordText(mechanisms []kadm.ScramMechanism) string {
+	return "password for " + strings.Join(mechanismNames(mechanisms), " and ")
+}

@@ -1,0 +1,182 @@
+package security
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/security/access"
+	"holdfast/internal/security/quota"
+)
+
+// The words of a KafkaUser. Those for a field that is not there are Strimzi's defaults.
+var (
+	strimziResources = map[string]access.Resource{
+		"topic": access.Topic, "group": access.Group, "cluster": access.Cluster, "transactionalId": access.TransactionalID}
+	strimziPatterns    = map[string]access.Pattern{"": access.Literal, "literal": access.Literal, "prefix": access.Prefixed}
+	strimziPermissions = map[string]access.Permission{"": access.Allow, "allow": access.Allow, "deny": access.Deny}
+	strimziQuotas      = map[string]quota.Kind{"producerByteRate": quota.ProducedBytes, "consumerByteRate": quota.ConsumedBytes,
+		"requestPercentage": quota.RequestTime, "controllerMutationRate": quota.Mutations}
+)
+
+// metadataKeys are those of every resource. Another one may be a part of spec that is indented wrongly.
+var metadataKeys = []string{"name", "namespace", "labels", "annotations", "uid", "resourceVersion", "generation", "generateName",
+	"creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "finalizers", "ownerReferences", "managedFields", "selfLink"}
+
+// oneOf reads a field that has one of some words.
+func oneOf[T any](n *command.Node, key string, words map[string]T) (T, error) {
+	word, err := single(n, key)
+	meaning, known := words[word]
+	if err == nil && !known {
+		expected := slices.DeleteFunc(slices.Sorted(maps.Keys(words)), func(w string) bool { return w == "" })
+		err = cmp.Or(n.Get(key), n).Faultf("%s %q is not supported; expected %s", key, word, strings.Join(expected, ", "))
+	}
+	return meaning, err
+}
+
+func (w *wanted) addKafkaUser(d *command.Node) error {
+	name, spec := d.TextAt("metadata", "name"), d.Get("spec")
+	// template only labels the Secret that Strimzi makes.
+	err := cmp.Or(only(d, "apiVersion", "kind", "metadata", "spec", "status"),
+		only(spec, "authentication", "authorization", "quotas", "template"), only(spec.Get("template"), "secret"),
+		only(d.Get("metadata"), metadataKeys...), w.checkMetadata(d))
+	switch {
+	case err != nil:
+		return err
+	case name == "" || spec == nil:
+		return d.Faultf("a KafkaUser needs metadata.name and spec")
+	}
+	s, err := w.addAuthenticated(name, d)
+	if err != nil {
+		return err
+	}
+	if err := w.readAuthorization(s, spec.Get("authorization")); err != nil {
+		return err
+	}
+	keys := slices.Sorted(maps.Keys(strimziQuotas))
+	err = only(spec.Get("quotas"), keys...)
+	for _, key := range keys {
+		if field := spec.Get("quotas", key); field != nil {
+			err = cmp.Or(err, s.setQuota(strimziQuotas[key], field))
+		}
+	}
+	return err
+}
+
+// checkMetadata refuses a user whom Strimzi would not let into this cluster.
+func (w *wanted) checkMetadata(d *command.Node) error {
+	cluster := d.TextAt("metadata", "labels", "strimzi.io/cluster")
+	w.cluster = cmp.Or(w.cluster, cluster)
+	switch {
+	case cluster != "" && cluster != w.cluster:
+		return d.Faultf("the users are labelled for two clusters, %q and %q: apply those of one", w.cluster, cluster)
+	case strings.EqualFold(d.TextAt("metadata", "annotations", "strimzi.io/pause-reconciliation"), "true"):
+		return d.Faultf("the KafkaUser is paused: leave it out, or remove strimzi.io/pause-reconciliation")
+	case d.TextAt("metadata", "deletionTimestamp") != "":
+		return d.Faultf("the KafkaUser is being deleted: leave it out")
+	}
+	return nil
+}
+
+// addAuthenticated adds the user under the name by which brokers know its clients.
+func (w *wanted) addAuthenticated(name string, d *command.Node) (*subject, error) {
+	n := d.Get("spec", "authentication")
+	if n == nil || n.Shape != command.List && len(n.Items) == 0 && n.Text == "" { // an identity provider names the user
+		return w.addUser(name, d)
+	}
+	byCertificate, err := oneOf(n, "type", map[string]bool{"scram-sha-512": false, "tls": true, "tls-external": true})
+	if err != nil {
+		return nil, err
+	}
+	if byCertificate {
+		w.note("no certificate is issued: a user of type tls or tls-external needs one whose subject is CN=NAME")
+		if err := only(n, "type"); err != nil {
+			return nil, err
+		}
+		return w.addUser("CN="+name, d)
+	}
+	origin, err := secretOf(name, d)
+	if err != nil {
+		return nil, err
+	}
+	s, err := w.addUser(name, d)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.setLogin(wantedLogin{[]kadm.ScramMechanism{kadm.ScramSha512}, origin})
+}
+
+// secretOf is the Secret that a KafkaUser names, or else the one in which Strimzi keeps the password that it drew.
+func secretOf(name string, d *command.Node) (secretPassword, error) {
+	n := d.Get("spec", "authentication")
+	p := secretPassword{at: n, namespace: d.TextAt("metadata", "namespace")}
+	password := n.Get("password")
+	ref := password.Get("valueFrom", "secretKeyRef")
+	err := cmp.Or(only(n, "type", "password"), only(password, "valueFrom"), only(password.Get("valueFrom"), "secretKeyRef"),
+		only(ref, "name", "key", "optional"))
+	switch {
+	case err != nil:
+		return p, err
+	case password == nil:
+		p.name, p.key, p.mayBeDrawn = cmp.Or(d.TextAt("status", "secret"), name), "password", true
+		return p, nil
+	case ref.TextAt("name") == "" || ref.TextAt("key") == "":
+		return p, password.Faultf("password needs valueFrom.secretKeyRef with name and key")
+	}
+	p.name, p.key = ref.TextAt("name"), ref.TextAt("key")
+	return p, nil
+}
+
+func (w *wanted) readAuthorization(s *subject, n *command.Node) error {
+	if n == nil || n.Shape == command.Empty {
+		return nil
+	}
+	if _, err := oneOf(n, "type", map[string]bool{"simple": true}); err != nil {
+		return err
+	}
+	if err := only(n, "type", "acls"); err != nil {
+		return err
+	}
+	for _, entry := range n.Get("acls").Each() {
+		r, operations, err := strimziRule(entry)
+		if err != nil {
+			return err
+		}
+		r.Principal = s.principal()
+		for _, r.Operation = range operations {
+			if err := w.addRule(s, r, entry); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// strimziRule reads an entry of acls, which stands for a rule for each operation.
+func strimziRule(n *command.Node) (r access.Rule, operations []access.Operation, err error) {
+	resource := n.Get("resource")
+	err = cmp.Or(only(n, "resource", "type", "host", "operations", "operation"), only(resource, "type", "name", "patternType"))
+	if err != nil {
+		return r, nil, err
+	}
+	if resource == nil || (n.Get("operations") == nil) == (n.Get("operation") == nil) {
+		return r, nil, n.Faultf("a rule needs resource, and either operations or operation")
+	}
+	many, err1 := operationsAt(n, "operations")
+	one, err2 := operationsAt(n, "operation")
+	host, err3 := single(n, "host")
+	permission, err4 := oneOf(n, "type", strimziPermissions)
+	kind, err5 := oneOf(resource, "type", strimziResources)
+	pattern, err6 := oneOf(resource, "patternType", strimziPatterns)
+	r = access.Rule{Resource: kind, Pattern: pattern, Host: cmp.Or(host, access.Wildcard), Permission: permission}
+	if kind == access.Cluster { // there is one, whatever the file calls it
+		r.Pattern, r.Name = access.Literal, access.ClusterName
+	} else {
+		r.Name, err = required(resource, "name")
+	}
+	return r, append(many, one...), cmp.Or(err1, err2, err3, err4, err5, err6, err)
+}

@@ -1,0 +1,253 @@
+package security
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+	"holdfast/internal/security/quota"
+)
+
+// What brokers take. Rules and users have no request that only checks them, so their faults have to be found here.
+const (
+	userBytesMax = 255
+	ruleBytesMax = 1_000
+	rulesMax     = 200_000
+)
+
+// subject is a user, or whoever else can have a quota, as the files want it.
+type subject struct {
+	entity quota.Entity
+	at     *command.Node
+	isUser bool // the files say which rules it has, if none
+	rules  []access.Rule
+	quotas quota.Values
+	login  *wantedLogin // nil: the files say nothing of a password
+}
+
+// wantedLogin is how a user logs in with a password.
+type wantedLogin struct {
+	mechanisms []kadm.ScramMechanism // none: those that the user has, or both
+	origin     passwordOrigin
+}
+
+func (s *subject) name() string { return s.entity.User.Text }
+
+func (s *subject) principal() kafka.Principal { return kafka.Principal("User:" + s.name()) }
+
+// wanted is what the files say. Whatever it does not understand is a fault: it may be meant to keep somebody out.
+type wanted struct {
+	subjects []*subject
+	secrets  map[string][]*command.Node // Kubernetes resources by name
+	notes    []string                   // for people
+
+	byEntity map[quota.Entity]*subject
+	cluster  string // that Strimzi's resources are labelled with
+	rules    int
+}
+
+func wantedIn(documents []*command.Node) (*wanted, error) {
+	w := &wanted{secrets: map[string][]*command.Node{}, byEntity: map[quota.Entity]*subject{}}
+	for _, d := range documents {
+		var err error
+		switch kind := d.Kind(); kind {
+		case "":
+			err = w.addDocument(d)
+		case "KafkaUser":
+			err = w.addKafkaUser(d)
+		case "Secret":
+			name := d.TextAt("metadata", "name")
+			w.secrets[name] = append(w.secrets[name], d)
+		case "KafkaTopic":
+			w.note(topicsNote)
+		default:
+			err = d.Faultf("a resource of kind %s cannot be applied; expected KafkaUser or Secret", command.Clean(kind))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if len(w.subjects) == 0 {
+		return nil, command.Usagef("-f: the file lists no user and no quota")
+	}
+	return w, nil
+}
+
+const topicsNote = "the topics in the file are not applied: `holdfast topic apply` does that"
+
+func (w *wanted) note(text string) {
+	if !slices.Contains(w.notes, text) {
+		w.notes = append(w.notes, text)
+	}
+}
+
+func (w *wanted) add(e quota.Entity, at *command.Node) (*subject, error) {
+	s := &subject{entity: e, at: at}
+	if first := w.byEntity[e]; first != nil {
+		return nil, at.Faultf("%s is listed twice; the first is in line %d of %s", s, first.at.Line, first.at.File)
+	}
+	w.byEntity[e], w.subjects = s, append(w.subjects, s)
+	return s, nil
+}
+
+func (w *wanted) addUser(name string, at *command.Node) (*subject, error) {
+	if name == "" || len("User:"+name) > ruleBytesMax || strings.ContainsFunc(name, unicode.IsControl) {
+		return nil, at.Faultf("the name of the user is empty, too long, or has a control character")
+	}
+	s, err := w.add(quota.Entity{User: quota.Only(name)}, at)
+	if err == nil {
+		s.isUser = true
+	}
+	return s, err
+}
+
+// String names the subject as quota set does.
+func (s *subject) String() string { return entityText(entityOf(s.entity)) }
+
+func entityOf(e quota.Entity) (parts kadm.ClientQuotaEntity) {
+	for _, kind := range quota.Types() {
+		switch n := e.Part(kind); n.Scope {
+		case quota.Default:
+			parts = append(parts, kadm.ClientQuotaEntityComponent{Type: kind})
+		case quota.Named:
+			parts = append(parts, kadm.ClientQuotaEntityComponent{Type: kind, Name: &n.Text})
+		}
+	}
+	return parts
+}
+
+func (w *wanted) addRule(s *subject, r access.Rule, at *command.Node) error {
+	w.rules++
+	switch {
+	case w.rules > rulesMax:
+		return at.Faultf("more than %d access rules: one for a prefix can replace many", rulesMax)
+	case len(r.Name) > ruleBytesMax || len(r.Host) > ruleBytesMax:
+		return at.Faultf("a name or a host has more than %d bytes", ruleBytesMax)
+	case r.WhyIdle() != "":
+		return at.Faultf("the rule that %s could match no request: %s", r, r.WhyIdle())
+	}
+	s.rules = append(s.rules, r)
+	return nil
+}
+
+func (s *subject) setLogin(login wantedLogin) error {
+	if p := s.principal(); p == access.Everybody || p == kafka.Anonymous || len(s.name()) > userBytesMax {
+		return s.at.Faultf("%s cannot have a password: the name stands for many clients, or has more than %d bytes", s, userBytesMax)
+	}
+	s.login = &login
+	return nil
+}
+
+func (s *subject) setQuota(kind quota.Kind, field *command.Node) error {
+	value, ok := parseAmount(field.Text)
+	switch {
+	case !ok:
+		return field.Faultf("%s: expected a number, such as 50 or 10MiB", field.Key)
+	case kind.Check(value) != "":
+		return field.Faultf("%s: %s", field.Key, kind.Check(value))
+	case !kind.Suits(s.entity):
+		return field.Faultf("%s: addresses have %s, and users and client ids have the other quotas", field.Key, quota.Connections)
+	case s.entity.User.Text == access.Wildcard || s.entity.ClientID.Text == access.Wildcard:
+		return field.Faultf("a quota for * would limit nobody: use default_user or default_client_id below the file's quotas")
+	}
+	s.quotas[kind] = value
+	return nil
+}
+
+// only refuses a node that is no map, or has other fields. n may be nil.
+func only(n *command.Node, keys ...string) error {
+	if n == nil || n.Shape == command.Empty {
+		return nil
+	}
+	expected := strings.Join(keys, ", ")
+	if n.Shape != command.Map {
+		return n.Faultf("expected KEY: VALUE, with the keys %s", expected)
+	}
+	for _, field := range n.Items {
+		switch {
+		case slices.Contains(keys, field.Key):
+		case field.Shape == command.Empty: // in {password: ab,cd}, cd is such a field
+			return field.Faultf("unknown field without a value; expected %s", expected)
+		default:
+			return field.Faultf("unknown field %q; expected %s", field.Key, expected)
+		}
+	}
+	return nil
+}
+
+// texts are the values of a field that has one or a list; none: there is no such field. A field that is there and
+// empty is a fault, not a default: "host:" from a template that lacked a value must not mean every host.
+func texts(n *command.Node, key string) (list []string, err error) {
+	field := n.Get(key)
+	for _, item := range field.Each() {
+		if item.Text == "" {
+			return nil, item.Faultf("%s: expected a value that is not empty", key)
+		}
+		list = append(list, item.Text)
+	}
+	if field != nil && len(list) == 0 {
+		return nil, field.Faultf("%s has no value", key)
+	}
+	return list, nil
+}
+
+// single is the value of a field; empty: there is no such field.
+func single(n *command.Node, key string) (string, error) {
+	if field := n.Get(key); field != nil && field.Text == "" {
+		return "", field.Faultf("%s: expected a single value that is not empty", key)
+	}
+	return n.TextAt(key), nil
+}
+
+// required is single for a field that has to be there. n is not nil.
+func required(n *command.Node, key string) (string, error) {
+	if n.Get(key) == nil {
+		return "", n.Faultf("%s is missing", key)
+	}
+	return single(n, key)
+}
+
+// isSet reads a field that is true, or false as if it were not there.
+func isSet(n *command.Node, key string) (bool, error) {
+	field := n.Get(key)
+	if field == nil {
+		return false, nil
+	}
+	if word := strings.ToLower(field.Text); word == "true" || word == "false" {
+		return word == "true", nil
+	}
+	return false, field.Faultf("%s: expected true or false", key)
+}
+
+// operationsAt reads a field with names of operations.
+func operationsAt(n *command.Node, key string) (list []access.Operation, err error) {
+	values, err := texts(n, key)
+	for _, value := range values {
+		for word := range strings.SplitSeq(value, ",") {
+			op, ok := access.ParseOperation(strings.TrimSpace(word))
+			if !ok || op < access.All {
+				return nil, n.Get(key).Faultf("%s: unknown operation %q; expected %s", key, word, operationsHelp)
+			}
+			list = append(list, op)
+		}
+	}
+	return list, err
+}
+
+// ruleText is a rule without its user, in the words of the commands.
+func ruleText(r access.Rule) string {
+	place := fmt.Sprintf("%s %s", aclWord(r.Resource), access.Name{Pattern: r.Pattern, Text: r.Name})
+	if r.Resource == access.Cluster {
+		place = "the cluster"
+	}
+	if r.Host != access.Wildcard {
+		place += " from " + r.Host
+	}
+	return fmt.Sprintf("%s %s on %s", aclWord(r.Permission), aclWord(r.Operation), place)
+}
