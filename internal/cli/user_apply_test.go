@@ -139,6 +139,16 @@ func TestUserApply_PasswordsOfStrimzi(t *testing.T) {
 	}
 }
 
+func TestUserApply_NeedsAnAdministrator(t *testing.T) {
+	addr, secret := realBroker(t)
+	admin, stranger := applyRig{t, addr, secret}, applyRig{t, addr, secret + "-missing"}
+	before := admin.state()
+	stranger.apply("{name: u, acls: [{allow: read, topic: a}], quotas: {request_percentage: 1}}").want(t, 1, "Log in as an administrator")
+	if got := admin.state(); got != before {
+		t.Errorf("something was changed: %s", got)
+	}
+}
+
 // A user whose rule that denies was refused must get neither the rules that allow nor a password.
 func TestUserApply_StopsAtARefusal(t *testing.T) {
 	c, err := kfake.NewCluster(kfake.NumBrokers(1))

@@ -58,12 +58,12 @@ func (s Streams) ReadDocuments(name string) ([]*Node, error) {
 // ParseDocuments leaves out empty documents, and takes apart the lists of resources that kubectl prints.
 func ParseDocuments(file string, data []byte) (all []*Node, err error) {
 	b := nodeBuilder{file: file, left: len(data) + aliasedMax}
-	for dec := yaml.NewDecoder(bytes.NewReader(data)); ; {
+	for dec := yaml.NewDecoder(bytes.NewReader(asYAML(data))); ; {
 		var document yaml.Node
 		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
-			return nil, Usagef("-f %s: %s", file, syntaxText(err))
+			return nil, Usagef("-f %s: %s", file, syntaxText(err, data))
 		}
 		n, err := b.build(document.Content[0], "", 0)
 		if err != nil {
@@ -77,11 +77,30 @@ func ParseDocuments(file string, data []byte) (all []*Node, err error) {
 	}
 }
 
-func syntaxText(err error) string {
+// jsonEscapes finds every escape, so that the second backslash of a pair begins none.
+var jsonEscapes = regexp.MustCompile(`\\u[dD][89abAB]..\\u[dD][c-fC-F]..|\\.`)
+
+// asYAML rewrites the escapes of JSON that the parser of YAML lacks: \/, and an emoji in two halves.
+func asYAML(data []byte) []byte {
+	if !json.Valid(data) {
+		return data
+	}
+	return jsonEscapes.ReplaceAllFunc(data, func(escape []byte) []byte {
+		var text string
+		if len(escape) == 2 && escape[1] != '/' || json.Unmarshal([]byte(`"`+string(escape)+`"`), &text) != nil {
+			return escape
+		}
+		return fmt.Appendf(nil, `\U%08x`, []rune(text)[0])
+	})
+}
+
+func syntaxText(err error, data []byte) string {
 	const quote = "a value that begins with * or & needs quotes"
 	switch text := err.Error(); {
 	case strings.Contains(text, "unknown anchor"): // the library shows the value
 		return "an alias has no anchor; " + quote
+	case bytes.Contains(data, []byte("\u00a0")):
+		return text + "; the file has no-break spaces, as text from a web page does: replace them with plain ones"
 	case strings.Contains(text, "alphabetic or numeric"):
 		return text + "; " + quote
 	case strings.Contains(text, "cannot start any token"):

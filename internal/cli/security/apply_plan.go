@@ -15,12 +15,13 @@ import (
 
 // stage is a kind of change. They are made in this order, so that a run that ends half way allows nothing that
 // neither the old nor the new rules allow, and a new user gets in only when all of its limits are in place.
+// Rules come before quotas because on an open cluster only they need an administrator: others then change nothing.
 type stage uint8
 
 const (
 	addDeny stage = iota
-	setQuota
 	addAllow
+	setQuota
 	removeAllow
 	removeDeny
 	removeQuota

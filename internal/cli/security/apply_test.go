@@ -28,7 +28,8 @@ func kafkaRule(rule string) string {
 func ownRule(rule string) string { return "name: u\nacls:\n- {" + rule + "}\n" }
 
 var meanings = map[string]string{
-	ownRule(`role: producer, topic: "a-*", host: 10.0.0.7`): "user u: allow write on topic a-* from 10.0.0.7",
+	`{"name": "\ud83d\ude00\/\\/", "quotas": {"request_percentage": 1}}`: "user \U0001f600/\\/: request_percentage 1",
+	ownRule(`role: producer, topic: "a-*", host: 10.0.0.7`):              "user u: allow write on topic a-* from 10.0.0.7",
 	ownRule(`allow: "read, write", deny: all, group: 010`): "user u: deny all on group 010; user u: allow read on group 010; " +
 		"user u: allow write on group 010",
 	"- {name: 'User:*', acls: {allow: describe, cluster: true}}":                        "user *: allow describe on the cluster",
@@ -64,6 +65,8 @@ func TestApply_WhatFilesMean(t *testing.T) {
 const aTopic = "resource: {type: topic, name: a}, operation: Read"
 
 var faults = map[string]string{
+	"name:\u00a0u\nacls: []":               "no-break spaces",
+	"name: 'u '":                           "ends with a space",
 	"":                                     "lists no user",
 	"users: [{name: u}, {name: 'User:u'}]": "listed twice",
 	"users: [{name: u}]\nacls: [x]":        `line 2: unknown field "acls"`,

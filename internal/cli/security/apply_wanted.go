@@ -100,6 +100,9 @@ func (w *wanted) addUser(name string, at *command.Node) (*subject, error) {
 	if name == "" || len("User:"+name) > ruleBytesMax || strings.ContainsFunc(name, unicode.IsControl) {
 		return nil, at.Faultf("the name of the user is empty, too long, or has a control character")
 	}
+	if name != strings.TrimSpace(name) { // its rules would miss the user who is meant
+		return nil, at.Faultf("the name %q begins or ends with a space", name)
+	}
 	s, err := w.add(quota.Entity{User: quota.Only(name)}, at)
 	if err == nil {
 		s.isUser = true
