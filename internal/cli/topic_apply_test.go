@@ -54,17 +54,18 @@ func TestTopicApply_ChangesWhatDiffers(t *testing.T) {
 
 func TestTopicApply_ReadsWhatPeopleWrite(t *testing.T) {
 	_, addr := fake(t)
+	const resource = "{apiVersion: v1, kind: KafkaTopic, metadata: {name: 010}, spec: {partitions: 010}}"
 	const quoted = "name: t\npartitions: \"2\"\nreplicas: '1'\n"
 	for text, says := range map[string]string{
 		quoted: "t: would-create (partitions: 2; replicas: 1)",
-		"name: t\nconfigs: {cleanup.policy: [compact, delete]}":                              "(cleanup.policy: compact,delete)",
-		"topics:\n- name: t\n  partitions: 010\n":                                            "t: would-create (partitions: 10)",
-		"topics:\n  007: {partitions: '010'}\n  u:\n":                                        "007: would-create (partitions: 10)\nu: would-create",
-		"- name: 010\n- name: 2024-01-31\n":                                                  "010: would-create\n2024-01-31: would-create",
-		"name: t\nconfigs: {retention.ms: 0100, segment.bytes: 1.048576e+06}":                "(retention.ms: 100; segment.bytes: 1048576)",
-		"- &a {name: a, partitions: 4}\n- {<<: *a, name: b}\n":                               "b: would-create (partitions: 4)",
-		"topics: [{name: t}]\nusers: [{name: u}]\n":                                          "`holdfast user apply` does that",
-		"{apiVersion: v1, kind: KafkaTopic, metadata: {name: 010}, spec: {partitions: 010}}": "010: would-create (partitions: 10)",
+		"name: t\nconfigs: {cleanup.policy: [compact, delete]}":               "(cleanup.policy: compact,delete)",
+		"topics:\n- name: t\n  partitions: 010\n":                             "t: would-create (partitions: 10)",
+		"topics:\n  007: {partitions: '010'}\n  u:\n":                         "007: would-create (partitions: 10)\nu: would-create",
+		"- name: 010\n- name: 2024-01-31\n":                                   "010: would-create\n2024-01-31: would-create",
+		"name: t\nconfigs: {retention.ms: 0100, segment.bytes: 1.048576e+06}": "(retention.ms: 100; segment.bytes: 1048576)",
+		"- &a {name: a, partitions: 4}\n- {<<: *a, name: b}\n":                "b: would-create (partitions: 4)",
+		"topics: [{name: t}]\nusers: [{name: u}]\n":                           "`holdfast user apply` does that",
+		resource: "010: would-create (partitions: 10)",
 	} {
 		hf(t, text, "topic", "apply", "-f", "-", "--dry-run", "-b", addr).want(t, 0, says)
 	}
