@@ -35,8 +35,6 @@ type Faults struct {
 	MarkersNeedSpace, CopiesNeedSpace bool
 	// AwaitsHighWatermark has a read_committed fetch wait for the high watermark. TrimsOpen deletes records of open transactions.
 	AwaitsHighWatermark, TrimsOpen bool
-	// PushesOn has a leader go on pushing whatever became of it.
-	PushesOn bool
 }
 
 // bendProgressLocked has planted faults edit what a follower reports.

@@ -194,7 +194,7 @@ func (x Pushes) End(replica kafka.BrokerID) {
 	p.mu.Lock()
 	defer p.release(&a)
 	s := p.mu.pushes
-	if s == nil || p.planted.Plants(p.planted.PushesOn) {
+	if s == nil {
 		return
 	}
 	if s.of(replica) == nil {
