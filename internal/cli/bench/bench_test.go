@@ -117,6 +117,32 @@ func TestCtrlCGivesTheResultAndRemovesTheTopic(t *testing.T) {
 	}
 }
 
+func TestASecondCtrlCBlamesNobody(t *testing.T) {
+	s := newStage(t)
+	over := make(chan struct{})
+	defer close(over)
+	var first sync.Once
+	s.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
+		s.KeepControl()
+		first.Do(func() { go s.keepInterrupting(over) })
+		s.SleepControl(func() { <-over })
+		return nil, nil, false
+	})
+	if out := s.bench("--existing-topic orders"+untilCtrlC, 11, "Ctrl-C has ended the wait"); strings.Contains(out, "FAILED") {
+		t.Error(out)
+	}
+}
+
+func (s *stage) keepInterrupting(over <-chan struct{}) {
+	for {
+		select {
+		case s.interrupts <- os.Interrupt:
+		case <-over:
+			return
+		}
+	}
+}
+
 func TestCtrlCDuringTheCreationLeavesNoTopic(t *testing.T) {
 	s := newStage(t)
 	s.ControlKey(int16(kmsg.CreateTopics), func(kmsg.Request) (kmsg.Response, error, bool) {

@@ -27,6 +27,9 @@ func meaningOf(settings map[string]string, acks string, replicas int) meaning {
 		if least := settings["min.insync.replicas"]; least != "" {
 			who += fmt.Sprintf(", at least %s of %d", least, replicas)
 		}
+		if acks != "all" {
+			who += ", because acks.policy=upgrade treats acks=1 as acks=all"
+		}
 	}
 	switch durability, flush := settings["durability"], settings["flush.messages"]; {
 	case durability == "fsync":

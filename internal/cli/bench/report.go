@@ -13,6 +13,8 @@ import (
 type result struct {
 	Load    description `json:"load"`
 	Meaning meaning     `json:"acknowledgement"`
+	// Interrupted: Ctrl-C has ended the measurement early.
+	Interrupted bool `json:"interrupted"`
 	figures
 }
 
@@ -42,6 +44,7 @@ type figures struct {
 	EndToEnd    *percentiles `json:"end_to_end_ms,omitempty"`
 	Failed      int64        `json:"failed"`
 	Unanswered  int64        `json:"unanswered"` // of those that failed
+	Abandoned   int64        `json:"abandoned"`  // Ctrl-C has ended the wait for their answers
 	Failure     string       `json:"first_failure,omitempty"`
 	Unsent      int64        `json:"unsent"`
 	Unread      int64        `json:"unread"`
@@ -89,7 +92,7 @@ func (f figures) status() int {
 	switch {
 	case f.Failed > 0:
 		return command.ExitBad
-	case f.Latency == nil || f.Unread > 0:
+	case f.Latency == nil || f.Unread > 0 || f.Abandoned > 0:
 		return command.ExitUnknown
 	}
 	return command.ExitOK
@@ -140,6 +143,8 @@ func (r result) notes() (notes []string) {
 	note(r.Failed > r.Unanswered, "FAILED: %d writes were refused, the first with: %s", r.Failed-r.Unanswered, command.Clean(r.Failure))
 	note(r.Unanswered > 0, "FAILED: %d writes were not acknowledged when the wait ended. A broker is slow or away, "+
 		"or too few replicas are in sync.", r.Unanswered)
+	note(r.Abandoned > 0, "incomplete: Ctrl-C has ended the wait for the answers to %d writes.", r.Abandoned)
+	note(r.Interrupted, "note: Ctrl-C has ended the measurement early.")
 	note(r.Unread > 0, "incomplete: the consumer had not got %d acknowledged records when the wait ended.", r.Unread)
 	note(r.ReadFailure != "", "note: the consumer's first error was: %s", command.Clean(r.ReadFailure))
 	note(r.Latency == nil && r.Failed == 0, "incomplete: no record was sent after the warm-up.")

@@ -45,6 +45,10 @@ func (a *app) run(ctx context.Context) (err error) {
 	}
 	a.Talk("writing to %s on %s: %s of warm-up, then %s", command.Clean(t.name), a.Target, a.plan.warmUp, a.plan.duration)
 	a.watch(running, l.tally)
+	interrupted := running.Err() != nil
+	if interrupted {
+		a.Talk("interrupted; waiting for the last answers. Ctrl-C again does not wait")
+	}
 	done()
 	ending, done := a.Interruptible(ctx)
 	defer done()
@@ -54,7 +58,11 @@ func (a *app) run(ctx context.Context) (err error) {
 	if err := l.tally.refusal(); err != nil {
 		return explainRefusal(err)
 	}
-	return a.report(result{Load: describe(a.plan, t), Meaning: meaning, figures: l.tally.figures()})
+	r := result{Load: describe(a.plan, t), Meaning: meaning, Interrupted: interrupted, figures: l.tally.figures()}
+	if ending.Err() != nil { // these say nothing about the cluster
+		r.Failed, r.Abandoned, r.Unanswered = r.Failed-r.Unanswered, r.Unanswered, 0
+	}
+	return a.report(r)
 }
 
 // first is the error that sets the status. The other one is not kept secret.

@@ -38,6 +38,9 @@ func (t *topic) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if a.replicas == 0 && len(m.Brokers) == 2 {
+		a.Talk("warning: only two brokers are running, so each partition gets two replicas; -r chooses")
+	}
 	answer, err := t.adm.CreateTopic(ctx, a.partitions, cmp.Or(a.replicas, int16(min(3, len(m.Brokers)))), a.topicSettings(), t.name)
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists):
