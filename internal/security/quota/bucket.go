@@ -6,6 +6,15 @@ import "time"
 // to wait at once: a request that waits for longer is given up by its client, and sent again.
 const Window = 10 * time.Second
 
+// PauseMax is the longest that a client is silenced at once for a kind of quota. Every request takes time, heartbeats
+// too: a consumer that waited for Window after each could be thrown out of its group. Kafka's bound is a second as well.
+func (k Kind) PauseMax() time.Duration {
+	if k == RequestTime {
+		return time.Second
+	}
+	return Window
+}
+
 // mutationDebt bounds how far ahead of its quota a change to metadata may bring a client.
 const mutationDebt = time.Hour
 

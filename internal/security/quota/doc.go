@@ -6,7 +6,7 @@
 //  1. Limits never change: With returns others, and both share what is the same.
 //  2. The most specific quota counts, for each kind of quota by itself.
 //  3. Over any time, a bucket gives no more than its rate and what it had saved, except to who
-//     has waited for Window already.
+//     has waited for the PauseMax of its kind already.
 //
 // Files:
 //

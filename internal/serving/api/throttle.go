@@ -96,7 +96,7 @@ func (a *API) spend(r *Request, s *spending, k quota.Kind, amount float64) {
 }
 
 func (a *API) silence(r *Request, k quota.Kind, wait time.Duration) {
-	a.stats.Waits[k].Add(int64(r.Conn.Silence(a.o.Clock, wait)))
+	a.stats.Waits[k].Add(int64(r.Conn.Silence(a.o.Clock, min(wait, k.PauseMax()))))
 }
 
 // metered begins a request of a client that has quotas.
@@ -184,7 +184,7 @@ func (a *API) mayMutate(r *Request, command controller.Command) error {
 	if ok {
 		return nil
 	}
-	a.silence(r, quota.Mutations, min(in, quota.Window))
+	a.silence(r, quota.Mutations, in)
 	return &controller.Error{Code: kafka.ErrThrottlingQuotaExceeded, Message: fmt.Sprintf(
 		"%s has created or deleted too many partitions: its quota is %g a second; try again in %s", r.Conn.Principal, x.rate,
 		in.Round(time.Second))}

@@ -165,8 +165,8 @@ func TestQuota_Mutations(t *testing.T) {
 	})
 }
 
-// TestQuota_RequestTime: a client that keeps the broker busy has to wait. What a write waits for
-// its disk is not its fault.
+// TestQuota_RequestTime: a client that keeps the broker busy has to wait, for a second at a time. What a write
+// waits for its disk is not its fault.
 func TestQuota_RequestTime(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t)
@@ -185,13 +185,13 @@ func TestQuota_RequestTime(t *testing.T) {
 			}
 			return 0
 		})
-		began, told := time.Now(), false
-		for range 4 {
+		began, longest := time.Now(), int32(0)
+		for range 6 {
 			p := ask[*kmsg.FetchResponse](c, fetchFrom(0, func(q *kmsg.FetchRequest) { q.MaxBytes = 1000 }))
-			told = told || p.ThrottleMillis > 0
+			longest = max(longest, p.ThrottleMillis)
 		}
-		if took := time.Since(began); took < 20*time.Second || !told {
-			t.Errorf("four slow reads took %s, told %v", took, told)
+		if took := time.Since(began); took < 4*time.Second || took > 9*time.Second || longest != 1000 {
+			t.Errorf("six slow reads took %s, and the longest pause was to last %d ms", took, longest)
 		}
 	})
 }
