@@ -124,6 +124,7 @@ const (
 	withoutTLS = "the listener expects TLS, and the client speaks without it: set security.protocol=SSL there, or SASL_SSL for a login"
 	withTLS    = "the client speaks TLS, and this listener does not: set security.protocol=PLAINTEXT there, or " +
 		"SASL_PLAINTEXT for a login"
+	toBeTrusted = "it needs the authority that signed it, and has to connect to a name that the certificate has"
 )
 
 // whyRefused says in plain words why a handshake failed; empty: the client went away.
@@ -139,8 +140,11 @@ func whyRefused(err error) string {
 	case strings.Contains(text, "didn't provide a certificate"):
 		return "the client shows no certificate, and ssl.client.auth is required"
 	case isRemote && strings.Contains(remote, "certificate"):
-		return "the client does not accept the certificate of this broker (" + remote + "): " +
-			"it needs the authority that signed it, and has to connect to a name that the certificate has"
+		return "the client does not accept the certificate of this broker (" + remote + "): " + toBeTrusted
+	case strings.HasSuffix(text, "local error: tls: bad record MAC"):
+		// In TLS 1.3, OpenSSL sends its alert without encryption, and crypto/tls fails to decrypt that.
+		return "the client broke the handshake off, most likely because it does not accept the certificate of this broker " +
+			"(its alert could not be decrypted, which is usual with OpenSSL, librdkafka and Python): " + toBeTrusted
 	}
 	return "the TLS handshake failed: " + text
 }

@@ -131,6 +131,39 @@ func TestTLS_WhoElseComes(t *testing.T) {
 
 const firstOfHandshake = 0x16
 
+// alertsInClear is a client that, like OpenSSL, does not encrypt the alert with which it ends a handshake.
+type alertsInClear struct{ net.Conn }
+
+func (c alertsInClear) Write(b []byte) (int, error) {
+	const alert, fatal, unknownAuthority = 21, 2, 48
+	if b[0] == firstOfHandshake {
+		return c.Conn.Write(b)
+	}
+	_, err := c.Conn.Write([]byte{alert, 3, 3, 0, 2, fatal, unknownAuthority})
+	return len(b), err
+}
+
+func TestTLS_AClientDistrustsTheCertificate(t *testing.T) {
+	for name, of := range map[string]func(net.Conn) net.Conn{
+		"an encrypted alert": func(c net.Conn) net.Conn { return c },
+		"one in the clear":   func(c net.Conn) net.Conn { return alertsInClear{c} },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := startTLS(t, tls.NoClientCert, nil)
+			defer w.stop()
+			c := tls.Client(of(w.raw(t)), &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "broker"})
+			defer c.Close()
+			if c.Handshake() == nil {
+				t.Fatal("the client trusts everybody")
+			}
+			time.Sleep(time.Second)
+			if said := w.said.String(); !strings.Contains(said, "does not accept the certificate of this broker") {
+				t.Errorf("%s: the log says %s", name, said)
+			}
+		})
+	}
+}
+
 // A broker's hello passes without TLS, and is answered so.
 func TestTLS_BrokersPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
