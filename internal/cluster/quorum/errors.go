@@ -12,9 +12,12 @@ var (
 	// ErrClosed: the quorum is shutting down. What was submitted and not answered
 	// may or may not have happened.
 	ErrClosed = errors.New("the metadata quorum is shutting down")
+	// ErrOutcomeUnknown: the command may have reached the controller, and no answer
+	// has come. The error that wraps it says why.
+	ErrOutcomeUnknown = errors.New("the outcome is unknown")
 	// ErrLeadershipLost: this controller stopped leading before the entry was
 	// committed. It may still be committed.
-	ErrLeadershipLost = errors.New("the controller lost its leadership; the outcome is unknown")
+	ErrLeadershipLost = fmt.Errorf("the controller lost its leadership; %w", ErrOutcomeUnknown)
 	// ErrNoSpace: the disk is full and the reserve is used up. Nothing was done.
 	ErrNoSpace = errors.New("no disk space left for metadata: the controller's disk is full")
 	// ErrForeign: the metadata belongs to another directory or cluster.

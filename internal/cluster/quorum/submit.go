@@ -34,7 +34,7 @@ const (
 //
 // *controller.Error: the command was refused; errors.As finds its kafka.ErrorCode.
 // *NotLeaderError, without a Forwarder, and ErrNoSpace: nothing was done.
-// ErrLeadershipLost, ErrClosed, the context's error, or a failure of the disk:
+// ErrOutcomeUnknown, ErrClosed, the context's error, or a failure of the disk:
 // nobody knows.
 func (q *Quorum) Submit(ctx context.Context, command controller.Command) (controller.Reply, error) {
 	a := &asking{q: q, command: command, hint: kafka.NoBroker}
@@ -116,7 +116,7 @@ func (a *asking) end(reply controller.Reply, err error) (controller.Reply, error
 	case a.doubt == nil:
 		return controller.Reply{}, err
 	}
-	return controller.Reply{}, fmt.Errorf("%w: %w", ErrLeadershipLost, errors.Join(err, a.doubt))
+	return controller.Reply{}, fmt.Errorf("%w: %w", ErrOutcomeUnknown, errors.Join(err, a.doubt))
 }
 
 // pause waits, no longer than until another leader is known.
@@ -160,8 +160,8 @@ func (q *Quorum) submitHere(ctx context.Context, command controller.Command) (co
 // submitThere forwards a command. It gives up when another leader is known: who led
 // may be silent for ever.
 func (q *Quorum) submitThere(ctx context.Context, leader kafka.BrokerID, command []byte) ([]byte, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	type answer struct {
 		b   []byte
 		err error
@@ -177,7 +177,7 @@ func (q *Quorum) submitThere(ctx context.Context, leader kafka.BrokerID, command
 		case a := <-answers:
 			if a.err != nil {
 				if _, elsewhere := errors.AsType[*NotLeaderError](a.err); !elsewhere && !errors.Is(a.err, ErrNotSent) {
-					a.err = fmt.Errorf("%w: %w", ErrLeadershipLost, a.err)
+					a.err = unanswered(ctx, a.err)
 				}
 				return nil, fmt.Errorf("forward to the controller on node %d: %w", leader, a.err)
 			}
@@ -186,14 +186,23 @@ func (q *Quorum) submitThere(ctx context.Context, leader kafka.BrokerID, command
 			now := q.role.Load()
 			over = now.over
 			if now.leader != kafka.NoBroker && now.leader != leader {
-				cancel()
+				cancel(ErrLeadershipLost)
 			}
 		case <-q.stopped:
-			cancel()
+			cancel(nil)
 			<-answers
 			return nil, q.ended()
 		}
 	}
+}
+
+// unanswered says why a forwarded command has no answer: another controller leads, or its
+// sender gave up, or the connection failed.
+func unanswered(ctx context.Context, err error) error {
+	if errors.Is(context.Cause(ctx), ErrLeadershipLost) {
+		return ErrLeadershipLost
+	}
+	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 }
 
 // SubmitEncoded decides on a command that another member forwarded, where this one
@@ -260,7 +269,7 @@ func decodeOutcome(b []byte) (controller.Reply, error) {
 	case kind == outcomeDone:
 		reply, err := controller.DecodeReply(b)
 		if err != nil {
-			err = fmt.Errorf("%w: %w", ErrLeadershipLost, err)
+			err = fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 		}
 		return reply, err
 	case kind == outcomeRefused && len(b) >= 2:
@@ -269,6 +278,8 @@ func decodeOutcome(b []byte) (controller.Reply, error) {
 		return controller.Reply{}, &NotLeaderError{Leader: max(kafka.BrokerID(binary.BigEndian.Uint32(b)), kafka.NoBroker)}
 	case kind == outcomeNoSpace:
 		return controller.Reply{}, ErrNoSpace
+	case string(b) == ErrLeadershipLost.Error():
+		return controller.Reply{}, ErrLeadershipLost
 	}
-	return controller.Reply{}, fmt.Errorf("%w: %s", ErrLeadershipLost, b[:min(len(b), outcomeTextMax)])
+	return controller.Reply{}, fmt.Errorf("%w: %s", ErrOutcomeUnknown, b[:min(len(b), outcomeTextMax)])
 }

@@ -55,7 +55,7 @@ func TestSubmit_TriesAgainOnlyWhereNothingCanHappenTwice(t *testing.T) {
 		{"connection lost", []func() ([]byte, error){torn, torn}, errTorn, nil},
 		{"leadership lost there", []func() ([]byte, error){lost}, ErrLeadershipLost, nil},
 		{"disk full there", []func() ([]byte, error){full}, ErrNoSpace, ErrNoSpace},
-		{"unknown answer", []func() ([]byte, error){odd}, ErrLeadershipLost, nil},
+		{"unknown answer", []func() ([]byte, error){odd}, ErrOutcomeUnknown, nil},
 		{"moves, then lost", []func() ([]byte, error){elsewhere, torn, elsewhere}, errTorn, nil},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -78,6 +78,26 @@ func TestSubmit_TriesAgainOnlyWhereNothingCanHappenTwice(t *testing.T) {
 	}
 }
 
+// TestSubmit_BlamesNoLeaderThatStays: a sender that gives up and a torn connection leave the outcome open, and no more.
+func TestSubmit_BlamesNoLeaderThatStays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTeam(t, 1)
+		w.open(1, nil)
+		w.seats[1].must(register(1))
+		f := &faultyForwarder{}
+		m := w.open(2, func(o *Options) { o.Join, o.Sources, o.Forward = true, []kafka.BrokerID{1}, f })
+		f.mate = m
+		w.agree(1, 2)
+		for _, cause := range []error{context.Canceled, context.DeadlineExceeded, errTorn} {
+			f.answers = []func() ([]byte, error){func() ([]byte, error) { return nil, cause }}
+			_, err := m.ask(time.Second, create("once", 1))
+			if !errors.Is(err, cause) || !errors.Is(err, ErrOutcomeUnknown) || errors.Is(err, ErrLeadershipLost) {
+				t.Errorf("after %v: %v", cause, err)
+			}
+		}
+	})
+}
+
 // TestSubmit_ARefusalAfterADoubtIsNone: an ISR change whose first try was lost on its
 // way back is refused the second time. Nobody may believe that refusal.
 func TestSubmit_ARefusalAfterADoubtIsNone(t *testing.T) {
@@ -98,7 +118,7 @@ func TestSubmit_ARefusalAfterADoubtIsNone(t *testing.T) {
 			t.Errorf("a plain refusal: %+v, %v", r, err)
 		}
 		f.answers = []func() ([]byte, error){func() ([]byte, error) { return nil, errTorn }, refused}
-		if r, err := m.ask(time.Second, change); !errors.Is(err, ErrLeadershipLost) {
+		if r, err := m.ask(time.Second, change); !errors.Is(err, ErrOutcomeUnknown) {
 			t.Errorf("a refusal after a doubt: %+v, %v", r, err)
 		}
 	})
@@ -171,7 +191,7 @@ func FuzzDecodeOutcome(f *testing.F) {
 		elsewhere, moved := errors.AsType[*NotLeaderError](err)
 		switch {
 		case err == nil, refused && len(refusal.Message) <= outcomeTextMax, moved && elsewhere.Leader >= kafka.NoBroker:
-		case errors.Is(err, ErrNoSpace), errors.Is(err, ErrLeadershipLost):
+		case errors.Is(err, ErrNoSpace), errors.Is(err, ErrOutcomeUnknown):
 		default:
 			t.Errorf("%v", err)
 		}

@@ -412,7 +412,7 @@ func codeOf(err error) kafka.ErrorCode {
 		return code
 	case errors.As(err, &notLeader):
 		return kafka.ErrNotController
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, quorum.ErrLeadershipLost):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, quorum.ErrOutcomeUnknown):
 		return kafka.ErrRequestTimedOut // nobody knows what became of it
 	case errors.Is(err, quorum.ErrClosed):
 		return kafka.ErrNotController
