@@ -18,6 +18,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"holdfast/internal/cluster/controller"
@@ -86,6 +87,9 @@ func (a *API) autoCreate(ctx context.Context, r *Request, names []string) {
 		return
 	}
 	reply, err := a.submitFor(ctx, r, command)
+	if errors.Is(err, context.Canceled) { // the client has gone, as librdkafka does from the broker that it asked first
+		return
+	}
 	if err != nil {
 		a.o.Log.Warn("auto-creation failed", "client", r.Conn.Client, "topics", len(names), "error", err)
 		return

@@ -18,6 +18,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"holdfast/internal/cluster/controller"
@@ -74,8 +75,10 @@ func (a *API) initProducerID(r *Request) (*Reply, Pending) {
 	}
 	return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
 		id, err := drawProducerID(ctx, a)
-		if err != nil {
+		if err != nil && !errors.Is(err, context.Canceled) { // else its client has gone, or the one whose request it shared
 			a.o.Log.Warn("no producer ids", "client", r.Conn.Client, "error", err)
+		}
+		if err != nil {
 			return refuse(kafka.ErrCoordinatorLoadInProgress) // retriable for every client
 		}
 		return granted(id)

@@ -78,6 +78,9 @@ func (a *API) complain(r *Request, code kafka.ErrorCode, topic, why string) {
 	if !isClientsFault(code) || !a.complaints.isNew(complaint{host, r.Header.Key, code}, a.o.Clock.Now()) {
 		return
 	}
+	if code == kafka.ErrTopicAuthorizationFailed && topic != "" { // of Produce or Fetch
+		why = needs(r.Conn, r.Header.Key, "Topics", topic)
+	}
 	say := a.o.Log.Warn
 	if code == kafka.ErrUnknownTopicOrPartition || code == kafka.ErrUnknownTopicID {
 		say = a.o.Log.Info // perhaps it is ahead of this broker

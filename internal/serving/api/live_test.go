@@ -44,7 +44,14 @@ var everybodyMay = config.Setting{Key: "super.users", Value: "User:ANONYMOUS"}
 // ann and bob.
 func startRuled(t testing.TB, extra ...config.Setting) *live {
 	t.Helper()
-	return startLive(t, append([]config.Setting{
+	l := newRuled(t, extra...)
+	l.start()
+	return l
+}
+
+func newRuled(t testing.TB, extra ...config.Setting) *live {
+	t.Helper()
+	return newLive(t, append([]config.Setting{
 		{Key: "listeners", Value: "PLAINTEXT://" + address + ",SASL_PLAINTEXT://" + ruledAddress},
 		{Key: "sasl.enabled.mechanisms", Value: "PLAIN"}, {Key: "sasl.plain.without.encryption", Value: "true"},
 		{Key: "listener.name.sasl_plaintext.plain.sasl.jaas.config",
