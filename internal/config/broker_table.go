@@ -14,6 +14,7 @@ const (
 	noZooKeeper   = "the metadata log replaces ZooKeeper"
 	noBuffers     = "the operating system sizes socket buffers by itself"
 	fixedWindow   = "quotas look at the last ten seconds"
+	defaultQuota  = "use `holdfast quota set --default-client-id`"
 	noCallback    = "no Java class decides about quotas"
 	notThrottled  = "the limits for replication have no window to set"
 	oneDirectory  = "there is one data directory"
@@ -320,5 +321,17 @@ var families = []family{
 	{"controller.quota.", fixedWindow, false},
 	{"replication.quota.", notThrottled, false},
 	{"alter.log.dirs.replication.quota.", notThrottled, false},
+	// What Kafka has without listing it, and what earlier versions had.
+	{"unstable.", "there are no unreleased versions to enable", false},
+	{"controller.performance.", noJVM, false},
+	{"control.plane.listener.name", ownSecret, false},
+	{"eligible.leader.replicas.enable", noTuning, false},
+	{"group.coordinator.new.enable", "there is only one group coordinator", false},
+	{"log.initial.task.delay.ms", noTuning, false},
+	{"metadata.log.segment.min.bytes", metadataLog, false},
+	{"offsets.commit.required.acks", "a commit always waits for all replicas in sync", false},
+	{"quota.consumer.default", defaultQuota, false},
+	{"quota.producer.default", defaultQuota, false},
+	{"server.max.startup.time.ms", "a broker waits for its cluster as long as that takes", false},
 	{"confluent.", "it belongs to another vendor's broker", true},
 }

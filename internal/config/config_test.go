@@ -193,7 +193,7 @@ func TestValidateTopic_RefusesInPlainWords(t *testing.T) {
 		{"leader.replication.throttled.replicas", "0:1,x", "partition:broker"},
 		{"min.compaction.lag.ms", maxLong, ""},
 		{"retention.mss", "1", "did you mean retention.ms?"},
-		{"log.retention.ms", "1", "unknown topic setting"},
+		{"log.retention.ms", "1", "for a topic it is called retention.ms"},
 		{"zzzzzz", "1", "unknown topic setting"},
 	} {
 		err := config.ValidateTopic(map[string]string{c.key: c.value})

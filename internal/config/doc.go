@@ -29,6 +29,7 @@
 // # File map
 //
 //	key.go           Key, the tables by name, the nearest known name
+//	unknown.go       what is said of a name that is not in a table
 //	value.go         types, parsed values, rules
 //	topic_table.go   the settings of a topic
 //	broker_table.go  the settings of a broker

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"fmt"
 	"iter"
 	"math"
 	"sort"
@@ -120,15 +119,6 @@ func clip(text string) string {
 		return text
 	}
 	return strings.ToValidUTF8(text[:most], "") + "..."
-}
-
-// unknown is the error for a name that is not in the index.
-func (x index) unknown(what, name string) *ValueError {
-	cause := fmt.Sprintf("unknown %s setting", what)
-	if near, ok := x.nearest(name); ok {
-		cause += fmt.Sprintf("; did you mean %s?", near)
-	}
-	return &ValueError{Key: clip(name), Cause: cause}
 }
 
 // index is a table with a way in by name.

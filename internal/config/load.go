@@ -196,15 +196,14 @@ func Classify(s Setting) Classified {
 		}
 	}
 	c := Classified{Fate: Unknown, Sensitive: true, Warning: "unknown setting, ignored"}
-	if k, ok := topicIndex.find(s.Key); ok && len(k.Broker) > 0 {
-		c.Nearest = k.Broker[0].Name
-		c.Warning = fmt.Sprintf("a topic setting; the broker's default for it is called %s; ignored", c.Nearest)
+	if cause, called := notOfBrokers(s.Key); cause != "" {
+		c.Nearest, c.Warning = called, cause+"; ignored"
 	} else if now, ok := removed[s.Key]; ok {
 		c.Nearest = now
 		c.Warning += fmt.Sprintf("; Kafka 3 removed it; use %s=PLAINTEXT://HOST:PORT instead", now)
-	} else if near, ok := brokerIndex.nearest(s.Key); ok {
+	} else if near, hint := brokerIndex.suggest(s.Key); near != "" {
 		c.Nearest = near
-		c.Warning += "; did you mean " + near + "?"
+		c.Warning += hint
 	}
 	return c
 }

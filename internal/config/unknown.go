@@ -1,0 +1,86 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// unknown is the error for a name that is not in the index. It may be known in another place.
+func (x index) unknown(what, name string) *ValueError {
+	var cause string
+	switch what {
+	case "topic":
+		cause = notOfTopics(name)
+	case "broker":
+		cause = NotOfRunningBrokers(name)
+	}
+	if cause == "" {
+		_, hint := x.suggest(name)
+		cause = fmt.Sprintf("unknown %s setting%s", what, hint)
+	}
+	return &ValueError{Key: clip(name), Cause: cause}
+}
+
+// suggest returns the name that was perhaps meant, and the end of a sentence about it. Both may be empty.
+func (x index) suggest(name string) (near, hint string) {
+	near, ok := x.nearest(name)
+	if !ok {
+		return "", ""
+	}
+	if k, _ := x.find(near); k.Ignored != "" {
+		return near, "; the similar " + near + " " + WithoutEffect + k.Ignored
+	}
+	return near, "; did you mean " + near + "?"
+}
+
+// notOfTopics says what a broker's setting is called for a topic. It is empty for other names.
+func notOfTopics(name string) string {
+	for _, k := range topicIndex.keys {
+		i := slices.IndexFunc(k.Broker, func(s Synonym) bool { return s.Name == name })
+		switch {
+		case i >= 0 && k.Broker[i].Unit > 1:
+			return "a broker setting; for a topic it is called " + k.Name + ", and counts milliseconds"
+		case i >= 0:
+			return "a broker setting; for a topic it is called " + k.Name
+		}
+	}
+	if _, ok := rowOf(name); ok {
+		return "a broker setting, which a single topic cannot have"
+	}
+	return ""
+}
+
+// notOfBrokers says what a topic's setting is called for a broker, and returns that name if there is one. Both are
+// empty for other names.
+func notOfBrokers(name string) (cause, called string) {
+	k, ok := topicIndex.find(name)
+	switch {
+	case !ok:
+		return "", ""
+	case len(k.Broker) == 0:
+		return "a topic setting, for which brokers have no default", ""
+	}
+	return "a topic setting; the broker's default for it is called " + k.Broker[0].Name, k.Broker[0].Name
+}
+
+// NotOfRunningBrokers says why brokers neither list nor change a setting whose name is known. It is empty for other names.
+func NotOfRunningBrokers(name string) string {
+	if _, listed := brokerIndex.find(name); listed {
+		return ""
+	}
+	const inFile = "it can be set only in the broker's configuration file, with a restart"
+	c := Classify(Setting{Key: name})
+	switch {
+	case c.Fate == Accepted && strings.Contains(name, ".ssl."):
+		return inFile + "; to renew a certificate, replace its file: the broker reads that again by itself"
+	case c.Fate == Accepted:
+		return inFile
+	}
+	cause, _ := notOfBrokers(name)
+	if c.Fate == Ignored {
+		return cmp.Or(cause, c.Warning)
+	}
+	return cause
+}
