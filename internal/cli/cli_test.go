@@ -174,7 +174,7 @@ func TestExit_StatusesOfTheCommandLine(t *testing.T) {
 		{"topic list -b 127.0.0.1:99999", 2, "expected HOST:PORT with a port from 1 to 65535"},
 		{"topic list -b here:x", 2, "with a port"},
 		{"topic list -X bootstrap.servers=http://here", 2, "without http://"},
-		{"topic list -X nonsense=1 -b " + addr, 2, "unknown client property"},
+		{"topic list -X nonsense=1 -b " + addr, 2, "not a client property"},
 		{"topic list -X sasl.mechanism=PLAIN -b " + addr, 2, "sasl.mechanism is set, but security.protocol is not"},
 		{"topic list -X linger.ms=x -b " + addr, 2, "expected milliseconds"},
 		{"topic list -X list", 0, "compression.type"},

@@ -37,3 +37,21 @@ func TestClusterConfig_ShowsWhatIsInForce(t *testing.T) {
 	at("cluster config set --delete log.retention.ms --dry-run").want(t, 0, "would be removed")
 	at("cluster config get log.retention.hours").want(t, 0, "log.retention.ms=172800000 (set for the cluster)")
 }
+
+func TestClusterConfig_SaysWhatHasNoEffect(t *testing.T) {
+	t.Parallel()
+	addr, _ := realBroker(t)
+	at := func(line string) result { return hf(t, "", append(strings.Fields(line), "-b", addr)...) }
+	const rate = "follower.replication.throttled.rate"
+	const removes = "cluster config set --delete " + rate + " --broker 1"
+	at("cluster config set "+rate+"=5000 --broker 1").want(t, 0)
+	at("cluster config set "+rate+"=9000").want(t, 0, "no effect on broker(s) 1", removes)
+	at("cluster config set --delete "+rate).want(t, 0, "no effect on broker(s) 1")
+	for _, line := range []string{"cluster config set num.partitions=2", removes, "cluster config set " + rate + "=9000"} {
+		if r := at(line).want(t, 0); strings.Contains(r.err, "no effect") {
+			t.Errorf("%s: %s", line, r.err)
+		}
+	}
+	at("cluster config set num.io.threads=4").want(t, 0, "num.io.threads has no effect")
+	at("cluster config get retention.ms").want(t, 1, "is called log.retention.ms")
+}

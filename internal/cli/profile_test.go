@@ -27,7 +27,7 @@ func TestProfile_NamesClusters(t *testing.T) {
 	in(env, 0, "", "profile", "create", "two", "-b", two)
 	in(env, 1, "--force", "profile", "create", "two", "-b", two)
 	in(env, 2, "-b HOST:PORT", "profile", "create", "three")
-	in(env, 2, "unknown client property", "profile", "create", "three", "-b", two, "-X", "x=1")
+	in(env, 2, "not a client property", "profile", "create", "three", "-b", two, "-X", "x=1")
 	in(env, 0, "in-two", "topic", "list")
 	in(env, 0, "in-one", "topic", "list", "--profile", "one")
 	in(append(env, "HOLDFAST_PROFILE=one"), 0, "in-one", "topic", "list")

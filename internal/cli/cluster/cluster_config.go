@@ -89,7 +89,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 	}
 	for _, key := range keys {
 		if !slices.ContainsFunc(list, func(s brokerSetting) bool { return s.Key == key }) {
-			return command.WithFix(fmt.Errorf("the brokers have no setting %s", command.Clean(key)), "`holdfast config keys` lists every setting.")
+			return notListed(key)
 		}
 	}
 	slices.SortStableFunc(list, func(x, y brokerSetting) int { return strings.Compare(x.Key, y.Key) })
@@ -116,6 +116,17 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 		}
 		return a.Grid(header, grid)
 	}})
+}
+
+// notListed is the error for a setting that no broker has told.
+func notListed(key string) error {
+	if why := config.NotOfRunningBrokers(key); why != "" {
+		return fmt.Errorf("the brokers do not list %s: %s", command.Clean(key), why)
+	}
+	if k, known := config.BrokerKey(key); known && k.Deprecated {
+		return fmt.Errorf("no broker has set %s, which is deprecated", k.Name)
+	}
+	return command.WithFix(fmt.Errorf("the brokers have no setting %s", command.Clean(key)), "`holdfast config keys` lists every setting.")
 }
 
 func (a *app) clusterConfigSetCommand() *cobra.Command {
@@ -199,6 +210,10 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 		default:
 			a.Talk("%s=%s %s", c.Name, command.Clean(*c.Value), where)
 		}
+	}
+	warnOfIgnored(a, changes)
+	if len(brokers) == 0 {
+		warnOfOutranked(ctx, a, adm, changes)
 	}
 	return nil
 }

@@ -172,8 +172,8 @@ func (a *App) WithOptions(c ClientConfig, options []string) (ClientConfig, error
 			return c, command.Usagef("-X %s: not a client property here; produce takes --transaction --transactional-id ID", name)
 		}
 		i := sort.Search(len(clientOptions), func(i int) bool { return clientOptions[i].name >= name })
-		if i == len(clientOptions) || clientOptions[i].name != name {
-			return c, command.Usagef("-X %s: unknown client property; -X list shows the known ones", name)
+		if i == len(clientOptions) || clientOptions[i].name != name { // other clients may well know it
+			return c, command.Usagef("-X %s: not a client property of these commands; -X list shows theirs", name)
 		}
 		if err := clientOptions[i].apply(&c, value); err != nil {
 			return c, command.Usagef("-X %s: %v", o, err)

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/topics"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
+)
+
+// warnOfIgnored says which of the changes are accepted only because Kafka's tools make them.
+func warnOfIgnored(a *app, changes []kadm.AlterConfig) {
+	for _, c := range changes {
+		if k, known := config.BrokerKey(c.Name); known && k.Ignored != "" && c.Op != kadm.DeleteConfig {
+			a.Talk("warning: on brokers of Holdfast, %s %s%s", k.Name, config.WithoutEffect, k.Ignored)
+		}
+	}
+}
+
+// warnOfOutranked says on which brokers a change for the cluster has no effect, because they have a value of their own.
+// kafka-reassign-partitions.sh --throttle leaves such values.
+func warnOfOutranked(ctx context.Context, a *app, adm *kadm.Client, changes []kadm.AlterConfig) {
+	ctx, cancel := context.WithTimeout(ctx, 2*connect.DoorAnswerMax) // a frozen broker never answers
+	defer cancel()
+	brokers, err := connect.ListBrokers(ctx, a.Client)
+	if err != nil {
+		a.Talk("warning: it is not known whether a broker has a value of its own, which would win: %v", err)
+		return
+	}
+	all, _ := adm.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...) // who has not answered is named below
+	var silent []int32
+	owners := map[string][]int32{}
+	for _, b := range brokers.NodeIDs() {
+		resource, err := all.On(fmt.Sprint(b), nil)
+		if command.CmpOr(err, resource.Err) != nil {
+			silent = append(silent, b)
+		}
+		for _, c := range resource.Configs {
+			if c.Source == kmsg.ConfigSourceDynamicBrokerConfig {
+				owners[c.Key] = append(owners[c.Key], b)
+			}
+		}
+	}
+	for _, c := range changes {
+		if own := owners[c.Name]; len(own) > 0 {
+			a.Talk("warning: this has no effect on broker(s) %s: their own value of %s wins. `%s` removes it", topics.IDs(own), c.Name,
+				shell.Holdfast("cluster config set").With("--delete", c.Name, "--broker", command.Joined(own, ",")))
+		}
+	}
+	if len(silent) > 0 {
+		a.Talk("warning: broker(s) %s did not say whether they have a value of their own, which would win", topics.IDs(silent))
+	}
+}
