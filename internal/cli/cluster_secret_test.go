@@ -3,10 +3,16 @@ package cli_test
 import (
 	"io"
 	"net"
+	"os"
+	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/serving/admin"
 )
@@ -49,6 +55,40 @@ func TestHealth_WaitsForAStartWithoutTryingTLS(t *testing.T) {
 	hf(t, "", "cluster", "health", "--wait", "5m", "-b", l.Addr().String()).want(t, 0)
 	if triedTLS.Load() {
 		t.Error("it has tried TLS")
+	}
+}
+
+// pausing is a clock that calls a function whenever --wait pauses.
+type pausing struct {
+	unhurried
+	meanwhile func()
+}
+
+func (p pausing) NewTimer(d time.Duration) clock.Timer {
+	if d == connect.HealthEvery {
+		p.meanwhile()
+	}
+	return p.unhurried.NewTimer(d)
+}
+
+// The first login with the secret fails, as it does while a broker starts: here its file appears late. One listener asks for a
+// login, and the other refuses those who have none.
+func TestWait_TriesTheSecretAgain(t *testing.T) {
+	t.Parallel()
+	for _, protocol := range []string{"SASL_PLAINTEXT", "PLAINTEXT"} {
+		addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: protocol + "://127.0.0.1:0"})
+		hf(t, "", "cluster", "config", "set", "security.mode=enforce", "-b", addr, "-X", "broker.secret.file="+secret).want(t, 0)
+		for _, words := range [][]string{{"cluster", "health"}, {"upgrade-check"}} {
+			c, late := newCall(""), filepath.Join(t.TempDir(), "secret")
+			c.clock = pausing{meanwhile: sync.OnceFunc(func() {
+				if err := os.Link(secret, late); err != nil {
+					t.Error(err)
+				}
+			})}
+			if code := c.run(t, append(words, "--wait", "1m", "-b", addr, "-X", "broker.secret.file="+late)...); code != 0 {
+				t.Errorf("%s, %s: status %d: %s", protocol, words, code, c.err)
+			}
+		}
 	}
 }
 

@@ -2,22 +2,18 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/platform/vnet"
 )
 
 // Health is the verdict over a cluster.
@@ -71,7 +67,7 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 			if watch {
 				return a.Watch(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.clusterHealth(ctx, adm, 0) })
 			}
-			return a.healthWithin(cmd, wait)
+			return a.askWithin(cmd, wait, a.clusterHealth)
 		})}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "check again until all is well, for at most this long")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
@@ -81,64 +77,6 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 	return cmd
 }
 
-// healthWithin waits for a cluster that is about to start, too: until then its brokers do
-// not listen, or end connections without an answer.
-func (a *app) healthWithin(cmd *cobra.Command, wait time.Duration) error {
-	c, err := a.ClientConfig()
-	if err != nil {
-		return err
-	}
-	began := a.Streams.Clock.Now()
-	if err := a.awaitStart(cmd.Context(), c, wait); err != nil {
-		return err
-	}
-	for {
-		left, answered := max(0, wait-a.Streams.Clock.Since(began)), false
-		err := a.AskFor(cmd, left, func(ctx context.Context, adm *kadm.Client) error {
-			answered = true
-			return a.clusterHealth(ctx, adm, left)
-		})
-		if answered || left == 0 || errors.Is(err, context.Canceled) || errors.Is(err, connect.ErrHTTP) {
-			return err
-		}
-		ctx, cancel := a.Interruptible(cmd.Context())
-		goesOn := clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil)
-		cancel()
-		if !goesOn {
-			return err
-		}
-	}
-}
-
-// awaitStart waits while all the brokers start, for at most so long. A client that fails to connect tries
-// TLS to find out why, and a broker without TLS would warn of that in its log.
-func (a *app) awaitStart(ctx context.Context, c connect.ClientConfig, wait time.Duration) error {
-	ctx, cancel := a.Interruptible(ctx)
-	defer cancel()
-	began := a.Streams.Clock.Now()
-	mayServe := func(address string) bool { return !isStarting(ctx, address) }
-	for !c.Security.Encrypts() && a.Streams.Clock.Since(began) < wait && !slices.ContainsFunc(c.Brokers, mayServe) {
-		if !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
-			break
-		}
-	}
-	return ctx.Err()
-}
-
-// isStarting reports whether nobody listens at an address yet, or a request is answered with a reset.
-func isStarting(ctx context.Context, address string) bool {
-	conn, err := (&net.Dialer{Timeout: connect.ProbeMax}).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return vnet.IsRefused(err) || vnet.IsReset(err)
-	}
-	defer conn.Close()
-	if err := conn.SetDeadline(clock.Real{}.Now().Add(connect.ProbeMax)); err != nil {
-		return false
-	}
-	_, err = connect.Exchange[*kmsg.ApiVersionsResponse](conn, kmsg.NewPtrApiVersionsRequest())
-	return vnet.IsReset(err)
-}
-
 // refusalLooks is how often partitions are looked at again that seem to refuse writes.
 const refusalLooks = 3
 
@@ -146,7 +84,7 @@ func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Dur
 	began := a.Streams.Clock.Now()
 	for {
 		h, err := Judge(ctx, a.App.App, adm)
-		if err != nil && a.Streams.Clock.Since(began) >= wait {
+		if err != nil && (isDenied(err) || a.Streams.Clock.Since(began) >= wait) {
 			return err
 		}
 		if err == nil && (h.Healthy || a.Streams.Clock.Since(began) >= wait) {

@@ -7,12 +7,14 @@
 //	api.go                  api
 //	cluster.go              cluster info
 //	cluster_config.go       cluster config
+//	cluster_outranked.go    cluster config set: changes that have no effect
 //	cluster_in_force.go     which value of a policy setting counts, and where it comes from
 //	cluster_defaults.go     the defaults of all brokers: where they differ, and what an upgrade stores
 //	cluster_loss.go         what a change of a default deletes
 //	security_mode.go        cluster config set: the question before access is opened
 //	cluster_controllers.go  cluster controllers
 //	cluster_health.go       cluster health
+//	waiting.go              --wait, also for brokers that are starting
 //	cluster_upgrade.go      cluster upgrade
 //	upgrade_check.go        upgrade-check
 //	feature_levels.go       the feature levels that brokers know, and the one in force

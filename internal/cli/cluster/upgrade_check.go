@@ -37,7 +37,7 @@ func (a *app) upgradeCheckCommand() *cobra.Command {
 			if wait < 0 {
 				return command.Usagef("--wait %s: want a time such as 30s", wait)
 			}
-			return a.AskFor(cmd, wait, func(ctx context.Context, adm *kadm.Client) error { return a.upgradeCheck(ctx, adm, wait) })
+			return a.askWithin(cmd, wait, a.upgradeCheck)
 		})}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "ask again until any one broker may be replaced, for at most this long")
 	a.OutputFlag(cmd)
@@ -78,7 +78,7 @@ func (a *app) upgradeCheck(ctx context.Context, adm *kadm.Client, wait time.Dura
 	began := a.Streams.Clock.Now()
 	for {
 		s, err := a.upgradeState(ctx, adm)
-		if over := a.Streams.Clock.Since(began) >= wait; over && err != nil {
+		if over := a.Streams.Clock.Since(began) >= wait; err != nil && (over || isDenied(err)) {
 			return err
 		} else if err == nil && (over || s.Replaceable) {
 			if err := a.printUpgradeState(s); err != nil || s.Replaceable {

@@ -72,6 +72,9 @@ func (a *App) connectToRemove(ctx context.Context, c ClientConfig, limits []kadm
 // connectFor connects, with the broker's secret where the command may use it and there is no
 // other login.
 func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ClientConfig) (*kadm.Client, error) {
+	if _, refused := errors.AsType[*Answered](a.notOperator); !refused { // each try of a wrong secret would count as a failed login
+		a.notOperator = nil // of an earlier try, when the broker may have been starting
+	}
 	if limits := removedLimits(cmd); len(limits) > 0 && !c.Security.LogsIn() {
 		if adm := a.connectToRemove(ctx, c, limits); adm != nil {
 			return adm, nil
@@ -89,7 +92,8 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ClientConfig
 	if barred && a.notOperator != nil {
 		return nil, a.withoutSecret(plainErr)
 	}
-	if !showsCluster(cmd) || c.Security.LogsIn() || plainErr != nil && !barred || plainErr == nil && maySeeSettings(ctx, adm) {
+	mayTry := showsCluster(cmd) && !c.Security.LogsIn() && a.notOperator == nil
+	if !mayTry || plainErr != nil && !barred || plainErr == nil && maySeeSettings(ctx, adm) {
 		return adm, plainErr
 	}
 	operator, err := a.ConnectAsOperator(ctx, c)

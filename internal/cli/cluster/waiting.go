@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vnet"
+)
+
+// askWithin runs a check that asks again by itself for the time that is left. It waits for a cluster that is about to
+// start, too: until then its brokers do not listen, or end connections without an answer.
+func (a *app) askWithin(cmd *cobra.Command, wait time.Duration, check func(context.Context, *kadm.Client, time.Duration) error) error {
+	c, err := a.ClientConfig()
+	if err != nil {
+		return err
+	}
+	began := a.Streams.Clock.Now()
+	if err := a.awaitStart(cmd.Context(), c, wait); err != nil {
+		return err
+	}
+	for {
+		left, answered := max(0, wait-a.Streams.Clock.Since(began)), false
+		err := a.AskFor(cmd, left, func(ctx context.Context, adm *kadm.Client) error {
+			answered = true
+			return check(ctx, adm, left)
+		})
+		if answered && !isDenied(err) || left == 0 || errors.Is(err, context.Canceled) || errors.Is(err, connect.ErrHTTP) {
+			return err
+		}
+		ctx, cancel := a.Interruptible(cmd.Context())
+		goesOn := clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil)
+		cancel()
+		if !goesOn {
+			return err
+		}
+	}
+}
+
+// isDenied reports whether only another connection can help: the broker of this machine may have been starting when
+// the login with its secret was tried, while another one let the command in without.
+func isDenied(err error) bool { return errors.Is(err, kerr.ClusterAuthorizationFailed) }
+
+// awaitStart waits while all the brokers start, for at most so long. A client that fails to connect tries
+// TLS to find out why, and a broker without TLS would warn of that in its log.
+func (a *app) awaitStart(ctx context.Context, c connect.ClientConfig, wait time.Duration) error {
+	ctx, cancel := a.Interruptible(ctx)
+	defer cancel()
+	began := a.Streams.Clock.Now()
+	mayServe := func(address string) bool { return !isStarting(ctx, address) }
+	for !c.Security.Encrypts() && a.Streams.Clock.Since(began) < wait && !slices.ContainsFunc(c.Brokers, mayServe) {
+		if !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+			break
+		}
+	}
+	return ctx.Err()
+}
+
+// isStarting reports whether nobody listens at an address yet, or a request is answered with a reset.
+func isStarting(ctx context.Context, address string) bool {
+	conn, err := (&net.Dialer{Timeout: connect.ProbeMax}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return vnet.IsRefused(err) || vnet.IsReset(err)
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(clock.Real{}.Now().Add(connect.ProbeMax)); err != nil {
+		return false
+	}
+	_, err = connect.Exchange[*kmsg.ApiVersionsResponse](conn, kmsg.NewPtrApiVersionsRequest())
+	return vnet.IsReset(err)
+}
