@@ -52,6 +52,14 @@ type Door struct {
 // Patience is how long a page waits for an answer at the door.
 func (d Door) Patience() time.Duration { return DoorAnswerMax + d.took }
 
+// URL is that of the member's admin listener.
+func (d Door) URL() string {
+	if d.encrypted {
+		return "https://" + d.Address
+	}
+	return "http://" + d.Address
+}
+
 // IsShut reports whether the member cannot be asked.
 func (d Door) IsShut() bool { return d.why != "" }
 
@@ -246,11 +254,8 @@ func askDoor(ctx context.Context, d Door, path string) (body []byte, why string)
 	}
 	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 	defer cancel()
-	address, scheme := d.Address, "http://"
-	if d.encrypted {
-		scheme = "https://"
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+address+path, nil)
+	address := d.Address
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, d.URL()+path, nil)
 	if err != nil {
 		return nil, err.Error()
 	}

@@ -114,6 +114,8 @@ func (l DoorLogin) prove(q *http.Request, conn net.Conn) (*http.Response, error)
 // Unread is what to do about an answer that is none.
 func Unread(status int) string {
 	switch status {
+	case http.StatusBadRequest:
+		return "; a listener with TLS answers so to plain HTTP: name it as https://HOST:PORT"
 	case http.StatusUnauthorized:
 		return "; log in with a user of the cluster, over TLS (admin.listen=https://HOST:PORT) unless it is on this machine"
 	case http.StatusForbidden:

@@ -166,8 +166,8 @@ func (a *App) adminListeners(named string, open []connect.Door) (list []string) 
 		list = append(list, named)
 	}
 	for _, d := range open {
-		if d.Address != "" && d.Address != named {
-			list = append(list, d.Address)
+		if d.Address != "" && d.URL() != listenerURL(named) {
+			list = append(list, d.URL())
 		}
 	}
 	return list

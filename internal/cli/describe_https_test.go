@@ -1,0 +1,41 @@
+package cli_test
+
+import (
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A broker of an older version answers only at its admin listener, and says that this speaks TLS.
+func TestTopicDescribe_AsksAnAdminListenerWithItsScheme(t *testing.T) {
+	t.Parallel()
+	door := httptest.NewUnstartedServer(http.NotFoundHandler())
+	door.Config.ErrorLog = log.New(io.Discard, "", 0)
+	door.StartTLS()
+	defer door.Close()
+	c, addr := fake(t, "t")
+	c.ControlKey(int16(kmsg.DescribeConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		asked := req.(*kmsg.DescribeConfigsRequest).Resources[0]
+		if asked.ResourceType != kmsg.ConfigResourceTypeBroker {
+			return nil, nil, false
+		}
+		out := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
+		out.Resources = []kmsg.DescribeConfigsResponseResource{{ResourceType: asked.ResourceType, ResourceName: asked.ResourceName,
+			Configs: []kmsg.DescribeConfigsResponseResourceConfig{{Name: "admin.listen", Value: &door.URL}}}}
+		return out, nil, true
+	})
+	r := whenAllAnswer(t, "topic", "describe", "t", "-b", addr)
+	if strings.Contains(r.out, "http://") || !strings.Contains(r.out, "certificate") {
+		t.Errorf("it was not asked with TLS: %s%s", r.out, r.err)
+	}
+	r = whenAllAnswer(t, "topic", "describe", "t", "-b", addr, "--admin", door.Listener.Addr().String())
+	if !strings.Contains(r.out, "name it as https://HOST:PORT") {
+		t.Errorf("named without its scheme: %s%s", r.out, r.err)
+	}
+}
