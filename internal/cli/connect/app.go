@@ -22,6 +22,7 @@ type App struct {
 	Client    *kgo.Client   // of the command that asks; nil before
 	links     *Links        // of that client; nil where it has none
 	Target    string        // the cluster that it asks, for people
+	Needs     Needs         // of the command that runs
 	config    *ClientConfig // what clientConfig found; nil before
 	// notOperator is why the command has not logged in with the broker's secret; nil: it has, or
 	// does not need to.

@@ -52,7 +52,8 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 				return a.listClientOptions()
 			}
 		}
-		return runs(cmd, args)
+		a.Needs = Needs{cmd, func() string { return a.DoorLogin().user }}
+		return a.Needs.Explain(runs(cmd, args))
 	}
 	args := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, given []string) error {

@@ -29,6 +29,7 @@
 //	watch.go              --watch
 //	confirm.go            the question before something is destroyed
 //	explain.go            errors of the client, with cause and fix
+//	needs.go              the rights that each command needs, for its refusals
 //	metadata.go           metadata from any broker that answers
 //	controllers.go        the controllers, and how far each is behind
 package connect

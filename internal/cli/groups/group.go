@@ -316,8 +316,8 @@ func (a *app) groupResults(list []groupResult, firstErr error) error {
 		}
 	}
 	var f *command.Failure
-	if errors.As(connect.Explain(nil, firstErr), &f) && f.Fix != "" {
-		a.Talk("  %s", f.Fix)
+	if errors.As(connect.Explain(nil, a.Needs.Explain(firstErr)), &f) && f.Fix != "" {
+		a.Talk("  %s", strings.ReplaceAll(f.Fix, "\n", "\n  "))
 	}
 	return command.Exit(command.ExitFailed)
 }

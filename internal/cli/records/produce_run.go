@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -356,6 +357,7 @@ func (p *producing) finish(end ending) error {
 	if more := counts[refused] - int64(len(faults)); more > 0 {
 		p.app.Talk("refused: %d more", more)
 	}
+	p.app.adviseOn(faults)
 	var keepErr error
 	if p.keep != nil && end.unread {
 		p.keepUnread()
@@ -369,7 +371,7 @@ func (p *producing) finish(end ending) error {
 		code = f.Code
 	}
 	if end.read != nil {
-		command.Report(p.app.Streams, end.read)
+		command.Report(p.app.Streams, p.app.Needs.Explain(end.read))
 	}
 	if p.stuck(end, counts) {
 		code = command.ExitBad
@@ -499,5 +501,12 @@ func (g *progress) clear() {
 	if g.shown {
 		fmt.Fprint(command.Verbatim(g.p.app.Streams.Err), "\r\x1b[K")
 		g.shown = false
+	}
+}
+
+// adviseOn says which right is missing, if records were refused for that.
+func (a *app) adviseOn(faults []string) {
+	if advice := a.Needs.Advice(strings.Join(faults, "\n")); advice != "" {
+		a.Talk("%s", advice)
 	}
 }

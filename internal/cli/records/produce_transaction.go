@@ -154,6 +154,7 @@ func (p *producing) finishTransaction(ctx context.Context, end ending, began tim
 	for _, f := range faults {
 		p.app.Talk("refused: %s", whyFenced(f))
 	}
+	p.app.adviseOn(faults)
 	if doubt != "" {
 		p.app.Talk("not acknowledged: %s", whyFenced(doubt))
 	}
@@ -164,7 +165,7 @@ func (p *producing) finishTransaction(ctx context.Context, end ending, began tim
 	code := command.ExitFailed
 	switch {
 	case end.read != nil:
-		code = max(code, command.Report(p.app.Streams, end.read))
+		code = max(code, command.Report(p.app.Streams, p.app.Needs.Explain(end.read)))
 	case whole || end.interrupted:
 		p.app.Talk("interrupted")
 	case end.gaveUp:

@@ -65,8 +65,8 @@ func (a *App) results(list []topicResult, firstErr error) error {
 		return err
 	}
 	var f *command.Failure
-	if errors.As(connect.Explain(nil, firstErr), &f) && f.Fix != "" {
-		a.Talk("  %s", f.Fix)
+	if errors.As(connect.Explain(nil, a.Needs.Explain(firstErr)), &f) && f.Fix != "" {
+		a.Talk("  %s", strings.ReplaceAll(f.Fix, "\n", "\n  "))
 	}
 	return command.Exit(command.ExitFailed)
 }

@@ -1,0 +1,128 @@
+package connect
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/platform/shell"
+)
+
+// need is what a command does to one kind of resource.
+type need struct {
+	resource string // as the flag of `acl create`
+	rights   string // as its --allow
+	named    string // the flag that names the resources, or one of the constants below
+}
+
+const (
+	byArguments = ""
+	unnamed     = "nothing on the command line"
+)
+
+// needsOf has the rights of the commands that hear only a code: many of Kafka's answers have no room for more, and the
+// client library drops the messages of others.
+var needsOf = map[string][]need{
+	"produce":              {{"topic", "write", byArguments}},
+	"consume":              {{"topic", "read", byArguments}, {"group", "read", "group"}},
+	"topic list":           {{"topic", "describe,describe-configs", byArguments}},
+	"topic describe":       {{"topic", "describe,describe-configs", byArguments}},
+	"topic alter":          {{"topic", "alter,alter-configs", byArguments}},
+	"topic add-partitions": {{"topic", "alter,describe-configs", byArguments}},
+	"topic apply":          {{"topic", "create,alter,alter-configs", unnamed}},
+	"topic compact":        {{"topic", "delete,describe-configs", byArguments}},
+	"topic delete":         {{"topic", "delete,describe-configs", byArguments}},
+	"topic trim":           {{"topic", "delete,describe-configs", byArguments}},
+	"group describe":       {{"group", "describe", byArguments}, {"topic", "describe", unnamed}},
+	"group delete":         {{"group", "delete", byArguments}, {"topic", "describe", unnamed}},
+	"group seek":           {{"group", "read", byArguments}, {"topic", "read", "topic"}},
+	"group offset-delete":  {{"group", "delete", byArguments}, {"topic", "read", "topic"}},
+	"cluster config get":   {{"cluster", "describe-configs", unnamed}},
+}
+
+var refusalOf = map[string]*kerr.Error{"topic": kerr.TopicAuthorizationFailed, "group": kerr.GroupAuthorizationFailed,
+	"cluster": kerr.ClusterAuthorizationFailed}
+
+// Needs tells which rights the running command needs. The zero value knows of none.
+type Needs struct {
+	cmd  *cobra.Command
+	user func() string // empty: not known
+}
+
+// Advice names the resource and the rights, if the text has a refusal that names neither. Otherwise it is empty.
+func (n Needs) Advice(text string) string {
+	if n.cmd == nil {
+		return ""
+	}
+	path := strings.TrimPrefix(n.cmd.CommandPath(), n.cmd.Root().Name()+" ")
+	for _, x := range needsOf[path] {
+		if strings.Contains(text, refusalOf[x.resource].Error()) {
+			return x.advice(path, cmp.Or(n.user(), "USER"), x.names(n.cmd))
+		}
+	}
+	return ""
+}
+
+// Explain adds the advice to an error.
+func (n Needs) Explain(err error) error {
+	if ran, ok := errors.AsType[*command.RanError](err); ok {
+		return &command.RanError{Err: n.Explain(ran.Err)}
+	}
+	if err == nil {
+		return nil
+	}
+	advice := n.Advice(err.Error())
+	if advice == "" {
+		return err
+	}
+	if f, ok := errors.AsType[*command.Failure](err); ok {
+		return &command.Failure{Code: f.Code, Err: err, Fix: strings.TrimSuffix(advice+"\n"+f.Fix, "\n"), Silent: f.Silent}
+	}
+	return command.WithFix(err, "%s", advice)
+}
+
+// names are those of the resources; none where the command line has only patterns for them.
+func (x need) names(cmd *cobra.Command) (list []string) {
+	flags := cmd.Flags()
+	switch x.named {
+	case unnamed:
+	case byArguments:
+		list = flags.Args()
+	default:
+		if one, err := flags.GetString(x.named); err == nil && one != "" {
+			return []string{one}
+		}
+		list, _ = flags.GetStringSlice(x.named) // none, if it was not given
+	}
+	if regex, _ := flags.GetBool("regex"); regex || slices.ContainsFunc(list, command.IsPattern) { // false without that flag
+		return nil
+	}
+	return list
+}
+
+// namesShown bounds the names in a command to paste.
+const namesShown = 5
+
+func (x need) advice(path, user string, names []string) string {
+	allow := shell.Holdfast("acl create", user).With("--allow", x.rights)
+	var on string
+	switch {
+	case x.resource == "cluster":
+		on, allow = "the cluster", allow.With("--cluster")
+	case len(names) == 0 || len(names) > namesShown:
+		on, allow = "each "+x.resource+" that it is about", allow.With("--"+x.resource, "NAME")
+	default:
+		on = x.resource + " " + command.Clean(strings.Join(names, ", "))
+		for _, name := range names {
+			allow = allow.With("--"+x.resource, name)
+		}
+	}
+	rights := strings.NewReplacer(",", " and ", "-", "_").Replace(strings.ToUpper(x.rights))
+	return fmt.Sprintf("`%s` needs %s on %s. An administrator allows that with\n`%s`.", path, rights, on, allow)
+}

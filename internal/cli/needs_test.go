@@ -1,0 +1,56 @@
+package cli_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"holdfast/internal/config"
+)
+
+// A refused command names its resource and its rights, and works after the advice was followed.
+func TestRefusal_LeadsToTheRule(t *testing.T) {
+	t.Parallel()
+	addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
+		config.Setting{Key: "offsets.topic.num.partitions", Value: "1"}, config.Setting{Key: "group.initial.rebalance.delay.ms", Value: "0"})
+	at := func(line string) result { return hf(t, "a\n", append(strings.Fields(line), "-b", addr)...) }
+	operate := func(line string) { at(line+" -X broker.secret.file="+secret).want(t, 0) }
+	at("topic create written seen read listed described altered grown deleted trimmed sought -p 1").want(t, 0)
+	at("topic create compacted -p 1 -c cleanup.policy=compact").want(t, 0)
+	at("produce read").want(t, 0)
+	for _, group := range []string{"g-described", "g-deleted", "g-forgets"} {
+		at("group seek "+group+" --to start --topic read --execute").want(t, 0)
+	}
+	operate("acl create ANONYMOUS --allow describe --topic seen")
+	operate("cluster config set security.mode=enforce")
+	advised := regexp.MustCompile("`holdfast (acl create USER [^`]*)`")
+	for _, c := range [][2]string{
+		{"produce written", "WRITE on topic written"},
+		{"produce seen", "WRITE on topic seen"},
+		{"consume read -n 1 -g g-reads", "READ on topic read"},
+		{"topic list listed", "on topic listed"},
+		{"topic describe described", "DESCRIBE and DESCRIBE_CONFIGS on topic described"},
+		{"topic alter altered --set max.message.bytes=5000", "ALTER_CONFIGS on topic altered"},
+		{"topic add-partitions grown -n 1", "on topic grown"},
+		{"topic delete deleted -y", "on topic deleted"},
+		{"topic trim trimmed --offset 0 -y", "on topic trimmed"},
+		{"group describe g-described", "DESCRIBE on group g-described"},
+		{"group delete g-deleted -y", "DELETE on group g-deleted"},
+		{"group seek g-seeks --to start --topic sought --execute", "READ on group g-seeks"},
+		{"group offset-delete g-forgets --topic read -y", "DELETE on group g-forgets"},
+		{"topic compact compacted --no-wait", "on topic compacted"},
+		{"topic apply -y -f " + properties(t, "{name: applied, partitions: 1}"), "on each topic"},
+		{"cluster config get", "DESCRIBE_CONFIGS on the cluster"},
+	} {
+		r := at(c[0]).want(t, 1, c[1])
+		for range 2 { // a topic and a group
+			if rule := advised.FindStringSubmatch(r.err); rule != nil {
+				operate(strings.NewReplacer("USER", "ANONYMOUS", "NAME", "applied").Replace(rule[1]))
+				r = at(c[0])
+			}
+		}
+		if r.code != 0 && r.code != 11 { // what the brokers tell of themselves is for those who may describe the cluster
+			t.Errorf("%s, after the advice: status %d: %s", c[0], r.code, r.err)
+		}
+	}
+}
