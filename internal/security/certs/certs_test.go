@@ -124,6 +124,28 @@ func TestReadKeystore(t *testing.T) {
 	}
 }
 
+func TestSource_ReadsADirectory(t *testing.T) {
+	authority, fs := certstest.New(t), vfs.NewMem(1)
+	first := authority.Issue(t, pkix.Name{CommonName: "broker"}, time.Hour)
+	second := authority.Issue(t, pkix.Name{CommonName: "broker"}, 2*time.Hour)
+	o := certs.Options{Name: "SSL", FS: fs, Clock: &clock.Wall{}, Log: slog.New(slog.DiscardHandler),
+		TLS: config.TLS{Keystore: config.Keystore{Location: "/"}, ClientAuth: config.ClientAuthNone}}
+	write(t, fs, "/tls.key", []byte(strings.TrimSpace(first.KeyPEM(t))))
+	if _, err := certs.Open(o); err == nil || !strings.Contains(err.Error(), "tls.crt") {
+		t.Fatalf("without a certificate: %v", err)
+	}
+	write(t, fs, "/tls.crt", []byte(first.PEM()))
+	s := must(certs.Open(o))
+	write(t, fs, "/tls.key", []byte(second.KeyPEM(t)))
+	if s.Look(); !s.Expires().Equal(first.Cert.NotAfter) {
+		t.Error("half a renewal is in use")
+	}
+	write(t, fs, "/tls.crt", []byte(second.PEM()))
+	if s.Look(); !s.Expires().Equal(second.Cert.NotAfter) {
+		t.Error("the renewed certificate is not in use")
+	}
+}
+
 func TestReadTruststore(t *testing.T) {
 	authority := certstest.New(t)
 	java := jks(t, func(ks keystore.KeyStore) {

@@ -145,18 +145,18 @@ func (s *Source) refuse(err error) {
 
 // files are the files as they are. Comparing them costs less than decrypting them.
 func (s *Source) files() (content [2]string, err error) {
-	for i, f := range [2]struct{ setting, name string }{
-		{"ssl.keystore.location", s.o.TLS.Keystore.Location}, {"ssl.truststore.location", s.o.TLS.Truststore.Location}} {
-		if f.name == "" {
-			continue
+	var key, trusted []byte
+	if name := s.o.TLS.Keystore.Location; name != "" {
+		if key, err = readKeyFiles(s.o.FS, name); err != nil {
+			return content, fmt.Errorf("ssl.keystore.location=%s: %w", name, err)
 		}
-		data, err := vfs.ReadFile(s.o.FS, f.name, fileMax)
-		if err != nil {
-			return content, fmt.Errorf("%s=%s: %w", f.setting, f.name, err)
-		}
-		content[i] = string(data)
 	}
-	return content, nil
+	if name := s.o.TLS.Truststore.Location; name != "" {
+		if trusted, err = vfs.ReadFile(s.o.FS, name, fileMax); err != nil {
+			return content, fmt.Errorf("ssl.truststore.location=%s: %w", name, err)
+		}
+	}
+	return [2]string{string(key), string(trusted)}, nil
 }
 
 // read makes a state of what the files hold.

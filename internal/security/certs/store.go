@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"strings"
 
 	"holdfast/internal/config"
 	"holdfast/internal/platform/vfs"
@@ -82,7 +83,7 @@ func readEntries(fs vfs.FS, k config.Keystore) (where string, found entries, err
 		return "ssl.keystore.certificate.chain", found, err
 	}
 	where = "ssl.keystore.location=" + k.Location
-	data, err := vfs.ReadFile(fs, k.Location, fileMax)
+	data, err := readKeyFiles(fs, k.Location)
 	if err != nil {
 		return where, found, err
 	}
@@ -98,6 +99,19 @@ func readEntries(fs vfs.FS, k config.Keystore) (where string, found entries, err
 		found, err = store.own(k.Password, k.KeyPassword)
 	}
 	return where, found, err
+}
+
+// readKeyFiles reads a keystore. A name that ends in a slash is a directory, as Kubernetes mounts a Secret for TLS.
+func readKeyFiles(fs vfs.FS, location string) ([]byte, error) {
+	if !strings.HasSuffix(location, "/") {
+		return vfs.ReadFile(fs, location, fileMax)
+	}
+	key, err := vfs.ReadFile(fs, location+"tls.key", fileMax)
+	if err != nil {
+		return nil, err
+	}
+	chain, err := vfs.ReadFile(fs, location+"tls.crt", fileMax)
+	return bytes.Join([][]byte{key, chain}, []byte("\n")), err
 }
 
 // ReadTruststore reads the certificates of a truststore. There is at least one. The error
