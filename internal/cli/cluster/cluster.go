@@ -22,7 +22,8 @@ func (a *app) clusterCommand() *cobra.Command {
 	a.OutputFlag(info)
 	a.ClientFlags(info)
 	return command.Parent("cluster", "Inspect and manage the cluster", nil, info, a.clusterHealthCommand(), a.clusterConfigCommand(),
-		a.clusterControllersCommand(), a.clusterUnregisterCommand(), a.clusterUpgradeCommand(), a.clusterRecoverCommand())
+		a.clusterControllersCommand(), a.clusterDecommissionCommand(), a.clusterUnregisterCommand(),
+		a.clusterUpgradeCommand(), a.clusterRecoverCommand())
 }
 
 const unregisterLong = `Remove from the cluster a broker or controller that will not come back, so that it no longer

@@ -102,6 +102,15 @@ func (a *app) setControllers(ctx context.Context, adm *kadm.Client, voters []int
 			a.Talk("warning: --set %d: while %d is down there is no controller, and soon all writes wait; losing its disk loses the metadata of all topics", voters[0], voters[0])
 		}
 	}
+	if err := a.chooseVoters(ctx, adm, voters, wait); err != nil {
+		return err
+	}
+	a.Talk("changed on %s", a.Target)
+	return a.listControllers(ctx, adm)
+}
+
+// chooseVoters is setControllers without a word.
+func (a *app) chooseVoters(ctx context.Context, adm *kadm.Client, voters []int32, wait time.Duration) error {
 	change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: votersSetting}
 	if len(voters) > 0 {
 		text := topics.IDs(voters)
@@ -138,6 +147,5 @@ func (a *app) setControllers(ctx context.Context, adm *kadm.Client, voters []int
 			return ctx.Err()
 		}
 	}
-	a.Talk("changed on %s", a.Target)
-	return a.listControllers(ctx, adm)
+	return nil
 }

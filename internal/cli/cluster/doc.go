@@ -13,6 +13,8 @@
 //	cluster_loss.go         what a change of a default deletes
 //	security_mode.go        cluster config set: the question before access is opened
 //	cluster_controllers.go  cluster controllers
+//	cluster_decommission.go cluster decommission
+//	departure.go            where the replicas and votes of leaving brokers go
 //	cluster_health.go       cluster health
 //	waiting.go              --wait, also for brokers that are starting
 //	cluster_upgrade.go      cluster upgrade

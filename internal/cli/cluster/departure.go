@@ -1,0 +1,125 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cli/topics"
+)
+
+// departure is a cluster from which some brokers are to go. Its methods only decide.
+type departure struct {
+	leaving    []int32
+	brokers    []clusterBroker // all that are registered
+	partitions []placement
+	voters     []int32
+	named      []int32 // controller.voters; none: the cluster chooses
+}
+
+// placement is where the replicas of a partition are, the preferred leader first.
+type placement struct {
+	topic    string
+	index    int32
+	replicas []int32
+	moving   bool // then replicas has the old ones and the new ones
+}
+
+func (d departure) leaves(id int32) bool { return slices.Contains(d.leaving, id) }
+
+func (d departure) staying() []clusterBroker {
+	return slices.DeleteFunc(slices.Clone(d.brokers), func(b clusterBroker) bool { return d.leaves(b.ID) })
+}
+
+// away are the brokers that are to stay, and take no part now.
+func (d departure) away() (ids []int32) {
+	for _, b := range d.staying() {
+		if b.Fenced {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
+// held counts the partitions with a replica on a leaving broker.
+func (d departure) held() (n int) {
+	for _, p := range d.partitions {
+		if slices.ContainsFunc(p.replicas, d.leaves) {
+			n++
+		}
+	}
+	return n
+}
+
+// moves puts another broker in the place of each leaving one. No partition loses a copy.
+func (d departure) moves() (moves []placement, err error) {
+	staying, load, racks := d.staying(), map[int32]int{}, map[int32]string{}
+	for _, b := range staying {
+		racks[b.ID] = b.Rack
+	}
+	for _, p := range d.partitions {
+		for _, id := range p.replicas {
+			load[id]++
+		}
+	}
+	for _, p := range d.partitions {
+		if p.moving || !slices.ContainsFunc(p.replicas, d.leaves) {
+			continue
+		}
+		p.replicas = slices.Clone(p.replicas)
+		for i, id := range p.replicas {
+			if !d.leaves(id) {
+				continue
+			}
+			free := slices.DeleteFunc(slices.Clone(staying), func(b clusterBroker) bool { return slices.Contains(p.replicas, b.ID) })
+			if len(free) == 0 {
+				return nil, fmt.Errorf("topic %s has %d replicas, and only %d broker(s) would stay: keep more brokers, or keep fewer "+
+					"copies with `holdfast topic alter TOPIC -r N`", p.topic, len(p.replicas), len(staying))
+			}
+			best := slices.MinFunc(free, func(x, y clusterBroker) int {
+				return cmp.Or(inRack(x.Rack, p.replicas, racks)-inRack(y.Rack, p.replicas, racks), load[x.ID]-load[y.ID], cmp.Compare(x.ID, y.ID))
+			})
+			p.replicas[i] = best.ID
+			load[best.ID]++
+		}
+		moves = append(moves, p)
+	}
+	return moves, nil
+}
+
+// inRack counts those of ids that racks has in a rack.
+func inRack(rack string, ids []int32, racks map[int32]string) (n int) {
+	for _, id := range ids {
+		if r, known := racks[id]; known && r == rack {
+			n++
+		}
+	}
+	return n
+}
+
+// nextVoters are the voters without the leaving brokers, in the order of ids; none: they can stay as they are.
+func (d departure) nextVoters() ([]int32, error) {
+	if !slices.ContainsFunc(d.voters, d.leaves) && !slices.ContainsFunc(d.named, d.leaves) {
+		return nil, nil
+	}
+	next := slices.DeleteFunc(slices.Clone(d.voters), d.leaves)
+	free, racks := d.staying(), map[int32]string{}
+	for _, b := range free {
+		racks[b.ID] = b.Rack
+	}
+	for len(next) < len(d.voters) {
+		if free = slices.DeleteFunc(free, func(b clusterBroker) bool { return slices.Contains(next, b.ID) }); len(free) == 0 {
+			break
+		}
+		next = append(next, slices.MinFunc(free, func(x, y clusterBroker) int {
+			return cmp.Or(inRack(x.Rack, next, racks)-inRack(y.Rack, next, racks), cmp.Compare(x.ID, y.ID))
+		}).ID)
+	}
+	if len(next) == 0 || len(next) < 3 && len(d.voters) >= 3 {
+		return nil, fmt.Errorf("the voters are %s, and fewer than three would stay, so that one failure would stop all writes: keep three "+
+			"brokers, or choose a single voter yourself with `holdfast cluster controllers --set ID`", topics.IDs(d.voters))
+	}
+	next = next[:len(next)-1+len(next)%2] // four survive no more failures than three
+	slices.Sort(next)
+	return next, nil
+}

@@ -1,0 +1,72 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// inRacks has a broker for each letter, in the rack of that name.
+func inRacks(racks string) (list []clusterBroker) {
+	for i, rack := range racks {
+		list = append(list, clusterBroker{ID: int32(i), Rack: string(rack)})
+	}
+	return list
+}
+
+func TestDeparture_Moves(t *testing.T) {
+	for name, c := range map[string]struct {
+		racks    string
+		leaving  []int32
+		replicas [][]int32
+		want     string
+	}{
+		"those that stay keep their places": {"aaaaa", []int32{3, 4}, [][]int32{{3, 1, 4}, {0, 1, 2}}, "[[0 1 2]]"},
+		"the load is spread":                {"aaaa", []int32{3}, [][]int32{{3}, {3}, {3}, {0}}, "[[1] [2] [0]]"},
+		"a new rack outranks the load":      {"abacc", []int32{4}, [][]int32{{0, 1, 4}, {3}, {3}}, "[[0 1 3]]"},
+		"no copy is given up":               {"aaa", []int32{2}, [][]int32{{2}, {0, 1, 2}}, "has 3 replicas, and only 2 broker(s) would stay"},
+	} {
+		d := departure{leaving: c.leaving, brokers: inRacks(c.racks)}
+		for _, replicas := range c.replicas {
+			d.partitions = append(d.partitions, placement{topic: "t", replicas: replicas})
+		}
+		moves, err := d.moves()
+		var to [][]int32
+		for _, p := range moves {
+			to = append(to, p.replicas)
+		}
+		if got := fmt.Sprint(to, err); !strings.Contains(got, c.want) || err != nil && len(moves) > 0 {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestDeparture_WaitsForAMove(t *testing.T) {
+	d := departure{leaving: []int32{3}, brokers: inRacks("aaaa"), partitions: []placement{{replicas: []int32{0, 1, 2, 3}, moving: true}}}
+	if moves, err := d.moves(); len(moves) > 0 || err != nil || d.held() != 1 {
+		t.Errorf("moves %v, error %v, %d held", moves, err, d.held())
+	}
+}
+
+func TestDeparture_NextVoters(t *testing.T) {
+	for name, c := range map[string]struct {
+		racks                        string
+		leaving, voters, named, want []int32
+		refused                      bool
+	}{
+		"no voter leaves":     {racks: "aaaaa", leaving: []int32{3, 4}, voters: []int32{0, 1, 2}},
+		"the majority leaves": {racks: "aaaaa", leaving: []int32{3, 4}, voters: []int32{0, 3, 4}, want: []int32{0, 1, 2}},
+		"five become three":   {racks: "aaaaa", leaving: []int32{4}, voters: []int32{0, 1, 2, 3, 4}, want: []int32{0, 1, 2}},
+		"another rack":        {racks: "abacc", leaving: []int32{4}, voters: []int32{0, 1, 4}, want: []int32{0, 1, 3}},
+		"the only voter":      {racks: "aa", leaving: []int32{1}, voters: []int32{1}, want: []int32{0}},
+		"one that is named":   {racks: "aaaa", leaving: []int32{3}, voters: []int32{0, 1, 2}, named: []int32{0, 1, 3}, want: []int32{0, 1, 2}},
+		"two would stay":      {racks: "aaa", leaving: []int32{2}, voters: []int32{0, 1, 2}, refused: true},
+		"nobody would stay":   {racks: "a", leaving: []int32{0}, voters: []int32{0}, refused: true},
+	} {
+		got, err := departure{leaving: c.leaving, brokers: inRacks(c.racks), voters: c.voters, named: c.named}.nextVoters()
+		if !slices.Equal(got, c.want) || (err != nil) != c.refused {
+			t.Errorf("%s: %v, error %v, want %v", name, got, err, c.want)
+		}
+	}
+}
