@@ -1,6 +1,18 @@
 # Brokers. Three keep every record when any one of them is lost. Each gets an id from 0 on.
-# More can be added later. Before you take some away, move their partitions to others.
+# Changing the number restarts nobody.
 replicas: 3
+
+# Before `helm upgrade` takes brokers away, a job moves their replicas and votes to the others.
+# If it cannot, the upgrade fails and no broker stops.
+scaleDown:
+  # How long the job waits for the moves. Give helm a longer --timeout; its default is 5m.
+  waitMinutes: 4
+  # The number of brokers until now, where manifests are made without the cluster (Argo CD).
+  # 0: the chart asks the cluster.
+  from: 0
+  # For the job's pod, such as to keep the sidecar of a service mesh out.
+  podLabels: {}
+  podAnnotations: {}
 
 image:
   # Where the image is. `make dist` makes it, and nobody publishes it for you: push it to your
@@ -26,6 +38,77 @@ secret:
   # manifests are made without the cluster (helm template, Argo CD): each run would draw another.
   existing: ""
 
+# Port 9092, without encryption and logins. Close it when all clients use port 9093.
+plaintext:
+  enabled: true
+
+# Port 9093, with TLS. Brokers take a renewed certificate without a restart.
+tls:
+  enabled: false
+  # Either the name of a Secret with tls.crt and tls.key ...
+  existingSecret: ""
+  # ... or the issuer that cert-manager asks, such as {name: company-ca, kind: ClusterIssuer}.
+  issuerRef: {}
+  # The key in that Secret with the authority's certificate, for the chart's own clients.
+  # Empty: the authority is a public one.
+  caKey: ca.crt
+  # Port 9644 (metrics, probes, console) speaks HTTPS, too. Logins there need it.
+  admin: true
+
+# Logins on port 9093. They need tls.
+auth:
+  enabled: false
+  # Access rules always count, from the first start on. On a cluster that has clients, set
+  # security.mode=observe and then enforce first: see docs/guide/kubernetes.md.
+  enforce: false
+  # The name of a Secret with the password of the super user holdfast-admin under the key
+  # password: letters and digits, and no line break. Empty: as for secret.existing.
+  existingSecret: ""
+
+# Access from outside of Kubernetes, with TLS and logins: a Service for each broker, and one
+# where clients begin.
+external:
+  enabled: false
+  # LoadBalancer (port 9094) or NodePort.
+  type: LoadBalancer
+  # Clients are sent to POD.DOMAIN, such as logs-holdfast-0.kafka.example.com.
+  domain: ""
+  # With NodePort: where clients begin. Broker N has the port N + 1 above it.
+  firstNodePort: 31090
+  # For each of these Services.
+  annotations: {}
+  # With LoadBalancer: the networks that may connect. Empty: all.
+  sourceRanges: []
+
+# A Service for the web console. It answers once access rules are enforced.
+console:
+  enabled: false
+  # The name that browsers use, if it is not that of the Service.
+  host: ""
+  ingress:
+    enabled: false
+    className: ""
+    # Tell the ingress controller here that the console speaks HTTPS.
+    annotations: {}
+    # The Secret with the certificate for host. Empty: the controller's default.
+    tlsSecret: ""
+
+# For the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  # What your Prometheus selects ServiceMonitors by.
+  labels: {}
+  # The name of a Secret with the keys username and password. Enforced rules need it.
+  loginSecret: ""
+
+racks:
+  # The zone of a broker's node is its rack, so that new partitions have replicas in different
+  # zones. Kubernetes tells pods their zone from version 1.35 on.
+  fromZones: false
+  # Before that: the label of the pod into which something else copies the zone.
+  podLabel: ""
+
 # Settings of the brokers, with Kafka's names. `holdfast config keys` lists them.
 settings:
   # How long an update waits for the replicas of a broker before it restarts the next one.
@@ -48,8 +131,10 @@ terminationGracePeriodSeconds: 90
 # ends of all its logs first.
 startMinutes: 30
 
-# What happens when there are fewer nodes than brokers: ScheduleAnyway puts two on one node,
-# which takes both with it when it fails. DoNotSchedule lets the second one wait.
+# When two brokers may share a node, which takes both with it when it fails.
+#   ScheduleAnyway  only when every node that brokers may use has one
+#   DoNotSchedule   never: the second one waits
+#   Allow           also when the other nodes are full, or cannot reach the broker's volume
 sameNode: ScheduleAnyway
 
 # The domain of the cluster's DNS.
@@ -60,3 +145,8 @@ podLabels: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+
+# For the brokers' container, as Kubernetes writes them: for truststores, keys and passwords.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

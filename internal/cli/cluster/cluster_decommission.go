@@ -81,7 +81,7 @@ func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
 		}
 		if o.Streams.Clock.Since(began) >= o.wait {
 			return command.WithFix(fmt.Errorf("not finished after %s: %s", o.wait, waits),
-				"Moves that have begun go on. Run the command again, or with a longer --wait.")
+				"Moves, if there are any, go on. Run the command again, or with a longer --wait.")
 		}
 		if waits != said {
 			o.Talk("waiting: %s", command.Clean(waits))

@@ -20,7 +20,9 @@ import (
 	"helm.sh/helm/v4/pkg/engine"
 	"helm.sh/helm/v4/pkg/strvals"
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
+	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
 	"sigs.k8s.io/yaml"
 )
@@ -34,6 +36,16 @@ const (
 // render is `helm template test CHART --namespace logs --set VALUE ...`, by file.
 func render(t *testing.T, sets ...string) map[string]string {
 	t.Helper()
+	files, err := tryRender(t, sets...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// tryRender is render for values that the chart may refuse.
+func tryRender(t *testing.T, sets ...string) (map[string]string, error) {
+	t.Helper()
 	c, err := loader.Load(chart)
 	if err != nil {
 		t.Fatal(err)
@@ -46,13 +58,9 @@ func render(t *testing.T, sets ...string) map[string]string {
 	}
 	all, err := util.ToRenderValues(c, values, common.ReleaseOptions{Name: "test", Namespace: namespace, Revision: 1, IsInstall: true}, nil)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	files, err := engine.Render(c, all)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return files
+	return engine.Render(c, all)
 }
 
 // release is what the chart makes.
@@ -62,11 +70,14 @@ type release struct {
 	configs  []core.ConfigMap
 	secrets  []core.Secret
 	budgets  []policy.PodDisruptionBudget
+	jobs     []batch.Job
+	others   map[string]string // manifests by their kind
 }
 
 // install decodes the manifests of the chart. An unknown field fails.
 func install(t *testing.T, sets ...string) (r release) {
 	t.Helper()
+	r.others = map[string]string{}
 	for file, text := range render(t, sets...) {
 		if path.Ext(file) != ".yaml" {
 			continue
@@ -98,6 +109,13 @@ func (r *release) add(t *testing.T, document string) {
 		r.secrets = append(r.secrets, decode[core.Secret](t, document))
 	case "policy/v1 PodDisruptionBudget":
 		r.budgets = append(r.budgets, decode[policy.PodDisruptionBudget](t, document))
+	case "batch/v1 Job":
+		r.jobs = append(r.jobs, decode[batch.Job](t, document))
+	case "networking.k8s.io/v1 Ingress":
+		decode[networking.Ingress](t, document)
+		r.others[kind.Kind] = document
+	case "cert-manager.io/v1 Certificate", "monitoring.coreos.com/v1 ServiceMonitor":
+		r.others[kind.Kind] = document
 	default:
 		t.Errorf("the chart makes a %s %s, which nobody here knows:\n%s", kind.APIVersion, kind.Kind, document)
 	}

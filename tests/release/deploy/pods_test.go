@@ -5,6 +5,7 @@ package deploy
 import (
 	"bufio"
 	"bytes"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,8 +19,12 @@ import (
 	"testing"
 	"time"
 
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 )
+
+// outside is the domain under which pods are known outside of Kubernetes.
+const outside = "kafka.example"
 
 // inside says to the test that it runs in namespaces of its own.
 const inside = "HOLDFAST_TEST_INSIDE"
@@ -33,58 +38,68 @@ func TestPods_RollingUpdate(t *testing.T) {
 		enter(t)
 		return
 	}
-	r := install(t)
-	k := newKubelet(t, r)
-	for i := range k.pods {
-		k.start(i) // podManagementPolicy: Parallel
-	}
-	for i := range k.pods {
-		k.awaitReady(i)
-	}
+	k := newKubelet(t, install(t))
 	k.holdfast("topic", "create", "orders", "--partitions", "6")
-
-	written := k.command("produce", "orders")
-	lines, err := written.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var said bytes.Buffer
-	written.Stdout, written.Stderr = &said, &said
-	if err := written.Start(); err != nil {
-		t.Fatal(err)
-	}
-	stop, count := make(chan struct{}), make(chan int)
-	go func() { count <- writeLines(lines, stop) }()
+	w := k.startWriting()
 	for range 2 {
-		for i := len(k.pods) - 1; i >= 0; i-- {
-			k.stop(i)
-			k.start(i)
-			k.awaitReady(i)
-		}
+		k.roll()
 	}
-	close(stop)
-	n := <-count
-	if err := written.Wait(); err != nil || !strings.Contains(said.String(), fmt.Sprintf("acknowledged=%d failed=0 unknown=0", n)) {
-		t.Errorf("produce of %d records: %v\n%s", n, err, said.String())
-	}
-	var got []int
-	for line := range strings.Lines(k.holdfast("consume", "orders", "-o", ":end", "-f", `%v\n`)) {
-		number, err := strconv.Atoi(strings.TrimSpace(line))
-		if err != nil {
-			t.Fatal(err)
-		}
-		got = append(got, number)
-	}
-	slices.Sort(got)
-	for i := range n {
-		if i >= len(got) || got[i] != i {
-			t.Fatalf("%d records were acknowledged, %d are there, and number %d is missing or there twice", n, len(got), i)
-		}
-	}
-	t.Logf("%d records through %d restarts", n, 2*len(k.pods))
+	k.expect(w.finish())
 	for i := range k.pods {
 		k.stop(i)
 	}
+}
+
+// writer writes numbers to the topic orders, from 0 on.
+type writer struct {
+	t     *testing.T
+	cmd   *exec.Cmd
+	said  bytes.Buffer
+	stop  chan struct{}
+	count chan int
+}
+
+func (k *kubelet) startWriting() *writer {
+	w := &writer{t: k.t, cmd: k.command("produce", "orders"), stop: make(chan struct{}), count: make(chan int, 1)}
+	lines, err := w.cmd.StdinPipe()
+	k.must(err)
+	w.cmd.Stdout, w.cmd.Stderr = &w.said, &w.said
+	k.must(w.cmd.Start())
+	go func() { w.count <- writeLines(lines, w.stop) }()
+	return w
+}
+
+// finish says how many records were written. None may have failed.
+func (w *writer) finish() int {
+	w.t.Helper()
+	close(w.stop)
+	n := <-w.count
+	if err := w.cmd.Wait(); err != nil || !strings.Contains(w.said.String(), fmt.Sprintf("acknowledged=%d failed=0 unknown=0", n)) {
+		w.t.Errorf("produce of %d records: %v\n%s", n, err, w.said.String())
+	}
+	return n
+}
+
+// expect reads the topic orders, which has to hold once what each writer has counted.
+func (k *kubelet) expect(counts ...int) {
+	k.t.Helper()
+	var got, want []int
+	for line := range strings.Lines(k.holdfast("consume", "orders", "-o", ":end", "-f", `%v\n`)) {
+		number, err := strconv.Atoi(strings.TrimSpace(line))
+		k.must(err)
+		got = append(got, number)
+	}
+	for _, n := range counts {
+		for i := range n {
+			want = append(want, i)
+		}
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		k.t.Fatalf("%d records were acknowledged, %d are there, and some are missing or there twice", len(want), len(got))
+	}
+	k.t.Logf("all %d records are there", len(want))
 }
 
 // enter runs the test again, in namespaces that end with it.
@@ -129,18 +144,24 @@ type kubelet struct {
 	dir  string
 	spec core.PodSpec
 	pods []*pod
+	// files are the ConfigMaps and Secrets, by name and key.
+	files map[string]map[string]string
+	// port and login say how command connects.
+	port  string
+	login []string
 }
 
 type pod struct {
 	name, address, root string
-	volumes             map[string]string // directories by the names of volumes
 	cmd                 *exec.Cmd
 	log                 string
 }
 
-func newKubelet(t *testing.T, r release) *kubelet {
+// newKubelet starts the pods of a release, beside Secrets that exist already, and waits until they are ready.
+func newKubelet(t *testing.T, r release, existing ...core.Secret) *kubelet {
 	set := r.sets[0]
-	k := &kubelet{t: t, dir: t.TempDir(), spec: set.Spec.Template.Spec}
+	k := &kubelet{t: t, dir: t.TempDir(), files: map[string]map[string]string{}, port: "9092"}
+	k.apply(release{sets: r.sets, configs: r.configs, secrets: slices.Concat(existing, r.secrets)})
 	k.run("mount", "-t", "tmpfs", "tmpfs", "/run") // for the names of networks
 	k.run("ip", "link", "add", "nodes", "type", "bridge")
 	k.run("ip", "address", "add", "10.99.0.1/24", "dev", "nodes")
@@ -148,9 +169,10 @@ func newKubelet(t *testing.T, r release) *kubelet {
 	k.run("ip", "link", "set", "lo", "up")
 	hosts := "127.0.0.1 localhost\n"
 	for i := range int(*set.Spec.Replicas) {
-		p := &pod{name: fmt.Sprintf("%s-%d", set.Name, i), address: fmt.Sprintf("10.99.0.%d", 10+i), volumes: map[string]string{}}
+		p := &pod{name: fmt.Sprintf("%s-%d", set.Name, i), address: fmt.Sprintf("10.99.0.%d", 10+i)}
 		p.root, p.log = filepath.Join(k.dir, p.name), filepath.Join(k.dir, p.name+".log")
 		hosts += fmt.Sprintf("%s %s.%s.%s.svc.cluster.local %[2]s\n", p.address, p.name, set.Spec.ServiceName, namespace)
+		hosts += fmt.Sprintf("%s %s.%s.svc.cluster.local %s.%s\n", p.address, set.Name, namespace, p.name, outside)
 		k.pods = append(k.pods, p)
 		link := fmt.Sprintf("pod%d", i)
 		k.run("ip", "netns", "add", p.name)
@@ -167,62 +189,104 @@ func newKubelet(t *testing.T, r release) *kubelet {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
-	for _, p := range k.pods {
-		k.fill(p, r)
+	for i := range k.pods {
+		k.start(i) // podManagementPolicy: Parallel
+	}
+	for i := range k.pods {
+		k.awaitReady(i)
 	}
 	return k
 }
 
-// fill makes the file system of the image, and the volumes as Kubernetes makes them for a pod
-// with a group.
-func (k *kubelet) fill(p *pod, r release) {
-	group := int(*k.spec.SecurityContext.FSGroup)
-	for _, dir := range []string{"usr/bin", "proc", "tmp", "etc"} {
-		k.must(os.MkdirAll(filepath.Join(p.root, dir), 0o755))
+// apply takes the objects of a release. A Secret stays as it was made, as with the chart's lookup.
+func (k *kubelet) apply(r release) {
+	k.spec = r.sets[0].Spec.Template.Spec
+	for _, c := range r.configs {
+		k.files[c.Name] = c.Data
 	}
-	k.must(os.Link(filepath.Join(k.dir, "holdfast"), filepath.Join(p.root, "usr/bin/holdfast")))
-	k.must(os.Link(filepath.Join(k.dir, "hosts"), filepath.Join(p.root, "etc/hosts")))
-	volume := func(name string) string {
-		dir := filepath.Join(k.dir, p.name+"."+name)
-		k.must(os.MkdirAll(dir, 0o755))
-		p.volumes[name] = dir
-		return dir
-	}
-	for _, claim := range r.sets[0].Spec.VolumeClaimTemplates {
-		dir := volume(claim.Name)
-		k.must(os.Mkdir(filepath.Join(dir, "lost+found"), 0o700)) // as in a new file system
-		k.must(os.Chown(dir, 0, group))
-		k.must(os.Chmod(dir, 0o775|os.ModeSetgid))
-	}
-	for _, v := range k.spec.Volumes {
-		switch {
-		case v.ConfigMap != nil:
-			dir := volume(v.Name)
-			for name, text := range r.configs[0].Data {
-				k.write(filepath.Join(dir, name), text, group, 0o644)
-			}
-		case v.Secret != nil:
-			dir := volume(v.Name)
-			for name, text := range r.secrets[0].Data {
-				k.write(filepath.Join(dir, name), string(text), group, os.FileMode(*v.Secret.DefaultMode))
-			}
-		default:
-			k.t.Fatalf("volume %s is of a kind that nobody here knows", v.Name)
+	for _, s := range r.secrets {
+		if k.files[s.Name] != nil {
+			continue
 		}
-	}
-	for _, m := range k.spec.Containers[0].VolumeMounts {
-		k.must(os.MkdirAll(filepath.Join(p.root, m.MountPath), 0o755))
+		k.files[s.Name] = map[string]string{}
+		for key, data := range s.Data {
+			k.files[s.Name][key] = string(data)
+		}
 	}
 }
 
-// start starts the container of a pod as process 1.
-func (k *kubelet) start(i int) {
+// roll restarts the pods as a StatefulSet does.
+func (k *kubelet) roll() {
 	k.t.Helper()
-	p, c := k.pods[i], k.spec.Containers[0]
+	for i := len(k.pods) - 1; i >= 0; i-- {
+		k.stop(i)
+		k.start(i)
+		k.awaitReady(i)
+	}
+}
+
+// fill makes the file system of the image, and the volumes as Kubernetes makes them for a pod
+// with a group. A volume is the directory beside the root that has its name.
+func (k *kubelet) fill(root string, spec core.PodSpec) {
+	group := int(*spec.SecurityContext.FSGroup)
+	if _, err := os.Stat(root); err != nil {
+		for _, dir := range []string{"usr/bin", "proc", "tmp", "etc"} {
+			k.must(os.MkdirAll(filepath.Join(root, dir), 0o755))
+		}
+		k.must(os.Link(filepath.Join(k.dir, "holdfast"), filepath.Join(root, "usr/bin/holdfast")))
+		k.must(os.Link(filepath.Join(k.dir, "hosts"), filepath.Join(root, "etc/hosts")))
+		k.must(os.Mkdir(root+".data", 0o755))
+		k.must(os.Mkdir(root+".data/lost+found", 0o700)) // as in a new file system
+		k.must(os.Chown(root+".data", 0, group))
+		k.must(os.Chmod(root+".data", 0o775|os.ModeSetgid))
+	}
+	for _, v := range spec.Volumes {
+		files, mode := k.content(v)
+		for name, text := range files {
+			name = filepath.Join(root+"."+v.Name, name)
+			k.must(os.MkdirAll(filepath.Dir(name), 0o755))
+			k.write(name, text, group, os.FileMode(mode))
+		}
+	}
+	for _, m := range spec.Containers[0].VolumeMounts {
+		k.must(os.MkdirAll(filepath.Join(root, m.MountPath), 0o755))
+	}
+}
+
+// content is the files of a volume, and their mode.
+func (k *kubelet) content(v core.Volume) (files map[string]string, mode int32) {
+	switch {
+	case v.ConfigMap != nil:
+		return k.files[v.ConfigMap.Name], 0o644
+	case v.Secret != nil:
+		return k.files[v.Secret.SecretName], *v.Secret.DefaultMode
+	case v.Projected == nil:
+		k.t.Fatalf("volume %s is of a kind that nobody here knows", v.Name)
+	}
+	files = map[string]string{}
+	take := func(name string, items []core.KeyToPath) {
+		for _, item := range items {
+			files[item.Path] = k.files[name][item.Key]
+		}
+	}
+	for _, s := range v.Projected.Sources {
+		if s.ConfigMap != nil {
+			take(s.ConfigMap.Name, s.ConfigMap.Items)
+		} else {
+			take(s.Secret.Name, s.Secret.Items)
+		}
+	}
+	return files, *v.Projected.DefaultMode
+}
+
+// container is the program as process 1, in a file system that fill has made, and in the network of pod i.
+func (k *kubelet) container(i int, root string, spec core.PodSpec, arguments []string) *exec.Cmd {
+	k.t.Helper()
+	p, c := k.pods[i], spec.Containers[0]
 	script := []string{"set -e", "mount --bind $ROOT $ROOT", "mount -t proc proc $ROOT/proc"}
 	for _, m := range c.VolumeMounts {
 		at := "$ROOT" + m.MountPath
-		script = append(script, fmt.Sprintf("mount --bind %s %s", p.volumes[m.Name], at))
+		script = append(script, fmt.Sprintf("mount --bind $ROOT.%s %s", m.Name, at))
 		if m.ReadOnly {
 			script = append(script, "mount -o remount,bind,ro "+at)
 		}
@@ -230,18 +294,21 @@ func (k *kubelet) start(i int) {
 	if *c.SecurityContext.ReadOnlyRootFilesystem {
 		script = append(script, "mount -o remount,bind,ro $ROOT")
 	}
-	s := k.spec.SecurityContext
-	script = append(script, fmt.Sprintf(`exec chroot --userspec=%d:%d --groups=%d $ROOT /usr/bin/holdfast "$@"`, *s.RunAsUser, *s.RunAsGroup, *s.FSGroup))
-	env := []string{"PATH=" + os.Getenv("PATH"), "ROOT=" + p.root}
+	s := spec.SecurityContext
+	script = append(script,
+		fmt.Sprintf(`exec chroot --userspec=%d:%d --groups=%d $ROOT /usr/bin/holdfast "$@"`, *s.RunAsUser, *s.RunAsGroup, *s.FSGroup))
+	env := []string{"PATH=" + os.Getenv("PATH"), "ROOT=" + root}
 	var expand []string
 	for _, e := range c.Env {
-		value := e.Value
+		value := strings.NewReplacer(expand...).Replace(e.Value)
 		if e.ValueFrom != nil {
 			switch path := e.ValueFrom.FieldRef.FieldPath; path {
 			case "metadata.name":
 				value = p.name
 			case "metadata.labels['apps.kubernetes.io/pod-index']":
 				value = strconv.Itoa(i)
+			case "metadata.labels['topology.kubernetes.io/zone']":
+				value = fmt.Sprint("zone-", i%3)
 			default:
 				k.t.Fatalf("%s comes from %s, which nobody here knows", e.Name, path)
 			}
@@ -249,15 +316,49 @@ func (k *kubelet) start(i int) {
 		env, expand = append(env, e.Name+"="+value), append(expand, "$("+e.Name+")", value)
 	}
 	args := []string{"netns", "exec", p.name, "unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", strings.Join(script, "\n"), "sh"}
-	for _, a := range c.Args {
+	for _, a := range arguments {
 		args = append(args, strings.NewReplacer(expand...).Replace(a))
 	}
+	cmd := exec.Command("ip", args...)
+	cmd.Env = env
+	return cmd
+}
+
+// start starts the container of a pod.
+func (k *kubelet) start(i int) {
+	k.t.Helper()
+	p := k.pods[i]
+	k.fill(p.root, k.spec)
 	out, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	k.must(err)
 	defer out.Close()
-	p.cmd = exec.Command("ip", args...)
-	p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = env, out, out
+	p.cmd = k.container(i, p.root, k.spec, k.spec.Containers[0].Args)
+	p.cmd.Stdout, p.cmd.Stderr = out, out
 	k.must(p.cmd.Start())
+}
+
+// exec is `kubectl exec` in the first pod.
+func (k *kubelet) exec(args ...string) string {
+	k.t.Helper()
+	out, err := k.container(0, k.pods[0].root, k.spec, args).CombinedOutput()
+	if err != nil {
+		k.t.Fatalf("holdfast %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+	return string(out)
+}
+
+// hook runs the job of a release that Helm runs at an event.
+func (k *kubelet) hook(r release, event string) (string, error) {
+	k.t.Helper()
+	at := slices.IndexFunc(r.jobs, func(j batch.Job) bool { return j.Annotations["helm.sh/hook"] == event })
+	if at < 0 {
+		k.t.Fatalf("no job runs at %s", event)
+	}
+	root, spec := filepath.Join(k.dir, r.jobs[at].Name), r.jobs[at].Spec.Template.Spec
+	k.fill(root, spec)
+	out, err := k.container(0, root, spec, spec.Containers[0].Args).CombinedOutput()
+	k.t.Logf("%s:\n%s", event, out)
+	return string(out), err
 }
 
 // awaitReady asks as the readiness probe does, only more often.
@@ -265,8 +366,9 @@ func (k *kubelet) awaitReady(i int) {
 	k.t.Helper()
 	p, c := k.pods[i], k.spec.Containers[0]
 	port := c.Ports[slices.IndexFunc(c.Ports, func(x core.ContainerPort) bool { return x.Name == c.ReadinessProbe.HTTPGet.Port.StrVal })].ContainerPort
-	url := fmt.Sprintf("http://%s:%d%s", p.address, port, c.ReadinessProbe.HTTPGet.Path)
+	url := fmt.Sprintf("%s://%s:%d%s", strings.ToLower(string(c.ReadinessProbe.HTTPGet.Scheme)), p.address, port, c.ReadinessProbe.HTTPGet.Path)
 	client := http.Client{Timeout: time.Duration(c.ReadinessProbe.TimeoutSeconds) * time.Second}
+	client.Transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} // as a kubelet
 	last := ""
 	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(20 * time.Millisecond) {
 		reply, err := client.Get(url)
@@ -284,15 +386,21 @@ func (k *kubelet) awaitReady(i int) {
 	k.t.Fatalf("%s is not ready after a minute: %s\n%s", p.name, last, k.tail(p))
 }
 
-// stop ends a pod within its time of grace.
-func (k *kubelet) stop(i int) {
+// signal goes to process 1 of a pod.
+func (k *kubelet) signal(p *pod, signal syscall.Signal) {
 	k.t.Helper()
-	p := k.pods[i]
 	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", p.cmd.Process.Pid))
 	k.must(err)
 	pid, err := strconv.Atoi(strings.TrimSpace(string(children)))
 	k.must(err)
-	k.must(syscall.Kill(pid, syscall.SIGTERM))
+	k.must(syscall.Kill(pid, signal))
+}
+
+// stop ends a pod within its time of grace.
+func (k *kubelet) stop(i int) {
+	k.t.Helper()
+	p := k.pods[i]
+	k.signal(p, syscall.SIGTERM)
 	grace := time.AfterFunc(time.Duration(*k.spec.TerminationGracePeriodSeconds)*time.Second, func() { _ = p.cmd.Process.Kill() })
 	if err := p.cmd.Wait(); err != nil || !grace.Stop() {
 		k.t.Fatalf("%s does not stop in order: %v\n%s", p.name, err, k.tail(p))
@@ -309,11 +417,15 @@ func (k *kubelet) tail(p *pod) string {
 
 // command is a client's, who knows the names of the brokers.
 func (k *kubelet) command(args ...string) *exec.Cmd {
+	domain := "test-holdfast-brokers." + namespace + ".svc.cluster.local"
+	if k.port == "9094" {
+		domain = outside
+	}
 	var brokers []string
 	for _, p := range k.pods {
-		brokers = append(brokers, p.name+":9092")
+		brokers = append(brokers, p.name+"."+domain+":"+k.port)
 	}
-	cmd := exec.CommandContext(k.t.Context(), filepath.Join(k.dir, "holdfast"), append(args, "-b", strings.Join(brokers, ","))...)
+	cmd := exec.CommandContext(k.t.Context(), filepath.Join(k.dir, "holdfast"), slices.Concat(args, k.login, []string{"-b", strings.Join(brokers, ",")})...)
 	cmd.Env = []string{"HOME=" + k.dir}
 	return cmd
 }

@@ -1,3 +1,4 @@
+{{- $p := include "holdfast.plan" . | fromYaml }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -29,43 +30,43 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
         checksum/settings: {{ include "holdfast.properties" . | sha256sum }}
+        {{- if and $p.external.enabled (eq $p.external.type "NodePort") }}
+        holdfast/first-node-port: {{ $p.external.firstNodePort | quote }}
+        {{- end }}
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      automountServiceAccountToken: false
-      # Variables for services would be taken for settings.
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . | quote }}
-        {{- end }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
+      {{- include "holdfast.pod" . | nindent 6 }}
+      {{- if eq .Values.sameNode "DoNotSchedule" }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  {{- include "holdfast.selector" . | nindent 18 }}
+      {{- else if eq .Values.sameNode "Allow" }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "holdfast.selector" . | nindent 20 }}
       {{- end }}
       topologySpreadConstraints:
+        {{- if eq .Values.sameNode "ScheduleAnyway" }}
+        # No node gets a second broker while another has none. As a mere preference this would be
+        # outweighed by a large node, and ignored on nodes without a zone.
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
-          whenUnsatisfiable: {{ .Values.sameNode }}
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
               {{- include "holdfast.selector" . | nindent 14 }}
+        {{- end }}
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
@@ -74,17 +75,27 @@ spec:
               {{- include "holdfast.selector" . | nindent 14 }}
       containers:
         - name: holdfast
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "holdfast.image" . | nindent 10 }}
+          # Nothing in a pod depends on replicas: a change of it would restart every broker.
           args:
             - server
             - --config=/etc/holdfast/settings/server.properties
             - --node-id=$(POD_INDEX)
             - --data-dir=/var/lib/holdfast
-            - --listeners=PLAINTEXT://:9092
-            - --advertised-listeners=PLAINTEXT://$(POD_NAME).{{ include "holdfast.domain" . }}:9092
-            - --admin-listen=:9644
-            - --bootstrap={{ include "holdfast.bootstrap" . }}
+            {{- $listeners := list }}
+            {{- $advertised := list }}
+            {{- range $p.listeners }}
+            {{- $listeners = append $listeners (printf "%s://:%v" .name .port) }}
+            {{- $advertised = append $advertised (printf "%s://$(POD_NAME).%s:%v" .name (include "holdfast.domain" $) .port) }}
+            {{- end }}
+            {{- if $p.external.enabled }}
+            {{- $port := ternary "${chart:/etc/holdfast/settings:node-port-$(POD_INDEX)}" "9094" (eq $p.external.type "NodePort") }}
+            {{- $listeners = append $listeners "EXTERNAL://:9094" }}
+            {{- $advertised = append $advertised (printf "EXTERNAL://$(POD_NAME).%s:%s" $p.external.domain $port) }}
+            {{- end }}
+            - --listeners={{ join "," $listeners }}
+            - --advertised-listeners={{ join "," $advertised }}
+            - --admin-listen={{ if $p.adminTLS }}https://{{ end }}:9644
           env:
             - name: POD_NAME
               valueFrom:
@@ -97,15 +108,35 @@ spec:
             # Read by the broker, and by the commands that manage users in the pod.
             - name: HOLDFAST_BROKER_SECRET_FILE
               value: /etc/holdfast/secret/broker.secret
+            {{- if not $p.plaintext.enabled }}
+            - name: HOLDFAST_BROKERS
+              value: $(POD_NAME).{{ include "holdfast.domain" . }}:{{ $p.port }}
+            {{- end }}
+            {{- if $p.racks.fromZones }}
+            - name: HOLDFAST_BROKER_RACK
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['{{ $p.racks.podLabel | default "topology.kubernetes.io/zone" }}']
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
-            - name: kafka
-              containerPort: 9092
+            {{- range $p.listeners }}
+            - name: {{ .portName }}
+              containerPort: {{ .port }}
+            {{- end }}
+            {{- if $p.external.enabled }}
+            - name: kafka-external
+              containerPort: 9094
+            {{- end }}
             - name: admin
               containerPort: 9644
           startupProbe:
             httpGet:
               path: /livez
               port: admin
+              scheme: {{ ternary "HTTPS" "HTTP" $p.adminTLS }}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: {{ mul .Values.startMinutes 12 }}
@@ -113,6 +144,7 @@ spec:
             httpGet:
               path: /livez
               port: admin
+              scheme: {{ ternary "HTTPS" "HTTP" $p.adminTLS }}
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
@@ -120,6 +152,7 @@ spec:
             httpGet:
               path: /readyz
               port: admin
+              scheme: {{ ternary "HTTPS" "HTTP" $p.adminTLS }}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
@@ -127,12 +160,7 @@ spec:
           resources:
             {{- toYaml . | nindent 12 }}
           {{- end }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop:
-                - ALL
+          {{- include "holdfast.confined" . | nindent 10 }}
           volumeMounts:
             - name: data
               mountPath: /var/lib/holdfast
@@ -142,6 +170,19 @@ spec:
             - name: secret
               mountPath: /etc/holdfast/secret
               readOnly: true
+            {{- if $p.tls.enabled }}
+            - name: tls
+              mountPath: /etc/holdfast/tls
+              readOnly: true
+            {{- end }}
+            {{- if $p.auth.enabled }}
+            - name: admin
+              mountPath: /etc/holdfast/admin
+              readOnly: true
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: settings
           configMap:
@@ -150,6 +191,21 @@ spec:
           secret:
             secretName: {{ include "holdfast.secret" . }}
             defaultMode: 0440
+        {{- if $p.tls.enabled }}
+        - name: tls
+          secret:
+            secretName: {{ $p.tlsSecret }}
+            defaultMode: 0440
+        {{- end }}
+        {{- if $p.auth.enabled }}
+        - name: admin
+          secret:
+            secretName: {{ $p.adminSecret }}
+            defaultMode: 0440
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,3 +1,4 @@
+{{- $p := include "holdfast.plan" . | fromYaml }}
 # Where clients begin: any broker that is ready tells them about all of them.
 apiVersion: v1
 kind: Service
@@ -9,9 +10,11 @@ spec:
   selector:
     {{- include "holdfast.selector" . | nindent 4 }}
   ports:
-    - name: tcp-kafka
-      port: 9092
-      targetPort: kafka
+    {{- range $p.listeners }}
+    - name: tcp-{{ .portName }}
+      port: {{ .port }}
+      targetPort: {{ .portName }}
+    {{- end }}
 ---
 # The name of each broker. Brokers need each other before they are ready, and clients read
 # and write at the one that leads.
@@ -21,15 +24,18 @@ metadata:
   name: {{ include "holdfast.brokers" . }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
+    app.kubernetes.io/component: brokers
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
     {{- include "holdfast.selector" . | nindent 4 }}
   ports:
-    - name: tcp-kafka
-      port: 9092
-      targetPort: kafka
-    - name: http-admin
+    {{- range $p.listeners }}
+    - name: tcp-{{ .portName }}
+      port: {{ .port }}
+      targetPort: {{ .portName }}
+    {{- end }}
+    - name: {{ ternary "https" "http" $p.adminTLS }}-admin
       port: 9644
       targetPort: admin

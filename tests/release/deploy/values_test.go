@@ -1,0 +1,97 @@
+package deploy
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	core "k8s.io/api/core/v1"
+)
+
+const (
+	secured    = "plaintext.enabled=false,tls.enabled=true,tls.issuerRef.name=ca,auth.enabled=true,auth.enforce=true"
+	everything = secured + ",external.enabled=true,external.type=NodePort,external.domain=kafka.example," +
+		"console.enabled=true,console.host=console.example,console.ingress.enabled=true," +
+		"serviceMonitor.enabled=true,serviceMonitor.loginSecret=prometheus," +
+		"extraEnv[0].name=A,extraEnv[0].value=b,extraVolumes[0].name=keys,extraVolumes[0].secret.secretName=keys," +
+		"extraVolumeMounts[0].name=keys,extraVolumeMounts[0].mountPath=/keys"
+)
+
+func TestChart_ReplicasRestartNobody(t *testing.T) {
+	for _, values := range []string{"sameNode=ScheduleAnyway", everything} {
+		three, five := install(t, values), install(t, values, "replicas=5")
+		if !reflect.DeepEqual(three.sets[0].Spec.Template, five.sets[0].Spec.Template) || !reflect.DeepEqual(three.others, five.others) {
+			t.Errorf("%s: pods or their certificate depend on replicas", values)
+		}
+	}
+	for _, change := range []string{`settings.num\.partitions=6`, "external.firstNodePort=32000", "auth.enforce=false"} {
+		if reflect.DeepEqual(install(t, everything).sets[0].Spec.Template, install(t, everything, change).sets[0].Spec.Template) {
+			t.Errorf("%s does not reach brokers that run", change)
+		}
+	}
+}
+
+func TestChart_RefusesWithTheFix(t *testing.T) {
+	for values, fix := range map[string]string{
+		"plaintext.enabled=false":            "set tls.enabled=true",
+		"tls.enabled=true":                   "tls.existingSecret",
+		secured + ",tls.existingSecret=mine": "either",
+		"auth.enabled=true":                  "set tls.enabled=true",
+		"auth.enforce=true":                  "set auth.enabled=true",
+		"external.enabled=true":              "set auth.enabled=true",
+		secured + ",external.enabled=true":   "set external.domain",
+		"console.enabled=true":               "port-forward",
+		"console.ingress.enabled=true":       "console.host",
+
+		secured + ",serviceMonitor.enabled=true":                   "set serviceMonitor.loginSecret",
+		"serviceMonitor.enabled=true,serviceMonitor.loginSecret=p": "tls.admin=true",
+	} {
+		if _, err := tryRender(t, values); err == nil || !strings.Contains(err.Error(), fix) {
+			t.Errorf("%s: %v, want %q", values, err, fix)
+		}
+	}
+}
+
+// TestChart_OlderValues: with --reuse-values, the values that an older chart lacked have no defaults.
+func TestChart_OlderValues(t *testing.T) {
+	old := install(t, "plaintext=null,tls=null,auth=null,external=null,console=null,serviceMonitor=null,racks=null,scaleDown=null")
+	if now := install(t); !reflect.DeepEqual(old.sets, now.sets) || !reflect.DeepEqual(old.configs, now.configs) {
+		t.Error("the defaults of the templates are not those of values.yaml")
+	}
+}
+
+func TestChart_AddsToSettings(t *testing.T) {
+	r := install(t, everything, `settings.super\.users=User:ann,settings.sasl\.enabled\.mechanisms=OAUTHBEARER,settings.config\.providers=env`)
+	for _, line := range []string{"super.users=User:ann;User:holdfast-admin", "sasl.enabled.mechanisms=OAUTHBEARER,PLAIN",
+		"config.providers=env,chart", "admin.console.hosts=test-holdfast-console.logs.svc.cluster.local,console.example"} {
+		if text := r.configs[0].Data["server.properties"]; !strings.Contains(text, "\n"+line+"\n") {
+			t.Errorf("no %s in\n%s", line, text)
+		}
+	}
+}
+
+// TestChart_Services lead to ports that brokers have, and never to a job.
+func TestChart_Services(t *testing.T) {
+	r := install(t, everything, "scaleDown.from=4")
+	broker := r.sets[0].Spec.Template.Spec.Containers[0]
+	if len(r.services) != 7 || len(r.jobs) != 2 || len(r.others) != 3 {
+		t.Fatalf("%d services, %d jobs, %d other objects", len(r.services), len(r.jobs), len(r.others))
+	}
+	for _, s := range r.services {
+		for _, p := range s.Spec.Ports {
+			if !slices.ContainsFunc(broker.Ports, func(c core.ContainerPort) bool { return c.Name == p.TargetPort.StrVal }) {
+				t.Errorf("%s leads to port %s, which brokers lack", s.Name, p.TargetPort.StrVal)
+			}
+		}
+		if name := "app.kubernetes.io/name"; s.Spec.Selector[name] == r.jobs[0].Spec.Template.Labels[name] {
+			t.Errorf("%s leads to a job", s.Name)
+		}
+		if s.Spec.ClusterIP == core.ClusterIPNone && !strings.Contains(r.others["ServiceMonitor"], "port: "+s.Spec.Ports[1].Name+"\n") {
+			t.Errorf("the ServiceMonitor does not scrape %s", s.Spec.Ports[1].Name)
+		}
+	}
+	if !slices.ContainsFunc(broker.VolumeMounts, func(m core.VolumeMount) bool { return m.MountPath == "/keys" }) {
+		t.Error("extraVolumeMounts are not mounted")
+	}
+}
