@@ -184,7 +184,8 @@ func (c *controlPlane) scale() {
 
 	c.helm("plain", "pre-upgrade", "--set=replicas=3", "--timeout=2s") // nobody runs the job
 	c.await("5", set(".spec.replicas")...)
-	if args := c.kubectl("get", "job", "plain-holdfast-decommission", "-o", "jsonpath={..args}"); !strings.Contains(args, `"decommission","3","4",`) {
+	args := c.kubectl("get", "job", "plain-holdfast-decommission", "-o", "jsonpath={..args}")
+	if !strings.Contains(args, `"decommission","3","4",`) {
 		c.t.Errorf("the job runs %s", args)
 	}
 

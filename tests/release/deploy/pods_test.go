@@ -366,7 +366,8 @@ func (k *kubelet) awaitReady(i int) {
 	k.t.Helper()
 	p, c := k.pods[i], k.spec.Containers[0]
 	port := c.Ports[slices.IndexFunc(c.Ports, func(x core.ContainerPort) bool { return x.Name == c.ReadinessProbe.HTTPGet.Port.StrVal })].ContainerPort
-	url := fmt.Sprintf("%s://%s:%d%s", strings.ToLower(string(c.ReadinessProbe.HTTPGet.Scheme)), p.address, port, c.ReadinessProbe.HTTPGet.Path)
+	scheme := strings.ToLower(string(c.ReadinessProbe.HTTPGet.Scheme))
+	url := fmt.Sprintf("%s://%s:%d%s", scheme, p.address, port, c.ReadinessProbe.HTTPGet.Path)
 	client := http.Client{Timeout: time.Duration(c.ReadinessProbe.TimeoutSeconds) * time.Second}
 	client.Transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} // as a kubelet
 	last := ""
@@ -425,7 +426,8 @@ func (k *kubelet) command(args ...string) *exec.Cmd {
 	for _, p := range k.pods {
 		brokers = append(brokers, p.name+"."+domain+":"+k.port)
 	}
-	cmd := exec.CommandContext(k.t.Context(), filepath.Join(k.dir, "holdfast"), slices.Concat(args, k.login, []string{"-b", strings.Join(brokers, ",")})...)
+	args = slices.Concat(args, k.login, []string{"-b", strings.Join(brokers, ",")})
+	cmd := exec.CommandContext(k.t.Context(), filepath.Join(k.dir, "holdfast"), args...)
 	cmd.Env = []string{"HOME=" + k.dir}
 	return cmd
 }
