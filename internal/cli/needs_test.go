@@ -12,7 +12,8 @@ import (
 func TestRefusal_LeadsToTheRule(t *testing.T) {
 	t.Parallel()
 	addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
-		config.Setting{Key: "offsets.topic.num.partitions", Value: "1"}, config.Setting{Key: "group.initial.rebalance.delay.ms", Value: "0"})
+		config.Setting{Key: "offsets.topic.num.partitions", Value: "1"},
+		config.Setting{Key: "group.initial.rebalance.delay.ms", Value: "0"})
 	at := func(line string) result { return hf(t, "a\n", append(strings.Fields(line), "-b", addr)...) }
 	operate := func(line string) { at(line+" -X broker.secret.file="+secret).want(t, 0) }
 	at("topic create written seen read listed described altered grown deleted trimmed sought -p 1").want(t, 0)

@@ -102,7 +102,8 @@ func (x *script) findBitnamiKeys(on Listener) bool {
 	if key == "" {
 		return false
 	}
-	for _, part := range [][2]string{{"ssl.keystore.key", key}, {"ssl.keystore.certificate.chain", strings.TrimSuffix(key, "key") + "pem"}} {
+	chain := strings.TrimSuffix(key, "key") + "pem"
+	for _, part := range [][2]string{{"ssl.keystore.key", key}, {"ssl.keystore.certificate.chain", chain}} {
 		text, err := readText(x.sources, part[1])
 		if err != nil {
 			x.refuse("KAFKA_TLS_TYPE", cannotRead(err))

@@ -95,7 +95,8 @@ func (x *script) listedUsers(on Listener) Passwords {
 	users := Passwords{}
 	between, _ := x.settings.forListener("", "inter.broker.listener.name")
 	if strings.EqualFold(between, on.Name) || between == "" && on.Name == "INTERNAL" {
-		if name, password := x.variable("KAFKA_INTER_BROKER_USER"), x.variable("KAFKA_INTER_BROKER_PASSWORD"); name != "" && password != "" {
+		name, password := x.variable("KAFKA_INTER_BROKER_USER"), x.variable("KAFKA_INTER_BROKER_PASSWORD")
+		if name != "" && password != "" {
 			users[name] = password
 		}
 	}

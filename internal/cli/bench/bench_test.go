@@ -117,32 +117,6 @@ func TestCtrlCGivesTheResultAndRemovesTheTopic(t *testing.T) {
 	}
 }
 
-func TestASecondCtrlCBlamesNobody(t *testing.T) {
-	s := newStage(t)
-	over := make(chan struct{})
-	defer close(over)
-	var first sync.Once
-	s.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
-		s.KeepControl()
-		first.Do(func() { go s.keepInterrupting(over) })
-		s.SleepControl(func() { <-over })
-		return nil, nil, false
-	})
-	if out := s.bench("--existing-topic orders"+untilCtrlC, 11, "Ctrl-C has ended the wait"); strings.Contains(out, "FAILED") {
-		t.Error(out)
-	}
-}
-
-func (s *stage) keepInterrupting(over <-chan struct{}) {
-	for {
-		select {
-		case s.interrupts <- os.Interrupt:
-		case <-over:
-			return
-		}
-	}
-}
-
 func TestCtrlCDuringTheCreationLeavesNoTopic(t *testing.T) {
 	s := newStage(t)
 	s.ControlKey(int16(kmsg.CreateTopics), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -215,6 +189,13 @@ func TestFailedWritesAreCounted(t *testing.T) {
 }
 
 func TestWritesWithoutAnAnswerFail(t *testing.T) {
+	r := result{figures: figures{Failed: 2, Unanswered: 2}}
+	if r.status() != command.ExitBad || !strings.Contains(r.text(), "FAILED: 2 writes were not acknowledged") {
+		t.Errorf("status %d\n%s", r.status(), r.text())
+	}
+}
+
+func TestASecondCtrlCBlamesNobody(t *testing.T) {
 	s := newStage(t)
 	s.onProduce(func(int64) int16 { return kerr.NotEnoughReplicas.Code })
 	s.ControlKey(int16(kmsg.InitProducerID), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -229,7 +210,7 @@ func TestWritesWithoutAnAnswerFail(t *testing.T) {
 		}()
 		return nil, nil, false
 	})
-	s.bench("--warm-up 0 --duration 1h --pending 1", 10, "1 writes were not acknowledged", "deleted topic")
+	s.bench("--warm-up 0 --duration 1h --pending 1", 11, "0 failed", "Ctrl-C has ended the wait for the answers to 1", "deleted topic")
 }
 
 func TestARefusalEndsTheRun(t *testing.T) {

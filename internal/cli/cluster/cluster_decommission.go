@@ -44,7 +44,8 @@ func (a *app) clusterDecommissionCommand() *cobra.Command {
 	o := decommission{app: a}
 	cmd := &cobra.Command{Use: "decommission ID...", Short: "Move the replicas and votes of brokers to the others", Long: decommissionLong,
 		Args: command.Words(1, command.NoMost), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast cluster decommission 4 5 --wait 2h\n  holdfast cluster decommission 4 5 --unregister     when they have stopped",
+		Example: "  holdfast cluster decommission 4 5 --wait 2h\n" +
+			"  holdfast cluster decommission 4 5 --unregister     when they have stopped",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			for _, arg := range args {
 				id, err := strconv.ParseInt(arg, 10, 32)
@@ -107,7 +108,8 @@ func (o *decommission) step(ctx context.Context, adm *kadm.Client, d departure) 
 	case len(d.away()) > 0 && (!o.remove || len(moves) > 0 || len(voters) > 0):
 		return fmt.Sprintf("broker %s is to stay, but is away: start it", topics.IDs(d.away())), nil
 	case d.held() > 0:
-		return fmt.Sprintf("%d partition(s) still have a replica on broker %s", d.held(), topics.IDs(o.leaving)), startMoves(ctx, adm, moves)
+		return fmt.Sprintf("%d partition(s) still have a replica on broker %s", d.held(), topics.IDs(o.leaving)),
+			startMoves(ctx, adm, moves)
 	case len(voters) > 0:
 		return "the votes go to " + topics.IDs(voters), o.handOver(ctx, adm, voters, d.named)
 	case o.remove:
@@ -145,7 +147,8 @@ func (o *decommission) handOver(ctx context.Context, adm *kadm.Client, voters, n
 	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), connect.AnswerMax)
 	defer cancel()
 	if failed := o.chooseVoters(undoing, adm, nil, 0); failed != nil {
-		return command.WithFix(errors.Join(err, failed), "Let the cluster choose its voters again: `holdfast cluster controllers --set auto`.")
+		return command.WithFix(errors.Join(err, failed),
+			"Let the cluster choose its voters again: `holdfast cluster controllers --set auto`.")
 	}
 	return err
 }
@@ -161,7 +164,8 @@ func (o *decommission) confirmEmpty(ctx context.Context, adm *kadm.Client, d dep
 			return fmt.Sprintf("broker %d does not say what it holds: %v", b.ID, err)
 		}
 		if n := len(dirs.SortedPartitions()); n > 0 {
-			return fmt.Sprintf("broker %d still holds %d replica(s); if that stays so, log in as a user who may describe every topic", b.ID, n)
+			return fmt.Sprintf("broker %d still holds %d replica(s); if that stays so, log in as a user who may describe every topic",
+				b.ID, n)
 		}
 	}
 	o.Talk("broker %s: no replicas and no votes are left, safe to stop", topics.IDs(o.leaving))

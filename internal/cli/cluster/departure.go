@@ -77,7 +77,8 @@ func (d departure) moves() (moves []placement, err error) {
 					"copies with `holdfast topic alter TOPIC -r N`", p.topic, len(p.replicas), len(staying))
 			}
 			best := slices.MinFunc(free, func(x, y clusterBroker) int {
-				return cmp.Or(inRack(x.Rack, p.replicas, racks)-inRack(y.Rack, p.replicas, racks), load[x.ID]-load[y.ID], cmp.Compare(x.ID, y.ID))
+				return cmp.Or(inRack(x.Rack, p.replicas, racks)-inRack(y.Rack, p.replicas, racks),
+					load[x.ID]-load[y.ID], cmp.Compare(x.ID, y.ID))
 			})
 			p.replicas[i] = best.ID
 			load[best.ID]++

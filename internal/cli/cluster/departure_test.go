@@ -25,7 +25,8 @@ func TestDeparture_Moves(t *testing.T) {
 		"those that stay keep their places": {"aaaaa", []int32{3, 4}, [][]int32{{3, 1, 4}, {0, 1, 2}}, "[[0 1 2]]"},
 		"the load is spread":                {"aaaa", []int32{3}, [][]int32{{3}, {3}, {3}, {0}}, "[[1] [2] [0]]"},
 		"a new rack outranks the load":      {"abacc", []int32{4}, [][]int32{{0, 1, 4}, {3}, {3}}, "[[0 1 3]]"},
-		"no copy is given up":               {"aaa", []int32{2}, [][]int32{{2}, {0, 1, 2}}, "has 3 replicas, and only 2 broker(s) would stay"},
+		"no copy is given up": {"aaa", []int32{2}, [][]int32{{2}, {0, 1, 2}},
+			"has 3 replicas, and only 2 broker(s) would stay"},
 	} {
 		d := departure{leaving: c.leaving, brokers: inRacks(c.racks)}
 		for _, replicas := range c.replicas {
@@ -60,9 +61,10 @@ func TestDeparture_NextVoters(t *testing.T) {
 		"five become three":   {racks: "aaaaa", leaving: []int32{4}, voters: []int32{0, 1, 2, 3, 4}, want: []int32{0, 1, 2}},
 		"another rack":        {racks: "abacc", leaving: []int32{4}, voters: []int32{0, 1, 4}, want: []int32{0, 1, 3}},
 		"the only voter":      {racks: "aa", leaving: []int32{1}, voters: []int32{1}, want: []int32{0}},
-		"one that is named":   {racks: "aaaa", leaving: []int32{3}, voters: []int32{0, 1, 2}, named: []int32{0, 1, 3}, want: []int32{0, 1, 2}},
-		"two would stay":      {racks: "aaa", leaving: []int32{2}, voters: []int32{0, 1, 2}, refused: true},
-		"nobody would stay":   {racks: "a", leaving: []int32{0}, voters: []int32{0}, refused: true},
+		"one that is named": {racks: "aaaa", leaving: []int32{3}, voters: []int32{0, 1, 2}, named: []int32{0, 1, 3},
+			want: []int32{0, 1, 2}},
+		"two would stay":    {racks: "aaa", leaving: []int32{2}, voters: []int32{0, 1, 2}, refused: true},
+		"nobody would stay": {racks: "a", leaving: []int32{0}, voters: []int32{0}, refused: true},
 	} {
 		got, err := departure{leaving: c.leaving, brokers: inRacks(c.racks), voters: c.voters, named: c.named}.nextVoters()
 		if !slices.Equal(got, c.want) || (err != nil) != c.refused {

@@ -148,7 +148,8 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 		list[i].Stale, rows[i] = stale, &list[i]
 	}
 	defer a.TellTroubles(ctx)
-	if err := a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error { return a.printTopics(list, o.short) }}); err != nil {
+	text := func(bool) error { return a.printTopics(list, o.short) }
+	if err := a.Print(command.Listing{Value: list, Rows: rows, Text: text}); err != nil {
 		return err
 	}
 	return unknown.tell(a.App.App)

@@ -113,7 +113,8 @@ func (a *App) electable(ctx context.Context, list []DescribedTopic) (map[string]
 				}
 			}
 			if more = answer.NextCursor != nil; more {
-				r.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: answer.NextCursor.Topic, Partition: answer.NextCursor.Partition}
+				r.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: answer.NextCursor.Topic,
+					Partition: answer.NextCursor.Partition}
 			}
 		}
 	}

@@ -71,6 +71,19 @@ func (x *pair) must(err error) {
 	}
 }
 
+func (x *pair) succeeds(code kafka.ErrorCode) {
+	x.t.Helper()
+	if code != kafka.ErrNone {
+		x.t.Fatal(code)
+	}
+}
+
+func (x *pair) trim(before kafka.Offset) {
+	x.t.Helper()
+	_, code := x.leader.DeleteRecords(before)
+	x.succeeds(code)
+}
+
 func (x *pair) open(self kafka.BrokerID) replica {
 	d, err := datadir.Open(datadir.Options{Env: env.NewTest(uint64(self)).Env, Dir: "/data", NodeID: self, JournalBytes: 1, Stepped: true,
 		Log: slog.New(slog.DiscardHandler)})
@@ -79,7 +92,8 @@ func (x *pair) open(self kafka.BrokerID) replica {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID{7}}
 	l, _, err := d.OpenLog("t", id, log.DefaultConfig())
 	x.must(err)
-	return replica{partition.New(partition.Options{Topic: "t", ID: id, Self: self, Log: l, Storage: d, Clock: x.clock, Config: &x.settings}), d}
+	o := partition.Options{Topic: "t", ID: id, Self: self, Log: l, Storage: d, Clock: x.clock, Config: &x.settings}
+	return replica{partition.New(o), d}
 }
 
 // elect begins an epoch on both brokers.
@@ -151,7 +165,7 @@ func (x *pair) fetchAll() bool {
 		partition.PushesOf(x.follower.Partition).Recall()
 		x.must(x.follower.dir.Barrier(x.t.Context()))
 		if p, matched := x.follower.Progress(); matched {
-			x.leader.ReplicaDurable(follows, incarnation, p.Epoch, p.Durable)
+			x.succeeds(x.leader.ReplicaDurable(follows, incarnation, p.Epoch, p.Durable))
 		}
 		if x.look().Pushed {
 			return true

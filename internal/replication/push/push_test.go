@@ -70,7 +70,7 @@ func TestPush_EndsInAFetch(t *testing.T) {
 		},
 		"no more writes": func(x *pair) { x.must(errors.Join(x.sender.Sweep(), x.sender.Sweep())) },
 		"a trim": func(x *pair) {
-			x.leader.DeleteRecords(2)
+			x.trim(2)
 			if x.write(10); x.deliver() > 0 {
 				x.t.Error("a log that lacks the trim has grown")
 			}
@@ -100,7 +100,7 @@ func TestPush_NewsAreToldAgainAtTheNewPosition(t *testing.T) {
 	x := newPair(t)
 	x.write(10)
 	x.deliver()
-	x.leader.DeleteRecords(2)
+	x.trim(2)
 	if got := x.look(); !got.Urgent || got.Range.Length > 0 {
 		t.Errorf("the old position is answered with %+v", got)
 	}

@@ -50,8 +50,9 @@ var (
 			"--record-size 1024 --throughput -1",
 		// Its lines in between have no percentiles.
 		printed: regexp.MustCompile(`(?m)^(?P<count>\d+) records sent, (?P<rate>[\d.]+) records/sec.* ms 99\.9th`)}
-	javaConsumer = &client{name: "javacons", title: "kafka-consumer-perf-test", program: "java", times: 4, reads: true, figures: rateAndCost,
-		args: javaTool + "ConsumerPerformance --bootstrap-server ADDR --topic TOPIC --group TOPIC --num-records COUNT --timeout 60000",
+	javaConsumer = &client{name: "javacons", title: "kafka-consumer-perf-test", program: "java", times: 4, reads: true,
+		figures: rateAndCost,
+		args:    javaTool + "ConsumerPerformance --bootstrap-server ADDR --topic TOPIC --group TOPIC --num-records COUNT --timeout 60000",
 		// The last column, fetch.nMsg.sec, leaves out the seconds in which the group forms.
 		printed: regexp.MustCompile(`(?m)^(?:[^,\n]+, ){4}(?P<count>\d+), (?:[^,\n]+, ){4}(?P<rate>[\d.]+)$`)}
 	javaLatency = &client{name: "javalat", title: "kafka-e2e-latency", program: "java", times: 0.005,

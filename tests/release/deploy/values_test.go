@@ -62,7 +62,8 @@ func TestChart_OlderValues(t *testing.T) {
 }
 
 func TestChart_AddsToSettings(t *testing.T) {
-	r := install(t, everything, `settings.super\.users=User:ann,settings.sasl\.enabled\.mechanisms=OAUTHBEARER,settings.config\.providers=env`)
+	r := install(t, everything,
+		`settings.super\.users=User:ann,settings.sasl\.enabled\.mechanisms=OAUTHBEARER,settings.config\.providers=env`)
 	for _, line := range []string{"super.users=User:ann;User:holdfast-admin", "sasl.enabled.mechanisms=OAUTHBEARER,PLAIN",
 		"config.providers=env,chart", "admin.console.hosts=test-holdfast-console.logs.svc.cluster.local,console.example"} {
 		if text := r.configs[0].Data["server.properties"]; !strings.Contains(text, "\n"+line+"\n") {
