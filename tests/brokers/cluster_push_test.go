@@ -62,6 +62,7 @@ func TestCluster_ABrokerThatTakesNoPushesFetches(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 42, 3)
 		f.doors = true
+		f.world.Network.SetUsualLink(vnet.Link{Latency: 200 * time.Microsecond}) // opening a stream takes time, and so do writes
 		plain := f.boxes[2]
 		plain.extra = []config.Setting{setting("replica.push.enable", "false")}
 		f.startAll()
@@ -70,7 +71,7 @@ func TestCluster_ABrokerThatTakesNoPushesFetches(t *testing.T) {
 		defer c.Close()
 		f.createTopic(c, "orders", 3, 3)
 		for partition := range int32(3) {
-			f.produce(c, "orders", partition, 0, 20)
+			f.produce(c, "orders", partition, 0, 50)
 		}
 		for _, b := range f.boxes {
 			if got := f.pushedTo(b); (got == 0) != (b == plain) {

@@ -72,6 +72,7 @@ var ownMembers = map[string]ownMember{
 	"DescribeClusterRequest.Member":  {101, -1},
 	"DescribeClusterResponse.Report": {100, 0},
 
+	"FetchRequest.TakesPushes":                            {100, 0},
 	"FetchRequestTopicPartition.DurableEnd":               {100, -1},
 	"FetchResponseTopicPartition.ProgressCode":            {100, 0},
 	"DeleteRecordsRequestTopicPartition.CompactBelow":     {100, 0},

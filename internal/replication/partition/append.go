@@ -208,7 +208,7 @@ func storeLocked(p *Partition, r *AppendRequest, h record.Header, sums log.Sums,
 	}
 	p.flow.records.Add(int64(h.Count))
 	p.flow.in.Add(span.Length)
-	Pushes{p}.appendedLocked(span, r.Records)
+	Pushes{p}.appendedLocked(span, r.Records, h.Attributes.Control())
 	result.Receipt = Receipt{Epoch: epoch, Base: span.Base, End: span.End}
 	result.Waiting = p.parkLocked(span.End, *r)
 	return result

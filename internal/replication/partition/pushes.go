@@ -83,9 +83,10 @@ func (x Pushes) suits() bool {
 }
 
 // appendedLocked pushes a batch that the leader has just written. Where it does not, changedLocked ends the pushing.
-func (x Pushes) appendedLocked(span log.Span, batch []byte) {
+// Markers are fetched, as those of a group's offsets have to be: in one answer, all of them take one flush.
+func (x Pushes) appendedLocked(span log.Span, batch []byte, marker bool) {
 	p := x.p
-	small := span.Length <= PushedMax && len(p.mu.term.ISR) > 1 && x.suits()
+	small := span.Length <= PushedMax && !marker && len(p.mu.term.ISR) > 1 && x.suits()
 	if p.mu.pushes == nil {
 		if !small {
 			return

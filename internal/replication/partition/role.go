@@ -235,9 +235,10 @@ func (p *Partition) endTermLocked(epoch kafka.LeaderEpoch, next role, a *after) 
 	}
 	p.mu.role, p.mu.epoch, p.mu.suspended = next, epoch, false
 	p.mu.lead, p.mu.term = isr.Leader{}, &noTerm // a follower does not pay for having led
-	if p.mu.pushes != nil {
-		p.mu.pushes, a.change = nil, a.change|Unpushed
+	if s := p.mu.pushes; s != nil && len(s.list) > 0 {
+		a.change |= Unpushed
 	}
+	p.mu.pushes = nil
 	a.wake = p.parkedLocked(a.wake)
 }
 
