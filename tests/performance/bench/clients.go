@@ -109,7 +109,7 @@ func (c *client) measure(ctx context.Context, f *field, s *system, topic string,
 		pause(ctx, time.Until(f.freed.Add(freedRest)))
 	} else {
 		defer func() { f.freed = time.Now() }()
-		err = touchFirst(ctx)
+		err = touchFirst(ctx, count*clientRecord*f.brokers+256<<20)
 	}
 	if err == nil && c.reads {
 		fill := []string{"prod", "-size", strconv.Itoa(clientRecord), "-linger", "5ms", "-warm", "0s", "-total", strconv.Itoa(count)}

@@ -76,7 +76,7 @@ func main() {
 	flag.IntVar(&o.tries, "tries", 3, "runs of one measurement while others use more than a quarter of a core")
 	flag.Parse()
 	if flag.Arg(0) == touchWord {
-		if err := touchMemory(); err != nil {
+		if err := touchMemory(flag.Arg(1)); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}

@@ -331,7 +331,11 @@ func (f *field) load(ctx context.Context, s *system, topic string, partitions in
 		pause(ctx, time.Until(f.freed.Add(freedRest)))
 	}
 	if bulk && !s.retains { // with retention the same is used again and again
-		if err := touchFirst(ctx); err != nil {
+		bytes := touchBytes
+		if slices.Contains(loads[0], "-batch") {
+			bytes = touchSmall
+		}
+		if err := touchFirst(ctx, bytes); err != nil {
 			return "", err
 		}
 	}

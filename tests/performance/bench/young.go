@@ -15,7 +15,7 @@ const youngFirst, youngAll = 3, 12
 func (r row) firstSeconds(ctx context.Context, f *field, s *system) (measurement, error) {
 	ctx, cancel := context.WithTimeout(ctx, clientMax)
 	defer cancel()
-	if err := touchFirst(ctx); err != nil { // before the start, or the brokers would have that long to get ready
+	if err := touchFirst(ctx, touchSmall); err != nil { // before the start, or the brokers would have that long to get ready
 		return measurement{}, err
 	}
 	c, err := f.launch(s, filepath.Join(f.dir, s.name+"-young"))
