@@ -17,7 +17,18 @@ import (
 // nobody has finalised the upgrade, and replaced for good. Then it is finalised.
 func TestUpgradeNothingIsLost(t *testing.T) {
 	t.Parallel()
-	before, now := rig.ReleasedBinary(t), rig.Binary(t)
+	upgrade(t, rig.ReleasedBinary(t))
+}
+
+// TestUpgradeToPushesNothingIsLost is the same from a version that has everything else.
+func TestUpgradeToPushesNothingIsLost(t *testing.T) {
+	t.Parallel()
+	upgrade(t, rig.BinaryOf(t, rig.BeforePushes))
+}
+
+func upgrade(t *testing.T, before string) {
+	t.Helper()
+	now := rig.Binary(t)
 	steps := []string{now, before, now}
 	c := campaign(t, len(steps), nil)
 	c.Cluster.Binary = before

@@ -81,6 +81,9 @@ const (
 	ReleasedLast = "7f1e9ce200ad1ccc44aee6df16bc32498bc1adc3"
 )
 
+// BeforePushes is the last version whose followers only fetch.
+const BeforePushes = "d21f37bb52a66fbe0350bdcd768dcdea4ce14726"
+
 // ReleasedBinary is the broker of the commit Released.
 func ReleasedBinary(tb testing.TB) string {
 	tb.Helper()
