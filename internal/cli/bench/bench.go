@@ -2,7 +2,6 @@ package bench
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,13 +13,12 @@ import (
 // app runs the command, and has its flags.
 type app struct {
 	*connect.App
-	plan            plan
-	topic, existing string
-	keep            bool
-	partitions      int32
-	replicas        int16
-	settings        []string
-	noIdempotence   bool
+	plan          plan
+	topic         command.LoadTopic
+	keep          bool
+	partitions    int32
+	replicas      int16
+	noIdempotence bool
 }
 
 const (
@@ -76,13 +74,14 @@ func Commands(with *connect.App) []*cobra.Command {
 	f.BoolVar(&a.noIdempotence, "no-idempotence", false, "write without idempotence")
 	f.StringVarP(&p.compression, "compression", "z", "", "none, gzip, snappy, lz4 or zstd (default none)")
 	f.BoolVar(&p.endToEnd, "end-to-end", false, "read the records too, and measure the time until a consumer has them")
-	f.StringVar(&a.topic, "topic", "", "name of the topic to create (default holdfast-bench-RUN)")
+	f.StringVar(&a.topic.New, "topic", "", "name of the topic to create (default holdfast-bench-RUN)")
 	f.BoolVar(&a.keep, "keep", false, "do not delete the new topic at the end")
-	f.StringVar(&a.existing, "existing-topic", "", "write to this topic, which exists and stays; its consumers will get the records")
+	f.StringVar(&a.topic.Existing, "existing-topic", "",
+		"write to this topic, which exists and stays; its consumers will get the records")
 	f.Int32VarP(&a.partitions, "partitions", "p", 6, "number of partitions")
 	f.Int16VarP(&a.replicas, "replication-factor", "r", 0,
 		"replicas of each partition; 0: three, or one on each broker if they are fewer; -1: the cluster's default")
-	f.StringArrayVarP(&a.settings, "set", "s", nil, "setting of the new topic, KEY=VALUE; may be repeated")
+	f.StringArrayVarP(&a.topic.Settings, "set", "s", nil, "setting of the new topic, KEY=VALUE; may be repeated")
 	f.DurationVar(&p.wait, "wait", 30*time.Second, "how long to wait for leaders at the start, and for the last answers at the end")
 	_ = cmd.RegisterFlagCompletionFunc("existing-topic", a.CompleteTopics) // fails only for a flag that is not there
 	_ = cmd.RegisterFlagCompletionFunc("compression",
@@ -93,21 +92,10 @@ func Commands(with *connect.App) []*cobra.Command {
 }
 
 func (a *app) checkTopicFlags(given func(string) bool) error {
-	for _, name := range []string{"topic", "keep", "partitions", "replication-factor", "set"} {
-		if given("existing-topic") && given(name) {
-			return command.Usagef("--%s is for a new topic, and --existing-topic names one that exists", name)
-		}
-	}
-	for _, setting := range a.settings {
-		if !strings.Contains(setting, "=") {
-			return command.Usagef("--set %s: expected KEY=VALUE", setting)
-		}
+	if err := a.topic.Check(given, "topic", "keep", "partitions", "replication-factor", "set"); err != nil {
+		return err
 	}
 	switch {
-	case given("existing-topic") && a.existing == "":
-		return command.Usagef("--existing-topic: expected the name of a topic")
-	case strings.HasPrefix(a.existing, "__") || strings.HasPrefix(a.topic, "__"):
-		return command.Usagef("topics that begin with __ belong to the brokers; choose another one")
 	case a.partitions < 1 || a.partitions > partitionsMax:
 		return command.Usagef("--partitions %d: expected 1 to %d", a.partitions, partitionsMax)
 	case a.replicas < -1:

@@ -162,7 +162,8 @@ func TestATopicThatHasTakenTheNameStays(t *testing.T) {
 	}
 	defer cl.Close()
 	adm := kadm.NewClient(cl)
-	ours := &topic{app: &app{App: &connect.App{App: &command.App{}, Client: cl}, topic: "mine", partitions: 1}, adm: adm}
+	with := &connect.App{App: &command.App{}, Client: cl}
+	ours := &topic{app: &app{App: with, topic: command.LoadTopic{New: "mine"}, partitions: 1}, adm: adm}
 	ours.app.Streams.Clock = clock.Real{}
 	if err := ours.create(t.Context()); err != nil {
 		t.Fatal(err)

@@ -28,8 +28,8 @@ func (a *app) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer adm.Close()
-	t := &topic{app: a, adm: adm, name: a.existing}
-	if a.existing == "" {
+	t := &topic{app: a, adm: adm, name: a.topic.Existing}
+	if a.topic.Existing == "" {
 		if err := t.create(running); err != nil {
 			return connect.Explain(c.Brokers, err)
 		}

@@ -31,7 +31,8 @@ type topic struct {
 // create makes the topic. Ctrl-C does not cut the request short: only its answer says whether there is a topic to remove.
 func (t *topic) create(ctx context.Context) error {
 	a := t.app
-	t.name = cmp.Or(a.topic, fmt.Sprintf("holdfast-bench-%s-%06x", a.Streams.Clock.Now().UTC().Format("20060102-150405"), rand.IntN(1<<24)))
+	began := a.Streams.Clock.Now().UTC().Format("20060102-150405")
+	t.name = cmp.Or(a.topic.New, fmt.Sprintf("holdfast-bench-%s-%06x", began, rand.IntN(1<<24)))
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connect.AnswerMax)
 	defer cancel()
 	m, err := t.adm.BrokerMetadata(ctx)
@@ -60,7 +61,7 @@ func (t *topic) create(ctx context.Context) error {
 // topicSettings limit what a long run, or one that is killed, leaves on the disks. How safe a record is, is left to the cluster.
 func (a *app) topicSettings() map[string]*string {
 	settings := map[string]*string{"cleanup.policy": new("delete"), "retention.bytes": new("1073741824"), "retention.ms": new("3600000")}
-	for _, setting := range a.settings {
+	for _, setting := range a.topic.Settings {
 		key, value, _ := strings.Cut(setting, "=")
 		settings[key] = &value
 	}
@@ -80,7 +81,7 @@ func (t *topic) await(ctx context.Context) error {
 			return command.Exit(command.ExitUnknown)
 		case err == nil:
 			return nil
-		case refused || t.app.existing != "" && errors.Is(err, kerr.UnknownTopicOrPartition):
+		case refused || t.app.topic.Existing != "" && errors.Is(err, kerr.UnknownTopicOrPartition):
 			return fmt.Errorf("topic %s: %w", t.name, err)
 		case !clock.Wait(waiting, t.app.Streams.Clock, connect.HealthEvery, nil) && ctx.Err() == nil:
 			return command.WithFix(fmt.Errorf("the leaders of topic %s have not answered within %s: %w", t.name, t.app.plan.wait, err),

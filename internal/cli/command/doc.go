@@ -16,5 +16,6 @@
 //	text_input.go  byte order marks, UTF-16, CR LF
 //	start.go       what a broker is started with
 //	input.go       files and stdin, read with a bound
+//	load_topic.go  the flags by which verify and bench choose their topic
 //	values.go      numbers, lists and bytes as text
 package command

@@ -39,7 +39,7 @@ func (a *app) run(ctx context.Context) error {
 		return err
 	}
 	run := fmt.Sprintf("%s-%06x", a.Streams.Clock.Now().UTC().Format("20060102-150405"), rand.IntN(1<<24))
-	load := witness.Load{Run: run, Topic: cmp.Or(a.existing, a.topic, "holdfast-verify-"+run),
+	load := witness.Load{Run: run, Topic: cmp.Or(a.topic.Existing, a.topic.New, "holdfast-verify-"+run),
 		AcksOne: acksOne, Idempotent: !acksOne && !a.noIdempotence, Rate: a.rate, Size: a.size}
 	name := cmp.Or(a.file, "holdfast-verify-"+run+".acks")
 	file, err := createFile(name) // first, so that a directory without room leaves no topic behind
@@ -62,7 +62,7 @@ func (a *app) run(ctx context.Context) error {
 	}
 	err = a.report(a.judge(ctx, w))
 	a.Talk("to check again: %s", shell.Program(a.Called(), "verify").With("--check", name).With(a.where()...))
-	if a.existing == "" {
+	if a.topic.Existing == "" {
 		a.Talk("to clean up:    %s", shell.Program(a.Called(), "topic delete", load.Topic).With(a.where()...))
 	}
 	return err

@@ -27,7 +27,7 @@ func (a *app) prepare(ctx context.Context, adm *kadm.Client, name string) (kadm.
 	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax+a.wait)
 	defer cancel()
 	find := a.create
-	if a.existing != "" {
+	if a.topic.Existing != "" {
 		find = a.findExisting
 	}
 	m, err := find(ctx, adm, name)
@@ -103,7 +103,7 @@ func (a *app) topicSettings() map[string]*string {
 		"cleanup.policy": kadm.StringPtr("delete"), "retention.bytes": kadm.StringPtr("-1"),
 		"retention.ms": kadm.StringPtr(strconv.FormatInt(a.duration.Milliseconds()+kept.Milliseconds(), 10)),
 	}
-	for _, setting := range a.settings {
+	for _, setting := range a.topic.Settings {
 		key, value, _ := strings.Cut(setting, "=")
 		settings[key] = &value
 	}

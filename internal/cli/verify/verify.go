@@ -2,7 +2,6 @@ package verify
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,15 +15,14 @@ import (
 // app runs the command, and has its flags.
 type app struct {
 	*connect.App
-	check, file     string
-	topic, existing string
-	duration, wait  time.Duration
-	rate, size      int
-	acks            string
-	noIdempotence   bool
-	partitions      int32
-	replicas        int16
-	settings        []string
+	check, file    string
+	topic          command.LoadTopic
+	duration, wait time.Duration
+	rate, size     int
+	acks           string
+	noIdempotence  bool
+	partitions     int32
+	replicas       int16
 }
 
 const (
@@ -64,11 +62,11 @@ func Commands(with *connect.App) []*cobra.Command {
 	f.DurationVar(&a.duration, "duration", time.Minute, "how long to write; 0: until Ctrl-C")
 	f.StringVar(&a.file, "file", "", "new file for the acknowledgements (default holdfast-verify-RUN.acks)")
 	f.StringVar(&a.check, "check", "", "write nothing, and check the file of an earlier run")
-	f.StringVar(&a.topic, "topic", "", "name of the topic to create (default holdfast-verify-RUN)")
-	f.StringVar(&a.existing, "existing-topic", "", "write to this topic, which exists; its consumers will get the records")
+	f.StringVar(&a.topic.New, "topic", "", "name of the topic to create (default holdfast-verify-RUN)")
+	f.StringVar(&a.topic.Existing, "existing-topic", "", "write to this topic, which exists; its consumers will get the records")
 	f.Int32VarP(&a.partitions, "partitions", "p", 0, "number of partitions; 0: as many as give every broker a leader")
 	f.Int16VarP(&a.replicas, "replication-factor", "r", -1, "replicas of each partition; -1 uses the cluster's default")
-	f.StringArrayVarP(&a.settings, "set", "s", nil, "setting of the new topic, KEY=VALUE; may be repeated")
+	f.StringArrayVarP(&a.topic.Settings, "set", "s", nil, "setting of the new topic, KEY=VALUE; may be repeated")
 	f.IntVar(&a.rate, "rate", 1000, "records a second, over all partitions; fewer if the cluster is slower")
 	f.IntVar(&a.size, "record-size", 100, "bytes in the value of a record")
 	f.StringVar(&a.acks, "acks", "", "all (-1), or 1, which is without idempotence (default all)")
@@ -93,21 +91,10 @@ func (a *app) checkFlags(cmd *cobra.Command) error {
 			return command.Usagef("--%s has no effect with --check, which writes nothing", name)
 		}
 	}
-	for _, name := range creatingFlags {
-		if given("existing-topic") && given(name) {
-			return command.Usagef("--%s is for a new topic, and --existing-topic names one that exists", name)
-		}
-	}
-	for _, setting := range a.settings {
-		if !strings.Contains(setting, "=") {
-			return command.Usagef("--set %s: expected KEY=VALUE", setting)
-		}
+	if err := a.topic.Check(given, creatingFlags...); err != nil {
+		return err
 	}
 	switch {
-	case given("existing-topic") && a.existing == "":
-		return command.Usagef("--existing-topic: expected the name of a topic")
-	case strings.HasPrefix(a.existing, "__") || strings.HasPrefix(a.topic, "__"):
-		return command.Usagef("topics that begin with __ belong to the brokers; choose another one")
 	case a.duration < 0:
 		return command.Usagef("--duration %s: expected a time such as 10m, or 0 for no limit", a.duration)
 	case a.wait <= 0:
