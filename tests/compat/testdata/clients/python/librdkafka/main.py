@@ -64,8 +64,6 @@ def once_known(ask):
 def reach(login):
     if not login:
         return {}
-    if login["mechanism"].startswith("SCRAM") and lib.rd_kafka_version() < 0x02060100:
-        raise proto.Unsupported("SCRAM: the library's is wrong before 2.6.1")
     conf = {"security.protocol": "SASL_SSL", "ssl.ca.location": login["ca"], "sasl.mechanisms": login["mechanism"]}
     if login["mechanism"] != "OAUTHBEARER":
         return {**conf, "sasl.username": login["user"], "sasl.password": login["password"]}
