@@ -19,7 +19,8 @@ func (n *Node) encrypt(background context.Context, door *server.Listener, l conf
 	if l.TLS == nil {
 		return nil
 	}
-	source, err := certs.Open(certs.Options{Name: l.Name, TLS: *l.TLS, FS: n.o.Env.FS, Clock: n.o.Env.Clock, Log: n.o.Log})
+	source, err := certs.Open(certs.Options{Name: l.Name, Host: l.Advertised.Host, TLS: *l.TLS,
+		FS: n.o.Env.FS, Clock: n.o.Env.Clock, Log: n.o.Log})
 	if err != nil {
 		return fmt.Errorf("listener %s: %w", l.Name, err)
 	}

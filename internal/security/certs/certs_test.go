@@ -382,3 +382,38 @@ func FuzzBinary(f *testing.F) {
 		}
 	})
 }
+
+// A renewal that clients of this listener would refuse leaves the old certificate in use, while that is valid.
+func TestSource_KeepsItsNameAndPurpose(t *testing.T) {
+	authority := certstest.New(t)
+	issue := func(valid time.Duration, change func(*x509.Certificate)) []byte {
+		i := authority.IssueWith(t, pkix.Name{CommonName: "Some broker"}, valid, change)
+		return []byte(i.KeyPEM(t) + i.PEM())
+	}
+	same := func(*x509.Certificate) {}
+	elsewhere := func(c *x509.Certificate) { c.DNSNames = []string{"other"} }
+	ofClient := func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} }
+	for name, tc := range map[string]struct {
+		valid     time.Duration // the old one
+		old, next func(*x509.Certificate)
+		taken     bool
+	}{
+		"for clients":              {time.Hour, same, ofClient, false},
+		"for another host":         {time.Hour, same, elsewhere, false},
+		"by its common name":       {time.Hour, same, func(c *x509.Certificate) { c.DNSNames, c.Subject.CommonName = nil, "Broker" }, true},
+		"both for another host":    {time.Hour, elsewhere, elsewhere, true},
+		"both for clients":         {time.Hour, ofClient, ofClient, true},
+		"the old one has run out":  {-time.Minute, same, elsewhere, true},
+		"a name in place of a use": {time.Hour, elsewhere, ofClient, false},
+	} {
+		fs := vfs.NewMem(1)
+		write(t, fs, "/broker.pem", issue(tc.valid, tc.old))
+		s := must(certs.Open(certs.Options{Name: "SSL", Host: "broker", FS: fs, Clock: &clock.Wall{}, Log: slog.New(slog.DiscardHandler),
+			TLS: config.TLS{Keystore: config.Keystore{Location: "/broker.pem"}, ClientAuth: config.ClientAuthNone}}))
+		before := s.Expires()
+		write(t, fs, "/broker.pem", issue(48*time.Hour, tc.next))
+		if s.Look(); s.Expires().After(before) != tc.taken {
+			t.Errorf("%s: taken is %v", name, !tc.taken)
+		}
+	}
+}

@@ -27,6 +27,7 @@
 //	password.go  passwords as bytes and keys
 //	rc2.go       a cipher of old files
 //	source.go    what a listener encrypts with, and the look at its files
+//	renewal.go   which certificate may replace the one in use
 //	run.go       how often files are looked at, and the test of a new pair
 //	pair.go      which key is used, and its certificates in the order that clients expect
 package certs

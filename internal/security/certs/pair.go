@@ -24,7 +24,7 @@ func (u Use) compare(a, b tls.Certificate) int {
 }
 
 func (u Use) merit(c *x509.Certificate) (points int) {
-	if len(c.ExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, u.As) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny) {
+	if madeFor(c, u.As) {
 		points += 4
 	}
 	if !c.IsCA {
@@ -34,6 +34,10 @@ func (u Use) merit(c *x509.Certificate) (points int) {
 		points++
 	}
 	return points
+}
+
+func madeFor(c *x509.Certificate, use x509.ExtKeyUsage) bool {
+	return len(c.ExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, use) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
 }
 
 // pairOf puts the certificate of a key first, and behind it what signed it, in any order

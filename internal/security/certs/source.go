@@ -16,9 +16,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Options are what a Source is made of. All fields are set.
+// Options are what a Source is made of. All fields but Host are set.
 type Options struct {
 	Name  string // of the listener, for the log
+	Host  string // that it advertises
 	TLS   config.TLS
 	FS    vfs.FS
 	Clock clock.Clock
@@ -56,6 +57,9 @@ func Open(o Options) (*Source, error) {
 	}
 	if err := validAt(next.leaf, o.Clock.Now()); err != nil {
 		o.Log.Warn("clients will refuse this listener", "listener", o.Name, "error", err)
+	}
+	if !madeFor(next.leaf, x509.ExtKeyUsageServerAuth) {
+		o.Log.Warn("clients will refuse this listener", "listener", o.Name, "error", errNotOfServer)
 	}
 	s.use(next)
 	return s, nil
@@ -113,10 +117,7 @@ func (s *Source) Look() {
 		next, err = s.read()
 	}
 	if err == nil {
-		now := s.o.Clock.Now()
-		if err = validAt(next.leaf, now); err != nil && validAt(old.leaf, now) != nil && next.leaf.NotAfter.After(old.leaf.NotAfter) {
-			err = nil // no worse than what is in use
-		}
+		err = checkRenewal(old.leaf, next.leaf, s.o.Host, s.o.Clock.Now())
 	}
 	if err == nil {
 		err = s.rehearse(next.config)

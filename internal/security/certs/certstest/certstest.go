@@ -46,10 +46,17 @@ func New(t TB) *Authority {
 // Issue makes a certificate for localhost and broker, valid for that long from now.
 func (a *Authority) Issue(t TB, name pkix.Name, valid time.Duration) *Issued {
 	t.Helper()
+	return a.IssueWith(t, name, valid, func(*x509.Certificate) {})
+}
+
+// IssueWith is Issue with a change before the signature.
+func (a *Authority) IssueWith(t TB, name pkix.Name, valid time.Duration, change func(*x509.Certificate)) *Issued {
+	t.Helper()
 	key := newKey(t)
 	template := &x509.Certificate{SerialNumber: big.NewInt(clock.Real{}.Now().UnixNano()), Subject: name,
 		DNSNames:  []string{"localhost", "broker"},
 		NotBefore: clock.Real{}.Now().Add(-time.Hour), NotAfter: clock.Real{}.Now().Add(valid)}
+	change(template)
 	return &Issued{Cert: sign(t, template, a.Cert, key, a.key), Key: key, by: a}
 }
 
