@@ -132,6 +132,7 @@ func (x *script) chooseDirectory() {
 		x.refuse(key, kafkas[0]+notKafkas)
 	default:
 		x.set(key, places[max(volume, 0)], imageOrigin)
+		x.refuseMovedVolume(key, places[max(volume, 0)])
 	}
 }
 
@@ -147,5 +148,29 @@ func (x *script) checkDirectory(key, dir string, own []string) {
 		x.refuse(key, fmt.Sprintf(
 			"%s is empty, and a broker's data is in %s; name that directory, or unmount it to start without its records",
 			clip(dir), own[0]))
+	case c == noData:
+		x.refuseMovedVolume(key, dir)
+	}
+}
+
+// refuseMovedVolume looks for data whose volume was mounted at another depth before. What a broker wrote to a volume at
+// /bitnami is in /bitnami/kafka/kafka/data once that is mounted at /bitnami/kafka.
+func (x *script) refuseMovedVolume(key, dir string) {
+	below := []string{""}
+	for _, place := range append(KafkaDataDirs(), ImageData, dir) {
+		names := strings.Split(strings.Trim(place, "/"), "/")
+		for i := 1; i < len(names); i++ {
+			below = append(below, path.Join(names[i:]...))
+		}
+	}
+	for mount := path.Clean(dir); mount != path.Dir(mount); mount = path.Dir(mount) {
+		for _, rest := range below {
+			found := path.Join(mount, rest)
+			if text, _ := readText(x.sources, path.Join(found, "meta.properties")); strings.Contains(text, "holdfast.") {
+				x.refuse(key, fmt.Sprintf("%s is empty, and a broker's data is in %s; mount its volume where it was before, or name "+
+					"that directory in KAFKA_LOG_DIRS", clip(dir), clip(found)))
+				return
+			}
+		}
 	}
 }

@@ -278,6 +278,12 @@ func TestImage_FindsItsData(t *testing.T) {
 		{container{files: in("/x", kafkas), env: "KAFKA_LOG_DIRS=/x"}, "!KAFKA_LOG_DIRS: log.dirs: /x holds the data of Apache Kafka"},
 		{container{files: in(confluent, kafkas), env: "KAFKA_LOG_DIRS=/x"}, "/x"},
 		{container{files: in(ImageData, ours), env: "KAFKA_LOG_DIR=/x"}, "!/x is empty, and a broker's data is in " + ImageData},
+		{container{files: in("/var/lib/kafka", ours), volumes: []string{confluent}}, "!a broker's data is in /var/lib/kafka;"},
+		{container{files: in("/bitnami", ours), volumes: []string{bitnami}}, "!a broker's data is in /bitnami;"},
+		{container{files: in("/bitnami/kafka/kafka/data", ours), volumes: []string{bitnami}}, "!where it was before"},
+		{container{files: in(confluent+"/kafka/data", ours), volumes: []string{confluent}}, "!where it was before"},
+		{container{files: in("/x/y/y", ours), env: "KAFKA_LOG_DIRS=/x/y"}, "!/x/y is empty"},
+		{container{files: in("/x/1", ours), env: "KAFKA_LOG_DIRS=/x/2"}, "/x/2"}, // brokers may share a volume
 		{container{files: in(ImageData, ours, "/x", ours), env: "KAFKA_LOG_DIRS=/x"}, "/x"},
 		{container{files: in(confluent, ours), volumes: []string{confluent}, file: "log.dirs=" + ImageData}, ImageData},
 	} {
