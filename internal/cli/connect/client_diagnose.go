@@ -58,6 +58,7 @@ type Finding struct {
 type diagnosis struct {
 	client   ClientConfig
 	address  string
+	seen     listener // before any login was tried
 	Found    []Finding
 	Metadata *kmsg.MetadataResponse // nil: it did not come to that
 }
@@ -134,6 +135,7 @@ func lastOf(err error) string {
 func (d *diagnosis) encryption(ctx context.Context) bool {
 	s := d.client.Security
 	seen := lookAt(ctx, d.client, d.address)
+	d.seen = seen
 	switch {
 	case seen.speaks == spokenHTTP:
 		return d.bad(checkProtocol, trouble{d.address + " speaks HTTP, not Kafka's protocol", sideClient,
@@ -209,8 +211,7 @@ func (d *diagnosis) login(ctx context.Context) bool {
 	if t, ok := tlsTrouble(d.address, err); ok { // in TLS 1.3 a refusal comes after the handshake
 		return d.bad(checkTLS, t)
 	}
-	seen := lookAt(ctx, d.client, d.address)
-	if t, ok := loginTrouble(d.client, d.address, seen, err); ok {
+	if t, ok := loginTrouble(d.client, d.address, d.seen, err); ok {
 		return d.bad(checkLogin, t)
 	}
 	return d.bad(checkProtocol, trouble{"it does not answer a request for metadata: " + err.Error(), SideBroker,
@@ -248,6 +249,8 @@ func loginTrouble(c ClientConfig, address string, seen listener, err error) (tro
 		return trouble{fmt.Sprintf("%s takes no login, but security.protocol is %s", address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, or use the address of a listener with a login.",
 				strings.TrimPrefix(s.Protocol(), "SASL_"))}, true
+	case len(seen.mechanisms) == 0 && !IsSecurityError(err): // a broker that is starting ends every connection
+		return trouble{}, false
 	case !isSilence(err): // it took the mechanism, and some brokers only close the connection then
 		if s.User() == "" {
 			return trouble{fmt.Sprintf("%s refuses the token", address), sideClient, // brokers tell only their logs why
@@ -339,11 +342,16 @@ func (e notLetIn) Error() string { return string(e) }
 // ExplainSecured finds out whether encryption or a login is why a connection failed; nil:
 // it is something else.
 func ExplainSecured(ctx context.Context, c ClientConfig, err error) error {
-	if _, dns := errors.AsType[*net.DNSError](err); dns || vnet.IsRefused(err) || isSilence(err) && !c.Security.Encrypts() {
+	if _, dns := errors.AsType[*net.DNSError](err); dns || vnet.IsRefused(err) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookMax)
 	defer cancel()
+	if isSilence(err) {
+		if why := explainHeldLogin(ctx, c); why != nil || !c.Security.Encrypts() {
+			return why
+		}
+	}
 	for _, b := range c.Brokers[:min(len(c.Brokers), 3)] {
 		d := Diagnose(ctx, c, b)
 		last := d.Found[len(d.Found)-1]
@@ -358,6 +366,21 @@ func ExplainSecured(ctx context.Context, c ClientConfig, err error) error {
 		return command.WithFix(notLetIn(last.Detail), "%s", last.Fix)
 	}
 	return nil
+}
+
+// explainHeldLogin finds a broker that answers everything but the login. It tries no password: each wrong one makes the next wait longer.
+func explainHeldLogin(ctx context.Context, c ClientConfig) error {
+	if c.Security.User() == "" {
+		return nil
+	}
+	at := firstOf(c.Brokers, func(b string) bool {
+		return probe(b, c.Secured) == spokenKafka && slices.Contains(lookAt(ctx, c, b).mechanisms, c.Security.Mechanism())
+	})
+	if at == "" {
+		return nil
+	}
+	return command.WithFix(notLetIn(command.Clean(fmt.Sprintf("%s is up, but has not answered the login of %s", at, c.Security.User()))),
+		"A broker delays its answer after several wrong passwords. Check sasl.username and sasl.password.")
 }
 
 // IsSecurityError reports whether an error is surely about a certificate or a login.

@@ -1,0 +1,65 @@
+package connect
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509/pkix"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"holdfast/internal/security/certs/certstest"
+)
+
+// withLogin is the configuration of a client with a password.
+func withLogin(t *testing.T, address string, options ...string) ClientConfig {
+	t.Helper()
+	a := asks(t, t.TempDir(), &bytes.Buffer{}, address)
+	a.options = append([]string{"sasl.mechanism=PLAIN", "sasl.username=ann", "sasl.password=secret"}, options...)
+	c, err := a.ClientConfig()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// A broker that waits for its cluster finishes TLS, and then ends the connection.
+func TestExplainSecured_AStartIsNoWrongPassword(t *testing.T) {
+	authority := certstest.New(t)
+	own := authority.Issue(t, pkix.Name{CommonName: "broker"}, time.Hour).TLS()
+	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{own}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			_, _ = conn.Read(make([]byte, 1))
+			_ = conn.Close()
+		}
+	}()
+	_, port, _ := net.SplitHostPort(l.Addr().String())
+	c := withLogin(t, "localhost:"+port, "security.protocol=SASL_SSL", "ssl.truststore.type=PEM",
+		"ssl.truststore.certificates="+authority.PEM())
+	if why := ExplainSecured(t.Context(), c, io.EOF); why != nil {
+		t.Errorf("the client is blamed: %v", why)
+	}
+}
+
+func TestExplainSecured_ALoginThatIsHeldBack(t *testing.T) {
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "ann", "other"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer broker.Close()
+	c := withLogin(t, broker.ListenAddrs()[0], "security.protocol=SASL_PLAINTEXT")
+	why := ExplainSecured(t.Context(), c, context.DeadlineExceeded)
+	if why == nil || !strings.Contains(why.Error(), "has not answered the login of ann") {
+		t.Errorf("the explanation is %v", why)
+	}
+}
