@@ -60,6 +60,22 @@ func TestHealth_AnAddressThatLeadsToAnotherBroker(t *testing.T) {
 	hf(t, "", "cluster", "health", "-b", p.start(t)).want(t, 10, "but a broker of another cluster answers there")
 }
 
+// The command finds another way in, but clients of the address that it was given do not.
+func TestHealth_AListenerThatIsGone(t *testing.T) {
+	t.Parallel()
+	_, addr := fake(t, "t")
+	const gone = "127.0.0.1:1"
+	home := t.TempDir()
+	run := func(args ...string) result {
+		c := newCall("")
+		c.env = []string{"HOME=" + home}
+		return result{c.run(t, args...), c.out.String(), c.err.String()}
+	}
+	run("profile", "create", "both", "-b", addr+","+gone).want(t, 0)
+	run("cluster", "health", "-b", gone).want(t, 10, "- nothing answers at "+gone)
+	run("cluster", "health", "-b", addr).want(t, 0)
+}
+
 func TestHealth_ABrokerWithoutTheListener(t *testing.T) {
 	t.Parallel()
 	p := newPair(admin.Member{Broker: true})

@@ -122,6 +122,12 @@ func (a *app) judge(ctx context.Context, adm *kadm.Client) (Health, error) {
 	}
 	v := s.Judge()
 	v.Reasons = append(v.Reasons, a.stalls(ctx, adm, s.Brokers)...)
+	if v.Well() { // else a broker that is down has its own line
+		for _, address := range s.StillSilent() {
+			v.Reasons = append(v.Reasons, verdict.Reason{Severity: verdict.Problem, Text: "nothing answers at " + command.Clean(address) +
+				", although all brokers are up: its listener or its broker is gone, and clients that know only this address are cut off"})
+		}
+	}
 	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
 		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
 		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated, Seen: &s.Cluster, Metadata: m,

@@ -153,6 +153,11 @@ func (a *App) past(c ClientConfig) (ask, silent []string) {
 	return []string{found}, brokers
 }
 
+// StillSilent are the addresses that the command was given and went past, and at which nobody answers now either.
+func (s *survey) StillSilent() []string {
+	return slices.DeleteFunc(slices.Clone(s.given.silent), func(b string) bool { return probe(b, s.given.Secured) != spokenNothing })
+}
+
 // firstOf asks all at once and returns the first that is right; empty: none is.
 func firstOf(list []string, right func(string) bool) string {
 	answers := make(chan string, len(list))

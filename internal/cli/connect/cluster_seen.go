@@ -67,6 +67,7 @@ type survey struct {
 	verdict.Cluster
 	doors    []Door // more can be asked there
 	Statuses map[int32]admin.BrokerStatus
+	given    ClientConfig // zero: the command has named no broker
 }
 
 // members asks the brokers and the controllers how they are.
@@ -282,6 +283,9 @@ func (a *App) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (*
 		return nil, m, err
 	}
 	s := a.members(ctx, adm, m, silent)
+	if a.config != nil {
+		s.given = *a.config
+	}
 	if slices.ContainsFunc(s.doors, func(d Door) bool { return d.why == notAllowed }) {
 		return nil, m, command.WithFix(&Answered{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
 			"Log in as an administrator, with --command-config FILE or --profile NAME.")
