@@ -168,7 +168,13 @@ func (o *decommission) confirmEmpty(ctx context.Context, adm *kadm.Client, d dep
 				b.ID, n)
 		}
 	}
-	o.Talk("broker %s: no replicas and no votes are left, safe to stop", topics.IDs(o.leaving))
+	for _, id := range o.leaving {
+		if slices.ContainsFunc(d.brokers, func(b clusterBroker) bool { return b.ID == id }) {
+			o.Talk("broker %d: no replicas and no votes are left, safe to stop", id)
+		} else { // the chart names pods that have never started, too
+			o.Talk("warning: the cluster has no broker %d; `holdfast cluster info` lists its brokers", id)
+		}
+	}
 	return ""
 }
 
