@@ -169,3 +169,22 @@ func TestUserApply_StopsAtARefusal(t *testing.T) {
 		t.Errorf("it went on: %s", got)
 	}
 }
+
+func TestUserApply_SaysThatItHasLockedItselfOut(t *testing.T) {
+	c, err := kfake.NewCluster(kfake.NumBrokers(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	c.ControlKey(int16(kmsg.CreateACLs), func(q kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		answer := q.ResponseKind().(*kmsg.CreateACLsResponse)
+		answer.Results = make([]kmsg.CreateACLsResponseResult, 1)
+		if q.(*kmsg.CreateACLsRequest).Creations[0].PermissionType == kmsg.ACLPermissionTypeAllow {
+			answer.Results[0].ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		}
+		return answer, nil, true
+	})
+	x := applyRig{t, c.ListenAddrs()[0], filepath.Join(t.TempDir(), "none")}
+	x.apply("{name: '*', acls: [{deny: all, cluster: true}, {allow: read, topic: a}]}").want(t, 1, "taken this login's own rights")
+}

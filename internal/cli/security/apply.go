@@ -2,11 +2,13 @@ package security
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
 )
@@ -103,13 +105,23 @@ func (a *App) apply(ctx context.Context, cluster applier, w *wanted, o applyOpti
 	}
 	printErr := a.printApplied(appliedRows(w.subjects, p.changes, o.dryRun))
 	if err != nil {
-		a.Talk("stopped at a change that failed; applying the file again makes the rest")
+		a.Talk("%s", stopText(err, p.changes))
 		return err
 	}
 	for _, note := range notes {
 		a.Talk("%s", note)
 	}
 	return printErr
+}
+
+// stopText says how to go on after a change has failed.
+func stopText(err error, changes []*change) string {
+	tookRights := func(c *change) bool { return c.done && (c.stage == addDeny || c.stage == removeAllow) }
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) && slices.ContainsFunc(changes, tookRights) {
+		return "stopped: the changes so far have taken this login's own rights. Correct the file, and apply it as another " +
+			"administrator, or without a login on a broker's machine"
+	}
+	return "stopped at a change that failed; applying the file again makes the rest"
 }
 
 func (p *planner) notes() (list []string) {
