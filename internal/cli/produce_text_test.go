@@ -19,12 +19,12 @@ func utf16LE(text string) string {
 func TestProduce_TakesWhatConsumeWrites(t *testing.T) {
 	_, addr := fake(t, "t", "copy", "third")
 	hf(t, "k1 v1\nk2 \n", "produce", "t", "-p", "0", "-f", `%k %v\n`, "-Z", "-H", "a:b", "-b", addr).want(t, 0)
-	hf(t, "k3 \xff\xfe<\n", "produce", "t", "-p", "0", "-f", `%k %v\n`, "-b", addr).want(t, 0)
+	hf(t, "k3 \xff\xfe<\n", "produce", "t", "-p", "0", "-f", `%k %v\n`, "-H", "\xff:1", "-b", addr).want(t, 0)
 	read := func(topic string) string {
 		return hf(t, "", "consume", topic, "-o", ":end", "-f", "jsonl", "-b", addr).want(t, 0).out
 	}
 	written := read("t")
-	if n := strings.Count(written, "\n"); n != 3 {
+	if n := strings.Count(written, "\n"); n != 3 || !strings.Contains(written, `"key_base64":"/w=="`) {
 		t.Fatalf("%d lines: %s", n, written)
 	}
 	hf(t, written, "produce", "copy", "-p", "0", "-f", "jsonl", "-b", addr).want(t, 0, "acknowledged=3")

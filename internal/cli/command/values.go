@@ -32,8 +32,17 @@ func Put[V any](m map[string]map[int32]V, topic string, partition int32, v V) {
 
 type PrintedHeader struct {
 	Key         string  `json:"key"`
+	KeyBase64   string  `json:"key_base64,omitempty"` // too, where the key is no text: JSON would change it
 	Value       *string `json:"value"`
 	ValueBase64 string  `json:"value_base64,omitempty"`
+}
+
+// PrintableHeader is a header of a record as JSON can hold it.
+func PrintableHeader(key string, value []byte) PrintedHeader {
+	h := PrintedHeader{Key: key}
+	_, h.KeyBase64 = Printable([]byte(key))
+	h.Value, h.ValueBase64 = Printable(value)
+	return h
 }
 
 // Printable is the text of bytes, or nil and their base64 where they are no text.

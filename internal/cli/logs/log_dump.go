@@ -258,8 +258,7 @@ func (d *dumpedBatch) addRecords(b []byte) {
 			p.Value, p.ValueBase64 = command.Printable(r.Value)
 		}
 		for _, h := range r.Headers {
-			text, encoded := command.Printable(h.Value)
-			p.Headers = append(p.Headers, command.PrintedHeader{Key: h.Key, Value: text, ValueBase64: encoded})
+			p.Headers = append(p.Headers, command.PrintableHeader(h.Key, h.Value))
 		}
 		d.Records = append(d.Records, p)
 		return nil

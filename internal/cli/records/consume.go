@@ -510,8 +510,7 @@ func (c *consuming) printJSON(r *kgo.Record) error {
 	p.Key, p.KeyBase64 = command.Printable(r.Key)
 	p.Value, p.ValueBase64 = command.Printable(r.Value)
 	for _, h := range r.Headers {
-		text, encoded := command.Printable(h.Value)
-		p.Headers = append(p.Headers, command.PrintedHeader{Key: h.Key, Value: text, ValueBase64: encoded})
+		p.Headers = append(p.Headers, command.PrintableHeader(h.Key, h.Value))
 	}
 	return enc.Encode(p)
 }

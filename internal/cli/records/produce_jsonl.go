@@ -120,9 +120,10 @@ func parseWritten(line []byte) (*kgo.Record, error) {
 	r.Value, err = unprintable(text, w.ValueBase64)
 	r.Key, err2 = unprintable(w.Key, w.KeyBase64)
 	for _, h := range w.Headers {
-		value, err3 := unprintable(h.Value, h.ValueBase64)
-		err = command.CmpOr(err, err3)
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
+		key, err3 := unprintable(&h.Key, h.KeyBase64)
+		value, err4 := unprintable(h.Value, h.ValueBase64)
+		err = command.CmpOr(err, command.CmpOr(err3, err4))
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(key), Value: value})
 	}
 	return r, command.CmpOr(err, err2)
 }
