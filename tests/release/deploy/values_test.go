@@ -1,11 +1,16 @@
 package deploy
 
 import (
+	"math"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
+	"helm.sh/helm/v4/pkg/chart/v2/loader"
+	"helm.sh/helm/v4/pkg/engine"
 	core "k8s.io/api/core/v1"
 )
 
@@ -44,6 +49,7 @@ func TestChart_RefusesWithTheFix(t *testing.T) {
 		"console.enabled=true":               "port-forward",
 		"console.ingress.enabled=true":       "console.host",
 
+		everything + ",external.sourceRanges={10.0.0.0/8}":         "set external.type=LoadBalancer",
 		secured + ",serviceMonitor.enabled=true":                   "set serviceMonitor.loginSecret",
 		"serviceMonitor.enabled=true,serviceMonitor.loginSecret=p": "tls.admin=true",
 	} {
@@ -94,5 +100,22 @@ func TestChart_Services(t *testing.T) {
 	}
 	if !slices.ContainsFunc(broker.VolumeMounts, func(m core.VolumeMount) bool { return m.MountPath == "/keys" }) {
 		t.Error("extraVolumeMounts are not mounted")
+	}
+}
+
+// Helm reads the numbers of a values file as floating point, which rounds Java's "for ever" up.
+func TestChart_TheLargestNumberStays(t *testing.T) {
+	c, err := loader.Load(chart)
+	if err != nil {
+		t.Fatal(err)
+	}
+	values := map[string]any{"settings": map[string]any{"log.roll.ms": float64(math.MaxInt64)}}
+	all, err := util.ToRenderValues(c, values, common.ReleaseOptions{Name: "test"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := engine.Render(c, all)
+	if text := files["holdfast/templates/config.yaml"]; err != nil || !strings.Contains(text, "log.roll.ms=9223372036854775807") {
+		t.Errorf("%v: %s", err, text)
 	}
 }

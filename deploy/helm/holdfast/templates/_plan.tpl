@@ -49,6 +49,9 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- if and $p.external.enabled (not $p.external.domain) }}
 {{- fail "external.enabled needs names for the brokers: set external.domain" }}
 {{- end }}
+{{- if and $p.external.enabled $p.external.sourceRanges (eq $p.external.type "NodePort") }}
+{{- fail "a NodePort lets every network in: set external.type=LoadBalancer, or remove external.sourceRanges and use a firewall" }}
+{{- end }}
 {{- if and $p.console.enabled (not (and $p.auth.enabled $p.adminTLS)) }}
 {{- fail "console.enabled needs logins over HTTPS: set auth.enabled=true and tls.admin=true, or use kubectl port-forward" }}
 {{- end }}
@@ -113,7 +116,7 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- include "holdfast.add" (dict "to" $s "key" "admin.console.hosts" "by" "," "more" (list $service $p.console.host)) }}
 {{- end }}
 {{- range $key, $value := $s }}
-{{ $key }}={{ if kindIs "float64" $value }}{{ if eq $value (floor $value) }}{{ int64 $value }}{{ else }}{{ $value }}{{ end }}{{ else }}{{ $value | toString | replace "\\" "\\\\" }}{{ end }}
+{{ $key }}={{ if kindIs "float64" $value }}{{ if ge $value 9223372036854775807.0 }}9223372036854775807{{ else if eq $value (floor $value) }}{{ int64 $value }}{{ else }}{{ $value }}{{ end }}{{ else }}{{ $value | toString | replace "\\" "\\\\" }}{{ end }}
 {{- end }}
 {{- end }}
 
