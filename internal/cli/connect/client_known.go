@@ -146,7 +146,8 @@ func (a *App) past(c ClientConfig) (ask, silent []string) {
 		m, err := MetadataOf(ctx, c.Secured, b, []kmsg.MetadataRequestTopic{})
 		return err == nil && (others.ID == "" || m.ClusterID != nil && *m.ClusterID == others.ID)
 	})
-	if found == "" {
+	// A listener that expects TLS is silent without it, and the reverse. Another one would let the command in as somebody else.
+	if found == "" || probe(brokers[0], c.Secured.opposite()) != spokenNothing {
 		return brokers, nil
 	}
 	a.Talk("no answer from %s; asking %s, another broker of the same cluster", command.Clean(strings.Join(brokers, ",")), command.Clean(found))

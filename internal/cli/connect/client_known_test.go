@@ -112,6 +112,26 @@ func TestPast_ARefusalIsAnAnswer(t *testing.T) {
 	}
 }
 
+// Whoever forgets their properties at a listener with TLS is told so, and not taken to one that asks for nothing.
+func TestPast_StaysAtAListenerWithTLS(t *testing.T) {
+	own := certstest.New(t).Issue(t, pkix.Name{CommonName: "broker"}, time.Hour).TLS()
+	var addresses []string
+	for _, options := range [][]kfake.Opt{{kfake.TLS(&tls.Config{Certificates: []tls.Certificate{own}})}, nil} {
+		c, err := kfake.NewCluster(append(options, kfake.NumBrokers(1), kfake.ClusterID("ours"))...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		addresses = append(addresses, c.ListenAddrs()...)
+	}
+	var said bytes.Buffer
+	a := asks(t, t.TempDir(), &said, addresses[0])
+	a.Remember("ours", addresses, nil)
+	if got, err := a.ClientConfig(); err != nil || got.Brokers[0] != addresses[0] {
+		t.Errorf("%v is asked instead of %s, %v; said %q", got.Brokers, addresses[0], err, said.String())
+	}
+}
+
 // TestAsk_RemembersTheBrokers: a command that was answered lets the next one find its way.
 func TestAsk_RemembersTheBrokers(t *testing.T) {
 	c, err := kfake.NewCluster(kfake.NumBrokers(3))

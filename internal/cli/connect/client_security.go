@@ -39,6 +39,14 @@ func Secure(s client.Settings) (Secured, error) {
 	return Secured{tls: encrypted, sasl: login}, err
 }
 
+// opposite is for asking who is there: without TLS where s has it, and else with TLS that trusts anybody.
+func (s Secured) opposite() Secured {
+	if s.tls != nil {
+		return Secured{through: s.through}
+	}
+	return Secured{through: s.through, tls: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}}
+}
+
 // options are those of a client that connects in this way.
 func (s Secured) options() []kgo.Opt {
 	opts := []kgo.Opt{kgo.Dialer(s.dial)}
