@@ -26,8 +26,8 @@ func TestRefusal_LeadsToTheRule(t *testing.T) {
 	operate("cluster config set security.mode=enforce")
 	advised := regexp.MustCompile("`holdfast (acl create USER [^`]*)`")
 	for _, c := range [][2]string{
+		{"produce seen", "WRITE on topic seen"}, // who may write nowhere gets no producer id
 		{"produce written", "WRITE on topic written"},
-		{"produce seen", "WRITE on topic seen"},
 		{"consume read -n 1 -g g-reads", "READ on topic read"},
 		{"topic list listed", "on topic listed"},
 		{"topic describe described", "DESCRIBE and DESCRIBE_CONFIGS on topic described"},
@@ -42,8 +42,9 @@ func TestRefusal_LeadsToTheRule(t *testing.T) {
 		{"topic compact compacted --no-wait", "on topic compacted"},
 		{"topic apply -y -f " + properties(t, "{name: applied, partitions: 1}"), "on each topic"},
 		{"cluster config get", "DESCRIBE_CONFIGS on the cluster"},
+		{"user list", "DESCRIBE on the cluster"},
 	} {
-		r := at(c[0]).want(t, 1, c[1])
+		r := at(c[0]).want(t, 1, c[1], "A rule that denies")
 		for range 2 { // a topic and a group
 			if rule := advised.FindStringSubmatch(r.err); rule != nil {
 				operate(strings.NewReplacer("USER", "ANONYMOUS", "NAME", "applied").Replace(rule[1]))

@@ -44,6 +44,9 @@ var needsOf = map[string][]need{
 	"group seek":           {{"group", "read", byArguments}, {"topic", "read", "topic"}},
 	"group offset-delete":  {{"group", "delete", byArguments}, {"topic", "read", "topic"}},
 	"cluster config get":   {{"cluster", "describe-configs", unnamed}},
+	"acl list":             {{"cluster", "describe", unnamed}},
+	"user list":            {{"cluster", "describe", unnamed}},
+	"quota list":           {{"cluster", "describe-configs", unnamed}},
 }
 
 var refusalOf = map[string]*kerr.Error{"topic": kerr.TopicAuthorizationFailed, "group": kerr.GroupAuthorizationFailed,
@@ -62,11 +65,17 @@ func (n Needs) Advice(text string) string {
 	}
 	path := strings.TrimPrefix(n.cmd.CommandPath(), n.cmd.Root().Name()+" ")
 	for _, x := range needsOf[path] {
-		if strings.Contains(text, refusalOf[x.resource].Error()) {
-			return x.advice(path, cmp.Or(n.user(), "USER"), x.names(n.cmd))
+		if x.isRefusedIn(text) {
+			return x.advice(path, n.user(), x.names(n.cmd))
 		}
 	}
 	return ""
+}
+
+// isRefusedIn also knows the refusal of a producer id, which names the cluster: a user who may write to no topic gets none.
+func (x need) isRefusedIn(text string) bool {
+	return strings.Contains(text, refusalOf[x.resource].Error()) ||
+		x.rights == "write" && strings.Contains(text, kerr.ClusterAuthorizationFailed.Error())
 }
 
 // Explain adds the advice to an error.
@@ -110,7 +119,7 @@ func (x need) names(cmd *cobra.Command) (list []string) {
 const namesShown = 5
 
 func (x need) advice(path, user string, names []string) string {
-	allow := shell.Holdfast("acl create", user).With("--allow", x.rights)
+	allow := shell.Holdfast("acl create", cmp.Or(user, "USER")).With("--allow", x.rights)
 	var on string
 	switch {
 	case x.resource == "cluster":
@@ -124,5 +133,10 @@ func (x need) advice(path, user string, names []string) string {
 		}
 	}
 	rights := strings.NewReplacer(",", " and ", "-", "_").Replace(strings.ToUpper(x.rights))
-	return fmt.Sprintf("`%s` needs %s on %s. An administrator allows that with\n`%s`.", path, rights, on, allow)
+	text := fmt.Sprintf("`%s` needs %s on %s. An administrator allows that with\n`%s`.\n", path, rights, on, allow) +
+		"A rule that denies outranks that; `holdfast acl list` shows the rules."
+	if user == "" {
+		text += " To log in as a user, add -F FILE or --profile NAME."
+	}
+	return text
 }
