@@ -134,7 +134,7 @@ func TestParseKeys_Padded(t *testing.T) {
 		"the other alphabet": base64.StdEncoding.EncodeToString,
 		"a zero in front":    func(b []byte) string { return base64.RawURLEncoding.EncodeToString(append([]byte{0}, b...)) },
 	} {
-		keys, err := login.ParseKeys(fmt.Appendf(nil, `{"keys":[{"kty":"EC","crv":"P-256","kid":"a","x":%q,"y":%q},
+		keys, err := login.ParseKeys(fmt.Appendf(nil, `{"keys":[{"kty":"EC","crv":"P-256","kid":"a","x5t":"a","x":%q,"y":%q},
 			{"kty":"RSA","e":%q,"n":%q}]}`, write(point[1:33]), write(point[33:]),
 			write([]byte{3}), write([]byte(strings.Repeat("\xff", 256)))))
 		if _, refused := rules.Judge(token, keys, time.Unix(50, 0)); err != nil || refused != nil || keys.Len() != 2 {

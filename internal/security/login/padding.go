@@ -18,9 +18,12 @@ func tidyKey(raw json.RawMessage) json.RawMessage {
 	if json.Unmarshal(raw, &key) != nil {
 		return raw
 	}
+	// Thumbprints only name a key, and some providers write what is no hash there.
+	delete(key, "x5t")
+	delete(key, "x5t#S256")
 	alphabet := strings.NewReplacer("+", "-", "/", "_")
 	curve, _ := key["crv"].(string)
-	for _, name := range []string{"n", "e", "x", "y", "x5t", "x5t#S256"} {
+	for _, name := range []string{"n", "e", "x", "y"} {
 		text, _ := key[name].(string)
 		number, err := base64.RawURLEncoding.DecodeString(alphabet.Replace(strings.TrimRight(text, "=")))
 		if text == "" || err != nil {
