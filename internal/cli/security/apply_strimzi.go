@@ -94,7 +94,7 @@ func (w *wanted) addAuthenticated(name string, d *command.Node) (*subject, error
 	}
 	if byCertificate {
 		w.note("no certificate is issued: a user of type tls or tls-external needs one whose subject is CN=NAME")
-		if err := only(n, "type"); err != nil {
+		if err := only(n, "type", "validityDays", "renewalDays"); err != nil {
 			return nil, err
 		}
 		return w.addUser("CN="+name, d)

@@ -67,7 +67,7 @@ func wantedIn(documents []*command.Node) (*wanted, error) {
 		case "KafkaTopic":
 			w.note(topicsNote)
 		default:
-			err = d.Faultf("a resource of kind %s cannot be applied; expected KafkaUser or Secret", command.Clean(kind))
+			err = d.Faultf("a resource of kind %s cannot be applied; leave out all but KafkaUser and Secret", command.Clean(kind))
 		}
 		if err != nil {
 			return nil, err
