@@ -41,7 +41,21 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 			return a.metadataResponse(r.Conn, &q, v)
 		})
 	}
-	return respond(r, a.metadataResponse(r.Conn, &q, v)), nil
+	answer := a.metadataResponse(r.Conn, &q, v)
+	if v < 4 || q.AllowAutoTopicCreation {
+		a.explainUnknownTopic(r, answer.Topics)
+	}
+	return respond(r, answer), nil
+}
+
+// explainUnknownTopic names the setting for which Kafka, by default, would have created the topic.
+func (a *API) explainUnknownTopic(r *Request, topics []wire.MetadataResponseTopic) {
+	const code = kafka.ErrUnknownTopicOrPartition
+	i := slices.IndexFunc(topics, func(t wire.MetadataResponseTopic) bool { return t.ErrorCode == int16(code) })
+	if i >= 0 && !a.settings().AutoCreateTopics {
+		a.complain(r, code, *topics[i].Topic, "the topic does not exist: create it, or set auto.create.topics.enable=true "+
+			"(KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
+	}
 }
 
 // allTopics reports whether the request asks for every topic.

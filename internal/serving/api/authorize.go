@@ -48,6 +48,10 @@ func (x *right) administers() bool { return x.extra == security && x.op == acces
 // needs says what a client lacks.
 func needs(c *Conn, key kafka.APIKey, field, name string) string {
 	x := rightFor(key, field)
+	if x.administers() && c.Principal == kafka.Anonymous {
+		return fmt.Sprintf("%s needs the right %s on the cluster, whatever security.mode is: log in, or run the holdfast command on a "+
+			"broker's machine or in its container. super.users=%[1]s would give every right to everybody", c.Principal, x.op)
+	}
 	if x.resource == access.Cluster {
 		return fmt.Sprintf("%s needs the right %s on the cluster", c.Principal, x.op)
 	}

@@ -59,3 +59,38 @@ func TestLog_ARefusalNamesTopicAndRight(t *testing.T) {
 		}
 	})
 }
+
+func TestLog_ATopicDoesNotCreateItself(t *testing.T) {
+	for _, expected := range []bool{false, true} {
+		bubble(t, func(t *testing.T) {
+			said := new(logtest.Buffer)
+			l := newLive(t)
+			l.log = slog.NewTextHandler(said, nil)
+			l.start()
+			defer l.stop()
+			c, q := l.dial(), at(kmsg.NewPtrMetadataRequest(), 4)
+			defer c.hangUpNow()
+			q.Topics, q.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: text("new")}}, expected
+			ask[*kmsg.MetadataResponse](c, q)
+			ask[*kmsg.MetadataResponse](c, q)
+			if lines := strings.Count(said.String(), "auto.create.topics.enable=true"); lines > 1 || (lines == 1) != expected {
+				t.Errorf("creation expected: %v; the log says %s", expected, said)
+			}
+		})
+	}
+}
+
+func TestRefusal_SaysHowToCreateTheFirstUser(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l := newRuled(t)
+		l.start()
+		defer l.stop()
+		c, q := l.dial(), kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+		defer c.hangUpNow()
+		q.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "ann", Mechanism: 1}}
+		got := ask[*kmsg.AlterUserSCRAMCredentialsResponse](c, q).Results[0].ErrorMessage
+		if got == nil || !strings.Contains(*got, "on a broker's machine") {
+			t.Errorf("the refusal is %v", got)
+		}
+	})
+}
