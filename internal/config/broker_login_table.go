@@ -12,7 +12,8 @@ var brokerLoginTable = perListener([]Key{
 			"of the cluster can log in with PLAIN as well. In the line of OAUTHBEARER, the options ssl.truststore.* name the " +
 			"authorities of the identity provider."},
 	{Name: plainInClear, Type: Bool, Default: "false", Importance: Medium,
-		Doc: "Allows PLAIN on SASL_PLAINTEXT listeners. Everybody who can read the network traffic then learns the passwords."},
+		Doc: "Allows PLAIN on SASL_PLAINTEXT listeners. Everybody who can read the network traffic then learns the passwords. " +
+			"If it is not set, a listener allows PLAIN where a KAFKA_ variable asks for that mechanism."},
 	{Name: "sasl.server.max.receive.size", Type: Int, Default: "65536", Most: loginMessageMax, Importance: Medium,
 		Doc: "The largest message before a client has logged in, from 4 KiB to 512 KiB. While it is not set, a listener with " +
 			"OAUTHBEARER takes 512 KiB."},

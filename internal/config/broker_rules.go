@@ -72,6 +72,10 @@ const VotersKey = "controller.voters"
 // kafkaControllers are Kafka's names for the members of the metadata quorum.
 var kafkaControllers = []string{"controller.quorum.voters", "controller.quorum.bootstrap.servers"}
 
+// SecretAdvice is all that it takes to give brokers their secret, so that no second refusal follows. 65532 is ImageUser.
+const SecretAdvice = "the same secret, in broker.secret.file=FILE: make it with openssl rand -hex 32, chmod 600 it, and " +
+	"chown it to the broker's user, in the image 65532"
+
 // needBootstrap refuses Kafka's lists of several controllers where nothing names the brokers
 // of the cluster: each would found one of its own.
 func (b *Broker) needBootstrap(v map[string]Value) []*ValueError {
@@ -80,7 +84,7 @@ func (b *Broker) needBootstrap(v map[string]Value) []*ValueError {
 			return []*ValueError{{Key: key, Value: clip(v[key].Text),
 				Cause: "list the brokers of a cluster in bootstrap=HOST:PORT,HOST:PORT,... instead, with the same list on each broker: " +
 					"the addresses of their inter-broker listeners. On several machines or in containers they also need " +
-					"the same secret, in broker.secret.file=FILE"}}
+					SecretAdvice}}
 		}
 	}
 	return nil
@@ -106,7 +110,7 @@ func addresses(v Value) error {
 }
 
 func knownAuthorizer(v Value) error {
-	if v.Text == "" || v.Text == standardAuthorizer {
+	if v.Text == "" || v.Text == standardAuthorizer || slices.Contains(olderAuthorizers, v.Text) {
 		return nil
 	}
 	return fmt.Errorf("only Kafka's %s is supported, and a broker that ignored this setting would be open to everybody; "+

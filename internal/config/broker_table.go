@@ -64,7 +64,7 @@ var brokerTable = []Key{
 	{Name: "authorizer.class.name", Type: Class, Rule: Rule{Text: "empty or " + standardAuthorizer, Check: knownAuthorizer},
 		Importance: Low,
 		Doc: "Kafka's setting for access control. With its StandardAuthorizer, this broker always enforces the access rules, " +
-			"whatever security.mode is."},
+			"whatever security.mode is. AclAuthorizer and SimpleAclAuthorizer count as that."},
 	{Name: providersKey, Type: List, NoDefault: true, Importance: Low,
 		Doc: "Names of providers that fill in placeholders such as ${file:PATH:KEY} at the start. config.providers.NAME.class is " +
 			"Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider."},

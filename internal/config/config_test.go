@@ -284,7 +284,7 @@ func TestLoad_RefusesWhatItCannotKeep(t *testing.T) {
 		{"controller.voters=1,2", "expected 1, 3, 5 or 7"},
 		{"controller.voters=1,2,2", "listed twice"},
 		{"controller.voters=1,2,x", "not a node id"},
-		{"authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+		{"authorizer.class.name=org.example.OpaAuthorizer",
 			"only Kafka's org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
 		{"controller.quorum.voters=1@a:1,2@b:1,3@c:1", "list the brokers of a cluster in bootstrap"},
 		{"listeners=SASL_SSL://:9092", "needs a private key"},

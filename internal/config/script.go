@@ -59,6 +59,7 @@ func runScript(l layers, origins map[string]string, s Sources, env []string) *sc
 		}
 		if on.Login() {
 			x.admitUsers(on)
+			x.acceptPlain(on)
 		}
 	}
 	x.sayUnused()

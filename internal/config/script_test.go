@@ -194,6 +194,7 @@ func TestScript_Users(t *testing.T) {
 		scram  = "KAFKA_LISTENERS=SASL_PLAINTEXT://:1 "
 		asks   = scram + "KAFKA_SASL_ENABLED_MECHANISMS=PLAIN "
 		plain  = asks + "KAFKA_SASL_PLAIN_WITHOUT_ENCRYPTION=true "
+		never  = "KAFKA_SASL_PLAIN_WITHOUT_ENCRYPTION=false "
 		listed = "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=1;${x:y} "
 		opts   = "KAFKA_OPTS=-Djava.security.auth.login.config="
 		both   = "map[a:1 b:${x:y}]"
@@ -203,18 +204,20 @@ func TestScript_Users(t *testing.T) {
 		"/property": `KafkaServer { PlainLoginModule required user_a="${hunter2}"; };`,
 		"/foreign":  `KafkaServer { com.example.PlainLoginModule required user_a="1"; };`}
 	for env, want := range map[string]string{
-		scram:                   "2 map[] map[]",
-		scram + listed:          "2 map[] " + both,
-		plain + listed:          "1 " + both + " map[]",
-		asks + listed:           "!KAFKA_SASL_PLAIN_WITHOUT_ENCRYPTION",
-		scram + listed + broker: "2 map[] " + both,
-		scram + listed + broker + "KAFKA_INTER_BROKER_LISTENER_NAME=SASL_PLAINTEXT": "2 map[] map[a:1 b:${x:y} i:3]",
-		listed + "KAFKA_LISTENERS=SASL_SSL://:1 KAFKA_SSL_KEYSTORE_LOCATION=/k":     "3 " + both + " " + both,
-		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS_FILE=/pw":            "2 map[] map[a:1 b:2]",
-		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS_FILE=/gone":          "!KAFKA_CLIENT_PASSWORDS_FILE: open /gone",
-		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=hunter2":             "!1 passwords for the 2 users",
-		scram + "KAFKA_CLIENT_USERS=user":                                           "!0 passwords",
-		scram + "KAFKA_CLIENT_USERS=ANONYMOUS KAFKA_CLIENT_PASSWORDS=hunter2":       "!choose another name",
+		scram:                 "2 map[] map[]",
+		scram + listed:        "3 " + both + " " + both,
+		plain + listed:        "1 " + both + " map[]",
+		asks + listed:         "1 " + both + " map[]",
+		asks + listed + never: "!KAFKA_SASL_PLAIN_WITHOUT_ENCRYPTION",
+		scram + "HOLDFAST_SASL_ENABLED_MECHANISMS=PLAIN":                                    "!HOLDFAST_SASL_PLAIN_WITHOUT_ENCRYPTION",
+		scram + listed + broker + never:                                                     "2 map[] " + both,
+		scram + listed + broker + never + "KAFKA_INTER_BROKER_LISTENER_NAME=SASL_PLAINTEXT": "2 map[] map[a:1 b:${x:y} i:3]",
+		listed + "KAFKA_LISTENERS=SASL_SSL://:1 KAFKA_SSL_KEYSTORE_LOCATION=/k":             "3 " + both + " " + both,
+		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS_FILE=/pw":                    "3 map[a:1 b:2] map[a:1 b:2]",
+		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS_FILE=/gone":                  "!KAFKA_CLIENT_PASSWORDS_FILE: open /gone",
+		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=hunter2":                     "!1 passwords for the 2 users",
+		scram + "KAFKA_CLIENT_USERS=user":                                                   "!0 passwords",
+		scram + "KAFKA_CLIENT_USERS=ANONYMOUS KAFKA_CLIENT_PASSWORDS=hunter2":               "!choose another name",
 		plain + opts + "/jaas":           `1 map[kafka-ui:ui shop:a//b "c" \] map[]`,
 		plain + opts + "/jaas " + listed: "1 " + both + " map[]",
 		plain + opts + "/jaas KAFKA_LISTENERS=OWN://:1 KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=OWN:SASL_PLAINTEXT": "1 map[own:o] map[]",
@@ -231,6 +234,31 @@ func TestScript_Users(t *testing.T) {
 	container{env: plain + listed + opts + "/gone", more: []string{line}}.want(t, `1 map[x:1 y:a\b] map[]`, show)
 	container{env: plain + listed, files: map[string]string{"/opt/bitnami/kafka/config/kafka_jaas.conf": jaasFile}}.
 		want(t, `1 map[kafka-ui:ui shop:a//b "c" \] map[]`, show)
+}
+
+func TestScript_PlainWithoutTLS(t *testing.T) {
+	const asks = "KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_SASL_ENABLED_MECHANISMS=PLAIN "
+	show := func(b *Broker, warnings []Warning) string {
+		return fmt.Sprint("warns ", strings.Contains(fmt.Sprint(warnings), "shows the passwords"), ", admin ", b.AdminPlain)
+	}
+	container{env: asks}.want(t, "warns true, admin false", show)
+	container{env: asks + "KAFKA_SASL_PLAIN_WITHOUT_ENCRYPTION=true"}.want(t, "warns false, admin true", show)
+	container{env: asks + "KAFKA_LISTENER_NAME_SASL__PLAINTEXT_SASL_PLAIN_WITHOUT_ENCRYPTION=false"}.want(t, "!is not encrypted", show)
+	container{file: "listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=PLAIN"}.want(t, "!is not encrypted", show)
+}
+
+func TestScript_AuthorizersOfZooKeeper(t *testing.T) {
+	show := func(b *Broker, _ []Warning) string { return b.Access.Mode }
+	for class, want := range map[string]string{"kafka.security.authorizer.AclAuthorizer": SecurityEnforce,
+		"kafka.security.auth.SimpleAclAuthorizer": SecurityEnforce, "com.example.AclAuthorizer": "!only Kafka's"} {
+		container{env: "KAFKA_AUTHORIZER_CLASS_NAME=" + class}.want(t, want, show)
+	}
+}
+
+func TestScript_SeveralVotersNeedOneMessage(t *testing.T) {
+	for _, part := range []string{"KAFKA_BOOTSTRAP", "KAFKA_BROKER_SECRET_FILE", "openssl rand", "chmod 600", "65532"} {
+		container{env: "KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:1,2@b:1,3@c:1"}.want(t, "!"+part, nil)
+	}
 }
 
 func TestScript_SaysWhatItPassesOver(t *testing.T) {

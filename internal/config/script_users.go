@@ -109,19 +109,37 @@ func (x *script) listedUsers(on Listener) Passwords {
 	return users
 }
 
-// offerPlain adds PLAIN to the default mechanisms, as bitnami/kafka does, where it shows no password to others.
+// offerPlain adds PLAIN to the default mechanisms, as bitnami/kafka does, unless a setting forbids it.
 func (x *script) offerPlain(on Listener) {
 	const setting = "sasl.enabled.mechanisms"
 	if _, written := x.settings.static[x.keyOf(on, setting)]; written {
 		return
 	}
 	accepted, _ := x.settings.valueFor(on.Name, kafka.Plain, plainInClear) // what is not true allows nothing
-	if on.Protocol == "SASL_SSL" || accepted.Bool {
+	if on.Protocol == "SASL_SSL" || accepted.Bool || !x.decidedOnPlain(on) {
 		x.setFor(on, setting, strings.Join(append(x.mechanisms(on), kafka.Plain), ","), "KAFKA_CLIENT_USERS")
+	}
+}
+
+// decidedOnPlain reports whether a setting allows or forbids PLAIN without TLS on the listener.
+func (x *script) decidedOnPlain(on Listener) bool {
+	name, _ := x.settings.forMechanism(on.Name, kafka.Plain, plainInClear)
+	_, written := x.settings.static[name]
+	return written
+}
+
+// acceptPlain lets a listener without TLS offer PLAIN if a variable of Kafka's images asks for that: its clients send their
+// passwords that way already. The admin listener is not affected.
+func (x *script) acceptPlain(on Listener) {
+	key := x.keyOf(on, "sasl.enabled.mechanisms")
+	origin := x.origins[key]
+	asked := isVariable(origin) && strings.HasPrefix(origin, "KAFKA_") && slices.Contains(x.mechanisms(on), kafka.Plain)
+	if !asked || on.Protocol != "SASL_PLAINTEXT" || x.decidedOnPlain(on) {
 		return
 	}
-	x.warn("KAFKA_CLIENT_USERS", "listener "+on.Name+" is not encrypted, so it offers SCRAM and not PLAIN; to offer both, set "+
-		spelledAs("KAFKA_CFG_", plainInClear)+"=true")
+	x.setFor(on, plainInClear, "true", origin)
+	x.warn(key, "without TLS, PLAIN shows the passwords to everybody on the network; use SASL_SSL or SCRAM, or set "+
+		spelledAs(origin, plainInClear)+"=true to end this warning")
 }
 
 // readJAASFile gives each mechanism without a JAAS line the module that the file has for it. A file that is of no use

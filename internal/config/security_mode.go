@@ -29,6 +29,9 @@ func SecurityMode(cluster map[string]string) string {
 // rules count, so security.mode cannot lower what such a broker does.
 const standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
+// olderAuthorizers decide in the same way, for a Kafka with ZooKeeper.
+var olderAuthorizers = []string{"kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"}
+
 // Access says whether access rules count, and for whom.
 type Access struct {
 	Mode        string // SecurityOff, SecurityObserve or SecurityEnforce

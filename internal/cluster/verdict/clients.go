@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -65,7 +66,7 @@ func Alone(settings []string) Check {
 		keys := strings.Join(settings, ", ")
 		c.Reason = fmt.Sprintf("this broker is a cluster of its own, although its settings (%s) suggest other brokers. Brokers "+
 			"find each other only by bootstrap=HOST:PORT,HOST:PORT,...: set it on each, and start all but one on an empty "+
-			"directory. If this broker is meant to be alone, remove %s", keys, keys)
+			"directory. They also need %s. If this broker is meant to be alone, remove %s", keys, config.SecretAdvice, keys)
 	}
 	return c
 }
