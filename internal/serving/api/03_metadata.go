@@ -42,20 +42,19 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 		})
 	}
 	answer := a.metadataResponse(r.Conn, &q, v)
-	if v < 4 || q.AllowAutoTopicCreation {
-		a.explainUnknownTopic(r, answer.Topics)
+	if i := slices.IndexFunc(answer.Topics, isUnknownName); i >= 0 && wantsCreation(&q, v) && !a.settings().AutoCreateTopics {
+		a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.Topics[i].Topic, "the topic does not exist: create it, or set "+
+			"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
 	}
 	return respond(r, answer), nil
 }
 
-// explainUnknownTopic names the setting for which Kafka, by default, would have created the topic.
-func (a *API) explainUnknownTopic(r *Request, topics []wire.MetadataResponseTopic) {
-	const code = kafka.ErrUnknownTopicOrPartition
-	i := slices.IndexFunc(topics, func(t wire.MetadataResponseTopic) bool { return t.ErrorCode == int16(code) })
-	if i >= 0 && !a.settings().AutoCreateTopics {
-		a.complain(r, code, *topics[i].Topic, "the topic does not exist: create it, or set auto.create.topics.enable=true "+
-			"(KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
-	}
+func isUnknownName(t wire.MetadataResponseTopic) bool {
+	return t.ErrorCode == int16(kafka.ErrUnknownTopicOrPartition) && t.Topic != nil
+}
+
+func wantsCreation(q *wire.MetadataRequest, version int16) bool {
+	return version < 4 || q.AllowAutoTopicCreation
 }
 
 // allTopics reports whether the request asks for every topic.
@@ -81,7 +80,7 @@ func (a *API) missingTopics(c *Conn, q *wire.MetadataRequest, version int16) (na
 }
 
 func (a *API) autoCreates(q *wire.MetadataRequest, version int16) bool {
-	return (version < 4 || q.AllowAutoTopicCreation) && a.settings().AutoCreateTopics
+	return wantsCreation(q, version) && a.settings().AutoCreateTopics
 }
 
 // autoCreate makes the topics, each with the cluster's defaults; the internal
@@ -159,8 +158,7 @@ func (a *API) metadataResponse(c *Conn, q *wire.MetadataRequest, version int16) 
 
 // withOperations adds what may be done to a topic, where that was asked (KIP-430).
 func (a *API) withOperations(c *Conn, q *wire.MetadataRequest, t wire.MetadataResponseTopic) wire.MetadataResponseTopic {
-	unknown := t.ErrorCode == int16(kafka.ErrUnknownTopicOrPartition) && t.Topic != nil
-	if q.IncludeTopicAuthorizedOperations && (t.ErrorCode == int16(kafka.ErrNone) || unknown) {
+	if q.IncludeTopicAuthorizedOperations && (t.ErrorCode == int16(kafka.ErrNone) || isUnknownName(t)) {
 		t.AuthorizedOperations = a.operationsOn(c, access.Topic, *t.Topic)
 	}
 	return t
