@@ -32,13 +32,14 @@ var meanings = map[string]string{
 	ownRule(`role: producer, topic: "a-*", host: 10.0.0.7`):              "user u: allow write on topic a-* from 10.0.0.7",
 	ownRule(`allow: "read, write", deny: all, group: 010`): "user u: deny all on group 010; user u: allow read on group 010; " +
 		"user u: allow write on group 010",
-	"- {name: 'User:*', acls: {allow: describe, cluster: true}}":                                     "user *: allow describe on the cluster",
-	"users: [{name: 007, quotas: {producer_byte_rate: 010}}]":                                        "user 007: producer_byte_rate 10 B/s",
-	"quotas: [{default_user: true, client_id: c, request_percentage: '5'}]":                          "each user with client-id c: request_percentage 5",
-	kafkaUser("authentication: {type: tls, validityDays: 9}, quotas: {controllerMutationRate: 0.5}"): "user CN=u: controller_mutation_rate 0.5",
-	kafkaRule(`resource: {type: cluster, name: "*"}, operation: IdempotentWrite`):                    "user u: allow idempotent-write on the cluster",
-	kafkaRule(`resource: {type: group, name: "g*"}, operations: [Read], type: deny`):                 `user u: deny read on group g\*`,
-	kafkaRule(`resource: {type: topic, name: a, patternType: prefix}, operation: Read`):              "user u: allow read on topic a*",
+	"- {name: 'User:*', acls: {allow: describe, cluster: true}}":                        "user *: allow describe on the cluster",
+	"users: [{name: 007, quotas: {producer_byte_rate: 010}}]":                           "user 007: producer_byte_rate 10 B/s",
+	"quotas: [{default_user: true, client_id: c, request_percentage: '5'}]":             "each user with client-id c: request_percentage 5",
+	kafkaUser("authentication: {type: tls}, quotas: {controllerMutationRate: 0.5}"):     "user CN=u: controller_mutation_rate 0.5",
+	kafkaUser("authentication: {type: tls, validityDays: 9}"):                           "",
+	kafkaRule(`resource: {type: cluster, name: "*"}, operation: IdempotentWrite`):       "user u: allow idempotent-write on the cluster",
+	kafkaRule(`resource: {type: group, name: "g*"}, operations: [Read], type: deny`):    `user u: deny read on group g\*`,
+	kafkaRule(`resource: {type: topic, name: a, patternType: prefix}, operation: Read`): "user u: allow read on topic a*",
 }
 
 func TestApply_WhatFilesMean(t *testing.T) {
