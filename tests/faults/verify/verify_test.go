@@ -85,7 +85,9 @@ func TestVerifyCatchesPlantedFaults(t *testing.T) {
 	} {
 		t.Run(c.fault, func(t *testing.T) {
 			t.Parallel()
-			s := newStage(t, cluster.Options{Brokers: c.brokers, Fault: c.fault}, c.fault == rig.FaultNoFsync)
+			// What is pushed to a paused follower waits in its socket, and is not lost with the leader.
+			o := cluster.Options{Brokers: c.brokers, Fault: c.fault, Set: []string{"replica.push.enable=false"}}
+			s := newStage(t, o, c.fault == rig.FaultNoFsync)
 			v := s.until(c.what, 20, c.accidents)
 			s.record("planted fault "+c.fault+": caught by holdfast verify", v, c.what+": "+named(v, c.what))
 		})
