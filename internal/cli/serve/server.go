@@ -182,7 +182,8 @@ func sayWarnings(logger *slog.Logger, warnings []config.Warning) {
 		logger.Warn("configuration", "setting", w.Key, "origin", w.Origin, "what", w.Text)
 	}
 	if len(without) > 0 {
-		logger.Warn("configuration: setting has no effect; `holdfast config check FILE` says why", "settings", strings.Join(without, ", "))
+		logger.Warn("configuration: setting has no effect; `holdfast config check --env FILE` says why",
+			"settings", strings.Join(without, ", "))
 	}
 }
 
