@@ -25,6 +25,7 @@ type Broker struct {
 	Access
 	Transactions   Transactions
 	ConsumerGroups ConsumerGroups
+	Growth         Growth
 	Container      Container
 
 	strict bool // access rules are enforced, whatever the cluster says
@@ -324,6 +325,7 @@ func (b *Broker) fill(v map[string]Value) {
 		GroupMaxSize:             int(v["group.max.size"].Int),
 	}
 	b.Transactions = transactionsOf(v)
+	b.Growth = growthOf(v)
 	b.ConsumerGroups = consumerGroupsOf(v)
 	b.Cluster = Cluster{
 		Role:              roleOf(v["process.roles"].List),

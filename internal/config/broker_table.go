@@ -115,7 +115,8 @@ var brokerTable = []Key{
 	{Name: "scrub.interval.ms", Type: Long, Default: "86400000", Rule: atLeast(1000), Importance: Low, Dynamic: true,
 		Doc: "The time between the starts of two checks of all closed segments."},
 	{Name: "controlled.shutdown.max.wait.ms", Type: Long, Default: "30000", Rule: atLeast(1), Importance: Medium,
-		Doc: "How long a shutdown waits for leaders to move and for pending requests."},
+		Doc: "How long a shutdown waits for leaders to move and for pending requests. Up to two thirds of it go to replicas that " +
+			"are catching up, where writes would halt without this broker."},
 	{Name: "offsets.topic.num.partitions", Type: Int, Default: "50", Rule: between(1, 1000), Importance: High,
 		Doc: "The partitions of the internal topic of consumer groups. It applies when the topic is created, at the first request of a group."},
 	{Name: "offsets.topic.replication.factor", Type: Short, Derived: "as default.replication.factor", Rule: between(1, 1<<15-1), Importance: High,

@@ -203,6 +203,6 @@ func distance(a, b string) int {
 var (
 	topicIndex  = newIndex(topicTable)
 	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, coordinatorsTable, brokerClusterTable, brokerLogTable,
-		brokerLaterTable,
+		brokerLaterTable, growthTable,
 		brokerIgnoredTable, brokerKafkaTable)
 )

@@ -83,7 +83,7 @@ func (d *decision) alter(r ResourceChange, groups *groupSettings, replace, twice
 func (d *decision) checkResource(r meta.Resource) *Error {
 	switch r.Type {
 	case meta.ResourceTopic:
-		if d.image.TopicByName(r.Name) == nil {
+		if d.image.Served().TopicByName(r.Name) == nil {
 			return refuse(kafka.ErrUnknownTopicOrPartition, "there is no topic %s", clip(r.Name))
 		}
 		return nil
@@ -227,6 +227,9 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 		}
 	}
 	d.emitDifference(r, before, after)
+	if was, _ := d.settings().TopicInForce(before); t.IsHeld() && len(policy.DeletesMore(was, settings)) > 0 {
+		endHold(d, t) // who keeps less wants the space now
+	}
 	if _, err := obeyed(d.settings(), after); err == nil { // otherwise min ISR stays as it was
 		d.emitMinISR(t, settings)
 	}

@@ -19,6 +19,10 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	"log.cleaner.enable":          meta.LevelCompaction,
 	"log.cleaner.replica.wait.ms": meta.LevelCompaction,
 	config.DeletionPausedKey:      meta.LevelDeletion,
+	config.ReplaceAfterKey:        meta.LevelMoves,
+	config.MoveRateKey:            meta.LevelMoves,
+	config.MoveFillKey:            meta.LevelMoves,
+	config.DeletedKeptForKey:      meta.LevelUndelete,
 }
 
 // checkKnown refuses what a release of the level in force rejects.
@@ -108,7 +112,8 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 			return refuse(kafka.ErrInvalidConfig, "%s: %s", key, config.NoShuttingOut)
 		}
 	}
-	for _, key := range []string{config.SecurityModeKey, config.DeletionPausedKey} {
+	for _, key := range []string{config.SecurityModeKey, config.DeletionPausedKey, config.ReplaceAfterKey, config.MoveFillKey,
+		config.DeletedKeptForKey} {
 		if _, is := set[key]; is && !r.IsCluster() {
 			return refuse(kafka.ErrInvalidConfig, "%s applies to the whole cluster: set it for all brokers", key)
 		}

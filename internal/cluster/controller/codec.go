@@ -47,6 +47,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"CreateTopics":        decodeBody[CreateTopics],
 	"DeleteTopics":        decodeBody[DeleteTopics],
 	"ElectLeaders":        decodeBody[ElectLeaders],
+	"EndHolds":            decodeBody[EndHolds],
 	"EnsureReplication":   decodeBody[EnsureReplication],
 	"FenceBroker":         decodeBody[FenceBroker],
 	"FinalizeLevel":       decodeBody[FinalizeLevel],
@@ -54,11 +55,16 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"GiveUpRecords":       decodeBody[GiveUpRecords],
 	"Heartbeat":           decodeBody[Heartbeat],
 	"LeaveISR":            decodeBody[LeaveISR],
+	"MarkBrokers":         decodeBody[MarkBrokers],
+	"PurgeTopics":         decodeBody[PurgeTopics],
 	"RecoverPartitions":   decodeBody[RecoverPartitions],
 	"RegisterBroker":      decodeBody[RegisterBroker],
 	"RelieveLeaders":      decodeBody[RelieveLeaders],
 	"ReportLost":          decodeBody[ReportLost],
+	"SetBalancing":        decodeBody[SetBalancing],
+	"StartMoves":          decodeBody[StartMoves],
 	"StateDefaults":       decodeBody[StateDefaults],
+	"UndeleteTopic":       decodeBody[UndeleteTopic],
 	"UnregisterBroker":    decodeBody[UnregisterBroker],
 }
 
@@ -75,7 +81,7 @@ type envelope struct {
 // the first.
 func IsRepeatable(command Command) bool {
 	switch command.(type) {
-	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel:
+	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing:
 		return true
 	}
 	return false

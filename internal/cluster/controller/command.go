@@ -45,10 +45,13 @@ type Setting struct {
 	Value *string
 }
 
-// DeleteTopics removes topics.
+// DeleteTopics takes topics from clients. They are kept for topic.delete.retention.ms, see UndeleteTopic.
 type DeleteTopics struct {
 	Topics []TopicRef
 	By     kafka.Principal `json:",omitzero"` // see WithPrincipal
+	// Now keeps nothing. At is the cluster's time; 0: the controller's own. Both are set from LevelUndelete on.
+	Now bool            `json:",omitzero"`
+	At  kafka.Timestamp `json:",omitzero"`
 }
 
 // TopicRef names a topic by its name or by its id, and not by both.

@@ -80,6 +80,8 @@ type FenceBroker struct {
 type UnregisterBroker struct {
 	Broker kafka.BrokerID
 	By     kafka.Principal `json:",omitzero"` // see WithPrincipal
+	// IfLeaving is for the controller itself: the decommission may have been cancelled just now.
+	IfLeaving bool `json:",omitzero"`
 }
 
 // ReportLost says which replicas of the broker have lost records that were

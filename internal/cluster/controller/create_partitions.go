@@ -23,6 +23,7 @@ func (c CreatePartitions) decide(d *decision) (Reply, error) {
 		}
 		reply.Topics = append(reply.Topics, result)
 	}
+	giveWay(d)
 	if c.ValidateOnly {
 		d.records = nil
 	}
@@ -30,7 +31,7 @@ func (c CreatePartitions) decide(d *decision) (Reply, error) {
 }
 
 func (d *decision) addPartitions(m *MorePartitions, asked int, result *TopicResult) *Error {
-	t := d.image.TopicByName(m.Topic)
+	t := d.image.Served().TopicByName(m.Topic)
 	if asked > 1 {
 		return refuse(kafka.ErrInvalidRequest, "topic %s is listed twice", clip(m.Topic))
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 func (c CreateTopics) decide(d *decision) (Reply, error) {
-	n := naming{taken: map[string]bool{}, folded: map[string]string{}, asked: map[string]int{}, ignoresCase: d.in.IgnoresCase,
-		own: c.Own}
+	n := newNaming(d)
+	n.own = c.Own
 	for _, t := range c.Topics {
 		n.asked[t.Name]++
 	}
@@ -21,7 +21,7 @@ func (c CreateTopics) decide(d *decision) (Reply, error) {
 	for i := range c.Topics {
 		t := &c.Topics[i]
 		result := TopicResult{Name: t.Name}
-		if err := d.createTopic(t, &n, &result); err != nil {
+		if err := d.createTopic(t, n, &result); err != nil {
 			result = TopicResult{Name: t.Name, Code: err.Code, Message: err.Message}
 		}
 		if c.ValidateOnly {
@@ -29,6 +29,7 @@ func (c CreateTopics) decide(d *decision) (Reply, error) {
 		}
 		reply.Topics = append(reply.Topics, result)
 	}
+	giveWay(d)
 	if c.ValidateOnly {
 		d.records = nil
 	}
@@ -45,6 +46,10 @@ type naming struct {
 	ignoresCase bool
 	lower       map[string]string
 	own         bool // see CreateTopics
+}
+
+func newNaming(d *decision) *naming {
+	return &naming{taken: map[string]bool{}, folded: map[string]string{}, asked: map[string]int{}, ignoresCase: d.in.IgnoresCase}
 }
 
 // check refuses a name that is not free.
@@ -113,7 +118,8 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 		return err
 	}
 	n.take(t.Name)
-	record := &meta.TopicRecord{ID: id, Name: t.Name}
+	noteReused(d, t.Name, id)
+	record := &meta.TopicRecord{ID: id, Name: t.Name, Directory: directoryOf(d.image, t.Name, id)}
 	if d.image.FeatureLevel() >= meta.LevelRemade {
 		record.OldProducers = d.image.ProducerIDs().Next
 	}

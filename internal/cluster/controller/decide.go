@@ -86,6 +86,7 @@ type decision struct {
 	// What topics have that set nothing themselves, see topicSettings.
 	defaults    *config.Topic
 	defaultsErr error
+	purgedFor   string // why records remove deleted topics, for the ledger
 }
 
 func (d *decision) emit(records ...meta.Record) { d.records = append(d.records, records...) }
@@ -108,11 +109,12 @@ func (d *decision) settingsWith(cluster map[string]string) *config.Broker {
 
 // checkCount refuses more partitions than one command may add.
 func (d *decision) checkCount(partitions int) *Error {
+	have := d.image.PartitionCount() - yielding(d.image).Partitions + d.added
 	switch {
 	case partitions > NewPartitionsMax-d.added:
 		return refuse(kafka.ErrPolicyViolation, "one request may add at most %d partitions", NewPartitionsMax)
-	case d.image.PartitionCount()+d.added+partitions > ClusterPartitionsMax:
-		return refuse(kafka.ErrPolicyViolation, "the cluster has %d partitions and may have at most %d", d.image.PartitionCount()+d.added, ClusterPartitionsMax)
+	case have+partitions > ClusterPartitionsMax:
+		return refuse(kafka.ErrPolicyViolation, "the cluster has %d partitions and may have at most %d", have, ClusterPartitionsMax)
 	}
 	return nil
 }

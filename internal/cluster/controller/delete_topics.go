@@ -16,31 +16,46 @@ func (c DeleteTopics) decide(d *decision) (Reply, error) {
 			asked[t.ID]++
 		}
 	}
-	next := d.image.FirstLeaderEpoch()
+	var deleted []*meta.Topic
 	for _, ref := range c.Topics {
 		result := TopicResult{Name: ref.Name, ID: ref.ID}
 		if t, err := d.deletable(ref, asked); err != nil {
 			result.Code, result.Message = err.Code, err.Message
 		} else {
-			d.emit(&meta.RemoveTopic{ID: t.ID})
-			for _, p := range t.Partitions {
-				next = max(next, p.LeaderEpoch+1)
-			}
+			deleted = append(deleted, t)
 			result = TopicResult{Name: t.Name, ID: t.ID}
 		}
 		reply.Topics = append(reply.Topics, result)
 	}
+	for _, t := range deleted {
+		if keepsDeleted(d) && !c.Now && t.Name != kafka.MetadataTopic { // an older version let that one be made, and it has no log
+			hide(d, t, c)
+		} else {
+			d.emit(&meta.RemoveTopic{ID: t.ID})
+		}
+	}
+	raiseEpochs(d, deleted)
+	return reply, nil
+}
+
+// raiseEpochs has new partitions begin above the leader epochs of topics that go.
+func raiseEpochs(d *decision, topics []*meta.Topic) {
+	next := d.image.FirstLeaderEpoch()
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			next = max(next, p.LeaderEpoch+1)
+		}
+	}
 	if next > d.image.FirstLeaderEpoch() && d.image.FeatureLevel() >= meta.LevelRemade {
 		d.emit(&meta.LeaderEpochs{Next: next})
 	}
-	return reply, nil
 }
 
 func (d *decision) find(ref TopicRef) *meta.Topic {
 	if ref.Name != "" {
-		return d.image.TopicByName(ref.Name)
+		return d.image.Served().TopicByName(ref.Name)
 	}
-	return d.image.TopicByID(ref.ID)
+	return d.image.Served().TopicByID(ref.ID)
 }
 
 func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.Topic, *Error) {

@@ -59,6 +59,7 @@
 //     would be in force without it.
 //   - __consumer_offsets cannot be deleted or get more partitions, and keeps
 //     cleanup.policy=compact and durability=fsync.
+//   - A deleted topic keeps its files for topic.delete.retention.ms.
 //
 // # File map
 //
@@ -69,6 +70,7 @@
 //	topic_name.go        which names a topic may have
 //	create_topics.go     CreateTopics
 //	delete_topics.go     DeleteTopics
+//	undelete.go          deleted topics are kept: UndeleteTopic, PurgeTopics, EndHolds
 //	create_partitions.go CreatePartitions
 //	placement.go         which brokers get a partition
 //	open_files.go        how many partitions the brokers can keep open
@@ -92,6 +94,8 @@
 //	alter_isr.go         AlterISR
 //	elect_leaders.go     ElectLeaders, BalanceLeaders, RelieveLeaders
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
+//	departures.go        MarkBrokers, SetBalancing; what is off after an upgrade
+//	start_moves.go       StartMoves: what the planner has chosen
 //	few_copies.go        warnings of too few copies; what a reassignment may not drop
 //	recovery.go          RecoverPartitions, ForceRecovery
 //	incidents.go         what the records of a decision put into the loss ledger

@@ -49,6 +49,7 @@ func (c FinalizeLevel) decide(d *decision) (Reply, error) {
 	}
 	if !c.ValidateOnly {
 		d.emit(&meta.FeatureLevelRecord{Level: c.Level})
+		switchOff(d, c.Level)
 	}
 	return Reply{}, nil
 }

@@ -113,8 +113,12 @@ func (c UnregisterBroker) decide(d *decision) (Reply, error) {
 	}
 	b := d.image.Broker(c.Broker)
 	switch {
+	case b == nil && len(d.image.DepartureOf(c.Broker).Retired) > 0: // its decommission has removed it
+		return Reply{}, nil
 	case b == nil:
 		return Reply{}, refuse(kafka.ErrBrokerIDNotRegistered, "broker %d is not registered", c.Broker)
+	case c.IfLeaving && d.image.DepartureOf(c.Broker).Stage != meta.Leaving:
+		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %d is not being decommissioned", c.Broker)
 	case !b.Fenced:
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %d is running: stop it first", c.Broker)
 	case slices.Contains(config.Voters(d.image.Config(meta.ClusterResource())), c.Broker):
@@ -133,6 +137,7 @@ func (c UnregisterBroker) decide(d *decision) (Reply, error) {
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %d partitions: move them first", c.Broker, hosts)
 	}
 	d.emit(&meta.RemoveBroker{ID: c.Broker})
+	d.emit(retirement(d.image, b)...)
 	if level := levelBeside(d.image, c.Broker, meta.FeatureLevelMax); level > d.image.FeatureLevel() {
 		d.emit(&meta.FeatureLevelRecord{Level: level}) // it was the last one with an older program
 	}

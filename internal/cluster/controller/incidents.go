@@ -37,6 +37,9 @@ func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Pr
 	case DeleteTopics:
 		c.By, old = by, c.By
 		return c, old
+	case PurgeTopics:
+		c.By, old = by, c.By
+		return c, old
 	case AlterConfigs:
 		c.By, old = by, c.By
 		return c, old
@@ -65,9 +68,13 @@ func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
 	for _, r := range records {
 		switch r := r.(type) {
 		case *meta.RemoveTopic:
-			t := image.TopicByID(r.ID)
-			deleted.Partitions += len(t.Partitions)
-			deleted.Ranges = append(deleted.Ranges, meta.WholeTopic(t.Name))
+			if t := image.TopicByID(r.ID); t.Deleted == nil {
+				addTopic(&deleted, t)
+			}
+		case *meta.TopicFate:
+			if t := image.TopicByID(r.ID); t.Deleted == nil && r.Deleted != nil {
+				addTopic(&deleted, t)
+			}
 		case *meta.PartitionChange:
 			if r.Fields&meta.SetForced != 0 && r.Forced != nil && !noted {
 				forced.Reason = r.Forced.Reason
@@ -89,6 +96,28 @@ func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
 		}
 	}
 	return list
+}
+
+func addTopic(x *meta.Incident, t *meta.Topic) {
+	x.Partitions += len(t.Partitions)
+	x.Ranges = append(x.Ranges, meta.WholeTopic(t.PlainName()))
+}
+
+// purgedTopics lists one incident for the deleted topics that the records remove, or none.
+func purgedTopics(d *decision) []meta.Incident {
+	x := meta.Incident{Cause: meta.TopicPurged, Statement: meta.Statement{Reason: d.purgedFor}}
+	for _, r := range d.records {
+		if r, is := r.(*meta.RemoveTopic); is && d.image.TopicByID(r.ID).Deleted != nil {
+			addTopic(&x, d.image.TopicByID(r.ID))
+		}
+	}
+	switch topics := len(x.Ranges); {
+	case topics == 0:
+		return nil
+	case topics > 1: // not all names may fit
+		x.Reason = fmt.Sprintf("%d topics: %s", topics, x.Reason)
+	}
+	return []meta.Incident{x}
 }
 
 // replacedDirectory is no loss: its replicas are copied again, or wait for an operator.
@@ -157,7 +186,7 @@ func (d *decision) noteIncidents(by kafka.Principal) error {
 	if err != nil {
 		return err
 	}
-	for _, x := range append(incidentsOf(d.image, d.records), shortened...) {
+	for _, x := range slices.Concat(incidentsOf(d.image, d.records), purgedTopics(d), shortened) {
 		x.At, x.By = d.in.Now, by
 		d.emit(x.Fitted())
 	}

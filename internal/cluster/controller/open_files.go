@@ -20,14 +20,7 @@ func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 	if d.replicas == 0 {
 		d.replicas = d.image.ReplicaCount()
 	}
-	replicas := d.replicas + partitions*factor
-	if d.image.TopicByName(offsetsTopic) == nil {
-		s := d.settings()
-		replicas += s.OffsetsPartitions * max(1, s.OffsetsReplicationFactor, s.EffectiveReplicationFactor(hosts))
-	}
-	if d.image.FeatureLevel() >= meta.LevelTransactions && d.image.TopicByName(kafka.TransactionsTopic) == nil {
-		replicas += d.settings().Transactions.Partitions * transactionsFactor(d.settings(), hosts)
-	}
+	replicas := d.replicas - yielding(d.image).Replicas + partitions*factor + internalReserve(d)
 	if replicas > most*hosts {
 		return refuse(kafka.ErrPolicyViolation, "the cluster would have %d replicas on %d broker(s), with those of the internal topics, "+
 			"but a broker keeps at most %d open, because %s",
@@ -35,4 +28,16 @@ func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 	}
 	d.replicas += partitions * factor
 	return nil
+}
+
+// internalReserve counts the replicas of the internal topics that are not made yet.
+func internalReserve(d *decision) (replicas int) {
+	s, hosts := d.settings(), len(d.image.Hosts())
+	if d.image.TopicByName(offsetsTopic) == nil {
+		replicas += s.OffsetsPartitions * max(1, s.OffsetsReplicationFactor, s.EffectiveReplicationFactor(hosts))
+	}
+	if d.image.FeatureLevel() >= meta.LevelTransactions && d.image.TopicByName(kafka.TransactionsTopic) == nil {
+		replicas += s.Transactions.Partitions * transactionsFactor(s, hosts)
+	}
+	return replicas
 }

@@ -19,6 +19,7 @@ type brokerLoad struct {
 	id                kafka.BrokerID
 	rack              string
 	live              bool
+	draining          bool
 	leaders, replicas int
 }
 
@@ -31,7 +32,8 @@ func (d *decision) placement() *load {
 	for _, b := range d.image.Hosts() {
 		share := d.image.ShareOf(b.ID)
 		d.load.brokers = append(d.load.brokers,
-			brokerLoad{id: b.ID, rack: b.Rack, live: b.IsLive(), leaders: share.Preferred, replicas: share.Replicas})
+			brokerLoad{id: b.ID, rack: b.Rack, live: b.IsLive(), draining: d.image.DepartureOf(b.ID).Stage != meta.Staying,
+				leaders: share.Preferred, replicas: share.Replicas})
 		d.load.racks = d.load.racks && b.Rack != ""
 	}
 	return d.load
@@ -113,7 +115,7 @@ func (l *load) extend(replicas []kafka.BrokerID, factor int) []kafka.BrokerID {
 		if b.id == replicas[0] {
 			b.leaders--
 		}
-		if slices.Contains(out, b.id) && (first < 0 || b.leaders < l.brokers[first].leaders) {
+		if slices.Contains(out, b.id) && (first < 0 || b.leadsBefore(&l.brokers[first])) {
 			first = i
 		}
 	}
@@ -122,8 +124,20 @@ func (l *load) extend(replicas []kafka.BrokerID, factor int) []kafka.BrokerID {
 	return append([]kafka.BrokerID{id}, without(out, id)...)
 }
 
-// least returns the first live broker in that order, or the first of the others
-// when no live one is left, without those that have the partition already.
+func (b *brokerLoad) leadsBefore(other *brokerLoad) bool {
+	return cmp.Or(btoi(b.draining)-btoi(other.draining), b.leaders-other.leaders) < 0
+}
+
+// rank is lowest for the brokers that get a replica first. One that drains gets one only where nobody else is left, or
+// nobody else could lead.
+func (b *brokerLoad) rank(leads bool) int {
+	if leads {
+		return 2*btoi(!b.live) + btoi(b.draining)
+	}
+	return 2*btoi(b.draining) + btoi(!b.live)
+}
+
+// least returns the first broker of the lowest rank in that order, without those that have the partition already.
 func (l *load) least(taken []kafka.BrokerID, compare func(a, b *brokerLoad) int) *brokerLoad {
 	var best *brokerLoad
 	for i := range l.brokers {
@@ -131,7 +145,7 @@ func (l *load) least(taken []kafka.BrokerID, compare func(a, b *brokerLoad) int)
 		if slices.Contains(taken, b.id) {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(btoi(!b.live), btoi(!best.live)), compare(b, best)) < 0 {
+		if best == nil || cmp.Or(b.rank(len(taken) == 0)-best.rank(len(taken) == 0), compare(b, best)) < 0 {
 			best = b
 		}
 	}

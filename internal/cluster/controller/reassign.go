@@ -74,6 +74,7 @@ func (d *decision) reassign(t *meta.Topic, p meta.Partition, target []kafka.Brok
 		return refuse(kafka.ErrInvalidReplicaAssignment, "%v", err)
 	}
 	x := d.transition(t, p)
+	x.next.Move, x.next.Narrowed = meta.NoMove, false
 	if !regrow && p.Regrow > 0 { // an operator decides how many copies there are from now on
 		x.next.Regrow = len(target)
 	}

@@ -12,6 +12,9 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 	if err := c.validate(); err != nil {
 		return Reply{}, err
 	}
+	if err := c.checkRetired(d.image); err != nil {
+		return Reply{}, err
+	}
 	old := d.image.Broker(c.ID)
 	if err := c.checkIdentity(d.image, old); err != nil {
 		return Reply{}, err

@@ -32,7 +32,7 @@ func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string)
 // protects reports whether something would be less safe without one of a resource's settings.
 func (d *decision) protects(r meta.Resource, settings map[string]string, key string) bool {
 	switch {
-	case key == config.SecurityModeKey:
+	case key == config.SecurityModeKey, key == config.ReplaceAfterKey, key == config.DeletedKeptForKey:
 		return true
 	case key == config.DeletionPausedKey:
 		return policy.Pauses(settings)

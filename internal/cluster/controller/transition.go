@@ -103,6 +103,9 @@ func (x *transition) applySettings(settings config.Topic) {
 // settle draws the consequences and emits what changed, if anything did.
 func (x *transition) settle() {
 	x.complete()
+	if !x.next.IsReassigning() {
+		x.next.Move = meta.NoMove
+	}
 	if x.next.MinISR != x.old.MinISR && x.old.Leader != kafka.NoBroker {
 		x.next.ELR = nil
 	}
@@ -121,7 +124,7 @@ func (x *transition) complete() {
 	if !x.next.IsReassigning() {
 		return
 	}
-	target := x.target()
+	target := x.next.Target()
 	if !isSubset(target, x.next.ISR) {
 		return
 	}
@@ -134,11 +137,6 @@ func (x *transition) complete() {
 	if settings, err := x.d.topicSettings(x.topic); err == nil { // otherwise min ISR stays as it was
 		x.applySettings(settings)
 	}
-}
-
-// target are the replicas that stay when the reassignment is done.
-func (x *transition) target() []kafka.BrokerID {
-	return inOrder(x.next.Replicas, func(id kafka.BrokerID) bool { return !slices.Contains(x.next.Removing, id) })
 }
 
 // retain makes these the replicas, in this order. All of them were it before. Where some
@@ -252,6 +250,7 @@ func (x *transition) emit() {
 		func() { c.Adding, c.Removing = next.Adding, next.Removing })
 	set(old.Regrow != next.Regrow, meta.SetRegrow, func() { c.Regrow = next.Regrow })
 	set(old.Forced != next.Forced, meta.SetForced, func() { c.Forced = next.Forced })
+	set(old.Move != next.Move || old.Narrowed != next.Narrowed, meta.SetMove, func() { c.Move, c.Narrowed = next.Move, next.Narrowed })
 	if c.Fields != 0 {
 		x.d.emit(c)
 	}

@@ -108,10 +108,12 @@ func NextVoters(have []quorum.Replica, image *meta.Image, gone func(kafka.Broker
 			c.Rack, c.Role = b.Rack, b.Role
 		}
 		c.Gone = b == nil || c.Away && gone(v.Node) // founders are registered from the start: it was removed
+		c.Gone = c.Gone || isLeaving(image, v.Node)
 		all = append(all, c)
 	}
 	for _, b := range image.Brokers() {
-		if b.IsLive() && b.Role.MayVote() && !slices.ContainsFunc(have, func(v quorum.Replica) bool { return v.Node == b.ID }) {
+		votes := slices.ContainsFunc(have, func(v quorum.Replica) bool { return v.Node == b.ID })
+		if b.IsLive() && b.Role.MayVote() && !votes && !isLeaving(image, b.ID) {
 			all = append(all, founding.Candidate{Voter: founding.Voter{Broker: b.ID, Directory: b.Directories[0]}, Role: b.Role, Rack: b.Rack})
 		}
 	}
@@ -119,4 +121,8 @@ func NextVoters(have []quorum.Replica, image *meta.Image, gone func(kafka.Broker
 		want = append(want, quorum.Voter{Node: v.Broker, Directory: v.Directory})
 	}
 	return want
+}
+
+func isLeaving(image *meta.Image, id kafka.BrokerID) bool {
+	return image.DepartureOf(id).Stage == meta.Leaving
 }

@@ -66,20 +66,7 @@ func (a *applier) apply(r Record) error {
 	if _, first := r.(*Cluster); !first && a.next.cluster.ID.IsZero() {
 		return fmt.Errorf("record before the cluster's: %w", errOrder)
 	}
-	if r.version() > 1 || r.Kind() == KindRemoveBroker {
-		if level := a.next.cluster.FeatureLevel; level < LevelReplication {
-			return fmt.Errorf("at feature level %d: %w", level, errLevel)
-		}
-	}
-	remade := r.version() > 2 && r.Kind() != KindBroker || r.version() > 1 && r.Kind() == KindTopic || r.Kind() == KindLeaderEpochs
-	if level := a.next.cluster.FeatureLevel; remade && level < LevelRemade {
-		return fmt.Errorf("at feature level %d: %w", level, errLevel)
-	}
-	level := a.next.cluster.FeatureLevel
-	if r.Kind() >= KindAccessRule && level < LevelSecurity || r.Kind() >= KindQuota && level < LevelQuotas {
-		return fmt.Errorf("at feature level %d: %w", level, errLevel)
-	}
-	if r.Kind() > KindQuota && level < LevelDeletion {
+	if level := a.next.cluster.FeatureLevel; level < levelOf(r) {
 		return fmt.Errorf("at feature level %d: %w", level, errLevel)
 	}
 	switch r := r.(type) {
@@ -123,8 +110,36 @@ func (a *applier) apply(r Record) error {
 		return a.applyIncident(r)
 	case *Acceptance:
 		return a.applyAcceptance(r)
+	case *Departure:
+		return a.applyDeparture(r)
+	case *Balancing:
+		a.next.balancing = r.On
+		return nil
+	case *TopicFate:
+		return a.applyTopicFate(r)
 	}
 	return fmt.Errorf("record of type %T: %w", r, errUnknown)
+}
+
+// levelOf is the lowest feature level that allows the kind and the version of a record.
+func levelOf(r Record) FeatureLevel {
+	switch kind, version := r.Kind(), r.version(); {
+	case kind >= KindTopicFate, kind == KindTopic && version > 2:
+		return LevelUndelete
+	case kind >= KindDeparture, kind != KindBroker && version > 3:
+		return LevelMoves
+	case kind > KindQuota:
+		return LevelDeletion
+	case kind == KindQuota:
+		return LevelQuotas
+	case kind >= KindAccessRule:
+		return LevelSecurity
+	case kind == KindLeaderEpochs, kind == KindTopic && version > 1, kind != KindBroker && version > 2:
+		return LevelRemade
+	case kind == KindRemoveBroker, version > 1:
+		return LevelReplication
+	}
+	return 0
 }
 
 func (a *applier) applyCluster(r *Cluster) error {
@@ -181,7 +196,7 @@ func (a *applier) applyRemoveBroker(r *RemoveBroker) error {
 	a.next.brokers = a.next.brokers.Delete(r.ID)
 	a.next.defaults = a.next.defaults.without(r.ID)
 	a.brokers = append(a.brokers, r.ID)
-	return nil
+	return a.applyDeparture(&Departure{Broker: r.ID, Retired: a.next.DepartureOf(r.ID).Retired}) // the next one with this id stays
 }
 
 func (a *applier) applyTopic(r *TopicRecord) error {
@@ -194,7 +209,7 @@ func (a *applier) applyTopic(r *TopicRecord) error {
 	if _, removed := a.topics[r.ID]; removed {
 		return fmt.Errorf("topic id %s of a removed topic: %w", r.ID, errDuplicate)
 	}
-	a.put(&Topic{ID: r.ID, Name: r.Name, OldProducers: r.OldProducers})
+	a.put(&Topic{ID: r.ID, Name: r.Name, OldProducers: r.OldProducers, Directory: r.Directory})
 	return nil
 }
 
@@ -320,6 +335,9 @@ func (c *PartitionChange) over(old *PartitionRecord) *PartitionRecord {
 	}
 	if c.Fields&SetRegrow != 0 {
 		p.Regrow = c.Regrow
+	}
+	if c.Fields&SetMove != 0 {
+		p.Move, p.Narrowed = c.Move, c.Narrowed
 	}
 	return &p
 }

@@ -31,12 +31,12 @@ const frameHead = 3 // kind and version
 
 // versions holds the newest known version of each kind.
 var versions = map[Kind]uint8{
-	KindCluster: 1, KindFeatureLevel: 1, KindBroker: 4, KindTopic: 2, KindPartition: 3,
-	KindPartitionChange: 3, KindRemoveTopic: 1, KindConfig: 1, KindProducerIDs: 1, KindRemoveBroker: 1,
+	KindCluster: 1, KindFeatureLevel: 1, KindBroker: 4, KindTopic: 3, KindPartition: 4,
+	KindPartitionChange: 4, KindRemoveTopic: 1, KindConfig: 1, KindProducerIDs: 1, KindRemoveBroker: 1,
 	KindLeaderEpochs: 1, KindAccessRule: 1, KindRemoveAccessRule: 1, KindCredential: 1, KindRemoveCredential: 1,
 	KindQuota: 1, KindStatedDefaults: 1, KindStoredDefaults: 1,
 
-	KindIncident: 1, KindAcceptance: 1,
+	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1,
 }
 
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
@@ -132,11 +132,7 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 	case KindBroker:
 		return decodeBroker(version, r)
 	case KindTopic:
-		t := &TopicRecord{ID: kafka.TopicID(r.UUID()), Name: text(r, textMax)}
-		if version >= 2 {
-			t.OldProducers = kafka.ProducerID(natural(r))
-		}
-		return t
+		return decodeTopic(version, r)
 	case KindPartition:
 		return decodePartition(version, r)
 	case KindPartitionChange:
@@ -167,6 +163,12 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return decodeIncident(r)
 	case KindAcceptance:
 		return decodeAcceptance(r)
+	case KindDeparture:
+		return decodeDeparture(r)
+	case KindBalancing:
+		return &Balancing{On: flag(r)}
+	case KindTopicFate:
+		return decodeTopicFate(r)
 	default: // KindProducerIDs; decodeFrame let nothing else pass
 		return &ProducerIDs{Next: kafka.ProducerID(natural(r)), Broker: kafka.BrokerID(r.Varint()), Epoch: kafka.BrokerEpoch(r.Varlong())}
 	}
@@ -181,7 +183,10 @@ func (*RemoveBroker) version() uint8       { return 1 }
 func (*LeaderEpochs) version() uint8       { return 1 }
 
 func (t *TopicRecord) version() uint8 {
-	if t.OldProducers > 0 {
+	switch {
+	case t.Directory != "":
+		return 3
+	case t.OldProducers > 0:
 		return 2
 	}
 	return 1
@@ -264,7 +269,21 @@ func (t *TopicRecord) body(dst []byte) []byte {
 	if t.version() >= 2 {
 		dst = bin.AppendUvarlong(dst, uint64(t.OldProducers))
 	}
+	if t.version() >= 3 {
+		dst = bin.AppendString(dst, t.Directory, true)
+	}
 	return dst
+}
+
+func decodeTopic(version uint8, r *bin.Reader) *TopicRecord {
+	t := &TopicRecord{ID: kafka.TopicID(r.UUID()), Name: text(r, textMax)}
+	if version >= 2 {
+		t.OldProducers = kafka.ProducerID(natural(r))
+	}
+	if version >= 3 {
+		t.Directory = text(r, textMax)
+	}
+	return t
 }
 
 func (l *LeaderEpochs) body(dst []byte) []byte { return bin.AppendUvarint(dst, uint32(l.Next)) }

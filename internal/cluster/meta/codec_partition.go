@@ -10,6 +10,8 @@ import (
 
 func (p *PartitionRecord) version() uint8 {
 	switch {
+	case p.Move != NoMove || p.Narrowed:
+		return 4
 	case p.Regrow != 0:
 		return 3
 	case p.IsReassigning() || p.Forced != nil:
@@ -20,6 +22,8 @@ func (p *PartitionRecord) version() uint8 {
 
 func (c *PartitionChange) version() uint8 {
 	switch {
+	case c.Fields&^setAllV3 != 0:
+		return 4
 	case c.Fields&^setAllV2 != 0:
 		return 3
 	case c.Fields&^setAllV1 != 0:
@@ -35,6 +39,8 @@ func fieldsOf(version uint8) PartitionFields {
 		return setAllV1
 	case 2:
 		return setAllV2
+	case 3:
+		return setAllV3
 	}
 	return setAll
 }
@@ -91,6 +97,9 @@ func (p *PartitionRecord) fields(dst []byte, set PartitionFields) []byte {
 	}
 	if set&SetRegrow != 0 {
 		dst = bin.AppendUvarint(dst, uint32(p.Regrow))
+	}
+	if set&SetMove != 0 {
+		dst = bin.AppendBool(bin.AppendUvarint(dst, uint32(p.Move)), p.Narrowed)
 	}
 	return dst
 }
@@ -175,6 +184,9 @@ func (p *PartitionRecord) decodeFields(r *bin.Reader, set PartitionFields) {
 	}
 	if set&SetRegrow != 0 {
 		p.Regrow = int(bounded(r, math.MaxInt16))
+	}
+	if set&SetMove != 0 {
+		p.Move, p.Narrowed = MoveCause(bounded(r, uint32(MoveBalance))), flag(r)
 	}
 }
 

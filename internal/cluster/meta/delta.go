@@ -39,12 +39,15 @@ func (d Delta) To() *Image { return d.to }
 
 // IsEmpty reports whether nothing but the offset moved.
 func (d Delta) IsEmpty() bool {
+	if d.to == nil {
+		return true
+	}
 	return len(d.topics) == 0 && len(d.brokers) == 0 && !d.configs && !d.cluster && !d.producerIDs && !d.security && !d.quotas &&
-		!d.incidents && !d.groups
+		!d.incidents && !d.groups && isSameWishes(d.from, d.to)
 }
 
-// TopicIDs lists the topics that were made, removed or changed in a partition or
-// setting, in the order of their ids.
+// TopicIDs lists the topics that were made, removed or changed in a partition, a
+// setting or their fate, in the order of their ids.
 func (d Delta) TopicIDs() []kafka.TopicID { return d.topics }
 
 // Partitions lists the partitions that were made, removed or changed, in the
@@ -154,9 +157,14 @@ func (d *Delta) addTopic(from, to *Topic) {
 			count++
 		}
 	}
-	if count > 0 || from == nil || to == nil || !maps.Equal(from.Configs, to.Configs) {
+	if count > 0 || from == nil || to == nil || !from.IsSetLike(to) {
 		d.topics = append(d.topics, one.ID)
 	}
+}
+
+// IsSetLike reports whether two states of a topic have the same name, settings and fate.
+func (t *Topic) IsSetLike(other *Topic) bool {
+	return t.Name == other.Name && t.equal(other.Fate) && maps.Equal(t.Configs, other.Configs)
 }
 
 func partitionsOf(t *Topic) int {

@@ -34,6 +34,8 @@
 //	former.go           data directories that a broker had before
 //	quota.go            quotas
 //	groups.go           the settings of single groups
+//	moves.go            drains, balances, and why a partition moves
+//	deleted.go          deleted topics, and those that clients may know of
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies
 //	image.go            Image and look-ups; an image as records

@@ -37,6 +37,11 @@ type Image struct {
 	credentials  ordered.Map[credentialKey, *Credential]
 	quotas       *quota.Limits
 	incidents    incidents
+
+	departures ordered.Map[kafka.BrokerID, *Departure]
+	balancing  bool
+	odd        ordered.Map[string, kafka.TopicID] // topics that are held, or not in the directories of their name; see oddKey
+	deleted    Volume
 }
 
 // Topic is a topic with its partitions, which are 0 to n-1 without a gap.
@@ -45,8 +50,10 @@ type Topic struct {
 	Name       string
 	Partitions []Partition
 	Configs    map[string]string // only what was set; nil when nothing was
-	// OldProducers is what TopicRecord says.
+	// OldProducers and Directory are what TopicRecord says.
 	OldProducers kafka.ProducerID
+	Directory    string
+	Fate
 }
 
 // Partition is one partition of an image. Copying it copies a pointer: the record
@@ -79,6 +86,8 @@ func Empty() *Image {
 
 		credentials: ordered.New[credentialKey, *Credential](credentialKey.compare),
 		quotas:      quota.None(),
+		departures:  ordered.New[kafka.BrokerID, *Departure](cmp.Compare[kafka.BrokerID]),
+		odd:         ordered.New[string, kafka.TopicID](cmp.Compare[string]),
 	}
 }
 
@@ -93,7 +102,7 @@ func (i *Image) ClusterID() kafka.ClusterID { return i.cluster.ID }
 // FeatureLevel is the level in force; 0 before the first record.
 func (i *Image) FeatureLevel() FeatureLevel { return i.cluster.FeatureLevel }
 
-// TopicByName returns the topic, nil when there is none.
+// TopicByName returns the topic, nil when there is none. Like the methods below it finds deleted ones, too: see Served.
 func (i *Image) TopicByName(name string) *Topic {
 	t, _ := i.topics.Get(name)
 	return t
@@ -205,6 +214,12 @@ func (i *Image) Records() []Record {
 	for b := range i.brokers.Values() {
 		out = append(out, b)
 	}
+	for d := range i.Departures() {
+		out = append(out, d)
+	}
+	if i.balancing {
+		out = append(out, &Balancing{On: true})
+	}
 	out = i.defaults.appendRecords(out)
 	for _, r := range i.BrokerResources() {
 		out = appendConfigs(out, r, i.configs[r.Name])
@@ -213,7 +228,10 @@ func (i *Image) Records() []Record {
 		out = appendConfigs(out, GroupResource(name), settings)
 	}
 	for t := range i.topics.Values() {
-		out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers})
+		out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers, Directory: t.Directory})
+		if t.Fate != (Fate{}) {
+			out = append(out, &TopicFate{ID: t.ID, Name: t.Name, Fate: t.Fate})
+		}
 		for _, p := range t.Partitions {
 			out = append(out, p.PartitionRecord)
 		}

@@ -41,12 +41,14 @@ const (
 	TopicDeleted      Cause = 7
 	PolicyShortened   Cause = 8
 	DirectoryReplaced Cause = 9
+	TopicPurged       Cause = 10 // from LevelUndelete on
 )
 
 var causeNames = map[Cause]string{
 	RecordsLost: "records-lost", CacheLost: "page-cache-lost", RecordsGivenUp: "records-given-up", RecoveryForced: "recovery-forced",
 	ClusterRecovered: "cluster-recovered", EarlierLosses: "earlier-losses",
 	TopicDeleted: "topic-deleted", PolicyShortened: "policy-shortened", DirectoryReplaced: "directory-replaced",
+	TopicPurged: "topic-purged",
 }
 
 // String is the name that users see.

@@ -17,12 +17,12 @@ const MinISRKey = "min.insync.replicas"
 // isSettled reports whether a partition is as it is meant to be: every replica is in sync, the
 // preferred one leads, and none comes or goes.
 func (p *PartitionRecord) isSettled() bool {
-	return len(p.ISR) == len(p.Replicas) && p.Leader == p.Replicas[0] && !p.IsReassigning() && p.Regrow == 0
+	return len(p.ISR) == len(p.Replicas) && p.Leader == p.Replicas[0] && !p.IsReassigning() && p.Regrow == 0 && !p.Narrowed
 }
 
 // Unsettled goes over the partitions of which something is not as it is meant to be, in the
 // order of topic names and indexes: a replica is not in sync, comes or goes, another than the
-// preferred one leads, or none, or there are fewer copies than before the cluster was recovered.
+// preferred one leads, or none, or there are fewer copies or racks than before a loss.
 // It costs nothing for the others.
 func (i *Image) Unsettled() iter.Seq2[*Topic, Partition] {
 	return func(yield func(*Topic, Partition) bool) {
@@ -47,7 +47,7 @@ func (i *Image) TopicsBelow(factor int) (n int) {
 // Share is what is assigned to a broker.
 type Share struct {
 	Replicas  int
-	Preferred int // partitions of which it is the first replica
+	Preferred int // partitions of which it is the first replica, without those of deleted topics
 }
 
 // ShareOf says that of one broker.
@@ -86,24 +86,24 @@ func (a *applier) index() {
 	a.next.shares = map[kafka.BrokerID]Share{}
 	maps.Copy(a.next.shares, a.old.shares)
 	gone := map[kafka.TopicPartition]bool{} // false: it is there, and not settled
-	each := func(topic func(kafka.TopicID) *Topic, do func(kafka.TopicPartition, *PartitionRecord)) {
+	each := func(topic func(kafka.TopicID) *Topic, do func(*Topic, kafka.TopicPartition, *PartitionRecord)) {
 		for id, indexes := range a.changed {
 			t := topic(id)
 			for _, n := range indexes {
 				if t != nil && int(n) < len(t.Partitions) {
-					do(kafka.TopicPartition{Topic: t.Name, Partition: n}, t.Partitions[n].PartitionRecord)
+					do(t, kafka.TopicPartition{Topic: t.Name, Partition: n}, t.Partitions[n].PartitionRecord)
 				}
 			}
 		}
 	}
-	each(a.old.TopicByID, func(at kafka.TopicPartition, p *PartitionRecord) {
-		a.share(p, -1)
+	each(a.old.TopicByID, func(t *Topic, at kafka.TopicPartition, p *PartitionRecord) {
+		a.share(t, p, -1)
 		if !p.isSettled() {
 			gone[at] = true
 		}
 	})
-	each(func(id kafka.TopicID) *Topic { return a.topics[id] }, func(at kafka.TopicPartition, p *PartitionRecord) {
-		a.share(p, 1)
+	each(func(id kafka.TopicID) *Topic { return a.topics[id] }, func(t *Topic, at kafka.TopicPartition, p *PartitionRecord) {
+		a.share(t, p, 1)
 		if !p.isSettled() {
 			gone[at] = false
 		}
@@ -121,13 +121,18 @@ func (a *applier) index() {
 		a.count(t, 1)
 	}
 	a.indexNames()
+	a.indexFates()
 }
 
 // share counts the replicas of a partition, or counts them no more.
-func (a *applier) share(p *PartitionRecord, n int) {
+func (a *applier) share(t *Topic, p *PartitionRecord, n int) {
+	if t.Deleted != nil {
+		a.next.deleted.Partitions += n
+		a.next.deleted.Replicas += n * len(p.Replicas)
+	}
 	for at, id := range p.Replicas {
 		s := a.next.shares[id]
-		if s.Replicas += n; at == 0 {
+		if s.Replicas += n; at == 0 && t.Deleted == nil {
 			s.Preferred += n
 		}
 		a.next.shares[id] = s
@@ -155,7 +160,7 @@ func (a *applier) indexNames() {
 
 // count counts a topic, or counts it no more.
 func (a *applier) count(t *Topic, n int) {
-	if t == nil {
+	if t == nil || t.Deleted != nil {
 		return
 	}
 	if _, own := t.Configs[MinISRKey]; own {

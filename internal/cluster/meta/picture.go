@@ -22,6 +22,12 @@ func (i *Image) String() string {
 	for _, x := range i.Brokers() {
 		b.WriteString(x.String() + "\n")
 	}
+	for d := range i.Departures() {
+		b.WriteString(d.String() + "\n")
+	}
+	if i.balancing {
+		b.WriteString("balancing\n")
+	}
 	i.defaults.picture(&b)
 	for _, r := range i.BrokerResources() {
 		fmt.Fprintf(&b, "%s: %s\n", r, settings(i.configs[r.Name]))
@@ -30,7 +36,7 @@ func (i *Image) String() string {
 		fmt.Fprintf(&b, "%s: %s\n", GroupResource(name), settings(of))
 	}
 	for _, t := range i.Topics() {
-		fmt.Fprintf(&b, "topic %s %s", t.Name, t.ID)
+		fmt.Fprintf(&b, "topic %s %s%s", t.Name, t.ID, t.fateText())
 		if len(t.Configs) > 0 {
 			fmt.Fprintf(&b, ": %s", settings(t.Configs))
 		}
@@ -126,6 +132,12 @@ func (p *PartitionRecord) String() string {
 	}
 	if p.Regrow > 0 {
 		s += fmt.Sprintf(" regrows to %d", p.Regrow)
+	}
+	if p.Move != NoMove {
+		s += " moves to " + p.Move.String()
+	}
+	if p.Narrowed {
+		s += " narrowed"
 	}
 	return s
 }

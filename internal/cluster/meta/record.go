@@ -35,6 +35,10 @@ const (
 
 	KindIncident   Kind = 19 // for LevelDeletion
 	KindAcceptance Kind = 20 // for LevelDeletion
+
+	KindDeparture Kind = 21 // for LevelMoves
+	KindBalancing Kind = 22 // for LevelMoves
+	KindTopicFate Kind = 23 // for LevelUndelete
 )
 
 var kindNames = map[Kind]string{
@@ -47,6 +51,7 @@ var kindNames = map[Kind]string{
 	KindQuota: "quota", KindStatedDefaults: "stated-defaults", KindStoredDefaults: "stored-defaults",
 
 	KindIncident: "incident", KindAcceptance: "acceptance",
+	KindDeparture: "departure", KindBalancing: "balancing", KindTopicFate: "topic-fate",
 }
 
 // String is the kind's name as pictures and errors print it.
@@ -76,7 +81,7 @@ type FeatureLevel uint16
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelTransactions
+	FeatureLevelMax FeatureLevel = LevelUndelete
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -111,6 +116,12 @@ const LevelDeletion FeatureLevel = 9
 // LevelTransactions allows transactions, groups of the consumer protocol and the settings of single
 // groups. An older program would serve aborted records, and take their offsets for committed.
 const LevelTransactions FeatureLevel = 10
+
+// LevelMoves allows the controller to move replicas by itself: drains, balances, and the replacement of dead brokers.
+const LevelMoves FeatureLevel = 11
+
+// LevelUndelete allows deleted topics to be kept, and to come back. An older program would serve them.
+const LevelUndelete FeatureLevel = 12
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:
@@ -205,6 +216,8 @@ type TopicRecord struct {
 	// below may have written to a topic of this name that is gone. 0: not known; since
 	// version 2.
 	OldProducers kafka.ProducerID
+	// Directory is what its directories are named after; empty: Name. Since version 3.
+	Directory string
 }
 
 // RemoveTopic ends a topic, its partitions and its configuration.
@@ -250,6 +263,10 @@ type PartitionRecord struct {
 	// anew from what had survived, until it has so many copies again; 0: it has. Meanwhile
 	// writes go on with whoever is in sync.
 	Regrow int
+	// Move says that the reassignment is the planner's, and why.
+	Move MoveCause
+	// Narrowed: the planner has put the replicas into fewer racks than they had, and spreads them again when it can.
+	Narrowed bool
 }
 
 // ForcedRecovery is the decision of an operator to go on without records that
@@ -295,10 +312,12 @@ const (
 	SetReassignment // Adding and Removing; since version 2
 	SetForced       // since version 2
 	SetRegrow       // since version 3
+	SetMove         // and Narrowed; since version 4
 
 	setAllV1 = SetTargetReplicas<<1 - 1
 	setAllV2 = SetForced<<1 - 1
-	setAll   = SetRegrow<<1 - 1
+	setAllV3 = SetRegrow<<1 - 1
+	setAll   = SetMove<<1 - 1
 )
 
 // PartitionChange gives some fields of a partition new values. PartitionEpoch is

@@ -10,10 +10,18 @@ import (
 )
 
 // Of is the policy of a topic, with its other settings, as a broker with that file obeys it. For many topics,
-// call Settings once and TopicInForce for each.
+// call Settings once and InForce for each.
 func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Topic) config.Topic {
-	settings, _ := Settings(file, self, image).TopicInForce(t.Configs) // a doubt shows in the limits
+	settings, _ := InForce(Settings(file, self, image), t) // a doubt shows in the limits
 	return settings
+}
+
+// InForce is TopicInForce for a topic of the metadata. Nothing is removed from one that is deleted, or was lately.
+func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
+	if t.IsHeld() {
+		b = b.Holding("the topic is deleted, or was lately")
+	}
+	return b.TopicInForce(t.Configs)
 }
 
 // Settings are those of a broker with that file, once it has applied the image.

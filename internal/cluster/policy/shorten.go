@@ -90,7 +90,7 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 	}
 	for t := range topics {
 		old := before.TopicByID(t.ID)
-		if old == nil || sameDefaults && maps.Equal(old.Configs, t.Configs) {
+		if old == nil || t.Deleted != nil || sameDefaults && maps.Equal(old.Configs, t.Configs) {
 			continue
 		}
 		found := plain

@@ -25,7 +25,7 @@ func FromImage(image *meta.Image, settings *config.Broker, voters []kafka.Broker
 	}
 	resolved := map[[len(settingKeys)]string]Topic{} // most topics agree in these few
 	c.Topics = make([]Topic, 0, image.TopicCount())
-	for t := range image.EachTopic() {
+	for _, t := range image.Served().Topics() {
 		var own [len(settingKeys)]string
 		for i, key := range settingKeys {
 			own[i] = t.Configs[key]

@@ -35,6 +35,14 @@ func Brings(level int) []string {
 			"transactions, and so exactly-once in Kafka Streams, Flink and Connect: `holdfast txn list`",
 			"consumer groups with group.protocol=consumer (KIP-848), and settings of single groups",
 		}
+	case 11:
+		return []string{
+			"`holdfast cluster balance` and `holdfast cluster drain`",
+			"the replicas of a dead broker can be replaced: `holdfast cluster config set broker.replace.after.ms=1800000` switches it on",
+		}
+	case 12:
+		return []string{"deleted topics can be kept and undeleted: `holdfast cluster config set topic.delete.retention.ms=86400000` " +
+			"switches it on"}
 	}
 	return nil
 }

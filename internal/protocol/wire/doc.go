@@ -72,6 +72,7 @@
 //	forced_election.go  an election of ours in a request of Kafka
 //	compaction.go       offsets of ours in DeleteRecords
 //	accept_losses.go    accepting losses, in the same request
+//	growth.go           tags for drains, balances and deleted topics
 //	report.go           tags of ours in DescribeCluster
 //	gen_table.go        keys, table, constructors (generated)
 //	gen_enums.go        named numbers (generated)

@@ -86,6 +86,8 @@ type CreateTopicsRequestTopic struct {
 	Configs           []CreateTopicsRequestTopicConfig
 	NumPartitions     int32
 	ReplicationFactor int16
+	Undelete          [16]byte // tag 110
+	UndeleteForce     bool     // tag 111
 }
 
 // NewCreateTopicsRequestTopic returns the defaults.
@@ -117,8 +119,23 @@ func (v *CreateTopicsRequestTopic) decode(r *bin.Reader, version int16, flex boo
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 110:
+			v.Undelete = r.UUID()
+			r.CloseTag(rest)
+		case 111:
+			v.UndeleteForce = r.Bool()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -134,8 +151,30 @@ func (v *CreateTopicsRequestTopic) append(dst []byte, version int16, flex bool) 
 	for i := range v.Configs {
 		dst = v.Configs[i].append(dst, version, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasUndelete := (v.Undelete != [16]byte{})
+	if hasUndelete {
+		n++
+	}
+	hasUndeleteForce := v.UndeleteForce
+	if hasUndeleteForce {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasUndelete {
+		dst = append(dst, 110)
+		mark := len(dst)
+		dst = bin.AppendUUID(dst, v.Undelete)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasUndeleteForce {
+		dst = append(dst, 111)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.UndeleteForce)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

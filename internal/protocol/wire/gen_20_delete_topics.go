@@ -12,6 +12,7 @@ type DeleteTopicsRequest struct {
 	TopicNames    []string                   // versions 0 to 5
 	Topics        []DeleteTopicsRequestTopic // since version 6
 	TimeoutMillis int32
+	Removal       int8 // tag 110
 }
 
 // NewDeleteTopicsRequest returns the defaults.
@@ -61,8 +62,20 @@ func (v *DeleteTopicsRequest) decode(r *bin.Reader, version int16, flex bool) {
 		}
 	}
 	v.TimeoutMillis = r.Int32()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 110:
+			v.Removal = r.Int8()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -80,8 +93,20 @@ func (v *DeleteTopicsRequest) append(dst []byte, version int16, flex bool) []byt
 		}
 	}
 	dst = bin.AppendInt32(dst, v.TimeoutMillis)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasRemoval := v.Removal != 0
+	if hasRemoval {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasRemoval {
+		dst = append(dst, 110)
+		mark := len(dst)
+		dst = bin.AppendInt8(dst, v.Removal)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

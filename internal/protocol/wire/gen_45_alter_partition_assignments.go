@@ -10,8 +10,10 @@ import (
 // AlterPartitionAssignmentsRequest is the request of key 45 (AlterPartitionReassignments), versions 0 to 1.
 type AlterPartitionAssignmentsRequest struct {
 	Topics                       []AlterPartitionAssignmentsRequestTopic
+	Brokers                      []int32 // tag 111
 	TimeoutMillis                int32
 	AllowReplicationFactorChange bool // since version 1, default true
+	Intent                       int8 // tag 110
 }
 
 // NewAlterPartitionAssignmentsRequest returns the defaults.
@@ -59,8 +61,23 @@ func (v *AlterPartitionAssignmentsRequest) decode(r *bin.Reader, version int16, 
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 110:
+			v.Intent = r.Int8()
+			r.CloseTag(rest)
+		case 111:
+			v.Brokers = int32List(r, flex, r.Count(flex, 4))
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -73,8 +90,33 @@ func (v *AlterPartitionAssignmentsRequest) append(dst []byte, version int16, fle
 	for i := range v.Topics {
 		dst = v.Topics[i].append(dst, version, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasIntent := v.Intent != 0
+	if hasIntent {
+		n++
+	}
+	hasBrokers := len(v.Brokers) > 0
+	if hasBrokers {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasIntent {
+		dst = append(dst, 110)
+		mark := len(dst)
+		dst = bin.AppendInt8(dst, v.Intent)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasBrokers {
+		dst = append(dst, 111)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Brokers), flex)
+		for i := range v.Brokers {
+			dst = bin.AppendInt32(dst, v.Brokers[i])
+		}
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -166,6 +208,7 @@ type AlterPartitionAssignmentsResponse struct {
 	ThrottleMillis               int32
 	ErrorCode                    int16
 	AllowReplicationFactorChange bool // since version 1, default true
+	Intent                       int8 // tag 110
 }
 
 // NewAlterPartitionAssignmentsResponse returns the defaults.
@@ -218,8 +261,20 @@ func (v *AlterPartitionAssignmentsResponse) decode(r *bin.Reader, version int16,
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 110:
+			v.Intent = r.Int8()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -234,8 +289,20 @@ func (v *AlterPartitionAssignmentsResponse) append(dst []byte, version int16, fl
 	for i := range v.Topics {
 		dst = v.Topics[i].append(dst, version, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasIntent := v.Intent != 0
+	if hasIntent {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasIntent {
+		dst = append(dst, 110)
+		mark := len(dst)
+		dst = bin.AppendInt8(dst, v.Intent)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

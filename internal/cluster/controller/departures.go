@@ -1,0 +1,136 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// MarkBrokers says what is to become of brokers: all of them, or none. The planner does the rest. Staying takes a drain or a
+// decommission back, also one that is over: the broker's data directory may then register again.
+type MarkBrokers struct {
+	Brokers []kafka.BrokerID
+	Stage   meta.Stage
+}
+
+// SetBalancing begins or ends a balance.
+type SetBalancing struct {
+	On bool
+}
+
+func (c SetBalancing) decide(d *decision) (Reply, error) {
+	if err := d.needLevel(meta.LevelMoves, "a balance"); err != nil {
+		return Reply{}, err
+	}
+	if c.On != d.image.IsBalancing() {
+		d.emit(&meta.Balancing{On: c.On})
+	}
+	return Reply{}, nil
+}
+
+func (c MarkBrokers) decide(d *decision) (Reply, error) {
+	if err := d.needLevel(meta.LevelMoves, "a drain"); err != nil {
+		return Reply{}, err
+	}
+	if len(c.Brokers) == 0 || c.Stage > meta.Leaving {
+		return Reply{}, refuse(kafka.ErrInvalidRequest, "name at least one broker, and what is to become of it")
+	}
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(c.Brokers))) {
+		if err := c.mark(d, id); err != nil {
+			return Reply{}, err
+		}
+	}
+	if c.Stage == meta.Staying || len(d.records) == 0 {
+		return Reply{}, nil
+	}
+	if err := c.checkStaying(d.image); err != nil {
+		return Reply{}, err
+	}
+	return Reply{}, nil
+}
+
+func (c MarkBrokers) mark(d *decision, id kafka.BrokerID) *Error {
+	b, old := d.image.Broker(id), d.image.DepartureOf(id)
+	switch {
+	case b == nil && len(old.Retired) == 0:
+		return refuse(kafka.ErrBrokerIDNotRegistered, "the cluster has no broker %d: `holdfast cluster info` lists its brokers", id)
+	case b == nil && c.Stage == meta.Staying:
+		d.emit(&meta.Departure{Broker: id})
+	case b == nil: // it is decommissioned already
+	case c.Stage == meta.Draining && !b.Role.HoldsPartitions():
+		return refuse(kafka.ErrInvalidRequest, "%d runs with process.roles=%s, and holds no partitions", id, b.Role)
+	case c.Stage > old.Stage, c.Stage == meta.Staying && old.Stage != meta.Staying:
+		d.emit(&meta.Departure{Broker: id, Stage: c.Stage, Retired: old.Retired})
+	}
+	return nil
+}
+
+// checkStaying refuses to leave fewer brokers than a partition has replicas.
+func (c MarkBrokers) checkStaying(image *meta.Image) *Error {
+	goes := func(id kafka.BrokerID) bool { return slices.Contains(c.Brokers, id) }
+	staying := len(slices.DeleteFunc(image.Hosts(), func(b *meta.Broker) bool {
+		return goes(b.ID) || image.DepartureOf(b.ID).Stage != meta.Staying
+	}))
+	if staying == 0 {
+		return refuse(kafka.ErrPolicyViolation, "no broker would stay: start another one first")
+	}
+	for t := range image.EachTopic() {
+		for _, p := range t.Partitions {
+			target := p.Target()
+			if len(target) <= staying || !slices.ContainsFunc(target, goes) {
+				continue
+			}
+			what, fix := "topic", "keep fewer copies with `"+shell.Holdfast("topic alter", t.Name).With("-r", staying).String()+"`"
+			if t.Deleted != nil {
+				what, fix = "the deleted topic", "run `"+shell.Holdfast("topic purge", t.PlainName()).String()+"`"
+			}
+			return refuse(kafka.ErrPolicyViolation, "%s %s has %d replicas, and only %d broker(s) would stay: keep more brokers, or %s",
+				what, t.PlainName(), len(target), staying, fix)
+		}
+	}
+	return nil
+}
+
+// retirement is what stays of a broker that is unregistered: if it was decommissioned, its directories are remembered.
+// Otherwise a supervisor would start it again, and it would be filled again.
+func retirement(image *meta.Image, b *meta.Broker) []meta.Record {
+	d := image.DepartureOf(b.ID)
+	if d.Stage != meta.Leaving {
+		return nil
+	}
+	retired := slices.Concat(d.Retired, b.Directories)
+	return []meta.Record{&meta.Departure{Broker: b.ID, Retired: retired[max(0, len(retired)-meta.FormerMax):]}}
+}
+
+// checkRetired refuses a directory that was decommissioned.
+func (c RegisterBroker) checkRetired(image *meta.Image) error {
+	retired := image.DepartureOf(c.ID).Retired
+	if !slices.ContainsFunc(c.Directories, func(id kafka.DirectoryID) bool { return slices.Contains(retired, id) }) {
+		return nil
+	}
+	return refuse(kafka.ErrInvalidRegistration, "broker %d was decommissioned with this data directory. To use it again, start it on "+
+		"an empty directory, or run `%s --cancel` first", c.ID, shell.Holdfast("cluster decommission", fmt.Sprint(c.ID)))
+}
+
+// offAfterUpgrade are the settings that a cluster gets with a level if it was founded below it. Its operator has not asked
+// for copying that begins by itself, and may delete topics for legal reasons.
+var offAfterUpgrade = []struct {
+	level      meta.FeatureLevel
+	key, value string
+}{
+	{meta.LevelMoves, config.ReplaceAfterKey, "-1"},
+	{meta.LevelUndelete, config.DeletedKeptForKey, "0"},
+}
+
+// switchOff emits them, unless the operator has chosen already.
+func switchOff(d *decision, to meta.FeatureLevel) {
+	for _, s := range offAfterUpgrade {
+		if d.image.FeatureLevel() < s.level && s.level <= to && !d.in.Config.IsInFile(s.key) {
+			d.emit(&meta.Config{Resource: meta.ClusterResource(), Key: s.key, Value: &s.value})
+		}
+	}
+}

@@ -1,0 +1,184 @@
+package controller
+
+import (
+	"cmp"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// UndeleteTopic brings a deleted topic back, under its name or another.
+type UndeleteTopic struct {
+	ID   kafka.TopicID
+	Name string
+	// Force takes its old name although another topic has had that since.
+	Force        bool
+	ValidateOnly bool
+	At           kafka.Timestamp // the cluster's time; 0: the controller's own
+}
+
+// PurgeTopics removes deleted topics for good. It never removes one that has come back.
+type PurgeTopics struct {
+	Topics []DeletedTopic
+	Reason string          // for the ledger
+	By     kafka.Principal `json:",omitzero"` // see WithPrincipal
+}
+
+// DeletedTopic names one deletion of a topic: it may have been undeleted and deleted again since.
+type DeletedTopic struct {
+	ID kafka.TopicID
+	At kafka.Timestamp
+}
+
+// EndHolds lets retention and compaction go on in topics that were undeleted, where that is due at a time.
+type EndHolds struct {
+	At kafka.Timestamp
+}
+
+// hide is the deletion of a topic that can come back.
+func hide(d *decision, t *meta.Topic, c DeleteTopics) {
+	at := cmp.Or(c.At, d.in.Now)
+	until := at + kafka.Timestamp(d.settings().Growth.DeletedKeptFor.Milliseconds())
+	fate := t.Fate
+	fate.Deleted = &meta.Deletion{At: at, Until: until, By: kafka.Principal(clip(string(c.By)))}
+	d.emit(&meta.TopicFate{ID: t.ID, Name: meta.WithID(t.Name, t.ID), Fate: fate})
+}
+
+// keepsDeleted reports whether a deletion can be undone.
+func keepsDeleted(d *decision) bool {
+	return d.image.FeatureLevel() >= meta.LevelUndelete && d.settings().Growth.DeletedKeptFor > 0
+}
+
+// directoryOf is TopicRecord.Directory for a new topic.
+func directoryOf(image *meta.Image, name string, id kafka.TopicID) string {
+	if !image.IsDirectoryTaken(name) {
+		return ""
+	}
+	return meta.WithID(name[:min(len(name), TopicNameMax-len(meta.WithID("", id)))], id)
+}
+
+// noteReused marks the deleted topics whose name another one takes.
+func noteReused(d *decision, name string, by kafka.TopicID) {
+	for t := range d.image.DeletedAs(name) {
+		if t.ID == by || t.Deleted.Reused {
+			continue
+		}
+		fate, deletion := t.Fate, *t.Deleted
+		deletion.Reused, fate.Deleted = true, &deletion
+		d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: fate})
+	}
+}
+
+func (c UndeleteTopic) decide(d *decision) (Reply, error) {
+	t := d.image.TopicByID(c.ID)
+	if err := c.check(d, t); err != nil {
+		return Reply{}, err
+	}
+	reply := Reply{Topics: []TopicResult{{Name: c.Name, ID: t.ID, Partitions: len(t.Partitions),
+		ReplicationFactor: t.Partitions[0].TargetReplicas, Configs: t.Configs}}}
+	if c.ValidateOnly {
+		return reply, nil
+	}
+	// With an hour of retention and an undelete after five, the first pass would delete everything. So it waits for five
+	// hours, and for what was left of an earlier hold.
+	at := max(cmp.Or(c.At, d.in.Now), t.Deleted.At)
+	held := at + (at - t.Deleted.At) + max(0, t.HeldUntil-t.Deleted.At)
+	noteReused(d, c.Name, t.ID)
+	d.emit(&meta.TopicFate{ID: t.ID, Name: c.Name, Fate: meta.Fate{HeldUntil: held, Restored: true}})
+	for _, p := range t.Partitions { // clients ignore metadata with a lower epoch than they have seen under this name
+		change := changeOf(p.PartitionRecord)
+		change.Fields, change.Leader, change.LeaderEpoch = meta.SetLeader, p.Leader, max(p.LeaderEpoch+1, d.image.FirstLeaderEpoch())
+		d.emit(change)
+	}
+	return reply, nil
+}
+
+func (c UndeleteTopic) check(d *decision, t *meta.Topic) *Error {
+	switch {
+	case t == nil || t.Deleted == nil:
+		return refuse(kafka.ErrUnknownTopicID, "no deleted topic has the id %s: it was purged, or is back already", c.ID)
+	case d.image.TopicByName(c.Name) != nil:
+		return refuse(kafka.ErrTopicAlreadyExists, "topic %s exists: choose another name with --as, or delete that topic first",
+			clip(c.Name))
+	case slices.ContainsFunc(internalTopics, func(name string) bool { return meta.Folded(name) == meta.Folded(c.Name) }):
+		return refuse(kafka.ErrInvalidTopicException, "%s is reserved for the brokers", c.Name)
+	case c.Name == t.PlainName() && t.Deleted.Reused && !c.Force:
+		return refuse(kafka.ErrPolicyViolation, "another topic has had the name %s since, and its clients would go on at their offsets "+
+			"in this one: choose another name with --as, or stop those clients and add --force", c.Name)
+	}
+	return newNaming(d).check(d.image, c.Name)
+}
+
+func (c PurgeTopics) decide(d *decision) (Reply, error) {
+	var reply Reply
+	var gone []*meta.Topic
+	seen := map[kafka.TopicID]bool{}
+	for _, x := range c.Topics {
+		result := TopicResult{ID: x.ID, Code: kafka.ErrUnknownTopicID, Message: "it is not a deleted topic: it was purged, or is back"}
+		if t := d.image.TopicByID(x.ID); t != nil && t.Deleted != nil && t.Deleted.At == x.At && !seen[x.ID] {
+			gone, result = append(gone, t), TopicResult{Name: t.PlainName(), ID: t.ID}
+		}
+		seen[x.ID] = true
+		reply.Topics = append(reply.Topics, result)
+	}
+	purge(d, gone, c.Reason)
+	return reply, nil
+}
+
+func purge(d *decision, topics []*meta.Topic, reason string) {
+	for _, t := range topics {
+		d.emit(&meta.RemoveTopic{ID: t.ID})
+	}
+	d.purgedFor = reason
+	raiseEpochs(d, topics)
+}
+
+// yielding is how much deleted topics give up for new ones: all that they have, unless deletion is paused.
+func yielding(image *meta.Image) meta.Volume {
+	if policy.Pauses(image.Config(meta.ClusterResource())) {
+		return meta.Volume{}
+	}
+	return image.DeletedVolume()
+}
+
+// giveWay purges the oldest deleted topics until the new partitions of a decision are within the limits beside the rest.
+func giveWay(d *decision) {
+	kept := yielding(d.image)
+	if d.added == 0 || kept.Topics == 0 {
+		return
+	}
+	partitions, replicas := d.image.PartitionCount()+d.added-ClusterPartitionsMax, 0
+	if most := config.LogsMax(d.in.OpenFiles) * len(d.image.Hosts()); most > 0 {
+		replicas = max(d.replicas, d.image.ReplicaCount()) + internalReserve(d) - most
+	}
+	if partitions <= 0 && replicas <= 0 {
+		return
+	}
+	var gone []*meta.Topic
+	for _, t := range d.image.DeletedTopics() {
+		if partitions <= 0 && replicas <= 0 {
+			break
+		}
+		gone = append(gone, t)
+		for _, p := range t.Partitions {
+			partitions, replicas = partitions-1, replicas-len(p.Replicas)
+		}
+	}
+	purge(d, gone, "new partitions needed their place")
+}
+
+func (c EndHolds) decide(d *decision) (Reply, error) {
+	for t := range d.image.Held() {
+		if t.Deleted == nil && t.HeldUntil <= c.At {
+			endHold(d, t)
+		}
+	}
+	return Reply{}, nil
+}
+
+func endHold(d *decision, t *meta.Topic) {
+	d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: meta.Fate{Restored: true}})
+}

@@ -1,0 +1,28 @@
+// Package planner decides which replicas move where, and which deleted topics are purged. It is pure: the metadata and
+// what brokers report of their disks go in, and a Plan comes out.
+//
+// What it is not: it starts nothing and remembers nothing. The metadata has what operators want and which moves are the
+// planner's, so a new controller plans on from there. Package mover runs it.
+//
+// # Invariants
+//
+//  1. A move keeps the number of replicas, and its target holds only live brokers.
+//  2. A partition without a leader stays, and so does one that an operator is moving.
+//  3. Only the replacement of a dead broker uses fewer racks.
+//  4. No move fills a disk beyond its limit. All that is on its way there counts, and nothing that is about to leave.
+//  5. A cancel or a new target never drops a complete copy if fewer than min ISR would be left.
+//  6. A balance ends: it moves no replica twice, and no deleted topic. It waits while a broker is away.
+//  7. Each broker sends or receives at most movesPerBroker copies at once, not counting those that wait for a broker.
+//  8. Equal inputs give equal plans.
+//
+// # File map
+//
+//	plan.go     Input, Plan, Make
+//	layout.go   brokers and partitions as they will be once the moves so far are done
+//	vacate.go   dead and draining brokers; moves that are cancelled
+//	racks.go    partitions that could be in more racks
+//	balance.go  full disks, bytes and leaders
+//	next.go     which moves begin now
+//	purge.go    deleted topics whose time is up, or whose room is needed
+//	status.go   a plan for people
+package planner

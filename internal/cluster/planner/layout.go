@@ -1,0 +1,291 @@
+package planner
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// class sorts partitions into kinds that are balanced apart. Otherwise a new broker might get only empty partitions, or
+// none of them.
+type class uint8
+
+const (
+	heavy    class = iota // by bytes
+	light                 // by their number
+	internal              // the light ones of internal topics, by their number
+	deleted               // not balanced
+	classes
+)
+
+// heavyFrom is the size from which a partition counts by its bytes.
+const heavyFrom = 4 << 10
+
+// standing is what a broker is to the planner.
+type standing uint8
+
+const (
+	open     standing = iota // it is live, and takes replicas
+	away                     // down or stopping: its partitions wait
+	draining                 // whether it is live or not
+	dead
+)
+
+type host struct {
+	id       kafka.BrokerID
+	rack     string // empty unless every broker has one
+	standing standing
+	disk     *Disk // nil: it has not answered
+	// used is the disk once all that is on its way has come, and freed what leaves it then.
+	used, freed int64
+	incoming    int64 // bytes left to copy
+	load        [classes]int64
+	leaders     [classes]int
+	replicas    int
+}
+
+func (h *host) mustGo() bool { return h.standing >= draining }
+
+// fits reports whether so many bytes more leave the disk at most so full.
+func (h *host) fits(bytes int64, percent int) bool {
+	return h.disk == nil || !h.disk.Full && (h.disk.Total <= 0 || h.used+bytes <= h.disk.share(percent))
+}
+
+// part is a partition in the plan.
+type part struct {
+	meta.Partition
+	topic *meta.Topic
+	size  int64 // of its largest replica
+	left  int64 // bytes that its move under way has to copy
+	class class
+	to    []*host
+	// cause is why the plan changes it; NoMove: it does not. cancelled: the change is a cancel.
+	cause               meta.MoveCause
+	cancelled, narrowed bool
+}
+
+func (p *part) weight() int64 {
+	if p.class == heavy {
+		return p.size
+	}
+	return 1
+}
+
+func (p *part) id() kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
+}
+
+// layout is the cluster once the moves under way, and those planned so far, are done.
+type layout struct {
+	in    Input
+	hosts []*host // in the order of ids
+	byID  map[kafka.BrokerID]*host
+	parts []part
+}
+
+func newHosts(in Input) (hosts []*host) {
+	brokers, down := in.Image.Hosts(), 0
+	racks := !slices.ContainsFunc(brokers, func(b *meta.Broker) bool { return b.Rack == "" })
+	for _, b := range brokers {
+		if b.Fenced && in.Image.ShareOf(b.ID).Replicas > 0 { // one that was replaced a month ago does not count
+			down++
+		}
+	}
+	for _, b := range brokers {
+		h := &host{id: b.ID, disk: in.Disks[b.ID], standing: standingOf(in, b, down)}
+		if racks {
+			h.rack = b.Rack
+		}
+		if h.disk != nil {
+			h.used = h.disk.Used()
+		}
+		hosts = append(hosts, h)
+	}
+	return hosts
+}
+
+// standingOf calls no broker dead by itself while several are down: a rack may be cut off, and its copies would fill the
+// other disks.
+func standingOf(in Input, b *meta.Broker, down int) standing {
+	stage, after := in.Image.DepartureOf(b.ID).Stage, in.Settings.ReplaceAfter
+	since, known := in.Down[b.ID]
+	overdue := b.Fenced && known && after >= 0 && since >= after
+	switch {
+	case overdue && (down <= 1 || stage != meta.Staying), b.Fenced && stage == meta.Leaving:
+		return dead
+	case stage != meta.Staying:
+		return draining
+	case !b.IsLive():
+		return away
+	}
+	return open
+}
+
+func newLayout(in Input) *layout {
+	l := &layout{in: in, hosts: newHosts(in), byID: map[kafka.BrokerID]*host{}, parts: make([]part, 0, in.Image.PartitionCount())}
+	for _, h := range l.hosts {
+		l.byID[h.id] = h
+	}
+	first := make(map[kafka.TopicID]int, in.Image.TopicCount())
+	for t := range in.Image.EachTopic() {
+		first[t.ID] = len(l.parts)
+		for _, p := range t.Partitions {
+			l.parts = append(l.parts, part{Partition: p, topic: t, narrowed: p.Narrowed})
+		}
+	}
+	reported := l.weigh(first)
+	room := make([]*host, 0, in.Image.ReplicaCount())
+	for i := range l.parts {
+		p := &l.parts[i]
+		p.class = classOf(p)
+		from := len(room)
+		for _, id := range p.Replicas {
+			if h := l.settle(p, id, reported); h != nil {
+				room = append(room, h)
+			}
+		}
+		p.to = room[from:len(room):len(room)]
+		p.to[0].leaders[p.class]++
+	}
+	return l
+}
+
+// weigh gives the partitions their sizes, and returns those of the replicas that are not in sync.
+func (l *layout) weigh(first map[kafka.TopicID]int) (behind map[Replica]int64) {
+	behind = map[Replica]int64{}
+	for _, h := range l.hosts {
+		if h.disk == nil {
+			continue
+		}
+		for _, t := range h.disk.Topics {
+			at, known := first[t.ID]
+			for n, index := range t.Partitions[:min(len(t.Partitions), len(t.Bytes))] {
+				if !known || index < 0 || int(index) >= len(l.parts[at].topic.Partitions) {
+					continue
+				}
+				p := &l.parts[at+int(index)]
+				p.size = max(p.size, t.Bytes[n])
+				if p.IsReassigning() || !p.InSync(h.id) {
+					behind[Replica{p.id(), h.id}] = t.Bytes[n]
+				}
+			}
+		}
+	}
+	return behind
+}
+
+func classOf(p *part) class {
+	switch {
+	case p.topic.Deleted != nil:
+		return deleted
+	case p.size >= heavyFrom:
+		return heavy
+	case p.topic.Name == kafka.OffsetsTopic, p.topic.Name == kafka.TransactionsTopic:
+		return internal
+	}
+	return light
+}
+
+// settle counts a replica of the metadata, and returns its broker; nil if it is leaving.
+func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *host {
+	h := l.byID[id]
+	if h == nil { // the metadata does not allow it; if it did, the partition would wait
+		h = &host{id: id, standing: away}
+	}
+	if slices.Contains(p.Removing, id) {
+		h.freed += p.size
+		return nil
+	}
+	if adding := slices.Contains(p.Adding, id); adding || !p.InSync(id) {
+		left := max(0, p.size-behind[Replica{p.id(), id}])
+		h.used += left
+		if adding && !p.InSync(id) {
+			h.incoming += left
+			p.left += left
+		}
+	}
+	h.load[p.class] += p.weight()
+	h.replicas++
+	return h
+}
+
+// exchange puts a broker in the place of a partition's nth replica.
+func (l *layout) exchange(p *part, n int, to *host, cause meta.MoveCause) {
+	from := p.to[n]
+	from.load[p.class] -= p.weight()
+	from.replicas--
+	from.freed += p.size
+	to.load[p.class] += p.weight()
+	to.replicas++
+	to.used += p.size
+	to.incoming += p.size
+	if n == 0 {
+		from.leaders[p.class]--
+		to.leaders[p.class]++
+	}
+	p.to[n], p.cause = to, cmp.Or(p.cause, cause)
+}
+
+// racksOf counts the racks of some brokers.
+func racksOf(hosts []*host) (n int) {
+	for i, h := range hosts {
+		if !slices.ContainsFunc(hosts[:i], func(x *host) bool { return x.rack == h.rack }) {
+			n++
+		}
+	}
+	return n
+}
+
+// sharesRack reports whether a broker is in the rack of one of a partition's replicas, the nth apart.
+func (p *part) sharesRack(h *host, n int) bool {
+	for i, x := range p.to {
+		if i != n && x.rack == h.rack {
+			return true
+		}
+	}
+	return false
+}
+
+// isFree reports whether a change that is not urgent may be planned for the partition.
+func (p *part) isFree() bool {
+	if p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NoMove && p.cause != meta.MoveBalance {
+		return false
+	}
+	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.standing != open })
+}
+
+// moves lists what was planned.
+func (l *layout) moves() (list []Move) {
+	for i := range l.parts {
+		p := &l.parts[i]
+		if p.cause == meta.NoMove {
+			continue
+		}
+		m := Move{Topic: p.topic, Partition: p.Partition, Cause: p.cause, Narrowed: p.narrowed}
+		if !p.cancelled {
+			m.To = make([]kafka.BrokerID, len(p.to))
+			for n, h := range p.to {
+				m.To[n] = h.id
+				if !p.HasReplica(h.id) {
+					m.Bytes += p.size
+				}
+			}
+		}
+		list = append(list, m)
+	}
+	slices.SortStableFunc(list, func(a, b Move) int { return cmp.Compare(a.rank(), b.rank()) })
+	return list
+}
+
+func (m Move) rank() int {
+	switch {
+	case m.To == nil:
+		return math.MinInt
+	case len(m.Partition.ISR) < m.Partition.MinISR && m.Topic.Deleted == nil:
+		return 0
+	}
+	return int(m.Cause)
+}

@@ -1,0 +1,159 @@
+package planner
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Input is all that a plan depends on.
+type Input struct {
+	Image    *meta.Image
+	Settings config.Growth
+	// Disks are the reports of the brokers that have answered. Without any, partitions count and not bytes.
+	Disks map[kafka.BrokerID]*Disk
+	// Down is for how long the controller has known each fenced broker to be so.
+	Down map[kafka.BrokerID]time.Duration
+	// Arrived are the replicas that the present balance has made. Otherwise partitions that grow could keep it going for ever.
+	Arrived map[Replica]bool
+}
+
+// Replica is a partition on a broker.
+type Replica struct {
+	Of     kafka.TopicIDPartition
+	Broker kafka.BrokerID
+}
+
+// Disk is what a broker reports of its data directory. Brokers send it to each other as JSON.
+type Disk struct {
+	Free, Total int64
+	Full        bool         // it takes no writes
+	LacksFiles  bool         // logs stay closed for the limit of open files
+	Applied     kafka.Offset // the metadata that its logs were brought to before it looked
+	Topics      []TopicSizes // only where they were asked for
+}
+
+// TopicSizes are the bytes of a topic's replicas on one broker.
+type TopicSizes struct {
+	ID         kafka.TopicID
+	Partitions []kafka.PartitionIndex
+	Bytes      []int64
+}
+
+// Used counts what others have written to the file system, too.
+func (d *Disk) Used() int64 { return d.Total - d.Free }
+
+// share is so many percent of the disk in bytes.
+func (d *Disk) share(percent int) int64 { return d.Total / 100 * int64(percent) }
+
+// Move is a change of one partition's replicas.
+type Move struct {
+	Topic     *meta.Topic
+	Partition meta.Partition // as it is now
+	// To is the target, the preferred leader first. Nil cancels the move that is under way.
+	To       []kafka.BrokerID
+	Cause    meta.MoveCause
+	Narrowed bool
+	Bytes    int64 // left to copy
+}
+
+// ID names the partition.
+func (m Move) ID() kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: m.Topic.ID, Partition: m.Partition.Index}
+}
+
+// Arrivals are the brokers that have to copy the partition.
+func (m Move) Arrivals() []kafka.BrokerID {
+	p := m.Partition
+	return slices.DeleteFunc(slices.Clone(m.To), func(id kafka.BrokerID) bool { return p.HasReplica(id) && !slices.Contains(p.Adding, id) })
+}
+
+// Obstacle is why a partition that should move does not.
+type Obstacle uint8
+
+// The obstacles. Those from NoLeader on can pass by themselves.
+const (
+	NoBroker Obstacle = iota + 1
+	NoRack
+	NoRoom
+	NoLeader
+	BrokerAway
+	OperatorMoves
+	TooFewCopies
+)
+
+// Stuck is such a partition.
+type Stuck struct {
+	Topic     *meta.Topic
+	Partition kafka.PartitionIndex
+	Why       Obstacle
+	Broker    kafka.BrokerID // that is away; else the one whose replica should move
+}
+
+// Plan is everything that is left to do, as far as it can be told now.
+type Plan struct {
+	// Moves have not begun. Cancels come first, then the most urgent.
+	Moves []Move
+	// Running are under way, those of operators too.
+	Running []Move
+	Stuck   []Stuck
+	// WaitsFor is the broker that holds a balance up; NoBroker: none does.
+	WaitsFor kafka.BrokerID
+	// Cramped are the brokers that could take the replica of a dead one, if they had room.
+	Cramped []kafka.BrokerID
+
+	layout *layout
+}
+
+// Make plans.
+func Make(in Input) *Plan {
+	l := newLayout(in)
+	plan := &Plan{WaitsFor: kafka.NoBroker, layout: l}
+	for i := range l.parts {
+		if p := &l.parts[i]; p.IsReassigning() {
+			plan.Running = append(plan.Running, Move{Topic: p.topic, Partition: p.Partition, To: p.Target(), Cause: p.Move, Bytes: p.left})
+			l.reconsider(p)
+		}
+	}
+	for urgency := range urgencies {
+		for i := range l.parts {
+			if p := &l.parts[i]; p.urgency() == urgency {
+				l.vacate(p, plan)
+			}
+		}
+	}
+	if in.Image.IsBalancing() {
+		plan.WaitsFor = l.awaited()
+	}
+	balances := in.Image.IsBalancing() && plan.WaitsFor == kafka.NoBroker
+	l.spread(balances)
+	if balances {
+		l.balance()
+	}
+	plan.Moves = l.moves()
+	return plan
+}
+
+// IsBalanced reports whether a balance has nothing left to do.
+func (p *Plan) IsBalanced() bool {
+	isPlanned := func(m Move) bool { return m.Cause != meta.NoMove }
+	return p.WaitsFor == kafka.NoBroker && len(p.Moves) == 0 && !slices.ContainsFunc(p.Running, isPlanned)
+}
+
+// HasWork reports whether Make could find anything to do. It looks at no settled partition.
+func HasWork(in Input) bool {
+	for _, h := range newHosts(in) {
+		if h.mustGo() && in.Image.ShareOf(h.id).Replicas > 0 {
+			return true
+		}
+	}
+	for _, p := range in.Image.Unsettled() {
+		if p.Narrowed || p.IsReassigning() && p.Move != meta.NoMove {
+			return true
+		}
+	}
+	return in.Image.IsBalancing()
+}

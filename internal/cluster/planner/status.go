@@ -1,0 +1,260 @@
+package planner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// ListedMax bounds each list of partitions in a Status.
+const ListedMax = 1000
+
+// Status is what GET /v1/moves answers: a plan for people.
+type Status struct {
+	// Available is false below the feature level of moves. Then only the moves of operators run.
+	Available bool `json:"available"`
+	Balancing bool `json:"balancing"`
+	// Waits says what holds a balance up; empty: nothing.
+	Waits string `json:"balance_waits,omitempty"`
+	// Refusal says why what a preview has asked about cannot be done; empty: it can.
+	Refusal string `json:"refusal,omitempty"`
+
+	Brokers []BrokerStatus `json:"brokers"`
+	// Retired are the ids of brokers that were decommissioned.
+	Retired []kafka.BrokerID `json:"decommissioned"`
+
+	Running      []MoveStatus  `json:"running"`
+	Planned      []MoveStatus  `json:"planned"`
+	Stuck        []StuckStatus `json:"stuck"`
+	RunningCount int           `json:"running_count"`
+	PlannedCount int           `json:"planned_count"`
+	StuckCount   int           `json:"stuck_count"`
+
+	BytesLeft int64 `json:"bytes_left"`
+	// SecondsLeft is what the busiest broker takes at move.bytes.per.second.
+	SecondsLeft    int64 `json:"seconds_left"`
+	ReplaceAfterMs int64 `json:"replace_after_ms"` // -1: never
+}
+
+// BrokerStatus is a broker now, and when the plan is carried out.
+type BrokerStatus struct {
+	ID    kafka.BrokerID `json:"id"`
+	Rack  string         `json:"rack,omitempty"`
+	State string         `json:"state"` // up, down or dead
+	Stage string         `json:"stage"` // staying, draining or leaving
+	// DownMs is for how long this controller has known it to be down.
+	DownMs      int64 `json:"down_ms,omitempty"`
+	DiskPercent int   `json:"disk_percent"` // -1: not known
+	// Crowded: its disk is too full to take replicas.
+	Crowded bool  `json:"crowded,omitempty"`
+	Now     Share `json:"now"`
+	After   Share `json:"after"`
+}
+
+// Share is what a broker holds. Leaders are the preferred ones.
+type Share struct {
+	Replicas int   `json:"replicas"`
+	Leaders  int   `json:"leaders"`
+	Bytes    int64 `json:"bytes"`
+}
+
+// Place names a partition.
+type Place struct {
+	Topic     string               `json:"topic"`
+	Deleted   bool                 `json:"deleted,omitempty"`
+	Partition kafka.PartitionIndex `json:"partition"`
+}
+
+// String is "orders/3".
+func (p Place) String() string {
+	if p.Deleted {
+		return fmt.Sprintf("%s/%d (deleted)", p.Topic, p.Partition)
+	}
+	return fmt.Sprintf("%s/%d", p.Topic, p.Partition)
+}
+
+func placeOf(t *meta.Topic, index kafka.PartitionIndex) Place {
+	return Place{Topic: t.PlainName(), Deleted: t.Deleted != nil, Partition: index}
+}
+
+// MoveStatus is one move.
+type MoveStatus struct {
+	Place
+	From      []kafka.BrokerID `json:"from"`
+	To        []kafka.BrokerID `json:"to"`
+	Cause     string           `json:"cause"` // replace, drain, racks, balance, operator or cancel
+	BytesLeft int64            `json:"bytes_left"`
+	// Waits says what a move under way waits for, besides copying.
+	Waits string `json:"waits,omitempty"`
+}
+
+// StuckStatus is a partition that should move, and cannot.
+type StuckStatus struct {
+	Place
+	Reason string `json:"reason"`
+}
+
+// Status describes the plan.
+func (p *Plan) Status() Status {
+	l := p.layout
+	s := Status{Available: l.in.Image.FeatureLevel() >= meta.LevelMoves, Balancing: l.in.Image.IsBalancing(), Brokers: l.brokerStatuses(),
+		Retired: []kafka.BrokerID{}, Stuck: []StuckStatus{}, ReplaceAfterMs: l.in.Settings.ReplaceAfter.Milliseconds(),
+		RunningCount: len(p.Running), PlannedCount: len(p.Moves), StuckCount: len(p.Stuck)}
+	if l.in.Settings.ReplaceAfter < 0 {
+		s.ReplaceAfterMs = -1
+	}
+	if p.WaitsFor != kafka.NoBroker {
+		s.Waits = fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", p.WaitsFor)
+	}
+	for d := range l.in.Image.Departures() {
+		if l.in.Image.Broker(d.Broker) == nil {
+			s.Retired = append(s.Retired, d.Broker)
+		}
+	}
+	s.Running, s.Planned = l.moveStatuses(p.Running), l.moveStatuses(p.Moves)
+	for _, x := range p.Stuck[:min(len(p.Stuck), ListedMax)] {
+		s.Stuck = append(s.Stuck, StuckStatus{placeOf(x.Topic, x.Partition), x.Reason()})
+	}
+	for _, h := range l.hosts {
+		s.BytesLeft += h.incoming
+		s.SecondsLeft = max(s.SecondsLeft, h.incoming/max(1, l.in.Settings.MoveRate))
+	}
+	return s
+}
+
+func (l *layout) moveStatuses(moves []Move) []MoveStatus {
+	list := []MoveStatus{}
+	for _, m := range moves[:min(len(moves), ListedMax)] {
+		p := m.Partition
+		s := MoveStatus{Place: placeOf(m.Topic, p.Index), To: m.To, Cause: m.Cause.String(), BytesLeft: m.Bytes,
+			From: slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return slices.Contains(p.Adding, id) })}
+		down := slices.IndexFunc(m.To, func(id kafka.BrokerID) bool { return !l.in.Image.Broker(id).IsLive() })
+		switch {
+		case m.To == nil:
+			s.To, s.Cause = s.From, "cancel"
+		case p.Leader == kafka.NoBroker:
+			s.Waits = Stuck{Why: NoLeader}.Reason()
+		case down >= 0:
+			s.Waits = Stuck{Why: BrokerAway, Broker: m.To[down]}.Reason()
+		}
+		list = append(list, s)
+	}
+	return list
+}
+
+func (l *layout) brokerStatuses() []BrokerStatus {
+	list, at := make([]BrokerStatus, len(l.hosts)), map[kafka.BrokerID]*BrokerStatus{}
+	for i, h := range l.hosts {
+		b, share := l.in.Image.Broker(h.id), l.in.Image.ShareOf(h.id)
+		list[i] = BrokerStatus{ID: h.id, Rack: b.Rack, State: "up", Stage: l.in.Image.DepartureOf(h.id).Stage.String(), DiskPercent: -1,
+			DownMs: l.in.Down[h.id].Milliseconds(), Now: Share{Replicas: share.Replicas, Leaders: share.Preferred},
+			After: Share{Replicas: h.replicas, Leaders: h.leaders[heavy] + h.leaders[light] + h.leaders[internal]}}
+		switch {
+		case h.standing == dead:
+			list[i].State = "dead"
+		case !b.IsLive():
+			list[i].State = "down"
+		}
+		if d := h.disk; d != nil && d.Total > 0 {
+			list[i].DiskPercent, list[i].Crowded = d.Percent(), d.Full || d.Used() > d.share(l.in.Settings.MoveFill)
+		}
+		at[h.id] = &list[i]
+	}
+	for i := range l.parts {
+		p := &l.parts[i]
+		for _, id := range p.Replicas {
+			if s := at[id]; s != nil && (p.InSync(id) || !slices.Contains(p.Adding, id)) {
+				s.Now.Bytes += p.size
+			}
+		}
+		for _, h := range p.to {
+			if s := at[h.id]; s != nil {
+				s.After.Bytes += p.size
+			}
+		}
+	}
+	return list
+}
+
+// Reason says what is in the way, and what to do.
+func (s Stuck) Reason() string {
+	switch s.Why {
+	case NoBroker:
+		return fmt.Sprintf("no other broker is left to take the replica of broker %d: start another one", s.Broker)
+	case NoRack:
+		return fmt.Sprintf("it would be in fewer racks without broker %d: start another broker in that rack. To give the rack up, stop "+
+			"its brokers and decommission them", s.Broker)
+	case NoRoom:
+		return fmt.Sprintf("no broker has room for the replica of broker %d: start another one, free space, or raise %s", s.Broker,
+			config.MoveFillKey)
+	case NoLeader:
+		return "it has no leader: start a broker that has its records"
+	case BrokerAway:
+		return fmt.Sprintf("broker %d is down or stopping: start it, or decommission it", s.Broker)
+	case OperatorMoves:
+		return "an operator's move is under way: wait for it, or cancel it with `holdfast topic move --cancel`"
+	}
+	return "another target would drop a complete copy that is needed: wait until more replicas are in sync"
+}
+
+// Refusal says why some brokers cannot be emptied as the cluster is; empty: they can, perhaps after a wait.
+func (p *Plan) Refusal(brokers []kafka.BrokerID) string {
+	lasting := slices.DeleteFunc(slices.Clone(p.Stuck), func(s Stuck) bool { return s.Why >= NoLeader || !slices.Contains(brokers, s.Broker) })
+	if len(lasting) == 0 {
+		return ""
+	}
+	first := lasting[0]
+	return fmt.Sprintf("%d partition(s) cannot move, such as %s: %s", len(lasting), placeOf(first.Topic, first.Partition), first.Reason())
+}
+
+// Deletions is what GET /v1/deleted answers.
+type Deletions struct {
+	// KeptForMs is how long a topic that is deleted now is kept; 0: not at all.
+	KeptForMs int64 `json:"kept_for_ms"`
+	// Crowded are the brokers from whose disks deleted topics are purged at once.
+	Crowded []kafka.BrokerID `json:"crowded_brokers"`
+	Topics  []DeletedTopic   `json:"topics"`
+}
+
+// DeletedTopic is one that can come back.
+type DeletedTopic struct {
+	Topic      string          `json:"topic"`
+	ID         string          `json:"id"`
+	Partitions int             `json:"partitions"`
+	Bytes      int64           `json:"bytes"` // of all replicas
+	DeletedAt  kafka.Timestamp `json:"deleted_ms"`
+	KeptUntil  kafka.Timestamp `json:"kept_until_ms"`
+	By         kafka.Principal `json:"deleted_by,omitempty"`
+	// Reused: another topic has had its name since.
+	Reused bool `json:"name_reused"`
+}
+
+// DescribeDeletions lists the deleted topics if all is set, the oldest first.
+func DescribeDeletions(in Input, all bool) Deletions {
+	out := Deletions{Crowded: []kafka.BrokerID{}, Topics: []DeletedTopic{}}
+	if in.Image.FeatureLevel() >= meta.LevelUndelete {
+		out.KeptForMs = in.Settings.DeletedKeptFor.Milliseconds()
+	}
+	sizes := map[kafka.TopicID]int64{}
+	for _, id := range slices.Sorted(maps.Keys(in.Disks)) {
+		if in.Disks[id].IsCrowded() {
+			out.Crowded = append(out.Crowded, id)
+		}
+		for topic, n := range in.Disks[id].sizes() {
+			sizes[topic] += n
+		}
+	}
+	if !all {
+		return out
+	}
+	for _, t := range in.Image.DeletedTopics() {
+		d := t.Deleted
+		out.Topics = append(out.Topics, DeletedTopic{Topic: t.PlainName(), ID: t.ID.String(), Partitions: len(t.Partitions),
+			Bytes: sizes[t.ID], DeletedAt: d.At, KeptUntil: d.Until, By: d.By, Reused: d.Reused})
+	}
+	return out
+}
