@@ -81,6 +81,8 @@ func (nobody) Copy(context.Context, kafka.BrokerID, kafka.TopicIDPartition, kafk
 type Broker struct {
 	o     Options
 	table atomic.Pointer[table]
+	// renamed is the newest image while the table lacks a rename of it, and otherwise nil. It is written under mu.
+	renamed atomic.Pointer[meta.Image]
 	// settings are the broker's, dynamic ones included.
 	settings atomic.Pointer[config.Broker]
 	// Doubted are the topics whose settings cannot be obeyed as they are written.
@@ -103,7 +105,7 @@ type Broker struct {
 		// directories may still be here.
 		deleted map[kafka.TopicID]deletedTopic
 		// dropped are partitions of which the metadata log has taken the replica here
-		// away, with their topics' names.
+		// away, with what their directories are named after.
 		dropped map[kafka.TopicIDPartition]string
 		// candidates: a broker's registration changed, and with it who may be in sync.
 		candidates bool
@@ -151,8 +153,10 @@ func (t *table) topic(id kafka.TopicID) *topic {
 // topic holds the partitions of one topic by index; nil where a partition is not
 // open here.
 type topic struct {
-	name       string
+	name, dir  string
 	id         kafka.TopicID
+	deleted    bool // and kept
+	held       bool // no records are removed
 	partitions []*partition.Partition
 	hosted     []bool // by index: there is a replica here, open or not
 	// states are what the partitions were last told by the metadata, and configs what
@@ -161,7 +165,7 @@ type topic struct {
 	configs map[string]string
 	// again: the partitions could not be told of the topic's settings.
 	again bool
-	// gone: the metadata has deleted the topic. It is found no more, also while
+	// gone: the metadata has removed the topic. It is found no more, also while
 	// its partitions wait for their end here.
 	gone atomic.Bool
 }
@@ -209,13 +213,14 @@ func (b *Broker) Settings() *config.Broker { return b.settings.Load() }
 // Compacts reports whether the feature level allows topics to be compacted.
 func (b *Broker) Compacts() bool { return b.compacts.Load() }
 
-// ByName finds a partition by its topic's name.
+// ByName finds a partition by its topic's name. A deleted topic has none.
 func (b *Broker) ByName(name string, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
+	ahead := b.renamed.Load() // see ServedByID
 	t, _ := b.table.Load().byName.Get(name)
-	return pick(t, index, kafka.ErrUnknownTopicOrPartition)
+	return pick(served(t, ahead), index, kafka.ErrUnknownTopicOrPartition)
 }
 
-// ByID finds a partition by its topic's id.
+// ByID finds a partition by its topic's id, also if that is deleted and kept.
 func (b *Broker) ByID(id kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	return pick(b.table.Load().topic(id), index, kafka.ErrUnknownTopicID)
 }
@@ -235,7 +240,7 @@ func pick(t *topic, index kafka.PartitionIndex, unknown kafka.ErrorCode) (*parti
 	return t.partitions[index], kafka.ErrNone
 }
 
-// Partitions lists every open partition, ordered by topic name and index. It is for those
+// Partitions lists every open partition, those of deleted topics too, ordered by topic name and index. It is for those
 // whom somebody has asked for all of them: no timer calls it.
 func (b *Broker) Partitions() []*partition.Partition {
 	list, _ := b.from(kafka.TopicPartition{}, math.MaxInt)

@@ -195,19 +195,19 @@ func (b *Broker) unserved() []kafka.TopicIDPartition {
 
 // repair sets a log aside that does not open, so that an empty one is opened next.
 func (b *Broker) repair(ctx context.Context, image *meta.Image, id kafka.TopicIDPartition) {
-	name := image.TopicByID(id.TopicID).Name
+	t := image.TopicByID(id.TopicID)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeLimit)
 	defer cancel()
-	err := b.o.Dir.Remove(ctx, []datadir.Removal{{Topic: name, ID: id, Keep: true}})
+	err := b.o.Dir.Remove(ctx, []datadir.Removal{{Topic: t.Dir(), ID: id, Keep: true}})
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err != nil {
 		b.mu.failed[id] = err
-		b.o.Log.Error("cannot set a damaged log aside", "topic", name, "partition", id.Partition, "error", err)
+		b.o.Log.Error("cannot set a damaged log aside", "topic", t.Name, "partition", id.Partition, "error", err)
 		return
 	}
 	b.o.Log.Warn("a log that cannot be opened was set aside, and the replica fetches everything from its leader",
-		"topic", name, "partition", id.Partition, "error", b.mu.damaged[id].err)
+		"topic", t.Name, "partition", id.Partition, "error", b.mu.damaged[id].err)
 	b.mu.damaged.Emptied(id)
 	delete(b.mu.failed, id)
 }

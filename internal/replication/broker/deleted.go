@@ -14,7 +14,7 @@ import (
 
 // deletedTopic is what a topic was when the metadata log deleted it.
 type deletedTopic struct {
-	name       string
+	dir        string
 	partitions int
 }
 
@@ -25,7 +25,7 @@ func (b *Broker) noteDroppedLocked(delta meta.Delta, image *meta.Image) {
 		before, was := delta.From().Partition(id)
 		after, is := image.Partition(id)
 		if was && is && before.HasReplica(b.o.Self) && !after.HasReplica(b.o.Self) {
-			b.mu.dropped[id] = image.TopicByID(id.TopicID).Name
+			b.mu.dropped[id] = image.TopicByID(id.TopicID).Dir()
 		}
 	}
 }
@@ -40,7 +40,7 @@ func (b *Broker) noteDeletedLocked(delta meta.Delta, image *meta.Image) {
 			continue
 		}
 		if t := delta.From().TopicByID(id); t != nil {
-			b.mu.deleted[id] = deletedTopic{name: t.Name, partitions: len(t.Partitions)}
+			b.mu.deleted[id] = deletedTopic{dir: t.Dir(), partitions: len(t.Partitions)}
 		}
 		// Its name may be given again before the work here is done, and what is
 		// acknowledged under it then must not go with the old topic.
@@ -67,7 +67,7 @@ func (b *Broker) deleteAll(ctx context.Context, removed []*topic, deleted map[ka
 			}
 		}
 		// A topic of the table is one of the metadata's, whatever was told.
-		deleted[t.id] = deletedTopic{name: t.name, partitions: max(len(t.partitions), deleted[t.id].partitions)}
+		deleted[t.id] = deletedTopic{dir: t.dir, partitions: max(len(t.partitions), deleted[t.id].partitions)}
 	}
 	open := make(map[kafka.TopicID]*topic, len(removed))
 	for _, t := range removed {
@@ -95,7 +95,7 @@ func (b *Broker) deleteAll(ctx context.Context, removed []*topic, deleted map[ka
 
 func appendRemovals(list []datadir.Removal, id kafka.TopicID, was deletedTopic, t *topic) []datadir.Removal {
 	for i := range was.partitions {
-		r := datadir.Removal{Topic: was.name, ID: kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(i)}, Deleted: true}
+		r := datadir.Removal{Topic: was.dir, ID: kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(i)}, Deleted: true}
 		if t != nil && i < len(t.partitions) && t.partitions[i] != nil {
 			r.Log = t.partitions[i].Log()
 		}
@@ -116,12 +116,12 @@ func (b *Broker) retire(p *partition.Partition) {
 // is tried again.
 func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dropped map[kafka.TopicIDPartition]string) {
 	var list []datadir.Removal
-	for id, name := range dropped {
+	for id, dir := range dropped {
 		state, known := image.Partition(id)
 		if !known || state.HasReplica(b.o.Self) {
 			continue // deleted as a whole, or back
 		}
-		r := datadir.Removal{Topic: name, ID: id}
+		r := datadir.Removal{Topic: dir, ID: id}
 		if t := next.topic(id.TopicID); t != nil && int(id.Partition) < len(t.partitions) && t.partitions[id.Partition] != nil {
 			p := t.partitions[id.Partition]
 			b.retire(p)
@@ -161,9 +161,12 @@ func (b *Broker) reportStrays() {
 		b.o.Log.Error("cannot look for directories of unknown topics", "error", err)
 		return
 	}
-	strays := int64(0)
+	strays, byDir := int64(0), make(map[string]*meta.Topic, image.TopicCount())
+	for t := range image.EachTopic() {
+		byDir[t.Dir()] = t
+	}
 	for _, x := range dirs {
-		if x.Dir == quorum.LogDirectory || !x.Aside && b.known(image, x.Name) {
+		if x.Dir == quorum.LogDirectory || !x.Aside && b.known(byDir[x.Name.Topic], x.Name.Partition) {
 			continue
 		}
 		if x.Aside && x.Name.Topic == kafka.MetadataTopic {
@@ -177,9 +180,8 @@ func (b *Broker) reportStrays() {
 	b.strays.Store(strays)
 }
 
-func (b *Broker) known(image *meta.Image, name kafka.TopicPartition) bool {
-	t := image.TopicByName(name.Topic)
-	return t != nil && int(name.Partition) < len(t.Partitions) && t.Partitions[name.Partition].HasReplica(b.o.Self)
+func (b *Broker) known(t *meta.Topic, index kafka.PartitionIndex) bool {
+	return t != nil && int(index) < len(t.Partitions) && t.Partitions[index].HasReplica(b.o.Self)
 }
 
 // Strays is how many directories of unknown topics the start has found.

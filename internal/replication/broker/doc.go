@@ -24,6 +24,8 @@
 //     lost, so that it counts for no election, and enough others have everything.
 //     The marks that are due at a start are made before the broker counts as caught
 //     up.
+//  7. A topic that is deleted and kept is replicated like any other. ByName and ServedByID do not find it, from
+//     the moment at which the metadata is told. Directories are named by Topic.Dir, never by the topic's name.
 //
 // Deviations from Apache Kafka:
 //   - The directory of a topic that the metadata does not know is never deleted. It
@@ -49,6 +51,7 @@
 //	losses.go     what goes into the loss ledger before a leader goes on
 //	elsewhere.go  who else may have what a closed log lacks
 //	deleted.go    directories of deleted topics and replicas, and of unknown ones
+//	renamed.go    topics that are deleted and kept, or undeleted
 //	applied.go    how far the partitions are
 //	upkeep.go     retention, expiry and lagging replicas, on timers
 //	confirm.go    when settings may be deleted by: the time, and the word of the controller

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
@@ -45,10 +46,10 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 	if cause == nil {
 		return "", ErrNothingMissing
 	}
-	topic := image.TopicByID(id.TopicID).Name
-	settings, _ := b.Settings().TopicInForce(image.TopicConfig(topic)) // reconcile reports the doubts
+	topic := image.TopicByID(id.TopicID)
+	settings, _ := policy.InForce(b.Settings(), topic) // reconcile reports the doubts
 	kept := log.Consent{Reason: log.Decision(b.o.Env.Clock.Now(), reason), Undecided: decision.Undecided}
-	lost, err := b.o.Dir.Salvage(topic, id, LogConfig(&settings), kept, false)
+	lost, err := b.o.Dir.Salvage(topic.Dir(), id, LogConfig(&settings), kept, false)
 	if _, undecided := errors.AsType[*log.UndecidedError](err); undecided {
 		return askToDecide(lost.String(), err, do)
 	}
@@ -64,7 +65,7 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 		if err := g.note(ctx, lost); err != nil {
 			return "", err
 		}
-		lost, err = b.o.Dir.Salvage(topic, id, LogConfig(&settings), kept, true)
+		lost, err = b.o.Dir.Salvage(topic.Dir(), id, LogConfig(&settings), kept, true)
 	}
 	if err != nil {
 		return "", fmt.Errorf("%w; the log cannot be opened: %w", err, cause)
@@ -73,7 +74,8 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 		return "", fmt.Errorf("no record is missing, but the log cannot be opened: %w", cause)
 	}
 	if do {
-		b.o.Log.Warn("an operator continued a partition without the records that its log is missing", "topic", topic, "partition", id.Partition, "lacks", lost.String(), "reason", reason)
+		b.o.Log.Warn("an operator continued a partition without the records that its log is missing", "topic", topic.Name,
+			"partition", id.Partition, "lacks", lost.String(), "reason", reason)
 		b.mu.Lock()
 		delete(b.mu.failed, id)
 		delete(b.mu.damaged, id)

@@ -13,7 +13,7 @@ import (
 func (b *Broker) noteChangedLocked(delta meta.Delta, image *meta.Image) {
 	for _, id := range delta.TopicIDs() {
 		was, is := delta.From().TopicByID(id), image.TopicByID(id)
-		if was == nil || is == nil || len(was.Partitions) != len(is.Partitions) || !maps.Equal(was.Configs, is.Configs) {
+		if was == nil || is == nil || len(was.Partitions) != len(is.Partitions) || !was.IsSetLike(is) {
 			b.mu.changed[id] = struct{}{}
 		}
 	}

@@ -37,6 +37,9 @@ func compareTopicIDs(x, y kafka.TopicID) int { return bytes.Compare(x[:], y[:]) 
 func (b *Broker) Changed(delta meta.Delta, image *meta.Image) {
 	b.mu.Lock()
 	b.mu.next = image
+	if b.renamed.Load() != nil || isRenaming(delta) {
+		b.renamed.Store(image)
+	}
 	b.noteChangedLocked(delta, image)
 	b.noteDeletedLocked(delta, image)
 	b.noteDroppedLocked(delta, image)
@@ -137,11 +140,12 @@ func (b *Broker) reconcile(ctx context.Context) {
 	b.assumeMoved(image, moved, changed)
 	ids := slices.SortedFunc(maps.Keys(changed), compareTopicIDs)
 	removed := b.removeTopics(next, image, ids)
+	next.rename(image, ids)
 	b.table.Store(next) // deleted topics are gone before their logs are
 	openings := b.beginTopics(image, ids, all)
 	for _, o := range openings {
 		for _, id := range o.leaving {
-			dropped[id] = o.topic.Name
+			dropped[id] = o.topic.Dir()
 		}
 	}
 	// Who leads from now on is not held up by what others wait for the disk for.
@@ -265,12 +269,13 @@ func (b *Broker) beginTopics(image *meta.Image, ids []kafka.TopicID, all bool) (
 
 // beginTopic makes the table's entry for t with the partitions that are open.
 func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening {
-	settings, doubts := b.Settings().TopicInForce(t.Configs)
+	settings, doubts := policy.InForce(b.Settings(), t)
 	if b.Doubted.note(t.ID, doubts) {
 		b.o.Log.Warn("a topic's settings cannot be obeyed as they are written", "topic", t.Name, "error", doubts[0].String())
 	}
 	n := len(t.Partitions)
-	e := &topic{name: t.Name, id: t.ID, partitions: make([]*partition.Partition, n), hosted: make([]bool, n), states: make([]*meta.PartitionRecord, n), configs: t.Configs}
+	e := &topic{name: t.Name, dir: t.Dir(), id: t.ID, deleted: t.Deleted != nil, held: t.IsHeld(),
+		partitions: make([]*partition.Partition, n), hosted: make([]bool, n), states: make([]*meta.PartitionRecord, n), configs: t.Configs}
 	o := &opening{image: image, topic: t, settings: &settings, entry: e, anew: true}
 	o.syncsCopies = settings.Durability == config.DurabilityPageCache && policy.MayDifferInDurability(image, t)
 	for i := range t.Partitions {
@@ -281,7 +286,7 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 	if old == nil {
 		return o
 	}
-	o.anew = all || old.again || !maps.Equal(old.configs, e.configs)
+	o.anew = all || old.again || old.held != e.held || !maps.Equal(old.configs, e.configs)
 	for i, p := range old.partitions {
 		switch {
 		case p == nil || i >= n:
@@ -345,7 +350,7 @@ func (b *Broker) createAll(openings []*opening) {
 		c := LogConfig(o.settings)
 		for i := range o.topic.Partitions {
 			if o.entry.partitions[i] == nil && o.entry.hosted[i] && !b.staysClosed(o.id(i), o.topic.Partitions[i]) {
-				list = append(list, datadir.NewLog{Topic: o.topic.Name, ID: o.id(i), Config: c})
+				list = append(list, datadir.NewLog{Topic: o.topic.Dir(), ID: o.id(i), Config: c})
 			}
 		}
 	}
@@ -377,7 +382,7 @@ func (b *Broker) openTopic(group *errgroup.Group, o *opening) {
 // open opens one log. It returns nil when the log does not open; the reason is kept and shown.
 func (b *Broker) open(o *opening, state meta.Partition) *log.Log {
 	t, id := o.topic, kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: state.Index}
-	l, report, err := b.o.Dir.OpenLog(t.Name, id, LogConfig(o.settings))
+	l, report, err := b.o.Dir.OpenLog(t.Dir(), id, LogConfig(o.settings))
 	if err != nil {
 		b.noteFailed(id, state, err)
 		say := b.o.Log.Error
@@ -409,6 +414,7 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 	options.Topic, options.ID, options.Log, options.Config, options.OldProducers = o.topic.Name, id, l, o.settings, o.topic.OldProducers
 	options.HighWatermark, options.LagMax = b.o.Dir.HighWatermark(l.Key()), b.Settings().ReplicaLagMax
 	p := partition.New(options)
+	partition.Rename(p, nameOf(o.topic))
 	b.noteOpened(p, state)
 	b.noteShort(p, state, o.image)
 	b.adopt(p, state, o)
@@ -461,12 +467,18 @@ func (t *table) clone() *table {
 	return &next
 }
 
+// clone is an entry that may be changed.
+func (t *topic) clone() *topic {
+	n := &topic{name: t.name, dir: t.dir, id: t.id, deleted: t.deleted, held: t.held, partitions: slices.Clone(t.partitions),
+		hosted: slices.Clone(t.hosted), states: slices.Clone(t.states), configs: t.configs, again: t.again}
+	n.gone.Store(t.gone.Load())
+	return n
+}
+
 // set puts p, or nil, in the place of a topic's partition. The table is not
 // published yet.
 func (t *table) set(of *topic, index kafka.PartitionIndex, p *partition.Partition) {
-	n := &topic{name: of.name, id: of.id, partitions: slices.Clone(of.partitions), hosted: slices.Clone(of.hosted),
-		states: slices.Clone(of.states), configs: of.configs, again: of.again}
-	n.gone.Store(of.gone.Load())
+	n := of.clone()
 	n.partitions[index], n.hosted[index], n.states[index] = p, p != nil, nil
 	t.byID = t.byID.Set(n.id, n)
 	if named, _ := t.byName.Get(n.name); named == of {
@@ -498,6 +510,9 @@ func (b *Broker) publish(made []*topic) {
 func (b *Broker) finishReconcile(image *meta.Image) {
 	b.mu.Lock()
 	b.mu.last = image
+	if ahead := b.renamed.Load(); ahead != nil && ahead.Offset() <= image.Offset() {
+		b.renamed.Store(nil)
+	}
 	b.mu.done = max(b.mu.done, image.Offset())
 	rest := b.mu.waiting[:0]
 	for _, w := range b.mu.waiting {

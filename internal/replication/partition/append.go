@@ -148,6 +148,9 @@ func (p *Partition) appendedLocked(at time.Time, a *after) {
 }
 
 func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
+	if NameOf(p).IsDeleted() { // since the request has found it
+		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the topic is deleted"}
+	}
 	if refusal, ok := p.admitLocked(r.Wait == WaitISR, r.Reserve); !ok {
 		return refusal
 	}
@@ -287,7 +290,7 @@ func (p *Partition) Outcome(r Receipt, wait Wait) kafka.ErrorCode {
 		return kafka.ErrNone
 	case p.mu.failed != nil:
 		return kafka.ErrKafkaStorageError
-	case p.mu.role != leads || p.mu.suspended || p.mu.lead.Epoch() != r.Epoch:
+	case p.mu.role != leads || p.mu.suspended || p.mu.lead.Epoch() != r.Epoch || NameOf(p).IsDeleted():
 		return kafka.ErrNotLeaderOrFollower
 	case !p.mu.lead.CanAppend():
 		return kafka.ErrNotEnoughReplicasAfterAppend

@@ -106,9 +106,9 @@ type Options struct {
 // Partition is one replica of a topic-partition. Its methods are safe for
 // concurrent use and never wait, except those that say so.
 type Partition struct {
-	topic string
-	id    kafka.TopicIDPartition
-	self  kafka.BrokerID
+	name atomic.Pointer[Name]
+	id   kafka.TopicIDPartition
+	self kafka.BrokerID
 	// oldProducers is Options.OldProducers.
 	oldProducers kafka.ProducerID
 	log          *log.Log
@@ -262,10 +262,9 @@ func (o Options) Shared() Options {
 // New makes a partition without a role. Everything in the log is on stable
 // storage, which is what opening it guarantees.
 func New(o Options) *Partition {
-	p := &Partition{topic: o.Topic, id: o.ID, oldProducers: o.OldProducers, self: o.Self, log: o.Log, storage: o.Storage, clock: o.Clock, faulty: newFaulty(o.Faults, o.Log), planted: o.Faults,
-		lagMax:  o.LagMax,
-		outward: o.Shared().shared,
-		lost:    kafka.NoOffset}
+	p := &Partition{id: o.ID, oldProducers: o.OldProducers, self: o.Self, log: o.Log, storage: o.Storage, clock: o.Clock,
+		faulty: newFaulty(o.Faults, o.Log), planted: o.Faults, lagMax: o.LagMax, outward: o.Shared().shared, lost: kafka.NoOffset}
+	p.name.Store(&Name{Topic: o.Topic, Plain: o.Topic})
 	if p.lagMax <= 0 {
 		p.lagMax = lagMaxDefault
 	}
@@ -289,8 +288,8 @@ func (p *Partition) Lost() (highWatermark kafka.Offset, lost bool) {
 	return p.lost, p.lost != kafka.NoOffset
 }
 
-// Topic is the name of the topic.
-func (p *Partition) Topic() string { return p.topic }
+// Topic is the name of the topic in the metadata, see Name.
+func (p *Partition) Topic() string { return p.name.Load().Topic }
 
 // ID is the topic's id and the index of the partition.
 func (p *Partition) ID() kafka.TopicIDPartition { return p.id }

@@ -247,7 +247,7 @@ func (p *Partition) examine(r Replicated) error {
 }
 
 func (p *Partition) unfit(at kafka.Offset, cause error) error {
-	return fmt.Errorf("replicate %s-%d at %d: %w: %w", p.topic, p.id.Partition, at, ErrUnfit, cause)
+	return fmt.Errorf("replicate %s-%d at %d: %w: %w", p.Topic(), p.id.Partition, at, ErrUnfit, cause)
 }
 
 // takeOverLocked appends what was examined, and moves the high watermark.
@@ -276,7 +276,7 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 // appendReceivedLocked appends in runs that fit into a segment.
 func (p *Partition) appendReceivedLocked(r Replicated) error {
 	if len(p.received) > 0 && p.storage.Full() && !(Transactions{p}).copiesIntoReserve() {
-		return fmt.Errorf("replicate %s-%d: the disk is below its reserve: %w", p.topic, p.id.Partition, log.ErrNoSpace)
+		return fmt.Errorf("replicate %s-%d: the disk is below its reserve: %w", p.Topic(), p.id.Partition, log.ErrNoSpace)
 	}
 	c, now := p.config.Load(), p.outward.appendTime(p.clock.Now())
 	data := r.Records
@@ -291,12 +291,12 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 			if !errors.Is(err, log.ErrNoSpace) {
 				p.failLocked(err)
 			}
-			return fmt.Errorf("replicate %s-%d: %w", p.topic, p.id.Partition, err)
+			return fmt.Errorf("replicate %s-%d: %w", p.Topic(), p.id.Partition, err)
 		}
 		if p.pageCache(c) {
 			if err := p.log.WriteOut(); err != nil {
 				p.failLocked(err)
-				return fmt.Errorf("replicate %s-%d: %w", p.topic, p.id.Partition, err)
+				return fmt.Errorf("replicate %s-%d: %w", p.Topic(), p.id.Partition, err)
 			}
 		}
 		// Not above what is durable here: the journal's word on the high watermark is a
@@ -340,7 +340,7 @@ func (p *Partition) cutDiverging(leader EpochEnd) error {
 	defer p.coverLate()
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s-%d: %w", p.topic, p.id.Partition, err)
+		return fmt.Errorf("%s-%d: %w", p.Topic(), p.id.Partition, err)
 	case surrender:
 		return p.giveUp(func() (func() error, error) { return p.storage.Surrender(p.log, to) })
 	}

@@ -227,7 +227,7 @@ func (p *Partition) Resign() {
 // endTermLocked ends the role and enters epoch in the next one.
 func (p *Partition) endTermLocked(epoch kafka.LeaderEpoch, next role, a *after) {
 	if epoch < p.mu.epoch {
-		invariant.Unreachable("%s-%d: leader epoch goes from %d back to %d", p.topic, p.id.Partition, p.mu.epoch, epoch)
+		invariant.Unreachable("%s-%d: leader epoch goes from %d back to %d", p.Topic(), p.id.Partition, p.mu.epoch, epoch)
 	}
 	p.mu.high = p.highLocked()
 	if epoch != p.mu.epoch {

@@ -122,7 +122,7 @@ func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (pr
 // marker is committed only with everything before it. The caller has the turn.
 func (t Transactions) copiesIntoReserve() bool {
 	p := t.p
-	transactional := p.topic == kafka.TransactionsTopic || p.log.Producers().HadTransactions() ||
+	transactional := p.Topic() == kafka.TransactionsTopic || p.log.Producers().HadTransactions() ||
 		slices.ContainsFunc(p.received, func(h record.Header) bool { return h.Attributes.Transactional() })
 	return transactional && datadir.HasRoomToEnd(p.storage) && !p.planted.Plants(p.planted.CopiesNeedSpace)
 }

@@ -350,7 +350,7 @@ func topicNamed(image *meta.Image, t *wire.ProduceRequestTopic) string {
 	if id.IsZero() {
 		return t.Topic
 	}
-	if topic := image.TopicByID(id); topic != nil {
+	if topic := image.Served().TopicByID(id); topic != nil {
 		return topic.Name
 	}
 	return id.String()

@@ -70,7 +70,7 @@ func (a *API) missingTopics(c *Conn, q *wire.MetadataRequest, version int16) (na
 	}
 	image := a.o.Quorum.Image()
 	for _, t := range q.Topics {
-		if t.Topic != nil && image.TopicByName(*t.Topic) == nil && controller.ValidateNewTopicName(*t.Topic) == nil &&
+		if t.Topic != nil && image.Served().TopicByName(*t.Topic) == nil && controller.ValidateNewTopicName(*t.Topic) == nil &&
 			a.may(c, wire.KeyMetadata, "Topics", *t.Topic) && a.may(c, wire.KeyMetadata, "AllowAutoTopicCreation", *t.Topic) {
 			names = append(names, *t.Topic)
 		}
@@ -133,7 +133,7 @@ func (a *API) metadataResponse(c *Conn, q *wire.MetadataRequest, version int16) 
 		out.AuthorizedOperations = a.clusterOperations(c, wire.KeyMetadata, "IncludeClusterAuthorizedOperations")
 	}
 	if allTopics(q, version) {
-		for _, t := range image.Topics() {
+		for _, t := range image.Served().Topics() {
 			if a.sees(c, wire.KeyMetadata, "Topics", t.Name) {
 				out.Topics = append(out.Topics, a.withOperations(c, q, describeTopic(c, image, t)))
 			}
@@ -176,10 +176,10 @@ func (a *API) metadataTopic(c *Conn, image *meta.Image, q *wire.MetadataRequestT
 	out.Topic, out.TopicID = q.Topic, q.TopicID
 	var t *meta.Topic
 	if q.Topic != nil {
-		t = image.TopicByName(*q.Topic)
+		t = image.Served().TopicByName(*q.Topic)
 		out.ErrorCode = int16(kafka.ErrUnknownTopicOrPartition)
 	} else {
-		t = image.TopicByID(q.TopicID)
+		t = image.Served().TopicByID(q.TopicID)
 		out.ErrorCode = int16(kafka.ErrUnknownTopicID)
 	}
 	name := q.Topic

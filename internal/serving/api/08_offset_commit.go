@@ -86,7 +86,7 @@ func newCommitting(a *API, r *Request, q *wire.OffsetCommitRequest) *committing 
 func (a *API) topicOf(r *Request, image *meta.Image, name string, id [16]byte, byID bool) (*meta.Topic, kafka.ErrorCode) {
 	var t *meta.Topic
 	if byID {
-		if t = image.TopicByID(id); t == nil {
+		if t = image.Served().TopicByID(id); t == nil {
 			return nil, kafka.ErrUnknownTopicID
 		}
 		name = t.Name
@@ -95,7 +95,7 @@ func (a *API) topicOf(r *Request, image *meta.Image, name string, id [16]byte, b
 		return nil, code
 	}
 	if t == nil {
-		t = image.TopicByName(name)
+		t = image.Served().TopicByName(name)
 	}
 	if t == nil {
 		return nil, kafka.ErrUnknownTopicOrPartition

@@ -114,7 +114,7 @@ func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o coord.
 		if !a.sees(r.Conn, wire.KeyOffsetFetch, "Topics", t.Topic) {
 			continue
 		}
-		known := image.TopicByName(t.Topic)
+		known := image.Served().TopicByName(t.Topic)
 		if known != nil && t.TopicID != [16]byte{} && t.TopicID != known.ID {
 			continue // of a topic of that name that is gone
 		}

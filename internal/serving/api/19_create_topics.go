@@ -5,7 +5,8 @@ package api
 //	4 defaults for partitions and replication factor (KIP-464); 5 flexible, the
 //	settings in the reply (KIP-525); 7 the topic's id
 //
-// Behaviours: answered when the topics can be written to here.
+// Behaviours: answered when the topics can be written to here. A tag of our own
+// brings a deleted topic back (undelete.go).
 //
 // Deviations from Apache Kafka:
 //   - min.insync.replicas above the replication factor is refused.
@@ -22,6 +23,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -34,6 +36,9 @@ func (a *API) createTopics(r *Request) (*Reply, Pending) {
 	q := wire.NewCreateTopicsRequest()
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
+	}
+	if slices.ContainsFunc(q.Topics, isUndelete) {
+		return undeleteTopic(a, r, &q)
 	}
 	command := controller.CreateTopics{ValidateOnly: q.ValidateOnly}
 	var refused []wire.CreateTopicsResponseTopic

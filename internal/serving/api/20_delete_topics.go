@@ -3,6 +3,10 @@ package api
 // DeleteTopics, key 20, versions 0 to 6.
 //
 //	4 flexible; 5 messages; 6 by id or by name (KIP-516)
+//
+// Deviations from Apache Kafka:
+//   - A deleted topic is kept for topic.delete.retention.ms, out of sight of clients. A tag of our own
+//     asks to keep nothing, or purges topics that are kept (undelete.go).
 
 import (
 	"context"
@@ -20,9 +24,18 @@ func (a *API) deleteTopics(r *Request) (*Reply, Pending) {
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
+	if q.Removal == wire.RemovalPurge {
+		return purgeTopics(a, r, &q)
+	}
+	if q.Removal != 0 && q.Removal != wire.RemovalNow {
+		return respond(r, deleteRefused(&q, kafka.ErrInvalidRequest, "unknown kind of removal")), nil
+	}
 	var command controller.DeleteTopics
 	var refused []wire.DeleteTopicsResponseTopic
 	image := a.o.Quorum.Image()
+	if image.FeatureLevel() >= meta.LevelUndelete { // before it nothing is kept, and the controller may not know these fields
+		command.Now, command.At = q.Removal == wire.RemovalNow, a.o.Broker.Confirmer().Stamp()
+	}
 	add := func(ref controller.TopicRef) {
 		if answer, ok := a.mayDelete(r.Conn, image, ref); !ok {
 			refused = append(refused, answer)
@@ -54,29 +67,34 @@ func (a *API) deleteTopics(r *Request) (*Reply, Pending) {
 		if err != nil {
 			return deleteRefused(&q, codeOf(err), err.Error())
 		}
-		out := wire.NewDeleteTopicsResponse()
-		for i := range reply.Topics {
-			t := &reply.Topics[i]
-			w := wire.DeleteTopicsResponseTopic{TopicID: t.ID, ErrorCode: int16(t.Code)}
-			if t.Name != "" {
-				w.Topic = &t.Name
-			}
-			if t.Code != kafka.ErrNone {
-				w.ErrorMessage = &t.Message
-			}
-			out.Topics = append(out.Topics, w)
-		}
-		out.Topics = append(out.Topics, refused...)
-		return &out
+		return deleteAnswer(reply.Topics, refused)
 	})
+}
+
+// deleteAnswer has what the controller has said, and then the topics that it was not asked about.
+func deleteAnswer(results []controller.TopicResult, refused []wire.DeleteTopicsResponseTopic) *wire.DeleteTopicsResponse {
+	out := wire.NewDeleteTopicsResponse()
+	for i := range results {
+		t := &results[i]
+		w := wire.DeleteTopicsResponseTopic{TopicID: t.ID, ErrorCode: int16(t.Code)}
+		if t.Name != "" {
+			w.Topic = &t.Name
+		}
+		if t.Code != kafka.ErrNone {
+			w.ErrorMessage = &t.Message
+		}
+		out.Topics = append(out.Topics, w)
+	}
+	out.Topics = append(out.Topics, refused...)
+	return &out
 }
 
 // mayDelete answers for a topic that the client may not delete. Its name is told only to who
 // may see it, or has said it.
 func (a *API) mayDelete(c *Conn, image *meta.Image, ref controller.TopicRef) (answer wire.DeleteTopicsResponseTopic, ok bool) {
-	t, byID := image.TopicByName(ref.Name), ref.Name == ""
+	t, byID := image.Served().TopicByName(ref.Name), ref.Name == ""
 	if byID {
-		t = image.TopicByID(ref.ID)
+		t = image.Served().TopicByID(ref.ID)
 		switch {
 		case t != nil:
 			ref.Name = t.Name

@@ -69,5 +69,5 @@ func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.Er
 	if isInternal(name) {
 		return nil, kafka.ErrTopicAuthorizationFailed
 	}
-	return image.TopicByName(name), kafka.ErrNone
+	return image.Served().TopicByName(name), kafka.ErrNone
 }

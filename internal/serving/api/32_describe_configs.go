@@ -93,7 +93,7 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 		if err := controller.ValidateTopicName(in.ResourceName); err != nil {
 			return refuse(codeOf(err), err.Error())
 		}
-		t := image.TopicByName(in.ResourceName)
+		t := image.Served().TopicByName(in.ResourceName)
 		if t == nil {
 			return refuse(kafka.ErrUnknownTopicOrPartition, "no such topic")
 		}

@@ -52,8 +52,12 @@ func (a *API) replicaSizes(asked []wire.DescribeLogDirsRequestTopic, compaction 
 	}
 	if asked == nil {
 		for _, p := range a.o.Broker.Partitions() {
-			if n := len(out); n == 0 || out[n-1].Topic != p.Topic() {
-				out = append(out, wire.DescribeLogDirsResponseDirTopic{Topic: p.Topic()})
+			name := partition.NameOf(p)
+			if name.IsDeleted() {
+				continue
+			}
+			if n := len(out); n == 0 || out[n-1].Topic != name.Topic {
+				out = append(out, wire.DescribeLogDirsResponseDirTopic{Topic: name.Topic})
 			}
 			last := &out[len(out)-1]
 			last.Partitions = append(last.Partitions, replicaSize(p))

@@ -77,7 +77,7 @@ func (a *API) forceLeaders(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pen
 	}
 	tp := kafka.TopicPartition{Topic: q.Topics[0].Topic, Partition: kafka.PartitionIndex(q.Topics[0].Partitions[0])}
 	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
-		t := a.o.Quorum.Image().TopicByName(tp.Topic)
+		t := a.o.Quorum.Image().Served().TopicByName(tp.Topic)
 		if t == nil {
 			return electionRefused(q, kafka.ErrUnknownTopicOrPartition, "no such topic")
 		}
@@ -109,11 +109,14 @@ func (a *API) elected(q *wire.ElectLeadersRequest, results []controller.Partitio
 		name(t.Topic)
 	}
 	if q.Topics == nil {
-		for _, t := range a.o.Quorum.Image().Topics() {
+		for _, t := range a.o.Quorum.Image().Served().Topics() {
 			name(t.Name)
 		}
 	}
 	for _, x := range results {
+		if q.Topics == nil && controller.ValidateTopicName(x.Topic) != nil { // a deleted topic
+			continue
+		}
 		name(x.Topic)
 		t := &out.Topics[at[x.Topic]]
 		t.Partitions = append(t.Partitions, wire.ElectLeadersResponseTopicPartition{Partition: int32(x.Partition), ErrorCode: int16(x.Code), ErrorMessage: &x.Message})

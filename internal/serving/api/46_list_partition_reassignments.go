@@ -26,7 +26,7 @@ func (a *API) listReassignments(r *Request) (*Reply, Pending) {
 	if q.Topics == nil {
 		var last *meta.Topic
 		for t, p := range image.Unsettled() {
-			if p.IsReassigning() && t != last {
+			if p.IsReassigning() && t != last && t.Deleted == nil {
 				out.Topics, last = appendMoves(out.Topics, t, nil), t
 			}
 		}
@@ -41,7 +41,7 @@ func (a *API) listReassignments(r *Request) (*Reply, Pending) {
 		asked[t.Topic] = append(asked[t.Topic], t.Partitions...)
 	}
 	for _, name := range names {
-		if t := image.TopicByName(name); t != nil {
+		if t := image.Served().TopicByName(name); t != nil {
 			out.Topics = appendMoves(out.Topics, t, append([]int32{}, asked[name]...))
 		}
 	}

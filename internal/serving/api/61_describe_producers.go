@@ -22,7 +22,7 @@ func (a *API) describeProducers(r *Request) (*Reply, Pending) {
 			code, why = codeOf(err), err.Error()
 		} else if !a.may(r.Conn, wire.KeyDescribeProducers, "Topics", in.Topic) {
 			code, why = kafka.ErrTopicAuthorizationFailed, needs(r.Conn, wire.KeyDescribeProducers, "Topics", in.Topic)
-		} else if a.o.Quorum.Image().TopicByName(in.Topic) == nil {
+		} else if a.o.Quorum.Image().Served().TopicByName(in.Topic) == nil {
 			code, why = kafka.ErrUnknownTopicOrPartition, "there is no such topic"
 		}
 		for _, index := range firsts(in.Partitions, func(index *int32) int32 { return *index }) {

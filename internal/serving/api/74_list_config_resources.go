@@ -50,7 +50,7 @@ func (a *API) listConfigResources(r *Request) (*Reply, Pending) {
 	}
 	image := a.o.Quorum.Image()
 	if topics {
-		for _, t := range image.Topics() {
+		for _, t := range image.Served().Topics() {
 			add(wire.ConfigResourceTypeTopic, t.Name)
 		}
 	}

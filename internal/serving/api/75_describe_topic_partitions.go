@@ -48,7 +48,7 @@ func (a *API) describeTopicPartitions(r *Request) (*Reply, Pending) {
 // describedNames are the topics that are asked for, from the cursor's on.
 func describedNames(image *meta.Image, q *wire.DescribeTopicPartitionsRequest) (names []string) {
 	if len(q.Topics) == 0 {
-		for _, t := range image.Topics() {
+		for _, t := range image.Served().Topics() {
 			names = append(names, t.Name)
 		}
 	}
@@ -100,7 +100,7 @@ func (p *partitionPage) add(name string, from int32, all bool) bool {
 	out := wire.NewDescribeTopicPartitionsResponseTopic()
 	name = strings.Clone(name)
 	out.Topic = &name
-	t := p.image.TopicByName(name)
+	t := p.image.Served().TopicByName(name)
 	switch {
 	case all && !p.api.sees(p.conn, wire.KeyDescribeTopicPartitions, "Topics", name):
 		return true

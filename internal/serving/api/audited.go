@@ -63,11 +63,8 @@ func changesBy(command controller.Command, reply *controller.Reply, failed kafka
 				add(audit.Topics, "create", t.Name, createdWith(t), topicResult(reply, i).Code)
 			}
 		}
-	case controller.DeleteTopics:
-		for i, t := range c.Topics {
-			result := topicResult(reply, i)
-			add(audit.Topics, "delete", cmp.Or(t.Name, result.Name, t.ID.String()), "", result.Code)
-		}
+	case controller.DeleteTopics, controller.PurgeTopics, controller.UndeleteTopic:
+		changedFates(c, reply, add)
 	case controller.CreatePartitions:
 		for i, t := range c.Topics {
 			if !c.ValidateOnly {
@@ -116,6 +113,30 @@ func changesBy(command controller.Command, reply *controller.Reply, failed kafka
 		add(audit.Cluster, "forget broker", fmt.Sprint(c.Broker), "", kafka.ErrNone)
 	}
 	return list
+}
+
+// changedFates is changesBy for deletions, and for what becomes of deleted topics.
+func changedFates(command controller.Command, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
+	switch c := command.(type) {
+	case controller.DeleteTopics:
+		detail := ""
+		if c.Now {
+			detail = "now=true"
+		}
+		for i, t := range c.Topics {
+			result := topicResult(reply, i)
+			add(audit.Topics, "delete", cmp.Or(t.Name, result.Name, t.ID.String()), detail, result.Code)
+		}
+	case controller.PurgeTopics:
+		for i, t := range c.Topics {
+			result := topicResult(reply, i)
+			add(audit.Topics, "purge", cmp.Or(result.Name, t.ID.String()), "id="+t.ID.String(), result.Code)
+		}
+	case controller.UndeleteTopic:
+		if !c.ValidateOnly {
+			add(audit.Topics, "undelete", c.Name, fmt.Sprintf("id=%s force=%t", c.ID, c.Force), kafka.ErrNone)
+		}
+	}
 }
 
 // changedRules is changesBy for access rules.

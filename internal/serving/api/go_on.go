@@ -21,7 +21,7 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 	case !ok, len(q.Topics) != 1 || len(q.Topics[0].Partitions) != 1, !f.ValidateOnly && f.Reason == "":
 		return respond(r, electionRefused(q, kafka.ErrInvalidRequest, "continuing without records needs one partition and a reason")), nil
 	}
-	t := a.o.Quorum.Image().TopicByName(q.Topics[0].Topic)
+	t := a.o.Quorum.Image().Served().TopicByName(q.Topics[0].Topic)
 	if t == nil {
 		return respond(r, electionRefused(q, kafka.ErrUnknownTopicOrPartition, "no such topic")), nil
 	}

@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/partition"
 )
 
@@ -37,12 +38,12 @@ func explains(code kafka.ErrorCode) bool {
 
 // byID says who leads a partition.
 func (h *hints) byID(id kafka.TopicID, index kafka.PartitionIndex) leaderHint {
-	return h.of(h.image.TopicByID(id), index)
+	return h.of(h.image.Served().TopicByID(id), index)
 }
 
 // byName says who leads a partition.
 func (h *hints) byName(topic string, index kafka.PartitionIndex) leaderHint {
-	return h.of(h.image.TopicByName(topic), index)
+	return h.of(h.image.Served().TopicByName(topic), index)
 }
 
 func (h *hints) of(t *meta.Topic, index kafka.PartitionIndex) leaderHint {
@@ -92,7 +93,7 @@ func (h *hints) append(dst []byte) []byte {
 	return dst
 }
 
-// byID finds a partition that is hosted here by its topic's id.
+// byID finds a partition that is hosted here by its topic's id. It is for brokers, which replicate deleted topics too.
 func (a *API) byID(id kafka.TopicID, index int32) (*partition.Partition, kafka.ErrorCode) {
 	p, code := a.o.Broker.ByID(id, kafka.PartitionIndex(index))
 	if code != kafka.ErrNone {
@@ -105,21 +106,24 @@ func (a *API) byID(id kafka.TopicID, index int32) (*partition.Partition, kafka.E
 func (a *API) byName(topic string, index int32) (*partition.Partition, kafka.ErrorCode) {
 	p, code := a.o.Broker.ByName(topic, kafka.PartitionIndex(index))
 	if code != kafka.ErrNone {
-		code = a.elsewhere(a.o.Quorum.Image().TopicByName(topic), index, code)
+		code = a.elsewhere(a.o.Quorum.Image().Served().TopicByName(topic), index, code)
 	}
 	return p, code
 }
 
 // usableByID is byID for a client that may do with the topic what such a request does.
 func (a *API) usableByID(c *Conn, key kafka.APIKey, id kafka.TopicID, index int32) (*partition.Partition, kafka.ErrorCode) {
-	part, code := a.byID(id, index)
+	if isBroker(c) {
+		return a.byID(id, index)
+	}
+	part, code := broker.ServedByID(a.o.Broker, id, kafka.PartitionIndex(index))
 	var name string
 	if part != nil {
-		name = part.Topic()
-	} else if t := a.o.Quorum.Image().TopicByID(id); t != nil {
-		name = t.Name
+		name = partition.NameOf(part).Plain
+	} else if t := a.o.Quorum.Image().Served().TopicByID(id); t != nil {
+		name, code = t.Name, a.elsewhere(t, index, code)
 	} else {
-		return nil, code
+		return nil, kafka.ErrUnknownTopicID
 	}
 	if refused := a.refusal(c, key, "Topics", name); refused != kafka.ErrNone {
 		return nil, refused

@@ -142,7 +142,8 @@ func (o *inOrder) isUnderWay(id kafka.ProducerID, at *partition.Partition) bool 
 	for _, p := range o.unanswered {
 		for i := range p.parked {
 			x := &p.parked[i]
-			if x.origin.ID == id && x.partition.ID().Partition == at.ID().Partition && x.partition.Topic() == at.Topic() {
+			if x.origin.ID == id && x.partition.ID().Partition == at.ID().Partition &&
+				partition.NameOf(x.partition).Plain == partition.NameOf(at).Plain {
 				return true
 			}
 		}

@@ -61,6 +61,9 @@ var rights = []right{
 	{wire.KeySASLAuthenticate, "", nothing, 0, 0},
 	{wire.KeyCreateTopics, "Topics", access.Create, access.Topic, clusterwide},
 	{wire.KeyCreateTopics, "Configs", access.DescribeConfigs, access.Topic, 0}, // of the answer
+	{wire.KeyCreateTopics, "Undelete", access.Alter, access.Cluster, 0},
+	{wire.KeyCreateTopics, "UndeleteDeleted", access.Delete, access.Topic, clusterwide}, // by the name that it had
+	{wire.KeyCreateTopics, "UndeleteRecords", access.Read, access.Topic, 0},             // likewise
 	{wire.KeyDeleteTopics, "Topics", access.Delete, access.Topic, clusterwide},
 	{wire.KeyDeleteTopics, "Names", access.Describe, access.Topic, 0}, // of the answer
 	{wire.KeyDeleteRecords, "Topics", access.Delete, access.Topic, 0},

@@ -208,15 +208,15 @@ func (a *API) mutations(command controller.Command) (n int) {
 		}
 	case controller.CreatePartitions:
 		for _, x := range c.Topics {
-			if t := image.TopicByName(x.Topic); t != nil && !c.ValidateOnly {
+			if t := image.Served().TopicByName(x.Topic); t != nil && !c.ValidateOnly {
 				n += max(0, x.Count-len(t.Partitions))
 			}
 		}
 	case controller.DeleteTopics:
 		for _, x := range c.Topics {
-			t := image.TopicByName(x.Name)
+			t := image.Served().TopicByName(x.Name)
 			if x.Name == "" {
-				t = image.TopicByID(x.ID)
+				t = image.Served().TopicByID(x.ID)
 			}
 			if t != nil {
 				n += len(t.Partitions)

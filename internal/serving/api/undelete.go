@@ -1,0 +1,139 @@
+package api
+
+// What clients can do with deleted topics: CreateTopics with the tag Undelete, and DeleteTopics with wire.RemovalPurge.
+
+import (
+	"context"
+	"fmt"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// currentImage has all that the controller had decided before the call. Rights to a deleted topic go by its name in there.
+func currentImage(ctx context.Context, a *API) (*meta.Image, error) {
+	reply, err := a.submit(ctx, controller.Confirm())
+	if err != nil {
+		return nil, err
+	}
+	image := a.o.Quorum.Image()
+	if image.Offset() < reply.Offset {
+		return nil, &controller.Error{Code: kafka.ErrRequestTimedOut,
+			Message: "nothing was changed: this broker is behind the controller; try again, or ask another broker"}
+	}
+	return image, nil
+}
+
+// deletedTopic finds one by its id.
+func deletedTopic(image *meta.Image, id kafka.TopicID) (*meta.Topic, error) {
+	if t := image.TopicByID(id); t != nil && t.Deleted != nil {
+		return t, nil
+	}
+	return nil, &controller.Error{Code: kafka.ErrUnknownTopicID,
+		Message: fmt.Sprintf("no deleted topic has the id %s: it was purged, or is not deleted", id)}
+}
+
+// require is refusal with its reason, and nil for a client that may.
+func require(a *API, c *Conn, key kafka.APIKey, field, name string) error {
+	if code := a.refusal(c, key, field, name); code != kafka.ErrNone {
+		return &controller.Error{Code: code, Message: needs(c, key, field, name)}
+	}
+	return nil
+}
+
+func isUndelete(t wire.CreateTopicsRequestTopic) bool { return !kafka.TopicID(t.Undelete).IsZero() }
+
+// undeleteTopic answers a CreateTopics request that has the tag.
+func undeleteTopic(a *API, r *Request, q *wire.CreateTopicsRequest) (*Reply, Pending) {
+	in := &q.Topics[0]
+	if len(q.Topics) > 1 || len(in.Configs) > 0 || len(in.ReplicaAssignment) > 0 {
+		return respond(r, createRefused(q, kafka.ErrInvalidRequest, "an undelete is about one topic, and takes no settings or replicas")), nil
+	}
+	for _, field := range []string{"Undelete", "Topics"} {
+		if err := require(a, r.Conn, wire.KeyCreateTopics, field, in.Topic); err != nil {
+			return respond(r, createRefused(q, codeOf(err), reasonOf(err))), nil
+		}
+	}
+	command := controller.UndeleteTopic{ID: in.Undelete, Name: in.Topic, Force: in.UndeleteForce, ValidateOnly: q.ValidateOnly}
+	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
+		if err := mayUndelete(ctx, a, r.Conn, command.ID); err != nil {
+			return createRefused(q, codeOf(err), reasonOf(err))
+		}
+		command.At = a.o.Broker.Confirmer().Stamp()
+		reply, err := a.submitFor(ctx, r, command)
+		if err != nil {
+			return createRefused(q, codeOf(err), reasonOf(err))
+		}
+		out := wire.NewCreateTopicsResponse()
+		out.Topics = append(out.Topics, a.created(r.Conn, &reply.Topics[0]))
+		return &out
+	})
+}
+
+// mayUndelete asks for the rights to the old name. Without them, another name would open anybody's records.
+func mayUndelete(ctx context.Context, a *API, c *Conn, id kafka.TopicID) error {
+	image, err := currentImage(ctx, a)
+	if err != nil {
+		return err
+	}
+	t, err := deletedTopic(image, id)
+	if err != nil {
+		return err
+	}
+	if err := require(a, c, wire.KeyCreateTopics, "UndeleteDeleted", t.PlainName()); err != nil {
+		return err
+	}
+	return require(a, c, wire.KeyCreateTopics, "UndeleteRecords", t.PlainName())
+}
+
+// purgeTopics answers a DeleteTopics request with wire.RemovalPurge.
+func purgeTopics(a *API, r *Request, q *wire.DeleteTopicsRequest) (*Reply, Pending) {
+	byName := len(q.TopicNames) > 0
+	for _, t := range q.Topics {
+		byName = byName || t.Topic != nil
+	}
+	if byName {
+		return respond(r, deleteRefused(q, kafka.ErrInvalidRequest, "a purge names deleted topics by their ids")), nil
+	}
+	if !a.settings().DeleteTopics {
+		return respond(r, deleteRefused(q, kafka.ErrTopicDeletionDisabled, "delete.topic.enable is false")), nil
+	}
+	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
+		image, err := currentImage(ctx, a)
+		if err != nil {
+			return deleteRefused(q, codeOf(err), reasonOf(err))
+		}
+		command := controller.PurgeTopics{Reason: "purged on request"}
+		var refused []wire.DeleteTopicsResponseTopic
+		for _, in := range q.Topics {
+			if t, err := purgeable(a, r.Conn, image, in.TopicID); err != nil {
+				why := reasonOf(err)
+				refused = append(refused, wire.DeleteTopicsResponseTopic{TopicID: in.TopicID, ErrorCode: int16(codeOf(err)), ErrorMessage: &why})
+			} else {
+				command.Topics = append(command.Topics, controller.DeletedTopic{ID: t.ID, At: t.Deleted.At})
+			}
+		}
+		var reply controller.Reply
+		if len(command.Topics) > 0 {
+			if reply, err = a.submitFor(ctx, r, command); err != nil {
+				return deleteRefused(q, codeOf(err), reasonOf(err))
+			}
+		}
+		return deleteAnswer(reply.Topics, refused)
+	})
+}
+
+// purgeable finds a deleted topic that the client may purge. Its name is told only to who may see it.
+func purgeable(a *API, c *Conn, image *meta.Image, id kafka.TopicID) (*meta.Topic, error) {
+	t, err := deletedTopic(image, id)
+	if err != nil {
+		return nil, err
+	}
+	err = require(a, c, wire.KeyDeleteTopics, "Topics", t.PlainName())
+	if err != nil && !a.sees(c, wire.KeyDeleteTopics, "Names", t.PlainName()) {
+		err = &controller.Error{Code: codeOf(err), Message: "not authorised"}
+	}
+	return t, err
+}
