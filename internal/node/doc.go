@@ -31,6 +31,7 @@
 //	selection.go    the same of one topic
 //	peek.go         one replica and its records, for the lab
 //	reporter.go     the same for clients of any broker
+//	moves.go        the planner: what it is told of this disk, and who asks for its plan
 //	trail.go        the audit log
 //	access.go       what access rules would refuse
 //	access_settings.go  what its file says on access, for comparison

@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/cluster/lifecycle"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/mover"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/cluster/walltime"
@@ -82,6 +83,7 @@ type Node struct {
 	time       *walltime.Clock
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
+	mover      *mover.Mover
 	api        *api.API
 	door       *api.Door
 	server     *server.Server

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -17,12 +18,16 @@ import (
 type reporter struct {
 	own   *admin.Reports
 	peers *peer.Peers
+	moves moves
 }
 
 // Report implements api.Reporter.
 func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string) ([]byte, error) {
-	if route == handshakeRoute {
+	switch {
+	case route == handshakeRoute:
 		return []byte("ok"), r.peers.Handshake(asker)
+	case route == spaceRoute, route == sizesRoute, strings.HasPrefix(route, controllerRoute):
+		return r.moves.forBroker(ctx, route)
 	}
 	return r.own.Get(ctx, route)
 }

@@ -12,7 +12,7 @@ type selector struct{ n *Node }
 func reportOptions(n *Node) admin.Options {
 	x := selector{n}
 	return admin.Options{Look: n.view, Summary: n.summary, Select: x.view, Brief: x.brief, Transactions: x.transactions,
-		Traffic: consoleHost{n}.traffic}
+		Traffic: consoleHost{n}.traffic, Planned: moves{n}.planned}
 }
 
 // brief has who this broker is, the members and the loss ledger.

@@ -239,6 +239,7 @@ func (n *Node) build(background context.Context) {
 	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log,
 		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load})
 	n.transactions = newTransactions(n)
+	n.mover = newMover(n)
 	// Their parts are there before anything is reconciled.
 	n.life = lifecycle.New(lifecycle.Options{Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Peers: n.others(), Registration: n.registration(),
 		Time:    n.time,
@@ -252,6 +253,7 @@ func (n *Node) build(background context.Context) {
 		n.broker.Changed(delta, image)
 		n.coord.Changed(delta, image)
 		n.life.Changed(delta, image)
+		n.mover.Changed(delta)
 		if delta.Security() && n.built.Load() {
 			n.api.UsersChanged(image)
 		}
@@ -354,11 +356,11 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	if err != nil {
 		return err
 	}
-	reports := reporter{admin.NewReports(reportOptions(n)), n.peers}
+	reports := reporter{admin.NewReports(reportOptions(n)), n.peers, moves{n}}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions,
-		Reporter: reports, Pushes: pushesOf(n)})
+		Reporter: reports, Pushes: pushesOf(n), Refusal: moves{n}.refusal})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)
@@ -370,6 +372,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	others := func() []kafka.BrokerID { return liveOthers(n.quorum.Image(), id.NodeID) }
 	n.group.Go(func() { n.proof.prove(background, n.o.Env.Clock, others, reports) })
 	n.group.Go(func() { n.life.Run(background) })
+	n.group.Go(func() { n.mover.Run(background) })
 	n.group.Go(func() { n.tellUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
 	n.awaitAdmission(ctx)

@@ -25,6 +25,8 @@ type PurgeTopics struct {
 	Topics []DeletedTopic
 	Reason string          // for the ledger
 	By     kafka.Principal `json:",omitzero"` // see WithPrincipal
+	// UnlessPaused is for the controller itself: deletion may have been paused just now.
+	UnlessPaused bool `json:",omitzero"`
 }
 
 // DeletedTopic names one deletion of a topic: it may have been undeleted and deleted again since.
@@ -113,6 +115,9 @@ func (c UndeleteTopic) check(d *decision, t *meta.Topic) *Error {
 }
 
 func (c PurgeTopics) decide(d *decision) (Reply, error) {
+	if c.UnlessPaused && policy.Pauses(d.image.Config(meta.ClusterResource())) {
+		return Reply{}, refuse(kafka.ErrPolicyViolation, "%s is set", config.DeletionPausedKey)
+	}
 	var reply Reply
 	var gone []*meta.Topic
 	seen := map[kafka.TopicID]bool{}

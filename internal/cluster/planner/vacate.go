@@ -155,7 +155,9 @@ func (l *layout) whyNarrow(p *part, s Stuck) Stuck {
 
 // whyNotYet says what a move that has its target has to wait for; Why is 0 for nothing.
 func (l *layout) whyNotYet(p *part, s Stuck) Stuck {
-	stays := func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) || slices.Contains(p.to, l.byID[id]) }
+	stays := func(id kafka.BrokerID) bool {
+		return !slices.Contains(p.Adding, id) || slices.Contains(p.to, l.byID[id])
+	}
 	switch at := slices.IndexFunc(p.to, func(h *host) bool { return h.standing == away }); {
 	case p.IsReassigning() && p.Move == meta.NoMove:
 		s.Why = OperatorMoves

@@ -188,7 +188,8 @@ func New(o Options) *Broker {
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,
 		ISR: b.propose, Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
-		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime}.Shared()
+		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,
+		Pace: partition.NewPace(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()
 	b.table.Store(&table{
 		byName: ordered.New[string, *topic](cmp.Compare[string]),
 		byID:   ordered.New[kafka.TopicID, *topic](compareTopicIDs),

@@ -38,7 +38,8 @@ func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *me
 		p.Suspend(s.Isolated && (len(state.ISR)+len(state.ELR) > 1 || p.Proposes()))
 	default:
 		p.Follow(partition.Following{Epoch: state.LeaderEpoch, Leader: leader, PartitionEpoch: state.PartitionEpoch, Copies: len(state.ISR),
-			InSync: state.InSync(s.Self), Electable: isElectable(state, s.Self), Surrender: surrender(state, s.Self)})
+			InSync: state.InSync(s.Self), Electable: isElectable(state, s.Self), Surrender: surrender(state, s.Self),
+			Paced: isPaced(state, s.Self)})
 		fetching.Follow(p, leader)
 	}
 }
@@ -51,6 +52,11 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 		t.Forced = state.Forced.LeaderEpoch
 	}
 	return t
+}
+
+// isPaced is false below min ISR: writes wait for this copy.
+func isPaced(state meta.Partition, self kafka.BrokerID) bool {
+	return state.Move != meta.NoMove && slices.Contains(state.Adding, self) && !state.InSync(self) && len(state.ISR) >= state.MinISR
 }
 
 func isElectable(state meta.Partition, self kafka.BrokerID) bool {

@@ -55,6 +55,7 @@
 //	cleaning.go   compaction: what every replica has, and who begins anew
 //	ripe.go       compaction: where tombstones have had their time
 //	throttle.go   how fast replicas copy that are not in sync
+//	pace.go       how fast they copy for the planner
 //	tell.go       who is told of changes
 //	followers.go  what the leader knows of its followers
 //	describe.go   what a person may want to know

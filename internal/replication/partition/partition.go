@@ -97,6 +97,8 @@ type Options struct {
 	// SendThrottle and CopyThrottle, when set, bound what leaders here send to, and
 	// followers here copy as, throttled replicas that are not in sync.
 	SendThrottle, CopyThrottle *Throttle
+	// Pace, when set, bounds what followers here copy for the planner; see Following.Paced.
+	Pace *Throttle
 
 	Faults Faults
 
@@ -269,7 +271,7 @@ func New(o Options) *Partition {
 		p.lagMax = lagMaxDefault
 	}
 	p.config.Store(o.Config)
-	p.mu.throttles = throttles{leader: o.SendThrottle, follower: o.CopyThrottle}
+	p.mu.throttles = throttles{leader: o.SendThrottle, follower: o.CopyThrottle, pace: o.Pace}
 	p.mu.throttles.list(o.Config, o.ID.Partition, o.Self)
 	end := o.Log.End()
 	p.mu.durable = end // recovery has seen to that

@@ -23,6 +23,7 @@ type following struct {
 	rules   isr.Follower
 	// reporter hears of progress since records were pushed; see Pushes.Take.
 	reporter Reporter
+	pacing   pacing
 }
 
 // history is the log as the rules of matching see it.
@@ -78,6 +79,7 @@ func (p *Partition) FetchPosition() (FetchPosition, bool) {
 		room, pause := t.room()
 		pos.Room, pos.Pause = int(room), pause
 	}
+	p.mu.following.pacing.limit(p.mu.throttles.pace, &pos)
 	return pos, true
 }
 
@@ -259,6 +261,7 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 	p.hearLocked(r.Told)
 	err := p.appendReceivedLocked(r)
 	a.starved = errors.Is(err, log.ErrNoSpace)
+	p.mu.following.pacing.pay(p.mu.throttles.pace, r, p.log.End())
 	first := p.mu.following.rules.Matched(p.log.End(), r.HighWatermark)
 	if first {
 		coverCopiesLocked(p)

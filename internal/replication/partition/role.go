@@ -54,6 +54,7 @@ type Following struct {
 	InSync         bool // this replica is in the ISR
 	Electable      bool // it is in the ISR or the ELR
 	Copies         int  // how many replicas are in the ISR
+	Paced          bool // it is copied for a move of the planner, and nothing is urgent
 	// Surrender is the last forced recovery of the partition; zero: there was none.
 	Surrender isr.Surrender
 }
@@ -203,6 +204,7 @@ func (p *Partition) Follow(f Following) {
 	}
 	p.mu.following.leader, p.mu.following.inSync, p.mu.following.electable = f.Leader, f.InSync, f.Electable
 	p.mu.following.copies = f.Copies
+	p.mu.following.pacing.want(f.Paced)
 	p.noticeLocked(&a)
 	p.mu.Unlock()
 	p.endTurn()

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -37,11 +38,12 @@ func (t *Throttle) take(bytes int64) {
 	t.level -= float64(bytes)
 }
 
-// bucket fills with rate bytes a second, up to what a second brings. Batches are
+// bucket fills with rate bytes a second, up to what its window brings. Batches are
 // copied whole, so that it may owe: over time, no more than the rate goes through.
 type bucket struct {
-	level float64 // bytes; below 0: owed
-	at    time.Time
+	level  float64 // bytes; below 0: owed
+	at     time.Time
+	window time.Duration // 0: a second
 }
 
 // throttleLook is the longest time until a throttled replica is looked at again: the
@@ -55,7 +57,7 @@ func (b *bucket) room(rate int64, now time.Time) (bytes int64, wait time.Duratio
 	} else {
 		b.level = full
 	}
-	b.level, b.at = min(b.level, full), now
+	b.level, b.at = min(b.level, full*cmp.Or(b.window, time.Second).Seconds()), now
 	if b.level >= 1 {
 		const most = 1 << 40 // more than anybody asks for at once
 		return int64(min(b.level, most)), 0
@@ -69,7 +71,7 @@ func (b *bucket) room(rate int64, now time.Time) (bytes int64, wait time.Duratio
 
 // throttles are those of a partition; nil ones do not bound.
 type throttles struct {
-	leader, follower *Throttle
+	leader, follower, pace *Throttle
 	// leads and follows: this replica is listed for the one and the other.
 	leads, follows bool
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"net/netip"
+	"net/url"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -69,8 +70,10 @@ type Options struct {
 	Brief func() View
 	// Transactions returns the Transactions, and no partitions or groups. Nil: Look does.
 	Transactions func() View
-	Profiles     Profiles
-	Gate         Gate // nil: everybody may read
+	// Planned answers MovesRoute and DeletedRoute, in JSON. Nil: there are no such routes.
+	Planned  func(ctx context.Context, route string, query url.Values) ([]byte, error)
+	Profiles Profiles
+	Gate     Gate // nil: everybody may read
 	// Operator begins the login of an operator (auth.OperatorMechanism). Nil: there is no such login.
 	Operator func(listener string, at auth.Connection) *auth.OperatorServer
 	Console  Console // nil: there is none

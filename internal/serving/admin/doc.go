@@ -14,6 +14,8 @@
 //	GET /v1/partitions  its replicas, and what leaders know of followers, in JSON
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
 //	GET /v1/traffic     counters of what was written and read, and of how long that took, in JSON
+//	GET /v1/moves       moves under way and planned, or a preview, in JSON
+//	GET /v1/deleted     the deleted topics that can come back, in JSON
 //	GET /v1/losses      the loss ledger, in JSON
 //	GET /v1/weak-acks   who has written with less than acks=all, in JSON
 //	GET /v1/transactions  those that are unfinished, in JSON
@@ -37,6 +39,7 @@
 //	selection.go reports on some topics, or some partitions of one
 //	access.go   what access rules would refuse
 //	weak_acks.go who writes with less than acks=all
+//	moves.go    the routes that the active controller answers
 //	losses.go   the loss ledger, and its metrics
 //	risks.go    metrics of the failures that the cluster survives
 //	transactions.go  transactions, and their metrics

@@ -36,6 +36,11 @@ func reportRoutes(o Options) *http.ServeMux {
 	mux.HandleFunc("GET /v1/access", accessStatus(o.Summary))
 	mux.HandleFunc("GET "+LossesRoute, lossLedger(o.Brief))
 	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(o.Transactions))
+	if o.Planned != nil {
+		both := planned(o.Planned)
+		mux.HandleFunc("GET "+MovesRoute, both)
+		mux.HandleFunc("GET "+DeletedRoute, both)
+	}
 	return mux
 }
 

@@ -6,7 +6,7 @@ package api
 //
 // Behaviours: a move begins at once and ends when every new replica is in sync; the
 // old ones stay until then. Null replicas cancel. Asking for the replicas that a
-// partition has is answered as done.
+// partition has is answered as done. A tag of our own asks for a drain or a balance, see intents.go.
 //
 // Deviations from Apache Kafka:
 //   - A reassignment is not cancelled, or given another target, while no in-sync
@@ -41,6 +41,9 @@ func (a *API) alterReassignments(r *Request) (*Reply, Pending) {
 			out.Topics = append(out.Topics, w)
 		}
 		return respond(r, &out), nil
+	}
+	if q.Intent != 0 {
+		return nil, intend(a, r, &q)
 	}
 	if len(q.Topics) == 0 {
 		out.ErrorMessage = new(string) // as Kafka

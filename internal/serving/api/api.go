@@ -254,6 +254,8 @@ type Options struct {
 	Audit audit.Log
 	// Reporter tells how members are. Nil: nobody does.
 	Reporter Reporter
+	// Refusal says why brokers cannot be emptied as the cluster is; empty: they can. Nil: only the controller checks.
+	Refusal func(context.Context, controller.MarkBrokers) (string, error)
 }
 
 // API answers requests. It is safe for concurrent use.

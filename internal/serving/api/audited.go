@@ -109,6 +109,10 @@ func changesBy(command controller.Command, reply *controller.Reply, failed kafka
 		if !c.ValidateOnly {
 			add(audit.Cluster, "raise feature level", ownFeature, fmt.Sprintf("level=%d", c.Level), kafka.ErrNone)
 		}
+	case controller.MarkBrokers:
+		add(audit.Cluster, "mark brokers", fmt.Sprint(c.Brokers), "stage="+c.Stage.String(), kafka.ErrNone)
+	case controller.SetBalancing:
+		add(audit.Cluster, "balance", "", fmt.Sprintf("on=%t", c.On), kafka.ErrNone)
 	case controller.UnregisterBroker:
 		add(audit.Cluster, "forget broker", fmt.Sprint(c.Broker), "", kafka.ErrNone)
 	}

@@ -64,6 +64,7 @@
 //	compact.go   DeleteRecords that asks for compaction, or for an estimate
 //	go_on.go          leading on without records that no replica has
 //	undelete.go       undeleting and purging deleted topics
+//	intents.go        an operator asks for a drain, a decommission or a balance
 //	accept_losses.go  an operator accepts entries of the loss ledger
 //	few_copies.go     logs warnings of topics with too few copies
 //	transactions.go   whether the cluster has them, and what it says if not

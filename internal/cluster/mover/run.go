@@ -1,0 +1,45 @@
+package mover
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+// diskWait leaves a status, which has 2.5 s in all, the time for its plan.
+const diskWait = 1200 * time.Millisecond
+
+// disks asks all brokers that run, side by side. Those that do not answer in time are left out.
+func (m *Mover) disks(ctx context.Context, image *meta.Image, sizes bool) map[kafka.BrokerID]*planner.Disk {
+	ctx, cancel := clock.Within(ctx, m.o.Clock, diskWait)
+	defer cancel()
+	hosts := image.Hosts()
+	answers := make([]*planner.Disk, len(hosts))
+	var group sync.WaitGroup
+	for i, b := range hosts {
+		if b.Fenced {
+			continue
+		}
+		group.Go(func() {
+			d, err := m.o.Disk(ctx, b.ID, sizes)
+			if err != nil {
+				m.o.Log.Debug("a broker has not told the planner about its disk", "broker", b.ID, "error", err)
+				return
+			}
+			answers[i] = d
+		})
+	}
+	group.Wait()
+	disks := map[kafka.BrokerID]*planner.Disk{}
+	for i, d := range answers {
+		if d != nil {
+			disks[hosts[i].ID] = d
+		}
+	}
+	return disks
+}

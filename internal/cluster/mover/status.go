@@ -1,0 +1,70 @@
+package mover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/protocol/kafka"
+)
+
+// ErrNotController is the answer of a node that cannot know for how long brokers are down.
+var ErrNotController = fmt.Errorf("the active controller is changing, ask again: %w", kafka.ErrNotController)
+
+// Status is the plan as it would be after a command, which is not carried out; nil: as it is.
+func (m *Mover) Status(ctx context.Context, after controller.Command) (planner.Status, error) {
+	in, done, err := m.survey(ctx, true)
+	if err != nil {
+		return planner.Status{}, err
+	}
+	defer done()
+	if after == nil {
+		return planner.Make(in).Status(), nil
+	}
+	records, _, err := controller.Decide(in.Image, controller.Inputs{Config: m.o.Config}, after)
+	if refusal, is := errors.AsType[*controller.Error](err); is {
+		s := planner.Make(in).Status()
+		s.Refusal = refusal.Message
+		return s, nil
+	}
+	if err == nil && len(records) > 0 {
+		in.Image, _, err = in.Image.Apply(in.Image.Offset()+1, records)
+	}
+	if err != nil {
+		return planner.Status{}, fmt.Errorf("preview the change: %w", err)
+	}
+	plan := planner.Make(in)
+	s := plan.Status()
+	if mark, is := after.(controller.MarkBrokers); is {
+		s.Refusal = plan.Refusal(mark.Brokers)
+	}
+	return s, nil
+}
+
+// Deletions says whether a topic that is deleted now is kept, and with list which ones are.
+func (m *Mover) Deletions(ctx context.Context, list bool) (planner.Deletions, error) {
+	in, done, err := m.survey(ctx, list)
+	if err != nil {
+		return planner.Deletions{}, err
+	}
+	defer done()
+	return planner.DescribeDeletions(in, list), nil
+}
+
+// survey takes the turn, which done gives back, and asks the brokers.
+func (m *Mover) survey(ctx context.Context, sizes bool) (in planner.Input, done func(), err error) {
+	if !m.Leads() {
+		return in, nil, ErrNotController
+	}
+	disks := m.disks(ctx, m.o.Quorum.Image(), sizes)
+	select {
+	case m.asking <- struct{}{}:
+	case <-ctx.Done():
+		return in, nil, fmt.Errorf("too many plans are asked for at once: %w", ctx.Err())
+	}
+	in = m.input()
+	in.Disks = disks
+	return in, func() { <-m.asking }, nil
+}

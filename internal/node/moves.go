@@ -1,0 +1,168 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/mover"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// Routes between brokers. Clients cannot ask for them.
+const (
+	spaceRoute = "space" // a planner.Disk
+	sizesRoute = "sizes" // the same with every replica
+	// controllerRoute, in front of admin.MovesRoute or DeletedRoute, has the member answer itself: a question is passed on once.
+	controllerRoute = "controller"
+)
+
+// moves connects the mover to this broker's disk, to the other brokers, and to those who ask for its plan.
+type moves struct{ n *Node }
+
+func newMover(n *Node) *mover.Mover {
+	return mover.New(mover.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
+		Time: n.time.Now, Disk: moves{n}.diskOf})
+}
+
+func (x moves) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*planner.Disk, error) {
+	if id == x.n.dir.Identity().NodeID {
+		return x.disk(sizes)
+	}
+	route := spaceRoute
+	if sizes {
+		route = sizesRoute
+	}
+	report, err := reporter{peers: x.n.peers}.ReportOf(ctx, id, route)
+	if err != nil {
+		return nil, err
+	}
+	d := &planner.Disk{}
+	if err := json.Unmarshal(report, d); err != nil {
+		return nil, fmt.Errorf("read the report of broker %d: %w", id, err)
+	}
+	return d, nil
+}
+
+// disk asks the file system itself: what the directory has seen last may be from before a purge.
+func (x moves) disk(sizes bool) (*planner.Disk, error) {
+	n := x.n
+	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != ""}
+	var err error
+	if d.Free, d.Total, err = n.o.Env.FS.Space(n.dir.Path()); err != nil {
+		return nil, fmt.Errorf("read the free space of %s: %w", n.dir.Path(), err)
+	}
+	d.Full = n.dir.Full() && d.Free < n.dir.Wanted()
+	if !sizes {
+		return d, nil
+	}
+	for _, p := range n.broker.Partitions() {
+		if len(d.Topics) == 0 || d.Topics[len(d.Topics)-1].ID != p.ID().TopicID {
+			d.Topics = append(d.Topics, planner.TopicSizes{ID: p.ID().TopicID})
+		}
+		t := &d.Topics[len(d.Topics)-1]
+		t.Partitions = append(t.Partitions, p.ID().Partition)
+		t.Bytes = append(t.Bytes, p.Log().Size())
+	}
+	return d, nil
+}
+
+// forBroker answers the routes between brokers.
+func (x moves) forBroker(ctx context.Context, route string) ([]byte, error) {
+	if route == spaceRoute || route == sizesRoute {
+		return asJSON(x.disk(route == sizesRoute))
+	}
+	asked, err := url.Parse(strings.TrimPrefix(route, controllerRoute))
+	if err != nil {
+		return nil, fmt.Errorf("read the route: %w", err)
+	}
+	return x.own(ctx, asked.Path, asked.Query())
+}
+
+// planned is admin.Options.Planned.
+func (x moves) planned(ctx context.Context, route string, query url.Values) ([]byte, error) {
+	if _, err := previewIn(query); err != nil {
+		return nil, err
+	}
+	if !x.n.built.Load() {
+		return nil, errors.New("the broker is starting")
+	}
+	leader := x.n.quorum.Leader()
+	if leader == kafka.NoBroker || x.n.mover.Leads() {
+		return x.own(ctx, route, query)
+	}
+	report, err := reporter{peers: x.n.peers}.ReportOf(ctx, leader, controllerRoute+route+"?"+query.Encode())
+	if err != nil {
+		return nil, fmt.Errorf("ask the active controller, %d: %w", leader, err)
+	}
+	return report, nil
+}
+
+func (x moves) own(ctx context.Context, route string, query url.Values) ([]byte, error) {
+	if route == admin.DeletedRoute {
+		return asJSON(x.n.mover.Deletions(ctx, query.Get("topics") != "0"))
+	}
+	after, err := previewIn(query)
+	if err != nil {
+		return nil, err
+	}
+	return asJSON(x.n.mover.Status(ctx, after))
+}
+
+// previewKeys are the stages as a query names them.
+var previewKeys = map[meta.Stage]string{meta.Draining: "drain", meta.Leaving: "decommission"}
+
+// previewIn is the command that a query asks about; nil: none.
+func previewIn(query url.Values) (controller.Command, error) {
+	for _, stage := range []meta.Stage{meta.Leaving, meta.Draining} {
+		key := previewKeys[stage]
+		if !query.Has(key) {
+			continue
+		}
+		mark := controller.MarkBrokers{Stage: stage}
+		for word := range strings.SplitSeq(query.Get(key), ",") {
+			id, err := strconv.ParseUint(word, 10, 31)
+			if err != nil {
+				return nil, fmt.Errorf("%w: %s takes broker ids, such as 4,5", admin.ErrBadQuery, key)
+			}
+			mark.Brokers = append(mark.Brokers, kafka.BrokerID(id))
+		}
+		return mark, nil
+	}
+	if query.Get("balance") == "1" {
+		return controller.SetBalancing{On: true}, nil
+	}
+	return nil, nil
+}
+
+// refusal is api.Options.Refusal.
+func (x moves) refusal(ctx context.Context, mark controller.MarkBrokers) (string, error) {
+	words := make([]string, len(mark.Brokers))
+	for i, id := range mark.Brokers {
+		words[i] = strconv.Itoa(int(id))
+	}
+	report, err := x.planned(ctx, admin.MovesRoute, url.Values{previewKeys[mark.Stage]: {strings.Join(words, ",")}})
+	if err != nil {
+		return "", err
+	}
+	var s planner.Status
+	if err := json.Unmarshal(report, &s); err != nil {
+		return "", fmt.Errorf("read the controller's plan: %w", err)
+	}
+	return s.Refusal, nil
+}
+
+func asJSON[T any](v T, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(v)
+}

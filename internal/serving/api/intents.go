@@ -1,0 +1,62 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// intentBrokersMax bounds the brokers that one request names.
+const intentBrokersMax = 1000
+
+// intend answers the tag Intent of AlterPartitionReassignments, whose right the caller has checked.
+func intend(a *API, r *Request, q *wire.AlterPartitionAssignmentsRequest) Pending {
+	return a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
+		out := wire.NewAlterPartitionAssignmentsResponse()
+		out.AllowReplicationFactorChange, out.Intent = q.AllowReplicationFactorChange, q.Intent
+		command, err := intended(ctx, a, q)
+		if err == nil {
+			_, err = a.submitFor(ctx, r, command)
+		}
+		if err != nil {
+			out.ErrorCode, out.ErrorMessage = int16(codeOf(err)), new(reasonOf(err))
+		}
+		return &out
+	})
+}
+
+// intended is the command for an intent, unless the plan says that it cannot be carried out.
+func intended(ctx context.Context, a *API, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
+	refuse := func(code kafka.ErrorCode, why string) error { return &controller.Error{Code: code, Message: why} }
+	stages := map[int8]meta.Stage{wire.IntentStay: meta.Staying, wire.IntentDrain: meta.Draining, wire.IntentLeave: meta.Leaving}
+	stage, marks := stages[q.Intent]
+	switch level := a.o.Quorum.Image().FeatureLevel(); {
+	case level < meta.LevelMoves: // the controller may not know the command
+		return nil, refuse(kafka.ErrUnsupportedVersion, fmt.Sprintf("drains and balances need feature level %d, and the cluster is at %d: "+
+			"upgrade all brokers, then run `holdfast cluster upgrade`", meta.LevelMoves, level))
+	case len(q.Topics) > 0:
+		return nil, refuse(kafka.ErrInvalidRequest, "a request has an intent or topics, not both")
+	case q.Intent == wire.IntentBalance, q.Intent == wire.IntentStopBalance:
+		return controller.SetBalancing{On: q.Intent == wire.IntentBalance}, nil
+	case !marks:
+		return nil, refuse(kafka.ErrInvalidRequest, fmt.Sprintf("intent %d is not known", q.Intent))
+	case len(q.Brokers) == 0 || len(q.Brokers) > intentBrokersMax || slices.Min(q.Brokers) < 0:
+		return nil, refuse(kafka.ErrInvalidRequest, fmt.Sprintf("name 1 to %d brokers by their ids", intentBrokersMax))
+	}
+	mark := controller.MarkBrokers{Brokers: ids(q.Brokers), Stage: stage}
+	if stage == meta.Staying || a.o.Refusal == nil {
+		return mark, nil
+	}
+	switch why, err := a.o.Refusal(ctx, mark); {
+	case err != nil:
+		return nil, refuse(kafka.ErrRequestTimedOut, "nothing was changed, because no plan could be made: "+err.Error())
+	case why != "":
+		return nil, refuse(kafka.ErrPolicyViolation, why)
+	}
+	return mark, nil
+}
