@@ -129,7 +129,7 @@ func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
 	hf(t, "", "cluster", "controllers", "--set", "auto", "-b", addresses).want(t, 0, "leads")
 	hf(t, "", "cluster", "unregister", "2", "-b", addresses).want(t, 1, "is running: stop it first")
 	hf(t, "", "cluster", "decommission", "3", "-b", addresses).want(t, 1, "has 3 replicas, and only 2 broker(s) would stay")
-	hf(t, "", "cluster", "decommission", "9", "-b", addresses).want(t, 0, "has no broker 9")
+	hf(t, "", "cluster", "decommission", "9", "-b", addresses).want(t, 1, "has no broker 9")
 	hf(t, "", "cluster", "unregister", "two", "-b", addresses).want(t, 2, "not a broker id")
 
 	if err := syscall.Kill(ready.Brokers[1].PID, syscall.SIGKILL); err != nil {

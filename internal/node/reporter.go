@@ -74,7 +74,7 @@ func (r reporter) ReportOf(ctx context.Context, member kafka.BrokerID, route str
 func membersOf(image *meta.Image, addressOf func(*meta.Broker) string) (list []admin.Member) {
 	for _, b := range image.Brokers() {
 		list = append(list, admin.Member{ID: b.ID, Address: addressOf(b), Broker: b.Role.HoldsPartitions(), MayVote: b.Role.MayVote(),
-			Fenced: b.Fenced, Level: int(b.FeatureLevel()), Rack: b.Rack})
+			Fenced: b.Fenced, Level: int(b.FeatureLevel()), Rack: b.Rack, Stage: image.DepartureOf(b.ID).Stage.String()})
 	}
 	return list
 }

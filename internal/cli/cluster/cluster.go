@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/meta"
 )
 
 func (a *app) clusterCommand() *cobra.Command {
@@ -22,7 +25,7 @@ func (a *app) clusterCommand() *cobra.Command {
 	a.OutputFlag(info)
 	a.ClientFlags(info)
 	return command.Parent("cluster", "Inspect and manage the cluster", nil, info, a.clusterHealthCommand(), a.clusterConfigCommand(),
-		a.clusterControllersCommand(), a.clusterDecommissionCommand(), a.clusterUnregisterCommand(),
+		a.clusterControllersCommand(), balanceCommand(a), drainCommand(a), decommissionCommand(a), movesCommand(a), a.clusterUnregisterCommand(),
 		a.clusterUpgradeCommand(), a.clusterRecoverCommand())
 }
 
@@ -74,7 +77,8 @@ type clusterBroker struct {
 	Port       int32  `json:"port"`
 	Rack       string `json:"rack,omitempty"`
 	Controller bool   `json:"controller"`
-	Fenced     bool   `json:"fenced"` // it is registered, and takes no part
+	Fenced     bool   `json:"fenced"`          // it is registered, and takes no part
+	Stage      string `json:"stage,omitempty"` // draining or leaving
 }
 
 func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
@@ -103,6 +107,7 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 		}
 	}
 	slices.SortFunc(info.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
+	addStages(ctx, a, info.Brokers)
 	for _, t := range m.Topics {
 		info.Topics++
 		for _, p := range t.Partitions {
@@ -130,8 +135,21 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 			case b.Fenced:
 				mark = "away"
 			}
-			grid = append(grid, []any{b.ID, b.Host, b.Port, b.Rack, mark})
+			grid = append(grid, []any{b.ID, b.Host, b.Port, b.Rack, strings.Trim(mark+", "+b.Stage, ", ")})
 		}
 		return a.Grid([]any{"BROKER", "HOST", "PORT", "RACK", ""}, grid)
 	}})
+}
+
+// addStages marks the brokers that are being emptied.
+func addStages(ctx context.Context, a *app, brokers []clusterBroker) {
+	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	defer cancel()
+	members, _ := connect.Members(ctx, a.App.App) // older brokers and those of another make have no stages
+	for _, m := range members {
+		at := slices.IndexFunc(brokers, func(b clusterBroker) bool { return b.ID == int32(m.ID) })
+		if at >= 0 && m.Stage != meta.Staying.String() {
+			brokers[at].Stage = m.Stage
+		}
+	}
 }

@@ -109,8 +109,8 @@ func (a *app) setControllers(ctx context.Context, adm *kadm.Client, voters []int
 	return a.listControllers(ctx, adm)
 }
 
-// chooseVoters is setControllers without a word.
-func (a *app) chooseVoters(ctx context.Context, adm *kadm.Client, voters []int32, wait time.Duration) error {
+// nameVoters stores the choice.
+func nameVoters(ctx context.Context, adm *kadm.Client, voters []int32) error {
 	change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: votersSetting}
 	if len(voters) > 0 {
 		text := topics.IDs(voters)
@@ -124,6 +124,14 @@ func (a *app) chooseVoters(ctx context.Context, adm *kadm.Client, voters []int32
 		if r.Err != nil {
 			return errors.New(command.Detailed(r.Err, r.ErrMessage))
 		}
+	}
+	return nil
+}
+
+// chooseVoters is setControllers without a word.
+func (a *app) chooseVoters(ctx context.Context, adm *kadm.Client, voters []int32, wait time.Duration) error {
+	if err := nameVoters(ctx, adm, voters); err != nil {
+		return err
 	}
 	began := a.Streams.Clock.Now()
 	for len(voters) > 0 {
@@ -148,4 +156,37 @@ func (a *app) chooseVoters(ctx context.Context, adm *kadm.Client, voters []int32
 		}
 	}
 	return nil
+}
+
+// votes asks who votes, and whom controller.voters names.
+func (a *app) votes(ctx context.Context, adm *kadm.Client) (voters, named []int32, err error) {
+	controllers, err := a.Controllers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, c := range controllers {
+		if c.Voter {
+			voters = append(voters, c.ID)
+		}
+	}
+	named, err = namedVoters(ctx, adm)
+	return voters, named, err
+}
+
+func namedVoters(ctx context.Context, adm *kadm.Client) ([]int32, error) {
+	all, err := adm.DescribeBrokerConfigs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range all {
+		if r.Err != nil {
+			return nil, r.Err
+		}
+		for _, c := range r.Configs {
+			if c.Key == votersSetting && c.MaybeValue() != "" {
+				return parseVoters(c.MaybeValue())
+			}
+		}
+	}
+	return nil, nil
 }

@@ -2,277 +2,209 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
-	"holdfast/internal/platform/clock"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/wire"
 )
 
-const decommissionLong = `Prepare brokers to be stopped for good: move their replicas to the other brokers, and hand their
-votes over. Writes go on meanwhile. Nothing is changed if a partition would have fewer copies,
-or if fewer than three voters would stay.
+const decommissionLong = `Retire brokers, running or dead: move their replicas to the others, hand their votes over, and
+remove them. The command shows the plan, asks, and then shows the progress. Writes go on meanwhile.
+Nothing is changed if a partition would have fewer copies, if there is no room, or if fewer than
+three voters would stay.
 
-Exit status 0 means that the brokers may be stopped together. Stop them soon: while they run,
-new topics get replicas on them. Then run the command with --unregister, which waits until they
-have stopped, and removes them from the cluster.
+Exit status 0 without --detach, --dry-run and --cancel means that the brokers may be stopped
+together. The cluster removes each once it has stopped, and refuses its data directory from then
+on, until --cancel. The work goes on after Ctrl-C and under another controller.
 
-When the time is up, the moves go on, and the command can be run again.`
+Without a terminal the command does not ask; without --yes it then waits for at most 10 minutes.
 
-// decommissionEvery is the pause between two looks, each of which reads all partitions.
-const decommissionEvery = time.Second
+Below feature level 11 the command moves the replicas itself. Stop the brokers soon afterwards,
+since new topics still get replicas on them, and run it again with --unregister.`
 
-// decommission is one run of the command.
+// scriptWait is how long scripts have always waited that give neither --yes nor --wait.
+const scriptWait = 10 * time.Minute
+
+// decommission is one run of cluster decommission.
 type decommission struct {
-	*app
-	leaving []int32
-	wait    time.Duration
-	remove  bool
+	order
+	remove, ignoreUnknown bool
+	marks                 marks
 }
 
-func (a *app) clusterDecommissionCommand() *cobra.Command {
-	o := decommission{app: a}
-	cmd := &cobra.Command{Use: "decommission ID...", Short: "Move the replicas and votes of brokers to the others", Long: decommissionLong,
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast cluster decommission 4 5 --wait 2h\n" +
-			"  holdfast cluster decommission 4 5 --unregister     when they have stopped",
-		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			for _, arg := range args {
-				id, err := strconv.ParseInt(arg, 10, 32)
-				if err != nil || id < 0 {
-					return command.Usagef("%q is not a broker id; `holdfast cluster info` lists the brokers", command.Clean(arg))
-				}
-				o.leaving = append(o.leaving, int32(id))
-			}
-			if o.wait < 0 {
-				return command.Usagef("--wait %s: want a time such as 30s", o.wait)
-			}
-			return a.AskFor(cmd, o.wait, o.run)
-		})}
-	cmd.Flags().DurationVar(&o.wait, "wait", 10*time.Minute, "how long to wait for the moves and the new voters")
-	cmd.Flags().BoolVar(&o.remove, "unregister", false, "also wait until the brokers have stopped, and remove them from the cluster")
-	a.ClientFlags(cmd)
+func decommissionCommand(a *app) *cobra.Command {
+	o := &decommission{order: order{app: a}}
+	cmd := &cobra.Command{Use: "decommission ID...", Short: "Retire brokers: move their replicas and votes to the others, and remove them",
+		Long: decommissionLong, Args: command.Words(1, command.NoMost),
+		Example: "  holdfast cluster decommission 4 --dry-run\n  holdfast cluster decommission 4 5 --yes --wait 2h\n" +
+			"  holdfast cluster decommission 4 --cancel"}
+	cmd.Flags().BoolVar(&o.remove, "unregister", false, "also wait until the brokers have stopped, and are removed from the cluster")
+	cmd.Flags().BoolVar(&o.ignoreUnknown, "ignore-unknown", false, "only warn of an id that the cluster does not know")
+	o.flags(cmd, o.run)
+	cmd.MarkFlagsMutuallyExclusive("unregister", "cancel")
+	cmd.MarkFlagsMutuallyExclusive("unregister", "detach")
 	return cmd
 }
 
 func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
-	began, said := o.Streams.Clock.Now(), ""
-	for {
-		d, err := o.look(ctx, adm)
-		var waits string
-		switch {
-		case errors.Is(err, kerr.ClusterAuthorizationFailed):
-			return err
-		case err != nil: // such as during an election
-			waits = "the cluster cannot be described: " + err.Error()
-		default:
-			if waits, err = o.step(ctx, adm, d); err != nil || waits == "" {
-				return err
-			}
-		}
-		if o.Streams.Clock.Since(began) >= o.wait {
-			return command.WithFix(fmt.Errorf("not finished after %s: %s", o.wait, waits),
-				"Moves, if there are any, go on. Run the command again, or with a longer --wait.")
-		}
-		if waits != said {
-			o.Talk("waiting: %s", command.Clean(waits))
-			said = waits
-		}
-		if !clock.Wait(ctx, o.Streams.Clock, decommissionEvery, nil) {
-			return ctx.Err()
+	if !o.yes && !o.Streams.InTTY {
+		o.yes = true
+		if o.wait == connect.Endless {
+			o.wait = scriptWait
 		}
 	}
-}
-
-// step does what can be done now, and says what it waits for; empty: all is done.
-func (o *decommission) step(ctx context.Context, adm *kadm.Client, d departure) (waits string, err error) {
-	moves, err := d.moves()
-	if err != nil {
-		return "", err
-	}
-	voters, err := d.nextVoters()
-	if err != nil {
-		return "", err
-	}
-	switch {
-	case len(d.away()) > 0 && (!o.remove || len(moves) > 0 || len(voters) > 0):
-		return fmt.Sprintf("broker %s is to stay, but is away: start it", topics.IDs(d.away())), nil
-	case d.held() > 0:
-		return fmt.Sprintf("%d partition(s) still have a replica on broker %s", d.held(), topics.IDs(o.leaving)),
-			startMoves(ctx, adm, moves)
-	case len(voters) > 0:
-		return "the votes go to " + topics.IDs(voters), o.handOver(ctx, adm, voters, d.named)
-	case o.remove:
-		return o.unregisterStopped(ctx, d)
-	}
-	return o.confirmEmpty(ctx, adm, d), nil
-}
-
-func startMoves(ctx context.Context, adm *kadm.Client, moves []placement) error {
-	var q kadm.AlterPartitionAssignmentsReq
-	for _, p := range moves {
-		q.Assign(p.topic, p.index, p.replicas)
-	}
-	if len(q) == 0 {
-		return nil
-	}
-	answers, err := adm.AlterPartitionAssignments(ctx, q)
+	planned, err := o.isPlanned(ctx)
 	if err != nil {
 		return err
 	}
-	for _, r := range answers.Sorted() {
-		if r.Err != nil {
-			return fmt.Errorf("move partition %d of %s: %s", r.Partition, r.Topic, command.Detailed(r.Err, r.ErrMessage))
-		}
+	if !planned {
+		return o.runOlder(ctx, adm)
 	}
+	var now leavers
+	if err := o.insist(ctx, func(ctx context.Context) (err error) {
+		now, err = o.survey(ctx, adm)
+		return err
+	}); err != nil {
+		return err
+	}
+	if err := o.keepKnown(func(id int32) bool { return now.member(id) != nil || isRetired(now.status, id) }); err != nil || len(o.ids) == 0 {
+		return err
+	}
+	if o.cancel {
+		return o.takeBack(ctx)
+	}
+	if begun, err := o.begin(ctx, adm, now); !begun || err != nil {
+		return err
+	}
+	return o.follow(ctx, func(ctx context.Context) (connect.Progress, error) { return o.look(ctx, adm) })
+}
+
+// keepKnown refuses unknown ids, or drops them: the chart names pods that have never started, too.
+func (o *decommission) keepKnown(isKnown func(int32) bool) error {
+	unknown := slices.DeleteFunc(slices.Clone(o.ids), isKnown)
+	switch {
+	case len(unknown) == 0:
+		return nil
+	case !o.ignoreUnknown:
+		return o.refused(noSuchBroker(unknown))
+	}
+	o.Talk("warning: %s", noSuchBroker(unknown))
+	o.ids = slices.DeleteFunc(o.ids, func(id int32) bool { return !isKnown(id) })
 	return nil
 }
 
-// handOver changes the voters. A cluster that chose them itself does so again afterwards, and keeps those that it has.
-func (o *decommission) handOver(ctx context.Context, adm *kadm.Client, voters, named []int32) error {
-	err := o.chooseVoters(ctx, adm, voters, time.Minute)
-	if len(named) > 0 {
+// begin shows the plan and gives the order. Without an error, begun is false after a dry run.
+func (o *decommission) begin(ctx context.Context, adm *kadm.Client, now leavers) (begun bool, err error) {
+	if _, err := o.preview(ctx, "?decommission="+topics.IDs(o.ids)); err != nil {
+		return false, err
+	}
+	voters, err := now.nextVoters(o.ids)
+	switch {
+	case err != nil:
+		return false, o.refused(err.Error())
+	case len(voters) > 0 && len(now.named) > 0:
+		o.Talk("%s changes from %s to %s.", votersSetting, topics.IDs(now.named), topics.IDs(voters))
+	case len(voters) > 0:
+		o.Talk("The voters are %s now. Members that stay take the votes over.", topics.IDs(now.voters))
+	}
+	if o.dryRun {
+		o.Talk(nothingChanged)
+		return false, nil
+	}
+	isNew := slices.ContainsFunc(o.ids, func(id int32) bool { return !now.isLeaving(id) })
+	if err := o.Confirm(o.yes || !isNew, o.question()); err != nil {
+		return false, err
+	}
+	if err := o.send(ctx, wire.IntentLeave); err != nil || len(voters) == 0 || len(now.named) == 0 {
+		return true, err
+	}
+	err = o.insist(ctx, func(ctx context.Context) error { return nameVoters(ctx, adm, voters) })
+	return true, connect.IfUnfinished(err, "The replicas move, but the votes stay. Run the command again.")
+}
+
+func (o *decommission) question() string {
+	return fmt.Sprintf("This retires broker %s of %s.", topics.IDs(o.ids), o.Target)
+}
+
+// survey describes the cluster. Whatever is not known for certain is an error.
+func (o *decommission) survey(ctx context.Context, adm *kadm.Client) (l leavers, err error) {
+	if l.members, err = connect.Members(ctx, o.App.App); err != nil {
+		return l, err
+	}
+	if l.voters, l.named, err = o.votes(ctx, adm); err != nil {
+		return l, err
+	}
+	l.status, err = connect.Moves(ctx, o.App.App, "")
+	return l, err
+}
+
+func (o *decommission) look(ctx context.Context, adm *kadm.Client) (connect.Progress, error) {
+	l, err := o.survey(ctx, adm)
+	if err != nil {
+		return connect.Progress{}, err
+	}
+	for _, id := range o.ids {
+		if waits, err := o.marks.check(id, l.isLeaving(id)); waits != "" || err != nil {
+			return connect.Progress{Waits: waits}, err
+		}
+	}
+	if p := l.progress(o.ids, o.remove); p.Waits != "" {
+		return p, nil
+	}
+	for _, id := range o.ids {
+		if l.isRemoved(id) {
+			o.Talk("removed broker %d from the cluster at %s", id, o.Target)
+		} else {
+			o.Talk("broker %d: no replicas and no votes are left, safe to stop. The cluster removes it then", id)
+		}
+	}
+	return connect.Progress{}, nil
+}
+
+func (o *decommission) runOlder(ctx context.Context, adm *kadm.Client) error {
+	switch {
+	case o.cancel:
+		o.Talk("nothing to take back: below feature level %d the cluster does not remember a decommission. `holdfast topic move NAME "+
+			"--cancel` ends the moves of a topic", meta.LevelMoves)
+		return nil
+	case o.detach:
+		return command.Usagef("--detach: below feature level %d the command does the work itself, and has to wait for it", meta.LevelMoves)
+	}
+	older, d := &olderDecommission{app: o.app, leaving: o.ids, remove: o.remove}, departure{}
+	if err := o.insist(ctx, func(ctx context.Context) (err error) {
+		d, err = older.look(ctx, adm)
+		return err
+	}); err != nil {
 		return err
 	}
-	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), connect.AnswerMax)
-	defer cancel()
-	if failed := o.chooseVoters(undoing, adm, nil, 0); failed != nil {
-		return command.WithFix(errors.Join(err, failed),
-			"Let the cluster choose its voters again: `holdfast cluster controllers --set auto`.")
+	o.ignoreUnknown = o.ignoreUnknown || o.remove // nothing tells one that an earlier run has removed
+	if err := o.keepKnown(d.knows); err != nil || len(o.ids) == 0 {
+		return err
 	}
-	return err
-}
-
-// confirmEmpty asks the leaving brokers themselves: the metadata leaves out topics that the user may not describe.
-func (o *decommission) confirmEmpty(ctx context.Context, adm *kadm.Client, d departure) (waits string) {
-	for _, b := range d.brokers {
-		if !d.leaves(b.ID) || b.Fenced {
-			continue
-		}
-		dirs, err := adm.DescribeBrokerLogDirs(ctx, b.ID, nil)
-		if err = command.CmpOr(err, dirs.Error()); err != nil {
-			return fmt.Sprintf("broker %d does not say what it holds: %v", b.ID, err)
-		}
-		if n := len(dirs.SortedPartitions()); n > 0 {
-			return fmt.Sprintf("broker %d still holds %d replica(s); if that stays so, log in as a user who may describe every topic",
-				b.ID, n)
-		}
-	}
-	for _, id := range o.leaving {
-		if slices.ContainsFunc(d.brokers, func(b clusterBroker) bool { return b.ID == id }) {
-			o.Talk("broker %d: no replicas and no votes are left, safe to stop", id)
-		} else { // the chart names pods that have never started, too
-			o.Talk("warning: the cluster has no broker %d; `holdfast cluster info` lists its brokers", id)
-		}
-	}
-	return ""
-}
-
-func (o *decommission) unregisterStopped(ctx context.Context, d departure) (waits string, err error) {
-	for _, b := range d.brokers {
-		if d.leaves(b.ID) && !b.Fenced {
-			return fmt.Sprintf("broker %d is running: stop it", b.ID), nil
-		}
-	}
-	for _, b := range d.brokers {
-		if !d.leaves(b.ID) {
-			continue
-		}
-		if err := o.unregister(ctx, b.ID); err != nil {
-			return "", err
-		}
-	}
-	return "", nil
-}
-
-// look describes the cluster. Whatever is not known for certain is an error.
-func (o *decommission) look(ctx context.Context, adm *kadm.Client) (d departure, err error) {
-	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
-	defer cancel()
-	d.leaving = o.leaving
-	for _, b := range o.Registered(ctx) {
-		d.brokers = append(d.brokers, clusterBroker{ID: b.NodeID, Rack: command.Deref(b.Rack), Fenced: b.IsFenced})
-	}
-	at := slices.IndexFunc(d.brokers, func(b clusterBroker) bool { return !b.Fenced })
-	if at < 0 {
-		return d, errors.New("no broker is known to run")
-	}
-	controllers, err := o.Controllers(ctx)
+	older.leaving = o.ids
+	work, err := older.plan(d)
 	if err != nil {
-		return d, err
+		return o.refused(err.Error())
 	}
-	for _, c := range controllers {
-		if c.Voter {
-			d.voters = append(d.voters, c.ID)
-		}
+	if o.dryRun {
+		o.Talk(nothingChanged)
+		return nil
 	}
-	if d.named, err = namedVoters(ctx, adm); err != nil {
-		return d, err
+	if err := o.Confirm(o.yes || !work, o.question()); err != nil {
+		return err
 	}
-	d.partitions, err = placements(ctx, o.Client.Broker(int(d.brokers[at].ID)))
-	return d, err
-}
-
-func namedVoters(ctx context.Context, adm *kadm.Client) ([]int32, error) {
-	all, err := adm.DescribeBrokerConfigs(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range all {
-		if r.Err != nil {
-			return nil, r.Err
-		}
-		for _, c := range r.Configs {
-			if c.Key == votersSetting && c.MaybeValue() != "" {
-				return parseVoters(c.MaybeValue())
-			}
-		}
-	}
-	return nil, nil
-}
-
-// placements asks one broker for the moves, and then for the replicas. Otherwise the old and the new replicas of a move
-// that has just ended could be taken for those of a partition at rest.
-func placements(ctx context.Context, broker kmsg.Requestor) (list []placement, err error) {
-	moves, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, broker)
-	if err == nil {
-		err = kerr.ErrorForCode(moves.ErrorCode)
-	}
-	if err != nil {
-		return nil, err
-	}
-	type key struct {
-		topic string
-		index int32
-	}
-	moving := map[key]bool{}
-	for _, t := range moves.Topics {
-		for _, p := range t.Partitions {
-			moving[key{t.Topic, p.Partition}] = true
-		}
-	}
-	m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, broker)
-	if err != nil {
-		return nil, err
-	}
-	for _, t := range m.Topics {
-		name := command.Deref(t.Topic)
-		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
-			return nil, fmt.Errorf("topic %s: %w", name, err)
-		}
-		for _, p := range t.Partitions {
-			list = append(list, placement{topic: name, index: p.Partition, replicas: p.Replicas, moving: moving[key{name, p.Partition}]})
-		}
-	}
-	return list, nil
+	err = connect.Follow(ctx, o.App.App, o.wait, func(looking context.Context) (connect.Progress, error) {
+		stepping, cancel := context.WithTimeout(ctx, olderStepMax)
+		defer cancel()
+		return older.advance(looking, stepping, adm)
+	})
+	return connect.IfUnfinished(err, "Moves, if there are any, go on. Run the command again, or with a longer --wait.")
 }

@@ -27,6 +27,11 @@ type placement struct {
 
 func (d departure) leaves(id int32) bool { return slices.Contains(d.leaving, id) }
 
+// knows reports whether a broker or a voter has the id.
+func (d departure) knows(id int32) bool {
+	return slices.Contains(d.voters, id) || slices.ContainsFunc(d.brokers, func(b clusterBroker) bool { return b.ID == id })
+}
+
 func (d departure) staying() []clusterBroker {
 	return slices.DeleteFunc(slices.Clone(d.brokers), func(b clusterBroker) bool { return d.leaves(b.ID) })
 }

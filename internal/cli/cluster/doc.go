@@ -13,8 +13,15 @@
 //	cluster_loss.go         what a change of a default deletes
 //	security_mode.go        cluster config set: the question before access is opened
 //	cluster_controllers.go  cluster controllers
+//	cluster_balance.go      cluster balance
+//	cluster_drain.go        cluster drain
 //	cluster_decommission.go cluster decommission
+//	leavers.go              what a decommission still waits for
+//	decommission_older.go   cluster decommission below the feature level of moves
 //	departure.go            where the replicas and votes of leaving brokers go
+//	order.go                what balance, drain and decommission share: flags, the plan, the request
+//	cluster_moves.go        cluster moves
+//	moves_text.go           plans and progress in words
 //	cluster_health.go       cluster health
 //	waiting.go              --wait, also for brokers that are starting
 //	cluster_upgrade.go      cluster upgrade

@@ -27,6 +27,8 @@
 //	client_port.go        the same on the port for clients
 //	admin_login.go        who reads them
 //	watch.go              --watch
+//	follow.go             --wait for work that the cluster does, with its progress
+//	moves.go              what the cluster moves, and who its members are
 //	confirm.go            the question before something is destroyed
 //	explain.go            errors of the client, with cause and fix
 //	needs.go              the rights that each command needs, for its refusals

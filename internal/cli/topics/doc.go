@@ -12,6 +12,8 @@
 //	topic_change.go      topic alter, delete, trim
 //	topic_copies.go      topic alter --replicas
 //	topic_move.go        topic move
+//	topic_move_wait.go   topic move: sizes, and --wait
+//	topic_elect.go       topic elect
 //	topic_loss.go        what a change of settings deletes now, in words
 //	topic_compact.go     topic compact
 //	topic_compaction.go  what brokers say about compaction, for compact, alter and describe

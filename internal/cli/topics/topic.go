@@ -22,7 +22,7 @@ import (
 func (a *App) topicCommand() *cobra.Command {
 	return command.Parent("topic", "Create, list, describe, alter, trim, compact and delete topics", []string{"topics", "t"},
 		a.topicCreateCommand(), a.topicListCommand(), a.topicDescribeCommand(), a.topicAlterCommand(), a.topicApplyCommand(),
-		a.topicAddPartitionsCommand(), topicMoveCommand(a), a.topicTrimCommand(),
+		a.topicAddPartitionsCommand(), topicMoveCommand(a), topicElectCommand(a), a.topicTrimCommand(),
 		a.topicCompactCommand(), a.topicDeleteCommand(), a.topicRecoverCommand())
 }
 

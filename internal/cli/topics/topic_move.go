@@ -4,93 +4,153 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 )
 
 const topicMoveLong = `Put the replicas of partitions on the brokers that you name; the first is the preferred leader.
+On a terminal the command shows the plan and asks first.
 
-The brokers copy in the background, and writes go on. An old replica is deleted only when all
-new ones are in sync. "topic describe" shows the progress, and "cluster health --wait 10m"
-waits for the end. "doctor" prints this command where replicas share a host or a rack.`
+The brokers copy in the background, without the throttle of drains and balances, and writes go on.
+An old replica is deleted only when all new ones are in sync. --wait and "cluster moves" show the
+progress. "doctor" prints this command where replicas share a host or a rack.
+
+--cancel takes moves that are under way back. The cluster begins those of a drain or a balance
+again: cancel these with their own command.`
 
 // topicMove is what topic move was asked for.
 type topicMove struct {
-	partitions, to []int32
-	dryRun         bool
+	partitions, to      []int32
+	dryRun, yes, cancel bool
+	wait                time.Duration
+}
+
+// placing is where the replicas of a topic are, and where they are going.
+type placing struct {
+	kadm.TopicDetail
+	running []int32
+	moves   map[int32]kadm.ListPartitionReassignmentsResponse
 }
 
 func topicMoveCommand(a *App) *cobra.Command {
 	var o topicMove
 	cmd := &cobra.Command{Use: "move NAME --to BROKERS", Short: "Move the replicas of partitions to other brokers", Long: topicMoveLong,
 		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
-		Example: "  holdfast topic move orders -p 0,3 --to 1,2,4\n  holdfast topic move orders --to 1,2,4 --dry-run     all partitions",
+		Example: "  holdfast topic move orders -p 0,3 --to 1,2,4 --wait 1h\n" +
+			"  holdfast topic move orders --to 1,2,4 --dry-run     all partitions\n  holdfast topic move orders --cancel",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			if len(o.to) == 0 || len(slices.Compact(slices.Sorted(slices.Values(o.to)))) < len(o.to) {
+			if !o.cancel && (len(o.to) == 0 || len(slices.Compact(slices.Sorted(slices.Values(o.to)))) < len(o.to)) {
 				return command.Usagef("--to: expected the ids of different brokers, such as 1,2,4")
 			}
-			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return o.run(ctx, a, adm, args[0]) })
+			if o.wait < 0 {
+				return command.Usagef("--wait %s: want a time such as 30s", o.wait)
+			}
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return o.run(ctx, a, adm, args[0]) })
 		})}
 	cmd.Flags().Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
 	cmd.Flags().Int32SliceVar(&o.to, "to", nil, "the brokers that are to have the replicas")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would move, but change nothing")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask")
+	cmd.Flags().DurationVar(&o.wait, "wait", 0, "show the progress, and fail if it is not done after this time; the moves go on")
+	cmd.Flags().BoolVar(&o.cancel, "cancel", false, "take back the moves that are under way")
+	cmd.MarkFlagsMutuallyExclusive("cancel", "to")
+	cmd.MarkFlagsMutuallyExclusive("cancel", "wait")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
 }
 
 func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name string) error {
-	m, err := adm.Metadata(ctx, name)
+	t, err := placingOf(ctx, adm, name)
 	if err != nil {
 		return err
+	}
+	if t.Err != nil {
+		return a.resultsHere([]topicResult{failed(name, t.Err, "")}, t.Err)
+	}
+	if o.partitions, err = t.chosen(o.partitions); err != nil {
+		return err
+	}
+	if o.cancel {
+		return o.takeBack(ctx, a, adm, t)
+	}
+	list, q, err := o.plan(t, largestReplicas(ctx, adm, t))
+	if err != nil {
+		return err
+	}
+	if o.dryRun {
+		return a.resultsHere(list, nil)
+	}
+	if err := askOnTerminal(a, o.yes || len(q) == 0, list, "This moves %d partition(s)", len(q[name])); err != nil {
+		return err
+	}
+	refused, err := sendMoves(ctx, adm, q, list)
+	if err != nil {
+		return err
+	}
+	if err := a.resultsHere(list, refused); err != nil || o.wait == 0 {
+		return err
+	}
+	return awaitMoves(ctx, a, adm, t, o)
+}
+
+// placingOf asks the cluster. What is wrong with the topic is its Err.
+func placingOf(ctx context.Context, adm *kadm.Client, name string) (placing, error) {
+	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	defer cancel()
+	m, err := adm.Metadata(ctx, name)
+	if err != nil {
+		return placing{}, err
 	}
 	t, exists := m.Topics[name]
 	if !exists || t.Err != nil {
-		err = command.CmpOr(t.Err, kerr.UnknownTopicOrPartition)
-		return a.resultsHere([]topicResult{failed(name, err, "")}, err)
+		return placing{TopicDetail: kadm.TopicDetail{Topic: name, Err: command.CmpOr(t.Err, kerr.UnknownTopicOrPartition)}}, nil
 	}
-	list, q, err := o.plan(t, m.Brokers.NodeIDs())
-	if err != nil {
-		return err
+	moves, err := adm.ListPartitionReassignments(ctx, kadm.TopicDetails{name: t}.TopicsSet())
+	return placing{TopicDetail: t, running: m.Brokers.NodeIDs(), moves: moves[name]}, err
+}
+
+// chosen are the partitions that were named, sorted; all if none was.
+func (t placing) chosen(named []int32) ([]int32, error) {
+	if len(named) == 0 {
+		return slices.Sorted(slices.Values(t.Partitions.Numbers())), nil
 	}
-	if o.dryRun || len(q) == 0 {
-		return a.resultsHere(list, nil)
-	}
-	answers, err := adm.AlterPartitionAssignments(ctx, q)
-	if err != nil {
-		return err
-	}
-	for i, r := range list {
-		if answer := answers[name][*r.Partition]; answer.Err != nil {
-			list[i], err = failed(name, answer.Err, answer.ErrMessage), command.CmpOr(err, answer.Err)
-			list[i].Partition = r.Partition
+	for _, index := range named {
+		if _, exists := t.Partitions[index]; !exists {
+			return nil, command.Usagef("--partitions %d: the topic has %d partition(s)", index, len(t.Partitions))
 		}
 	}
-	return a.resultsHere(list, err)
+	return slices.Compact(slices.Sorted(slices.Values(named))), nil
+}
+
+func without(ids, others []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 }
 
 // plan never lowers the number of replicas: a broker that was left out by mistake would cost a copy.
-func (o topicMove) plan(t kadm.TopicDetail, running []int32) (list []topicResult, q kadm.AlterPartitionAssignmentsReq, err error) {
-	chosen := slices.Compact(slices.Sorted(slices.Values(o.partitions)))
-	if len(chosen) == 0 {
-		chosen = slices.Sorted(slices.Values(t.Partitions.Numbers()))
-	}
-	for _, index := range chosen {
-		p, exists := t.Partitions[index]
-		away := slices.IndexFunc(o.to, func(id int32) bool { return !slices.Contains(running, id) && !slices.Contains(p.Replicas, id) })
+func (o topicMove) plan(t placing, sizes map[int32]int64) (list []topicResult, q kadm.AlterPartitionAssignmentsReq, err error) {
+	for _, index := range o.partitions {
+		p := t.Partitions[index]
+		move, isMoving := t.moves[index]
+		away := without(without(o.to, t.running), p.Replicas)
 		r := topicResult{Topic: t.Topic, Partition: &index, Result: "moving", Detail: fmt.Sprintf("brokers %v -> %v", p.Replicas, o.to)}
+		if n := sizes[index] * int64(len(without(o.to, p.Replicas))); n > 0 {
+			r.Detail += ", " + command.BytesText(n) + " to copy"
+		}
 		switch {
-		case !exists:
-			return nil, nil, command.Usagef("--partitions %d: the topic has %d partition(s)", index, len(t.Partitions))
-		case away >= 0:
-			return nil, nil, command.Usagef("--to: broker %d does not run; those that do are %v", o.to[away], running)
+		case isMoving && slices.Equal(without(move.Replicas, move.RemovingReplicas), o.to):
+			r.Detail = fmt.Sprintf("it is on its way to brokers %v already", o.to)
+		case len(away) > 0:
+			return nil, nil, command.Usagef("--to: broker %d does not run; those that do are %v", away[0], t.running)
 		case len(o.to) < len(p.Replicas):
 			return nil, nil, command.Usagef("--to names %d broker(s), but partition %d has %d replicas. If it is moving, wait until "+
-				"that is done; to keep fewer copies, use topic alter --replicas", len(o.to), index, len(p.Replicas))
+				"that is done, or use --cancel; to keep fewer copies, use topic alter --replicas", len(o.to), index, len(p.Replicas))
 		case slices.Equal(p.Replicas, o.to):
 			r.Result, r.Detail = "nothing-to-do", fmt.Sprintf("it is on brokers %v", o.to)
 		case o.dryRun:
@@ -101,4 +161,55 @@ func (o topicMove) plan(t kadm.TopicDetail, running []int32) (list []topicResult
 		list = append(list, r)
 	}
 	return list, q, nil
+}
+
+// askOnTerminal shows a plan and asks. Nothing is lost by it, so scripts are not asked.
+func askOnTerminal(a *App, yes bool, list []topicResult, question string, partitions int) error {
+	if yes || !a.Streams.InTTY {
+		return nil
+	}
+	for _, r := range list {
+		a.Talk("%s/%d: %s", command.Clean(r.Topic), *r.Partition, r.Detail)
+	}
+	return a.Confirm(false, fmt.Sprintf(question+" on %s.", partitions, a.Target))
+}
+
+// sendMoves sends the request, and notes in the list what was refused. It returns the first refusal.
+func sendMoves(ctx context.Context, adm *kadm.Client, q kadm.AlterPartitionAssignmentsReq, list []topicResult) (refused, err error) {
+	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	defer cancel()
+	answers, err := adm.AlterPartitionAssignments(ctx, q) // it asks nobody if q is empty
+	for i, r := range list {
+		if answer := answers[r.Topic][*r.Partition]; answer.Err != nil {
+			list[i], refused = failed(r.Topic, answer.Err, answer.ErrMessage), command.CmpOr(refused, answer.Err)
+			list[i].Partition = r.Partition
+		}
+	}
+	return refused, err
+}
+
+func (o topicMove) takeBack(ctx context.Context, a *App, adm *kadm.Client, t placing) error {
+	var list []topicResult
+	var q kadm.AlterPartitionAssignmentsReq
+	for _, index := range o.partitions {
+		move, isMoving := t.moves[index]
+		if !isMoving {
+			continue
+		}
+		r := topicResult{Topic: t.Topic, Partition: &index, Result: "would-cancel",
+			Detail: fmt.Sprintf("it stays on brokers %v", without(move.Replicas, move.AddingReplicas))}
+		if !o.dryRun {
+			r.Result = "cancelled"
+			q.CancelAssign(t.Topic, index)
+		}
+		list = append(list, r)
+	}
+	if len(list) == 0 {
+		return a.resultsHere([]topicResult{{Topic: t.Topic, Result: "nothing-to-do", Detail: "no move is under way"}}, nil)
+	}
+	refused, err := sendMoves(ctx, adm, q, list)
+	if err != nil {
+		return err
+	}
+	return a.resultsHere(list, refused)
 }

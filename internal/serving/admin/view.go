@@ -65,6 +65,7 @@ type Member struct {
 	Fenced  bool           `json:"fenced"`
 	Level   int            `json:"newest_feature_level"`
 	Rack    string         `json:"rack,omitempty"`
+	Stage   string         `json:"stage,omitempty"` // staying, draining or leaving; empty from an older broker
 }
 
 // QuotaWait is for how long clients had to wait because of a kind of quota.

@@ -1,0 +1,136 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/protocol/wire"
+)
+
+const balanceLong = `Give every broker its share of bytes and leaders, such as after you have added one. The command
+shows the plan, asks, and then shows the progress. Writes go on meanwhile.
+
+The cluster does the work: it goes on after Ctrl-C and under another controller, and waits while
+a broker is down. Each broker copies at most move.bytes.per.second, on top of new writes.`
+
+// balance is one run of cluster balance.
+type balance struct {
+	order
+	expect     int
+	ifPossible bool
+}
+
+func balanceCommand(a *app) *cobra.Command {
+	o := &balance{order: order{app: a}}
+	cmd := &cobra.Command{Use: "balance", Short: "Even out the bytes and leaders of the brokers", Long: balanceLong, Args: command.Words(0, 0),
+		Example: "  holdfast cluster balance --dry-run\n  holdfast cluster balance\n  holdfast cluster balance --yes --wait 2h\n" +
+			"  holdfast cluster balance --cancel"}
+	cmd.Flags().IntVar(&o.expect, "expect", 0, "first wait until so many brokers are up")
+	cmd.Flags().BoolVar(&o.ifPossible, "if-possible", false, "only warn if the balance cannot begin, such as before an upgrade is finalised")
+	o.flags(cmd, o.run)
+	return cmd
+}
+
+func (o *balance) run(ctx context.Context, _ *kadm.Client) error {
+	if o.cancel {
+		return o.stop(ctx)
+	}
+	begun, err := o.begin(ctx)
+	if f, is := errors.AsType[*command.Failure](err); err != nil && o.ifPossible && ctx.Err() == nil && !(is && f.Code == command.ExitUsage) {
+		o.Talk("warning: no balance has begun: %v. Run `holdfast cluster balance` later", err)
+		return nil
+	}
+	if !begun || err != nil {
+		return err
+	}
+	return o.follow(ctx, o.look)
+}
+
+// begin shows the plan and gives the order. Without an error, begun is false if there is nothing to wait for.
+func (o *balance) begin(ctx context.Context) (begun bool, err error) {
+	if err := o.needPlanner(ctx); err != nil {
+		return false, err
+	}
+	if o.expect > 0 {
+		if err := connect.Follow(ctx, o.App.App, o.wait, o.expected); err != nil {
+			return false, connect.IfUnfinished(err, "Nothing has moved.")
+		}
+	}
+	now, err := o.status(ctx, "")
+	if err != nil {
+		return false, err
+	}
+	plan, err := o.preview(ctx, "?balance=1")
+	switch {
+	case err != nil:
+		return false, err
+	case o.dryRun:
+		o.Talk(nothingChanged)
+		return false, nil
+	case now.Balancing:
+		return true, nil
+	case plan.PlannedCount == 0 && plan.Waits == "":
+		o.Talk("nothing to do: no move would make the brokers more even")
+		return false, nil
+	}
+	if err := o.Confirm(o.yes, fmt.Sprintf("This balances the brokers of %s.", o.Target)); err != nil {
+		return false, err
+	}
+	return true, o.send(ctx, wire.IntentBalance)
+}
+
+// expected counts the brokers that are up.
+func (o *balance) expected(ctx context.Context) (connect.Progress, error) {
+	s, err := connect.Moves(ctx, o.App.App, "")
+	up := 0
+	for _, b := range s.Brokers {
+		if b.State == stateUp {
+			up++
+		}
+	}
+	if err != nil || up >= o.expect {
+		return connect.Progress{}, err
+	}
+	return connect.Progress{Waits: fmt.Sprintf("%d of %d brokers are up", up, o.expect)}, nil
+}
+
+func (o *balance) look(ctx context.Context) (connect.Progress, error) {
+	s, err := connect.Moves(ctx, o.App.App, "")
+	switch {
+	case err != nil:
+		return connect.Progress{}, err
+	case s.Balancing:
+		return progressOf(s, "the brokers are being balanced"), nil
+	}
+	o.Talk("the balance has ended on %s:\n%s", o.Target, sharesText(planner.Status{Brokers: s.Brokers}))
+	return connect.Progress{}, nil
+}
+
+func (o *balance) stop(ctx context.Context) error {
+	if err := o.needPlanner(ctx); err != nil {
+		return err
+	}
+	s, err := o.status(ctx, "")
+	switch {
+	case err != nil:
+		return err
+	case !s.Balancing:
+		o.Talk("nothing to do: no balance is under way")
+		return nil
+	case o.dryRun:
+		o.Talk("the balance would end; %s", nothingChanged)
+		return nil
+	}
+	if err := o.send(ctx, wire.IntentStopBalance); err != nil {
+		return err
+	}
+	o.Talk("the balance is cancelled on %s. Replicas that have moved stay where they are", o.Target)
+	return nil
+}

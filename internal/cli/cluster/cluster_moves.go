@@ -1,0 +1,54 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/planner"
+)
+
+const movesLong = `Show what each broker holds now and will hold, the moves that are under way or planned, and the
+partitions that should move and cannot, with the reason. -O wide lists up to 1000 of each.
+
+The cause of a move is drain (a decommission too), balance, replace (a broker is dead), racks (a
+rack is back), operator ("topic move" or Kafka's tools) or cancel.`
+
+// electionMax is how long cluster moves waits for a controller.
+const electionMax = 15 * time.Second
+
+func movesCommand(a *app) *cobra.Command {
+	var watch bool
+	show := func(ctx context.Context, _ *kadm.Client) error {
+		var s planner.Status
+		ask := func(ctx context.Context) (err error) {
+			s, err = connect.Moves(ctx, a.App.App, "")
+			return err
+		}
+		limit := electionMax
+		if watch {
+			limit = 0
+		}
+		if err := connect.Insist(ctx, a.App.App, limit, ask); err != nil {
+			return connect.IfUnfinished(err, "Only the controller knows the moves; `holdfast cluster health` says what is wrong.")
+		}
+		return printMoves(a, s, false)
+	}
+	cmd := &cobra.Command{Use: "moves", Short: "Show the moves of replicas: under way, planned and stuck", Long: movesLong,
+		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast cluster moves --watch\n  holdfast cluster moves -O json",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			if watch {
+				return a.Watch(cmd, show)
+			}
+			return a.Ask(cmd, show)
+		})}
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}

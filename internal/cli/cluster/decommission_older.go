@@ -1,0 +1,211 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/topics"
+	"holdfast/internal/cluster/meta"
+)
+
+// olderStepMax bounds a step, which may wait a minute for new voters.
+const olderStepMax = time.Minute + connect.AnswerMax
+
+// olderDecommission is a decommission below the feature level of moves: the command itself moves the replicas and the votes.
+type olderDecommission struct {
+	*app
+	leaving []int32
+	remove  bool
+}
+
+// plan says what would be done, or why it cannot.
+func (o *olderDecommission) plan(d departure) (work bool, err error) {
+	moves, err := d.moves()
+	if err != nil {
+		return false, err
+	}
+	voters, err := d.nextVoters()
+	if err != nil {
+		return false, err
+	}
+	o.Talk("Below feature level %d this command moves the replicas itself, all at once and without a throttle: %d partition(s).",
+		meta.LevelMoves, len(moves))
+	for _, p := range moves[:min(len(moves), command.SomeShown)] {
+		o.Talk("  %s/%d to brokers %s", command.Clean(p.topic), p.index, topics.IDs(p.replicas))
+	}
+	if len(voters) > 0 {
+		o.Talk("The votes go to %s.", topics.IDs(voters))
+	}
+	return len(moves)+len(voters) > 0, nil
+}
+
+// advance looks, and takes a step. A step that fails ends the command.
+func (o *olderDecommission) advance(looking, stepping context.Context, adm *kadm.Client) (connect.Progress, error) {
+	d, err := o.look(looking, adm)
+	if err != nil {
+		return connect.Progress{}, err
+	}
+	waits, err := o.step(stepping, adm, d)
+	return connect.Progress{Waits: waits}, final(err)
+}
+
+// step does what can be done now, and says what it waits for; empty: all is done.
+func (o *olderDecommission) step(ctx context.Context, adm *kadm.Client, d departure) (waits string, err error) {
+	moves, err := d.moves()
+	if err != nil {
+		return "", err
+	}
+	voters, err := d.nextVoters()
+	if err != nil {
+		return "", err
+	}
+	switch {
+	case len(d.away()) > 0 && (!o.remove || len(moves) > 0 || len(voters) > 0):
+		return fmt.Sprintf("broker %s is to stay, but is away: start it", topics.IDs(d.away())), nil
+	case d.held() > 0:
+		return fmt.Sprintf("%d partition(s) still have a replica on broker %s", d.held(), topics.IDs(o.leaving)),
+			startMoves(ctx, adm, moves)
+	case len(voters) > 0:
+		return "the votes go to " + topics.IDs(voters), o.handOver(ctx, adm, voters, d.named)
+	case o.remove:
+		return o.unregisterStopped(ctx, d)
+	}
+	return o.confirmEmpty(ctx, adm, d), nil
+}
+
+func startMoves(ctx context.Context, adm *kadm.Client, moves []placement) error {
+	var q kadm.AlterPartitionAssignmentsReq
+	for _, p := range moves {
+		q.Assign(p.topic, p.index, p.replicas)
+	}
+	if len(q) == 0 {
+		return nil
+	}
+	answers, err := adm.AlterPartitionAssignments(ctx, q)
+	if err != nil {
+		return err
+	}
+	for _, r := range answers.Sorted() {
+		if r.Err != nil {
+			return fmt.Errorf("move partition %d of %s: %s", r.Partition, r.Topic, command.Detailed(r.Err, r.ErrMessage))
+		}
+	}
+	return nil
+}
+
+// handOver changes the voters. A cluster that chose them itself does so again afterwards, and keeps those that it has.
+func (o *olderDecommission) handOver(ctx context.Context, adm *kadm.Client, voters, named []int32) error {
+	err := o.chooseVoters(ctx, adm, voters, time.Minute)
+	if len(named) > 0 {
+		return err
+	}
+	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), connect.AnswerMax)
+	defer cancel()
+	if failed := o.chooseVoters(undoing, adm, nil, 0); failed != nil {
+		return command.WithFix(errors.Join(err, failed),
+			"Let the cluster choose its voters again: `holdfast cluster controllers --set auto`.")
+	}
+	return err
+}
+
+// confirmEmpty asks the leaving brokers themselves: the metadata leaves out topics that the user may not describe.
+func (o *olderDecommission) confirmEmpty(ctx context.Context, adm *kadm.Client, d departure) (waits string) {
+	for _, b := range d.brokers {
+		if !d.leaves(b.ID) || b.Fenced {
+			continue
+		}
+		dirs, err := adm.DescribeBrokerLogDirs(ctx, b.ID, nil)
+		if err = command.CmpOr(err, dirs.Error()); err != nil {
+			return fmt.Sprintf("broker %d does not say what it holds: %v", b.ID, err)
+		}
+		if n := len(dirs.SortedPartitions()); n > 0 {
+			return fmt.Sprintf("broker %d still holds %d replica(s); if that stays so, log in as a user who may describe every topic",
+				b.ID, n)
+		}
+	}
+	for _, id := range o.leaving {
+		if slices.ContainsFunc(d.brokers, func(b clusterBroker) bool { return b.ID == id }) {
+			o.Talk("broker %d: no replicas and no votes are left, safe to stop", id)
+		}
+	}
+	return ""
+}
+
+func (o *olderDecommission) unregisterStopped(ctx context.Context, d departure) (waits string, err error) {
+	for _, b := range d.brokers {
+		if d.leaves(b.ID) && !b.Fenced {
+			return fmt.Sprintf("broker %d is running: stop it", b.ID), nil
+		}
+	}
+	for _, b := range d.brokers {
+		if !d.leaves(b.ID) {
+			continue
+		}
+		if err := o.unregister(ctx, b.ID); err != nil {
+			return "", err
+		}
+	}
+	return "", nil
+}
+
+// look describes the cluster. Whatever is not known for certain is an error.
+func (o *olderDecommission) look(ctx context.Context, adm *kadm.Client) (d departure, err error) {
+	d.leaving = o.leaving
+	for _, b := range o.Registered(ctx) {
+		d.brokers = append(d.brokers, clusterBroker{ID: b.NodeID, Rack: command.Deref(b.Rack), Fenced: b.IsFenced})
+	}
+	at := slices.IndexFunc(d.brokers, func(b clusterBroker) bool { return !b.Fenced })
+	if at < 0 {
+		return d, errors.New("no broker is known to run")
+	}
+	if d.voters, d.named, err = o.votes(ctx, adm); err != nil {
+		return d, err
+	}
+	d.partitions, err = placements(ctx, o.Client.Broker(int(d.brokers[at].ID)))
+	return d, err
+}
+
+// placements asks one broker for the moves, and then for the replicas. Otherwise the old and the new replicas of a move
+// that has just ended could be taken for those of a partition at rest.
+func placements(ctx context.Context, broker kmsg.Requestor) (list []placement, err error) {
+	moves, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, broker)
+	if err == nil {
+		err = kerr.ErrorForCode(moves.ErrorCode)
+	}
+	if err != nil {
+		return nil, err
+	}
+	type key struct {
+		topic string
+		index int32
+	}
+	moving := map[key]bool{}
+	for _, t := range moves.Topics {
+		for _, p := range t.Partitions {
+			moving[key{t.Topic, p.Partition}] = true
+		}
+	}
+	m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range m.Topics {
+		name := command.Deref(t.Topic)
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			return nil, fmt.Errorf("topic %s: %w", name, err)
+		}
+		for _, p := range t.Partitions {
+			list = append(list, placement{topic: name, index: p.Partition, replicas: p.Replicas, moving: moving[key{name, p.Partition}]})
+		}
+	}
+	return list, nil
+}

@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/serving/admin"
+)
+
+// leavers is a cluster that decommissions brokers itself, as one look has found it. Its methods only decide.
+type leavers struct {
+	status  planner.Status // by the controller, which leaves out members that hold no partitions
+	members []admin.Member // by any broker, which may lag
+	voters  []int32
+	named   []int32 // controller.voters; none: the cluster chooses
+}
+
+func (l leavers) member(id int32) *admin.Member {
+	if at := slices.IndexFunc(l.members, func(m admin.Member) bool { return int32(m.ID) == id }); at >= 0 {
+		return &l.members[at]
+	}
+	return nil
+}
+
+func (l leavers) isRemoved(id int32) bool {
+	return isRetired(l.status, id) || l.member(id) == nil && brokerIn(l.status, id) == nil
+}
+
+// isLeaving is also true of one that has left.
+func (l leavers) isLeaving(id int32) bool {
+	if b := brokerIn(l.status, id); b != nil {
+		return b.Stage == meta.Leaving.String()
+	}
+	return l.isRemoved(id) || l.member(id).Stage == meta.Leaving.String()
+}
+
+// nextVoters are the voters without these members and those that leave already; none: none of these votes.
+func (l leavers) nextVoters(ids []int32) ([]int32, error) {
+	d := departure{leaving: slices.Clone(ids), voters: l.voters, named: l.named}
+	if !slices.ContainsFunc(l.voters, d.leaves) && !slices.ContainsFunc(l.named, d.leaves) {
+		return nil, nil
+	}
+	for _, m := range l.members {
+		switch id := int32(m.ID); {
+		case l.isLeaving(id):
+			d.leaving = append(d.leaving, id)
+		case slices.Contains(l.voters, id), m.MayVote && !m.Fenced:
+			d.brokers = append(d.brokers, clusterBroker{ID: id, Rack: m.Rack})
+		}
+	}
+	return d.nextVoters()
+}
+
+// progress says what brokers that are leaving wait for before they may stop; with remove, before they are removed.
+func (l leavers) progress(ids []int32, remove bool) connect.Progress {
+	if p := emptying(l.status, ids); p.Waits != "" {
+		return p
+	}
+	for _, id := range ids {
+		var waits string
+		switch m := l.member(id); {
+		case slices.Contains(l.named, id):
+			waits = votersSetting + " still names broker %d"
+		case slices.Contains(l.voters, id):
+			waits = "broker %d still votes: another member takes over when it has caught up"
+		case l.isRemoved(id):
+			continue
+		case m == nil || m.Fenced:
+			waits = "broker %d is down and empty: the controller is about to remove it"
+		case remove:
+			waits = "broker %d is running: stop it"
+		default:
+			continue
+		}
+		return connect.Progress{Waits: fmt.Sprintf(waits, id)}
+	}
+	return connect.Progress{}
+}

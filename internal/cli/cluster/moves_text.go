@@ -1,0 +1,174 @@
+package cluster
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/topics"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// stateUp is the state of a broker that is live.
+const stateUp = "up"
+
+func isStaying(b planner.BrokerStatus) bool { return b.Stage == meta.Staying.String() }
+
+// printMoves prints what the cluster moves, or the plan of what it would.
+func printMoves(a *app, s planner.Status, isPlan bool) error {
+	return a.Print(command.Listing{Value: s, Text: func(wide bool) error {
+		shown := command.SomeShown
+		if wide {
+			shown = planner.ListedMax
+		}
+		parts := []string{sharesText(s), movesText(s, shown), stuckText(s, shown), summaryText(s, isPlan)}
+		_, err := io.WriteString(a.Streams.Out, strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "\n\n")+"\n")
+		return err
+	}})
+}
+
+// sharesText is a row for each broker. What the moves change has an arrow.
+func sharesText(s planner.Status) string {
+	change := func(now, after any) string {
+		if now == after || s.RunningCount+s.PlannedCount == 0 {
+			return fmt.Sprint(now)
+		}
+		return fmt.Sprint(now, " -> ", after)
+	}
+	var grid [][]any
+	for _, b := range s.Brokers {
+		state, disk := b.State, "?"
+		if b.DownMs > 0 {
+			state += " for " + (time.Duration(b.DownMs) * time.Millisecond).Round(time.Second).String()
+		}
+		if !isStaying(b) {
+			state += ", " + b.Stage
+		}
+		if b.DiskPercent >= 0 {
+			disk = fmt.Sprintf("%d%%", b.DiskPercent)
+		}
+		if b.Crowded {
+			disk += ", takes no more"
+		}
+		grid = append(grid, []any{fmt.Sprint(b.ID), command.Dash(b.Rack), state, change(b.Now.Replicas, b.After.Replicas),
+			change(b.Now.Leaders, b.After.Leaders), change(command.BytesText(b.Now.Bytes), command.BytesText(b.After.Bytes)), disk})
+	}
+	return gridText([]any{"BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "BYTES", "DISK"}, grid, len(grid))
+}
+
+func movesText(s planner.Status, shown int) string {
+	var grid [][]any
+	add := func(moves []planner.MoveStatus, state string) {
+		for _, m := range moves[:min(len(moves), shown)] {
+			is := state
+			if m.Waits != "" {
+				is = "waits: " + m.Waits
+			}
+			grid = append(grid, []any{m.String(), idsText(m.From), idsText(m.To), m.Cause, command.BytesText(m.BytesLeft), is})
+		}
+	}
+	add(s.Running, "under way")
+	add(s.Planned, "planned")
+	return gridText([]any{"PARTITION", "FROM", "TO", "CAUSE", "TO COPY", "STATE"}, grid, s.RunningCount+s.PlannedCount)
+}
+
+func stuckText(s planner.Status, shown int) string {
+	var grid [][]any
+	for _, x := range s.Stuck[:min(len(s.Stuck), shown)] {
+		grid = append(grid, []any{x.String(), x.Reason})
+	}
+	return gridText([]any{"CANNOT MOVE", "WHY"}, grid, s.StuckCount)
+}
+
+// gridText is a table of some rows out of so many, without a last line break; empty without rows.
+func gridText(header []any, rows [][]any, of int) string {
+	if len(rows) == 0 {
+		return ""
+	}
+	text := strings.TrimSuffix(command.GridText(header, rows), "\n")
+	if of > len(rows) {
+		text += fmt.Sprintf("\nand %d more; -O wide lists up to %d", of-len(rows), planner.ListedMax)
+	}
+	return text
+}
+
+func idsText(ids []kafka.BrokerID) string {
+	list := make([]int32, len(ids))
+	for i, id := range ids {
+		list[i] = int32(id)
+	}
+	return topics.IDs(list)
+}
+
+func summaryText(s planner.Status, isPlan bool) string {
+	lines := []string{"No replica moves."}
+	if s.RunningCount+s.PlannedCount > 0 {
+		lines[0] = fmt.Sprintf("%d move(s) under way and %d planned: %s to copy, %s at %s.", s.RunningCount, s.PlannedCount,
+			command.BytesText(s.BytesLeft), connect.TimeText(s.SecondsLeft), config.MoveRateKey)
+	}
+	if s.StuckCount > 0 {
+		lines = append(lines, fmt.Sprintf("%d partition(s) cannot move.", s.StuckCount))
+	}
+	if s.Waits != "" {
+		lines = append(lines, "The balance waits: "+command.Clean(s.Waits)+".")
+	} else if s.Balancing && !isPlan {
+		lines = append(lines, "A balance is under way.")
+	}
+	if !isPlan {
+		lines = append(lines, standingLines(s)...)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// standingLines say what the cluster does by itself, and whom it refuses.
+func standingLines(s planner.Status) (lines []string) {
+	switch after := time.Duration(s.ReplaceAfterMs) * time.Millisecond; {
+	case !s.Available:
+		lines = append(lines, fmt.Sprintf("The cluster plans no moves below feature level %d: see `holdfast cluster upgrade`.", meta.LevelMoves))
+	case after < 0:
+		lines = append(lines, fmt.Sprintf("The replicas of a dead broker are not replaced (%s=-1).", config.ReplaceAfterKey))
+	default:
+		lines = append(lines, fmt.Sprintf("The replicas of a broker that is down for %s are replaced (%s).", after, config.ReplaceAfterKey))
+	}
+	if len(s.Retired) > 0 {
+		lines = append(lines, "Decommissioned: "+idsText(s.Retired)+".")
+	}
+	return lines
+}
+
+// progressOf tells work that goes on, and the first thing that holds it up.
+func progressOf(s planner.Status, what string) connect.Progress {
+	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%d move(s) and %s left, %s", s.RunningCount+s.PlannedCount,
+		command.BytesText(s.BytesLeft), connect.TimeText(s.SecondsLeft))}
+	if s.RunningCount+s.PlannedCount == 0 {
+		p.Figures = ""
+	}
+	switch at := slices.IndexFunc(s.Running, func(m planner.MoveStatus) bool { return m.Waits != "" }); {
+	case len(s.Stuck) > 0:
+		p.Waits += fmt.Sprintf("; %d partition(s) cannot move, such as %s: %s", s.StuckCount, s.Stuck[0].Place, s.Stuck[0].Reason)
+	case s.Waits != "":
+		p.Waits += "; " + s.Waits
+	case at >= 0:
+		p.Waits += "; " + s.Running[at].Waits
+	}
+	return p
+}
+
+// emptying is the progress of brokers that are to hold nothing. It waits for nothing once they do.
+func emptying(s planner.Status, ids []int32) connect.Progress {
+	holding := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool {
+		b := brokerIn(s, id)
+		return b == nil || b.Now.Replicas == 0
+	})
+	if len(holding) == 0 {
+		return connect.Progress{}
+	}
+	return progressOf(s, "broker "+topics.IDs(holding)+" still holds replicas")
+}

@@ -1,0 +1,105 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/platform/shell"
+)
+
+// replicaSizes are bytes by partition and broker. Brokers that do not answer soon are left out.
+func replicaSizes(ctx context.Context, adm *kadm.Client, t placing) map[int32]map[int32]int64 {
+	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	defer cancel()
+	dirs, _ := adm.DescribeAllLogDirs(ctx, kadm.TopicDetails{t.Topic: t.TopicDetail}.TopicsSet()) // sizes only inform
+	sizes := map[int32]map[int32]int64{}
+	dirs.Each(func(d kadm.DescribedLogDir) {
+		for index, p := range d.Topics[t.Topic] {
+			if sizes[index] == nil {
+				sizes[index] = map[int32]int64{}
+			}
+			sizes[index][d.Broker] = p.Size
+		}
+	})
+	return sizes
+}
+
+func largest(byBroker map[int32]int64) (most int64) {
+	for _, n := range byBroker {
+		most = max(most, n)
+	}
+	return most
+}
+
+// largestReplicas are the sizes of the partitions.
+func largestReplicas(ctx context.Context, adm *kadm.Client, t placing) map[int32]int64 {
+	sizes := map[int32]int64{}
+	for index, byBroker := range replicaSizes(ctx, adm, t) {
+		sizes[index] = largest(byBroker)
+	}
+	return sizes
+}
+
+// underWay are the partitions that are not where they should be. That none is listed as moving is not enough: a broker may
+// not have heard of the move yet.
+func (o topicMove) underWay(before, now placing) []int32 {
+	return slices.DeleteFunc(slices.Clone(o.partitions), func(index int32) bool {
+		p := now.Partitions[index]
+		_, isMoving := now.moves[index]
+		return !isMoving && slices.Equal(p.Replicas, o.to) && len(without(without(o.to, before.Partitions[index].Replicas), p.ISR)) == 0
+	})
+}
+
+// pace estimates the time that is left from the bytes that were left at first.
+type pace struct {
+	since time.Time
+	from  int64
+}
+
+func (p *pace) text(now time.Time, left int64) string {
+	if left > p.from {
+		*p = pace{now, left}
+	}
+	text := command.BytesText(left) + " left"
+	if done := p.from - left; done > 0 {
+		text += ", " + connect.TimeText(int64(now.Sub(p.since).Seconds()*float64(left)/float64(done)))
+	}
+	return text
+}
+
+func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before placing, o topicMove) error {
+	var speed pace
+	err := connect.Follow(ctx, a.App, o.wait, func(ctx context.Context) (p connect.Progress, err error) {
+		now, err := placingOf(ctx, adm, before.Topic)
+		if err = command.CmpOr(err, now.Err); err != nil {
+			return p, err
+		}
+		open := o.underWay(before, now)
+		if len(open) == 0 {
+			a.Talk("%s: %d partition(s) are on brokers %v", command.Clean(now.Topic), len(o.partitions), o.to)
+			return p, nil
+		}
+		p.Waits = fmt.Sprintf("not every partition is on brokers %v yet", o.to)
+		if away := without(o.to, now.running); len(away) > 0 {
+			p.Waits += fmt.Sprintf("; broker %d is down: start it", away[0])
+		} else if len(now.moves) == 0 {
+			p.Waits += ", and none is moving"
+		}
+		sizes, left := replicaSizes(ctx, adm, now), int64(0)
+		for _, index := range open {
+			for _, id := range without(o.to, now.Partitions[index].ISR) {
+				left += largest(sizes[index]) - sizes[index][id]
+			}
+		}
+		p.Figures = fmt.Sprintf("%d partition(s) and %s", len(open), speed.text(a.Streams.Clock.Now(), left))
+		return p, nil
+	})
+	return connect.IfUnfinished(err, fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s` to end them.",
+		shell.Holdfast("topic move", before.Topic).With("--cancel")))
+}
