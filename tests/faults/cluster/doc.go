@@ -23,4 +23,5 @@
 //	state.go     what the cluster says of itself: leaders, in-sync replicas, ends
 //	campaign.go  rounds of load, accident, healing and audit
 //	accidents.go the accidents of a campaign
+//	moves.go     whether a move has ever cost an in-sync replica
 package cluster

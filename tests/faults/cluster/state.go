@@ -262,7 +262,7 @@ func (n *Node) Holds(ctx context.Context, topic string) ([]Replica, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond) // a paused one never answers
 	defer cancel()
-	body, err := n.get(ctx, "/v1/partitions?topic="+topic)
+	body, err := n.Get(ctx, "/v1/partitions?topic="+topic)
 	if err != nil {
 		return nil, err
 	}
@@ -278,8 +278,8 @@ func (n *Node) Holds(ctx context.Context, topic string) ([]Replica, error) {
 	return answer.Partitions, nil
 }
 
-// get asks the admin listener of the broker.
-func (n *Node) get(ctx context.Context, path string) ([]byte, error) {
+// Get asks the admin listener of the broker.
+func (n *Node) Get(ctx context.Context, path string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Place.Admin+path, nil)
 	if err != nil {
 		return nil, err
@@ -413,6 +413,6 @@ func names(topics []rig.Topic) (all []string) {
 func (n *Node) Ready() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer cancel()
-	_, err := n.get(ctx, "/readyz")
+	_, err := n.Get(ctx, "/readyz")
 	return err == nil
 }

@@ -39,6 +39,7 @@ type row struct {
 	cold       bool // compares its load beside a reader of history with the load alone
 	compacts   bool // has a log compacted, alone and beside its load
 	rests      bool // measures a broker with compacted partitions that nobody uses
+	moves      bool // compares its load during a drain with the load alone
 	console    bool // measures the console of a cluster with many topics
 	plot       *plot
 	commit     int  // partitions written in each round, or 0
@@ -222,6 +223,7 @@ func table() []row {
 				{"read", "MB/s", "MB/s", nil},
 				{"of that, left in the page cache", "cached", "%", nil},
 			}},
+		moveRow(),
 		{name: "compact", title: "compact 1 GB of 100 B with 200,000 keys", brokers: []int{1}, compacts: true, partitions: 6,
 			systems: defaults, args: []string{"lat", "-rate", "2000", "-size", "1024", "-warm", "1s"},
 			figures: []figure{
@@ -306,7 +308,9 @@ func commitFigures(p50, p99 float64) []figure {
 }
 
 // alone: the row is measured while no other broker runs.
-func (r row) alone() bool { return r.starts || r.lasts || r.idle || r.rests || r.console || r.young }
+func (r row) alone() bool {
+	return r.starts || r.lasts || r.idle || r.rests || r.console || r.young || r.moves
+}
 
 // timed are the arguments of kbench, with how long it runs.
 func (r row) timed(o options) []string {
@@ -318,6 +322,8 @@ func (r row) timed(o options) []string {
 		dur[1] = o.sustain.String()
 	case r.young:
 		dur = []string{"-warm", "0s", "-dur", fmt.Sprint(youngAll, "s")}
+	case r.moves:
+		dur[1] = moveLoad.String()
 	case r.cold:
 		dur[1] = (o.last / 3).String()
 	case r.lasting:
@@ -374,6 +380,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	}
 	if r.young {
 		return r.firstSeconds(ctx, f, s)
+	}
+	if r.moves {
+		return r.besideMove(ctx, f, s)
 	}
 	if r.idle {
 		return r.idlePartitions(ctx, f, s)

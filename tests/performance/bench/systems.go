@@ -187,8 +187,8 @@ func (f *field) launch(s *system, dir string, settings ...string) (*cluster, err
 		return f.launchKafka(dir, settings)
 	case otherBuild:
 		return f.launchBuild(f.o.beside, dir, settings)
-	default:
-		return f.launchBuild(f.holdfast, dir, settings)
+	default: // the topics of earlier measurements would fill the disk
+		return f.launchBuild(f.holdfast, dir, append(settings, "topic.delete.retention.ms=0"))
 	}
 }
 

@@ -1,0 +1,207 @@
+//go:build rig
+
+package cluster_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/history"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
+)
+
+// TestGrowAndShrink: under load, three brokers become six by one command, and three again by another. Each time the controller,
+// a broker that is copied from and one that is copied to are killed on the way.
+func TestGrowAndShrink(t *testing.T) {
+	began, seed := time.Now(), rig.Seed(t)
+	sum := rig.Outcome{Report: history.Report{Counts: map[history.Kind]int64{}}}
+	for round := range rig.Rounds(t, 1, 5) {
+		g := newGrowth(t, seed+uint64(round))
+		g.grow()
+		g.shrink()
+		sum.Report, sum.Rounds = rig.Sum(sum.Report, g.judge()), round+1
+		g.c.End()
+	}
+	sum.Seconds = time.Since(began).Seconds()
+	rig.Record(t, sum.Result("three brokers grow to six and shrink to three, with kills of the controller, a source and a target", seed))
+}
+
+// growth is the life of one cluster.
+type growth struct {
+	t      *testing.T
+	c      *cluster.Cluster
+	all    []*cluster.Node
+	rng    *rand.Rand
+	topics []rig.Topic
+	ledger *rig.Ledger
+	load   *rig.Load
+}
+
+const growthWait = 3 * time.Minute
+
+func newGrowth(t *testing.T, seed uint64) *growth {
+	// At this rate a balance lasts long enough for three kills.
+	c := cluster.New(t, cluster.Options{Dir: rig.TempDir(t), Brokers: 6, Set: []string{"move.bytes.per.second=2000000",
+		"move.disk.max.percent=98", "offsets.topic.num.partitions=6"}})
+	g := &growth{t: t, c: c, all: c.Nodes, rng: rand.New(rand.NewPCG(seed, 1)), ledger: rig.NewLedger(),
+		topics: []rig.Topic{{Name: "wide", Partitions: 36, Replicas: 3}, {Name: "more", Partitions: 12, Replicas: 3}}}
+	for _, n := range g.all {
+		n.Place.Members = n.Place.Members[:3]
+	}
+	c.Nodes = g.all[:3]
+	g.must(c.Start())
+	g.must(c.CreateTopics(g.topics...))
+	writer := rig.WriterSpec{Name: "fill", Topics: g.topics, SizeMin: 8 << 10, Window: 256, Compress: kgo.NoCompression()}
+	fill := rig.StartLoad(t, c.Addr(), g.ledger, seed, []rig.WriterSpec{writer})
+	g.must(fill.WaitAcks(5000, growthWait))
+	g.must(fill.Pause(growthWait))
+	fill.Stop()
+	g.load = rig.StartLoad(t, c.Addr(), g.ledger, seed+1, []rig.WriterSpec{
+		{Name: "small", Topics: g.topics, SizeMin: 16, SizeMax: 200, Window: 64, Pace: 2 * time.Millisecond, Compress: kgo.NoCompression()},
+		{Name: "acks-one", AcksOne: true, Topics: g.topics, SizeMin: 100, Window: 16, Pace: 5 * time.Millisecond, Compress: kgo.NoCompression()},
+	})
+	t.Cleanup(g.load.Stop)
+	return g
+}
+
+func (g *growth) must(err error) {
+	g.t.Helper()
+	if err != nil {
+		g.t.Fatal(err)
+	}
+}
+
+func (g *growth) grow() {
+	g.c.Nodes = g.all
+	g.must(g.c.Start())
+	g.command("cluster", "balance")
+	g.wantEven()
+}
+
+// shrink retires two of the founders, so that votes move as well.
+func (g *growth) shrink() {
+	gone := []kafka.BrokerID{1, 2, kafka.BrokerID(4 + g.rng.IntN(3))}
+	g.command("cluster", "decommission", "1", "2", fmt.Sprint(gone[2]))
+	for _, id := range gone {
+		if n := g.c.Node(id); n.Alive() {
+			g.must(n.Stop(time.Minute))
+		}
+	}
+	g.await("the three to be removed", func(s planner.Status) bool { return len(s.Brokers) == 3 && slices.Equal(s.Retired, gone) })
+	g.wantEven()
+}
+
+// command runs one to its end, and kills meanwhile.
+func (g *growth) command(args ...string) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	cmd := g.all[2].Place.Tool(ctx, rig.Binary(g.t), append(args, "--yes", "--wait", (2*growthWait).String())...)
+	ended := make(chan error, 1)
+	go func() {
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			err = fmt.Errorf("%v: %w\n%s", args, err, out)
+		}
+		ended <- err
+	}()
+	victims := []func(planner.MoveStatus) kafka.BrokerID{g.controller, g.source, target}
+	g.rng.Shuffle(len(victims), func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
+	for _, victim := range victims {
+		s := g.await("a move", func(s planner.Status) bool { return slices.ContainsFunc(s.Running, isCopying) })
+		m := s.Running[slices.IndexFunc(s.Running, isCopying)]
+		n := g.c.Node(victim(m))
+		g.t.Logf("%v: killing broker %d while %s moves from %v to %v", args, n.ID, m.Place, m.From, m.To)
+		n.Kill()
+		time.Sleep(time.Duration(g.rng.IntN(1500)) * time.Millisecond)
+		g.must(n.Start())
+		g.must(g.c.WaitStands(growthWait))
+		g.must(g.c.WaitVoters(growthWait))
+	}
+	g.must(<-ended)
+}
+
+func isCopying(m planner.MoveStatus) bool { return m.BytesLeft > 0 && m.Topic != kafka.OffsetsTopic }
+
+func target(m planner.MoveStatus) kafka.BrokerID {
+	return m.To[slices.IndexFunc(m.To, func(id kafka.BrokerID) bool { return !slices.Contains(m.From, id) })]
+}
+
+func (g *growth) controller(planner.MoveStatus) (id kafka.BrokerID) {
+	g.must(g.c.Await(growthWait, func(ctx context.Context) (err error) {
+		id, err = g.c.Controller(ctx)
+		return err
+	}))
+	return id
+}
+
+func (g *growth) source(m planner.MoveStatus) kafka.BrokerID {
+	led := func(p cluster.Partition) bool { return p.Leader > 0 }
+	p, err := g.c.WaitPartition(growthWait, kafka.TopicPartition{Topic: m.Topic, Partition: m.Partition}, "a leader", led)
+	g.must(err)
+	return p.Leader
+}
+
+// await asks broker 3, which stays.
+func (g *growth) await(what string, ok func(planner.Status) bool) (s planner.Status) {
+	g.t.Helper()
+	g.must(g.c.Await(growthWait, func(ctx context.Context) error {
+		body, err := g.all[2].Get(ctx, "/v1/moves")
+		if s = (planner.Status{}); err == nil {
+			err = json.Unmarshal(body, &s)
+		}
+		if err == nil && !ok(s) {
+			return fmt.Errorf("waiting for %s: %.1500s", what, body)
+		}
+		return err
+	}))
+	return s
+}
+
+// wantEven goes by what each broker says of its own files, and not by the planner.
+func (g *growth) wantEven() {
+	g.t.Helper()
+	var bytes []int64
+	var mean int64
+	for _, n := range g.all {
+		if n.Alive() {
+			size, err := rig.Metric(n.Place.Admin, "kafka_log_log_size")
+			g.must(err)
+			bytes, mean = append(bytes, size), mean+size
+		}
+	}
+	mean /= int64(len(bytes))
+	g.t.Logf("bytes of each broker: %v", bytes)
+	if slices.Min(bytes) < mean*90/100 || slices.Max(bytes) > mean*110/100 || mean == 0 {
+		g.t.Errorf("the brokers hold %v bytes, want all within 10 %% of %d", bytes, mean)
+	}
+}
+
+func (g *growth) judge() history.Report {
+	g.must(errors.Join(g.load.Pause(growthWait), rig.Audit(g.c.Addr(), g.ledger, g.topics, growthWait)))
+	g.load.Stop()
+	if c := g.load.Complaints(); len(c) > 0 {
+		g.t.Errorf("%d writes failed, such as: %s", len(c), c[0])
+	}
+	report := g.ledger.Report()
+	if !report.OK() {
+		g.t.Error(report)
+	}
+	g.all[2].Kill()
+	moves, err := cluster.JudgeMoves(g.all[2].Place.DataDir)
+	if g.must(err); moves < 48 {
+		g.t.Errorf("the metadata log shows only %d moves", moves)
+	}
+	g.t.Logf("%d moves; %s", moves, report)
+	return report
+}
