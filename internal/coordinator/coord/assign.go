@@ -68,10 +68,12 @@ func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, id := range delta.TopicIDs() {
-		switch before, after := delta.From().TopicByID(id), image.TopicByID(id); {
-		case after == nil && before != nil:
+		before, after := delta.From().Served().TopicByID(id), image.Served().TopicByID(id)
+		same := before != nil && after != nil && before.Name == after.Name // a snapshot can skip a deletion and its undoing
+		if before != nil && !same {
 			a.mu.topics[before.Name] = struct{}{}
-		case after != nil && (before == nil || len(before.Partitions) != len(after.Partitions)):
+		}
+		if after != nil && (!same || len(before.Partitions) != len(after.Partitions)) {
 			a.mu.topics[after.Name] = struct{}{}
 		}
 	}

@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"context"
 	"encoding/hex"
 
 	"holdfast/internal/coordinator/group"
@@ -65,7 +66,7 @@ func (c *Coordinator) Commit(w *purgatory.Waiter, version int16, q *wire.OffsetC
 func (c *Coordinator) topicsGone(q *wire.OffsetCommitRequest) kafka.ErrorCode {
 	image := c.o.Image()
 	for i := range q.Topics {
-		if image.TopicByID(q.Topics[i].TopicID) == nil {
+		if image.Served().TopicByID(q.Topics[i].TopicID) == nil {
 			return kafka.ErrCoordinatorLoadInProgress
 		}
 	}
@@ -87,12 +88,27 @@ func (c *Coordinator) DeleteGroup(w *purgatory.Waiter, name string) *Ticket {
 	})
 }
 
-// Fetch handles one group of OffsetFetch: wire.OffsetFetchResponseGroup.
-func (c *Coordinator) Fetch(w *purgatory.Waiter, q wire.OffsetFetchRequestGroup, requireStable bool) *Ticket {
+// Fetch handles one group of OffsetFetch: wire.OffsetFetchResponseGroup. current says that AwaitCurrent has succeeded since
+// the request came, and before its topics were looked up. Without that, an answer that is in doubt is
+// COORDINATOR_LOAD_IN_PROGRESS.
+func (c *Coordinator) Fetch(w *purgatory.Waiter, q wire.OffsetFetchRequestGroup, requireStable, current bool) *Ticket {
 	return host.Read(c.shardOf(q.Group), w, func(m *groups) group.Read[wire.OffsetFetchResponseGroup] {
+		if !current && m.IsInDoubt(q) {
+			refusal := wire.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: int16(kafka.ErrCoordinatorLoadInProgress)}
+			return group.Read[wire.OffsetFetchResponseGroup]{Value: refusal}
+		}
 		return m.Fetch(q, requireStable)
 	})
 }
+
+// IsInDoubt reports whether Fetch needs current metadata, because a topic of the group may have been undeleted.
+func (c *Coordinator) IsInDoubt(q wire.OffsetFetchRequestGroup) (doubt bool) {
+	c.shardOf(q.Group).Look(func(m *groups) { doubt = m.IsInDoubt(q) })
+	return doubt
+}
+
+// AwaitCurrent waits until the metadata here holds everything that was committed before the call.
+func (c *Coordinator) AwaitCurrent(ctx context.Context) error { return c.host.AwaitCurrent(ctx) }
 
 // Describe handles one group of DescribeGroups: wire.DescribeGroupsResponseGroup.
 func (c *Coordinator) Describe(w *purgatory.Waiter, version int16, name string) *Ticket {

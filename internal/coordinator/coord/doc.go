@@ -14,8 +14,9 @@
 //  3. Offsets of a topic are dropped when the metadata here does not know it and is
 //     not older than what was loaded: a broker that has just become the leader may be
 //     behind. Every commit names its topic's id, so that a topic of the same name
-//     begins without any.
+//     begins without any. A deleted topic is known until it is purged.
 //  4. What all partitions hold in memory is bounded.
+//  5. Where an undelete could change the answer, a group hears "no offset" only on metadata made current for that request.
 //
 // Deviations from Apache Kafka:
 //   - All groups of a broker hold at most 128 MiB of members and 1 GiB of offsets.
@@ -32,7 +33,7 @@
 //	transactions.go  offsets in transactions, and their markers
 //	consumers.go  the requests of the consumer protocol
 //	assign.go   target assignments, computed outside the shard's lock
-//	metadata.go  topics, racks and rights, as an assignment needs them
+//	metadata.go  topics, racks and rights, as assignments and offsets need them
 //	clean.go    what keeps the internal topic small
 //	removed.go  the trace that removed offsets leave
 //	expire.go   offsets expire, by settings that the controller has confirmed

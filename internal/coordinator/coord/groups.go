@@ -39,7 +39,7 @@ func (c *Coordinator) newGroups(s *shard) *groups {
 		settings.FirstConnection = c.o.Accepted() + 1
 	}
 	m := &groups{c: c, shard: s}
-	settings.Surroundings = surroundings{m}
+	settings.Surroundings, settings.Catalog = surroundings{m}, c.catalog
 	settings.Consumer = consumer.Settings{
 		MaxSize: b.ConsumerGroups.MaxSize, Assignors: b.ConsumerGroups.Assignors,
 		Upgrade: b.ConsumerGroups.Upgrade, Downgrade: b.ConsumerGroups.Downgrade,
@@ -77,7 +77,7 @@ func (m *groups) dropped() { m.count(group.Weight{}) }
 
 // forgetTopics drops the offsets of topics that the metadata does not know although it is
 // current. Until then nobody takes them for those of a topic of the same name, which has
-// another id.
+// another id. Those of a deleted topic stay until it is purged, unless they have no id.
 func (m *groups) forgetTopics(now kafka.Timestamp) group.Effects {
 	image := m.c.o.Image()
 	gone := slices.DeleteFunc(m.Topics(), func(t group.TopicRef) bool {

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/group"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
@@ -25,7 +26,7 @@ func (c *Coordinator) metadata(stopped <-chan struct{}) metadata {
 
 // Topic implements consumer.Metadata.
 func (m metadata) Topic(name string) (kafka.TopicID, int) {
-	if t := m.image.TopicByName(name); t != nil {
+	if t := m.image.Served().TopicByName(name); t != nil {
 		return t.ID, len(t.Partitions)
 	}
 	return kafka.TopicID{}, 0
@@ -33,7 +34,7 @@ func (m metadata) Topic(name string) (kafka.TopicID, int) {
 
 // Name implements consumer.Metadata.
 func (m metadata) Name(id kafka.TopicID) string {
-	if t := m.image.TopicByID(id); t != nil {
+	if t := m.image.Served().TopicByID(id); t != nil {
 		return t.Name
 	}
 	return ""
@@ -48,7 +49,7 @@ func (m metadata) Names() iter.Seq[string] {
 				return
 			default:
 			}
-			if !yield(t.Name) {
+			if t.Deleted == nil && !yield(t.Name) {
 				return
 			}
 		}
@@ -78,4 +79,42 @@ func (m metadata) MayDescribe(who consumer.Caller, topic string) bool {
 	q := access.Question{Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"),
 		Operation: access.Describe, Resource: access.Topic, Name: topic}
 	return meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, OpenUnruled: s.OpenUnruled}.Allow(q, (*access.Rules).Decide)
+}
+
+// catalog is one image, as package group wants it.
+type catalog struct{ image *meta.Image }
+
+// catalog is nil below the level at which topics come back: an older broker may have to read what is written.
+func (c *Coordinator) catalog() group.Catalog {
+	if image := c.o.Image(); image.FeatureLevel() >= meta.LevelUndelete {
+		return catalog{image}
+	}
+	return nil
+}
+
+// Topic implements group.Catalog.
+func (c catalog) Topic(id kafka.TopicID) group.Standing {
+	if t := c.image.TopicByID(id); t != nil {
+		return group.Standing{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld()}
+	}
+	return group.Standing{}
+}
+
+// ID implements group.Catalog.
+func (c catalog) ID(name string) kafka.TopicID {
+	if t := c.image.Served().TopicByName(name); t != nil {
+		return t.ID
+	}
+	return kafka.TopicID{}
+}
+
+// Deleted implements group.Catalog.
+func (c catalog) Deleted() iter.Seq2[kafka.TopicID, string] {
+	return func(yield func(kafka.TopicID, string) bool) {
+		for t := range c.image.Held() {
+			if t.Deleted != nil && !yield(t.ID, t.PlainName()) {
+				return
+			}
+		}
+	}
 }

@@ -70,12 +70,14 @@
 //  12. An offset of a transaction is given to nobody before its commit marker, and
 //     who asks for stable offsets gets none of that partition meanwhile. Only a later
 //     commit, or the deletion of its topic, group or offset, takes it away.
+//  13. The offsets of a topic that is deleted and can come back are not listed and do not expire. No commit for
+//     another topic takes them away, pending ones included, and they are found under whatever name it comes back.
 //
 // Invariants 1 to 4 and 7 are tried on all sequences of a few actions by
 // model_test.go, and mutants_test.go shows that the model notices when one of
 // them breaks; 5 by random histories and compactions in replay_test.go; 6 by a
 // fuzz target; 9 by weight_test.go against the heap; 10 by counting allocations;
-// 11 by wall_test.go.
+// 11 by wall_test.go; 13 by random histories in place_test.go.
 //
 // Deviations from Apache Kafka:
 //   - No offset expires while its group has members, also of topics that nobody
@@ -110,6 +112,7 @@
 //	offsets.go       OffsetCommit, OffsetDelete, DeleteGroups
 //	txn_commit.go    TxnOffsetCommit, and markers
 //	pending.go       offsets of open transactions
+//	place.go         under which key an offset lies; deleted topics
 //	fetch.go         OffsetFetch
 //	reads.go         DescribeGroups, ListGroups
 //	consumers.go     groups of the consumer protocol

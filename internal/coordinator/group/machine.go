@@ -23,6 +23,8 @@ type Settings struct {
 	NewMemberTimeout time.Duration // how long a new member may wait in JoinGroup; 0 means Kafka's 5 min
 	GenerationFloor  int32         // new generations are above it, see kafka.LeaderEpoch.FoundingFloor
 	FirstConnection  uint64        // the TxnCommitRequest.Connection that the broker gives next; 0: not known
+	// Catalog gives the metadata as it is now, or nil while deletions are final. It may be nil itself.
+	Catalog func() Catalog
 
 	// These two are for groups of the consumer protocol.
 	Consumer     consumer.Settings
@@ -38,6 +40,7 @@ const LeastBatchBytes = 256 << 10
 type Machine struct {
 	settings  Settings
 	groups    map[string]*group
+	places    places
 	consumers Consumers
 	timers    timers
 	seq       Seq // of the newest records
@@ -65,7 +68,7 @@ func New(settings Settings) *Machine {
 	if settings.NewMemberTimeout <= 0 {
 		settings.NewMemberTimeout = 5 * time.Minute
 	}
-	m := &Machine{settings: settings, groups: map[string]*group{}, limit: NoLimit,
+	m := &Machine{settings: settings, groups: map[string]*group{}, places: places{}, limit: NoLimit,
 		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}}
 	m.consumers.m = m
 	return m

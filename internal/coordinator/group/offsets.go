@@ -18,7 +18,7 @@ const commitNamesMissing = 9
 func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effects {
 	o := m.begin(now)
 	g, code := o.checkCommit(&r)
-	if code == kafka.ErrNone && o.crowds(g.commitWeight(&r)) {
+	if code == kafka.ErrNone && o.crowds(o.commitWeight(g, &r)) {
 		code = kafka.ErrInvalidCommitOffsetSize
 	}
 	if code != kafka.ErrNone {
@@ -29,6 +29,14 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 	for _, e := range entries {
 		g.keep(e.tp, e.value)
 		m.transactions.overtake(g, e.tp)
+	}
+	for _, e := range entries {
+		if e.tp.Topic == e.topic {
+			continue
+		}
+		if key, found := g.find(e.value.topicID, e.tp.Partition); found { // an earlier move may have taken it along
+			o.moveToName(g, key, e.topic)
+		}
 	}
 	o.reply(call, response)
 	return o.finish()
@@ -73,7 +81,8 @@ func (o *operation) checkCommit(r *CommitRequest) (*group, kafka.ErrorCode) {
 
 // offsetEntry is an offset that has got its record.
 type offsetEntry struct {
-	tp    kafka.TopicPartition
+	tp    kafka.TopicPartition // its key
+	topic string               // the name that it was committed for
 	value committed
 }
 
@@ -93,8 +102,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 			if response.Topics[i].Partitions[j].ErrorCode != 0 {
 				continue
 			}
-			tp := kafka.TopicPartition{Topic: topic.Topic, Partition: kafka.PartitionIndex(p.Partition)}
-			e := offsetEntry{tp, o.commitOf(r, topic.TopicID, p)}
+			e := offsetEntry{o.keyFor(g, topic.Topic, topic.TopicID, p.Partition), topic.Topic, o.commitOf(r, topic.TopicID, p)}
 			entries = append(entries, e)
 			k, v := encodeOffsetKey(g.name, e.tp), encodeOffset(e.value)
 			size += len(k) + len(v) + recordOverhead
@@ -187,13 +195,16 @@ func (o *operation) deleteOffsets(g *group, topics []wire.OffsetDeleteRequestTop
 		if g.subscribes(topic.Topic) {
 			code = kafka.ErrGroupSubscribedToTopic
 		}
+		var id kafka.TopicID
+		if catalog := o.catalog(); catalog != nil {
+			id = catalog.ID(topic.Topic)
+		}
 		for _, p := range topic.Partitions {
-			tp := kafka.TopicPartition{Topic: topic.Topic, Partition: kafka.PartitionIndex(p.Partition)}
 			if code == kafka.ErrNone && o.full() {
 				code = kafka.ErrCoordinatorLoadInProgress // come again for the rest
 			}
-			if code == kafka.ErrNone {
-				o.tombstone(g, tp, OffsetsDeleted)
+			if key := o.keyFor(g, topic.Topic, id, p.Partition); code == kafka.ErrNone && !o.isTaken(g, key, id) {
+				o.tombstone(g, key, OffsetsDeleted)
 			}
 			t.Partitions = append(t.Partitions, wire.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
 		}
@@ -220,15 +231,7 @@ func (o *operation) tombstone(g *group, tp kafka.TopicPartition, cause Cause) {
 
 // allAt is what a tombstone would delete: the offset of a partition, then the pending ones. t may be nil.
 func (t *topicOffsets) allAt(p kafka.PartitionIndex) (all []committed) {
-	if t == nil {
-		return nil
-	}
-	if c, there := t.partitions[p]; there {
-		all = append(all, c)
-	}
-	for _, pending := range t.pending[p] {
-		all = append(all, pending.committed)
-	}
+	t.each(p, func(c committed) { all = append(all, c) })
 	return all
 }
 

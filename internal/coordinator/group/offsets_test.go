@@ -242,6 +242,7 @@ func TestDeleteGroup_StepByStep(t *testing.T) {
 		q := commitRequest("", -1, 1)
 		q.Group = name
 		q.Topics[0].Topic = fmt.Sprint(strings.Repeat("t", 200), topic)
+		q.Topics[0].TopicID[1] = byte(topic)
 		q.Topics[0].Partitions = nil
 		for p := range int32(40) {
 			q.Topics[0].Partitions = append(q.Topics[0].Partitions, wire.OffsetCommitRequestTopicPartition{Partition: p})

@@ -62,6 +62,7 @@ func (x transactions) add(g *group, tp kafka.TopicPartition, p pendingOffset) {
 	}
 	x[p.producer.ID][k] = struct{}{}
 	g.weigh(0, pendingBytes(k, p.committed))
+	g.places.count(p.topicID, tp.Topic, 1)
 }
 
 // remove takes [from, to) out of the pending offsets of a partition.
@@ -70,6 +71,7 @@ func (x transactions) remove(g *group, tp kafka.TopicPartition, from, to int) {
 	list := t.pending[tp.Partition]
 	for _, p := range list[from:to] {
 		g.weigh(0, -pendingBytes(k, p.committed))
+		g.places.count(p.topicID, tp.Topic, -1)
 		delete(x[p.producer.ID], k)
 		if len(x[p.producer.ID]) == 0 {
 			delete(x, p.producer.ID)
@@ -138,10 +140,14 @@ type PendingOffset struct {
 
 // AppendPending appends the pending offsets of all groups, in no order. Like a Summary they may be ahead of what is committed.
 func (m *Machine) AppendPending(all []PendingOffset) []PendingOffset {
+	catalog := m.catalog()
 	for id, keys := range m.transactions {
 		for k := range keys {
 			list := m.groups[k.group].offsets[k.Topic].pending[k.Partition]
 			p := list[indexOfProducer(list, id)]
+			if k.Topic = listedAs(catalog, k.Topic, p.topicID); k.Topic == "" {
+				continue
+			}
 			all = append(all, PendingOffset{Group: k.group, TopicPartition: k.TopicPartition, Offset: p.offset,
 				Producer: p.producer, Since: p.at})
 		}

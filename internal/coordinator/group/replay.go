@@ -126,10 +126,10 @@ func (m *Machine) replayGroup(k key, value []byte, timestamp kafka.Timestamp) er
 // restore makes g what the log says, offsets apart.
 func (g *group) restore(s *saved) {
 	g.weighMembers(-g.held)
-	offsets, weight := g.offsets, g.weight
+	offsets, places, weight := g.offsets, g.places, g.weight
 	*g = *newGroup(g.name)
 	g.deadline.group = g
-	g.offsets, g.weight = offsets, weight
+	g.offsets, g.places, g.weight = offsets, places, weight
 	g.saved = true
 	g.generation, g.protocolType, g.protocol, g.since = s.generation, s.protocolType, s.protocol, s.since
 	for i := range s.members {
@@ -202,7 +202,7 @@ func (m *Machine) make(name string) *group {
 // newGroup makes a group that is not one of the machine's yet.
 func (m *Machine) newGroup(name string) *group {
 	g := newGroup(name)
-	g.weight = &m.weight
+	g.weight, g.places = &m.weight, m.places
 	return g
 }
 
@@ -239,8 +239,10 @@ func (g *group) release(name string) {
 
 func (g *group) keep(tp kafka.TopicPartition, c committed) {
 	t := g.topic(tp.Topic)
+	g.places.count(c.topicID, tp.Topic, 1)
 	if old, there := t.partitions[tp.Partition]; there {
 		g.weigh(0, -offsetBytes(old))
+		g.places.count(old.topicID, tp.Topic, -1)
 	}
 	t.partitions[tp.Partition] = c
 	g.weigh(0, offsetBytes(c))
@@ -253,6 +255,7 @@ func (g *group) forget(tp kafka.TopicPartition) {
 	}
 	if old, there := t.partitions[tp.Partition]; there {
 		g.weigh(0, -offsetBytes(old))
+		g.places.count(old.topicID, tp.Topic, -1)
 	}
 	delete(t.partitions, tp.Partition)
 	g.release(tp.Topic)

@@ -73,7 +73,8 @@ type group struct {
 	syncing     int                 // members that owe a SyncGroup of this generation
 	deadline    timer               // of the phase
 
-	offsets map[string]*topicOffsets
+	offsets map[string]*topicOffsets // by the name in their key, see place.go
+	places  places                   // of the machine; nil while the group is in none
 
 	held   int     // bytes that its members hold
 	weight *Weight // of the machine; of nobody while the group is in none

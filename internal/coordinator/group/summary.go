@@ -23,17 +23,21 @@ type Position struct {
 // Summaries lists the groups of this partition by name, with at most so many
 // positions in all; hidden is how many more there are.
 func (m *Machine) Summaries(most int) (all []Summary, hidden int) {
+	catalog := m.catalog()
 	for _, name := range m.names() {
 		g := m.groups[name]
 		s := Summary{Group: name}
 		_, s.State, s.Members = g.shown()
 		for _, tp := range g.partitions() {
+			c := g.offsets[tp.Topic].partitions[tp.Partition]
+			if tp.Topic = listedAs(catalog, tp.Topic, c.topicID); tp.Topic == "" {
+				continue
+			}
 			if most == 0 {
 				hidden++
 				continue
 			}
 			most--
-			c := g.offsets[tp.Topic].partitions[tp.Partition]
 			s.Offsets = append(s.Offsets, Position{TopicPartition: tp, TopicID: c.topicID, Offset: c.offset})
 		}
 		all = append(all, s)

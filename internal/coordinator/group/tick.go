@@ -129,8 +129,8 @@ func (o *operation) sweepGroup(g *group) bool {
 			o.sweepPending(g, tp)
 		case isDoomed(o.sweep.doomed[tp.Topic], c):
 			o.tombstone(g, tp, TopicDeleted)
-		case o.sweep.expire && o.expired(g, c):
-			o.tombstone(g, tp, Expired)
+		case o.sweep.expire:
+			o.sweepKept(g, tp, c)
 		}
 	}
 	if o.sweep.expire && g.phase == empty && len(g.offsets)+len(g.pending) == 0 {
@@ -138,6 +138,16 @@ func (o *operation) sweepGroup(g *group) bool {
 	}
 	o.settle(g)
 	return true
+}
+
+// sweepKept is the regular sweep of an offset whose topic is not known to be gone.
+func (o *operation) sweepKept(g *group, tp kafka.TopicPartition, c committed) {
+	switch s := o.standing(c.topicID); {
+	case !s.Held && o.expired(g, c):
+		o.tombstone(g, tp, Expired)
+	case s.Name != "" && !s.Deleted:
+		o.moveToName(g, tp, s.Name)
+	}
 }
 
 // sweepPending is the sweep of a partition with pending offsets. A tombstone would delete them as well, so nothing

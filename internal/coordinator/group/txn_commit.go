@@ -91,13 +91,14 @@ func (o *operation) hasRoomFor(g *group, r *TxnCommitRequest) bool {
 		more += senderWeight
 	}
 	for _, topic := range r.Topics {
-		t := g.offsets[topic.Topic]
-		if t == nil {
-			more += topicWeight + len(topic.Topic) + len(g.name)
-		}
-		k := offsetKey{g.name, kafka.TopicPartition{Topic: topic.Topic}}
+		counted := ""
 		for i := range topic.Partitions {
 			p := &topic.Partitions[i]
+			k := offsetKey{g.name, o.keyFor(g, topic.Topic, topic.TopicID, p.Partition)}
+			t := g.offsets[k.Topic]
+			if t == nil && k.Topic != counted {
+				more, counted = more+topicWeight+len(k.Topic)+len(g.name), k.Topic
+			}
 			more += pendingBytes(k, o.commitOf(&r.CommitRequest, topic.TopicID, p))
 			list := t.pendingAt(kafka.PartitionIndex(p.Partition))
 			if own := indexOfProducer(list, r.Producer.ID); own >= 0 {

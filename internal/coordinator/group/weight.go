@@ -137,24 +137,25 @@ func (g *group) syncWeight(r *wire.SyncGroupRequest) Weight {
 }
 
 // commitWeight is how much more an OffsetCommit makes g hold.
-func (g *group) commitWeight(r *CommitRequest) Weight {
+func (m *Machine) commitWeight(g *group, r *CommitRequest) Weight {
 	n := 0
 	for i := range r.Topics {
-		t := &r.Topics[i]
-		old := g.offsets[t.Topic]
-		if old == nil {
-			n += topicWeight + len(t.Topic) + len(g.name)
-		}
+		t, counted := &r.Topics[i], ""
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			n += offsetWeight
 			if p.Metadata != nil {
 				n += len(*p.Metadata)
 			}
+			key := m.keyFor(g, t.Topic, t.TopicID, p.Partition)
+			old := g.offsets[key.Topic]
+			if old == nil && key.Topic != counted {
+				n, counted = n+topicWeight+len(key.Topic)+len(g.name), key.Topic
+			}
 			if old == nil {
 				continue
 			}
-			if c, there := old.partitions[kafka.PartitionIndex(p.Partition)]; there {
+			if c, there := old.partitions[key.Partition]; there {
 				n -= offsetBytes(c)
 			}
 		}

@@ -82,6 +82,7 @@ func crowds() []crowd {
 			q := commitRequest("", -1, int64(i))
 			text := strings.Repeat("x", 4000)
 			q.Topics[0].Topic, q.Topics[0].Partitions[0].Metadata = fmt.Sprint("topic-", i), &text
+			q.Topics[0].TopicID = [16]byte{1, byte(i), byte(i >> 8), byte(i >> 16)}
 			return m.Commit(now, CallID(i), q)
 		}},
 	}
@@ -177,7 +178,7 @@ func TestWeight_WhoIsThereGoesOn(t *testing.T) {
 		t.Errorf("a commit in place of one: %v", code)
 	}
 	more := commitRequest("m", joined.Generation, 2)
-	more.Topics[0].Topic = "another"
+	more.Topics[0].Topic, more.Topics[0].TopicID = "another", [16]byte{2}
 	r.commit(more)
 	if code := refusal(r.answers[r.calls]); code != kafka.ErrInvalidCommitOffsetSize {
 		t.Errorf("a commit of something new: %v", code)

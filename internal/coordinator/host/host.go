@@ -65,7 +65,7 @@ type Options[M Machine[A], A any] struct {
 	// Dropped ends the life of a machine that was loaded.
 	Dropped func(M)
 	// TopicsGone lets a machine forget topics that the metadata does not know. It is called when the
-	// metadata has become current and when a topic was deleted, as soon as the log has room.
+	// metadata has become current and when a topic was deleted or purged, as soon as the log has room.
 	TopicsGone func(m M, now kafka.Timestamp) effect.Effects[A]
 }
 
@@ -122,7 +122,11 @@ func (h *Host[M, A]) Reconciled() {
 
 // Changed tells that the metadata has moved to image. It never waits.
 func (h *Host[M, A]) Changed(delta meta.Delta, image *meta.Image) {
-	if slices.ContainsFunc(delta.TopicIDs(), func(id kafka.TopicID) bool { return image.TopicByID(id) == nil }) {
+	gone := func(id kafka.TopicID) bool {
+		t := image.TopicByID(id)
+		return t == nil || t.Deleted != nil && delta.From().Served().TopicByID(id) != nil
+	}
+	if slices.ContainsFunc(delta.TopicIDs(), gone) {
 		h.removed.Store(true)
 		h.poke()
 	}

@@ -42,7 +42,7 @@ type Verdict struct {
 // Verify asks the coordinator of a transactional id whether partitions belong to its open transaction; with add, that they
 // shall. It returns a verdict for each claim, and waits about a second at most.
 func (c *Coordinator) Verify(ctx context.Context, transactionalID string, add bool, claims []Claim) []Verdict {
-	q, verdicts := gather(claims, c.o.Image().TopicByID)
+	q, verdicts := gather(claims, c.o.Image().Served().TopicByID)
 	if len(q.Partitions) == 0 {
 		return verdicts
 	}

@@ -10,12 +10,21 @@ package api
 //   - Version 0, which Kafka 4 has removed, is answered for older clients.
 //   - An offset that is being committed delays the answer, also without
 //     RequireStable.
+//   - Where the group may have offsets of a topic that has just been undeleted, the controller is asked first. Without
+//     its answer the group gets COORDINATOR_LOAD_IN_PROGRESS.
 
 import (
+	"context"
+	"sync"
+	"time"
+
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
+
+// currentWait is how long an OffsetFetch waits for current metadata, in the reader of its connection.
+const currentWait = time.Second
 
 func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 	q := wire.NewOffsetFetchRequest()
@@ -32,10 +41,19 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		names[i] = q.Groups[i].Group
 	}
 	unknown := make([][]wire.OffsetFetchResponseGroupTopic, len(q.Groups))
+	makeCurrent := sync.OnceValue(func() bool {
+		ctx, cancel := context.WithTimeout(context.Background(), currentWait)
+		defer cancel()
+		return a.o.Coord.AwaitCurrent(ctx) == nil
+	})
 	tickets := a.once(r, g.waiter, names, func(i int) *coord.Ticket {
 		var asked wire.OffsetFetchRequestGroup
 		asked, unknown[i] = a.namedTopics(r, q.Groups[i])
-		return a.o.Coord.Fetch(g.waiter, asked, q.RequireStable)
+		current := a.o.Coord.IsInDoubt(asked) && makeCurrent()
+		if current {
+			asked, unknown[i] = a.namedTopics(r, q.Groups[i])
+		}
+		return a.o.Coord.Fetch(g.waiter, asked, q.RequireStable, current)
 	})
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		groups := make([]wire.OffsetFetchResponseGroup, len(parts))
