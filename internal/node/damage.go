@@ -34,6 +34,9 @@ func (n *Node) unopened(failed map[kafka.TopicIDPartition]error) string {
 func (n *Node) corrupt(segments int) string {
 	var places []string
 	for _, u := range n.broker.Unmended() {
+		if isDeleted(n.quorum.Image(), u.ID.TopicID) {
+			continue
+		}
 		text := fmt.Sprintf("%s-%d", u.Topic, u.ID.Partition)
 		if u.From != kafka.NoOffset {
 			text += " " + log.Lost{From: u.From, To: u.To}.String()

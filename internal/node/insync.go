@@ -63,7 +63,7 @@ type unsynced struct {
 // were, and nobody brings back an only copy.
 func (n *Node) notInSync(image *meta.Image, led bool) (u unsynced) {
 	self, failed, unexplained, damaged := n.dir.Identity().NodeID, n.broker.Failed(), n.unexplained(), n.broker.Damaged()
-	for _, t := range image.Topics() {
+	for _, t := range image.Served().Topics() {
 		for _, p := range t.Partitions {
 			if !slices.Contains(p.Replicas, self) {
 				continue

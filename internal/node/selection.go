@@ -44,7 +44,7 @@ func (x selector) view(s admin.Selection) admin.View {
 		return n.viewOfStart()
 	}
 	v := admin.View{Broker: n.dir.Identity().NodeID, Storage: admin.Storage{Full: n.dir.Full()}}
-	t := n.quorum.Image().TopicByName(s.Topic)
+	t := n.quorum.Image().Served().TopicByName(s.Topic)
 	if t == nil {
 		return v
 	}

@@ -22,7 +22,7 @@ func (n *Node) throttledReplicas() (list []string) {
 	var leads, follows []string
 	for t, state := range image.Unsettled() {
 		p, _ := n.broker.ByID(t.ID, state.Index)
-		if p == nil {
+		if p == nil || t.Deleted != nil {
 			continue
 		}
 		c, name := p.Config(), fmt.Sprintf("%s-%d", t.Name, state.Index)

@@ -57,7 +57,7 @@ func transactionsOf(n *Node, r *txncoord.Report, now kafka.Timestamp, keeps keep
 	for i := range r.Unfinished {
 		t.Unfinished = append(t.Unfinished, unfinished(&r.Unfinished[i], now))
 	}
-	for _, p := range n.broker.Partitions() {
+	for _, p := range served(n.broker.Partitions()) {
 		addOfPartition(t, p, now, n.transactions.Inspector(), keeps)
 	}
 	slices.Sort(t.Unwritable)

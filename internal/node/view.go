@@ -24,7 +24,7 @@ func (n *Node) summary() admin.View {
 	image := n.quorum.Image()
 	id := n.dir.Identity()
 	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
-		Topics: image.TopicCount(), Brokers: len(image.Hosts()), Checks: n.checks(), Access: n.accessStatus,
+		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Checks: n.checks(), Access: n.accessStatus,
 		Members: membersOf(image, n.addressOf), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
 	v.Losses = func() admin.LossLedger { return lossLedger(image) }
 	if c := verdict.OpenLosses(image); c.Damage {
@@ -42,8 +42,10 @@ func (n *Node) summary() admin.View {
 	}
 	v.Risks = risksOf(n, image, v.Quorum)
 	if v.Quorum.IsLeader {
-		if c := verdict.FewerCopies(image); c.Reason != "" {
-			v.Checks = append(v.Checks, c)
+		for _, c := range []verdict.Check{verdict.FewerCopies(image), verdict.DeletedCopies(image)} {
+			if c.Reason != "" {
+				v.Checks = append(v.Checks, c)
+			}
 		}
 	}
 	n.fillNetwork(&v)
@@ -58,8 +60,8 @@ func (n *Node) view() admin.View {
 		return v
 	}
 	image := n.quorum.Image()
-	for _, p := range n.broker.Partitions() {
-		t := image.TopicByID(p.ID().TopicID)
+	for _, p := range served(n.broker.Partitions()) {
+		t := image.Served().TopicByID(p.ID().TopicID)
 		if t == nil || int(p.ID().Partition) >= len(t.Partitions) {
 			continue
 		}
@@ -82,7 +84,7 @@ func (n *Node) view() admin.View {
 // leaderless lists the partitions of the cluster that have no leader.
 func leaderless(image *meta.Image) (list []admin.Partition) {
 	for t, p := range image.Unsettled() {
-		if p.Leader == kafka.NoBroker {
+		if p.Leader == kafka.NoBroker && t.Deleted == nil {
 			list = append(list, admin.Partition{Topic: t.Name, Index: p.Index, Siblings: len(t.Partitions),
 				Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: len(p.Replicas), InSync: len(p.ISR),
 				Assigned: p.Replicas, ISR: p.ISR, MinISR: p.MinISR})
@@ -177,7 +179,7 @@ func (n *Node) checks() []admin.Check {
 	if k := n.broker.Strays(); k > 0 {
 		out = append(out, admin.Check{Name: "directories", OK: true, Reason: fmt.Sprintf("%d partition directories do not belong to any known topic; see the log", k)})
 	}
-	out = append(out, diverged(n.broker.Partitions())...)
+	out = append(out, diverged(served(n.broker.Partitions()))...)
 	out = append(out, usable(n)...)
 	out = append(out, n.warnings()...)
 	if missing := n.missingFounders(); missing != "" {

@@ -24,12 +24,13 @@ func (n *Node) warnings() (list []admin.Check) {
 	take := func(c verdict.Check) { say(c.Name, c.Reason, c.Damage) }
 	image := n.quorum.Image()
 	var taken []kafka.TopicIDPartition
-	for id, err := range n.broker.Failed() {
+	for id, err := range failedServed(n) {
 		if _, is := errors.AsType[*datadir.NameTakenError](err); is {
 			taken = append(taken, id)
 		}
 	}
 	take(verdict.BadNames(image, taken))
+	take(deletedDamage(n, image))
 	say("open files", n.tooManyLogs(), true)
 	for _, w := range n.broker.Settings().Unsafe() {
 		say("unsafe setting", w.String(), false)
@@ -63,7 +64,7 @@ func (n *Node) warnings() (list []admin.Check) {
 
 // unexplained are the logs that do not open for a reason that has no check of its own.
 func (n *Node) unexplained() map[kafka.TopicIDPartition]error {
-	failed := n.broker.Failed()
+	failed := failedServed(n)
 	maps.DeleteFunc(failed, func(_ kafka.TopicIDPartition, err error) bool {
 		_, taken := errors.AsType[*datadir.NameTakenError](err)
 		return taken || errors.Is(err, datadir.ErrTooManyLogs)
@@ -74,7 +75,7 @@ func (n *Node) unexplained() map[kafka.TopicIDPartition]error {
 // tooManyLogs says that partitions stay closed so that clients can get in.
 func (n *Node) tooManyLogs() string {
 	closed := 0
-	for _, err := range n.broker.Failed() {
+	for _, err := range failedServed(n) {
 		if errors.Is(err, datadir.ErrTooManyLogs) {
 			closed++
 		}
@@ -83,7 +84,8 @@ func (n *Node) tooManyLogs() string {
 		return ""
 	}
 	files := vfs.OpenFiles(n.o.Env.FS)
-	return fmt.Sprintf("%d partitions are closed on this broker, without any loss: it keeps only %d open, to leave files for clients, because %s. Deleting topics helps, too", closed, n.dir.Logs(), config.RaiseOpenFiles(files))
+	return fmt.Sprintf("%d partitions are closed on this broker, without any loss: it keeps only %d open, to leave files for "+
+		"clients, because %s. Deleting topics with --now, or purging deleted ones, helps too", closed, n.dir.Logs(), config.RaiseOpenFiles(files))
 }
 
 // sayOpenFiles tells at a start what the limit of open files allows.

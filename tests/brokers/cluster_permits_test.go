@@ -15,7 +15,7 @@ import (
 func TestPermits_TheLogSaysWhatWentAndWhy(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 72, 1, "log.retention.check.interval.ms", "5000", "offsets.retention.minutes", "1",
-			"offsets.retention.check.interval.ms", "5000", "offsets.topic.num.partitions", "1")
+			"offsets.retention.check.interval.ms", "5000", "offsets.topic.num.partitions", "1", "topic.delete.retention.ms", "0")
 		b := f.boxes[0]
 		b.said = &journal{}
 		f.startAll()

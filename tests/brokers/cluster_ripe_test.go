@@ -17,6 +17,7 @@ func TestCompaction_TombstonesWaitUntilAllHaveCompacted(t *testing.T) {
 		k := newKeyed(t, 0)
 		defer k.close()
 		admin := kadm.NewClient(k.c)
+		alterCluster(t, admin, "topic.delete.retention.ms", "0") // the next one gets the same directory
 		if _, err := admin.DeleteTopic(context.Background(), "kv"); err != nil {
 			t.Fatal(err)
 		}

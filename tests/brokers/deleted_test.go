@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/config"
 	"holdfast/internal/platform/vfs"
 )
 
@@ -42,7 +43,7 @@ func (r *rig) deleteTopic(topic string) {
 // also where a log did not open since the start.
 func TestDeleted_LogThatNeverOpenedGoes(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newRig(t, 1, config.DeletedKeptForKey, "0")
 		r.mustStart()
 		defer func() { _ = r.stop() }()
 		c := r.client()
@@ -79,7 +80,7 @@ func TestDeleted_LogThatNeverOpenedGoes(t *testing.T) {
 func TestDeleted_CrashBeforeTheDirectoriesGo(t *testing.T) {
 	for _, again := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
-			r := newRig(t, 2)
+			r := newRig(t, 2, config.DeletedKeptForKey, "0")
 			r.mustStart()
 			defer func() { _ = r.stop() }()
 			c := r.client()

@@ -16,8 +16,14 @@ import (
 // that names the topic must not be acknowledged for the old one, which is about to
 // go with everything in it.
 func TestRecreated_WhileTheBrokerIsBehind(t *testing.T) {
+	for _, keptFor := range []string{"0", "86400000"} {
+		t.Run("kept for "+keptFor, func(t *testing.T) { recreatedWhileBehind(t, keptFor) })
+	}
+}
+
+func recreatedWhileBehind(t *testing.T, keptFor string) {
 	bubble(t, func(t *testing.T) {
-		r := newRig(t, 3)
+		r := newRig(t, 3, "topic.delete.retention.ms", keptFor)
 		r.mustStart()
 		defer func() { _ = r.stop() }()
 		c := r.client()

@@ -120,7 +120,7 @@ func (d *decision) everyPartition(do func(*meta.Topic, meta.Partition)) {
 // named finds the partition of a command. Without a topic, the result says why.
 func (d *decision) named(tp kafka.TopicPartition, seen map[kafka.TopicPartition]bool) (*meta.Topic, meta.Partition, PartitionResult) {
 	result := PartitionResult{Topic: tp.Topic, Partition: tp.Partition}
-	t := d.image.TopicByName(tp.Topic)
+	t := d.image.Served().TopicByName(tp.Topic)
 	var p meta.Partition
 	ok := false
 	if t != nil {

@@ -27,6 +27,7 @@
 //	policy.go    settings that cannot be obeyed; deletion that is held
 //	clients.go   what it finds of groups, logins and its settings
 //	replace.go   whether the cluster can go without a broker
+//	deleted.go   deleted topics that lack copies
 //	losses.go    losses that nobody has accepted
 //	transactions.go  transactions that are stuck or in doubt, and their coordinators
 //	levels.go    what each feature level brings

@@ -20,7 +20,7 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 	}
 	invalid, contradicting := map[string]config.Doubt{}, map[string]config.Doubt{}
 	for id, doubts := range ofTopics {
-		switch t := image.TopicByID(id); {
+		switch t := image.Served().TopicByID(id); {
 		case t == nil:
 		case doubts[0].Resolved: // contradictions come last
 			contradicting[t.Name] = doubts[0]

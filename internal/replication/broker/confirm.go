@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/permit"
@@ -44,5 +45,21 @@ func (c Confirmer) Confirm(ctx context.Context, at kafka.Timestamp) (permit.Conf
 		return permit.Confirmed{}, fmt.Errorf("%w: they changed at metadata offset %d, and this broker is at %d: %w",
 			permit.ErrUnconfirmed, settings, c.b.Applied(), err)
 	}
+	if err := c.awaitHolds(ctx, reply.Confirmation().Committed); err != nil {
+		return permit.Confirmed{}, fmt.Errorf("%w: this broker is at metadata offset %d, and a topic may have been deleted since: %w",
+			permit.ErrUnconfirmed, c.b.Applied(), err)
+	}
 	return permit.Confirm(at, settings, c.b.Applied())
+}
+
+// awaitHolds waits for every deletion of a topic that is committed: it pauses retention, though it changes no setting. A
+// broker with a full disk does not wait. It may store no more entries, and deleted topics give way to it anyway.
+func (c Confirmer) awaitHolds(ctx context.Context, committed kafka.Offset) error {
+	c.b.mu.Lock()
+	image := c.b.mu.last
+	c.b.mu.Unlock()
+	if image != nil && image.FeatureLevel() < meta.LevelUndelete || c.b.o.Dir.Full() {
+		return nil
+	}
+	return c.b.AwaitApplied(ctx, committed)
 }

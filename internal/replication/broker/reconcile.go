@@ -259,12 +259,15 @@ type opening struct {
 
 // beginTopics makes the table's entries of the topics that exist.
 func (b *Broker) beginTopics(image *meta.Image, ids []kafka.TopicID, all bool) (openings []*opening) {
+	var deleted []*opening // last: where not every log may be open, these stay closed
 	for _, id := range ids {
-		if t := image.TopicByID(id); t != nil {
+		if t := image.TopicByID(id); t != nil && t.Deleted != nil {
+			deleted = append(deleted, b.beginTopic(image, t, all))
+		} else if t != nil {
 			openings = append(openings, b.beginTopic(image, t, all))
 		}
 	}
-	return openings
+	return append(openings, deleted...)
 }
 
 // beginTopic makes the table's entry for t with the partitions that are open.

@@ -23,7 +23,7 @@ func served(t *topic, ahead *meta.Image) *topic {
 		return nil
 	}
 	if ahead != nil {
-		if meant := ahead.TopicByID(t.id); meant != nil && meant.Name != t.name {
+		if meant := ahead.TopicByID(t.id); meant == nil || meant.Name != t.name {
 			return nil
 		}
 	}

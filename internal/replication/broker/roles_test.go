@@ -89,7 +89,7 @@ func TestRoles_DeletedWhileFollowed(t *testing.T) {
 		id := r.create("t", "1", 2, 1)
 		old := r.partition(id)
 		r.followers.told()
-		r.must(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: id.TopicID}}})
+		r.must(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: id.TopicID}}, Now: true})
 		if got := r.followers.told(); !slices.Equal(got, []string{"forget"}) {
 			t.Errorf("fetching: %v", got)
 		}
@@ -231,7 +231,7 @@ func TestRoles_LeadingDoesNotWaitForTheDisk(t *testing.T) {
 		})
 		r.controller.holdBack()
 		r.fence(2)
-		r.must(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: doomed.TopicID}}})
+		r.must(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: doomed.TopicID}}, Now: true})
 		began := time.Now()
 		r.controller.release()
 		for !r.partition(id).Offsets().Leading && time.Since(began) < 10*time.Second {

@@ -155,14 +155,14 @@ func (b *Broker) noteUnreadable(p *partition.Partition, err error) {
 }
 
 // Corrupt lists the segments in which rot was found and is not mended, by file, of
-// partitions that are still here.
+// partitions that clients can ask for.
 func (b *Broker) Corrupt() map[string]error {
 	b.mu.Lock()
 	all := maps.Clone(b.mu.corrupt)
 	b.mu.Unlock()
 	out := make(map[string]error, len(all))
 	for key, c := range all {
-		if p, _ := b.ByID(key.id.TopicID, key.id.Partition); p != nil {
+		if p, _ := ServedByID(b, key.id.TopicID, key.id.Partition); p != nil {
 			out[key.file] = c.rot
 		}
 	}

@@ -249,7 +249,7 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 		asked[x.q(&groundwork{}).Key()] = true
 	}
 	for _, n := range api.Needs() {
-		if n.Field == "Security" { // Kafka has no such settings
+		if n.Field == "Security" || strings.HasPrefix(n.Field, "Undelete") { // Kafka has no such settings, and no undelete
 			continue
 		}
 		for need := &n; need != nil; need = need.AsGood {

@@ -1,0 +1,55 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// No client needs a deleted topic, so what is wrong with one is a warning, and holds up no restart.
+
+const deletedAdvice = "`holdfast topic list --deleted` shows them; `holdfast topic purge` gives up one that nobody needs"
+
+// DeletedCopies warns of deleted topics with partitions that have no leader, or fewer copies in sync than they should.
+func DeletedCopies(image *meta.Image) Check {
+	var names []string
+	leaderless, behind := 0, 0
+	for t, p := range image.Unsettled() {
+		switch {
+		case t.Deleted == nil:
+			continue
+		case p.Leader == kafka.NoBroker:
+			leaderless++
+		case len(p.ISR) < len(p.Replicas)-len(p.Adding):
+			behind++
+		default:
+			continue
+		}
+		names = append(names, t.PlainName())
+	}
+	c := Check{Name: "deleted topics", OK: true}
+	if len(names) > 0 {
+		c.Reason = fmt.Sprintf("%d of their partitions have no leader, and %d have a replica that is not in sync: %s. %s",
+			leaderless, behind, Some(slices.Compact(names)), deletedAdvice)
+	}
+	return c
+}
+
+// DeletedDamage warns of those among the damaged replicas of a broker that belong to deleted topics.
+func DeletedDamage(image *meta.Image, damaged []kafka.TopicIDPartition) Check {
+	var places []string
+	for _, id := range damaged {
+		if t := image.TopicByID(id.TopicID); t != nil && t.Deleted != nil {
+			places = append(places, kafka.TopicPartition{Topic: t.PlainName(), Partition: id.Partition}.String())
+		}
+	}
+	c := Check{Name: "deleted topics", OK: true}
+	if len(places) > 0 {
+		slices.Sort(places)
+		c.Reason = fmt.Sprintf("these replicas do not open or are damaged, so an undelete may not bring back every record: %s. %s",
+			Some(slices.Compact(places)), deletedAdvice)
+	}
+	return c
+}

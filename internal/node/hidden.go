@@ -1,0 +1,42 @@
+package node
+
+import (
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+)
+
+// Views and checks leave deleted topics out. Only the warnings of deletedDamage and verdict.DeletedCopies are about them.
+
+func isDeleted(image *meta.Image, id kafka.TopicID) bool {
+	t := image.TopicByID(id)
+	return t != nil && t.Deleted != nil
+}
+
+// served takes the replicas of deleted topics out of a list.
+func served(list []*partition.Partition) []*partition.Partition {
+	return slices.DeleteFunc(list, func(p *partition.Partition) bool { return partition.NameOf(p).IsDeleted() })
+}
+
+// failedServed are the logs that did not open, with the reasons.
+func failedServed(n *Node) map[kafka.TopicIDPartition]error {
+	image, failed := n.quorum.Image(), n.broker.Failed()
+	maps.DeleteFunc(failed, func(id kafka.TopicIDPartition, _ error) bool { return isDeleted(image, id.TopicID) })
+	return failed
+}
+
+// deletedDamage names the replicas of deleted topics that are offline or corrupt here.
+func deletedDamage(n *Node, image *meta.Image) verdict.Check {
+	if image.DeletedVolume().Topics == 0 {
+		return verdict.Check{}
+	}
+	damaged := slices.Collect(maps.Keys(n.broker.Offline()))
+	for _, u := range n.broker.Unmended() {
+		damaged = append(damaged, u.ID)
+	}
+	return verdict.DeletedDamage(image, damaged)
+}

@@ -1,0 +1,283 @@
+package brokers_test
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// hide deletes a topic, and returns its id.
+func hide(t *testing.T, c *kgo.Client, topic string) [16]byte {
+	t.Helper()
+	gone, err := kadm.NewClient(c).DeleteTopic(context.Background(), topic)
+	if err != nil {
+		t.Fatalf("delete %s: %v", topic, err)
+	}
+	c.PurgeTopicsFromClient(topic) // it remembers the id
+	return gone.ID
+}
+
+// unhide undeletes a topic under a name.
+func unhide(t *testing.T, c *kgo.Client, id [16]byte, name string) {
+	t.Helper()
+	const undeleteTag = 110
+	x := kmsg.CreateTopicsRequestTopic{Topic: name}
+	x.UnknownTags.Set(undeleteTag, id[:])
+	q := &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{x}}
+	if p := request[*kmsg.CreateTopicsResponse](t, c, q).Topics[0]; p.ErrorCode != 0 {
+		t.Fatalf("undelete as %s: %v: %s", name, kafka.ErrorCode(p.ErrorCode), *p.ErrorMessage)
+	}
+}
+
+// wantNoProblem demands that no broker that runs has a check that fails health.
+func wantNoProblem(f *flock, c *kgo.Client) {
+	f.t.Helper()
+	for _, b := range f.boxes {
+		if b.node == nil {
+			continue
+		}
+		for _, check := range statusOf(f.t, c.Broker(int(b.id)), b.id).Checks {
+			if !check.OK || check.Damage {
+				f.t.Errorf("broker %d: %+v", b.id, check)
+			}
+		}
+	}
+}
+
+// TestHidden_OutlivesEveryDisk: a topic is deleted and its name is taken. Each disk is replaced, all brokers lose their power,
+// and both topics have every record.
+func TestHidden_OutlivesEveryDisk(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3601, 3)
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		f.createTopic(c, "orders", 1, 3)
+		f.produce(c, "orders", 0, 0, 30)
+		id := hide(t, c, "orders")
+		f.createTopic(c, "orders", 1, 3)
+		f.produce(c, "orders", 0, 100, 110)
+		for round, b := range f.boxes {
+			b.kill(uint64(round))
+			b.ground = f.world.Host(b.host, uint64(round)+50) // a new disk
+			f.startAll()
+			f.awaitISR(c, "orders", 0, 3)
+			f.awaitVoters(c, 3, b.node.Identity().DirectoryID)
+			<-time.After(5 * time.Second)
+		}
+		for i, b := range f.boxes {
+			b.powerCut(uint64(i))
+		}
+		f.startAll()
+		unhide(t, c, id, "before")
+		f.produce(c, "before", 0, 30, 40)
+		f.awaitISR(c, "before", 0, 3)
+		wantValues(t, f.readAll("before", 0, 40), numbers(0, 40))
+		wantValues(t, f.readAll("orders", 0, 10), numbers(100, 110))
+		for _, b := range f.boxes {
+			if check := checkOf(t, c, b.id, "directories"); check.Reason != "" {
+				t.Errorf("broker %d: %s", b.id, check.Reason)
+			}
+		}
+	})
+}
+
+// TestHidden_AFollowerHearsLate: it misses a deletion, a new topic of that name and the undelete. Then it has both topics whole.
+func TestHidden_AFollowerHearsLate(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3602, 3)
+		f.startAll()
+		defer f.stopAll()
+		c, late := f.client(), f.boxes[2]
+		defer c.Close()
+		f.createOn(c, "orders", 1, "1", 1, 3)
+		f.produce(c, "orders", 0, 0, 10)
+		late.kill(1)
+		f.produce(c, "orders", 0, 10, 20)
+		id := hide(t, c, "orders")
+		f.createOn(c, "orders", 1, "1", 1, 3)
+		f.produce(c, "orders", 0, 100, 110)
+		unhide(t, c, id, "before")
+		f.startAll()
+		f.awaitISR(c, "orders", 0, 2)
+		f.awaitISR(c, "before", 0, 2)
+		f.boxes[0].kill(2)
+		wantValues(t, f.readAll("before", 0, 20), numbers(0, 20))
+		wantValues(t, f.readAll("orders", 0, 10), numbers(100, 110))
+	})
+}
+
+// TestHidden_OutlivesTheMajority: the last broker of three is founded anew, and still has the deleted topic.
+func TestHidden_OutlivesTheMajority(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3603, 3)
+		f.startAll()
+		defer f.stopAll()
+		c, left := f.client(), f.boxes[0]
+		defer func() { c.Close() }()
+		f.createTopic(c, "orders", 1, 3)
+		f.produce(c, "orders", 0, 0, 10)
+		id := hide(t, c, "orders")
+		f.createTopic(c, "orders", 1, 3)
+		f.produce(c, "orders", 0, 100, 110)
+		for i, b := range f.boxes {
+			b.powerCut(uint64(i))
+		}
+		if _, err := left.foundAnew(); err != nil {
+			t.Fatal(err)
+		}
+		if err := left.start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		c.Close()
+		c = f.client(kgo.SeedBrokers(left.address()))
+		unhide(t, c, id, "before")
+		wantValues(t, f.readAll("before", 0, 10), numbers(0, 10))
+		wantValues(t, f.readAll("orders", 0, 10), numbers(100, 110))
+	})
+}
+
+// TestHidden_RetentionWaits while the topic is deleted, over a restart, and as long again after the undelete. Then it goes on.
+func TestHidden_RetentionWaits(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 3604, "log.retention.check.interval.ms", "1000")
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		r.createTopic(c, "t", 1, "retention.ms", "10000")
+		r.produceN(c, "t", 0, 5)
+		id := hide(t, c, "t")
+		<-time.After(30 * time.Second)
+		r.kill(1)
+		r.mustStart()
+		<-time.After(30 * time.Second)
+		unhide(t, c, id, "t")
+		<-time.After(50 * time.Second)
+		if start, end := r.marks(c, "t"); start != 0 || end != 5 {
+			t.Errorf("it has the offsets from %d to %d", start, end)
+		}
+		<-time.After(time.Minute)
+		if start, _ := r.marks(c, "t"); start != 5 {
+			t.Errorf("after the hold it begins at %d", start)
+		}
+	})
+}
+
+// TestHidden_GetsItsMarkers: a transaction that was open at the deletion ends there, too.
+func TestHidden_GetsItsMarkers(t *testing.T) {
+	inVersion(t, 2, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version)
+		p := f.producer("shop")
+		p.open("1", "a", "b")
+		id := hide(t, f.admin, "b")
+		p.mustEnd(kgo.TryCommit)
+		f.within(5*time.Second, "the transaction completes", func() bool { return f.describe("shop").State == "CompleteCommit" })
+		unhide(t, f.admin, id, "b")
+		f.wantCommitted([]string{"1"}, "a", "b")
+	})
+}
+
+// TestHidden_OnlyWarnsWithoutCopies: reports and metrics leave deleted topics out. That they lack a leader or a copy is a warning.
+func TestHidden_OnlyWarnsWithoutCopies(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3605, 3)
+		f.doors = true
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		f.createOn(c, "stays", 1, "1", 1, 2)
+		f.createOn(c, "doomed-alone", 1, "1", 3)
+		f.createOn(c, "doomed-pair", 2, "1", 1, 3)
+		hide(t, c, "doomed-alone")
+		hide(t, c, "doomed-pair")
+		warnings := func() string {
+			return checkOf(t, c, 1, "deleted topics").Reason + checkOf(t, c, 2, "deleted topics").Reason
+		}
+		if got := warnings(); got != "" {
+			t.Errorf("while all is well: %s", got)
+		}
+		f.boxes[2].kill(1)
+		<-time.After(15 * time.Second)
+		const want = "1 of their partitions have no leader, and 2 have a replica that is not in sync: doomed-alone, doomed-pair."
+		if got := warnings(); !strings.HasPrefix(got, want) {
+			t.Errorf("the warning: %s", got)
+		}
+		wantNoProblem(f, c)
+		for _, b := range f.boxes[:2] {
+			list := reportAs[admin.PartitionStatuses](t, c, b.id, "/v1/partitions").Partitions
+			if topics := statusOf(t, c.Broker(int(b.id)), b.id).Topics; topics != 1 || len(list) != 1 {
+				t.Errorf("broker %d counts %d topics, and lists %+v", b.id, topics, list)
+			}
+			_, metrics := f.get(b, "/metrics")
+			if strings.Contains(metrics, "doomed") || !strings.Contains(metrics, "offlinepartitionscount 0") {
+				t.Errorf("the metrics of broker %d: %s", b.id, metrics)
+			}
+		}
+	})
+}
+
+// TestHidden_OnlyWarnsOfDamage: a log of a deleted topic that does not open fails no check.
+func TestHidden_OnlyWarnsOfDamage(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3606, 1)
+		f.startAll()
+		defer f.stopAll()
+		c, b := f.client(), f.boxes[0]
+		defer c.Close()
+		f.createTopic(c, "t", 1, 1)
+		f.produce(c, "t", 0, 0, 3)
+		hide(t, c, "t")
+		if err := b.stop(); err != nil {
+			t.Fatal(err)
+		}
+		if err := b.ground.FS.Remove(path.Join(dataDir, "t-0", fmt.Sprintf("%020d.log", 0))); err != nil {
+			t.Fatal(err)
+		}
+		f.startAll()
+		if got := checkOf(t, c, 1, "deleted topics").Reason; !strings.Contains(got, "every record: t-0.") {
+			t.Errorf("the warning: %s", got)
+		}
+		wantNoProblem(f, c)
+	})
+}
+
+// TestHidden_OpensLast: where not all logs may be open, those of deleted topics stay closed.
+func TestHidden_OpensLast(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, 3607)
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		c := r.client()
+		defer c.Close()
+		alterCluster(t, kadm.NewClient(c), "deletion.paused", "true") // or they are purged
+		for i := range 4 {
+			r.createTopic(c, fmt.Sprint("old", i), 20)
+			hide(t, c, fmt.Sprint("old", i))
+			r.createTopic(c, fmt.Sprint("new", i), 1)
+		}
+		if err := r.stop(); err != nil {
+			t.Fatal(err)
+		}
+		r.world.Network.Kill("broker")
+		r.ground.Env.FS = vfs.FewFiles{FS: r.ground.Disk, Most: 160} // 40 of them are for logs
+		r.mustStart()
+		<-time.After(5 * time.Second)
+		if check := checkOf(t, c, 1, "open files"); check.Reason != "" || checkOf(t, c, 1, "deleted topics").Reason == "" {
+			t.Errorf("other logs are closed, or none: %s", check.Reason)
+		}
+	})
+}
