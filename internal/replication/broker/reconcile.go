@@ -160,7 +160,7 @@ func (b *Broker) reconcile(ctx context.Context) {
 	}
 	b.deleteAll(ctx, removed, deleted)
 	b.dropAll(ctx, next.clone(), image, dropped)
-	b.openTopics(ctx, openings)
+	b.openTopics(openings)
 	if first {
 		// Before this broker counts as caught up: who elects must know what is missing.
 		b.reportDamage(ctx)
@@ -259,15 +259,12 @@ type opening struct {
 
 // beginTopics makes the table's entries of the topics that exist.
 func (b *Broker) beginTopics(image *meta.Image, ids []kafka.TopicID, all bool) (openings []*opening) {
-	var deleted []*opening // last: where not every log may be open, these stay closed
 	for _, id := range ids {
-		if t := image.TopicByID(id); t != nil && t.Deleted != nil {
-			deleted = append(deleted, b.beginTopic(image, t, all))
-		} else if t != nil {
+		if t := image.TopicByID(id); t != nil {
 			openings = append(openings, b.beginTopic(image, t, all))
 		}
 	}
-	return append(openings, deleted...)
+	return openings
 }
 
 // beginTopic makes the table's entry for t with the partitions that are open.
@@ -315,14 +312,18 @@ func (b *Broker) assumeAll(openings []*opening) {
 
 // openTopics opens the partitions of the topics that are not, several logs at a
 // time, and publishes every topic when all are whole.
-func (b *Broker) openTopics(ctx context.Context, openings []*opening) {
+func (b *Broker) openTopics(openings []*opening) {
 	b.createAll(openings)
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(opensAtOnce)
-	for _, o := range openings {
-		b.openTopic(group, o)
+	for _, deleted := range []bool{false, true} { // where not every log may be open, those of deleted topics stay closed
+		var group errgroup.Group
+		group.SetLimit(opensAtOnce)
+		for _, o := range openings {
+			if o.entry.deleted == deleted {
+				b.openTopic(&group, o)
+			}
+		}
+		_ = group.Wait() // opening notes its failures per partition
 	}
-	_ = group.Wait() // opening notes its failures per partition
 	// Only now: followers that begin one by one take the processors from the logs that are not open.
 	var made []*topic
 	for _, o := range openings {
@@ -333,7 +334,7 @@ func (b *Broker) openTopics(ctx context.Context, openings []*opening) {
 		}
 		made = append(made, o.entry)
 	}
-	if ctx.Err() != nil && len(made) == 0 {
+	if len(made) == 0 {
 		return
 	}
 	b.publish(made)
