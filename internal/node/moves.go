@@ -75,6 +75,18 @@ func (x moves) disk(sizes bool) (*planner.Disk, error) {
 	return d, nil
 }
 
+// show adds what the mover has to say, if this is the active controller.
+func (x moves) show(v *admin.View) {
+	o := x.n.mover.Outlook()
+	if o == nil {
+		return
+	}
+	v.Moves = &admin.Moves{Running: o.Running, Planned: o.Planned, Stuck: o.Stuck, BytesLeft: o.BytesLeft, DeletedTopics: o.DeletedTopics}
+	for _, text := range o.Warnings {
+		v.Checks = append(v.Checks, admin.Check{Name: "moves", OK: true, Reason: text})
+	}
+}
+
 // forBroker answers the routes between brokers.
 func (x moves) forBroker(ctx context.Context, route string) ([]byte, error) {
 	if route == spaceRoute || route == sizesRoute {

@@ -41,6 +41,7 @@ func (n *Node) summary() admin.View {
 		v.Quorum.Voters = append(v.Quorum.Voters, x.Node)
 	}
 	v.Risks = risksOf(n, image, v.Quorum)
+	moves{n}.show(&v)
 	if v.Quorum.IsLeader {
 		for _, c := range []verdict.Check{verdict.FewerCopies(image), verdict.DeletedCopies(image)} {
 			if c.Reason != "" {

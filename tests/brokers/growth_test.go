@@ -79,6 +79,21 @@ func (g grower) awaitPlan(what string, ok func(planner.Status) bool) (s planner.
 	return s
 }
 
+// wantWarning asks all brokers that run: the controller is one of them.
+func (g grower) wantWarning(words string) {
+	g.t.Helper()
+	<-time.After(2 * time.Second)
+	var all []admin.CheckStatus
+	for _, b := range g.boxes {
+		if b.node != nil {
+			all = append(all, statusOf(g.t, g.c, b.id).Checks...)
+		}
+	}
+	if !slices.ContainsFunc(all, func(c admin.CheckStatus) bool { return c.Name == "moves" && strings.Contains(c.Reason, words) }) {
+		g.t.Errorf("nobody says %q: %v", words, all)
+	}
+}
+
 func isEmptied(id kafka.BrokerID) func(planner.Status) bool {
 	return func(s planner.Status) bool { return s.Brokers[id-1].Now.Replicas == 0 }
 }
@@ -128,9 +143,23 @@ func TestGrowth_ADeadBrokerIsReplacedAfterItsTime(t *testing.T) {
 			g.t.Errorf("it was replaced after %v", took)
 		}
 		g.awaitISR(g.c, "orders", 0, 2)
+		g.wantWarning(fmt.Sprintf("if it is gone for good, run `holdfast cluster decommission %d`", dead.id))
 		g.fill("orders", 10, 11)
 		wantValues(g.t, g.readAll("orders", 0, 11), numbers(0, 11))
 	}, "broker.replace.after.ms", "20000", "move.bytes.per.second", "1024")
+}
+
+// A rack may be cut off, and its copies would fill the other disks.
+func TestGrowth_TwoDeadBrokersWaitForAnOperator(t *testing.T) {
+	growing(t, 7, 5, func(g grower) {
+		g.createTopic(g.c, "orders", 5, 3)
+		g.boxes[3].kill(1)
+		g.boxes[4].kill(2)
+		<-time.After(15 * time.Second)
+		g.wantWarning("the replicas of broker 5 are not replaced while several brokers are down")
+		g.mustIntend(wire.IntentLeave, 4, 5)
+		g.awaitPlan("their removal", func(s planner.Status) bool { return len(s.Brokers) == 3 && s.Brokers[0].Now.Replicas == 5 })
+	}, "broker.replace.after.ms", "5000")
 }
 
 func TestGrowth_ADrainIsTakenBack(t *testing.T) {
@@ -159,6 +188,7 @@ func TestGrowth_TheControllerIsDecommissioned(t *testing.T) {
 		g.mustIntend(wire.IntentLeave, gone.id)
 		g.awaitPlan("the drain", isEmptied(gone.id))
 		<-time.After(5 * time.Second)
+		g.wantWarning("is decommissioned and empty: stop it")
 		if err := gone.stop(); err != nil {
 			g.t.Fatal(err)
 		}

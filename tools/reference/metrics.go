@@ -62,6 +62,7 @@ func oneOfEverything() admin.View {
 		QuotaWaits:   []admin.QuotaWait{{Quota: "producer_byte_rate"}},
 		WeakClients:  []admin.WeakClient{{Topic: "orders", ClientID: "billing"}},
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
+		Moves:        &admin.Moves{},
 		Risks:        func() risk.Report { return risk.Report{} },
 		Transactions: &verdict.Transactions{},
 		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },

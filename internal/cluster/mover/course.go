@@ -55,10 +55,19 @@ func (c *Course) Watch(image *meta.Image, settings config.Growth, now time.Time)
 }
 
 // Commands are what is to be done now, in this order.
-func (c *Course) Commands(s Sight) (list []controller.Command) {
+func (c *Course) Commands(s Sight) []controller.Command { return c.commands(s, planOf(s.Input)) }
+
+// planOf is nil where nothing is to move.
+func planOf(in planner.Input) *planner.Plan {
+	if in.Image.FeatureLevel() < meta.LevelMoves || !planner.HasWork(in) {
+		return nil
+	}
+	return planner.Make(in)
+}
+
+func (c *Course) commands(s Sight, plan *planner.Plan) (list []controller.Command) {
 	var cramped []kafka.BrokerID
-	if s.Image.FeatureLevel() >= meta.LevelMoves && planner.HasWork(s.Input) {
-		plan := planner.Make(s.Input)
+	if plan != nil {
 		list, cramped = moves(s.Image, plan), plan.Cramped
 	}
 	return slices.Concat(list, removals(s), c.purges(s, cramped), endsOfHolds(s))

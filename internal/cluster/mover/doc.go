@@ -15,5 +15,6 @@
 //	course.go   Course: from what is seen to commands, without I/O
 //	mover.go    Mover: one look after the other
 //	status.go   plans and previews for people
+//	outlook.go  what health and metrics say
 //	run.go      asking all brokers at once
 package mover

@@ -56,6 +56,7 @@ type Mover struct {
 	asking  chan struct{} // the turn of those who ask for a status: each costs a whole plan
 	mu      sync.Mutex
 	course  Course
+	outlook atomic.Pointer[Outlook]
 	read    atomic.Pointer[readSettings]
 }
 
@@ -99,7 +100,11 @@ func (m *Mover) Run(ctx context.Context) {
 // Leads reports whether this node is the active controller.
 func (m *Mover) Leads() bool { return m.o.Quorum.Describe().Leader == m.o.Self }
 
+// Outlook is nil unless this node is the active controller, and has looked.
+func (m *Mover) Outlook() *Outlook { return m.outlook.Load() }
+
 func (m *Mover) forget() {
+	m.outlook.Store(nil)
 	m.moving.Store(false)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -145,10 +150,12 @@ func (m *Mover) look(ctx context.Context) {
 	for _, v := range m.o.Quorum.Describe().Voters {
 		s.Voters = append(s.Voters, v.Node)
 	}
+	plan := planOf(s.Input)
+	m.outlook.Store(outlookOf(s.Input, plan))
 	m.mu.Lock()
-	course := m.course // planning takes long, and only this goroutine changes what Commands reads
+	commands := m.course.commands(s, plan)
 	m.mu.Unlock()
-	for _, command := range course.Commands(s) {
+	for _, command := range commands {
 		m.submit(ctx, s, command)
 	}
 }

@@ -39,7 +39,7 @@
 //	selection.go reports on some topics, or some partitions of one
 //	access.go   what access rules would refuse
 //	weak_acks.go who writes with less than acks=all
-//	moves.go    the routes that the active controller answers
+//	moves.go    the routes that the active controller answers, and its metrics of moves
 //	losses.go   the loss ledger, and its metrics
 //	risks.go    metrics of the failures that the cluster survives
 //	transactions.go  transactions, and their metrics

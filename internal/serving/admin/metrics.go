@@ -27,6 +27,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e.network(&v)
 	e.quorum(&v)
 	e.losses(&v)
+	e.moves(v.Moves)
 	e.risks(&v)
 	e.transactions(&v)
 	for i := range v.Partitions {

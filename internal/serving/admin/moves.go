@@ -47,3 +47,23 @@ func planned(ask func(ctx context.Context, route string, query url.Values) ([]by
 		}
 	}
 }
+
+// Moves is what the planner has left to do.
+type Moves struct {
+	Running, Planned, Stuck int
+	BytesLeft               int64
+	DeletedTopics           int
+}
+
+func (e emitter) moves(m *Moves) {
+	if m == nil {
+		return
+	}
+	const help = "Partitions of a drain, a balance or a replacement that are moving, wait for their turn, or cannot move. " +
+		"On the active controller."
+	e.gauge("holdfast_moves", help, float64(m.Running), "state", "running")
+	e.gauge("holdfast_moves", help, float64(m.Planned), "state", "planned")
+	e.gauge("holdfast_moves", help, float64(m.Stuck), "state", "stuck")
+	e.gauge("holdfast_moves_left_bytes", "Bytes that these moves have still to copy. On the active controller.", float64(m.BytesLeft))
+	e.gauge("holdfast_deleted_topics", "Deleted topics that can come back. On the active controller.", float64(m.DeletedTopics))
+}

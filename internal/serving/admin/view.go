@@ -52,6 +52,8 @@ type View struct {
 	Access func() AccessStatus
 	// Losses tells the loss ledger; nil while the broker starts.
 	Losses func() LossLedger
+	// Moves is nil except on the active controller.
+	Moves *Moves
 	// Risks tells which failures the cluster survives; nil while the broker starts.
 	Risks func() risk.Report
 }

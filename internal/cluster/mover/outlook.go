@@ -1,0 +1,78 @@
+package mover
+
+import (
+	"fmt"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Outlook is what the last look has found, for health and metrics.
+type Outlook struct {
+	Running, Planned, Stuck int
+	BytesLeft               int64
+	DeletedTopics           int
+	// Warnings say what an operator should do.
+	Warnings []string
+}
+
+// outlookOf takes a nil plan where nothing is to move.
+func outlookOf(in planner.Input, plan *planner.Plan) *Outlook {
+	o := &Outlook{DeletedTopics: in.Image.DeletedVolume().Topics}
+	if plan != nil {
+		s := plan.Status()
+		o.Running, o.Planned, o.Stuck, o.BytesLeft = s.RunningCount, s.PlannedCount, s.StuckCount, s.BytesLeft
+		if s.StuckCount > 0 {
+			o.Warnings = append(o.Warnings, fmt.Sprintf("%d partition(s) cannot move, such as %s: %s. `holdfast cluster moves` lists them",
+				s.StuckCount, s.Stuck[0].Place, s.Stuck[0].Reason))
+		}
+		if s.Waits != "" {
+			o.Warnings = append(o.Warnings, "the balance waits: "+s.Waits)
+		}
+	}
+	hosts, down := in.Image.Hosts(), 0
+	for id := range in.Down {
+		if in.Image.ShareOf(id).Replicas > 0 {
+			down++
+		}
+	}
+	for _, b := range hosts {
+		if text := adviceOn(in, b, len(hosts), down); text != "" {
+			o.Warnings = append(o.Warnings, text)
+		}
+	}
+	return o
+}
+
+// adviceOn is empty for most brokers. down counts those that are down and hold replicas.
+func adviceOn(in planner.Input, b *meta.Broker, hosts, down int) string {
+	stage, empty := in.Image.DepartureOf(b.ID).Stage, in.Image.ShareOf(b.ID).Replicas == 0
+	overdue := b.Fenced && in.Settings.ReplaceAfter >= 0 && in.Down[b.ID] >= max(in.Settings.ReplaceAfter, time.Second)
+	switch {
+	case stage == meta.Leaving && empty && !b.Fenced:
+		return fmt.Sprintf("broker %d is decommissioned and empty: stop it, or keep it with `%s --cancel`", b.ID, on("decommission", b.ID))
+	case stage == meta.Draining && empty:
+		return fmt.Sprintf("broker %d is drained, and gets no replicas: remove it with `%s`, or use it again with `%s --cancel`",
+			b.ID, on("decommission", b.ID), on("drain", b.ID))
+	case stage != meta.Staying:
+		return ""
+	case overdue && empty:
+		return fmt.Sprintf("broker %d is down, and holds no replicas: if it is gone for good, run `%s`", b.ID, on("decommission", b.ID))
+	case overdue && down > 1:
+		return fmt.Sprintf("the replicas of broker %d are not replaced while several brokers are down: if it is gone for good, run `%s`",
+			b.ID, on("decommission", b.ID))
+	case b.IsLive() && empty && !in.Image.IsBalancing() && in.Image.ReplicaCount()-in.Image.DeletedVolume().Replicas >= shareMin*hosts:
+		return fmt.Sprintf("broker %d holds no replicas: `holdfast cluster balance` gives it its share", b.ID)
+	}
+	return ""
+}
+
+// shareMin is from how many replicas for each broker an empty one is worth a warning.
+const shareMin = 4
+
+func on(command string, id kafka.BrokerID) string {
+	return shell.Holdfast("cluster "+command, fmt.Sprint(id)).String()
+}
