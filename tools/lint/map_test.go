@@ -6,30 +6,21 @@ import (
 	"strings"
 )
 
-const houseMap = "ARCHITECTURE.md"
+const (
+	houseMap  = "ARCHITECTURE.md"
+	pathsPage = "docs/internals/paths.md"
+)
 
 // pathSpan is a code span that may be a package, a folder or a file.
 var pathSpan = regexp.MustCompile("`([a-z0-9_/]+(?:\\.go|\\.txt)?)`")
 
 // checkHouseMap keeps ARCHITECTURE.md true: its tables name every package of layers.txt by its path, and each path in
-// them exists. A file without a path is in the package that its row has named last. Each entry of internal/ says
+// them and in pathsPage exists. A file without a path is in the package that its row has named last. Each entry of internal/ says
 // what it is for.
 func checkHouseMap(t *tree) (found []finding) {
-	named := map[string]bool{}
-	for i, line := range strings.Split(t.markdown[houseMap], "\n") {
-		if !strings.HasPrefix(line, "|") {
-			continue
-		}
-		for _, name := range t.pathsOfRow(line) {
-			named[name] = true
-			if path.Ext(name) != "" {
-				named[path.Dir(name)] = true
-			}
-			if !t.exists("internal/" + name) {
-				found = append(found, finding{houseMap + "#" + name, i + 1, "there is no internal/" + name})
-			}
-		}
-	}
+	named, found := t.pathsOfPage(houseMap)
+	_, gone := t.pathsOfPage(pathsPage)
+	found = append(found, gone...)
 	entries := map[string]bool{}
 	for _, name := range sortedKeys(t.layers.paths) {
 		pkg := t.layers.paths[name]
@@ -47,6 +38,26 @@ func checkHouseMap(t *tree) (found []finding) {
 		}
 	}
 	return found
+}
+
+// pathsOfPage lists what the tables of a page name, and finds what of that does not exist.
+func (t *tree) pathsOfPage(page string) (named map[string]bool, found []finding) {
+	named = map[string]bool{}
+	for i, line := range strings.Split(t.markdown[page], "\n") {
+		if !strings.HasPrefix(line, "|") {
+			continue
+		}
+		for _, name := range t.pathsOfRow(line) {
+			named[name] = true
+			if path.Ext(name) != "" {
+				named[path.Dir(name)] = true
+			}
+			if !t.exists("internal/" + name) {
+				found = append(found, finding{page + "#" + name, i + 1, "there is no internal/" + name})
+			}
+		}
+	}
+	return named, found
 }
 
 // pathsOfRow lists the packages and files that a row names, by their paths below internal/.
