@@ -19,70 +19,121 @@ const (
 func (l *layout) awaited() kafka.BrokerID {
 	for _, h := range l.hosts {
 		isLive, holds := l.in.Image.Broker(h.id).IsLive(), l.in.Image.ShareOf(h.id).Replicas > 0
-		if !isLive && holds || h.standing == open && h.disk == nil && len(l.in.Disks) > 0 {
+		if !isLive && holds || h.standing == open && h.silent {
 			return h.id
 		}
 	}
 	return kafka.NoBroker
 }
 
-// scale balances one class of partitions.
-type scale struct {
-	*layout
-	class       class
-	open        []*host           // the lightest first
-	held        map[*host][]*part // what may move, the largest first
-	mean, slack int64
-}
-
+// balance evens out all brokers, and those of each rack: with a replica in every rack, racks of different sizes have different
+// means. There the racks come first, or a broker would give up more than its share and get it back from the next one.
 func (l *layout) balance() {
 	open := slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.standing != open })
 	if len(open) < 2 {
 		return
 	}
+	racks := byRack(open)
 	for c := range deleted {
-		s := newScale(l, c, open)
+		offers := l.offers(c, len(racks))
 		if c == heavy {
-			s.relieve()
+			newScale(l, c, open, offers).relieve()
 		}
-		s.pass(true)
-		for s.pass(false) {
+		evenRacks := func() {
+			for _, rack := range racks {
+				newScale(l, c, rack, offers).even()
+			}
 		}
-	}
-	for l.evenLeaders() {
+		if isMostlyTied(offers) {
+			evenRacks()
+		}
+		all := newScale(l, c, open, offers)
+		all.acrossRacks = true
+		all.even()
+		evenRacks()
+		l.evenLeaders(c, open)
 	}
 	l.electPreferred()
 }
 
-func newScale(l *layout, c class, open []*host) *scale {
-	s := &scale{layout: l, class: c, open: slices.Clone(open), held: map[*host][]*part{}}
-	var free []*part
-	for i := range l.parts {
-		if p := &l.parts[i]; p.class == c && p.isFree() {
-			free = append(free, p)
+// byRack sorts brokers into their racks; nil if there is only one.
+func byRack(hosts []*host) (racks [][]*host) {
+	for _, h := range hosts {
+		if at := slices.IndexFunc(racks, func(rack []*host) bool { return rack[0].rack == h.rack }); at >= 0 {
+			racks[at] = append(racks[at], h)
+		} else {
+			racks = append(racks, []*host{h})
 		}
 	}
-	if c == heavy {
-		slices.SortFunc(free, func(a, b *part) int { return cmp.Compare(b.size, a.size) })
+	if len(racks) < 2 {
+		return nil
 	}
-	for _, p := range free {
-		for _, h := range p.to {
-			if p.HasReplica(h.id) && !l.in.Arrived[Replica{p.id(), h.id}] {
-				s.held[h] = append(s.held[h], p)
+	return racks
+}
+
+func isMostlyTied(offers map[*host][]offer) bool {
+	var all, tied int64
+	for _, list := range offers {
+		for _, o := range list {
+			if all += o.weight; o.tied {
+				tied += o.weight
 			}
 		}
 	}
+	return tied > all/2
+}
+
+// offer is a replica that a balance may move.
+type offer struct {
+	weight int64
+	of     *part
+	tied   bool // to its rack: the partition has one replica in each
+}
+
+// offers lists those of each broker, the largest first.
+func (l *layout) offers(c class, racks int) map[*host][]offer {
+	var free []offer
+	for i := range l.parts {
+		if p := &l.parts[i]; p.class == c && p.isFree() {
+			free = append(free, offer{p.weight(), p, len(p.to) == racks && racksOf(p.to) == racks})
+		}
+	}
+	slices.SortFunc(free, func(a, b offer) int { return cmp.Compare(b.weight, a.weight) })
+	offers := map[*host][]offer{}
+	for _, o := range free {
+		for _, h := range o.of.to {
+			if l.mayGive(o.of, h) {
+				offers[h] = append(offers[h], o)
+			}
+		}
+	}
+	return offers
+}
+
+// mayGive reports whether a broker had its replica before the balance.
+func (l *layout) mayGive(p *part, h *host) bool {
+	return (p.cause == meta.NoMove || p.HasReplica(h.id)) && (len(l.in.Arrived) == 0 || !l.in.Arrived[Replica{p.id(), h.id}])
+}
+
+// scale balances one class of partitions among some brokers.
+type scale struct {
+	*layout
+	class       class
+	open        []*host // the lightest first
+	offers      map[*host][]offer
+	mean, slack int64
+	acrossRacks bool // it leaves tied replicas to the scales of their racks
+}
+
+func newScale(l *layout, c class, open []*host, offers map[*host][]offer) *scale {
+	s := &scale{layout: l, class: c, open: slices.Clone(open), offers: offers}
 	for _, h := range open {
 		s.mean += h.load[c]
 	}
 	s.mean /= int64(len(open))
 	s.slack = s.mean / 100 * tolerance
-	slices.SortFunc(s.open, s.lighter)
+	slices.SortFunc(s.open, func(a, b *host) int { return a.compare(b, c) })
 	return s
-}
-
-func (s *scale) lighter(a, b *host) int {
-	return cmp.Or(cmp.Compare(a.load[s.class], b.load[s.class]), cmp.Compare(a.replicas, b.replicas), cmp.Compare(a.id, b.id))
 }
 
 // relieve takes replicas from disks that are too full, whatever that does to the balance.
@@ -91,41 +142,62 @@ func (s *scale) relieve() {
 		if from.disk == nil || from.disk.Total <= 0 {
 			continue
 		}
-		for _, p := range s.held[from] {
+		for _, o := range s.offers[from] {
 			if from.used-from.freed > from.disk.share(s.in.Settings.MoveFill+relieveAbove) {
-				s.shift(p, from, func(*host) bool { return true })
+				s.shift(o.of, from, func(*host) bool { return true })
 			}
 		}
 	}
 }
 
-// pass goes once over what the heavier brokers hold, and reports whether anything has moved. Each move lowers the sum of the
-// squared loads. With stride, a broker that is to lose a third gives every third replica, and not its largest ones: those
-// are the busy topics, and would all end on the new brokers.
-func (s *scale) pass(stride bool) (moved bool) {
+// manner is how freely a pass gives replicas away.
+type manner uint8
+
+const (
+	// striding: a broker that is to lose a third gives every third replica, and not its largest ones. Those are the busy
+	// topics, and would all end on the new brokers.
+	striding manner = iota
+	// filling: nobody gets more than its share, because it could not give that away again.
+	filling
+	levelling
+)
+
+func (s *scale) even() {
+	s.pass(striding)
+	for s.pass(filling) {
+	}
+	for s.pass(levelling) {
+	}
+}
+
+// pass goes once over what the heavier brokers offer, and reports whether anything has moved. Each move lowers the sum of the
+// squared loads.
+func (s *scale) pass(how manner) (moved bool) {
 	heaviest := slices.Clone(s.open)
 	slices.Reverse(heaviest)
 	for _, from := range heaviest {
 		load := &from.load[s.class]
 		began, seen := *load, int64(0)
-		for _, p := range s.held[from] {
-			w := p.weight()
-			if seen += w; *load <= s.mean {
+		for _, o := range s.offers[from] {
+			if seen += o.weight; *load <= s.mean {
 				break
 			}
-			if stride && float64(began-*load+w/2) > float64(seen)*float64(began-s.mean)/float64(began) {
+			if o.tied && s.acrossRacks || how == striding && float64(began-*load+o.weight/2) > float64(seen)*float64(began-s.mean)/float64(began) {
 				continue
 			}
-			wants := func(to *host) bool {
-				has := to.load[s.class]
-				uneven := *load > s.mean+s.slack || has < s.mean-s.slack
-				gap := *load - has
-				return uneven && w < gap-gap/10 && (!stride || has+w <= s.mean+s.slack)
-			}
-			moved = s.shift(p, from, wants) || moved
+			wants := func(to *host) bool { return s.helps(o.weight, *load, to.load[s.class], how) }
+			moved = wants(s.open[0]) && s.shift(o.of, from, wants) || moved
 		}
 	}
 	return moved
+}
+
+// helps reports whether a weight should go from a broker with one load to a broker with another.
+func (s *scale) helps(weight, from, to int64, how manner) bool {
+	gap := from - to
+	uneven := gap > s.slack && (from > s.mean+s.slack || to < s.mean-s.slack)
+	fills := to+weight/2 <= s.mean && to+weight <= s.mean+s.slack
+	return uneven && weight < gap-gap/10 && (fills || how == levelling)
 }
 
 // shift moves a replica to the lightest broker that can take it. Once one is too heavy for wants, so are the rest.
@@ -134,12 +206,18 @@ func (s *scale) shift(p *part, from *host, wants func(*host) bool) bool {
 	if n < 0 {
 		return false
 	}
-	alone := !p.sharesRack(from, n)
+	crowd, barred := neighbours(p.to, from), -1
 	for _, to := range s.open {
+		if to.rack == barred {
+			continue
+		}
 		if !wants(to) {
 			return false
 		}
-		if alone && p.sharesRack(to, n) || slices.Contains(p.to, to) || p.HasReplica(to.id) || !to.fits(p.size, s.in.Settings.MoveFill) {
+		if to.rack != from.rack && neighbours(p.to, to) > crowd {
+			barred = to.rack
+		}
+		if to.rack == barred || slices.Contains(p.to, to) || p.HasReplica(to.id) || !to.fits(p.size, s.in.Settings.MoveFill) {
 			continue
 		}
 		s.exchange(p, n, to, meta.MoveBalance)
@@ -154,45 +232,6 @@ func (s *scale) resort() {
 	for i := 1; i < len(s.open); i++ {
 		for k := i; k > 0 && s.open[k].load[s.class] < s.open[k-1].load[s.class]; k-- {
 			s.open[k], s.open[k-1] = s.open[k-1], s.open[k]
-		}
-	}
-}
-
-// mayLead reports whether a replica can be the leader once it has the partition.
-func (p *part) mayLead(h *host) bool {
-	return (p.InSync(h.id) || !p.HasReplica(h.id)) && (h.disk == nil || !h.disk.Full)
-}
-
-// evenLeaders changes the order of replicas, and reports whether it has.
-func (l *layout) evenLeaders() (changed bool) {
-	for i := range l.parts {
-		p := &l.parts[i]
-		if p.class == deleted {
-			continue
-		}
-		first, least := p.to[0], 0
-		for n, h := range p.to {
-			if h.leaders[p.class] < min(p.to[least].leaders[p.class], first.leaders[p.class]-1) && p.mayLead(h) {
-				least = n
-			}
-		}
-		if least == 0 || !p.isFree() {
-			continue
-		}
-		first.leaders[p.class]--
-		p.to[least].leaders[p.class]++
-		p.to[0], p.to[least] = p.to[least], first
-		p.cause, changed = meta.MoveBalance, true
-	}
-	return changed
-}
-
-// electPreferred has the first replica lead, without the wait for leader.imbalance.check.interval.seconds.
-func (l *layout) electPreferred() {
-	for i := range l.parts {
-		p := &l.parts[i]
-		if p.Leader != p.to[0].id && p.class != deleted && p.isFree() && p.mayLead(p.to[0]) {
-			p.cause = meta.MoveBalance
 		}
 	}
 }

@@ -36,9 +36,10 @@ const (
 
 type host struct {
 	id       kafka.BrokerID
-	rack     string // empty unless every broker has one
+	rack     int // the same for all, unless every broker has one
 	standing standing
 	disk     *Disk // nil: it has not answered
+	silent   bool  // it has not, and others have: nobody knows whether it has room
 	// used is the disk once all that is on its way has come, and freed what leaves it then.
 	used, freed int64
 	incoming    int64 // bytes left to copy
@@ -48,6 +49,20 @@ type host struct {
 }
 
 func (h *host) mustGo() bool { return h.standing >= draining }
+
+// takes reports whether the broker may get a replica now.
+func (h *host) takes() bool { return h.standing == open && !h.silent }
+
+// isAwaited reports whether it may get one once it is back, or answers.
+func (h *host) isAwaited() bool { return h.standing == away || h.standing == open && h.silent }
+
+// compare puts the broker first that has less of a class.
+func (h *host) compare(other *host, c class) int {
+	if h.load[c] != other.load[c] {
+		return cmp.Compare(h.load[c], other.load[c])
+	}
+	return cmp.Or(h.replicas-other.replicas, cmp.Compare(h.id, other.id))
+}
 
 // fits reports whether so many bytes more leave the disk at most so full.
 func (h *host) fits(bytes int64, percent int) bool {
@@ -60,8 +75,9 @@ type part struct {
 	topic *meta.Topic
 	size  int64 // of its largest replica
 	left  int64 // bytes that its move under way has to copy
-	class class
 	to    []*host
+	class class
+	calm  bool // no replica is behind, comes or goes
 	// cause is why the plan changes it; NoMove: it does not. cancelled: the change is a cancel.
 	cause               meta.MoveCause
 	cancelled, narrowed bool
@@ -96,8 +112,9 @@ func newHosts(in Input) (hosts []*host) {
 	}
 	for _, b := range brokers {
 		h := &host{id: b.ID, disk: in.Disks[b.ID], standing: standingOf(in, b, down)}
+		h.silent = h.disk == nil && len(in.Disks) > 0
 		if racks {
-			h.rack = b.Rack
+			h.rack = slices.IndexFunc(brokers, func(first *meta.Broker) bool { return first.Rack == b.Rack })
 		}
 		if h.disk != nil {
 			h.used = h.disk.Used()
@@ -124,19 +141,43 @@ func standingOf(in Input, b *meta.Broker, down int) standing {
 	return open
 }
 
-func newLayout(in Input) *layout {
-	l := &layout{in: in, hosts: newHosts(in), byID: map[kafka.BrokerID]*host{}, parts: make([]part, 0, in.Image.PartitionCount())}
+// emptyLayout has the brokers, and no partitions.
+func emptyLayout(in Input) *layout {
+	l := &layout{in: in, hosts: newHosts(in), byID: map[kafka.BrokerID]*host{}}
 	for _, h := range l.hosts {
 		l.byID[h.id] = h
 	}
-	first := make(map[kafka.TopicID]int, in.Image.TopicCount())
-	for t := range in.Image.EachTopic() {
-		first[t.ID] = len(l.parts)
-		for _, p := range t.Partitions {
-			l.parts = append(l.parts, part{Partition: p, topic: t, narrowed: p.Narrowed})
-		}
+	return l
+}
+
+// host returns a broker. The metadata has no replica on one that it does not know; if it had, the partition would wait.
+func (l *layout) host(id kafka.BrokerID) *host {
+	if h := l.byID[id]; h != nil {
+		return h
 	}
-	reported := l.weigh(first)
+	return &host{id: id, standing: away}
+}
+
+func (l *layout) hostsOf(ids []kafka.BrokerID) []*host {
+	hosts := make([]*host, len(ids))
+	for n, id := range ids {
+		hosts[n] = l.host(id)
+	}
+	return hosts
+}
+
+func newLayout(in Input) *layout {
+	l := emptyLayout(in)
+	l.parts = make([]part, 0, in.Image.PartitionCount())
+	topics := make(map[kafka.TopicID][]part, in.Image.TopicCount())
+	for t := range in.Image.EachTopic() {
+		for _, p := range t.Partitions {
+			calm := !p.IsReassigning() && len(p.ISR) == len(p.Replicas)
+			l.parts = append(l.parts, part{Partition: p, topic: t, narrowed: p.Narrowed, calm: calm})
+		}
+		topics[t.ID] = l.parts[len(l.parts)-len(t.Partitions):]
+	}
+	reported := l.weigh(topics)
 	room := make([]*host, 0, in.Image.ReplicaCount())
 	for i := range l.parts {
 		p := &l.parts[i]
@@ -153,22 +194,22 @@ func newLayout(in Input) *layout {
 	return l
 }
 
-// weigh gives the partitions their sizes, and returns those of the replicas that are not in sync.
-func (l *layout) weigh(first map[kafka.TopicID]int) (behind map[Replica]int64) {
+// weigh gives the partitions their sizes, and returns those of the replicas that may be behind.
+func (l *layout) weigh(topics map[kafka.TopicID][]part) (behind map[Replica]int64) {
 	behind = map[Replica]int64{}
 	for _, h := range l.hosts {
 		if h.disk == nil {
 			continue
 		}
 		for _, t := range h.disk.Topics {
-			at, known := first[t.ID]
+			parts := topics[t.ID]
 			for n, index := range t.Partitions[:min(len(t.Partitions), len(t.Bytes))] {
-				if !known || index < 0 || int(index) >= len(l.parts[at].topic.Partitions) {
+				if index < 0 || int(index) >= len(parts) {
 					continue
 				}
-				p := &l.parts[at+int(index)]
+				p := &parts[index]
 				p.size = max(p.size, t.Bytes[n])
-				if p.IsReassigning() || !p.InSync(h.id) {
+				if !p.calm {
 					behind[Replica{p.id(), h.id}] = t.Bytes[n]
 				}
 			}
@@ -191,15 +232,12 @@ func classOf(p *part) class {
 
 // settle counts a replica of the metadata, and returns its broker; nil if it is leaving.
 func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *host {
-	h := l.byID[id]
-	if h == nil { // the metadata does not allow it; if it did, the partition would wait
-		h = &host{id: id, standing: away}
-	}
+	h := l.host(id)
 	if slices.Contains(p.Removing, id) {
 		h.freed += p.size
 		return nil
 	}
-	if adding := slices.Contains(p.Adding, id); adding || !p.InSync(id) {
+	if adding := slices.Contains(p.Adding, id); adding || !p.calm && !p.InSync(id) {
 		left := max(0, p.size-behind[Replica{p.id(), id}])
 		h.used += left
 		if adding && !p.InSync(id) {
@@ -220,8 +258,12 @@ func (l *layout) exchange(p *part, n int, to *host, cause meta.MoveCause) {
 	from.freed += p.size
 	to.load[p.class] += p.weight()
 	to.replicas++
-	to.used += p.size
-	to.incoming += p.size
+	if p.HasReplica(to.id) { // it was about to leave
+		to.freed -= p.size
+	} else {
+		to.used += p.size
+		to.incoming += p.size
+	}
 	if n == 0 {
 		from.leaders[p.class]--
 		to.leaders[p.class]++
@@ -239,14 +281,14 @@ func racksOf(hosts []*host) (n int) {
 	return n
 }
 
-// sharesRack reports whether a broker is in the rack of one of a partition's replicas, the nth apart.
-func (p *part) sharesRack(h *host, n int) bool {
-	for i, x := range p.to {
-		if i != n && x.rack == h.rack {
-			return true
+// neighbours counts those of some brokers that are in the rack of one, itself apart.
+func neighbours(hosts []*host, of *host) (n int) {
+	for _, h := range hosts {
+		if h.rack == of.rack && h != of {
+			n++
 		}
 	}
-	return false
+	return n
 }
 
 // isFree reports whether a change that is not urgent may be planned for the partition.
@@ -257,15 +299,22 @@ func (p *part) isFree() bool {
 	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.standing != open })
 }
 
+// isBack reports whether the changes of a partition have cancelled each other out.
+func (p *part) isBack() bool {
+	same := slices.EqualFunc(p.to, p.Replicas, func(h *host, id kafka.BrokerID) bool { return h.id == id })
+	return same && !p.IsReassigning() && (p.Leader == p.Replicas[0] || !p.mayLead(p.to[0]))
+}
+
 // moves lists what was planned.
 func (l *layout) moves() (list []Move) {
 	for i := range l.parts {
 		p := &l.parts[i]
-		if p.cause == meta.NoMove {
+		if p.cause == meta.NoMove || p.isBack() {
 			continue
 		}
 		m := Move{Topic: p.topic, Partition: p.Partition, Cause: p.cause, Narrowed: p.narrowed}
 		if !p.cancelled {
+			m.Narrowed = p.narrowed && racksOf(p.to) < len(p.to)
 			m.To = make([]kafka.BrokerID, len(p.to))
 			for n, h := range p.to {
 				m.To[n] = h.id
@@ -284,8 +333,10 @@ func (m Move) rank() int {
 	switch {
 	case m.To == nil:
 		return math.MinInt
-	case len(m.Partition.ISR) < m.Partition.MinISR && m.Topic.Deleted == nil:
+	case m.Topic.Deleted != nil:
+		return 2*int(m.Cause) + 1
+	case len(m.Partition.ISR) < m.Partition.MinISR:
 		return 0
 	}
-	return int(m.Cause)
+	return 2 * int(m.Cause)
 }

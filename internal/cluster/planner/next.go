@@ -28,7 +28,7 @@ func (p *Plan) Next() (next []Move) {
 		}
 	}
 	var elections []Move
-	for _, m := range p.Moves {
+	for m := range p.inTurn {
 		switch {
 		case m.To == nil:
 			next = append(next, m)
@@ -42,6 +42,25 @@ func (p *Plan) Next() (next []Move) {
 		return next
 	}
 	return elections[:min(len(elections), electionsAtOnce)]
+}
+
+// inTurn goes over the moves by their urgency, and jumps about among those of a balance. Only the first few begin before the next
+// plan: in the order of names, the first topics would end on the new brokers with all their replicas.
+func (p *Plan) inTurn(yield func(Move) bool) {
+	const jump = 1_000_003 // a prime above the number of partitions
+	urgent := len(p.Moves)
+	for urgent > 0 && p.Moves[urgent-1].rank() == 2*int(meta.MoveBalance) {
+		urgent--
+	}
+	rest, start := int64(len(p.Moves)-urgent), int64(p.layout.in.Image.Offset())%jump*7919
+	for n := range p.Moves {
+		if n >= urgent {
+			n = urgent + int((start+int64(n)*jump)%rest)
+		}
+		if !yield(p.Moves[n]) {
+			return
+		}
+	}
 }
 
 // busies are the brokers that have work with a move.

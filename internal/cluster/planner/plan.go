@@ -145,13 +145,15 @@ func (p *Plan) IsBalanced() bool {
 
 // HasWork reports whether Make could find anything to do. It looks at no settled partition.
 func HasWork(in Input) bool {
-	for _, h := range newHosts(in) {
+	l := emptyLayout(in)
+	for _, h := range l.hosts {
 		if h.mustGo() && in.Image.ShareOf(h.id).Replicas > 0 {
 			return true
 		}
 	}
-	for _, p := range in.Image.Unsettled() {
-		if p.Narrowed || p.IsReassigning() && p.Move != meta.NoMove {
+	racks := l.openRacks()
+	for t, p := range in.Image.Unsettled() {
+		if p.IsReassigning() && p.Move != meta.NoMove || p.Narrowed && t.Deleted == nil && l.isNarrow(p.Replicas, racks) {
 			return true
 		}
 	}

@@ -194,7 +194,7 @@ func (s Stuck) Reason() string {
 	case NoLeader:
 		return "it has no leader: start a broker that has its records"
 	case BrokerAway:
-		return fmt.Sprintf("broker %d is down or stopping: start it, or decommission it", s.Broker)
+		return fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", s.Broker)
 	case OperatorMoves:
 		return "an operator's move is under way: wait for it, or cancel it with `holdfast topic move --cancel`"
 	}

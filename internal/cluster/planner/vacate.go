@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"cmp"
 	"slices"
 
 	"holdfast/internal/cluster/meta"
@@ -28,10 +27,14 @@ func (p *part) urgency() int {
 		return ofDeleted
 	case len(p.ISR) < p.MinISR:
 		return belowMinISR
-	case slices.ContainsFunc(p.to, func(h *host) bool { return h.standing == dead }):
+	case p.hasDead():
 		return onDead
 	}
 	return onDraining
+}
+
+func (p *part) hasDead() bool {
+	return slices.ContainsFunc(p.to, func(h *host) bool { return h.standing == dead })
 }
 
 // reconsider cancels a move of the planner that nobody wants any more, or whose target is too full.
@@ -39,7 +42,7 @@ func (l *layout) reconsider(p *part) {
 	if p.Move == meta.NoMove || p.Leader == kafka.NoBroker {
 		return
 	}
-	mustGo := func(id kafka.BrokerID) bool { return l.byID[id] != nil && l.byID[id].mustGo() }
+	mustGo := func(id kafka.BrokerID) bool { return l.host(id).mustGo() }
 	overflows := func(id kafka.BrokerID) bool {
 		d := l.in.Disks[id]
 		return d != nil && !p.InSync(id) && (d.Full || d.Total > 0 && d.Used() > d.share(max(repairFill, l.in.Settings.MoveFill)))
@@ -48,7 +51,9 @@ func (l *layout) reconsider(p *part) {
 		p.Move == meta.MoveBalance && !l.in.Image.IsBalancing()
 	isOriginal := func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) }
 	if (unwanted || slices.ContainsFunc(p.Adding, overflows)) && l.mayKeepOnly(p, isOriginal) {
+		before := slices.DeleteFunc(l.hostsOf(p.Replicas), func(h *host) bool { return !isOriginal(h.id) })
 		p.cause, p.cancelled = p.Move, true
+		p.narrowed = (p.Narrowed || p.Move == meta.MoveSpread) && racksOf(before) < len(before)
 	}
 }
 
@@ -62,35 +67,41 @@ func (l *layout) mayKeepOnly(p *part, stays func(kafka.BrokerID) bool) bool {
 }
 
 // vacate replaces all of a partition's replicas that must go, in one move: it ends only when its whole target is in sync.
+// Beside a dead broker a live one that drains stays for now, so that the repair does not depend on a place for both.
 func (l *layout) vacate(p *part, plan *Plan) {
 	cause, fill := meta.MoveDrain, l.in.Settings.MoveFill
-	if slices.ContainsFunc(p.to, func(h *host) bool { return h.standing == dead }) {
-		cause, fill = meta.MoveReplace, max(repairFill, fill)
+	if p.hasDead() {
+		cause = meta.MoveReplace
 	}
-	trial := *p
-	trial.to = slices.Clone(p.to)
+	if cause == meta.MoveReplace || p.urgency() == belowMinISR {
+		fill = max(repairFill, fill)
+	}
+	goes := func(h *host) bool {
+		return h.mustGo() && (cause == meta.MoveDrain || !l.in.Image.Broker(h.id).IsLive())
+	}
+	to, chosen := slices.Clone(p.to), slices.DeleteFunc(slices.Clone(p.to), goes)
 	stuck := Stuck{Topic: p.topic, Partition: p.Index}
 	for n, h := range p.to {
-		if !h.mustGo() {
+		if !goes(h) {
 			continue
 		}
 		stuck.Broker = h.id
-		if trial.to[n] = l.best(&trial, n, fill); trial.to[n] == nil {
-			trial.to[n] = h
-			plan.Stuck = append(plan.Stuck, l.whyNone(&trial, stuck, plan))
+		if to[n] = l.best(p, chosen, fill); to[n] == nil {
+			plan.Stuck = append(plan.Stuck, l.whyNone(p, chosen, stuck, plan))
 			return
 		}
+		chosen = append(chosen, to[n])
 	}
-	narrows := racksOf(trial.to) < racksOf(p.to)
+	narrows := racksOf(to) < racksOf(p.to)
 	if narrows && cause != meta.MoveReplace {
-		plan.Stuck = append(plan.Stuck, l.whyNarrow(&trial, stuck))
+		plan.Stuck = append(plan.Stuck, l.whyNarrow(to, stuck))
 		return
 	}
-	if stuck = l.whyNotYet(&trial, stuck); stuck.Why != 0 {
+	if stuck = l.whyNotYet(p, to, stuck); stuck.Why != 0 {
 		plan.Stuck = append(plan.Stuck, stuck)
 		return
 	}
-	for n, h := range trial.to {
+	for n, h := range to {
 		if h != p.to[n] {
 			l.exchange(p, n, h, cause)
 		}
@@ -98,33 +109,42 @@ func (l *layout) vacate(p *part, plan *Plan) {
 	p.narrowed = p.narrowed || narrows
 }
 
-// best is the broker with room that should take the place of the nth replica, nil if there is none: one in a rack that the
-// partition would lack, and then the one with the least of its class.
-func (l *layout) best(p *part, n, fill int) (best *host) {
-	bestShares := true
+// best is the broker with room that should get a replica beside the chosen ones, nil if there is none.
+func (l *layout) best(p *part, chosen []*host, fill int) (best *host) {
 	for _, h := range l.hosts {
-		lighter := best == nil || cmp.Or(cmp.Compare(h.load[p.class], best.load[p.class]), h.replicas-best.replicas) < 0
-		if h.standing != open || !lighter && (!bestShares || h.rack == "") || slices.Contains(p.to, h) || !h.fits(p.size, fill) {
+		if !h.takes() || best != nil && !p.prefers(h, best, chosen) || slices.Contains(chosen, h) {
 			continue
 		}
-		shares := slices.ContainsFunc(p.to, func(x *host) bool { return x != p.to[n] && !x.mustGo() && x.rack == h.rack })
-		if shares == bestShares && lighter || bestShares && !shares {
-			best, bestShares = h, shares
+		if p.HasReplica(h.id) || h.fits(p.size, fill) {
+			best = h
 		}
 	}
 	return best
 }
 
-// whyNone says why no broker takes a replica.
-func (l *layout) whyNone(p *part, s Stuck, plan *Plan) Stuck {
+// prefers goes by the rack with the fewest of the chosen brokers, then by who has a copy, then by who has the least.
+func (p *part) prefers(a, b *host, chosen []*host) bool {
+	if a.rack != b.rack {
+		if x, y := neighbours(chosen, a), neighbours(chosen, b); x != y {
+			return x < y
+		}
+	}
+	if len(p.Removing) > 0 && p.HasReplica(a.id) != p.HasReplica(b.id) {
+		return p.HasReplica(a.id)
+	}
+	return a.compare(b, p.class) < 0
+}
+
+// whyNone says why no broker takes a replica beside the chosen ones.
+func (l *layout) whyNone(p *part, chosen []*host, s Stuck, plan *Plan) Stuck {
 	s.Why = NoBroker
 	waited := kafka.NoBroker
 	for _, h := range l.hosts {
 		switch {
-		case slices.Contains(p.to, h):
-		case h.standing == away:
+		case slices.Contains(chosen, h):
+		case h.isAwaited():
 			waited = h.id
-		case h.standing == open:
+		case h.takes():
 			s.Why = NoRoom
 			if p.urgency() <= onDead && !slices.Contains(plan.Cramped, h.id) {
 				plan.Cramped = append(plan.Cramped, h.id)
@@ -137,16 +157,16 @@ func (l *layout) whyNone(p *part, s Stuck, plan *Plan) Stuck {
 	return s
 }
 
-// whyNarrow says why no broker of another rack takes a replica.
-func (l *layout) whyNarrow(p *part, s Stuck) Stuck {
+// whyNarrow says why no broker in a rack that the target lacks takes a replica.
+func (l *layout) whyNarrow(to []*host, s Stuck) Stuck {
 	s.Why = NoRack
 	for _, h := range l.hosts {
 		switch {
-		case p.sharesRack(h, -1):
-		case h.standing == away:
+		case neighbours(to, h) > 0 || slices.Contains(to, h):
+		case h.isAwaited():
 			s.Why, s.Broker = BrokerAway, h.id
 			return s
-		case h.standing == open:
+		case h.takes():
 			s.Why = NoRoom
 		}
 	}
@@ -154,17 +174,17 @@ func (l *layout) whyNarrow(p *part, s Stuck) Stuck {
 }
 
 // whyNotYet says what a move that has its target has to wait for; Why is 0 for nothing.
-func (l *layout) whyNotYet(p *part, s Stuck) Stuck {
-	stays := func(id kafka.BrokerID) bool {
-		return !slices.Contains(p.Adding, id) || slices.Contains(p.to, l.byID[id])
-	}
-	switch at := slices.IndexFunc(p.to, func(h *host) bool { return h.standing == away }); {
+func (l *layout) whyNotYet(p *part, to []*host, s Stuck) Stuck {
+	stays := func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) || slices.Contains(to, l.byID[id]) }
+	switch at := slices.IndexFunc(to, func(h *host) bool { return h.standing == away }); {
 	case p.IsReassigning() && p.Move == meta.NoMove:
 		s.Why = OperatorMoves
 	case p.Leader == kafka.NoBroker:
 		s.Why = NoLeader
+	case p.size == 0 && l.host(p.Leader).silent: // nobody has said how large it is
+		s.Why, s.Broker = BrokerAway, p.Leader
 	case at >= 0:
-		s.Why, s.Broker = BrokerAway, p.to[at].id
+		s.Why, s.Broker = BrokerAway, to[at].id
 	case p.IsReassigning() && !l.mayKeepOnly(p, stays):
 		s.Why = TooFewCopies
 	}
