@@ -204,7 +204,7 @@ func TestDeleteTopics(t *testing.T) {
 			t.Errorf("%d: %s, want %s", n, r.Code, want[n])
 		}
 	}
-	if reply.Topics[0].Name != "a" || w.image.TopicByName("a") != nil || w.image.TopicCount() != 2 {
+	if reply.Topics[0].Name != "a" || w.image.TopicByName("a") != nil || w.image.Served().TopicCount() != 2 {
 		t.Errorf("%+v\n%s", reply.Topics[0], w.image)
 	}
 	if again := w.mustDo(create(topic("a", 1, 1))).Topics[0].ID; again == id {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -47,7 +48,7 @@ func (c MarkBrokers) decide(d *decision) (Reply, error) {
 	if c.Stage == meta.Staying || len(d.records) == 0 {
 		return Reply{}, nil
 	}
-	if err := c.checkStaying(d.image); err != nil {
+	if err := cmp.Or(c.checkStaying(d.image), c.checkVotes(d.image)); err != nil {
 		return Reply{}, err
 	}
 	return Reply{}, nil
@@ -91,6 +92,31 @@ func (c MarkBrokers) checkStaying(image *meta.Image) *Error {
 			return refuse(kafka.ErrPolicyViolation, "%s %s has %d replicas, and only %d broker(s) would stay: keep more brokers, or %s",
 				what, t.PlainName(), len(target), staying, fix)
 		}
+	}
+	return nil
+}
+
+// checkVotes refuses to decommission the last members that may vote.
+func (c MarkBrokers) checkVotes(image *meta.Image) *Error {
+	stays := func(b *meta.Broker) bool {
+		return b.Role.MayVote() && !slices.Contains(c.Brokers, b.ID) && image.DepartureOf(b.ID).Stage != meta.Leaving
+	}
+	if c.Stage != meta.Leaving || slices.ContainsFunc(image.Brokers(), stays) {
+		return nil
+	}
+	return refuse(kafka.ErrPolicyViolation, "no controller would stay: start one with controller in its process.roles first")
+}
+
+// checkEmpty refuses to unregister a broker that has replicas. Kafka's tools do not see those of deleted topics.
+func checkEmpty(d *decision, id kafka.BrokerID) *Error {
+	all, deleted := 0, 0
+	d.hosted(id, func(t *meta.Topic, _ meta.Partition) { all, deleted = all+1, deleted+btoi(t.Deleted != nil) })
+	switch {
+	case deleted > 0:
+		return refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %d partitions, %d of them of deleted topics: `%s` moves them all",
+			id, all, deleted, shell.Holdfast("cluster decommission", fmt.Sprint(id)))
+	case all > 0:
+		return refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %d partitions: move them first", id, all)
 	}
 	return nil
 }

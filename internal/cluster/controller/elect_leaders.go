@@ -14,6 +14,9 @@ func (c ElectLeaders) decide(d *decision) (Reply, error) {
 	var reply Reply
 	if c.Partitions == nil {
 		d.everyPartition(func(t *meta.Topic, p meta.Partition) {
+			if t.Deleted != nil {
+				return
+			}
 			if err := d.electLeader(t, p, c.Kind); err == nil || err.Code != kafka.ErrElectionNotNeeded {
 				reply.Partitions = append(reply.Partitions, resultOf(t, p, err))
 			}
@@ -63,7 +66,7 @@ func (c BalanceLeaders) decide(d *decision) (Reply, error) {
 	healthy := true
 	var away []func()
 	for t, p := range d.image.Unsettled() {
-		healthy = healthy && p.Leader != kafka.NoBroker
+		healthy = healthy && (p.Leader != kafka.NoBroker || t.Deleted != nil)
 		if t.Name == offsetsTopic { // its leader chooses the moment
 			continue
 		}

@@ -26,7 +26,7 @@ func (d *decision) giveUp(id kafka.BrokerID) *Error {
 			return
 		}
 		settings, err := d.topicSettings(t)
-		if err == nil {
+		if err == nil && t.Deleted == nil { // a deleted topic takes no writes, and its settings cannot be changed
 			err = settings.CheckReplication(len(rest))
 		}
 		if err != nil {

@@ -131,10 +131,8 @@ func (c UnregisterBroker) decide(d *decision) (Reply, error) {
 		}
 		return Reply{}, nil
 	}
-	hosts := 0
-	d.hosted(c.Broker, func(*meta.Topic, meta.Partition) { hosts++ })
-	if hosts > 0 {
-		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %d partitions: move them first", c.Broker, hosts)
+	if refusal := checkEmpty(d, c.Broker); refusal != nil {
+		return Reply{}, refusal
 	}
 	d.emit(&meta.RemoveBroker{ID: c.Broker})
 	d.emit(retirement(d.image, b)...)

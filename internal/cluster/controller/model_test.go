@@ -15,7 +15,7 @@ import (
 )
 
 // The model: two brokers, a topic "a" of two replicas and a topic "b" of one. All
-// sequences of modelDepth of the 15 actions below are tried, in 54,240 steps; that is
+// sequences of modelDepth of the 17 actions below are tried, in 88,740 steps; that is
 // the full size, and by default the true rules get one action less.
 // After every step the rules are checked on the images before and after it, with
 // what the model remembers of the path. Each mutant changes what Decide returns
@@ -64,6 +64,13 @@ var modelActions = []action{
 	{"create a", always(create(topic("a", 1, 2)))},
 	{"create b", always(create(topic("b", 1, 1)))},
 	{"delete a", always(controller.DeleteTopics{Topics: []controller.TopicRef{{Name: "a"}}})},
+	{"delete a for good", always(controller.DeleteTopics{Topics: []controller.TopicRef{{Name: "a"}}, Now: true})},
+	{"undelete a", func(_ *model, s *state) (controller.Command, []meta.Record) {
+		for t := range s.image.DeletedAs("a") {
+			return controller.UndeleteTopic{ID: t.ID, Name: "a"}, nil
+		}
+		return nil, nil
+	}},
 	{"a: min isr 1", always(change(meta.TopicResource("a"), controller.ConfigSet, "min.insync.replicas", "1"))},
 	{"a: min isr 2", always(change(meta.TopicResource("a"), controller.ConfigSet, "min.insync.replicas", "2"))},
 	{"a: no min isr", always(change(meta.TopicResource("a"), controller.ConfigDelete, "min.insync.replicas", ""))},
@@ -222,7 +229,8 @@ func (m *model) checkPartition(before, after *state, t *meta.Topic, p meta.Parti
 func checkRestart(before, after *meta.Image, old, p meta.Partition, existed bool, command controller.Command) error {
 	r, is := command.(controller.RegisterBroker)
 	if !is || !existed || before.Broker(r.ID).Incarnation == after.Broker(r.ID).Incarnation {
-		if existed && p.Leader == old.Leader && p.LeaderEpoch != old.LeaderEpoch {
+		_, restores := command.(controller.UndeleteTopic)
+		if existed && !restores && p.Leader == old.Leader && p.LeaderEpoch != old.LeaderEpoch {
 			return errors.New("a new leader epoch without a new leadership")
 		}
 		return nil

@@ -35,7 +35,7 @@ func (c CancelReassignments) decide(d *decision) (Reply, error) {
 	var reply Reply
 	if c.Partitions == nil {
 		d.everyPartition(func(t *meta.Topic, p meta.Partition) {
-			if p.IsReassigning() {
+			if p.IsReassigning() && t.Deleted == nil {
 				reply.Partitions = append(reply.Partitions, resultOf(t, p, d.cancelReassignment(t, p)))
 			}
 		})
@@ -136,20 +136,15 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 	if d.image.FeatureLevel() < meta.LevelReplication {
 		return reply, nil
 	}
-	live := 0
-	for _, b := range d.image.Hosts() {
-		if b.IsLive() {
-			live++
-		}
-	}
+	live, staying := countLive(d.image)
 	const enough = 3 // with two, min ISR would be two: either of them could stop every write
 	left := movesMax(c.Max)
-	asOffsets := min(offsetsCopies(d.image), live)
+	asOffsets := min(offsetsCopies(d.image), staying)
 	var short []func()
 	look := func(t *meta.Topic, p meta.Partition) {
 		want := min(p.Regrow, live) // min ISR waits until it has all of them
-		if live >= enough && internal(t.Name) {
-			want = max(want, d.internalFactor(t.Name, live))
+		if staying >= enough && internal(t.Name) {
+			want = max(want, d.internalFactor(t.Name, staying))
 		}
 		if t.Name == kafka.TransactionsTopic && d.image.FeatureLevel() >= meta.LevelTransactions {
 			want = max(want, asOffsets)
@@ -180,6 +175,18 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 		begin()
 	}
 	return reply, nil
+}
+
+// countLive counts the live brokers, and those of them that are not being emptied. An internal topic that grew onto the
+// others would keep them from ever leaving.
+func countLive(image *meta.Image) (live, staying int) {
+	for _, b := range image.Hosts() {
+		if b.IsLive() {
+			live++
+			staying += btoi(image.DepartureOf(b.ID).Stage == meta.Staying)
+		}
+	}
+	return live, staying
 }
 
 // internalFactor is the replication factor that an internal topic should have.

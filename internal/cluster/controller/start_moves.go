@@ -47,10 +47,10 @@ func (m Move) start(x *transition) *Error {
 	if err := m.check(x.d, p); err != nil {
 		return err
 	}
+	x.next.Move, x.next.Narrowed = m.Cause, m.Narrowed
 	if m.To == nil {
 		return x.aim(originals(p), nil)
 	}
-	x.next.Move, x.next.Narrowed = m.Cause, m.Narrowed
 	removing := inOrder(originals(p), func(id kafka.BrokerID) bool { return !slices.Contains(m.To, id) })
 	if !p.IsReassigning() && len(removing) == 0 && p.InSync(m.To[0]) { // only the order changes
 		x.lead(m.To[0])

@@ -102,7 +102,7 @@ func (c UndeleteTopic) check(d *decision, t *meta.Topic) *Error {
 	switch {
 	case t == nil || t.Deleted == nil:
 		return refuse(kafka.ErrUnknownTopicID, "no deleted topic has the id %s: it was purged, or is back already", c.ID)
-	case d.image.TopicByName(c.Name) != nil:
+	case d.image.Served().TopicByName(c.Name) != nil:
 		return refuse(kafka.ErrTopicAlreadyExists, "topic %s exists: choose another name with --as, or delete that topic first",
 			clip(c.Name))
 	case slices.ContainsFunc(internalTopics, func(name string) bool { return meta.Folded(name) == meta.Folded(c.Name) }):

@@ -117,7 +117,7 @@ func NextVoters(have []quorum.Replica, image *meta.Image, gone func(kafka.Broker
 			all = append(all, founding.Candidate{Voter: founding.Voter{Broker: b.ID, Directory: b.Directories[0]}, Role: b.Role, Rack: b.Rack})
 		}
 	}
-	for _, v := range founding.ChooseVoters(all, len(have)) {
+	for _, v := range founding.ChooseVoters(all, seats(have, image)) {
 		want = append(want, quorum.Voter{Node: v.Broker, Directory: v.Directory})
 	}
 	return want
@@ -125,4 +125,14 @@ func NextVoters(have []quorum.Replica, image *meta.Image, gone func(kafka.Broker
 
 func isLeaving(image *meta.Image, id kafka.BrokerID) bool {
 	return image.DepartureOf(id).Stage == meta.Leaving
+}
+
+// seats is how many votes there stay. Three do so even if one of their members is gone, but for a decommission that leaves
+// fewer members than that: it could never end. One that is only down counts, and the vote waits for it.
+func seats(have []quorum.Replica, image *meta.Image) int {
+	staying := slices.DeleteFunc(image.Brokers(), func(b *meta.Broker) bool { return !b.Role.MayVote() || isLeaving(image, b.ID) })
+	if len(staying) < 3 && slices.ContainsFunc(have, func(v quorum.Replica) bool { return isLeaving(image, v.Node) }) {
+		return 1
+	}
+	return len(have)
 }

@@ -47,3 +47,44 @@ func TestNamedVoters(t *testing.T) {
 		}
 	}
 }
+
+// TestNextVoters_ADecommissionTakesTheVote: it goes to a member that stays, and waits for one that is only down. Where fewer
+// than three stay, one of them votes alone.
+func TestNextVoters_ADecommissionTakesTheVote(t *testing.T) {
+	type ids = []kafka.BrokerID
+	have := []quorum.Replica{{Node: 0, Directory: kafka.DirectoryID{1}}, {Node: 1, Directory: kafka.DirectoryID{2}},
+		{Node: 2, Directory: kafka.DirectoryID{3}}}
+	for _, x := range []struct {
+		members             int
+		leaving, down, want ids
+	}{
+		{4, ids{0}, nil, ids{1, 2, 3}},
+		{4, ids{0}, ids{3}, ids{0, 1, 2}},
+		{6, ids{0, 1, 3}, nil, ids{2, 4, 5}},
+		{3, ids{0}, nil, ids{1}},
+		{3, ids{0}, ids{1}, ids{2}},
+		{3, ids{0, 1}, nil, ids{2}},
+		{3, nil, ids{0}, ids{0, 1, 2}},
+	} {
+		image := worldOf(t, make([]kafka.Role, x.members)...)
+		var records []meta.Record
+		for _, id := range x.leaving {
+			records = append(records, &meta.Departure{Broker: id, Stage: meta.Leaving})
+		}
+		for _, id := range x.down {
+			b := *image.Broker(id)
+			b.Fenced, records = true, append(records, &b)
+		}
+		image, _, err := image.Apply(2, records)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got ids
+		for _, v := range NextVoters(have, image, func(kafka.BrokerID) bool { return false }) {
+			got = append(got, v.Node)
+		}
+		if !slices.Equal(got, x.want) {
+			t.Errorf("%+v: %v vote", x, got)
+		}
+	}
+}

@@ -102,6 +102,7 @@ func TestCodec_GoldenBytes(t *testing.T) {
 	golden(t, "defaults", defaultsSamples())
 	golden(t, "former", formerSamples())
 	golden(t, "incidents", incidentSamples())
+	golden(t, "growth", growthSamples())
 }
 
 func golden(t *testing.T, version string, samples map[string]meta.Record) {
@@ -139,7 +140,8 @@ func TestCodec_NewerIsRefusedInPlainWords(t *testing.T) {
 		b = bin.AppendUvarint(b, uint32(3+len(body)))
 		return append(append(bin.AppendUint16(b, kind), version), body...)
 	}
-	for name, b := range map[string][]byte{"kind": one(500, 1, 1, 2), "version": one(uint16(meta.KindTopic), 3, 1, 2), "version 4": one(uint16(meta.KindPartition), 4, 1, 2)} {
+	for name, b := range map[string][]byte{"kind": one(500, 1, 1, 2), "version": one(uint16(meta.KindTopic), 4, 1, 2),
+		"version 5": one(uint16(meta.KindPartition), 5, 1, 2)} {
 		_, err := meta.DecodeRecords(b)
 		var newer *meta.VersionError
 		if !errors.As(err, &newer) || !strings.Contains(err.Error(), "written by a newer version of Holdfast") {
@@ -156,6 +158,9 @@ func TestCodec_Damage(t *testing.T) {
 	}
 	for name, r := range samplesV4() {
 		all[name] = r
+	}
+	for name, r := range growthSamples() {
+		all[name+" of growth"] = r
 	}
 	for name, r := range all {
 		good := meta.AppendRecords(nil, []meta.Record{r})
@@ -197,6 +202,9 @@ func FuzzDecodeRecords(f *testing.F) {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	for _, r := range incidentSamples() {
+		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
+	}
+	for _, r := range growthSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	f.Add(meta.AppendRecords(nil, all))

@@ -64,6 +64,14 @@ func TestImage_SnapshotAndTailAreTheWholeLog(t *testing.T) {
 // checkDifference: the delta of two images names exactly what differs.
 func checkDifference(t *rapid.T, from, to *meta.Image) {
 	d := meta.Difference(from, to)
+	for _, x := range to.Topics() {
+		if old := from.TopicByID(x.ID); old != nil && (old.Name != x.Name || old.IsHeld() != x.IsHeld()) && !slices.Contains(d.TopicIDs(), x.ID) {
+			t.Fatalf("%s has another fate, and is not named", x.Name)
+		}
+	}
+	if d.IsEmpty() && (from.IsBalancing() != to.IsBalancing() || from.DepartureOf(2).Stage != to.DepartureOf(2).Stage) {
+		t.Fatalf("operators want something else, and the difference is empty")
+	}
 	for _, tp := range everyPartition(from, to) {
 		x, okX := from.Partition(tp)
 		y, okY := to.Partition(tp)

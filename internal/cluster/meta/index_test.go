@@ -29,16 +29,16 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 				for _, p := range topic.Partitions {
 					for at, id := range p.Replicas {
 						s := shares[id]
-						if s.Replicas++; at == 0 {
+						if s.Replicas++; at == 0 && topic.Deleted == nil {
 							s.Preferred++
 						}
 						shares[id], replicas = s, replicas+1
 					}
-					if p.Leader != p.Replicas[0] || len(p.ISR) < len(p.Replicas) || p.IsReassigning() || p.Regrow > 0 {
+					if p.Leader != p.Replicas[0] || len(p.ISR) < len(p.Replicas) || p.IsReassigning() || p.Regrow > 0 || p.Narrowed {
 						want = append(want, fmt.Sprintf("%s %s", topic.Name, p))
 					}
 				}
-				if _, own := topic.Configs[meta.MinISRKey]; !own {
+				if _, own := topic.Configs[meta.MinISRKey]; !own && topic.Deleted == nil {
 					factors[topic.Partitions[0].TargetReplicas]++
 				}
 			}
@@ -51,6 +51,7 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 						id, shares[id], replicas, got, h.image.ReplicaCount())
 				}
 			}
+			checkFates(t, h.image)
 			unsettled += len(want)
 			for factor, sum := -1, 0; factor < 6; factor++ {
 				if got := h.image.TopicsBelow(factor); got != sum {

@@ -27,7 +27,7 @@ func (h *history) entry() []meta.Record {
 	if h.image.ClusterID().IsZero() {
 		return []meta.Record{&meta.Cluster{ID: kafka.ClusterID{7}, FeatureLevel: meta.FeatureLevelMax}, newBroker(1, 1), newBroker(2, 1)}
 	}
-	switch topics := h.image.Topics(); rapid.IntRange(0, 8).Draw(h.t, "what") {
+	switch topics := h.image.Topics(); rapid.IntRange(0, 12).Draw(h.t, "what") {
 	case 0:
 		return []meta.Record{newBroker(kafka.BrokerID(rapid.IntRange(1, 3).Draw(h.t, "broker")), uint64(h.image.Offset()))}
 	case 1:
@@ -44,6 +44,8 @@ func (h *history) entry() []meta.Record {
 			return []meta.Record{&meta.Quota{Of: of, Limits: quota.RequestTime}}
 		}
 		return []meta.Record{&meta.Quota{Of: of, Limits: quota.RequestTime, Value: float64(h.image.Offset() + 1)}}
+	case 7:
+		return h.wish()
 	default:
 		if len(topics) == 0 {
 			return nil
@@ -81,7 +83,13 @@ func newPartition(id kafka.TopicID, n int) *meta.PartitionRecord {
 }
 
 func (h *history) change(t *meta.Topic) []meta.Record {
-	switch rapid.IntRange(0, 3).Draw(h.t, "how") {
+	switch rapid.IntRange(0, 6).Draw(h.t, "how") {
+	case 4, 5:
+		return h.fate(t)
+	case 6:
+		c := &meta.PartitionChange{Fields: meta.SetMove}
+		c.TopicID, c.PartitionEpoch, c.Narrowed = t.ID, t.Partitions[0].PartitionEpoch+1, !t.Partitions[0].Narrowed
+		return []meta.Record{c}
 	case 0:
 		return []meta.Record{&meta.RemoveTopic{ID: t.ID}}
 	case 1:
@@ -95,6 +103,30 @@ func (h *history) change(t *meta.Topic) []meta.Record {
 	c.Leader, c.LeaderEpoch = kafka.BrokerID(rapid.IntRange(1, 2).Draw(h.t, "leader")), p.LeaderEpoch+1
 	c.ISR = []kafka.BrokerID{c.Leader}
 	return []meta.Record{c}
+}
+
+func (h *history) wish() []meta.Record {
+	d := &meta.Departure{Broker: 2, Stage: meta.Stage(rapid.IntRange(0, 2).Draw(h.t, "stage"))}
+	if rapid.Bool().Draw(h.t, "retired") {
+		d.Retired = []kafka.DirectoryID{{9}}
+	}
+	return []meta.Record{d, &meta.Balancing{On: rapid.Bool().Draw(h.t, "balancing")}}
+}
+
+// fate deletes a topic, brings it back under its name or another, or ends its hold.
+func (h *history) fate(t *meta.Topic) []meta.Record {
+	now, other := kafka.Timestamp(h.image.Offset()), rapid.Bool().Draw(h.t, "otherwise")
+	r := &meta.TopicFate{ID: t.ID, Name: t.PlainName(), Fate: meta.Fate{Restored: true}}
+	switch {
+	case t.Deleted != nil && other:
+		r.Name, r.HeldUntil = fmt.Sprintf("as.%d", now), now
+	case t.Deleted != nil:
+		r.HeldUntil = now
+	case t.HeldUntil == 0 || other:
+		r.Name, r.Fate = meta.WithID(t.Name, t.ID), t.Fate
+		r.Deleted = &meta.Deletion{At: now, Until: now + 100, By: "User:ann"}
+	}
+	return []meta.Record{r}
 }
 
 func mustApply(t interface{ Fatalf(string, ...any) }, i *meta.Image, offset kafka.Offset, records ...meta.Record) (*meta.Image, meta.Delta) {

@@ -119,6 +119,7 @@ func Decide(image *meta.Image, o Options) (*Plan, error) {
 	slices.SortStableFunc(d.plan.Partitions, func(p, q Partition) int { return UsersFirst(p.Topic, q.Topic) })
 	d.brokers(named)
 	d.settings()
+	d.wishes()
 	d.plan.Records = append(d.plan.Records, policy.Leaving(image, d.plan.Lost...)...)
 	// The lost brokers may have made topics that nobody here has heard of.
 	d.emit(&meta.LeaderEpochs{Next: max(image.FirstLeaderEpoch(), o.Founding.FirstLeaderEpoch()) + 1})
@@ -199,8 +200,18 @@ func (d *decision) partition(t *meta.Topic, p meta.Partition) []kafka.BrokerID {
 			Reason: fmt.Sprintf("the cluster was founded anew (%s) from broker %d", d.o.Founding, d.o.Self)}
 	}
 	d.plan.Partitions = append(d.plan.Partitions, shown)
-	d.emit(&meta.PartitionChange{Fields: meta.SetReplicas | meta.SetDirectories | meta.SetISR | meta.SetELR | meta.SetLost | meta.SetLeader | meta.SetMinISR | meta.SetTargetReplicas | meta.SetReassignment | meta.SetForced | meta.SetRegrow, PartitionRecord: next})
+	d.emit(changeTo(next))
 	return next.Replicas
+}
+
+// changeTo sets every field of a partition. The planner's marks go with its move; only newer levels have them.
+func changeTo(next meta.PartitionRecord) *meta.PartitionChange {
+	c := &meta.PartitionChange{PartitionRecord: next, Fields: meta.SetReplicas | meta.SetDirectories | meta.SetISR | meta.SetELR |
+		meta.SetLost | meta.SetLeader | meta.SetMinISR | meta.SetTargetReplicas | meta.SetReassignment | meta.SetForced | meta.SetRegrow}
+	if !next.IsReassigning() && (next.Move != meta.NoMove || next.Narrowed) {
+		c.Fields, c.Move, c.Narrowed = c.Fields|meta.SetMove, meta.NoMove, false
+	}
+	return c
 }
 
 // isWhole reports whether this broker had every acknowledged record, as far as the metadata
@@ -254,5 +265,18 @@ func (d *decision) settings() {
 	if slices.ContainsFunc(config.Voters(cluster), func(id kafka.BrokerID) bool { return !d.survives(id) }) {
 		d.emit(&meta.Config{Resource: meta.ClusterResource(), Key: config.VotersKey})
 		d.plan.Settings = append(d.plan.Settings, config.VotersKey+"="+cluster[config.VotersKey])
+	}
+}
+
+// wishes ends a balance, and the drains of the survivors. They were meant for another cluster: in this one a survivor
+// may have the only copies, and the only vote.
+func (d *decision) wishes() {
+	if d.image.IsBalancing() {
+		d.emit(&meta.Balancing{})
+	}
+	for x := range d.image.Departures() {
+		if x.Stage != meta.Staying && d.survives(x.Broker) {
+			d.emit(&meta.Departure{Broker: x.Broker, Retired: x.Retired})
+		}
 	}
 }

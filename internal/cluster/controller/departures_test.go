@@ -1,0 +1,221 @@
+package controller_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+func mark(stage meta.Stage, brokers ...kafka.BrokerID) controller.MarkBrokers {
+	return controller.MarkBrokers{Brokers: brokers, Stage: stage}
+}
+
+// mustRefuse wants the command refused as a whole, with these words.
+func (w *world) mustRefuse(command controller.Command, words string) {
+	w.t.Helper()
+	if _, err := w.do(command); err == nil || !strings.Contains(err.Error(), words) {
+		w.t.Errorf("%+v: %v, want a refusal with %q", command, err, words)
+	}
+}
+
+// placed makes a topic of one partition on these brokers.
+func (w *world) placed(name string, brokers ...kafka.BrokerID) kafka.TopicID {
+	w.t.Helper()
+	t := topic(name, controller.Default, controller.Default)
+	t.Assignments = []controller.Assignment{{Brokers: brokers}}
+	return w.mustDo(create(t)).Topics[0].ID
+}
+
+// plan is the planner's move of a topic's first partition; without brokers a cancel. It returns why it was refused.
+func (w *world) plan(topic string, cause meta.MoveCause, to ...kafka.BrokerID) string {
+	w.t.Helper()
+	p := w.first(topic)
+	m := controller.Move{Of: kafka.TopicIDPartition{TopicID: p.TopicID}, Epoch: p.PartitionEpoch, To: to, Cause: cause}
+	return w.mustDo(controller.StartMoves{Moves: []controller.Move{m}}).Partitions[0].Message
+}
+
+func TestMarkBrokers_Refusals(t *testing.T) {
+	w := newWorld(t, 4)
+	w.placed("a", 1, 2, 3)
+	w.mustRefuse(mark(meta.Draining, 1, 9), "no broker 9")
+	w.mustRefuse(mark(meta.Draining), "name at least one")
+	w.mustRefuse(mark(meta.Leaving, 1, 2, 3, 4), "no broker would stay")
+	w.mustRefuse(mark(meta.Draining, 1, 4), "topic a has 3 replicas, and only 2")
+	w.mustDo(mark(meta.Draining, 4))
+	w.mustRefuse(mark(meta.Draining, 1), "topic alter a -r 2")
+	w.mustDo(remove("a"))
+	w.mustRefuse(mark(meta.Draining, 1), "topic purge a")
+	if w.image.DepartureOf(1).Stage != meta.Staying {
+		t.Errorf("a refusal has marked a broker:\n%s", w.image)
+	}
+
+	w = newWorld(t, 1)
+	second := registration(2, 1)
+	second.Role = kafka.RoleBroker
+	w.join(second)
+	w.mustRefuse(mark(meta.Leaving, 1), "no controller would stay")
+	w.mustDo(mark(meta.Draining, 1))
+}
+
+// TestDrain_NewTopicsKeepTheirFactor: with one of three brokers draining, a new topic would have two replicas for good.
+func TestDrain_NewTopicsKeepTheirFactor(t *testing.T) {
+	w := newWorld(t, 3)
+	w.mustDo(mark(meta.Draining, 2))
+	w.fence(2)
+	w.join(registration(2, 2)) // the mark outlives a start
+	w.mustDo(create(topic("all", 6, controller.Default), topic("two", 6, 2), topic(kafka.OffsetsTopic, 1, 2, "cleanup.policy", "compact")))
+	w.mustDo(controller.EnsureReplication{})
+	for _, x := range w.image.Topics() {
+		for _, p := range x.Partitions {
+			if p.HasReplica(2) != (x.Name == "all") || p.Replicas[0] == 2 {
+				t.Errorf("%s: %s", x.Name, p)
+			}
+		}
+	}
+}
+
+// TestDecommission_RefusesTheDirectory: a supervisor would start the broker again, and it would be filled again.
+func TestDecommission_RefusesTheDirectory(t *testing.T) {
+	w := newWorld(t, 3)
+	w.placed("a", 3)
+	w.mustDo(remove("a"))
+	w.fence(3)
+	w.mustRefuse(controller.UnregisterBroker{Broker: 3}, "1 of them of deleted topics")
+	w.mustDo(purgeOf(w.image.DeletedTopics()[0]))
+	w.mustRefuse(controller.UnregisterBroker{Broker: 3, IfLeaving: true}, "not being decommissioned")
+	w.mustDo(mark(meta.Leaving, 3))
+	w.mustDo(mark(meta.Draining, 3)) // takes nothing back
+	w.mustDo(controller.UnregisterBroker{Broker: 3, IfLeaving: true})
+	w.mustRefuse(registration(3, 2), "was decommissioned")
+	retired := w.image
+
+	empty := registration(3, 1)
+	empty.Directories = []kafka.DirectoryID{directory(33)}
+	if w.join(empty); w.image.DepartureOf(3).Stage != meta.Staying {
+		t.Errorf("a new broker with the id leaves, too:\n%s", w.image)
+	}
+	w.image = retired
+	w.mustDo(mark(meta.Staying, 3))
+	w.join(registration(3, 2))
+}
+
+func TestStartMoves_SaysWhoseMoveItIs(t *testing.T) {
+	w := newWorld(t, 5)
+	w.placed("a", 1, 2, 3)
+	if why := w.plan("a", meta.MoveDrain, 1, 2, 4); why != "" || w.first("a").Move != meta.MoveDrain {
+		t.Fatalf("%s: %s", why, w.first("a"))
+	}
+	planned := w.image
+	if w.mustISR("a", 1, 2, 3, 4); w.first("a").Move != meta.NoMove || w.first("a").HasReplica(3) {
+		t.Errorf("done: %s", w.first("a"))
+	}
+	w.image = planned
+	w.mustDo(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: "a", Replicas: []kafka.BrokerID{1, 2, 5}}}})
+	for _, to := range [][]kafka.BrokerID{nil, {1, 2, 4}} {
+		if why := w.plan("a", meta.MoveDrain, to...); !strings.Contains(why, "an operator") || w.first("a").Move != meta.NoMove {
+			t.Errorf("to %v during an operator's move: %q, %s", to, why, w.first("a"))
+		}
+	}
+}
+
+func TestStartMoves_Refusals(t *testing.T) {
+	w := newWorld(t, 6)
+	id := w.placed("a", 1, 2, 3)
+	w.placed("alone", 3)
+	w.mustDo(mark(meta.Draining, 6))
+	w.fence(2)
+	w.fence(3)
+	before := w.image
+	stale := controller.Move{Of: kafka.TopicIDPartition{TopicID: id}, To: []kafka.BrokerID{1, 4, 5}, Cause: meta.MoveReplace}
+	for want, why := range map[string]string{
+		"broker 3 is down":    w.plan("a", meta.MoveReplace, 1, 4, 3), // it would never end
+		"broker 6 is down, o": w.plan("a", meta.MoveReplace, 1, 4, 6),
+		"keeps the number":    w.plan("a", meta.MoveReplace, 1, 4),
+		"has a cause":         w.plan("a", meta.NoMove, 1, 4, 5),
+		"not being moved":     w.plan("a", meta.MoveReplace),
+		"no leader":           w.plan("alone", meta.MoveReplace, 4),
+		"has changed":         w.mustDo(controller.StartMoves{Moves: []controller.Move{stale}}).Partitions[0].Message,
+	} {
+		if !strings.Contains(why, want) {
+			t.Errorf("%q, want %q", why, want)
+		}
+	}
+	if w.image != before {
+		t.Errorf("something has moved:\n%s", w.image)
+	}
+}
+
+// TestStartMoves_KeepsMinISRCopies: brokers 1 and 4 have acknowledged writes, so 4 stays, also from the ELR.
+func TestStartMoves_KeepsMinISRCopies(t *testing.T) {
+	w := newWorld(t, 6)
+	w.placed("a", 1, 2, 3)
+	w.fence(2)
+	w.fence(3)
+	w.plan("a", meta.MoveReplace, 1, 4, 5)
+	w.mustISR("a", 1, 4)
+	if why := w.plan("a", meta.MoveReplace); !strings.Contains(why, "would remain") {
+		t.Errorf("a cancel: %q", why)
+	}
+	w.fence(4)
+	if why := w.plan("a", meta.MoveReplace, 1, 6, 5); !strings.Contains(why, "would remain") || !w.first("a").HasReplica(4) {
+		t.Errorf("another target: %q", why)
+	}
+}
+
+// TestStartMoves_KeepsRegrow: a move after a recovery of the cluster would forget the replication factor.
+func TestStartMoves_KeepsRegrow(t *testing.T) {
+	w := newWorld(t, 2)
+	recovered := &meta.PartitionChange{Fields: meta.SetRegrow}
+	recovered.TopicID, recovered.PartitionEpoch, recovered.Regrow = w.placed("a", 1), 1, 3
+	w.apply([]meta.Record{recovered})
+	w.plan("a", meta.MoveDrain, 2)
+	w.mustDo(w.propose("a", 1, 2))
+	if p := w.first("a"); p.Regrow != 3 || !slices.Equal(p.Replicas, []kafka.BrokerID{2}) {
+		t.Errorf("%s", p)
+	}
+}
+
+// TestUpgrade_SwitchesGrowthOff, in one step or two, unless the file has chosen. A new cluster has both on.
+func TestUpgrade_SwitchesGrowthOff(t *testing.T) {
+	chosen, _, err := config.Load(config.Sources{File: []config.Setting{{Key: config.DeletedKeptForKey, Value: "5000"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, x := range []struct {
+		from          meta.FeatureLevel
+		steps         []meta.FeatureLevel
+		file          *config.Broker
+		replaces, has bool
+	}{
+		{meta.LevelReleased, []meta.FeatureLevel{12}, defaults, false, false},
+		{10, []meta.FeatureLevel{11, 12, 12}, defaults, false, false},
+		{10, []meta.FeatureLevel{12}, chosen, false, true},
+		{11, []meta.FeatureLevel{12}, defaults, true, false},
+		{12, []meta.FeatureLevel{12}, defaults, true, true},
+	} {
+		w := &world{t: t, image: meta.Empty(), config: x.file}
+		w.apply(controller.Found(kafka.ClusterID{1}, x.from))
+		w.join(registration(1, 1))
+		if x.from < meta.LevelMoves {
+			w.mustRefuse(mark(meta.Draining, 1), "cluster upgrade")
+			w.mustRefuse(controller.SetBalancing{On: true}, "cluster upgrade")
+			w.mustRefuse(controller.StartMoves{}, "cluster upgrade")
+		}
+		for _, level := range x.steps {
+			w.mustDo(controller.FinalizeLevel{Level: level})
+		}
+		// A tool that replaces all settings switches nothing on.
+		w.mustDo(controller.AlterConfigs{Replace: true, Resources: []controller.ResourceChange{{Resource: meta.ClusterResource()}}})
+		w.placed("a", 1)
+		w.mustDo(remove("a"))
+		growth := x.file.InForce(w.image.Config(meta.ClusterResource()), nil).Growth
+		if growth.ReplaceAfter >= 0 != x.replaces || w.image.TopicCount() > 0 != x.has {
+			t.Errorf("from %d by %v: %+v in\n%s", x.from, x.steps, growth, w.image)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package meta_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// growthSamples are the records of meta.LevelMoves and meta.LevelUndelete.
+func growthSamples() map[string]meta.Record {
+	p := *samplesV3()["partition"].(*meta.PartitionRecord)
+	p.Move, p.Narrowed = meta.MoveSpread, true
+	hidden := meta.WithID("orders", topicID(3))
+	return map[string]meta.Record{
+		"partition":            &p,
+		"partition-change-all": &meta.PartitionChange{Fields: meta.SetMove<<1 - 1, PartitionRecord: p},
+		"partition-change-moved": &meta.PartitionChange{Fields: meta.SetMove,
+			PartitionRecord: meta.PartitionRecord{TopicID: topicID(3), PartitionEpoch: 9}},
+		"departure": &meta.Departure{Broker: 300, Stage: meta.Leaving, Retired: []kafka.DirectoryID{{4}, {5}}},
+		"balancing": &meta.Balancing{On: true},
+		"topic":     &meta.TopicRecord{ID: topicID(3), Name: "orders", OldProducers: 123456789000, Directory: hidden},
+		"topic-deleted": &meta.TopicFate{ID: topicID(3), Name: hidden,
+			Fate: meta.Fate{Deleted: &meta.Deletion{At: 1234567890123, Until: 1234567899999, By: "User:ann", Reused: true}}},
+		"topic-restored": &meta.TopicFate{ID: topicID(3), Name: "orders", Fate: meta.Fate{HeldUntil: 1234567890123, Restored: true}},
+	}
+}
+
+func deletion(n int, name string) *meta.TopicFate {
+	return &meta.TopicFate{ID: topicID(n), Name: meta.WithID(name, topicID(n)), Fate: meta.Fate{Deleted: &meta.Deletion{At: 5, Until: 9}}}
+}
+
+// checkFates compares what the image keeps ready of deleted topics with a look at all.
+func checkFates(t *rapid.T, image *meta.Image) {
+	var volume meta.Volume
+	held, deleted := slices.Collect(image.Held()), image.DeletedTopics()
+	for _, x := range image.Topics() {
+		is := x.Deleted != nil
+		if is {
+			volume = meta.Volume{Topics: volume.Topics + 1, Partitions: volume.Partitions + len(x.Partitions),
+				Replicas: volume.Replicas + 2*len(x.Partitions)}
+		}
+		if slices.Contains(held, x) != x.IsHeld() || slices.Contains(deleted, x) != is || (image.Served().TopicByID(x.ID) == nil) != is ||
+			slices.Contains(slices.Collect(image.DeletedAs(x.PlainName())), x) != is {
+			t.Fatalf("%s is in the wrong lists of\n%s", x.Name, image)
+		}
+		if !strings.HasPrefix(x.Dir(), "t") || x.Dir() != x.Name && !image.IsDirectoryTaken(strings.ToUpper(x.Dir())) {
+			t.Fatalf("the directories of %s are not where they were made, or count as free:\n%s", x.Name, image)
+		}
+	}
+	byTime := func(a, b *meta.Topic) int { return int(a.Deleted.At - b.Deleted.At) }
+	if image.DeletedVolume() != volume || len(deleted) != volume.Topics || !slices.IsSortedFunc(deleted, byTime) {
+		t.Fatalf("deleted are %+v, the image says %+v and lists %d", volume, image.DeletedVolume(), len(deleted))
+	}
+}
+
+func TestGrowth_RecordsWaitForTheirLevels(t *testing.T) {
+	marked := &meta.PartitionChange{Fields: meta.SetMove}
+	marked.TopicID, marked.PartitionEpoch = topicID(1), 1
+	narrowed := newPartition(topicID(1), 1)
+	narrowed.Narrowed = true
+	for level, entries := range map[meta.FeatureLevel][][]meta.Record{
+		meta.LevelMoves: {{marked}, {narrowed}, {&meta.Departure{Broker: 1, Stage: meta.Draining}}, {&meta.Balancing{On: true}}},
+		meta.LevelUndelete: {{deletion(1, "a")},
+			{&meta.TopicRecord{ID: topicID(2), Name: "b", Directory: "elsewhere"}, newPartition(topicID(2), 0)}},
+	} {
+		below, _ := mustApply(t, baseImage(t), 1, &meta.FeatureLevelRecord{Level: level - 1}, &meta.TopicRecord{ID: topicID(1), Name: "a"},
+			newPartition(topicID(1), 0))
+		at, _ := mustApply(t, below, 2, &meta.FeatureLevelRecord{Level: level})
+		for _, entry := range entries {
+			if _, _, err := below.Apply(3, entry); err == nil || !strings.Contains(err.Error(), "feature level") {
+				t.Errorf("%s below level %d: %v", entry[0].Kind(), level, err)
+			}
+			mustApply(t, at, 3, entry...)
+		}
+	}
+}
+
+func TestGrowth_Refusals(t *testing.T) {
+	i, _ := mustApply(t, baseImage(t), 1, &meta.FeatureLevelRecord{Level: meta.LevelUndelete},
+		&meta.TopicRecord{ID: topicID(1), Name: "a"}, newPartition(topicID(1), 0),
+		&meta.TopicRecord{ID: topicID(2), Name: "b"}, newPartition(topicID(2), 0))
+	for name, r := range map[string]meta.Record{
+		"fate of no topic":       deletion(3, "c"),
+		"deleted under its name": &meta.TopicFate{ID: topicID(1), Name: "a", Fate: deletion(1, "a").Fate},
+		"hidden and not deleted": &meta.TopicFate{ID: topicID(1), Name: deletion(1, "a").Name},
+		"the name of another":    &meta.TopicFate{ID: topicID(1), Name: "b"},
+		"no name":                &meta.TopicFate{ID: topicID(1)},
+		"drain of no broker":     &meta.Departure{Broker: 9, Stage: meta.Draining},
+	} {
+		_, _, err := i.Apply(2, []meta.Record{r})
+		if _, damage := errors.AsType[*meta.CorruptionError](err); !damage {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// TestDeparture_OutlivesStartsAndNotTheBroker: whoever gets the id next is not drained, and the old directory stays refused.
+func TestDeparture_OutlivesStartsAndNotTheBroker(t *testing.T) {
+	i, _ := mustApply(t, baseImage(t), 1, &meta.FeatureLevelRecord{Level: meta.LevelMoves})
+	i, delta := mustApply(t, i, 2, &meta.Departure{Broker: 2, Stage: meta.Leaving, Retired: []kafka.DirectoryID{{7}}})
+	if i, _ = mustApply(t, i, 3, newBroker(2, 2)); delta.IsEmpty() || i.DepartureOf(2).Stage != meta.Leaving {
+		t.Errorf("after a start:\n%s", i)
+	}
+	i, _ = mustApply(t, i, 4, &meta.RemoveBroker{ID: 2})
+	if d := i.DepartureOf(2); d.Stage != meta.Staying || len(d.Retired) != 1 {
+		t.Errorf("after its removal: %s", &d)
+	}
+}
