@@ -44,7 +44,7 @@ func (c StartMoves) decide(d *decision) (Reply, error) {
 
 func (m Move) start(x *transition) *Error {
 	p := meta.Partition{PartitionRecord: x.old}
-	if err := m.check(x.d, p); err != nil {
+	if err := m.check(x.d, x.topic, p); err != nil {
 		return err
 	}
 	x.next.Move, x.next.Narrowed = m.Cause, m.Narrowed
@@ -59,10 +59,10 @@ func (m Move) start(x *transition) *Error {
 }
 
 // check holds the planner to its rules, on metadata that may be newer than what it saw.
-func (m Move) check(d *decision, p meta.Partition) *Error {
+func (m Move) check(d *decision, t *meta.Topic, p meta.Partition) *Error {
 	const code = kafka.ErrInvalidReplicaAssignment
 	switch {
-	case p.IsReassigning() && p.Move == meta.NoMove:
+	case p.IsReassigning() && p.Move == meta.NoMove && t.Deleted == nil: // nobody could cancel that of a deleted topic
 		return refuse(code, "an operator is moving the partition")
 	case p.Leader == kafka.NoBroker:
 		return refuse(code, "the partition has no leader")

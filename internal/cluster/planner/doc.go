@@ -7,7 +7,7 @@
 // # Invariants
 //
 //  1. A move keeps the number of replicas, and its target holds only live brokers.
-//  2. A partition without a leader stays, and so does one that an operator is moving.
+//  2. A partition without a leader stays, and so does one that an operator is moving, unless its topic is deleted.
 //  3. Only the replacement of a dead broker uses fewer racks.
 //  4. No move fills a disk beyond its limit. All that is on its way there counts, and nothing that is about to leave.
 //     While others report their disks, a broker that does not gets nothing.

@@ -46,7 +46,7 @@ func (c *cluster) mustGo(id kafka.BrokerID) bool { return !c.stays(id) || c.isDe
 
 func (c *cluster) checkMove(m planner.Move) {
 	p, was := m.Partition, m.Partition.Target()
-	if p.Leader == kafka.NoBroker || p.IsReassigning() && p.Move == meta.NoMove {
+	if p.Leader == kafka.NoBroker || p.IsReassigning() && p.Move == meta.NoMove && m.Topic.Deleted == nil {
 		failf("it has no leader, or an operator moves it: %s", p)
 	}
 	if m.To == nil {
@@ -193,7 +193,7 @@ func (c *cluster) isTrue(s planner.Stuck, p meta.Partition) bool {
 	case planner.BrokerAway:
 		return !c.isLive(s.Broker)
 	case planner.OperatorMoves:
-		return p.IsReassigning() && p.Move == meta.NoMove
+		return p.IsReassigning() && p.Move == meta.NoMove && s.Topic.Deleted == nil
 	}
 	return len(outside(p.Adding, slices.Concat(p.ISR, p.ELR))) < len(p.Adding)
 }

@@ -177,7 +177,7 @@ func (l *layout) whyNarrow(to []*host, s Stuck) Stuck {
 func (l *layout) whyNotYet(p *part, to []*host, s Stuck) Stuck {
 	stays := func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) || slices.Contains(to, l.byID[id]) }
 	switch at := slices.IndexFunc(to, func(h *host) bool { return h.standing == away }); {
-	case p.IsReassigning() && p.Move == meta.NoMove:
+	case p.IsReassigning() && p.Move == meta.NoMove && p.class != deleted:
 		s.Why = OperatorMoves
 	case p.Leader == kafka.NoBroker:
 		s.Why = NoLeader
