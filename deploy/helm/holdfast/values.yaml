@@ -2,6 +2,16 @@
 # Changing the number restarts nobody.
 replicas: 3
 
+# After `helm upgrade` has added brokers, a job lets those in again whose volume was
+# decommissioned, and another one begins `holdfast cluster balance`.
+scaleUp:
+  # false: new brokers get only replicas of new partitions.
+  balance: true
+  # How long the job waits for the new brokers. If they take longer, it begins no balance.
+  waitMinutes: 3
+  # As scaleDown.from.
+  from: 0
+
 # Before `helm upgrade` takes brokers away, a job moves their replicas and votes to the others.
 # If it cannot, the upgrade fails and no broker stops.
 scaleDown:
@@ -10,7 +20,7 @@ scaleDown:
   # The number of brokers until now, where manifests are made without the cluster (Argo CD).
   # 0: the chart asks the cluster.
   from: 0
-  # For the job's pod, such as to keep the sidecar of a service mesh out.
+  # For the pods of all these jobs, such as to keep the sidecar of a service mesh out.
   podLabels: {}
   podAnnotations: {}
 

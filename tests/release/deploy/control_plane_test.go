@@ -169,7 +169,7 @@ func TestControlPlane(t *testing.T) {
 	c.await(before, password...)
 }
 
-// scale takes the release plain to five brokers, and back to three.
+// scale takes the release plain to five brokers, back to three, and to four.
 func (c *controlPlane) scale() {
 	set := func(field string) []string {
 		return []string{"get", "statefulset", "plain-holdfast", "-o", "jsonpath={" + field + "}"}
@@ -192,4 +192,10 @@ func (c *controlPlane) scale() {
 	c.helm("plain", "", "--set=replicas=3", "--no-hooks")
 	c.await("plain-holdfast-3 plain-holdfast-4", "get", "pods", "-o", "jsonpath={.items[?(@.metadata.deletionTimestamp)].metadata.name}")
 	c.await(revision, set(".status.updateRevision")...)
+
+	c.helm("plain", "post-upgrade", "--set=replicas=4", "--timeout=2s")
+	c.await("4", set(".spec.replicas")...)
+	if args := c.kubectl("get", "job", "plain-holdfast-readmit", "-o", "jsonpath={..args}"); !strings.Contains(args, `"3","--cancel"`) {
+		c.t.Errorf("the job runs %s", args)
+	}
 }

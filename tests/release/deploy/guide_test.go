@@ -113,7 +113,7 @@ func TestPods_SecuredAsInTheGuide(t *testing.T) {
 }
 
 // TestPods_ScaleDown takes two of five brokers away, with replicas and most of the votes on them,
-// while a client writes. The cluster has everything that the chart can add.
+// while a client writes, and adds one again. The cluster has everything that the chart can add.
 func TestPods_ScaleDown(t *testing.T) {
 	if os.Getenv(inside) == "" {
 		enter(t)
@@ -130,11 +130,11 @@ func TestPods_ScaleDown(t *testing.T) {
 	k.holdfast("cluster", "controllers", "--set", "auto")
 	w := k.startWriting()
 
-	if said, err := k.hook(with("replicas=2,scaleDown.from=5"), "pre-upgrade"); err == nil || !strings.Contains(said, "keep more brokers") {
+	if said, err := k.job(with("replicas=2,scaleDown.from=5"), "decommission"); err == nil || !strings.Contains(said, "keep more brokers") {
 		t.Fatalf("two brokers are to hold three replicas: %v", err)
 	}
 	three := with("replicas=3,scaleDown.from=5")
-	_, err := k.hook(three, "pre-upgrade")
+	_, err := k.job(three, "decommission")
 	k.must(err)
 	k.apply(three)
 	for _, p := range k.pods[3:] { // at once, and without the handover of an orderly stop
@@ -142,7 +142,7 @@ func TestPods_ScaleDown(t *testing.T) {
 	}
 	all := k.pods
 	k.pods = all[:3]
-	_, err = k.hook(three, "post-upgrade")
+	_, err = k.job(three, "unregister")
 	k.must(err)
 	if said := k.holdfast("cluster", "health", "--wait", "1m"); !strings.Contains(said, "3 broker(s)") {
 		t.Errorf("after the scale-down: %s", said)
@@ -151,10 +151,17 @@ func TestPods_ScaleDown(t *testing.T) {
 		t.Errorf("the cluster no longer chooses its voters:\n%s", said)
 	}
 
-	k.apply(with("replicas=4")) // on the volume that has stayed
+	four := with("replicas=4,scaleUp.from=3") // on the volume that has stayed
+	k.apply(four)
 	k.pods = all[:4]
+	_, err = k.job(four, "readmit")
+	k.must(err)
 	k.start(3)
+	if said, err := k.job(four, "balance"); err != nil || !strings.Contains(said, "begun") || strings.Contains(said, "warning") {
+		t.Errorf("no balance has begun: %v", err)
+	}
 	k.awaitReady(3)
+	k.holdfast("cluster", "balance", "--yes", "--wait", "2m")
 	k.expect(w.finish())
 	k.exec("user", "create", "ann", "--password-file", "/etc/holdfast/admin/password")
 	k.exec("acl", "grant", "admin", "ann", "--yes")

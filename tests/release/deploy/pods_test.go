@@ -347,17 +347,17 @@ func (k *kubelet) exec(args ...string) string {
 	return string(out)
 }
 
-// hook runs the job of a release that Helm runs at an event.
-func (k *kubelet) hook(r release, event string) (string, error) {
+// job runs one of the jobs that Helm runs before or after an upgrade.
+func (k *kubelet) job(r release, name string) (string, error) {
 	k.t.Helper()
-	at := slices.IndexFunc(r.jobs, func(j batch.Job) bool { return j.Annotations["helm.sh/hook"] == event })
+	at := slices.IndexFunc(r.jobs, func(j batch.Job) bool { return strings.HasSuffix(j.Name, "-"+name) })
 	if at < 0 {
-		k.t.Fatalf("no job runs at %s", event)
+		k.t.Fatalf("there is no job %s", name)
 	}
 	root, spec := filepath.Join(k.dir, r.jobs[at].Name), r.jobs[at].Spec.Template.Spec
 	k.fill(root, spec)
 	out, err := k.container(0, root, spec, spec.Containers[0].Args).CombinedOutput()
-	k.t.Logf("%s:\n%s", event, out)
+	k.t.Logf("%s:\n%s", name, out)
 	return string(out), err
 }
 

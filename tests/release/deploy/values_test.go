@@ -61,9 +61,35 @@ func TestChart_RefusesWithTheFix(t *testing.T) {
 
 // TestChart_OlderValues: with --reuse-values, the values that an older chart lacked have no defaults.
 func TestChart_OlderValues(t *testing.T) {
-	old := install(t, "plaintext=null,tls=null,auth=null,external=null,console=null,serviceMonitor=null,racks=null,scaleDown=null")
+	old := install(t, "plaintext=null,tls=null,auth=null,external=null,console=null,serviceMonitor=null,racks=null,scaleDown=null,scaleUp=null")
 	if now := install(t); !reflect.DeepEqual(old.sets, now.sets) || !reflect.DeepEqual(old.configs, now.configs) {
 		t.Error("the defaults of the templates are not those of values.yaml")
+	}
+}
+
+// TestChart_Jobs: what runs when the number of brokers changes, in Helm's order.
+func TestChart_Jobs(t *testing.T) {
+	const (
+		leave   = "cluster decommission 3 4 --yes --ignore-unknown --wait=4m"
+		readmit = "post-upgrade 0: cluster decommission 3 4 --cancel --ignore-unknown"
+	)
+	for values, want := range map[string][]string{
+		"replicas=5":                  nil,
+		"replicas=3,scaleUp.from=3":   nil,
+		"replicas=3,scaleUp.from=5":   nil,
+		"replicas=3,scaleDown.from=5": {"pre-upgrade 0: " + leave, "post-upgrade 1: " + leave + " --unregister"},
+		"replicas=5,scaleUp.from=3":   {readmit, "post-upgrade 1: cluster balance --yes --detach --if-possible --expect=5 --wait=3m"},
+
+		"replicas=5,scaleUp.from=3,scaleUp.balance=false": {readmit},
+	} {
+		var got []string
+		for _, j := range install(t, values).jobs {
+			args := j.Spec.Template.Spec.Containers[0].Args
+			got = append(got, j.Annotations["helm.sh/hook"]+" "+j.Annotations["helm.sh/hook-weight"]+": "+strings.Join(args[:len(args)-1], " "))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s runs %q, want %q", values, got, want)
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
   "console" (dict "ingress" dict)
   "serviceMonitor" (dict "interval" "30s")
   "racks" dict
+  "scaleUp" (dict "balance" true "waitMinutes" 3 "from" 0)
   "scaleDown" (dict "waitMinutes" 4 "from" 0) }}
 {{- range $part, $defaults := $p }}
 {{- range $key, $value := index $.Values $part }}{{ $_ := set $defaults $key $value }}{{ end }}

@@ -1,40 +1,65 @@
 {{- $p := include "holdfast.plan" . | fromYaml }}
 {{- $name := include "holdfast.name" . }}
-{{- $from := int $p.scaleDown.from }}
+{{- $to := int .Values.replicas }}
+{{- $downFrom := int $p.scaleDown.from }}
+{{- $upFrom := int $p.scaleUp.from }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $have := int .spec.replicas }}
-{{- if gt $have (int $.Values.replicas) }}
+{{- if ne $have $to }}
 {{- /* While no pod has reached a node, there are no writes to stop, and nobody could answer the job. */}}
 {{- range $i := until $have }}
 {{- if lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name $i) | dig "status" "containerStatuses" list }}
-{{- $from = max $from $have | int }}
-{{- if not (lookup "v1" "ConfigMap" $.Release.Namespace $name | dig "data" "admin.properties" "") }}
+{{- if lt $have $to }}
+{{- $upFrom = $have }}
+{{- else if lookup "v1" "ConfigMap" $.Release.Namespace $name | dig "data" "admin.properties" "" }}
+{{- $downFrom = max $downFrom $have | int }}
+{{- else }}
 {{- fail (printf "the release has an older chart, which cannot take brokers away safely: upgrade with replicas=%d first, and lower it afterwards" $have) }}
 {{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
-{{- if gt $from (int .Values.replicas) }}
-{{- range $job, $hook := dict "decommission" "pre-upgrade" "unregister" "post-upgrade" }}
+{{- $jobs := list }}
+{{- /* Pods that have never started are no brokers, hence --ignore-unknown. */}}
+{{- if gt $downFrom $to }}
+{{- $args := concat (list "decommission") (untilStep $to $downFrom 1) (list "--yes" "--ignore-unknown" (printf "--wait=%dm" (int $p.scaleDown.waitMinutes))) }}
+{{- $jobs = append $jobs (dict "name" "decommission" "way" "down" "hook" "pre-upgrade" "args" $args) }}
+{{- $jobs = append $jobs (dict "name" "unregister" "way" "down" "hook" "post-upgrade" "args" (append $args "--unregister")) }}
+{{- end }}
+{{- /* Both run afterwards: a cluster that needs the new brokers to work could not answer before. */}}
+{{- if and (gt $upFrom 0) (lt $upFrom $to) }}
+{{- $args := concat (list "decommission") (untilStep $upFrom $to 1) (list "--cancel" "--ignore-unknown") }}
+{{- $jobs = append $jobs (dict "name" "readmit" "way" "up" "hook" "post-upgrade" "args" $args "retries" 4) }}
+{{- if $p.scaleUp.balance }}
+{{- $args = list "balance" "--yes" "--detach" "--if-possible" (printf "--expect=%d" $to) (printf "--wait=%dm" (int $p.scaleUp.waitMinutes)) }}
+{{- $jobs = append $jobs (dict "name" "balance" "way" "up" "hook" "post-upgrade" "args" $args "retries" 4 "stays" true) }}
+{{- end }}
+{{- end }}
+{{- range $weight, $job := $jobs }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-{{ $job }}
+  name: {{ $name }}-{{ $job.name }}
   labels:
     {{- include "holdfast.labels" $ | nindent 4 }}
   annotations:
-    helm.sh/hook: {{ $hook }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook: {{ $job.hook }}
+    helm.sh/hook-weight: {{ $weight | quote }}
+    helm.sh/hook-delete-policy: before-hook-creation{{ if not $job.stays }},hook-succeeded{{ end }}
     helm.sh/hook-output-log-policy: hook-failed
 spec:
-  backoffLimit: 0
+  backoffLimit: {{ $job.retries | default 0 }}
+  {{- if $job.stays }}
+  # Its log has the plan, or says why no balance has begun.
+  ttlSecondsAfterFinished: 86400
+  {{- end }}
   template:
     metadata:
       # Not those of a broker, or services would lead here.
       labels:
-        {{- $own := dict "app.kubernetes.io/name" "holdfast-scale-down" "app.kubernetes.io/instance" $.Release.Name }}
+        {{- $own := dict "app.kubernetes.io/name" (print "holdfast-scale-" $job.way) "app.kubernetes.io/instance" $.Release.Name }}
         {{- merge $own ($p.scaleDown.podLabels | default dict) | toYaml | nindent 8 }}
       {{- with $p.scaleDown.podAnnotations }}
       annotations:
@@ -48,15 +73,10 @@ spec:
           {{- include "holdfast.image" $ | nindent 10 }}
           args:
             - cluster
-            - decommission
-            {{- range untilStep (int $.Values.replicas) $from 1 }}
+            {{- range $job.args }}
             - {{ . | quote }}
             {{- end }}
             - --command-config=/etc/holdfast/settings/admin.properties
-            - --wait={{ $p.scaleDown.waitMinutes }}m
-            {{- if eq $job "unregister" }}
-            - --unregister
-            {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
             requests:
@@ -70,7 +90,7 @@ spec:
               mountPath: /etc/holdfast
               readOnly: true
       volumes:
-        # The first job runs before the upgrade changes anything, so it connects as the cluster is then.
+        # The decommission runs before the upgrade changes anything, so it connects as the cluster is then.
         - name: client
           projected:
             defaultMode: 0440
@@ -96,5 +116,4 @@ spec:
                     - key: password
                       path: admin/password
               {{- end }}
-{{- end }}
 {{- end }}
