@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -122,7 +121,7 @@ func nameVoters(ctx context.Context, adm *kadm.Client, voters []int32) error {
 	}
 	for _, r := range answers {
 		if r.Err != nil {
-			return errors.New(command.Detailed(r.Err, r.ErrMessage))
+			return &connect.Answered{Err: r.Err, Message: r.ErrMessage}
 		}
 	}
 	return nil

@@ -2,12 +2,14 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
@@ -126,8 +128,14 @@ func (o *decommission) begin(ctx context.Context, adm *kadm.Client, now leavers)
 	if err := o.send(ctx, wire.IntentLeave); err != nil || len(voters) == 0 || len(now.named) == 0 {
 		return true, err
 	}
-	err = o.insist(ctx, func(ctx context.Context) error { return nameVoters(ctx, adm, voters) })
-	return true, connect.IfUnfinished(err, "The replicas move, but the votes stay. Run the command again.")
+	err = o.insist(ctx, func(ctx context.Context) error {
+		err := nameVoters(ctx, adm, voters)
+		if _, answered := errors.AsType[*connect.Answered](err); answered && !kerr.IsRetriable(err) {
+			return final(err)
+		}
+		return err
+	})
+	return true, command.WithFix(err, "The replicas move, but the votes stay. Run the command again.")
 }
 
 func (o *decommission) question() string {

@@ -20,7 +20,7 @@ import (
 
 // Moves asks what the cluster moves. With a query such as ?drain=4 it asks what it would move.
 func Moves(ctx context.Context, a *App, query string) (s planner.Status, err error) {
-	if err = askAnyBroker(ctx, a, "/v1/moves"+query, &s); err == nil && len(s.Brokers) == 0 {
+	if err = askAnyBroker(ctx, a, admin.MovesRoute+query, &s); err == nil && len(s.Brokers) == 0 {
 		err = errors.New("its report of moves names no broker")
 	}
 	return s, err

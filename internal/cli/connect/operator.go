@@ -114,7 +114,7 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ClientConfig
 // shows. An operator may do that; where everybody may, no secret is needed.
 func showsCluster(cmd *cobra.Command) bool {
 	switch strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") {
-	case "cluster health", "cluster config get", "upgrade-check", "loss list", "loss accept":
+	case "cluster health", "cluster moves", "cluster config get", "upgrade-check", "loss list", "loss accept":
 		return true
 	case "cluster controllers":
 		return !cmd.Flags().Changed("set")

@@ -120,7 +120,7 @@ func TestPods_ScaleDown(t *testing.T) {
 		return
 	}
 	values := []string{secured, "external.enabled=true,external.domain=" + outside, "console.enabled=true",
-		"racks.fromZones=true,racks.podLabel=topology.kubernetes.io/zone"}
+		"racks.fromZones=true,racks.podLabel=topology.kubernetes.io/zone", `settings.move\.disk\.max\.percent=98`}
 	with := func(more string) release { return install(t, append(slices.Clone(values), more)...) }
 	certificate := issue(t, "test-holdfast-tls", values...)
 	k := newKubelet(t, with("replicas=5"), certificate)

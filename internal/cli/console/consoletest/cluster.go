@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/clock"
@@ -38,6 +39,8 @@ type Options struct {
 	Secure  bool     // clients log in, and rules are enforced. The user admin may do everything
 	Unruled bool     // with Secure: clients log in, but rules are off
 	Set     []string // settings of every broker, as KEY=VALUE
+	// Level is the newest feature level that the brokers know; 0: that of this version.
+	Level meta.FeatureLevel
 	// Host stands between each console and its broker; nil: nothing does.
 	Host func(admin.Host) admin.Host
 }
@@ -152,7 +155,7 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	log := slog.New(slog.DiscardHandler)
-	return node.Start(ctx, node.Options{Env: env.NewReal(), Config: settings, DataDir: c.Dir(i), Version: "test", Log: log,
+	return node.Start(ctx, node.Options{Env: env.NewReal(), Config: settings, DataDir: c.Dir(i), Version: "test", Log: log, Level: o.Level,
 		Console: func(host admin.Host) admin.Console {
 			if o.Host != nil {
 				host = o.Host(host)

@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// fiveBrokers has the voters 1, 2 and 5. Broker 5 is leaving, and empty.
+func fiveBrokers() leavers {
+	l := leavers{voters: []int32{1, 2, 5}}
+	for id := kafka.BrokerID(1); id <= 5; id++ {
+		l.members = append(l.members, admin.Member{ID: id, MayVote: true})
+		l.status.Brokers = append(l.status.Brokers, planner.BrokerStatus{ID: id, Stage: "staying"})
+	}
+	l.status.Brokers[4].Stage = "leaving"
+	return l
+}
+
+func TestLeavers_ThreeVotersStay(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*leavers)
+		want   []int32
+	}{
+		"the first that can":   {func(*leavers) {}, []int32{1, 2, 3}},
+		"not one that is down": {func(l *leavers) { l.members[2].Fenced = true }, []int32{1, 2, 4}},
+		"nor one that leaves":  {func(l *leavers) { l.status.Brokers[2].Stage = "leaving" }, []int32{1, 2, 4}},
+		"nobody can":           {func(l *leavers) { l.members[2].MayVote, l.members[3].MayVote = false, false }, nil},
+	} {
+		l := fiveBrokers()
+		c.change(&l)
+		if got, err := l.nextVoters([]int32{5}); !slices.Equal(got, c.want) || (err == nil) != (c.want != nil) {
+			t.Errorf("%s: %v, %v; want %v", name, got, err, c.want)
+		}
+	}
+}
+
+func TestLeavers_SafeToStop(t *testing.T) {
+	for waits, change := range map[string]func(*leavers){
+		"":                     func(*leavers) {},
+		"still holds replicas": func(l *leavers) { l.status.Brokers[4].Now.Replicas = 1 },
+		"still votes":          func(l *leavers) { l.voters = []int32{1, 2, 5} },
+		"still names":          func(l *leavers) { l.named = []int32{1, 2, 5} },
+		"about to remove it":   func(l *leavers) { l.members[4].Fenced = true },
+	} {
+		l := fiveBrokers()
+		l.voters = []int32{1, 2, 3}
+		change(&l)
+		if got := l.progress([]int32{5}, false).Waits; !strings.Contains(got, waits) || (got == "") != (waits == "") {
+			t.Errorf("it waits for %q, want %q", got, waits)
+		}
+	}
+}

@@ -1,0 +1,234 @@
+package cli_test
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
+)
+
+// ordered is a cluster of brokers 0 and 4 that answers by a script. Broker 0 is its only voter.
+type ordered struct {
+	level        int16
+	now, preview planner.Status
+	// after are the reports after an order, one for each question; the last one stays. An empty one is an election.
+	after []planner.Status
+	// answers are the error codes for orders, one for each; after them orders are taken.
+	answers []*kerr.Error
+	older   bool // it does not repeat the intent
+
+	mu     sync.Mutex
+	orders []int8
+}
+
+// holding is a cluster whose broker 4 is in a stage and has so many replicas, each of 1 GiB and on its way out.
+func holding(stage string, replicas int) planner.Status {
+	s := planner.Status{Available: true, ReplaceAfterMs: -1, PlannedCount: replicas, BytesLeft: int64(replicas) << 30,
+		SecondsLeft: int64(replicas) * 32, Brokers: []planner.BrokerStatus{
+			{ID: 0, State: "up", Stage: "staying", DiskPercent: 7, After: planner.Share{Replicas: replicas, Bytes: int64(replicas) << 30}},
+			{ID: 4, State: "up", Stage: stage, DiskPercent: -1, Now: planner.Share{Replicas: replicas, Bytes: int64(replicas) << 30}}}}
+	for i := range replicas {
+		s.Planned = append(s.Planned, planner.MoveStatus{Place: planner.Place{Topic: "orders", Partition: kafka.PartitionIndex(i)},
+			From: []kafka.BrokerID{4}, To: []kafka.BrokerID{0}, Cause: "drain", BytesLeft: 1 << 30})
+	}
+	return s
+}
+
+func balancing(s planner.Status) planner.Status {
+	s.Balancing = true
+	return s
+}
+
+func newOrdered(after ...planner.Status) *ordered {
+	return &ordered{level: 11, now: holding("staying", 0), preview: holding("draining", 10), after: after}
+}
+
+func (o *ordered) report(route string) any {
+	switch {
+	case route == admin.IntroductionRoute:
+		return admin.Introduction{Members: []admin.Member{{ID: 0, MayVote: true}, {ID: 4, MayVote: true}}}
+	case strings.Contains(route, "?"):
+		return o.preview
+	case len(o.orders) == 0 || len(o.after) == 0:
+		return o.now
+	}
+	s := o.after[0]
+	o.after = o.after[min(1, len(o.after)-1):]
+	return s
+}
+
+func (o *ordered) take(q *kmsg.AlterPartitionAssignmentsRequest, out *kmsg.AlterPartitionAssignmentsResponse) {
+	if len(o.answers) > 0 {
+		why := "said the controller"
+		out.ErrorCode, out.ErrorMessage, o.answers = o.answers[0].Code, &why, o.answers[1:]
+		return
+	}
+	decoded := wire.NewAlterPartitionAssignmentsRequest()
+	if o.older || decoded.Decode(q.AppendTo(nil), q.Version) != nil {
+		return
+	}
+	o.orders = append(o.orders, decoded.Intent)
+	out.UnknownTags.Set(110, []byte{byte(decoded.Intent)})
+}
+
+func (o *ordered) start(t *testing.T) string {
+	t.Helper()
+	c, addr := fake(t)
+	control := func(key kmsg.Key, answer func(q kmsg.Request, out kmsg.Response)) {
+		c.ControlKey(int16(key), func(q kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			out := q.ResponseKind()
+			answer(q, out)
+			return out, nil, true
+		})
+	}
+	control(kmsg.ApiVersions, func(_ kmsg.Request, out kmsg.Response) {
+		v := out.(*kmsg.ApiVersionsResponse)
+		for key, newest := range map[kmsg.Key]int16{kmsg.Metadata: 12, kmsg.ApiVersions: 3, kmsg.DescribeConfigs: 4,
+			kmsg.AlterPartitionAssignments: 0, kmsg.DescribeQuorum: 1, kmsg.DescribeCluster: 1} {
+			v.ApiKeys = append(v.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: newest})
+		}
+		v.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: "holdfast.version", MaxVersionLevel: o.level}}
+	})
+	control(kmsg.DescribeCluster, func(q kmsg.Request, out kmsg.Response) {
+		q.(*kmsg.DescribeClusterRequest).UnknownTags.Each(func(tag uint32, value []byte) {
+			if tag == wire.RouteTag {
+				body, _ := json.Marshal(o.report((&kbin.Reader{Src: value}).CompactString())) // of plain structures
+				out.(*kmsg.DescribeClusterResponse).UnknownTags.Set(wire.ReportTag, kbin.AppendCompactBytes(nil, body))
+			}
+		})
+	})
+	control(kmsg.DescribeQuorum, func(_ kmsg.Request, out kmsg.Response) {
+		only := kmsg.DescribeQuorumResponseTopicPartition{CurrentVoters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{}}}
+		out.(*kmsg.DescribeQuorumResponse).Topics = []kmsg.DescribeQuorumResponseTopic{
+			{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{only}}}
+	})
+	control(kmsg.DescribeConfigs, func(kmsg.Request, kmsg.Response) {})
+	control(kmsg.AlterPartitionAssignments, func(q kmsg.Request, out kmsg.Response) {
+		o.take(q.(*kmsg.AlterPartitionAssignmentsRequest), out.(*kmsg.AlterPartitionAssignmentsResponse))
+	})
+	return addr
+}
+
+func (o *ordered) wantOrders(t *testing.T, want ...int8) {
+	t.Helper()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !slices.Equal(o.orders, want) {
+		t.Errorf("the cluster has taken the orders %v, want %v", o.orders, want)
+	}
+}
+
+// brisk is a clock whose pauses are short.
+type brisk struct{ unhurried }
+
+func (b brisk) NewTimer(time.Duration) clock.Timer { return b.Real.NewTimer(time.Millisecond) }
+
+func TestOrders(t *testing.T) {
+	t.Parallel()
+	election, stuck, gone := planner.Status{}, holding("draining", 1), holding("staying", 0)
+	stuck.StuckCount, stuck.Stuck = 1, []planner.StuckStatus{{Place: planner.Place{Topic: "a\x1b"}, Reason: "it has no leader"}}
+	gone.Brokers, gone.Retired = gone.Brokers[:1], []kafka.BrokerID{4}
+	drains := []planner.Status{holding("draining", 10), election, holding("draining", 0)}
+	noRoom := func(o *ordered) { o.preview = stuck; o.preview.Refusal = "no broker has room" }
+	below := func(o *ordered) { o.level = 10 }
+	for name, c := range map[string]struct {
+		line, typed string // typed: at a terminal
+		change      func(*ordered)
+		after       []planner.Status
+		code        int
+		says        []string
+		order       int8
+	}{
+		"the plan": {line: "drain 4 --dry-run", says: []string{"up, draining  10 -> 0", "0 B -> 10.0 GiB  7%", "orders/7",
+			"and 2 more", "10 planned: 10.0 GiB to copy, about 5 min", "nothing was changed"}},
+		"all of the plan":       {line: "balance --dry-run -O wide", says: []string{"orders/9"}},
+		"the plan as data":      {line: "decommission 4 --dry-run -O yaml", says: []string{"planned_count: 10"}},
+		"a script must say yes": {line: "drain 4", code: 2, says: []string{"use --yes"}},
+		"a balance too":         {line: "balance", code: 2, says: []string{"use --yes"}},
+		"a person says no":      {line: "decommission 4", typed: "no\n", code: 1, says: []string{"not confirmed"}},
+		"a person says yes":     {line: "drain 4", typed: "yes\n", after: drains, order: wire.IntentDrain, says: []string{"drained"}},
+		"past an election": {line: "drain 4 -y", after: drains, order: wire.IntentDrain,
+			change: func(o *ordered) { o.answers = []*kerr.Error{kerr.RequestTimedOut} },
+			says:   []string{"10 move(s) and 10.0 GiB left, about 5 min", "the cluster does not answer", "broker 4: drained"}},
+		"the time is up": {line: "drain 4 -y --wait 0s", after: []planner.Status{stuck}, order: wire.IntentDrain, code: 1,
+			says: []string{"not finished after 0s", "it has no leader", "`holdfast cluster drain 4 --cancel`"}},
+		"detached": {line: "drain 4 -y --detach", after: drains[:1], order: wire.IntentDrain, says: []string{"begun"}},
+		"somebody cancels": {line: "decommission 4", after: []planner.Status{holding("leaving", 1), holding("staying", 0)},
+			order: wire.IntentLeave, code: 1, says: []string{"cancelled meanwhile"}},
+		"empty, but not marked": {line: "decommission 4 --wait 0s", order: wire.IntentLeave, code: 1, says: []string{"not finished"}},
+		"a script decommissions": {line: "decommission 4", after: []planner.Status{holding("leaving", 1), holding("leaving", 0)},
+			order: wire.IntentLeave, says: []string{"safe to stop"}},
+		"until it is removed": {line: "decommission 4 --unregister", after: []planner.Status{holding("leaving", 0), gone},
+			order: wire.IntentLeave, says: []string{"is running: stop it", "removed broker 4"}},
+		"a balance": {line: "balance -y", after: []planner.Status{balancing(holding("staying", 3)), election, holding("staying", 0)},
+			order: wire.IntentBalance, says: []string{"3 move(s)", "the balance has ended"}},
+		"even already": {line: "balance", change: func(o *ordered) { o.preview = o.now }, says: []string{"nothing to do"}},
+		"too few brokers": {line: "balance -y --expect 3 --wait 0s --if-possible",
+			says: []string{"warning: no balance has begun", "2 of 3 brokers"}},
+		"no balance to cancel": {line: "balance --cancel", says: []string{"nothing to do"}},
+		"a balance is cancelled": {line: "balance --cancel", change: func(o *ordered) { o.now.Balancing = true },
+			order: wire.IntentStopBalance},
+		"a drain is cancelled": {line: "drain 4 --cancel", order: wire.IntentStay},
+		"a cancel is tried":    {line: "drain 4 --cancel --dry-run"},
+		"the wrong cancel": {line: "drain 4 --cancel", change: func(o *ordered) { o.now = holding("leaving", 1) }, code: 1,
+			says: []string{"`holdfast cluster decommission 4 --cancel`"}},
+		"no room":              {line: "drain 4 -y", change: noRoom, code: 1, says: []string{"no broker has room", "CANNOT MOVE", "Nothing has moved"}},
+		"no room in a dry run": {line: "decommission 4 --dry-run", change: noRoom, code: 1},
+		"the controller refuses": {line: "drain 4 -y", change: func(o *ordered) { o.answers = []*kerr.Error{kerr.PolicyViolation} },
+			code: 1, says: []string{"said the controller", "Nothing has moved"}},
+		"no right": {line: "balance -y", change: func(o *ordered) { o.answers = []*kerr.Error{kerr.ClusterAuthorizationFailed} },
+			code: 1, says: []string{"said the controller"}},
+		"an older broker":    {line: "drain 4 -y", change: func(o *ordered) { o.older = true }, code: 1, says: []string{"older version"}},
+		"an unknown id":      {line: "drain 4,9 -y", code: 1, says: []string{"has no broker 9"}},
+		"in a script too":    {line: "decommission 4 9", code: 1, says: []string{"has no broker 9"}},
+		"only unknown pods":  {line: "decommission 8 9 --ignore-unknown", says: []string{"warning: the cluster has no broker 8,9"}},
+		"no id":              {line: "drain four", code: 2, says: []string{"not a broker id"}},
+		"below the level":    {line: "balance -y", change: below, code: 1, says: []string{"needs feature level 11", "cluster upgrade"}},
+		"the chart balances": {line: "balance -y --if-possible", change: below, says: []string{"warning"}},
+		"the chart readmits": {line: "decommission 4 --cancel", change: below, says: []string{"nothing to take back"}},
+		"moves": {line: "moves", change: func(o *ordered) { o.now = stuck },
+			says: []string{"orders/0", "it has no leader", "are not replaced (broker.replace.after.ms=-1)"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := newOrdered(c.after...)
+			if c.change != nil {
+				c.change(o)
+			}
+			call := newCall(c.typed)
+			call.inTTY, call.clock = c.typed != "", brisk{}
+			code := call.run(t, strings.Fields("cluster "+c.line+" -b "+o.start(t))...)
+			r := result{code, call.out.String(), call.err.String()}.want(t, c.code, c.says...)
+			if strings.Contains(r.out+r.err, "\x1b") {
+				t.Errorf("a name controls the terminal: %q", r.out+r.err)
+			}
+			o.wantOrders(t, slices.DeleteFunc([]int8{c.order}, func(order int8) bool { return order == 0 })...)
+		})
+	}
+}
+
+func TestOrders_CtrlCLeavesTheMoves(t *testing.T) {
+	t.Parallel()
+	o, c, done := newOrdered(holding("leaving", 2)), newCall(""), make(chan int)
+	addr := o.start(t)
+	go func() { done <- c.run(t, "cluster", "decommission", "4", "--yes", "-b", addr) }()
+	c.err.wait(t, "still holds replicas")
+	c.interrupts <- os.Interrupt
+	result{<-done, c.out.String(), c.err.String()}.want(t, 1, "interrupted", "The moves go on", "decommission 4 --cancel")
+	o.wantOrders(t, wire.IntentLeave)
+}
