@@ -11,6 +11,7 @@
 //	node.go         start and stop
 //	start.go        the order of a start
 //	waits.go        what a start waits for
+//	stop_wait.go    a stop waits for replicas that writes would need
 //	insync.go       readiness waits for the replicas here
 //	usage.go        tells other brokers what clients get of their quotas
 //	trim.go         gives memory back when many partitions rest

@@ -8,9 +8,10 @@ import (
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/serving/admin"
 )
 
-// Views and checks leave deleted topics out. Only the warnings of deletedDamage and verdict.DeletedCopies are about them.
+// Views and checks leave deleted topics out. Only deletedReplicas, deletedDamage and verdict.DeletedCopies are about them.
 
 func isDeleted(image *meta.Image, id kafka.TopicID) bool {
 	t := image.TopicByID(id)
@@ -39,4 +40,17 @@ func deletedDamage(n *Node, image *meta.Image) verdict.Check {
 		damaged = append(damaged, u.ID)
 	}
 	return verdict.DeletedDamage(image, damaged)
+}
+
+// deletedReplicas are the replicas of deleted topics that are open here.
+func deletedReplicas(n *Node) (list []admin.Partition) {
+	image := n.quorum.Image()
+	for _, p := range n.broker.Partitions() {
+		if state, known := image.Partition(p.ID()); known && isDeleted(image, p.ID().TopicID) {
+			shown := n.partition(p, state)
+			shown.Topic = image.TopicByID(p.ID().TopicID).Name
+			list = append(list, shown)
+		}
+	}
+	return list
 }

@@ -112,6 +112,7 @@ type Node struct {
 	// tokenKeys are those of the listeners that take tokens, by their names.
 	tokenKeys map[string]*jwks.Keys
 	proof     *secretProof
+	stopWait  stopWait
 
 	transactions *txncoord.Coordinator
 	accepted     atomic.Uint64 // connections
@@ -180,7 +181,6 @@ func (n *Node) Stop(ctx context.Context) error {
 }
 
 func (n *Node) shutdown(ctx context.Context) error {
-	n.ready.Store(false)
 	n.leave(ctx)
 	switch {
 	case n.server != nil:
@@ -217,13 +217,16 @@ func (n *Node) shutdown(ctx context.Context) error {
 	return err
 }
 
-// leave hands everything to the other brokers before the doors close.
+// leave hands everything to the other brokers before the doors close. First it waits for those that writes would need.
 func (n *Node) leave(ctx context.Context) {
 	if n.life == nil || ctx.Err() != nil || n.quorum.Err() != nil || n.life.Err() != nil {
+		n.ready.Store(false)
 		return
 	}
 	bounded, cancel := clock.Within(ctx, n.o.Env.Clock, n.o.Config.ControlledStopLimit)
 	defer cancel()
+	n.stopWait.run(bounded, n)
+	n.ready.Store(false)
 	if err := n.life.Leave(bounded); err != nil {
 		n.o.Log.Warn("stopping without handing over the leaders", "error", err)
 		return

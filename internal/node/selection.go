@@ -44,6 +44,10 @@ func (x selector) view(s admin.Selection) admin.View {
 		return n.viewOfStart()
 	}
 	v := admin.View{Broker: n.dir.Identity().NodeID, Storage: admin.Storage{Full: n.dir.Full()}}
+	if s.Topic == admin.DeletedTopics {
+		v.Partitions = deletedReplicas(n)
+		return v
+	}
 	t := n.quorum.Image().Served().TopicByName(s.Topic)
 	if t == nil {
 		return v

@@ -26,7 +26,7 @@ func (a *app) clusterCommand() *cobra.Command {
 	a.ClientFlags(info)
 	return command.Parent("cluster", "Inspect and manage the cluster", nil, info, a.clusterHealthCommand(), a.clusterConfigCommand(),
 		a.clusterControllersCommand(), balanceCommand(a), drainCommand(a), decommissionCommand(a), movesCommand(a), a.clusterUnregisterCommand(),
-		a.clusterUpgradeCommand(), a.clusterRecoverCommand())
+		a.clusterUpgradeCommand(), a.clusterRecoverCommand(), canStopCommand(a))
 }
 
 const unregisterLong = `Remove from the cluster a broker or controller that will not come back, so that it no longer

@@ -33,6 +33,8 @@ type Running interface {
 	Err() error
 	// Stop ends the broker cleanly and waits for it, at most until ctx ends.
 	Stop(ctx context.Context) error
+	// EndWait lets a Stop go on that waits for other brokers to catch up, and reports whether it did.
+	EndWait() bool
 }
 
 // StartBroker starts a broker and returns once it serves.

@@ -59,7 +59,9 @@ func (o *serverOptions) flags(cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("set", completeBrokerSettings)
 }
 
-const serverLong = `Run a broker until SIGTERM or Ctrl-C, which stop it cleanly with exit status 0.
+const serverLong = `Run a broker until SIGTERM or Ctrl-C, which stop it cleanly with exit status 0. If its stop
+would halt writes while another replica is catching up, it first waits for that one, for at most
+two thirds of controlled.shutdown.max.wait.ms. A second signal ends the wait.
 
 Settings have the names of Kafka's server.properties. Flags take precedence over the
 environment (KAFKA_LOG_SEGMENT_BYTES, KAFKA_CFG_LOG_SEGMENT_BYTES or
@@ -301,7 +303,7 @@ func (a *app) start(ctx context.Context, o command.BrokerOptions) (running comma
 	return running, signal, err
 }
 
-// stopBroker ends the broker cleanly. A second signal does not wait for that.
+// stopBroker ends the broker cleanly. A second signal ends its wait for other brokers, if it waits; otherwise it ends the process.
 func (a *app) stopBroker(ctx context.Context, b *config.Broker, running command.Running, logger *slog.Logger) error {
 	most := b.ControlledStopLimit + 30*time.Second
 	a.notify(logger, notifyStopping(most+5*time.Second))
@@ -321,6 +323,10 @@ func (a *app) stopBroker(ctx context.Context, b *config.Broker, running command.
 		case <-a.Streams.Interrupts():
 			if a.Streams.Clock.Since(began) < repeatWithin {
 				continue // a shell or timeout(1) signals the process and its group
+			}
+			if running.EndWait() {
+				began = a.Streams.Clock.Now()
+				continue
 			}
 			return errors.New("second signal: not waiting for a clean stop; acknowledged records are safe")
 		}

@@ -52,3 +52,6 @@ func (r runningNode) Listeners() (all []string) {
 
 // Admin implements Running.
 func (r runningNode) Admin() string { return r.AdminAddress() }
+
+// EndWait implements Running.
+func (r runningNode) EndWait() bool { return node.EndStopWait(r.Node) }

@@ -15,7 +15,7 @@
 //     helps.
 //  3. A reason is one line, however many partitions it is about.
 //  4. Waiting for a better moment is asked for only where there can be one: what stops
-//     whenever the broker does is a pause, and no reason against it.
+//     whenever the broker does is a pause, and no reason against its replacement.
 //
 // # File map
 //
@@ -28,6 +28,8 @@
 //	clients.go   what it finds of groups, logins and its settings
 //	replace.go   whether the cluster can go without a broker
 //	deleted.go   deleted topics that lack copies
+//	stop.go      whether some brokers may be stopped together, and what may fail then
+//	stop_wait.go what a broker that was told to stop gains by waiting
 //	losses.go    losses that nobody has accepted
 //	transactions.go  transactions that are stuck or in doubt, and their coordinators
 //	levels.go    what each feature level brings

@@ -110,6 +110,7 @@ type Partition struct {
 	Suspended     bool             // the leader takes no writes: it hears no controller, and another may lead
 	Waiting       int              // writes that wait for replicas
 	States        []Replica
+	Deleted       bool // its topic is, and can still come back
 }
 
 // Replica is what is known of one replica of a partition.

@@ -11,7 +11,7 @@
 //	GET /readyz         200 when the broker serves; otherwise 503 and the reasons
 //	GET /healthz        the same as /readyz with one line per check
 //	GET /v1/status      this broker and the cluster as it sees it, in JSON; with ?brief only the ids and the members
-//	GET /v1/partitions  its replicas, and what leaders know of followers, in JSON
+//	GET /v1/partitions  its replicas, and what leaders know of followers, in JSON; ?topic=~: those of deleted topics
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
 //	GET /v1/traffic     counters of what was written and read, and of how long that took, in JSON
 //	GET /v1/moves       moves under way and planned, or a preview, in JSON

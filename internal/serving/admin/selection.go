@@ -26,6 +26,9 @@ type Selection struct {
 	Count int // 0: all from there on
 }
 
+// DeletedTopics, as the Topic of a Selection, stands for all deleted topics. Each is called NAME~ID there.
+const DeletedTopics = "~"
+
 // Query is the selection as it follows a route.
 func (s Selection) Query() string {
 	query := "?topic=" + url.QueryEscape(s.Topic)

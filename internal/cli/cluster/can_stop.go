@@ -1,0 +1,181 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+const canStopLong = `Say whether these brokers and controllers can be stopped together now. They can if, without
+them, every partition that has a replica there takes writes and keeps a safe copy, and the
+controllers keep their majority. Deleted topics only get a warning. Nothing is changed.
+
+A yes comes with the headroom: how many more members may fail meanwhile, and what would halt
+first. A no names what stands in the way, and what to do. Unlike upgrade-check, it also says no
+for what halts whenever the broker stops, such as a topic with one replica.
+
+Exit status: 0 yes, 10 no, 11 not known, because somebody has not answered; 1 if nobody could be
+asked. --wait asks again until the answer is yes or the time is up.`
+
+func canStopCommand(a *app) *cobra.Command {
+	var wait time.Duration
+	cmd := &cobra.Command{Use: "can-stop ID...", Short: "Say whether these brokers can be stopped together now", Long: canStopLong,
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast cluster can-stop 2\n  holdfast cluster can-stop 4 5 6 --wait 10m && power-off-the-rack\n" +
+			"  holdfast cluster can-stop 2 -O json",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if wait < 0 {
+				return command.Usagef("--wait %s: expected a duration such as 30s", wait)
+			}
+			ids, err := membersNamed(args)
+			if err != nil {
+				return err
+			}
+			return a.askWithin(cmd, wait, stopQuestion{a, ids}.ask)
+		})}
+	cmd.Flags().DurationVar(&wait, "wait", 0, "ask again until they can be stopped, for at most this long")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// membersNamed reads ids that are separated by spaces or commas, and returns each once.
+func membersNamed(args []string) (ids []kafka.BrokerID, err error) {
+	for word := range strings.SplitSeq(strings.Join(args, ","), ",") {
+		id, err := strconv.ParseInt(word, 10, 32)
+		if err != nil || id < 0 {
+			return nil, command.Usagef("%q is not a broker id; `holdfast cluster info` lists the brokers", command.Clean(word))
+		}
+		ids = append(ids, kafka.BrokerID(id))
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
+
+// stopQuestion is whether some members can be stopped.
+type stopQuestion struct {
+	*app
+	ids []kafka.BrokerID
+}
+
+// stopAnswer is the answer of can-stop.
+type stopAnswer struct {
+	Brokers []kafka.BrokerID `json:"brokers"`
+	CanStop bool             `json:"can_stop"`
+	Answer  string           `json:"answer"` // yes, no or unknown
+	// Headroom and Tightest come with a yes.
+	Headroom  *int           `json:"headroom,omitempty"`
+	Tightest  string         `json:"tightest,omitempty"`
+	Obstacles []stopObstacle `json:"obstacles"`
+	Warnings  []stopObstacle `json:"warnings"`
+}
+
+type stopObstacle struct {
+	What   string `json:"what"`
+	Advice string `json:"advice,omitempty"`
+}
+
+func (q stopQuestion) ask(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
+	began := q.Streams.Clock.Now()
+	for {
+		seen, err := q.look(ctx, adm)
+		over := q.Streams.Clock.Since(began) >= wait
+		if err != nil && (over || isDenied(err)) {
+			return err
+		}
+		if err == nil {
+			v := seen.CanStop(q.ids)
+			hopeless := seen.Foreign || len(v.Strangers) > 0 && len(seen.Unanswered) == 0
+			if over || hopeless || v.Worst() == verdict.Warning {
+				return q.answer(v)
+			}
+		}
+		if !clock.Wait(ctx, q.Streams.Clock, connect.HealthEvery, nil) {
+			return ctx.Err()
+		}
+	}
+}
+
+// look asks everybody how it is, and then how its replicas are.
+func (q stopQuestion) look(ctx context.Context, adm *kadm.Client) (*verdict.Cluster, error) {
+	s, _, err := q.Survey(ctx, adm)
+	if err != nil {
+		return nil, err
+	}
+	replicas, silent := connect.ReplicaStatuses(ctx, s.Doors(), nil)
+	for _, b := range s.Brokers {
+		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced && !slices.Contains(q.ids, b.ID) {
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its replicas are: %s", b.ID, why))
+		}
+	}
+	deleted, _ := connect.ReplicaStatuses(ctx, s.Doors(), []string{admin.DeletedTopics}) // they are never an obstacle
+	s.Partitions = append(withReplicas(s.Partitions, replicas), deletedPartitions(deleted)...)
+	return &s.Cluster, ctx.Err()
+}
+
+func (q stopQuestion) answer(v verdict.Stop) error {
+	out := stopAnswer{Brokers: q.ids, Answer: "no", Obstacles: []stopObstacle{}, Warnings: []stopObstacle{}}
+	status := command.Exit(command.ExitBad)
+	switch v.Worst() {
+	case verdict.Warning:
+		out.CanStop, out.Answer, out.Headroom, out.Tightest, status = true, "yes", &v.Headroom, v.Tightest, nil
+	case verdict.Unknown:
+		out.Answer, status = "unknown", command.Exit(command.ExitUnknown)
+	}
+	for _, o := range v.Obstacles {
+		if o.Severity == verdict.Warning {
+			out.Warnings = append(out.Warnings, stopObstacle{o.Text, o.Advice})
+		} else {
+			out.Obstacles = append(out.Obstacles, stopObstacle{o.Text, o.Advice})
+		}
+	}
+	if err := q.Print(command.Listing{Value: out, Text: func(bool) error {
+		_, err := fmt.Fprint(q.Streams.Out, out.text())
+		return err
+	}}); err != nil {
+		return err
+	}
+	return status
+}
+
+func (s stopAnswer) text() string {
+	who, together := fmt.Sprint("broker ", s.Brokers[0]), ""
+	if len(s.Brokers) > 1 {
+		who, together = "brokers "+strings.ReplaceAll(strings.Trim(fmt.Sprint(s.Brokers), "[]"), " ", ", "), " together"
+	}
+	var b strings.Builder
+	switch s.Answer {
+	case "yes":
+		fmt.Fprintf(&b, "yes: %s can be stopped%s now\nheadroom: %d more may fail meanwhile; %s\n", who, together, *s.Headroom, s.Tightest)
+	case "no":
+		fmt.Fprintf(&b, "NO: do not stop %s%s now\n", who, together)
+	default:
+		fmt.Fprintf(&b, "NOT KNOWN: do not stop %s%s now\n", who, together)
+	}
+	writeObstacles(&b, "-", s.Obstacles)
+	writeObstacles(&b, "!", s.Warnings)
+	return b.String()
+}
+
+// writeObstacles says an advice once, below the lines that it is for.
+func writeObstacles(b *strings.Builder, mark string, list []stopObstacle) {
+	for i, o := range list {
+		fmt.Fprintf(b, "  %s %s\n", mark, o.What)
+		if o.Advice != "" && (i+1 == len(list) || list[i+1].Advice != o.Advice) {
+			fmt.Fprintf(b, "    to do: %s\n", o.Advice)
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// withReplicas adds to the partitions what each broker that has answered says of its replicas. That brings in
+// the partitions that this login may not see in the metadata.
+func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionStatus) []verdict.Partition {
+	type replica struct {
+		kafka.TopicPartition
+		broker kafka.BrokerID
+	}
+	faults := map[replica]string{}
+	all := map[kafka.TopicPartition]verdict.Partition{}
+	for _, p := range listed {
+		all[p.TopicPartition] = p
+	}
+	for id, list := range said {
+		for _, x := range list {
+			key := kafka.TopicPartition{Topic: command.Clean(x.Topic), Partition: x.Index}
+			faults[replica{key, kafka.BrokerID(id)}] = x.Fault
+			p, known := all[key]
+			if !known {
+				p = verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR, MinISR: x.MinISR}
+			}
+			if x.Leading { // it is asked later, and goes by its own min ISR
+				p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(b kafka.BrokerID) bool { return !slices.Contains(x.ISR, b) })
+				p.MinISR, p.Suspended = x.MinISR, x.Suspended
+			}
+			all[key] = p
+		}
+	}
+	list := make([]verdict.Partition, 0, len(all))
+	for key, p := range all {
+		p.States = nil
+		for _, id := range p.Replicas {
+			fault, open := faults[replica{key, id}]
+			if _, answered := said[int32(id)]; answered && !open {
+				fault = "its log is not open"
+			}
+			p.States = append(p.States, verdict.Replica{Broker: id, InSync: slices.Contains(p.ISR, id), Fault: fault})
+		}
+		list = append(list, p)
+	}
+	slices.SortFunc(list, func(p, q verdict.Partition) int {
+		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
+	})
+	return list
+}
+
+// deletedPartitions are those of deleted topics. An older broker may answer with others.
+func deletedPartitions(said map[int32][]admin.PartitionStatus) (list []verdict.Partition) {
+	for _, p := range withReplicas(nil, said) {
+		if p.Topic, _, p.Deleted = strings.Cut(p.Topic, admin.DeletedTopics); p.Deleted {
+			list = append(list, p)
+		}
+	}
+	return list
+}

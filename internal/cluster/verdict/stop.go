@@ -1,0 +1,265 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Stop says whether some members may be stopped together now. Unlike a Replacement it makes no exception
+// for what would halt at any other moment, too.
+type Stop struct {
+	// Obstacles stand in the way, unless they are warnings.
+	Obstacles []Obstacle
+	// Strangers were asked about, and are no members.
+	Strangers []kafka.BrokerID
+	// Headroom is how many more members may fail meanwhile, whichever they are, without halting a write.
+	// Tightest is what halts first. Both are set only where the members may be stopped.
+	Headroom int
+	Tightest string
+}
+
+// Obstacle is a reason, and what to do about it.
+type Obstacle struct {
+	Reason
+	Advice string
+}
+
+// Worst is the severity of the worst obstacle. Warning: the members may be stopped.
+func (s *Stop) Worst() (worst Severity) {
+	for _, o := range s.Obstacles {
+		worst = max(worst, o.Severity)
+	}
+	return worst
+}
+
+// stopJudge works out a Stop.
+type stopJudge struct {
+	Stop
+	ids     []kafka.BrokerID
+	members map[kafka.BrokerID]Broker
+	// found is what is found of partitions, in the order of first appearance.
+	found []*finds
+}
+
+// finds are findings with one severity and one advice.
+type finds struct {
+	severity Severity
+	advice   string
+	findings
+}
+
+const askAgain = "ask again; `holdfast cluster health` says more"
+
+// CanStop judges the stop of some members, under the condition that the others stay as they are.
+func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
+	j := stopJudge{ids: union(ids, nil), members: map[kafka.BrokerID]Broker{}}
+	for _, b := range c.Brokers {
+		j.members[b.ID] = b
+	}
+	j.answers(c)
+	j.voters(c)
+	for _, p := range c.Partitions {
+		j.partition(p)
+	}
+	j.sayFinds()
+	if j.Worst() != Warning {
+		j.Headroom, j.Tightest = 0, ""
+	}
+	return j.Stop
+}
+
+func (j *stopJudge) add(s Severity, advice, format string, args ...any) {
+	j.Obstacles = append(j.Obstacles, Obstacle{Reason{s, fmt.Sprintf(format, args...)}, advice})
+}
+
+func (j *stopJudge) stops(id kafka.BrokerID) bool { return slices.Contains(j.ids, id) }
+
+// runs reports whether a member takes part now.
+func (j *stopJudge) runs(id kafka.BrokerID) bool {
+	b, known := j.members[id]
+	return known && !b.isAway()
+}
+
+// stays reports whether a member can be counted on while the others are stopped. What has not answered is an obstacle of its own.
+func (j *stopJudge) stays(id kafka.BrokerID) bool {
+	checks := j.members[id].Checks
+	return !j.stops(id) && j.runs(id) && KeepsCopies(checks) &&
+		!slices.ContainsFunc(checks, func(c Check) bool { return !c.OK && (c.Name == "serving" || c.Name == "admitted") })
+}
+
+// answers finds who and what is not known.
+func (j *stopJudge) answers(c *Cluster) {
+	if c.Foreign {
+		j.add(Unknown, "", "these brokers are not Holdfast's, and do not say how they are")
+	}
+	for _, text := range c.Unanswered {
+		j.add(Unknown, askAgain, "%s", text)
+	}
+	for _, b := range c.Brokers {
+		if !j.stops(b.ID) && !b.Fenced && b.Silent != "" { // the metadata may still count on it
+			j.add(Unknown, askAgain, "%s has not said how it is: %s", b.name(), b.Silent)
+		}
+	}
+	for _, id := range j.ids {
+		if _, known := j.members[id]; !known {
+			j.Strangers = append(j.Strangers, id)
+			j.add(Problem, "`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers",
+				"the cluster has no member with the id %d", id)
+		}
+	}
+}
+
+// voters judges the majority of the controllers.
+func (j *stopJudge) voters(c *Cluster) {
+	if len(c.Controllers) == 0 || c.NoController {
+		j.add(Unknown, askAgain, "no controller leads, or the cluster does not say which ones vote")
+		return
+	}
+	var up, missing []kafka.BrokerID
+	for _, x := range c.Controllers {
+		switch {
+		case j.stops(x.ID):
+		case x.Up && !x.Behind && j.stays(x.ID):
+			up = append(up, x.ID)
+		case !x.Stranded:
+			missing = append(missing, x.ID)
+		}
+	}
+	all := len(c.Controllers)
+	need := all/2 + 1
+	advice := "stop fewer of them at once"
+	switch {
+	case len(up) >= need:
+		j.tighten(up, need, "the controllers lose their majority")
+		return
+	case len(up)+len(missing) >= need:
+		advice = j.bringBack(missing)
+	case all-1 < need || len(j.ids) == 1:
+		advice = "have three members vote: start more brokers, and see `holdfast cluster controllers`"
+	}
+	j.add(Problem, advice, "writes and commits would stop: %d of %d controllers would run, and a majority is %d", len(up), all, need)
+}
+
+// tighten notes something that goes on while need of the members are left.
+func (j *stopJudge) tighten(left []kafka.BrokerID, need int, what string) {
+	if spare := len(left) - need; j.Tightest == "" || spare < j.Headroom {
+		j.Headroom, j.Tightest = spare, fmt.Sprintf("%s if %s", what, risk.Failure{Count: spare + 1, Of: union(left, nil)})
+	}
+}
+
+// bringBack is the advice for members that are needed, and are down or behind.
+func (j *stopJudge) bringBack(ids []kafka.BrokerID) string {
+	ids = union(ids, nil)
+	if down := those(ids, func(id kafka.BrokerID) bool { return !j.runs(id) }); len(down) > 0 {
+		return fmt.Sprintf("start broker %s, and let it catch up (--wait)", joined(down, " and "))
+	}
+	if unwell := those(ids, func(id kafka.BrokerID) bool { return !j.stays(id) }); len(unwell) > 0 {
+		return fmt.Sprintf("`holdfast cluster health` says what is wrong with broker %s", joined(unwell, " and "))
+	}
+	return fmt.Sprintf("let broker %s catch up (--wait)", joined(ids, " and "))
+}
+
+// partition judges one partition.
+func (j *stopJudge) partition(p Partition) {
+	serves := func(id kafka.BrokerID) bool {
+		return j.stays(id) && !slices.ContainsFunc(p.States, func(r Replica) bool { return r.Broker == id && r.Fault != "" })
+	}
+	left := those(p.ISR, serves)
+	concerned := slices.ContainsFunc(p.Replicas, j.stops)
+	flows := p.Leader != kafka.NoBroker && !p.Suspended && len(left) >= p.MinISR
+	switch {
+	case p.Deleted:
+		if len(left) == 0 && slices.ContainsFunc(p.ISR, j.stops) {
+			j.find(p, Warning, "", "it is deleted, and could not be read after an undelete while these brokers are away")
+		}
+	case p.MinISR == 0:
+		j.find(p, Unknown, askAgain, "min.insync.replicas could not be asked")
+	case flows:
+		j.tighten(left, p.MinISR, fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition))
+		j.lastCopies(p, left)
+	case !concerned:
+		j.find(p, Warning, "`holdfast cluster health` says why", "it takes no writes now, and has no replica on these brokers")
+	default:
+		j.find(p, Problem, j.adviceFor(p, left), halt(p, left))
+	}
+}
+
+// halt says what is wrong with a partition that takes no writes with these replicas in sync.
+func halt(p Partition, left []kafka.BrokerID) string {
+	switch {
+	case p.Leader == kafka.NoBroker:
+		return "it has no leader, and may need these brokers to get one"
+	case len(left) == 0 && len(p.Replicas) == 1:
+		return "it would be offline: its only copy is there"
+	case len(left) == 0:
+		return "it would be offline: no copy that is in sync would be left"
+	case len(left) >= p.MinISR:
+		return "its leader has no contact with the controller, so it is not known which replicas are in sync"
+	}
+	return fmt.Sprintf("writes would be refused: %d of %d replicas would be in sync, min.insync.replicas is %d", len(left),
+		len(p.Replicas), p.MinISR)
+}
+
+// lastCopies judges what is left of a partition that goes on.
+func (j *stopJudge) lastCopies(p Partition, left []kafka.BrokerID) {
+	isSound := func(id kafka.BrokerID) bool {
+		return !slices.ContainsFunc(j.members[id].Checks, func(c Check) bool { return c.Name == "data" && c.Damage })
+	}
+	switch {
+	case !slices.ContainsFunc(p.ISR, j.stops):
+	case !slices.ContainsFunc(left, isSound):
+		j.find(p, Problem, "let them be repaired (--wait); `holdfast cluster health` says more",
+			"its last safe copy may be there: the other brokers that are in sync have found damaged records")
+	case len(left) == 1:
+		j.find(p, Warning, "", "one copy would acknowledge writes alone (min.insync.replicas is 1)")
+	}
+}
+
+// adviceFor says how a partition comes to go on without the brokers.
+func (j *stopJudge) adviceFor(p Partition, left []kafka.BrokerID) string {
+	others := those(p.Replicas, func(id kafka.BrokerID) bool { return !j.stops(id) })
+	switch {
+	case p.Leader == kafka.NoBroker || len(left) >= p.MinISR:
+		return "`holdfast cluster health` says what to do"
+	case len(others) >= p.MinISR:
+		return j.bringBack(those(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) }))
+	case len(p.Replicas) > p.MinISR:
+		return "stop fewer of them at once"
+	}
+	const usual = 3
+	return fmt.Sprintf("add replicas (`%s`), or move it away (`holdfast cluster drain`)",
+		shell.Holdfast("topic alter", p.Topic).With("-r", max(usual, p.MinISR+1)))
+}
+
+// kindsShown is how many kinds of findings are told apart. Each topic can have an advice of its own.
+const kindsShown = 10
+
+func (j *stopJudge) find(p Partition, severity Severity, advice, text string) {
+	if len(j.found) >= kindsShown && !slices.ContainsFunc(j.found, like(severity, advice)) {
+		advice = ""
+	}
+	at := slices.IndexFunc(j.found, like(severity, advice))
+	if at < 0 {
+		j.found, at = append(j.found, &finds{severity: severity, advice: advice}), len(j.found)
+	}
+	j.found[at].add(p, text)
+}
+
+func like(severity Severity, advice string) func(*finds) bool {
+	return func(f *finds) bool { return f.severity == severity && f.advice == advice }
+}
+
+// sayFinds makes obstacles of the findings, and puts the worst first.
+func (j *stopJudge) sayFinds() {
+	for _, f := range j.found {
+		for _, text := range f.lines() {
+			j.add(f.severity, f.advice, "%s", text)
+		}
+	}
+	slices.SortStableFunc(j.Obstacles, func(a, b Obstacle) int { return cmp.Compare(b.Severity, a.Severity) })
+}

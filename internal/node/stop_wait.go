@@ -1,0 +1,109 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+const (
+	// stopWaitLook is how often a broker that waits to stop looks whether that still helps.
+	stopWaitLook = 200 * time.Millisecond
+	// stopWaitAnswer is how long another broker may take to say how it is.
+	stopWaitAnswer = 2 * time.Second
+)
+
+// stopWait is the wait of a broker whose stop would halt writes, for replicas that are catching up.
+type stopWait struct {
+	now atomic.Pointer[waiting] // nil: it does not wait
+}
+
+type waiting struct {
+	why string
+	end context.CancelFunc
+}
+
+// EndStopWait lets a broker that waits to stop go on with its stop, and reports whether it did wait.
+func EndStopWait(n *Node) bool {
+	w := n.stopWait.now.Load()
+	if w != nil {
+		w.end()
+	}
+	return w != nil
+}
+
+// checks has one while the broker waits. Other brokers go by it: nobody waits for one that is stopping too.
+func (s *stopWait) checks() []admin.Check {
+	if w := s.now.Load(); w != nil {
+		return []admin.Check{{Name: verdict.Stopping, Reason: "it waits before it stops: " + w.why}}
+	}
+	return nil
+}
+
+// run waits for as long as that helps, and at most two thirds of the time that a stop has.
+func (s *stopWait) run(ctx context.Context, n *Node) {
+	most := n.o.Config.ControlledStopLimit / 3 * 2
+	limited, cancel := clock.Within(ctx, n.o.Env.Clock, most)
+	defer cancel()
+	ctx, end := context.WithCancel(limited)
+	defer end()
+	defer s.now.Store(nil)
+	self, began, said := n.dir.Identity().NodeID, n.o.Env.Clock.Now(), false
+	for {
+		w := verdict.WaitBeforeStop(n.quorum.Image(), self, nil)
+		if w.Partitions == 0 && !said {
+			return
+		}
+		if w.Partitions > 0 {
+			s.now.Store(&waiting{w.String(), end})
+		}
+		unfit := unfitOf(ctx, n, w.CountedOn)
+		if w.Partitions > 0 && ctx.Err() != nil {
+			n.o.Log.Warn("stopping without waiting any longer: "+w.String(), "waited", n.o.Env.Clock.Since(began))
+			return
+		}
+		if w = verdict.WaitBeforeStop(n.quorum.Image(), self, unfit); w.Partitions == 0 || n.life.IsIsolated() {
+			n.o.Log.Info("going on with the stop: no replica that is catching up is needed for writes", "waited", n.o.Env.Clock.Since(began))
+			return
+		}
+		if !said {
+			n.o.Log.Warn("waiting before the stop: "+w.String()+"; a second signal ends the wait", "at_most", most)
+		}
+		said = true
+		if n.wait(ctx, stopWaitLook) != nil && ctx.Err() == nil { // the quorum has stopped
+			return
+		}
+	}
+}
+
+// unfitOf asks brokers how they are, and returns those that cannot be counted on.
+func unfitOf(ctx context.Context, n *Node, ids []kafka.BrokerID) []kafka.BrokerID {
+	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, stopWaitAnswer)
+	defer cancel()
+	fit := make([]bool, len(ids))
+	var all sync.WaitGroup
+	for i, id := range ids {
+		all.Go(func() {
+			var status admin.BrokerStatus
+			body, err := reporter{peers: n.peers}.ReportOf(ctx, id, "/v1/status")
+			if err != nil || json.Unmarshal(body, &status) != nil {
+				return
+			}
+			checks := make([]verdict.Check, len(status.Checks))
+			for k, c := range status.Checks {
+				checks[k] = verdict.Check(c)
+			}
+			fit[i] = verdict.KeepsCopies(checks)
+		})
+	}
+	all.Wait()
+	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return fit[slices.Index(ids, id)] })
+}
