@@ -22,7 +22,7 @@ const (
 	spaceRoute = "space" // a planner.Disk
 	sizesRoute = "sizes" // the same with every replica
 	// controllerRoute, in front of admin.MovesRoute or DeletedRoute, has the member answer itself: a question is passed on once.
-	controllerRoute = "controller"
+	controllerRoute = "/controller"
 )
 
 // moves connects the mover to this broker's disk, to the other brokers, and to those who ask for its plan.
