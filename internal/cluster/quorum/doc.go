@@ -68,6 +68,7 @@
 //	memory.go     what this member recalls of others, and its file
 //	change.go     changes of the voters
 //	pull.go       what observers pull, and how they take it
+//	sources.go    whom they pull from, and how long they wait
 //	lineage.go    whether the only voter has what an observer has committed
 //	origin.go     the pulls by which an observer finds that out
 //	canvass.go    those by which the voter does

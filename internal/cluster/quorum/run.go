@@ -95,13 +95,15 @@ type sight struct {
 	nodes  []kafka.BrokerID // to ask, the leader first
 	// guarded: there is one voter, whose log is compared first (lineage.go).
 	guarded bool
+	empty   bool // it joins, and has no metadata yet
 }
 
 // observe pulls what is committed while nobody sends it.
 func (q *Quorum) observe(ctx context.Context) {
 	pause := observePauseMin
 	var trusted origin
-	for turn := 0; ctx.Err() == nil; {
+	var asked sources
+	for ctx.Err() == nil {
 		var s sight
 		if q.call(ctx, func(c *core) { s = c.sight() }) != nil {
 			return
@@ -111,22 +113,25 @@ func (q *Quorum) observe(ctx context.Context) {
 			q.wait(ctx, observeIdle)
 			continue
 		}
-		node := s.nodes[turn%len(s.nodes)]
+		node, patience := asked.next(s)
+		began := q.o.Env.Clock.Now()
+		bounded, cancel := clock.Within(ctx, q.o.Env.Clock, patience)
 		var err error
-		if trusted, err = q.pullFrom(ctx, node, s, trusted); err == nil {
+		trusted, err = q.pullFrom(bounded, node, s, trusted)
+		cancel()
+		if asked.told(node, q.o.Env.Clock.Since(began), err); err == nil {
 			pause = observePauseMin
 			continue
 		}
-		turn++
 		q.o.Log.Debug("metadata was not pulled", "node", node, "error", err)
 		q.wait(ctx, pause)
 		pause = min(2*pause, observePauseMax)
 	}
 }
 
-// take hands the loop what was pulled.
+// take hands the loop what was pulled, however little patience is left: it has arrived.
 func (q *Quorum) take(ctx context.Context, from kafka.Offset, p Pulled) (err error) {
-	if callErr := q.call(ctx, func(c *core) {
+	if callErr := q.call(context.WithoutCancel(ctx), func(c *core) {
 		if err = c.takePulled(from, p); err != nil && !errors.Is(err, errPulled) {
 			c.failed = err
 		}
@@ -142,7 +147,8 @@ func (q *Quorum) wait(ctx context.Context, d time.Duration) {
 
 // sight tells what to pull: everything behind what is applied.
 func (c *core) sight() sight {
-	s := sight{needed: !c.leading && c.observing(), from: c.image.Offset() + 1, guarded: c.guardedVoter() != kafka.NoBroker}
+	s := sight{needed: !c.leading && c.observing(), from: c.image.Offset() + 1, guarded: c.guardedVoter() != kafka.NoBroker,
+		empty: c.store.snapIndex == 0}
 	if !s.needed {
 		return s
 	}

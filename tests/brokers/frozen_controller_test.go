@@ -1,0 +1,63 @@
+package brokers_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// TestCluster_ObserversOutliveAFrozenController: the active controller falls silent without ending a connection. The
+// brokers that do not vote find the next one before their sessions end, each time.
+func TestCluster_ObserversOutliveAFrozenController(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 72, 5)
+		f.doors, f.boxes[3].role, f.boxes[4].role = true, "broker", "broker"
+		for _, b := range f.boxes {
+			b.said = &journal{}
+		}
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		f.createTopic(c, "orders", 1, 5)
+		for round := range 4 {
+			f.awaitISR(c, "orders", 0, 5)
+			<-time.After(3*time.Second + time.Duration(round)*130*time.Millisecond)
+			frozen, others := f.boxes[activeOfThreeVoters(t, f)-1], []string{}
+			before := map[*box]int{}
+			for _, b := range f.boxes {
+				if b != frozen {
+					others, before[b] = append(others, b.host), len(b.said.String())
+				}
+			}
+			f.world.Network.Partition([]string{frozen.host}, others, true)
+			<-time.After(15 * time.Second)
+			var fenced []string
+			for b, from := range before {
+				for line := range strings.Lines(b.said.String()[from:]) {
+					if strings.Contains(line, "broker fenced") {
+						fenced = append(fenced, line)
+					}
+				}
+			}
+			f.world.Network.Partition([]string{frozen.host}, others, false)
+			if len(fenced) != 1 {
+				t.Fatalf("round %d: broker %d was frozen, and these were fenced:\n%s", round, frozen.id, strings.Join(fenced, ""))
+			}
+		}
+	})
+}
+
+func activeOfThreeVoters(t *testing.T, f *flock) kafka.BrokerID {
+	t.Helper()
+	var s admin.BrokerStatus
+	_, body := f.get(f.boxes[0], "/v1/status")
+	if err := json.Unmarshal([]byte(body), &s); err != nil || len(s.Quorum.Voters) != 3 || s.Quorum.Leader == kafka.NoBroker {
+		t.Fatalf("%v: %s", err, body)
+	}
+	return s.Quorum.Leader
+}
