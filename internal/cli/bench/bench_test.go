@@ -228,7 +228,7 @@ func TestATopicThatCannotBeRemovedIsNamed(t *testing.T) {
 		return answer, nil, true
 	})
 	s.interruptAt(3)
-	s.bench("--topic mine"+untilCtrlC, 1, "records/s", "TOPIC_DELETION_DISABLED", "topic delete mine -b ")
+	s.bench("--topic mine"+untilCtrlC, 1, "records/s", "TOPIC_DELETION_DISABLED", "topic delete mine --now -b ")
 }
 
 func TestWrongFlags(t *testing.T) {

@@ -145,6 +145,7 @@ func (t *topic) remove(ctx context.Context) error {
 	if t.id == (kadm.TopicID{}) {
 		request.Topics[0].Topic, request.TopicNames = &t.name, []string{t.name}
 	}
+	connect.KeepNothing(request)
 	answer, err := request.RequestWith(ctx, t.app.Client)
 	if err != nil {
 		return err
@@ -161,7 +162,7 @@ func (t *topic) remove(ctx context.Context) error {
 
 // removal is the command that deletes the topic. The flags of a login are left out: they may have a password.
 func (t *topic) removal() fmt.Stringer {
-	line := shell.Program(t.app.Called(), "topic delete", t.name)
+	line := shell.Program(t.app.Called(), "topic delete", t.name).With("--now")
 	if t.app.Profile != "" {
 		line = line.With("--profile", t.app.Profile)
 	}

@@ -36,6 +36,9 @@ func Members(ctx context.Context, a *App) ([]admin.Member, error) {
 	return s.Members, err
 }
 
+// ErrNoSuchReport is why a broker does not know a route.
+var ErrNoSuchReport = errors.New("it runs an older version, or is not Holdfast")
+
 // askAnyBroker reads a route for which one broker is as good as another. The client passes over those that are down.
 func askAnyBroker(ctx context.Context, a *App, route string, into any) error {
 	q := kmsg.NewPtrDescribeClusterRequest()
@@ -56,7 +59,7 @@ func askAnyBroker(ctx context.Context, a *App, route string, into any) error {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return &Answered{err, why}
 	case errors.Is(err, kerr.UnsupportedVersion), strings.Contains(why, "status 404"), err == nil && len(body) == 0:
-		return command.WithFix(fmt.Errorf("a broker at %s does not report moves: it runs an older version, or is not Holdfast", a.Target),
+		return command.WithFix(fmt.Errorf("a broker at %s does not report moves: %w", a.Target, ErrNoSuchReport),
 			"`holdfast topic describe NAME` shows the replicas that are being copied.")
 	case err != nil:
 		return errors.New(command.Detailed(err, why))

@@ -18,7 +18,8 @@ type TopicDeletion struct {
 	Topic      string
 	ID         kadm.TopicID
 	Partitions int
-	Uncounted  int // partitions that no broker serves now
+	Brokers    []int32 // that have replicas of it
+	Uncounted  int     // partitions that no broker serves now
 	Records    int64
 	AtMost     bool     // otherwise it is about so many: markers have offsets, too
 	Unread     []Unread // only after FindUnread
@@ -46,6 +47,11 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list
 	for _, topic := range topics {
 		t := details[topic]
 		d := TopicDeletion{Topic: topic, ID: t.ID, Partitions: len(t.Partitions), AtMost: settings[topic].IsCompacted()}
+		for _, p := range t.Partitions {
+			d.Brokers = append(d.Brokers, p.Replicas...)
+		}
+		slices.Sort(d.Brokers)
+		d.Brokers = slices.Compact(d.Brokers)
 		d.spans, d.Unknown = spansIn(t, starts, ends)
 		d.Uncounted = d.Partitions - len(d.spans)
 		for _, s := range d.spans {

@@ -1,4 +1,4 @@
-// Package topics is holdfast topic: create, list, describe, alter, apply, delete, trim, compact, recover.
+// Package topics is holdfast topic: create, list, describe, alter, apply, delete, undelete, purge, trim, compact, recover.
 //
 // # File map
 //
@@ -9,7 +9,11 @@
 //	topic_traffic.go     topic describe: size, rate, weak acks
 //	topic_replicas.go    topic describe: what each replica holds, what writes wait for
 //	topic_unknown.go     topic describe: which answers are missing, and how long they are waited for
-//	topic_change.go      topic alter, delete, trim
+//	topic_change.go      topic alter, trim
+//	topic_delete.go      topic delete, and whether it can be undone
+//	topic_deleted.go     topic list --deleted; which deleted topics a command means
+//	topic_undelete.go    topic undelete
+//	topic_purge.go       topic purge
 //	topic_copies.go      topic alter --replicas
 //	topic_move.go        topic move
 //	topic_move_wait.go   topic move: sizes, and --wait

@@ -20,10 +20,10 @@ import (
 )
 
 func (a *App) topicCommand() *cobra.Command {
-	return command.Parent("topic", "Create, list, describe, alter, trim, compact and delete topics", []string{"topics", "t"},
+	return command.Parent("topic", "Create, list, describe, alter, trim, compact, delete and undelete topics", []string{"topics", "t"},
 		a.topicCreateCommand(), a.topicListCommand(), a.topicDescribeCommand(), a.topicAlterCommand(), a.topicApplyCommand(),
 		a.topicAddPartitionsCommand(), topicMoveCommand(a), topicElectCommand(a), a.topicTrimCommand(),
-		a.topicCompactCommand(), a.topicDeleteCommand(), a.topicRecoverCommand())
+		a.topicCompactCommand(), topicDeleteCommand(a), topicUndeleteCommand(a), topicPurgeCommand(a), a.topicRecoverCommand())
 }
 
 // topicResult is what became of one topic, as create, alter, trim and delete
@@ -34,6 +34,9 @@ type topicResult struct {
 	Result    string `json:"result"` // created, exists, altered, unchanged, trimmed, deleted, would-..., failed
 	Detail    string `json:"detail,omitempty"`
 	Error     string `json:"error,omitempty"`
+	// ID and KeptUntil are of a topic that is deleted and kept, or was.
+	ID        string          `json:"id,omitempty"`
+	KeptUntil kafka.Timestamp `json:"kept_until_ms,omitempty"`
 	// Cluster is where it was done, for what deletes or moves: its profile and address.
 	Cluster string `json:"cluster,omitempty"`
 }
@@ -211,13 +214,24 @@ type listedTopic struct {
 }
 
 func (a *App) topicListCommand() *cobra.Command {
-	var internal bool
-	cmd := &cobra.Command{Use: "list [NAME|PATTERN...]", Aliases: []string{"ls"}, Short: "List topics", ValidArgsFunction: a.CompleteTopics,
-		Example: "  holdfast topic list\n  holdfast topic list 'orders-*'\n  holdfast topic ls -O json | jq -r '.[].topic'",
+	var internal, deleted bool
+	cmd := &cobra.Command{Use: "list [NAME|PATTERN...]", Aliases: []string{"ls"}, Short: "List topics",
+		ValidArgsFunction: func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+			if deleted {
+				return completeDeletedNames(a)(cmd, args, toComplete)
+			}
+			return a.CompleteTopics(cmd, args, toComplete)
+		},
+		Example: "  holdfast topic list\n  holdfast topic list 'orders-*'\n  holdfast topic ls -O json | jq -r '.[].topic'\n" +
+			"  holdfast topic list --deleted",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if deleted {
+				return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return listDeleted(ctx, a, args) })
+			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.listTopics(ctx, adm, args, internal) })
 		})}
 	cmd.Flags().BoolVarP(&internal, "internal", "i", false, "list internal topics, too")
+	cmd.Flags().BoolVar(&deleted, "deleted", false, "list the deleted topics that can come back, the oldest first")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

@@ -261,66 +261,6 @@ func (a *App) addPartitions(ctx context.Context, adm *kadm.Client, names []strin
 	return a.resultsHere(list, firstErr)
 }
 
-func (a *App) topicDeleteCommand() *cobra.Command {
-	var yes, dryRun bool
-	cmd := &cobra.Command{Use: "delete NAME...", Aliases: []string{"rm"}, Short: "Delete topics and their records permanently",
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
-		Example: "  holdfast topic delete orders --dry-run     what would be lost\n  holdfast topic delete orders --yes",
-		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteTopics(ctx, adm, args, yes, dryRun) })
-		})}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be lost, but delete nothing")
-	a.OutputFlag(cmd)
-	a.ClientFlags(cmd)
-	return cmd
-}
-
-func (a *App) deleteTopics(ctx context.Context, adm *kadm.Client, names []string, yes, dryRun bool) error {
-	plan, total, err := recordsIn(ctx, adm, names)
-	if err != nil {
-		return err
-	}
-	if dryRun {
-		return a.resultsHere(plan, nil)
-	}
-	for _, r := range plan {
-		a.Talk("%s: %s", r.Topic, r.Detail)
-	}
-	if err := a.Confirm(yes, fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s cannot be undone.", len(names), total, a.Target)); err != nil {
-		return err
-	}
-	resp, err := adm.DeleteTopics(ctx, names...)
-	if err != nil {
-		return err
-	}
-	var list []topicResult
-	var firstErr error
-	for _, name := range names {
-		if r := resp[name]; r.Err != nil {
-			list = append(list, failed(name, r.Err, r.ErrMessage))
-			firstErr = command.CmpOr(firstErr, r.Err)
-			continue
-		}
-		list = append(list, topicResult{Topic: name, Result: "deleted"})
-	}
-	return a.resultsHere(list, firstErr)
-}
-
-// recordsIn is the plan of a deletion: what each topic holds.
-func recordsIn(ctx context.Context, adm *kadm.Client, names []string) (list []topicResult, total int64, err error) {
-	deletions, err := plan.DeleteTopics(ctx, adm, names...)
-	for _, d := range deletions {
-		total += d.Records
-		detail := fmt.Sprintf("%d partitions, %s %d records", d.Partitions, about(d.AtMost), d.Records)
-		if d.Uncounted > 0 {
-			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", d.Uncounted)
-		}
-		list = append(list, topicResult{Topic: d.Topic, Result: "would-delete", Detail: detail})
-	}
-	return list, total, err
-}
-
 type topicTrim struct {
 	to         string
 	partitions []int32

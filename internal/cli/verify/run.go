@@ -63,7 +63,7 @@ func (a *app) run(ctx context.Context) error {
 	err = a.report(a.judge(ctx, w))
 	a.Talk("to check again: %s", shell.Program(a.Called(), "verify").With("--check", name).With(a.where()...))
 	if a.topic.Existing == "" {
-		a.Talk("to clean up:    %s", shell.Program(a.Called(), "topic delete", load.Topic).With(a.where()...))
+		a.Talk("to clean up:    %s", shell.Program(a.Called(), "topic delete", load.Topic).With("--now").With(a.where()...))
 	}
 	return err
 }

@@ -1,0 +1,214 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/plan"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+const topicDeleteLong = `Delete topics. Their names are free at once.
+
+The cluster keeps a deleted topic for topic.delete.retention.ms, a day by default, and
+` + "`holdfast topic undelete`" + ` brings it back. It goes sooner if its room is needed. The
+command says beforehand if the deletion will be final.`
+
+// keepingMax bounds the question of what the cluster keeps. A deletion does not depend on the answer.
+const keepingMax = 3 * time.Second
+
+type topicDelete struct {
+	*App
+	now, yes, dryRun bool
+}
+
+func topicDeleteCommand(a *App) *cobra.Command {
+	o := &topicDelete{App: a}
+	cmd := &cobra.Command{Use: "delete NAME...", Aliases: []string{"rm"}, Short: "Delete topics and their records", Long: topicDeleteLong,
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		Example: "  holdfast topic delete orders --dry-run     what would be lost\n  holdfast topic delete orders --yes\n" +
+			"  holdfast topic delete orders --now         keep nothing",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return o.run(ctx, adm, args) })
+		})}
+	cmd.Flags().BoolVar(&o.now, "now", false, "keep nothing: the topics cannot be undeleted, and their disk space is freed at once")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be lost, but delete nothing")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string) error {
+	deletions, err := plan.DeleteTopics(ctx, adm, names...)
+	if err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, keepingMax)
+	keeping, unknown := connect.Keeping(limited, o.App.App)
+	cancel()
+	planned, total := recordsIn(deletions)
+	verdict, note := outlookOf(keeping, unknown, o.now, deletions)
+	if !o.dryRun {
+		for _, r := range planned {
+			o.Talk("%s: %s", r.Topic, r.Detail)
+		}
+	}
+	if note != "" {
+		o.Talk("%s", note)
+	}
+	if o.dryRun {
+		return o.resultsHere(planned, nil)
+	}
+	question := fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s %s.", len(names), total, o.Target, verdict)
+	if err := o.Confirm(o.yes, question); err != nil {
+		return err
+	}
+	answers, err := o.send(ctx, names)
+	if err != nil {
+		return err
+	}
+	var kept []planner.DeletedTopic
+	if unknown == nil {
+		limited, cancel := context.WithTimeout(ctx, keepingMax)
+		defer cancel()
+		after, _ := connect.Deletions(limited, o.App.App) // without it, nothing is promised
+		kept = after.Topics
+	}
+	return o.tell(names, answers, kept)
+}
+
+// outlookOf says whether a deletion can be undone: as the end of the question, and in a line of its own where there is more to say.
+func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (verdict, note string) {
+	const final, doubtful = "cannot be undone", "may be final"
+	switch {
+	case now, errors.Is(unknown, connect.ErrNoSuchReport):
+		return final, ""
+	case unknown != nil:
+		return doubtful, "The cluster does not tell whether it keeps deleted topics: " + unknown.Error()
+	case keeping.KeptForMs == 0:
+		return final, "The deletion is final: " + whyNoneKept
+	}
+	for _, id := range keeping.Crowded {
+		if slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool { return slices.Contains(t.Brokers, int32(id)) }) {
+			return doubtful, fmt.Sprintf("The disk of broker %d is more than %d %% full: a deleted topic with records on it is purged at once.",
+				id, planner.PurgeFill)
+		}
+	}
+	span := "can be undone for " + spanText(keeping.KeptForMs)
+	return span, "The deletion " + span + ", unless the room is needed sooner."
+}
+
+const whyNoneKept = config.DeletedKeptForKey + " is 0, or the upgrade of the cluster is not finalised."
+
+// spanText is a duration without the units that are zero at its end.
+func spanText(millis int64) string {
+	text := (time.Duration(millis) * time.Millisecond).String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}
+
+// recordsIn is the plan of a deletion: what each topic holds.
+func recordsIn(deletions []plan.TopicDeletion) (list []topicResult, total int64) {
+	for _, d := range deletions {
+		total += d.Records
+		detail := fmt.Sprintf("%d partitions, %s %d records", d.Partitions, about(d.AtMost), d.Records)
+		if d.Uncounted > 0 {
+			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", d.Uncounted)
+		}
+		list = append(list, topicResult{Topic: d.Topic, Result: "would-delete", Detail: detail})
+	}
+	return list, total
+}
+
+// send deletes the topics, and returns the answers by name.
+func (o *topicDelete) send(ctx context.Context, names []string) (map[string]kmsg.DeleteTopicsResponseTopic, error) {
+	q := kmsg.NewPtrDeleteTopicsRequest()
+	q.TopicNames = names
+	for _, name := range names {
+		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+	}
+	if o.now {
+		connect.KeepNothing(q)
+	}
+	answer, err := q.RequestWith(ctx, o.Client)
+	if err != nil {
+		return nil, err
+	}
+	byName := map[string]kmsg.DeleteTopicsResponseTopic{}
+	for _, t := range answer.Topics {
+		byName[command.Deref(t.Topic)] = t
+	}
+	return byName, nil
+}
+
+var errUnanswered = errors.New("the broker's answer leaves it out")
+
+// tell prints what became of the topics, and how those that are kept come back.
+func (o *topicDelete) tell(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic, kept []planner.DeletedTopic) error {
+	var list []topicResult
+	var firstErr error
+	var back, earlier []string
+	for _, name := range names {
+		answer, answered := answers[name]
+		err := kerr.ErrorForCode(answer.ErrorCode)
+		if !answered {
+			err = errUnanswered
+		}
+		if err != nil {
+			list, firstErr = append(list, failed(name, err, command.Deref(answer.ErrorMessage))), command.CmpOr(firstErr, err)
+			continue
+		}
+		r, id := topicResult{Topic: name, Result: "deleted"}, kafka.UUID(answer.TopicID).String()
+		if at := slices.IndexFunc(kept, func(d planner.DeletedTopic) bool { return d.ID == id }); at >= 0 {
+			r.ID, r.KeptUntil, r.Detail = id, kept[at].KeptUntil, "kept until "+momentText(kept[at].KeptUntil)
+			back = append(back, name)
+		} else if slices.ContainsFunc(kept, func(d planner.DeletedTopic) bool { return d.Topic == name }) {
+			earlier = append(earlier, name)
+		}
+		list = append(list, r)
+	}
+	err := o.resultsHere(list, firstErr)
+	for _, name := range back[:min(len(back), command.SomeShown)] {
+		o.Talk("to bring it back: %s", commandHere(o.App, "topic undelete", name))
+	}
+	if len(earlier) > 0 {
+		o.Talk("earlier topics of the same name are still kept; to remove them: %s", commandHere(o.App, "topic purge", earlier...))
+	}
+	return err
+}
+
+func momentText(at kafka.Timestamp) string {
+	return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339)
+}
+
+// commandHere is a command for the same cluster. The flags of a login are left out: they may have a password.
+func commandHere(a *App, words string, names ...string) shell.Command {
+	line := shell.Program(a.Called(), words, names...)
+	if a.Profile != "" {
+		line = line.With("--profile", a.Profile)
+	}
+	if len(a.Brokers) > 0 {
+		line = line.With("-b", strings.Join(a.Brokers, ","))
+	}
+	return line
+}

@@ -1,0 +1,23 @@
+package topics
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/internal/cli/plan"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/protocol/kafka"
+)
+
+func TestOutlook_ACrowdedDiskCountsIfTheTopicIsOnIt(t *testing.T) {
+	keeping := planner.Deletions{KeptForMs: 5_400_000, Crowded: []kafka.BrokerID{4}}
+	for _, c := range []struct {
+		on            int32
+		verdict, note string
+	}{{3, "can be undone for 1h30m", "needed sooner"}, {4, "may be final", "broker 4 is more than 85 % full"}} {
+		verdict, note := outlookOf(keeping, nil, false, []plan.TopicDeletion{{Brokers: []int32{1, c.on}}})
+		if verdict != c.verdict || !strings.Contains(note, c.note) {
+			t.Errorf("on broker %d: %q, %q", c.on, verdict, note)
+		}
+	}
+}

@@ -1,0 +1,161 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/protocol/kafka"
+)
+
+// deletedTopics are those that can come back, the oldest first, and why none are kept if that is so.
+type deletedTopics struct {
+	*App
+	all      []planner.DeletedTopic
+	noneKept string
+}
+
+func askDeleted(ctx context.Context, a *App) (deletedTopics, error) {
+	found := deletedTopics{App: a}
+	deletions, err := connect.Deletions(ctx, a.App)
+	switch {
+	case errors.Is(err, connect.ErrNoSuchReport):
+		found.noneKept = fmt.Sprintf("Deletions on %s are final: a broker runs an older version, or is not Holdfast.", a.Target)
+	case err != nil:
+		return found, fmt.Errorf("ask for the deleted topics: %w", err)
+	case deletions.KeptForMs == 0:
+		found.noneKept = fmt.Sprintf("Deletions on %s are final: %s", a.Target, whyNoneKept)
+	}
+	found.all = deletions.Topics
+	return found, nil
+}
+
+// matching are those that names and patterns choose; without any, all. A name that chooses nothing is an error, a pattern is not.
+func (d deletedTopics) matching(names []string) ([]planner.DeletedTopic, error) {
+	for _, name := range names {
+		if _, err := path.Match(name, ""); err != nil && command.IsPattern(name) {
+			return nil, command.Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
+		}
+		if !command.IsPattern(name) && !slices.ContainsFunc(d.all, func(t planner.DeletedTopic) bool { return t.Topic == name }) {
+			return nil, d.notKept("is called " + command.Clean(name))
+		}
+	}
+	list := []planner.DeletedTopic{}
+	for _, t := range d.all {
+		chooses := func(name string) bool {
+			is, _ := path.Match(name, t.Topic) // checked above
+			return is
+		}
+		if len(names) == 0 || slices.ContainsFunc(names, chooses) {
+			list = append(list, t)
+		}
+	}
+	return list, nil
+}
+
+// chosen is matching for a command that needs at least one. An id that is not empty leaves only the topic that has it.
+func (d deletedTopics) chosen(names []string, id string) ([]planner.DeletedTopic, error) {
+	list, err := d.matching(names)
+	if err != nil {
+		return nil, err
+	}
+	what := "matches " + command.Clean(command.SomeNames(names))
+	if id != "" {
+		list = slices.DeleteFunc(list, func(t planner.DeletedTopic) bool { return t.ID != id })
+		what += " and has the id " + id
+	}
+	if len(list) == 0 {
+		return nil, d.notKept(what)
+	}
+	return list, nil
+}
+
+func (d deletedTopics) notKept(what string) error {
+	err := fmt.Errorf("no deleted topic on %s %s", d.Target, what)
+	if d.noneKept != "" && len(d.all) == 0 {
+		return command.WithFix(err, "%s", d.noneKept)
+	}
+	return command.WithFix(err, "`%s` shows those that are kept, and `%s` when others were purged.",
+		commandHere(d.App, "topic list").With("--deleted"), commandHere(d.App, "loss list"))
+}
+
+// idFlag takes the id of a deleted topic.
+func idFlag(a *App, cmd *cobra.Command, id *string, usage string) {
+	cmd.Flags().StringVar(id, "id", "", usage)
+	_ = cmd.RegisterFlagCompletionFunc("id", completeDeleted(a, func(t planner.DeletedTopic, named []string) string {
+		if len(named) > 0 && !slices.Contains(named, t.Topic) {
+			return ""
+		}
+		return t.ID
+	}))
+}
+
+// checkID also refuses an empty id, as from a variable that is not set: it would choose other topics.
+func checkID(cmd *cobra.Command, id string) error {
+	if _, err := kafka.ParseUUID(id); cmd.Flags().Changed("id") && err != nil {
+		return command.Usagef("--id %q: expected the id of a topic, as `holdfast topic list --deleted` shows it", id)
+	}
+	return nil
+}
+
+func completeDeletedNames(a *App) cobra.CompletionFunc {
+	return completeDeleted(a, func(t planner.DeletedTopic, _ []string) string { return t.Topic })
+}
+
+// completeDeleted offers a word of each deleted topic to the shell, unless that is empty.
+func completeDeleted(a *App, word func(t planner.DeletedTopic, named []string) string) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+		return a.Complete(cmd, toComplete, func(ctx context.Context, _ *kadm.Client) (words []string, err error) {
+			deletions, err := connect.Deletions(ctx, a.App)
+			for _, t := range deletions.Topics {
+				if w := word(t, args); w != "" {
+					words = append(words, w)
+				}
+			}
+			slices.Sort(words)
+			return slices.Compact(words), err
+		})
+	}
+}
+
+// listDeleted is topic list --deleted.
+func listDeleted(ctx context.Context, a *App, names []string) error {
+	deleted, err := askDeleted(ctx, a)
+	if err != nil {
+		return err
+	}
+	list, err := deleted.matching(names)
+	if err != nil {
+		return err
+	}
+	if deleted.noneKept != "" {
+		a.Talk("%s", deleted.noneKept)
+	}
+	rows := make([]any, len(list))
+	for i := range list {
+		rows[i] = list[i]
+	}
+	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
+		header := []any{"NAME", "PARTITIONS", "SIZE", "DELETED", "KEPT-UNTIL", "ID"}
+		if wide {
+			header = append(header, "BY", "NAME-REUSED")
+		}
+		var grid [][]any
+		for _, t := range list {
+			row := []any{t.Topic, t.Partitions, command.BytesText(t.Bytes), momentText(t.DeletedAt), momentText(t.KeptUntil), t.ID}
+			if wide {
+				row = append(row, command.Dash(string(t.By)), t.Reused)
+			}
+			grid = append(grid, row)
+		}
+		return a.Grid(header, grid)
+	}})
+}

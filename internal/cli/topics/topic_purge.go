@@ -1,0 +1,112 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/protocol/kafka"
+)
+
+const topicPurgeLong = `Remove deleted topics for good, with the offsets of their groups, before their time is up.
+A name stands for every deleted topic that had it, unless --id names one. A topic that
+has the name now is not touched.`
+
+type topicPurge struct {
+	*App
+	id          string
+	yes, dryRun bool
+}
+
+func topicPurgeCommand(a *App) *cobra.Command {
+	o := &topicPurge{App: a}
+	cmd := &cobra.Command{Use: "purge NAME|PATTERN...", Short: "Remove deleted topics permanently", Long: topicPurgeLong,
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: completeDeletedNames(a),
+		Example: "  holdfast topic purge orders --dry-run\n  holdfast topic purge 'test-*' --yes",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if err := checkID(cmd, o.id); err != nil {
+				return err
+			}
+			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return o.run(ctx, args) })
+		})}
+	idFlag(a, cmd, &o.id, "only the deleted topic with this id")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be lost, but purge nothing")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (o *topicPurge) run(ctx context.Context, names []string) error {
+	deleted, err := askDeleted(ctx, o.App)
+	if err != nil {
+		return err
+	}
+	chosen, err := deleted.chosen(names, o.id)
+	if err != nil {
+		return err
+	}
+	list, bytes := make([]topicResult, len(chosen)), int64(0)
+	for i, t := range chosen {
+		bytes += t.Bytes
+		list[i] = topicResult{Topic: t.Topic, ID: t.ID, Result: "would-purge",
+			Detail: fmt.Sprintf("%d partitions, %s, deleted at %s", t.Partitions, command.BytesText(t.Bytes), momentText(t.DeletedAt))}
+	}
+	if o.dryRun {
+		return o.resultsHere(list, nil)
+	}
+	for _, r := range list {
+		o.Talk("%s: %s", command.Clean(r.Topic), r.Detail)
+	}
+	question := fmt.Sprintf("Purging %d deleted topic(s) with %s on %s cannot be undone.", len(list), command.BytesText(bytes), o.Target)
+	if err := o.Confirm(o.yes, question); err != nil {
+		return err
+	}
+	answers, err := o.send(ctx, chosen)
+	if err != nil {
+		return err
+	}
+	var firstErr error
+	for i, t := range chosen {
+		answer, answered := answers[t.ID]
+		err := kerr.ErrorForCode(answer.ErrorCode)
+		if !answered {
+			err = errUnanswered
+		}
+		list[i] = topicResult{Topic: t.Topic, Result: "purged"}
+		if err != nil {
+			list[i], firstErr = failed(t.Topic, err, command.Deref(answer.ErrorMessage)), command.CmpOr(firstErr, err)
+		}
+		list[i].ID = t.ID
+	}
+	return o.resultsHere(list, firstErr)
+}
+
+// send purges the topics, and returns the answers by id. The broker refuses one that has come back meanwhile.
+func (o *topicPurge) send(ctx context.Context, topics []planner.DeletedTopic) (map[string]kmsg.DeleteTopicsResponseTopic, error) {
+	q := kmsg.NewPtrDeleteTopicsRequest()
+	for _, t := range topics {
+		id, err := kafka.ParseUUID(t.ID)
+		if err != nil {
+			return nil, fmt.Errorf("read the id that the broker gives: %w", err)
+		}
+		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: id})
+	}
+	connect.Purge(q)
+	answer, err := q.RequestWith(ctx, o.Client)
+	if err != nil {
+		return nil, err
+	}
+	byID := map[string]kmsg.DeleteTopicsResponseTopic{}
+	for _, t := range answer.Topics {
+		byID[kafka.UUID(t.TopicID).String()] = t
+	}
+	return byID, nil
+}

@@ -1,0 +1,120 @@
+package topics
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/protocol/kafka"
+)
+
+const topicUndeleteLong = `Bring a deleted topic back, with its records, its settings and the offsets of its groups.
+` + "`holdfast topic list --deleted`" + ` shows which are kept. Of several with one name, the
+last one that was deleted comes back, unless --id names another.
+
+If another topic has had the name since, its clients would go on at their offsets in this
+one. Then choose a new name with --as, or stop those clients and add --force.
+
+Afterwards retention and compaction wait for as long as the topic was deleted.`
+
+// The numbers of Undelete and UndeleteForce in a topic of CreateTopics.
+const (
+	undeleteTag      = 110
+	undeleteForceTag = 111
+)
+
+type topicUndelete struct {
+	*App
+	as, id        string
+	force, dryRun bool
+}
+
+func topicUndeleteCommand(a *App) *cobra.Command {
+	o := &topicUndelete{App: a}
+	cmd := &cobra.Command{Use: "undelete NAME", Short: "Bring a deleted topic back", Long: topicUndeleteLong,
+		Args: command.Words(1, 1), ValidArgsFunction: completeDeletedNames(a),
+		Example: "  holdfast topic undelete orders\n  holdfast topic undelete orders --as orders-old     if the name has been used since",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			switch {
+			case command.IsPattern(args[0]):
+				return command.Usagef("%q: expected the name of one topic, not a pattern", args[0])
+			case cmd.Flags().Changed("as") && o.as == "":
+				return command.Usagef("--as: expected a name")
+			}
+			if err := checkID(cmd, o.id); err != nil {
+				return err
+			}
+			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return o.run(ctx, args[0]) })
+		})}
+	f := cmd.Flags()
+	f.StringVar(&o.as, "as", "", "the name that it gets, in place of the one that it had")
+	_ = cmd.RegisterFlagCompletionFunc("as", cobra.NoFileCompletions)
+	idFlag(a, cmd, &o.id, "which of several deleted topics of this name; the default is the last one")
+	f.BoolVar(&o.force, "force", false, "take the old name although another topic has had it since; stop that topic's clients first")
+	f.BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (o *topicUndelete) run(ctx context.Context, name string) error {
+	deleted, err := askDeleted(ctx, o.App)
+	if err != nil {
+		return err
+	}
+	all, err := deleted.chosen([]string{name}, o.id)
+	if err != nil {
+		return err
+	}
+	t := all[len(all)-1]
+	if len(all) > 1 {
+		o.Talk("%d deleted topics are called %s. This is the last one; `%s` shows the ids of the others, for --id.",
+			len(all), command.Clean(name), commandHere(o.App, "topic list", name).With("--deleted"))
+	}
+	answer, err := o.send(ctx, t)
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
+		return o.results([]topicResult{failed(name, err, command.Deref(answer.ErrorMessage))}, err)
+	}
+	r := topicResult{Topic: cmp.Or(o.as, name), ID: t.ID, Result: "undeleted",
+		Detail: fmt.Sprintf("%d partitions, deleted at %s", t.Partitions, momentText(t.DeletedAt))}
+	if r.Topic != name {
+		r.Detail += " as " + command.Clean(name)
+	}
+	if o.dryRun {
+		r.Result = "would-undelete"
+	}
+	return o.resultsHere([]topicResult{r}, nil)
+}
+
+// send asks for no partitions, so that a broker that does not know the tag creates nothing.
+func (o *topicUndelete) send(ctx context.Context, t planner.DeletedTopic) (*kmsg.CreateTopicsResponseTopic, error) {
+	id, err := kafka.ParseUUID(t.ID)
+	if err != nil {
+		return nil, fmt.Errorf("read the id that the broker gives: %w", err)
+	}
+	topic := kmsg.CreateTopicsRequestTopic{Topic: cmp.Or(o.as, t.Topic), ReplicationFactor: -1}
+	topic.UnknownTags.Set(undeleteTag, id[:])
+	if o.force {
+		topic.UnknownTags.Set(undeleteForceTag, []byte{1})
+	}
+	q := kmsg.NewPtrCreateTopicsRequest()
+	q.Topics, q.ValidateOnly = []kmsg.CreateTopicsRequestTopic{topic}, o.dryRun
+	answer, err := q.RequestWith(ctx, o.Client)
+	if err != nil {
+		return nil, err
+	}
+	if len(answer.Topics) != 1 {
+		return nil, fmt.Errorf("the broker has answered for %d topics", len(answer.Topics))
+	}
+	return &answer.Topics[0], nil
+}
