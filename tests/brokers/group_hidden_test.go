@@ -1,0 +1,163 @@
+package brokers_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/kafka"
+)
+
+// commitAlone commits for partition 0 of a topic, without being a member.
+func commitAlone(f *flock, group, topic string, at int64) {
+	f.t.Helper()
+	c := f.client() // another one may remember an earlier topic of this name
+	defer c.Close()
+	if err := kadm.NewClient(c).CommitAllOffsets(f.t.Context(), group, kadm.Offsets{topic: {0: {Topic: topic, At: at}}}); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// wantListed demands all that a group has committed, as map[TOPIC:OFFSET].
+func wantListed(f *flock, c *kgo.Client, group, want string) {
+	f.t.Helper()
+	offsets, err := kadm.NewClient(c).FetchOffsets(f.t.Context(), group)
+	got := map[string]int64{}
+	offsets.Each(func(o kadm.OffsetResponse) { got[o.Topic] = o.At })
+	if err != nil || fmt.Sprint(got) != want {
+		f.t.Fatalf("%s has committed %v (%v), want %s", group, got, err, want)
+	}
+}
+
+// TestHiddenOffsets_OutliveTheirRetentionAndTheirName: the group is empty for longer than offsets are kept, and commits for
+// the next topic of the name, with restarts in between.
+func TestHiddenOffsets_OutliveTheirRetentionAndTheirName(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := startTxnBox(t, 2, "offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "10000")
+		f.createTopic(f.admin, "other", 1, 1)
+		commitAlone(f.flock, "g", "a", 5)
+		commitAlone(f.flock, "g", "other", 9)
+		first := hide(t, f.admin, "a")
+		wantListed(f.flock, f.admin, "g", "map[other:9]")
+		<-time.After(90 * time.Second)
+		wantListed(f.flock, f.admin, "g", "map[]")
+		f.createTopic(f.admin, "a", 1, 1)
+		f.wantOffset(true, -1, kafka.ErrNone)
+		commitAlone(f.flock, "g", "a", 500)
+		f.boxes[0].kill(1)
+		f.startAll()
+		unhide(t, f.admin, first, "before")
+		<-time.After(20 * time.Second) // two checks of what has expired
+		wantListed(f.flock, f.admin, "g", "map[a:500 before:5]")
+	})
+}
+
+// TestHiddenOffsets_PendingOnesSurviveTheNextTopic: a record under their key would end them.
+func TestHiddenOffsets_PendingOnesSurviveTheNextTopic(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := startTxnBox(t, 2)
+		commitAlone(f.flock, "g", "a", 5)
+		w := f.offsetWriter()
+		w.write(6)
+		first := hide(t, f.admin, "a")
+		f.createTopic(f.admin, "a", 1, 1)
+		commitAlone(f.flock, "g", "a", 500)
+		f.wantOffset(true, 500, kafka.ErrNone)
+		w.end(true)
+		w.write(501)
+		w.end(true)
+		f.wantOffset(true, 501, kafka.ErrNone)
+		unhide(t, f.admin, first, "before")
+		wantListed(f.flock, f.admin, "g", "map[a:501 before:6]")
+	})
+}
+
+// TestHiddenOffsets_ACoordinatorHearsLate: a consumer that was told "no offset" would jump to the end of the topic.
+func TestHiddenOffsets_ACoordinatorHearsLate(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 3617, 3, "offsets.topic.num.partitions", "3")
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		f.createTopic(c, "a", 1, 3)
+		quorum := &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.MetadataTopic,
+			Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}}
+		active, group := f.boxes[request[*kmsg.DescribeQuorumResponse](t, c, quorum).Topics[0].Partitions[0].LeaderID-1], "g"
+		for i := 0; f.coordinator(c, group) == active; i++ {
+			group = fmt.Sprint("g", i)
+		}
+		late := f.coordinator(c, group)
+		commitAlone(f, group, "a", 5)
+		id := hide(t, c, "a")
+		<-time.After(time.Second)
+		toActive, toLate := f.stranger(active), f.stranger(late)
+		defer toActive.close()
+		defer toLate.close()
+		f.world.Network.SetLink(active.host, late.host, vnet.Link{Latency: 200 * time.Millisecond})
+		topic := kmsg.CreateTopicsRequestTopic{Topic: "b"}
+		topic.UnknownTags.Set(110, id[:])
+		undelete := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 1000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
+		if p := ask[*kmsg.CreateTopicsResponse](toActive, undelete).Topics[0]; p.ErrorCode != 0 {
+			t.Fatalf("undelete: %+v", p)
+		}
+		named := &kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{{Topic: new("b")}}}
+		if ask[*kmsg.MetadataResponse](toLate, named).Topics[0].ErrorCode == 0 {
+			t.Fatal("the coordinator has heard of it; the test shows nothing")
+		}
+		q := &kmsg.OffsetFetchRequest{Version: 7, Group: group, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "b", Partitions: []int32{0}}}}
+		if p := ask[*kmsg.OffsetFetchResponse](toLate, q); p.ErrorCode != 0 || p.Topics[0].Partitions[0].Offset != 5 {
+			t.Errorf("the group hears %+v", p)
+		}
+	})
+}
+
+// TestHiddenOffsets_APatternLosesAndRegainsTheTopic: the group goes on where it was, under the new name.
+func TestHiddenOffsets_APatternLosesAndRegainsTheTopic(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		c := newCrew(t, 1)
+		defer c.stop()
+		c.f.createTopic(c.admin, "orders-eu", 1, 1)
+		c.f.produce(c.admin, "orders-eu", 0, 0, 3)
+		commitAlone(c.f, "crew", "orders-eu", 2)
+		id := hide(t, c.admin, "orders-eu")
+		c.join("a", kgo.ServerSideBalancer(), kgo.ConsumeRegex())
+		c.awaitShares("consumer Stable map[a:6]")
+		unhide(t, c.admin, id, "orders-back")
+		c.awaitShares("consumer Stable map[a:7]")
+		c.await("map[orders-back-0@2:1]", func() string {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return fmt.Sprint(c.read)
+		})
+	})
+}
+
+// TestHiddenTransactions_AnAbortReachesTheOldTopicOnly: the name has a new topic, with a transaction of its own, when the
+// one that was open at the deletion is aborted.
+func TestHiddenTransactions_AnAbortReachesTheOldTopicOnly(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, version int) {
+		f := startTxnFlock(t, version)
+		old := f.producer("old")
+		old.commit("kept", "b")
+		old.open("aborted", "b")
+		id := hide(t, f.admin, "b")
+		f.createOn(f.admin, "b", 1, "2", 2, 3, 1)
+		next := f.producer("next")
+		next.open("new", "b")
+		old.mustEnd(kgo.TryAbort)
+		f.within(5*time.Second, "the abort completes", func() bool { return f.describe("old").State == "CompleteAbort" })
+		if stable, high := f.ends("b"); stable != 0 || high != 1 {
+			t.Errorf("the new topic is stable up to %d of %d, want 0 of 1", stable, high)
+		}
+		unhide(t, f.admin, id, "before")
+		next.mustEnd(kgo.TryCommit)
+		f.wantCommitted([]string{"kept"}, "before")
+		f.wantCommitted([]string{"new"}, "b")
+	})
+}

@@ -1,0 +1,164 @@
+//go:build rig
+
+package cluster_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/history"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
+)
+
+// TestUndeleteNothingIsLost: a topic is deleted under load, a disk is replaced, and all brokers are killed. After the
+// undelete every acknowledged record is there, also on the new disk, and the topic's group goes on where it was.
+func TestUndeleteNothingIsLost(t *testing.T) {
+	began, seed := time.Now(), rig.Seed(t)
+	sum := rig.Outcome{Report: history.Report{Counts: map[history.Kind]int64{}}}
+	for round := range rig.Rounds(t, 1, 10) {
+		s := &slip{t: t, ledger: rig.NewLedger(), topics: []rig.Topic{{Name: "orders", Partitions: 3, Replicas: 3}},
+			c: cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Set: []string{"offsets.topic.num.partitions=3",
+				"group.initial.rebalance.delay.ms=0"}})}
+		s.run(seed + uint64(round))
+		sum.Report, sum.Rounds = rig.Sum(sum.Report, s.ledger.Report()), round+1
+		s.c.End()
+	}
+	sum.Seconds = time.Since(began).Seconds()
+	rig.Record(t, sum.Result("a topic is deleted under load, a disk is replaced, all brokers are killed, and the topic is undeleted", seed))
+}
+
+// slip is the life of a cluster in which a topic is deleted by mistake.
+type slip struct {
+	t      *testing.T
+	c      *cluster.Cluster
+	topics []rig.Topic
+	ledger *rig.Ledger
+}
+
+const slipWait = 2 * time.Minute
+
+func (s *slip) run(seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, 1))
+	s.must(s.c.CreateTopics(s.topics...))
+	writers := []rig.WriterSpec{
+		{Name: "small", Topics: s.topics, SizeMin: 16, SizeMax: 200, Window: 64, Pace: 500 * time.Microsecond, Compress: kgo.NoCompression()},
+		{Name: "large", Topics: s.topics, SizeMin: 50 << 10, SizeMax: 200 << 10, Window: 4, Pace: 50 * time.Millisecond,
+			Compress: kgo.NoCompression()},
+	}
+	load := rig.StartLoad(s.t, s.c.Addr(), s.ledger, seed, writers)
+	defer load.Stop()
+	s.must(load.WaitAcks(500, slipWait))
+	_, committed := s.consume()
+	s.must(load.WaitAcks(500+rng.Int64N(500), slipWait))
+	s.command("topic", "delete", "orders", "--yes")
+	load.Stop()
+
+	replaced := s.c.Nodes[rng.IntN(len(s.c.Nodes))]
+	replaced.Kill()
+	s.must(replaced.Wipe())
+	s.must(replaced.Start())
+	s.must(s.c.WaitVoters(slipWait)) // the new disk may still be filling
+	s.must(cluster.KillAll(s.c, rng))
+	s.must(s.c.Start())
+
+	s.must(s.c.Await(slipWait, func(ctx context.Context) error { return s.try(ctx, "topic", "undelete", "orders", "--dry-run") }))
+	s.command("topic", "undelete", "orders")
+	s.must(s.c.WaitISR(slipWait, "orders", kafka.OffsetsTopic))
+	s.judge()
+	after := rig.StartLoad(s.t, s.c.Addr(), s.ledger, seed+1, writers)
+	defer after.Stop()
+	s.must(after.WaitAcks(200, slipWait))
+	s.must(after.Pause(slipWait))
+	if first, _ := s.consume(); !maps.Equal(first, committed) {
+		s.t.Fatalf("the group goes on at %v, and had committed %v", first, committed)
+	}
+	s.leadAll(replaced)
+	s.judge()
+}
+
+func (s *slip) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatalf("%v\n%s", err, s.c.Tails(2000))
+	}
+}
+
+func (s *slip) try(ctx context.Context, args ...string) error {
+	if out, err := s.c.Nodes[0].Place.Tool(ctx, rig.Binary(s.t), args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%v: %w\n%s", args, err, out)
+	}
+	return nil
+}
+
+func (s *slip) command(args ...string) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), slipWait)
+	defer cancel()
+	s.must(s.try(ctx, args...))
+}
+
+// consume reads from each partition as a member of the group, and commits. It returns where it began and what it committed.
+func (s *slip) consume() (first, committed map[int32]int64) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), slipWait)
+	defer cancel()
+	cl := rig.NewClient(s.t, s.c.Addr(), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	defer cl.Close()
+	first, committed = map[int32]int64{}, map[int32]int64{}
+	for len(first) < int(s.topics[0].Partitions) && ctx.Err() == nil {
+		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+			if _, begun := first[r.Partition]; !begun {
+				first[r.Partition] = r.Offset
+			}
+			committed[r.Partition] = r.Offset + 1
+		})
+	}
+	s.must(errors.Join(ctx.Err(), cl.CommitUncommittedOffsets(ctx)))
+	return first, committed
+}
+
+func (s *slip) judge() {
+	s.t.Helper()
+	s.must(rig.Audit(s.c.Addr(), s.ledger, s.topics, slipWait))
+	if report := s.ledger.Report(); !report.OK() {
+		s.t.Fatal(report)
+	}
+}
+
+// leadAll has one broker lead every partition, so that its copy is the one that is read.
+func (s *slip) leadAll(n *cluster.Node) {
+	s.t.Helper()
+	adm, order := kadm.NewClient(rig.NewClient(s.t, s.c.Addr())), []int32{int32(n.ID)}
+	for _, other := range s.c.Others(n.ID) {
+		order = append(order, int32(other.ID))
+	}
+	var request kadm.AlterPartitionAssignmentsReq
+	for p := range s.topics[0].Partitions {
+		request.Assign("orders", p, order)
+	}
+	s.must(s.c.Await(slipWait, func(ctx context.Context) error {
+		if _, err := adm.AlterPartitionAssignments(ctx, request); err != nil {
+			return err
+		}
+		if _, err := adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil); err != nil {
+			return err
+		}
+		partitions, err := s.c.Partitions(ctx, "orders")
+		for _, p := range partitions {
+			if p.Leader != n.ID {
+				return fmt.Errorf("broker %d does not lead: %s", n.ID, p)
+			}
+		}
+		return err
+	}))
+}
