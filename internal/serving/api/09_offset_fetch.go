@@ -42,7 +42,9 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 	}
 	unknown := make([][]wire.OffsetFetchResponseGroupTopic, len(q.Groups))
 	makeCurrent := sync.OnceValue(func() bool {
-		ctx, cancel := context.WithTimeout(context.Background(), currentWait)
+		ctx, end := inReader()
+		defer end()
+		ctx, cancel := context.WithTimeout(ctx, currentWait)
 		defer cancel()
 		return a.o.Coord.AwaitCurrent(ctx) == nil
 	})
