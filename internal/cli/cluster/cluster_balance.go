@@ -29,7 +29,8 @@ type balance struct {
 
 func balanceCommand(a *app) *cobra.Command {
 	o := &balance{order: order{app: a}}
-	cmd := &cobra.Command{Use: "balance", Short: "Even out the bytes and leaders of the brokers", Long: balanceLong, Args: command.Words(0, 0),
+	cmd := &cobra.Command{Use: "balance", Short: "Even out the bytes and leaders of the brokers", Long: balanceLong,
+		Args: command.Words(0, 0),
 		Example: "  holdfast cluster balance --dry-run\n  holdfast cluster balance\n  holdfast cluster balance --yes --wait 2h\n" +
 			"  holdfast cluster balance --cancel"}
 	cmd.Flags().IntVar(&o.expect, "expect", 0, "first wait until so many brokers are up")
@@ -43,7 +44,9 @@ func (o *balance) run(ctx context.Context, _ *kadm.Client) error {
 		return o.stop(ctx)
 	}
 	begun, err := o.begin(ctx)
-	if f, is := errors.AsType[*command.Failure](err); err != nil && o.ifPossible && ctx.Err() == nil && !(is && f.Code == command.ExitUsage) {
+	f, isFailure := errors.AsType[*command.Failure](err)
+	isMistyped := isFailure && f.Code == command.ExitUsage
+	if err != nil && o.ifPossible && ctx.Err() == nil && !isMistyped {
 		o.Talk("warning: no balance has begun: %v. Run `holdfast cluster balance` later", err)
 		return nil
 	}

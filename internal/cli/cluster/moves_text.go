@@ -131,7 +131,7 @@ func summaryText(s planner.Status, isPlan bool) string {
 func standingLines(s planner.Status) (lines []string) {
 	switch after := time.Duration(s.ReplaceAfterMs) * time.Millisecond; {
 	case !s.Available:
-		lines = append(lines, fmt.Sprintf("The cluster plans no moves below feature level %d: see `holdfast cluster upgrade`.", meta.LevelMoves))
+		lines = append(lines, fmt.Sprintf("No moves are planned below feature level %d: see `holdfast cluster upgrade`.", meta.LevelMoves))
 	case after < 0:
 		lines = append(lines, fmt.Sprintf("The replicas of a dead broker are not replaced (%s=-1).", config.ReplaceAfterKey))
 	default:

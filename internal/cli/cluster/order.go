@@ -123,7 +123,8 @@ func (o *order) needPlanner(ctx context.Context) error {
 	if is, err := o.isPlanned(ctx); is || err != nil {
 		return err
 	}
-	return command.WithFix(fmt.Errorf("`%s` needs feature level %d, which the cluster at %s does not use", o.name, meta.LevelMoves, o.Target),
+	return command.WithFix(
+		fmt.Errorf("`%s` needs feature level %d, which the cluster at %s does not use", o.name, meta.LevelMoves, o.Target),
 		"When every broker runs this version, `holdfast cluster upgrade` brings it. Until then, `holdfast topic move` moves replicas.")
 }
 
@@ -179,7 +180,8 @@ func (o *order) send(ctx context.Context, intent int8) error {
 		}
 		return o.judge(answer, intent)
 	})
-	return connect.IfUnfinished(err, "The cluster may have taken the order: `holdfast cluster moves` shows it. The command can be run again.")
+	return connect.IfUnfinished(err,
+		"The cluster may have taken the order: `holdfast cluster moves` shows it. The command can be run again.")
 }
 
 // judge reads the answer to an order.

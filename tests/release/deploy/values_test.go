@@ -61,7 +61,8 @@ func TestChart_RefusesWithTheFix(t *testing.T) {
 
 // TestChart_OlderValues: with --reuse-values, the values that an older chart lacked have no defaults.
 func TestChart_OlderValues(t *testing.T) {
-	old := install(t, "plaintext=null,tls=null,auth=null,external=null,console=null,serviceMonitor=null,racks=null,scaleDown=null,scaleUp=null")
+	old := install(t, "plaintext=null,tls=null,auth=null,external=null,console=null,serviceMonitor=null,racks=null",
+		"scaleDown=null,scaleUp=null")
 	if now := install(t); !reflect.DeepEqual(old.sets, now.sets) || !reflect.DeepEqual(old.configs, now.configs) {
 		t.Error("the defaults of the templates are not those of values.yaml")
 	}
@@ -85,7 +86,8 @@ func TestChart_Jobs(t *testing.T) {
 		var got []string
 		for _, j := range install(t, values).jobs {
 			args := j.Spec.Template.Spec.Containers[0].Args
-			got = append(got, j.Annotations["helm.sh/hook"]+" "+j.Annotations["helm.sh/hook-weight"]+": "+strings.Join(args[:len(args)-1], " "))
+			when := j.Annotations["helm.sh/hook"] + " " + j.Annotations["helm.sh/hook-weight"]
+			got = append(got, when+": "+strings.Join(args[:len(args)-1], " "))
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s runs %q, want %q", values, got, want)
