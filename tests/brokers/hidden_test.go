@@ -202,7 +202,7 @@ func TestHidden_OnlyWarnsWithoutCopies(t *testing.T) {
 		f.createOn(c, "stays", 1, "1", 1, 2)
 		f.createOn(c, "doomed-alone", 1, "1", 3)
 		f.createOn(c, "doomed-pair", 2, "1", 1, 3)
-		hide(t, c, "doomed-alone")
+		alone := hide(t, c, "doomed-alone")
 		hide(t, c, "doomed-pair")
 		warnings := func() string {
 			return checkOf(t, c, 1, "deleted topics").Reason + checkOf(t, c, 2, "deleted topics").Reason
@@ -226,6 +226,10 @@ func TestHidden_OnlyWarnsWithoutCopies(t *testing.T) {
 			if strings.Contains(metrics, "doomed") || !strings.Contains(metrics, "offlinepartitionscount 0") {
 				t.Errorf("the metrics of broker %d: %s", b.id, metrics)
 			}
+		}
+		unhide(t, c, alone, "back") // which `topic recover` can then be asked about
+		if got := warnings(); !strings.HasPrefix(got, "0 of their partitions have no leader") {
+			t.Errorf("the warning after an undelete: %s", got)
 		}
 	})
 }
