@@ -55,7 +55,7 @@ func (t *table) rename(image *meta.Image, ids []kafka.TopicID) {
 		t.byID, t.byName = t.byID.Set(id, n), t.byName.Set(n.name, n)
 		for _, p := range n.partitions {
 			if p != nil {
-				partition.Rename(p, nameOf(meant))
+				partition.SetName(p, nameOf(meant))
 			}
 		}
 	}

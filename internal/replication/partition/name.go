@@ -12,8 +12,8 @@ func (n Name) IsDeleted() bool { return n.Topic != n.Plain }
 // NameOf is that of a partition now.
 func NameOf(p *Partition) Name { return *p.name.Load() }
 
-// Rename gives a partition another name. Every request that waits looks again, and no longer finds it under the old one.
-func Rename(p *Partition, to Name) {
+// SetName gives a partition another name. Every request that waits looks again, and no longer finds it under the old one.
+func SetName(p *Partition, to Name) {
 	if NameOf(p) == to {
 		return
 	}

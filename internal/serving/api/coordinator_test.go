@@ -73,7 +73,7 @@ func TestCoordinator_DoesNotForgetWhatItHasNotHeardOf(t *testing.T) {
 				t.Fatalf("committed %v", got)
 			}
 		})
-		c.decide(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: ids[1]}}})
+		c.decide(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: ids[1]}}, Now: true})
 		var image atomic.Pointer[meta.Image]
 		image.Store(behind)
 		with(image.Load, c.quorum.Submit, func(k *coord.Coordinator) {
