@@ -71,7 +71,8 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 			return
 		}
 		if w = verdict.WaitBeforeStop(n.quorum.Image(), self, unfit); w.Partitions == 0 || n.life.IsIsolated() {
-			n.o.Log.Info("going on with the stop: no replica that is catching up is needed for writes", "waited", n.o.Env.Clock.Since(began))
+			n.o.Log.Info("going on with the stop: no replica that is catching up is needed for writes",
+				"waited", n.o.Env.Clock.Since(began))
 			return
 		}
 		if !said {

@@ -78,7 +78,7 @@ func (l *life) check(c *core) error {
 			return fmt.Errorf("%w: topic %s was answered", errBroken, name)
 		}
 	}
-	for _, t := range c.image.Topics() {
+	for _, t := range c.image.Served().Topics() {
 		if l.deleted[t.ID.String()] {
 			return fmt.Errorf("%w: topic %s was answered as deleted", errBroken, t.Name)
 		}

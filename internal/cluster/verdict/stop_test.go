@@ -64,7 +64,8 @@ func TestCanStop(t *testing.T) {
 		{"the only copy", "4", "4", 1, nil, "4", no, "only copy is there; add replicas (`holdfast topic alter t -r 3`)"},
 		{"min ISR is all", "345", "345", 3, nil, "4", no, "topic alter t -r 4"},
 		{"one copy goes on", "45", "45", 1, nil, "4", yes, "one copy would acknowledge writes alone"},
-		{"the other copy is damaged", "45", "45", 1, check(5, verdict.Check{Name: "data", OK: true, Damage: true}), "4", no, "last safe copy"},
+		{"the other copy is damaged", "45", "45", 1, check(5, verdict.Check{Name: "data", OK: true, Damage: true}),
+			"4", no, "last safe copy"},
 		{"no leader", "345", "", 2, nil, "4", no, "no leader"},
 		{"no leader elsewhere", "345", "", 2, nil, "1", yes, "takes no writes now"},
 		{"a leader that is cut off", "345", "345", 2, func(c cluster) { c.Partitions[0].Suspended = true }, "4", no, "no contact"},
@@ -79,7 +80,8 @@ func TestCanStop(t *testing.T) {
 		{"the only voter", "345", "345", 2, func(c cluster) { c.Controllers = c.Controllers[:1] }, "1", no, "have three members vote"},
 		{"an unknown id", "345", "345", 2, nil, "49", no, "no member with the id 9"},
 		{"it hangs itself", "345", "345", 2, func(c cluster) { c.Brokers[3].Silent = verdict.Paused }, "4", yes, "0: topic t"},
-		{"another is silent", "345", "345", 2, func(c cluster) { c.Brokers[4].Silent, c.Brokers[4].Older = "old", true }, "4", unknown, "old"},
+		{"another is silent", "345", "345", 2, func(c cluster) { c.Brokers[4].Silent, c.Brokers[4].Older = "old", true },
+			"4", unknown, "old"},
 		{"min ISR is not known", "345", "345", 0, nil, "4", unknown, "could not be asked"},
 		{"nobody says who votes", "345", "345", 2, func(c cluster) { c.Controllers = nil }, "4", unknown, "no controller"},
 		{"an answer is missing", "345", "345", 2, func(c cluster) { c.Unanswered = []string{"late"} }, "4", unknown, "late"},
@@ -117,7 +119,8 @@ func TestCanStop_Headroom(t *testing.T) {
 					}
 				}
 				if v.Worst() == verdict.Warning && v.Headroom != fewest-1 {
-					t.Fatalf("ISR %v, min %d, without %v: headroom %d, but %d more halt it", subset(isr), minISR, subset(stop), v.Headroom, fewest)
+					t.Fatalf("ISR %v, min %d, without %v: headroom %d, but %d more halt it", subset(isr), minISR, subset(stop),
+						v.Headroom, fewest)
 				}
 			}
 		}
