@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cli/console/consoletest"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/node"
-	"holdfast/internal/platform/env"
 )
 
 // trio is three brokers in this process, whose files differ in one line.
@@ -55,8 +55,8 @@ func (c *trio) start(i int, knows meta.FeatureLevel) {
 	if err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), forever)
 		defer cancel()
-		c.nodes[i], err = node.Start(ctx, node.Options{Env: env.NewReal(), Config: settings, DataDir: filepath.Join(c.dir, fmt.Sprint(i)),
-			Version: "test", Log: slog.New(slog.DiscardHandler), Level: knows})
+		c.nodes[i], err = node.Start(ctx, node.Options{Env: consoletest.RoomyEnv(), Config: settings,
+			DataDir: filepath.Join(c.dir, fmt.Sprint(i)), Version: "test", Log: slog.New(slog.DiscardHandler), Level: knows})
 	}
 	if err != nil {
 		c.t.Error(err)

@@ -41,10 +41,15 @@ var ErrNoSuchReport = errors.New("it runs an older version, or is not Holdfast")
 
 // askAnyBroker reads a route for which one broker is as good as another. The client passes over those that are down.
 func askAnyBroker(ctx context.Context, a *App, route string, into any) error {
+	return AskAt(ctx, a, a.Client, route, into)
+}
+
+// AskAt reads a route of whoever gets the request.
+func AskAt(ctx context.Context, a *App, broker kmsg.Requestor, route string, into any) error {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, route))
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, anyBroker))
-	answer, err := q.RequestWith(ctx, a.Client)
+	answer, err := q.RequestWith(ctx, broker)
 	if err != nil {
 		return err
 	}

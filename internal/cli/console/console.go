@@ -73,7 +73,7 @@ var frameHTML string
 
 // The order of the sidebar and of the tabs of a topic. Others come last.
 var (
-	navOrder = []string{"/", "/topics", "/groups", "/transactions", "/brokers", "/users"}
+	navOrder = []string{"/", "/topics", "/groups", "/transactions", "/brokers", "/users", "/moves"}
 	tabOrder = []string{"", "/records", "/settings"}
 )
 

@@ -219,3 +219,10 @@ func (r *Request) Brokers() (kadm.BrokerDetails, error) {
 		return brokers, nil
 	})
 }
+
+// Planned reads a route that the active controller answers, through this broker. It needs the right to describe the cluster.
+// The error is connect.ErrNoSuchReport where the controller is too old.
+func Planned[T any](ctx context.Context, r *Request, route string) (report T, err error) {
+	err = connect.AskAt(ctx, r.Surveyor, r.Surveyor.Client.SeedBrokers()[0], route, &report)
+	return report, err
+}

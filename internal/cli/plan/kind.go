@@ -23,6 +23,7 @@ const (
 	SkippedRecords              // a topic of which a group never reads some records
 	RepeatedRecords             // a topic of which it reads some again
 	CutTransaction              // a topic in which it misses the first records of an open transaction
+	NoUndelete                  // a deleted topic is not kept, or may not be
 )
 
 // Kind is a loss without its number. While producers write, the numbers of a plan grow, and its kinds stay.

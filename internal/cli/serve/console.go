@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cli/console/grouppages"
+	"holdfast/internal/cli/console/movepages"
 	"holdfast/internal/cli/console/overview"
 	"holdfast/internal/cli/console/planpages"
 	"holdfast/internal/cli/console/recordpages"
@@ -26,6 +27,7 @@ func ConsolePages() []console.Family {
 		recordpages.Pages(),
 		txnpages.Pages(),
 		userpages.Pages(),
+		movepages.Pages(),
 		overview.Pages(),
 	}
 }

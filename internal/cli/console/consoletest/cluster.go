@@ -24,6 +24,7 @@ import (
 	"holdfast/internal/node"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/serving/admin"
 )
 
@@ -155,7 +156,7 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	log := slog.New(slog.DiscardHandler)
-	return node.Start(ctx, node.Options{Env: env.NewReal(), Config: settings, DataDir: c.Dir(i), Version: "test", Log: log, Level: o.Level,
+	return node.Start(ctx, node.Options{Env: RoomyEnv(), Config: settings, DataDir: c.Dir(i), Version: "test", Log: log, Level: o.Level,
 		Console: func(host admin.Host) admin.Console {
 			if o.Host != nil {
 				host = o.Host(host)
@@ -163,6 +164,21 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 			return console.New(console.Options{Host: host, Config: settings, Env: env.NewReal(), Version: "test", Log: log,
 				Families: families})
 		}})
+}
+
+// RoomyEnv is the real one on a disk that is half full. On a fuller one, deleted topics are purged and no replica moves.
+func RoomyEnv() env.Env {
+	ground := env.NewReal()
+	ground.FS = roomyFS{}
+	return ground
+}
+
+type roomyFS struct{ vfs.OS }
+
+// Space implements vfs.FS.
+func (f roomyFS) Space(name string) (free, total int64, err error) {
+	free, _, err = f.OS.Space(name)
+	return free, 2 * free, err
 }
 
 func (c *Cluster) must(err error) {

@@ -10,6 +10,7 @@
 //
 //	overview.go  the page
 //	verdict.go   what cluster health and doctor say
+//	moving.go    the line about moves
 //	traffic.go   the plots
 //	ledger.go    losses, forced decisions and destructive changes
 package overview

@@ -55,6 +55,7 @@ type overview struct {
 	Age     time.Duration // of the verdict
 	Traffic traffic
 	Ledger  part[ledger]
+	Moving  *moving
 }
 
 func (p *pages) overview(r *console.Request) error {
@@ -70,6 +71,7 @@ func (p *pages) overview(r *console.Request) error {
 	all.Go(func() { o.Verdict = partOf(p.verdict(r)) })
 	all.Go(func() { o.Traffic = p.traffic(r) })
 	all.Go(func() { o.Ledger = partOf(newestEntries(r)) })
+	all.Go(func() { o.Moving = movingNow(r) })
 	all.Wait()
 	if v := o.Verdict.Value; v != nil {
 		o.Age = r.App.Streams.Clock.Since(v.At).Truncate(time.Second)

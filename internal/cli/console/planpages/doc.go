@@ -8,8 +8,9 @@
 //
 // # File map
 //
-//	dialog.go  the routes; form, plan and confirmation
-//	topic.go   create a topic, change a setting, delete a topic
-//	group.go   move a group, delete a group
-//	fields.go  what the fields of the forms may say
+//	dialog.go   the routes; form, plan and confirmation
+//	keeping.go  whether a deletion can be undone
+//	topic.go    create a topic, change a setting, delete a topic
+//	group.go    move a group, delete a group
+//	fields.go   what the fields of the forms may say
 package planpages

@@ -332,7 +332,7 @@ func TestForms_HaveOnlyTheRightsOfTheUser(t *testing.T) {
 	for path, shown := range plans {
 		typed := ""
 		if strings.Contains(path, "delete-topic") {
-			typed = "t"
+			typed, shown = "t", d.get(path, "Whether it can be undone is not known") // the plan of the admin has promised more
 		}
 		d.want(d.confirm(shown, typed), http.StatusForbidden)
 	}
@@ -367,4 +367,19 @@ func TestForms_RefuseWhatABrokerThatIsDownWouldHaveToTell(t *testing.T) {
 	d.b.Await("/change/delete-topic?topic="+on[1], "1 partition(s) of __consumer_offsets have no leader")
 	d.want(d.confirm(plans[on[1]], on[1]), http.StatusConflict, unknown)
 	d.want(d.confirm(plans[on[3]], on[3]), http.StatusConflict, unknown, "1 partition that no broker serves now")
+}
+
+func TestDeletion_APromisedUndeleteIsKeptOrNothingIsDeleted(t *testing.T) {
+	t.Parallel()
+	const form = "/change/delete-topic?topic=orders"
+	d := start(t, consoletest.Options{})
+	d.topic("orders", 0)
+	shown := d.get(form, "This deletes 1 partition with about 1 record", "For 1 d, holdfast topic undelete brings back")
+	if strings.Contains(shown.Text(), "permanently") || strings.Contains(shown.Text(), "cannot be undone") {
+		t.Errorf("it can be undone: %s", shown.Text())
+	}
+	_, err := d.Admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "topic.delete.retention.ms", Value: new("0")}})
+	d.must(err)
+	d.b.Await(form, "This permanently deletes 1 partition")
+	d.done(d.want(d.confirm(shown, "orders"), http.StatusConflict, grown, "It cannot be undone"), "orders", "/topics")
 }

@@ -239,7 +239,8 @@ func alter(ctx context.Context, send func(context.Context, []kadm.AlterConfig, .
 
 type topicDeletionPlan struct {
 	plan.TopicDeletion
-	Unread unread
+	Unread  unread
+	Keeping keeping
 }
 
 func deleteTopic(r *console.Request) (dialog, error) {
@@ -257,9 +258,13 @@ func deleteTopic(r *console.Request) (dialog, error) {
 			d.FindUnread(r.Context(), r.Admin)
 			d.Unknown = cmp.Or(d.Unknown, missingGroups(r))
 		}
-		return proposal{plan: topicDeletionPlan{d, firstUnread(d.Unread)}, kinds: d.Kinds(), unknown: d.Unknown,
-			command: shell.Holdfast("topic delete", d.Topic), button: "Delete the topic", loses: true, retype: d.Topic,
-			next: topicsURL, done: "Topic " + d.Topic + " was deleted.", make: func() error { return deleteByID(r, d.ID) }}, nil
+		kept, done := keepingOf(r, d), "Topic "+d.Topic+" was deleted."
+		if kept.IsKept() {
+			done += " The page of deleted topics says how to bring it back."
+		}
+		return proposal{plan: topicDeletionPlan{d, firstUnread(d.Unread), kept}, kinds: append(d.Kinds(), kept.kinds()...),
+			unknown: d.Unknown, command: shell.Holdfast("topic delete", d.Topic), button: "Delete the topic", loses: true,
+			retype: d.Topic, next: topicsURL, done: done, make: func() error { return deleteByID(r, d.ID) }}, nil
 	}
 	return dialog{title: "Delete topic " + t.Topic, section: topicsURL, back: console.TopicURL(t.Topic), name: "delete-topic",
 		propose: propose}, err

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -27,6 +28,8 @@ type member struct {
 	OnlyController bool
 	// Vote is its part in the metadata quorum; empty: none, or not known.
 	Vote string
+	// Stage is draining or leaving; empty: it stays, or that is not known.
+	Stage string
 	// Status is what it says of itself. It is nil where it is Silent, or the user may not ask.
 	Status *admin.BrokerStatus
 	Silent string
@@ -81,7 +84,7 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, told answers[admin.
 		if s, ok := told.of[m.ID]; ok {
 			m.Status = &s
 		}
-		m.Silent = told.silent[m.ID]
+		m.Silent, m.Stage = told.silent[m.ID], stageOf(m.ID, told)
 		switch id := kafka.BrokerID(m.ID); {
 		case id == newest.Leader && m.Status != nil:
 			m.Vote = "active"
@@ -91,6 +94,22 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, told answers[admin.
 	}
 	slices.SortFunc(list, func(a, b member) int { return cmp.Compare(a.ID, b.ID) })
 	return list
+}
+
+// stageOf goes by the broker with the newest metadata.
+func stageOf(id int32, told answers[admin.BrokerStatus]) string {
+	var newest admin.BrokerStatus
+	for _, s := range told.of {
+		if s.Quorum.Applied > newest.Quorum.Applied {
+			newest = s
+		}
+	}
+	for _, m := range newest.Members {
+		if int32(m.ID) == id && m.Stage != meta.Staying.String() {
+			return m.Stage
+		}
+	}
+	return ""
 }
 
 // State is the member in a word.

@@ -63,8 +63,12 @@ func showList(r *console.Request) error {
 			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
 		}}
 	page.Rows = listRows(r, shown, m.Brokers)
-	return r.Render(console.Page{Title: "Topics", Template: "list", Data: page, Live: listEvery,
-		Actions: []console.Link{{Title: "Create topic", URL: "/change/create-topic", Class: "primary"}}})
+	actions := []console.Link{{Title: "Deleted topics", URL: "/deleted"},
+		{Title: "Create topic", URL: "/change/create-topic", Class: "primary"}}
+	if !r.SeesCluster() {
+		actions = actions[1:]
+	}
+	return r.Render(console.Page{Title: "Topics", Template: "list", Data: page, Live: listEvery, Actions: actions})
 }
 
 // listRows asks the brokers for records and bytes, of the topics on the page only.

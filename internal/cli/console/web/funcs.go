@@ -168,6 +168,7 @@ var icons = map[string]string{
 	"groups":       "M5 10a2 2 0 100 4 2 2 0 000-4zM7 12h5M12 6v12M12 6h8M12 12h8M12 18h8",
 	"transactions": "M4 8h15l-4-4M20 16H5l4 4",
 	"brokers":      "M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.1M8 16.5h.1",
+	"moves":        "M3 5h6v6H3zM15 13h6v6h-6zM6 11v5h6M10 14l2 2-2 2",
 	"users":        "M12 4a4 4 0 100 8 4 4 0 000-8zM4.5 20c1-6.5 14-6.5 15 0",
 }
 
