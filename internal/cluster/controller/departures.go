@@ -70,12 +70,12 @@ func (c MarkBrokers) mark(d *decision, id kafka.BrokerID) *Error {
 	return nil
 }
 
-// checkStaying refuses to leave fewer brokers than a partition has replicas.
+// checkStaying refuses to leave fewer brokers than a partition has replicas. An empty broker may be what an earlier drain needs.
 func (c MarkBrokers) checkStaying(image *meta.Image) *Error {
-	goes := func(id kafka.BrokerID) bool { return slices.Contains(c.Brokers, id) }
-	staying := len(slices.DeleteFunc(image.Hosts(), func(b *meta.Broker) bool {
-		return goes(b.ID) || image.DepartureOf(b.ID).Stage != meta.Staying
-	}))
+	goes := func(id kafka.BrokerID) bool {
+		return slices.Contains(c.Brokers, id) || image.DepartureOf(id).Stage != meta.Staying
+	}
+	staying := len(slices.DeleteFunc(image.Hosts(), func(b *meta.Broker) bool { return goes(b.ID) }))
 	if staying == 0 {
 		return refuse(kafka.ErrPolicyViolation, "no broker would stay: start another one first")
 	}

@@ -46,6 +46,9 @@ func TestMarkBrokers_Refusals(t *testing.T) {
 	w.mustRefuse(mark(meta.Draining), "name at least one")
 	w.mustRefuse(mark(meta.Leaving, 1, 2, 3, 4), "no broker would stay")
 	w.mustRefuse(mark(meta.Draining, 1, 4), "topic a has 3 replicas, and only 2")
+	w.mustDo(mark(meta.Draining, 1))
+	w.mustRefuse(mark(meta.Draining, 4), "topic a has 3 replicas") // it is empty, and the only place for those of broker 1
+	w.mustDo(mark(meta.Staying, 1))
 	w.mustDo(mark(meta.Draining, 4))
 	w.mustRefuse(mark(meta.Draining, 1), "topic alter a -r 2")
 	w.mustDo(remove("a"))
