@@ -141,6 +141,9 @@ func (c *checker) applied(n *node, image *meta.Image) {
 	}
 	c.images[image.Offset()] = sum
 	if image.Offset() > c.newest.Offset() {
+		if g := c.w.growth; g != nil {
+			g.applied(c.newest, image)
+		}
 		c.newest = image
 		c.retention.applied(image)
 		c.w.note("metadata %d, by %s", image.Offset(), n)

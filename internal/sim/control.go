@@ -139,6 +139,10 @@ func (n *node) controllerUpkeep() {
 
 // replaceVoters gives a voter whose directory was replaced its vote back, and takes that of a removed one.
 func (n *node) replaceVoters(image *meta.Image) {
+	if n.w.plan.growing {
+		followVoters(n, image)
+		return
+	}
 	have := n.quorum.Describe().Voters
 	if slices.ContainsFunc(have, func(v quorum.Replica) bool { return image.Broker(v.Node) == nil }) && !n.w.plant.keepVote {
 		n.note(n.quorum.ChangeVoters(n.w.context, lifecycle.NextVoters(have, image, func(kafka.BrokerID) bool { return false })))

@@ -61,7 +61,7 @@ func (n *node) serves(id kafka.TopicIDPartition) bool { return !n.isDown() && n.
 func (n *node) repair(image *meta.Image) {
 	ready, _ := n.damage.Look(n.id, image)
 	for _, id := range ready {
-		if err := n.dir.Remove(n.w.context, []datadir.Removal{{Topic: image.TopicByID(id.TopicID).Name, ID: id, Keep: true}}); err != nil {
+		if err := n.dir.Remove(n.w.context, []datadir.Removal{{Topic: image.TopicByID(id.TopicID).Dir(), ID: id, Keep: true}}); err != nil {
 			n.w.note("%s-%d cannot be set aside: %v", n, id.Partition, err)
 			continue
 		}

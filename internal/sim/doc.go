@@ -8,6 +8,7 @@
 // what followers ask, and what they do with the answers, is fetcher's, and pushes are push's; how long a leader keeps
 // them waiting is session's Wait; heartbeats, sessions, deaths and leaving are lifecycle's Pulse,
 // Sessions, Witness and Farewell; roles and changes of ISRs are broker's Standing and Proposals.
+// Moves and purges are mover's Course.
 // Transactions are decided by txn's Machine on host's shards, and their markers sent as delivery's Outbox says.
 // Only what is done about damaged replicas is a copy of what package broker does. Consumer groups
 // are not in the world either: package group enumerates what a coordinator decides, tests/brokers
@@ -48,6 +49,7 @@
 // Where there are transactions, each has one result in all partitions and for its producer, a committed one is there
 // whole and once, and all end in peace. A reader of committed records sees just those, and neither a last stable offset
 // nor the start of a log passes an open transaction. No world forces a recovery, so none is ever in doubt.
+// Where brokers come and go, all of this holds for a deleted topic too, and in peace every move that the planner owes ends.
 //
 // # File map
 //
@@ -80,6 +82,8 @@
 //	operate.go      an operator: settings, files, clocks, trims, cancelled moves
 //	expire.go       what brokers do there: state their files, and apply retention
 //	routine.go      the same without faults: health, a copy of a directory, a removed broker
+//	growth.go       drains, decommissions, balances, deaths for good; the topic is deleted and undeleted
+//	moves.go        what brokers do there: plan, hand votes over, purge
 //	plant.go        faults that are built in and must be found
 //	plant_vote.go   one of them: votes in the log of the metadata
 //	check.go        metadata, and who may be elected

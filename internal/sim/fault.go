@@ -20,6 +20,7 @@ type plan struct {
 	pageCache                              bool // the topic counts what is not on stable storage
 	compacted                              bool
 	transactional                          bool
+	growing                                bool
 	actions                                []string // of the operator; none: there is none
 	producers, batchRecords                int
 	writeEvery                             time.Duration
@@ -90,6 +91,7 @@ func allFaults() []fault {
 		{compacting, 0, nil, true},
 		{operating, 0, nil, true},
 		{transacting, 0, nil, true},
+		{growing, 0, nil, true},
 	}
 }
 
@@ -109,6 +111,9 @@ func (w *World) choose() plan {
 	}
 	p.producers = max(p.producers, p.partitions)
 	p.faults = w.chooseFaults()
+	if p.growing = p.has(growing); p.growing {
+		p.faults = slices.DeleteFunc(p.faults, func(f fault) bool { return slices.Contains(notGrowing, f.name) })
+	}
 	p.minorityAway = p.has(minorityAway)
 	p.shortCuts, p.absentFounder = p.has(shortCut), p.has(absentFounder)
 	p.compacted = p.has(compacting)
@@ -124,6 +129,9 @@ func (w *World) choose() plan {
 			p.isOperated() && slices.Contains(notOperated, f.name)
 	})
 	p.pageCache = w.chance(8) && !p.transactional
+	if p.growing {
+		shapeGrowth(&p)
+	}
 	if w.plant.shape != nil {
 		w.plant.shape(&p)
 	}
@@ -151,7 +159,7 @@ func (w *World) chooseFaults() (list []fault) {
 		if f.name == compacting || f.name == operating || f.name == transacting { // these worlds take longer, and leave faults out
 			chosen = chosen && r.IntN(2) == 0
 		}
-		if wanted := w.wantedFaults(); wanted != nil {
+		if wanted := w.wantedFaults(); wanted != nil || f.name == growing {
 			chosen = slices.Contains(wanted, f.name)
 		}
 		if chosen {
@@ -237,6 +245,9 @@ func (w *World) armFaults() {
 	if w.plan.isOperated() {
 		w.count(operating)
 		w.armOperator()
+	}
+	if w.plan.growing {
+		w.growth = armGrowth(w)
 	}
 	for _, f := range w.plan.faults {
 		var again func()

@@ -70,9 +70,10 @@ type process struct {
 	proposals   broker.Proposals
 	asksISR     *loop // sends them
 	damage      broker.Damages
-	telling     bool         // the controller of damage
-	coordinator *coordinator // nil in a world without transactions
-	slow        bool         // the disk takes long to sync
+	telling     bool                // the controller of damage
+	coordinator *coordinator        // nil in a world without transactions
+	slow        bool                // the disk takes long to sync
+	pace        *partition.Throttle // of the planner's moves; nil in a world without growth
 }
 
 // The brokers' times, short ones: a world does not last long.
@@ -99,6 +100,9 @@ func newNode(w *World, id kafka.BrokerID) *node {
 	n.nextFile = config.Default()
 	if w.plan.isOperated() {
 		n.nextFile = w.drawFile()
+	}
+	if w.plan.growing {
+		n.nextFile = growthFile(w)
 	}
 	return n
 }
@@ -238,7 +242,10 @@ func (n *node) begin() {
 	if n.w.plan.isOperated() {
 		n.every(expireEvery, n.expire)
 	}
-	if n.wiped || n.w.plan.isOperated() { // there a voter may lose its vote
+	if n.w.plan.growing {
+		beginMoving(n)
+	}
+	if n.wiped || n.w.plan.isOperated() || n.w.plan.growing { // there a voter may lose its vote
 		n.every(50*time.Millisecond, n.pull)
 	}
 	n.heard()

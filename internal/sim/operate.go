@@ -55,9 +55,10 @@ func (w *World) armOperator() {
 }
 
 // menus leave out the settings that change batches or refuse them, which the world's clients do
-// not survive, and those that faults of their own change.
+// not survive, and those that faults or worlds of their own change.
 var menus = sync.OnceValue(func() []*operator.Menu {
-	return operator.Menus("message.", "compression.type", "segment.bytes", "min.insync.replicas", "durability", "node.id", "broker.id")
+	return operator.Menus("message.", "compression.type", "segment.bytes", "min.insync.replicas", "durability", "node.id", "broker.id",
+		config.ReplaceAfterKey, config.MoveRateKey, config.MoveFillKey, config.DeletedKeptForKey)
 })
 
 // alterSetting sets or removes something for the topic, the cluster or one broker.

@@ -18,7 +18,13 @@ func (w *World) heal() {
 	w.note("peace")
 	w.net.heal()
 	for _, n := range w.nodes {
-		n.heal()
+		if w.growth == nil || w.growth.dead != n {
+			n.heal()
+		}
+	}
+	if w.growth != nil {
+		w.trap = false
+		w.growth.calm()
 	}
 	w.restoreMinISR()
 	if w.plan.isOperated() && !w.plan.pageCache {

@@ -30,7 +30,7 @@ type plant struct {
 	takeLateAnswer, ackByOffset, forgetChange                         bool
 	ownFile, unconfirmed, ownClock, ackTrimAlone, takeCopy, keepVote  bool
 	markEarly, markAny, ackMarkerEarly                                bool
-	verifyOnce, joinAny, stableEarly                                  bool
+	verifyOnce, joinAny, stableEarly, dirByName                       bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -157,6 +157,10 @@ var plants = map[string]plant{
 		seeds: 200, from: 2, faults: []string{transacting}, joinAny: true},
 	"stable-early": {text: "the last stable offset moves behind a marker that is not committed",
 		seeds: 200, from: 1, faults: []string{transacting, "slow disk"}, stableEarly: true},
+	"dir-by-name": {text: "a topic's directories go by its name, which a deleted topic has had too",
+		seeds: 100, faults: []string{growing, "kill"}, dirByName: true},
+	"forget-deleted": {text: "the controller does not tell a deleted topic of a new disk",
+		seeds: 400, from: 13, faults: []string{growing, "wiped disk in the dark"}, decide: forgetDeleted},
 	"elect-first": {text: "the controller elects the first live replica of the list",
 		seeds: 100, from: 93, decide: electFirst},
 }

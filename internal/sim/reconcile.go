@@ -33,6 +33,7 @@ func (n *node) reconcile() {
 	if n.epoch < 0 || image.Offset() < kafka.Offset(n.epoch) {
 		return
 	}
+	dropPurged(n, image)
 	n.repair(image)
 	for _, t := range image.Topics() {
 		settings := n.policyOf(image, t)
@@ -70,6 +71,7 @@ func (n *node) reconcilePartition(image *meta.Image, t *meta.Topic, state meta.P
 			return
 		}
 	}
+	partition.SetName(r.p, partition.Name{Topic: t.Name, Plain: t.PlainName()})
 	settings = n.noteCached(id, settings)
 	r.l.SetConfig(logConfig(settings))
 	r.p.SetConfig(settings)
@@ -115,7 +117,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 		n.after(200*time.Millisecond, n.heard)
 		return nil
 	}
-	l, report, err := n.dir.OpenLog(t.Name, id, logConfig(settings))
+	l, report, err := n.dir.OpenLog(dirOf(n, t), id, logConfig(settings))
 	if err != nil {
 		n.w.note("%s-%d does not open: %v", n, id.Partition, err)
 		damaged := n.damage.Closed(n.id, id, state, n.quorum.Image(), err)
@@ -139,6 +141,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 		HighWatermark: n.dir.HighWatermark(l.Key()), LagMax: lagMax, Faults: n.w.plant.partition,
 		ISR:        func(_ *partition.Partition, change isr.Proposal) { r.propose(change) },
 		Missed:     n.noteMissed,
+		Pace:       n.pace,
 		Stamp:      n.time.Stamp,
 		RecordTime: n.time.RecordTime,
 		Progressed: n.fetcher.Progressed})

@@ -64,6 +64,7 @@ type World struct {
 	plan    plan
 	check   *checker
 	load    *workload
+	growth  *growth // nil: the brokers stay
 	context context.Context
 	began   time.Duration // the safety phase
 	healing bool          // the liveness phase has begun

@@ -48,6 +48,7 @@ const (
 const (
 	operator   = "operator"
 	compaction = "compaction"
+	growth     = "growth" // no seed chooses it
 )
 
 // totals is what the command prints.
@@ -104,11 +105,7 @@ func (t *totals) rare(want least) []string {
 // When there are enough worlds, the kinds that are still rare are asked for.
 func (t *totals) nextKinds(want least, seed uint64) []string {
 	if t.Faults[operator]*want.worlds < want.operated*min(t.Worlds+part, want.worlds) {
-		r := rand.New(rand.NewPCG(seed, 0))
-		others := slices.DeleteFunc(sim.Faults(), func(kind string) bool {
-			return kind == operator || kind == compaction || r.IntN(2) == 0
-		})
-		return append(others, operator)
+		return besideOthers(operator, seed)
 	}
 	rare := t.rare(want)
 	if t.Worlds < want.worlds || len(rare) == 0 {
@@ -117,7 +114,19 @@ func (t *totals) nextKinds(want least, seed uint64) []string {
 	if slices.Contains(rare, compaction) {
 		return []string{compaction, "kill"}
 	}
+	if slices.Contains(rare, growth) {
+		return besideOthers(growth, seed)
+	}
 	return rare
+}
+
+// besideOthers is one kind of world with half of the other faults.
+func besideOthers(world string, seed uint64) []string {
+	r := rand.New(rand.NewPCG(seed, 0))
+	others := slices.DeleteFunc(sim.Faults(), func(kind string) bool {
+		return kind == operator || kind == compaction || kind == growth || r.IntN(2) == 0
+	})
+	return append(others, world)
 }
 
 // simulate runs the command; with a finding its status is 10.
