@@ -13,12 +13,9 @@ import (
 func keepingBroker(t *testing.T) (at func(line string) result, addr, secret string) {
 	t.Helper()
 	addr, secret = realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
-		config.Setting{Key: "offsets.topic.num.partitions", Value: "1"})
+		config.Setting{Key: "offsets.topic.num.partitions", Value: "1"}, config.Setting{Key: config.PurgeFillKey, Value: "98"})
 	at = func(line string) result { return hf(t, "first\nsecond\n", append(strings.Fields(line), "-b", addr)...) }
 	at("topic create orders -p 1 -s max.message.bytes=5000").want(t, 0)
-	if strings.Contains(at("topic delete orders --dry-run").err, "% full") {
-		t.Skip("the disk of this machine is so full that deleted topics are purged at once")
-	}
 	at("produce orders").want(t, 0)
 	return at, addr, secret
 }

@@ -8,6 +8,7 @@ const (
 	MoveRateKey       = "move.bytes.per.second"
 	MoveFillKey       = "move.disk.max.percent"
 	DeletedKeptForKey = "topic.delete.retention.ms"
+	PurgeFillKey      = "topic.delete.disk.max.percent"
 )
 
 // Growth are the settings of moves that the cluster makes by itself, and of deleted topics.
@@ -16,6 +17,7 @@ type Growth struct {
 	MoveRate       int64         // bytes a second that each broker copies, beside new writes
 	MoveFill       int           // percent
 	DeletedKeptFor time.Duration // 0: a deletion is final
+	PurgeFill      int           // percent
 }
 
 var growthTable = []Key{
@@ -31,11 +33,13 @@ var growthTable = []Key{
 	{Name: DeletedKeptForKey, Type: Long, Default: "86400000", Rule: between(0, 31_536_000_000), Importance: High, Dynamic: true,
 		Doc: "How long a deleted topic is kept, so that `holdfast topic undelete` can bring it back; 0: not at all. Finalising the " +
 			"upgrade of an older cluster sets it to 0. The value on the controller applies."},
+	{Name: PurgeFillKey, Type: Int, Default: "85", Rule: between(10, 98), Importance: Low, Dynamic: true,
+		Doc: "How full a disk gets before the deleted topics on it are purged, the oldest first. The value on the controller applies."},
 }
 
 func growthOf(v map[string]Value) Growth {
 	g := Growth{ReplaceAfter: -1, MoveRate: v[MoveRateKey].Int, MoveFill: int(v[MoveFillKey].Int),
-		DeletedKeptFor: millis(v[DeletedKeptForKey].Int)}
+		DeletedKeptFor: millis(v[DeletedKeptForKey].Int), PurgeFill: int(v[PurgeFillKey].Int)}
 	if after := v[ReplaceAfterKey].Int; after >= 0 {
 		g.ReplaceAfter = millis(after)
 	}

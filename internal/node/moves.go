@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/mover"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -56,10 +57,12 @@ func (x moves) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*plan
 func (x moves) disk(sizes bool) (*planner.Disk, error) {
 	n := x.n
 	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != ""}
-	var err error
-	if d.Free, d.Total, err = n.o.Env.FS.Space(n.dir.Path()); err != nil {
+	free, total, err := n.o.Env.FS.Space(n.dir.Path())
+	withheld, failed := vfs.Withheld(n.o.Env.FS, n.dir.Path())
+	if err = errors.Join(err, failed); err != nil {
 		return nil, fmt.Errorf("read the free space of %s: %w", n.dir.Path(), err)
 	}
+	d.Free, d.Total = free, total-withheld
 	d.Full = n.dir.Full() && d.Free < n.dir.Wanted()
 	if !sizes {
 		return d, nil

@@ -267,7 +267,7 @@ func TestGrowth_DeletedTopicsGoInTimeOrForRoom(t *testing.T) {
 		after(2*time.Second, "first", "second", "third")
 		disk := g.boxes[1].ground
 		free, total, _ := disk.FS.Space(dataDir)
-		disk.Disk.SetCapacity((total - free - 1_000_000) * 100 / planner.PurgeFill) // a quarter of one topic is too much
+		disk.Disk.SetCapacity((total - free - 1_000_000) * 100 / 85) // a quarter of one topic is too much
 		after(6*time.Second, "second", "third")
 		pause("true")
 		after(20*time.Second, "second", "third")

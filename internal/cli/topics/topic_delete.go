@@ -105,8 +105,8 @@ func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan
 	}
 	for _, id := range keeping.Crowded {
 		if slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool { return slices.Contains(t.Brokers, int32(id)) }) {
-			return doubtful, fmt.Sprintf("The disk of broker %d is more than %d %% full: a deleted topic with records on it is purged at once.",
-				id, planner.PurgeFill)
+			return doubtful, fmt.Sprintf("The disk of broker %d is fuller than %s: a deleted topic with records on it is purged at once.",
+				id, config.PurgeFillKey)
 		}
 	}
 	span := "can be undone for " + spanText(keeping.KeptForMs)

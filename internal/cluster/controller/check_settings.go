@@ -23,6 +23,7 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.MoveRateKey:            meta.LevelMoves,
 	config.MoveFillKey:            meta.LevelMoves,
 	config.DeletedKeptForKey:      meta.LevelUndelete,
+	config.PurgeFillKey:           meta.LevelUndelete,
 }
 
 // checkKnown refuses what a release of the level in force rejects.
@@ -113,7 +114,7 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 		}
 	}
 	for _, key := range []string{config.SecurityModeKey, config.DeletionPausedKey, config.ReplaceAfterKey, config.MoveFillKey,
-		config.DeletedKeptForKey} {
+		config.DeletedKeptForKey, config.PurgeFillKey} {
 		if _, is := set[key]; is && !r.IsCluster() {
 			return refuse(kafka.ErrInvalidConfig, "%s applies to the whole cluster: set it for all brokers", key)
 		}

@@ -108,7 +108,7 @@ func (c *Course) purges(s Sight, cramped []kafka.BrokerID) []controller.Command 
 		purge = planner.Expired(s.Image, s.Time)
 	}
 	if len(purge.Topics) == 0 && s.Now.Sub(c.purgedAt) >= purgeRest {
-		purge = planner.Crowding(s.Image, s.Disks, cramped, c.purged)
+		purge = planner.Crowding(s.Input, cramped, c.purged)
 	}
 	if len(purge.Topics) == 0 {
 		return nil

@@ -186,7 +186,7 @@ func TestPurge_TheOldestThatHelps(t *testing.T) {
 		}
 		c.place(1, 100*mib, 1, 2)
 		expect := func(since kafka.Offset, want ...*meta.Topic) {
-			if got := planner.Crowding(c.image, c.input().Disks, c.plan().Cramped, since); !slices.Equal(got.Topics, want) {
+			if got := planner.Crowding(c.input(), c.plan().Cramped, since); !slices.Equal(got.Topics, want) {
 				failf("%d topics go, want %d: %s", len(got.Topics), len(want), got.Reason)
 			}
 		}

@@ -6,14 +6,14 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
-// PurgeFill is how full a disk gets before deleted topics leave it, in percent. Writes are refused only at 99.
-const PurgeFill = 85
-
 // IsCrowded reports whether deleted topics have to leave the disk.
-func (d *Disk) IsCrowded() bool { return d.Full || d.Total > 0 && d.Used() > d.share(PurgeFill) }
+func (d *Disk) IsCrowded(s config.Growth) bool {
+	return d.Full || d.Total > 0 && d.Used() > d.share(s.PurgeFill)
+}
 
 // Purge names deleted topics that are to go for good.
 type Purge struct {
@@ -34,13 +34,15 @@ func Expired(image *meta.Image, now kafka.Timestamp) Purge {
 
 // Crowding are the deleted topics that the first broker in need has to lose, the oldest first. cramped is Plan.Cramped.
 // Only reports from the metadata offset since count: an older one would not show what the last purge has freed.
-func Crowding(image *meta.Image, disks map[kafka.BrokerID]*Disk, cramped []kafka.BrokerID, since kafka.Offset) Purge {
+func Crowding(in Input, cramped []kafka.BrokerID, since kafka.Offset) Purge {
+	image, disks := in.Image, in.Disks
 	for _, id := range slices.Sorted(maps.Keys(disks)) {
 		var purge Purge
 		switch d := disks[id]; {
 		case d.Applied < since:
-		case d.IsCrowded():
-			purge = Purge{oldestWith(image, d, d.Used()-d.share(PurgeFill)), fmt.Sprintf("the disk of broker %d is %d %% full", id, d.Percent())}
+		case d.IsCrowded(in.Settings):
+			excess := d.Used() - d.share(in.Settings.PurgeFill)
+			purge = Purge{oldestWith(image, d, excess), fmt.Sprintf("the disk of broker %d is %d %% full", id, d.Percent())}
 		case slices.Contains(cramped, id):
 			purge = Purge{oldestWith(image, d, 1), fmt.Sprintf("broker %d needs the room for the replicas of a dead broker", id)}
 		}

@@ -241,7 +241,7 @@ func DescribeDeletions(in Input, all bool) Deletions {
 	}
 	sizes := map[kafka.TopicID]int64{}
 	for _, id := range slices.Sorted(maps.Keys(in.Disks)) {
-		if in.Disks[id].IsCrowded() {
+		if in.Disks[id].IsCrowded(in.Settings) {
 			out.Crowded = append(out.Crowded, id)
 		}
 		for topic, n := range in.Disks[id].sizes() {

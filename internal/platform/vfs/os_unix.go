@@ -21,6 +21,15 @@ func (OS) Space(name string) (free, total int64, err error) {
 	return int64(s.Bavail) * blockSize(&s), int64(s.Blocks) * blockSize(&s), nil
 }
 
+// Withheld is for the function of that name.
+func (OS) Withheld(name string) (int64, error) {
+	var s unix.Statfs_t
+	if err := retryInterrupted(func() error { return unix.Statfs(name, &s) }); err != nil {
+		return 0, &fs.PathError{Op: "statfs", Path: name, Err: err}
+	}
+	return max(0, int64(s.Bfree)-int64(s.Bavail)) * blockSize(&s), nil
+}
+
 // OpenFiles is for the function of that name.
 func (OS) OpenFiles() int {
 	var l unix.Rlimit
