@@ -6,7 +6,9 @@ import (
 	"testing/synctest"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/group"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -72,6 +74,28 @@ func TestDeleted_SubscriptionsDoNotSeeIt(t *testing.T) {
 		d.change(&meta.TopicFate{ID: idOfT, Name: "u"})
 		if !told("u") {
 			t.Error("the groups of u are not told of the undelete")
+		}
+	})
+}
+
+// An offset that was stored without an id would pass for one of the next topic of that name.
+func TestDeleted_OffsetsWithoutAnIDGoAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, older, q := newDesk(t), group.New(group.Settings{}), offsetAt(7)
+		q.Topics[0].TopicID = kafka.TopicID{}
+		older.Loaded(1)
+		stored := older.Commit(1, 1, group.CommitRequest{OffsetCommitRequest: q}).Records[0]
+		_, err := d.shardOf("g").AppendCopies(func(*groups) ([]record.Record, error) {
+			return []record.Record{{Timestamp: d.b.Wall(), Key: stored.Key, Value: stored.Value}}, nil
+		})
+		d.b.Commit(0)
+		d.failOver()
+		if got := d.stable(); err != nil || got != "7" {
+			t.Fatalf("the offset is %s: %v", got, err)
+		}
+		d.change(hidingT())
+		if got := d.stable(); got != "-1" {
+			t.Errorf("after the deletion the offset is %s", got)
 		}
 	})
 }
