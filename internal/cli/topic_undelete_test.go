@@ -32,7 +32,7 @@ func TestTopicUndelete_BringsEverythingBack(t *testing.T) {
 	t.Parallel()
 	at, addr, _ := keepingBroker(t)
 	at("group seek billing --to 1 --topic orders --execute").want(t, 0)
-	at("topic delete orders").want(t, 2, "on "+addr+" can be undone for 24h.")
+	at("topic delete orders").want(t, 2, "on "+addr+" can be undone for 24h,")
 	at("topic delete orders --yes").want(t, 0, "orders: deleted (kept until 2", "topic undelete orders -b "+addr)
 	at("topic list --deleted -O wide").want(t, 0, "KEPT-UNTIL", "orders", "ANONYMOUS")
 	at("topic list --deleted -O yaml ord*").want(t, 0, "topic: orders")
@@ -57,7 +57,9 @@ func TestTopicUndelete_TheNameWasUsed(t *testing.T) {
 	at, _, _ := keepingBroker(t)
 	at("topic delete orders --yes").want(t, 0)
 	at("topic create orders -p 2").want(t, 0)
-	at("topic undelete orders").want(t, 1, "TOPIC_ALREADY_EXISTS", "--as")
+	if r := at("topic undelete orders").want(t, 1, "TOPIC_ALREADY_EXISTS", "--as"); strings.Contains(r.err, "--if-not-exists") {
+		t.Errorf("it advises a flag of another command: %s", r.err)
+	}
 	at("topic undelete orders --as a/b").want(t, 1, "INVALID_TOPIC")
 	at("topic delete orders --yes -O json").want(t, 0, `"kept_until_ms"`)
 	first := deletedIn(t, at)[0].ID

@@ -98,7 +98,8 @@ func Explain(brokers []string, err error) error {
 // explainCode adds advice to an error code of the protocol.
 func explainCode(err error, code *kerr.Error) error {
 	fixes := map[*kerr.Error]string{
-		kerr.UnknownTopicOrPartition:  "`holdfast topic list` shows what exists; `holdfast topic create NAME` creates a topic.",
+		kerr.UnknownTopicOrPartition: "`holdfast topic list` shows what exists, and with --deleted what can come back;\n" +
+			"`holdfast topic create NAME` creates a topic.",
 		kerr.InvalidTopicException:    "Topics have names of up to 249 letters, digits, '.', '_' and '-'. __cluster_metadata is reserved for the brokers.",
 		kerr.TopicAlreadyExists:       "--if-not-exists accepts a topic that exists.",
 		kerr.NotEnoughReplicas:        "Fewer replicas are in sync than min.insync.replicas requires, or the disk is full; `holdfast topic describe NAME` shows the in-sync set.",

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,16 +64,15 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	cancel()
 	planned, total := recordsIn(deletions)
 	verdict, note := outlookOf(keeping, unknown, o.now, deletions)
-	if !o.dryRun {
-		for _, r := range planned {
-			o.Talk("%s: %s", r.Topic, r.Detail)
-		}
+	if o.dryRun {
+		o.Talk("%s", cmp.Or(note, "The deletion "+verdict+"."))
+		return o.resultsHere(planned, nil)
+	}
+	for _, r := range planned {
+		o.Talk("%s: %s", r.Topic, r.Detail)
 	}
 	if note != "" {
 		o.Talk("%s", note)
-	}
-	if o.dryRun {
-		return o.resultsHere(planned, nil)
 	}
 	question := fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s %s.", len(names), total, o.Target, verdict)
 	if err := o.Confirm(o.yes, question); err != nil {
@@ -109,8 +109,7 @@ func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan
 				id, config.PurgeFillKey)
 		}
 	}
-	span := "can be undone for " + spanText(keeping.KeptForMs)
-	return span, "The deletion " + span + ", unless the room is needed sooner."
+	return "can be undone for " + spanText(keeping.KeptForMs) + ", unless the room is needed sooner", ""
 }
 
 const whyNoneKept = config.DeletedKeptForKey + " is 0, or the upgrade of the cluster is not finalised."

@@ -14,9 +14,9 @@ func TestOutlook_ACrowdedDiskCountsIfTheTopicIsOnIt(t *testing.T) {
 	for _, c := range []struct {
 		on            int32
 		verdict, note string
-	}{{3, "can be undone for 1h30m", "needed sooner"}, {4, "may be final", "broker 4 is fuller than"}} {
+	}{{3, "can be undone for 1h30m,", ""}, {4, "may be final", "broker 4 is fuller than"}} {
 		verdict, note := outlookOf(keeping, nil, false, []plan.TopicDeletion{{Brokers: []int32{1, c.on}}})
-		if verdict != c.verdict || !strings.Contains(note, c.note) {
+		if !strings.HasPrefix(verdict, c.verdict) || !strings.Contains(note, c.note) {
 			t.Errorf("on broker %d: %q, %q", c.on, verdict, note)
 		}
 	}

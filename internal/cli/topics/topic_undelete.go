@@ -3,6 +3,7 @@ package topics
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -29,6 +30,8 @@ const (
 	undeleteTag      = 110
 	undeleteForceTag = 111
 )
+
+var errNotUndeleted = errors.New("the topic was not undeleted")
 
 type topicUndelete struct {
 	*App
@@ -83,7 +86,8 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		return err
 	}
 	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
-		return o.results([]topicResult{failed(name, err, command.Deref(answer.ErrorMessage))}, err)
+		// The broker's message says what to do. The advice that goes with its code is about creating topics.
+		return o.results([]topicResult{failed(name, err, command.Deref(answer.ErrorMessage))}, errNotUndeleted)
 	}
 	r := topicResult{Topic: cmp.Or(o.as, name), ID: t.ID, Result: "undeleted",
 		Detail: fmt.Sprintf("%d partitions, deleted at %s", t.Partitions, momentText(t.DeletedAt))}
