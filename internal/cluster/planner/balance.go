@@ -176,13 +176,12 @@ func (s *scale) pass(how manner) (moved bool) {
 	heaviest := slices.Clone(s.open)
 	slices.Reverse(heaviest)
 	for _, from := range heaviest {
-		load := &from.load[s.class]
-		began, seen := *load, int64(0)
+		load, stride := &from.load[s.class], s.strideOf(from)
 		for _, o := range s.offers[from] {
-			if seen += o.weight; *load <= s.mean {
+			if *load <= s.mean {
 				break
 			}
-			if o.tied && s.acrossRacks || how == striding && float64(began-*load+o.weight/2) > float64(seen)*float64(began-s.mean)/float64(began) {
+			if o.tied && s.acrossRacks || how == striding && !stride.isDue(o.weight, *load) {
 				continue
 			}
 			wants := func(to *host) bool { return s.helps(o.weight, *load, to.load[s.class], how) }
@@ -190,6 +189,32 @@ func (s *scale) pass(how manner) (moved bool) {
 		}
 	}
 	return moved
+}
+
+// stride is a broker's way through its offers.
+type stride struct {
+	aim   float64 // the load that it should have by now
+	share float64 // of each offer that it is to lose
+	// phase differs among brokers. Otherwise they would all give the same partitions, and share none with the new brokers,
+	// so that no leadership could pass between them.
+	phase float64
+}
+
+func (s *scale) strideOf(h *host) stride {
+	offered := int64(1)
+	for _, o := range s.offers[h] {
+		if !o.tied || !s.acrossRacks {
+			offered += o.weight
+		}
+	}
+	load := float64(h.load[s.class])
+	return stride{aim: load, share: (load - float64(s.mean)) / float64(offered), phase: float64(1+h.id%3*2) / 6}
+}
+
+// isDue passes an offer, and reports whether to give it.
+func (s *stride) isDue(weight, load int64) bool {
+	s.aim -= s.share * float64(weight)
+	return float64(load)-s.aim >= s.phase*float64(weight)
 }
 
 // helps reports whether a weight should go from a broker with one load to a broker with another.
