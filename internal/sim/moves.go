@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -71,7 +72,9 @@ func followVoters(n *node, image *meta.Image) {
 	want := lifecycle.NextVoters(d.Voters, image, func(kafka.BrokerID) bool { return false })
 	isSame := func(x quorum.Replica, y quorum.Voter) bool { return x.Node == y.Node && x.Directory == y.Directory }
 	if !slices.EqualFunc(d.Voters, want, isSame) || len(d.Observers) > 0 {
-		n.note(n.quorum.ChangeVoters(n.w.context, want))
+		ctx, giveUp := context.WithCancel(n.w.context)
+		n.after(2*sessionTimeout, giveUp) // a newcomer may be dead
+		n.note(n.quorum.ChangeVoters(ctx, want))
 	}
 }
 
