@@ -14,9 +14,8 @@ const deletedEvery = 5 * time.Second
 
 type deletedPage struct {
 	report[planner.Deletions]
-	Topics    []deleted
-	Pager     console.Pager
-	PurgeFill int
+	Topics []deleted
+	Pager  console.Pager
 }
 
 type deleted struct {
@@ -29,7 +28,7 @@ func showDeleted(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page := deletedPage{report: got, PurgeFill: planner.PurgeFill}
+	page := deletedPage{report: got}
 	if got.Value != nil {
 		var all []planner.DeletedTopic
 		for _, t := range slices.Backward(got.Value.Topics) {
