@@ -61,7 +61,7 @@ var suites = []suite{
 		args: []string{"-run", anHour}},
 	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, parallel: 2, ci: everyTest},
 	{name: "cluster", pkg: "./tests/faults/cluster", tags: "rig", full: 40 * time.Minute, parallel: 3,
-		ci: "TestKillNothingIsLost TestKillAllNothingIsLost"},
+		ci: "TestKillNothingIsLost TestKillAllNothingIsLost TestUndeleteNothingIsLost TestGrowAndShrink"},
 	{name: "groups", pkg: "./tests/faults/groups", tags: "rig", full: 30 * time.Minute, parallel: 2,
 		args: []string{"-skip", manyMembers}},
 	{name: "powercut", pkg: "./tests/faults/powercut", tags: "rig", full: 30 * time.Minute, parallel: 2,

@@ -6,7 +6,9 @@ import (
 	"fmt"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -50,7 +52,11 @@ func (m *Mover) Deletions(ctx context.Context, list bool) (planner.Deletions, er
 		return planner.Deletions{}, err
 	}
 	defer done()
-	return planner.DescribeDeletions(in, list), nil
+	d := planner.DescribeDeletions(in, list)
+	if policy.Pauses(in.Image.Config(meta.ClusterResource())) { // nothing is purged for room
+		d.Crowded = d.Crowded[:0]
+	}
+	return d, nil
 }
 
 // survey takes the turn, which done gives back, and asks the brokers.
