@@ -181,6 +181,9 @@ func (f roomyFS) Space(name string) (free, total int64, err error) {
 	return free, 2 * free, err
 }
 
+// Withheld is for vfs.Withheld.
+func (roomyFS) Withheld(string) (int64, error) { return 0, nil }
+
 func (c *Cluster) must(err error) {
 	c.t.Helper()
 	if err != nil {
