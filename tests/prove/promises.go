@@ -127,6 +127,16 @@ var promises = []promise{
 		tests:  "TestAccident",
 	},
 	{
+		text:   "No write fails or is lost while three brokers grow to six and shrink to three, with kills on the way",
+		suites: "cluster",
+		tests:  "TestGrowAndShrink",
+	},
+	{
+		text:   "A deleted topic comes back with every record and its group's offsets, after a new disk and `kill -9` of all brokers",
+		suites: "cluster",
+		tests:  "TestUndeleteNothingIsLost",
+	},
+	{
 		text:   "No write fails while brokers are restarted one by one",
 		suites: "cluster",
 		tests:  "TestRollingRestart",
@@ -134,7 +144,7 @@ var promises = []promise{
 	{
 		text:   "No write fails or is lost while the released version is replaced by this one, broker by broker, and back",
 		suites: "cluster",
-		tests:  "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost",
+		tests:  "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost TestUpgradeToMovesNothingIsLost",
 	},
 	{
 		text:   "A running cluster gets TLS, logins and access rules, and no client is refused anything on the way",

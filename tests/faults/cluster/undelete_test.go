@@ -28,7 +28,7 @@ func TestUndeleteNothingIsLost(t *testing.T) {
 	for round := range rig.Rounds(t, 1, 10) {
 		s := &slip{t: t, ledger: rig.NewLedger(), topics: []rig.Topic{{Name: "orders", Partitions: 3, Replicas: 3}},
 			c: cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Set: []string{"offsets.topic.num.partitions=3",
-				"group.initial.rebalance.delay.ms=0"}})}
+				"group.initial.rebalance.delay.ms=0", "topic.delete.disk.max.percent=98"}})}
 		s.run(seed + uint64(round))
 		sum.Report, sum.Rounds = rig.Sum(sum.Report, s.ledger.Report()), round+1
 		s.c.End()

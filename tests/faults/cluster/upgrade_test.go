@@ -3,10 +3,14 @@
 package cluster_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
+	"strings"
 	"testing"
+	"time"
 
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
@@ -26,6 +30,24 @@ func TestUpgradeToPushesNothingIsLost(t *testing.T) {
 	upgrade(t, rig.BinaryOf(t, rig.BeforePushes))
 }
 
+// TestUpgradeToMovesNothingIsLost is the same from a version whose deletions are final. They stay so.
+func TestUpgradeToMovesNothingIsLost(t *testing.T) {
+	t.Parallel()
+	upgrade(t, rig.BinaryOf(t, rig.BeforeMoves))
+}
+
+// switchedOff checks that an upgraded cluster keeps no deleted topic and replaces no broker.
+func switchedOff(c *cluster.Cluster) error {
+	return c.Await(time.Minute, func(ctx context.Context) error {
+		for route, want := range map[string]string{"/v1/deleted": `"kept_for_ms":0,`, "/v1/moves": `"replace_after_ms":-1`} {
+			if body, err := c.Nodes[0].Get(ctx, route); err != nil || !strings.Contains(string(body), want) {
+				return errors.Join(err, fmt.Errorf("%s lacks %s: %s", route, want, body))
+			}
+		}
+		return nil
+	})
+}
+
 func upgrade(t *testing.T, before string) {
 	t.Helper()
 	now := rig.Binary(t)
@@ -43,7 +65,7 @@ func upgrade(t *testing.T, before string) {
 		if out, err := exec.Command(now, "cluster", "upgrade", "--yes", "-b", c.Addr()).CombinedOutput(); err != nil {
 			return fmt.Errorf("finalise the upgrade: %w: %s", err, out)
 		}
-		return nil
+		return switchedOff(c)
 	}
 	holds(t, c, "three brokers of the released version replaced one by one under load, back, and for good; then the upgrade is finalised")
 }

@@ -84,6 +84,9 @@ const (
 // BeforePushes is the last version whose followers only fetch.
 const BeforePushes = "d21f37bb52a66fbe0350bdcd768dcdea4ce14726"
 
+// BeforeMoves is the last version whose newest feature level is 10.
+const BeforeMoves = "4a8ff47e3e8a51aa8f9556c8dc91d56093ffa3ed"
+
 // ReleasedBinary is the broker of the commit Released.
 func ReleasedBinary(tb testing.TB) string {
 	tb.Helper()
