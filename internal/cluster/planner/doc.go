@@ -10,7 +10,7 @@
 //  2. A partition without a leader stays, and so does one that an operator is moving, unless its topic is deleted.
 //  3. Only the replacement of a dead broker uses fewer racks.
 //  4. No move fills a disk beyond its limit. All that is on its way there counts, and nothing that is about to leave.
-//     While others report their disks, a broker that does not gets nothing.
+//     A broker that is asked about its disk, and does not answer, gets nothing.
 //  5. A cancel or a new target never drops a complete copy if fewer than min ISR would be left.
 //  6. A balance ends: it moves no replica twice, and no deleted topic. It waits while a broker is away.
 //  7. Each broker sends or receives at most movesPerBroker copies at once, not counting those that wait for a broker.

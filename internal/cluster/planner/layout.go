@@ -39,7 +39,7 @@ type host struct {
 	rack     int // the same for all, unless every broker has one
 	standing standing
 	disk     *Disk // nil: it has not answered
-	silent   bool  // it has not, and others have: nobody knows whether it has room
+	silent   bool  // it was asked, and has not: nobody knows whether it has room
 	// used is the disk once all that is on its way has come, and freed what leaves it then.
 	used, freed int64
 	incoming    int64 // bytes left to copy
@@ -112,7 +112,7 @@ func newHosts(in Input) (hosts []*host) {
 	}
 	for _, b := range brokers {
 		h := &host{id: b.ID, disk: in.Disks[b.ID], standing: standingOf(in, b, down)}
-		h.silent = h.disk == nil && len(in.Disks) > 0
+		h.silent = h.disk == nil && in.Disks != nil
 		if racks {
 			h.rack = slices.IndexFunc(brokers, func(first *meta.Broker) bool { return first.Rack == b.Rack })
 		}
@@ -233,10 +233,6 @@ func classOf(p *part) class {
 // settle counts a replica of the metadata, and returns its broker; nil if it is leaving.
 func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *host {
 	h := l.host(id)
-	if slices.Contains(p.Removing, id) {
-		h.freed += p.size
-		return nil
-	}
 	if adding := slices.Contains(p.Adding, id); adding || !p.calm && !p.InSync(id) {
 		left := max(0, p.size-behind[Replica{p.id(), id}])
 		h.used += left
@@ -244,6 +240,10 @@ func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *h
 			h.incoming += left
 			p.left += left
 		}
+	}
+	if slices.Contains(p.Removing, id) { // until then it copies like any other
+		h.freed += p.size
+		return nil
 	}
 	h.load[p.class] += p.weight()
 	h.replicas++

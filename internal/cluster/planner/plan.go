@@ -13,7 +13,7 @@ import (
 type Input struct {
 	Image    *meta.Image
 	Settings config.Growth
-	// Disks are the reports of the brokers that have answered. Without any, partitions count and not bytes.
+	// Disks are the reports of the brokers that have answered. Nil: nobody was asked, and partitions count and not bytes.
 	Disks map[kafka.BrokerID]*Disk
 	// Down is for how long the controller has known each fenced broker to be so.
 	Down map[kafka.BrokerID]time.Duration

@@ -130,12 +130,14 @@ func TestRoom_NothingGoesToABrokerThatDoesNotAnswer(t *testing.T) {
 	story(t, "aa", func(c *cluster) {
 		c.place(1, mib, 1)
 		c.mark(meta.Draining, 1)
-		for id := range c.disks {
-			c.disks[id].silent = true
-			if plan := c.plan(); len(plan.Moves) > 0 || plan.Stuck[0].Broker != id || plan.Refusal(ids{1}) != "" {
-				failf("without a word of broker %d: %+v", id, plan.Status())
+		for _, silent := range []ids{{1}, {2}, {2, 1}} {
+			in := c.input()
+			for _, id := range silent {
+				delete(in.Disks, id)
 			}
-			c.disks[id].silent = false
+			if plan := planner.Make(in); len(plan.Moves) > 0 || plan.Stuck[0].Broker != silent[0] || plan.Refusal(ids{1}) != "" {
+				failf("without a word of %v: %+v", silent, plan.Status())
+			}
 		}
 	})
 }

@@ -134,7 +134,7 @@ func (c *cluster) knownSize(p meta.Partition) (size int64) {
 func (c *cluster) fill(id kafka.BrokerID, more int64) float64 {
 	used := c.report(id).Used() + more
 	for _, p := range c.partitions() {
-		if slices.Contains(p.Target(), id) {
+		if p.HasReplica(id) {
 			used += max(0, c.knownSize(p)-c.held[planner.Replica{Of: idOf(p), Broker: id}])
 		}
 	}
