@@ -58,7 +58,7 @@ func (w *World) armOperator() {
 // not survive, and those that faults or worlds of their own change.
 var menus = sync.OnceValue(func() []*operator.Menu {
 	return operator.Menus("message.", "compression.type", "segment.bytes", "min.insync.replicas", "durability", "node.id", "broker.id",
-		config.ReplaceAfterKey, config.MoveRateKey, config.MoveFillKey, config.DeletedKeptForKey)
+		config.ReplaceAfterKey, config.MoveRateKey, config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey)
 })
 
 // alterSetting sets or removes something for the topic, the cluster or one broker.
