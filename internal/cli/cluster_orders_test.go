@@ -81,7 +81,7 @@ func (o *ordered) take(q *kmsg.AlterPartitionAssignmentsRequest, out *kmsg.Alter
 		return
 	}
 	o.orders = append(o.orders, decoded.Intent)
-	out.UnknownTags.Set(110, []byte{byte(decoded.Intent)})
+	out.UnknownTags.Set(wire.IntentTag, []byte{byte(decoded.Intent)})
 }
 
 func (o *ordered) start(t *testing.T) string {

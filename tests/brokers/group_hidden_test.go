@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 )
 
 // commitAlone commits for partition 0 of a topic, without being a member.
@@ -101,7 +102,7 @@ func TestHiddenOffsets_ACoordinatorHearsLate(t *testing.T) {
 		defer toLate.close()
 		f.world.Network.SetLink(active.host, late.host, vnet.Link{Latency: 200 * time.Millisecond})
 		topic := kmsg.CreateTopicsRequestTopic{Topic: "b"}
-		topic.UnknownTags.Set(110, id[:])
+		topic.UnknownTags.Set(wire.UndeleteTag, id[:])
 		undelete := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 1000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
 		if p := ask[*kmsg.CreateTopicsResponse](toActive, undelete).Topics[0]; p.ErrorCode != 0 {
 			t.Fatalf("undelete: %+v", p)

@@ -50,8 +50,8 @@ func (g grower) intend(intent int8, brokers ...kafka.BrokerID) error {
 	for _, id := range brokers {
 		list = kbin.AppendInt32(list, int32(id))
 	}
-	q.UnknownTags.Set(110, []byte{byte(intent)})
-	q.UnknownTags.Set(111, list)
+	q.UnknownTags.Set(wire.IntentTag, []byte{byte(intent)})
+	q.UnknownTags.Set(wire.BrokersTag, list)
 	r := request[*kmsg.AlterPartitionAssignmentsResponse](g.t, g.c, q)
 	if r.ErrorCode != 0 {
 		return fmt.Errorf("%w: %s", kerr.ErrorForCode(r.ErrorCode), *r.ErrorMessage)

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 )
 
@@ -31,9 +32,8 @@ func hide(t *testing.T, c *kgo.Client, topic string) [16]byte {
 // unhide undeletes a topic under a name.
 func unhide(t *testing.T, c *kgo.Client, id [16]byte, name string) {
 	t.Helper()
-	const undeleteTag = 110
 	x := kmsg.CreateTopicsRequestTopic{Topic: name}
-	x.UnknownTags.Set(undeleteTag, id[:])
+	x.UnknownTags.Set(wire.UndeleteTag, id[:])
 	q := &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{x}}
 	if p := request[*kmsg.CreateTopicsResponse](t, c, q).Topics[0]; p.ErrorCode != 0 {
 		t.Fatalf("undelete as %s: %v: %s", name, kafka.ErrorCode(p.ErrorCode), *p.ErrorMessage)

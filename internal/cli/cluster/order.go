@@ -24,12 +24,6 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// The tags of AlterPartitionAssignments that carry an order.
-const (
-	intentTag  = 110
-	brokersTag = 111
-)
-
 // orderAnswerMax is how long a broker may wait for the controller before it answers an order.
 const orderAnswerMax = 5 * time.Second
 
@@ -172,8 +166,8 @@ func (o *order) send(ctx context.Context, intent int8) error {
 	err := o.insist(ctx, func(ctx context.Context) error {
 		q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 		q.TimeoutMillis = int32(orderAnswerMax.Milliseconds())
-		q.UnknownTags.Set(intentTag, []byte{byte(intent)})
-		q.UnknownTags.Set(brokersTag, brokers)
+		q.UnknownTags.Set(wire.IntentTag, []byte{byte(intent)})
+		q.UnknownTags.Set(wire.BrokersTag, brokers)
 		answer, err := q.RequestWith(ctx, o.Client)
 		if err != nil {
 			return err
@@ -188,7 +182,7 @@ func (o *order) send(ctx context.Context, intent int8) error {
 func (o *order) judge(answer *kmsg.AlterPartitionAssignmentsResponse, intent int8) error {
 	repeated := false
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
-		repeated = repeated || tag == intentTag && slices.Equal(value, []byte{byte(intent)})
+		repeated = repeated || tag == wire.IntentTag && slices.Equal(value, []byte{byte(intent)})
 	})
 	err, why := kerr.ErrorForCode(answer.ErrorCode), command.Deref(answer.ErrorMessage)
 	switch {

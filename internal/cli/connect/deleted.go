@@ -10,9 +10,6 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// removalTag is the number of DeleteTopicsRequest.Removal.
-const removalTag = 110
-
 // Deletions asks which deleted topics can come back. The error is ErrNoSuchReport where none ever can.
 func Deletions(ctx context.Context, a *App) (d planner.Deletions, err error) {
 	err = askAnyBroker(ctx, a, admin.DeletedRoute, &d)
@@ -27,10 +24,10 @@ func Keeping(ctx context.Context, a *App) (d planner.Deletions, err error) {
 
 // KeepNothing makes a deletion final. A broker that does not know the tag keeps nothing anyway.
 func KeepNothing(q *kmsg.DeleteTopicsRequest) {
-	q.UnknownTags.Set(removalTag, []byte{byte(wire.RemovalNow)})
+	q.UnknownTags.Set(wire.RemovalTag, []byte{byte(wire.RemovalNow)})
 }
 
 // Purge makes a request that names ids one about topics that are deleted already.
 func Purge(q *kmsg.DeleteTopicsRequest) {
-	q.UnknownTags.Set(removalTag, []byte{byte(wire.RemovalPurge)})
+	q.UnknownTags.Set(wire.RemovalTag, []byte{byte(wire.RemovalPurge)})
 }

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/planner"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 )
 
 const topicUndeleteLong = `Bring a deleted topic back, with its records, its settings and the offsets of its groups.
@@ -24,12 +25,6 @@ If another topic has had the name since, its clients would go on at their offset
 one. Then choose a new name with --as, or stop those clients and add --force.
 
 Afterwards retention and compaction wait for as long as the topic was deleted.`
-
-// The numbers of Undelete and UndeleteForce in a topic of CreateTopics.
-const (
-	undeleteTag      = 110
-	undeleteForceTag = 111
-)
 
 var errNotUndeleted = errors.New("the topic was not undeleted")
 
@@ -107,9 +102,9 @@ func (o *topicUndelete) send(ctx context.Context, t planner.DeletedTopic) (*kmsg
 		return nil, fmt.Errorf("read the id that the broker gives: %w", err)
 	}
 	topic := kmsg.CreateTopicsRequestTopic{Topic: cmp.Or(o.as, t.Topic), ReplicationFactor: -1}
-	topic.UnknownTags.Set(undeleteTag, id[:])
+	topic.UnknownTags.Set(wire.UndeleteTag, id[:])
 	if o.force {
-		topic.UnknownTags.Set(undeleteForceTag, []byte{1})
+		topic.UnknownTags.Set(wire.UndeleteForceTag, []byte{1})
 	}
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.Topics, q.ValidateOnly = []kmsg.CreateTopicsRequestTopic{topic}, o.dryRun

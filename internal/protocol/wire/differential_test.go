@@ -65,6 +65,13 @@ var ownMembers = map[string]ownMember{
 	"ElectLeadersRequest.AcceptReason": {AcceptReasonTag, 0},
 	"ElectLeadersResponse.Message":     {MessageTag, 0},
 
+	"AlterPartitionAssignmentsRequest.Intent":  {IntentTag, 0},
+	"AlterPartitionAssignmentsRequest.Brokers": {BrokersTag, 0},
+	"AlterPartitionAssignmentsResponse.Intent": {IntentTag, 0},
+	"DeleteTopicsRequest.Removal":              {RemovalTag, 0},
+	"CreateTopicsRequestTopic.Undelete":        {UndeleteTag, 0},
+	"CreateTopicsRequestTopic.UndeleteForce":   {UndeleteForceTag, 0},
+
 	"WriteTxnMarkersResponse.Message":                        {MessageTag, 0},
 	"ConsumerGroupDescribeResponseGroupMember.HoldingMillis": {100, -1},
 

@@ -15,3 +15,12 @@ const (
 	RemovalNow   int8 = 1 // keeps nothing
 	RemovalPurge int8 = 2 // the ids name deleted topics, which go for good
 )
+
+// The numbers of these tagged fields, for programs that use another library than this package.
+const (
+	IntentTag        = 110 // of AlterPartitionAssignments, request and response
+	BrokersTag       = 111
+	RemovalTag       = 110 // of DeleteTopics
+	UndeleteTag      = 110 // of a topic in CreateTopics: the id of the deleted topic that comes back under this name
+	UndeleteForceTag = 111
+)

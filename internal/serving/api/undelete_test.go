@@ -17,11 +17,10 @@ import (
 )
 
 // The tags of CreateTopics and DeleteTopics.
-const undeleteTag, removalTag = 110, 110
 
 func undeleting(id [16]byte, name string) *kmsg.CreateTopicsRequest {
 	x := kmsg.CreateTopicsRequestTopic{Topic: name}
-	x.UnknownTags.Set(undeleteTag, id[:])
+	x.UnknownTags.Set(wire.UndeleteTag, id[:])
 	return &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 5000, Topics: []kmsg.CreateTopicsRequestTopic{x}}
 }
 
@@ -33,7 +32,7 @@ func (c *conn) undelete(id [16]byte, name string) kafka.ErrorCode {
 func (c *conn) remove(x kmsg.DeleteTopicsRequestTopic, how int8) kmsg.DeleteTopicsResponseTopic {
 	c.t.Helper()
 	q := &kmsg.DeleteTopicsRequest{Version: 6, TimeoutMillis: 5000, Topics: []kmsg.DeleteTopicsRequestTopic{x}}
-	q.UnknownTags.Set(removalTag, []byte{byte(how)})
+	q.UnknownTags.Set(wire.RemovalTag, []byte{byte(how)})
 	return ask[*kmsg.DeleteTopicsResponse](c, q).Topics[0]
 }
 

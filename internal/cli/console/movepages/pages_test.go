@@ -59,10 +59,9 @@ func create(t *testing.T, c *consoletest.Cluster, name string, replicas ...int32
 
 func drain(t *testing.T, c *consoletest.Cluster, id int32) {
 	t.Helper()
-	const intentTag, brokersTag = 110, 111
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	q.UnknownTags.Set(intentTag, []byte{byte(wire.IntentDrain)})
-	q.UnknownTags.Set(brokersTag, kbin.AppendInt32(kbin.AppendCompactArrayLen(nil, 1), id))
+	q.UnknownTags.Set(wire.IntentTag, []byte{byte(wire.IntentDrain)})
+	q.UnknownTags.Set(wire.BrokersTag, kbin.AppendInt32(kbin.AppendCompactArrayLen(nil, 1), id))
 	c.Await("the drain begins", func() bool {
 		answer, err := q.RequestWith(t.Context(), c.Client)
 		return err == nil && answer.ErrorCode == 0
