@@ -85,7 +85,8 @@ func (n *Node) tooManyLogs() string {
 	}
 	files := vfs.OpenFiles(n.o.Env.FS)
 	return fmt.Sprintf("%d partitions are closed on this broker, without any loss: it keeps only %d open, to leave files for "+
-		"clients, because %s. Deleting topics with --now, or purging deleted ones, helps too", closed, n.dir.Logs(), config.RaiseOpenFiles(files))
+		"clients, because %s. Deleting topics with --now, or purging deleted ones, helps too",
+		closed, n.dir.Logs(), config.RaiseOpenFiles(files))
 }
 
 // sayOpenFiles tells at a start what the limit of open files allows.

@@ -17,7 +17,8 @@ var growths = flag.Uint64("growths", sizetest.Pick[uint64](4, 200), "worlds of T
 // growthWorld has a third of the other kinds of faults.
 func growthWorld(seed uint64) sim.Options {
 	r := rand.New(rand.NewPCG(seed, 0))
-	return sim.Options{Seed: seed, Faults: slices.DeleteFunc(sim.Faults(), func(kind string) bool { return r.IntN(3) > 0 && kind != "growth" })}
+	return sim.Options{Seed: seed, Faults: slices.DeleteFunc(sim.Faults(),
+		func(kind string) bool { return r.IntN(3) > 0 && kind != "growth" })}
 }
 
 // TestWorld_Growth holds that such worlds do what they are about, and that their seeds decide them.
@@ -34,7 +35,8 @@ func TestWorld_Growth(t *testing.T) {
 		}
 	}
 	t.Log(&total)
-	for _, what := range []string{"moved: drain", "moved: replace", "moved: balance", "decommission", "new machine", "reused name", "undelete"} {
+	for _, what := range []string{"moved: drain", "moved: replace", "moved: balance", "decommission", "new machine",
+		"reused name", "undelete"} {
 		if total.Faults[what] == 0 {
 			t.Errorf("no %q", what)
 		}

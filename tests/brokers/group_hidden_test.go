@@ -111,7 +111,8 @@ func TestHiddenOffsets_ACoordinatorHearsLate(t *testing.T) {
 		if ask[*kmsg.MetadataResponse](toLate, named).Topics[0].ErrorCode == 0 {
 			t.Fatal("the coordinator has heard of it; the test shows nothing")
 		}
-		q := &kmsg.OffsetFetchRequest{Version: 7, Group: group, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "b", Partitions: []int32{0}}}}
+		q := &kmsg.OffsetFetchRequest{Version: 7, Group: group,
+			Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "b", Partitions: []int32{0}}}}
 		if p := ask[*kmsg.OffsetFetchResponse](toLate, q); p.ErrorCode != 0 || p.Topics[0].Partitions[0].Offset != 5 {
 			t.Errorf("the group hears %+v", p)
 		}

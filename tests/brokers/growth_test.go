@@ -172,7 +172,8 @@ func TestGrowth_ADrainIsTakenBack(t *testing.T) {
 		g.mustIntend(wire.IntentStay, from.id)
 		g.awaitPlan("the cancel", func(s planner.Status) bool { return s.RunningCount == 0 })
 		<-time.After(time.Second)
-		if got := g.replicas(kadm.NewClient(g.c), "orders"); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(before))) {
+		if got := g.replicas(kadm.NewClient(g.c), "orders"); !slices.Equal(slices.Sorted(slices.Values(got)),
+			slices.Sorted(slices.Values(before))) {
 			g.t.Errorf("the replicas are %v, and were %v", got, before)
 		}
 	}, "move.bytes.per.second", "1024")
@@ -183,7 +184,8 @@ func TestGrowth_TheControllerIsDecommissioned(t *testing.T) {
 		g.createTopic(g.c, "orders", 4, 3)
 		g.produce(g.c, "orders", 0, 0, 10)
 		quorum := kmsg.NewPtrDescribeQuorumRequest()
-		quorum.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.MetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
+		quorum.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.MetadataTopic,
+			Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
 		gone := g.boxes[request[*kmsg.DescribeQuorumResponse](g.t, g.c, quorum).Topics[0].Partitions[0].LeaderID-1]
 		g.mustIntend(wire.IntentLeave, gone.id)
 		g.awaitPlan("the drain", isEmptied(gone.id))
@@ -224,7 +226,10 @@ func TestGrowth_WhatCannotBeDoneIsRefused(t *testing.T) {
 			b.ground.Disk.SetCapacity((total - free) * 100 / 82)
 		}
 		refused(kerr.PolicyViolation, "no broker has room", 1)
-		g.awaitPlan("nothing to move", func(s planner.Status) bool { return s.Brokers[0].Stage == meta.Staying.String() && s.RunningCount == 0 })
+		g.awaitPlan("nothing to move", func(s planner.Status) bool {
+			return s.Brokers[0].Stage == meta.Staying.String() &&
+				s.RunningCount == 0
+		})
 	})
 }
 

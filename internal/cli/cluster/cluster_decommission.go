@@ -77,7 +77,8 @@ func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
 	}); err != nil {
 		return err
 	}
-	if err := o.keepKnown(func(id int32) bool { return now.member(id) != nil || isRetired(now.status, id) }); err != nil || len(o.ids) == 0 {
+	if err := o.keepKnown(func(id int32) bool { return now.member(id) != nil || isRetired(now.status, id) }); err != nil ||
+		len(o.ids) == 0 {
 		return err
 	}
 	if o.cancel {

@@ -348,7 +348,9 @@ func explainStart(b *config.Broker, err error) error {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return command.WithFix(err, "Another program is already listening there; `holdfast cluster info` shows if it is a broker.\n--listeners PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644 selects other ports.")
 	case errors.Is(err, vfs.ErrNoSpace):
-		return command.WithFix(err, "The disk of %s is full. Make it larger, or delete other files on it; every file in that directory is needed.\nThen start the broker again: `holdfast topic delete --now` and a shorter retention.ms free space.", b.DataDir)
+		return command.WithFix(err, "The disk of %s is full. Make it larger, or delete other files on it; every file in that "+
+			"directory is needed.\nThen start the broker again: `holdfast topic delete --now` and a shorter retention.ms free space.",
+			b.DataDir)
 	case errors.Is(err, os.ErrPermission) && inImage(exists):
 		return command.WithFix(err,
 			"The container runs as user %d. Let that user read the files and write to %s, or name their owner in `user:`.",

@@ -187,7 +187,8 @@ func TestCodec_RefusesWhatIsNoCommand(t *testing.T) {
 // FuzzDecodeCommand: whatever comes in is refused or is a command that says the
 // same when it is encoded again.
 func FuzzDecodeCommand(f *testing.F) {
-	for _, c := range []Command{AllocateProducerIDs{Broker: 1, Epoch: 2}, DeleteTopics{Topics: []TopicRef{{Name: "a"}}}, CreateTopics{}, RegisterBroker{ID: 3},
+	for _, c := range []Command{AllocateProducerIDs{Broker: 1, Epoch: 2}, DeleteTopics{Topics: []TopicRef{{Name: "a"}}},
+		CreateTopics{}, RegisterBroker{ID: 3},
 		MarkBrokers{Stage: 1}, StartMoves{Moves: []Move{{To: []kafka.BrokerID{1}}}}, UndeleteTopic{Name: "a"}, PurgeTopics{}} {
 		b, err := EncodeCommand(c)
 		if err != nil {

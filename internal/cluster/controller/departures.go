@@ -113,7 +113,8 @@ func checkEmpty(d *decision, id kafka.BrokerID) *Error {
 	d.hosted(id, func(t *meta.Topic, _ meta.Partition) { all, deleted = all+1, deleted+btoi(t.Deleted != nil) })
 	switch {
 	case deleted > 0:
-		return refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %d partitions, %d of them of deleted topics: `%s` moves them all",
+		return refuse(kafka.ErrPolicyViolation,
+			"broker %d has replicas of %d partitions, %d of them of deleted topics: `%s` moves them all",
 			id, all, deleted, shell.Holdfast("cluster decommission", fmt.Sprint(id)))
 	case all > 0:
 		return refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %d partitions: move them first", id, all)

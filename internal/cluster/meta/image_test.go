@@ -65,7 +65,8 @@ func TestImage_SnapshotAndTailAreTheWholeLog(t *testing.T) {
 func checkDifference(t *rapid.T, from, to *meta.Image) {
 	d := meta.Difference(from, to)
 	for _, x := range to.Topics() {
-		if old := from.TopicByID(x.ID); old != nil && (old.Name != x.Name || old.IsHeld() != x.IsHeld()) && !slices.Contains(d.TopicIDs(), x.ID) {
+		if old := from.TopicByID(x.ID); old != nil && (old.Name != x.Name || old.IsHeld() != x.IsHeld()) &&
+			!slices.Contains(d.TopicIDs(), x.ID) {
 			t.Fatalf("%s has another fate, and is not named", x.Name)
 		}
 	}

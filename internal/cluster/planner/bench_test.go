@@ -35,7 +35,8 @@ func large(t testing.TB, partitions int, racks bool, wish meta.Record) planner.I
 			for _, rack := range r.Perm(3) {
 				replicas = append(replicas, kafka.BrokerID(rack+3*r.IntN((brokers-rack+2)/3)))
 			}
-			records = append(records, &meta.PartitionRecord{TopicID: id, Index: index, Replicas: replicas, ISR: replicas, Leader: replicas[0],
+			records = append(records, &meta.PartitionRecord{TopicID: id, Index: index, Replicas: replicas, ISR: replicas,
+				Leader:      replicas[0],
 				Directories: make([]kafka.DirectoryID, 3), MinISR: 2, LowestMinISR: 2, TargetReplicas: 3})
 			hold(in.Disks, replicas, kafka.TopicIDPartition{TopicID: id, Partition: index}, size+r.Int64N(size))
 		}

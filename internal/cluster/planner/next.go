@@ -32,7 +32,8 @@ func (p *Plan) Next() (next []Move) {
 		switch {
 		case m.To == nil:
 			next = append(next, m)
-		case !m.Partition.IsReassigning() && !slices.ContainsFunc(m.To, func(id kafka.BrokerID) bool { return !m.Partition.HasReplica(id) }):
+		case !m.Partition.IsReassigning() &&
+			!slices.ContainsFunc(m.To, func(id kafka.BrokerID) bool { return !m.Partition.HasReplica(id) }):
 			elections = append(elections, m)
 		case busy[m.Partition.Leader] < movesPerBroker && occupy(busy, m.busies()):
 			next = append(next, m)

@@ -119,7 +119,8 @@ func (c *cluster) growth() {
 			old += len(having(p.Replicas, func(id kafka.BrokerID) bool { return int(id) <= before }))
 		}
 		if off := float64(old)/float64(3*len(t.Partitions)) - float64(before)/float64(len(c.disks)); off < -0.3 {
-			failf("the first %d of %d brokers have %d replicas of the %d partitions of %s", before, len(c.disks), old, len(t.Partitions), t.Name)
+			failf("the first %d of %d brokers have %d replicas of the %d partitions of %s", before, len(c.disks), old,
+				len(t.Partitions), t.Name)
 		}
 	}
 	var needed int64
@@ -173,7 +174,8 @@ func TestBalance_ThreeBrokersBecomeSixAndThree(t *testing.T) {
 			c, racks := newCluster(seed), [][]string{{"", "", ""}, {"a", "b", "c"}}[seed%2]
 			found := catch(func() {
 				c.add(ample, racks...)
-				c.create(controller.NewTopic{Partitions: partitions, ReplicationFactor: 3}, func() int64 { return 100*mib + c.r.Int64N(mib) })
+				c.create(controller.NewTopic{Partitions: partitions, ReplicationFactor: 3},
+					func() int64 { return 100*mib + c.r.Int64N(mib) })
 				c.add(ample, racks...)
 				c.balance()
 				c.checkEven(ids{1, 2, 3, 4, 5, 6})

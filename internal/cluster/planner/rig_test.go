@@ -84,7 +84,8 @@ func (c *cluster) try(command controller.Command) (controller.Reply, error) {
 		decide = c.mutant.decide
 	}
 	newID := func() kafka.UUID { return kafka.UUID{1, byte(c.r.Uint32()), byte(c.r.Uint32()), byte(c.r.Uint32())} }
-	records, reply, err := decide(c.image, controller.Inputs{Now: kafka.Timestamp(c.image.Offset()), Config: defaults, NewID: newID}, command)
+	records, reply, err := decide(c.image,
+		controller.Inputs{Now: kafka.Timestamp(c.image.Offset()), Config: defaults, NewID: newID}, command)
 	c.apply(records)
 	return reply, err
 }

@@ -203,7 +203,8 @@ func (s Stuck) Reason() string {
 
 // Refusal says why some brokers cannot be emptied as the cluster is; empty: they can, perhaps after a wait.
 func (p *Plan) Refusal(brokers []kafka.BrokerID) string {
-	lasting := slices.DeleteFunc(slices.Clone(p.Stuck), func(s Stuck) bool { return s.Why >= NoLeader || !slices.Contains(brokers, s.Broker) })
+	lasting := slices.DeleteFunc(slices.Clone(p.Stuck),
+		func(s Stuck) bool { return s.Why >= NoLeader || !slices.Contains(brokers, s.Broker) })
 	if len(lasting) == 0 {
 		return ""
 	}

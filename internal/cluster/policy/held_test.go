@@ -10,7 +10,8 @@ import (
 
 func TestInForce_HoldsWhatIsOrWasDeleted(t *testing.T) {
 	for _, fate := range []meta.Fate{{}, {Restored: true}, {Deleted: &meta.Deletion{}}, {Restored: true, HeldUntil: 1}} {
-		topic := &meta.Topic{Configs: map[string]string{"retention.ms": "5", "retention.bytes": "5", "delete.retention.ms": "5"}, Fate: fate}
+		topic := &meta.Topic{Configs: map[string]string{"retention.ms": "5", "retention.bytes": "5", "delete.retention.ms": "5"},
+			Fate: fate}
 		s, doubts := policy.InForce(config.Default(), topic)
 		removes := s.RetentionMs == 5 || s.RetentionBytes == 5 || s.DeleteRetentionMs == 5 || s.MinCompactionLagMs == 0
 		if want := fate.Deleted == nil && fate.HeldUntil == 0; removes != want || len(doubts) > 0 {

@@ -65,7 +65,8 @@ func TestDeleted_SubscriptionsDoNotSeeIt(t *testing.T) {
 		}
 		d.change(hidingT())
 		m := d.metadata(nil)
-		if id, _ := m.Topic(hidingT().Name); !id.IsZero() || m.Name(idOfT) != "" || slices.Contains(slices.Collect(m.Names()), hidingT().Name) {
+		if id, _ := m.Topic(hidingT().Name); !id.IsZero() || m.Name(idOfT) != "" ||
+			slices.Contains(slices.Collect(m.Names()), hidingT().Name) {
 			t.Errorf("assignments see the topic among %v", slices.Collect(m.Names()))
 		}
 		if !told("t") {

@@ -59,7 +59,8 @@ func (m *Machine) IsInDoubt(r wire.OffsetFetchRequestGroup) bool {
 	return false
 }
 
-func (g *group) fetch(catalog Catalog, topics []wire.OffsetFetchRequestGroupTopic, requireStable bool) []wire.OffsetFetchResponseGroupTopic {
+func (g *group) fetch(catalog Catalog, topics []wire.OffsetFetchRequestGroupTopic,
+	requireStable bool) []wire.OffsetFetchResponseGroupTopic {
 	answers := make([]wire.OffsetFetchResponseGroupTopic, 0, len(topics))
 	for _, topic := range topics {
 		t := wire.OffsetFetchResponseGroupTopic{Topic: topic.Topic, TopicID: topic.TopicID}

@@ -49,7 +49,8 @@ func isUndelete(t wire.CreateTopicsRequestTopic) bool { return !kafka.TopicID(t.
 func undeleteTopic(a *API, r *Request, q *wire.CreateTopicsRequest) (*Reply, Pending) {
 	in := &q.Topics[0]
 	if len(q.Topics) > 1 || len(in.Configs) > 0 || len(in.ReplicaAssignment) > 0 {
-		return respond(r, createRefused(q, kafka.ErrInvalidRequest, "an undelete is about one topic, and takes no settings or replicas")), nil
+		return respond(r, createRefused(q, kafka.ErrInvalidRequest,
+			"an undelete is about one topic, and takes no settings or replicas")), nil
 	}
 	for _, field := range []string{"Undelete", "Topics"} {
 		if err := require(a, r.Conn, wire.KeyCreateTopics, field, in.Topic); err != nil {
@@ -110,7 +111,8 @@ func purgeTopics(a *API, r *Request, q *wire.DeleteTopicsRequest) (*Reply, Pendi
 		for _, in := range q.Topics {
 			if t, err := purgeable(a, r.Conn, image, in.TopicID); err != nil {
 				why := reasonOf(err)
-				refused = append(refused, wire.DeleteTopicsResponseTopic{TopicID: in.TopicID, ErrorCode: int16(codeOf(err)), ErrorMessage: &why})
+				refused = append(refused, wire.DeleteTopicsResponseTopic{TopicID: in.TopicID, ErrorCode: int16(codeOf(err)),
+					ErrorMessage: &why})
 			} else {
 				command.Topics = append(command.Topics, controller.DeletedTopic{ID: t.ID, At: t.Deleted.At})
 			}

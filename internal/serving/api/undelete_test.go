@@ -156,7 +156,8 @@ func TestDeletedTopic_EndsWaitsButNotCopying(t *testing.T) {
 			case *kmsg.ProduceResponse:
 				wantCode(t, "the write", codes(p)[0], kafka.ErrNotLeaderOrFollower)
 			case *kmsg.FetchResponse:
-				wantCode(t, fmt.Sprint("reader ", i), kafka.ErrorCode(p.Topics[0].Partitions[0].ErrorCode), kafka.ErrUnknownTopicOrPartition)
+				wantCode(t, fmt.Sprint("reader ", i), kafka.ErrorCode(p.Topics[0].Partitions[0].ErrorCode),
+					kafka.ErrUnknownTopicOrPartition)
 			default:
 				t.Fatal(err)
 			}
@@ -194,7 +195,8 @@ func TestUndelete_TagsAndTheAuditLog(t *testing.T) {
 		dry, mixed := undeleting(id, "u"), undeleting(id, "u")
 		dry.ValidateOnly, mixed.Topics = true, append(mixed.Topics, kmsg.CreateTopicsRequestTopic{Topic: "v", NumPartitions: 1})
 		wantCode(t, "only validated", kafka.ErrorCode(ask[*kmsg.CreateTopicsResponse](c, dry).Topics[0].ErrorCode), kafka.ErrNone)
-		wantCode(t, "beside another", kafka.ErrorCode(ask[*kmsg.CreateTopicsResponse](c, mixed).Topics[0].ErrorCode), kafka.ErrInvalidRequest)
+		wantCode(t, "beside another", kafka.ErrorCode(ask[*kmsg.CreateTopicsResponse](c, mixed).Topics[0].ErrorCode),
+			kafka.ErrInvalidRequest)
 		wantCode(t, "onto a name in use", c.undelete(id, "other"), kafka.ErrTopicAlreadyExists)
 		heard(`undelete topic "other" (id=ID force=false): TOPIC_ALREADY_EXISTS`)
 		wantCode(t, "undelete", c.undelete(id, "u"), kafka.ErrNone)

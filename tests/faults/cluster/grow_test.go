@@ -69,7 +69,8 @@ func newGrowth(t *testing.T, seed uint64) *growth {
 	fill.Stop()
 	g.load = rig.StartLoad(t, c.Addr(), g.ledger, seed+1, []rig.WriterSpec{
 		{Name: "small", Topics: g.topics, SizeMin: 16, SizeMax: 200, Window: 64, Pace: 2 * time.Millisecond, Compress: kgo.NoCompression()},
-		{Name: "acks-one", AcksOne: true, Topics: g.topics, SizeMin: 100, Window: 16, Pace: 5 * time.Millisecond, Compress: kgo.NoCompression()},
+		{Name: "acks-one", AcksOne: true, Topics: g.topics, SizeMin: 100, Window: 16, Pace: 5 * time.Millisecond,
+			Compress: kgo.NoCompression()},
 	})
 	t.Cleanup(g.load.Stop)
 	return g

@@ -57,7 +57,7 @@ func judgeChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[kafk
 		p.Replicas = c.Replicas
 	}
 	if len(p.ISR) < min(len(before), p.TargetReplicas) || len(p.Replicas) < p.TargetReplicas {
-		return false, fmt.Errorf("partition %d of topic %s has gone from the ISR %v to %v, with the replicas %v, though no broker went down",
+		return false, fmt.Errorf("partition %d of topic %s went from the ISR %v to %v, with the replicas %v, though no broker went down",
 			p.Index, p.TopicID, before, p.ISR, p.Replicas)
 	}
 	return ended, nil

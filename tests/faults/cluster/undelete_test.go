@@ -51,7 +51,8 @@ func (s *slip) run(seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	s.must(s.c.CreateTopics(s.topics...))
 	writers := []rig.WriterSpec{
-		{Name: "small", Topics: s.topics, SizeMin: 16, SizeMax: 200, Window: 64, Pace: 500 * time.Microsecond, Compress: kgo.NoCompression()},
+		{Name: "small", Topics: s.topics, SizeMin: 16, SizeMax: 200, Window: 64, Pace: 500 * time.Microsecond,
+			Compress: kgo.NoCompression()},
 		{Name: "large", Topics: s.topics, SizeMin: 50 << 10, SizeMax: 200 << 10, Window: 4, Pace: 50 * time.Millisecond,
 			Compress: kgo.NoCompression()},
 	}
