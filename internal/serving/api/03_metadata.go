@@ -12,6 +12,7 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - Versions 10 and 11 look topics up by id, too.
+//   - A request may ask for some topics by id and for others by name; Kafka then ignores the names.
 //   - The answer to a client that has a topic created waits for it, and has it.
 //   - Authorised operations on the cluster do not include ClusterAction, which only
 //     brokers perform.
@@ -35,6 +36,11 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	v := r.Header.Version
+	for i := range q.Topics {
+		if q.Topics[i].TopicID != [16]byte{} { // an id wins: Java sends the name "" with it
+			q.Topics[i].Topic = nil
+		}
+	}
 	if missing := a.missingTopics(r.Conn, &q, v); len(missing) > 0 {
 		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
 			a.autoCreate(ctx, r, missing)

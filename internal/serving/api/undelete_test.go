@@ -92,6 +92,7 @@ func TestDeletedTopic_IsNotFound(t *testing.T) {
 				"fetch":    ask[*kmsg.FetchResponse](c, read).Topics[0].Partitions[0].ErrorCode,
 				"metadata": ask[*kmsg.MetadataResponse](c, described).Topics[0].ErrorCode,
 				"delete":   int16(c.removeID(id, wire.RemovalNow)),
+				"by Java":  ask[*kmsg.MetadataResponse](c, byIDs("", id)).Topics[0].ErrorCode,
 			} {
 				wantCode(t, what, kafka.ErrorCode(code), kafka.ErrUnknownTopicID)
 			}
