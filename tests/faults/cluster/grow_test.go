@@ -46,6 +46,8 @@ type growth struct {
 	topics []rig.Topic
 	ledger *rig.Ledger
 	load   *rig.Load
+	// chronicle ends the watch on the metadata logs.
+	chronicle func() *cluster.Chronicle
 }
 
 const growthWait = 3 * time.Minute
@@ -59,7 +61,7 @@ func newGrowth(t *testing.T, seed uint64) *growth {
 	for _, n := range g.all {
 		n.Place.Members = n.Place.Members[:3]
 	}
-	c.Nodes = g.all[:3]
+	c.Nodes, g.chronicle = g.all[:3], watchMetadata(t, g.all)
 	g.must(c.Start())
 	g.must(c.CreateTopics(g.topics...))
 	writer := rig.WriterSpec{Name: "fill", Topics: g.topics, SizeMin: 8 << 10, Window: 256, Compress: kgo.NoCompression()}
@@ -74,6 +76,22 @@ func newGrowth(t *testing.T, seed uint64) *growth {
 	})
 	t.Cleanup(g.load.Stop)
 	return g
+}
+
+func watchMetadata(t *testing.T, nodes []*cluster.Node) (end func() *cluster.Chronicle) {
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan *cluster.Chronicle, 1)
+	go func() {
+		h := &cluster.Chronicle{}
+		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+			h.Look(nodes)
+		}
+		done <- h
+	}()
+	return func() *cluster.Chronicle {
+		cancel()
+		return <-done
+	}
 }
 
 func (g *growth) must(err error) {
@@ -198,8 +216,7 @@ func (g *growth) judge() history.Report {
 	if !report.OK() {
 		g.t.Error(report)
 	}
-	g.all[2].Kill()
-	moves, err := cluster.JudgeMoves(g.all[2].Place.DataDir)
+	moves, err := g.chronicle().JudgeMoves()
 	if g.must(err); moves < 48 {
 		g.t.Errorf("the metadata log shows only %d moves", moves)
 	}

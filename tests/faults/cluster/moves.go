@@ -1,7 +1,10 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,11 +15,11 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// JudgeMoves goes through the metadata log of a founder that has been killed, and counts the moves that have ended. It is an
+// JudgeMoves goes through the whole metadata log, and counts the moves that have ended. It is an
 // error that a partition ever has fewer in-sync replicas than just before, unless a broker has gone down in that very entry or
 // a move has ended with all of its target in sync.
-func JudgeMoves(dataDir string) (moves int, err error) {
-	entries, err := metadataEntries(dataDir)
+func (h *Chronicle) JudgeMoves() (moves int, err error) {
+	entries, err := h.entries()
 	if err != nil {
 		return 0, err
 	}
@@ -48,6 +51,9 @@ func JudgeMoves(dataDir string) (moves int, err error) {
 
 // judgeChange applies a change to p, as far as it matters here.
 func judgeChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[kafka.BrokerID]bool) (ended bool, err error) {
+	if p == nil {
+		return false, fmt.Errorf("the first entry of topic %s was not seen", c.TopicID)
+	}
 	before := slices.DeleteFunc(slices.Clone(p.ISR), func(id kafka.BrokerID) bool { return down[id] })
 	if c.Fields&meta.SetISR != 0 {
 		p.ISR = c.ISR
@@ -63,32 +69,73 @@ func judgeChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[kafk
 	return ended, nil
 }
 
-// metadataEntries are the records of each entry that has any.
-func metadataEntries(dataDir string) (entries [][]meta.Record, err error) {
-	files, err := filepath.Glob(filepath.Join(dataDir, quorum.LogDirectory, "*.log"))
-	if err != nil {
-		return nil, err
+// Chronicle keeps the files of every broker's metadata log open: a snapshot removes them. One goroutine uses it at a time.
+type Chronicle struct{ files map[string]*os.File }
+
+// Look opens those that are new.
+func (h *Chronicle) Look(nodes []*Node) {
+	if h.files == nil {
+		h.files = map[string]*os.File{}
 	}
-	take := func(r record.Record) error {
-		const head = 2 // the version of the entry, and 0 for one with records
-		if len(r.Value) <= head || r.Value[1] != 0 {
+	for _, n := range nodes {
+		names, _ := filepath.Glob(filepath.Join(n.Place.DataDir, quorum.LogDirectory, "*.log")) // entries reports what is missed
+		for _, name := range names {
+			if h.files[name] != nil {
+				continue
+			}
+			if f, err := os.Open(name); err == nil {
+				h.files[name] = f
+			}
+		}
+	}
+}
+
+// entry is one of the log, as the latest leader has written it.
+type entry struct {
+	term    kafka.LeaderEpoch
+	records []meta.Record
+}
+
+// entries closes the files, and returns the records of each entry.
+func (h *Chronicle) entries() (list [][]meta.Record, err error) {
+	all := map[kafka.Offset]entry{}
+	for name, f := range h.files {
+		b, err := io.ReadAll(f)
+		if err = errors.Join(err, f.Close(), readEntries(b, all)); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	offsets := slices.Sorted(maps.Keys(all))
+	for i, at := range offsets {
+		if i > 0 && at != offsets[i-1]+1 {
+			return nil, fmt.Errorf("the metadata entries between %d and %d were not seen", offsets[i-1], at)
+		}
+		list = append(list, all[at].records)
+	}
+	return list, nil
+}
+
+// readEntries ends at a torn batch: brokers are killed.
+func readEntries(b []byte, into map[kafka.Offset]entry) error {
+	for {
+		h, err := record.ParseHeader(b)
+		if whole := err == nil && h.Size() <= len(b) && record.Verify(b[:h.Size()]) == nil; !whole {
 			return nil
 		}
-		records, err := meta.DecodeRecords(r.Value[head:])
-		entries = append(entries, records)
-		return err
-	}
-	for _, name := range files {
-		b, err := os.ReadFile(name)
-		if err != nil {
-			return nil, err
-		}
-		for h, torn := record.ParseHeader(b); torn == nil && h.Size() <= len(b); h, torn = record.ParseHeader(b) {
-			if err := record.Iterate(b[:h.Size()], len(b), take); err != nil {
-				return nil, fmt.Errorf("%s at offset %d: %w", name, h.BaseOffset, err)
+		err = record.Iterate(b[:h.Size()], len(b), func(r record.Record) (err error) {
+			const head = 2 // the version of the entry, and 0 for one with records
+			x := entry{term: h.LeaderEpoch}
+			if len(r.Value) > head && r.Value[1] == 0 {
+				x.records, err = meta.DecodeRecords(r.Value[head:])
 			}
-			b = b[h.Size():]
+			if x.term >= into[r.Offset].term {
+				into[r.Offset] = x
+			}
+			return err
+		})
+		if err != nil {
+			return err
 		}
+		b = b[h.Size():]
 	}
-	return entries, nil
 }
