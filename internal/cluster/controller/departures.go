@@ -81,19 +81,36 @@ func (c MarkBrokers) checkStaying(image *meta.Image) *Error {
 	}
 	for t := range image.EachTopic() {
 		for _, p := range t.Partitions {
-			target := p.Target()
-			if len(target) <= staying || !slices.ContainsFunc(target, goes) {
-				continue
+			if target := p.Target(); len(target) > staying && slices.ContainsFunc(target, goes) {
+				return refuse(kafka.ErrPolicyViolation, "%s has %d replicas, and only %d broker(s) would stay: keep more brokers, "+
+					"or add one first%s", topicWords(t), len(target), staying, c.otherWay(image, t, staying))
 			}
-			what, fix := "topic", "keep fewer copies with `"+shell.Holdfast("topic alter", t.Name).With("-r", staying).String()+"`"
-			if t.Deleted != nil {
-				what, fix = "the deleted topic", "run `"+shell.Holdfast("topic purge", t.PlainName()).String()+"`"
-			}
-			return refuse(kafka.ErrPolicyViolation, "%s %s has %d replicas, and only %d broker(s) would stay: keep more brokers, or %s",
-				what, t.PlainName(), len(target), staying, fix)
 		}
 	}
 	return nil
+}
+
+func topicWords(t *meta.Topic) string {
+	if t.Deleted != nil {
+		return "the deleted topic " + t.PlainName()
+	}
+	return "topic " + t.Name
+}
+
+// otherWay does without another broker. Fewer copies come last, and never of an internal topic.
+func (c MarkBrokers) otherWay(image *meta.Image, t *meta.Topic, staying int) string {
+	if t.Deleted != nil {
+		return ", or run `" + shell.Holdfast("topic purge", t.PlainName()).String() + "`"
+	}
+	for d := range image.Departures() {
+		if d.Stage == meta.Draining && !slices.Contains(c.Brokers, d.Broker) {
+			return fmt.Sprintf(". Broker %[1]d is drained, and does not count: `holdfast cluster drain %[1]d --cancel` ends that", d.Broker)
+		}
+	}
+	if slices.Contains(internalTopics, t.Name) {
+		return ""
+	}
+	return ". Fewer copies would do, and are less safe: `" + shell.Holdfast("topic alter", t.Name).With("-r", staying).String() + "`"
 }
 
 // checkVotes refuses to decommission the last members that may vote.

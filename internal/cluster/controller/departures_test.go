@@ -49,8 +49,9 @@ func TestMarkBrokers_Refusals(t *testing.T) {
 	w.mustDo(mark(meta.Draining, 1))
 	w.mustRefuse(mark(meta.Draining, 4), "topic a has 3 replicas") // it is empty, and the only place for those of broker 1
 	w.mustDo(mark(meta.Staying, 1))
+	w.mustRefuse(mark(meta.Draining, 1, 4), "topic alter a -r 2")
 	w.mustDo(mark(meta.Draining, 4))
-	w.mustRefuse(mark(meta.Draining, 1), "topic alter a -r 2")
+	w.mustRefuse(mark(meta.Draining, 1), "drain 4 --cancel")
 	w.mustDo(remove("a"))
 	w.mustRefuse(mark(meta.Draining, 1), "topic purge a")
 	if w.image.DepartureOf(1).Stage != meta.Staying {
@@ -63,6 +64,24 @@ func TestMarkBrokers_Refusals(t *testing.T) {
 	w.join(second)
 	w.mustRefuse(mark(meta.Leaving, 1), "no controller would stay")
 	w.mustDo(mark(meta.Draining, 1))
+}
+
+// After "safe to stop", the only copy of a partition would go with the broker.
+func TestDecommission_NobodyChoosesTheBroker(t *testing.T) {
+	w := newWorld(t, 4)
+	w.placed("a", 1)
+	w.placed("b", 4)
+	w.mustDo(mark(meta.Leaving, 4))
+	moves := w.mustDo(controller.AlterReassignments{Reassignments: []controller.Reassignment{
+		{Topic: "a", Replicas: []kafka.BrokerID{4}}, {Topic: "b", Replicas: []kafka.BrokerID{4, 2}}}}).Partitions
+	if !strings.Contains(moves[0].Message, "broker 4 is being decommissioned") || moves[1].Code != kafka.ErrNone {
+		t.Errorf("a move to it, and one of what it has: %+v", moves)
+	}
+	chosen := topic("c", controller.Default, controller.Default)
+	chosen.Assignments = []controller.Assignment{{Brokers: []kafka.BrokerID{4}}}
+	if r, err := w.do(create(chosen)); err != nil || r.Topics[0].Code != kafka.ErrInvalidReplicaAssignment {
+		t.Errorf("a topic on it: %+v, %v", r, err)
+	}
 }
 
 // TestDrain_NewTopicsKeepTheirFactor: with one of three brokers draining, a new topic would have two replicas for good.

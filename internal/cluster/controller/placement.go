@@ -168,8 +168,8 @@ func (l *load) noteManual(replicas []kafka.BrokerID) {
 	l.count(at, replicas)
 }
 
-// checkAssignment refuses brokers that a partition cannot have.
-func (d *decision) checkAssignment(replicas []kafka.BrokerID) *Error {
+// checkAssignment refuses brokers that a partition cannot have. held are those that have it now.
+func (d *decision) checkAssignment(replicas []kafka.BrokerID, held ...kafka.BrokerID) *Error {
 	const code = kafka.ErrInvalidReplicaAssignment
 	if len(replicas) == 0 {
 		return refuse(code, "a partition needs at least one broker")
@@ -188,6 +188,10 @@ func (d *decision) checkAssignment(replicas []kafka.BrokerID) *Error {
 		}
 		if !b.Role.HoldsPartitions() {
 			return refuse(code, "broker %d holds no partitions: it runs with process.roles=%s", id, b.Role)
+		}
+		if d.image.DepartureOf(id).Stage == meta.Leaving && !slices.Contains(held, id) { // its operator was told that it may stop
+			return refuse(code, "broker %d is being decommissioned: choose another one, or run `holdfast cluster decommission %d --cancel`",
+				id, id)
 		}
 		if !b.IsLive() {
 			fenced++

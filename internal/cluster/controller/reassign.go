@@ -59,7 +59,7 @@ func (c CancelReassignments) decide(d *decision) (Reply, error) {
 // once: that is the only way in which a replica of the ISR may leave a partition
 // early, and somebody of the ISR has to remain. See also checkDropped.
 func (d *decision) reassign(t *meta.Topic, p meta.Partition, target []kafka.BrokerID, keepFactor, regrow bool) *Error {
-	if err := d.checkAssignment(target); err != nil {
+	if err := d.checkAssignment(target, p.Replicas...); err != nil {
 		return err
 	}
 	before := originals(p)

@@ -78,5 +78,5 @@ func (m Move) check(d *decision, t *meta.Topic, p meta.Partition) *Error {
 			return refuse(code, "broker %d is down, or takes no replicas", id)
 		}
 	}
-	return d.checkAssignment(m.To)
+	return d.checkAssignment(m.To, p.Replicas...)
 }

@@ -182,6 +182,13 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 
 // Reason says what is in the way, and what to do.
 func (s Stuck) Reason() string {
+	if s.Topic != nil && s.Topic.Deleted != nil {
+		return s.obstacle() + ". Its topic is deleted: `holdfast topic purge` gives it up"
+	}
+	return s.obstacle()
+}
+
+func (s Stuck) obstacle() string {
 	switch s.Why {
 	case NoBroker:
 		return fmt.Sprintf("no other broker is left to take the replica of broker %d: start another one", s.Broker)
@@ -192,7 +199,7 @@ func (s Stuck) Reason() string {
 		return fmt.Sprintf("no broker has room for the replica of broker %d: start another one, free space, or raise %s", s.Broker,
 			config.MoveFillKey)
 	case NoLeader:
-		return "it has no leader: start a broker that has its records"
+		return "it has no leader: start a broker that has its records, or see what `holdfast topic recover` says"
 	case BrokerAway:
 		return fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", s.Broker)
 	case OperatorMoves:
