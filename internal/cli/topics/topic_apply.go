@@ -303,6 +303,7 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 		}
 	}
 	spread, byName := newSpread(brokers, all), plan.ByName(configs)
+	spread.going = goingBrokers(ctx, a)
 	for _, w := range wanted {
 		t := appliedTopic{name: w.Topic, isNew: !all.Has(w.Topic)}
 		has := all[w.Topic]

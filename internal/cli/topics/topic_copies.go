@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 )
 
 // alterReplicas asks for another number of copies of topics. The brokers copy in the
@@ -29,6 +30,7 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 		a.warnOneCopy(len(brokers))
 	}
 	spread := newSpread(brokers, all)
+	spread.going = goingBrokers(ctx, a)
 	var list []topicResult
 	var firstErr error
 	var q kadm.AlterPartitionAssignmentsReq
@@ -70,6 +72,18 @@ type spread struct {
 	live     []int32
 	replicas map[int32]int
 	racks    map[int32]string
+	going    map[int32]bool // drained or decommissioned: they get a replica last
+}
+
+func goingBrokers(ctx context.Context, a *App) map[int32]bool {
+	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	defer cancel()
+	members, _ := connect.Members(ctx, a.App) // older brokers and those of another make have no stages
+	going := map[int32]bool{}
+	for _, m := range members {
+		going[int32(m.ID)] = m.Stage == "draining" || m.Stage == "leaving"
+	}
+	return going
 }
 
 func newSpread(brokers kadm.BrokerDetails, topics kadm.TopicDetails) *spread {
@@ -119,13 +133,14 @@ func (s *spread) resize(p kadm.PartitionDetail, n int) []int32 {
 		to = slices.Delete(to, drop, drop+1)
 	}
 	for len(to) < n {
-		next, best := int32(-1), [3]int{}
+		next, best := int32(-1), [4]int{}
 		for _, id := range s.live {
 			if slices.Contains(to, id) {
 				continue
 			}
 			taken := slices.ContainsFunc(to, func(other int32) bool { return s.racks[other] == s.racks[id] })
-			if cost := [3]int{btoi(taken), s.replicas[id], int(id)}; next < 0 || slices.Compare(cost[:], best[:]) < 0 {
+			cost := [4]int{btoi(s.going[id]), btoi(taken), s.replicas[id], int(id)}
+			if next < 0 || slices.Compare(cost[:], best[:]) < 0 {
 				next, best = id, cost
 			}
 		}

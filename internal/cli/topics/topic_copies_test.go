@@ -26,3 +26,11 @@ func TestSpread_Resize(t *testing.T) {
 		}
 	}
 }
+
+func TestSpread_ADrainedBrokerComesLast(t *testing.T) {
+	s := newSpread(kadm.BrokerDetails{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}}, nil)
+	s.going = map[int32]bool{2: true}
+	if got := s.resize(kadm.PartitionDetail{Replicas: []int32{1}}, 3); !slices.Equal(got, []int32{1, 3, 2}) {
+		t.Errorf("the replicas are %v", got)
+	}
+}

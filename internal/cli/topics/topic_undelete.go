@@ -24,6 +24,9 @@ last one that was deleted comes back, unless --id names another.
 If another topic has had the name since, its clients would go on at their offsets in this
 one. Then choose a new name with --as, or stop those clients and add --force.
 
+First stop consumers that were started while the topic was gone and choose their partitions
+themselves (assign): they would begin at auto.offset.reset, and commit that.
+
 Afterwards retention and compaction wait for as long as the topic was deleted.`
 
 var errNotUndeleted = errors.New("the topic was not undeleted")
