@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -63,4 +64,27 @@ func TestDev_ComesBackOnOtherPorts(t *testing.T) {
 			}
 		}
 	}
+}
+
+// dev starts the broker that an earlier run has added, and goes on without one that was decommissioned, be it the first.
+func TestDev_GrowsAndShrinks(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	dev := startDev(t, home, "--brokers", "4")
+	brokers := dev.next("ready").Brokers
+	at := func(line string) result { return hf(t, "", append(strings.Fields(line), "-b", brokers[1].Listener)...) }
+	at("cluster decommission 1 --yes --wait 5m").want(t, 0, "safe to stop")
+	if err := syscall.Kill(brokers[0].PID, syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	dev.next("died")
+	at("cluster decommission 1 --unregister --wait 5m").want(t, 0)
+	dev.stop()
+
+	dev = startDev(t, home)
+	if brokers = dev.next("ready").Brokers; len(brokers) != 3 || brokers[0].ID != 2 {
+		t.Errorf("want brokers 2, 3 and 4: %+v", brokers)
+	}
+	at("cluster decommission 1 --cancel").want(t, 0, "may take replicas again")
+	dev.stop()
 }

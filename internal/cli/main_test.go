@@ -78,9 +78,9 @@ func areFree(first, end int) bool {
 	return true
 }
 
-// freePort is a port that nobody listens on, and neither on the two after it, where dev puts its other brokers.
+// freePort is a port that nobody listens on, and neither on the three after it, where dev puts its other brokers.
 func freePort() int {
-	const inRow = 3
+	const inRow = 4
 	return ports.first + 1 + inRow*(int(ports.given.Add(1))%((portsInBlock-1)/inRow))
 }
 

@@ -1,12 +1,10 @@
 package serve
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -14,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -59,6 +56,7 @@ type devBroker struct {
 type devEvent struct {
 	Event      string       `json:"event"` // ready, died, back, stopped
 	Brokers    []*devBroker `json:"brokers,omitempty"`
+	Retired    []*devBroker `json:"decommissioned,omitempty"` // they do not run
 	TookMillis int64        `json:"took_ms,omitempty"`
 	// Memory is what the brokers and dev have in memory, in bytes; 0 where the system
 	// does not tell.
@@ -79,6 +77,7 @@ type devCluster struct {
 	a        *app
 	first    *config.Broker // as it was configured; the others are like it
 	brokers  []*devBroker
+	retired  []*devBroker    // decommissioned, and not among brokers
 	ended    chan *devBroker // a child that has ended
 }
 
@@ -117,6 +116,7 @@ func (a *app) serveCluster(ctx context.Context, o serverOptions) error {
 	}
 	d.remember(ctx)
 	ready := devEvent{Event: "ready", Brokers: d.brokers, TookMillis: a.Streams.Clock.Since(begun).Milliseconds(), Memory: d.memory(), Single: d.single(ctx)}
+	ready.Retired = d.retired
 	if security != nil {
 		ready.Clients = security.clients()
 	}
@@ -157,6 +157,7 @@ func (a *app) planCluster(o serverOptions, security *devSecurity) (*devCluster, 
 	if first.DataDir, err = filepath.Abs(first.DataDir); err != nil {
 		return nil, err
 	}
+	o.brokers = a.countBrokers(o, first)
 	d := &devCluster{a: a, security: security, first: first, ended: make(chan *devBroker, o.brokers)}
 	for i := range o.brokers {
 		b, err := a.planBroker(first, i)
@@ -328,6 +329,9 @@ func (d *devCluster) await(ctx context.Context, look func(context.Context) error
 		select {
 		case b := <-d.ended:
 			b.ours = false
+			if d.goOnWithout(b) {
+				continue
+			}
 			return fmt.Errorf("broker %d (process %d) exited during its start: %s", b.ID, b.PID, b.cmd.ProcessState)
 		case <-d.a.Streams.Interrupts():
 			return errors.New("interrupted while the brokers were starting")
@@ -399,7 +403,11 @@ func (d *devCluster) remember(ctx context.Context) {
 	for _, b := range d.brokers {
 		all = append(all, b.Listener)
 	}
-	d.a.Remember(*m.ClusterID, all, nil)
+	var gone []string // the default address may be among them
+	for _, b := range d.retired {
+		gone = append(gone, b.Listener)
+	}
+	d.a.Remember(*m.ClusterID, all, gone)
 }
 
 // watch tells of brokers that die and come back, until a signal.
@@ -555,6 +563,7 @@ func (d *devCluster) welcome(e devEvent) error {
 		flag = " -b " + shell.Word(d.brokers[0].Listener)
 		anyOf = " -b " + shell.Word(d.brokers[0].Listener+","+d.brokers[n-1].Listener)
 	}
+	d.tellRetired(flag)
 	if len(e.Single) > 0 {
 		fmt.Fprintf(a.Streams.Out, "\nThese topics still have a single copy, from the time with one broker: %s\n"+
 			"To copy them to the other brokers: %s topic alter NAME --replicas %d%s\n",
@@ -587,59 +596,4 @@ func survives(brokers int) string {
 	}
 	return `kill -9 of any one broker, without an interruption of writes; kill -9 of all,
           power cuts and the loss of one data directory; not the loss of this machine`
-}
-
-// prefixed writes lines with a prefix. It is safe for concurrent use.
-type prefixed struct {
-	prefix string
-	to     io.Writer
-
-	mu   sync.Mutex
-	part []byte        // a line that has not ended
-	held *bytes.Buffer // takes the lines instead; nil: they go out
-}
-
-// hold keeps from now on what is written, until release; past its bound it is lost.
-func (p *prefixed) hold() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.held = new(bytes.Buffer)
-}
-
-// release writes what was held.
-func (p *prefixed) release() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.held != nil {
-		_, _ = p.to.Write(p.held.Bytes())
-		p.held = nil
-	}
-}
-
-const (
-	prefixedLineMax = 64 << 10 // bounds a line that never ends
-	prefixedHeldMax = 1 << 20  // bounds what is held back
-)
-
-// Write implements io.Writer.
-func (p *prefixed) Write(b []byte) (int, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.part = append(p.part, b...)
-	for {
-		line, rest, ended := bytes.Cut(p.part, []byte("\n"))
-		if !ended && len(p.part) < prefixedLineMax {
-			return len(b), nil
-		}
-		to := p.to
-		if p.held != nil {
-			if to = p.held; p.held.Len() > prefixedHeldMax {
-				to = io.Discard
-			}
-		}
-		if _, err := fmt.Fprintf(to, "%s%s\n", p.prefix, line); err != nil {
-			return 0, err
-		}
-		p.part = append([]byte(nil), rest...)
-	}
 }

@@ -36,6 +36,7 @@ type serverOptions struct {
 	quiet       bool
 	dev         bool
 	brokers     int  // of dev
+	counted     bool // --brokers was given
 	secure      bool // of dev
 }
 
@@ -90,7 +91,8 @@ brokers. Only one default differs: a topic is created when a client uses it
 (--set auto.create.topics.enable=false turns that off).
 
 --brokers 1 runs a single broker in this process. Its data is still there when three are
-started later.
+started later. --brokers 4 adds a fourth, which later runs start without the flag, too. A
+broker that was decommissioned is left out.
 
 --secure runs a cluster with TLS, logins and access rules, and with data of its own. It makes
 the certificates, an administrator and a user, and files for clients in Java, for librdkafka
@@ -104,6 +106,7 @@ func (a *app) devCommand() *cobra.Command {
 		Example: "  holdfast dev\n  holdfast dev --brokers 1\n  holdfast dev --secure\n  holdfast dev --listeners " +
 			"PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			o.counted = cmd.Flags().Changed("brokers")
 			switch {
 			case o.brokers < 1:
 				return command.Usagef("--brokers %d: at least one is needed", o.brokers)
