@@ -61,8 +61,9 @@ func TestTopicUndelete_TheNameWasUsed(t *testing.T) {
 		t.Errorf("it advises a flag of another command: %s", r.err)
 	}
 	at("topic undelete orders --as a/b").want(t, 1, "INVALID_TOPIC")
-	at("topic delete orders --yes -O json").want(t, 0, `"kept_until_ms"`)
 	first := deletedIn(t, at)[0].ID
+	at("topic undelete orders").want(t, 1, "topic delete orders -b", first+" --force", first+" --as orders-old")
+	at("topic delete orders --yes -O json").want(t, 0, `"kept_until_ms"`, " --id")
 	at("topic undelete orders --as later").want(t, 0, "2 deleted topics are called orders", "later: undeleted (2 partitions")
 	at("topic undelete orders").want(t, 1, "--force")
 	at("topic undelete orders --force --id="+first).want(t, 0, "orders: undeleted (1 partitions")

@@ -87,9 +87,19 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 		limited, cancel := context.WithTimeout(ctx, keepingMax)
 		defer cancel()
 		after, _ := connect.Deletions(limited, o.App.App) // without it, nothing is promised
-		kept = after.Topics
+		kept = lasting(after, deletions)
 	}
 	return o.tell(names, answers, kept)
+}
+
+// lasting are the deleted topics without those that a crowded disk is about to cost.
+func lasting(after planner.Deletions, topics []plan.TopicDeletion) []planner.DeletedTopic {
+	isCrowded := func(id int32) bool { return slices.Contains(after.Crowded, kafka.BrokerID(id)) }
+	return slices.DeleteFunc(slices.Clone(after.Topics), func(d planner.DeletedTopic) bool {
+		return slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool {
+			return t.Topic == d.Topic && slices.ContainsFunc(t.Brokers, isCrowded)
+		})
+	})
 }
 
 // outlookOf says whether a deletion can be undone: as the end of the question, and in a line of its own where there is more to say.
@@ -166,7 +176,8 @@ var errUnanswered = errors.New("the broker's answer leaves it out")
 func (o *topicDelete) tell(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic, kept []planner.DeletedTopic) error {
 	var list []topicResult
 	var firstErr error
-	var back, earlier []string
+	var back []shell.Command
+	var earlier []string
 	for _, name := range names {
 		answer, answered := answers[name]
 		err := kerr.ErrorForCode(answer.ErrorCode)
@@ -180,15 +191,19 @@ func (o *topicDelete) tell(names []string, answers map[string]kmsg.DeleteTopicsR
 		r, id := topicResult{Topic: name, Result: "deleted"}, kafka.UUID(answer.TopicID).String()
 		if at := slices.IndexFunc(kept, func(d planner.DeletedTopic) bool { return d.ID == id }); at >= 0 {
 			r.ID, r.KeptUntil, r.Detail = id, kept[at].KeptUntil, "kept until "+momentText(kept[at].KeptUntil)
-			back = append(back, name)
+			line := commandHere(o.App, "topic undelete", name)
+			if slices.ContainsFunc(kept, func(d planner.DeletedTopic) bool { return d.Topic == name && d.ID != id }) {
+				line = line.With("--id", id)
+			}
+			back = append(back, line)
 		} else if slices.ContainsFunc(kept, func(d planner.DeletedTopic) bool { return d.Topic == name }) {
 			earlier = append(earlier, name)
 		}
 		list = append(list, r)
 	}
 	err := o.resultsHere(list, firstErr)
-	for _, name := range back[:min(len(back), command.SomeShown)] {
-		o.Talk("to bring it back: %s", commandHere(o.App, "topic undelete", name))
+	for _, line := range back[:min(len(back), command.SomeShown)] {
+		o.Talk("to bring it back: %s", line)
 	}
 	if len(earlier) > 0 {
 		o.Talk("earlier topics of the same name are still kept; to remove them: %s", commandHere(o.App, "topic purge", earlier...))

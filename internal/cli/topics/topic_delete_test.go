@@ -21,3 +21,11 @@ func TestOutlook_ACrowdedDiskCountsIfTheTopicIsOnIt(t *testing.T) {
 		}
 	}
 }
+
+func TestLasting_PromisesNothingOnACrowdedDisk(t *testing.T) {
+	after := planner.Deletions{Crowded: []kafka.BrokerID{4}, Topics: []planner.DeletedTopic{{Topic: "a"}, {Topic: "b"}}}
+	kept := lasting(after, []plan.TopicDeletion{{Topic: "a", Brokers: []int32{1, 4}}, {Topic: "b", Brokers: []int32{1, 3}}})
+	if len(kept) != 1 || kept[0].Topic != "b" {
+		t.Errorf("kept: %v", kept)
+	}
+}

@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -85,7 +86,11 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 	}
 	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
 		// The broker's message says what to do. The advice that goes with its code is about creating topics.
-		return o.results([]topicResult{failed(name, err, command.Deref(answer.ErrorMessage))}, errNotUndeleted)
+		refusal := errNotUndeleted
+		if errors.Is(err, kerr.TopicAlreadyExists) && cmp.Or(o.as, name) == name {
+			refusal = o.nameInUse(t)
+		}
+		return o.results([]topicResult{failed(name, err, command.Deref(answer.ErrorMessage))}, refusal)
 	}
 	r := topicResult{Topic: cmp.Or(o.as, name), ID: t.ID, Result: "undeleted",
 		Detail: fmt.Sprintf("%d partitions, deleted at %s", t.Partitions, momentText(t.DeletedAt))}
@@ -96,6 +101,14 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		r.Result = "would-undelete"
 	}
 	return o.resultsHere([]topicResult{r}, nil)
+}
+
+// nameInUse gives the next commands. They have the id: once the other topic is deleted, the name alone means that one.
+func (o *topicUndelete) nameInUse(t planner.DeletedTopic) error {
+	undelete := func() shell.Command { return commandHere(o.App, "topic undelete", t.Topic).With("--id", t.ID) }
+	return command.WithFix(errNotUndeleted,
+		"To have both topics:\n  %s\nTo put it in the place of the other one, stop that topic's clients, and then:\n  %s\n  %s",
+		undelete().With("--as", t.Topic+"-old"), commandHere(o.App, "topic delete", t.Topic), undelete().With("--force"))
 }
 
 // send asks for no partitions, so that a broker that does not know the tag creates nothing.
