@@ -21,7 +21,7 @@ func TestCanStop(t *testing.T) {
 	c.await("cluster can-stop 2 -O json", `"can_stop": true`, `"headroom": 0`, `"obstacles": []`)
 	ask("cluster can-stop 3 2,3").want(t, 10, "NO: do not stop brokers 2, 3 together now", "1 of 3 controllers would run",
 		"topic orders, partition 0,1,2: writes would be refused", "to do: stop fewer of them at once")
-	ask("cluster can-stop 9 --wait 1h -O yaml").want(t, 10, "can_stop: false", "no member with the id 9")
+	ask("cluster can-stop 9 --wait 1h -O yaml").want(t, 1, "no member with the id 9")
 	ask("cluster can-stop two").want(t, 2, "not a broker id")
 	ask("cluster can-stop").want(t, 2, "missing argument")
 

@@ -184,8 +184,17 @@ func TestOrders(t *testing.T) {
 		"no balance to cancel": {line: "balance --cancel", says: []string{"nothing to do"}},
 		"a balance is cancelled": {line: "balance --cancel", change: func(o *ordered) { o.now.Balancing = true },
 			order: wire.IntentStopBalance},
-		"a drain is cancelled": {line: "drain 4 --cancel", order: wire.IntentStay},
-		"a cancel is tried":    {line: "drain 4 --cancel --dry-run"},
+		"a drain is cancelled": {line: "drain 4 --cancel", change: func(o *ordered) { o.now = stuck }, order: wire.IntentStay,
+			says: []string{"may take replicas again"}},
+		"nothing to cancel": {line: "decommission 4 --cancel", order: wire.IntentStay, says: []string{"nothing to take back"}},
+		"removed before": {line: "decommission 4", change: func(o *ordered) { o.now = gone }, order: wire.IntentLeave,
+			says: []string{"has already removed broker 4"}},
+		"the largest first": {line: "balance --dry-run", says: []string{"orders/9", "leader only"},
+			change: func(o *ordered) {
+				o.preview.Planned[9].BytesLeft++
+				o.preview.Planned[0].To = o.preview.Planned[0].From
+			}},
+		"a cancel is tried": {line: "drain 4 --cancel --dry-run"},
 		"the wrong cancel": {line: "drain 4 --cancel", change: func(o *ordered) { o.now = holding("leaving", 1) }, code: 1,
 			says: []string{"`holdfast cluster decommission 4 --cancel`"}},
 		"no room": {line: "drain 4 -y", change: noRoom, code: 1,

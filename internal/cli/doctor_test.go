@@ -113,7 +113,7 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 	p.run("doctor -t nothing").want(t, 1, "topic nothing")
 
 	p.run("topic move strict --to 1,2").want(t, 2, "has 3 replicas")
-	p.run("topic move weak --to 9").want(t, 2, "broker 9 does not run")
+	p.run("topic move weak --to 9").want(t, 2, "9 is down, unknown or only a controller")
 	p.run("topic move weak --to 1,1").want(t, 2, "different brokers")
 	p.run("topic move weak -p 1 --to 1").want(t, 2, "has 1 partition(s)")
 	p.run("topic move strict --to 3,2,1 --dry-run").want(t, 0, "would-move")

@@ -28,7 +28,7 @@ first. A no names what stands in the way, and what to do. Unlike upgrade-check, 
 for what halts whenever the broker stops, such as a topic with one replica.
 
 Exit status: 0 yes, 10 no, 11 not known, because somebody has not answered; 1 if nobody could be
-asked. --wait asks again until the answer is yes or the time is up.`
+asked, or no member has the id. --wait asks again until the answer is yes or the time is up.`
 
 func canStopCommand(a *app) *cobra.Command {
 	var wait time.Duration
@@ -98,8 +98,11 @@ func (q stopQuestion) ask(ctx context.Context, adm *kadm.Client, wait time.Durat
 		}
 		if err == nil {
 			v := seen.CanStop(q.ids)
-			hopeless := seen.Foreign || len(v.Strangers) > 0 && len(seen.Unanswered) == 0
-			if over || hopeless || v.Worst() == verdict.Warning {
+			if !seen.Foreign && len(v.Strangers) > 0 && len(seen.Unanswered) == 0 {
+				return command.WithFix(fmt.Errorf("the cluster at %s has no member with the id %s", q.Target, idsText(v.Strangers)),
+					"`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers.")
+			}
+			if over || seen.Foreign || v.Worst() == verdict.Warning {
 				return q.answer(v)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -40,6 +41,7 @@ type decommission struct {
 	order
 	remove, ignoreUnknown bool
 	marks                 marks
+	before                []kafka.BrokerID // removed before this run
 }
 
 func decommissionCommand(a *app) *cobra.Command {
@@ -82,8 +84,9 @@ func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
 		return err
 	}
 	if o.cancel {
-		return o.takeBack(ctx)
+		return o.takeBack(ctx, now.stays)
 	}
+	o.before = now.status.Retired
 	if begun, err := o.begin(ctx, adm, now); !begun || err != nil {
 		return err
 	}
@@ -169,9 +172,12 @@ func (o *decommission) look(ctx context.Context, adm *kadm.Client) (connect.Prog
 		return p, nil
 	}
 	for _, id := range o.ids {
-		if l.isRemoved(id) {
+		switch {
+		case slices.Contains(o.before, kafka.BrokerID(id)):
+			o.Talk("the cluster at %s has already removed broker %d", o.Target, id)
+		case l.isRemoved(id):
 			o.Talk("removed broker %d from the cluster at %s", id, o.Target)
-		} else {
+		default:
 			o.Talk("broker %d: no replicas and no votes are left, safe to stop. The cluster removes it then", id)
 		}
 	}

@@ -37,6 +37,14 @@ func (l leavers) isLeaving(id int32) bool {
 	return l.isRemoved(id) || l.member(id).Stage == meta.Leaving.String()
 }
 
+// stays reports whether a member is neither drained nor decommissioned.
+func (l leavers) stays(id int32) bool {
+	if b := brokerIn(l.status, id); b != nil {
+		return isStaying(*b)
+	}
+	return !l.isLeaving(id)
+}
+
 // nextVoters are the voters without these members and those that leave already; none: none of these votes.
 func (l leavers) nextVoters(ids []int32) ([]int32, error) {
 	d := departure{leaving: slices.Clone(ids), voters: l.voters, named: l.named}

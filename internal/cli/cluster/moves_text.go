@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -63,20 +64,31 @@ func sharesText(s planner.Status) string {
 	return gridText([]any{"BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "BYTES", "DISK"}, grid, len(grid))
 }
 
+// movesText lists the largest moves first: empty partitions of internal topics would hide the others.
 func movesText(s planner.Status, shown int) string {
 	var grid [][]any
 	add := func(moves []planner.MoveStatus, state string) {
+		moves = slices.Clone(moves)
+		slices.SortStableFunc(moves, func(x, y planner.MoveStatus) int { return cmp.Compare(y.BytesLeft, x.BytesLeft) })
 		for _, m := range moves[:min(len(moves), shown)] {
 			is := state
 			if m.Waits != "" {
 				is = "waits: " + m.Waits
 			}
-			grid = append(grid, []any{m.String(), idsText(m.From), idsText(m.To), m.Cause, command.BytesText(m.BytesLeft), is})
+			grid = append(grid, []any{m.String(), idsText(m.From), idsText(m.To), m.Cause, copyText(m), is})
 		}
 	}
 	add(s.Running, "under way")
 	add(s.Planned, "planned")
 	return gridText([]any{"PARTITION", "FROM", "TO", "CAUSE", "TO COPY", "STATE"}, grid, s.RunningCount+s.PlannedCount)
+}
+
+// copyText is what a move has to copy, or that it keeps its brokers.
+func copyText(m planner.MoveStatus) string {
+	if m.Cause != "cancel" && slices.Equal(slices.Sorted(slices.Values(m.From)), slices.Sorted(slices.Values(m.To))) {
+		return "leader only"
+	}
+	return command.BytesText(m.BytesLeft)
 }
 
 func stuckText(s planner.Status, shown int) string {

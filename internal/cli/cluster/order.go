@@ -118,7 +118,8 @@ func (o *order) needPlanner(ctx context.Context) error {
 		return err
 	}
 	return command.WithFix(
-		fmt.Errorf("`%s` needs feature level %d, which the cluster at %s does not use", o.name, meta.LevelMoves, o.Target),
+		fmt.Errorf("`%s` needs feature level %d, which the cluster at %s does not use, or it is not Holdfast",
+			o.name, meta.LevelMoves, o.Target),
 		"When every broker runs this version, `holdfast cluster upgrade` brings it. Until then, `holdfast topic move` moves replicas.")
 }
 
@@ -208,17 +209,22 @@ func (o *order) follow(ctx context.Context, look func(context.Context) (connect.
 		fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s --cancel` to end them.", shell.Holdfast(o.typed())))
 }
 
-// takeBack ends a drain or a decommission.
-func (o *order) takeBack(ctx context.Context) error {
-	if o.dryRun {
-		o.Talk("broker %s would take replicas again; %s", command.Joined(o.ids, ","), nothingChanged)
-		return nil
+// takeBack ends a drain or a decommission. The order names those that stay, too: that may be old news.
+func (o *order) takeBack(ctx context.Context, stays func(int32) bool) error {
+	if !o.dryRun {
+		if err := o.send(ctx, wire.IntentStay); err != nil {
+			return err
+		}
 	}
-	if err := o.send(ctx, wire.IntentStay); err != nil {
-		return err
+	switch marked := command.Joined(slices.DeleteFunc(slices.Clone(o.ids), stays), ","); {
+	case !slices.ContainsFunc(o.ids, func(id int32) bool { return !stays(id) }):
+		o.Talk("nothing to take back: broker %s is neither drained nor decommissioned", command.Joined(o.ids, ","))
+	case o.dryRun:
+		o.Talk("broker %s would take replicas again; %s", marked, nothingChanged)
+	default:
+		o.Talk("broker %s may take replicas again on %s. Those that have moved stay; `holdfast cluster balance` evens them out",
+			marked, o.Target)
 	}
-	o.Talk("broker %s may take replicas again on %s. Those that have moved stay; `holdfast cluster balance` evens them out",
-		command.Joined(o.ids, ","), o.Target)
 	return nil
 }
 

@@ -147,7 +147,8 @@ func (o topicMove) plan(t placing, sizes map[int32]int64) (list []topicResult, q
 		case isMoving && slices.Equal(without(move.Replicas, move.RemovingReplicas), o.to):
 			r.Detail = fmt.Sprintf("it is on its way to brokers %v already", o.to)
 		case len(away) > 0:
-			return nil, nil, command.Usagef("--to: broker %d does not run; those that do are %v", away[0], t.running)
+			return nil, nil, command.Usagef("--to: %d is down, unknown or only a controller; the brokers that can take replicas are %v",
+				away[0], t.running)
 		case len(o.to) < len(p.Replicas):
 			return nil, nil, command.Usagef("--to names %d broker(s), but partition %d has %d replicas. If it is moving, wait until "+
 				"that is done, or use --cancel; to keep fewer copies, use topic alter --replicas", len(o.to), index, len(p.Replicas))
