@@ -88,7 +88,7 @@ func leaderless(image *meta.Image) (list []admin.Partition) {
 		if p.Leader == kafka.NoBroker && t.Deleted == nil {
 			list = append(list, admin.Partition{Topic: t.Name, Index: p.Index, Siblings: len(t.Partitions),
 				Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: len(p.Replicas), InSync: len(p.ISR),
-				Assigned: p.Replicas, ISR: p.ISR, MinISR: p.MinISR})
+				Assigned: p.Replicas, ISR: p.ISR, MinISR: p.MinISR, Arriving: verdict.Arriving(p.Adding, p.Removing)})
 		}
 	}
 	return list
@@ -123,7 +123,8 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 		Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Leading: d.Leading,
 		Replicas: len(state.Replicas), InSync: len(state.ISR), Assigned: state.Replicas, ISR: state.ISR, Followers: n.followers(d.Replicas),
 		Waiting: d.Waiting, Fetches: d.Fetches, Fault: fault, Suspended: d.Suspended, MinISR: state.MinISR,
-		Electable: state.ELR, Refused: d.Refused,
+		Electable: state.ELR, Refused: d.Refused, Arriving: verdict.Arriving(state.Adding, state.Removing),
+		Planned:   state.Move != meta.NoMove,
 		PageCache: c.Durability == config.DurabilityPageCache, LastStable: min(d.LastStable, d.HighWatermark),
 		LogStart: d.LogStart, HighWatermark: d.HighWatermark, Durable: d.Durable, LogEnd: d.LogEnd,
 		LastEpoch: p.Log().LastEpoch(), Forced: forced, GivenUp: givenUp, Bytes: p.Log().Size(),

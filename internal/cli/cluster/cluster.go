@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,6 +17,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
 )
 
 func (a *app) clusterCommand() *cobra.Command {
@@ -109,18 +111,7 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 	}
 	slices.SortFunc(info.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
 	addStages(ctx, a, info.Brokers)
-	for _, t := range m.Topics {
-		info.Topics++
-		for _, p := range t.Partitions {
-			info.Partitions++
-			if p.Leader < 0 {
-				info.Leaderless++
-			}
-			if len(p.ISR) < len(p.Replicas) {
-				info.UnderReplicated++
-			}
-		}
-	}
+	info.count(m.Topics, sync.OnceValue(func() connect.Arrivals { return connect.AskArrivals(ctx, a.Client) }))
 	defer a.TellTroubles(ctx)
 	return a.Print(command.Listing{Value: info, Text: func(bool) error {
 		fmt.Fprintf(a.Streams.Out, "Cluster:           %s\nTopics:            %d\nPartitions:        %d\nLeaderless:        %d\nUnder-replicated:  %d\n\n",
@@ -151,6 +142,23 @@ func addStages(ctx context.Context, a *app, brokers []clusterBroker) {
 		at := slices.IndexFunc(brokers, func(b clusterBroker) bool { return b.ID == int32(m.ID) })
 		if at >= 0 && m.Stage != meta.Staying.String() {
 			brokers[at].Stage = m.Stage
+		}
+	}
+}
+
+// count adds the topics. It asks for the arrivals only if a replica is not in sync.
+func (info *clusterInfo) count(all kadm.TopicDetails, arrivals func() connect.Arrivals) {
+	for _, t := range all {
+		info.Topics++
+		for _, p := range t.Partitions {
+			info.Partitions++
+			if p.Leader < 0 {
+				info.Leaderless++
+			}
+			if len(p.ISR) < len(p.Replicas) &&
+				verdict.IsUnderReplicated(p.Replicas, p.ISR, arrivals().Of(t.Topic, p.Partition, p.Replicas)) {
+				info.UnderReplicated++
+			}
 		}
 	}
 }

@@ -41,7 +41,8 @@ is a problem (each is printed), and 1 if no broker could be asked.
 
 Status 0 guarantees that:
   - every registered broker and controller has answered for itself, and none has corrupt records
-  - every partition has a leader, takes writes, and has all its replicas in sync
+  - every partition has a leader, takes writes, and has all its replicas in sync (but for
+    those that a balance or a drain is still copying; a move by hand has to have ended)
   - every voter is up (but for a removed one whose vote nobody can take), and any one broker
     may be stopped, apart from the pauses that upgrade-check lists
   - every consumer group is loaded and has room, and logins can work
@@ -131,7 +132,7 @@ func (a *app) judge(ctx context.Context, adm *kadm.Client) (Health, error) {
 	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
 		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
 		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated, Seen: &s.Cluster, Metadata: m,
-		mayPass: v.Refusing > 0 || s.HasNewcomer() ||
+		mayPass: v.Refusing > 0 || s.HasNewcomer() || s.Shifted ||
 			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}, nil
 }

@@ -68,6 +68,7 @@ type survey struct {
 	doors    []Door // more can be asked there
 	Statuses map[int32]admin.BrokerStatus
 	given    ClientConfig // zero: the command has named no broker
+	Shifted  bool         // a move has begun or ended between two answers
 }
 
 // members asks the brokers and the controllers how they are.
@@ -325,7 +326,7 @@ func (s *survey) Topics() (most int) {
 	return most
 }
 
-// leadersSay adds what only the leaders know: which partitions take no writes, and the min ISR
+// leadersSay adds what only the leaders know: which partitions take no writes, which replicas arrive, and the min ISR
 // in force. It is lower than the setting while partitions are getting more copies. With hidden
 // it also adds the partitions that the metadata has left out.
 func (s *survey) leadersSay(ctx context.Context, topics []string, hidden bool) {
@@ -347,6 +348,10 @@ func (s *survey) leadersSay(ctx context.Context, topics []string, hidden bool) {
 		if x.Leading {
 			p.Suspended, p.MinISR = x.Suspended, min(cmp.Or(p.MinISR, x.MinISR), x.MinISR)
 		}
+		if x.Leading && slices.Equal(x.Replicas, p.Replicas) {
+			p.Arriving = plannedArrivals(x)
+		}
+		s.Shifted = s.Shifted || known && !slices.Equal(x.Replicas, p.Replicas)
 		delete(said, p.TopicPartition)
 	}
 	if !hidden {
@@ -359,7 +364,7 @@ func (s *survey) leadersSay(ctx context.Context, topics []string, hidden bool) {
 	}
 	for key, x := range said {
 		s.Partitions = append(s.Partitions, verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR,
-			MinISR: x.MinISR, Suspended: x.Suspended})
+			MinISR: x.MinISR, Suspended: x.Suspended, Arriving: plannedArrivals(x)})
 	}
 	slices.SortFunc(s.Partitions, func(p, q verdict.Partition) int {
 		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))

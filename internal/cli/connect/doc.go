@@ -29,6 +29,7 @@
 //	watch.go              --watch
 //	follow.go             --wait for work that the cluster does, with its progress
 //	moves.go              what the cluster moves, and who its members are
+//	arrivals.go           replicas that moves are still copying
 //	deleted.go            which deleted topics it keeps, and how to have it keep none
 //	confirm.go            the question before something is destroyed
 //	explain.go            errors of the client, with cause and fix

@@ -21,6 +21,7 @@
 //
 //	verdict.go   what a verdict goes by, and what it consists of
 //	health.go    whether a cluster is well
+//	arriving.go  which replicas a move adds without a partition lacking them
 //	writes.go    what the writes to one partition wait for
 //	checks.go    what a broker finds in the metadata
 //	access.go    settings on access that differ between brokers

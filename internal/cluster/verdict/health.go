@@ -200,6 +200,7 @@ func (h *Health) topic(partitions []Partition) {
 	shape := ""
 	for _, p := range partitions {
 		inSync := slices.DeleteFunc(slices.Clone(p.ISR), func(id kafka.BrokerID) bool { return slices.Contains(h.gone, id) })
+		isShort := IsUnderReplicated(p.Replicas, inSync, p.Arriving)
 		switch {
 		case p.Leader == kafka.NoBroker, slices.Contains(h.gone, p.Leader):
 			leaderless = append(leaderless, p.Partition)
@@ -210,10 +211,10 @@ func (h *Health) topic(partitions []Partition) {
 			suspended = append(suspended, p.Partition)
 		case slices.Contains(h.full, p.Leader): // which the broker's own line says
 			h.Refusing++
-		case len(inSync) < len(p.Replicas):
+		case isShort:
 			behind = append(behind, p.Partition)
 		}
-		if len(inSync) < len(p.Replicas) {
+		if isShort {
 			h.UnderReplicated++
 		}
 	}

@@ -30,6 +30,8 @@ func TestHealth_Partitions(t *testing.T) {
 	suspended.Suspended = true
 	unknown := part(1, 1)
 	unknown.MinISR = 0
+	moving, short := part(1, 1, 2), part(1, 1, 3)
+	moving.Arriving, short.Arriving = []kafka.BrokerID{3}, []kafka.BrokerID{3}
 	gone := []verdict.Broker{{ID: 2, Address: "b:2", Silent: verdict.Paused}, {ID: 3, Address: "b:3", Silent: verdict.Paused}}
 	full := []verdict.Broker{{ID: 1, Checks: []verdict.Check{{Name: "disk space", Reason: "the broker takes no writes"}}}}
 	for _, c := range []struct {
@@ -42,6 +44,8 @@ func TestHealth_Partitions(t *testing.T) {
 		{"well", nil, numbered(part(1, 1, 2, 3)), 0, 0, 0, ""},
 		{"behind", nil, numbered(part(1, 1, 2), part(2, 1, 2, 3), part(2, 2, 3)), 0, 0, 2,
 			"topic t, partition 0,2: a replica is not in sync; writes go on"},
+		{"only the target of a move is behind", nil, numbered(moving), 0, 0, 0, ""},
+		{"another one is", nil, numbered(short), 0, 0, 1, "topic t, partition 0: a replica is not in sync; writes go on"},
 		{"too few", nil, numbered(part(1, 1)), 0, 1, 1,
 			"topic t, partition 0: writes are refused: in sync 1 of 1,2,3, min.insync.replicas is 2"},
 		{"min ISR unknown", nil, numbered(unknown), 0, 0, 1, "topic t, partition 0: a replica is not in sync; writes go on"},

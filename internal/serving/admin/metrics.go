@@ -221,7 +221,8 @@ func (e emitter) partition(p *Partition) {
 	e.gauge("kafka_topic_partition_leader", "Node id of the leader; -1: none.", float64(p.Leader), l...)
 	e.gauge("kafka_topic_partition_leader_is_preferred", "1 when the preferred replica leads.", number(len(p.Assigned) > 0 && p.Leader == p.Assigned[0]), l...)
 	e.gauge("kafka_topic_partition_replicas", "Replicas.", float64(p.Replicas), l...)
-	e.gauge("kafka_topic_partition_under_replicated_partition", "1 when a replica is not in sync.", number(p.InSync < p.Replicas), l...)
+	e.gauge("kafka_topic_partition_under_replicated_partition", "1 when a replica is not in sync, other than the target of a move.",
+		number(p.isUnderReplicated()), l...)
 }
 
 // topics sums partitions to the per-topic names of Kafka's dashboards.
@@ -263,13 +264,14 @@ func (e emitter) replicaManager(v *View) {
 			continue
 		}
 		leaders++
-		under += number(p.InSync < p.Replicas)
+		under += number(p.isUnderReplicated())
 		underMin += number(p.InSync < p.MinISR)
 		atMin += number(p.InSync == p.MinISR)
 	}
 	e.gauge("kafka_server_replicamanager_leadercount", "Partitions led here.", leaders)
 	e.gauge("kafka_server_replicamanager_partitioncount", "Partitions hosted here.", float64(len(v.Partitions)))
-	e.gauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led here with a replica out of sync.", under)
+	e.gauge("kafka_server_replicamanager_underreplicatedpartitions",
+		"Partitions led here with a replica out of sync, other than the target of a move.", under)
 	e.gauge("kafka_server_replicamanager_underminisrpartitioncount", "Partitions led here that refuse writes.", underMin)
 	e.gauge("kafka_server_replicamanager_atminisrpartitioncount", "Partitions led here at min.insync.replicas.", atMin)
 	e.gauge("kafka_server_replicamanager_offlinereplicacount", "Replicas on a stopped directory.", number(v.Storage.Failed)*float64(len(v.Partitions)))

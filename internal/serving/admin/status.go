@@ -109,6 +109,10 @@ type PartitionStatus struct {
 	LogEnd        kafka.Offset         `json:"end"`
 	LastEpoch     kafka.LeaderEpoch    `json:"last_epoch"` // of the last batch; -1: there is none
 	Bytes         int64                `json:"bytes"`
+	// Arriving are the replicas that a move adds in the place of others. While they copy, the partition lacks nothing.
+	Arriving []kafka.BrokerID `json:"arriving,omitempty"`
+	// Planned: the controller has begun that move, not an operator.
+	Planned bool `json:"planned,omitempty"`
 	// Electable may lead besides those in sync.
 	Electable []kafka.BrokerID `json:"electable,omitempty"`
 	// PageCache: a record counts before it is on stable storage.
@@ -199,6 +203,7 @@ func (p *Partition) status() PartitionStatus {
 	s := PartitionStatus{
 		Topic: p.Topic, Index: p.Index, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Leading: p.Leading,
 		Replicas: append([]kafka.BrokerID{}, p.Assigned...), ISR: append([]kafka.BrokerID{}, p.ISR...), MinISR: p.MinISR,
+		Arriving: p.Arriving, Planned: p.Planned,
 		LogStart: p.LogStart, HighWatermark: p.HighWatermark, Durable: p.Durable, LogEnd: p.LogEnd, LastEpoch: p.LastEpoch, Bytes: p.Bytes,
 		LastStable: p.LastStable, Fault: p.Fault, Suspended: p.Suspended, Waiting: p.Waiting, Fetches: p.Fetches, GivenUp: p.GivenUp,
 		Electable: p.Electable, PageCache: p.PageCache,

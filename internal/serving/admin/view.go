@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/risk"
@@ -123,6 +124,8 @@ type Partition struct {
 	InSync        int
 	Assigned      []kafka.BrokerID // the replicas, the preferred leader first
 	ISR           []kafka.BrokerID
+	Arriving      []kafka.BrokerID // a move adds them in the place of others
+	Planned       bool             // the controller has begun that move
 	Electable     []kafka.BrokerID // may lead besides those in sync
 	Refused       kafka.ErrorCode  // how a write with acks=all is answered now
 	MinISR        int
@@ -150,6 +153,17 @@ type Partition struct {
 	Out              int64 // bytes that consumers read
 	Appends          Tally
 	Reads            Tally
+}
+
+// isUnderReplicated does not count the replicas that a move adds in the place of others.
+func (p *Partition) isUnderReplicated() bool {
+	copying := 0
+	for _, id := range p.Arriving {
+		if !slices.Contains(p.ISR, id) {
+			copying++
+		}
+	}
+	return p.InSync+copying < p.Replicas
 }
 
 // Forced is an operator's decision to go on without records that may have been

@@ -87,6 +87,8 @@ func TestMoves_ADrainAsItHappens(t *testing.T) {
 	want(t, b.Await("/moves?q=other", "No listed move matches"), http.StatusOK, "!orders/0")
 	want(t, b.Await("/", "1 move under way"), http.StatusOK, "to copy")
 	b.Await("/brokers", "draining")
+	want(t, b.Await("/topics", "orders"), http.StatusOK, "Not in sync 0")
+	b.Await("/topics/orders", "moving here")
 
 	create(t, c, "everywhere", 1, 2, 3)
 	want(t, b.Await("/moves", "Cannot move 1"), http.StatusOK, "everywhere/0 No other broker is left to take the replica of broker 3")

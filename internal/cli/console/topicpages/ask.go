@@ -64,6 +64,7 @@ type topic struct {
 	name       string
 	partitions []kmsg.MetadataResponseTopicPartition
 	operations int32 // what the user may do to it, a bit each
+	arrivals   func() connect.Arrivals
 }
 
 // topicOf asks for the topic that the path names. The brokers decide here whether the user may see it.
@@ -80,7 +81,7 @@ func topicOf(r *console.Request) (topic, error) {
 	}
 	switch t := m.Topics[0]; t.ErrorCode {
 	case 0:
-		return topic{name: name, partitions: t.Partitions, operations: t.AuthorizedOperations}, nil
+		return topic{name: name, partitions: t.Partitions, operations: t.AuthorizedOperations, arrivals: arrivalsFor(r)}, nil
 	case kerr.UnknownTopicOrPartition.Code, kerr.InvalidTopicException.Code:
 		return topic{}, console.NotFound("there is no topic %q", name)
 	default:

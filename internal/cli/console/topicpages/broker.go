@@ -63,12 +63,12 @@ func showBroker(r *console.Request) error {
 	}
 	page := brokerPage{brokerRow: brokerRow{member: m}, Allowed: r.SeesCluster()}
 	var list []hosted
-	sizes := sizesOn(r, m)
+	sizes, arrivals := sizesOn(r, m), arrivalsFor(r)
 	for i := range all.Topics {
-		t := &all.Topics[i]
-		page.add(m.ID, t.Partitions)
-		h := hosted{Name: *t.Topic, Bytes: unknown}
-		h.add(m.ID, t.Partitions)
+		t := topic{name: *all.Topics[i].Topic, partitions: all.Topics[i].Partitions, arrivals: arrivals}
+		page.add(m.ID, t)
+		h := hosted{Name: t.name, Bytes: unknown}
+		h.add(m.ID, t)
 		if size, known := sizes[h.Name]; known {
 			h.Bytes = size
 		}

@@ -187,9 +187,9 @@ func (m member) Disk() *disk {
 // share is what a broker has of some partitions.
 type share struct{ Replicas, Leads, Behind int }
 
-func (s *share) add(broker int32, partitions []kmsg.MetadataResponseTopicPartition) {
-	for i := range partitions {
-		p := &partitions[i]
+func (s *share) add(broker int32, t topic) {
+	for i := range t.partitions {
+		p := &t.partitions[i]
 		if !slices.Contains(p.Replicas, broker) {
 			continue
 		}
@@ -197,7 +197,7 @@ func (s *share) add(broker int32, partitions []kmsg.MetadataResponseTopicPartiti
 		if p.Leader == broker {
 			s.Leads++
 		}
-		if !slices.Contains(p.ISR, broker) {
+		if !slices.Contains(p.ISR, broker) && !slices.Contains(t.arriving(*p), broker) {
 			s.Behind++
 		}
 	}
@@ -222,11 +222,11 @@ func showBrokers(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page := brokersPage{Allowed: r.SeesCluster()}
+	page, arrivals := brokersPage{Allowed: r.SeesCluster()}, arrivalsFor(r)
 	for _, m := range members {
 		row := brokerRow{member: m}
 		for i := range all.Topics {
-			row.add(m.ID, all.Topics[i].Partitions)
+			row.add(m.ID, topic{name: *all.Topics[i].Topic, partitions: all.Topics[i].Partitions, arrivals: arrivals})
 		}
 		page.Rows = append(page.Rows, row)
 	}

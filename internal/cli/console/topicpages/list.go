@@ -8,7 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cluster/verdict"
 )
 
 // listEvery is rare, because a refresh after a change reads the metadata of all topics.
@@ -41,7 +43,7 @@ func showList(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	kinds := map[string][]*kmsg.MetadataResponseTopic{}
+	kinds, arrivals := map[string][]*kmsg.MetadataResponseTopic{}, arrivalsFor(r)
 	for i := range m.Topics {
 		t, kind := &m.Topics[i], ""
 		if !r.Matches(*t.Topic) {
@@ -51,7 +53,7 @@ func showList(r *console.Request) error {
 			kind = showInternal
 		}
 		kinds[kind] = append(kinds[kind], t)
-		if slices.ContainsFunc(t.Partitions, isTroubled) {
+		if slices.ContainsFunc(t.Partitions, topic{name: *t.Topic, arrivals: arrivals}.isTroubled) {
 			kinds[showTrouble] = append(kinds[showTrouble], t)
 		}
 	}
@@ -62,7 +64,7 @@ func showList(r *console.Request) error {
 			newSegment(r, "Not in sync", showTrouble, len(kinds[showTrouble])),
 			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
 		}}
-	page.Rows = listRows(r, shown, m.Brokers)
+	page.Rows = listRows(r, shown, m.Brokers, arrivals)
 	actions := []console.Link{{Title: "Deleted topics", URL: "/deleted"},
 		{Title: "Create topic", URL: "/change/create-topic", Class: "primary"}}
 	if !r.SeesCluster() {
@@ -72,10 +74,11 @@ func showList(r *console.Request) error {
 }
 
 // listRows asks the brokers for records and bytes, of the topics on the page only.
-func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []kmsg.MetadataResponseBroker) []listRow {
+func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []kmsg.MetadataResponseBroker,
+	arrivals func() connect.Arrivals) []listRow {
 	topics := make([]topic, len(shown))
 	for i, t := range shown {
-		topics[i] = topic{name: *t.Topic, partitions: t.Partitions}
+		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, arrivals: arrivals}
 	}
 	var sizes answers[map[place]stored]
 	var asking sync.WaitGroup
@@ -105,8 +108,26 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 	return rows
 }
 
-func isTroubled(p kmsg.MetadataResponseTopicPartition) bool {
-	return p.Leader < 0 || len(p.ISR) < len(p.Replicas)
+func (t topic) isTroubled(p kmsg.MetadataResponseTopicPartition) bool {
+	return p.Leader < 0 || verdict.IsUnderReplicated(p.Replicas, p.ISR, t.arriving(p))
+}
+
+// arriving are the replicas that a move adds in the place of others, and that may not be in sync yet.
+func (t topic) arriving(p kmsg.MetadataResponseTopicPartition) []int32 {
+	if len(p.ISR) == len(p.Replicas) || t.arrivals == nil {
+		return nil
+	}
+	return t.arrivals().Of(t.name, p.Partition, p.Replicas)
+}
+
+// arrivalsFor asks once, when it is first called, and only for a user who may know.
+func arrivalsFor(r *console.Request) func() connect.Arrivals {
+	return sync.OnceValue(func() connect.Arrivals {
+		if !r.SeesCluster() {
+			return nil
+		}
+		return connect.AskArrivals(r.Context(), here(r))
+	})
 }
 
 // factor is the number of replicas of the partition that has the fewest.
@@ -126,7 +147,7 @@ func (t topic) state() remark {
 		switch {
 		case p.Leader < 0:
 			leaderless++
-		case isTroubled(p):
+		case t.isTroubled(p):
 			behind++
 		}
 	}

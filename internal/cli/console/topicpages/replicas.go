@@ -49,6 +49,7 @@ type replica struct {
 	// Silent is why its broker does not tell of it, Fault why it does not serve.
 	Silent, Fault string
 	diskFull      bool
+	arriving      bool // a move adds it in the place of another
 }
 
 // reports are what the brokers tell of their replicas of one topic.
@@ -97,6 +98,7 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition
 		}
 		if p.Lead != nil {
 			x.hearLeader(p.Lead.Followers)
+			x.arriving = slices.Contains(p.Lead.Arriving, kafka.BrokerID(id))
 		}
 		p.Replicas = append(p.Replicas, x)
 	}
@@ -180,6 +182,8 @@ func (x replica) State() remark {
 		return remark{bad, "offline", x.Fault}
 	case x.diskFull:
 		return remark{bad, "disk full", "the broker takes no records until it has more space"}
+	case x.Role == outOfSync && x.arriving:
+		return remark{busy, "moving here", "it copies from the leader, and will replace another replica"}
 	case x.Role == outOfSync:
 		return remark{warning, string(x.Role), "it copies from the leader, and no write waits for it"}
 	case x.Role == joining:
