@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
@@ -33,7 +32,11 @@ func (a *app) countBrokers(o serverOptions, first *config.Broker) int {
 
 // isDirOf tells the directory of a broker from one that only has such a name.
 func (a *app) isDirOf(dir string, id int) bool {
-	stored, err := command.ReadProperties(a.Streams, filepath.Join(dir, "meta.properties"))
+	text, err := a.Streams.ReadInput(filepath.Join(dir, "meta.properties"), config.PropertiesMax)
+	if err != nil {
+		return false
+	}
+	stored, err := config.ParseProperties(text)
 	return err == nil && slices.ContainsFunc(stored, func(s config.Setting) bool {
 		return s.Key == "node.id" && s.Value == strconv.Itoa(id)
 	})
