@@ -215,9 +215,14 @@ func TestPages_ADeadLeaderLeavesOnlyItsLagsUnknown(t *testing.T) {
 	for i := 0; on[1] == "" || on[3] == ""; i++ {
 		name := fmt.Sprint("t", i)
 		d.topic(name)
-		leader, _, err := d.Client.PartitionLeader(name, 0)
-		d.must(err)
-		on[leader] = name
+		d.Await("a broker knows the leader", func() bool { // the client may remember the error of one that lagged
+			topics, err := d.Admin.ListTopics(t.Context(), name)
+			p, known := topics[name].Partitions[0]
+			if known = known && err == nil && p.Err == nil; known {
+				on[p.Leader] = name
+			}
+			return known
+		})
 	}
 	d.commit("whole", on[1], 4)
 	d.commit("partly", on[1], 7)
