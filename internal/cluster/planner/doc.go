@@ -14,6 +14,7 @@
 //  5. A cancel or a new target never drops a complete copy if fewer than min ISR would be left.
 //  6. A balance ends: it moves no replica twice, and no deleted topic. It waits while a broker is away.
 //  7. Each broker sends or receives at most movesPerBroker copies at once, not counting those that wait for a broker.
+//     As many more may begin for partitions below min ISR.
 //  8. Equal inputs give equal plans.
 //
 // # File map

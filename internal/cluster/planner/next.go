@@ -16,14 +16,15 @@ const (
 
 // Next are the moves that begin now. Leaders change last, when it is known where the replicas are.
 func (p *Plan) Next() (next []Move) {
-	busy := map[kafka.BrokerID]int{}
+	busy, halted := map[kafka.BrokerID]int{}, map[kafka.BrokerID]int{}
 	isDown := func(id kafka.BrokerID) bool { return !p.layout.in.Image.Broker(id).IsLive() }
 	copying := false
 	for _, m := range p.Running {
 		copying = copying || m.Cause != meta.NoMove
 		if m.Cause != meta.NoMove && !slices.ContainsFunc(m.To, isDown) && m.Partition.Leader != kafka.NoBroker {
-			for _, id := range m.busies() {
-				busy[id]++
+			count(busy, m.busies())
+			if m.endsHalt() {
+				count(halted, m.busies())
 			}
 		}
 	}
@@ -35,6 +36,11 @@ func (p *Plan) Next() (next []Move) {
 		case !m.Partition.IsReassigning() &&
 			!slices.ContainsFunc(m.To, func(id kafka.BrokerID) bool { return !m.Partition.HasReplica(id) }):
 			elections = append(elections, m)
+		case m.endsHalt():
+			if occupy(halted, m.busies()) {
+				next = append(next, m)
+				count(busy, m.busies())
+			}
 		case busy[m.Partition.Leader] < movesPerBroker && occupy(busy, m.busies()):
 			next = append(next, m)
 		}
@@ -77,8 +83,17 @@ func occupy(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID) bool {
 	if slices.ContainsFunc(brokers, func(id kafka.BrokerID) bool { return busy[id] >= movesPerBroker }) {
 		return false
 	}
+	count(busy, brokers)
+	return true
+}
+
+func count(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID) {
 	for _, id := range brokers {
 		busy[id]++
 	}
-	return true
+}
+
+// endsHalt reports whether writes wait for the move. Such a move waits only for its like: a throttled copy can take hours.
+func (m Move) endsHalt() bool {
+	return m.Topic.Deleted == nil && len(m.Partition.ISR) < m.Partition.MinISR
 }

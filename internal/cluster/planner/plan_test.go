@@ -204,3 +204,17 @@ func TestPurge_TheOldestThatHelps(t *testing.T) {
 		}
 	})
 }
+
+func TestNext_HaltedWritesDoNotWaitForADrain(t *testing.T) {
+	story(t, "aaaaa", func(c *cluster) {
+		c.place(8, mib, 1, 2)
+		c.place(1, mib, 1, 5)
+		c.stop(time.Minute, 5)
+		c.mark(meta.Draining, 2)
+		c.look() // four copies from broker 1, which never end
+		c.stop(time.Hour, 5)
+		if next := c.plan().Next(); len(next) != 1 || next[0].Cause != meta.MoveReplace {
+			failf("want the replacement alone: %v", next)
+		}
+	})
+}

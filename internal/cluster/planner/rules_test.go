@@ -95,7 +95,7 @@ func (c *cluster) checkInSync(old meta.Partition) {
 
 // checkBusy counts the copies of those who get one more.
 func (c *cluster) checkBusy(moves []planner.Move) {
-	busy := map[kafka.BrokerID]int{}
+	busy, halted := map[kafka.BrokerID]int{}, map[kafka.BrokerID]int{}
 	count := func(p meta.Partition, to ids) (brokers ids) {
 		brokers = outside(to, outside(p.Replicas, p.Adding))
 		if len(brokers) > 0 && !slices.Contains(brokers, p.Leader) {
@@ -103,6 +103,9 @@ func (c *cluster) checkBusy(moves []planner.Move) {
 		}
 		for _, id := range brokers {
 			busy[id]++
+			if c.isHalted(p) {
+				halted[id]++
+			}
 		}
 		return brokers
 	}
@@ -113,7 +116,7 @@ func (c *cluster) checkBusy(moves []planner.Move) {
 	}
 	for _, m := range moves {
 		for _, id := range count(m.Partition, m.To) {
-			if busy[id] > 4 {
+			if halted[id] > 4 && c.isHalted(m.Partition) || busy[id] > 4 && !c.isHalted(m.Partition) {
 				failf("broker %d has %d moves at once", id, busy[id])
 			}
 		}
@@ -221,4 +224,9 @@ func (c *cluster) checkEven(groups ...ids) {
 			}
 		}
 	}
+}
+
+// isHalted reports whether writes to the partition wait for a replica.
+func (c *cluster) isHalted(p meta.Partition) bool {
+	return len(p.ISR) < p.MinISR && c.image.TopicByID(p.TopicID).Deleted == nil
 }
