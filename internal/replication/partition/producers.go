@@ -24,11 +24,11 @@ func checkSequence(t *producer.Table, h record.Header, r *AppendRequest, old kaf
 }
 
 // Producers lists the producers with an id that the partition remembers, by id.
-// Only the leader answers.
+// A follower answers too, as far as it has copied, but not while its log is being cut outside the lock.
 func (p *Partition) Producers() ([]producer.Producer, kafka.ErrorCode) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.mu.role != leads {
+	if p.mu.role == idle || p.mu.role == follows && p.mu.following.cutting {
 		return nil, kafka.ErrNotLeaderOrFollower
 	}
 	return p.log.Producers().Producers(), kafka.ErrNone

@@ -1,7 +1,7 @@
 package api
 
 // DescribeProducers, key 61, version 0 (KIP-664): who writes to a partition with
-// a producer id, as its leader remembers.
+// a producer id, as the replica here remembers.
 
 import (
 	"holdfast/internal/cluster/controller"
