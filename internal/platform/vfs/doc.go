@@ -30,6 +30,7 @@
 //	small.go       ReadSmall: ReadFile with fewer system calls
 //	small_linux.go, small_other.go  the same, for each system
 //	case.go        whether names that differ only in case are one
+//	unlinked.go    when a file that is being deleted may be cut in pieces
 //	withheld.go    space that only root may use
 //	open_files.go  how many files a process may have open
 //	cache_life.go  how long the page cache has kept everything

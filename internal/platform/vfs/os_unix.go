@@ -56,3 +56,8 @@ func ownerOf(info os.FileInfo) (owner, group uint32, known bool) {
 	}
 	return s.Uid, s.Gid, true
 }
+
+func hasNoLinks(info os.FileInfo) bool {
+	s, ok := info.Sys().(*syscall.Stat_t)
+	return ok && s.Nlink == 0
+}

@@ -44,3 +44,5 @@ func ownerOf(os.FileInfo) (owner, group uint32, known bool) { return 0, 0, false
 func readAtOnce(int, int64) error       { return errors.ErrUnsupported }
 func readAhead(int, int64, int64) error { return errors.ErrUnsupported }
 func dropCache(int, int64, int64) error { return errors.ErrUnsupported }
+
+func hasNoLinks(os.FileInfo) bool { return false }

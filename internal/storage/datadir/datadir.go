@@ -158,6 +158,7 @@ type Dir struct {
 	changed changedLogs
 	rolled  *rolledLogs
 	eraser  eraser
+	sweeper sweeper
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
 	// functions.
 	forLogs  log.Options
@@ -250,6 +251,7 @@ func Open(o Options) (*Dir, error) {
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
 	d.rolled = newRolledLogs(o.Env.FS)
 	d.eraser.d, d.eraser.asked = d, signal()
+	d.sweeper = sweeper{d: d, queue: make(chan doomed, sweepsMax)}
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
 		Erased: d.eraser.ask, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
 	d.permits = permit.NewScope(o.Env.FS, o.Log)

@@ -59,6 +59,7 @@
 //	open_files.go how many logs may be open
 //	rolled.go     checkpoints that close the files of segments that have rolled
 //	remove.go     deleting the logs of deleted topics; what belongs to no topic
+//	sweep.go      deleting replicas that have moved away, slowly
 //	settle.go     journal entries that nobody claims
 //	fence.go      what a fence leaves of entries
 //	cut.go        cutting a log: checkpoint, fence, cut

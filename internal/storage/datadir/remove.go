@@ -91,7 +91,7 @@ func idOf(key journal.Key) kafka.TopicIDPartition {
 }
 
 // Remove deletes logs: their journal entries are fenced, their directories moved
-// out of the way, durably, and then their bytes go. All of them share the syncs.
+// out of the way, durably, and then their bytes go, or are left to the sweeper. All of them share the syncs.
 // Nothing may be submitted for them any more. It works on a full disk, because it
 // may be what gives space back. After an error the call may be repeated with Log
 // nil; a log that is open is closed then. It must not run beside an OpenLog of the same
@@ -251,7 +251,7 @@ func (d *Dir) moveAway(list []doomed) error {
 	if err := fsys.SyncDir(d.o.Dir); err != nil {
 		return fmt.Errorf("delete %s: %w", list[0].dir, err)
 	}
-	return d.empty(slices.DeleteFunc(list, func(x doomed) bool { return x.keep }))
+	return d.empty(slices.DeleteFunc(list, func(x doomed) bool { return x.keep || d.sweeper.take(x) }))
 }
 
 // journalRest is the directory, in one that was set aside, for what only the journal had.

@@ -11,6 +11,7 @@ func (d *Dir) start() {
 	d.group.Go(d.runCheckpoint)
 	d.group.Go(d.runSpace)
 	d.group.Go(d.runWriteback)
+	d.group.Go(d.sweeper.run)
 }
 
 // runFlush is the goroutine of the flush rounds. Nothing on its path waits for a

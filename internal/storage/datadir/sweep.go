@@ -1,0 +1,110 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"time"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/permit"
+)
+
+const (
+	// sweepRate is in bytes a second, and well above what moves bring in.
+	sweepRate = 200 << 20
+	// sweepMin is the size of a file that is worth being deleted slowly.
+	sweepMin = 8 << 20
+	// sweepsMax is how many directories may wait. Further ones are deleted at once.
+	sweepsMax = 256
+)
+
+// sweeper deletes replicas that have moved away, piece by piece. Freeing 100 MB at once keeps a disk that discards blocks busy
+// for 100 ms, and every acknowledgement waits behind it. What a stop leaves is deleted by the next start.
+type sweeper struct {
+	d     *Dir
+	queue chan doomed
+}
+
+// take reports whether the sweeper will delete a directory that is out of the way.
+func (s sweeper) take(x doomed) bool {
+	if x.named.Cause != permit.ReplicaRemoved || s.d.o.Stepped || s.d.Full() || len(s.largeFiles(x.trash)) == 0 {
+		return false
+	}
+	select {
+	case s.queue <- x:
+		return true
+	default:
+		return false
+	}
+}
+
+// largeFiles leaves out what cannot be looked at: that goes with its directory, whose deletion reports the error.
+func (s sweeper) largeFiles(dir string) (names []string) {
+	entries, _ := s.d.o.Env.FS.ReadDir(dir)
+	for _, e := range entries {
+		names = append(names, path.Join(dir, e.Name))
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		info, err := s.d.o.Env.FS.Stat(name)
+		return err != nil || info.IsDir || info.Size < sweepMin
+	})
+}
+
+func (s sweeper) run() {
+	for ctx := s.d.ctx; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case x := <-s.queue:
+			if err := s.sweep(ctx, x); err != nil && ctx.Err() == nil {
+				s.d.o.Log.Error("cannot delete a replica that was moved away; the next start tries again", "dir", x.trash, "error", err)
+			}
+		}
+	}
+}
+
+func (s sweeper) sweep(ctx context.Context, x doomed) error {
+	for _, name := range s.largeFiles(x.trash) {
+		if err := s.shrink(ctx, x.allowed, name); err != nil {
+			break // at once, then
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return x.allowed.DeleteAll(x.trash)
+}
+
+// shrink deletes a file, and gives its blocks back from the end. A full disk gets them at once.
+func (s sweeper) shrink(ctx context.Context, allowed permit.Permit, name string) (err error) {
+	f, err := s.d.o.Env.FS.OpenFile(name, vfs.Write)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	if err := allowed.Delete(name); err != nil || !vfs.IsUnlinked(f) {
+		return err
+	}
+	unit := vfs.CacheUnit()
+	pause := time.Duration(unit) * time.Second / sweepRate
+	t := s.d.o.Env.Clock.NewTimer(0)
+	defer t.Stop()
+	for size -= size % unit; size >= 0 && !s.d.Full(); size -= unit {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-t.C():
+		}
+		if err := allowed.Cut(f, size); err != nil {
+			return err
+		}
+		t.Reset(pause)
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package datadir
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
+)
+
+// swept is a directory on a real disk with one log.
+type swept struct {
+	*fixture
+	removal Removal
+}
+
+func newSwept(t *testing.T) swept {
+	o := Options{Env: env.NewReal(), Dir: t.TempDir() + "/data", NodeID: kafka.NoBroker, Log: slog.New(slog.DiscardHandler)}
+	s := swept{fixture: &fixture{t: t, o: o, d: must(Open(o))}}
+	t.Cleanup(func() { _ = s.d.Close() })
+	s.removal.Topic, s.removal.ID = topicOf(0)
+	l, _, err := s.d.OpenLog(s.removal.Topic, s.removal.ID, smallConfig())
+	s.must(err)
+	s.removal.Log = l
+	return s
+}
+
+// plant puts a sparse file into the log's directory, and keeps it open.
+func (s swept) plant(name string, size int64) *os.File {
+	f := must(os.Create(filepath.Join(s.removal.Log.Dir(), name)))
+	s.t.Cleanup(func() { _ = f.Close() })
+	s.must(f.Truncate(size))
+	return f
+}
+
+func (s swept) trash() int { return len(must(filepath.Glob(s.o.Dir + "/*" + trashSuffix))) }
+
+func TestSweep_CutsOnlyWhatHasNoOtherName(t *testing.T) {
+	s, backup := newSwept(t), t.TempDir()
+	alone, linked, outside := s.plant("alone", sweepMin+1), s.plant("linked", sweepMin), s.plant("outside", sweepMin)
+	s.must(errors.Join(os.Link(linked.Name(), backup+"/linked"),
+		os.Rename(outside.Name(), backup+"/outside"), os.Symlink(backup+"/outside", outside.Name())))
+	s.must(s.d.Remove(t.Context(), []Removal{s.removal}))
+	for until := time.Now().Add(time.Minute); s.trash() > 0; <-time.After(time.Millisecond) {
+		if time.Now().After(until) {
+			t.Fatal("the directory stays")
+		}
+	}
+	for f, want := range map[*os.File]int64{alone: 0, linked: sweepMin, outside: sweepMin} {
+		if size := must(f.Stat()).Size(); size != want {
+			t.Errorf("%s has %d bytes, want %d", f.Name(), size, want)
+		}
+	}
+}
+
+func TestSweep_NobodyWaitsForIt(t *testing.T) {
+	s := newSwept(t)
+	s.plant("hours", 1<<40)
+	s.must(s.d.Remove(t.Context(), []Removal{s.removal}))
+	if s.must(s.d.Close()); s.trash() != 1 {
+		t.Fatal("the directory has gone before the stop")
+	}
+	if s.d = must(Open(s.o)); s.trash() != 0 {
+		t.Error("the start has left it")
+	}
+}
+
+// The room of a purged topic is needed now, and its erasure is promised.
+func TestSweep_ADeletedTopicGoesAtOnce(t *testing.T) {
+	s := newSwept(t)
+	s.plant("hours", 1<<40)
+	s.removal.Deleted = true
+	if s.must(s.d.Remove(t.Context(), []Removal{s.removal})); s.trash() != 0 {
+		t.Error("the directory is left")
+	}
+}
