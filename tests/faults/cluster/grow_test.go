@@ -52,10 +52,13 @@ type growth struct {
 
 const growthWait = 3 * time.Minute
 
+// Bytes a second. A broker holds 22 MB, which three others take in half a minute at the slow rate. One that leaves must not
+// be empty when it is killed: the cluster would remove it, and refuse its restart.
+const slowMoves, fastMoves = 250_000, 8_000_000
+
 func newGrowth(t *testing.T, seed uint64) *growth {
-	// At this rate a balance lasts long enough for three kills.
-	c := cluster.New(t, cluster.Options{Dir: rig.TempDir(t), Brokers: 6, Set: []string{"move.bytes.per.second=2000000",
-		"move.disk.max.percent=98", "offsets.topic.num.partitions=6"}})
+	c := cluster.New(t, cluster.Options{Dir: rig.TempDir(t), Brokers: 6,
+		Set: []string{"move.disk.max.percent=98", "offsets.topic.num.partitions=6"}})
 	g := &growth{t: t, c: c, all: c.Nodes, rng: rand.New(rand.NewPCG(seed, 1)), ledger: rig.NewLedger(),
 		topics: []rig.Topic{{Name: "wide", Partitions: 36, Replicas: 3}, {Name: "more", Partitions: 12, Replicas: 3}}}
 	for _, n := range g.all {
@@ -125,6 +128,7 @@ func (g *growth) shrink() {
 func (g *growth) command(args ...string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	g.throttle(slowMoves)
 	cmd := g.all[2].Place.Tool(ctx, rig.Binary(g.t), append(args, "--yes", "--wait", (2*growthWait).String())...)
 	ended := make(chan error, 1)
 	go func() {
@@ -147,7 +151,15 @@ func (g *growth) command(args ...string) {
 		g.must(g.c.WaitStands(growthWait))
 		g.must(g.c.WaitVoters(growthWait))
 	}
+	g.throttle(fastMoves)
 	g.must(<-ended)
+}
+
+func (g *growth) throttle(rate int) {
+	set := g.all[2].Place.Tool(g.t.Context(), rig.Binary(g.t), "cluster", "config", "set", fmt.Sprint("move.bytes.per.second=", rate))
+	if out, err := set.CombinedOutput(); err != nil {
+		g.t.Fatalf("%v: %s", err, out)
+	}
 }
 
 func isCopying(m planner.MoveStatus) bool { return m.BytesLeft > 0 && m.Topic != kafka.OffsetsTopic }
