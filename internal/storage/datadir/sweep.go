@@ -68,11 +68,8 @@ func (s sweeper) run() {
 func (s sweeper) sweep(ctx context.Context, x doomed) error {
 	for _, name := range s.largeFiles(x.trash) {
 		if err := s.shrink(ctx, x.allowed, name); err != nil {
-			break // at once, then
+			return err
 		}
-	}
-	if err := ctx.Err(); err != nil {
-		return err
 	}
 	return x.allowed.DeleteAll(x.trash)
 }
