@@ -302,8 +302,7 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 			return nil, nil, err
 		}
 	}
-	spread, byName := newSpread(brokers, all), plan.ByName(configs)
-	spread.going = goingBrokers(ctx, a)
+	spread, byName := newSpread(brokers, all, goingBrokers(ctx, a)), plan.ByName(configs)
 	for _, w := range wanted {
 		t := appliedTopic{name: w.Topic, isNew: !all.Has(w.Topic)}
 		has := all[w.Topic]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,8 +30,7 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 	if o.replicas == 1 {
 		a.warnOneCopy(len(brokers))
 	}
-	spread := newSpread(brokers, all)
-	spread.going = goingBrokers(ctx, a)
+	spread := newSpread(brokers, all, goingBrokers(ctx, a))
 	var list []topicResult
 	var firstErr error
 	var q kadm.AlterPartitionAssignmentsReq
@@ -72,22 +72,25 @@ type spread struct {
 	live     []int32
 	replicas map[int32]int
 	racks    map[int32]string
-	going    map[int32]bool // drained or decommissioned: they get a replica last
+	going    func() map[int32]bool // drained or decommissioned: they get a replica last
 }
 
-func goingBrokers(ctx context.Context, a *App) map[int32]bool {
-	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
-	defer cancel()
-	members, _ := connect.Members(ctx, a.App) // older brokers and those of another make have no stages
-	going := map[int32]bool{}
-	for _, m := range members {
-		going[int32(m.ID)] = m.Stage == "draining" || m.Stage == "leaving"
-	}
-	return going
+// goingBrokers asks once, when a replica needs a place.
+func goingBrokers(ctx context.Context, a *App) func() map[int32]bool {
+	return sync.OnceValue(func() map[int32]bool {
+		ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+		defer cancel()
+		members, _ := connect.Members(ctx, a.App) // older brokers and those of another make have no stages
+		going := map[int32]bool{}
+		for _, m := range members {
+			going[int32(m.ID)] = m.Stage == "draining" || m.Stage == "leaving"
+		}
+		return going
+	})
 }
 
-func newSpread(brokers kadm.BrokerDetails, topics kadm.TopicDetails) *spread {
-	s := &spread{replicas: map[int32]int{}, racks: map[int32]string{}}
+func newSpread(brokers kadm.BrokerDetails, topics kadm.TopicDetails, going func() map[int32]bool) *spread {
+	s := &spread{going: going, replicas: map[int32]int{}, racks: map[int32]string{}}
 	for _, b := range brokers {
 		s.live = append(s.live, b.NodeID)
 		if b.Rack != nil {
@@ -139,7 +142,7 @@ func (s *spread) resize(p kadm.PartitionDetail, n int) []int32 {
 				continue
 			}
 			taken := slices.ContainsFunc(to, func(other int32) bool { return s.racks[other] == s.racks[id] })
-			cost := [4]int{btoi(s.going[id]), btoi(taken), s.replicas[id], int(id)}
+			cost := [4]int{btoi(s.going()[id]), btoi(taken), s.replicas[id], int(id)}
 			if next < 0 || slices.Compare(cost[:], best[:]) < 0 {
 				next, best = id, cost
 			}
