@@ -216,14 +216,15 @@ func (o *order) takeBack(ctx context.Context, stays func(int32) bool) error {
 			return err
 		}
 	}
-	switch marked := command.Joined(slices.DeleteFunc(slices.Clone(o.ids), stays), ","); {
-	case !slices.ContainsFunc(o.ids, func(id int32) bool { return !stays(id) }):
+	marked := slices.DeleteFunc(slices.Clone(o.ids), stays)
+	switch {
+	case len(marked) == 0:
 		o.Talk("nothing to take back: broker %s is neither drained nor decommissioned", command.Joined(o.ids, ","))
 	case o.dryRun:
-		o.Talk("broker %s would take replicas again; %s", marked, nothingChanged)
+		o.Talk("broker %s would take replicas again; %s", command.Joined(marked, ","), nothingChanged)
 	default:
 		o.Talk("broker %s may take replicas again on %s. Those that have moved stay; `holdfast cluster balance` evens them out",
-			marked, o.Target)
+			command.Joined(marked, ","), o.Target)
 	}
 	return nil
 }

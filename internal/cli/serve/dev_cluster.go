@@ -172,10 +172,8 @@ func (a *app) planCluster(o serverOptions, security *devSecurity) (*devCluster, 
 
 // planBroker is the i-th broker beside the first one.
 func (a *app) planBroker(first *config.Broker, i int) (*devBroker, error) {
-	b := &devBroker{ID: int(max(first.NodeID, 1)) + i, Dir: first.DataDir}
-	if i > 0 {
-		b.Dir += "-" + strconv.Itoa(i+1)
-	}
+	id, dir := besideFirst(first, i)
+	b := &devBroker{ID: id, Dir: dir}
 	bind := first.Listeners[0].Bind
 	listener, err := countOn(bind.Host, int(bind.Port), i)
 	if err != nil {

@@ -14,10 +14,19 @@ import (
 // retiredWords are in the controller's refusal of a directory that was decommissioned. Only the cluster knows that of it.
 const retiredWords = "was decommissioned with this data directory"
 
+// besideFirst is the id and the directory of the i-th broker beside the first one.
+func besideFirst(first *config.Broker, i int) (id int, dir string) {
+	id, dir = int(max(first.NodeID, 1))+i, first.DataDir
+	if i > 0 {
+		dir += "-" + strconv.Itoa(i+1)
+	}
+	return id, dir
+}
+
 // countBrokers is how many brokers dev starts: without --brokers, also those that an earlier run has added.
 func (a *app) countBrokers(o serverOptions, first *config.Broker) int {
 	for n := connect.DevBrokersMax; n > o.brokers; n-- {
-		id, dir := int(max(first.NodeID, 1))+n-1, first.DataDir+"-"+strconv.Itoa(n)
+		id, dir := besideFirst(first, n-1)
 		if !a.isDirOf(dir, id) {
 			continue
 		}

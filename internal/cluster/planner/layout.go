@@ -335,7 +335,7 @@ func (m Move) rank() int {
 		return math.MinInt
 	case m.Topic.Deleted != nil:
 		return 2*int(m.Cause) + 1
-	case len(m.Partition.ISR) < m.Partition.MinISR:
+	case m.endsHalt():
 		return 0
 	}
 	return 2 * int(m.Cause)

@@ -105,7 +105,7 @@ type Partition struct {
 	kafka.TopicPartition
 	Leader        kafka.BrokerID // kafka.NoBroker: none
 	Replicas, ISR []kafka.BrokerID
-	Arriving      []kafka.BrokerID // see the function
+	Arriving      []kafka.BrokerID // a move adds them in the place of others
 	MinISR        int              // 0: not known
 	Electable     []kafka.BrokerID // may lead besides those in sync
 	Suspended     bool             // the leader takes no writes: it hears no controller, and another may lead

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"slices"
 	"time"
 
 	"holdfast/internal/cluster/risk"
@@ -157,13 +156,7 @@ type Partition struct {
 
 // isUnderReplicated does not count the replicas that a move adds in the place of others.
 func (p *Partition) isUnderReplicated() bool {
-	copying := 0
-	for _, id := range p.Arriving {
-		if !slices.Contains(p.ISR, id) {
-			copying++
-		}
-	}
-	return p.InSync+copying < p.Replicas
+	return verdict.IsUnderReplicated(p.Assigned, p.ISR, p.Arriving)
 }
 
 // Forced is an operator's decision to go on without records that may have been

@@ -16,8 +16,6 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// The tags of CreateTopics and DeleteTopics.
-
 func undeleting(id [16]byte, name string) *kmsg.CreateTopicsRequest {
 	x := kmsg.CreateTopicsRequestTopic{Topic: name}
 	x.UnknownTags.Set(wire.UndeleteTag, id[:])
