@@ -12,7 +12,14 @@ import (
 
 // TestCluster_ObserversOutliveAFrozenController: the active controller falls silent without ending a connection. The
 // brokers that do not vote find the next one before their sessions end, each time.
-func TestCluster_ObserversOutliveAFrozenController(t *testing.T) {
+func TestCluster_ObserversOutliveAFrozenController(t *testing.T) { cutControllersOff(t, 5) }
+
+// TestCluster_ObserversLeaveAControllerThatLostTheVoters: it still answers them, and knows no leader.
+func TestCluster_ObserversLeaveAControllerThatLostTheVoters(t *testing.T) { cutControllersOff(t, 3) }
+
+// cutControllersOff cuts one active controller after the other off from the first so many of five brokers, of which three
+// vote. Nobody else may be fenced.
+func cutControllersOff(t *testing.T, from int) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 72, 5)
 		f.doors, f.boxes[3].role, f.boxes[4].role = true, "broker", "broker"
@@ -24,32 +31,37 @@ func TestCluster_ObserversOutliveAFrozenController(t *testing.T) {
 		c := f.client()
 		defer c.Close()
 		f.createTopic(c, "orders", 1, 5)
-		for round := range 4 {
+		for round := range 6 {
 			f.awaitISR(c, "orders", 0, 5)
 			<-time.After(3*time.Second + time.Duration(round)*130*time.Millisecond)
-			frozen, others := f.boxes[activeOfThreeVoters(t, f)-1], []string{}
+			lost, others := f.boxes[activeOfThreeVoters(t, f)-1], []string{}
 			before := map[*box]int{}
-			for _, b := range f.boxes {
-				if b != frozen {
+			for _, b := range f.boxes[:from] {
+				if b != lost {
 					others, before[b] = append(others, b.host), len(b.said.String())
 				}
 			}
-			f.world.Network.Partition([]string{frozen.host}, others, true)
+			f.world.Network.Partition([]string{lost.host}, others, true)
 			<-time.After(15 * time.Second)
-			var fenced []string
-			for b, from := range before {
-				for line := range strings.Lines(b.said.String()[from:]) {
-					if strings.Contains(line, "broker fenced") {
-						fenced = append(fenced, line)
-					}
-				}
-			}
-			f.world.Network.Partition([]string{frozen.host}, others, false)
+			fenced := fencingsSince(before)
+			f.world.Network.Partition([]string{lost.host}, others, false)
 			if len(fenced) != 1 {
-				t.Fatalf("round %d: broker %d was frozen, and these were fenced:\n%s", round, frozen.id, strings.Join(fenced, ""))
+				t.Fatalf("round %d: broker %d was cut off, and these were fenced:\n%s", round, lost.id, strings.Join(fenced, ""))
 			}
 		}
 	})
+}
+
+// fencingsSince lists the lines about fencings in the logs of brokers, each from a place on.
+func fencingsSince(places map[*box]int) (lines []string) {
+	for b, from := range places {
+		for line := range strings.Lines(b.said.String()[from:]) {
+			if strings.Contains(line, "broker fenced") {
+				lines = append(lines, line)
+			}
+		}
+	}
+	return lines
 }
 
 func activeOfThreeVoters(t *testing.T, f *flock) kafka.BrokerID {

@@ -19,24 +19,28 @@ var errOtherStart = errors.New("the node has started again since its log was com
 
 // pullFrom pulls once, and takes the answer. trusted is the origin whose log is known to hold what is committed here; so is
 // the result. After an error there is none: of an older version, a broken connection is all that shows a new start.
-func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin) (origin, error) {
+func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin) (origin, pullResult, error) {
 	if s.guarded && (!trusted.known || trusted.node != node) {
 		var err error
 		if trusted, err = q.checkOrigin(ctx, node); err != nil {
-			return origin{}, err
+			return origin{}, pullFailed, err
 		}
 	}
 	p, err := q.o.Puller.Pull(ctx, node, s.from)
 	if err != nil {
-		return origin{}, err
+		return origin{}, pullFailed, err
 	}
 	if s.guarded && p.Start != trusted.start {
-		return origin{}, errOtherStart
+		return origin{}, pullFailed, errOtherStart
 	}
 	if err := q.take(ctx, s.from, p); err != nil {
-		return origin{}, err
+		return origin{}, pullFailed, err
 	}
-	return origin{node: node, start: p.Start, known: s.guarded}, nil
+	result := pullServed
+	if p.Snapshot == nil && p.Leader() == kafka.NoBroker {
+		result = pullLeaderless
+	}
+	return origin{node: node, start: p.Start, known: s.guarded}, result, nil
 }
 
 func (q *Quorum) holdings(ctx context.Context) (h holdings, err error) {

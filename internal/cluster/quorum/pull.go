@@ -34,7 +34,8 @@ type pull struct {
 	ctx    context.Context
 	from   kafka.Offset
 	most   int
-	until  uint64 // tick
+	until  uint64         // tick
+	leader kafka.BrokerID // when it came: another one, or none, is news too
 	answer chan Pulled
 }
 
@@ -45,7 +46,7 @@ func (q *Quorum) Pull(ctx context.Context, from kafka.Offset, maxBytes int) (Pul
 	full := false
 	err := q.call(ctx, func(c *core) {
 		if full = len(c.pulls) >= pullsMax; !full {
-			p.until = c.ticks + pullTicks
+			p.until, p.leader = c.ticks+pullTicks, c.leaderNode()
 			c.pulls = append(c.pulls, p)
 		}
 	})
@@ -72,7 +73,7 @@ func (c *core) answerPulls() error {
 		if p.ctx.Err() != nil {
 			continue
 		}
-		if p.from > c.image.Offset() && c.ticks < p.until {
+		if p.from > c.image.Offset() && c.ticks < p.until && p.leader == c.leaderNode() {
 			rest = append(rest, p)
 			continue
 		}

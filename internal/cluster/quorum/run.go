@@ -116,10 +116,11 @@ func (q *Quorum) observe(ctx context.Context) {
 		node, patience := asked.next(s)
 		began := q.o.Env.Clock.Now()
 		bounded, cancel := clock.Within(ctx, q.o.Env.Clock, patience)
-		var err error
-		trusted, err = q.pullFrom(bounded, node, s, trusted)
+		proven, result, err := q.pullFrom(bounded, node, s, trusted)
 		cancel()
-		if asked.told(node, q.o.Env.Clock.Since(began), err); err == nil {
+		trusted = proven
+		asked.told(node, result, began, q.o.Env.Clock.Now())
+		if err == nil {
 			pause = observePauseMin
 			continue
 		}
