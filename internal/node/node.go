@@ -182,6 +182,9 @@ func (n *Node) Stop(ctx context.Context) error {
 
 func (n *Node) shutdown(ctx context.Context) error {
 	n.leave(ctx)
+	if n.quorum != nil {
+		n.quorum.Deafen()
+	}
 	switch {
 	case n.server != nil:
 		n.server.Stop(ctx)

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/node"
 )
@@ -106,6 +108,31 @@ func TestStopWait_NotWhenAllStopAtOnce(t *testing.T) {
 		f.stopAll()
 		if took := time.Since(began); took > 2*time.Second { // the last one looks for a controller for 1.5 s
 			t.Errorf("they stopped after %v", took)
+		}
+	})
+}
+
+// TestStop_DoesNotWaitForAControllerThatItCannotHear: with its listeners closed, a broker would not learn of an election.
+func TestStop_DoesNotWaitForAControllerThatItCannotHear(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 73, 3)
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		f.createTopic(c, "orders", 1, 3)
+		f.boxes[1].kill(1)
+		f.boxes[2].kill(2)
+		<-time.After(5 * time.Second)
+		q := kmsg.NewPtrCreateTopicsRequest()
+		q.TimeoutMillis, q.Topics = 60_000, []kmsg.CreateTopicsRequestTopic{{Topic: "late", NumPartitions: 1, ReplicationFactor: 1}}
+		took := stopping(f.boxes[0])
+		answer, err := q.RequestWith(t.Context(), c.Broker(1))
+		if err != nil || !kerr.IsRetriable(kerr.ErrorForCode(answer.Topics[0].ErrorCode)) {
+			t.Errorf("the client is told %+v, %v", answer, err)
+		}
+		if waited := <-took; waited > 2*time.Second { // it looks for a controller for 1.5 s
+			t.Errorf("it stopped after %v", waited)
 		}
 	})
 }

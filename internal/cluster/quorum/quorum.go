@@ -101,6 +101,7 @@ type Quorum struct {
 	stopped  chan struct{} // closed: it has ended
 	observed chan struct{} // closed: nothing is pulled any more
 	started  bool
+	deaf     atomic.Bool // no message comes any more
 	closing  atomic.Bool
 	failure  atomic.Pointer[error]
 	closeErr error // valid after stopped

@@ -56,7 +56,7 @@ func (q *Quorum) loop() error {
 		}
 		q.look()
 		submits := q.submits
-		if !c.accepts() {
+		if hopeless := c.tip == nil && q.deaf.Load(); !c.accepts() && !hopeless {
 			submits = nil // they wait until somebody leads
 		}
 		select {

@@ -33,7 +33,7 @@ const (
 // (controller.IsRepeatable).
 //
 // *controller.Error: the command was refused; errors.As finds its kafka.ErrorCode.
-// *NotLeaderError, without a Forwarder, and ErrNoSpace: nothing was done.
+// *NotLeaderError, without a Forwarder or after Deafen, and ErrNoSpace: nothing was done.
 // ErrOutcomeUnknown, ErrClosed, the context's error, or a failure of the disk:
 // nobody knows.
 func (q *Quorum) Submit(ctx context.Context, command controller.Command) (controller.Reply, error) {
@@ -50,6 +50,10 @@ func (q *Quorum) Submit(ctx context.Context, command controller.Command) (contro
 		}
 	}
 }
+
+// Deafen tells this member that no more messages will come, because its broker closes the listeners. It would not hear of
+// the next leader, so commands no longer wait for one and are not tried again: they would hold up the stop.
+func (q *Quorum) Deafen() { q.deaf.Store(true) }
 
 // asking is one command that somebody waits for.
 type asking struct {
@@ -87,7 +91,7 @@ func (a *asking) once(ctx context.Context) (controller.Reply, error) {
 
 // again reports whether the command is to be tried once more after err.
 func (a *asking) again(ctx context.Context, err error) bool {
-	if err == nil || a.q.o.Forward == nil || ctx.Err() != nil || a.q.closing.Load() || a.q.Err() != nil {
+	if err == nil || a.q.o.Forward == nil || ctx.Err() != nil || a.q.deaf.Load() || a.q.closing.Load() || a.q.Err() != nil {
 		return false
 	}
 	if elsewhere, ok := errors.AsType[*NotLeaderError](err); ok {

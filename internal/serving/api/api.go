@@ -416,7 +416,7 @@ func codeOf(err error) kafka.ErrorCode {
 		return kafka.ErrNotController
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, quorum.ErrOutcomeUnknown):
 		return kafka.ErrRequestTimedOut // nobody knows what became of it
-	case errors.Is(err, quorum.ErrClosed):
+	case errors.Is(err, quorum.ErrClosed), errors.Is(err, quorum.ErrNotSent):
 		return kafka.ErrNotController
 	}
 	return kafka.ErrUnknownServerError
