@@ -11,7 +11,7 @@ import (
 )
 
 // healthPage tells operators what each line of `cluster health` asks for.
-const healthPage = "docs/guide/operate.md"
+const healthPage = "docs/reference/health.md"
 
 var healthLine = regexp.MustCompile("(?m)^\\| `([^`]+)` \\|")
 
