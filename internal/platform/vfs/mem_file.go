@@ -433,6 +433,12 @@ func (f *memFile) truncate(size int64) error {
 // StartWriteback does nothing: a crash keeps unsynced pages or not, as the seed has it.
 func (f *memFile) StartWriteback(int64, int64) {}
 
+// Writeback takes the time of a sync of n bytes, and leaves all else to the real one.
+func (f *memFile) Writeback(_, n int64) error {
+	f.m.wait(OpSync, f.name, int(n))
+	return nil
+}
+
 // Cached implements File: everything is, so that there is nothing to read ahead or to drop.
 func (f *memFile) Cached(int64) bool      { return true }
 func (f *memFile) ReadAhead(int64, int64) {}

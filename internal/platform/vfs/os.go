@@ -225,6 +225,10 @@ func (o *osFile) StartWriteback(off, n int64) {
 	_ = control(o.f, "start writeback", func(fd int) error { return startWriteback(fd, off, n) })
 }
 
+func (o *osFile) Writeback(off, n int64) error {
+	return control(o.f, "sync", func(fd int) error { return writeback(fd, off, n) })
+}
+
 func (o *osFile) Cached(off int64) bool {
 	return !errors.Is(control(o.f, "probe", func(fd int) error { return readAtOnce(fd, off) }), syscall.EAGAIN)
 }

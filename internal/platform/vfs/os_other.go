@@ -23,6 +23,8 @@ func cacheLife(string) (string, error) { return "", errors.ErrUnsupported }
 
 func preallocate(int, int64, int64) error { return unix.EOPNOTSUPP }
 
+func writeback(int, int64, int64) error { return unix.EOPNOTSUPP }
+
 func startWriteback(int, int64, int64) error { return unix.EOPNOTSUPP }
 
 // blockSize is the unit of the numbers of blocks: these systems call that Bsize, and what

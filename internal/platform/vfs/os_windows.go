@@ -37,6 +37,8 @@ func cacheLife(string) (string, error) { return "", errors.ErrUnsupported }
 
 func preallocate(int, int64, int64) error { return errors.ErrUnsupported }
 
+func writeback(int, int64, int64) error { return errors.ErrUnsupported }
+
 func startWriteback(int, int64, int64) error { return errors.ErrUnsupported }
 
 func ownerOf(os.FileInfo) (owner, group uint32, known bool) { return 0, 0, false }

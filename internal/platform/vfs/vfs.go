@@ -129,6 +129,9 @@ type File interface {
 	// reports nothing: what goes wrong, the next sync says. It may wait while the disk
 	// has no room for more requests.
 	StartWriteback(off, n int64)
+	// Writeback has the disk write [off, off+n) and waits for that, so that a sync has less to do. It makes nothing
+	// durable. A sync of the same File may not hear of its error again. A system that cannot says errors.ErrUnsupported.
+	Writeback(off, n int64) error
 	// Cached reports whether the byte at off can be read without the disk, or that nobody can tell.
 	Cached(off int64) bool
 	// ReadAhead tells the disk to begin reading [off, off+n) into the page cache, and DropCache takes
