@@ -81,11 +81,12 @@ func TestLeaving_KeepsWhatWasInForce(t *testing.T) {
 func TestLeaving_AChangedFileLowersOnlyThatSetting(t *testing.T) {
 	w := newWorld(t, 3)
 	for id := range 2 {
-		w.state(id+1, "log.retention.ms=3000", "offsets.retention.minutes=1")
+		w.state(id+1, "log.retention.ms=3000", "offsets.retention.minutes=3")
 	}
 	w.state(3)
 	waysToLeave["unregistered"](w)
 	w.state(1, "log.retention.ms=3000", "offsets.retention.minutes=2")
+	w.state(2, "log.retention.ms=3000", "offsets.retention.minutes=2")
 	if got := w.image.Stored().Values; got[config.RetentionMsKey] != "604800000" || got[config.OffsetsRetentionKey] != "2" {
 		t.Errorf("stored: %v", got)
 	}

@@ -16,8 +16,9 @@ func TestLeaving_AFileThatComesBackIsNoChange(t *testing.T) {
 	}{
 		"one start without the file": {[][]string{nil, {less}}, "-1"},
 		"two, and twice":             {[][]string{nil, nil, {less}, nil, {less}, {less}}, "-1"},
-		"back with another value":    {[][]string{nil, {other}}, "4000"},
-		"back, and changed later":    {[][]string{nil, {less}, {other}}, "4000"},
+		"back with another value":    {[][]string{nil, {other}}, "-1"},
+		"back, and changed later":    {[][]string{nil, {less}, {other}}, "-1"},
+		"raised, and undone":         {[][]string{{other}, {less}}, "-1"},
 	} {
 		for way, leave := range waysToLeave {
 			w := newWorld(t, 3)

@@ -42,8 +42,8 @@ type Defaults struct {
 	Cluster Values // dynamic
 	Hosts   []Host
 	Stored  Values // nil: none yet, and each broker has its own defaults
-	// changed are the settings of which a broker has stated another value than before, since Read or Settled.
-	changed []string
+	// lowered are the settings whose stored default may fall, because of what a broker has stated since Read or Settled.
+	lowered []string
 }
 
 // Read takes them from an image.
@@ -82,16 +82,18 @@ func (d Defaults) withHost(id kafka.BrokerID, change func(*Host)) Defaults {
 	next.Hosts, next.Stored = slices.Clone(d.Hosts), maps.Clone(d.Stored)
 	change(&next.Hosts[i])
 	for _, key := range next.Hosts[i].changedSince(d.Hosts[i]) {
-		next.changed = append(slices.Clip(next.changed), key)
-		if d.outlivesFiles(key) && !next.allState(key) {
-			next.Stored[agreedBefore+key] = safest(key, d.stated(key))
+		if next.asksForLess(key, d) {
+			next.lowered = append(slices.Clip(next.lowered), key)
+		}
+		if _, noted := d.Stored[agreedBefore+key]; !noted && d.outlivesFiles(key) {
+			next.Stored[agreedBefore+key] = d.ofFilesAlone(key)
 		}
 	}
 	return next
 }
 
 // agreedBefore, with the name of a setting, is a note among the stored defaults: what the files said until one of them
-// lost the line. With a stored -1 from a broker that has left, an hour that goes and comes back is no change.
+// changed. With a stored -1 from a broker that has left, an hour that is raised or lost, and comes back, is no change.
 const agreedBefore = "before."
 
 func (d Defaults) allState(key string) bool { return len(d.stated(key)) == len(d.Hosts) }
@@ -101,10 +103,22 @@ func (d Defaults) outlivesFiles(key string) bool {
 	return d.Stored != nil && key != config.MinISRKey && d.allState(key) && d.fromFiles(key) != safest(key, d.stated(key))
 }
 
-// isBack reports whether the files say again what they did before one of them lost the line.
-func (d Defaults) isBack(key string) bool {
-	before, noted := d.Stored[agreedBefore+key]
-	return noted && before == safest(key, d.stated(key))
+// ofFilesAlone is the safest value that any broker would use if the cluster had no default.
+func (d Defaults) ofFilesAlone(key string) string {
+	values, _ := d.opinions(key)
+	return safest(key, values)
+}
+
+// asksForLess reports whether the files together keep less than before a broker's change. With a stored -1, an hour
+// that becomes two hours asks for more, although two hours are less than what is in force.
+func (d Defaults) asksForLess(key string, before Defaults) bool {
+	if key == config.MinISRKey { // it deletes nothing, and follows when all files agree
+		return true
+	}
+	now := d.ofFilesAlone(key)
+	isBelow := func(earlier string) bool { return Safer(key, earlier, now) != now }
+	agreed, noted := before.Stored[agreedBefore+key]
+	return isBelow(before.ofFilesAlone(key)) && (!noted || isBelow(agreed))
 }
 
 // changedSince lists the settings of which the broker states another value. Its first statement changes nothing:
@@ -193,17 +207,17 @@ func (d Defaults) Settled(minISR string) Defaults {
 		return d
 	}
 	if d.Stored == nil {
-		d.Stored, d.changed = d.first(minISR), config.PolicyKeys()
+		d.Stored, d.lowered = d.first(minISR), config.PolicyKeys()
 	}
 	next := Values{}
 	for _, key := range config.PolicyKeys() {
 		put(next, key, d.next(key))
-		decided := d.allState(key) && slices.Contains(d.changed, key)
-		if before, noted := d.Stored[agreedBefore+key]; noted && !decided {
+		decided := d.allState(key) && !slices.ContainsFunc(d.stated(key), func(v string) bool { return v != next[key] })
+		if before, noted := d.Stored[agreedBefore+key]; noted && !decided && next[key] == d.stored(key) {
 			next[agreedBefore+key] = before
 		}
 	}
-	d.Stored, d.changed = next, nil
+	d.Stored, d.lowered = next, nil
 	return d
 }
 
@@ -211,14 +225,11 @@ func (d Defaults) Settled(minISR string) Defaults {
 func (d Defaults) first(minISR string) Values {
 	values := Values{}
 	for _, key := range config.PolicyKeys() {
-		var used []string
-		for _, h := range d.Hosts {
-			used = append(used, h.alone(key))
+		value := minISR
+		if key != config.MinISRKey {
+			value = d.ofFilesAlone(key)
 		}
-		if key == config.MinISRKey {
-			used = []string{minISR}
-		}
-		put(values, key, safest(key, used))
+		put(values, key, value)
 	}
 	return values
 }
@@ -232,7 +243,7 @@ func (d Defaults) next(key string) string {
 		return d.stored(key)
 	case key == config.MinISRKey && slices.Min(stated) != slices.Max(stated):
 		return d.stored(key) // one file with a 3 would stop all writes at the next restart of a broker
-	case !slices.Contains(d.changed, key), d.isBack(key): // all state a value only because another broker has left
+	case !slices.Contains(d.lowered, key):
 		return safest(key, append(stated, d.stored(key)))
 	}
 	return safest(key, stated)

@@ -51,7 +51,7 @@ func (d Defaults) isLeftOver(key string) bool {
 
 // advice says how to keep such a default, and how to lower it to what the brokers would use.
 func advice(key, alone string) string {
-	lower := "state a value in every file, and change it in at least one"
+	lower := "state it in every file, and then lower it in all of them"
 	if k, _ := config.BrokerKey(key); k.Dynamic && (key != config.MinISRKey || alone != "") {
 		lower = fmt.Sprintf("run `%s`", shell.Holdfast("cluster config set", key+"="+alone))
 		if key != config.MinISRKey && key != config.DurabilityKey {

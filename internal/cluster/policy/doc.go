@@ -10,8 +10,8 @@
 //     the metadata knows what the file says.
 //  2. The default from files is the safest of the stored one and of what the brokers state. Min ISR is the
 //     stored one.
-//  3. The stored default becomes less safe only when a broker changes its value and every broker then states one.
-//     A member that leaves or joins never makes the cluster keep less.
+//  3. The stored default becomes less safe only when every broker states a value, and the safest of them has just fallen.
+//     A limit that is raised, or a member that leaves or joins, never makes the cluster keep less.
 //  4. Until the first defaults are stored, nothing is deleted. They are the safest that any broker used.
 //  5. One broker's dynamic value counts as its file, and outranks the cluster's if it keeps more.
 //  6. Members that hold no partitions do not count.

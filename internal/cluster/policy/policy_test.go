@@ -193,3 +193,48 @@ func TestDeletesMore(t *testing.T) {
 		}
 	}
 }
+
+// The stored default is left over from brokers that are gone. The values of each row keep more and more.
+func TestDefaults_RaisingNeverKeepsLess(t *testing.T) {
+	for key, values := range map[string][]string{
+		retention:                  {"5", "10", none, "999999999999", "-1"},
+		config.RetentionBytesKey:   {"5", "10", "20", "-1"},
+		config.OffsetsRetentionKey: {"5", "10", none, "20000", "30000"},
+		config.MinCompactionLagKey: {none, "5", "10", "20"},
+		config.CleanupPolicyKey:    {"compact,delete", "compact", ""},
+	} {
+		var walk func(d policy.Defaults, ranks [2]int, depth int)
+		walk = func(d policy.Defaults, ranks [2]int, depth int) {
+			for i := 0; i < 2*len(values) && depth > 0; i++ {
+				then := ranks
+				then[i%2] = i / 2
+				next := restarted(d, key, values[then[0]], values[then[1]]).Settled("")
+				was, is := d.InForce()[key], next.InForce()[key]
+				if then[i%2] >= ranks[i%2] && policy.Safer(key, was, is) != is || !next.IsSettled() {
+					t.Fatalf("%s, from %v to %v of %q: %q becomes %q, settled: %t", key, ranks, then, values, was, is, next.IsSettled())
+				}
+				walk(next, then, depth-1)
+			}
+		}
+		d := policy.Defaults{Hosts: hosts(key, values[len(values)-1])}.Settled("")
+		for rank, value := range values {
+			d.Hosts = hosts(key, value, value)
+			walk(d, [2]int{rank, rank}, 3)
+		}
+	}
+}
+
+func TestDefaults_WhatLowersALeftOver(t *testing.T) {
+	for steps, want := range map[string]string{
+		"4 5": "-1", "4 4": "4", "9 9, 5 5": "-1", "-1 5, 5 5": "-1", "9 9, 4 4": "4", "-1 -1, 9 9": "9", "4 4, 9 9, 7 7": "7",
+	} {
+		d := policy.Defaults{Hosts: hosts(retention, "-1")}.Settled("")
+		d.Hosts = hosts(retention, "5", "5")
+		for files := range strings.SplitSeq(steps, ",") {
+			d = restarted(d, retention, strings.Fields(files)...).Settled("")
+		}
+		if got := d.InForce()[retention]; got != want {
+			t.Errorf("5 5, %s: in force is %s, want %s", steps, got, want)
+		}
+	}
+}
