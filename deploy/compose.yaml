@@ -35,6 +35,9 @@ x-settings: &settings
   HOLDFAST_LOG_DIRS: /var/lib/holdfast
   HOLDFAST_LISTENER_SECURITY_PROTOCOL_MAP: INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT
   HOLDFAST_INTER_BROKER_LISTENER_NAME: INSIDE
+  # The console, at http://localhost:9644/, is as open as the ports for clients. Remove this line
+  # before you publish that port further or put a proxy before it: `holdfast console` then prints a link.
+  HOLDFAST_ADMIN_CONSOLE: all
 
 services:
   broker-1:

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"net"
 	"net/netip"
@@ -39,6 +40,25 @@ func (h consoleHost) Entry() admin.Entry {
 	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(),
 		Enforced: n.broker.Settings().Access.Mode == config.SecurityEnforce, Passwords: passwordListener(c) != "",
 		Open: slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return !l.Proves() })}
+}
+
+// link answers admin.ConsoleLinkRoute.
+func (h consoleHost) link() ([]byte, error) {
+	if why := h.Entry().Starting; why != "" {
+		return nil, errors.New(why)
+	}
+	if !h.n.adminOpen.Load() {
+		return nil, errors.New("this broker has no admin listener (admin.listen)")
+	}
+	path, err := h.n.admin.ConsoleLink()
+	if err != nil {
+		return nil, err
+	}
+	link := admin.ConsoleLink{Broker: h.n.dir.Identity().NodeID, Scheme: "http", Listen: h.n.adminAt, Path: path}
+	if h.n.o.Config.AdminTLS != nil {
+		link.Scheme = "https"
+	}
+	return json.Marshal(link)
 }
 
 // revision counts a change twice: when it is in the image, and when the settings have followed.

@@ -39,6 +39,7 @@ func (n *Node) openAdmin(ctx context.Context) error {
 	o.Profiles, o.Gate, o.Operator = admin.Profiles(n.o.Config.AdminProfiles), n.admit, n.operator
 	o.Console, o.Log = newConsole(n), n.o.Log
 	n.admin = admin.New(o)
+	n.adminOpen.Store(true)
 	n.admin.Serve(l)
 	return nil
 }

@@ -94,6 +94,7 @@ type Node struct {
 	bound        []Bound
 	own          []string // how others may write the addresses of the listeners
 	adminAt      string
+	adminOpen    atomic.Bool // admin and adminAt are set
 	// present is what other brokers reach while the start goes on.
 	present atomic.Pointer[present]
 	waits   atomic.Pointer[string] // what the start waits for; nil: nothing

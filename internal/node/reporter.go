@@ -16,9 +16,10 @@ import (
 
 // reporter lets a client of any broker ask every member how it is.
 type reporter struct {
-	own   *admin.Reports
-	peers *peer.Peers
-	moves moves
+	own     *admin.Reports
+	peers   *peer.Peers
+	moves   moves
+	console consoleHost
 }
 
 // Report implements api.Reporter.
@@ -26,6 +27,8 @@ func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string
 	switch {
 	case route == handshakeRoute:
 		return []byte("ok"), r.peers.Handshake(asker)
+	case route == admin.ConsoleLinkRoute:
+		return r.console.link()
 	case route == spaceRoute, route == sizesRoute, strings.HasPrefix(route, controllerRoute):
 		return r.moves.forBroker(ctx, route)
 	}

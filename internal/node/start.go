@@ -356,7 +356,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	if err != nil {
 		return err
 	}
-	reports := reporter{admin.NewReports(reportOptions(n)), n.peers, moves{n}}
+	reports := reporter{admin.NewReports(reportOptions(n)), n.peers, moves{n}, consoleHost{n}}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions,

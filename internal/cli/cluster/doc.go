@@ -27,6 +27,7 @@
 //	can_stop_replicas.go    what it adds to the metadata from each broker's own replicas
 //	waiting.go              --wait, also for brokers that are starting
 //	cluster_upgrade.go      cluster upgrade
+//	console_link.go        console
 //	upgrade_check.go        upgrade-check
 //	feature_levels.go       the feature levels that brokers know, and the one in force
 //	cluster_recover.go      cluster recover

@@ -62,6 +62,7 @@ type Console struct {
 	nav      []Link
 	tabs     []Link
 	sessions sessions
+	links    sessions // that nobody has followed yet
 	seats    seats
 	pace     pace
 	ctx      context.Context
@@ -82,6 +83,7 @@ func New(o Options) *Console {
 	c := &Console{o: o, frame: parse(Family{})}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.sessions = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
+	c.links = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
 	c.seats = seats{ctx: c.ctx, clock: o.Env.Clock, host: o.Host}
 	mux := http.NewServeMux()
 	var style strings.Builder
@@ -96,6 +98,7 @@ func New(o Options) *Console {
 	sortLike(c.nav, navOrder)
 	sortLike(c.tabs, tabOrder)
 	mux.Handle("GET /assets/", web.Assets(style.String()))
+	mux.HandleFunc("GET "+linkPath, c.enter)
 	mux.HandleFunc("GET /login", c.loginForm)
 	mux.HandleFunc("POST /login", c.logIn)
 	mux.HandleFunc("POST /logout", c.logOut)

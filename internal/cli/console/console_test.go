@@ -176,7 +176,7 @@ func TestOpenCluster(t *testing.T) {
 	})
 
 	t.Run("a proxy is not this machine", func(t *testing.T) {
-		expect(t, b.Do("GET", "/", "", "X-Forwarded-For", "192.0.2.1"), 403, "admin.console=all")
+		expect(t, b.Do("GET", "/", "", "X-Forwarded-For", "192.0.2.1"), 403, "own machine")
 	})
 
 	t.Run("names stay text", func(t *testing.T) {

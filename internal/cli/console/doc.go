@@ -6,7 +6,7 @@
 //
 // Invariants
 //
-//  1. GET changes nothing.
+//  1. GET changes nothing in the cluster.
 //  2. What was read for one user and address is never shown to another: each has a seat with its own client and cache.
 //  3. Nothing is asked of the cluster unless a request waits for it, and a seat that nobody uses is closed.
 //
@@ -19,6 +19,7 @@
 //	console.go   the handler, and what a family of pages is
 //	entry.go     who gets in
 //	login.go     the login form
+//	link.go      links that let a visitor in without a login
 //	sessions.go  who has logged in
 //	seats.go     the client of each user and address
 //	cache.go     what was read lately

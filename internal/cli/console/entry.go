@@ -21,13 +21,6 @@ func hostsOf(c *config.Broker) []string {
 	return hosts
 }
 
-// isLocal reports whether the browser runs on this machine. A proxy on it speaks for browsers elsewhere.
-func isLocal(r *http.Request) bool {
-	forwarded := slices.ContainsFunc([]string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-Ip", "Via"},
-		func(name string) bool { return r.Header.Get(name) != "" })
-	return addressOf(r).Addr().IsLoopback() && !forwarded
-}
-
 // addressOf is where a request comes from; the zero one is no address that a broker accepts.
 func addressOf(r *http.Request) netip.AddrPort {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
@@ -44,6 +37,9 @@ func closedTo(local bool, setting string, e admin.Entry) string {
 		return ""
 	case setting == "auto" && e.Starting != "":
 		return "The broker is starting or stopping."
+	case setting == "auto" && e.Open:
+		return "Access rules are not enforced, so the console opens only by a link: `holdfast console` prints one. " +
+			"admin.console=all opens it to everybody who can reach this port."
 	case setting == "auto":
 		return "The console answers only on the broker's own machine, because access rules are not enforced. " +
 			"admin.console=all opens it to everybody who can reach this port."
@@ -53,10 +49,18 @@ func closedTo(local bool, setting string, e admin.Entry) string {
 	return "The console is switched off (admin.console=off)."
 }
 
+// shutOut says why the console does not answer a request; empty: it does.
+func (c *Console) shutOut(r *http.Request, e admin.Entry) string {
+	if c.comesByLink(r, e) {
+		return ""
+	}
+	return closedTo(admin.SeemsLocal(r), c.o.Config.AdminConsole, e)
+}
+
 // admitting lets through those whom the console answers at all.
 func (c *Console) admitting(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if why := closedTo(isLocal(r), c.o.Config.AdminConsole, c.o.Host.Entry()); why != "" {
+		if why := c.shutOut(r, c.o.Host.Entry()); why != "" {
 			http.Error(w, why, http.StatusForbidden)
 			return
 		}
@@ -67,7 +71,7 @@ func (c *Console) admitting(next http.Handler) http.Handler {
 // visitor is who a request is from.
 type visitor struct {
 	user    kafka.Principal // empty: it has to log in
-	session bool            // it has logged in with a password
+	session bool            // it has logged in with a password, or come by a link
 }
 
 // identify goes by the session, then by the certificate. Nobody is anonymous here who could not be so on a listener.
@@ -78,7 +82,7 @@ func (c *Console) identify(r *http.Request, e admin.Entry) visitor {
 	if user := c.certified(r.TLS); user != "" {
 		return visitor{user: user}
 	}
-	if e.Open && !e.Enforced {
+	if admitsAnonymous(e) && !c.needsLink(e) {
 		return visitor{user: kafka.Anonymous}
 	}
 	return visitor{}

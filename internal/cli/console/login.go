@@ -14,6 +14,7 @@ import (
 type loginPage struct {
 	Next, User, Error string
 	Passwords         bool // the broker takes them
+	Links             bool // a link lets a visitor in, too
 	InClear           bool // it does not over this connection
 }
 
@@ -71,7 +72,7 @@ func (c *Console) showLogin(w http.ResponseWriter, r *http.Request, status int, 
 		c.showStart(w, e)
 		return
 	}
-	c.write(w, status, "login", loginPage{Next: ownPath(r.FormValue("next")), User: r.PostFormValue("user"), Error: why,
+	c.write(w, status, "login", loginPage{Next: ownPath(r.FormValue("next")), User: r.PostFormValue("user"), Error: why, Links: c.needsLink(e),
 		Passwords: e.Passwords, InClear: r.TLS == nil && !addressOf(r).Addr().IsLoopback() && !c.o.Config.AdminPlain})
 }
 

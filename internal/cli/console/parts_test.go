@@ -42,7 +42,8 @@ func TestWhoIsAnswered(t *testing.T) {
 		entry       admin.Entry
 		here, there int
 	}{
-		{"auto", open, page, closed},
+		{"auto", open, login, closed},
+		{"loopback", open, page, closed},
 		{"auto", enforced, login, login},
 		{"auto", admin.Entry{Address: "a:1"}, login, closed},
 		{"auto", admin.Entry{Starting: "it waits"}, starting, closed},

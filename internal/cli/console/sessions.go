@@ -98,3 +98,13 @@ func (s *sessions) end(token string) {
 	defer s.mu.Unlock()
 	delete(s.all, sha256.Sum256([]byte(token)))
 }
+
+// spend ends a session, and reports whether it was still good. Of two calls at once, one gets true.
+func (s *sessions) spend(token string) bool {
+	key := digest(sha256.Sum256([]byte(token)))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	x := s.all[key]
+	delete(s.all, key)
+	return x != nil && !x.isOver(s.clock.Now())
+}

@@ -58,7 +58,7 @@ func (s *Stream) look() {
 		switch {
 		case e.Starting != "":
 			r.cancel(errStopping)
-		case c.identify(r.Request, e).user != r.User || closedTo(isLocal(r.Request), c.o.Config.AdminConsole, e) != "":
+		case c.identify(r.Request, e).user != r.User || c.shutOut(r.Request, e) != "":
 			r.cancel(errLoggedOut)
 		default:
 			_ = s.send(event{Do: "alive"}) // a failure ends the context

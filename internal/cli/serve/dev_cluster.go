@@ -256,6 +256,7 @@ func (d *devCluster) giveArguments(o serverOptions) {
 		}
 		b.args = []string{"server", "--node-id", strconv.Itoa(b.ID), "--data-dir", b.Dir, "--listeners", scheme + "://" + b.Listener,
 			"--admin-listen", admin, "--bootstrap", strings.Join(all, ","), talk,
+			"--set", "admin.console=" + d.first.AdminConsole,
 			"--set", fmt.Sprintf("auto.create.topics.enable=%v", d.first.AutoCreateTopics),
 			"--set", fmt.Sprintf("group.initial.rebalance.delay.ms=%d", d.first.InitialRebalanceDelay.Milliseconds())}
 		if o.file != "" {

@@ -138,6 +138,9 @@ func (a *app) brokerConfig(o serverOptions) (*config.Broker, []config.Warning, e
 		s.File = append([]config.Setting{{Key: "auto.create.topics.enable", Value: "true", Origin: "holdfast dev"},
 			{Key: "group.initial.rebalance.delay.ms", Value: "0", Origin: "holdfast dev"}}, s.File...) // one person's consumers start one at a time
 	}
+	if o.dev && !o.secure { // one person's machine: the address that dev prints needs no link
+		s.File = append([]config.Setting{{Key: "admin.console", Value: "loopback", Origin: "holdfast dev"}}, s.File...)
+	}
 	for _, item := range o.set {
 		key, value, ok := strings.Cut(item, "=")
 		if !ok || key == "" {

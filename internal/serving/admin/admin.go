@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"net/netip"
 	"net/url"
 	"time"
 
@@ -45,13 +44,9 @@ const (
 	ProfilesAll      Profiles = "all"
 )
 
-// admits reports whether a request from an address is answered.
-func (p Profiles) admits(remote string) bool {
-	if p == ProfilesAll {
-		return true
-	}
-	from, err := netip.ParseAddrPort(remote)
-	return p == ProfilesLoopback && err == nil && from.Addr().Unmap().IsLoopback()
+// admits reports whether a request is answered.
+func (p Profiles) admits(r *http.Request) bool {
+	return p == ProfilesAll || p == ProfilesLoopback && SeemsLocal(r)
 }
 
 // Options are what a Server is made of. All fields but Gate and Operator are set.
@@ -122,7 +117,7 @@ func cmdline(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "holdfast")
 // profile answers those who may have profiles.
 func (s *Server) profile(answer http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !s.profiles.admits(r.RemoteAddr) {
+		if !s.profiles.admits(r) {
 			http.Error(w, "profiles are only available on this machine; admin.profiles=all allows everybody", http.StatusForbidden)
 			return
 		}

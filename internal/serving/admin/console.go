@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"net"
 	"net/http"
 	"net/netip"
@@ -15,8 +16,39 @@ import (
 // Console is the web console. It gets every path that is not one of this package, and checks its visitors itself.
 type Console interface {
 	http.Handler
+	// Link is the path and query at which a browser gets in. It may hold a key.
+	Link() (string, error)
 	// Close ends its streams and connections.
 	Close()
+}
+
+// ConsoleLinkRoute answers with a ConsoleLink. It is served on the port for clients alone: whoever gets in there can
+// already do all that a link allows, and whoever reads metrics cannot.
+const ConsoleLinkRoute = "/v1/console-link"
+
+// ConsoleLink says where a browser opens the console of one broker.
+type ConsoleLink struct {
+	Broker kafka.BrokerID `json:"broker"`
+	Scheme string         `json:"scheme"`
+	Listen string         `json:"listen"` // HOST:PORT, as it is bound
+	Path   string         `json:"path"`   // with its query
+}
+
+// ConsoleLink is Console.Link.
+func (s *Server) ConsoleLink() (string, error) {
+	if s.console == nil {
+		return "", errors.New("this broker has no console")
+	}
+	return s.console.Link()
+}
+
+// SeemsLocal reports whether a request comes from loopback, and no proxy says that it speaks for somebody else.
+// Not every proxy says so.
+func SeemsLocal(r *http.Request) bool {
+	forwarded := slices.ContainsFunc([]string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-Ip", "Via"},
+		func(name string) bool { return r.Header.Get(name) != "" })
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	return err == nil && from.Addr().Unmap().IsLoopback() && !forwarded
 }
 
 // Host is all that a console gets of its broker. It lends no right: a connection has those of its user.

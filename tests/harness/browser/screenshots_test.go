@@ -29,6 +29,7 @@ func TestScreenshot_Console(t *testing.T) {
 	}
 	var brokers []*rig.Process
 	for _, place := range places {
+		place.Set = append(place.Set, "admin.console=loopback")
 		brokers = append(brokers, rig.StartBroker(t, rig.Holdfast{}, place))
 	}
 	for i, place := range places {

@@ -76,7 +76,7 @@ func consoleRow() row {
 // consoleCost measures the console of a cluster with many topics and groups.
 func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err error) {
 	own := *s
-	if own.cluster, err = f.launch(s, filepath.Join(f.dir, s.name+"-console")); err != nil {
+	if own.cluster, err = f.launch(s, filepath.Join(f.dir, s.name+"-console"), "admin.console=loopback"); err != nil {
 		return m, err
 	}
 	defer f.end(own.cluster)

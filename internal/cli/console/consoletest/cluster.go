@@ -134,6 +134,9 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 	if len(c.nodes) > 1 {
 		lines = append(lines, "bootstrap="+strings.Join(c.Addresses, ","))
 	}
+	if !o.Secure {
+		lines = append(lines, "admin.console=loopback")
+	}
 	if o.Secure {
 		lines = append(lines, "listeners=SASL_PLAINTEXT://"+c.Addresses[i], "super.users=User:admin",
 			"listener.name.sasl_plaintext.sasl.plain.without.encryption=true",

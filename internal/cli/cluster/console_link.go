@@ -1,0 +1,108 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/serving/admin"
+)
+
+const consoleLong = `Print a link that opens the web console of a broker.
+
+While access rules are not enforced, the link lets one browser in without a login. It works
+once, within ten minutes; whoever opens it can read and delete everything. Where the console
+asks for a login, or for nothing, the link is only its address.
+
+The link is for the broker that the command connects to, unless --broker names another.
+Behind a tunnel, a proxy or a port mapping, --url says where the browser reaches that broker.`
+
+// linkRequest is the flags of the command console.
+type linkRequest struct {
+	*app
+	broker int32
+	base   string
+}
+
+func consoleCommand(a *app) *cobra.Command {
+	q := &linkRequest{app: a}
+	cmd := &cobra.Command{Use: "console", Short: "Print a link that opens the web console", Long: consoleLong,
+		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast console\n  holdfast console --broker 2 --url http://localhost:9645",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			if q.base = strings.TrimSuffix(q.base, "/"); q.base != "" && !isOrigin(q.base) {
+				return command.Usagef("--url %s: expected http://HOST:PORT or https://HOST:PORT", q.base)
+			}
+			return a.Ask(cmd, q.print)
+		})}
+	cmd.Flags().Int32Var(&q.broker, "broker", -1, "id of the broker whose console to open")
+	cmd.Flags().StringVar(&q.base, "url", "", "where the browser reaches that broker's admin listener")
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func isOrigin(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && u.Host != "" && (text == "http://"+u.Host || text == "https://"+u.Host)
+}
+
+func (q *linkRequest) print(ctx context.Context, adm *kadm.Client) error {
+	link, err := q.ask(ctx)
+	if err != nil {
+		return err
+	}
+	if q.base == "" {
+		if q.base, err = originOf(ctx, adm, link); err != nil {
+			return err
+		}
+	}
+	_, err = fmt.Fprintln(q.Streams.Out, command.Clean(q.base+link.Path))
+	return err
+}
+
+// ask takes the first answer at the addresses that the command was given.
+func (q *linkRequest) ask(ctx context.Context) (link admin.ConsoleLink, err error) {
+	for _, via := range q.Client.SeedBrokers() {
+		doors := []connect.Door{{Broker: q.broker, Via: via}}
+		connect.AskDoors(ctx, doors, admin.ConsoleLinkRoute, func(_ connect.Door, body []byte, why string) {
+			if why != "" {
+				err = fmt.Errorf("the broker gives no link to its console: %s", why)
+				return
+			}
+			err = json.Unmarshal(body, &link)
+		})
+		if err == nil {
+			return link, nil
+		}
+	}
+	return link, command.WithFix(err, "With enforced access rules, or on an older broker, no link is needed: open the address in admin.listen.")
+}
+
+// originOf puts the host that clients know in the place of a wildcard.
+func originOf(ctx context.Context, adm *kadm.Client, link admin.ConsoleLink) (string, error) {
+	host, port, err := net.SplitHostPort(link.Listen)
+	if err != nil {
+		return "", fmt.Errorf("read the address of the console: %w", err)
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		brokers, err := adm.ListBrokers(ctx)
+		if err != nil {
+			return "", err
+		}
+		at := slices.IndexFunc(brokers, func(b kadm.BrokerDetail) bool { return b.NodeID == int32(link.Broker) })
+		if at < 0 {
+			return "", command.WithFix(fmt.Errorf("clients are not told where broker %d is", link.Broker), "Say it with --url.")
+		}
+		host = brokers[at].Host
+	}
+	return link.Scheme + "://" + net.JoinHostPort(host, port), nil
+}

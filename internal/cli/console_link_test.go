@@ -1,0 +1,37 @@
+package cli_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/cli/serve"
+	"holdfast/internal/serving/admin"
+)
+
+func TestConsole_OpensOnlyByThePrintedLink(t *testing.T) {
+	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"admin.console=auto"}}, serve.ConsolePages()...), t}
+	b := p.Browser()
+	if got := b.Get("/topics"); got.URL.Path != "/login" || !strings.Contains(got.Text(), "Run holdfast console") {
+		t.Errorf("without a link: %s", got.Text())
+	}
+	if got := b.Get(admin.ConsoleLinkRoute); got.Status != http.StatusNotFound {
+		t.Errorf("the admin listener hands out links: %s", got.Body)
+	}
+	r := p.run("console")
+	path, found := strings.CutPrefix(strings.TrimSpace(r.out), b.Base)
+	if !found {
+		t.Fatalf("%s%s", r.out, r.err)
+	}
+	b.Get(path)
+	if got := b.Get("/topics"); got.URL.Path != "/topics" || got.Status != http.StatusOK {
+		t.Errorf("after the link: %s", got.Text())
+	}
+	for flags, want := range map[string]string{"--url https://a.example/": "https://a.example/enter?key=",
+		"--url a.example": "expected http://", "--broker 7": "member 7"} {
+		if r := p.run("console " + flags); !strings.Contains(r.out+r.err, want) {
+			t.Errorf("%s: %s%s", flags, r.out, r.err)
+		}
+	}
+}
