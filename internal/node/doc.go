@@ -12,6 +12,7 @@
 //	start.go        the order of a start
 //	waits.go        what a start waits for
 //	stop_wait.go    a stop waits for replicas that writes would need
+//	hang.go  what still works while the disk hangs
 //	insync.go       readiness waits for the replicas here
 //	usage.go        tells other brokers what clients get of their quotas
 //	trim.go         gives memory back when many partitions rest

@@ -32,6 +32,7 @@ import (
 	"holdfast/internal/serving/api"
 	"holdfast/internal/serving/server"
 	"holdfast/internal/storage/datadir"
+	"holdfast/internal/storage/probe"
 )
 
 // Options are what a node is made of. Env, Config and Log are set.
@@ -73,6 +74,7 @@ type Node struct {
 	// secretFile is where it came from, and is watched; empty: nowhere.
 	secretFile string
 	dir        *datadir.Dir
+	probe      *probe.Probe
 	founder    *lifecycle.Founder
 	peers      *peer.Peers
 	fetcher    *fetcher.Fetcher
@@ -177,7 +179,7 @@ func (n *Node) Failed() error { return n.dir.Err() }
 // Stop ends the broker: doors first, then partitions, then the directory. The
 // error says what was not closed in order; the next start recovers.
 func (n *Node) Stop(ctx context.Context) error {
-	n.stop.Do(func() { n.stopErr = n.shutdown(ctx) })
+	n.stop.Do(func() { n.stopErr = hang{n}.stop(ctx) })
 	return n.stopErr
 }
 

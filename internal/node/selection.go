@@ -10,8 +10,9 @@ type selector struct{ n *Node }
 
 // reportOptions are what the routes below /v1 read.
 func reportOptions(n *Node) admin.Options {
-	x := selector{n}
-	return admin.Options{Look: n.view, Summary: n.summary, Select: x.view, Brief: x.brief, Transactions: x.transactions,
+	x, guard := selector{n}, hang{n}.guard
+	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return x.view(s) })() }
+	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: x.brief, Transactions: guard(x.transactions),
 		Traffic: consoleHost{n}.traffic, Planned: moves{n}.planned}
 }
 

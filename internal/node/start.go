@@ -240,9 +240,10 @@ func (n *Node) build(background context.Context) {
 		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load})
 	n.transactions = newTransactions(n)
 	n.mover = newMover(n)
+	n.probe = newProbe(n)
 	// Their parts are there before anything is reconciled.
 	n.life = lifecycle.New(lifecycle.Options{Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Peers: n.others(), Registration: n.registration(),
-		Time:    n.time,
+		Time: n.time, Disk: n.probe.Reading, TurnAway: hang{n}.turnAway,
 		Applied: n.broker.Applied, DiskFull: n.dir.Full, Stopped: func() bool { return n.dir.Err() != nil }, Isolated: n.broker.Isolate, Logs: n.replicaLogs, QuietGroups: n.coord.Quiet, Settings: n.broker.Settings})
 	for _, b := range n.quorum.Image().Brokers() {
 		n.locate(b)
@@ -380,6 +381,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.watchInSync(background) })
 	n.open()
 	n.ready.Store(true)
+	n.group.Go(func() { n.probe.Run(background) })
 	return n.openAdmin(ctx)
 }
 

@@ -22,23 +22,14 @@ func (n *Node) summary() admin.View {
 		return n.viewOfStart()
 	}
 	image := n.quorum.Image()
-	id := n.dir.Identity()
-	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
-		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Checks: n.checks(), Access: n.accessStatus,
-		Members: membersOf(image, n.addressOf), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
-	v.Losses = func() admin.LossLedger { return lossLedger(image) }
+	v := outline(n, image)
+	v.Checks = n.checks()
 	if c := verdict.OpenLosses(image); c.Damage {
 		v.Checks = append(v.Checks, c)
 	}
 	v.Checks = append(v.Checks, checkTransactions(n, image)...)
-	d := n.quorum.Describe()
-	if d.Fork != "" {
+	if d := n.quorum.Describe(); d.Fork != "" {
 		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})
-	}
-	v.Quorum = admin.Quorum{Leader: d.Leader, Vote: d.Vote, Term: int64(d.Term), HighWatermark: d.HighWatermark, LogEnd: d.LogEnd,
-		Applied: image.Offset() + 1, IsLeader: d.Leader == id.NodeID}
-	for _, x := range d.Voters {
-		v.Quorum.Voters = append(v.Quorum.Voters, x.Node)
 	}
 	v.Risks = risksOf(n, image, v.Quorum)
 	moves{n}.show(&v)
@@ -48,6 +39,22 @@ func (n *Node) summary() admin.View {
 				v.Checks = append(v.Checks, c)
 			}
 		}
+	}
+	return v
+}
+
+// outline is the part of the picture that takes no lock of a partition.
+func outline(n *Node, image *meta.Image) admin.View {
+	id := n.dir.Identity()
+	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
+		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Access: n.accessStatus,
+		Members: membersOf(image, n.addressOf), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
+	v.Losses = func() admin.LossLedger { return lossLedger(image) }
+	d := n.quorum.Describe()
+	v.Quorum = admin.Quorum{Leader: d.Leader, Vote: d.Vote, Term: int64(d.Term), HighWatermark: d.HighWatermark, LogEnd: d.LogEnd,
+		Applied: image.Offset() + 1, IsLeader: d.Leader == id.NodeID}
+	for _, x := range d.Voters {
+		v.Quorum.Voters = append(v.Quorum.Voters, x.Node)
 	}
 	n.fillNetwork(&v)
 	n.fillStorage(&v)
@@ -269,4 +276,6 @@ func (n *Node) fillStorage(v *admin.View) {
 		JournalUsed: u.Used, JournalSize: u.Size, DirectSyncs: s.DirectSyncs.Load(), Checkpoints: s.Checkpoints.Load(),
 		CheckpointsFailed: s.CheckpointFailures.Load(), NoDescriptor: s.NoDescriptor.Load(), Strays: n.broker.Strays(),
 		ScrubbedBytes: n.broker.Scrubbed(), CorruptSegments: len(n.broker.Corrupt())}
+	disk := n.probe.Reading()
+	v.Storage.Delay, v.Storage.Rate = disk.Delay, disk.Rate
 }

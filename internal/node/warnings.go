@@ -31,6 +31,9 @@ func (n *Node) warnings() (list []admin.Check) {
 	}
 	take(verdict.BadNames(image, taken))
 	take(deletedDamage(n, image))
+	if err := n.probe.Reading().Err; err != nil && !n.dir.Full() && n.dir.Err() == nil {
+		take(verdict.FailedProbe(err))
+	}
 	say("open files", n.tooManyLogs(), true)
 	for _, w := range n.broker.Settings().Unsafe() {
 		say("unsafe setting", w.String(), false)

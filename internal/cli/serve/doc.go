@@ -4,6 +4,7 @@
 //
 //	commands.go     the commands that this package adds
 //	server.go       server, dev
+//	log_queue.go  a log that cannot stop the broker
 //	dev_cluster.go  dev --brokers: several brokers in one terminal
 //	dev_members.go  which of them run: added and decommissioned ones
 //	dev_output.go   their output

@@ -394,14 +394,18 @@ func (a *app) logger(o serverOptions) (*slog.Logger, error) {
 		level = slog.LevelDebug
 	}
 	options := &slog.HandlerOptions{Level: level}
-	w := command.Verbatim(a.Streams.Err)
+	var log *slog.Logger
+	w := &logQueue{to: command.Verbatim(a.Streams.Err), clock: a.Streams.Clock,
+		dropped: func(lines int) { log.Warn("lines were dropped while the log could not be written", "lines", lines) }}
 	switch o.logFormat {
 	case "text":
-		return slog.New(slog.NewTextHandler(w, options)), nil
+		log = slog.New(slog.NewTextHandler(w, options))
 	case "json":
-		return slog.New(slog.NewJSONHandler(w, options)), nil
+		log = slog.New(slog.NewJSONHandler(w, options))
+	default:
+		return nil, command.Usagef("--log-format %s: expected text or json", o.logFormat)
 	}
-	return nil, command.Usagef("--log-format %s: expected text or json", o.logFormat)
+	return log, nil
 }
 
 // welcome tells a person where everything is and what to do next.

@@ -24,7 +24,7 @@
 //
 // Invariants
 //
-//  1. Whoever is fenced was silent for a whole session, or is proven dead.
+//  1. Whoever is fenced was silent for a whole session, is proven dead, or has asked for it.
 //  2. A report of a death is repeated to whoever leads until the metadata shows it
 //     or the broker answers again.
 //  3. A stop in order waits until the leaders have moved and every live broker knows.
@@ -36,6 +36,7 @@
 //     NOT_LEADER_OR_FOLLOWER.
 //   - A broker whose disk is nearly full hands its leaderships to others and leaves
 //     the ISRs at once.
+//   - A broker whose disk hangs asks to be fenced, and disconnects its clients.
 //   - A controller that has been gone for five minutes loses its vote, if another
 //     one can take it or enough are left, unless controller.voters names it.
 //   - A copy of a live broker's data directory does not start elsewhere while that
@@ -46,6 +47,7 @@
 //	lifecycle.go  Lifecycle: options, what the metadata tells
 //	member.go     this broker: registering, heartbeats, leaving
 //	pulse.go      whom heartbeats go to, and what their answers say: values
+//	hang.go       this broker while its disk hangs
 //	sessions.go   the controller's side: heartbeats, fencing
 //	clocks.go     readings of the clocks, and their median, on heartbeats
 //	contacts.go   who was heard when, and whose session is over: a value

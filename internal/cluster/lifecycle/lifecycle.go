@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/storage/probe"
 )
 
 // Quorum is the metadata quorum; *quorum.Quorum is the real one.
@@ -33,6 +34,8 @@ type Quorum interface {
 	// Heard is when the member of a node was heard last, zero when it never was.
 	Heard(node kafka.BrokerID) time.Time
 	ChangeVoters(ctx context.Context, voters []quorum.Voter) error
+	// Resign hands the leadership to another voter, if there is one.
+	Resign(ctx context.Context) error
 }
 
 // Peers are the other brokers.
@@ -58,6 +61,10 @@ type Options struct {
 	Applied func() kafka.Offset
 	// DiskFull reports whether this broker refuses writes for want of space.
 	DiskFull func() bool
+	// Disk is how fast the disk here is. It never waits.
+	Disk func() probe.Reading
+	// TurnAway hears when clients are to leave this broker, and when they may come again.
+	TurnAway func(bool)
 	// Stopped reports whether its directory has stopped: what it had goes to others, as when
 	// it leaves. What nobody else has stays here for as long as its session lasts.
 	Stopped func() bool

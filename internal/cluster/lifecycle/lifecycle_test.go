@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/auth"
+	"holdfast/internal/storage/probe"
 )
 
 // team is a cluster whose quorum is a value: whoever is named leads it, and a command
@@ -89,6 +90,7 @@ func (m *team) add(id kafka.BrokerID) {
 		Applied:  func() kafka.Offset { return v.Image().Offset() },
 		DiskFull: func() bool { m.mu.Lock(); defer m.mu.Unlock(); return m.full[id] },
 		Stopped:  func() bool { return false },
+		Disk:     func() probe.Reading { return probe.Reading{} },
 		Isolated: func(is bool) { m.mu.Lock(); m.cutOff[id] = is; m.mu.Unlock() },
 		Logs: func(*wire.ReplicaLogsRequest) *wire.ReplicaLogsResponse {
 			return &wire.ReplicaLogsResponse{ErrorCode: 1}
@@ -551,3 +553,5 @@ func TestLeave_WaitsForEveryone(t *testing.T) {
 		}
 	})
 }
+
+func (view) Resign(context.Context) error { return nil }

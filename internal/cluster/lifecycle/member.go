@@ -74,7 +74,7 @@ func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 		if last := l.left.Swap(nil); last != nil {
 			l.contact(alone, last.leader, last.sent)
 		}
-		if l.Epoch() >= 0 && !l.leaving.Load() { // whoever leaves says so itself
+		if l.Epoch() >= 0 && !l.leaving.Load() && !l.hangs() { // whoever leaves or hangs says so itself
 			sent, leader := l.o.Env.Clock.Now(), l.o.Quorum.Leader()
 			if to, ask := pulse.Whom(leader); to != kafka.NoBroker && (!ask || l.hears(ctx, to)) {
 				_, err := l.beat(ctx, to, false)
@@ -146,9 +146,15 @@ func (l *Lifecycle) isolate(isolated bool) {
 // errNoLeader: nobody leads the quorum, as far as is known here.
 var errNoLeader = errors.New("no leader of the metadata quorum is known")
 
+// heartbeat is that of this moment.
+func (l *Lifecycle) heartbeat(leave bool) controller.Heartbeat {
+	failed := l.o.Stopped() && l.o.Quorum.Image().FeatureLevel() >= meta.LevelReplication
+	return controller.Heartbeat{Broker: l.self, Epoch: l.Epoch(), Applied: l.o.Applied(), WantShutdown: leave || failed}
+}
+
 // beat sends one heartbeat to who leads, and to whom that one names instead.
 func (l *Lifecycle) beat(ctx context.Context, leader kafka.BrokerID, leave bool) (controller.HeartbeatResult, error) {
-	heartbeat := controller.Heartbeat{Broker: l.self, Epoch: l.Epoch(), Applied: l.o.Applied(), WantShutdown: leave || l.o.Stopped() && l.o.Quorum.Image().FeatureLevel() >= meta.LevelReplication}
+	heartbeat := l.heartbeat(leave)
 	for r := (Round{To: leader}); r.To != kafka.NoBroker; {
 		a := l.beatTo(ctx, r.To, heartbeat)
 		if !r.Follow(a.Hint) {

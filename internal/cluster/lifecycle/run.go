@@ -11,7 +11,8 @@ import (
 // others where this node leads the quorum.
 func (l *Lifecycle) Run(ctx context.Context) {
 	var group sync.WaitGroup
-	for _, run := range []func(context.Context){l.runHeartbeats, l.runSessions, l.runTellings, l.runQuestions, l.runDeaths, l.runUpkeep, l.runGroups, l.runVoters, l.runMarks} {
+	for _, run := range []func(context.Context){l.runHeartbeats, l.runSessions, l.runTellings, l.runQuestions, l.runDeaths,
+		l.runUpkeep, l.runGroups, l.runVoters, l.runMarks, hang{l}.run, l.runResignation} {
 		group.Go(func() { run(ctx) })
 	}
 	group.Wait()

@@ -24,6 +24,7 @@
 //	arriving.go  which replicas a move adds without a partition lacking them
 //	writes.go    what the writes to one partition wait for
 //	checks.go    what a broker finds in the metadata
+//	disk.go  disks that hang
 //	access.go    settings on access that differ between brokers
 //	policy.go    settings that cannot be obeyed; deletion that is held
 //	clients.go   what it finds of groups, logins and its settings

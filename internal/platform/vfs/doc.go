@@ -32,6 +32,8 @@
 //	case.go        whether names that differ only in case are one
 //	unlinked.go    when a file that is being deleted may be cut in pieces
 //	withheld.go    space that only root may use
+//	meter.go       the bytes that a device moves
+//	meter_linux.go, meter_other.go  where it counts them
 //	open_files.go  how many files a process may have open
 //	cache_life.go  how long the page cache has kept everything
 //	os.go          OS: what is the same on every system

@@ -45,5 +45,6 @@
 //	transactions.go  transactions, and their metrics
 //	metrics.go  the View as Prometheus metrics, metrics_groups.go its consumer groups
 //	metrics_cleaner.go  those of compaction
+//	metrics_delays.go  those of slow disks and links
 //	disk.go     what the system counts of the process's disk traffic
 package admin

@@ -23,6 +23,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e := emitter{ch: ch}
 	e.broker(&v)
 	e.storage(&v.Storage)
+	e.delays(&v)
 	e.cleaner(&v.Cleaner)
 	e.network(&v)
 	e.quorum(&v)

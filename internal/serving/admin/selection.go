@@ -113,18 +113,36 @@ func wholeNumber(query url.Values, key string) (int, error) {
 // selected answers with a report on what the query selects.
 func selected[R any](o Options, report func(View) R) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		switch list, err := parseSelections(r.URL.Query()); {
-		case err != nil:
+		list, err := parseSelections(r.URL.Query())
+		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
-		case len(list) == 0:
-			answer(w, report(o.Look()))
-		default:
-			v := o.Select(list[0])
-			for _, s := range list[1:] {
-				more := o.Select(s)
-				v.Partitions, v.WeakClients = append(v.Partitions, more.Partitions...), append(v.WeakClients, more.WeakClients...)
-			}
+			return
+		}
+		if v := o.viewOf(list); !refusedForHang(w, &v) {
 			answer(w, report(v))
 		}
 	}
+}
+
+func (o *Options) viewOf(list []Selection) View {
+	if len(list) == 0 {
+		return o.Look()
+	}
+	v := o.Select(list[0])
+	for _, s := range list[1:] {
+		more := o.Select(s)
+		if more.Storage.Hangs {
+			return more
+		}
+		v.Partitions, v.WeakClients = append(v.Partitions, more.Partitions...), append(v.WeakClients, more.WeakClients...)
+	}
+	return v
+}
+
+// refusedForHang answers for a broker that cannot look at its partitions: an empty list would say that it has none.
+func refusedForHang(w http.ResponseWriter, v *View) bool {
+	if v.Storage.Hangs {
+		http.Error(w, "its disk hangs", http.StatusServiceUnavailable)
+	}
+	return v.Storage.Hangs
 }

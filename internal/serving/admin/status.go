@@ -54,6 +54,10 @@ type DiskStatus struct {
 	FlushSeconds    float64 `json:"flush_seconds"`
 	ScrubbedBytes   int64   `json:"scrubbed_bytes"`
 	CorruptSegments int     `json:"corrupt_segments"`
+	// ProbeSeconds is how long a write of 4 KiB takes to reach stable storage.
+	ProbeSeconds   float64 `json:"probe_seconds"`
+	BytesPerSecond int64   `json:"bytes_per_second"`
+	Hangs          bool    `json:"hangs"`
 }
 
 // NetworkStatus is the open connections of all listeners, and their bytes since the broker's start.
@@ -184,7 +188,8 @@ func status(look func() View) http.HandlerFunc {
 			s.Started = kafka.Timestamp(v.Started.UnixMilli())
 			s.Disk = &DiskStatus{Path: d.Path, Free: d.Free, Total: d.Total, Reserve: d.Reserve, Full: d.Full, Failed: d.Failed,
 				JournalUsed: d.JournalUsed, JournalSize: d.JournalSize, FlushRounds: d.FlushRounds, FlushedBytes: d.FlushedBytes,
-				FlushSeconds: d.FlushSeconds, ScrubbedBytes: d.ScrubbedBytes, CorruptSegments: d.CorruptSegments}
+				FlushSeconds: d.FlushSeconds, ScrubbedBytes: d.ScrubbedBytes, CorruptSegments: d.CorruptSegments,
+				ProbeSeconds: d.Delay.Seconds(), BytesPerSecond: d.Rate, Hangs: d.Hangs}
 			s.Network = &NetworkStatus{Connections: v.Network.Open, BytesIn: v.Network.BytesIn, BytesOut: v.Network.BytesOut}
 		}
 		answer(w, s)

@@ -33,6 +33,9 @@ const transactionsShown = 10_000
 func transactionStatus(look func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		v := look()
+		if refusedForHang(w, &v) {
+			return
+		}
 		if v.Transactions == nil {
 			http.Error(w, "the broker is starting", http.StatusServiceUnavailable)
 			return

@@ -234,6 +234,11 @@ type Storage struct {
 	CorruptSegments   int   // found by that, and not repaired yet
 	Strays            int   // directories of topics that the metadata does not know
 	NoDescriptor      int64 // times that a group commit waited for a file descriptor
+
+	Delay time.Duration // of the disk's probe
+	Rate  int64         // bytes a second that the disk reads and writes
+	// Hangs: the disk does, and the View has nothing of partitions, groups and transactions.
+	Hangs bool
 }
 
 // Audit describes the audit log.

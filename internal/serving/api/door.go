@@ -35,7 +35,8 @@ type DoorOptions struct {
 type Door struct {
 	o    DoorOptions
 	api  atomic.Pointer[API]
-	own  ownHellos // that came here
+	away atomic.Bool // see TurnAway
+	own  ownHellos   // that came here
 	sent ownHellos
 }
 
@@ -44,6 +45,14 @@ func NewDoor(o DoorOptions) *Door { return &Door{o: o} }
 
 // Open lets clients in. Until then their connections are reset.
 func (d *Door) Open(a *API) { d.api.Store(a) }
+
+// TurnAway begins or ends the time in which this broker would mislead clients with stale metadata. Their connections are
+// reset, unless they only log in and ask how it is.
+func (d *Door) TurnAway(away bool) { d.away.Store(away) }
+
+func leadsToReport(key kafka.APIKey) bool {
+	return key == wire.KeyApiVersions || key == wire.KeySASLHandshake || key == wire.KeySASLAuthenticate || key == wire.KeyDescribeCluster
+}
 
 // Admits reports whether an address may make another connection, by its quota, and counts it.
 func (d *Door) Admits(ip string) bool {
@@ -87,6 +96,8 @@ func (d *Door) Begin(r *Request) (*Reply, Pending) {
 		return d.private(r)
 	case a == nil:
 		return awayReply(), nil // starting: the client comes again
+	case d.away.Load() && !isBroker(r.Conn) && !leadsToReport(key):
+		return awayReply().Because("the disk of this broker hangs"), nil
 	case key == wire.KeySASLAuthenticate && isBroker(r.Conn):
 		return d.handOver(r), nil
 	}

@@ -351,6 +351,16 @@ func (s *Server) connections() []*conn {
 	return all
 }
 
+// CloseClients ends every connection but those of brokers. The caller tells the log why.
+func (s *Server) CloseClients() {
+	for _, c := range s.connections() {
+		if !c.isBroker() {
+			c.said.Store(true)
+			c.close()
+		}
+	}
+}
+
 // Stop closes the listeners, lets begun requests finish until ctx ends, then
 // closes every connection and waits for their goroutines.
 func (s *Server) Stop(ctx context.Context) {

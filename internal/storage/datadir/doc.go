@@ -75,6 +75,7 @@
 //	export.go     the same in Kafka's checkpoint files
 //	rows.go       the lines of such files, kept in order
 //	space.go      the reserve of free space
+//	activity.go    which writes are under way, for the probe
 //	run.go        the goroutines
 //	rehearse.go   what the next start will do, without doing it
 //	held.go       a directory that no broker has, for what changes its identity

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/serving/admin"
+	"holdfast/internal/storage/probe"
+)
+
+// hang is what a broker still does while its disk hangs. Any lock of a partition may be held by a write that does not return.
+type hang struct{ n *Node }
+
+func newProbe(n *Node) *probe.Probe {
+	return probe.New(probe.Options{Env: n.o.Env, Dir: n.dir, Log: n.o.Log,
+		Wanted: func() bool { return len(n.quorum.Image().Brokers()) > 1 }})
+}
+
+// turnAway is lifecycle.Options.TurnAway.
+func (x hang) turnAway(away bool) {
+	x.n.door.TurnAway(away)
+	if away {
+		x.n.server.CloseClients()
+	}
+}
+
+// unlessHung is the result of f, which is left behind when the disk hangs.
+func unlessHung[T any](hung <-chan struct{}, f, otherwise func() T) T {
+	result := make(chan T, 1)
+	go func() { result <- f() }()
+	select {
+	case r := <-result:
+		return r
+	case <-hung:
+		return otherwise()
+	}
+}
+
+// guard makes a look at the broker that never waits for a disk that hangs.
+func (x hang) guard(look func() admin.View) func() admin.View {
+	return func() admin.View {
+		switch n := x.n; {
+		case !n.built.Load():
+			return look()
+		case n.probe.Reading().Hangs > 0:
+			return x.view()
+		default:
+			return unlessHung(n.probe.Hung(), look, x.view)
+		}
+	}
+}
+
+// view is what the broker knows without a look at its partitions.
+func (x hang) view() admin.View {
+	v := outline(x.n, x.n.quorum.Image())
+	v.Storage.Hangs = true // also if it has answered in this moment: the rest is missing
+	v.Checks = []admin.Check{verdict.HangingDisk(v.Storage.Path, x.n.probe.Reading().Hangs)}
+	return v
+}
+
+// stop does not wait for files that cannot be closed.
+func (x hang) stop(ctx context.Context) error {
+	return unlessHung(x.n.probe.Hung(), func() error { return x.n.shutdown(ctx) }, func() error {
+		return fmt.Errorf("the disk of %s hangs, so its files were not closed; acknowledged records are safe, "+
+			"and the next start checks the logs", x.n.dir.Path())
+	})
+}

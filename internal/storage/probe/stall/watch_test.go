@@ -1,0 +1,48 @@
+package stall_test
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/internal/storage/probe/stall"
+)
+
+// phase changes the sample before each tick of some time. hangs is the verdict at its end.
+type phase struct {
+	lasts time.Duration
+	each  func(*stall.Sample)
+	hangs bool
+}
+
+func probeWaits(s *stall.Sample) { s.Probe.Busy = true }
+func probeEnds(s *stall.Sample)  { s.Probe = stall.Lane{Count: s.Probe.Count + 1} }
+func othersEnd(s *stall.Sample)  { s.Probe.Busy, s.Progress = true, s.Progress+1 }
+
+func TestWatch(t *testing.T) {
+	const s = time.Second
+	bulkWaits := func(s *stall.Sample) { probeEnds(s); s.Bulk.Busy = true }
+	bulkEnds := func(s *stall.Sample) { probeEnds(s); s.Bulk.Count++ }
+	roundWaits := func(s *stall.Sample) { s.Probed, s.Round.Busy = false, true }
+	roundEnds := func(s *stall.Sample) { s.Round.Count++ }
+	for name, phases := range map[string][]phase{
+		"at rest":        {{time.Hour, probeEnds, false}},
+		"short stalls":   {{4 * s, probeWaits, false}, {stall.Tick, probeEnds, false}, {4 * s, probeWaits, false}},
+		"a hang":         {{6 * s, probeWaits, true}, {stall.Tick, probeEnds, true}, {stall.Tick, probeEnds, false}},
+		"one large sync": {{59 * s, othersEnd, false}, {2 * s, othersEnd, true}},
+		"each probe is late": {{6 * s, probeWaits, true}, {stall.Tick, probeEnds, true}, {2 * s, othersEnd, true},
+			{4 * s, othersEnd, true}, {stall.Tick, probeEnds, true}},
+		"one file hangs":      {{59 * s, bulkWaits, false}, {2 * s, bulkWaits, true}, {s, bulkEnds, false}, {time.Hour, bulkEnds, false}},
+		"no room for a probe": {{4 * s, roundWaits, false}, {2 * s, roundWaits, true}, {stall.Tick, roundEnds, false}},
+	} {
+		w, sample := stall.Watch{}, stall.Sample{Probed: true}
+		for i, p := range phases {
+			for range p.lasts / stall.Tick {
+				p.each(&sample)
+				w.Observe(sample)
+			}
+			if (w.Hangs() > 0) != p.hangs {
+				t.Errorf("%s, phase %d: it hangs for %v", name, i, w.Hangs())
+			}
+		}
+	}
+}
