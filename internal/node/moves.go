@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -67,6 +68,10 @@ func (x moves) disk(sizes bool) (*planner.Disk, error) {
 	if !sizes {
 		return d, nil
 	}
+	for _, u := range n.broker.Unmended() {
+		d.Corrupt = append(d.Corrupt, u.ID)
+	}
+	d.Corrupt = slices.Compact(d.Corrupt)
 	for _, p := range n.broker.Partitions() {
 		if len(d.Topics) == 0 || d.Topics[len(d.Topics)-1].ID != p.ID().TopicID {
 			d.Topics = append(d.Topics, planner.TopicSizes{ID: p.ID().TopicID})

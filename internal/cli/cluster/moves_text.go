@@ -122,8 +122,12 @@ func idsText(ids []kafka.BrokerID) string {
 func summaryText(s planner.Status, isPlan bool) string {
 	lines := []string{"No replica moves."}
 	if s.RunningCount+s.PlannedCount > 0 {
-		lines[0] = fmt.Sprintf("%d move(s) under way and %d planned: %s to copy, %s at %s.", s.RunningCount, s.PlannedCount,
-			command.BytesText(s.BytesLeft), connect.TimeText(s.SecondsLeft), config.MoveRateKey)
+		left := connect.TimeLeft(s)
+		if !s.IsStalled() {
+			left += " at " + config.MoveRateKey
+		}
+		lines[0] = fmt.Sprintf("%d move(s) under way and %d planned: %s to copy, %s.", s.RunningCount, s.PlannedCount,
+			command.BytesText(s.BytesLeft), left)
 	}
 	if s.StuckCount > 0 {
 		lines = append(lines, fmt.Sprintf("%d partition(s) cannot move.", s.StuckCount))
@@ -158,7 +162,7 @@ func standingLines(s planner.Status) (lines []string) {
 // progressOf tells work that goes on, and the first thing that holds it up.
 func progressOf(s planner.Status, what string) connect.Progress {
 	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%d move(s) and %s left, %s", s.RunningCount+s.PlannedCount,
-		command.BytesText(s.BytesLeft), connect.TimeText(s.SecondsLeft))}
+		command.BytesText(s.BytesLeft), connect.TimeLeft(s))}
 	if s.RunningCount+s.PlannedCount == 0 {
 		p.Figures = ""
 	}

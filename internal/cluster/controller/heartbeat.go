@@ -59,13 +59,13 @@ func (d *decision) fence(b *meta.Broker) {
 	})
 }
 
-// unfence lets the broker lead again what nobody leads.
+// unfence lets the broker lead again what nobody leads, and ends the moves that have waited for it.
 func (d *decision) unfence(b *meta.Broker) {
 	next := *b
 	next.Fenced = false
 	d.putBroker(&next)
 	for t, p := range d.image.Unsettled() {
-		if p.Leader == kafka.NoBroker && p.HasReplica(b.ID) {
+		if (p.Leader == kafka.NoBroker || p.IsExchanged()) && p.HasReplica(b.ID) {
 			d.transition(t, p).settle()
 		}
 	}

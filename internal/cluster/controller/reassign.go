@@ -54,7 +54,7 @@ func (c CancelReassignments) decide(d *decision) (Reply, error) {
 
 // reassign begins the move to other replicas, or replaces the one under way.
 //
-// The replicas of before stay until every one of the target is in the ISR. Those
+// The replicas of before stay until the move is complete. Those
 // that an earlier target was adding, and that nobody wants any more, leave at
 // once: that is the only way in which a replica of the ISR may leave a partition
 // early, and somebody of the ISR has to remain. See also checkDropped.

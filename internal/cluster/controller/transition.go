@@ -23,8 +23,8 @@ import (
 //   - A leader comes from the ISR; where nobody of it is live, from the ELR,
 //     which is then the ISR. Nobody else leads without a recovery.
 //   - The lowest min ISR starts anew while the ISR holds every replica.
-//   - A reassignment is done when its whole target is in the ISR, not before; min
-//     ISR moves in the same record.
+//   - A reassignment is done when its whole target is in the ISR, or earlier where that
+//     costs no copy (IsExchanged); min ISR moves in the same record.
 type transition struct {
 	d     *decision
 	topic *meta.Topic
@@ -119,13 +119,14 @@ func (x *transition) settle() {
 	x.emit()
 }
 
-// complete ends a reassignment whose whole target is in the ISR.
+// complete ends a reassignment whose whole target is in the ISR, or is live and has enough copies there.
 func (x *transition) complete() {
 	if !x.next.IsReassigning() {
 		return
 	}
 	target := x.next.Target()
-	if !isSubset(target, x.next.ISR) {
+	isDown := func(id kafka.BrokerID) bool { return !x.d.isLive(id) }
+	if !isSubset(target, x.next.ISR) && (slices.ContainsFunc(target, isDown) || !x.next.IsExchanged()) {
 		return
 	}
 	x.retain(target)

@@ -20,6 +20,7 @@ const purgeRest = 2 * time.Second
 type Course struct {
 	fenced  map[kafka.BrokerID]time.Time // since when
 	arrived map[planner.Replica]bool
+	watch   planner.Watch
 	// purged is the metadata offset of the last purge, and purgedAt its time.
 	purged   kafka.Offset
 	purgedAt time.Time
@@ -51,7 +52,7 @@ func (c *Course) Watch(image *meta.Image, settings config.Growth, now time.Time)
 	if !image.IsBalancing() {
 		c.arrived = nil
 	}
-	return planner.Input{Image: image, Settings: settings, Down: down, Arrived: c.arrived}
+	return planner.Input{Image: image, Settings: settings, Down: down, Arrived: c.arrived, Stalls: c.watch.Stalls()}
 }
 
 // Commands are what is to be done now, in this order.
@@ -66,6 +67,7 @@ func planOf(in planner.Input) *planner.Plan {
 }
 
 func (c *Course) commands(s Sight, plan *planner.Plan) (list []controller.Command) {
+	c.watch = c.watch.After(plan, s.Now)
 	var cramped []kafka.BrokerID
 	if plan != nil {
 		list, cramped = moves(s.Image, plan), plan.Cramped

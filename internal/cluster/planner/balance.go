@@ -136,20 +136,6 @@ func newScale(l *layout, c class, open []*host, offers map[*host][]offer) *scale
 	return s
 }
 
-// relieve takes replicas from disks that are too full, whatever that does to the balance.
-func (s *scale) relieve() {
-	for _, from := range slices.Clone(s.open) {
-		if from.disk == nil || from.disk.Total <= 0 {
-			continue
-		}
-		for _, o := range s.offers[from] {
-			if from.used-from.freed > from.disk.share(s.in.Settings.MoveFill+relieveAbove) {
-				s.shift(o.of, from, func(*host) bool { return true })
-			}
-		}
-	}
-}
-
 // manner is how freely a pass gives replicas away.
 type manner uint8
 

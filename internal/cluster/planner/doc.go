@@ -13,9 +13,10 @@
 //     A broker that is asked about its disk, and does not answer, gets nothing.
 //  5. A cancel or a new target never drops a complete copy if fewer than min ISR would be left.
 //  6. A balance ends: it moves no replica twice, and no deleted topic. It waits while a broker is away.
-//  7. Each broker sends or receives at most movesPerBroker copies at once, not counting those that wait for a broker.
+//  7. Each broker sends or receives at most movesPerBroker copies at once, not counting those that wait or stand still.
 //     As many more may begin for partitions below min ISR.
 //  8. Equal inputs give equal plans.
+//  9. A move under way, an operator's too, makes progress or is listed as stuck.
 //
 // # File map
 //
@@ -23,7 +24,9 @@
 //	layout.go   brokers and partitions as they will be once the moves so far are done
 //	vacate.go   dead and draining brokers; moves that are cancelled
 //	racks.go    partitions that could be in more racks
-//	balance.go  full disks, and even bytes
+//	balance.go  even bytes
+//	relieve.go  full disks
+//	stalls.go   moves without progress, and why
 //	leaders.go  even leaders
 //	next.go     which moves begin now
 //	purge.go    deleted topics whose time is up, or whose room is needed

@@ -50,6 +50,8 @@ type host struct {
 
 func (h *host) mustGo() bool { return h.standing >= draining }
 
+func (h *host) isFull() bool { return h.disk != nil && h.disk.Full }
+
 // takes reports whether the broker may get a replica now.
 func (h *host) takes() bool { return h.standing == open && !h.silent }
 
@@ -78,6 +80,8 @@ type part struct {
 	to    []*host
 	class class
 	calm  bool // no replica is behind, comes or goes
+	// holdUp is why its move under way makes no progress; nil: it does.
+	holdUp *Stuck
 	// cause is why the plan changes it; NoMove: it does not. cancelled: the change is a cancel.
 	cause               meta.MoveCause
 	cancelled, narrowed bool
@@ -100,6 +104,8 @@ type layout struct {
 	hosts []*host // in the order of ids
 	byID  map[kafka.BrokerID]*host
 	parts []part
+	// sizes are those of the replicas of partitions that are not calm.
+	sizes map[Replica]int64
 }
 
 func newHosts(in Input) (hosts []*host) {
@@ -177,14 +183,14 @@ func newLayout(in Input) *layout {
 		}
 		topics[t.ID] = l.parts[len(l.parts)-len(t.Partitions):]
 	}
-	reported := l.weigh(topics)
+	l.sizes = l.weigh(topics)
 	room := make([]*host, 0, in.Image.ReplicaCount())
 	for i := range l.parts {
 		p := &l.parts[i]
 		p.class = classOf(p)
 		from := len(room)
 		for _, id := range p.Replicas {
-			if h := l.settle(p, id, reported); h != nil {
+			if h := l.settle(p, id, l.sizes); h != nil {
 				room = append(room, h)
 			}
 		}

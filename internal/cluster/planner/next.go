@@ -20,6 +20,9 @@ func (p *Plan) Next() (next []Move) {
 	isDown := func(id kafka.BrokerID) bool { return !p.layout.in.Image.Broker(id).IsLive() }
 	copying := false
 	for _, m := range p.Running {
+		if m.holdUp != nil && m.holdUp.Why != TooSlow { // it copies nothing
+			continue
+		}
 		copying = copying || m.Cause != meta.NoMove
 		if m.Cause != meta.NoMove && !slices.ContainsFunc(m.To, isDown) && m.Partition.Leader != kafka.NoBroker {
 			count(busy, m.busies())

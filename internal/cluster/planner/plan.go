@@ -19,6 +19,8 @@ type Input struct {
 	Down map[kafka.BrokerID]time.Duration
 	// Arrived are the replicas that the present balance has made. Otherwise partitions that grow could keep it going for ever.
 	Arrived map[Replica]bool
+	// Stalls are the moves under way that have made no progress for a while; see Watch.
+	Stalls map[kafka.TopicIDPartition]Stall
 }
 
 // Replica is a partition on a broker.
@@ -34,6 +36,8 @@ type Disk struct {
 	LacksFiles  bool         // logs stay closed for the limit of open files
 	Applied     kafka.Offset // the metadata that its logs were brought to before it looked
 	Topics      []TopicSizes // only where they were asked for
+	// Corrupt are the partitions with records that it cannot read and has not repaired; only beside Topics.
+	Corrupt []kafka.TopicIDPartition
 }
 
 // TopicSizes are the bytes of a topic's replicas on one broker.
@@ -58,6 +62,8 @@ type Move struct {
 	Cause    meta.MoveCause
 	Narrowed bool
 	Bytes    int64 // left to copy
+
+	holdUp *Stuck // see part
 }
 
 // ID names the partition.
@@ -83,6 +89,12 @@ const (
 	BrokerAway
 	OperatorMoves
 	TooFewCopies
+	// The rest hold up a move that is under way.
+	DiskFull
+	LacksFiles
+	LeaderCorrupt
+	NoProgress
+	TooSlow
 )
 
 // Stuck is such a partition.
@@ -90,7 +102,7 @@ type Stuck struct {
 	Topic     *meta.Topic
 	Partition kafka.PartitionIndex
 	Why       Obstacle
-	Broker    kafka.BrokerID // that is away; else the one whose replica should move
+	Broker    kafka.BrokerID // that is in the way; else the one whose replica should move
 }
 
 // Plan is everything that is left to do, as far as it can be told now.
@@ -114,7 +126,9 @@ func Make(in Input) *Plan {
 	plan := &Plan{WaitsFor: kafka.NoBroker, layout: l}
 	for i := range l.parts {
 		if p := &l.parts[i]; p.IsReassigning() {
-			plan.Running = append(plan.Running, Move{Topic: p.topic, Partition: p.Partition, To: p.Target(), Cause: p.Move, Bytes: p.left})
+			p.holdUp = l.whyStalled(p)
+			plan.Running = append(plan.Running, Move{Topic: p.topic, Partition: p.Partition, To: p.Target(), Cause: p.Move, Bytes: p.left,
+				holdUp: p.holdUp})
 			l.reconsider(p)
 		}
 	}
@@ -125,6 +139,7 @@ func Make(in Input) *Plan {
 			}
 		}
 	}
+	l.listStalled(plan)
 	if in.Image.IsBalancing() {
 		plan.WaitsFor = l.awaited()
 	}
@@ -143,7 +158,7 @@ func (p *Plan) IsBalanced() bool {
 	return p.WaitsFor == kafka.NoBroker && len(p.Moves) == 0 && !slices.ContainsFunc(p.Running, isPlanned)
 }
 
-// HasWork reports whether Make could find anything to do. It looks at no settled partition.
+// HasWork reports whether Make could find anything to do, or to watch. It looks at no settled partition.
 func HasWork(in Input) bool {
 	l := emptyLayout(in)
 	for _, h := range l.hosts {
@@ -153,7 +168,7 @@ func HasWork(in Input) bool {
 	}
 	racks := l.openRacks()
 	for t, p := range in.Image.Unsettled() {
-		if p.IsReassigning() && p.Move != meta.NoMove || p.Narrowed && t.Deleted == nil && l.isNarrow(p.Replicas, racks) {
+		if p.IsReassigning() || p.Narrowed && t.Deleted == nil && l.isNarrow(p.Replicas, racks) {
 			return true
 		}
 	}

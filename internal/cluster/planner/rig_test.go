@@ -59,6 +59,7 @@ type cluster struct {
 type disk struct {
 	total, foreign int64
 	silent         bool
+	reserve        int64 // with less free it is full; 0: never
 }
 
 func newCluster(seed uint64) *cluster {
@@ -179,6 +180,7 @@ func (c *cluster) report(id kafka.BrokerID) *planner.Disk {
 		}
 		d.Topics = append(d.Topics, sizes)
 	}
+	d.Full = c.disks[id].reserve > 0 && d.Free < c.disks[id].reserve
 	return d
 }
 
@@ -259,7 +261,7 @@ func (c *cluster) replicate() (busy bool) {
 	for _, p := range c.partitions() {
 		isr := slices.Clone(p.ISR)
 		for _, id := range p.Replicas {
-			if p.Leader == kafka.NoBroker || p.InSync(id) || !c.isLive(id) {
+			if p.Leader == kafka.NoBroker || p.InSync(id) || !c.isLive(id) || c.disks[id].reserve > 0 && c.report(id).Full {
 				continue
 			}
 			at, size := planner.Replica{Of: idOf(p), Broker: id}, c.sizes[idOf(p)]

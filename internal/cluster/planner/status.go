@@ -40,6 +40,11 @@ type Status struct {
 	ReplaceAfterMs int64 `json:"replace_after_ms"` // -1: never
 }
 
+// IsStalled reports whether every move under way waits for something, so that SecondsLeft means nothing.
+func (s Status) IsStalled() bool {
+	return len(s.Running) > 0 && !slices.ContainsFunc(s.Running, func(m MoveStatus) bool { return m.Waits == "" })
+}
+
 // BrokerStatus is a broker now, and when the plan is carried out.
 type BrokerStatus struct {
 	ID    kafka.BrokerID `json:"id"`
@@ -136,6 +141,8 @@ func (l *layout) moveStatuses(moves []Move) []MoveStatus {
 		switch {
 		case m.To == nil:
 			s.To, s.Cause = s.From, "cancel"
+		case m.holdUp != nil:
+			s.Waits = m.holdUp.Reason()
 		case p.Leader == kafka.NoBroker:
 			s.Waits = Stuck{Why: NoLeader}.Reason()
 		case down >= 0:
@@ -204,6 +211,19 @@ func (s Stuck) obstacle() string {
 		return fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", s.Broker)
 	case OperatorMoves:
 		return "an operator's move is under way: wait for it, or cancel it with `holdfast topic move --cancel`"
+	case DiskFull:
+		return fmt.Sprintf("the replica on broker %d cannot catch up, because its disk is full: unless another move makes room there, "+
+			"free space or start another broker", s.Broker)
+	case LacksFiles:
+		return fmt.Sprintf("broker %d cannot open more partitions: raise its limit of open files", s.Broker)
+	case LeaderCorrupt:
+		return fmt.Sprintf("its leader, broker %d, has corrupt records that no replica has repaired: see `holdfast cluster health`", s.Broker)
+	case NoProgress:
+		return fmt.Sprintf("broker %d has copied nothing for %s or more: check its log, its connection to the leader, and the "+
+			"replication throttles", s.Broker, StandingAfter)
+	case TooSlow:
+		return fmt.Sprintf("it grows faster than broker %d copies it: check that broker's disk and network, and the replication "+
+			"throttles", s.Broker)
 	}
 	return "another target would drop a complete copy that is needed: wait until more replicas are in sync"
 }

@@ -66,7 +66,7 @@ func (l *layout) mayKeepOnly(p *part, stays func(kafka.BrokerID) bool) bool {
 	return leads && (len(left) == len(complete) || len(left) >= p.MinISR)
 }
 
-// vacate replaces all of a partition's replicas that must go, in one move: it ends only when its whole target is in sync.
+// vacate replaces all of a partition's replicas that must go, in one move: it ends only when its whole target is live.
 // Beside a dead broker a live one that drains stays for now, so that the repair does not depend on a place for both.
 func (l *layout) vacate(p *part, plan *Plan) {
 	cause, fill := meta.MoveDrain, l.in.Settings.MoveFill

@@ -17,7 +17,7 @@ import (
 
 // JudgeMoves goes through the whole metadata log, and counts the moves that have ended. It is an
 // error that a partition ever has fewer in-sync replicas than just before, unless a broker has gone down in that very entry or
-// a move has ended with all of its target in sync.
+// a move has ended and has put an in-sync replica in the place of each that left.
 func (h *Chronicle) JudgeMoves() (moves int, err error) {
 	entries, err := h.entries()
 	if err != nil {
@@ -55,6 +55,12 @@ func judgeChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[kafk
 		return false, fmt.Errorf("the first entry of topic %s was not seen", c.TopicID)
 	}
 	before := slices.DeleteFunc(slices.Clone(p.ISR), func(id kafka.BrokerID) bool { return down[id] })
+	if c.Fields&meta.SetReassignment != 0 {
+		if len(c.Adding) == 0 { // they were copies on top
+			before = slices.DeleteFunc(before, func(id kafka.BrokerID) bool { return slices.Contains(p.Adding, id) })
+		}
+		p.Adding = c.Adding
+	}
 	if c.Fields&meta.SetISR != 0 {
 		p.ISR = c.ISR
 	}

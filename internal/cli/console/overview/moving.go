@@ -33,7 +33,7 @@ func movingNow(r *console.Request) *moving {
 		if err != nil || s.RunningCount+s.PlannedCount == 0 {
 			return nil, err
 		}
-		return &moving{s.RunningCount, s.PlannedCount, s.StuckCount, s.BytesLeft, connect.TimeText(s.SecondsLeft)}, nil
+		return &moving{s.RunningCount, s.PlannedCount, s.StuckCount, s.BytesLeft, connect.TimeLeft(s)}, nil
 	})
 	if err != nil {
 		return nil
