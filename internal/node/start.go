@@ -224,6 +224,7 @@ func (n *Node) build(background context.Context) {
 	id := n.dir.Identity()
 	n.fetcher = fetcher.New(fetcher.Options{Self: id.NodeID, Epoch: n.brokerEpoch, Clock: n.o.Env.Clock, Log: n.o.Log, Flusher: n.dir,
 		TakesPushes: n.o.Config.ReplicaPush,
+		DiskFull:    n.dir.Full,
 		Data:        func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, dataPurpose) },
 		Control:     func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
 	n.pushes = newPushes(n)

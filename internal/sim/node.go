@@ -74,6 +74,8 @@ type process struct {
 	coordinator *coordinator        // nil in a world without transactions
 	slow        bool                // the disk takes long to sync
 	pace        *partition.Throttle // of the planner's moves; nil in a world without growth
+
+	fullFollowers *partition.FullFollowers
 }
 
 // The brokers' times, short ones: a world does not last long.
@@ -176,6 +178,7 @@ func (n *node) openDir() error {
 	n.process = process{epoch: -1, applied: kafka.NoOffset, replicas: map[kafka.TopicIDPartition]*replica{}, damage: broker.Damages{},
 		sessions: map[kafka.BrokerID]*openSession{}, proposals: broker.Proposals{}, asksISR: n.loop(n.sendProposals)}
 	n.pushings = map[kafka.BrokerID]*pushing{}
+	n.fullFollowers = &partition.FullFollowers{}
 	n.presence, n.file = n.newPresence(), n.nextFile
 	n.time = walltime.New(n.clock, n.log(), func() bool { return true })
 	n.incarnation = kafka.NewUUID(n.rand)

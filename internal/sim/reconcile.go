@@ -138,7 +138,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 	}
 	r := &replica{n: n, id: id, l: l}
 	r.p = partition.New(partition.Options{Topic: t.Name, ID: id, Self: n.id, Log: l, Storage: n.gate, Clock: n.clock, Config: settings, OldProducers: t.OldProducers,
-		HighWatermark: n.dir.HighWatermark(l.Key()), LagMax: lagMax, Faults: n.w.plant.partition,
+		HighWatermark: n.dir.HighWatermark(l.Key()), LagMax: lagMax, Faults: n.w.plant.partition, FullFollowers: n.fullFollowers,
 		ISR:        func(_ *partition.Partition, change isr.Proposal) { r.propose(change) },
 		Missed:     n.noteMissed,
 		Pace:       n.pace,

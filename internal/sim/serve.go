@@ -31,6 +31,7 @@ func (n *node) serve(from kafka.BrokerID, version int16, body []byte, reply func
 	if err := f.q.Decode(body, version); err != nil {
 		n.w.find("a fetch of broker %d cannot be read: %v", from, err)
 	}
+	n.fullFollowers.Set(from, f.q.DiskFull)
 	for _, t := range f.q.Topics {
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
@@ -170,6 +171,7 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found ses
 		}
 		row.Partition, row.ErrorCode, row.ProgressCode = int32(w.Key.ID.Partition), int16(x.Code), int16(f.refused[w.Key.ID])
 		row.HighWatermark, row.LogStartOffset = int64(x.Offsets.HighWatermark), int64(x.Offsets.LogStart)
+		row.KeepReserve = x.KeepReserve
 		row.Compaction = wire.FetchResponseTopicPartitionCompaction{Everywhere: int64(x.Told.Everywhere), Used: int64(x.Told.Used),
 			Reaped: int64(x.Told.Reaped), Reapings: x.Told.Reapings, Wanted: int64(x.Told.Wanted)}
 		if x.Diverging != nil {

@@ -80,6 +80,8 @@ var ownMembers = map[string]ownMember{
 	"DescribeClusterResponse.Report": {100, 0},
 
 	"FetchRequest.TakesPushes":                            {100, 0},
+	"FetchRequest.DiskFull":                               {101, 0},
+	"FetchResponseTopicPartition.KeepReserve":             {102, 0},
 	"FetchRequestTopicPartition.DurableEnd":               {100, -1},
 	"FetchResponseTopicPartition.ProgressCode":            {100, 0},
 	"DeleteRecordsRequestTopicPartition.CompactBelow":     {100, 0},

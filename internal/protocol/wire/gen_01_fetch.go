@@ -22,6 +22,7 @@ type FetchRequest struct {
 	SessionEpoch    int32 // since version 7, default -1
 	IsolationLevel  int8  // since version 4
 	TakesPushes     bool  // tag 100
+	DiskFull        bool  // tag 101
 }
 
 // NewFetchRequest returns the defaults.
@@ -111,6 +112,9 @@ func (v *FetchRequest) decode(r *bin.Reader, version int16, flex bool) {
 		case 100:
 			v.TakesPushes = r.Bool()
 			r.CloseTag(rest)
+		case 101:
+			v.DiskFull = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -164,6 +168,10 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 	if hasTakesPushes {
 		n++
 	}
+	hasDiskFull := v.DiskFull
+	if hasDiskFull {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasClusterID {
 		dst = append(dst, 0)
@@ -181,6 +189,12 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 		dst = append(dst, 100)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.TakesPushes)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasDiskFull {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.DiskFull)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
@@ -624,6 +638,7 @@ type FetchResponseTopicPartition struct {
 	PreferredReadReplica int32                                    // since version 11, default -1
 	ErrorCode            int16
 	ProgressCode         int16 // tag 100
+	KeepReserve          bool  // tag 102
 }
 
 // NewFetchResponseTopicPartition returns the defaults.
@@ -684,6 +699,9 @@ func (v *FetchResponseTopicPartition) decode(r *bin.Reader, version int16, flex 
 		case 101:
 			v.Compaction.decode(r, version, flex)
 			r.CloseTag(rest)
+		case 102:
+			v.KeepReserve = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -734,6 +752,10 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 	if hasCompaction {
 		n++
 	}
+	hasKeepReserve := v.KeepReserve
+	if hasKeepReserve {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasDivergingEpoch {
 		dst = append(dst, 0)
@@ -763,6 +785,12 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 		dst = append(dst, 101)
 		mark := len(dst)
 		dst = v.Compaction.append(dst, version, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasKeepReserve {
+		dst = append(dst, 102)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.KeepReserve)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

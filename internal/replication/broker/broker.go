@@ -87,7 +87,9 @@ type Broker struct {
 	settings atomic.Pointer[config.Broker]
 	// Doubted are the topics whose settings cannot be obeyed as they are written.
 	Doubted Doubted
-	stater  stater
+	// FullFollowers is told what each follower's fetch says of its disk.
+	FullFollowers partition.FullFollowers
+	stater        stater
 
 	mu struct {
 		sync.Mutex
@@ -187,7 +189,8 @@ func New(o Options) *Broker {
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,
-		ISR: b.propose, Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
+		FullFollowers: &b.FullFollowers,
+		ISR:           b.propose, Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,
 		Pace: partition.NewPace(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()
 	b.table.Store(&table{

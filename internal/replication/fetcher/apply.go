@@ -49,11 +49,12 @@ func (l *leader) resolve(dst []answer, r *wire.FetchResponse, asked map[*followe
 // apply hands an answer to its partition, with the records where they were read
 // to. What would wait for the disk is left for later. flushes says that the caller has the
 // flush round begun.
-func (l *leader) apply(a *answer, flushes bool) {
+func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 	p := a.part
 	r := partition.Replicated{Epoch: a.asked.Epoch, From: a.asked.From, Records: p.RecordBatches,
 		HighWatermark: kafka.Offset(p.HighWatermark), LogStart: kafka.Offset(p.LogStartOffset), Code: kafka.ErrorCode(p.ErrorCode), Later: flushes}
 	r.Told = toldIn(p)
+	r.KeepReserve = p.KeepReserve || !q.DiskFull // the disk may have filled since the leader was asked
 	if p.DivergingEpoch.Epoch >= 0 || p.DivergingEpoch.EndOffset >= 0 {
 		r.Diverging = &partition.EpochEnd{Epoch: kafka.LeaderEpoch(p.DivergingEpoch.Epoch), End: kafka.Offset(p.DivergingEpoch.EndOffset)}
 	}

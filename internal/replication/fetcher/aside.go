@@ -69,6 +69,7 @@ func (s *aside) compose(now time.Time) (wait time.Duration, ok bool) {
 	topics := s.request.Topics[:0]
 	s.request.Default() // no session, and no wait
 	s.request.ReplicaState = wire.FetchRequestReplicaState{ID: int32(l.f.o.Self), Epoch: int64(broker)}
+	s.request.DiskFull = l.f.o.isDiskFull()
 	s.request.MaxBytes = asideResponseBytes
 	s.request.Topics = appendTopics(topics, s.list, min(asidePartitionBytes, l.f.o.PartitionBytes))
 	return 0, true
@@ -85,7 +86,7 @@ func (s *aside) take(err error) time.Duration {
 		l.f.stats.Fetches.Add(1)
 		s.answers = l.resolve(s.answers, &s.response, s.asked)
 		for i := range s.answers {
-			l.apply(&s.answers[i], false)
+			l.apply(&s.request, &s.answers[i], false)
 		}
 	} else {
 		l.f.stats.Lost.Add(1)

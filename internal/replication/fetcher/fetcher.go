@@ -43,6 +43,8 @@ type Options struct {
 	Log           *slog.Logger
 	// Flusher makes durable what was fetched; it is the data directory.
 	Flusher Flusher
+	// DiskFull, when set, reports whether the data directory is below its reserve. Every fetch tells its leader.
+	DiskFull func() bool
 	// TakesPushes tells leaders that they may push instead of answering; see package push.
 	TakesPushes bool
 	// Driver runs the lanes; nil: with goroutines.
@@ -54,6 +56,8 @@ type Options struct {
 	// all, at once. A larger batch comes whole.
 	PartitionBytes, ResponseBytes int
 }
+
+func (o *Options) isDiskFull() bool { return o.DiskFull != nil && o.DiskFull() }
 
 // The defaults are those of Apache Kafka: replica.fetch.wait.max.ms,
 // replica.fetch.max.bytes, replica.fetch.response.max.bytes.

@@ -248,6 +248,7 @@ func (s *session) encodeLocked(whole bool, broker kafka.BrokerEpoch) {
 	q.ReplicaState = wire.FetchRequestReplicaState{ID: int32(o.Self), Epoch: int64(broker)}
 	q.MinBytes, q.MaxBytes = 1, int32(o.ResponseBytes)
 	q.SessionID, q.SessionEpoch, q.TakesPushes = s.id, s.epoch, o.TakesPushes
+	q.DiskFull = o.isDiskFull()
 	slices.SortFunc(s.list, byID)
 	s.l.carryLocked(s.list)
 	q.Topics = appendTopics(topics, s.list, o.PartitionBytes)
@@ -340,7 +341,7 @@ func (s *session) settle(code kafka.ErrorCode, err error) bool {
 	s.answers = l.resolve(s.answers[:0], &s.response, nil)
 	var early []*follower
 	for i := range s.answers {
-		l.apply(&s.answers[i], true)
+		l.apply(&s.request, &s.answers[i], true)
 		s.read += s.answers[i].read
 		if code := kafka.ErrorCode(s.answers[i].part.ProgressCode); isEarly(code) {
 			early = append(early, s.answers[i].n)

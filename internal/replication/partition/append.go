@@ -41,7 +41,7 @@ type AppendRequest struct {
 	// Claim is set for a transactional batch, and for no other: see Transactions.Begin. Such a batch has no owner and waits
 	// for the whole ISR. If it is the broker's own, Transactions.Admit has the last word, and its sequence does not count.
 	Claim *producer.Claim
-	// Reserve says that the batch ends a transaction, and may use a quarter of the disk's reserve.
+	// Reserve says that the batch ends a transaction, and may use half of the disk's reserve.
 	Reserve bool
 	// Wait says what the acknowledgement stands for.
 	Wait Wait
@@ -245,6 +245,9 @@ func (p *Partition) admitLocked(needISR, reserve bool) (AppendResult, bool) {
 		// Every client retries this code; Kafka's own answer to a full disk is
 		// to take the directory offline (docs/guide/differences.md).
 		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: "the broker's disk has less free space than its reserve; writes are accepted again when there is more"}, false
+	case !reserve && (diskReserve{p}).refusesPlainLocked(needISR):
+		return AppendResult{Code: kafka.ErrNotEnoughReplicas,
+			Message: "fewer in-sync replicas than min.insync.replicas have disk space; writes are accepted again when there is more"}, false
 	}
 	return AppendResult{}, true
 }

@@ -47,6 +47,8 @@
 //	append.go     the produce walk
 //	transactions.go  transactional batches, the last stable offset, what is open
 //	markers.go    ending transactions
+//	reserve.go    what may use the reserve of a full follower
+//	resent.go     records that a follower asks for again are verified
 //	repeated.go   whether a batch with known numbers is a retry
 //	read.go       the fetch walk of consumers and followers, look-ups, waiting for data
 //	replica.go    a follower: what to fetch, what to take over, what to report

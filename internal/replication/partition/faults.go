@@ -33,6 +33,10 @@ type Faults struct {
 	ForgetReaped, InheritNothing bool
 	// MarkersNeedSpace refuses markers on a full disk, CopiesNeedSpace has a follower refuse what comes before them.
 	MarkersNeedSpace, CopiesNeedSpace bool
+	// CopiesSpendReserve has a full follower copy plain records for as long as a marker would find room.
+	CopiesSpendReserve bool
+	// ResendsUnverified has a leader send the same bytes again and again to a follower that refuses them.
+	ResendsUnverified bool
 	// AwaitsHighWatermark has a read_committed fetch wait for the high watermark. TrimsOpen deletes records of open transactions.
 	AwaitsHighWatermark, TrimsOpen bool
 }

@@ -100,6 +100,9 @@ type Options struct {
 	// Pace, when set, bounds what followers here copy for the planner; see Following.Paced.
 	Pace *Throttle
 
+	// FullFollowers, when set, are those of all leaders on this broker.
+	FullFollowers *FullFollowers
+
 	Faults Faults
 
 	shared *outward // see Shared
@@ -146,7 +149,8 @@ type Partition struct {
 		txns  *producer.Term // of the epoch; nil until it leads and has to do with a transaction
 		// following is the state of a follower.
 		following following
-		pushes    *pushes  // of a leader; nil before the first small append of its epoch
+		pushes    *pushes // of a leader; nil before the first small append of its epoch
+		sent      lastSent
 		lastCut   *Cut     // since the partition was opened; nil without one
 		reaping   *reaping // nil where compaction has never mattered
 		// high is the largest high watermark that this replica knew when its role
@@ -179,6 +183,7 @@ type outward struct {
 	starved    func(*Partition)
 	unreadable func(*Partition, error)
 	missed     func(*Partition, kafka.Offset)
+	full       *FullFollowers
 	stamp      func(time.Time) kafka.Timestamp
 	recordTime func(time.Time) kafka.Timestamp
 }
@@ -256,7 +261,7 @@ const lagMaxDefault = 30 * time.Second
 func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
-			missed: o.Missed, stamp: o.Stamp, recordTime: o.RecordTime}
+			missed: o.Missed, full: o.FullFollowers, stamp: o.Stamp, recordTime: o.RecordTime}
 	}
 	return o
 }

@@ -236,7 +236,8 @@ type Reporter interface{ Progressed(*Partition) }
 // a log that a fetch has matched in it. The caller has the flush round begun. Progress goes to the reporter from here on.
 func (x Pushes) Take(leader kafka.BrokerID, piece Piece, to Reporter) bool {
 	p := x.p
-	r := Replicated{Epoch: piece.Epoch, From: piece.From, Records: piece.Records, HighWatermark: piece.HighWatermark, Later: true}
+	r := Replicated{Epoch: piece.Epoch, From: piece.From, Records: piece.Records, HighWatermark: piece.HighWatermark,
+		KeepReserve: true, Later: true}
 	var a after
 	p.takeTurn()
 	p.mu.Lock()

@@ -62,6 +62,8 @@ type ReadResult struct {
 	Pushed bool
 	// Urgent: the follower is to get this answer now, whatever it has been told before.
 	Urgent bool
+	// KeepReserve: the follower's disk is full, and it must not copy these records into its reserve.
+	KeepReserve bool
 	// Told is for followers, and for who mends.
 	Told     compaction.Told
 	standing standing
@@ -224,6 +226,8 @@ func (p *Partition) readAsReplica(r ReadRequest) ReadResult {
 	matched := result.Code == kafka.ErrNone && result.Diverging == nil
 	begun := matched && turn == fetches && Pushes{p}.beginLocked(r, now)
 	throttle := p.sendThrottleLocked(r.Replica)
+	r.Again = r.Again || p.mu.sent.isRepeated(r)
+	result.KeepReserve = matched && diskReserve{p}.isKeptByLocked(r)
 	p.release(&a)
 	if begun {
 		return ReadResult{Pushed: true}
@@ -233,14 +237,14 @@ func (p *Partition) readAsReplica(r ReadRequest) ReadResult {
 		return result
 	}
 	if throttle == nil {
-		return p.readTo(result.Offsets.LogEnd, r, result)
+		return readForReplica(p, r, result)
 	}
 	room, _ := throttle.room()
 	if room == 0 {
 		return result
 	}
 	r.MaxBytes = int(min(int64(r.MaxBytes), room))
-	result = p.readTo(result.Offsets.LogEnd, r, result)
+	result = readForReplica(p, r, result)
 	throttle.take(result.Range.Length)
 	return result
 }

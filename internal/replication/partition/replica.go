@@ -96,6 +96,8 @@ type Replicated struct {
 	HighWatermark, LogStart kafka.Offset
 	Code                    kafka.ErrorCode
 	Told                    compaction.Told
+	// KeepReserve says that the leader may be taking plain records: a full disk takes none of these.
+	KeepReserve bool
 	// Later says that the caller has the flush round begun that makes the records durable.
 	Later bool
 }
@@ -278,7 +280,7 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 
 // appendReceivedLocked appends in runs that fit into a segment.
 func (p *Partition) appendReceivedLocked(r Replicated) error {
-	if len(p.received) > 0 && p.storage.Full() && !(Transactions{p}).copiesIntoReserve() {
+	if len(p.received) > 0 && p.storage.Full() && !(diskReserve{p}).takes(r) {
 		return fmt.Errorf("replicate %s-%d: the disk is below its reserve: %w", p.Topic(), p.id.Partition, log.ErrNoSpace)
 	}
 	c, now := p.config.Load(), p.outward.appendTime(p.clock.Now())

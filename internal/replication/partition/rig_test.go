@@ -29,6 +29,8 @@ import (
 // test says who appends, flushes, fetches, reports, dies and leads. The metadata is
 // what the test says.
 type cluster struct {
+	fullFollowers partition.FullFollowers
+
 	t     tester
 	nodes []*node
 	clock *clock.Sim
@@ -355,7 +357,7 @@ func (n *node) askOf(leader *node, incarnation kafka.BrokerEpoch) fetching {
 	r := leader.Read(partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch,
 		Replica: n.id, ReplicaEpoch: incarnation, LogStart: at.LogStart})
 	a := partition.Replicated{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging, HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}
-	a.Told = r.Told
+	a.Told, a.KeepReserve = r.Told, r.KeepReserve
 	if r.Range.Source != nil {
 		a.Records = make([]byte, r.Range.Length)
 		if _, err := r.Range.Source.ReadAt(a.Records, r.Range.Position); err != nil && !errors.Is(err, io.EOF) {

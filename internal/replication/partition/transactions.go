@@ -2,12 +2,10 @@ package partition
 
 import (
 	"errors"
-	"slices"
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
-	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/producer"
 )
@@ -116,15 +114,6 @@ func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (pr
 		return verdict, nil
 	}
 	return verdict, err
-}
-
-// copiesIntoReserve reports whether a follower with a full disk takes what it has received all the same: a
-// marker is committed only with everything before it. The caller has the turn.
-func (t Transactions) copiesIntoReserve() bool {
-	p := t.p
-	transactional := p.Topic() == kafka.TransactionsTopic || p.log.Producers().HadTransactions() ||
-		slices.ContainsFunc(p.received, func(h record.Header) bool { return h.Attributes.Transactional() })
-	return transactional && datadir.HasRoomToEnd(p.storage) && !p.planted.Plants(p.planted.CopiesNeedSpace)
 }
 
 // lastStableLocked is where those stop who read committed records only.

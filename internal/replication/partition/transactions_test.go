@@ -81,7 +81,7 @@ func (n *node) wantCommitted(end kafka.Offset, aborted ...log.Aborted) {
 // remake gives a node without a role another partition on its log.
 func (n *node) remake(storage partition.Storage, faults partition.Faults) {
 	n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: n.Log(), Storage: storage,
-		Clock: n.c.clock, Config: &n.c.settings, Faults: faults})
+		Clock: n.c.clock, Config: &n.c.settings, Faults: faults, FullFollowers: &n.c.fullFollowers})
 }
 
 // findingOf runs a world up to its first finding.
@@ -262,7 +262,7 @@ func endOnAFullDisk(t tester, faults partition.Faults) {
 		t.Errorf("a follower copies a plain topic into its reserve")
 	}
 	a.produceIn(txnOf(1), 0, "in")
-	disks[0].sixteenths = 11
+	disks[0].sixteenths = 7
 	a.end(txnOf(1), false).want(kafka.ErrNotEnoughReplicas)
 	disks[0].sixteenths = 13
 	a.produceIn(txnOf(1), 1, "more").want(kafka.ErrNotEnoughReplicas)
@@ -270,9 +270,9 @@ func endOnAFullDisk(t tester, faults partition.Faults) {
 	c.catchUp(b)
 	marker.want(kafka.ErrNone)
 	a.end(txnOf(2), false)
-	disks[1].sixteenths = 11
+	disks[1].sixteenths = 7
 	if err := b.ask().arrive(); err == nil {
-		t.Errorf("a follower copies past the quarter of its reserve")
+		t.Errorf("a follower copies past half of its reserve")
 	}
 }
 

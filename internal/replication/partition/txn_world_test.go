@@ -22,9 +22,9 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// How many sixteenths of its reserve a disk has free. What ends a transaction needs twelve.
+// How many sixteenths of its reserve a disk has free. What ends a transaction needs eight.
 const (
-	roomy, full, overfull int64 = 16, 13, 11
+	roomy, full, overfull int64 = 16, 13, 7
 )
 
 // The producers. The broker writes the batches of the second one itself, as it does with offsets.
@@ -141,7 +141,7 @@ func (w *txnChaos) end(p *party) {
 	w.story = append(w.story, line{p.txn.Producer, true})
 	switch w.disks[w.leader].sixteenths {
 	case overfull:
-		w.t.Fatalf("a marker has used more than a quarter of the reserve")
+		w.t.Fatalf("a marker has used more than half of the reserve")
 	case full:
 		w.seen["markers on a full disk"]++
 	}
@@ -155,7 +155,7 @@ func (w *txnChaos) copy() {
 		w.must(err)
 	}
 	if free == overfull && len(f.answer.Records) > 0 && n.Log().End() > before {
-		w.t.Fatalf("a follower has used more than a quarter of the reserve")
+		w.t.Fatalf("a follower has used more than half of the reserve")
 	}
 	if _, matched := n.Progress(); matched {
 		w.electable = true

@@ -97,6 +97,7 @@ func (a *API) fetch(r *Request) (*Reply, Pending) {
 	wait := min(time.Duration(max(0, f.q.MaxWaitMillis))*time.Millisecond, fetchWaitMax)
 	f.wait = session.NewWait(r.Received, wait, f.reader.isReplica())
 	if f.reader.isReplica() {
+		a.o.Broker.FullFollowers.Set(f.reader.replica, f.q.DiskFull)
 		f.takeProgress()
 	}
 	if f.reader.isReplica() && f.q.TakesPushes && a.o.Pushes != nil {

@@ -340,6 +340,9 @@ func (b *building) partitionTags(res answered) {
 	if res.Told != (compaction.Told{}) {
 		n++
 	}
+	if res.KeepReserve {
+		n++
+	}
 	b.uv(n)
 	if res.Diverging != nil {
 		b.uv(0)
@@ -360,26 +363,36 @@ func (b *building) partitionTags(res answered) {
 		b.uv(2)
 		b.i16(int16(res.progress))
 	}
-	if t := res.Told; t != (compaction.Told{}) {
-		b.uv(compactionTag)
-		size := 3*8 + 4 + 1
-		if t.Wanted != 0 {
-			size += 2 + 8
-		}
-		b.uv(size)
-		b.i64(int64(t.Everywhere))
-		b.i64(int64(t.Used))
-		b.i64(int64(t.Reaped))
-		b.i32(t.Reapings)
-		if t.Wanted == 0 {
-			b.uv(0)
-			return
-		}
-		b.uv(1) // one tag: 0, of 8 bytes
-		b.uv(0)
-		b.uv(8)
-		b.i64(int64(t.Wanted))
+	if res.Told != (compaction.Told{}) {
+		b.compaction(res.Told)
 	}
+	if res.KeepReserve {
+		b.reply.buf = append(b.reply.buf, keepReserveTag, 1, 1) // one byte: true
+	}
+}
+
+// keepReserveTag is that of partition.ReadResult.KeepReserve.
+const keepReserveTag = 102
+
+func (b *building) compaction(t compaction.Told) {
+	b.uv(compactionTag)
+	size := 3*8 + 4 + 1
+	if t.Wanted != 0 {
+		size += 2 + 8
+	}
+	b.uv(size)
+	b.i64(int64(t.Everywhere))
+	b.i64(int64(t.Used))
+	b.i64(int64(t.Reaped))
+	b.i32(t.Reapings)
+	if t.Wanted == 0 {
+		b.uv(0)
+		return
+	}
+	b.uv(1) // one tag: 0, of 8 bytes
+	b.uv(0)
+	b.uv(8)
+	b.i64(int64(t.Wanted))
 }
 
 func (b *building) seal(f *fetching) *Reply {

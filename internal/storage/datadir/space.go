@@ -86,13 +86,21 @@ type Room interface {
 	Wanted() int64
 }
 
-// HasRoomToEnd reports whether a full directory still takes what ends a transaction. That gets a quarter
+// HasRoomToEnd reports whether a full directory still takes what ends a transaction. That gets half
 // of the reserve: an open transaction holds retention back, so that nothing else would free space.
 func HasRoomToEnd(r Room) bool {
 	free, _ := r.Space()
-	reserve := r.Wanted() / 5 * 4
-	return free >= reserve-reserve/4
+	return free >= reserveOf(r)/2
 }
+
+// HasRoomForTail reports whether it takes so many bytes that a leader had accepted before it knew of the full disk, and
+// that stand before the next marker. They stop early enough to leave markers an eighth of the reserve.
+func HasRoomForTail(r Room, bytes int64) bool {
+	free, _ := r.Space()
+	return free-bytes >= reserveOf(r)/8*5
+}
+
+func reserveOf(r Room) int64 { return r.Wanted() / 5 * 4 }
 
 // Spare is how many bytes compaction may write now. It gets half of the reserve, which appends cannot
 // use: otherwise a disk full of compacted topics would stay full.

@@ -135,3 +135,30 @@ func (l *Log) proveChain(w *logfile.Walk, next, end kafka.Offset) error {
 	return &CorruptionError{File: w.Name, Position: at, Offset: next,
 		Cause: fmt.Errorf("offset %d after %d: %w", follows, next, logfile.ErrOrder)}
 }
+
+// proveOffsets checks that the batches of a range leave no gap, also towards what follows them. No checksum covers a base
+// offset, and proveBatches does not see that the first one has become smaller.
+func (l *Log) proveOffsets(rng Range) error {
+	s := rng.Source
+	l.mu.Lock()
+	size, end := s.size, s.end
+	l.mu.Unlock()
+	w := logfile.NewWalk(s, s.name, rng.Position, size)
+	defer w.Close()
+	for next := rng.Base; w.Position <= rng.Position+rng.Length; {
+		at := w.Position
+		h, err := w.Next()
+		isLast := errors.Is(err, io.EOF)
+		switch {
+		case isLast && next == end:
+			return nil
+		case err != nil && !isLast:
+			return err
+		case isLast || h.BaseOffset != next:
+			return &CorruptionError{File: s.name, Position: at, Walked: at - rng.Position, Offset: next,
+				Cause: fmt.Errorf("no batch begins at offset %d: %w", next, logfile.ErrOrder)}
+		}
+		next = h.End()
+	}
+	return nil
+}
