@@ -198,7 +198,6 @@ var brokerLaterTable = keysOf(Low, []ignoredKey{
 	{"offsets.load.buffer.size", Int, "5242880", "the read size when offsets are loaded", noTuning},
 	{"group.coordinator.threads", Int, "4", "the threads of the coordinator", noThreads},
 	{"group.coordinator.rebalance.protocols", List, "classic,consumer,streams", "the supported group protocols", notGroups},
-	{"transaction.state.log.min.isr", Int, "", "the min ISR of the transaction log", "min.insync.replicas counts for it, too"},
 	{"transaction.abort.timed.out.transaction.cleanup.interval.ms", Int, "10000", "how often late transactions are aborted", noTuning},
 	{"transaction.partition.verification.enable", Bool, "true", "whether produce checks its transaction", "every transaction is verified"},
 	{"share.coordinator.state.topic.replication.factor", Short, "", "the replication factor of the share-group state", notGroups},

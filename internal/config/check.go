@@ -88,6 +88,9 @@ func check(s Sources, env []string) []Finding {
 		if why, ok := idle[s.Key]; ok && f.Verdict == VerdictAccepted {
 			f.Verdict, f.Text = VerdictIgnored, why
 		}
+		if f.Verdict == VerdictAccepted {
+			judgeCopies(&f, final)
+		}
 		cost := unsafeCost(s, final)
 		if cost == "" || f.Verdict == VerdictIgnored {
 			list = append(list, f)

@@ -15,6 +15,7 @@ import (
 type Transactions struct {
 	Partitions        int
 	ReplicationFactor int // 0: as the internal topic of groups
+	MinISR            int // counts where it is more than the topic would have
 	SegmentBytes      int64
 	MaxTimeout        time.Duration
 	IDExpiration      time.Duration
@@ -37,6 +38,9 @@ var coordinatorsTable = []Key{
 		Doc: "The partitions of the internal topic of transactions, 1,000 at most. It applies when the topic is created."},
 	{Name: "transaction.state.log.replication.factor", Type: Short, Derived: "as the internal topic of consumer groups", Importance: High,
 		Doc: "The replication factor of the internal topic of transactions. It never has fewer replicas than that of consumer groups."},
+	{Name: "transaction.state.log.min.isr", Type: Int, Derived: "as min.insync.replicas", Importance: High,
+		Doc: "The min ISR of the internal topic of transactions, if that is more than it would have; at most its replicas. " +
+			"It is stored as the topic's min.insync.replicas, unless the topic has one."},
 	{Name: "transaction.state.log.segment.bytes", Type: Int, Default: "104857600", Importance: High,
 		Doc: "The segment size of the internal topic of transactions, 1 MiB at least. It applies when the topic is created."},
 	{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", Rule: atLeast(1), Importance: High,
@@ -70,6 +74,7 @@ func transactionsOf(v map[string]Value) Transactions {
 	return Transactions{
 		Partitions:        int(min(max(v["transaction.state.log.num.partitions"].Int, 1), 1000)),
 		ReplicationFactor: int(v["transaction.state.log.replication.factor"].Int),
+		MinISR:            int(v["transaction.state.log.min.isr"].Int),
 		SegmentBytes:      max(v["transaction.state.log.segment.bytes"].Int, 1<<20),
 		MaxTimeout:        millis(v["transaction.max.timeout.ms"].Int),
 		IDExpiration:      millis(v["transactional.id.expiration.ms"].Int),

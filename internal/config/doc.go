@@ -49,6 +49,7 @@
 //	login.go         how clients log in
 //	broker_login_table.go  the settings of that
 //	issuer.go        whom an identity provider needs its certificate from
+//	spare_copy.go    settings with which every restart stops writes
 //	misspelt.go      settings that miss their listener
 //	admission.go     ignored settings that would decide who gets in
 //	provider.go      placeholders, filled from files and the environment

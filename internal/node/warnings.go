@@ -58,6 +58,7 @@ func (n *Node) warnings() (list []admin.Check) {
 	say("compaction", n.lateCompaction(), false)
 	say("clock", n.time.Warning(), false)
 	say("audit log", n.unaudited(), false)
+	take(verdict.SpareCopies(image))
 	take(verdict.BoundedMinISR(n.broker.Settings(), image))
 	for _, c := range verdict.Policy(n.broker.Settings(), image, n.broker.Doubted.All()) {
 		take(c)

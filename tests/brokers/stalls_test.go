@@ -4,6 +4,7 @@ import (
 	"context"
 	"path"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"holdfast/internal/cluster/planner"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
 )
 
 func TestStalls_ANewReplicaHasItsLeaderRepaired(t *testing.T) {
@@ -88,4 +90,19 @@ func TestStalls_FullFollowersKeepRoomForMarkers(t *testing.T) {
 			g.t.Errorf("the last stable offset is %d, want two records and the marker: %v", got, err)
 		}
 	}, "transaction.state.log.num.partitions", "1")
+}
+
+func TestStalls_TwoCopiesAreAWarning(t *testing.T) {
+	growing(t, 1, 3, func(g grower) {
+		g.createTopic(g.c, "three", 1, 3)
+		g.createTopic(g.c, "two", 1, 2)
+		<-time.After(time.Second)
+		checks := statusOf(g.t, g.c, 1).Checks
+		warns := func(c admin.CheckStatus) bool {
+			return c.OK && !c.Damage && strings.Contains(c.Reason, "must be in sync: two. ")
+		}
+		if !slices.ContainsFunc(checks, warns) {
+			g.t.Errorf("no warning: %+v", checks)
+		}
+	})
 }

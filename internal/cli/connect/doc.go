@@ -21,6 +21,7 @@
 //	cluster_troubles.go   what health knows, for the other commands
 //	advertised.go         brokers that tell clients a wrong address
 //	operator.go           a login with the broker's secret, for commands that manage users and rights
+//	time_left.go          how long moves will take
 //	client_probe.go       who speaks at an address
 //	cluster_strangers.go  addresses that lead to different clusters
 //	admin_doors.go        what the brokers' admin listeners tell

@@ -302,7 +302,7 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	var plan []topicResult
 	if settings[topic].Values["cleanup.policy"] == "compact" {
 		why := trimNeedsDelete
-		if topic == kafka.OffsetsTopic || topic == kafka.TransactionsTopic {
+		if kafka.IsInternalTopic(topic) {
 			why = "the brokers keep their own state there, and compaction removes what is outdated"
 		}
 		return fmt.Errorf("%s cannot be trimmed: %s", command.Clean(topic), why)

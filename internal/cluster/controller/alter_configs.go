@@ -45,8 +45,11 @@ func (d *decision) warnOf(r ResourceChange) string {
 	}
 	t := d.image.TopicByName(r.Resource.Name)
 	for _, c := range r.Changes {
-		if c.Key == minISRKey && c.Op == ConfigSet && c.Value != nil && *c.Value == "1" {
-			return warnOfMinISR(config.Topic{MinISR: 1}, t.Partitions[0].TargetReplicas)
+		if c.Key != minISRKey || c.Op != ConfigSet || c.Value == nil {
+			continue
+		}
+		if minISR, err := strconv.Atoi(*c.Value); err == nil {
+			return warnOfMinISR(config.Topic{MinISR: minISR}, t.Partitions[0].TargetReplicas)
 		}
 	}
 	return ""
@@ -214,6 +217,7 @@ func listOf(text string) []string {
 
 func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) *Error {
 	t := d.image.TopicByName(r.Name)
+	keepSynced(r.Name, after)
 	settings, err := d.checkTopicSettings(before, after)
 	if err != nil {
 		return err

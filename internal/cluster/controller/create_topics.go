@@ -96,6 +96,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	if err != nil {
 		return err
 	}
+	keepSynced(t.Name, overrides)
 	settings, err := d.checkTopicSettings(nil, overrides)
 	if err != nil {
 		return err
@@ -106,6 +107,9 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	plan, err := d.plan(t)
 	if err != nil {
 		return err
+	}
+	if t.Name == kafka.TransactionsTopic {
+		raiseMinISR(d, overrides, &settings, plan.factor)
 	}
 	if err := settings.CheckReplication(plan.factor); err != nil {
 		return refuse(kafka.ErrInvalidConfig, "%v", err)

@@ -1,10 +1,7 @@
 package controller
 
 import (
-	"slices"
-
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -79,32 +76,4 @@ func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.T
 		return nil, refuse(kafka.ErrTopicDeletionDisabled, "the deletion of topics is disabled (delete.topic.enable)")
 	}
 	return t, nil
-}
-
-// internalTopics hold what the brokers themselves remember.
-var internalTopics = []string{offsetsTopic, kafka.TransactionsTopic}
-
-func internal(name string) bool { return slices.Contains(internalTopics, name) }
-
-// contentOf says what an internal topic holds.
-func contentOf(name string) string {
-	if name == kafka.TransactionsTopic {
-		return "the state of transactions"
-	}
-	return "the offsets of consumer groups"
-}
-
-// checkInternal refuses settings under which what the brokers remember would be
-// forgotten. Kafka takes them, and the groups' positions go with the next
-// retention.
-func checkInternal(name string, settings config.Topic) *Error {
-	switch {
-	case !internal(name):
-		return nil
-	case !settings.Compact || settings.Delete:
-		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its cleanup.policy must be compact", name, contentOf(name))
-	case settings.Durability == config.DurabilityPageCache:
-		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its durability must be fsync", name, contentOf(name))
-	}
-	return nil
 }

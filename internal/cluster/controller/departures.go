@@ -107,7 +107,7 @@ func (c MarkBrokers) otherWay(image *meta.Image, t *meta.Topic, staying int) str
 			return fmt.Sprintf(". Broker %[1]d is drained, and does not count: `holdfast cluster drain %[1]d --cancel` ends that", d.Broker)
 		}
 	}
-	if slices.Contains(internalTopics, t.Name) {
+	if kafka.IsInternalTopic(t.Name) {
 		return ""
 	}
 	return ". Fewer copies would do, and are less safe: `" + shell.Holdfast("topic alter", t.Name).With("-r", staying).String() + "`"

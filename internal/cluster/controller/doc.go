@@ -80,7 +80,7 @@
 //	state_defaults.go    StateDefaults: what files say, and the stored defaults
 //	alter_acls.go        AlterACLs: access rules
 //	alter_credentials.go AlterCredentials: users and their passwords
-//	transactions_topic.go the internal topic of transactions, and its reserved name
+//	internal_topics.go   the topics of groups and transactions: settings, replicas, reserved names
 //	group_settings.go    AlterConfigs of single groups
 //	alter_quotas.go      AlterQuotas
 //	min_isr.go           what a change of min ISR means for partitions

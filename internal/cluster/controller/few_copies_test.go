@@ -77,6 +77,8 @@ func TestFewCopies_EveryWayWarns(t *testing.T) {
 	type said struct{ got, want string }
 	all := []said{
 		{made(topic("three", 1, 3)), ""},
+		{made(topic("two", 1, 2)), "writes stop whenever"},
+		{made(topic("strict", 1, 3, "min.insync.replicas", "3")), "with 4 replicas they go on"},
 		{made(topic("one", 1, 1)), single},
 		{made(placedOn("placed", 2)), single},
 		{made(topic("weak", 1, 3, "min.insync.replicas", "1")), "only one of 3 replicas"},

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"strings"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -30,13 +31,15 @@ func checkTopicReplication(t *meta.Topic, settings config.Topic) *Error {
 	return nil
 }
 
-// warnOfMinISR tells an operator when a promise is weaker than it looks.
+// warnOfMinISR tells an operator when a promise is weaker than it looks, or a restart stops writes.
 func warnOfMinISR(settings config.Topic, factor int) string {
 	if settings.MinISRBounded && settings.MinISR > factor {
-		return fmt.Sprintf("%s=%d is the default, but a topic with %d replicas cannot have that many in sync: %d is used instead", minISRKey, settings.MinISR, factor, factor)
+		bounded := fmt.Sprintf("%s=%d is the default, but a topic with %d replicas cannot have that many in sync: %d is used instead",
+			minISRKey, settings.MinISR, factor, factor)
+		return strings.TrimSuffix(bounded+"; "+config.NoSpareCopy(factor, factor, "writes"), "; ")
 	}
 	if factor > 1 && settings.EffectiveMinISR(factor) == 1 {
 		return fmt.Sprintf("%s=1: a write can be acknowledged when only one of %d replicas has it, and is lost if that one is lost", minISRKey, factor)
 	}
-	return ""
+	return config.NoSpareCopy(settings.EffectiveMinISR(factor), factor, "writes")
 }

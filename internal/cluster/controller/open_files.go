@@ -14,7 +14,7 @@ const offsetsTopic = kafka.OffsetsTopic
 // leaves the rest closed and says so. Replicas are spread evenly, so that the sum counts.
 func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 	hosts, most := len(d.image.Hosts()), config.LogsMax(d.in.OpenFiles)
-	if most == 0 || hosts == 0 || internal(topic) {
+	if most == 0 || hosts == 0 || kafka.IsInternalTopic(topic) {
 		return nil
 	}
 	if d.replicas == 0 {

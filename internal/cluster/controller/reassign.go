@@ -143,14 +143,14 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 	var short []func()
 	look := func(t *meta.Topic, p meta.Partition) {
 		want := min(p.Regrow, live) // min ISR waits until it has all of them
-		if staying >= enough && internal(t.Name) {
+		if staying >= enough && kafka.IsInternalTopic(t.Name) {
 			want = max(want, d.internalFactor(t.Name, staying))
 		}
 		if t.Name == kafka.TransactionsTopic && d.image.FeatureLevel() >= meta.LevelTransactions {
 			want = max(want, asOffsets)
 		}
 		switch {
-		case p.IsReassigning() && (internal(t.Name) || p.Regrow > 0):
+		case p.IsReassigning() && (kafka.IsInternalTopic(t.Name) || p.Regrow > 0):
 			left--
 		case len(p.Replicas) < want && p.Leader != kafka.NoBroker:
 			short = append(short, func() {
@@ -159,7 +159,7 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 			})
 		}
 	}
-	for _, name := range internalTopics {
+	for _, name := range kafka.InternalTopics() {
 		if t := d.image.TopicByName(name); t != nil {
 			for _, p := range t.Partitions {
 				look(t, p)
@@ -167,12 +167,15 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 		}
 	}
 	for t, p := range d.image.Unsettled() {
-		if !internal(t.Name) {
+		if !kafka.IsInternalTopic(t.Name) {
 			look(t, p)
 		}
 	}
 	for _, begin := range short[:max(0, min(left, len(short)))] {
 		begin()
+	}
+	if len(short) == 0 {
+		ensureMinISR(d)
 	}
 	return reply, nil
 }
@@ -187,12 +190,4 @@ func countLive(image *meta.Image) (live, staying int) {
 		}
 	}
 	return live, staying
-}
-
-// internalFactor is the replication factor that an internal topic should have.
-func (d *decision) internalFactor(topic string, live int) int {
-	if topic == kafka.TransactionsTopic {
-		return min(transactionsFactor(d.settings(), live), live)
-	}
-	return min(offsetsFactor(d.settings(), live), live)
 }

@@ -57,6 +57,7 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 		how = stopKilled
 	}
 	d.restartPartitions(next, how)
+	syncOldOffsets(d)
 	return Reply{BrokerEpoch: meta.EpochOfEntry}, nil
 }
 

@@ -105,7 +105,7 @@ func (c UndeleteTopic) check(d *decision, t *meta.Topic) *Error {
 	case d.image.Served().TopicByName(c.Name) != nil:
 		return refuse(kafka.ErrTopicAlreadyExists, "topic %s exists: choose another name with --as, or delete that topic first",
 			clip(c.Name))
-	case slices.ContainsFunc(internalTopics, func(name string) bool { return meta.Folded(name) == meta.Folded(c.Name) }):
+	case slices.ContainsFunc(kafka.InternalTopics(), func(name string) bool { return meta.Folded(name) == meta.Folded(c.Name) }):
 		return refuse(kafka.ErrInvalidTopicException, "%s is reserved for the brokers", c.Name)
 	case c.Name == t.PlainName() && t.Deleted.Reused && !c.Force:
 		return refuse(kafka.ErrPolicyViolation, "another topic has had the name %s since, and its clients would go on at their offsets "+

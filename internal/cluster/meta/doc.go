@@ -34,6 +34,7 @@
 //	former.go           data directories that a broker had before
 //	quota.go            quotas
 //	groups.go           the settings of single groups
+//	exchange.go         when a move has enough copies to end
 //	moves.go            drains, balances, and why a partition moves
 //	deleted.go          deleted topics, and those that clients may know of
 //	incident.go         the loss ledger: incidents in two rings

@@ -230,7 +230,7 @@ func classOf(p *part) class {
 		return deleted
 	case p.size >= heavyFrom:
 		return heavy
-	case p.topic.Name == kafka.OffsetsTopic, p.topic.Name == kafka.TransactionsTopic:
+	case kafka.IsInternalTopic(p.topic.Name):
 		return internal
 	}
 	return light

@@ -27,6 +27,7 @@
 //	disk.go  disks that hang
 //	access.go    settings on access that differ between brokers
 //	policy.go    settings that cannot be obeyed; deletion that is held
+//	spare_copies.go topics that every restart stops
 //	clients.go   what it finds of groups, logins and its settings
 //	replace.go   whether the cluster can go without a broker
 //	deleted.go   deleted topics that lack copies

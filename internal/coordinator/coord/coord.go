@@ -3,7 +3,6 @@ package coord
 import (
 	"context"
 	"log/slog"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -90,18 +89,6 @@ func (c *Coordinator) Reconciled() { c.host.Reconciled() }
 func (c *Coordinator) Changed(delta meta.Delta, image *meta.Image) {
 	c.host.Changed(delta, image)
 	c.assigner.changed(delta, image)
-}
-
-// TopicCommand makes the internal topic as the broker's settings want it.
-func TopicCommand(settings *config.Broker) controller.CreateTopics {
-	setting := func(key, value string) controller.Setting { return controller.Setting{Key: key, Value: &value} }
-	topic := controller.NewTopic{Name: OffsetsTopic, Partitions: settings.OffsetsPartitions, ReplicationFactor: controller.Default,
-		Configs: []controller.Setting{setting("cleanup.policy", "compact"), setting("compression.type", "producer"),
-			setting("segment.bytes", strconv.FormatInt(settings.OffsetsSegmentBytes, 10))}}
-	if settings.OffsetsReplicationFactor > 0 {
-		topic.ReplicationFactor = settings.OffsetsReplicationFactor
-	}
-	return controller.CreateTopics{Topics: []controller.NewTopic{topic}}
 }
 
 // shardOf finds the shard of a group; nil when it is not coordinated here.

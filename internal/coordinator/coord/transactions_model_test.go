@@ -15,9 +15,9 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// How many eighths of its reserve the disk uses. Markers may use two.
+// How many eighths of its reserve the disk uses. Markers may use four.
 const (
-	roomy, full, overfull int64 = 0, 1, 3
+	roomy, full, overfull int64 = 0, 1, 5
 )
 
 // day is a seeded world around a desk, with the real host, partition and log. Commits and markers come late and again, the

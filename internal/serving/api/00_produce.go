@@ -380,7 +380,7 @@ func (p *producing) find(t *wire.ProduceRequestTopic, index int32) (*partition.P
 	if code != kafka.ErrNone {
 		return nil, code
 	}
-	if isInternal(part.Topic()) {
+	if kafka.IsInternalTopic(part.Topic()) {
 		return nil, kafka.ErrInvalidTopicException // only the coordinators write there
 	}
 	return part, kafka.ErrNone

@@ -97,8 +97,8 @@ func (a *API) autoCreate(ctx context.Context, r *Request, names []string) {
 	for _, name := range names {
 		switch {
 		case name == coord.OffsetsTopic:
-			command.Topics = append(command.Topics, coord.TopicCommand(a.settings()).Topics...)
-		case !isInternal(name):
+			command.Topics = append(command.Topics, controller.CreateOffsetsTopic(a.settings()).Topics...)
+		case !kafka.IsInternalTopic(name):
 			command.Topics = append(command.Topics, controller.NewTopic{Name: name, Partitions: controller.Default, ReplicationFactor: controller.Default})
 		}
 	}
@@ -212,7 +212,7 @@ func (a *API) metadataTopic(c *Conn, image *meta.Image, q *wire.MetadataRequestT
 func describeTopic(c *Conn, image *meta.Image, t *meta.Topic) wire.MetadataResponseTopic {
 	out := wire.NewMetadataResponseTopic()
 	out.Topic, out.TopicID = &t.Name, t.ID
-	out.IsInternal = isInternal(t.Name)
+	out.IsInternal = kafka.IsInternalTopic(t.Name)
 	out.Partitions = make([]wire.MetadataResponseTopicPartition, len(t.Partitions))
 	for i := range t.Partitions {
 		p := t.Partitions[i]
@@ -264,11 +264,6 @@ func offlineReplicas(image *meta.Image, p meta.Partition) (out []int32) {
 		}
 	}
 	return out
-}
-
-// isInternal reports whether a topic belongs to the broker itself.
-func isInternal(name string) bool {
-	return name == kafka.OffsetsTopic || name == kafka.TransactionsTopic
 }
 
 func brokerIDs(in []kafka.BrokerID) []int32 {

@@ -40,7 +40,7 @@ type coordinatorKind struct {
 }
 
 var (
-	groupCoordinators = coordinatorKind{topic: kafka.OffsetsTopic, create: coord.TopicCommand, field: "Groups",
+	groupCoordinators = coordinatorKind{topic: kafka.OffsetsTopic, create: controller.CreateOffsetsTopic, field: "Groups",
 		all: "consumer groups", each: "group"}
 	transactionCoordinators = coordinatorKind{topic: kafka.TransactionsTopic, field: "TransactionalIDs",
 		create: func(s *config.Broker) controller.CreateTopics {

@@ -96,7 +96,7 @@ func (a *API) deleteBefore(ctx context.Context, c *Conn, topic string,
 	if code := a.refusal(c, wire.KeyDeleteRecords, "Topics", topic); code != kafka.ErrNone {
 		return trimming{}, code
 	}
-	if isInternal(topic) {
+	if kafka.IsInternalTopic(topic) {
 		return trimming{}, kafka.ErrInvalidTopicException
 	}
 	part, code := a.byName(topic, in.Partition)

@@ -66,7 +66,7 @@ func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.Er
 	if code := c.lacks("Topics", name); code != kafka.ErrNone {
 		return nil, code
 	}
-	if isInternal(name) {
+	if kafka.IsInternalTopic(name) {
 		return nil, kafka.ErrTopicAuthorizationFailed
 	}
 	return image.Served().TopicByName(name), kafka.ErrNone

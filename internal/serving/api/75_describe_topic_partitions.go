@@ -112,7 +112,7 @@ func (p *partitionPage) add(name string, from int32, all bool) bool {
 		}
 		out.AuthorizedOperations = p.api.operationsOn(p.conn, access.Topic, name)
 	default:
-		out.TopicID, out.IsInternal = t.ID, isInternal(name)
+		out.TopicID, out.IsInternal = t.ID, kafka.IsInternalTopic(name)
 		out.AuthorizedOperations = p.api.operationsOn(p.conn, access.Topic, name)
 		p.addPartitions(&out, t, int(from))
 	}

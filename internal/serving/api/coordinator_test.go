@@ -23,7 +23,7 @@ import (
 func TestCoordinator_DoesNotForgetWhatItHasNotHeardOf(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := startCluster(t)
-		c.decide(coord.TopicCommand(c.broker.Settings()))
+		c.decide(controller.CreateOffsetsTopic(c.broker.Settings()))
 		behind := c.quorum.Image()
 		var ids [2]kafka.TopicID
 		for i, name := range []string{"stays", "goes"} {

@@ -1,0 +1,37 @@
+package verdict
+
+import (
+	"fmt"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// SpareCopies warns of the topics that need every one of their replicas for a write.
+func SpareCopies(image *meta.Image) Check {
+	c := Check{Name: "spare copies", OK: true}
+	var names []string
+	what, enough := "writes", 0
+	for t := range image.EachTopic() {
+		p := t.Partitions[0]
+		if t.Deleted != nil || !config.NeedsEveryCopy(p.MinISR, p.TargetReplicas) {
+			continue
+		}
+		if names = append(names, t.Name); len(names) == 1 {
+			enough = p.MinISR + 1
+		}
+		switch t.Name {
+		case kafka.OffsetsTopic:
+			what += " and the commits of consumer groups"
+		case kafka.TransactionsTopic:
+			what += " and transactions"
+		}
+	}
+	if len(names) > 0 {
+		c.Reason = fmt.Sprintf("%s stop whenever a broker of these topics restarts, because all their replicas must be in sync: %s. "+
+			"With %d brokers, `%s` adds a replica", what, Some(names), enough, shell.Holdfast("topic alter", names[0]).With("-r", enough))
+	}
+	return c
+}

@@ -1,0 +1,50 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+)
+
+// NeedsEveryCopy reports whether a replicated partition stops taking writes when any one of its brokers stops.
+func NeedsEveryCopy(minISR, factor int) bool { return factor > 1 && minISR >= factor }
+
+// NoSpareCopy warns of that, and names what stops; empty: there is a copy to spare, or only one.
+func NoSpareCopy(minISR, factor int, what string) string {
+	if !NeedsEveryCopy(minISR, factor) {
+		return ""
+	}
+	return fmt.Sprintf("all %d replicas must be in sync, so %s stop whenever one of their brokers restarts; with %d replicas they go on",
+		factor, what, minISR+1)
+}
+
+// judgeCopies adds that warning to the finding on an accepted setting. final is as in unsafeCost.
+func judgeCopies(f *Finding, final func(string) string) {
+	number := func(key string) int {
+		n, _ := strconv.Atoi(final(key)) // 0: not set, or refused with a finding of its own
+		return n
+	}
+	byDefault := Topic{MinISR: number(MinISRKey), MinISRBounded: true}
+	topics := cmp.Or(number("default.replication.factor"), 3)
+	offsets := cmp.Or(number("offsets.topic.replication.factor"), topics)
+	transactions := max(number("transaction.state.log.replication.factor"), offsets)
+	warn := func(minISR, factor int, what string) {
+		if text := NoSpareCopy(max(minISR, byDefault.EffectiveMinISR(factor)), factor, what); text != "" {
+			f.Text = "warning: " + text
+		}
+	}
+	switch f.Key {
+	case "default.replication.factor", MinISRKey:
+		warn(0, topics, "writes to new topics")
+	case "offsets.topic.replication.factor":
+		warn(0, offsets, "the commits of consumer groups")
+	case "transaction.state.log.replication.factor":
+		warn(0, transactions, "transactions")
+	case "transaction.state.log.min.isr":
+		if number(f.Key) <= 1 {
+			f.Verdict, f.Text = VerdictIgnored, "it counts only where it is more than the topic would have by min.insync.replicas"
+			return
+		}
+		warn(number(f.Key), transactions, "transactions")
+	}
+}
