@@ -26,6 +26,7 @@ type Broker struct {
 	Transactions   Transactions
 	ConsumerGroups ConsumerGroups
 	Growth         Growth
+	SlowBroker     time.Duration // 0: no broker is demoted for being slow
 	Container      Container
 
 	strict bool // access rules are enforced, whatever the cluster says
@@ -326,6 +327,7 @@ func (b *Broker) fill(v map[string]Value) {
 	}
 	b.Transactions = transactionsOf(v)
 	b.Growth = growthOf(v)
+	b.SlowBroker = millis(v[SlowBrokerKey].Int)
 	b.ConsumerGroups = consumerGroupsOf(v)
 	b.Cluster = Cluster{
 		Role:              roleOf(v["process.roles"].List),

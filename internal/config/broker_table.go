@@ -154,6 +154,9 @@ var brokerClusterTable = []Key{
 		Doc: "Turns off the encryption of connections between brokers on different machines, if both brokers set it. Use it only if nobody else can reach the network between them."},
 	{Name: "replica.lag.time.max.ms", Type: Long, Default: "10000", Rule: between(100, 3600_000), Importance: High,
 		Doc: "How long a running follower may be behind before it leaves the ISR, and so how long a slow follower can delay acknowledgements. A follower that is down or silent is removed sooner, after broker.session.timeout.ms."},
+	{Name: SlowBrokerKey, Type: Long, Default: "50", Rule: between(0, 60_000), Importance: Medium, Dynamic: true,
+		Doc: "A broker is demoted when its disk and network together take longer than this, and ten times as long as those of the " +
+			"others; 0: only by hand. The value on the controller applies."},
 	{Name: "replica.push.enable", Type: Bool, Default: "true", Importance: Low,
 		Doc: "Whether leaders push small batches to their in-sync followers, which takes less time than a fetch. " +
 			"A broker with false only fetches, and is only fetched from. Durability is the same."},

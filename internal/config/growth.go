@@ -9,6 +9,7 @@ const (
 	MoveFillKey       = "move.disk.max.percent"
 	DeletedKeptForKey = "topic.delete.retention.ms"
 	PurgeFillKey      = "topic.delete.disk.max.percent"
+	SlowBrokerKey     = "slow.broker.ms"
 )
 
 // Growth are the settings of moves that the cluster makes by itself, and of deleted topics.

@@ -28,7 +28,7 @@ func (a *app) clusterCommand() *cobra.Command {
 	a.ClientFlags(info)
 	return command.Parent("cluster", "Inspect and manage the cluster", nil, info, a.clusterHealthCommand(), a.clusterConfigCommand(),
 		a.clusterControllersCommand(), balanceCommand(a), drainCommand(a), decommissionCommand(a), movesCommand(a),
-		a.clusterUnregisterCommand(),
+		demoteCommand(a), promoteCommand(a), a.clusterUnregisterCommand(),
 		a.clusterUpgradeCommand(), a.clusterRecoverCommand(), canStopCommand(a))
 }
 

@@ -15,6 +15,7 @@
 //	cluster_controllers.go  cluster controllers
 //	cluster_balance.go      cluster balance
 //	cluster_drain.go        cluster drain
+//	cluster_demote.go  cluster demote and promote
 //	cluster_decommission.go cluster decommission
 //	leavers.go              what a decommission still waits for
 //	decommission_older.go   cluster decommission below the feature level of moves

@@ -160,6 +160,11 @@ func (o *order) typed() string {
 
 // send gives the cluster the order. To give one twice does no harm.
 func (o *order) send(ctx context.Context, intent int8) error {
+	return o.sendShownBy(ctx, intent, "cluster moves")
+}
+
+// sendShownBy takes the command that shows whether the order was taken.
+func (o *order) sendShownBy(ctx context.Context, intent int8, shows string) error {
 	brokers := kbin.AppendCompactArrayLen(nil, len(o.ids))
 	for _, id := range o.ids {
 		brokers = kbin.AppendInt32(brokers, id)
@@ -176,7 +181,7 @@ func (o *order) send(ctx context.Context, intent int8) error {
 		return o.judge(answer, intent)
 	})
 	return connect.IfUnfinished(err,
-		"The cluster may have taken the order: `holdfast cluster moves` shows it. The command can be run again.")
+		"The cluster may have taken the order: `"+shell.Holdfast(shows).String()+"` shows it. The command can be run again.")
 }
 
 // judge reads the answer to an order.

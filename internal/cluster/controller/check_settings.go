@@ -24,6 +24,7 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.MoveFillKey:            meta.LevelMoves,
 	config.DeletedKeptForKey:      meta.LevelUndelete,
 	config.PurgeFillKey:           meta.LevelUndelete,
+	config.SlowBrokerKey:          meta.LevelDemotion,
 }
 
 // checkKnown refuses what a release of the level in force rejects.

@@ -46,6 +46,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"CreatePartitions":    decodeBody[CreatePartitions],
 	"CreateTopics":        decodeBody[CreateTopics],
 	"DeleteTopics":        decodeBody[DeleteTopics],
+	"DemoteBroker":        decodeBody[DemoteBroker],
 	"ElectLeaders":        decodeBody[ElectLeaders],
 	"EndHolds":            decodeBody[EndHolds],
 	"EnsureReplication":   decodeBody[EnsureReplication],
@@ -56,6 +57,8 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"Heartbeat":           decodeBody[Heartbeat],
 	"LeaveISR":            decodeBody[LeaveISR],
 	"MarkBrokers":         decodeBody[MarkBrokers],
+	"NoteGoing":           decodeBody[NoteGoing],
+	"PromoteBroker":       decodeBody[PromoteBroker],
 	"PurgeTopics":         decodeBody[PurgeTopics],
 	"RecoverPartitions":   decodeBody[RecoverPartitions],
 	"RegisterBroker":      decodeBody[RegisterBroker],
@@ -81,7 +84,7 @@ type envelope struct {
 // the first.
 func IsRepeatable(command Command) bool {
 	switch command.(type) {
-	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing:
+	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker:
 		return true
 	}
 	return false

@@ -155,7 +155,7 @@ type ForceRecovery struct {
 
 // RelieveLeaders has others lead what brokers lead that refuse writes, because their
 // disks are full. Full names all of them: leaderships go to in-sync replicas on live
-// brokers with space, and stay where there is none.
+// brokers with space, and stay where there is none. A demoted broker is relieved in the same way.
 type RelieveLeaders struct {
 	Full []kafka.BrokerID
 }

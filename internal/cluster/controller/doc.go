@@ -95,6 +95,7 @@
 //	elect_leaders.go     ElectLeaders, BalanceLeaders, RelieveLeaders
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
 //	departures.go        MarkBrokers, SetBalancing; what is off after an upgrade
+//	demotion.go          DemoteBroker, PromoteBroker, NoteGoing
 //	start_moves.go       StartMoves: what the planner has chosen
 //	few_copies.go        warnings of too few copies; what a reassignment may not drop
 //	recovery.go          RecoverPartitions, ForceRecovery

@@ -42,6 +42,9 @@ func (d *decision) electLeader(t *meta.Topic, p meta.Partition, kind ElectionKin
 	case kind == ElectUnclean:
 		return refuse(kafka.ErrEligibleLeadersNotAvailable,
 			"no replica with every acknowledged record is running: bring back one of %v, or force a recovery", inSyncOrELR(p))
+	case d.image.IsDemoted(preferred):
+		return refuse(kafka.ErrPreferredLeaderNotAvailable,
+			"the preferred leader, broker %[1]d, is demoted: `holdfast cluster promote %[1]d` ends that", preferred)
 	case !p.InSync(preferred) || !d.isLive(preferred):
 		return refuse(kafka.ErrPreferredLeaderNotAvailable, "the preferred leader, broker %d, is not in sync", preferred)
 	}
@@ -70,7 +73,8 @@ func (c BalanceLeaders) decide(d *decision) (Reply, error) {
 		if t.Name == offsetsTopic { // its leader chooses the moment
 			continue
 		}
-		if p.Leader == p.Replicas[0] || p.IsReassigning() || len(p.ISR) < len(p.Replicas) || len(away) == most {
+		if p.Leader == p.Replicas[0] || p.IsReassigning() || len(p.ISR) < len(p.Replicas) || len(away) == most ||
+			d.image.IsDemoted(p.Replicas[0]) {
 			continue
 		}
 		away = append(away, func() {
@@ -89,12 +93,12 @@ func (c BalanceLeaders) decide(d *decision) (Reply, error) {
 func (c RelieveLeaders) decide(d *decision) (Reply, error) {
 	var reply Reply
 	d.everyPartition(func(t *meta.Topic, p meta.Partition) {
-		if !slices.Contains(c.Full, p.Leader) {
+		if !slices.Contains(c.Full, p.Leader) && !d.image.IsDemoted(p.Leader) {
 			return
 		}
 		x := d.transition(t, p)
 		next := x.firstLive(func(id kafka.BrokerID) bool { return p.InSync(id) && !slices.Contains(c.Full, id) })
-		if next != kafka.NoBroker {
+		if next != kafka.NoBroker && next != p.Leader {
 			x.lead(next)
 			x.settle()
 			reply.Partitions = append(reply.Partitions, resultOf(t, p, nil))

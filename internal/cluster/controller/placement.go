@@ -20,6 +20,7 @@ type brokerLoad struct {
 	rack              string
 	live              bool
 	draining          bool
+	demoted           bool
 	leaders, replicas int
 }
 
@@ -33,7 +34,7 @@ func (d *decision) placement() *load {
 		share := d.image.ShareOf(b.ID)
 		d.load.brokers = append(d.load.brokers,
 			brokerLoad{id: b.ID, rack: b.Rack, live: b.IsLive(), draining: d.image.DepartureOf(b.ID).Stage != meta.Staying,
-				leaders: share.Preferred, replicas: share.Replicas})
+				demoted: d.image.IsDemoted(b.ID), leaders: share.Preferred, replicas: share.Replicas})
 		d.load.racks = d.load.racks && b.Rack != ""
 	}
 	return d.load
@@ -68,7 +69,8 @@ func (l *load) count(at map[kafka.BrokerID]int, replicas []kafka.BrokerID) {
 // with the fewest leaders, then see fill. factor is at most usable.
 func (l *load) place(factor int) []kafka.BrokerID {
 	leader := l.least(nil, func(a, b *brokerLoad) int {
-		return cmp.Or(cmp.Compare(a.leaders, b.leaders), cmp.Compare(a.replicas, b.replicas), cmp.Compare(a.id, b.id))
+		return cmp.Or(btoi(a.demoted)-btoi(b.demoted), cmp.Compare(a.leaders, b.leaders), cmp.Compare(a.replicas, b.replicas),
+			cmp.Compare(a.id, b.id))
 	})
 	leader.leaders++
 	leader.replicas++
@@ -89,8 +91,8 @@ func (l *load) fill(replicas []kafka.BrokerID, factor int) []kafka.BrokerID {
 	behind := func(b *brokerLoad) int { return btoi(b.id < replicas[0]) }
 	for len(replicas) < factor {
 		next := l.least(replicas, func(a, b *brokerLoad) int {
-			return cmp.Or(cmp.Compare(btoi(racks[a.rack]), btoi(racks[b.rack])), cmp.Compare(a.replicas, b.replicas),
-				cmp.Compare(behind(a), behind(b)), cmp.Compare(a.id, b.id))
+			return cmp.Or(cmp.Compare(btoi(racks[a.rack]), btoi(racks[b.rack])), btoi(a.demoted)-btoi(b.demoted),
+				cmp.Compare(a.replicas, b.replicas), cmp.Compare(behind(a), behind(b)), cmp.Compare(a.id, b.id))
 		})
 		if next == nil {
 			break
@@ -219,8 +221,6 @@ func (d *decision) newPartition(topic kafka.TopicID, index int, replicas []kafka
 			p.ISR = append(p.ISR, id)
 		}
 	}
-	if len(p.ISR) > 0 {
-		p.Leader = p.ISR[0]
-	}
+	p.Leader = leaderAmong(d.image, p.ISR)
 	return p
 }

@@ -49,6 +49,7 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 	next.Fenced = !isOnlyBroker(d.image, c.ID)
 	next.Former = d.formerDirectories(old, next)
 	d.putBroker(next)
+	c.forgetDemotion(d, old)
 	how := stopUnclean
 	switch {
 	case old != nil && c.PreviousEpoch == old.Epoch:

@@ -180,12 +180,18 @@ func (x *transition) elect() {
 }
 
 func (x *transition) firstLive(in func(kafka.BrokerID) bool) kafka.BrokerID {
-	for _, id := range x.next.Replicas {
-		if in(id) && x.d.isLive(id) {
-			return id
-		}
+	return leaderAmong(x.d.image, inOrder(x.next.Replicas, func(id kafka.BrokerID) bool { return in(id) && x.d.isLive(id) }))
+}
+
+// leaderAmong is the first of some brokers, and a demoted one only if there is no other.
+func leaderAmong(image *meta.Image, ids []kafka.BrokerID) kafka.BrokerID {
+	switch {
+	case len(ids) == 0:
+		return kafka.NoBroker
+	case len(ids) > 1 && image.IsDemoted(ids[0]):
+		return ids[1]
 	}
-	return kafka.NoBroker
+	return ids[0]
 }
 
 func (x *transition) settleELR() {

@@ -48,6 +48,8 @@
 //	member.go     this broker: registering, heartbeats, leaving
 //	pulse.go      whom heartbeats go to, and what their answers say: values
 //	hang.go       this broker while its disk hangs
+//	delays.go     how fast brokers are, on heartbeats; demoting a slow one
+//	link.go       the round trip to other brokers
 //	sessions.go   the controller's side: heartbeats, fencing
 //	clocks.go     readings of the clocks, and their median, on heartbeats
 //	contacts.go   who was heard when, and whose session is over: a value

@@ -71,7 +71,7 @@ func (l *Lifecycle) isLent(image *meta.Image, tp kafka.TopicPartition) bool {
 	}
 	p, ok := t.Partition(tp.Partition)
 	return ok && p.Leader == l.self && p.Replicas[0] != l.self && image.Broker(p.Replicas[0]).IsLive() &&
-		len(p.ISR) == len(p.Replicas) && !p.IsReassigning()
+		len(p.ISR) == len(p.Replicas) && !p.IsReassigning() && !image.IsDemoted(p.Replicas[0])
 }
 
 // allLive reports whether nobody is away who should come back first.

@@ -84,6 +84,8 @@ type Options struct {
 
 // Lifecycle is one broker's part in its cluster.
 type Lifecycle struct {
+	Delays Delays
+
 	o        Options
 	self     kafka.BrokerID
 	epoch    atomic.Int64 // of this incarnation; -1: not registered
@@ -107,6 +109,7 @@ func New(o Options) *Lifecycle {
 	l := &Lifecycle{o: o, self: o.Registration.ID, kick: signal(), wake: signal(), failed: make(chan struct{})}
 	l.epoch.Store(-1)
 	l.clocks.o = &l.o
+	l.Delays.l = l
 	l.sessions.init()
 	l.deaths.init(signal)
 	l.marks.wanted = make(map[kafka.TopicIDPartition]time.Time)

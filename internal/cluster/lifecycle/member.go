@@ -76,7 +76,7 @@ func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 		}
 		if l.Epoch() >= 0 && !l.leaving.Load() && !l.hangs() { // whoever leaves or hangs says so itself
 			sent, leader := l.o.Env.Clock.Now(), l.o.Quorum.Leader()
-			if to, ask := pulse.Whom(leader); to != kafka.NoBroker && (!ask || l.hears(ctx, to)) {
+			if to, ask := pulse.Whom(leader); to != kafka.NoBroker && (!ask || l.hears(ctx, to, l.patience())) {
 				_, err := l.beat(ctx, to, false)
 				if pulse.Told(leader, err); err == nil {
 					l.contact(alone, leader, sent)
@@ -113,8 +113,8 @@ func (l *Lifecycle) majorityHeard(now time.Time) time.Time {
 }
 
 // hears reports whether the node answers at all.
-func (l *Lifecycle) hears(ctx context.Context, node kafka.BrokerID) bool {
-	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
+func (l *Lifecycle) hears(ctx context.Context, node kafka.BrokerID, within time.Duration) bool {
+	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, within)
 	defer cancel()
 	probe, answer := wire.NewFoundingProbeRequest(), wire.NewFoundingProbeResponse()
 	probe.State.BrokerID = int32(l.self)
@@ -168,13 +168,15 @@ func (l *Lifecycle) beat(ctx context.Context, leader kafka.BrokerID, leave bool)
 func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h controller.Heartbeat) Heard {
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
 	defer cancel()
-	if leader == l.self {
-		l.clocks.here(wire.NewReportHeartbeatRequest())
-		return l.hear(ctx, h, l.o.DiskFull())
-	}
 	request := wire.NewReportHeartbeatRequest()
 	request.BrokerID, request.BrokerEpoch, request.MetadataOffset = int32(h.Broker), int64(h.Epoch), int64(h.Applied)
 	request.WantFence, request.WantShutdown, request.DiskFull = h.WantFence, h.WantShutdown, l.o.DiskFull()
+	l.Delays.tell(&request)
+	if leader == l.self {
+		l.clocks.here(request)
+		l.Delays.hear(&request)
+		return l.hear(ctx, h, request.DiskFull)
+	}
 	response, sent := wire.NewReportHeartbeatResponse(), l.clocks.tell(&request)
 	if err := l.o.Peers.Do(ctx, leader, wire.KeyReportHeartbeat, &request, &response); err != nil {
 		return notHeard(kafka.NoBroker, err)

@@ -3,7 +3,9 @@ package lifecycle
 import (
 	"context"
 	"sync"
+	"time"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -12,9 +14,10 @@ import (
 func (l *Lifecycle) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	for _, run := range []func(context.Context){l.runHeartbeats, l.runSessions, l.runTellings, l.runQuestions, l.runDeaths,
-		l.runUpkeep, l.runGroups, l.runVoters, l.runMarks, hang{l}.run, l.runResignation} {
+		l.runUpkeep, l.runGroups, l.runVoters, l.runMarks, hang{l}.run, l.runResignation, l.Delays.run} {
 		group.Go(func() { run(ctx) })
 	}
+	l.Delays.link.run(ctx, l)
 	group.Wait()
 }
 
@@ -43,4 +46,20 @@ func eachQuestion(questions []Question, f func(Question)) {
 		group.Go(func() { f(q) })
 	}
 	group.Wait()
+}
+
+// first asks brokers side by side, waits for all, and says which one has answered first, and after what time.
+func first(ids []kafka.BrokerID, c clock.Clock, answers func(kafka.BrokerID) bool) (who kafka.BrokerID, after time.Duration) {
+	var group sync.WaitGroup
+	var once sync.Once
+	who, began := kafka.NoBroker, c.Now()
+	for _, id := range ids {
+		group.Go(func() {
+			if answers(id) {
+				once.Do(func() { who, after = id, c.Since(began) })
+			}
+		})
+	}
+	group.Wait()
+	return who, after
 }

@@ -20,7 +20,7 @@ const (
 	upkeepWait = 5 * time.Second
 )
 
-// relief is what the controller knew when it last moved leaders away from full disks. That looks at
+// relief is what the controller knew when it last moved leaders away from full or demoted brokers. That looks at
 // every partition, and finds nothing new until one of the two has changed.
 type relief struct {
 	offset kafka.Offset // of the metadata
@@ -41,10 +41,10 @@ func (l *Lifecycle) runUpkeep(ctx context.Context) {
 		l.recoverAll(ctx, image)
 		var full []kafka.BrokerID
 		l.sessions.with(func(s *Sessions) { full = s.Full(image) })
-		if len(full) == 0 {
+		if len(full) == 0 && image.Demoted() == nil {
 			relieved = relief{}
 		} else if relieved.offset != image.Offset() || !slices.Equal(relieved.full, full) {
-			if _, ok := l.try(ctx, "its leader's disk is full: another one leads", controller.RelieveLeaders{Full: full}); ok {
+			if _, ok := l.try(ctx, "its leader is full or demoted: another one leads", controller.RelieveLeaders{Full: full}); ok {
 				relieved = relief{offset: image.Offset(), full: full}
 			}
 		}

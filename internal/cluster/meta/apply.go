@@ -115,6 +115,8 @@ func (a *applier) apply(r Record) error {
 	case *Balancing:
 		a.next.balancing = r.On
 		return nil
+	case *Demotion:
+		return a.applyDemotion(r)
 	case *TopicFate:
 		return a.applyTopicFate(r)
 	}
@@ -124,6 +126,8 @@ func (a *applier) apply(r Record) error {
 // levelOf is the lowest feature level that allows the kind and the version of a record.
 func levelOf(r Record) FeatureLevel {
 	switch kind, version := r.Kind(), r.version(); {
+	case kind >= KindDemotion:
+		return LevelDemotion
 	case kind >= KindTopicFate, kind == KindTopic && version > 2:
 		return LevelUndelete
 	case kind >= KindDeparture, kind != KindBroker && version > 3:
@@ -195,6 +199,7 @@ func (a *applier) applyRemoveBroker(r *RemoveBroker) error {
 	}
 	a.next.brokers = a.next.brokers.Delete(r.ID)
 	a.next.defaults = a.next.defaults.without(r.ID)
+	a.forgetDemotion(r.ID)
 	a.brokers = append(a.brokers, r.ID)
 	return a.applyDeparture(&Departure{Broker: r.ID, Retired: a.next.DepartureOf(r.ID).Retired}) // the next one with this id stays
 }

@@ -36,7 +36,7 @@ var versions = map[Kind]uint8{
 	KindLeaderEpochs: 1, KindAccessRule: 1, KindRemoveAccessRule: 1, KindCredential: 1, KindRemoveCredential: 1,
 	KindQuota: 1, KindStatedDefaults: 1, KindStoredDefaults: 1,
 
-	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1,
+	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
 }
 
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
@@ -167,6 +167,8 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return decodeDeparture(r)
 	case KindBalancing:
 		return &Balancing{On: flag(r)}
+	case KindDemotion:
+		return decodeDemotion(r)
 	case KindTopicFate:
 		return decodeTopicFate(r)
 	default: // KindProducerIDs; decodeFrame let nothing else pass

@@ -159,6 +159,7 @@ func TestCodec_Damage(t *testing.T) {
 	for name, r := range samplesV4() {
 		all[name] = r
 	}
+	all["demotion"] = demotionSample()
 	for name, r := range growthSamples() {
 		all[name+" of growth"] = r
 	}
@@ -204,6 +205,7 @@ func FuzzDecodeRecords(f *testing.F) {
 	for _, r := range incidentSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
+	f.Add(meta.AppendRecords(nil, []meta.Record{demotionSample()}))
 	for _, r := range growthSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}

@@ -54,7 +54,7 @@ func (d Delta) TopicIDs() []kafka.TopicID { return d.topics }
 // order of topic id and index.
 func (d Delta) Partitions() []kafka.TopicIDPartition { return d.partitions }
 
-// Brokers lists the brokers whose registrations changed or ended, in the order of
+// Brokers lists the brokers whose registrations or ranks changed or ended, in the order of
 // their ids.
 func (d Delta) Brokers() []kafka.BrokerID { return d.brokers }
 
@@ -129,7 +129,8 @@ func Difference(from, to *Image) Delta {
 	slices.SortFunc(d.topics, compareTopicIDs)
 	slices.SortFunc(d.partitions, comparePartitions)
 	for b := range to.brokers.Values() {
-		if old := from.Broker(b.ID); old == nil || old.Epoch != b.Epoch || old.String() != b.String() || old.Features != b.Features {
+		if old := from.Broker(b.ID); old == nil || old.Epoch != b.Epoch || old.String() != b.String() || old.Features != b.Features ||
+			!isSameDemotion(from, to, b.ID) {
 			d.brokers = append(d.brokers, b.ID)
 		}
 	}

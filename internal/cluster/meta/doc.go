@@ -36,6 +36,7 @@
 //	groups.go           the settings of single groups
 //	exchange.go         when a move has enough copies to end
 //	moves.go            drains, balances, and why a partition moves
+//	demotion.go  the broker that writes do not wait for
 //	deleted.go          deleted topics, and those that clients may know of
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies

@@ -42,6 +42,9 @@ type Image struct {
 	balancing  bool
 	odd        ordered.Map[string, kafka.TopicID] // topics that are held, or not in the directories of their name; see oddKey
 	deleted    Volume
+
+	demotions ordered.Map[kafka.BrokerID, *Demotion]
+	demoted   *Demotion // one of them, see Demoted
 }
 
 // Topic is a topic with its partitions, which are 0 to n-1 without a gap.
@@ -87,6 +90,7 @@ func Empty() *Image {
 		credentials: ordered.New[credentialKey, *Credential](credentialKey.compare),
 		quotas:      quota.None(),
 		departures:  ordered.New[kafka.BrokerID, *Departure](cmp.Compare[kafka.BrokerID]),
+		demotions:   ordered.New[kafka.BrokerID, *Demotion](cmp.Compare[kafka.BrokerID]),
 		odd:         ordered.New[string, kafka.TopicID](cmp.Compare[string]),
 	}
 }
@@ -215,6 +219,9 @@ func (i *Image) Records() []Record {
 		out = append(out, b)
 	}
 	for d := range i.Departures() {
+		out = append(out, d)
+	}
+	for d := range i.demotions.Values() {
 		out = append(out, d)
 	}
 	if i.balancing {

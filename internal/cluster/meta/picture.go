@@ -25,6 +25,9 @@ func (i *Image) String() string {
 	for d := range i.Departures() {
 		b.WriteString(d.String() + "\n")
 	}
+	for d := range i.demotions.Values() {
+		b.WriteString(d.String() + "\n")
+	}
 	if i.balancing {
 		b.WriteString("balancing\n")
 	}

@@ -39,6 +39,7 @@ const (
 	KindDeparture Kind = 21 // for LevelMoves
 	KindBalancing Kind = 22 // for LevelMoves
 	KindTopicFate Kind = 23 // for LevelUndelete
+	KindDemotion  Kind = 24 // for LevelDemotion
 )
 
 var kindNames = map[Kind]string{
@@ -51,7 +52,7 @@ var kindNames = map[Kind]string{
 	KindQuota: "quota", KindStatedDefaults: "stated-defaults", KindStoredDefaults: "stored-defaults",
 
 	KindIncident: "incident", KindAcceptance: "acceptance",
-	KindDeparture: "departure", KindBalancing: "balancing", KindTopicFate: "topic-fate",
+	KindDeparture: "departure", KindBalancing: "balancing", KindTopicFate: "topic-fate", KindDemotion: "demotion",
 }
 
 // String is the kind's name as pictures and errors print it.
@@ -81,7 +82,7 @@ type FeatureLevel uint16
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelUndelete
+	FeatureLevelMax FeatureLevel = LevelDemotion
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -122,6 +123,9 @@ const LevelMoves FeatureLevel = 11
 
 // LevelUndelete allows deleted topics to be kept, and to come back. An older program would serve them.
 const LevelUndelete FeatureLevel = 12
+
+// LevelDemotion allows a slow broker to be demoted. An older leader would take it back into the ISR at once.
+const LevelDemotion FeatureLevel = 13
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

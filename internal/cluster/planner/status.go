@@ -115,6 +115,9 @@ func (p *Plan) Status() Status {
 	if p.WaitsFor != kafka.NoBroker {
 		s.Waits = fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", p.WaitsFor)
 	}
+	if image := p.layout.in.Image; image.IsDemoted(p.WaitsFor) && image.Broker(p.WaitsFor).IsLive() {
+		s.Waits = fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` ends that, or drain it", p.WaitsFor)
+	}
 	for d := range l.in.Image.Departures() {
 		if l.in.Image.Broker(d.Broker) == nil {
 			s.Retired = append(s.Retired, d.Broker)

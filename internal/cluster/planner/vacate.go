@@ -129,6 +129,9 @@ func (p *part) prefers(a, b *host, chosen []*host) bool {
 			return x < y
 		}
 	}
+	if a.demoted != b.demoted {
+		return b.demoted
+	}
 	if len(p.Removing) > 0 && p.HasReplica(a.id) != p.HasReplica(b.id) {
 		return p.HasReplica(a.id)
 	}

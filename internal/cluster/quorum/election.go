@@ -1,6 +1,8 @@
 package quorum
 
 import (
+	"cmp"
+
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
@@ -51,8 +53,13 @@ func (c *core) votes() bool {
 }
 
 // rank counts the voters that campaign before this one: those with smaller ids, a
-// leader that is gone left out.
-func (c *core) rank() uint64 { return c.store.membership.votersBefore(c.id, c.pace.last) }
+// leader that is gone left out. A demoted one comes behind all.
+func (c *core) rank() uint64 {
+	if c.image.IsDemoted(c.o.Self) {
+		return uint64(len(c.store.membership.members))
+	}
+	return c.store.membership.votersBefore(c.id, c.pace.last)
+}
 
 // votersBefore counts the voters with a smaller raft id, except one.
 func (m membership) votersBefore(id, except uint64) (n uint64) {
@@ -212,15 +219,19 @@ func (c *core) resign(among []member) bool {
 
 // heir is the voter that was heard of late and has most of the log, see resign; raft.None:
 // there is none. One that stops does not count, nor one that has just started again: it
-// does not lead before the others have compared what they recall of it.
+// does not lead before the others have compared what they recall of it. A demoted one comes last.
 func (c *core) heir(among []member) uint64 {
-	to, match := uint64(raft.None), uint64(0)
+	var to, demoted, match uint64
 	c.node.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
-		if id != c.id && kind == raft.ProgressTypePeer && p.RecentActive && (among == nil || has(among, id)) && !c.isAway(id) && (to == raft.None || p.Match > match) {
+		switch {
+		case id == c.id, kind != raft.ProgressTypePeer, !p.RecentActive, among != nil && !has(among, id), c.isAway(id):
+		case c.image.IsDemoted(c.store.membership.node(id)):
+			demoted = id
+		case to == raft.None || p.Match > match:
 			to, match = id, p.Match
 		}
 	})
-	return to
+	return cmp.Or(to, demoted)
 }
 
 func (c *core) isAway(raftID uint64) bool {

@@ -43,6 +43,8 @@ func Brings(level int) []string {
 	case 12:
 		return []string{"deleted topics can be kept and undeleted: `holdfast cluster config set topic.delete.retention.ms=86400000` " +
 			"switches it on"}
+	case 13:
+		return []string{"a broker with a slow disk or link is demoted, so that writes do not wait for it (slow.broker.ms)"}
 	}
 	return nil
 }

@@ -13,11 +13,15 @@ type ReportHeartbeatRequest struct {
 	MetadataOffset int64 // default -1
 	ClockShown     int64 // tag 1, default -1
 	ClockBelieved  int64 // tag 2, default -1
+	DiskMicros     int64 // tag 4, default -1
+	LinkMicros     int64 // tag 5
+	DiskRate       int64 // tag 6
 	BrokerID       int32 // default -1
 	WantFence      bool
 	WantShutdown   bool
 	DiskFull       bool // tag 0
 	OnlyClock      bool // tag 3
+	Stopping       bool // tag 7
 }
 
 // NewReportHeartbeatRequest returns the defaults.
@@ -28,7 +32,7 @@ func NewReportHeartbeatRequest() (v ReportHeartbeatRequest) {
 
 // Default sets every field to its default.
 func (v *ReportHeartbeatRequest) Default() {
-	*v = ReportHeartbeatRequest{BrokerID: -1, BrokerEpoch: -1, MetadataOffset: -1, ClockShown: -1, ClockBelieved: -1}
+	*v = ReportHeartbeatRequest{BrokerID: -1, BrokerEpoch: -1, MetadataOffset: -1, ClockShown: -1, ClockBelieved: -1, DiskMicros: -1}
 }
 
 // Key returns KeyReportHeartbeat.
@@ -79,6 +83,18 @@ func (v *ReportHeartbeatRequest) decode(r *bin.Reader, version int16, flex bool)
 		case 3:
 			v.OnlyClock = r.Bool()
 			r.CloseTag(rest)
+		case 4:
+			v.DiskMicros = r.Int64()
+			r.CloseTag(rest)
+		case 5:
+			v.LinkMicros = r.Int64()
+			r.CloseTag(rest)
+		case 6:
+			v.DiskRate = r.Int64()
+			r.CloseTag(rest)
+		case 7:
+			v.Stopping = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -111,6 +127,22 @@ func (v *ReportHeartbeatRequest) append(dst []byte, version int16, flex bool) []
 	if hasOnlyClock {
 		n++
 	}
+	hasDiskMicros := v.DiskMicros != -1
+	if hasDiskMicros {
+		n++
+	}
+	hasLinkMicros := v.LinkMicros != 0
+	if hasLinkMicros {
+		n++
+	}
+	hasDiskRate := v.DiskRate != 0
+	if hasDiskRate {
+		n++
+	}
+	hasStopping := v.Stopping
+	if hasStopping {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasDiskFull {
 		dst = append(dst, 0)
@@ -134,6 +166,30 @@ func (v *ReportHeartbeatRequest) append(dst []byte, version int16, flex bool) []
 		dst = append(dst, 3)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.OnlyClock)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasDiskMicros {
+		dst = append(dst, 4)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.DiskMicros)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasLinkMicros {
+		dst = append(dst, 5)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.LinkMicros)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasDiskRate {
+		dst = append(dst, 6)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.DiskRate)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasStopping {
+		dst = append(dst, 7)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.Stopping)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

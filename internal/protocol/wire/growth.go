@@ -8,6 +8,8 @@ const (
 	IntentLeave       int8 = 3 // decommissions Brokers
 	IntentBalance     int8 = 4
 	IntentStopBalance int8 = 5
+	IntentDemote      int8 = 6 // one of Brokers
+	IntentPromote     int8 = 7
 )
 
 // What the tag Removal of a DeleteTopics request asks for. Without it, the topics are kept for topic.delete.retention.ms.

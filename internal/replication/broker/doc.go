@@ -39,6 +39,7 @@
 //	stater.go     tells the controller what the file says of retention and the like
 //	doubted.go    topics whose settings cannot be obeyed as they are written
 //	role.go       the role that the metadata gives a partition: a value
+//	demotion.go   where a demoted broker stays in the ISR
 //	proposed.go   changes of ISRs that partitions want: values
 //	proposals.go  the same, to the controller
 //	damaged.go    replicas that have lost records, or do not open: values

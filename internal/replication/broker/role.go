@@ -39,7 +39,7 @@ func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *me
 	default:
 		p.Follow(partition.Following{Epoch: state.LeaderEpoch, Leader: leader, PartitionEpoch: state.PartitionEpoch, Copies: len(state.ISR),
 			InSync: state.InSync(s.Self), Electable: isElectable(state, s.Self), Surrender: surrender(state, s.Self),
-			Paced: isPaced(state, s.Self)})
+			Paced: isPaced(state, s.Self), Demoted: image.IsDemoted(s.Self)})
 		fetching.Follow(p, leader)
 	}
 }
@@ -47,7 +47,7 @@ func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *me
 // Leadership is how the metadata has a partition led.
 func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 	t := partition.Leadership{Epoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch, Replicas: state.Replicas,
-		ISR: state.ISR, ELR: state.ELR, Candidates: candidates(image, state), MinISR: state.MinISR}
+		ISR: state.ISR, ELR: state.ELR, Candidates: candidates(image, state), MinISR: state.MinISR, Demotion: demotion(image, state)}
 	if state.Forced != nil {
 		t.Forced = state.Forced.LeaderEpoch
 	}

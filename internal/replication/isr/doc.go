@@ -88,6 +88,7 @@
 //	leader.go    the leader's state, beginning of a term, what may be asked
 //	events.go    what happens to a leader: progress, time, metadata, answers
 //	propose.go   who is in sync, who joins, who leaves
+//	demotion.go when a slow replica is left out
 //	trim.go      when a deletion of the oldest records may be acknowledged
 //	rest.go      when a leader needs no ticks, and no fetches of idle followers
 //	follower.go  what a follower cuts, accepts and reports

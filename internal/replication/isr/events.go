@@ -121,6 +121,7 @@ type Change struct {
 	Replicas       []kafka.BrokerID
 	ISR            []kafka.BrokerID
 	Candidates     []Candidate
+	Demotion       *Demotion
 	MinISR         int
 	PageCache      bool
 }
@@ -138,6 +139,7 @@ func (l *Leader) Changed(c Change, now time.Time) Effects {
 		l.judgeByDisk(now)
 	}
 	l.partitionEpoch, l.minISR, l.pageCache = c.PartitionEpoch, c.MinISR, c.PageCache
+	l.demotion = c.Demotion
 	l.assign(c.Replicas, c.ISR, c.Candidates, now)
 	return l.settle(now, false)
 }

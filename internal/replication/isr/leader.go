@@ -30,6 +30,7 @@ type Leader struct {
 	pageCache      bool
 	minISR         int
 	lagMax         time.Duration
+	demotion       *Demotion // nil: no replica is demoted
 
 	end           kafka.Offset // of the leader's own log
 	highWatermark kafka.Offset
@@ -117,6 +118,7 @@ type Term struct {
 	Replicas       []kafka.BrokerID // the assignment; contains ISR
 	ISR            []kafka.BrokerID // committed; contains Self
 	Candidates     []Candidate      // any order; replicas only count
+	Demotion       *Demotion        // nil: no replica is demoted
 	MinISR         int              // min.insync.replicas, at least 1
 	Start          kafka.Offset     // of the own log
 	End            kafka.Offset     // the own log's end, where this epoch starts
@@ -138,7 +140,7 @@ func NewLeader(t Term) Leader {
 	invariant.Check(t.Durable <= t.End, "durable end %d above the log end %d", t.Durable, t.End)
 	invariant.Check(t.LagMax > 0, "replica lag time max %s", t.LagMax)
 	l := Leader{self: t.Self, epoch: t.Epoch, epochStart: t.End, partitionEpoch: t.PartitionEpoch,
-		minISR: t.MinISR, pageCache: t.PageCache, lagMax: t.LagMax, end: t.End}
+		minISR: t.MinISR, pageCache: t.PageCache, lagMax: t.LagMax, end: t.End, demotion: t.Demotion}
 	l.assign(t.Replicas, t.ISR, t.Candidates, t.Now)
 	for i := range l.replicas {
 		r := &l.replicas[i]

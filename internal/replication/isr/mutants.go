@@ -60,6 +60,15 @@ func JoinByFetch(l *Leader) {
 	}
 }
 
+// SpareAlways leaves a demoted follower out, however few others are in sync.
+func SpareAlways(l *Leader) {
+	for i := range l.replicas {
+		if r := &l.replicas[i]; !l.pending && r.committed && r.id != l.self && l.IsDemoted(r.id) {
+			r.proposed, l.pending = false, true
+		}
+	}
+}
+
 // least is the smallest end over the replicas that belong.
 func least(l *Leader, end func(*replica) kafka.Offset, belongs func(*replica) bool) kafka.Offset {
 	low := l.end

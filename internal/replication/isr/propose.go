@@ -59,6 +59,10 @@ func (l *Leader) propose(now time.Time, judge bool) bool {
 	}
 	for i := range l.replicas {
 		r := &l.replicas[i]
+		if l.spares(r, now) {
+			r.proposed, r.holdUntil = false, time.Time{}
+			continue
+		}
 		stays := r.committed && !(judge && l.trailOf(r).behind(l.end, now, l.lagMax))
 		r.proposed = r.id == l.self || r.candidate && (stays || l.joins(r, now))
 	}
@@ -98,10 +102,15 @@ func (l *Leader) keepWriters(now time.Time) {
 	}
 }
 
+// isNear reports whether an outsider was at the leader's end a moment ago.
+func (l *Leader) isNear(r *replica, now time.Time) bool {
+	return r.fetch.end >= 0 && !r.fetch.behind(l.end, now, l.joinMaxOf(r)) && !l.trailOf(r).behind(l.end, now, l.joinMaxOf(r))
+}
+
 // joins reports whether an outsider is ready for the ISR, and holds the high
 // watermark for one to whom nothing else is wanting.
 func (l *Leader) joins(r *replica, now time.Time) bool {
-	if r.committed || r.fetch.end < 0 || r.fetch.behind(l.end, now, l.joinMax()) || l.trailOf(r).behind(l.end, now, l.joinMax()) {
+	if r.committed || !l.isNear(r, now) {
 		return false
 	}
 	// Also in page-cache mode only a report says that it has accepted the leader's first answer. That
@@ -115,7 +124,7 @@ func (l *Leader) joins(r *replica, now time.Time) bool {
 		return true
 	}
 	if r.holdUntil.IsZero() && !now.Before(r.restUntil) {
-		r.holdUntil = now.Add(l.joinMax())
+		r.holdUntil = now.Add(l.joinMaxOf(r))
 	}
 	return false
 }

@@ -15,10 +15,10 @@ func (l *Leader) Rests(now time.Time) bool {
 			return false
 		case l.pending, r.id == l.self: // no proposal is made, or not for its sake
 		case r.committed:
-			if !r.candidate || l.trailOf(r).end < l.end {
+			if !r.candidate || l.trailOf(r).end < l.end || l.spares(r, now) {
 				return false
 			}
-		case r.candidate && r.fetch.end >= 0 && !r.fetch.behind(l.end, now, l.joinMax()) && !l.trailOf(r).behind(l.end, now, l.joinMax()):
+		case r.candidate && l.isNear(r, now) && !l.spares(r, now):
 			return false // it may join, or is being waited for
 		}
 	}

@@ -15,9 +15,9 @@ import (
 // following is the state of a follower in the present epoch.
 type following struct {
 	leader kafka.BrokerID
-	// inSync and electable are as the metadata says.
-	inSync, electable bool
-	copies            int // Following.Copies
+	// unthrottled and electable are as the metadata says.
+	unthrottled, electable bool
+	copies                 int // Following.Copies
 	// cutting: the log is being cut, outside of the lock.
 	cutting bool
 	rules   isr.Follower

@@ -32,7 +32,8 @@ type Leadership struct {
 	// Candidates are the replicas that may be in the ISR: registered, not fenced,
 	// not shutting down, each in its present incarnation.
 	Candidates []isr.Candidate
-	MinISR     int // at least 1
+	Demotion   *isr.Demotion // nil: no replica is demoted
+	MinISR     int           // at least 1
 	// Forced is the leader epoch that the last forced recovery began; 0: there was none.
 	Forced kafka.LeaderEpoch
 }
@@ -55,6 +56,7 @@ type Following struct {
 	Electable      bool // it is in the ISR or the ELR
 	Copies         int  // how many replicas are in the ISR
 	Paced          bool // it is copied for a move of the planner, and nothing is urgent
+	Demoted        bool // its broker is: writes may need this copy at any moment, so no throttle holds it back
 	// Surrender is the last forced recovery of the partition; zero: there was none.
 	Surrender isr.Surrender
 }
@@ -152,7 +154,7 @@ func (p *Partition) changeLocked(t Leadership, a *after) {
 	p.mu.term = &t
 	p.assignLocked(t)
 	p.applyLocked(p.mu.lead.Changed(isr.Change{PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
-		Candidates: t.Candidates, MinISR: t.MinISR, PageCache: p.pageCache(p.config.Load())}, p.clock.Now()), a)
+		Candidates: t.Candidates, Demotion: t.Demotion, MinISR: t.MinISR, PageCache: p.pageCache(p.config.Load())}, p.clock.Now()), a)
 }
 
 // beginLocked begins a leadership at the end of the log.
@@ -170,7 +172,7 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 	high := max(p.mu.high, p.log.Start())
 	p.mu.lead = isr.NewLeader(isr.Term{Self: p.self, Epoch: t.Epoch, PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
 		Candidates: t.Candidates, MinISR: t.MinISR, End: end, Durable: min(p.mu.durable, end), HighWatermark: high,
-		Start: p.log.Start(), LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c)})
+		Start: p.log.Start(), LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c), Demotion: t.Demotion})
 	p.watchTimeLocked(a)
 }
 
@@ -202,7 +204,7 @@ func (p *Partition) Follow(f Following) {
 			p.forgiveLocked()
 		}
 	}
-	p.mu.following.leader, p.mu.following.inSync, p.mu.following.electable = f.Leader, f.InSync, f.Electable
+	p.mu.following.leader, p.mu.following.unthrottled, p.mu.following.electable = f.Leader, f.InSync || f.Demoted, f.Electable
 	p.mu.following.copies = f.Copies
 	p.mu.following.pacing.want(f.Paced)
 	p.noticeLocked(&a)

@@ -83,7 +83,7 @@ func (t *throttles) list(c *config.Topic, partition kafka.PartitionIndex, self k
 // sendThrottleLocked is the throttle on what this leader sends to a replica, nil where
 // there is none: acknowledgements wait for a replica in sync, and it is never held up.
 func (p *Partition) sendThrottleLocked(replica kafka.BrokerID) *Throttle {
-	if !p.mu.throttles.leads || p.mu.role != leads || p.mu.lead.InSync(replica) {
+	if !p.mu.throttles.leads || p.mu.role != leads || p.mu.lead.InSync(replica) || p.mu.lead.IsDemoted(replica) {
 		return nil
 	}
 	return p.mu.throttles.leader
@@ -91,7 +91,7 @@ func (p *Partition) sendThrottleLocked(replica kafka.BrokerID) *Throttle {
 
 // copyThrottleLocked is the same for what this follower copies.
 func (p *Partition) copyThrottleLocked() *Throttle {
-	if !p.mu.throttles.follows || p.mu.role != follows || p.mu.following.inSync {
+	if !p.mu.throttles.follows || p.mu.role != follows || p.mu.following.unthrottled {
 		return nil
 	}
 	return p.mu.throttles.follower

@@ -109,14 +109,29 @@ func changesBy(command controller.Command, reply *controller.Reply, failed kafka
 		if !c.ValidateOnly {
 			add(audit.Cluster, "raise feature level", ownFeature, fmt.Sprintf("level=%d", c.Level), kafka.ErrNone)
 		}
-	case controller.MarkBrokers:
-		add(audit.Cluster, "mark brokers", fmt.Sprint(c.Brokers), "stage="+c.Stage.String(), kafka.ErrNone)
-	case controller.SetBalancing:
-		add(audit.Cluster, "balance", "", fmt.Sprintf("on=%t", c.On), kafka.ErrNone)
-	case controller.UnregisterBroker:
-		add(audit.Cluster, "forget broker", fmt.Sprint(c.Broker), "", kafka.ErrNone)
+	default:
+		if what, whom, detail := orderIn(c); what != "" {
+			add(audit.Cluster, what, whom, detail, kafka.ErrNone)
+		}
 	}
 	return list
+}
+
+// orderIn is what an operator wants of brokers; empty: the command is about something else.
+func orderIn(command controller.Command) (what, whom, detail string) {
+	switch c := command.(type) {
+	case controller.MarkBrokers:
+		return "mark brokers", fmt.Sprint(c.Brokers), "stage=" + c.Stage.String()
+	case controller.DemoteBroker:
+		return "demote broker", fmt.Sprint(c.Broker), ""
+	case controller.PromoteBroker:
+		return "promote broker", fmt.Sprint(c.Broker), ""
+	case controller.SetBalancing:
+		return "balance", "", fmt.Sprintf("on=%t", c.On)
+	case controller.UnregisterBroker:
+		return "forget broker", fmt.Sprint(c.Broker), ""
+	}
+	return "", "", ""
 }
 
 // changedFates is changesBy for deletions, and for what becomes of deleted topics.

@@ -36,6 +36,8 @@ func intended(ctx context.Context, a *API, q *wire.AlterPartitionAssignmentsRequ
 	stages := map[int8]meta.Stage{wire.IntentStay: meta.Staying, wire.IntentDrain: meta.Draining, wire.IntentLeave: meta.Leaving}
 	stage, marks := stages[q.Intent]
 	switch level := a.o.Quorum.Image().FeatureLevel(); {
+	case len(q.Topics) == 0 && (q.Intent == wire.IntentDemote || q.Intent == wire.IntentPromote):
+		return intendedRank(level, q)
 	case level < meta.LevelMoves: // the controller may not know the command
 		return nil, refuse(kafka.ErrUnsupportedVersion, fmt.Sprintf("drains and balances need feature level %d, and the cluster is at %d: "+
 			"upgrade all brokers, then run `holdfast cluster upgrade`", meta.LevelMoves, level))
@@ -59,4 +61,17 @@ func intended(ctx context.Context, a *API, q *wire.AlterPartitionAssignmentsRequ
 		return nil, refuse(kafka.ErrPolicyViolation, why)
 	}
 	return mark, nil
+}
+
+func intendedRank(level meta.FeatureLevel, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
+	switch {
+	case level < meta.LevelDemotion:
+		return nil, &controller.Error{Code: kafka.ErrUnsupportedVersion, Message: fmt.Sprintf("demoting a broker needs feature level %d, "+
+			"and the cluster is at %d: upgrade all brokers, then run `holdfast cluster upgrade`", meta.LevelDemotion, level)}
+	case len(q.Brokers) != 1:
+		return nil, &controller.Error{Code: kafka.ErrInvalidRequest, Message: "name one broker: only one can be demoted"}
+	case q.Intent == wire.IntentDemote:
+		return controller.DemoteBroker{Broker: kafka.BrokerID(q.Brokers[0]), ByHand: true}, nil
+	}
+	return controller.PromoteBroker{Broker: kafka.BrokerID(q.Brokers[0]), ByHand: true}, nil
 }

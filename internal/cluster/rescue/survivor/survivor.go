@@ -274,6 +274,9 @@ func (d *decision) wishes() {
 	if d.image.IsBalancing() {
 		d.emit(&meta.Balancing{})
 	}
+	if x := d.image.Demoted(); x != nil && d.survives(x.Broker) {
+		d.emit(&meta.Demotion{Broker: x.Broker})
+	}
 	for x := range d.image.Departures() {
 		if x.Stage != meta.Staying && d.survives(x.Broker) {
 			d.emit(&meta.Departure{Broker: x.Broker, Retired: x.Retired})

@@ -1,0 +1,54 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/protocol/wire"
+)
+
+const demoteLong = `Stop writes from waiting for a slow broker. Other brokers lead its partitions, and it leaves each
+ISR that keeps min.insync.replicas, and at least two copies, without it. It goes on copying, and
+joins again wherever it is needed. No replica moves.
+
+The controller does this by itself for a slow disk or link (slow.broker.ms). A demotion by hand
+lasts through restarts until "cluster promote". Only one broker can be demoted, and meanwhile
+"cluster health" says NOT healthy.`
+
+const promoteLong = `End the demotion of a broker: it joins every ISR once it has caught up, and writes wait for it
+again. For the next hour the controller does not demote it, however slow it is.`
+
+func demoteCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{Use: "demote ID", Short: "Stop writes from waiting for a slow broker", Long: demoteLong}
+	return rankCommand(a, cmd, wire.IntentDemote,
+		"broker %[1]d is demoted: writes wait for it only where it is needed, until `holdfast cluster promote %[1]d`")
+}
+
+func promoteCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{Use: "promote ID", Short: "Let a demoted broker back into every ISR", Long: promoteLong}
+	return rankCommand(a, cmd, wire.IntentPromote,
+		"broker %d is promoted: it is in every ISR once it has caught up, and the controller does not demote it for an hour")
+}
+
+// rankCommand completes a command that gives one broker a rank. done is a format for its id.
+func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Command {
+	o := &order{app: a, name: "cluster " + cmd.Name()}
+	cmd.Args, cmd.ValidArgsFunction, cmd.Example = command.Words(1, 1), cobra.NoFileCompletions, "  holdfast "+o.name+" 3"
+	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
+		if o.ids, err = parseBrokers(args); err != nil {
+			return err
+		}
+		return o.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
+			if err := o.sendShownBy(ctx, intent, "cluster info"); err != nil {
+				return err
+			}
+			o.Talk(done, o.ids[0])
+			return nil
+		})
+	})
+	o.ClientFlags(cmd)
+	return cmd
+}

@@ -1,0 +1,129 @@
+package slow_test
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/lifecycle/slow"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+const ms = time.Millisecond
+
+var fast, sick = slow.Report{Disk: ms}, slow.Report{Disk: 200 * ms}
+
+// court is a judge of five brokers whose commands are carried out.
+type court struct {
+	t *testing.T
+	slow.Judge
+	slow.Moment
+}
+
+func newCourt(t *testing.T, level meta.FeatureLevel) *court {
+	c := &court{t: t, Moment: slow.Moment{Image: meta.Empty(), Now: time.Unix(1e9, 0), Limit: 50 * ms, Fresh: time.Second}}
+	c.apply(controller.Found(kafka.ClusterID{1}, level)...)
+	for id := range kafka.BrokerID(5) {
+		c.apply(&meta.Broker{ID: id + 1})
+	}
+	return c
+}
+
+func (c *court) apply(records ...meta.Record) {
+	var err error
+	if c.Image, _, err = c.Image.Apply(c.Image.Offset()+1, records); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// pass lets seconds go by in which the first brokers report that, and wants broker 1 demoted after them, or not.
+func (c *court) pass(seconds int, demoted bool, reports ...slow.Report) {
+	c.t.Helper()
+	for range seconds {
+		c.Now = c.Now.Add(time.Second)
+		for i, r := range reports {
+			r.At = c.Now
+			c.Hear(kafka.BrokerID(i+1), r)
+		}
+		c.Second(c.Moment)
+		if next := c.Next(c.Moment); next != nil {
+			records, _, err := controller.Decide(c.Image, controller.Inputs{Now: kafka.Timestamp(c.Now.UnixMilli())}, next)
+			if err != nil {
+				c.t.Fatal(err)
+			}
+			c.apply(records...)
+		}
+	}
+	if c.Image.IsDemoted(1) != demoted {
+		c.t.Errorf("after %d s of %v: demoted is %v", seconds, reports, c.Image.Demoted())
+	}
+}
+
+func (c *court) wantReason(want slow.Reason) {
+	c.t.Helper()
+	if found := c.Findings(c.Moment); len(found) == 0 != (want == "") || want != "" && found[0].Reason != want {
+		c.t.Errorf("found %v, want %q", found, want)
+	}
+}
+
+func TestJudge_WhoIsSlow(t *testing.T) {
+	for _, x := range []struct {
+		reports []slow.Report
+		demoted bool
+		reason  slow.Reason
+	}{
+		{[]slow.Report{sick, fast, fast}, true, ""},
+		{[]slow.Report{{Link: 100 * ms}, fast, fast}, true, ""},
+		{[]slow.Report{{Disk: 50 * ms}, fast, fast}, false, ""},
+		{[]slow.Report{sick, fast}, false, slow.TooFew},
+		{[]slow.Report{sick, fast, {Disk: 20 * ms}}, false, slow.OthersSlow},
+		{[]slow.Report{{Disk: 200 * ms, Rate: 51e6}, {Rate: 51e6}, fast}, false, slow.Busy},
+		{[]slow.Report{{Disk: 200 * ms, Rate: 11e6}, {Rate: 5e6}, fast}, false, slow.Busy},
+		{[]slow.Report{{Disk: 200 * ms, Rate: 11e6}, {Rate: 6e6}, fast}, true, ""},
+		{[]slow.Report{sick, {Disk: 100 * ms}, fast, fast, fast}, true, slow.AnotherDemoted},
+	} {
+		c := newCourt(t, meta.LevelDemotion)
+		c.pass(7, false, x.reports...)
+		c.pass(1, x.demoted, x.reports...)
+		c.wantReason(x.reason)
+	}
+}
+
+func TestJudge_Probation(t *testing.T) {
+	c := newCourt(t, meta.LevelDemotion)
+	for _, seconds := range []int{60, 120} {
+		c.pass(300, false, fast, fast, fast)
+		c.pass(8, true, sick, fast, fast)
+		c.pass(seconds-1, true, fast, fast, fast)
+		c.pass(1, false, fast, fast, fast)
+	}
+	c.pass(8, true, sick, fast, fast)
+	c.pass(500, true, slow.Report{Disk: 30 * ms}, fast, fast)
+	c.pass(500, true) // silence proves nothing
+	c.Limit = 0
+	c.pass(20, false, sick, fast, fast)
+}
+
+func TestJudge_Obstacles(t *testing.T) {
+	c := newCourt(t, meta.LevelUndelete)
+	c.pass(20, false, sick, fast, fast)
+	c.wantReason(slow.NotUpgraded)
+	c.apply(&meta.FeatureLevelRecord{Level: meta.LevelDemotion},
+		&meta.Demotion{Broker: 1, Rank: meta.PromotedByHand, Since: kafka.Timestamp(c.Now.UnixMilli())})
+	c.pass(3599, false, sick, fast, fast)
+	c.wantReason(slow.Promoted)
+	c.pass(1, true, sick, fast, fast)
+}
+
+func TestJudge_ANewControllerKeepsWhoGoes(t *testing.T) {
+	c := newCourt(t, meta.LevelDemotion)
+	c.pass(8, true, sick, fast, slow.Report{Going: true})
+	c.Judge = slow.Judge{}
+	if c.pass(1, true, sick, fast); len(c.Image.Demoted().Going) != 1 {
+		t.Error(c.Image.Demoted())
+	}
+	if c.pass(1, true, sick, fast, fast); len(c.Image.Demoted().Going) != 0 {
+		t.Error(c.Image.Demoted())
+	}
+}
