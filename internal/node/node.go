@@ -40,6 +40,8 @@ type Options struct {
 	Env     env.Env
 	Config  *config.Broker
 	DataDir string
+	// Ephemeral says why DataDir may not outlast a boot or its container; empty: nothing is known against it.
+	Ephemeral string
 	// Memory is the most that the process may use, in bytes; 0: as much as there is.
 	Memory  int64
 	Version string

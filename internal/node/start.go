@@ -296,6 +296,9 @@ func (n *Node) endpoints() (list []meta.Endpoint) {
 	return list
 }
 
+// ErrDecommissioned is in the error of a start on a directory that was decommissioned.
+var ErrDecommissioned = errors.New("the cluster refuses this data directory")
+
 // register tells the controller that this incarnation is here, and waits until the
 // metadata here knows.
 func (n *Node) register(ctx, background context.Context) (kafka.BrokerEpoch, error) {
@@ -325,6 +328,9 @@ func (n *Node) register(ctx, background context.Context) (kafka.BrokerEpoch, err
 	epoch, err := n.life.Register(ctx)
 	if errors.Is(err, kafka.ErrStaleBrokerEpoch) {
 		return 0, fmt.Errorf("%w: %w", quorum.ErrOlderCopy, err)
+	}
+	if refusal, is := errors.AsType[*controller.Error](err); is && refusal.Code == controller.ErrDecommissioned {
+		return 0, fmt.Errorf("%w: %w", ErrDecommissioned, err)
 	}
 	if err != nil {
 		return 0, err

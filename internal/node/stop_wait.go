@@ -98,11 +98,7 @@ func unfitOf(ctx context.Context, n *Node, ids []kafka.BrokerID) []kafka.BrokerI
 			if err != nil || json.Unmarshal(body, &status) != nil {
 				return
 			}
-			checks := make([]verdict.Check, len(status.Checks))
-			for k, c := range status.Checks {
-				checks[k] = verdict.Check(c)
-			}
-			fit[i] = verdict.KeepsCopies(checks)
+			fit[i] = status.Fitness() <= verdict.Joining
 		})
 	}
 	all.Wait()

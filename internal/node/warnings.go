@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
@@ -21,7 +22,12 @@ func (n *Node) warnings() (list []admin.Check) {
 			list = append(list, admin.Check{Name: name, OK: true, Reason: reason, Damage: damage})
 		}
 	}
-	take := func(c verdict.Check) { say(c.Name, c.Reason, c.Damage) }
+	take := func(c verdict.Check) {
+		if c.Reason != "" {
+			c.OK = true
+			list = append(list, c)
+		}
+	}
 	image := n.quorum.Image()
 	var taken []kafka.TopicIDPartition
 	for id, err := range failedServed(n) {
@@ -36,7 +42,14 @@ func (n *Node) warnings() (list []admin.Check) {
 	}
 	say("open files", n.tooManyLogs(), true)
 	for _, w := range n.broker.Settings().Unsafe() {
-		say("unsafe setting", w.String(), false)
+		c := verdict.Check{Name: "unsafe setting", Reason: w.String()}
+		if strings.HasPrefix(w.Key, "log.dir") {
+			c.Cause = verdict.TemporaryDirectory
+		}
+		take(c)
+	}
+	if !(verdict.Broker{Checks: list}).Has(verdict.TemporaryDirectory) {
+		take(verdict.Check{Name: "file system", Reason: n.o.Ephemeral, Cause: verdict.TemporaryDirectory})
 	}
 	for _, reason := range n.throttledReplicas() {
 		say("replication throttle", reason, false)

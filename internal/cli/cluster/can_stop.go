@@ -118,14 +118,9 @@ func (q stopQuestion) look(ctx context.Context, adm *kadm.Client) (*verdict.Clus
 	if err != nil {
 		return nil, err
 	}
-	replicas, silent := connect.ReplicaStatuses(ctx, s.Doors(), nil)
-	for _, b := range s.Brokers {
-		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced && !slices.Contains(q.ids, b.ID) {
-			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its replicas are: %s", b.ID, why))
-		}
-	}
+	addReplicas(ctx, &s.Cluster, s.Doors(), q.ids)
 	deleted, _ := connect.ReplicaStatuses(ctx, s.Doors(), []string{admin.DeletedTopics}) // they are never an obstacle
-	s.Partitions = append(withReplicas(s.Partitions, replicas), deletedPartitions(deleted)...)
+	s.Partitions = append(s.Partitions, deletedPartitions(deleted)...)
 	return &s.Cluster, ctx.Err()
 }
 

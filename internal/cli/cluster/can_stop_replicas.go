@@ -2,14 +2,28 @@ package cluster
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
+
+// addReplicas asks the brokers how their replicas are. Those that are to stop need not answer.
+func addReplicas(ctx context.Context, c *verdict.Cluster, doors []connect.Door, stopping []kafka.BrokerID) {
+	replicas, silent := connect.ReplicaStatuses(ctx, doors, nil)
+	for _, b := range c.Brokers {
+		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced && !slices.Contains(stopping, b.ID) {
+			c.Unanswered = append(c.Unanswered, fmt.Sprintf("broker %d has not said how its replicas are: %s", b.ID, why))
+		}
+	}
+	c.Partitions = withReplicas(c.Partitions, replicas)
+}
 
 // withReplicas adds to the partitions what each broker that has answered says of its replicas. That brings in
 // the partitions that this login may not see in the metadata.

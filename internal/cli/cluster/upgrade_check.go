@@ -20,6 +20,9 @@ const upgradeCheckLong = `Say whether each broker and controller can be stopped 
 the others answer and, without it, every partition keeps its min.insync.replicas and the
 controllers keep their majority. Replace one at a time, and ask again before the next one.
 
+The rule is that of "holdfast cluster can-stop". What waiting cannot cure, such as a topic with
+one replica, is only listed.
+
 It also says whether a new feature level waits to be finalised with "holdfast cluster upgrade",
 what the level brings, and whether brokers can still go back to the older version.
 
@@ -98,6 +101,7 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 	if err != nil {
 		return s, err
 	}
+	addReplicas(ctx, &cluster.Cluster, cluster.Doors(), nil)
 	levels, err := a.featureLevels(ctx, adm)
 	if err != nil {
 		return s, err

@@ -332,15 +332,21 @@ func (s *survey) Topics() (most int) {
 func (s *survey) leadersSay(ctx context.Context, topics []string, hidden bool) {
 	said := map[kafka.TopicPartition]admin.PartitionStatus{}
 	statuses, silent := ReplicaStatuses(ctx, s.doors, topics)
-	for _, list := range statuses {
+	faulty := map[kafka.TopicPartition][]verdict.Replica{}
+	for id, list := range statuses {
 		for _, p := range list {
-			if key := (kafka.TopicPartition{Topic: command.Clean(p.Topic), Partition: p.Index}); !said[key].Leading {
+			key := kafka.TopicPartition{Topic: command.Clean(p.Topic), Partition: p.Index}
+			if !said[key].Leading {
 				said[key] = p
+			}
+			if p.Fault != "" {
+				faulty[key] = append(faulty[key], verdict.Replica{Broker: kafka.BrokerID(id), Fault: command.Clean(p.Fault)})
 			}
 		}
 	}
 	for i := range s.Partitions {
 		p := &s.Partitions[i]
+		p.States = faulty[p.TopicPartition]
 		x, known := said[p.TopicPartition]
 		if leader := s.member(x.Leader); known && p.Leader == kafka.NoBroker && leader != nil && leader.LacksListener {
 			p.Leader = x.Leader // the metadata names no leader that the client cannot reach
@@ -364,7 +370,7 @@ func (s *survey) leadersSay(ctx context.Context, topics []string, hidden bool) {
 	}
 	for key, x := range said {
 		s.Partitions = append(s.Partitions, verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR,
-			MinISR: x.MinISR, Suspended: x.Suspended, Arriving: plannedArrivals(x)})
+			MinISR: x.MinISR, Suspended: x.Suspended, Arriving: plannedArrivals(x), States: faulty[key]})
 	}
 	slices.SortFunc(s.Partitions, func(p, q verdict.Partition) int {
 		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,10 +34,8 @@ func Gather(ctx context.Context, cl *kgo.Client, seen *verdict.Cluster, m kadm.M
 func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
 	for _, b := range seen.Brokers {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
-			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Doubt: doubt(b)}
-		x.Temporary = slices.ContainsFunc(b.Checks, func(c verdict.Check) bool {
-			return c.Name == "unsafe setting" && strings.Contains(c.Reason, "is a temporary directory")
-		})
+			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Doubt: b.Doubt()}
+		x.Temporary = b.Has(verdict.TemporaryDirectory)
 		at := slices.IndexFunc(m.Brokers, func(listed kadm.BrokerDetail) bool { return listed.NodeID == int32(b.ID) })
 		if at >= 0 {
 			x.Rack = command.Clean(command.Deref(m.Brokers[at].Rack))
@@ -63,19 +60,6 @@ func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
 		}
 	}
 	return list
-}
-
-// checksOfCopies are the checks of a broker that say whether it has its records, or can take more.
-var checksOfCopies = []string{"serving", "admitted", "storage", "disk space", "logs", "data", "diverged"}
-
-// doubt is why a broker's replicas may not be what the metadata says; empty: there is no reason.
-func doubt(b verdict.Broker) string {
-	for _, c := range b.Checks {
-		if (!c.OK || c.Damage) && slices.Contains(checksOfCopies, c.Name) {
-			return c.Reason
-		}
-	}
-	return b.Silent
 }
 
 func topicsOf(partitions []verdict.Partition) (list []risk.Topic) {

@@ -280,6 +280,7 @@ func (d *devCluster) launch(ctx context.Context, b *devBroker) error {
 		return fmt.Errorf("find this program: %w", err)
 	}
 	b.cmd = exec.CommandContext(context.WithoutCancel(ctx), self, b.args...)
+	b.cmd.Args = append(b.cmd.Args, "--"+childFlag)
 	b.cmd.Env = d.a.Streams.Env
 	b.cmd.SysProcAttr = childOfDev()
 	b.said = &prefixed{prefix: fmt.Sprintf("broker %d: ", b.ID), to: command.Verbatim(d.a.Streams.Err)}

@@ -11,8 +11,11 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// retiredWords are in the controller's refusal of a directory that was decommissioned. Only the cluster knows that of it.
-const retiredWords = "was decommissioned with this data directory"
+// With childFlag, a server whose directory was decommissioned ends with exitRetired. Only the cluster knows that of it.
+const (
+	childFlag   = "child-of-dev"
+	exitRetired = 12
+)
 
 // besideFirst is the id and the directory of the i-th broker beside the first one.
 func besideFirst(first *config.Broker, i int) (id int, dir string) {
@@ -53,7 +56,7 @@ func (a *app) isDirOf(dir string, id int) bool {
 
 // goOnWithout leaves out a broker that has ended during its start, if that is because it was decommissioned.
 func (d *devCluster) goOnWithout(b *devBroker) bool {
-	if !b.said.retired.Load() || len(d.brokers) == 1 {
+	if b.cmd.ProcessState.ExitCode() != exitRetired || len(d.brokers) == 1 {
 		return false
 	}
 	d.brokers = slices.DeleteFunc(d.brokers, func(other *devBroker) bool { return other == b })

@@ -5,15 +5,12 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"sync/atomic"
 )
 
 // prefixed writes lines with a prefix. It is safe for concurrent use.
 type prefixed struct {
 	prefix string
 	to     io.Writer
-	// retired: a line has said that the cluster refuses the directory of this broker.
-	retired atomic.Bool
 
 	mu   sync.Mutex
 	part []byte        // a line that has not ended
@@ -51,9 +48,6 @@ func (p *prefixed) Write(b []byte) (int, error) {
 		line, rest, ended := bytes.Cut(p.part, []byte("\n"))
 		if !ended && len(p.part) < prefixedLineMax {
 			return len(b), nil
-		}
-		if bytes.Contains(line, []byte(retiredWords)) {
-			p.retired.Store(true)
 		}
 		to := p.to
 		if p.held != nil {

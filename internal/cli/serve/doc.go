@@ -20,6 +20,7 @@
 //	credential_*.go a secret that systemd hands over
 //	flushing.go     the journal's writes on macOS
 //	memory.go       the memory limit of a container
+//	ephemeral.go    a data directory that does not last
 //	volume_*.go     a container whose data has no volume
 //	image.go        the secret of a broker that is alone in the container image
 //	advertised.go   an advertised port on which nobody listens

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/config"
+	"holdfast/internal/node"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/vfs"
 )
@@ -38,6 +39,7 @@ type serverOptions struct {
 	brokers     int  // of dev
 	counted     bool // --brokers was given
 	secure      bool // of dev
+	child       bool // dev has started this server
 }
 
 func (o *serverOptions) flags(cmd *cobra.Command) {
@@ -50,6 +52,8 @@ func (o *serverOptions) flags(cmd *cobra.Command) {
 	f.IntVar(&o.nodeID, "node-id", -1, "id of this broker (node.id)")
 	if !o.dev {
 		f.StringVar(&o.bootstrap, "bootstrap", "", "HOST:PORT of every broker of the cluster, including this one, separated by commas; the same list on each broker")
+		f.BoolVar(&o.child, childFlag, false, "tell dev by the exit status why the start failed")
+		_ = f.MarkHidden(childFlag)
 		f.BoolVar(&o.quiet, "quiet", false, "log only warnings and errors")
 	}
 	f.StringArrayVar(&o.set, "set", nil, "any broker setting KEY=VALUE; may be repeated")
@@ -239,12 +243,12 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 	case err != nil && signal != nil:
 		logger.Info("stopped before it was ready", "signal", fmt.Sprint(signal))
 		return nil
+	case o.child && errors.Is(err, node.ErrDecommissioned):
+		return &command.Failure{Code: exitRetired, Err: explainStart(b, err)}
 	case err != nil:
 		return explainStart(b, err)
 	}
-	if config.Temporary(b.DataDir) {
-		logger.Warn("the data directory is in a temporary location: the system may delete it, and all records, at boot or after some days", "dir", b.DataDir)
-	} else if reason := withoutVolume(b.DataDir); reason != "" {
+	if reason := ephemeral(b.DataDir); reason != "" {
 		logger.Warn(reason, "dir", b.DataDir)
 	}
 	if o.dev {

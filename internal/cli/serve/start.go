@@ -21,8 +21,9 @@ func StartNode(ctx context.Context, o command.BrokerOptions) (command.Running, e
 	}
 	n, err := node.Start(ctx, node.Options{Env: plantedEnv(ground), Config: o.Config, Memory: o.Memory,
 		DataDir: o.Config.DataDir, Version: o.Version, Log: o.Log, UserSecret: o.UserSecret, OnlyOurs: onlyOurs, Reloads: o.Reloads,
-		Faults:  os.Getenv("HOLDFAST_FAULT"),
-		Console: newConsole(o)})
+		Faults:    os.Getenv("HOLDFAST_FAULT"),
+		Ephemeral: ephemeral(o.Config.DataDir),
+		Console:   newConsole(o)})
 	if err != nil {
 		return nil, err
 	}

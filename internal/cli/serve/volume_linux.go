@@ -2,29 +2,29 @@ package serve
 
 import (
 	"os"
-	"path"
 	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
-// withoutVolume says why what a container writes to dir goes with it; empty: it does not, as
+// withoutVolume says why what is written to dir goes with the container or at a boot; empty: it does not, as
 // far as the system tells.
 func withoutVolume(dir string) string {
 	var own unix.Statfs_t
-	if os.Getpid() != 1 || unix.Statfs(dir, &own) != nil {
-		return "" // no container, or one that does not tell
+	if unix.Statfs(dir, &own) != nil {
+		return ""
 	}
-	return volumeMissing(uint32(own.Type), deviceOf(dir) == deviceOf("/"))
+	inContainer := os.Getpid() == 1 || inImage(exists)
+	return volumeMissing(uint32(own.Type), inContainer && deviceOf(dir) == deviceOf("/"))
 }
 
 // volumeMissing judges a directory by the kind of its file system, and by whether that is the
 // container's own.
 func volumeMissing(kind uint32, own bool) string {
 	switch {
-	case kind == unix.TMPFS_MAGIC:
-		return "the data directory is in memory: a restart of the container loses all records; mount a volume there"
+	case kind == unix.TMPFS_MAGIC, kind == unix.RAMFS_MAGIC:
+		return "the data directory is in memory: a restart of the machine or the container loses all records; mount a volume there"
 	case kind == unix.OVERLAYFS_SUPER_MAGIC && own:
 		return "the data directory is in the container's own file system: removing the container deletes all records; mount a volume there"
 	}
@@ -37,10 +37,7 @@ func onVolume(dir string) bool {
 	if strings.HasPrefix(dir, "/tmp/") { // containers that cannot write elsewhere mount one for it
 		own = "/tmp"
 	}
-	for dir != path.Dir(dir) && !exists(dir) {
-		dir = path.Dir(dir)
-	}
-	return deviceOf(dir) != deviceOf(own)
+	return deviceOf(existingPart(dir)) != deviceOf(own)
 }
 
 // deviceOf is the file system that a path is on, 0 where the system does not tell.

@@ -26,3 +26,18 @@ func TestVolumeMissing(t *testing.T) {
 		}
 	}
 }
+
+// The test is not the first process of a container, and the path does not say what it leads to.
+func TestWithoutVolume_FindsMemoryBehindAnyName(t *testing.T) {
+	var shm unix.Statfs_t
+	if err := unix.Statfs("/dev/shm", &shm); err != nil || shm.Type != unix.TMPFS_MAGIC {
+		t.Skip("this machine has no tmpfs at /dev/shm")
+	}
+	link := t.TempDir() + "/volume"
+	if err := unix.Symlink("/dev/shm", link); err != nil {
+		t.Fatal(err)
+	}
+	if got := withoutVolume(existingPart(link + "/not/made/yet")); !strings.Contains(got, "in memory") {
+		t.Errorf("%q", got)
+	}
+}

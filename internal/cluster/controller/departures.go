@@ -150,13 +150,16 @@ func retirement(image *meta.Image, b *meta.Broker) []meta.Record {
 	return []meta.Record{&meta.Departure{Broker: b.ID, Retired: retired[max(0, len(retired)-meta.FormerMax):]}}
 }
 
+// ErrDecommissioned is the code with which no other registration is refused.
+const ErrDecommissioned = kafka.ErrBrokerIDNotRegistered
+
 // checkRetired refuses a directory that was decommissioned.
 func (c RegisterBroker) checkRetired(image *meta.Image) error {
 	retired := image.DepartureOf(c.ID).Retired
 	if !slices.ContainsFunc(c.Directories, func(id kafka.DirectoryID) bool { return slices.Contains(retired, id) }) {
 		return nil
 	}
-	return refuse(kafka.ErrInvalidRegistration, "broker %d was decommissioned with this data directory. To use it again, start it on "+
+	return refuse(ErrDecommissioned, "broker %d was decommissioned with this data directory. To use it again, start it on "+
 		"an empty directory, or run `%s --cancel` first", c.ID, shell.Holdfast("cluster decommission", fmt.Sprint(c.ID)))
 }
 

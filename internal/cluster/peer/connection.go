@@ -87,8 +87,11 @@ func (c *connection) prove(want kafka.BrokerID) error {
 		if p.o.Greeted != nil && p.o.Greeted(hello.Nonce) {
 			return ErrSelf
 		}
-		if refused, ok := errors.AsType[*auth.RefusedError](err); ok && noticed {
-			refused.Founding = founding
+		if refused, ok := errors.AsType[*auth.RefusedError](err); ok {
+			refused.Cluster = challenge.ClusterID
+			if noticed {
+				refused.Founding = founding
+			}
 		}
 		return err
 	}

@@ -42,6 +42,11 @@ func Settings(file *config.Broker, self kafka.BrokerID, image *meta.Image) *conf
 	return b
 }
 
+// HoldsAll reports whether the metadata keeps every broker from deleting, whatever its file says.
+func HoldsAll(image *meta.Image) bool {
+	return isPaused(image) || image.FeatureLevel() >= meta.LevelDeletion && image.Stored() == nil
+}
+
 // Over returns a broker's settings with the defaults in force in place of its own, if any are stored.
 func (d Defaults) Over(b *config.Broker) *config.Broker {
 	if d.Stored == nil {

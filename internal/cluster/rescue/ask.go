@@ -89,8 +89,11 @@ func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secre
 }
 
 // isForeign reports whether a refusal comes from another cluster, which a recovery does not harm. Its code is that of
-// another founding too, so only the words tell. Unknown words count as this cluster's.
+// another founding too, and of brokers up to 0.3 only the words tell. Unknown words count as this cluster's.
 func isForeign(refused *auth.RefusedError, own kafka.ClusterID) bool {
+	if !refused.Cluster.IsZero() {
+		return refused.Cluster != own
+	}
 	return strings.Contains(refused.Reason, "belongs to cluster "+own.String()+", and this is broker ")
 }
 

@@ -139,7 +139,9 @@ func set(topic, key string, value any) string {
 	return shell.Holdfast("topic alter", topic).With("--set", fmt.Sprint(key, "=", value)).String()
 }
 
-func setMinISR(topic string, copies int) string { return set(topic, "min.insync.replicas", copies/2+1) }
+func setMinISR(topic string, copies int) string {
+	return set(topic, "min.insync.replicas", Majority(copies))
+}
 
 // moreCopies is the fix of FewCopies.
 func (a *assessment) moreCopies(t *Topic, x flawed) (advice string, commands []string) {
@@ -193,7 +195,8 @@ func (m members) ofDirectories(t *Topic) []Finding {
 		return nil
 	}
 	return []Finding{{Level: CanLose, Cause: TemporaryDirs, What: "acknowledged records can be lost if the machines boot together",
-		Why:    "log.dirs is a temporary directory on " + brokers(m.where(func(x Member) bool { return x.Temporary }), "and"),
+		Why: "log.dirs is a temporary directory, in memory or without a volume on " +
+			brokers(m.where(func(x Member) bool { return x.Temporary }), "and"),
 		Advice: "one broker at a time: stop it, move its whole data directory to a place that lasts, set log.dirs, and start it"}}
 }
 

@@ -29,7 +29,7 @@ type Member struct {
 	Votes          bool
 	NeverVotes     bool // process.roles=broker
 	Down           bool
-	// Temporary: its data directory is one that the system may empty at boot.
+	// Temporary: its data directory is one that the system may empty at boot, or that goes with its container.
 	Temporary bool
 	// Doubt says why it cannot be counted on although it runs, such as "it does not answer".
 	Doubt string

@@ -11,12 +11,15 @@ import (
 // enoughVoters is the fewest of which one can be missing.
 const enoughVoters = 3
 
+// Majority is the fewest of so many that are more than half.
+func Majority(of int) int { return of/2 + 1 }
+
 // judgeVoters finds the failure that leaves the cluster without a controller.
 func (a *assessment) judgeVoters(noController bool) {
 	voters := a.members.where(func(m Member) bool { return m.Votes })
 	up := a.members.running(voters)
 	down := a.members.where(func(m Member) bool { return m.Votes && m.Down })
-	need := len(voters)/2 + 1
+	need := Majority(len(voters))
 	switch {
 	case noController, len(voters) > 0 && len(up) < need:
 		a.majority = new(happened())

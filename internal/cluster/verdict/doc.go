@@ -20,6 +20,8 @@
 // # File map
 //
 //	verdict.go   what a verdict goes by, and what it consists of
+//	cause.go     what checks find, as codes, and what each means for a verdict
+//	absent.go    who is in an ISR, and stores nothing now
 //	health.go    whether a cluster is well
 //	arriving.go  which replicas a move adds without a partition lacking them
 //	writes.go    what the writes to one partition wait for
@@ -29,7 +31,7 @@
 //	policy.go    settings that cannot be obeyed; deletion that is held
 //	spare_copies.go topics that every restart stops
 //	clients.go   what it finds of groups, logins and its settings
-//	replace.go   whether the cluster can go without a broker
+//	replace.go   the view of stop.go for an upgrade
 //	deleted.go   deleted topics that lack copies
 //	stop.go      whether some brokers may be stopped together, and what may fail then
 //	stop_wait.go what a broker that was told to stop gains by waiting

@@ -1,9 +1,11 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/risk"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -17,8 +19,10 @@ type Health struct {
 	// gone are brokers that the metadata counts on and where nobody answers: without a
 	// controller it goes on naming them.
 	gone []kafka.BrokerID
-	// full are brokers that take no writes because their disks are full.
-	full []kafka.BrokerID
+	// absent are those, and all others that store nothing.
+	absent Absent
+	// said are the checks with a subject that have a line.
+	said []Check
 }
 
 // Well reports whether there is no problem, and no answer is missing.
@@ -71,6 +75,7 @@ func (h *Health) nextStop(c *Cluster) {
 
 // Health judges the brokers, the controllers, and then each topic.
 func (c *Cluster) Health() (h Health) {
+	h.absent = AbsentOf(c.Brokers)
 	for _, b := range c.Brokers {
 		h.broker(b)
 	}
@@ -119,9 +124,6 @@ func (h *Health) broker(b Broker) {
 			"partitions that it leads. If the listener is being closed, ask at another one (-b, HOLDFAST_BROKERS)", b.ID)
 	}
 	for _, c := range b.Checks {
-		if !c.OK && c.Name == "disk space" {
-			h.full = append(h.full, b.ID)
-		}
 		severity := Warning
 		if !c.OK || c.Damage {
 			severity = Problem
@@ -133,7 +135,15 @@ func (h *Health) broker(b Broker) {
 		default:
 			h.add(severity, "%s, %s: %s", b.name(), c.Name, c.Reason)
 		}
+		if c.Subject != "" {
+			h.said = append(h.said, c)
+		}
 	}
+}
+
+// repeats reports whether another broker has found the same about the same subject.
+func (h *Health) repeats(c Check) bool {
+	return slices.ContainsFunc(h.said, func(said Check) bool { return said.Cause == c.Cause && said.Subject == c.Subject })
 }
 
 // NoController says which brokers know nobody who leads the metadata quorum; empty: all know. A
@@ -160,7 +170,7 @@ func majority(voters int) string {
 		return "a majority of the voters is needed"
 	}
 	return fmt.Sprintf("%d of the %d voters must be up and reach each other (if their disks are lost for good: `holdfast cluster recover`)",
-		voters/2+1, voters)
+		risk.Majority(voters), voters)
 }
 
 func (h *Health) controllers(c *Cluster) {
@@ -199,18 +209,19 @@ func (h *Health) topic(partitions []Partition) {
 	var leaderless, refusing, suspended, behind []kafka.PartitionIndex
 	shape := ""
 	for _, p := range partitions {
-		inSync := slices.DeleteFunc(slices.Clone(p.ISR), func(id kafka.BrokerID) bool { return slices.Contains(h.gone, id) })
+		inSync := InSync(p.Present(), h.absent)
 		isShort := IsUnderReplicated(p.Replicas, inSync, p.Arriving)
 		switch {
 		case p.Leader == kafka.NoBroker, slices.Contains(h.gone, p.Leader):
 			leaderless = append(leaderless, p.Partition)
+		case slices.Contains(h.absent, p.Leader) && len(p.ISR) >= p.MinISR: // which the broker's own line says
+			h.Refusing++
 		case len(inSync) < p.MinISR:
 			refusing = append(refusing, p.Partition)
-			shape = fmt.Sprintf("in sync %s of %s, min.insync.replicas is %d", joined(inSync, ","), joined(p.Replicas, ","), p.MinISR)
+			shape = fmt.Sprintf("in sync %s of %s, min.insync.replicas is %d", cmp.Or(joined(inSync, ","), "none"),
+				joined(p.Replicas, ","), p.MinISR)
 		case p.Suspended:
 			suspended = append(suspended, p.Partition)
-		case slices.Contains(h.full, p.Leader): // which the broker's own line says
-			h.Refusing++
 		case isShort:
 			behind = append(behind, p.Partition)
 		}

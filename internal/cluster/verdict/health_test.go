@@ -55,7 +55,8 @@ func TestHealth_Partitions(t *testing.T) {
 		{"without a controller the metadata goes on naming brokers that are gone", gone, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)),
 			1, 1, 2, "topic t, partition 1: no leader, writes and reads wait; " +
 				"topic t, partition 0: writes are refused: in sync 1 of 1,2,3, min.insync.replicas is 2"},
-		{"a full disk has a line of its own", full, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)), 0, 1, 0, ""},
+		{"a full disk has a line of its own", full, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)), 0, 1, 2,
+			"topic t, partition 1: a replica is not in sync; writes go on"},
 	} {
 		cluster := verdict.Cluster{Brokers: c.brokers, Partitions: c.partitions}
 		h := cluster.Health()

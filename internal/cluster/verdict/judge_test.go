@@ -60,7 +60,7 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 		{"a live broker does not vote", 5, 5, func(c cluster) { c.Controllers[4].Up = false }, false,
 			"controller 5 (b) is down: the others do not hear from it"},
 		{"a voter is behind", 3, 3, func(c cluster) { c.Controllers[2].Behind = true }, false,
-			"broker 1 may not be stopped yet: 1 of 3 controllers would run, 2 are needed"},
+			"broker 1 may not be stopped yet: writes and commits would stop: 1 of 3 controllers would run, and a majority is 2"},
 		{"the voters are not known", 3, 0, func(cluster) {}, false,
 			"broker 1 may not be stopped yet: no controller leads, or the cluster does not say which ones vote"},
 		{"min ISR is not known", 3, 3, func(c cluster) { c.Partitions[0].MinISR = 0 }, false,

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
@@ -35,7 +34,11 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 		list = append(list, Check{Name: "contradicting settings", OK: true, Reason: firstDoubt(contradicting)})
 	}
 	if why := settings.Held(); why != "" {
-		list = append(list, Check{Name: "deletion", OK: true, Reason: "retention, compaction and the expiry of offsets are paused: " + why})
+		c := Check{Name: "deletion", OK: true, Reason: "retention, compaction and the expiry of offsets are paused: " + why}
+		if policy.HoldsAll(image) {
+			c.Cause = DeletionHeld
+		}
+		list = append(list, c)
 	}
 	if defaults := policy.Read(image); defaults.Stored != nil { // before that, the command line asks each broker
 		for _, line := range defaults.Differences() {
@@ -59,10 +62,8 @@ func (c Check) isOfCluster() bool {
 	switch c.Name {
 	case "defaults", "access rules", "losses", "moves", "spare copies":
 		return true
-	case "deletion":
-		return !strings.Contains(c.Reason, "this broker")
 	}
-	return false
+	return c.Cause == DeletionHeld
 }
 
 // addOnce adds the reason of such a check unless another broker has given it.

@@ -18,68 +18,18 @@ type Replacement struct {
 // topicsShown is how many topics one kind of reason names.
 const topicsShown = 5
 
-// Replace judges one broker, under the condition that the others stay as they are.
+// Replace is CanStop for one broker that has to stop some time: it passes what waiting cannot cure.
 func (c *Cluster) Replace(id kafka.BrokerID) (v Replacement) {
-	v.quorum(id, c.Controllers)
-	v.Reasons = append(v.Reasons, c.Unanswered...)
-	for _, b := range c.Brokers {
-		if b.ID != id && !b.Fenced && b.Silent != "" && (!b.Older || b.isAway()) { // the metadata may still count on it
-			v.Reasons = append(v.Reasons, fmt.Sprintf("%s has not said how it is: %s", b.name(), b.Silent))
-		}
-	}
-	var reasons, pauses findings
-	for _, p := range c.Partitions {
-		if !slices.Contains(p.Replicas, id) {
-			continue
-		}
-		left := len(p.ISR)
-		if slices.Contains(p.ISR, id) {
-			left--
-		}
+	for _, o := range c.CanStop([]kafka.BrokerID{id}).Obstacles {
 		switch {
-		case p.Leader == kafka.NoBroker:
-			reasons.add(p, "no replica leads")
-		case p.MinISR == 0:
-			reasons.add(p, "min.insync.replicas could not be asked")
-		case left >= p.MinISR || left == len(p.ISR): // enough are left, or it is not one of them
-		case len(p.Replicas) == 1:
-			pauses.add(p, "the only copy is there: writes and reads wait")
-		case len(p.ISR) == len(p.Replicas):
-			pauses.add(p, fmt.Sprintf("writes wait: %d of %d replicas would be in sync, min.insync.replicas is %d", left,
-				len(p.Replicas), p.MinISR))
-		default:
-			reasons.add(p, fmt.Sprintf("writes would wait: %d of %d replicas would be in sync, min.insync.replicas is %d", left,
-				len(p.Replicas), p.MinISR))
+		case o.Severity == Warning:
+		case !o.Permanent:
+			v.Reasons = append(v.Reasons, o.Text)
+		case o.Severity == Problem:
+			v.Pauses = append(v.Pauses, o.Text)
 		}
 	}
-	v.Reasons = append(v.Reasons, reasons.lines()...)
-	v.Pauses = append(v.Pauses, pauses.lines()...)
 	return v
-}
-
-func (v *Replacement) quorum(id kafka.BrokerID, controllers []Controller) {
-	up, stranded, votes := 0, 0, false
-	for _, c := range controllers {
-		votes = votes || c.ID == id
-		switch {
-		case c.ID == id:
-		case c.Stranded: // for some seconds after its last fetch it still looks up
-			stranded++
-		case c.Up && !c.Behind:
-			up++
-		}
-	}
-	need := len(controllers)/2 + 1
-	switch {
-	case len(controllers) == 0:
-		v.Reasons = append(v.Reasons, "no controller leads, or the cluster does not say which ones vote")
-	case !votes || up >= need:
-	case up+stranded == len(controllers)-1: // nobody else is to come
-		v.Pauses = append(v.Pauses, fmt.Sprintf("writes and commits stop, and topics, settings and leaders cannot change: %d of %d "+
-			"controllers would run, %d are needed", up, len(controllers), need))
-	default:
-		v.Reasons = append(v.Reasons, fmt.Sprintf("%d of %d controllers would run, %d are needed", up, len(controllers), need))
-	}
 }
 
 // Strand marks the voters that were removed and whose vote nobody can take. idle is how many live

@@ -35,19 +35,19 @@ func TestReplace(t *testing.T) {
 		{"all well", "123", part(2, 1, 2, 3), 1, "", ""},
 		{"another is behind", "123", part(2, 1, 2), 1, "1 of 3 replicas would be in sync, min.insync.replicas is 2", ""},
 		{"it is behind itself", "123", part(2, 1, 2), 3, "", ""},
-		{"it is behind, and too few are in sync", "123", part(2, 1), 3, "", ""},
+		{"it is behind, and too few are in sync", "123", part(2, 1), 3, "1 of 3 replicas", ""},
 		{"it holds nothing", "123", part(2, 1, 2), 4, "", ""},
-		{"min ISR is every replica", "123", part(3, 1, 2, 3), 2, "", "writes wait: 2 of 3"},
-		{"min ISR is every replica, one is behind", "123", part(3, 1, 2), 2, "writes would wait: 1 of 3", ""},
-		{"one copy", "123", of(part(1, 1), 1), 1, "", "the only copy"},
-		{"two copies, one behind", "123", of(part(1, 1), 1, 2), 1, "writes would wait: 0 of 2", ""},
-		{"no leader", "123", part(2), 2, "no replica leads", ""},
+		{"min ISR is every replica", "123", part(3, 1, 2, 3), 2, "", "writes would be refused: 2 of 3"},
+		{"min ISR is every replica, one is behind", "123", part(3, 1, 2), 2, "writes would be refused: 1 of 3", ""},
+		{"one copy", "123", of(part(1, 1), 1), 1, "", "its only copy"},
+		{"two copies, one behind", "123", of(part(1, 1), 1, 2), 1, "it would be offline", ""},
+		{"no leader", "123", part(2), 2, "it has no leader", ""},
 		{"min ISR unknown", "123", part(0, 1, 2, 3), 2, "could not be asked", ""},
-		{"another controller is down", "12", part(2, 1, 2, 3), 1, "1 of 3 controllers would run, 2 are needed", ""},
+		{"another controller is down", "12", part(2, 1, 2, 3), 1, "1 of 3 controllers would run, and a majority is 2", ""},
 		{"its own controller is down", "12", part(2, 1, 2, 3), 3, "", ""},
 		{"no controller", "", part(2, 1, 2, 3), 1, "0 of 3 controllers", ""},
 	} {
-		c := verdict.Cluster{Partitions: []verdict.Partition{x.partition}}
+		c := verdict.Cluster{Brokers: wellOf(4, 0).Brokers, Partitions: []verdict.Partition{x.partition}}
 		for id := range 3 {
 			c.Controllers = append(c.Controllers, verdict.Controller{ID: kafka.BrokerID(id + 1), Up: strings.Contains(x.up,
 				fmt.Sprint(id+1))})
@@ -62,18 +62,18 @@ func TestReplace(t *testing.T) {
 			}
 		}
 	}
-	alone := verdict.Cluster{Controllers: []verdict.Controller{{ID: 1, Up: true}}}
+	alone := verdict.Cluster{Brokers: wellOf(1, 0).Brokers, Controllers: []verdict.Controller{{ID: 1, Up: true}}}
 	if v := alone.Replace(1); len(v.Reasons) > 0 || len(v.Pauses) != 1 {
 		t.Errorf("the only broker: %+v", v)
 	}
-	if v := (&verdict.Cluster{}).Replace(1); len(v.Reasons) != 1 {
+	if v := wellOf(3, 0).Replace(1); len(v.Reasons) != 1 {
 		t.Errorf("nobody says who votes: %+v", v)
 	}
 }
 
 // TestReplace_SaysManyInFewLines: a cluster can have thousands of topics.
 func TestReplace_SaysManyInFewLines(t *testing.T) {
-	c := verdict.Cluster{Controllers: []verdict.Controller{{ID: 1, Up: true}, {ID: 2, Up: true}, {ID: 3, Up: true}}}
+	c := wellOf(3, 3)
 	for i := range 2000 {
 		c.Partitions = append(c.Partitions, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: fmt.Sprint("t", i/20),
 			Partition: kafka.PartitionIndex(i % 20)},

@@ -10,8 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Stop says whether some members may be stopped together now. Unlike a Replacement it makes no exception
-// for what would halt at any other moment, too.
+// Stop says whether some members may be stopped together now. It is the one rule for that: Replace and Judge are views of it.
 type Stop struct {
 	// Obstacles stand in the way, unless they are warnings.
 	Obstacles []Obstacle
@@ -27,6 +26,28 @@ type Stop struct {
 type Obstacle struct {
 	Reason
 	Advice string
+	// Permanent: waiting cannot cure it, as with a topic that has one replica.
+	Permanent bool
+}
+
+// outlook is what a stop does to something that needs a number of members: an ISR, or the voters.
+type outlook int
+
+const (
+	goesOn      outlook = iota
+	haltsForNow         // until others have caught up
+	haltsAlways
+)
+
+// outlookOf takes the members that count without the stopped ones: now, and once all have caught up that can.
+func outlookOf(now, later []kafka.BrokerID, need int) outlook {
+	switch {
+	case len(now) >= need:
+		return goesOn
+	case len(later) >= need:
+		return haltsForNow
+	}
+	return haltsAlways
 }
 
 // Worst is the severity of the worst obstacle. Warning: the members may be stopped.
@@ -42,24 +63,35 @@ type stopJudge struct {
 	Stop
 	ids     []kafka.BrokerID
 	members map[kafka.BrokerID]Broker
+	// fit are the members that run, and have found nothing that speaks against counting on them.
+	fit []kafka.BrokerID
 	// found is what is found of partitions, in the order of first appearance.
 	found []*finds
 }
 
-// finds are findings with one severity and one advice.
+// kind is an Obstacle without its text.
+type kind struct {
+	severity  Severity
+	advice    string
+	permanent bool
+}
+
+// finds are the findings of one kind.
 type finds struct {
-	severity Severity
-	advice   string
+	kind
 	findings
 }
 
-const askAgain = "ask again; `holdfast cluster health` says more"
+var unanswered = kind{severity: Unknown, advice: "ask again; `holdfast cluster health` says more"}
 
 // CanStop judges the stop of some members, under the condition that the others stay as they are.
 func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
 	j := stopJudge{ids: union(ids, nil), members: map[kafka.BrokerID]Broker{}}
 	for _, b := range c.Brokers {
 		j.members[b.ID] = b
+		if !b.isAway() && FitnessOf(b.Checks) == Fit {
+			j.fit = append(j.fit, b.ID)
+		}
 	}
 	j.answers(c)
 	j.voters(c)
@@ -73,8 +105,8 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
 	return j.Stop
 }
 
-func (j *stopJudge) add(s Severity, advice, format string, args ...any) {
-	j.Obstacles = append(j.Obstacles, Obstacle{Reason{s, fmt.Sprintf(format, args...)}, advice})
+func (j *stopJudge) add(k kind, format string, args ...any) {
+	j.Obstacles = append(j.Obstacles, Obstacle{Reason{k.severity, fmt.Sprintf(format, args...)}, k.advice, k.permanent})
 }
 
 func (j *stopJudge) stops(id kafka.BrokerID) bool { return slices.Contains(j.ids, id) }
@@ -87,29 +119,29 @@ func (j *stopJudge) runs(id kafka.BrokerID) bool {
 
 // stays reports whether a member can be counted on while the others are stopped. What has not answered is an obstacle of its own.
 func (j *stopJudge) stays(id kafka.BrokerID) bool {
-	checks := j.members[id].Checks
-	return !j.stops(id) && j.runs(id) && KeepsCopies(checks) &&
-		!slices.ContainsFunc(checks, func(c Check) bool { return !c.OK && (c.Name == "serving" || c.Name == "admitted") })
+	return !j.stops(id) && slices.Contains(j.fit, id)
 }
 
 // answers finds who and what is not known.
 func (j *stopJudge) answers(c *Cluster) {
 	if c.Foreign {
-		j.add(Unknown, "", "these brokers are not Holdfast's, and do not say how they are")
+		j.add(kind{severity: Unknown, permanent: true}, "these brokers are not Holdfast's, and do not say how they are")
 	}
 	for _, text := range c.Unanswered {
-		j.add(Unknown, askAgain, "%s", text)
+		j.add(unanswered, "%s", text)
 	}
 	for _, b := range c.Brokers {
 		if !j.stops(b.ID) && !b.Fenced && b.Silent != "" { // the metadata may still count on it
-			j.add(Unknown, askAgain, "%s has not said how it is: %s", b.name(), b.Silent)
+			k := unanswered
+			k.permanent = b.Older && !b.isAway() // only its upgrade lets it answer
+			j.add(k, "%s has not said how it is: %s", b.name(), b.Silent)
 		}
 	}
 	for _, id := range j.ids {
 		if _, known := j.members[id]; !known {
 			j.Strangers = append(j.Strangers, id)
-			j.add(Problem, "`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers",
-				"the cluster has no member with the id %d", id)
+			const advice = "`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers"
+			j.add(kind{severity: Problem, advice: advice}, "the cluster has no member with the id %d", id)
 		}
 	}
 }
@@ -117,38 +149,39 @@ func (j *stopJudge) answers(c *Cluster) {
 // voters judges the majority of the controllers.
 func (j *stopJudge) voters(c *Cluster) {
 	if len(c.Controllers) == 0 || c.NoController {
-		j.add(Unknown, askAgain, "no controller leads, or the cluster does not say which ones vote")
+		j.add(unanswered, "no controller leads, or the cluster does not say which ones vote")
 		return
 	}
 	var up, missing []kafka.BrokerID
 	for _, x := range c.Controllers {
+		_, listed := j.members[x.ID] // older brokers do not list a member that is only a controller
 		switch {
-		case j.stops(x.ID):
-		case x.Up && !x.Behind && j.stays(x.ID):
+		case j.stops(x.ID), x.Stranded: // for some seconds after its last fetch, a stranded one still looks up
+		case x.Up && !x.Behind && (j.stays(x.ID) || !listed && x.Address != ""):
 			up = append(up, x.ID)
-		case !x.Stranded:
+		default:
 			missing = append(missing, x.ID)
 		}
 	}
 	all := len(c.Controllers)
-	need := all/2 + 1
-	advice := "stop fewer of them at once"
-	switch {
-	case len(up) >= need:
-		j.tighten(up, need, "the controllers lose their majority")
+	need := risk.Majority(all)
+	k := kind{severity: Problem, advice: "stop fewer of them at once", permanent: len(missing) == 0}
+	switch outlook := outlookOf(up, union(up, missing), need); {
+	case outlook == goesOn:
+		j.tighten(up, need, func() string { return "the controllers lose their majority" })
 		return
-	case len(up)+len(missing) >= need:
-		advice = j.bringBack(missing)
+	case outlook == haltsForNow:
+		k.advice = j.bringBack(missing)
 	case all-1 < need || len(j.ids) == 1:
-		advice = "have three members vote: start more brokers, and see `holdfast cluster controllers`"
+		k.advice = "have three members vote: start more brokers, and see `holdfast cluster controllers`"
 	}
-	j.add(Problem, advice, "writes and commits would stop: %d of %d controllers would run, and a majority is %d", len(up), all, need)
+	j.add(k, "writes and commits would stop: %d of %d controllers would run, and a majority is %d", len(up), all, need)
 }
 
 // tighten notes something that goes on while need of the members are left.
-func (j *stopJudge) tighten(left []kafka.BrokerID, need int, what string) {
+func (j *stopJudge) tighten(left []kafka.BrokerID, need int, what func() string) {
 	if spare := len(left) - need; j.Tightest == "" || spare < j.Headroom {
-		j.Headroom, j.Tightest = spare, fmt.Sprintf("%s if %s", what, risk.Failure{Count: spare + 1, Of: union(left, nil)})
+		j.Headroom, j.Tightest = spare, fmt.Sprintf("%s if %s", what(), risk.Failure{Count: spare + 1, Of: union(left, nil)})
 	}
 }
 
@@ -166,26 +199,26 @@ func (j *stopJudge) bringBack(ids []kafka.BrokerID) string {
 
 // partition judges one partition.
 func (j *stopJudge) partition(p Partition) {
-	serves := func(id kafka.BrokerID) bool {
-		return j.stays(id) && !slices.ContainsFunc(p.States, func(r Replica) bool { return r.Broker == id && r.Fault != "" })
-	}
-	left := those(p.ISR, serves)
+	left := those(p.Present(), j.stays)
 	concerned := slices.ContainsFunc(p.Replicas, j.stops)
-	flows := p.Leader != kafka.NoBroker && !p.Suspended && len(left) >= p.MinISR
+	others := those(p.Replicas, func(id kafka.BrokerID) bool { return !j.stops(id) })
+	isLed := p.Leader != kafka.NoBroker && !p.Suspended
 	switch {
 	case p.Deleted:
 		if len(left) == 0 && slices.ContainsFunc(p.ISR, j.stops) {
-			j.find(p, Warning, "", "it is deleted, and could not be read after an undelete while these brokers are away")
+			j.find(p, kind{severity: Warning}, "it is deleted, and could not be read after an undelete while these brokers are away")
 		}
 	case p.MinISR == 0:
-		j.find(p, Unknown, askAgain, "min.insync.replicas could not be asked")
-	case flows:
-		j.tighten(left, p.MinISR, fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition))
+		j.find(p, unanswered, "min.insync.replicas could not be asked")
+	case isLed && outlookOf(left, others, p.MinISR) == goesOn:
+		j.tighten(left, p.MinISR, func() string { return fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition) })
 		j.lastCopies(p, left)
 	case !concerned:
-		j.find(p, Warning, "`holdfast cluster health` says why", "it takes no writes now, and has no replica on these brokers")
+		j.find(p, kind{severity: Warning, advice: "`holdfast cluster health` says why"},
+			"it takes no writes now, and has no replica on these brokers")
 	default:
-		j.find(p, Problem, j.adviceFor(p, left), halt(p, left))
+		isComplete := len(left) == len(others) // nobody else is to come
+		j.find(p, kind{Problem, j.adviceFor(p, left, others), isLed && isComplete}, halt(p, left))
 	}
 }
 
@@ -207,26 +240,23 @@ func halt(p Partition, left []kafka.BrokerID) string {
 
 // lastCopies judges what is left of a partition that goes on.
 func (j *stopJudge) lastCopies(p Partition, left []kafka.BrokerID) {
-	isSound := func(id kafka.BrokerID) bool {
-		return !slices.ContainsFunc(j.members[id].Checks, func(c Check) bool { return c.Name == "data" && c.Damage })
-	}
+	isSound := func(id kafka.BrokerID) bool { return !j.members[id].Has(CorruptData) }
 	switch {
 	case !slices.ContainsFunc(p.ISR, j.stops):
 	case !slices.ContainsFunc(left, isSound):
-		j.find(p, Problem, "let them be repaired (--wait); `holdfast cluster health` says more",
+		j.find(p, kind{severity: Problem, advice: "let them be repaired (--wait); `holdfast cluster health` says more"},
 			"its last safe copy may be there: the other brokers that are in sync have found damaged records")
 	case len(left) == 1:
-		j.find(p, Warning, "", "one copy would acknowledge writes alone (min.insync.replicas is 1)")
+		j.find(p, kind{severity: Warning}, "one copy would acknowledge writes alone (min.insync.replicas is 1)")
 	}
 }
 
 // adviceFor says how a partition comes to go on without the brokers.
-func (j *stopJudge) adviceFor(p Partition, left []kafka.BrokerID) string {
-	others := those(p.Replicas, func(id kafka.BrokerID) bool { return !j.stops(id) })
-	switch {
-	case p.Leader == kafka.NoBroker || len(left) >= p.MinISR:
+func (j *stopJudge) adviceFor(p Partition, left, others []kafka.BrokerID) string {
+	switch outlook := outlookOf(left, others, p.MinISR); {
+	case p.Leader == kafka.NoBroker || outlook == goesOn:
 		return "`holdfast cluster health` says what to do"
-	case len(others) >= p.MinISR:
+	case outlook == haltsForNow:
 		return j.bringBack(those(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) }))
 	case len(p.Replicas) > p.MinISR:
 		return "stop fewer of them at once"
@@ -239,26 +269,23 @@ func (j *stopJudge) adviceFor(p Partition, left []kafka.BrokerID) string {
 // kindsShown is how many kinds of findings are told apart. Each topic can have an advice of its own.
 const kindsShown = 10
 
-func (j *stopJudge) find(p Partition, severity Severity, advice, text string) {
-	if len(j.found) >= kindsShown && !slices.ContainsFunc(j.found, like(severity, advice)) {
-		advice = ""
+func (j *stopJudge) find(p Partition, k kind, text string) {
+	isLike := func(f *finds) bool { return f.kind == k }
+	if len(j.found) >= kindsShown && !slices.ContainsFunc(j.found, isLike) {
+		k.advice = ""
 	}
-	at := slices.IndexFunc(j.found, like(severity, advice))
+	at := slices.IndexFunc(j.found, isLike)
 	if at < 0 {
-		j.found, at = append(j.found, &finds{severity: severity, advice: advice}), len(j.found)
+		j.found, at = append(j.found, &finds{kind: k}), len(j.found)
 	}
 	j.found[at].add(p, text)
-}
-
-func like(severity Severity, advice string) func(*finds) bool {
-	return func(f *finds) bool { return f.severity == severity && f.advice == advice }
 }
 
 // sayFinds makes obstacles of the findings, and puts the worst first.
 func (j *stopJudge) sayFinds() {
 	for _, f := range j.found {
 		for _, text := range f.lines() {
-			j.add(f.severity, f.advice, "%s", text)
+			j.add(f.kind, "%s", text)
 		}
 	}
 	slices.SortStableFunc(j.Obstacles, func(a, b Obstacle) int { return cmp.Compare(b.Severity, a.Severity) })

@@ -73,6 +73,8 @@ func TestCanStop(t *testing.T) {
 		{"another waits to stop", "345", "345", 2, check(5, verdict.Check{Name: verdict.Stopping}), "4", no, "wrong with broker 5"},
 		{"another stops", "345", "345", 2, check(5, verdict.Check{Name: "serving"}), "4", no, "wrong with broker 5"},
 		{"another is full", "345", "345", 2, check(5, verdict.Check{Name: "disk space"}), "4", no, "wrong with broker 5"},
+		{"a cause under any name", "345", "345", 2, check(5, verdict.Check{Cause: verdict.DiskFull}), "4", no, "wrong with broker 5"},
+		{"a cause of a newer version", "345", "345", 2, check(5, verdict.Check{Cause: "new"}), "4", no, "wrong with broker 5"},
 		{"another replica fails", "345", "345", 2,
 			func(c cluster) { c.Partitions[0].States = []verdict.Replica{{Broker: 5, Fault: "EIO"}} }, "4", no, "1 of 3 replicas"},
 		{"a voter is behind", "345", "345", 2, func(c cluster) { c.Controllers[1].Behind = true }, "1", no, "let broker 2 catch up"},
@@ -98,6 +100,11 @@ func TestCanStop(t *testing.T) {
 		}
 		if v.Worst() != x.want || !strings.Contains(said, x.says) || (v.Tightest != "") != (x.want == yes) {
 			t.Errorf("%s: severity %d, want %d and %q:\n%s", x.name, v.Worst(), x.want, x.says, said)
+		}
+		incurable := []string{"the only copy", "min ISR is all", "the only voter", "another is silent", "other brokers"}
+		r := c.Replace(digits(x.stop)[0])
+		if len(x.stop) == 1 && (len(r.Reasons) == 0) != (x.want == yes || slices.Contains(incurable, x.name)) {
+			t.Errorf("%s: an upgrade is told %+v", x.name, r)
 		}
 	}
 }

@@ -11,13 +11,6 @@ import (
 // Stopping is the name of the check that fails while a broker waits to stop.
 const Stopping = "stopping"
 
-// KeepsCopies reports whether a broker with these checks stays, and can store what it copies.
-func KeepsCopies(checks []Check) bool {
-	return !slices.ContainsFunc(checks, func(c Check) bool {
-		return !c.OK && (c.Name == Stopping || c.Name == "storage" || c.Name == "disk space")
-	})
-}
-
 // StopWait is what a broker that was told to stop gains by waiting. The zero value: nothing.
 type StopWait struct {
 	// Partitions would refuse writes if it stopped now, and take them without it once others have caught up.
@@ -44,7 +37,7 @@ func WaitBeforeStop(image *meta.Image, self kafka.BrokerID, unfit []kafka.Broker
 		if !slices.ContainsFunc(p.Target(), func(id kafka.BrokerID) bool { return id != self && !stays(id) }) {
 			later = those(p.Target(), stays) // a move ends when these are in sync, and takes the others away
 		}
-		if len(those(p.ISR, stays)) >= p.MinISR || len(later) < p.MinISR {
+		if outlookOf(those(p.ISR, stays), later, p.MinISR) != haltsForNow {
 			continue
 		}
 		if w.Partitions++; w.Partitions == 1 {

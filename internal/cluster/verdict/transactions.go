@@ -239,8 +239,12 @@ func (t *Transactions) ofPartitions() (list []Check) {
 		return o.Doubt == "" && !t.IsOverdue(o) && o.AgeMs > holdsLong.Milliseconds()
 	}
 	if o, more := oldest(t.onePerProducer(isLong), age, isLong); o != nil {
-		list = append(list, Check{Name: "transactions", OK: true, Reason: fmt.Sprintf("%s%s%s. Its producer or its timeout ends it, "+
-			"or `%s`", called(o.ID, o.Producer), more, o.holds(), txnCommand("txn abort", o.ID, o.Producer))})
+		c := Check{Name: "transactions", OK: true, Reason: fmt.Sprintf("%s%s%s. Its producer or its timeout ends it, "+
+			"or `%s`", called(o.ID, o.Producer), more, o.holds(), txnCommand("txn abort", o.ID, o.Producer))}
+		if more == "" {
+			c.Cause, c.Subject = LongTransaction, fmt.Sprint(o.Producer)
+		}
+		list = append(list, c)
 	}
 	if len(t.Held) > 0 {
 		names := make([]string, len(t.Held))
@@ -271,18 +275,6 @@ func (t *Transactions) onePerProducer(is func(*OpenTransaction) bool) (list []Op
 	return list
 }
 
-// holdsReaders follows the name of a transaction in the warning that it has been open for long.
-const holdsReaders = " has held readers of "
-
-// repeats reports whether c warns of one transaction only, of which the leader of another partition has warned already.
-func (h *Health) repeats(c Check) bool {
-	name, _, found := strings.Cut(c.Reason, holdsReaders)
-	if !found || c.Name != "transactions" || c.Damage || strings.HasSuffix(name, ")") {
-		return false
-	}
-	return slices.ContainsFunc(h.Reasons, func(r Reason) bool { return strings.Contains(r.Text, ": "+name+holdsReaders) })
-}
-
 // oldest finds the oldest of a kind, nil if there is none, and says in brackets how many more there are.
 func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, more string) {
 	count := 0
@@ -304,7 +296,7 @@ func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, mo
 }
 
 func (o *OpenTransaction) holds() string {
-	return fmt.Sprintf("%stopic %s, partition %d at offset %d for %s", holdsReaders, o.Topic, o.Partition, o.First, spelt(o.AgeMs))
+	return fmt.Sprintf(" has held readers of topic %s, partition %d at offset %d for %s", o.Topic, o.Partition, o.First, spelt(o.AgeMs))
 }
 
 func waitedFor(markers []Marker) string {

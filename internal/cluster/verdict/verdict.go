@@ -31,6 +31,9 @@ type Check struct {
 	OK     bool   // it is no reason to send nobody here
 	Reason string // why not; with OK, a warning or empty
 	Damage bool   // with OK: the broker serves, and the cluster is not healthy
+	Cause  Cause  // rules read it through Found
+	// Subject is what it is about, where several brokers can find the same. Health says that once.
+	Subject string
 }
 
 // Cluster is what a verdict goes by. Partitions of one topic stand together.

@@ -38,6 +38,8 @@ type RefusedError struct {
 	// Founding is that of whoever refuses, where the cluster was founded anew without this
 	// side; zero for any other reason.
 	Founding kafka.Founding
+	// Cluster is that of whoever refuses with ErrInconsistentClusterID; zero: it has not said.
+	Cluster kafka.ClusterID
 }
 
 // Error gives the reason.

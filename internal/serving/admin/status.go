@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -73,6 +74,18 @@ type CheckStatus struct {
 	OK     bool   `json:"ok"`
 	Reason string `json:"reason,omitempty"` // why not; with ok, a warning
 	Damage bool   `json:"damage,omitempty"` // with ok: it serves, and the cluster is not healthy
+	// Cause and Subject are for programs. Older brokers send neither.
+	Cause   verdict.Cause `json:"cause,omitempty"`
+	Subject string        `json:"subject,omitempty"`
+}
+
+// Fitness is how far the cluster can count on the broker.
+func (s *BrokerStatus) Fitness() verdict.Fitness {
+	checks := make([]Check, len(s.Checks))
+	for i, c := range s.Checks {
+		checks[i] = Check(c)
+	}
+	return verdict.FitnessOf(checks)
 }
 
 // QuorumStatus is the metadata quorum as this broker sees it.
@@ -178,6 +191,7 @@ func status(look func() View) http.HandlerFunc {
 		v := look()
 		s := BrokerStatus{Broker: v.Broker, ClusterID: v.ClusterID, Version: v.Version, Ready: v.Ready(), Fenced: v.Fenced, Checks: []CheckStatus{}}
 		for _, c := range v.Checks {
+			c.Cause = c.Found()
 			s.Checks = append(s.Checks, CheckStatus(c))
 		}
 		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings

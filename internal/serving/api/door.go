@@ -133,6 +133,9 @@ func (d *Door) hello(r *Request) *Reply {
 		if refused, ok := errors.AsType[*auth.RefusedError](err); ok {
 			out.Founding = int64(refused.Founding)
 		}
+		if errors.Is(err, kafka.ErrInconsistentClusterID) {
+			out.ClusterID = own.Cluster
+		}
 		return respond(r, &out)
 	}
 	out.BrokerID, out.ClusterID, out.Listener, out.Nonce, out.Sealed, out.Founding = int32(own.Broker), own.Cluster, own.Listener, own.Nonce[:], own.Sealed, int64(own.Founding)
