@@ -137,13 +137,16 @@ func mounted(path string) bool {
 	return err == nil && strings.Contains(string(b), " "+path+" ")
 }
 
-// removeDisk unmounts and deletes the directory of a Disk.
+// removeDisk unmounts and deletes the directory of a Disk or a Volume.
 func removeDisk(dir string) error {
 	mount := filepath.Join(dir, "mnt")
 	if mounted(mount) {
 		if err := unmount(mount); err != nil {
 			return errors.Join(err, run("umount", "-l", mount))
 		}
+	}
+	if image := filepath.Join(dir, "image"); mounted(image) { // of a Volume, whose loop device goes by itself
+		return errors.Join(unix.Unmount(image, unix.MNT_DETACH), os.RemoveAll(dir))
 	}
 	if out, err := exec.Command("losetup", "-n", "-O", "NAME", "-j", filepath.Join(dir, "image")).Output(); err == nil {
 		for _, dev := range strings.Fields(string(out)) {

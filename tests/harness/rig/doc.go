@@ -31,7 +31,7 @@
 //	HOLDFAST_RIG_TARGET     holdfast (default), strawman, kafka or kafka-flush
 //	HOLDFAST_RIG_RESULTS    file that results are appended to, one JSON object a line
 //	HOLDFAST_RIG_FULL       1: the sizes that docs/reference/proof.md is made of
-//	HOLDFAST_ALLOW_MISSING  comma-separated: powercut, kcat, chromium, kafka, root, debootstrap, postgres, kubernetes
+//	HOLDFAST_ALLOW_MISSING  comma-separated: powercut, volume, kcat, chromium, kafka, root, debootstrap, postgres, kubernetes
 //	HOLDFAST_PEER_KAFKA     script that installs Apache Kafka instead of Maven, see KafkaClasspath
 //
 // File map:
@@ -50,5 +50,6 @@
 //	audit.go     the complete read after an accident
 //	campaign.go  rounds of load, accident, restart and audit
 //	disk.go      an ext4 image on a loop device whose power can be cut
+//	volume.go    an ext4 whose disk is slow, or hangs
 //	cgroup.go    limits on the memory and processor time of processes
 package rig

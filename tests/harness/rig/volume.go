@@ -1,0 +1,140 @@
+package rig
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// Speed is how fast a Volume is. The zero Speed has no limit.
+type Speed struct {
+	Latency   time.Duration // of each request
+	IOPS      int64
+	Bandwidth int64 // bytes a second
+	Hangs     bool  // no request ends until another speed is set
+}
+
+// CloudVolume is the plain network volume of a cloud.
+var CloudVolume = Speed{Latency: time.Millisecond, IOPS: 3000, Bandwidth: 125e6}
+
+// Traffic is what the disk of a Volume was asked to read and write.
+type Traffic struct{ Requests, Bytes int64 }
+
+// Volume is an ext4 on a disk in memory (tests/harness/blockdev) whose speed can be set. It is for one goroutine at a time.
+type Volume struct {
+	dir     string
+	server  *exec.Cmd
+	orders  io.WriteCloser
+	answers *bufio.Reader
+	speed   Speed
+}
+
+// NewVolume mounts a volume until the test ends. Without root, FUSE or loop devices the test is Missing "volume".
+func NewVolume(tb testing.TB, mib int) *Volume {
+	tb.Helper()
+	v, err := MountVolume(mib, false)
+	if err != nil {
+		Missing(tb, "volume", err.Error())
+	}
+	tb.Cleanup(func() {
+		if err := v.Remove(); err != nil {
+			tb.Errorf("remove the volume: %v", err)
+		}
+	})
+	return v
+}
+
+// MountVolume is NewVolume outside a test. A volume that is populated takes all its memory at once.
+func MountVolume(mib int, populated bool) (*Volume, error) {
+	if os.Geteuid() != 0 {
+		return nil, errors.New("mounting a volume needs root")
+	}
+	program, err := Build("./tests/harness/blockdev", "")
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp("", fmt.Sprintf("%s%d-", diskPrefix, os.Getpid()))
+	if err != nil {
+		return nil, err
+	}
+	image := filepath.Join(dir, "image")
+	v := &Volume{dir: dir, server: exec.Command(program, fmt.Sprint("-mib=", mib), fmt.Sprint("-populate=", populated), image)}
+	if err := v.start(image); err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	if err := v.format(image); err != nil {
+		return nil, errors.Join(err, v.Remove())
+	}
+	return v, nil
+}
+
+func (v *Volume) start(image string) (err error) {
+	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Mkdir(v.Path(), 0o755)); err != nil {
+		return err
+	}
+	if v.orders, err = v.server.StdinPipe(); err != nil {
+		return err
+	}
+	out, err := v.server.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	v.answers = bufio.NewReader(out)
+	v.server.Stderr = os.Stderr
+	v.server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // it is needed for the unmount after a ctrl-C
+	return v.server.Start()
+}
+
+func (v *Volume) format(image string) error {
+	if err := v.Set(Speed{}); err != nil { // it answers when it is mounted
+		return err
+	}
+	// Without direct I/O a loop device has one request under way.
+	out, err := exec.Command("losetup", "--find", "--show", "--direct-io=on", image).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("losetup: %w: %s", err, out)
+	}
+	device := strings.TrimSpace(string(out))
+	err = run("mkfs.ext4", "-q", "-b", "4096", "-m", "0", "-N", "65536", "-E", "nodiscard,lazy_itable_init=0", device)
+	if err == nil {
+		err = run("mount", "-t", "ext4", "-o", "noatime", device, v.Path())
+	}
+	return errors.Join(err, run("losetup", "-d", device)) // which takes effect with the unmount
+}
+
+// Path is the mount point.
+func (v *Volume) Path() string { return filepath.Join(v.dir, "mnt") }
+
+// Set changes the speed. A process that waits for a disk that hangs cannot be killed.
+func (v *Volume) Set(s Speed) error {
+	v.speed = s
+	_, err := v.Traffic()
+	return err
+}
+
+// Traffic counts from the making of the volume.
+func (v *Volume) Traffic() (t Traffic, err error) {
+	if _, err = fmt.Fprintln(v.orders, int64(v.speed.Latency), v.speed.IOPS, v.speed.Bandwidth, v.speed.Hangs); err == nil {
+		_, err = fmt.Fscanln(v.answers, &t.Requests, &t.Bytes)
+	}
+	if err != nil {
+		return t, fmt.Errorf("the disk of %s has ended: %w", v.Path(), err)
+	}
+	return t, nil
+}
+
+// Sync writes back everything on the volume.
+func (v *Volume) Sync() error { return (&Disk{mount: v.Path()}).Sync() }
+
+// Remove unmounts the volume. Nobody may have a file open.
+func (v *Volume) Remove() error {
+	return errors.Join(v.Set(Speed{}), removeDisk(v.dir), v.orders.Close(), v.server.Wait())
+}
