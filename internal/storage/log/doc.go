@@ -92,6 +92,7 @@
 //	createall.go   many new logs with two syncs
 //	append.go      Append, rolling
 //	sums.go        the checksums of a segment that is being written
+//	pieces.go      large syncs, piece by piece
 //	lazy.go        small appends, gathered in memory before they go to the file
 //	read.go        Read: positions, whole batches, bounds
 //	history.go     readers of what is not in memory, and what they leave there

@@ -25,6 +25,8 @@ type lazyFile struct {
 	mu   sync.Mutex // held across writes to the page cache, as the writer's own lock was
 	at   int64      // where the tail belongs
 	tail []byte     // appended, and not in the file
+
+	dirty dirtyRange
 }
 
 // later takes bytes that follow what there is. After an error they were not taken.
@@ -72,6 +74,7 @@ func (f *lazyFile) flushLocked() error {
 	if _, err := f.File.WriteAt(f.tail, f.at); err != nil {
 		return err
 	}
+	f.dirty.add(f.at, int64(len(f.tail)))
 	f.tail = f.tail[:0]
 	return nil
 }
@@ -102,6 +105,7 @@ func (f *lazyFile) WriteAt(p []byte, off int64) (int, error) {
 	if err := f.flush(); err != nil {
 		return 0, err
 	}
+	defer f.dirty.add(off, int64(len(p)))
 	return f.File.WriteAt(p, off)
 }
 

@@ -83,6 +83,8 @@ type Options struct {
 	MayReserve func(bytes int64) bool
 	// Files, when set, bounds the open files of closed segments.
 	Files *Files
+	// Pieces, when set, counts the parts of large syncs that the disk has finished.
+	Pieces *atomic.Int64
 	// Undecided is for Salvage: what becomes of transactions whose markers may be lost, where no index knows.
 	Undecided Outcome
 
@@ -124,6 +126,7 @@ type Log struct {
 	mayReplace func() bool      // likewise
 	mayReserve func(int64) bool // likewise
 	files      *Files
+	pieces     *atomic.Int64
 	told       func(*Log) // Options.Changed
 	erased     func()     // see Options
 	believed   func(journal.Key) kafka.Offset
@@ -185,7 +188,8 @@ type Log struct {
 
 func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
-		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic}
+		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
+		pieces: o.Pieces}
 	l.stamp = o.Stamp
 	l.transactions.l, l.transactions.mutant = l, o.mutant
 	l.SetConfig(o.Config)

@@ -28,6 +28,7 @@ type Segment struct {
 	files *Files
 	// failed hears of the first failed write or sync.
 	failed func(error)
+	pieces *atomic.Int64 // Options.Pieces
 
 	holders  atomic.Int32 // Retain minus Release
 	entered  atomic.Bool  // the directory entry is durable
@@ -113,6 +114,7 @@ func newSegment(l *Log, base kafka.Offset) *Segment {
 func newNamed(l *Log, of logfile.SegmentName) *Segment {
 	base := of.Base
 	s := &Segment{base: base, id: of.ID, dir: l.dir, name: of.Path(l.dir, logfile.SuffixLog), fsys: l.fsys, files: l.files, failed: l.fail}
+	s.pieces = l.pieces
 	s.segmentState = segmentState{origin: base, end: base, firstAppend: kafka.NoTimestamp, lastAppend: kafka.NoTimestamp,
 		maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
 	return s
@@ -153,6 +155,9 @@ func (s *Segment) SyncData() error {
 	if lazy, ok := f.(*lazyFile); ok {
 		if err := lazy.flush(); errors.Is(err, vfs.ErrNoSpace) {
 			return err // nothing was begun
+		}
+		if err := s.writePieces(&lazy.dirty, pieceBytes); err != nil {
+			return err
 		}
 	}
 	if err := f.SyncData(); err != nil {

@@ -23,7 +23,7 @@ func (l *Log) Prepare() {
 	}
 	p := l.capture()
 	for _, s := range append(p.closed, p.active) {
-		if s.writer().flush() != nil {
+		if f := s.writer(); f.flush() != nil || s.writePieces(&f.dirty, sharedBytes) != nil {
 			return
 		}
 	}
