@@ -22,7 +22,7 @@ func ActivityOf(d *Dir) Activity {
 	return Activity{
 		Round:    stall.Lane{Busy: works && len(d.turn) > 0, Count: rounds},
 		Bulk:     stall.Lane{Busy: works && len(d.bulkTurn) > 0, Count: bulk},
-		Syncs:    rounds + bulk + d.stats.Checkpoints.Load(),
+		Syncs:    rounds + bulk + d.stats.Checkpoints.Load() + d.stats.Pieces.Load(),
 		Bytes:    d.Appended(),
 		InRounds: time.Duration(d.stats.Nanoseconds.Load()),
 	}

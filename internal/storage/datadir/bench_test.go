@@ -167,7 +167,7 @@ func BenchmarkReopen(b *testing.B) {
 	var r journal.Round
 	payload := make([]byte, 32<<10)
 	for err == nil {
-		if _, err := j.Grow(); err != nil {
+		if _, err := j.Grow(journal.Growth{Bytes: journal.DefaultSize, Step: growStep}); err != nil {
 			b.Fatal(err)
 		}
 		r.Reset()

@@ -64,8 +64,31 @@ func (d *Dir) takeBulk() *group {
 	if g.empty() {
 		return nil
 	}
+	d.mu.router.laneHad(len(g.slots))
 	d.mu.bulk, d.mu.syncing = &group{}, true
+	if len(g.slots) <= d.o.syncAllAbove && d.mu.router.roundTime() <= slowRound && !d.o.Stepped && g.putOff(d.mu.bulk) {
+		d.wakeBulk()
+	}
 	return g
+}
+
+// shareMin is the fewest logs that are synced while others are put off.
+const shareMin = 34
+
+// putOff keeps the third of many logs that came first, moves the others to the next group, and reports whether it did.
+// They grow meanwhile, and a sync costs a cloud volume about the same for 16 KB as for 48. With 100 logs, each had
+// 37 KB when all were synced at once, and has 55 KB this way. Who waits for a group waits for all of it.
+func (g *group) putOff(next *group) bool {
+	share := max(shareMin, len(g.slots)/3)
+	if len(g.slots) <= share+share/4 || len(g.waiting) > 0 {
+		return false
+	}
+	for _, s := range g.slots[share:] {
+		*next.slotOf(s.state) = s
+	}
+	g.slots = g.slots[:share]
+	next.copied = g.copied
+	return true
 }
 
 // bulkSlotLocked returns the log's part of the group that the bulk lane takes next.

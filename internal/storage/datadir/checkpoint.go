@@ -39,8 +39,9 @@ const (
 // watchRing looks at the ring after a flush round.
 func (d *Dir) watchRing() {
 	u := d.journal.Usage()
-	// Nearly full: all but tiny payloads stay out, their segments are synced.
-	d.tight.Store(u.Used > u.Size/8*7)
+	d.mu.Lock()
+	d.mu.router.used, d.mu.router.size = u.Used, u.Size
+	d.mu.Unlock()
 	d.hurry.Store(u.Used > u.Size/4*3)
 	if u.Used >= threshold(u) || d.muchToReread() {
 		d.wakeCheckpoint()
@@ -97,17 +98,6 @@ func (c *changedLogs) take() map[*log.Log]struct{} {
 	return all
 }
 
-// fewLogs is how many logs a checkpoint syncs so soon that a small ring is enough for them.
-const fewLogs = 16
-
-// growsSlowly reports whether checkpoints keep up with the ring as it is. Growing then only makes them
-// rarer, and must not take the disk from the writes of a new broker.
-func growsSlowly(d *Dir) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return len(d.mu.held) <= fewLogs && !d.pressed()
-}
-
 // upkeep is one look at the ring: it grows, or space is given back. With all,
 // every log that has changed is checkpointed, also where the journal does not know of it. It
 // returns false when it should be tried again soon.
@@ -115,25 +105,16 @@ func (d *Dir) upkeep(all bool) bool {
 	if d.Err() != nil {
 		return true
 	}
-	before := d.journal.Usage()
-	grow, slowly := d.journal.Grow, growsSlowly(d)
-	if slowly {
-		grow = d.journal.GrowSlowly
-	}
-	if grew, err := grow(); err != nil {
-		d.stop(err)
-		return true
-	} else if grew {
-		d.o.Log.Debug("journal grew", "bytes", d.journal.Usage().Size)
-		d.signalFreed()
-		d.watchRing()
-	}
 	u := d.journal.Usage()
+	plan := planGrowth(d, u)
+	if plan.before > 0 {
+		growRing(d, plan.before)
+		u = d.journal.Usage()
+	}
 	much := d.muchToReread()
 	// A round may wait although little is live: a ring that grew while its live
 	// rounds lapped its end has its room behind them.
-	due := u.Used >= threshold(u) || slowly && before.Used >= threshold(before)
-	if !all && !much && !d.stuck.Load() && !due {
+	if d.Err() != nil || !all && !much && !d.stuck.Load() && u.Used < threshold(u) {
 		return true
 	}
 	upTo := d.noted()
@@ -145,7 +126,11 @@ func (d *Dir) upkeep(all bool) bool {
 		// when its logs are checkpointed for the sake of older entries.
 		upTo = u.Oldest + (u.Next-u.Oldest)/2
 	}
-	return d.checkpoint(upTo, all)
+	ok := d.checkpoint(upTo, all)
+	if plan.after > 0 && d.Err() == nil {
+		growRing(d, plan.after)
+	}
+	return ok
 }
 
 // Checkpoint brings everything that is durable in the journal into the segments
@@ -315,11 +300,15 @@ func (d *Dir) states(upTo uint64, all bool) []*logState {
 // ends early, and returns false, when f does.
 func (d *Dir) eachState(states []*logState, f func(*logState) bool) bool {
 	workers := min(1+len(states)/logsPerWorker, workersMax)
+	calm := workersCalm
+	if isSlow(d) && !d.o.Stepped { // a log takes four to twelve requests in a row, and those of several overlap
+		workers, calm = min(len(states), syncsAtOnce), syncsAtOnce
+	}
 	var next atomic.Int64
 	var failed atomic.Bool
 	work := func(worker int) {
 		for !failed.Load() && d.Err() == nil {
-			if worker >= workersCalm && !d.pressed() && int(next.Load()) < len(states) {
+			if worker >= calm && !d.pressed() && int(next.Load()) < len(states) {
 				d.o.Env.Clock.Sleep(workerPause)
 				continue
 			}

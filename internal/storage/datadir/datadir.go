@@ -124,7 +124,6 @@ type Dir struct {
 	whole, bulkWhole vfs.Whole
 	failed           atomic.Pointer[stopped]
 	mayReplace       atomic.Bool // see AllowReplacing
-	tight            atomic.Bool // the ring is nearly full: only tiny payloads
 	hurry            atomic.Bool // the ring fills: checkpoints do not pause
 	stuck            atomic.Bool // a round waits for room in the ring
 
@@ -180,6 +179,7 @@ type Dir struct {
 		bulk    *group
 		syncing bool
 		synced  *group
+		router  router
 		logs    map[*log.Log]*logState
 		held    map[*logState]struct{} // those with entries in the journal that no checkpoint covers
 		byKey   map[journal.Key]*logState
@@ -232,6 +232,7 @@ type stopped struct{ err error }
 type Stats struct {
 	Rounds, Bytes, Nanoseconds      atomic.Int64
 	DirectSyncs, Checkpoints        atomic.Int64
+	Pieces                          atomic.Int64 // of large syncs, and of the growth of the ring
 	NoDescriptor                    atomic.Int64 // flush rounds that waited for a file descriptor
 	JournalFull, CheckpointFailures atomic.Int64
 }
@@ -254,6 +255,7 @@ func Open(o Options) (*Dir, error) {
 	d.sweeper = sweeper{d: d, queue: make(chan doomed, sweepsMax)}
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
 		Erased: d.eraser.ask, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
+	d.forLogs.Pieces = &d.stats.Pieces
 	d.permits = permit.NewScope(o.Env.FS, o.Log)
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)
@@ -364,7 +366,9 @@ func (d *Dir) replay() error {
 	if err := d.findLostPoints(d.storeDue && replayed.Released); err != nil {
 		return err
 	}
-	d.mu.noted = j.Usage().Next - 1
+	u := j.Usage()
+	d.mu.noted = u.Next - 1
+	d.mu.router.used, d.mu.router.size = u.Used, u.Size
 	d.mu.asideKeys = make(map[journal.Key]bool)
 	for i := range aside {
 		d.mu.asideKeys[aside[i].Key] = true

@@ -64,6 +64,9 @@
 //	fence.go      what a fence leaves of entries
 //	cut.go        cutting a log: checkpoint, fence, cut
 //	submit.go     filling a group
+//	route.go      the journal or the bulk lane
+//	way_back.go   out of the bulk lane on a slow disk
+//	grow.go       when the ring grows
 //	note.go       high watermarks that no append carries
 //	flush.go      one flush round
 //	bulk.go       the lane of what is synced in its segments

@@ -17,7 +17,7 @@ var errNotOpen = errors.New("the log is not open in this directory")
 // Syncing many segments: syncsAtOnce side by side; from syncAllAbove on one call
 // for the whole file system is faster.
 const (
-	syncsAtOnce  = 16
+	syncsAtOnce  = 32
 	syncAllAbove = 300
 )
 
@@ -38,6 +38,9 @@ func (d *Dir) take() *group {
 	if b := g.synced; b != nil {
 		for i := range b.slots {
 			b.slots[i].state.bulk--
+		}
+		if d.mu.bulk.leaveLane(d.mu.fill) {
+			d.wakeFlusher()
 		}
 	}
 	return g
@@ -71,9 +74,9 @@ func (d *Dir) flush(g *group) bool {
 		return true
 	}
 	if last > 0 {
-		d.note(g, first, last)
-		d.stats.Rounds.Add(1)
 		took := d.o.Env.Clock.Since(began)
+		d.note(g, first, last, took)
+		d.stats.Rounds.Add(1)
 		d.stats.Nanoseconds.Add(int64(took))
 		d.slow.Store(took > slowRound)
 	}
@@ -224,6 +227,11 @@ func (d *Dir) trySyncExtents(g *group) error {
 				return err
 			}
 		}
+		for i := range g.slots {
+			if err := log.WritePieces(g.slots[i].state.log); err != nil {
+				return err
+			}
+		}
 		// An error may be another program's. Each segment's own sync finds its own.
 		if d.bulkWhole.SyncAll() == nil {
 			segments = nil
@@ -262,6 +270,16 @@ func (d *Dir) syncParallel(segments []*log.Segment) error {
 	if len(segments) == 0 {
 		return nil
 	}
+	if last := len(segments) - 1; last >= wideLane {
+		// The disk has them all before the first sync ends, and one commit of the file system covers most of them.
+		for _, s := range segments {
+			s.BeginSync()
+		}
+		if err := segments[last].SyncData(); err != nil {
+			return err
+		}
+		segments = segments[:last]
+	}
 	errs := make([]error, len(segments))
 	places := make(chan struct{}, syncsAtOnce)
 	var all sync.WaitGroup
@@ -286,10 +304,11 @@ func (d *Dir) syncParallel(segments []*log.Segment) error {
 }
 
 // note remembers which rounds hold entries of which log.
-func (d *Dir) note(g *group, first, last uint64) {
+func (d *Dir) note(g *group, first, last uint64, took time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.noted = last
+	d.mu.router.flushed(took)
 	bytes := d.noteSlotsLocked(g, first, last)
 	if g.synced != nil {
 		bytes += d.noteSlotsLocked(g.synced, first, last)

@@ -61,7 +61,8 @@ func (d *Dir) isShort() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	g := d.mu.fill
-	return d.mu.synced == nil && len(g.fences)+len(g.notes)+len(g.waiting) <= shortMost && !d.tight.Load() && d.journal.Fits(&g.round, 2*shortMost)
+	return d.mu.synced == nil && len(g.fences)+len(g.notes)+len(g.waiting) <= shortMost && !d.mu.router.isTight(0) &&
+		d.journal.Fits(&g.round, 2*shortMost)
 }
 
 // slowRound is more than a round takes where nothing is wrong.

@@ -9,33 +9,6 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// What goes through the journal and what is synced straight to its segment. A
-// log with more than directPerLog bytes in one round, and everything in a round
-// of more than directPerRound bytes, is synced: above these sizes the bytes cost
-// more than the extra sync (docs/internals/decisions/0001-journal.md).
-const (
-	directPerLog   = 64 << 10
-	directPerRound = 1 << 20
-)
-
-// Batches of up to smallBatch bytes may take smallPerLog bytes of a round. Java's producer has five batches of 16 KB
-// under way, and waits for each: one write of the journal is sooner done than a sync of the segment and that write.
-// Batches of 128 KB would lose 8 % of their rate.
-const (
-	smallBatch  = 32 << 10
-	smallPerLog = 256 << 10
-)
-
-// A log with less than littlePerLog bytes in a round costs more to sync than its bytes do in the
-// journal, however many such logs there are: they stay in rounds of up to littlePerRound bytes.
-// With less than tinyPerLog it stays also where the ring is nearly full: the entry that would
-// take its place is not much smaller, and the sync would compete with the checkpoint.
-const (
-	littlePerLog   = 8 << 10
-	littlePerRound = 3 << 20
-	tinyPerLog     = 512
-)
-
 // logState is what the directory knows of an open log. Dir.mu guards it.
 type logState struct {
 	log *log.Log
@@ -73,6 +46,9 @@ type group struct {
 	notes   []*logState     // logs whose high watermark is noted with the rest
 	synced  *group          // of the bulk lane; it becomes durable with this one
 	appends int             // spans
+	copied  int64           // what the copies of its slots would take of a round
+	// left are the segments of extents that have left the bulk lane. They are let go with the group.
+	left []*log.Segment
 }
 
 // slot is one log's part of a group.
@@ -84,6 +60,8 @@ type slot struct {
 	gap    bool  // bytes before the group are in the page cache only
 	// later are entries behind the Data entries of the log, in order.
 	later []laterEntry
+	// copies are all of later as Data entries, or none: see way_back.go.
+	copies []journal.Entry
 }
 
 // laterEntry is an extent, to be synced in its segment, or a fence.
@@ -96,13 +74,15 @@ func (g *group) empty() bool {
 	return len(g.slots) == 0 && len(g.waiting) == 0 && len(g.refused) == 0 && g.synced == nil
 }
 
-// roundKeep is the largest round buffer that is kept for the next group.
+// roundKeep is the largest round buffer that is kept when there is little to do.
 const roundKeep = 1 << 20
 
 // reset empties the group and lets its segments go.
 func (g *group) reset() {
 	g.round.Reset()
-	g.round.Trim(roundKeep)
+	if g.appends <= 1 { // the burst is over
+		g.round.Trim(roundKeep)
+	}
 	for i := range g.slots {
 		later := g.slots[i].later
 		for k := range later {
@@ -113,7 +93,10 @@ func (g *group) reset() {
 		}
 		g.slots[i] = slot{later: later[:0]}
 	}
-	g.slots, g.appends = g.slots[:0], 0
+	for _, s := range g.left {
+		s.Release()
+	}
+	g.slots, g.appends, g.left = g.slots[:0], 0, nil
 	g.fences, g.waiting, g.refused = nil, nil, nil
 	clear(g.notes)
 	g.notes = g.notes[:0]
@@ -200,7 +183,8 @@ func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *jo
 	gap := span.Base > state.covered
 	state.covered = max(state.covered, span.End)
 	g := d.mu.fill
-	most := mostPerLog(g.round.Bytes()+span.Length, span.Largest, d.tight.Load())
+	d.mu.router.appended(span.Length, d.o.Env.Clock.Now())
+	most := d.mu.router.mostPerLog(g.round.Bytes()+span.Length, span.Largest)
 	if (state.bulk == 0 || d.o.Plants(mutantOvertake)) && !gap && span.Length <= most && !d.o.noPayload {
 		if s := g.slotOf(state); len(s.later) == 0 && s.small+span.Length <= most {
 			s.target, s.end = target, span.End
@@ -212,27 +196,13 @@ func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *jo
 	}
 	s := d.bulkSlotLocked(state)
 	s.target, s.end, s.gap = target, span.End, s.gap || gap
+	d.mu.bulk.keepCopy(s, e, data, &d.mu.router)
 	e.Kind = journal.Extent
 	if !s.joinLocked(span, e, data) {
 		span.Segment.Retain()
 		s.later = append(s.later, laterEntry{segment: span.Segment, entry: *e})
 	}
 	return false
-}
-
-// mostPerLog is how many bytes of one log go into a round of the journal that has so many, in batches of that size.
-func mostPerLog(round int64, batch int, tight bool) int64 {
-	switch {
-	case round > littlePerRound:
-		return 0
-	case tight:
-		return tinyPerLog
-	case round > directPerRound:
-		return littlePerLog
-	case batch <= smallBatch:
-		return smallPerLog
-	}
-	return directPerLog
 }
 
 // joinLocked makes a small extent a part of the one before where it follows it.

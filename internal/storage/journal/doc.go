@@ -22,6 +22,7 @@
 //     damaged block brings an older state back.
 //  6. After a crash the last round is written again before anything follows it.
 //  7. Erase touches only what is released, and never where a round is being written.
+//  8. A new part of the ring is synced before the superblock names it, and used after.
 //
 // Locks: mu guards the list of live rounds and is never held across I/O. Commit
 // is called by one goroutine, Release, Grow and Erase by one other.
@@ -32,7 +33,8 @@
 //
 //	entry.go    what a round holds; its encoding
 //	round.go    building a round in an aligned buffer
-//	journal.go  the ring: commit, release, grow
+//	journal.go  the ring: commit, release
+//	grow.go     making it larger
 //	erase.go    zeroes over released rounds
 //	super.go    the superblock: version, tail, size
 //	open.go     creating, opening, finding the live rounds

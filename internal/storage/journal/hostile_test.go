@@ -324,18 +324,18 @@ func TestGrow_FullDiskIsNoError(t *testing.T) {
 	j, _ := f.mustOpen()
 	f.commit(j, 6, 5000)
 	f.disk.SetCapacity(1)
-	if grew, err := j.Grow(); grew || err != nil {
+	if grew, err := j.Grow(tinyGrowth); grew || err != nil {
 		t.Fatalf("%v, %v", grew, err)
 	}
 	f.commit(j, 1, 5000)
 	f.disk.SetCapacity(0)
 	for range growRetry {
-		if grew, err := j.Grow(); grew || err != nil {
+		if grew, err := j.Grow(tinyGrowth); grew || err != nil {
 			t.Fatalf("%v, %v", grew, err)
 		}
 	}
 	size := j.Usage().Size
-	if grew, err := j.Grow(); !grew || err != nil || j.Usage().Size <= size {
+	if grew, err := j.Grow(tinyGrowth); !grew || err != nil || j.Usage().Size <= size {
 		t.Fatalf("space is back: %v, %v", grew, err)
 	}
 	f.commit(j, 2, 5000)

@@ -44,7 +44,6 @@ type liveRound struct {
 type Journal struct {
 	o      Options
 	first  int64 // prewritten at creation, in bytes
-	step   int64 // at least so much is prewritten when the ring grows
 	file   vfs.File
 	direct bool // the file is past the page cache
 	id     [16]byte
@@ -126,12 +125,12 @@ func (j *Journal) Commit(r *Round) (seq uint64, err error) {
 func (j *Journal) Fits(r *Round, more int) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	_, ok := j.place(r.Bytes() + int64(more)*entryMax)
+	_, ok := j.place(r.Bytes() + int64(more)*EntryMax)
 	return ok
 }
 
-// entryMax is more than an entry takes without its payload, in bytes.
-const entryMax = 256
+// EntryMax is more than an entry takes without its payload, in bytes.
+const EntryMax = 256
 
 // place finds room for length bytes: after the newest round, or at the start of
 // the ring, and never over a live round. The caller holds mu.
@@ -200,55 +199,6 @@ func (j *Journal) Release(upTo uint64) error {
 	j.mu.live = append(j.mu.live[:0], j.mu.live[n:]...)
 	j.mu.tail = tail
 	return nil
-}
-
-// growRetry is how many calls of Grow pass after one that found the disk full.
-const growRetry = 256
-
-// Grow doubles the ring when it is smaller than it may become and more than half of
-// it is live. It reports whether it grew. A full disk is no error: the ring works as it is.
-func (j *Journal) Grow() (bool, error) {
-	return j.grow(func(size int64) int64 { return max(size, j.step) })
-}
-
-// GrowSlowly is Grow by an eighth. With a checkpoint after each such step, the zeroes that are prewritten
-// are a quarter of what the rounds take; doubling writes twice as much as they do.
-func (j *Journal) GrowSlowly() (bool, error) {
-	return j.grow(func(size int64) int64 { return aligned(size / 8) })
-}
-
-func (j *Journal) grow(step func(size int64) int64) (bool, error) {
-	j.mu.Lock()
-	size, used, failed := j.mu.size, j.mu.used, j.mu.failed
-	s := super{tail: j.mu.tail, lap: j.mu.lap}
-	j.mu.Unlock()
-	if failed != nil || size >= j.o.Size || used < (size-ringStart)/2 {
-		return false, failed
-	}
-	if j.growPause > 0 {
-		j.growPause--
-		return false, nil
-	}
-	s.size = min(j.o.Size, size+step(size))
-	if err := prewrite(j.file, size, s.size); errors.Is(err, vfs.ErrNoSpace) {
-		j.growPause = growRetry
-		// Give back what was taken; a longer file than the superblock says is no
-		// harm.
-		_ = j.file.Truncate(size)
-		return false, nil
-	} else if err != nil {
-		return false, j.fail(fmt.Errorf("grow journal: %w", err))
-	}
-	if err := j.file.Sync(); err != nil {
-		return false, j.fail(fmt.Errorf("sync grown journal: %w", err))
-	}
-	if err := j.writeSuper(s); err != nil {
-		return false, j.fail(err)
-	}
-	j.mu.Lock()
-	j.mu.size = s.size
-	j.mu.Unlock()
-	return true, nil
 }
 
 // Usage tells how much of the ring no checkpoint covers, its size, and the

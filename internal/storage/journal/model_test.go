@@ -161,8 +161,12 @@ func (r *ring) run(steps int, clean bool) error {
 // upkeep releases some of the oldest rounds now and then, and when the ring is
 // full.
 func (r *ring) upkeep(j *Journal, full bool) error {
-	if _, err := j.Grow(); err != nil {
-		return err
+	if u := j.Usage(); u.Used >= u.Size/2 {
+		g := tinyGrowth
+		g.Enough = func() bool { return r.rand.IntN(4) == 0 }
+		if _, err := j.Grow(g); err != nil {
+			return err
+		}
 	}
 	if !full && r.rand.IntN(5) > 0 || len(r.rounds) == 0 {
 		return nil
@@ -230,6 +234,7 @@ func TestJournal_CrashHarnessCatchesMutants(t *testing.T) {
 	for name, m := range map[string]mutant{
 		"release without the superblock": mutantForgetTail,
 		"torn rounds taken":              mutantTakeTorn,
+		"growth without a sync":          mutantGrowUnsynced,
 	} {
 		began := time.Now()
 		if crashes, _, err := crashEverywhere(m, true, 1); err == nil {
@@ -252,3 +257,5 @@ func TestJournal_TenLaps(t *testing.T) {
 	}
 	t.Logf("%d rounds replayed, full %d times", r.replayed, r.fulls)
 }
+
+var tinyGrowth = Growth{Bytes: 64 << 10, Step: 24 << 10}

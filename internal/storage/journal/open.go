@@ -17,7 +17,7 @@ const (
 	DefaultSize = 128 << 20
 	sizeMin     = ringStart + RoundMax
 	firstSize   = 8 << 20 // prewritten at the first start; the rest comes as it is needed
-	growStep    = 8 << 20
+	firstStep   = 256 << 10
 )
 
 // Options say where the journal is.
@@ -36,19 +36,20 @@ type Options struct {
 
 	plant.None[mutant]
 	mutant mutant // a planted fault; tests only
-	tiny   bool   // tests only: Size counts, however small, and growth is in small steps
+	tiny   bool   // tests only: Size counts, however small
 }
 
 // mutant names a planted fault that the tests must catch.
 type mutant uint8
 
 const (
-	mutantNone       mutant = iota
-	mutantForgetTail        // Release does not write the superblock
-	mutantSkipGap           // a missing round in the middle is taken for the end
-	mutantTakeTorn          // rounds are not verified
-	mutantForgetLast        // the last round is not written again after a crash
-	mutantCleanStays        // the clean mark of the superblock is not taken back
+	mutantNone         mutant = iota
+	mutantForgetTail          // Release does not write the superblock
+	mutantSkipGap             // a missing round in the middle is taken for the end
+	mutantTakeTorn            // rounds are not verified
+	mutantForgetLast          // the last round is not written again after a crash
+	mutantCleanStays          // the clean mark of the superblock is not taken back
+	mutantGrowUnsynced        // the superblock has the new size before the file has
 )
 
 // Replayed is what Open found: the entries of every live round, in order.
@@ -93,9 +94,9 @@ func prepare(o Options) *Journal {
 	if o.Size == 0 {
 		o.Size = DefaultSize
 	}
-	j := &Journal{block: vfs.AlignedBlock(vfs.BlockSize), first: firstSize, step: growStep}
+	j := &Journal{block: vfs.AlignedBlock(vfs.BlockSize), first: firstSize}
 	if o.tiny {
-		j.first, j.step = ringStart+64<<10, 32<<10
+		j.first = ringStart + 64<<10
 	} else {
 		o.Size = max(o.Size, sizeMin)
 	}
@@ -114,7 +115,7 @@ func (j *Journal) create() error {
 	}
 	j.file, j.id = f, j.o.ID
 	s := super{tail: 1, size: min(j.o.Size, j.first)}
-	err = prewrite(f, 0, s.size)
+	_, err = prewrite(f, 0, s.size, Growth{Step: firstStep})
 	if err == nil {
 		err = j.writeSuper(s)
 	}
@@ -133,22 +134,6 @@ func (j *Journal) create() error {
 	}
 	j.mu.size, j.mu.next, j.mu.tail, j.mu.head = s.size, 1, 1, ringStart
 	return j.openFile()
-}
-
-// prewriteStep is how much is prewritten at once: while the ring grows, rounds
-// wait for one step at most.
-const prewriteStep = 256 << 10
-
-// prewrite fills [from, to) with zeroes, so that later writes change no
-// metadata of the file.
-func prewrite(f vfs.File, from, to int64) error {
-	zero := vfs.AlignedBlock(prewriteStep)
-	for at := from; at < to; at += prewriteStep {
-		if _, err := f.WriteAt(zero[:min(prewriteStep, to-at)], at); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // openFile opens the ring for synchronous writes, past the page cache where the

@@ -1,0 +1,282 @@
+package datadir
+
+import (
+	"fmt"
+	"log/slog"
+	"path"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
+)
+
+// slowDown has a write of the journal take one request, and a sync three, as on ext4.
+func slowDown(disk *vfs.Mem, request time.Duration) {
+	disk.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
+		switch {
+		case op == vfs.OpSync, op == vfs.OpSyncDir:
+			return 3 * request
+		case op == vfs.OpWrite && path.Base(name) == journalName:
+			return request
+		}
+		return 0
+	})
+}
+
+// onSlowDisk is a directory that has noticed that a request takes 200 ms.
+func onSlowDisk(t *testing.T) *fixture {
+	t.Helper()
+	f := newFixture(t)
+	slowDown(f.ground.Disk, 200*time.Millisecond)
+	for n := range 2 {
+		f.append(0, n, 800)
+		f.barrier()
+	}
+	return f
+}
+
+func TestRouter_Limits(t *testing.T) {
+	const fast, slow = time.Millisecond, 200 * time.Millisecond
+	for name, c := range map[string]struct {
+		rounds      [2]time.Duration
+		rate, used  int64
+		width       int
+		round, want int64
+	}{
+		"slow and light":               {rounds: [2]time.Duration{slow, slow}, rate: 30e6, want: littlePerRound},
+		"slow and heavy":               {rounds: [2]time.Duration{slow, slow}, rate: 40e6, want: smallPerLog},
+		"one stall":                    {rounds: [2]time.Duration{fast, slow}, want: smallPerLog},
+		"more than a round may have":   {rounds: [2]time.Duration{slow, slow}, round: littlePerRound + 1},
+		"too much for what is left":    {rounds: [2]time.Duration{slow, slow}, used: 11 << 20, round: 2 << 20, want: tinyPerLog},
+		"heavy, many logs in the lane": {rate: 40e6, width: 100, want: littlePerLog},
+		"light again":                  {rate: 30e6, width: 100, want: smallPerLog},
+	} {
+		r, now := router{rounds: c.rounds, used: c.used, size: 16 << 20}, time.Unix(1000, 0)
+		for range 100 {
+			now = now.Add(10 * time.Millisecond)
+			r.laneHad(c.width)
+			r.appended(c.rate/100, now)
+		}
+		if got := r.mostPerLog(c.round, 16_000); got != c.want {
+			t.Errorf("%s: a log may take %d bytes, want %d", name, got, c.want)
+		}
+	}
+}
+
+// The ring is new, and has to grow twice.
+func TestSlowDisk_ALightLoadWaitsForRoundsOnly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := onSlowDisk(t)
+		defer func() { f.must(f.d.Close()) }()
+		for n := range 120 {
+			f.append(n%crashLogs, n, 100<<10)
+			time.Sleep(100 * time.Millisecond)
+		}
+		f.barrier()
+		if syncs, waits := f.d.stats.DirectSyncs.Load(), f.d.stats.JournalFull.Load(); syncs+waits > 0 {
+			t.Errorf("%d syncs of segments, %d waits for the ring", syncs, waits)
+		}
+		f.crash(1)
+		for i := range crashLogs {
+			f.verify(i)
+		}
+	})
+}
+
+// throughTheLane has log 0 enter the bulk lane while the disk seems fast, and never pause.
+func throughTheLane(f *fixture) error {
+	slowDown(f.ground.Disk, 200*time.Millisecond)
+	for n := range 24 {
+		for i, size := range [crashLogs]int{70 << 10, 800, 800 + n%8/7*200<<10} {
+			if err := appendTo(f.d, f.logs[i], f.told[i], n, size); err != nil {
+				return err
+			}
+		}
+		time.Sleep(170 * time.Millisecond)
+	}
+	return nil
+}
+
+func TestSlowDisk_ABusyLogLeavesTheBulkLane(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		defer func() { f.must(f.d.Close()) }()
+		f.must(throughTheLane(f))
+		before := f.d.stats.DirectSyncs.Load()
+		f.must(throughTheLane(f))
+		if after := f.d.stats.DirectSyncs.Load(); before == 0 || after > before {
+			t.Errorf("%d syncs of segments at first, and %d more later", before, after-before)
+		}
+	})
+}
+
+func TestSlowDisk_CrashAtEveryWrite(t *testing.T) {
+	for k, crashed := 0, true; crashed && !t.Failed(); k += strideOr(1) {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t)
+			f.ground.Disk.CrashAfter(k)
+			if throughTheLane(f) == nil && f.d.Barrier(f.d.ctx) == nil {
+				_ = cutAndGoOn(f.d, f.logs[0], f.told[0]) // the disk may be gone
+			}
+			_ = f.d.Close()
+			crashed = f.ground.Disk.Crashed()
+			for seed := range uint64(2) {
+				if err := verifyPromises(f.ground.Crash(uint64(k)*31+seed), mutantNone, f.told, false); err != nil {
+					t.Errorf("crash at operation %d, seed %d: %v", k, seed, err)
+				}
+			}
+		})
+	}
+}
+
+// Copies say nothing of bytes before them that were never submitted, or of a fence behind them.
+func TestSlowDisk_GapsAndFencesStayInTheLane(t *testing.T) {
+	for name, behind := range map[string]func(*fixture){
+		"gap": func(f *fixture) {
+			f.spanFor(0, 4, 100<<10)
+			f.append(0, 5, 800)
+		},
+		"fence": func(f *fixture) {
+			end := f.logs[0].End()
+			f.append(0, 4, 800)
+			f.must(f.d.Fence(f.d.ctx, f.logs[0].Key(), end))
+			f.must(f.logs[0].TruncateSuffix(end))
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := onSlowDisk(t)
+			defer func() { f.must(f.d.Close()) }()
+			f.d.Cover(f.told[0], f.logs[0], f.logs[0].End())
+			time.Sleep(100 * time.Millisecond) // its syncs have begun
+			f.append(0, 3, 800)
+			behind(f)
+			time.Sleep(10 * time.Second)
+			want := f.logs[0].End()
+			f.crash(1)
+			if got := f.logs[0].End(); got != want {
+				t.Errorf("%s: the log ends at %d, want %d", name, got, want)
+			}
+		})
+	}
+}
+
+// openLogs opens a directory with so many logs, whose segments are large.
+func openLogs(t *testing.T, e env.Env, n int) (*Dir, []*log.Log) {
+	t.Helper()
+	d, err := Open(Options{Env: e, Dir: "/data", NodeID: kafka.NoBroker, Log: slog.New(slog.DiscardHandler)})
+	logs := make([]*log.Log, n)
+	for i := 0; i < n && err == nil; i++ {
+		topic, id := topicOf(i)
+		logs[i], _, err = d.OpenLog(topic, id, log.DefaultConfig())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = d.Close() }) // the disk may be gone
+	return d, logs
+}
+
+func TestBulk_ManyLogsAreSyncedInTurns(t *testing.T) {
+	const many = 60
+	seen := map[int]bool{} // how many logs were durable at a crash
+	for _, wait := range []time.Duration{0, 10, 14, 17, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			ground := env.NewTest(1)
+			d, logs := openLogs(t, ground.Env, many)
+			slowDown(ground.Disk, time.Millisecond)
+			told := make([]reported, many)
+			for i, l := range logs {
+				if err := appendTo(d, l, &told[i], i, 66<<10); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait()
+			}
+			time.Sleep(wait*time.Millisecond + time.Microsecond)
+			if wait == 0 && (d.Barrier(d.ctx) != nil || told[many-1].told() == 0) {
+				t.Error("a barrier has ended before the last log was durable")
+			}
+			_, after := openLogs(t, ground.Crash(1).Env, many)
+			durable := 0
+			for i, l := range after {
+				if l.End() < told[i].told() {
+					t.Errorf("log %d ends at %d, was durable up to %d", i, l.End(), told[i].told())
+				}
+				durable += int(min(told[i].told(), 1))
+			}
+			if wait > 0 {
+				seen[durable] = true
+			}
+		})
+	}
+	if !seen[1+shareMin] || !seen[many] {
+		t.Errorf("so many logs were durable: %v; want %d, and later all", seen, 1+shareMin)
+	}
+}
+
+// piecesFS notes the most bytes that one call has the disk write of its only segment.
+type piecesFS struct {
+	*vfs.Mem
+	dirty, most atomic.Int64
+	err         error
+}
+
+type piecesFile struct {
+	vfs.File
+	fs *piecesFS
+}
+
+func (p *piecesFS) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
+	f, err := p.Mem.OpenFile(name, flag)
+	if err != nil || path.Ext(name) != ".log" {
+		return f, err
+	}
+	return piecesFile{f, p}, nil
+}
+
+func (f piecesFile) WriteAt(b []byte, off int64) (int, error) {
+	f.fs.dirty.Add(int64(len(b)))
+	return f.File.WriteAt(b, off)
+}
+
+func (f piecesFile) Writeback(_, n int64) error {
+	f.fs.dirty.Add(-n)
+	f.fs.most.Store(max(f.fs.most.Load(), n))
+	return f.fs.err
+}
+
+func TestCheckpoint_WritesOutInPieces(t *testing.T) {
+	for _, c := range []struct {
+		syncAllAbove int
+		err          error
+	}{{syncAllAbove, nil}, {0, nil}, {syncAllAbove, syscall.EIO}, {0, syscall.EIO}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			ground := env.NewTest(1)
+			fsys := &piecesFS{Mem: ground.Disk, err: c.err}
+			ground.Env.FS = fsys
+			d, logs := openLogs(t, ground.Env, 1)
+			d.o.syncAllAbove = c.syncAllAbove
+			f := &fixture{t: t, logs: [crashLogs]*log.Log{logs[0]}}
+			for n := range 20 { // as in page-cache mode
+				f.spanFor(0, n, 1<<20)
+			}
+			err := d.Checkpoint(d.ctx)
+			if c.err != nil {
+				if d.Err() == nil {
+					t.Errorf("the directory goes on after a piece has failed: %v", err)
+				}
+				return
+			}
+			f.must(err)
+			if most := max(fsys.most.Load(), fsys.dirty.Load()); most > 8<<20 || ActivityOf(d).Syncs < 3 {
+				t.Errorf("%d bytes at once, and %d syncs are counted", most, ActivityOf(d).Syncs)
+			}
+		})
+	}
+}
