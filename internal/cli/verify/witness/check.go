@@ -146,6 +146,12 @@ func (r *read) confirmShort(ctx context.Context) error {
 	if err := r.w.topic.unanimous(ctx, r.at); err != nil {
 		return fmt.Errorf("the log ends at %d and not at %d, but %w", r.end, r.floor, err)
 	}
+	switch stored, err := r.w.topic.storedEnd(ctx, r.at); {
+	case err != nil:
+		return fmt.Errorf("the log ends at %d and not at %d, but its leader does not say whether it has more: %w", r.end, r.floor, err)
+	case kafka.Offset(stored) > r.end:
+		return fmt.Errorf("the records from %d to %d are stored, but not readable yet: the leader waits for a replica", r.end, stored-1)
+	}
 	if r.shortSince.IsZero() {
 		r.shortSince = r.w.o.Clock.Now()
 		return errSettling

@@ -141,13 +141,40 @@ func (t *topic) offset(ctx context.Context, s *seat, which int64) (int64, error)
 		return 0, errNoAnswer
 	}
 	got := answer.Topics[0].Partitions[0]
-	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
+	return offsetIn(got.ErrorCode, got.Offset)
+}
+
+// storedEnd asks the leader where its own epoch ends: behind its last record, committed or not. logEnd gives only the
+// high watermark, which a replica with a hanging disk holds back while the metadata has it in sync.
+func (t *topic) storedEnd(ctx context.Context, s *seat) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestMax)
+	defer cancel()
+	p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
+	p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = s.Partition, s.LeaderEpoch, s.LeaderEpoch
+	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	request.ReplicaID = -1 // a consumer
+	request.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: t.name,
+		Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}}}
+	answer, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
+	if err != nil {
 		return 0, err
 	}
-	if got.Offset < 0 {
+	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
 		return 0, errNoAnswer
 	}
-	return got.Offset, nil
+	got := answer.Topics[0].Partitions[0]
+	return offsetIn(got.ErrorCode, got.EndOffset)
+}
+
+// offsetIn is the offset of an answer, if it has one.
+func offsetIn(code int16, offset int64) (int64, error) {
+	if err := kerr.ErrorForCode(code); err != nil {
+		return 0, err
+	}
+	if offset < 0 {
+		return 0, errNoAnswer
+	}
+	return offset, nil
 }
 
 // fetched is what a leader has from an offset on.

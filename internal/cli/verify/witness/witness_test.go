@@ -218,6 +218,21 @@ func TestAShortLogIsUndecidedWhileAReplicaIsSilent(t *testing.T) {
 	s.want(<-verdict, "undecided 2=1+0+1, undecided 1-1", "interrupted")
 }
 
+// All replicas are in sync by the metadata, and the high watermark stays behind the leader's log.
+func TestRecordsAboveTheHighWatermarkAreNotLost(t *testing.T) {
+	s := newStage(t)
+	s.note(true, 0, 1)
+	s.store(0, 1)
+	s.o.Patience = 0
+	s.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		s.KeepControl()
+		answer := r.ResponseKind().(*kmsg.ListOffsetsResponse)
+		answer.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: 0}}}}
+		return answer, nil, true
+	})
+	s.want(s.checkAgain(), "undecided 2=0+0+2, undecided 0-1", "not readable yet")
+}
+
 func TestAShortLogMayCatchUp(t *testing.T) {
 	s := newStage(t)
 	s.note(true, 0, 1)
