@@ -111,8 +111,9 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 	}
 	slices.SortFunc(info.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
 	addStages(ctx, a, info.Brokers)
-	info.count(m.Topics, sync.OnceValue(func() connect.Arrivals { return connect.AskArrivals(ctx, a.Client) }))
-	defer a.TellTroubles(ctx)
+	condition := connect.AskCondition(ctx, a.App.App)
+	info.count(m.Topics, condition.Absent, sync.OnceValue(func() connect.Arrivals { return connect.AskArrivals(ctx, a.Client) }))
+	defer condition.Tell(a.App.App)
 	return a.Print(command.Listing{Value: info, Text: func(bool) error {
 		fmt.Fprintf(a.Streams.Out, "Cluster:           %s\nTopics:            %d\nPartitions:        %d\nLeaderless:        %d\nUnder-replicated:  %d\n\n",
 			info.Cluster, info.Topics, info.Partitions, info.Leaderless, info.UnderReplicated)
@@ -147,7 +148,7 @@ func addStages(ctx context.Context, a *app, brokers []clusterBroker) {
 }
 
 // count adds the topics. It asks for the arrivals only if a replica is not in sync.
-func (info *clusterInfo) count(all kadm.TopicDetails, arrivals func() connect.Arrivals) {
+func (info *clusterInfo) count(all kadm.TopicDetails, absent verdict.Absent, arrivals func() connect.Arrivals) {
 	for _, t := range all {
 		info.Topics++
 		for _, p := range t.Partitions {
@@ -155,8 +156,8 @@ func (info *clusterInfo) count(all kadm.TopicDetails, arrivals func() connect.Ar
 			if p.Leader < 0 {
 				info.Leaderless++
 			}
-			if len(p.ISR) < len(p.Replicas) &&
-				verdict.IsUnderReplicated(p.Replicas, p.ISR, arrivals().Of(t.Topic, p.Partition, p.Replicas)) {
+			if inSync := verdict.InSync(p.ISR, absent); len(inSync) < len(p.Replicas) &&
+				verdict.IsUnderReplicated(p.Replicas, inSync, arrivals().Of(t.Topic, p.Partition, p.Replicas)) {
 				info.UnderReplicated++
 			}
 		}

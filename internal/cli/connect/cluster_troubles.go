@@ -30,18 +30,26 @@ const (
 	troublesShown = 8
 )
 
-// Troubles are what cluster health knows of the brokers; none where all is well, or nobody
-// can be asked. It asks with a client of its own, which begins at the addresses that were
+// Condition is what cluster health knows of the brokers; nothing where all is well, or nobody can be asked.
+type Condition struct {
+	Troubles []string
+	Absent   verdict.Absent
+}
+
+// Troubles are those of the Condition.
+func (a *App) Troubles(ctx context.Context) []string { return AskCondition(ctx, a).Troubles }
+
+// AskCondition asks with a client of its own, which begins at the addresses that were
 // given: that of the command may know only brokers that are gone.
-func (a *App) Troubles(ctx context.Context) []string {
+func AskCondition(ctx context.Context, a *App) Condition {
 	c, err := a.ClientConfig()
 	if err != nil {
-		return nil
+		return Condition{}
 	}
 	links := NewLinks(a.Streams.Clock, c.Secured)
 	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(2), kgo.Dialer(links.Dial))...)
 	if err != nil {
-		return nil
+		return Condition{}
 	}
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(ctx, troublesMax)
@@ -51,30 +59,37 @@ func (a *App) Troubles(ctx context.Context) []string {
 	silent := asks.leaveSilent(ctx)
 	m, err := pastDown(asks, func() (kadm.Metadata, error) { return adm.BrokerMetadata(ctx) })
 	if err != nil {
-		return a.startingBrokers(ctx, c.Brokers)
+		return Condition{Troubles: a.startingBrokers(ctx, c.Brokers)}
 	}
-	h := asks.members(ctx, adm, m, silent).Health()
+	seen := asks.members(ctx, adm, m, silent)
+	h := seen.Health()
 	list := h.Of(verdict.Problem)
 	if more := len(list) - troublesShown; more > 0 {
-		return append(list[:troublesShown], fmt.Sprintf("and %d more: `%s cluster health`", more, a.Called()))
+		list = append(list[:troublesShown], fmt.Sprintf("and %d more: `%s cluster health`", more, a.Called()))
 	}
-	return list
+	return Condition{Troubles: list, Absent: verdict.AbsentOf(seen.Brokers)}
 }
 
 // TellTroubles ends a listing with what is wrong with the brokers. Where a program reads
 // the listing, people are told beside it.
 func (a *App) TellTroubles(ctx context.Context) {
+	if !a.told.Load() {
+		AskCondition(ctx, a).Tell(a)
+	}
+}
+
+// Tell is TellTroubles for a command that has asked already.
+func (c Condition) Tell(a *App) {
 	if a.told.Load() {
 		return
 	}
-	list := a.Troubles(ctx)
 	if a.Format != command.FormatText && a.Format != command.FormatWide {
-		for _, t := range list {
+		for _, t := range c.Troubles {
 			a.Talk("warning: %s", t)
 		}
 		return
 	}
-	for i, t := range list {
+	for i, t := range c.Troubles {
 		if i == 0 {
 			fmt.Fprintln(a.Streams.Out)
 		}

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/plan"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -294,6 +295,10 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 			return err
 		}
 	}
+	var absent verdict.Absent
+	if a.Format != command.FormatText { // which does not say what is in sync
+		absent = connect.AskCondition(ctx, a.App).Absent
+	}
 	list := []listedTopic{}
 	var firstErr error
 	for _, d := range details.Sorted() {
@@ -309,7 +314,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 			firstErr = command.CmpOr(firstErr, fmt.Errorf("%s: %w", d.Topic, d.Err))
 		}
 		for _, p := range d.Partitions {
-			if len(p.ISR) < len(p.Replicas) {
+			if len(verdict.InSync(p.ISR, absent)) < len(p.Replicas) {
 				t.UnderReplicated++
 			}
 		}

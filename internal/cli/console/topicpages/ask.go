@@ -65,6 +65,7 @@ type topic struct {
 	partitions []kmsg.MetadataResponseTopicPartition
 	operations int32 // what the user may do to it, a bit each
 	arrivals   func() connect.Arrivals
+	presence   presence
 }
 
 // topicOf asks for the topic that the path names. The brokers decide here whether the user may see it.

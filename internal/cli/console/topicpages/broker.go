@@ -63,9 +63,9 @@ func showBroker(r *console.Request) error {
 	}
 	page := brokerPage{brokerRow: brokerRow{member: m}, Allowed: r.SeesCluster()}
 	var list []hosted
-	sizes, arrivals := sizesOn(r, m), arrivalsFor(r)
+	sizes, arrivals, now := sizesOn(r, m), arrivalsFor(r), presenceOf([]member{m})
 	for i := range all.Topics {
-		t := topic{name: *all.Topics[i].Topic, partitions: all.Topics[i].Partitions, arrivals: arrivals}
+		t := topic{name: *all.Topics[i].Topic, partitions: all.Topics[i].Partitions, arrivals: arrivals, presence: now}
 		page.add(m.ID, t)
 		h := hosted{Name: t.name, Bytes: unknown}
 		h.add(m.ID, t)

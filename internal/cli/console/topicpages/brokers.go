@@ -51,6 +51,8 @@ func membersOf(r *console.Request) ([]member, error) {
 		var told answers[admin.BrokerStatus]
 		if sees {
 			told = askRoute[admin.BrokerStatus](ctx, r, everybody, "/v1/status")
+		} else {
+			told.silent = silentAmong(ctx, r, answer.Brokers)
 		}
 		return newMembers(answer.Brokers, told), nil
 	})
@@ -197,7 +199,7 @@ func (s *share) add(broker int32, t topic) {
 		if p.Leader == broker {
 			s.Leads++
 		}
-		if !slices.Contains(p.ISR, broker) && !slices.Contains(t.arriving(*p), broker) {
+		if !slices.Contains(t.presence.inSync(*p), broker) && !slices.Contains(t.arriving(*p), broker) {
 			s.Behind++
 		}
 	}
@@ -222,11 +224,11 @@ func showBrokers(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page, arrivals := brokersPage{Allowed: r.SeesCluster()}, arrivalsFor(r)
+	page, arrivals, now := brokersPage{Allowed: r.SeesCluster()}, arrivalsFor(r), presenceOf(members)
 	for _, m := range members {
 		row := brokerRow{member: m}
 		for i := range all.Topics {
-			row.add(m.ID, topic{name: *all.Topics[i].Topic, partitions: all.Topics[i].Partitions, arrivals: arrivals})
+			row.add(m.ID, topic{name: *all.Topics[i].Topic, partitions: all.Topics[i].Partitions, arrivals: arrivals, presence: now})
 		}
 		page.Rows = append(page.Rows, row)
 	}

@@ -15,6 +15,7 @@
 //	pages.go       the routes
 //	ask.go         metadata; questions to several brokers
 //	extent.go      offsets and sizes
+//	presence.go    who is in sync by its own answer
 //	list.go        the list of topics
 //	topic.go       the pages of a topic and of a partition
 //	replicas.go    what brokers tell of a partition, put together

@@ -43,6 +43,11 @@ func showList(r *console.Request) error {
 	if err != nil {
 		return err
 	}
+	members, err := membersOf(r)
+	if err != nil {
+		return err
+	}
+	now := presenceOf(members)
 	kinds, arrivals := map[string][]*kmsg.MetadataResponseTopic{}, arrivalsFor(r)
 	for i := range m.Topics {
 		t, kind := &m.Topics[i], ""
@@ -53,7 +58,7 @@ func showList(r *console.Request) error {
 			kind = showInternal
 		}
 		kinds[kind] = append(kinds[kind], t)
-		if slices.ContainsFunc(t.Partitions, topic{name: *t.Topic, arrivals: arrivals}.isTroubled) {
+		if slices.ContainsFunc(t.Partitions, topic{name: *t.Topic, arrivals: arrivals, presence: now}.isTroubled) {
 			kinds[showTrouble] = append(kinds[showTrouble], t)
 		}
 	}
@@ -64,7 +69,7 @@ func showList(r *console.Request) error {
 			newSegment(r, "Not in sync", showTrouble, len(kinds[showTrouble])),
 			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
 		}}
-	page.Rows = listRows(r, shown, m.Brokers, arrivals)
+	page.Rows = listRows(r, shown, m.Brokers, arrivals, now)
 	actions := []console.Link{{Title: "Deleted topics", URL: "/deleted"},
 		{Title: "Create topic", URL: "/change/create-topic", Class: "primary"}}
 	if !r.SeesCluster() {
@@ -75,10 +80,10 @@ func showList(r *console.Request) error {
 
 // listRows asks the brokers for records and bytes, of the topics on the page only.
 func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []kmsg.MetadataResponseBroker,
-	arrivals func() connect.Arrivals) []listRow {
+	arrivals func() connect.Arrivals, now presence) []listRow {
 	topics := make([]topic, len(shown))
 	for i, t := range shown {
-		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, arrivals: arrivals}
+		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, arrivals: arrivals, presence: now}
 	}
 	var sizes answers[map[place]stored]
 	var asking sync.WaitGroup
@@ -109,7 +114,7 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 }
 
 func (t topic) isTroubled(p kmsg.MetadataResponseTopicPartition) bool {
-	return p.Leader < 0 || verdict.IsUnderReplicated(p.Replicas, p.ISR, t.arriving(p))
+	return p.Leader < 0 || verdict.IsUnderReplicated(p.Replicas, t.presence.inSync(p), t.arriving(p))
 }
 
 // arriving are the replicas that a move adds in the place of others, and that may not be in sync yet.
@@ -140,7 +145,7 @@ func (t topic) factor() (least int) {
 	return least
 }
 
-// state is what the metadata says of all partitions.
+// state is what is known of all partitions.
 func (t topic) state() remark {
 	leaderless, behind := 0, 0
 	for _, p := range t.partitions {
@@ -156,6 +161,8 @@ func (t topic) state() remark {
 		return remark{bad, "no leader", fmt.Sprintf("in %d of %d partitions", leaderless, all)}
 	case behind > 0:
 		return remark{warning, "not in sync", fmt.Sprintf("in %d of %d partitions", behind, all)}
+	case slices.ContainsFunc(t.partitions, t.presence.isUnconfirmed):
+		return remark{busy, "unknown", "a broker has not answered in time"}
 	}
 	return remark{Tone: good, Word: "in sync"}
 }

@@ -194,5 +194,5 @@ func (x replica) State() remark {
 	return remark{neutral, string(x.Role), "it has every acknowledged record, and can take over"}
 }
 
-// InSync is the size of the in-sync set.
-func (p *partition) InSync() int { return len(p.judged().ISR) }
+// InSync counts the members of the in-sync set that would store a write now.
+func (p *partition) InSync() int { return len(p.judged().Present()) }

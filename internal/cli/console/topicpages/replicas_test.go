@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -40,6 +41,10 @@ func (s *scene) follower(id int32) *admin.FollowerStatus { return &s.own(1).Foll
 func (s *scene) silence(id int32, why string) {
 	delete(s.told.of, id)
 	s.told.silent[id] = why
+}
+
+func (s *scene) fill(id int32) {
+	s.told.of[id] = admin.PartitionStatuses{Partitions: s.told.of[id].Partitions, DiskFull: true}
 }
 
 // write has the leader and broker 2 put five more records on their disks.
@@ -76,6 +81,8 @@ func TestWrites(t *testing.T) {
 			s.own(1).Refused = "NOT_ENOUGH_REPLICAS"
 			s.told.of[1] = admin.PartitionStatuses{Partitions: s.told.of[1].Partitions, DiskFull: true}
 		}, bad, "the disk of broker 1 is full"},
+		{"a full follower", func(s *scene) { s.fill(3) }, warning, "broker 3 cannot store"},
+		{"two full followers", func(s *scene) { s.fill(2); s.fill(3) }, bad, "not acknowledged"},
 		{"a silent leader", func(s *scene) { s.silence(1, verdict.Paused) }, warning, "broker 1 is the leader, but it does not answer"},
 		{"a deposed leader", func(s *scene) { s.m.Leader, s.m.LeaderEpoch = 2, 5 }, warning,
 			"broker 2 is the leader, but it has not begun"},
@@ -169,6 +176,19 @@ func TestALateAnswerIsNoSilence(t *testing.T) {
 		x, m := replica{Silent: why}, member{Silent: why}
 		if x.State().Word != want || m.State().Word != want || x.isAbsent() != (want == "silent") {
 			t.Errorf("after %v the replica is %v, and the broker %v", err, x.State(), m.State())
+		}
+	}
+}
+
+func TestState_GoesByTheBrokersAnswers(t *testing.T) {
+	for want, third := range map[string]member{
+		"in sync":     {ID: 3, Status: &admin.BrokerStatus{}},
+		"not in sync": {ID: 3, Status: &admin.BrokerStatus{Checks: []admin.CheckStatus{{Cause: verdict.DiskFull}}}},
+		"unknown":     {ID: 3, Silent: connect.Late},
+	} {
+		x := topic{partitions: []kmsg.MetadataResponseTopicPartition{newScene().m}, presence: presenceOf([]member{third})}
+		if got := x.state().Word; got != want {
+			t.Errorf("%s, want %s", got, want)
 		}
 	}
 }

@@ -39,6 +39,11 @@ func showTopic(r *console.Request) error {
 	if err != nil {
 		return err
 	}
+	members, err := membersOf(r)
+	if err != nil {
+		return err
+	}
+	t.presence = presenceOf(members)
 	chosen := slices.DeleteFunc(slices.Clone(t.partitions), func(p kmsg.MetadataResponseTopicPartition) bool { return !t.isTroubled(p) })
 	page := topicPage{Name: t.name, Partitions: len(t.partitions), Replicas: t.factor(), Ends: r.SeesCluster(),
 		Segments: []segment{newSegment(r, "All", "", len(t.partitions)), newSegment(r, "Not in sync", showTrouble, len(chosen))}}

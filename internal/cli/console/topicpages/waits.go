@@ -41,6 +41,9 @@ func (p *partition) judged() *verdict.Partition {
 		if member {
 			v.ISR = append(v.ISR, id)
 		}
+		if x.diskFull && x.Role != leads { // a leader says itself that it refuses
+			x.Fault = cmp.Or(x.Fault, "its disk is full")
+		}
 		v.States = append(v.States, verdict.Replica{Broker: id, InSync: member, Lacks: p.lacks(x), Down: x.Down, Silent: x.Silent,
 			Fault: x.Fault})
 	}
@@ -85,17 +88,22 @@ func (p *partition) pending() remark {
 
 // idle says what the next write will wait for.
 func (p *partition) idle() remark {
-	var ids, silent []int32
+	var ids, silent, unable []int32
 	for _, x := range p.awaited() {
 		ids = append(ids, x.Broker)
 		if x.isAbsent() {
 			silent = append(silent, x.Broker)
+		}
+		if x.diskFull || x.Fault != "" {
+			unable = append(unable, x.Broker)
 		}
 	}
 	slices.Sort(ids)
 	switch {
 	case silent != nil:
 		return remark{warning, "would wait", "the next write waits for " + brokersText(silent) + ", from which no answer comes"}
+	case unable != nil:
+		return remark{warning, "would wait", brokersText(unable) + " cannot store the next write, and must leave the in-sync set first"}
 	case p.PageCache:
 		return remark{good, "ready", "the next write is acknowledged once it is in the memory of " + brokersText(ids)}
 	}

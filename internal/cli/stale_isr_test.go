@@ -1,0 +1,25 @@
+package cli_test
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/cli/serve"
+)
+
+// The only voter is gone, so the metadata has it in sync for ever.
+func TestListings_DoNotBelieveAnISRThatCannotShrink(t *testing.T) {
+	t.Parallel()
+	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 2}, serve.ConsolePages()...), t}
+	p.run("cluster controllers --set 2").want(t, 0)
+	p.run("topic create orders -p 1 -r 2").want(t, 0)
+	b := p.Browser()
+	b.Await("/topics", "Topics 1 Not in sync 0")
+	p.Stop(1)
+	b.Await("/topics", "Topics 1 Not in sync 1")
+	b.Await("/brokers", "1 not in sync")
+	for line, want := range map[string]string{"cluster info": `"under_replicated_partitions": 1`, "topic list": `"under_replicated": 1`} {
+		p.Await(line+" counts it", func() bool { return strings.Contains(p.run(line+" -O json").out, want) })
+	}
+}
