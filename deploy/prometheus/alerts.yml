@@ -18,6 +18,14 @@ groups:
         annotations:
           summary: "No broker answers Prometheus, so no other alert can fire"
 
+      - alert: HoldfastClusterVanished
+        # A target that discovery drops has no "up" at all, and absent() is silent while another cluster has one.
+        expr: group by (job) (max_over_time(up{job=~"holdfast.*"}[1d])) unless on (job) up{job=~"holdfast.*"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus finds no broker of {{ $labels.job }} any more"
+
       - alert: HoldfastNoController
         expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job=~"holdfast.*"}) == 0
         for: 1m
@@ -81,6 +89,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus"
+
+      - alert: HoldfastBrokerVanished
+        # Counts, because a pod comes back under another address. Older brokers have only the second metric.
+        expr: max by (job) (holdfast_cluster_members or kafka_brokers) - count by (job) (up{job=~"holdfast.*"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus does not find {{ $value }} of the members of {{ $labels.job }}"
 
       - alert: HoldfastBrokerNotReady
         # Longer than the ten minutes for which a broker that catches up is not ready by default.

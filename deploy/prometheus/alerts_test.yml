@@ -30,6 +30,36 @@ tests:
           - exp_labels: {job: holdfast, instance: gone, severity: warning}
             exp_annotations: {summary: gone does not answer Prometheus}
 
+  - name: a cluster vanishes from discovery beside one that stays
+    interval: 1m
+    input_series:
+      - {series: 'up{job="holdfast/stays",instance="a"}', values: 1x60}
+      - {series: 'up{job="holdfast/goes",instance="a"}', values: 1 1 stale}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HoldfastClusterVanished}
+      - eval_time: 60m
+        alertname: HoldfastClusterVanished
+        exp_alerts:
+          - exp_labels: {job: holdfast/goes, severity: critical}
+            exp_annotations: {summary: Prometheus finds no broker of holdfast/goes any more}
+
+  - name: a pod that vanishes is a warning, unless it is back under another address or was decommissioned
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_cluster_members{job="holdfast",instance="a"}', values: 2x20 1x9}
+      - {series: 'kafka_brokers{job="holdfast",instance="a"}', values: 1x30}
+      - {series: 'up{job="holdfast",instance="a"}', values: 1x30}
+      - {series: 'up{job="holdfast",instance="before"}', values: 1 stale}
+      - {series: 'up{job="holdfast",instance="after"}', values: _x3 1x7 stale}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: HoldfastBrokerVanished}
+      - eval_time: 18m
+        alertname: HoldfastBrokerVanished
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: Prometheus does not find 1 of the members of holdfast}
+      - {eval_time: 22m, alertname: HoldfastBrokerVanished}
+
   - name: a job with the wrong name does not pass for a healthy cluster
     interval: 1m
     input_series:

@@ -36,6 +36,7 @@ image:
 
 # Each broker has a volume of its own. Volumes stay when the release is removed.
 storage:
+  # To raise it later, see "Enlarge the volumes" in docs/guide/kubernetes.md.
   size: 100Gi
   # Empty: the cluster's default class. Choose one that keeps what was synced: records are
   # acknowledged when they are on it.

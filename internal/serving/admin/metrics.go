@@ -126,6 +126,7 @@ func (e emitter) broker(v *View) {
 	e.counter("holdfast_audit_lines_total", "Lines written to the audit log.", float64(v.Audit.Written))
 	e.counter("holdfast_audit_lost_events_total", "Events that could not be written to the audit log.", float64(v.Audit.Lost))
 	e.gauge("kafka_broker_info", "This broker; always 1.", 1, "id", strconv.Itoa(int(v.Broker)), "address", v.Address)
+	e.gauge("holdfast_cluster_members", "Registered brokers and controllers, also those that are down.", float64(len(v.Members)))
 	e.gauge("kafka_brokers", "Brokers in the cluster.", float64(v.Brokers))
 }
 

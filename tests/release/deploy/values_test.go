@@ -147,3 +147,13 @@ func TestChart_TheLargestNumberStays(t *testing.T) {
 		t.Errorf("%v: %s", err, text)
 	}
 }
+
+// Replicas fill their disks together, and then no pod is ready.
+func TestChart_ServicesLeadToBrokersThatAreNotReady(t *testing.T) {
+	r := install(t, secured, "external.enabled=true,external.domain=kafka.example")
+	for _, s := range r.services {
+		if !s.Spec.PublishNotReadyAddresses {
+			t.Errorf("service %s leads nowhere while all disks are full", s.Name)
+		}
+	}
+}

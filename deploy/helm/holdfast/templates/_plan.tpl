@@ -125,7 +125,8 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- define "holdfast.client" -}}
 {{- $p := include "holdfast.plan" . | fromYaml }}
 {{- $last := last $p.listeners }}
-bootstrap.servers={{ include "holdfast.service" . }}:{{ $last.port }}
+# The Service may lead to a pod that scaling starts or stops. Broker 0 always stays.
+bootstrap.servers={{ include "holdfast.service" . }}:{{ $last.port }},{{ include "holdfast.name" . }}-0.{{ include "holdfast.domain" . }}:{{ $last.port }}
 security.protocol={{ $last.name }}
 {{- if and $p.tls.enabled $p.tls.caKey }}
 ssl.truststore.location=/etc/holdfast/tls/{{ $p.tls.caKey }}

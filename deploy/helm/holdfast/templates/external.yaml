@@ -20,8 +20,8 @@ spec:
   loadBalancerSourceRanges:
     {{- toYaml $p.external.sourceRanges | nindent 4 }}
   {{- end }}
-  # A broker may lead partitions before it is ready.
-  publishNotReadyAddresses: {{ ge $i 0 }}
+  # A broker may lead partitions before it is ready, and serves reads while its disk is full.
+  publishNotReadyAddresses: true
   selector:
     {{- include "holdfast.selector" $ | nindent 4 }}
     {{- if ge $i 0 }}

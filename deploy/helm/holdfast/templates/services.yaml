@@ -1,5 +1,6 @@
 {{- $p := include "holdfast.plan" . | fromYaml }}
-# Where clients begin: any broker that is ready tells them about all of them.
+# Where clients begin: any broker tells them about all of them. With full disks or without a
+# controller none is ready, and consumers and the operator still have to get in.
 apiVersion: v1
 kind: Service
 metadata:
@@ -7,6 +8,7 @@ metadata:
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 spec:
+  publishNotReadyAddresses: true
   selector:
     {{- include "holdfast.selector" . | nindent 4 }}
   ports:
