@@ -12,6 +12,7 @@ type Peeked struct {
 	// State is the partition in the metadata that the broker has applied, up to MetadataOffset.
 	State          meta.Partition
 	MetadataOffset kafka.Offset
+	Demoted        kafka.BrokerID // NoBroker: none is
 	Replica        partition.Description
 	LastEpoch      kafka.LeaderEpoch // of the replica's last batch
 	log            *log.Log
@@ -25,8 +26,12 @@ func Peek(n *Node, topic string) (Peeked, bool) {
 	if t == nil || p == nil {
 		return Peeked{}, false
 	}
+	demoted := kafka.NoBroker
+	if d := image.Demoted(); d != nil {
+		demoted = d.Broker
+	}
 	return Peeked{State: t.Partitions[0], MetadataOffset: image.Offset(), Replica: p.Describe(),
-		LastEpoch: p.Log().LastEpoch(), log: p.Log()}, true
+		LastEpoch: p.Log().LastEpoch(), log: p.Log(), Demoted: demoted}, true
 }
 
 // Batches returns at most maxBytes of the replica's batches from an offset on, also those that are not committed.

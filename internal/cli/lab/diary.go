@@ -87,8 +87,13 @@ func (d *diary) did(a testbed.Action, p *testbed.Picture) {
 		testbed.Blackout: "All three machines lose their power.",
 		testbed.Repair:   "Every fault is undone.",
 		testbed.Recover:  "An operator decides to go on with the longest log.",
+
+		testbed.SlowDisk:   who + " has a disk that takes " + web.Duration(testbed.SlowWrite) + " for each write.",
+		testbed.HangDisk:   who + " runs on, but its disk finishes no write.",
+		testbed.RepairDisk: who + " has a fast disk again.",
 	}[a.Verb])
-	harms := slices.Contains([]testbed.Verb{testbed.Kill, testbed.Freeze, testbed.PowerOff, testbed.Fill, testbed.Isolate}, a.Verb)
+	harms := slices.Contains([]testbed.Verb{testbed.Kill, testbed.Freeze, testbed.PowerOff, testbed.Fill, testbed.Isolate,
+		testbed.SlowDisk, testbed.HangDisk}, a.Verb)
 	d.touched, d.harmed = p.At, harms && a.Broker == p.Partition.Leader || a.Verb == testbed.Blackout
 	if d.harmed {
 		d.lesson, d.takeover = nil, nil // they would be taken for those of this fault
@@ -121,6 +126,13 @@ func (d *diary) compareBroker(now *testbed.Picture, was, b testbed.Broker) {
 
 func (d *diary) comparePartition(was, now *testbed.Picture) {
 	p := now.Partition
+	switch before := was.Partition.Demoted; p.Demoted {
+	case before:
+	case kafka.NoBroker:
+		d.add(now, good, "Broker %d has been fast for long enough, and is no longer demoted.", before)
+	default:
+		d.add(now, uneasy, "Broker %d is much slower than the others, and is demoted until it has been fast for a while.", p.Demoted)
+	}
 	for _, b := range now.Brokers {
 		switch before, after := slices.Contains(was.Partition.InSync, b.ID), slices.Contains(p.InSync, b.ID); {
 		case before && !after:

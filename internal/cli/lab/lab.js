@@ -104,6 +104,8 @@ function notesOn(b) {
   if (!view.partition.in_sync?.includes(b.id)) notes.push(behind > 0 ? `not in sync, ${behind} behind` : "not in sync");
   else notes.push(b.state === "running" ? "in sync" : "still counts as in sync");
   if (b.full) notes.push("disk full");
+  if (b.disk) notes.push(`disk ${b.disk}`);
+  if (view.partition.demoted === b.id) notes.push("demoted");
   return notes.join(", ");
 }
 
@@ -134,6 +136,8 @@ function drawBroker(b, from, room) {
     freeze: [["Freeze", "freeze", !isDown(b)], b.state === "frozen" && ["Thaw", "thaw"]],
     isolate: [["Cut off", "isolate", true], isolated && ["Connect", "join"]],
     fill: [["Fill the disk", "fill", true], b.full && ["Free the disk", "free"]],
+    slow: [["Slow disk", "slow-disk", true], b.disk === "slow" && ["Repair the disk", "repair-disk"]],
+    hang: [["Hang the disk", "hang-disk", true], b.disk === "hanging" && ["Repair the disk", "repair-disk"]],
     power: [["Take the power", "power-off", true], b.state === "off" && ["Switch on", "start"]],
   };
   for (const button of lane.querySelectorAll("[data-fault]")) {
@@ -206,7 +210,7 @@ function drawCounter() {
 }
 
 function drawFreePlay() {
-  const faulty = view.cut.length > 0 || view.brokers.some((b) => b.full || isDown(b) || b.state === "frozen");
+  const faulty = view.cut.length > 0 || view.brokers.some((b) => b.full || b.disk || isDown(b) || b.state === "frozen");
   const down = view.brokers.find(isDown);
   const main = byId("main");
   if (!view.begun) setOrder(main, "The brokers are starting", "");

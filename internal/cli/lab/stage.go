@@ -21,8 +21,8 @@ const (
 	// shortest of those, 2 s, takes half a minute.
 	slow = pace(testbed.Step * 15)
 
-	// patience is how much of the testbed's time a step may take.
-	patience = time.Minute
+	// patience is how much of the testbed's time a step may take. A demotion lasts for a minute.
+	patience = 2 * time.Minute
 )
 
 // errStuck ends a scenario without a verdict.

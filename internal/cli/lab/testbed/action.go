@@ -27,6 +27,10 @@ const (
 	Free     Verb = "free"
 	Isolate  Verb = "isolate" // cuts both of its links; clients still reach it
 	Join     Verb = "join"
+	// To its disk.
+	SlowDisk   Verb = "slow-disk"
+	HangDisk   Verb = "hang-disk"
+	RepairDisk Verb = "repair-disk"
 	// To the link between two.
 	Cut     Verb = "cut"
 	Connect Verb = "connect"
@@ -92,6 +96,12 @@ func (m *machine) do(v Verb) error {
 		m.start()
 	case v == Fill, v == Free:
 		m.fill(v == Fill)
+	case v == SlowDisk:
+		m.setDisk(Slow)
+	case v == HangDisk:
+		m.setDisk(Hanging)
+	case v == RepairDisk:
+		m.setDisk(Sound)
 	default:
 		return fmt.Errorf("%q cannot be done to broker %d, which is %s", v, m.id, m.seen.State)
 	}
@@ -109,6 +119,7 @@ func (t *Testbed) repair() {
 	}
 	for _, m := range t.machines {
 		m.fill(false)
+		m.setDisk(Sound)
 		switch {
 		case m.process == nil:
 			m.start()

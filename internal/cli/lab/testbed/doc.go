@@ -18,6 +18,7 @@
 //	action.go   what can be done to it
 //	picture.go  what there is to see
 //	machine.go  one broker's clock, disk and process
+//	disk.go     its disk: sound, slow or hanging
 //	gate.go     what stands between a process and the network
 //	output.go   the last lines of the brokers' logs
 //	client.go   requests in the testbed's time

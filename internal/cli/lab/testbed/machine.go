@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -21,8 +20,6 @@ import (
 
 const (
 	dataDir = "/data"
-	// journalName is written with O_DSYNC, so each write to it is a sync.
-	journalName = "holdfast.journal"
 	// diskBytes is the size of a disk. Only what is written takes memory.
 	diskBytes = 1 << 30
 )
@@ -35,6 +32,8 @@ type machine struct {
 	time   steppedClock // stands while the process is frozen
 	disk   *vfs.Mem
 	starts uint64
+	// answers is closed when the condition of the disk changes.
+	answers chan struct{}
 	// process is nil when there is none; seen.State says why.
 	process *process
 	seen    Broker
@@ -54,16 +53,8 @@ func newMachine(bed *Testbed, id kafka.BrokerID, secret auth.Secret) *machine {
 	m := &machine{bed: bed, id: id, secret: secret, time: steppedClock{clock.NewSim(bed.began)}, disk: vfs.NewMem(uint64(id))}
 	m.seen = Broker{ID: id}
 	m.disk.SetCapacity(diskBytes)
-	m.disk.SetLatency(m.time, diskTime)
+	m.setDisk(Sound)
 	return m
-}
-
-// diskTime is how long an operation takes. Only the journal is slow: a start would wait for dozens of other syncs.
-func diskTime(op vfs.Op, name string, _ int) time.Duration {
-	if op == vfs.OpWrite && path.Base(name) == journalName {
-		return Step
-	}
-	return 0
 }
 
 // catchUp moves the machine's clock. After a freeze it jumps, as a process finds it after SIGCONT.

@@ -42,6 +42,7 @@ type Broker struct {
 	State State             `json:"state"`
 	Exit  string            `json:"exit"` // why it has Exited
 	Full  bool              `json:"full"`
+	Disk  Disk              `json:"disk"`
 	Role  Role              `json:"role"`
 	Epoch kafka.LeaderEpoch `json:"epoch"` // of its role
 	// The ends are exclusive.
@@ -61,6 +62,7 @@ type Partition struct {
 	MinInSync int               `json:"min_in_sync"`
 	// Distrusted may have lost records that they had reported, and are not elected.
 	Distrusted []kafka.BrokerID `json:"distrusted"`
+	Demoted    kafka.BrokerID   `json:"demoted"` // NoBroker: none is
 }
 
 // Link joins two brokers. The first has the lower id.
@@ -112,7 +114,8 @@ func (t *Testbed) Look() Picture {
 		if peeked, ok := m.look(); ok && peeked.MetadataOffset >= t.metadataOffset {
 			s := peeked.State
 			t.metadataOffset = peeked.MetadataOffset
-			t.partition = Partition{Leader: s.Leader, Epoch: s.LeaderEpoch, InSync: s.ISR, MinInSync: s.MinISR, Distrusted: s.Lost}
+			t.partition = Partition{Leader: s.Leader, Epoch: s.LeaderEpoch, InSync: s.ISR, MinInSync: s.MinISR, Distrusted: s.Lost,
+				Demoted: peeked.Demoted}
 		}
 		p.Brokers = append(p.Brokers, m.seen)
 	}

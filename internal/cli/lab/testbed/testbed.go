@@ -66,7 +66,7 @@ func New(ctx context.Context, o Options) *Testbed {
 	began := o.Clock.Now()
 	t := &Testbed{o: o, time: steppedClock{clock.NewSim(began)}, cut: map[Link]bool{}, tally: newTally()}
 	t.began = t.time.Now()
-	t.partition = Partition{Leader: kafka.NoBroker}
+	t.partition = Partition{Leader: kafka.NoBroker, Demoted: kafka.NoBroker}
 	t.ctx, t.cancel = context.WithCancel(ctx)
 	t.network = vnet.NewMem(t.time, 0)
 	t.network.SetUsualLink(vnet.Link{Latency: Step})
@@ -103,6 +103,7 @@ func (t *Testbed) Close() {
 	t.cancel()
 	for _, m := range t.machines {
 		m.kill()
+		m.setDisk(Sound)
 	}
 	ended := make(chan struct{})
 	go func() {

@@ -49,7 +49,7 @@ func (d *driven) tick() {
 func (d *driven) await(what string, isSo func() bool) {
 	d.t.Helper()
 	for began := d.now.At; !isSo(); d.tick() {
-		if d.now.At-began > time.Minute {
+		if d.now.At-began > 3*time.Minute {
 			d.t.Fatalf("waited in vain for %s: %+v", what, d.now)
 		}
 	}
@@ -75,7 +75,7 @@ func (d *driven) repairAndJudge() {
 // A button that did nothing would lose nothing either.
 func TestEachFaultOfTheLeader_MovesIt_AndLosesNothing(t *testing.T) {
 	drive(t, func(d *driven) {
-		for _, verb := range []Verb{Kill, Freeze, PowerOff, Fill, Isolate} {
+		for _, verb := range []Verb{Kill, Freeze, PowerOff, Fill, Isolate, HangDisk, SlowDisk} {
 			d.writing = true
 			old := d.now.Partition.Leader
 			if err := d.Do(Action{Verb: verb, Broker: old}); err != nil {
@@ -91,7 +91,7 @@ func TestEachFaultOfTheLeader_MovesIt_AndLosesNothing(t *testing.T) {
 
 func TestRandomButtons_LoseNothing(t *testing.T) {
 	verbs := []Verb{Kill, Freeze, Thaw, PowerOff, Start, Start, Start, Fill, Free, Isolate, Join, Cut, Connect,
-		Blackout, Repair, Repair, Recover}
+		Blackout, Repair, Repair, Recover, SlowDisk, HangDisk, RepairDisk}
 	for seed := range sizetest.Pick[uint64](1, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			drive(t, func(d *driven) {
