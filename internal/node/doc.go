@@ -13,6 +13,7 @@
 //	waits.go        what a start waits for
 //	stop_wait.go    a stop waits for replicas that writes would need
 //	hang.go  what still works while the disk hangs
+//	demotion.go  what is shown of a slow broker; starting and stopping beside one
 //	insync.go       readiness waits for the replicas here
 //	usage.go        tells other brokers what clients get of their quotas
 //	trim.go         gives memory back when many partitions rest

@@ -28,13 +28,14 @@ func (n *Node) watchInSync(ctx context.Context) {
 	began, wait := n.o.Env.Clock.Now(), n.o.Config.InSyncWait
 	for {
 		after, image := n.o.Env.Clock.Since(began), n.quorum.Image()
-		check := n.notInSync(image, after >= leaderlessWait).check(wait, wait-after)
+		near := demotion{n}.keptUpWith(ctx, image)
+		check := n.notInSync(image, after >= leaderlessWait, near...).check(wait, wait-after)
 		n.insync.Store(check)
 		pause := insyncLook
 		switch {
-		case check == nil && n.isAdmitted(image) && n.notInSync(image, false).replicas == 0: // until then not every log is open
+		case check == nil && n.isAdmitted(image) && n.notInSync(image, false, near...).replicas == 0: // until then not every log is open
 			return
-		case check == nil || check.OK:
+		case check == nil || check.OK || image.IsDemoted(n.dir.Identity().NodeID):
 			pause = insyncSlow
 		}
 		if n.wait(ctx, pause) != nil {
@@ -60,8 +61,8 @@ type unsynced struct {
 // notInSync counts the replicas here that are to come into the ISR; led: only those that
 // another broker leads. One that does not open or lacks records is none of them, whatever the
 // ISR says: the controller may not know it yet. Those that move here are more copies than there
-// were, and nobody brings back an only copy.
-func (n *Node) notInSync(image *meta.Image, led bool) (u unsynced) {
+// were, and nobody brings back an only copy. Under the leaders in near, a replica counts as in sync.
+func (n *Node) notInSync(image *meta.Image, led bool, near ...kafka.BrokerID) (u unsynced) {
 	self, failed, unexplained, damaged := n.dir.Identity().NodeID, n.broker.Failed(), n.unexplained(), n.broker.Damaged()
 	for _, t := range image.Served().Topics() {
 		for _, p := range t.Partitions {
@@ -76,7 +77,8 @@ func (n *Node) notInSync(image *meta.Image, led bool) (u unsynced) {
 			if closed && !mayOpen { // until somebody changes a setting or a name
 				continue
 			}
-			if slices.Contains(p.ISR, self) && !closed && !lacks || slices.Contains(p.Adding, self) || len(p.Replicas) < 2 ||
+			inSync := p.InSync(self) || slices.Contains(near, p.Leader)
+			if inSync && !closed && !lacks || slices.Contains(p.Adding, self) || len(p.Replicas) < 2 ||
 				led && (p.Leader == kafka.NoBroker || p.Leader == self) {
 				continue
 			}

@@ -74,10 +74,11 @@ func (r reporter) ReportOf(ctx context.Context, member kafka.BrokerID, route str
 }
 
 // membersOf lists everybody who is registered, at the address that other brokers use.
-func membersOf(image *meta.Image, addressOf func(*meta.Broker) string) (list []admin.Member) {
+func membersOf(n *Node, image *meta.Image) (list []admin.Member) {
 	for _, b := range image.Brokers() {
-		list = append(list, admin.Member{ID: b.ID, Address: addressOf(b), Broker: b.Role.HoldsPartitions(), MayVote: b.Role.MayVote(),
-			Fenced: b.Fenced, Level: int(b.FeatureLevel()), Rack: b.Rack, Stage: image.DepartureOf(b.ID).Stage.String()})
+		list = append(list, admin.Member{ID: b.ID, Address: n.addressOf(b), Broker: b.Role.HoldsPartitions(), MayVote: b.Role.MayVote(),
+			Fenced: b.Fenced, Level: int(b.FeatureLevel()), Rack: b.Rack, Stage: image.DepartureOf(b.ID).Stage.String(),
+			Demoted: image.IsDemoted(b.ID), Hangs: b.Fenced && n.life.Delays.Hangs(b.ID)})
 	}
 	return list
 }

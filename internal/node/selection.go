@@ -23,7 +23,7 @@ func (x selector) brief() admin.View {
 		return n.viewOfStart()
 	}
 	image, id := n.quorum.Image(), n.dir.Identity()
-	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: membersOf(image, n.addressOf),
+	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: membersOf(n, image),
 		Losses: func() admin.LossLedger { return lossLedger(image) }}
 }
 

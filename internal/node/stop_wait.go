@@ -56,6 +56,7 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 	ctx, end := context.WithCancel(limited)
 	defer end()
 	defer s.now.Store(nil)
+	demotion{n}.announceStop(ctx)
 	self, began, said := n.dir.Identity().NodeID, n.o.Env.Clock.Now(), false
 	for {
 		w := verdict.WaitBeforeStop(n.quorum.Image(), self, nil)
@@ -87,9 +88,15 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 
 // unfitOf asks brokers how they are, and returns those that cannot be counted on.
 func unfitOf(ctx context.Context, n *Node, ids []kafka.BrokerID) []kafka.BrokerID {
+	fit := brokersThat(ctx, n, ids, func(s *admin.BrokerStatus) bool { return s.Fitness() <= verdict.Joining })
+	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return slices.Contains(fit, id) })
+}
+
+// brokersThat asks brokers how they are, and returns those that answer, and of whose status something is true.
+func brokersThat(ctx context.Context, n *Node, ids []kafka.BrokerID, is func(*admin.BrokerStatus) bool) []kafka.BrokerID {
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, stopWaitAnswer)
 	defer cancel()
-	fit := make([]bool, len(ids))
+	are := make([]bool, len(ids))
 	var all sync.WaitGroup
 	for i, id := range ids {
 		all.Go(func() {
@@ -98,9 +105,9 @@ func unfitOf(ctx context.Context, n *Node, ids []kafka.BrokerID) []kafka.BrokerI
 			if err != nil || json.Unmarshal(body, &status) != nil {
 				return
 			}
-			fit[i] = status.Fitness() <= verdict.Joining
+			are[i] = is(&status)
 		})
 	}
 	all.Wait()
-	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return fit[slices.Index(ids, id)] })
+	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return !are[slices.Index(ids, id)] })
 }

@@ -33,6 +33,7 @@ func (n *Node) summary() admin.View {
 	}
 	v.Risks = risksOf(n, image, v.Quorum)
 	moves{n}.show(&v)
+	demotion{n}.show(image, &v)
 	if v.Quorum.IsLeader {
 		for _, c := range []verdict.Check{verdict.FewerCopies(image), verdict.DeletedCopies(image)} {
 			if c.Reason != "" {
@@ -48,7 +49,7 @@ func outline(n *Node, image *meta.Image) admin.View {
 	id := n.dir.Identity()
 	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
 		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Access: n.accessStatus,
-		Members: membersOf(image, n.addressOf), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
+		Members: membersOf(n, image), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
 	v.Losses = func() admin.LossLedger { return lossLedger(image) }
 	d := n.quorum.Describe()
 	v.Quorum = admin.Quorum{Leader: d.Leader, Vote: d.Vote, Term: int64(d.Term), HighWatermark: d.HighWatermark, LogEnd: d.LogEnd,
@@ -57,6 +58,7 @@ func outline(n *Node, image *meta.Image) admin.View {
 		v.Quorum.Voters = append(v.Quorum.Voters, x.Node)
 	}
 	n.fillNetwork(&v)
+	v.Demoted, v.Network.RoundTrip = image.IsDemoted(id.NodeID), n.life.Delays.RoundTrip()
 	n.fillStorage(&v)
 	return v
 }

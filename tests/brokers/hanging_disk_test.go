@@ -110,6 +110,8 @@ func outliveHang(t *testing.T, f *flock, c *kgo.Client, sick *box) {
 	f.wantPage(sick, "/readyz", 503, "the disk hangs: "+dataDir)
 	f.wantPage(sick, "/metrics", 200, `holdfast_disk_hanging{dir="`+dataDir+`"} 1`)
 	f.wantPage(sick, "/v1/partitions", 503, "its disk hangs")
+	<-time.After(5 * time.Second)
+	f.wantPage(f.boxes[sick.id%3], "/v1/status", 200, `"disk_hangs":true`)
 	direct := f.client(kgo.SeedBrokers(sick.address()), kgo.RequestRetries(0))
 	defer direct.Close()
 	if _, err := direct.SeedBrokers()[0].Request(t.Context(), kmsg.NewPtrMetadataRequest()); err == nil {

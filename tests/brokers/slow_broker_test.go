@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/node"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/wire"
 )
@@ -56,6 +57,8 @@ func TestSlowBroker_IsDemotedAndComesBack(t *testing.T) {
 					if waited := f.produceToAll(c, 11, 20); waited > 50*time.Millisecond || activeOfThreeVoters(t, f) == sick.id {
 						t.Errorf("a write waited for %v, and the controller is %d", waited, activeOfThreeVoters(t, f))
 					}
+					f.wantPage(sick, "/readyz", 200, map[string]string{"disk": "its disk", "link": "brokers"}[name]+" took 200ms")
+					f.wantPage(sick, "/metrics", 200, "holdfast_broker_demoted 1")
 					slowDown(sick, 0)
 					<-time.After(65 * time.Second)
 					f.wantRoles(c, sick, 0, 3)
@@ -108,8 +111,53 @@ func TestSlowBroker_IsOnlyReportedBeforeTheUpgrade(t *testing.T) {
 		f.boxes[2].slowDisk(200 * time.Millisecond)
 		<-time.After(20 * time.Second)
 		f.wantRoles(c, f.boxes[2], 1, 3)
+		f.wantPage(f.boxes[activeOfThreeVoters(t, f)-1], "/v1/status", 200, `"slow-before-upgrade"`)
 		if err := (grower{f, c}).intend(wire.IntentDemote, 3); !strings.Contains(fmt.Sprint(err), "cluster upgrade") {
 			t.Errorf("demote: %v", err)
 		}
 	})
+}
+
+// TestSlowBroker_RollingRestartKeepsTwoCopies: each broker stops as soon as the one before is ready, under load.
+func TestSlowBroker_RollingRestartKeepsTwoCopies(t *testing.T) {
+	for _, minISR := range []string{"1", "2"} {
+		prepare := func(f *flock) { f.extra = append(f.extra, setting("min.insync.replicas", minISR)) }
+		sickCluster(t, prepare, func(t *testing.T, f *flock, c *kgo.Client) {
+			f.boxes[2].slowDisk(200 * time.Millisecond)
+			<-time.After(15 * time.Second)
+			stop, written := make(chan struct{}, 1), make(chan int)
+			go func() {
+				n := 10
+				for ; len(stop) == 0; n++ {
+					f.produceToAll(c, n, n+1)
+					<-time.After(50 * time.Millisecond)
+				}
+				written <- n
+			}()
+			for _, i := range []int{0, 1, 2, 0} {
+				wantTwoCopiesDuring(t, f.boxes[(i+1)%2], stopping(f.boxes[i]))
+				f.startAll()
+				for began := time.Now(); time.Since(began) < 20*time.Second; <-time.After(10 * time.Millisecond) {
+					if code, _ := f.get(f.boxes[i], "/readyz"); code == 200 {
+						break
+					}
+				}
+				f.wantPage(f.boxes[i], "/readyz", 200, "ok")
+			}
+			stop <- struct{}{}
+			f.wantInAll(c, 2, <-written)
+		})
+	}
+}
+
+func wantTwoCopiesDuring(t *testing.T, witness *box, stopped <-chan time.Duration) {
+	fewest := 3
+	for len(stopped) == 0 {
+		<-time.After(5 * time.Millisecond)
+		seen, _ := node.Peek(witness.node, "orders")
+		fewest = min(fewest, len(seen.State.ISR))
+	}
+	if took := <-stopped; fewest < 2 || took > 15*time.Second {
+		t.Errorf("a stop took %v, with %d in sync", took, fewest)
+	}
 }

@@ -82,6 +82,8 @@ type clusterBroker struct {
 	Controller bool   `json:"controller"`
 	Fenced     bool   `json:"fenced"`          // it is registered, and takes no part
 	Stage      string `json:"stage,omitempty"` // draining or leaving
+	Demoted    bool   `json:"demoted,omitempty"`
+	Hangs      bool   `json:"disk_hangs,omitempty"`
 }
 
 func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
@@ -125,8 +127,13 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 				mark = "controller"
 			case b.Fenced && b.Host == "":
 				mark = "founder, has not joined yet"
+			case b.Hangs:
+				mark = "its disk hangs"
 			case b.Fenced:
 				mark = "away"
+			}
+			if b.Demoted {
+				mark += ", demoted"
 			}
 			grid = append(grid, []any{b.ID, b.Host, b.Port, b.Rack, strings.Trim(mark+", "+b.Stage, ", ")})
 		}
@@ -134,13 +141,16 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 	}})
 }
 
-// addStages marks the brokers that are being emptied.
+// addStages marks the brokers that are being emptied, are demoted or hang.
 func addStages(ctx context.Context, a *app, brokers []clusterBroker) {
 	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
 	defer cancel()
 	members, _ := connect.Members(ctx, a.App.App) // older brokers and those of another make have no stages
 	for _, m := range members {
 		at := slices.IndexFunc(brokers, func(b clusterBroker) bool { return b.ID == int32(m.ID) })
+		if at >= 0 {
+			brokers[at].Demoted, brokers[at].Hangs = m.Demoted, m.Hangs
+		}
 		if at >= 0 && m.Stage != meta.Staying.String() {
 			brokers[at].Stage = m.Stage
 		}

@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -45,6 +47,7 @@ Status 0 guarantees that:
     those that a balance or a drain is still copying; a move by hand has to have ended)
   - every voter is up (but for a removed one whose vote nobody can take), and any one broker
     may be stopped, apart from the pauses that upgrade-check lists
+  - no disk hangs, and no broker is demoted
   - every consumer group is loaded and has room, and logins can work
   - every coordinator of transactions is loaded and can write, and no transaction is stuck or in doubt
   - nothing is in doubt: every setting of retention and compaction is valid, and every loss
@@ -68,7 +71,12 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 			if watch {
 				return a.Watch(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.clusterHealth(ctx, adm, 0) })
 			}
-			return a.askWithin(cmd, wait, a.clusterHealth)
+			err := a.askWithin(cmd, wait, a.clusterHealth)
+			if hanging, is := errors.AsType[*connect.HangingError](err); is {
+				h := Health{Reasons: hanging.Reasons, Warnings: []string{"the rest of the cluster was not seen: name another broker with -b"}}
+				return cmp.Or(a.printHealth(h), command.Exit(command.ExitBad))
+			}
+			return err
 		})}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "check again until all is well, for at most this long")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")

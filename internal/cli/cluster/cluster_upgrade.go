@@ -59,6 +59,7 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 	if text := a.firstDefaults(ctx, adm, l); text != "" {
 		a.Talk("%s", text)
 	}
+	sayWhoIsSlow(ctx, a, adm)
 	if dryRun {
 		a.Talk("nothing was changed")
 		return nil
@@ -76,6 +77,22 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 	}
 	a.Talk("finalised: the cluster uses feature level %d", l.newest)
 	return nil
+}
+
+// sayWhoIsSlow names the brokers that would be demoted, such as one at a distant site.
+func sayWhoIsSlow(ctx context.Context, a *app, adm *kadm.Client) {
+	s, _, err := a.Survey(ctx, adm)
+	if err != nil {
+		a.Talk("Whether a slow broker would be demoted is not known: %v", err)
+		return
+	}
+	for _, b := range s.Brokers {
+		for _, c := range b.Checks {
+			if c.Cause == verdict.SlowBeforeUpgrade {
+				a.Talk("%s.", c.Reason)
+			}
+		}
+	}
 }
 
 // brings lists what the levels above one bring, up to another.

@@ -74,6 +74,7 @@ type replaceableBroker struct {
 	Away        bool     `json:"away"`                   // it is registered, and takes no part
 	Replaceable bool     `json:"replaceable"`            //
 	Reasons     []string `json:"reasons"`                // why not now
+	Advice      []string `json:"advice,omitempty"`       // what to do about that
 	Pauses      []string `json:"waits_while_it_is_away"` // whenever that is
 }
 
@@ -114,7 +115,7 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 	for _, member := range cluster.Brokers {
 		id, v := int32(member.ID), cluster.Replace(member.ID)
 		b := replaceableBroker{ID: id, Version: cluster.Statuses[id].Version, Level: cmp.Or(levels.known[id], cluster.LevelOf(id)),
-			Away: member.Fenced, Replaceable: len(v.Reasons) == 0,
+			Away: member.Fenced, Replaceable: len(v.Reasons) == 0, Advice: v.Advice,
 			Reasons: append([]string{}, v.Reasons...), Pauses: append([]string{}, v.Pauses...)}
 		s.Brokers, s.Replaceable = append(s.Brokers, b), s.Replaceable && b.Replaceable
 	}
@@ -161,6 +162,9 @@ func (a *app) printUpgradeState(s upgradeState) error {
 			grid = append(grid, []any{b.ID, command.Clean(version), level, may})
 			for _, r := range b.Reasons {
 				notes = append(notes, fmt.Sprintf("  - broker %d, not now: %s", b.ID, r))
+			}
+			for _, advice := range b.Advice {
+				notes = append(notes, "    to do: "+advice)
 			}
 			for _, p := range b.Pauses {
 				notes = append(notes, fmt.Sprintf("  ! broker %d, while it is away: %s", b.ID, p))

@@ -192,7 +192,7 @@ func WithUnlisted(list []Door) []Door {
 				continue
 			}
 			d := Door{Broker: int32(m.ID), Via: through.Via, unlisted: &m}
-			if m.Fenced {
+			if m.Fenced && !m.Hangs {
 				d.why = isFenced
 			}
 			all = append(all, d)

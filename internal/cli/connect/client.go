@@ -123,7 +123,10 @@ func (a *App) connect(ctx context.Context, c ClientConfig) (*kadm.Client, error)
 		err = cl.Ping(pingCtx)
 	}
 	if err != nil {
-		cl.Close()
+		defer cl.Close()
+		if why := explainHang(ctx, a, cl, err); why != nil {
+			return nil, why
+		}
 		if why := ExplainSecured(ctx, c, err); why != nil {
 			return nil, why
 		}

@@ -81,19 +81,22 @@ func (a *App) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, si
 	if err != nil && !s.Foreign && !slices.ContainsFunc(s.doors, func(d Door) bool { return len(d.members) > 0 }) {
 		s.Unanswered = append(s.Unanswered, "the cluster has not said which brokers are registered: "+command.Clean(err.Error()))
 	}
+	var why map[int32]string
+	s.Statuses, why = BrokerStatuses(ctx, s.doors)
 	for _, b := range registered {
 		if !b.IsFenced {
 			continue // it is among the others
 		}
 		x := verdict.Broker{ID: kafka.BrokerID(b.NodeID), Fenced: true}
+		if said := OfItself(s.Statuses[b.NodeID]); said.Has(verdict.DiskHangs) {
+			x.Checks = said.Checks
+		}
 		if b.Host != "" {
 			x.Address = Address(b.Host, b.Port)
 			x.Listens = Listens(x.Address)
 		}
 		s.Brokers = append(s.Brokers, x)
 	}
-	var why map[int32]string
-	s.Statuses, why = BrokerStatuses(ctx, s.doors)
 	for _, b := range m.Brokers {
 		if s.member(kafka.BrokerID(b.NodeID)) != nil {
 			continue // it has been fenced since
@@ -256,6 +259,7 @@ func (s *survey) idleMembers() (idle int) {
 // OfItself is what a broker says of itself.
 func OfItself(s admin.BrokerStatus) verdict.Broker {
 	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
+	b.LeftOut = s.LeftOut
 	for _, c := range s.Checks {
 		c.Reason = command.Clean(c.Reason)
 		b.Checks = append(b.Checks, verdict.Check(c))

@@ -29,6 +29,7 @@
 //	admin_login.go        who reads them
 //	watch.go              --watch
 //	follow.go             --wait for work that the cluster does, with its progress
+//	hanging.go  brokers that turn clients away because their disks hang
 //	moves.go              what the cluster moves, and who its members are
 //	arrivals.go           replicas that moves are still copying
 //	deleted.go            which deleted topics it keeps, and how to have it keep none

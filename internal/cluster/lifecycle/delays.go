@@ -20,6 +20,7 @@ type Delays struct {
 	l        *Lifecycle
 	link     link
 	stopping atomic.Bool
+	hanging  sync.Map // kafka.BrokerID to when it last said that its disk hangs
 	mu       struct {
 		sync.Mutex
 		judge slow.Judge
@@ -33,6 +34,12 @@ func (d *Delays) RoundTrip() time.Duration { return time.Duration(d.link.roundTr
 func (d *Delays) Stopping() {
 	d.stopping.Store(true)
 	nudge(d.l.kick)
+}
+
+// Hangs reports whether another member has said a moment ago that its disk does. Unlike one that is frozen, it answers questions.
+func (d *Delays) Hangs(id kafka.BrokerID) bool {
+	at, said := d.hanging.Load(id)
+	return said && d.l.o.Env.Clock.Since(at.(time.Time)) < 3*linkEvery
 }
 
 // Findings are the brokers that are slow and not demoted. Only the active controller knows of any.
@@ -60,6 +67,9 @@ func (d *Delays) tell(q *wire.ReportHeartbeatRequest) {
 
 // hear is the controller's part. A broker of an older version tells nothing, and one that hangs is fenced instead.
 func (d *Delays) hear(q *wire.ReportHeartbeatRequest) {
+	if q.WantFence {
+		d.hanging.Store(kafka.BrokerID(q.BrokerID), d.l.o.Env.Clock.Now())
+	}
 	if q.DiskMicros < 0 || q.WantFence {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 	"holdfast/internal/storage/probe/stall"
 )
 
@@ -59,6 +60,15 @@ func (l hang) askToBeFenced(ctx context.Context, voter kafka.BrokerID) bool {
 		}
 	}
 	return false
+}
+
+// tell lets a member know that the disk here hangs. It is no heartbeat, so that a vote is handed over as that of a dead broker is.
+func (l hang) tell(ctx context.Context, member kafka.BrokerID) bool {
+	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, linkEvery)
+	defer cancel()
+	q, answer := wire.NewReportHeartbeatRequest(), wire.NewReportHeartbeatResponse()
+	q.BrokerID, q.WantFence, q.OnlyClock = int32(l.self), true, true
+	return l.o.Peers.Do(ctx, member, wire.KeyReportHeartbeat, &q, &answer) == nil
 }
 
 // catchUp reports whether the partitions here have come as far as the controller was when it was asked.

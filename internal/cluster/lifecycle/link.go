@@ -23,9 +23,13 @@ func (k *link) run(ctx context.Context, l *Lifecycle) {
 	for turn := 0; l.pause(ctx, linkEvery, nil); turn++ {
 		var others []kafka.BrokerID
 		for _, b := range l.o.Quorum.Image().Brokers() {
-			if b.ID != l.self && !b.Fenced {
+			if b.ID != l.self && (!b.Fenced || l.hangs()) { // then the metadata here is stale
 				others = append(others, b.ID)
 			}
+		}
+		if l.hangs() {
+			first(others, l.o.Env.Clock, func(id kafka.BrokerID) bool { return hang{l}.tell(ctx, id) })
+			continue
 		}
 		var shortest time.Duration
 		nearest, shortest = first(pair(others, nearest, turn), l.o.Env.Clock, func(id kafka.BrokerID) bool {

@@ -56,10 +56,10 @@ func (l *Lifecycle) Heartbeat(ctx context.Context, from auth.Identity, q *wire.R
 		WantFence: q.WantFence, WantShutdown: q.WantShutdown}
 	out := wire.NewReportHeartbeatResponse()
 	l.clocks.answer(from.Broker, q, &out)
+	l.Delays.hear(q)
 	if q.OnlyClock {
 		return &out
 	}
-	l.Delays.hear(q)
 	a := l.hear(ctx, h, q.DiskFull)
 	out.LeaderID = int32(a.Hint)
 	out.IsFenced, out.IsCaughtUp, out.MayShutDown = a.Result.Fenced, a.Result.CaughtUp, a.Result.MayShutDown

@@ -19,6 +19,11 @@ const (
 	Diverged      Cause = "diverged"
 	// TemporaryDirectory: a boot, or the end of its container, can empty the data directory.
 	TemporaryDirectory Cause = "temporary-directory"
+	// Demoted: the broker is in an ISR only where it is needed.
+	Demoted Cause = "demoted"
+	// Slow: the broker in Subject is, and is not demoted. With SlowBeforeUpgrade only the feature level is in the way.
+	Slow              Cause = "slow"
+	SlowBeforeUpgrade Cause = "slow-before-upgrade"
 	// DeletionHeld: no broker deletes anything.
 	DeletionHeld Cause = "deletion-held"
 	// LongTransaction: the transaction of the producer in Subject holds readers back.

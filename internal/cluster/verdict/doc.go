@@ -27,6 +27,7 @@
 //	writes.go    what the writes to one partition wait for
 //	checks.go    what a broker finds in the metadata
 //	disk.go  disks that hang
+//	demoted.go  brokers that are slow or demoted
 //	access.go    settings on access that differ between brokers
 //	policy.go    settings that cannot be obeyed; deletion that is held
 //	spare_copies.go topics that every restart stops

@@ -23,6 +23,9 @@ type Health struct {
 	absent Absent
 	// said are the checks with a subject that have a line.
 	said []Check
+	// sick are demoted, or their disks hang.
+	sick    []kafka.BrokerID
+	leftOut LeftOut
 }
 
 // Well reports whether there is no problem, and no answer is missing.
@@ -76,6 +79,7 @@ func (h *Health) nextStop(c *Cluster) {
 // Health judges the brokers, the controllers, and then each topic.
 func (c *Cluster) Health() (h Health) {
 	h.absent = AbsentOf(c.Brokers)
+	h.noteSick(c.Brokers)
 	for _, b := range c.Brokers {
 		h.broker(b)
 	}
@@ -98,6 +102,7 @@ func (h *Health) broker(b Broker) {
 		h.gone = append(h.gone, b.ID)
 	}
 	switch {
+	case b.Has(DiskHangs): // its check says why it is fenced
 	case b.Fenced && b.Address == "": // the controller says which founders it waits for
 	case b.Fenced && b.Unlisted:
 		h.add(Problem, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
@@ -130,6 +135,10 @@ func (h *Health) broker(b Broker) {
 		}
 		switch {
 		case severity == Warning && c.Reason == "", h.repeats(c):
+		case c.Cause == Demoted:
+			h.add(severity, "%s; %s", c.Reason, h.leftOut)
+		case c.Cause == Slow, c.Cause == SlowBeforeUpgrade: // the controller says it of another one
+			h.add(severity, "%s", c.Reason)
 		case c.isOfCluster():
 			h.addOnce(severity, c)
 		default:
@@ -154,7 +163,7 @@ func NoController(brokers []Broker) string {
 	voters := 0
 	for _, b := range brokers {
 		voters = max(voters, b.Voters)
-		if b.NoController {
+		if b.NoController && !b.Has(DiskHangs) { // else what it knows is stale
 			without = append(without, b.ID)
 		}
 	}
@@ -222,7 +231,7 @@ func (h *Health) topic(partitions []Partition) {
 				joined(p.Replicas, ","), p.MinISR)
 		case p.Suspended:
 			suspended = append(suspended, p.Partition)
-		case isShort:
+		case isShort && !h.lacksOnlySick(p, inSync):
 			behind = append(behind, p.Partition)
 		}
 		if isShort {

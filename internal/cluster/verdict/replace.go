@@ -11,6 +11,8 @@ import (
 type Replacement struct {
 	// Reasons are why not now; none: it may.
 	Reasons []string
+	// Advice is what to do about them, each once.
+	Advice []string
 	// Pauses are what waits while the broker is away, at whatever moment that is.
 	Pauses []string
 }
@@ -25,6 +27,9 @@ func (c *Cluster) Replace(id kafka.BrokerID) (v Replacement) {
 		case o.Severity == Warning:
 		case !o.Permanent:
 			v.Reasons = append(v.Reasons, o.Text)
+			if o.Advice != "" && !slices.Contains(v.Advice, o.Advice) {
+				v.Advice = append(v.Advice, o.Advice)
+			}
 		case o.Severity == Problem:
 			v.Pauses = append(v.Pauses, o.Text)
 		}

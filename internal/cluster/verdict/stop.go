@@ -99,6 +99,11 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
 		j.partition(p)
 	}
 	j.sayFinds()
+	if len(j.ids) > 0 && len(those(j.ids, j.isReplaced)) == len(j.ids) { // all of that is so already
+		for i := range j.Obstacles {
+			j.Obstacles[i].Severity, j.Headroom, j.Tightest = Warning, 0, "its disk hangs, so its stop changes nothing"
+		}
+	}
 	if j.Worst() != Warning {
 		j.Headroom, j.Tightest = 0, ""
 	}
@@ -110,6 +115,11 @@ func (j *stopJudge) add(k kind, format string, args ...any) {
 }
 
 func (j *stopJudge) stops(id kafka.BrokerID) bool { return slices.Contains(j.ids, id) }
+
+// isReplaced reports whether a member's disk hangs, and others have taken over all that they can.
+func (j *stopJudge) isReplaced(id kafka.BrokerID) bool {
+	return j.members[id].Fenced && j.members[id].Has(DiskHangs)
+}
 
 // runs reports whether a member takes part now.
 func (j *stopJudge) runs(id kafka.BrokerID) bool {
@@ -188,11 +198,15 @@ func (j *stopJudge) tighten(left []kafka.BrokerID, need int, what func() string)
 // bringBack is the advice for members that are needed, and are down or behind.
 func (j *stopJudge) bringBack(ids []kafka.BrokerID) string {
 	ids = union(ids, nil)
-	if down := those(ids, func(id kafka.BrokerID) bool { return !j.runs(id) }); len(down) > 0 {
+	if down := those(ids, func(id kafka.BrokerID) bool { return !j.runs(id) && !j.isReplaced(id) }); len(down) > 0 {
 		return fmt.Sprintf("start broker %s, and let it catch up (--wait)", joined(down, " and "))
 	}
 	if unwell := those(ids, func(id kafka.BrokerID) bool { return !j.stays(id) }); len(unwell) > 0 {
 		return fmt.Sprintf("`holdfast cluster health` says what is wrong with broker %s", joined(unwell, " and "))
+	}
+	if demoted := those(ids, func(id kafka.BrokerID) bool { return j.members[id].Has(Demoted) }); len(demoted) > 0 {
+		return fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` lets it back in, `holdfast cluster drain %[1]d` "+
+			"moves its replicas", demoted[0])
 	}
 	return fmt.Sprintf("let broker %s catch up (--wait)", joined(ids, " and "))
 }

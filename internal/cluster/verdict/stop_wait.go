@@ -37,7 +37,11 @@ func WaitBeforeStop(image *meta.Image, self kafka.BrokerID, unfit []kafka.Broker
 		if !slices.ContainsFunc(p.Target(), func(id kafka.BrokerID) bool { return id != self && !stays(id) }) {
 			later = those(p.Target(), stays) // a move ends when these are in sync, and takes the others away
 		}
-		if outlookOf(those(p.ISR, stays), later, p.MinISR) != haltsForNow {
+		need := p.MinISR
+		if slices.ContainsFunc(later, image.IsDemoted) { // slowness must not cost the second copy
+			need = max(need, min(2, len(later)))
+		}
+		if outlookOf(those(p.ISR, stays), later, need) != haltsForNow {
 			continue
 		}
 		if w.Partitions++; w.Partitions == 1 {

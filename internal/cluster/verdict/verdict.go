@@ -77,6 +77,7 @@ type Broker struct {
 	// listens at its own.
 	Instead string
 	Checks  []Check
+	LeftOut LeftOut // in the partitions that it leads
 	// NoController: it knows nobody who leads the metadata quorum, which has so many voters.
 	NoController bool
 	Voters       int

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// CopiesMin is how many replicas stay in sync when a demoted one is left out, however low min ISR is.
-const CopiesMin = 2
+// copiesMin is how many replicas stay in sync when a demoted one is left out, however low min ISR is.
+const copiesMin = 2
 
 // Demotion names a replica that is in the ISR only while it is needed. Nobody changes it.
 type Demotion struct {
@@ -37,7 +37,7 @@ func (l *Leader) spares(r *replica, now time.Time) bool {
 			others++
 		}
 	}
-	return others >= max(l.minISR, CopiesMin)
+	return others >= max(l.minISR, copiesMin)
 }
 
 // joinMaxOf is joinMax, and longer for a demoted replica: with a disk that takes 500 ms it is always two seconds behind, and

@@ -6,4 +6,10 @@ func (e emitter) delays(v *View) {
 		s.Delay.Seconds(), "dir", s.Path)
 	e.gauge("holdfast_disk_hanging", "1 while the disk hangs. Metrics of partitions and groups are missing then.",
 		number(s.Hangs), "dir", s.Path)
+	e.gauge("holdfast_round_trip_seconds", "Round trip to the nearest other broker.", v.Network.RoundTrip.Seconds())
+	e.gauge("holdfast_broker_demoted", "1 while this broker is demoted.", number(v.Demoted))
+	e.gauge("holdfast_demoted_lag_seconds", "How far a demoted broker is behind in the partitions that this broker leads.",
+		float64(v.LeftOut.LagMs)/1000)
+	e.gauge("holdfast_demoted_catching_up_partitions", "Partitions that this broker leads, and in which that lag is not known yet.",
+		float64(v.LeftOut.CatchingUp))
 }

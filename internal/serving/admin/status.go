@@ -26,6 +26,8 @@ type BrokerStatus struct {
 	Started kafka.Timestamp `json:"started_ms,omitempty"`
 	Disk    *DiskStatus     `json:"disk,omitempty"`
 	Network *NetworkStatus  `json:"network,omitempty"`
+	// LeftOut is how far a demoted broker is behind in the partitions that this one leads.
+	LeftOut verdict.LeftOut `json:"left_out,omitzero"`
 }
 
 // IntroductionRoute answers with an Introduction. An older broker answers with its whole status, which has the same fields.
@@ -66,6 +68,8 @@ type NetworkStatus struct {
 	Connections int64 `json:"connections"`
 	BytesIn     int64 `json:"bytes_in"`
 	BytesOut    int64 `json:"bytes_out"`
+	// RoundTripSeconds is to the nearest other broker; 0: none has answered.
+	RoundTripSeconds float64 `json:"round_trip_seconds"`
 }
 
 // CheckStatus is one condition of readiness.
@@ -195,6 +199,7 @@ func status(look func() View) http.HandlerFunc {
 			s.Checks = append(s.Checks, CheckStatus(c))
 		}
 		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings
+		s.LeftOut = v.LeftOut
 		q := v.Quorum
 		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, Applied: q.Applied, End: q.LogEnd,
 			Voters: append([]kafka.BrokerID{}, q.Voters...)}
@@ -204,7 +209,8 @@ func status(look func() View) http.HandlerFunc {
 				JournalUsed: d.JournalUsed, JournalSize: d.JournalSize, FlushRounds: d.FlushRounds, FlushedBytes: d.FlushedBytes,
 				FlushSeconds: d.FlushSeconds, ScrubbedBytes: d.ScrubbedBytes, CorruptSegments: d.CorruptSegments,
 				ProbeSeconds: d.Delay.Seconds(), BytesPerSecond: d.Rate, Hangs: d.Hangs}
-			s.Network = &NetworkStatus{Connections: v.Network.Open, BytesIn: v.Network.BytesIn, BytesOut: v.Network.BytesOut}
+			s.Network = &NetworkStatus{Connections: v.Network.Open, BytesIn: v.Network.BytesIn, BytesOut: v.Network.BytesOut,
+				RoundTripSeconds: v.Network.RoundTrip.Seconds()}
 		}
 		answer(w, s)
 	}

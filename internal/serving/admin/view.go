@@ -19,6 +19,8 @@ type View struct {
 	Topics     int
 	Brokers    int
 	Members    []Member
+	Demoted    bool
+	LeftOut    verdict.LeftOut // in the partitions that are led here
 	Partitions []Partition
 	// Leaderless are the cluster's partitions without a leader, hosted here or not:
 	// the active controller lists them. Of their logs nothing is said.
@@ -68,6 +70,8 @@ type Member struct {
 	Level   int            `json:"newest_feature_level"`
 	Rack    string         `json:"rack,omitempty"`
 	Stage   string         `json:"stage,omitempty"` // staying, draining or leaving; empty from an older broker
+	Demoted bool           `json:"demoted,omitempty"`
+	Hangs   bool           `json:"disk_hangs,omitempty"` // it is fenced, and has said so a moment ago
 }
 
 // QuotaWait is for how long clients had to wait because of a kind of quota.
@@ -204,6 +208,7 @@ type Network struct {
 	Open, Accepted, Refused int64
 	ClosedIdle, ClosedSlow  int64
 	BadFrames               int64
+	RoundTrip               time.Duration // to the nearest other broker
 	BytesIn, BytesOut       int64
 	// Of TLS.
 	Handshakes, HandshakesFailed int64

@@ -1,0 +1,44 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/serving/admin"
+)
+
+// HangingError says that the brokers at the given addresses turn clients away, because their disks hang.
+type HangingError struct {
+	Reasons []string // as cluster health has them
+}
+
+// Error implements error.
+func (e *HangingError) Error() string { return strings.Join(e.Reasons, "\n") }
+
+// explainHang asks brokers that have closed a connection how they are, which needs no metadata. Nil: none hangs.
+func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) error {
+	if !vnet.IsReset(closed) && !errors.Is(closed, io.EOF) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
+	defer cancel()
+	var seen verdict.Cluster
+	for _, seed := range cl.SeedBrokers() {
+		var s admin.BrokerStatus
+		if AskAt(ctx, a, seed, statusRoute, &s) == nil && OfItself(s).Has(verdict.DiskHangs) {
+			seen.Brokers = append(seen.Brokers, OfItself(s))
+		}
+	}
+	if len(seen.Brokers) == 0 {
+		return nil
+	}
+	h := seen.Health()
+	return command.WithFix(&HangingError{h.Of(verdict.Problem)}, "Name another broker with -b.")
+}

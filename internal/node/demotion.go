@@ -1,0 +1,79 @@
+package node
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/serving/admin"
+)
+
+// demotion is what a broker shows of a slow or demoted one, and how it starts and stops beside one.
+type demotion struct{ n *Node }
+
+func (x demotion) show(image *meta.Image, v *admin.View) {
+	for _, f := range x.n.life.Delays.Findings() {
+		v.Checks = append(v.Checks, verdict.SlowBroker(f))
+	}
+	d := image.Demoted()
+	if d == nil {
+		return
+	}
+	if d.Broker == v.Broker {
+		v.Checks = append(v.Checks, verdict.DemotedBroker(d, v.Storage.Path, meta.Delays{Disk: v.Storage.Delay, Link: v.Network.RoundTrip}))
+	}
+	for t, state := range image.Unsettled() {
+		if state.Leader == v.Broker && t.Deleted == nil && state.HasReplica(d.Broker) && !state.InSync(d.Broker) {
+			p, _ := x.n.broker.ByID(t.ID, state.Index)
+			v.LeftOut.Add(x.leftOut(p, d.Broker))
+		}
+	}
+}
+
+// leftOut is how far a replica is behind in a partition that is led here.
+func (x demotion) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.LeftOut {
+	var d partition.Description
+	if p != nil {
+		d = p.Describe()
+	}
+	switch at := slices.IndexFunc(d.Replicas, func(r isr.ReplicaState) bool { return r.ID == id && r.Candidate && r.FetchEnd >= 0 }); {
+	case at < 0:
+	case !d.Replicas[at].LagSince.IsZero():
+		return verdict.LeftOut{Partitions: 1, LagMs: x.n.o.Env.Clock.Since(d.Replicas[at].LagSince).Milliseconds()}
+	case max(d.Replicas[at].FetchEnd, d.Replicas[at].DurableEnd) >= d.LogEnd:
+		return verdict.LeftOut{Partitions: 1}
+	}
+	return verdict.LeftOut{Partitions: 1, CatchingUp: 1}
+}
+
+// keptUpWith are the leaders that see this broker within replica.lag.time.max.ms, if it is demoted. For /readyz that is as
+// good as in sync: a rolling restart would wait for a join that never comes.
+func (x demotion) keptUpWith(ctx context.Context, image *meta.Image) []kafka.BrokerID {
+	self := x.n.dir.Identity().NodeID
+	if !image.IsDemoted(self) {
+		return nil
+	}
+	return brokersThat(ctx, x.n, liveOthers(image, self), func(s *admin.BrokerStatus) bool {
+		return s.Quorum.Applied > image.Offset() && s.LeftOut.IsWithin(x.n.broker.Settings().ReplicaLagMax)
+	})
+}
+
+// announceStop waits until no leader counts on this broker when it leaves a demoted one out.
+func (x demotion) announceStop(ctx context.Context) {
+	n := x.n
+	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, stopWaitAnswer)
+	defer cancel()
+	n.life.Delays.Stopping()
+	for self := n.dir.Identity().NodeID; n.o.Config.Role.HoldsPartitions(); {
+		image := n.quorum.Image()
+		d := image.Demoted()
+		if d == nil || d.Broker == self || slices.Contains(d.Going, self) || !n.isAdmitted(image) || n.wait(ctx, lookPause) != nil {
+			return
+		}
+	}
+}

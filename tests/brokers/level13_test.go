@@ -1,0 +1,20 @@
+package brokers_test
+
+import "testing"
+
+// TestLevel13_Opens: a directory of feature level 13 opens with its records and the demotion of another broker. make.sh
+// beside it tells how it was made.
+func TestLevel13_Opens(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 4913, 1)
+		unpackKept(t, f.boxes[0].ground.Disk, "testdata/level13/level13.tar.gz")
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		wantValues(t, f.readAll("orders", 0, 3), numbers(0, 3))
+		if members := statusOf(t, c, 1).Members; len(members) != 2 || members[0].Demoted || !members[1].Demoted {
+			t.Errorf("members %+v", members)
+		}
+	})
+}
