@@ -84,7 +84,8 @@ func (q *linkRequest) ask(ctx context.Context) (link admin.ConsoleLink, err erro
 			return link, nil
 		}
 	}
-	return link, command.WithFix(err, "With enforced access rules, or on an older broker, no link is needed: open the address in admin.listen.")
+	return link, command.WithFix(err,
+		"With enforced access rules, or on an older broker, no link is needed: open the address in admin.listen.")
 }
 
 // originOf puts the host that clients know in the place of a wildcard.

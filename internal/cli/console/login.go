@@ -72,8 +72,9 @@ func (c *Console) showLogin(w http.ResponseWriter, r *http.Request, status int, 
 		c.showStart(w, e)
 		return
 	}
-	c.write(w, status, "login", loginPage{Next: ownPath(r.FormValue("next")), User: r.PostFormValue("user"), Error: why, Links: c.needsLink(e),
-		Passwords: e.Passwords, InClear: r.TLS == nil && !addressOf(r).Addr().IsLoopback() && !c.o.Config.AdminPlain})
+	c.write(w, status, "login", loginPage{Next: ownPath(r.FormValue("next")), User: r.PostFormValue("user"), Error: why,
+		Links: c.needsLink(e), Passwords: e.Passwords,
+		InClear: r.TLS == nil && !addressOf(r).Addr().IsLoopback() && !c.o.Config.AdminPlain})
 }
 
 func (c *Console) logIn(w http.ResponseWriter, r *http.Request) {
