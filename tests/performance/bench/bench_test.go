@@ -202,6 +202,7 @@ func TestAFullPageFits(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := measured(t, brokers, 123_456)
+		r.rows = onDisk(r.rows, false)
 		for _, got := range r.got {
 			for _, s := range everybody(brokers) {
 				got[s.name] = got["holdfast"]
@@ -281,5 +282,26 @@ func TestPlotsOfMeasuredRows(t *testing.T) {
 	// The axis ends at 10, the largest value.
 	if want := "[{217.0,170.0 539.0,78.0} {217.0,243.6 539.0,225.2}]"; fmt.Sprint(picture.Curves) != want {
 		t.Errorf("curves %v, want %v", picture.Curves, want)
+	}
+}
+
+func TestWarmUpEndsWhenKafkaHasLevelled(t *testing.T) {
+	speeds := []float64{10, 20, 19, 20, 25, 24, 25.5, 25}
+	for n := range len(speeds) + 1 {
+		if got := hasLevelled(speeds[:n]); got != (n == len(speeds)) {
+			t.Errorf("after %v: %v", speeds[:n], got)
+		}
+	}
+}
+
+func TestSizingHasTheFiguresOfCloudVolumes(t *testing.T) {
+	page, guide := filepath.Join(t.TempDir(), "page.md"), filepath.Join(t.TempDir(), "guide.md")
+	err := errors.Join(measured(t, 3, 7, "cloudlat1k").writePage(page), measured(t, 3, 58, "cloud16k100").writePage(page),
+		writeSizing(page, guide))
+	b, _ := os.ReadFile(guide)
+	for _, want := range []string{"| produce p99 7 ms, produce p50 7 ms |", "100 partitions | 58 MB/s, 58 CPU seconds per GB |"} {
+		if err != nil || !strings.Contains(string(b), want) {
+			t.Errorf("the guide lacks %q: %v\n%s", want, err, b)
+		}
 	}
 }

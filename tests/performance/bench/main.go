@@ -8,6 +8,7 @@
 //	go run ./tests/performance/bench                         everything, five blocks
 //	go run ./tests/performance/bench -brokers 3 -blocks 3 -dur 2s
 //	go run ./tests/performance/bench -brokers 3 -rows prod1k,cold -systems holdfast,kafka
+//	go run ./tests/performance/bench -rows cloud16k100      on simulated cloud volumes (cloud.go); needs root
 //	go run ./tests/performance/bench -rows sync1 -blocks 1 -systems holdfast,l1f -print
 //	go run ./tests/performance/bench -rows prod1k,cons1k -systems holdfast -beside ./holdfast-before -print
 //
@@ -66,10 +67,10 @@ func main() {
 	flag.IntVar(&o.topics, "topics", 10_000, "topics in the row console; it has a tenth as many groups")
 	flag.IntVar(&o.records, "records", 300_000, "records of one run of Kafka's producer tool; the other clients' runs are in proportion")
 	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of these rows rest; then they are watched for a part of that")
-	flag.DurationVar(&o.warm, "warm", 2*time.Minute, "load on Apache Kafka before the first block, of the kinds that the rows use")
+	flag.DurationVar(&o.warm, "warm", 15*time.Minute, "limit for the warm-up of Apache Kafka, which ends when it has stopped getting faster")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
-	flag.StringVar(&o.out, "out", "docs/reference/performance.md",
+	flag.StringVar(&o.out, "out", threeBrokers,
 		"page for three brokers, below the repository's root; that for one has "+oneBroker+" behind its name")
 	flag.BoolVar(&o.print, "print", false, "print only")
 	flag.StringVar(&o.beside, "beside", "", "another build of Holdfast, measured in the same blocks")
@@ -89,7 +90,9 @@ func main() {
 		o.rows = strings.Split(*rowList, ",")
 	}
 	flag.Visit(func(f *flag.Flag) {
-		if !slices.Contains([]string{"brokers", "rows", "out", "print"}, f.Name) {
+		if f.Name == "beside" { // its directory means nothing to a reader
+			o.given = append(o.given, "-beside", "./"+filepath.Base(o.beside))
+		} else if !slices.Contains([]string{"brokers", "rows", "out", "print"}, f.Name) {
 			o.given = append(o.given, "-"+f.Name, f.Value.String())
 		}
 	})
@@ -112,12 +115,23 @@ func main() {
 	}
 }
 
-// bench starts the systems, warms the peers, runs the blocks, writes the table.
+// bench measures on the machine's own disk, and then on cloud volumes.
 func bench(ctx context.Context, o options, brokers int) error {
 	rows, err := chosen(o.rows, brokers)
-	if err != nil || len(rows) == 0 {
-		return err
+	for _, cloud := range []bool{false, true} {
+		if some := onDisk(rows, cloud); err == nil && len(some) > 0 {
+			err = benchRows(ctx, o, brokers, some)
+		}
 	}
+	return err
+}
+
+func onDisk(rows []row, cloud bool) []row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.cloud != cloud })
+}
+
+// benchRows starts the systems, warms the peers, runs the blocks, writes the table.
+func benchRows(ctx context.Context, o options, brokers int, rows []row) error {
 	sizes := strings.NewReplacer("%d", strconv.Itoa(o.idle), "%t", strconv.Itoa(o.topics), "%g", strconv.Itoa(o.topics/topicsPerGroup))
 	for i := range rows {
 		rows[i].title = sizes.Replace(rows[i].title)
@@ -132,6 +146,14 @@ func bench(ctx context.Context, o options, brokers int) error {
 		return err
 	}
 	defer f.stop()
+	if rows[0].cloud {
+		if f.volumes, err = mountVolumes(brokers); err != nil && o.rows == nil {
+			fmt.Println("NOT SHOWN cloud volumes:", err)
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
 	r := newReport(o, f, f.runnable(rows))
 	if err := r.all(ctx, f); err != nil {
 		fmt.Println(r.full()) // what there is; it is not written
@@ -141,11 +163,22 @@ func bench(ctx context.Context, o options, brokers int) error {
 	if o.print {
 		return nil
 	}
-	full := filepath.Join(rig.Root(), "bin", "bench", fmt.Sprintf("brokers-%d.md", brokers))
+	return r.write()
+}
+
+// threeBrokers is the manual's page.
+const threeBrokers = "docs/reference/performance.md"
+
+// write stores the full report, and brings the pages up to date.
+func (r *report) write() error {
+	name, page := fmt.Sprint("brokers-", r.f.brokers), pageOf(r.o.out, r.f.brokers)
+	if r.f.volumes != nil {
+		name, page = name+onCloud, strings.TrimSuffix(page, ".md")+onCloud+".md"
+	}
+	full := filepath.Join(rig.Root(), "bin", "bench", name+".md")
 	if err := errors.Join(os.MkdirAll(filepath.Dir(full), 0o755), os.WriteFile(full, []byte(r.full()), 0o644)); err != nil {
 		return err
 	}
-	page := pageOf(o.out, brokers)
 	if !filepath.IsAbs(page) {
 		page = filepath.Join(rig.Root(), page)
 	}
@@ -155,7 +188,10 @@ func bench(ctx context.Context, o options, brokers int) error {
 			return err
 		}
 	}
-	return r.writePage(page)
+	if err := r.writePage(page); err != nil || r.f.volumes == nil || r.o.out != threeBrokers {
+		return err
+	}
+	return writeSizing(page, filepath.Join(rig.Root(), "docs", "guide", "sizing.md"))
 }
 
 // all measures first what starts brokers of its own, while nothing else runs, and then the loads.
@@ -174,7 +210,7 @@ func (r *report) all(ctx context.Context, f *field) error {
 		return err
 	}
 	if slices.ContainsFunc(r.rows, func(r row) bool { return r.coordinated != nil }) {
-		if err := f.warmCoordinators(ctx, r.o.warm); err != nil {
+		if err := f.warmCoordinators(ctx, min(r.o.warm, warmCoordinatorsMax)); err != nil {
 			return err
 		}
 	}

@@ -76,25 +76,45 @@ func readSection(text string) section {
 // text has the rows in the order of the table; one that the table does not have any more is left out.
 func (s section) text(brokers int) string {
 	var runs []string
-	figures, rowsOf := map[bool][]string{}, map[string][]string{}
+	figures, rowsOf := map[heading][]string{}, map[string][]string{}
 	for _, row := range table() {
 		e := s[row.name]
 		if e == nil {
 			continue
 		}
-		figures[row.leads] = append(figures[row.leads], e.figures...)
+		figures[row.heading()] = append(figures[row.heading()], e.figures...)
 		if rowsOf[e.run] == nil {
 			runs = append(runs, e.run)
 		}
 		rowsOf[e.run] = append(rowsOf[e.run], row.name)
 	}
-	lines := slices.Concat([]string{"", ""},
-		pageTable("Clients with their default settings", columns(brokers, true), figures[true]),
-		pageTable("Large batches, single records and other loads", columns(brokers, false), figures[false]))
+	lines := []string{"", ""}
+	for _, h := range []heading{defaultClients, otherLoads, cloudVolumes} {
+		lines = append(lines, pageTable(string(h), columns(brokers, h), figures[h])...)
+	}
 	for _, run := range runs {
 		lines = append(lines, fmt.Sprintf("- %s: %s", strings.Join(rowsOf[run], ", "), run))
 	}
 	return strings.Join(lines, "\n") + "\n\n"
+}
+
+// heading names a table.
+type heading string
+
+const (
+	defaultClients heading = "Clients with their default settings"
+	otherLoads     heading = "Large batches, single records and other loads"
+	cloudVolumes   heading = "Records of 1 KiB, three replicas"
+)
+
+func (r row) heading() heading {
+	switch {
+	case r.cloud:
+		return cloudVolumes
+	case r.leads:
+		return defaultClients
+	}
+	return otherLoads
 }
 
 // pageTable is a table with its heading, or nothing if it has no figures.
@@ -111,10 +131,13 @@ func pageTable(heading string, systems []*system, figures []string) []string {
 	return slices.Concat([]string{"### " + heading, "", head, rule}, figures, []string{""})
 }
 
-// columns are the systems in the leading table or in the other, whether a run has measured them or not.
-func columns(brokers int, leading bool) []*system {
+// columns are the systems of a table, whether a run has measured them or not.
+func columns(brokers int, h heading) []*system {
 	return slices.DeleteFunc(everybody(brokers), func(s *system) bool {
-		if leading {
+		switch h {
+		case cloudVolumes:
+			return s.name == "cached" || s.maker == limitBroker
+		case defaultClients:
 			return s.name == "cached" || s.maker == limitBroker && s.mode != "journal"
 		}
 		return s.maker == limitBroker && s.mode != "fsync"
@@ -126,7 +149,7 @@ func (r *report) entry(row row) *entry {
 	if len(r.got[row.name]) == 0 {
 		return nil
 	}
-	e := &entry{run: fmt.Sprintf("`%s`, %s.", r.command(), r.where())}
+	e := &entry{run: fmt.Sprintf("`%s`, %s.", r.command(), r.where()) + r.f.warmed}
 	for _, n := range r.f.notShown {
 		e.run += " NOT SHOWN " + strings.Join(strings.Fields(n), " ")
 	}
@@ -137,7 +160,7 @@ func (r *report) entry(row row) *entry {
 		}
 		line := fmt.Sprintf("| %s | %s |", title, strings.TrimSuffix(fig.title+", "+fig.unit, ", "))
 		cells := map[string]string{}
-		for _, s := range columns(r.f.brokers, row.leads) {
+		for _, s := range columns(r.f.brokers, row.heading()) {
 			cells[s.name] = middle(r.values(row, fig, s.name))
 			line += " " + cells[s.name] + " |"
 		}
@@ -169,23 +192,32 @@ func ratio(fig figure, ours, theirs string) string {
 	return strconv.FormatFloat(a/b, 'f', 2, 64)
 }
 
-// writePage puts what the run has measured into its section of the file, or makes the file.
-func (r *report) writePage(path string) error {
-	start, end := marks(r.f.brokers)
+// cutPage returns what a file has between its marks, and what is around that. A missing file is an empty page.
+func cutPage(path string, brokers int) (head, text, tail string, err error) {
+	start, end := marks(brokers)
 	b, err := os.ReadFile(path)
 	if os.IsNotExist(err) {
 		b = []byte("# Performance\n\n" + start + "\n" + end + "\n")
 	} else if err != nil {
-		return err
+		return "", "", "", err
 	}
 	head, rest, ok := strings.Cut(string(b), start)
-	old, tail, ok2 := strings.Cut(rest, end)
+	text, tail, ok2 := strings.Cut(rest, end)
 	if !ok || !ok2 {
-		return fmt.Errorf("%s has no section between %q and %q", path, start, end)
+		return "", "", "", fmt.Errorf("%s has no section between %q and %q", path, start, end)
+	}
+	return head + start, text, end + tail, nil
+}
+
+// writePage puts what the run has measured into its section of the file, or makes the file.
+func (r *report) writePage(path string) error {
+	head, old, tail, err := cutPage(path, r.f.brokers)
+	if err != nil {
+		return err
 	}
 	s := readSection(old)
 	for _, row := range r.rows {
 		s[row.name] = cmp.Or(r.entry(row), s[row.name])
 	}
-	return os.WriteFile(path, []byte(head+start+s.text(r.f.brokers)+end+tail), 0o644)
+	return os.WriteFile(path, []byte(head+s.text(r.f.brokers)+tail), 0o644)
 }

@@ -70,7 +70,7 @@ func (r *report) full() string {
 	fmt.Fprintf(&b, "# Bench with %d broker(s)\n\n%s; %.0f minutes, %d blocks. Medians of the blocks [min-max]; "+
 		"ratios are medians of per-block ratios [min-max]. Runs with more than %.2f cores of foreign CPU after %d tries: %d.\n\n",
 		r.f.brokers, r.where(), time.Since(r.began).Minutes(), r.o.blocks, noiseMax, r.o.tries, r.noisy)
-	fmt.Fprintf(&b, "Command: `%s`. Loads:\n\n", r.command())
+	fmt.Fprintf(&b, "Command: `%s`.%s Loads:\n\n", r.command(), r.f.warmed)
 	for _, row := range r.rows {
 		if c := row.client; c != nil {
 			fmt.Fprintf(&b, "- %s: `%s %s`, COUNT is %d\n", row.title, c.program, c.args, c.count(r.o))

@@ -30,6 +30,7 @@ type row struct {
 	client     *client  // runs instead of kbench
 	figures    []figure
 	leads      bool // it is in the first table of the page
+	cloud      bool // each broker has a simulated cloud volume; such rows have a page of their own
 	young      bool // compares the first seconds of a new cluster with later ones
 	tls        bool // clients use it
 	starts     bool // measures a start, not a load
@@ -120,12 +121,14 @@ var (
 //
 //lint:table
 func table() []row {
-	return []row{
-		javaProducer.row(1, least("kafka", 1)), javaProducer.row(6, least("kafka", 1.5)), javaProducer.row(100),
+	return append([]row{
+		javaProducer.row(1, least("kafka", 1)), javaProducer.row(6, least("kafka", 1.5)), javaProducer.row(100, least("kafka", 1)),
 		javaConsumer.row(1), javaConsumer.row(6), javaConsumer.row(100),
 		javaLatency.row(1), javaLatency.row(6), javaLatency.row(100),
 		kcatProducer.row(1), kcatProducer.row(6), kcatProducer.row(100),
 		smallBatches(1), smallBatches(6),
+		{name: "prod16k100", title: "batches of 16 KB, 100 partitions", leads: true, partitions: 100, systems: defaults,
+			args: likeJava, figures: rateAndCost},
 		{name: "young", title: "batches of 16 KB, a new cluster", leads: true, young: true, partitions: 1, systems: []string{"holdfast"},
 			args:    likeJava,
 			figures: []figure{{"rate of the first 3 s to that later", "ratio", "", floors{1: {least("", 0.9)}, 3: {least("", 0.9)}}}}},
@@ -241,7 +244,7 @@ func table() []row {
 			commit: 1000, systems: []string{"holdfast"}, once: true, figures: commitFigures(15, 40)},
 		{name: "commit10000", title: "10,000 partitions, a record to each, then wait for all", brokers: []int{1},
 			commit: 10000, systems: []string{"holdfast"}, once: true, figures: commitFigures(0, 0)},
-	}
+	}, cloudRows()...)
 }
 
 // smallBatches is the load of the Java client without the cost of that client, beside the limit broker with a journal.
@@ -407,6 +410,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	}
 	if r.commit > 0 {
 		return commitLatency(ctx, s, r.commit, f.o.commit)
+	}
+	if r.cloud { // the work of the volumes cannot be told from noise
+		return r.attempt(ctx, f, s, topic)
 	}
 	var best measurement
 	for try := range f.o.tries {

@@ -80,7 +80,9 @@ type field struct {
 	holdfast string
 	systems  []*system
 	running  map[maker]*cluster
+	volumes  volumes
 	notShown []string
+	warmed   string    // what became of the warm-up, as a sentence behind another
 	freed    time.Time // when a load ended last that filled much memory
 	tls      bool      // brokers get a listener with TLS, too
 }
@@ -186,6 +188,9 @@ func (f *field) launch(s *system, dir string, settings ...string) (*cluster, err
 	case apacheKafka:
 		return f.launchKafka(dir, settings)
 	case otherBuild:
+		if f.volumes != nil { // builds before 0.3.0 refuse this setting
+			settings = append(settings, "topic.delete.retention.ms=0")
+		}
 		return f.launchBuild(f.o.beside, dir, settings)
 	default: // the topics of earlier measurements would fill the disk
 		return f.launchBuild(f.holdfast, dir, append(settings, "topic.delete.retention.ms=0"))
@@ -197,6 +202,7 @@ func (f *field) stop() {
 	for _, c := range f.running {
 		f.end(c)
 	}
+	f.volumes.remove()
 }
 
 // end throws the cluster away, with its data.
@@ -230,7 +236,10 @@ func (f *field) launchPlaces(dir string, target rig.Target, server func(rig.Plac
 		places[0].ID, places[0].Members = 0, nil
 	}
 	c := &cluster{dir: dir, admin: places[0].Admin}
-	for _, p := range places {
+	for i, p := range places {
+		if f.volumes != nil {
+			p.DataDir = filepath.Join(f.volumes[i].Path(), filepath.Base(dir))
+		}
 		if f.tls {
 			port, err := rig.FindPort()
 			if err != nil {
@@ -339,6 +348,10 @@ func (f *field) load(ctx context.Context, s *system, topic string, partitions in
 			return "", err
 		}
 	}
+	if err := f.volumes.limit(); err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, f.volumes.release()) }()
 	for _, args := range loads {
 		if line, err = f.kbenchOn(ctx, s, topic, partitions, args); err != nil {
 			return "", err

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -49,38 +50,63 @@ func warmUpsOf(rows []row, peers []*system) (all []warmUp) {
 	return all
 }
 
-// warm loads Apache Kafka as the rows will. The kinds of load share the time, and so do what is to be flushed and what is not.
-func (f *field) warm(ctx context.Context, d time.Duration, rows []row) error {
+// Each kind of load runs for warmStep in a pass. The loads on coordinators have no passes, and end after warmCoordinatorsMax.
+const (
+	warmStep            = 5 * time.Second
+	warmCoordinatorsMax = 4 * time.Minute
+)
+
+// hasLevelled reports whether none of the last three passes was 3 % faster than the best one before them.
+func hasLevelled(speeds []float64) bool {
+	n := len(speeds) - 3
+	return n > 0 && slices.Max(speeds[n:]) < 1.03*slices.Max(speeds[:n])
+}
+
+// warm loads Apache Kafka as the rows will, in passes, until it has stopped getting faster. No pass begins after the limit.
+func (f *field) warm(ctx context.Context, limit time.Duration, rows []row) error {
 	peers := slices.DeleteFunc(slices.Clone(f.systems), func(s *system) bool { return s.maker != apacheKafka })
 	loads := warmUpsOf(rows, peers)
-	if d == 0 || len(loads) == 0 {
+	if len(loads) == 0 {
 		return nil
 	}
-	fmt.Printf("warming Apache Kafka for %v with %d kinds of load\n", d, len(loads))
-	for i, load := range loads {
-		for _, s := range peers {
-			if err := load.run(ctx, f, s, fmt.Sprintf("warm-%s-%d", s.name, i), d/time.Duration(len(loads)*len(peers))); err != nil {
-				return fmt.Errorf("warm %s: %w", s.name, err)
+	var speeds []float64
+	began := time.Now()
+	for !hasLevelled(speeds) && time.Since(began) < limit {
+		mean := 1.0 // geometric
+		for i, load := range loads {
+			for _, s := range peers {
+				speed, err := load.run(ctx, f, s, fmt.Sprintf("warm-%s-%d-%d", s.name, len(speeds), i))
+				if err != nil {
+					return fmt.Errorf("warm %s: %w", s.name, err)
+				}
+				mean *= math.Pow(speed, 1/float64(len(loads)*len(peers)))
 			}
 		}
+		speeds = append(speeds, mean)
+		fmt.Printf("warming Apache Kafka with %d kinds of load: speed %.4g after %.0f s\n", len(loads), mean, time.Since(began).Seconds())
+	}
+	f.warmed = fmt.Sprintf(" Kafka had levelled off after %.0f s.", time.Since(began).Seconds())
+	if !hasLevelled(speeds) {
+		f.warmed = strings.Replace(f.warmed, "had", "had not", 1)
 	}
 	return nil
 }
 
-// run takes d; a client runs to its end, again and again until d is over.
-func (w warmUp) run(ctx context.Context, f *field, s *system, topic string, d time.Duration) error {
+// run returns the load's rate, or the inverse of its latency where the rate is given.
+func (w warmUp) run(ctx context.Context, f *field, s *system, topic string) (speed float64, err error) {
 	if w.client != nil {
-		for i, began := 0, time.Now(); i == 0 || time.Since(began) < d; i++ {
-			if _, err := w.client.measure(ctx, f, s, fmt.Sprint(topic, "-", i), warmPartitions); err != nil {
-				return err
-			}
-		}
-		return nil
+		m, err := w.client.measure(ctx, f, s, topic, warmPartitions)
+		return m.values["msgs/s"], err
 	}
-	args := append(strings.Fields(w.args), "-warm", "0s", "-dur", d.String())
+	args := append(strings.Fields(w.args), "-warm", "0s", "-dur", warmStep.String())
 	if w.tls {
 		args = s.overTLS(args)
 	}
-	_, err := f.load(ctx, s.withRetention(), topic, warmPartitions, args)
-	return err
+	f.freed = time.Time{} // a rest would warm nothing
+	line, err := f.load(ctx, s.withRetention(), topic, warmPartitions, args)
+	values := parse(line).values
+	if p50 := values["produce.p50"]; p50 > 0 {
+		return 1 / p50, err
+	}
+	return max(values["msgs/s"], values["req/s"]), err
 }

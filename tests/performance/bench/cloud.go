@@ -1,0 +1,112 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"holdfast/tests/harness/rig"
+)
+
+// onCloud ends the name of the page for cloud volumes.
+const onCloud = "-cloud"
+
+// volumeMiB holds what ten seconds write, with the blocks that are reserved behind it. Three of them lie in memory.
+const volumeMiB = 3072
+
+// cloudRows are measured with a simulated cloud volume for each broker.
+func cloudRows() []row {
+	rate := func(name, title string, partitions int, args []string) row {
+		return row{name: name, title: title + ", " + partitionWords(partitions), partitions: partitions, args: args,
+			figures: []figure{{"MB/s", "MB/s", "", nil}, {"CPU seconds per GB", "brokerCPUs/GB", "", nil}}}
+	}
+	latency := func(name, rate string, partitions int) row {
+		r := openLoop(name, rate, nil)
+		r.title, r.partitions, r.figures = r.title+", "+partitionWords(partitions), partitions, r.figures[:2]
+		return r
+	}
+	rows := []row{
+		latency("cloudlat1k", "1,000", 6),
+		latency("cloudlat10k", "10,000", 100),
+		rate("cloud16k1", "batches of 16 KB", 1, likeJava),
+		rate("cloud16k6", "batches of 16 KB", 6, likeJava),
+		rate("cloud16k100", "batches of 16 KB", 100, likeJava),
+		rate("cloud1m", "batches of 1 MB", 6, []string{"prod", "-size", "1024", "-batch", "1000000", "-linger", "5ms"}),
+	}
+	for i := range rows {
+		rows[i].cloud, rows[i].brokers, rows[i].systems = true, []int{3}, []string{"holdfast", "kafka", "kafkaf"}
+	}
+	return rows
+}
+
+// volumes has one for each broker of a system, or none. The systems share them, since one runs at a time.
+type volumes []*rig.Volume
+
+func mountVolumes(n int) (all volumes, err error) {
+	for range n {
+		v, err := rig.MountVolume(volumeMiB, true)
+		if err != nil {
+			all.remove()
+			return nil, err
+		}
+		all = append(all, v)
+	}
+	return all, nil
+}
+
+// limit lets them be as slow as in a cloud, once they have written what the system before has left in the page cache.
+func (all volumes) limit() (err error) {
+	for _, v := range all {
+		err = errors.Join(err, v.Sync(), v.Set(rig.CloudVolume))
+	}
+	return err
+}
+
+// release lifts the limits while nothing is measured.
+func (all volumes) release() (err error) {
+	for _, v := range all {
+		err = errors.Join(err, v.Set(rig.Speed{}))
+	}
+	return err
+}
+
+func (all volumes) remove() {
+	for _, v := range all {
+		if err := v.Remove(); err != nil {
+			fmt.Fprintln(os.Stderr, "bench: remove a volume:", err)
+		}
+	}
+}
+
+// sizingTable is Holdfast's column of the section for cloud volumes, with a line for each load.
+func sizingTable(s section) string {
+	lines := []string{"", "", "| load | three brokers on cloud volumes |", "|---|---|"}
+	for _, r := range slices.DeleteFunc(cloudRows(), func(r row) bool { return s[r.name] == nil }) {
+		var figures []string
+		for _, line := range s[r.name].figures {
+			cells := strings.Split(line, " | ")
+			if title, unit, ok := strings.Cut(cells[1], ", "); ok {
+				figures = append(figures, title+" "+cells[2]+" "+unit)
+			} else {
+				figures = append(figures, cells[2]+" "+title)
+			}
+		}
+		lines = append(lines, fmt.Sprintf("| %s | %s |", r.title, strings.Join(figures, ", ")))
+	}
+	return strings.Join(lines, "\n") + "\n\n"
+}
+
+// writeSizing copies figures from the page for cloud volumes to the guide.
+func writeSizing(page, guide string) error {
+	_, figures, _, err := cutPage(page, 3)
+	if err != nil {
+		return err
+	}
+	head, _, tail, err := cutPage(guide, 3)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(guide, []byte(head+sizingTable(readSection(figures))+tail), 0o644)
+}
