@@ -144,7 +144,8 @@ var promises = []promise{
 	{
 		text:   "No write fails or is lost while the released version is replaced by this one, broker by broker, and back",
 		suites: "cluster",
-		tests:  "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost TestUpgradeToMovesNothingIsLost",
+		tests: "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost TestUpgradeToMovesNothingIsLost " +
+			"TestUpgradeToDemotionNothingIsLost",
 	},
 	{
 		text:   "A running cluster gets TLS, logins and access rules, and no client is refused anything on the way",
@@ -156,6 +157,26 @@ var promises = []promise{
 		suites:  "failover",
 		tests:   "TestGaps",
 		figures: true,
+	},
+	{
+		text:   "Writes go on within 10 s when a leader's disk hangs, and within 10 s after the disks of most voters have hung",
+		suites: "disks",
+		tests:  "TestLeadersDiskHangs TestMostVotersDisksHang",
+	},
+	{
+		text:   "A broker with a slow disk or link is demoted within 15 s, stands in when another one stops, and returns within 90 s",
+		suites: "disks",
+		tests:  "TestSlowBrokerIsDemoted TestSecondBrokerDiesBesideADemotedOne TestAllRestartBesideADemotedOne TestDemotedBrokerRecovers",
+	},
+	{
+		text:   "Without demotion, a disk of 200 ms makes the median write take at most 0.7 s, and the last release replays its journal",
+		suites: "disks",
+		tests:  "TestSlowDiskThatIsNotDemoted TestLastReleaseReplaysRoundsOfSlowDisks",
+	},
+	{
+		text:   "Nobody is demoted or fenced for a full load, a checkpoint, a move or a short stall, or when all are slow or asleep",
+		suites: "disks",
+		tests:  "TestSoundBrokersAreLeftAlone TestBusyBrokersAreLeftAlone",
 	},
 	{
 		text:   "A broker that gets little processor time goes on leading its partitions",

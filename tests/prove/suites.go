@@ -105,6 +105,7 @@ var suites = []suite{
 	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, alone: true, parallel: 2},
 	{name: "hostile", pkg: "./tests/input/hostile", tags: "rig", full: 20 * time.Minute, alone: true},
 	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, alone: true},
+	{name: "disks", pkg: "./tests/faults/disks", tags: "rig", full: 30 * time.Minute, alone: true, parallel: 2},
 	{name: "restart", pkg: "./tests/performance/restart", tags: "rig", full: 30 * time.Minute, alone: true},
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )
@@ -21,19 +22,36 @@ import (
 // nobody has finalised the upgrade, and replaced for good. Then it is finalised.
 func TestUpgradeNothingIsLost(t *testing.T) {
 	t.Parallel()
-	upgrade(t, rig.ReleasedBinary(t))
+	upgrade(t, rig.ReleasedBinary(t), switchedOff)
 }
 
 // TestUpgradeToPushesNothingIsLost is the same from a version that has everything else.
 func TestUpgradeToPushesNothingIsLost(t *testing.T) {
 	t.Parallel()
-	upgrade(t, rig.BinaryOf(t, rig.BeforePushes))
+	upgrade(t, rig.BinaryOf(t, rig.BeforePushes), switchedOff)
 }
 
 // TestUpgradeToMovesNothingIsLost is the same from a version whose deletions are final. They stay so.
 func TestUpgradeToMovesNothingIsLost(t *testing.T) {
 	t.Parallel()
-	upgrade(t, rig.BinaryOf(t, rig.BeforeMoves))
+	upgrade(t, rig.BinaryOf(t, rig.BeforeMoves), switchedOff)
+}
+
+// TestUpgradeToDemotionNothingIsLost is the same from a version that cannot demote a broker. Afterwards the cluster can.
+func TestUpgradeToDemotionNothingIsLost(t *testing.T) {
+	t.Parallel()
+	upgrade(t, rig.BinaryOf(t, rig.BeforeDemotion), func(c *cluster.Cluster) error {
+		for _, verb := range []string{"demote", "promote"} {
+			if out, err := c.Nodes[0].Place.Tool(t.Context(), rig.Binary(t), "cluster", verb, "3").CombinedOutput(); err != nil {
+				return fmt.Errorf("cluster %s: %w: %s", verb, err, out)
+			}
+			done := func(p cluster.Partition) bool { return p.Has(3) == (verb == "promote") }
+			if _, err := c.WaitPartition(time.Minute, kafka.TopicPartition{Topic: "one"}, "broker 3 "+verb+"d", done); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // switchedOff checks that an upgraded cluster keeps no deleted topic and replaces no broker.
@@ -48,7 +66,7 @@ func switchedOff(c *cluster.Cluster) error {
 	})
 }
 
-func upgrade(t *testing.T, before string) {
+func upgrade(t *testing.T, before string, afterwards func(*cluster.Cluster) error) {
 	t.Helper()
 	now := rig.Binary(t)
 	steps := []string{now, before, now}
@@ -65,7 +83,7 @@ func upgrade(t *testing.T, before string) {
 		if out, err := exec.Command(now, "cluster", "upgrade", "--yes", "-b", c.Addr()).CombinedOutput(); err != nil {
 			return fmt.Errorf("finalise the upgrade: %w: %s", err, out)
 		}
-		return switchedOff(c)
+		return afterwards(c)
 	}
 	holds(t, c, "three brokers of the released version replaced one by one under load, back, and for good; then the upgrade is finalised")
 }

@@ -108,23 +108,7 @@ type stand struct {
 func build(t *testing.T) *stand {
 	t.Helper()
 	s := &stand{Cluster: cluster.New(t, cluster.Options{Brokers: brokers, Dir: rig.TempDir(t)}), http: http.Client{Timeout: time.Second}}
-	var behind []string
-	for _, n := range s.Nodes {
-		behind = append(behind, n.Place.Addr)
-	}
-	var err error
-	if s.proxy, err = cuts.NewProxy(behind); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.proxy.Close() })
-	var members []rig.Member
-	for i, m := range s.Nodes[0].Place.Members {
-		members = append(members, rig.Member{ID: m.ID, Addr: s.proxy.Addr(i + 1), Admin: m.Admin})
-	}
-	for i, n := range s.Nodes {
-		n.Place.Members = members
-		n.Place.Set = append(n.Place.Set, "advertised.listeners=PLAINTEXT://"+s.proxy.Addr(i+1))
-	}
+	s.proxy = cuts.Before(t, s.Cluster)
 	if err := s.Start(); err != nil {
 		t.Fatal(err)
 	}

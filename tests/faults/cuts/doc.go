@@ -10,5 +10,6 @@
 // File map:
 //
 //	proxy.go      the proxy
+//	delay.go      slow links, for package disks
 //	cuts_test.go  the cuts, and what has to hold after them
 package cuts

@@ -9,8 +9,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"testing"
 
 	"holdfast/internal/protocol/wire"
+	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )
 
@@ -32,6 +35,7 @@ type door struct {
 	p              *Proxy
 	broker         int
 	listen, target string
+	delay          atomic.Int64 // of each direction between it and other brokers
 
 	mu       sync.Mutex
 	listener net.Listener // nil: connections are refused
@@ -54,6 +58,29 @@ func NewProxy(targets []string) (*Proxy, error) {
 		p.doors = append(p.doors, d)
 	}
 	return p, nil
+}
+
+// Before has brokers that are not started yet advertise a new proxy, and know each other by it.
+func Before(tb testing.TB, c *cluster.Cluster) *Proxy {
+	tb.Helper()
+	var behind []string
+	for _, n := range c.Nodes {
+		behind = append(behind, n.Place.Addr)
+	}
+	p, err := NewProxy(behind)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() { _ = p.Close() })
+	var members []rig.Member
+	for i, m := range c.Nodes[0].Place.Members {
+		members = append(members, rig.Member{ID: m.ID, Addr: p.Addr(i + 1), Admin: m.Admin})
+	}
+	for i, n := range c.Nodes {
+		n.Place.Members = members
+		n.Place.Set = append(n.Place.Set, "advertised.listeners=PLAINTEXT://"+p.Addr(i+1))
+	}
+	return p
 }
 
 // Addr is where the proxy stands for a broker.
@@ -194,12 +221,13 @@ func (d *door) carry(l net.Listener, near net.Conn) {
 
 // copy carries one direction until an end of it closes.
 func (d *door) copy(to io.Writer, from io.Reader, sender, receiver int, ended <-chan struct{}) {
-	piece := make([]byte, 64<<10)
+	piece, out := make([]byte, 64<<10), line{to: to}
+	defer out.drain()
 	for {
 		n, err := from.Read(piece)
 		if n > 0 {
 			d.p.pass(sender, receiver, ended)
-			if _, err := to.Write(piece[:n]); err != nil {
+			if err := out.send(piece[:n], d.p.delay(sender, receiver)); err != nil {
 				return
 			}
 		}

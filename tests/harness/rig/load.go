@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,6 +26,7 @@ type WriterSpec struct {
 	SizeMax  int
 	Window   int // records that may be without an answer
 	Pace     time.Duration
+	Rate     int // records a second, instead of Pace; a delay of up to 0.1 s is made up for
 	Linger   time.Duration
 	Timeout  time.Duration // of one request, after which another broker is asked; 0: 5 s and the client's own slack
 	Compress kgo.CompressionCodec
@@ -45,7 +47,8 @@ type Load struct {
 	read    atomic.Int64 // the longest from sending a record to reading it
 
 	mu       sync.Mutex
-	complain []string // answers that a producer took for final
+	complain []string        // answers that a producer took for final
+	waits    []time.Duration // for acknowledgements, the first waitsMax since Median
 }
 
 type writer struct {
@@ -102,6 +105,7 @@ func (w *writer) options() []kgo.Opt {
 
 // write sends until the context ends. It parks while the load is paused.
 func (l *Load) write(ctx context.Context, w *writer) {
+	due := time.Now()
 	for ctx.Err() == nil {
 		if l.paused.Load() {
 			w.parked.Store(true)
@@ -112,6 +116,13 @@ func (l *Load) write(ctx context.Context, w *writer) {
 		l.send(ctx, w)
 		if w.spec.Pace > 0 {
 			wait(ctx, w.spec.Pace)
+		}
+		if w.spec.Rate > 0 {
+			if time.Since(due) > 100*time.Millisecond {
+				due = time.Now()
+			}
+			due = due.Add(time.Second / time.Duration(w.spec.Rate))
+			wait(ctx, time.Until(due))
 		}
 	}
 }
@@ -132,7 +143,7 @@ func (l *Load) send(ctx context.Context, w *writer) {
 		switch {
 		case err == nil:
 			l.ledger.Acknowledge(v, r.Offset)
-			raise(&l.written, time.Since(began))
+			l.waited(time.Since(began))
 		case ctx.Err() == nil:
 			l.complaint(fmt.Sprintf("%s gave up on %s of %s: %v", w.spec.Name, v, tp, err))
 		}
@@ -199,6 +210,30 @@ func raise(most *atomic.Int64, d time.Duration) {
 // being sent to being read.
 func (l *Load) Longest() (written, read time.Duration) {
 	return time.Duration(l.written.Swap(0)), time.Duration(l.read.Swap(0))
+}
+
+const waitsMax = 1 << 18
+
+func (l *Load) waited(d time.Duration) {
+	raise(&l.written, d)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.waits) < waitsMax {
+		l.waits = append(l.waits, d)
+	}
+}
+
+// Median is how long the records have waited that were acknowledged since the last call, if there were any.
+func (l *Load) Median() (time.Duration, bool) {
+	l.mu.Lock()
+	waits := l.waits
+	l.waits = nil
+	l.mu.Unlock()
+	if len(waits) == 0 {
+		return 0, false
+	}
+	slices.Sort(waits)
+	return waits[len(waits)/2], true
 }
 
 // AllowOldEnds is for accidents after which a leader that others have replaced still

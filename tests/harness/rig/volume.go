@@ -70,7 +70,7 @@ func MountVolume(mib int, populated bool) (*Volume, error) {
 	if err := v.start(image); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	if err := v.format(image); err != nil {
+	if err := v.format(); err != nil {
 		return nil, errors.Join(err, v.Remove())
 	}
 	return v, nil
@@ -93,18 +93,23 @@ func (v *Volume) start(image string) (err error) {
 	return v.server.Start()
 }
 
-func (v *Volume) format(image string) error {
+func (v *Volume) format() error {
 	if err := v.Set(Speed{}); err != nil { // it answers when it is mounted
 		return err
 	}
+	return v.attach(func(device string) error {
+		return run("mkfs.ext4", "-q", "-b", "4096", "-m", "0", "-N", "65536", "-E", "nodiscard,lazy_itable_init=0", device)
+	})
+}
+
+func (v *Volume) attach(prepare func(device string) error) error {
 	// Without direct I/O a loop device has one request under way.
-	out, err := exec.Command("losetup", "--find", "--show", "--direct-io=on", image).CombinedOutput()
+	out, err := exec.Command("losetup", "--find", "--show", "--direct-io=on", filepath.Join(v.dir, "image")).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("losetup: %w: %s", err, out)
 	}
 	device := strings.TrimSpace(string(out))
-	err = run("mkfs.ext4", "-q", "-b", "4096", "-m", "0", "-N", "65536", "-E", "nodiscard,lazy_itable_init=0", device)
-	if err == nil {
+	if err = prepare(device); err == nil {
 		err = run("mount", "-t", "ext4", "-o", "noatime", device, v.Path())
 	}
 	return errors.Join(err, run("losetup", "-d", device)) // which takes effect with the unmount
@@ -133,6 +138,17 @@ func (v *Volume) Traffic() (t Traffic, err error) {
 
 // Sync writes back everything on the volume.
 func (v *Volume) Sync() error { return (&Disk{mount: v.Path()}).Sync() }
+
+// Cut is Disk.Cut.
+func (v *Volume) Cut() error { return (&Disk{mount: v.Path()}).Cut() }
+
+// Restore is Disk.Restore.
+func (v *Volume) Restore() error {
+	if err := unmount(v.Path()); err != nil {
+		return err
+	}
+	return v.attach(func(string) error { return nil })
+}
 
 // Remove unmounts the volume. Nobody may have a file open.
 func (v *Volume) Remove() error {

@@ -1,0 +1,69 @@
+package cuts
+
+import (
+	"io"
+	"slices"
+	"time"
+)
+
+// Delay adds to the round trip between a broker and each of the others. Their bandwidth stays.
+func (p *Proxy) Delay(broker int, roundTrip time.Duration) {
+	p.doors[broker-1].delay.Store(int64(roundTrip / 2))
+}
+
+func (p *Proxy) delay(from, to int) time.Duration {
+	if from == Client || to == Client {
+		return 0
+	}
+	return time.Duration(p.doors[from-1].delay.Load() + p.doors[to-1].delay.Load())
+}
+
+// parcelsMax are under way on a line; then its sender waits.
+const parcelsMax = 1024
+
+type parcel struct {
+	bytes []byte
+	due   time.Time
+}
+
+// line is one direction of a connection. It writes at once until it is first delayed.
+type line struct {
+	to      io.Writer
+	parcels chan parcel
+	ended   chan struct{}
+}
+
+func (l *line) send(b []byte, delay time.Duration) error {
+	if l.parcels == nil && delay == 0 {
+		_, err := l.to.Write(b)
+		return err
+	}
+	if l.parcels == nil {
+		l.parcels, l.ended = make(chan parcel, parcelsMax), make(chan struct{})
+		go l.deliver()
+	}
+	select {
+	case l.parcels <- parcel{slices.Clone(b), time.Now().Add(delay)}:
+		return nil
+	case <-l.ended:
+		return io.ErrClosedPipe
+	}
+}
+
+func (l *line) deliver() {
+	defer close(l.ended)
+	for p := range l.parcels {
+		time.Sleep(time.Until(p.due))
+		if _, err := l.to.Write(p.bytes); err != nil {
+			return
+		}
+	}
+}
+
+// drain waits for what is under way.
+func (l *line) drain() {
+	if l.parcels != nil {
+		close(l.parcels)
+		<-l.ended
+	}
+}

@@ -1,0 +1,73 @@
+//go:build rig
+
+package disks_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
+)
+
+func TestLeadersDiskHangs(t *testing.T) {
+	t.Parallel()
+	for _, r := range []role{leader, controller} {
+		t.Run(string(r), func(t *testing.T) {
+			s := newStage(t, "the disk of a "+string(r)+" hangs", setting{role: r})
+			defer s.end()
+			s.setSpeed(hanging, s.sick)
+			s.newClientsWrite()
+			s.must(s.load.Pause(patience)) // old clients get their answers, too
+			s.load.Resume()
+			s.healthNames("hangs", s.sick)
+			if len(s.said(saysFenced)) == 0 {
+				t.Errorf("nobody says %q", saysFenced)
+			}
+			s.setSpeed(rig.CloudVolume, s.sick)
+			s.healthy()
+		})
+	}
+}
+
+// Nobody can be fenced then. The cluster has to say why it stands still, and to go on by itself.
+func TestMostVotersDisksHang(t *testing.T) {
+	t.Parallel()
+	for name, whose := range map[string]func(*stage) []*cluster.Node{
+		"two":        func(s *stage) []*cluster.Node { return []*cluster.Node{s.sick, s.Others(s.sick.ID)[0]} },
+		"all":        func(s *stage) []*cluster.Node { return s.Nodes },
+		"only voter": onlyVoter,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStage(t, "disks hang for 20 s: "+name, setting{role: controller})
+			defer s.end()
+			nodes := whose(s)
+			s.setSpeed(hanging, nodes...)
+			over := time.After(20 * time.Second)
+			time.Sleep(10 * time.Second)
+			s.healthNames("hangs", nodes...)
+			<-over
+			s.setSpeed(rig.CloudVolume, nodes...)
+			s.newClientsWrite()
+			s.must(s.WaitISR(patience, steady.Name))
+			s.nobodySaid(saysDemoted)
+		})
+	}
+}
+
+func onlyVoter(s *stage) []*cluster.Node {
+	_, err := s.command("cluster", "config", "set", fmt.Sprint("controller.voters=", s.sick.ID))
+	s.must(err)
+	s.must(s.Await(patience, func(ctx context.Context) error {
+		voters, err := s.Voters(ctx)
+		if err == nil && !slices.Equal(voters, []kafka.BrokerID{s.sick.ID}) {
+			return fmt.Errorf("the voters are %v", voters)
+		}
+		return err
+	}))
+	return []*cluster.Node{s.sick}
+}
