@@ -132,7 +132,7 @@ func (n *node) controllerUpkeep() {
 	image := n.quorum.Image()
 	n.replaceVoters(image)
 	n.inquire(image)
-	if n.w.chance(4) {
+	if n.w.chance(4) && len(n.office.Full(image)) == 0 {
 		n.note(n.quorum.Submit(controller.BalanceLeaders{}, func(controller.Reply, error) {}))
 	}
 }

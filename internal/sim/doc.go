@@ -8,7 +8,7 @@
 // what followers ask, and what they do with the answers, is fetcher's, and pushes are push's; how long a leader keeps
 // them waiting is session's Wait; heartbeats, sessions, deaths and leaving are lifecycle's Pulse,
 // Sessions, Witness and Farewell; roles and changes of ISRs are broker's Standing and Proposals.
-// Moves and purges are mover's Course.
+// Moves and purges are mover's Course. A disk hangs when stall's Watch says so, and slow's Judge demotes.
 // Transactions are decided by txn's Machine on host's shards, and their markers sent as delivery's Outbox says.
 // Only what is done about damaged replicas is a copy of what package broker does. Consumer groups
 // are not in the world either: package group enumerates what a coordinator decides, tests/brokers
@@ -50,6 +50,8 @@
 // whole and once, and all end in peace. A reader of committed records sees just those, and neither a last stable offset
 // nor the start of a log passes an open transaction. No world forces a recovery, so none is ever in doubt.
 // Where brokers come and go, all of this holds for a deleted topic too, and in peace every move that the planner owes ends.
+// Where there are trials, writes, commits of transactions and their markers end within a bound while most voters, an eligible
+// leader and min ISR replicas are sound; where they do not, health is not 0. A move ends, or is listed as stuck.
 //
 // # File map
 //
@@ -84,6 +86,9 @@
 //	routine.go      the same without faults: health, a copy of a directory, a removed broker
 //	growth.go       drains, decommissions, balances, deaths for good; the topic is deleted and undeleted
 //	moves.go        what brokers do there: plan, hand votes over, purge
+//	hang.go         disks that hang, and what their brokers do
+//	relief.go       demotions, and leaders that leave full disks
+//	trials.go       faults that last for longer than anything may wait
 //	plant.go        faults that are built in and must be found
 //	plant_vote.go   one of them: votes in the log of the metadata
 //	check.go        metadata, and who may be elected
@@ -91,6 +96,7 @@
 //	check_client.go what clients are told
 //	check_retention.go what may be gone from the beginning of a log, and what must
 //	check_txn.go    transactions
+//	check_progress.go what may wait, and who must say so
 //	report.go       sums
 //	run.go          simulations to run in parallel
 package sim

@@ -22,6 +22,7 @@ type plan struct {
 	transactional                          bool
 	growing                                bool
 	actions                                []string // of the operator; none: there is none
+	trials                                 []string // none: progress is not checked
 	producers, batchRecords                int
 	writeEvery                             time.Duration
 	segmentBytes                           int
@@ -92,6 +93,9 @@ func allFaults() []fault {
 		{operating, 0, nil, true},
 		{transacting, 0, nil, true},
 		{growing, 0, nil, true},
+		{hangingDisk, 8 * s, hangForAMoment, true},
+		{demotion, 2 * s, drawMark, true},
+		{progressing, 0, nil, true},
 	}
 }
 
@@ -111,6 +115,8 @@ func (w *World) choose() plan {
 	}
 	p.producers = max(p.producers, p.partitions)
 	p.faults = w.chooseFaults()
+	hasTrials := p.has(progressing)
+	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool { return hasTrials && slices.Contains(notProgressing, f.name) })
 	if p.growing = p.has(growing); p.growing {
 		p.faults = slices.DeleteFunc(p.faults, func(f fault) bool { return slices.Contains(notGrowing, f.name) })
 	}
@@ -131,6 +137,9 @@ func (w *World) choose() plan {
 	p.pageCache = w.chance(8) && !p.transactional
 	if p.growing {
 		shapeGrowth(&p)
+	}
+	if hasTrials {
+		shapeProgress(w, &p)
 	}
 	if w.plant.shape != nil {
 		w.plant.shape(&p)
@@ -159,7 +168,7 @@ func (w *World) chooseFaults() (list []fault) {
 		if f.name == compacting || f.name == operating || f.name == transacting { // these worlds take longer, and leave faults out
 			chosen = chosen && r.IntN(2) == 0
 		}
-		if wanted := w.wantedFaults(); wanted != nil || f.name == growing {
+		if wanted := w.wantedFaults(); wanted != nil || f.name == growing || f.name == progressing {
 			chosen = slices.Contains(wanted, f.name)
 		}
 		if chosen {
@@ -174,7 +183,7 @@ func (w *World) chooseFaults() (list []fault) {
 // what it acknowledged: more than one broker ends without order, or the only one that
 // has everything.
 var notInPageCache = []string{"power cut in a write", "power cut of all", "power cut of the in-sync", "failed sync", "failed write", "short write",
-	"full disk", "wiped disk in the dark"}
+	"full disk", "wiped disk in the dark", hangingDisk}
 
 // mayEnd reports whether a process can end without order now: always, where records
 // are on stable storage before they count, and else while others have them.
@@ -232,6 +241,8 @@ func (p *plan) has(kind string) bool {
 
 func (p *plan) isOperated() bool { return len(p.actions) > 0 }
 
+func (p *plan) hasTrials() bool { return len(p.trials) > 0 }
+
 // downtime draws how long a process stays away.
 func (p *plan) downtime(w *World) time.Duration {
 	return w.between(50*time.Millisecond, p.downMax)
@@ -252,7 +263,7 @@ func (w *World) armFaults() {
 	for _, f := range w.plan.faults {
 		var again func()
 		again = func() {
-			if w.healing {
+			if w.healing || w.trials != nil {
 				return
 			}
 			f.inject(w)

@@ -18,7 +18,7 @@ var growths = flag.Uint64("growths", sizetest.Pick[uint64](4, 200), "worlds of T
 func growthWorld(seed uint64) sim.Options {
 	r := rand.New(rand.NewPCG(seed, 0))
 	return sim.Options{Seed: seed, Faults: slices.DeleteFunc(sim.Faults(),
-		func(kind string) bool { return r.IntN(3) > 0 && kind != "growth" })}
+		func(kind string) bool { return r.IntN(3) > 0 && kind != "growth" || kind == "progress" })}
 }
 
 // TestWorld_Growth holds that such worlds do what they are about, and that their seeds decide them.

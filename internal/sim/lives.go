@@ -37,7 +37,7 @@ var patience = lifecycle.Patience(sessionTimeout, heartbeatEvery)
 // beat sends a heartbeat, once the process is registered and has caught up.
 func (n *node) beat(rest func(time.Duration)) {
 	again := n.w.about(heartbeatEvery)
-	if n.epoch < 0 || n.applied < kafka.Offset(n.epoch) || !n.quorum.IsCompared() {
+	if n.epoch < 0 || n.applied < kafka.Offset(n.epoch) || !n.quorum.IsCompared() || n.hang.isNoticed() {
 		rest(tickEvery)
 		return
 	}
@@ -117,8 +117,10 @@ func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
 	h := controller.Heartbeat{Broker: n.id, Epoch: n.epoch, Applied: n.applied, WantShutdown: n.farewell != nil}
 	to := n.w.node(r.To)
 	reading, sent := n.time.Read(), n.clock.Now()
+	report, full := reportOf(n), n.relief != nil && n.dir.Full()
 	ask(n.w, rpc[timed]{from: n, to: to, limit: patience, handle: func(reply func(timed)) {
-		to.hear(h, func(a lifecycle.Heard) { reply(timed{a, to.median(n.id, reading)}) })
+		to.relief.hear(n.id, report)
+		to.hear(h, full, func(a lifecycle.Heard) { reply(timed{a, to.median(n.id, reading)}) })
 	}, done: func(t timed, ok bool) {
 		a := t.Heard
 		if !ok {
@@ -135,9 +137,9 @@ func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
 }
 
 // hear takes a heartbeat where the quorum is led.
-func (n *node) hear(h controller.Heartbeat, reply func(lifecycle.Heard)) {
+func (n *node) hear(h controller.Heartbeat, full bool, reply func(lifecycle.Heard)) {
 	now := n.w.moment()
-	if a, known := n.office.Hear(n.quorum.Image(), n.quorum.Leader(), h, false, now); known {
+	if a, known := n.office.Hear(n.quorum.Image(), n.quorum.Leader(), h, full, now); known {
 		reply(a)
 		return
 	}

@@ -18,34 +18,39 @@ import (
 // moveEvery is how often a controller plans.
 const moveEvery = 150 * time.Millisecond
 
-// moving is what a process has for the planner's moves, in a world of growth. Package mover decides.
+// moving is what a process has for the planner's moves, in a world of growth or with trials. Package mover decides.
 type moving struct {
 	n      *node
 	course mover.Course
+	seen   planner.Input // at the last look; without an image where this is not the controller
 }
 
 func beginMoving(n *node) {
 	n.pace = partition.NewPace(n.w.clock, func() int64 { return moveRate })
-	m := &moving{n: n}
-	n.every(moveEvery, m.look)
+	n.moving = &moving{n: n}
+	n.every(moveEvery, n.moving.look)
 }
 
 func (m *moving) look() {
 	n := m.n
 	if !n.quorum.Decides() {
-		m.course = mover.Course{}
+		*m = moving{n: n}
 		return
 	}
 	now := n.w.moment()
 	s := mover.Sight{Input: m.course.Watch(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
 	s.Disks = map[kafka.BrokerID]*planner.Disk{}
 	for _, other := range n.w.nodes {
-		if !other.isDown() && other.pausedUntil <= n.w.now && !n.w.isCut(n, other) && !n.w.isCut(other, n) {
+		if works(other) && other.pausedUntil <= n.w.now && !n.w.isCut(n, other) && !n.w.isCut(other, n) {
 			s.Disks[other.id] = diskOf(other)
 		}
 	}
 	for _, v := range n.quorum.Describe().Voters {
 		s.Voters = append(s.Voters, v.Node)
+	}
+	m.seen = s.Input
+	if n.w.plant.neverStuck {
+		m.seen.Stalls = nil
 	}
 	for _, command := range m.course.Commands(s) {
 		n.note(n.quorum.Submit(command, func(reply controller.Reply, err error) {
@@ -56,9 +61,20 @@ func (m *moving) look() {
 	}
 }
 
-// diskOf has sizes and no limit.
+// listsAsStuck reports whether `cluster moves` would.
+func (m *moving) listsAsStuck(p meta.Partition) bool {
+	return m.seen.Image != nil && slices.ContainsFunc(planner.Make(m.seen).Stuck, func(s planner.Stuck) bool {
+		return s.Topic.ID == p.TopicID && s.Partition == p.Index
+	})
+}
+
+// diskOf has sizes, and a limit only where a fault has set one.
 func diskOf(n *node) *planner.Disk {
 	d := &planner.Disk{Applied: n.applied}
+	if n.full {
+		d.Free, d.Total = n.dir.Space()
+		d.Full = n.dir.Full()
+	}
 	for _, r := range n.order {
 		d.Topics = append(d.Topics,
 			planner.TopicSizes{ID: r.id.TopicID, Partitions: []kafka.PartitionIndex{r.id.Partition}, Bytes: []int64{r.l.Size()}})
@@ -105,4 +121,36 @@ func forgetDeleted(image *meta.Image, in controller.Inputs, command controller.C
 		c, is := r.(*meta.PartitionChange)
 		return is && image.TopicByID(c.TopicID).Deleted != nil
 	}), reply, err
+}
+
+// awaitWholeTarget decides, but ends no move beside a replica that is behind: only a proposal of an ISR has its effect then.
+func awaitWholeTarget(image *meta.Image, in controller.Inputs, command controller.Command) ([]meta.Record, controller.Reply, error) {
+	records, reply, err := controller.Decide(image, in, command)
+	alter, isAlter := command.(controller.AlterISR)
+	for i, r := range records {
+		c, is := r.(*meta.PartitionChange)
+		if !is || !endsMoveEarly(image, c) {
+			continue
+		}
+		if !isAlter {
+			return nil, reply, err
+		}
+		joined := &meta.PartitionChange{Fields: meta.SetISR | meta.SetELR}
+		joined.TopicID, joined.Index, joined.PartitionEpoch = c.TopicID, c.Index, c.PartitionEpoch
+		at := slices.IndexFunc(alter.Changes, func(x controller.ISRChange) bool { return x.TopicID == c.TopicID && x.Partition == c.Index })
+		for _, m := range alter.Changes[at].ISR {
+			joined.ISR = append(joined.ISR, m.ID)
+		}
+		records[i] = joined
+	}
+	return records, reply, err
+}
+
+func endsMoveEarly(image *meta.Image, c *meta.PartitionChange) bool {
+	old, _ := image.Partition(kafka.TopicIDPartition{TopicID: c.TopicID, Partition: c.Index}) // a change is of one that exists
+	isr := old.ISR
+	if c.Fields&meta.SetISR != 0 {
+		isr = c.ISR
+	}
+	return c.Fields&meta.SetReplicas != 0 && len(c.Replicas) < len(old.Replicas) && len(isr) < len(c.Replicas)
 }

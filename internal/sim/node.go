@@ -76,6 +76,10 @@ type process struct {
 	pace        *partition.Throttle // of the planner's moves; nil in a world without growth
 
 	fullFollowers *partition.FullFollowers
+	lag           time.Duration // that every sync takes at least
+	hang          *hang         // nil: the disk works
+	relief        *relief
+	moving        *moving
 }
 
 // The brokers' times, short ones: a world does not last long.
@@ -245,8 +249,11 @@ func (n *node) begin() {
 	if n.w.plan.isOperated() {
 		n.every(expireEvery, n.expire)
 	}
-	if n.w.plan.growing {
+	if n.w.plan.growing || n.w.plan.hasTrials() {
 		beginMoving(n)
+	}
+	if n.w.plan.has(demotion) || n.w.plan.hasTrials() {
+		n.relief = newRelief(n)
 	}
 	if n.wiped || n.w.plan.isOperated() || n.w.plan.growing { // there a voter may lose its vote
 		n.every(50*time.Millisecond, n.pull)
@@ -256,9 +263,11 @@ func (n *node) begin() {
 
 // tick lets the parts that count time do so.
 func (n *node) tick() {
-	n.note(n.quorum.Tick())
+	if !n.hang.blocksMember() {
+		n.note(n.quorum.Tick())
+	}
 	if n.epoch < 0 {
-		if n.w.healing && !n.wiped {
+		if (n.w.healing || n.w.trials != nil) && !n.wiped {
 			n.pull() // a real one always does: the leader may be one that it does not know yet
 		}
 		n.register()
@@ -276,6 +285,9 @@ func (n *node) tick() {
 
 // keepUp does the upkeep of the data directory.
 func (n *node) keepUp() {
+	if n.hang.blocks() {
+		return
+	}
 	all := n.w.chance(40)
 	n.dir.Upkeep(all)
 	n.scrub()
@@ -336,6 +348,9 @@ func (n *node) Send(messages []quorum.Message) {
 	for _, m := range messages {
 		to, arrived := n.w.node(m.To), false
 		n.w.send(n, to, anyLife, func() {
+			if n.hang.blocksMember() || to.hang.blocksMember() {
+				return
+			}
 			arrived = true
 			to.members[n.id] = n.w.moment()
 			to.note(to.quorum.Receive(m.Bytes))
@@ -349,7 +364,7 @@ func (n *node) Send(messages []quorum.Message) {
 // pull gets committed metadata where nobody sends it.
 func (n *node) pull() {
 	needed, from, nodes := n.quorum.Sight()
-	if !needed || len(nodes) == 0 {
+	if !needed || len(nodes) == 0 || n.hang.blocksMember() {
 		return
 	}
 	to := n.w.node(nodes[n.w.r.IntN(len(nodes))])

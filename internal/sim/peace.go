@@ -60,11 +60,14 @@ func (n *node) heal() {
 	n.makeRoom()
 	// All to one time, and none back: these clocks have no monotonic reading, and whoever
 	// waits for a moment would wait for an hour.
-	if !n.w.plan.isOperated() { // or everything would expire
+	if !n.w.plan.isOperated() && !n.w.plan.hasTrials() { // or everything would expire
 		n.clock.Jump(skewMax - n.skew)
 		n.skew = skewMax
 	}
-	n.pausedUntil, n.slow = 0, false
+	n.pausedUntil, n.slow, n.lag = 0, false, 0
+	if n.hang != nil {
+		n.hang.until = 0
+	}
 	if n.isDown() {
 		n.rise(n.w.upTo(time.Second))
 	}

@@ -19,6 +19,7 @@ type plant struct {
 	text  string
 	seeds int // within so many seeds, from the one on that is named
 	from  uint64
+	shows string // is part of the finding, where another one would prove nothing
 	// faults are the kinds that bring it out, where the seed's own choice seldom does.
 	faults []string
 	// shape, when set, makes a world in which it can come out.
@@ -31,6 +32,7 @@ type plant struct {
 	ownFile, unconfirmed, ownClock, ackTrimAlone, takeCopy, keepVote  bool
 	markEarly, markAny, ackMarkerEarly                                bool
 	verifyOnce, joinAny, stableEarly, dirByName                       bool
+	ignoreHang, healthOfBrokers, neverStuck                           bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -57,6 +59,9 @@ func PlantSeeds(name string) int { return plants[name].seeds }
 // PlantFrom is the seed from which PlantSeeds counts: one in which the fault came
 // out last, so that tests are short.
 func PlantFrom(name string) uint64 { return plants[name].from }
+
+// PlantShows is what the finding has to say; empty: anything.
+func PlantShows(name string) string { return plants[name].shows }
 
 var plants = map[string]plant{
 	"": {},
@@ -161,6 +166,20 @@ var plants = map[string]plant{
 		seeds: 100, faults: []string{growing, "kill"}, dirByName: true},
 	"forget-deleted": {text: "the controller does not tell a deleted topic of a new disk",
 		seeds: 400, from: 13, faults: []string{growing, "wiped disk in the dark"}, decide: forgetDeleted},
+	"ignore-hang": {text: "a broker whose disk hangs keeps its roles", shows: "STALLED: the write",
+		seeds: 20, from: 3, faults: []string{progressing}, shape: trial(3, longHang), ignoreHang: true},
+	"hide-hang": {text: "health takes brokers that answer for sound, though all disks hang", shows: "and health is 0",
+		seeds: 20, from: 10, faults: []string{progressing}, shape: trial(3, allHang), ignoreHang: true, healthOfBrokers: true},
+	"await-whole-target": {text: "a move waits for a replica that stays on a full disk", shows: "does not rescue",
+		seeds: 20, from: 3, faults: []string{progressing}, shape: trial(4, fullCluster), decide: awaitWholeTarget},
+	"never-stuck": {text: "a move that stands still is not listed", shows: "not listed as stuck",
+		seeds: 5, faults: []string{progressing}, shape: trial(4, deadTarget), neverStuck: true},
+	"resend-unverified": {text: "a leader does not verify what a follower asks for again", shows: "STALLED: the move",
+		seeds: 20, faults: []string{progressing}, shape: trial(4, corruptLeader), partition: partition.Faults{ResendsUnverified: true}},
+	"spend-reserve": {text: "full followers copy plain records until no marker has room", shows: "STALLED: the end of",
+		seeds: 40, from: 10, faults: []string{progressing, transacting}, shape: trial(3, fullDisks), partition: partition.Faults{CopiesSpendReserve: true}},
+	"demote-below-min-isr": {text: "a demoted replica is left out of the ISR although it is needed", shows: "goes below min ISR",
+		seeds: 20, faults: []string{progressing}, shape: trial(3, markAndDeath), isr: isr.SpareAlways},
 	"elect-first": {text: "the controller elects the first live replica of the list",
 		seeds: 100, from: 93, decide: electFirst},
 }
@@ -169,6 +188,11 @@ var awayFromTombstones = []string{compacting, "kill", "cut", "controlled shutdow
 
 // only leaves the operator one action.
 func only(action string) func(*plan) { return func(p *plan) { p.actions = []string{action} } }
+
+// trial leaves a world one trial.
+func trial(nodes int, kind string) func(*plan) {
+	return func(p *plan) { p.nodes, p.trials = nodes, []string{kind} }
+}
 
 // forRecovery makes worlds in which those who have everything are often away while
 // others and the quorum are there.

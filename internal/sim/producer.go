@@ -111,11 +111,21 @@ func (l *workload) addConsumers(committed bool) {
 	}
 }
 
+// writeNow has every producer begin a batch.
+func (l *workload) writeNow() {
+	for _, p := range l.producers {
+		if len(p.window) < windowMax {
+			p.window = append(p.window, p.build())
+			p.pump()
+		}
+	}
+}
+
 // believed is who leads a partition in which epoch, by the word of some node; nil:
 // nobody knows.
 func (l *workload) believed(id kafka.TopicIDPartition) (*node, kafka.LeaderEpoch) {
 	n := l.w.someNode()
-	if n == nil {
+	if n == nil || n.hang.turnsAway() {
 		return nil, kafka.NoLeaderEpoch
 	}
 	state, ok := n.quorum.Image().Partition(id)
@@ -163,7 +173,7 @@ func (p *producer) write() {
 	if w.healing {
 		return
 	}
-	if len(p.window) < windowMax {
+	if len(p.window) < windowMax && (w.trials == nil || !w.trials.holdsWrites) {
 		p.window = append(p.window, p.build())
 		p.pump()
 	}
@@ -264,7 +274,7 @@ func (p *producer) answered(b *batch, to *node, a produced, ok bool) {
 // produce takes a batch of a client.
 func (n *node) produce(id kafka.TopicIDPartition, request partition.AppendRequest, reply func(produced)) {
 	r := n.replicas[id]
-	if r == nil {
+	if r == nil || n.hang.turnsAway() {
 		reply(produced{code: kafka.ErrNotLeaderOrFollower})
 		return
 	}

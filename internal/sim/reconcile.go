@@ -23,7 +23,7 @@ func (n *node) heard() {
 		return
 	}
 	n.wanted = true
-	n.after(n.w.upTo(n.w.plan.reconcileMax), n.reconcile)
+	n.after(n.w.upTo(n.w.plan.reconcileMax), func() { whenDiskWorks(n, n.reconcile) })
 }
 
 // reconcile makes the partitions here what the metadata says.
@@ -141,6 +141,8 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 		HighWatermark: n.dir.HighWatermark(l.Key()), LagMax: lagMax, Faults: n.w.plant.partition, FullFollowers: n.fullFollowers,
 		ISR:        func(_ *partition.Partition, change isr.Proposal) { r.propose(change) },
 		Missed:     n.noteMissed,
+		Starved:    n.relief.noteStarved,
+		Unreadable: r.noteUnreadable,
 		Pace:       n.pace,
 		Stamp:      n.time.Stamp,
 		RecordTime: n.time.RecordTime,
@@ -228,6 +230,7 @@ func (n *node) sendProposals(rest func(time.Duration)) {
 	for i, x := range list {
 		if state, ok := n.quorum.Image().Partition(x.Of.ID()); ok {
 			n.w.proposed(n, command.Changes[i].ISR, state.ISR)
+			n.w.trials.proposed(n, command.Changes[i].ISR, state)
 		}
 		if n.w.plant.believeProposal {
 			n.believe(x)

@@ -116,6 +116,9 @@ func (n *node) scrub() {
 			r.mend()
 			continue
 		}
+		if n.w.trials.holdsScrub() {
+			continue
+		}
 		next, read, err := r.l.Scrub(r.scrubbed, scrubBytes)
 		r.scrubbed = next
 		rot, bad := errors.AsType[*log.CorruptionError](err)
@@ -132,6 +135,13 @@ func (n *node) scrub() {
 			r.scrubbed = log.ScrubPlace{}
 			n.w.check.mended(r) // perhaps by the process before
 		}
+	}
+}
+
+// noteUnreadable has what a reader has found mended, where the scrub will not come by.
+func (r *replica) noteUnreadable(_ *partition.Partition, err error) {
+	if rot, is := errors.AsType[*log.CorruptionError](err); is && r.n.w.trials.holdsScrub() {
+		r.rot = rot
 	}
 }
 

@@ -57,6 +57,9 @@ func (w *World) unhealthy() string {
 		c.Partitions = append(c.Partitions,
 			verdict.Partition{TopicPartition: name, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR})
 	}
+	if w.plant.healthOfBrokers {
+		c.Partitions = nil
+	}
 	c.Strand(0)
 	if h := c.Judge(); !h.Well() {
 		return h.Of(verdict.Problem, verdict.Unknown)[0]
@@ -74,6 +77,12 @@ func (n *node) status(b *meta.Broker) verdict.Broker {
 	s.NoController = n.quorum.Leader() == kafka.NoBroker
 	s.Checks = []verdict.Check{{Name: "admitted", OK: n.epoch == b.Epoch && !n.isolated}, {Name: "serving", OK: n.farewell == nil},
 		{Name: "logs", OK: len(n.damage) == 0}}
+	if n.dir.Full() {
+		s.Checks = append(s.Checks, verdict.Check{Name: "disk space", Cause: verdict.DiskFull})
+	}
+	if n.hang.isNoticed() {
+		s.Checks = []verdict.Check{verdict.HangingDisk(dataDir, n.hang.watch.Hangs())}
+	}
 	return s
 }
 
@@ -85,12 +94,7 @@ func (w *World) stopWhenHealthy() *node {
 	w.happened(stopOne, "%s", n)
 	n.die(death{kind: processEnd, back: -1})
 	n.away = true
-	for _, p := range w.load.producers {
-		if len(p.window) < windowMax {
-			p.window = append(p.window, p.build())
-			p.pump()
-		}
-	}
+	w.load.writeNow()
 	spares := func(id kafka.TopicIDPartition) bool {
 		p, _ := w.check.newest.Partition(id)
 		return !p.HasReplica(n.id) || p.TargetReplicas > p.MinISR

@@ -54,6 +54,9 @@ func TestPlants(t *testing.T) {
 			t.Errorf("%s: not found in %d seeds, %s", name, n, time.Since(began))
 			continue
 		}
+		if !strings.Contains(found.Finding, sim.PlantShows(name)) {
+			t.Errorf("%s: the finding does not say %q", name, sim.PlantShows(name))
+		}
 		t.Logf("%s: %d seeds, the last one %d, %s: %.200s", name, n, found.Seed, time.Since(began).Round(time.Millisecond), found.Finding)
 	}
 }

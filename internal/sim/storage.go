@@ -51,7 +51,7 @@ func (g *gate) Flush() { g.soon() }
 // FlushHere implements fetcher.Flusher. At times the disk is so fast that the round is over
 // before anything else happens.
 func (g *gate) FlushHere() {
-	if !g.busy && !g.n.slow && g.n.w.chance(2) && g.BeginRound() {
+	if !g.busy && !g.n.slow && g.n.lag == 0 && !g.n.hang.blocks() && g.n.w.chance(2) && g.BeginRound() {
 		g.EndRound()
 	}
 	g.soon()
@@ -90,10 +90,12 @@ func (g *gate) begin() {
 	if g.n.slow {
 		d = g.n.w.between(slowMin, slowMax)
 	}
-	g.n.after(d, func() {
-		g.EndRound()
-		g.begin()
-	})
+	g.n.after(max(d, g.n.lag), func() { whenDiskWorks(g.n, g.end) })
+}
+
+func (g *gate) end() {
+	g.EndRound()
+	g.begin()
 }
 
 // Cut implements partition.Storage.

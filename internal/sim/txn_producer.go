@@ -88,7 +88,7 @@ func (x *transactions) straggle(to *node, arrive func()) {
 
 // coordinatorBy is who coordinates an id by the word of a node; nil: nobody.
 func (x *transactions) coordinatorBy(n *node, id string) *node {
-	if n == nil {
+	if n == nil || n.hang.turnsAway() {
 		return nil
 	}
 	p, ok := n.quorum.Image().Partition(kafka.TopicIDPartition{TopicID: x.topic, Partition: host.PartitionOf(id, shards)})
@@ -304,8 +304,10 @@ func (p *txnProducer) send(b *txnBatch, next func()) {
 	ask(w, rpc[produced]{to: to, limit: requestLimit,
 		handle: func(reply func(produced)) { leader{to}.produce(b, reply) },
 		done: func(a produced, ok bool) {
+			// A real client never goes back to an earlier leader, which lacks what the present one has acknowledged.
+			state, _ := w.check.newest.Partition(b.to)
 			switch {
-			case !ok || a.code.Retriable():
+			case !ok || a.code.Retriable(), a.code == kafka.ErrOutOfOrderSequenceNumber && state.Leader != to.id:
 				again()
 			case a.code == kafka.ErrNone:
 				w.check.ledger.acked(b, a.receipt.Base)

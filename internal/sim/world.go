@@ -65,6 +65,7 @@ type World struct {
 	check   *checker
 	load    *workload
 	growth  *growth // nil: the brokers stay
+	trials  *trials // nil until they begin
 	context context.Context
 	began   time.Duration // the safety phase
 	healing bool          // the liveness phase has begun
@@ -156,6 +157,9 @@ func (w *World) begin() {
 func (w *World) live() {
 	for w.steps < w.o.Steps {
 		w.step()
+	}
+	if w.plan.hasTrials() {
+		runTrials(w)
 	}
 	w.result.Safety = w.now - w.began
 }

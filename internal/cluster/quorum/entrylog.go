@@ -48,7 +48,13 @@ func logOptions(fsys vfs.FS, c clock.Clock, dir string) log.Options {
 	config := log.DefaultConfig()
 	config.SegmentBytes, config.SegmentMs = segmentBytes, 0
 	config.RetentionMs, config.RetentionBytes, config.FileDeleteDelay = -1, -1, 0
-	return log.Options{FS: fsys, Clock: c, Dir: dir, Key: journal.Key{TopicID: kafka.MetadataTopicID()}, Topic: topicName, Config: config}
+	// Blocks ahead of the log, up to 16 MiB, would take from a full disk all the room that ends transactions.
+	mayReserve := func(bytes int64) bool {
+		free, _, err := fsys.Space(dir)
+		return err == nil && bytes <= free/32
+	}
+	return log.Options{FS: fsys, Clock: c, Dir: dir, Key: journal.Key{TopicID: kafka.MetadataTopicID()}, Topic: topicName, Config: config,
+		MayReserve: mayReserve}
 }
 
 // entryLog keeps entries on disk.

@@ -28,7 +28,7 @@ func (s *lastSent) note(r ReadRequest) {
 // readForReplica reads to the end of the log, and notes what the follower gets.
 func readForReplica(p *Partition, r ReadRequest, result ReadResult) ReadResult {
 	result = p.readTo(result.Offsets.LogEnd, r, result)
-	if result.Range.Length > 0 && !p.planted.Plants(p.planted.ResendsUnverified) {
+	if result.Range.Length > 0 && !p.planted.ResendsUnverified {
 		p.mu.Lock()
 		p.mu.sent.note(r)
 		p.mu.Unlock()

@@ -46,7 +46,7 @@ type diskReserve struct{ p *Partition }
 // isNeededLocked reports whether a leader has fewer than min ISR in-sync replicas without its full followers.
 func (x diskReserve) isNeededLocked() bool {
 	p, full := x.p, x.p.outward.full.list()
-	if len(full) == 0 || p.planted.Plants(p.planted.CopiesSpendReserve) {
+	if len(full) == 0 || p.planted.CopiesSpendReserve {
 		return false
 	}
 	isFull := func(id kafka.BrokerID) bool { return slices.Contains(full, id) }
@@ -84,7 +84,7 @@ func (x diskReserve) takes(r Replicated) bool {
 	switch {
 	case !transactional, p.planted.Plants(p.planted.CopiesNeedSpace):
 		return false
-	case p.planted.Plants(p.planted.CopiesSpendReserve):
+	case p.planted.CopiesSpendReserve:
 		return datadir.HasRoomToEnd(p.storage)
 	case r.KeepReserve:
 		return false

@@ -48,7 +48,8 @@ const (
 const (
 	operator   = "operator"
 	compaction = "compaction"
-	growth     = "growth" // no seed chooses it
+	growth     = "growth"   // no seed chooses it
+	progress   = "progress" // nor this one, which has a campaign in package sim
 )
 
 // totals is what the command prints.
@@ -97,7 +98,7 @@ func (t *totals) lacks(want least) string {
 
 // rare lists the kinds of faults that have not happened often enough yet.
 func (t *totals) rare(want least) []string {
-	return slices.DeleteFunc(sim.Faults(), func(kind string) bool { return t.Faults[kind] >= want.each })
+	return slices.DeleteFunc(sim.Faults(), func(kind string) bool { return kind == progress || t.Faults[kind] >= want.each })
 }
 
 // nextKinds are the kinds of faults of the next part; nil: each seed chooses. Seeds give only one
@@ -124,7 +125,7 @@ func (t *totals) nextKinds(want least, seed uint64) []string {
 func besideOthers(world string, seed uint64) []string {
 	r := rand.New(rand.NewPCG(seed, 0))
 	others := slices.DeleteFunc(sim.Faults(), func(kind string) bool {
-		return kind == operator || kind == compaction || kind == growth || r.IntN(2) == 0
+		return kind == operator || kind == compaction || kind == growth || kind == progress || r.IntN(2) == 0
 	})
 	return append(others, world)
 }

@@ -1,0 +1,88 @@
+package sim
+
+import (
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/storage/probe/stall"
+)
+
+// hangingDisk is the kind of fault in which one, two or all disks finish no write for a while.
+const hangingDisk = "hanging disk"
+
+// hang is what a process has of such a disk. The product's stall.Watch says when the broker notices.
+type hang struct {
+	n     *node
+	until time.Duration
+	// ofMember: the member of the quorum waits for the disk, too. Otherwise it goes on, and could lead for ever.
+	ofMember bool
+	watch    stall.Watch
+	probes   int64 // that have ended
+	fenced   bool  // the controller has said so
+}
+
+func hangForAMoment(w *World) {
+	hangDisks(w, []int{1, 1, 1, 2, len(w.nodes)}[w.r.IntN(5)], w.between(time.Second, stall.Limit+3*time.Second))
+}
+
+func hangDisks(w *World, count int, d time.Duration) {
+	ofMember := !w.chance(3)
+	for _, i := range w.r.Perm(len(w.nodes))[:count] {
+		if n := w.nodes[i]; !n.isDown() && n.hang == nil {
+			n.hang = &hang{n: n, until: w.now + d, ofMember: ofMember}
+			w.happened(hangingDisk, "%s for %s, with its member of the quorum: %v", n, d, n.hang.ofMember)
+			n.after(stall.Tick, n.hang.tick)
+		}
+	}
+}
+
+// blocks reports whether writes wait now. Like the next three, it takes nil for a disk that works.
+func (h *hang) blocks() bool { return h != nil && h.n.w.now < h.until }
+
+func (h *hang) blocksMember() bool { return h.blocks() && h.ofMember }
+
+func (h *hang) isNoticed() bool { return h != nil && h.watch.Hangs() > 0 }
+
+// turnsAway reports whether the broker closes the connections of its clients.
+func (h *hang) turnsAway() bool { return h != nil && h.fenced }
+
+func (h *hang) tick() {
+	n := h.n
+	if !h.blocks() {
+		h.probes++
+	}
+	if !n.w.plant.ignoreHang {
+		h.watch.Observe(stall.Sample{Probed: true, Probe: stall.Lane{Busy: h.blocks(), Count: h.probes}})
+	}
+	if !h.blocks() && !h.isNoticed() {
+		n.hang = nil
+		return
+	}
+	if h.isNoticed() && n.epoch >= 0 {
+		h.giveUpRoles()
+	}
+	n.after(stall.Tick, h.tick)
+}
+
+func (h *hang) giveUpRoles() {
+	n := h.n
+	if n.quorum.Decides() && !h.blocksMember() {
+		n.note(n.quorum.Resign())
+	}
+	beat := controller.Heartbeat{Broker: n.id, Epoch: n.epoch, Applied: n.applied, WantFence: true}
+	if to := n.w.someNode(); to != nil && to != n {
+		ask(n.w, rpc[lifecycle.Heard]{from: n, to: to, limit: patience,
+			handle: func(reply func(lifecycle.Heard)) { to.hear(beat, false, reply) },
+			done:   func(a lifecycle.Heard, ok bool) { h.fenced = h.fenced || ok && a.Err == nil && a.Result.Fenced }})
+	}
+}
+
+// whenDiskWorks runs f at once, or when the disk hangs no more.
+func whenDiskWorks(n *node, f func()) {
+	if n.hang.blocks() {
+		n.after(stall.Tick, func() { whenDiskWorks(n, f) })
+		return
+	}
+	f()
+}

@@ -1,0 +1,49 @@
+package sim_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/sim"
+	"holdfast/tests/harness/sizetest"
+)
+
+var progresses = flag.Uint64("progresses", sizetest.Pick[uint64](3, 120), "worlds of TestWorld_Progress")
+
+// progressWorld has a third of the other kinds of faults before its trials, and every other one has transactions.
+func progressWorld(seed uint64) sim.Options {
+	r := rand.New(rand.NewPCG(seed, 0))
+	return sim.Options{Seed: seed, Faults: slices.DeleteFunc(sim.Faults(), func(kind string) bool {
+		if kind == "transactions" {
+			return seed%2 == 0
+		}
+		return r.IntN(3) > 0 && kind != "progress"
+	})}
+}
+
+// TestWorld_Progress holds that nothing stalls in such worlds, that they have every trial, and that their seeds decide them.
+func TestWorld_Progress(t *testing.T) {
+	var total sim.Total
+	for seed := *from; seed < *from+*progresses; seed++ {
+		o := progressWorld(seed)
+		r := sim.Run(o)
+		if total.Add(r); r.Finding != "" {
+			t.Errorf("-from %d -seeds 1 -faults %q: %s", seed, strings.Join(o.Faults, ","), r.Finding)
+		}
+		if seed == 0 && fmt.Sprint(r) != fmt.Sprint(sim.Run(o)) {
+			t.Errorf("seed %d gives different worlds", seed)
+		}
+	}
+	t.Log(&total)
+	for _, what := range []string{"trial: disks hang", "trial: slow disk", "trial: mark and death", "trial: full disks",
+		"trial: all disks hang", "trial: full cluster", "trial: corrupt leader", "trial: dead target",
+		"looks at a stall", "looks at a stuck move"} {
+		if total.Faults[what] == 0 {
+			t.Errorf("no %q", what)
+		}
+	}
+}

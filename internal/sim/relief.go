@@ -1,0 +1,107 @@
+package sim
+
+import (
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/lifecycle/slow"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+)
+
+// demotion is the kind of fault that marks any broker as demoted, or ends the mark.
+const demotion = "demotion"
+
+// slowLimit is slow.broker.ms.
+const slowLimit = 50 * time.Millisecond
+
+func drawMark(w *World) {
+	n := w.someNode()
+	if n == nil {
+		return
+	}
+	var command controller.Command = controller.DemoteBroker{Broker: w.nodes[w.r.IntN(len(w.nodes))].id, ByHand: w.chance(2)}
+	if d := w.check.newest.Demoted(); d != nil && w.chance(2) {
+		command = promotion(d)
+	}
+	w.happened(demotion, "%T%+v", command, command)
+	n.after(0, func() { n.submit(command, unheeded) })
+}
+
+// promotion is by hand only where it has to be: that keeps the controller from demoting the broker again.
+func promotion(d *meta.Demotion) controller.Command {
+	return controller.PromoteBroker{Broker: d.Broker, ByHand: d.Rank == meta.DemotedByHand}
+}
+
+// unheeded takes the answer to a command whose effect shows in the metadata.
+func unheeded(controller.Reply, error) {}
+
+// relief is how a process steps around slow and full brokers. Worlds without demotions have none, and their leaders stay on
+// full disks.
+type relief struct {
+	n       *node
+	judge   slow.Judge
+	starved []kafka.TopicIDPartition
+}
+
+func newRelief(n *node) *relief {
+	x := &relief{n: n}
+	n.every(time.Second, x.second)
+	n.every(heartbeatEvery, x.leaveISRs)
+	return x
+}
+
+// reportOf is what a broker's heartbeat says of its disk.
+func reportOf(n *node) slow.Report {
+	r := slow.Report{Epoch: n.epoch, At: n.w.moment(), Disk: max(syncMax, n.lag), Link: 2 * hopMax, Going: n.dir.Full()}
+	if n.slow {
+		r.Disk = slowMax
+	}
+	return r
+}
+
+func (x *relief) hear(from kafka.BrokerID, r slow.Report) {
+	if x != nil {
+		x.judge.Hear(from, r)
+	}
+}
+
+func (x *relief) second() {
+	n := x.n
+	if !n.quorum.Decides() || n.hang.blocksMember() {
+		x.judge = slow.Judge{}
+		return
+	}
+	image := n.quorum.Image()
+	m := slow.Moment{Image: image, Now: n.w.moment(), Limit: slowLimit, Fresh: sessionTimeout}
+	x.judge.Second(m)
+	command := x.judge.Next(m)
+	if d := image.Demoted(); d != nil && n.w.healing { // a probation is longer than peace
+		command = promotion(d)
+	}
+	if command != nil {
+		n.submit(command, unheeded)
+	}
+	n.submit(controller.RelieveLeaders{Full: n.office.Full(image)}, unheeded)
+	if image.IsDemoted(n.id) && n.w.chance(2) {
+		n.after(tickEvery, func() { n.note(n.quorum.Resign()) })
+	}
+}
+
+// noteStarved is partition.Options.Starved.
+func (x *relief) noteStarved(p *partition.Partition) {
+	if x == nil {
+		return
+	}
+	if state, ok := x.n.quorum.Image().Partition(p.ID()); ok && state.InSync(x.n.id) {
+		x.starved = append(x.starved, p.ID())
+	}
+}
+
+func (x *relief) leaveISRs() {
+	if len(x.starved) > 0 {
+		x.n.submit(controller.LeaveISR{Broker: x.n.id, Epoch: x.n.epoch, Replicas: x.starved}, unheeded)
+		x.starved = nil
+	}
+}

@@ -1,0 +1,260 @@
+package sim
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+)
+
+// progressing is the kind of "fault" that adds trials to the safety phase: faults that last for longer than anything may wait,
+// while check_progress.go looks on. No seed chooses it.
+const progressing = "progress"
+
+// notProgressing is left out there: other kinds of worlds, and what would be a cause that the checker does not know.
+var notProgressing = []string{compacting, operating, growing, minorityAway, shortCut, absentFounder, "min ISR", "clock jump"}
+
+// The trials.
+const (
+	longHang      = "trial: disks hang"
+	allHang       = "trial: all disks hang"
+	longSlowness  = "trial: slow disk"
+	markAndDeath  = "trial: mark and death"
+	fullDisks     = "trial: full disks"
+	fullCluster   = "trial: full cluster"
+	corruptLeader = "trial: corrupt leader"
+	deadTarget    = "trial: dead target"
+)
+
+const (
+	trialsEach = 3
+	trialTime  = waitMax + 4*time.Second
+	// rescueBytes is the size of a partition whose move frees more than its broker has to catch up with.
+	rescueBytes = 2 * reserveBytes
+)
+
+func shapeProgress(w *World, p *plan) {
+	p.nodes, p.partitions, p.producers, p.replication, p.minISR, p.pageCache = 3+w.r.IntN(3), 3, 3, 3, 2, false
+	p.batchRecords, p.writeEvery, p.segmentBytes = 50, 200*time.Millisecond, 32<<10
+	ofMoves := []string{fullCluster, corruptLeader, deadTarget}
+	kinds := append([]string{longHang, allHang, longSlowness, markAndDeath, fullDisks}, ofMoves...)
+	for _, i := range w.r.Perm(trialsEach) { // any three seeds in a row have every kind
+		kind := kinds[(w.o.Seed*trialsEach+uint64(i))%uint64(len(kinds))]
+		p.trials = append(p.trials, kind)
+		if slices.Contains(ofMoves, kind) {
+			p.nodes = max(p.nodes, p.replication+1)
+		}
+	}
+}
+
+// trials runs them one after the other, each on a healthy cluster.
+type trials struct {
+	w *World
+	// current is the one under way; empty between two.
+	current string
+	// holdsWrites: producers begin no new batch, which would fill the room that a rescue makes.
+	holdsWrites bool
+}
+
+func runTrials(w *World) {
+	t := &trials{w: w}
+	w.trials = t
+	w.count(progressing)
+	w.trap, w.load.transactions.trap = false, false
+	t.hold(3 * time.Second) // the short faults end
+	t.mend()
+	(&progress{w: w}).look()
+	run := map[string]func(){longHang: t.hang, longSlowness: t.slowDown, markAndDeath: t.markAndKill, fullDisks: t.fillSome,
+		allHang: t.hangAll, fullCluster: t.fillAndRescue, corruptLeader: t.corruptAndMove, deadTarget: t.moveToTheDead}
+	for _, kind := range w.plan.trials {
+		t.current = kind
+		w.happened(kind, "")
+		run[kind]()
+		t.mend()
+	}
+}
+
+// holdsScrub reports whether the scrub is far away, as it is for days on a real disk.
+func (t *trials) holdsScrub() bool { return t != nil && t.current == corruptLeader }
+
+// proposed: where a mark and a death are the only faults, no leader has a reason to drop a live broker that it needs.
+func (t *trials) proposed(by *node, isr []controller.Member, before meta.Partition) {
+	if t == nil || t.current != markAndDeath || len(isr) >= before.MinISR {
+		return
+	}
+	for _, id := range before.ISR {
+		if n := t.w.node(id); n != by && works(n) && t.w.check.newest.IsDemoted(id) {
+			t.w.find("STALLED: %s goes below min ISR to leave out %s, which is only demoted: %s", by, n, before)
+		}
+	}
+}
+
+func (t *trials) hold(d time.Duration) {
+	for end := t.w.now + d; t.w.now < end; {
+		t.w.step()
+	}
+}
+
+func (t *trials) mend() {
+	w := t.w
+	t.current, t.holdsWrites = "", false
+	w.net.heal()
+	for _, n := range w.nodes {
+		n.heal()
+	}
+	t.hold(4 * time.Second) // or the controller would demote again by what it has seen
+	w.await("the cluster does not recover", func() string {
+		if d := w.check.newest.Demoted(); d != nil && w.someNode() != nil {
+			w.insist(promotion(d), func() bool { return !w.check.newest.IsDemoted(d.Broker) })
+		}
+		return cmp.Or(w.unhealthy(), unless(w.isWhole(), "a replica or a vote is missing"))
+	})
+	t.hold(time.Second)
+}
+
+func (t *trials) kill(n *node) { n.die(death{kind: processEnd, back: -1}) }
+
+func (t *trials) demote(n *node) {
+	t.w.insist(controller.DemoteBroker{Broker: n.id, ByHand: true}, func() bool { return t.w.check.newest.IsDemoted(n.id) })
+}
+
+// perhapsDemote has one trial in three begin with a mark.
+func (t *trials) perhapsDemote() {
+	if t.w.chance(3) {
+		t.demote(t.w.someNode())
+		t.hold(t.w.upTo(3 * time.Second))
+	}
+}
+
+func (t *trials) hang() {
+	t.perhapsDemote()
+	hangDisks(t.w, 1+t.w.r.IntN(2), trialTime)
+	t.hold(trialTime)
+}
+
+func (t *trials) hangAll() {
+	hangDisks(t.w, len(t.w.nodes), trialTime)
+	t.hold(trialTime)
+}
+
+func (t *trials) slowDown() {
+	w, n := t.w, t.w.someNode()
+	n.lag = w.between(slowLimit+time.Millisecond, 2*slowLimit)
+	t.hold(trialTime)
+	if rank := w.check.newest.DemotionOf(n.id).Rank; rank != meta.DemotedAsSlow && rank != meta.PromotedByHand {
+		w.find("STALLED: the disk of %s has taken %s for %s, and it is not demoted", n, n.lag, trialTime)
+	}
+	t.kill(w.someNode())
+	t.hold(trialTime)
+}
+
+func (t *trials) markAndKill() {
+	t.demote(t.w.someNode())
+	t.hold(t.w.upTo(3 * time.Second))
+	t.kill(t.w.someNode())
+	t.hold(trialTime)
+}
+
+// fill leaves a disk a little less than its reserve.
+func (t *trials) fill(n *node) {
+	n.dir.Upkeep(true) // the index files of many tiny segments would take most of a reserve that is so small
+	free, total, err := n.disk.Space(dataDir)
+	n.disk.SetCapacity(total - free + reserveBytes - 1)
+	n.full = true
+	if err := errors.Join(err, n.dir.LookAtSpace()); err != nil {
+		t.w.find("the disk of %s is not filled: %v", n, err)
+	}
+	t.w.note("the disk of %s is full", n)
+}
+
+func (t *trials) fillSome() {
+	w := t.w
+	t.perhapsDemote()
+	for _, i := range w.r.Perm(len(w.nodes))[w.r.IntN(len(w.nodes)):] {
+		t.fill(w.nodes[i])
+		t.hold(w.upTo(time.Second))
+	}
+	t.hold(trialTime + waitMax/2)
+}
+
+func (t *trials) mark(stage meta.Stage, nodes []*node) {
+	for _, n := range nodes {
+		t.w.insist(controller.MarkBrokers{Brokers: []kafka.BrokerID{n.id}, Stage: stage}, func() bool {
+			image := t.w.check.newest
+			return image.DepartureOf(n.id).Stage == stage && (stage == meta.Staying || image.ShareOf(n.id).Replicas == 0)
+		})
+	}
+}
+
+// fillAndRescue fills three brokers, of which the last has a few records more, and then lets a fourth take replicas.
+func (t *trials) fillAndRescue() {
+	w := t.w
+	last, spare := w.nodes[2], w.nodes[3:]
+	t.mark(meta.Draining, spare)
+	for slices.ContainsFunc(last.order, func(r *replica) bool { return !r.isInternal() && r.l.Size() < rescueBytes }) {
+		t.hold(time.Second)
+	}
+	t.leadAll(last)
+	for _, n := range w.nodes[:2] {
+		t.fill(n)
+		n.pausedUntil = w.now + sessionTimeout/2 // so the leader learns of it late
+	}
+	w.load.writeNow()
+	t.hold(2 * time.Second)
+	t.fill(last)
+	t.holdsWrites = true
+	t.mark(meta.Staying, spare[:1])
+	w.insist(controller.SetBalancing{On: true}, func() bool { return w.check.newest.IsBalancing() })
+	w.await("STALLED: a new broker does not rescue the full cluster", func() string {
+		waits := slices.ContainsFunc(w.load.producers, func(p *producer) bool { return len(p.window) > 0 })
+		return unless(!waits && !w.check.newest.IsBalancing(), "writes wait, or the balance goes on")
+	})
+	t.mark(meta.Staying, spare)
+}
+
+// leadAll makes a broker the leader of the topic.
+func (t *trials) leadAll(n *node) {
+	for _, p := range t.w.check.newest.TopicByName(topicName).Partitions {
+		others := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return id == n.id })
+		t.move(p, append([]kafka.BrokerID{n.id}, others...))
+		t.w.insist(controller.BalanceLeaders{}, func() bool { return t.now(p).Leader == n.id })
+	}
+}
+
+// now is the newest state of a partition.
+func (t *trials) now(p meta.Partition) meta.Partition {
+	return t.w.check.newest.TopicByID(p.TopicID).Partitions[p.Index]
+}
+
+func (t *trials) move(p meta.Partition, to []kafka.BrokerID) {
+	t.w.insist(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: topicName, Partition: p.Index, Replicas: to}}},
+		func() bool { return slices.Equal(t.now(p).Target(), to) })
+}
+
+// someMove draws a partition, and a target with a new broker in the last place.
+func (t *trials) someMove() (p meta.Partition, to []kafka.BrokerID) {
+	p, _ = t.w.somePartition() // a healthy cluster has the topic
+	to = slices.Clone(p.Replicas)
+	to[len(to)-1] = t.w.nodes[slices.IndexFunc(t.w.nodes, func(n *node) bool { return !p.HasReplica(n.id) })].id
+	return p, to
+}
+
+func (t *trials) corruptAndMove() {
+	t.hold(waitMax) // segments are closed, and leaders are back
+	p, to := t.someMove()
+	t.w.damageAt(p.Leader, idOf(p), closedSegment{}, "bit rot", (*vfs.Mem).FlipBit)
+	t.move(p, to)
+	t.w.await("a move", func() string { return unless(!t.now(p).IsReassigning(), "it has not ended") })
+}
+
+func (t *trials) moveToTheDead() {
+	p, to := t.someMove()
+	t.kill(t.w.node(to[len(to)-1]))
+	t.move(p, to)
+	t.hold(unlistedMax + time.Second)
+}
