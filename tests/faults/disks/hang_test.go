@@ -14,6 +14,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
+// notice is how long a disk may hang before health says so.
+const notice = 10 * time.Second
+
 func TestLeadersDiskHangs(t *testing.T) {
 	t.Parallel()
 	for _, r := range []role{leader, controller} {
@@ -21,9 +24,11 @@ func TestLeadersDiskHangs(t *testing.T) {
 			s := newStage(t, "the disk of a "+string(r)+" hangs", setting{role: r})
 			defer s.end()
 			s.setSpeed(hanging, s.sick)
+			noticed := time.After(notice)
 			s.newClientsWrite()
 			s.must(s.load.Pause(patience)) // old clients get their answers, too
 			s.load.Resume()
+			<-noticed
 			s.healthNames("hangs", s.sick)
 			if len(s.said(saysFenced)) == 0 {
 				t.Errorf("nobody says %q", saysFenced)
@@ -48,7 +53,7 @@ func TestMostVotersDisksHang(t *testing.T) {
 			nodes := whose(s)
 			s.setSpeed(hanging, nodes...)
 			over := time.After(20 * time.Second)
-			time.Sleep(10 * time.Second)
+			time.Sleep(notice)
 			s.healthNames("hangs", nodes...)
 			<-over
 			s.setSpeed(rig.CloudVolume, nodes...)
