@@ -42,7 +42,7 @@ func (w *writer) write(ctx context.Context, total int64) {
 		r.Value = w.values[i%int64(len(w.values))]
 		w.cl.Produce(ctx, r, w.done)
 	}
-	_ = w.cl.Flush(context.WithoutCancel(ctx)) // what ctx has ended fails at once
+	_ = w.cl.Flush(ctx) // after the measurement nobody waits: a full buffer takes a slow broker a minute
 	w.cl.Close()
 }
 
