@@ -308,8 +308,8 @@ func (d *Dir) note(g *group, first, last uint64, took time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.noted = last
-	d.mu.router.flushed(took)
 	bytes := d.noteSlotsLocked(g, first, last)
+	d.mu.router.flushed(bytes, took)
 	if g.synced != nil {
 		bytes += d.noteSlotsLocked(g.synced, first, last)
 	}

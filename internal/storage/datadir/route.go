@@ -1,6 +1,9 @@
 package datadir
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // What goes through the journal and what is synced straight to its segment. A
 // log with more than directPerLog bytes in one round, and everything in a round
@@ -40,6 +43,13 @@ const (
 // longRound, a light load is better written twice, whatever the size of its appends.
 const longRound = 10 * time.Millisecond
 
+// A sound disk has long rounds, too: large ones, and some behind a checkpoint. It is judged by the shortest of so many,
+// each less what its bytes take at plainRate a second.
+const (
+	roundsJudged = 6
+	plainRate    = 2 * lightRate
+)
+
 // With wideLane logs in the bulk lane, a heavy load waits for the disk's bandwidth and not for its latency. Whatever took
 // the journal would then use that twice.
 const wideLane = 16
@@ -50,8 +60,8 @@ type router struct {
 	// in each of its pauses, but only after 0.1 s.
 	level  int64
 	filled time.Time
-	width  int              // logs in the bulk lane of late
-	rounds [2]time.Duration // of the last two
+	width  int                         // logs in the bulk lane of late
+	rounds [roundsJudged]time.Duration // the last ones, without the time of their bytes
 	// used and size are those of the ring after the last round.
 	used, size int64
 }
@@ -67,13 +77,16 @@ func (r *router) appended(bytes int64, now time.Time) {
 	}
 }
 
-func (r *router) flushed(took time.Duration) { r.rounds = [2]time.Duration{r.rounds[1], took} }
+func (r *router) flushed(bytes int64, took time.Duration) {
+	copy(r.rounds[1:], r.rounds[:])
+	r.rounds[0] = took - time.Duration(bytes)*time.Second/plainRate
+}
 
 // laneHad notes the logs in the bulk lane when a group is taken. One narrow group does not end a wide load.
 func (r *router) laneHad(logs int) { r.width = max(logs, r.width*3/4) }
 
-// roundTime is what a round takes now. A single stall does not count.
-func (r *router) roundTime() time.Duration { return min(r.rounds[0], r.rounds[1]) }
+// roundTime is what a small round takes now.
+func (r *router) roundTime() time.Duration { return slices.Min(r.rounds[:]) }
 
 func (r *router) isLight() bool { return r.level <= lightBurst }
 

@@ -35,7 +35,7 @@ func onSlowDisk(t *testing.T) *fixture {
 	t.Helper()
 	f := newFixture(t)
 	slowDown(f.ground.Disk, 200*time.Millisecond)
-	for n := range 2 {
+	for n := range roundsJudged {
 		f.append(0, n, 800)
 		f.barrier()
 	}
@@ -43,22 +43,25 @@ func onSlowDisk(t *testing.T) *fixture {
 }
 
 func TestRouter_Limits(t *testing.T) {
-	const fast, slow = time.Millisecond, 200 * time.Millisecond
 	for name, c := range map[string]struct {
-		rounds      [2]time.Duration
-		rate, used  int64
-		width       int
-		round, want int64
+		slowRounds, theirBytes int64
+		rate, used             int64
+		width                  int
+		round, want            int64
 	}{
-		"slow and light":               {rounds: [2]time.Duration{slow, slow}, rate: 30e6, want: littlePerRound},
-		"slow and heavy":               {rounds: [2]time.Duration{slow, slow}, rate: 40e6, want: smallPerLog},
-		"one stall":                    {rounds: [2]time.Duration{fast, slow}, want: smallPerLog},
-		"more than a round may have":   {rounds: [2]time.Duration{slow, slow}, round: littlePerRound + 1},
-		"too much for what is left":    {rounds: [2]time.Duration{slow, slow}, used: 11 << 20, round: 2 << 20, want: tinyPerLog},
+		"slow and light":               {slowRounds: 6, rate: 30e6, want: littlePerRound},
+		"slow and heavy":               {slowRounds: 6, rate: 40e6, want: smallPerLog},
+		"rounds that are only large":   {slowRounds: 6, theirBytes: 3 << 20, want: smallPerLog},
+		"a few slow rounds":            {slowRounds: 5, want: smallPerLog},
+		"more than a round may have":   {slowRounds: 6, round: littlePerRound + 1},
+		"too much for what is left":    {slowRounds: 6, used: 11 << 20, round: 2 << 20, want: tinyPerLog},
 		"heavy, many logs in the lane": {rate: 40e6, width: 100, want: littlePerLog},
 		"light again":                  {rate: 30e6, width: 100, want: smallPerLog},
 	} {
-		r, now := router{rounds: c.rounds, used: c.used, size: 16 << 20}, time.Unix(1000, 0)
+		r, now := router{used: c.used, size: 16 << 20}, time.Unix(1000, 0)
+		for range c.slowRounds {
+			r.flushed(c.theirBytes, 30*time.Millisecond)
+		}
 		for range 100 {
 			now = now.Add(10 * time.Millisecond)
 			r.laneHad(c.width)
