@@ -118,7 +118,8 @@ func (s *stage) cast(r role) {
 func (s *stage) place(topic rig.Topic, replicas func(partition int32) []int32) {
 	t := kmsg.CreateTopicsRequestTopic{Topic: topic.Name, NumPartitions: -1, ReplicationFactor: -1}
 	for p := range topic.Partitions {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: replicas(p)})
+		t.ReplicaAssignment = append(t.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: replicas(p)})
 	}
 	for name, value := range topic.Configs {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})

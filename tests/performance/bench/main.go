@@ -67,7 +67,7 @@ func main() {
 	flag.IntVar(&o.topics, "topics", 10_000, "topics in the row console; it has a tenth as many groups")
 	flag.IntVar(&o.records, "records", 300_000, "records of one run of Kafka's producer tool; the other clients' runs are in proportion")
 	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of these rows rest; then they are watched for a part of that")
-	flag.DurationVar(&o.warm, "warm", 15*time.Minute, "limit for the warm-up of Apache Kafka, which ends when it has stopped getting faster")
+	flag.DurationVar(&o.warm, "warm", 15*time.Minute, "limit for the warm-up of Apache Kafka, which ends when it gets no faster")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
 	flag.StringVar(&o.out, "out", threeBrokers,
