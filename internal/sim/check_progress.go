@@ -43,7 +43,10 @@ func (x *progress) hasQuorum() bool {
 
 // serves reports whether most voters, an eligible leader and min ISR replicas are sound.
 func (x *progress) serves(p meta.Partition, isSound func(*node) bool) bool {
-	sound := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return !isSound(x.w.node(id)) })
+	sound := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool {
+		isArriving := slices.Contains(p.Adding, id) && !p.InSync(id) // its move has a bound of its own
+		return isArriving || !isSound(x.w.node(id))
+	})
 	isEligible := func(id kafka.BrokerID) bool { return p.InSync(id) || slices.Contains(p.ELR, id) }
 	return x.hasQuorum() && len(sound) >= p.MinISR && slices.ContainsFunc(sound, isEligible)
 }

@@ -26,7 +26,11 @@ type moving struct {
 }
 
 func beginMoving(n *node) {
-	n.pace = partition.NewPace(n.w.clock, func() int64 { return moveRate })
+	rate := int64(moveRate)
+	if n.w.plan.hasTrials() { // these worlds last longer, and have megabytes to move within moveMax
+		rate *= 5
+	}
+	n.pace = partition.NewPace(n.w.clock, func() int64 { return rate })
 	n.moving = &moving{n: n}
 	n.every(moveEvery, n.moving.look)
 }
