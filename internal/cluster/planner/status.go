@@ -220,7 +220,8 @@ func (s Stuck) obstacle() string {
 	case LacksFiles:
 		return fmt.Sprintf("broker %d cannot open more partitions: raise its limit of open files", s.Broker)
 	case LeaderCorrupt:
-		return fmt.Sprintf("its leader, broker %d, has corrupt records that no replica has repaired: see `holdfast cluster health`", s.Broker)
+		return fmt.Sprintf("its leader, broker %d, has corrupt records that no replica has repaired: see `holdfast cluster health`",
+			s.Broker)
 	case NoProgress:
 		return fmt.Sprintf("broker %d has copied nothing for %s or more: check its log, its connection to the leader, and the "+
 			"replication throttles", s.Broker, StandingAfter)
