@@ -161,3 +161,26 @@ func wantTwoCopiesDuring(t *testing.T, witness *box, stopped <-chan time.Duratio
 		t.Errorf("a stop took %v, with %d in sync", took, fewest)
 	}
 }
+
+// With 1.4 s for a write, it is never within an eighth of replica.lag.time.max.ms under load.
+func TestSlowBroker_JoinsWhenPromotedUnderLoad(t *testing.T) {
+	sickCluster(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
+		sick := f.boxes[activeOfThreeVoters(t, f)-1]
+		sick.slowDisk(900 * time.Millisecond)
+		<-time.After(30 * time.Second)
+		f.wantRoles(c, sick, 0, 0)
+		sick.slowDisk(1400 * time.Millisecond)
+		for n, began := 0, time.Now(); time.Since(began) < 30*time.Second; n++ {
+			if n == 50 {
+				grower{f, c}.mustIntend(wire.IntentPromote, sick.id)
+			}
+			for p := range int32(3) {
+				c.Produce(t.Context(), &kgo.Record{Topic: "orders", Partition: p}, nil)
+			}
+			<-time.After(100 * time.Millisecond)
+		}
+		f.wantRoles(c, sick, 0, 3)
+		f.wantUnsaid("fenced")
+		sick.slowDisk(0)
+	})
+}

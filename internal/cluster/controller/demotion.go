@@ -25,7 +25,7 @@ type DemoteBroker struct {
 	Going  []kafka.BrokerID
 }
 
-// PromoteBroker ends the mark. The controller ends only its own.
+// PromoteBroker ends the mark. The controller ends only its own, and a promotion whose hour is over.
 type PromoteBroker struct {
 	Broker kafka.BrokerID
 	ByHand bool
@@ -87,7 +87,7 @@ func (c PromoteBroker) decide(d *decision) (Reply, error) {
 	switch old := d.image.DemotionOf(c.Broker); {
 	case c.ByHand:
 		endDemotion(d, old, meta.PromotedByHand)
-	case old.Rank == meta.DemotedAsSlow:
+	case old.Rank == meta.DemotedAsSlow, old.Rank == meta.PromotedByHand && !old.IsProtected(d.in.Now):
 		endDemotion(d, old, meta.Regular)
 	}
 	return Reply{}, nil

@@ -220,6 +220,9 @@ func (c *core) stall(rd *raft.Ready, err error) {
 func (c *core) handle(rd *raft.Ready) error {
 	if rd.SoftState != nil {
 		c.noteRole(rd.SoftState)
+		if !c.leading { // heartbeats go to the new leader at once: a slow disk can take longer than a session for what follows
+			c.publish(c.image)
+		}
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
 		if rd.HardState.GetVote() != c.store.hard.vote || rd.HardState.GetTerm() != c.store.hard.term {

@@ -11,10 +11,16 @@ import (
 // in the ISR, because it ends only when its target is in sync.
 func demotion(image *meta.Image, state meta.Partition) *isr.Demotion {
 	d := image.Demoted()
-	if d == nil || !state.HasReplica(d.Broker) {
-		return nil
+	if d != nil && state.HasReplica(d.Broker) {
+		return &isr.Demotion{Broker: d.Broker, Going: d.Going, Kept: state.IsReassigning() || isSecondRack(image, state, d)}
 	}
-	return &isr.Demotion{Broker: d.Broker, Going: d.Going, Kept: state.IsReassigning() || isSecondRack(image, state, d)}
+	for _, id := range state.Replicas {
+		// It may be as slow as it was, and would never be near enough to join as others do.
+		if image.DemotionOf(id).Rank == meta.PromotedByHand && !state.InSync(id) {
+			return &isr.Demotion{Broker: id, Kept: true}
+		}
+	}
+	return nil
 }
 
 // isSecondRack reports whether the rest of the ISR is in one rack, and the demoted broker in another. The only copy at a

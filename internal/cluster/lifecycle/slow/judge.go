@@ -34,6 +34,8 @@ type Moment struct {
 	Fresh time.Duration // for how long a report counts
 }
 
+func (m Moment) stamp() kafka.Timestamp { return kafka.Timestamp(m.Now.UnixMilli()) }
+
 // Finding is a broker whose delay is above the limit, and that is not demoted.
 type Finding struct {
 	Broker kafka.BrokerID
@@ -144,7 +146,7 @@ func obstacle(m Moment, b *meta.Broker) Reason {
 		return OnlyController
 	case m.Image.FeatureLevel() < meta.LevelDemotion:
 		return NotUpgraded
-	case m.Image.DemotionOf(b.ID).IsProtected(kafka.Timestamp(m.Now.UnixMilli())):
+	case m.Image.DemotionOf(b.ID).IsProtected(m.stamp()):
 		return Promoted
 	case other != nil && !m.Image.Broker(other.Broker).Fenced:
 		return AnotherDemoted
@@ -165,6 +167,11 @@ func (j *Judge) Next(m Moment) controller.Command {
 	for _, f := range j.Findings(m) {
 		if f.Reason == Due {
 			return controller.DemoteBroker{Broker: f.Broker, Delays: f.Delays, Going: j.going(m, &meta.Demotion{Broker: f.Broker})}
+		}
+	}
+	for _, b := range m.Image.Hosts() {
+		if d := m.Image.DemotionOf(b.ID); d.Rank == meta.PromotedByHand && !d.IsProtected(m.stamp()) {
+			return controller.PromoteBroker{Broker: b.ID}
 		}
 	}
 	return nil

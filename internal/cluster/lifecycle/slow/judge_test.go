@@ -127,3 +127,11 @@ func TestJudge_ANewControllerKeepsWhoGoes(t *testing.T) {
 		t.Error(c.Image.Demoted())
 	}
 }
+
+func TestJudge_APromotionEnds(t *testing.T) {
+	c := newCourt(t, meta.LevelDemotion)
+	c.apply(&meta.Demotion{Broker: 1, Rank: meta.PromotedByHand, Since: kafka.Timestamp(c.Now.UnixMilli())})
+	if c.pass(3600, false, fast, fast, fast); c.Image.DemotionOf(1).Rank != meta.Regular {
+		t.Error(c.Image)
+	}
+}
