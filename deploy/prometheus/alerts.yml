@@ -53,6 +53,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has stopped writing after an error of its disk"
 
+      - alert: HoldfastDiskHangs
+        expr: holdfast_disk_probe_seconds and holdfast_disk_hanging == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} hangs: a write has taken {{ $value | humanizeDuration }}"
+
       - alert: HoldfastDiskFull
         expr: holdfast_storage_full == 1
         labels: {severity: critical}
@@ -112,6 +118,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} have a replica that is not in sync"
+
+      - alert: HoldfastBrokerDemoted
+        expr: holdfast_disk_probe_seconds and ignoring (dir) holdfast_broker_demoted == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is demoted; a write to {{ $labels.dir }} takes {{ $value | humanizeDuration }}"
+
+      - alert: HoldfastDiskSlow
+        # The median, because a sound disk has slow moments, and a sick one has quick ones.
+        expr: >-
+          quantile_over_time(0.5, holdfast_disk_probe_seconds[5m]) > 0.05
+          unless ignoring (dir) (holdfast_broker_demoted == 1 or holdfast_disk_hanging == 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A write to {{ $labels.dir }} on {{ $labels.instance }} takes {{ $value | humanizeDuration }}, and producers wait for it"
 
       - alert: HoldfastDiskFilling
         expr: holdfast_storage_free_bytes / holdfast_storage_size_bytes < 0.15

@@ -30,6 +30,34 @@ tests:
           - exp_labels: {job: holdfast, instance: gone, severity: warning}
             exp_annotations: {summary: gone does not answer Prometheus}
 
+  - name: a sick disk is one alert, with its directory and its delay, and slow moments are none
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_disk_probe_seconds{instance="hangs",dir="/data"}', values: 0+60x10}
+      - {series: 'holdfast_disk_hanging{instance="hangs",dir="/data"}', values: 0 1x9}
+      - {series: 'holdfast_disk_probe_seconds{instance="demoted",dir="/data"}', values: 0.2x10}
+      - {series: 'holdfast_broker_demoted{instance="demoted"}', values: 1x10}
+      - {series: 'holdfast_disk_probe_seconds{instance="slow",dir="/data"}', values: 0.1x6 0.001 0.1x2}
+      - {series: 'holdfast_broker_demoted{instance="slow"}', values: 0x10}
+      - {series: 'holdfast_disk_hanging{instance="slow",dir="/data"}', values: 0x10}
+      - {series: 'holdfast_disk_probe_seconds{instance="sound",dir="/data"}', values: 0.001x3 3 0.001x2 3 0.001x1}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HoldfastDiskHangs
+        exp_alerts:
+          - exp_labels: {instance: hangs, dir: /data, severity: critical}
+            exp_annotations: {summary: "The disk of /data on hangs hangs: a write has taken 1m 0s"}
+      - eval_time: 10m
+        alertname: HoldfastBrokerDemoted
+        exp_alerts:
+          - exp_labels: {instance: demoted, dir: /data, severity: warning}
+            exp_annotations: {summary: "demoted is demoted; a write to /data takes 200ms"}
+      - eval_time: 10m
+        alertname: HoldfastDiskSlow
+        exp_alerts:
+          - exp_labels: {instance: slow, dir: /data, severity: warning}
+            exp_annotations: {summary: "A write to /data on slow takes 100ms, and producers wait for it"}
+
   - name: a cluster vanishes from discovery beside one that stays
     interval: 1m
     input_series:
