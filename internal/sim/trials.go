@@ -232,7 +232,8 @@ func (t *trials) now(p meta.Partition) meta.Partition {
 }
 
 func (t *trials) move(p meta.Partition, to []kafka.BrokerID) {
-	t.w.insist(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: topicName, Partition: p.Index, Replicas: to}}},
+	move := controller.Reassignment{Topic: topicName, Partition: p.Index, Replicas: to}
+	t.w.insist(controller.AlterReassignments{Reassignments: []controller.Reassignment{move}},
 		func() bool { return slices.Equal(t.now(p).Target(), to) })
 }
 

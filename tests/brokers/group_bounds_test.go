@@ -160,6 +160,10 @@ func TestBounds_CommitsBehindAStalledDisk(t *testing.T) {
 		defer c.Close()
 		r.createTopic(c, "wide", 100)
 		r.slowFor(dataDir+"/holdfast.journal", 20*time.Second)
+		defer func() { // a stop would leave behind what waits for the disk
+			r.slowFor(dataDir+"/holdfast.journal", 0)
+			<-time.After(time.Minute)
+		}()
 		q := commitAt(8, "g", "wide", 1)
 		q.Topics[0].Partitions = nil
 		text := strings.Repeat("m", 25_000)

@@ -73,7 +73,8 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 			}
 			err := a.askWithin(cmd, wait, a.clusterHealth)
 			if hanging, is := errors.AsType[*connect.HangingError](err); is {
-				h := Health{Reasons: hanging.Reasons, Warnings: []string{"the rest of the cluster was not seen: name another broker with -b"}}
+				h := Health{Reasons: hanging.Reasons,
+					Warnings: []string{"the rest of the cluster was not seen: name another broker with -b"}}
 				return cmp.Or(a.printHealth(h), command.Exit(command.ExitBad))
 			}
 			return err

@@ -64,7 +64,8 @@ func TestDemotion_LeadsOnlyWhatNobodyElseCan(t *testing.T) {
 	leads("a", 1)
 	w.mustDo(controller.RelieveLeaders{Full: []kafka.BrokerID{2}})
 	w.mustDo(controller.BalanceLeaders{})
-	if r := w.mustDo(controller.ElectLeaders{Kind: controller.ElectPreferred}); r.Partitions[0].Code != kafka.ErrPreferredLeaderNotAvailable {
+	r := w.mustDo(controller.ElectLeaders{Kind: controller.ElectPreferred})
+	if r.Partitions[0].Code != kafka.ErrPreferredLeaderNotAvailable {
 		t.Errorf("%+v", r)
 	}
 	leads("a", 3)

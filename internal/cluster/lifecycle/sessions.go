@@ -60,7 +60,11 @@ func (l *Lifecycle) Heartbeat(ctx context.Context, from auth.Identity, q *wire.R
 	if q.OnlyClock {
 		return &out
 	}
+	before := l.o.Quorum.Image().Broker(h.Broker)
 	a := l.hear(ctx, h, q.DiskFull)
+	if h.WantFence && a.Err == nil && a.Result.Fenced && before != nil && !before.Fenced {
+		l.logFenced(before, "its disk hangs")
+	}
 	out.LeaderID = int32(a.Hint)
 	out.IsFenced, out.IsCaughtUp, out.MayShutDown = a.Result.Fenced, a.Result.CaughtUp, a.Result.MayShutDown
 	out.ErrorCode, out.ErrorMessage = answer(a.Err)
@@ -113,6 +117,10 @@ func (l *Lifecycle) fence(ctx context.Context, b *meta.Broker, reason string) bo
 		l.o.Log.Warn("a broker cannot be fenced now", "broker", b.ID, "epoch", b.Epoch, "reason", reason, "error", err)
 		return false
 	}
-	l.o.Log.Warn("broker fenced: others take over its partitions", "broker", b.ID, "epoch", b.Epoch, "reason", reason)
+	l.logFenced(b, reason)
 	return true
+}
+
+func (l *Lifecycle) logFenced(b *meta.Broker, reason string) {
+	l.o.Log.Warn("broker fenced: others take over its partitions", "broker", b.ID, "epoch", b.Epoch, "reason", reason)
 }
