@@ -35,7 +35,7 @@ func promoteCommand(a *app) *cobra.Command {
 
 // rankCommand completes a command that gives one broker a rank. done is a format for its id.
 func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Command {
-	o := &order{app: a, name: "cluster " + cmd.Name()}
+	o := &order{app: a, name: "cluster " + cmd.Name(), ifRefused: "Nothing has changed."}
 	cmd.Args, cmd.ValidArgsFunction, cmd.Example = command.Words(1, 1), cobra.NoFileCompletions, "  holdfast "+o.name+" 3"
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
 		if o.ids, err = parseBrokers(args); err != nil {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ const nothingChanged = "nothing was changed"
 type order struct {
 	*app
 	name                        string  // of the command, without holdfast
+	ifRefused                   string  // what is said then, for an order that moves nothing anyway
 	ids                         []int32 // sorted
 	wait                        time.Duration
 	yes, dryRun, detach, cancel bool
@@ -150,7 +152,7 @@ func (o *order) preview(ctx context.Context, query string) (planner.Status, erro
 }
 
 func (o *order) refused(why string) error {
-	return command.WithFix(fmt.Errorf("%s is refused: %s", o.typed(), why), "Nothing has moved.")
+	return command.WithFix(fmt.Errorf("%s is refused: %s", o.typed(), why), cmp.Or(o.ifRefused, "Nothing has moved."))
 }
 
 // typed is the command without its flags.

@@ -36,6 +36,12 @@ func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
 			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Doubt: b.Doubt()}
 		x.Temporary = b.Has(verdict.TemporaryDirectory)
+		switch {
+		case b.Has(verdict.DiskHangs):
+			x.Sickness = risk.DiskHangs
+		case b.Has(verdict.Demoted):
+			x.Sickness = risk.Demoted
+		}
 		at := slices.IndexFunc(m.Brokers, func(listed kadm.BrokerDetail) bool { return listed.NodeID == int32(b.ID) })
 		if at >= 0 {
 			x.Rack = command.Clean(command.Deref(m.Brokers[at].Rack))

@@ -176,11 +176,12 @@ func (a *assessment) missing(partitions []Partition) (why, advice string) {
 	down, behind = sorted(down), sorted(behind)
 	switch {
 	case len(down) > 0 && len(behind) > 0:
-		return are(down, "down") + ", and " + are(behind, "not in sync"), "start " + brokers(down, "and")
+		why, advice = a.members.whyDown(down)
+		return why + ", and " + are(behind, "not in sync"), advice
 	case len(down) > 0:
-		return are(down, "down"), "start " + brokers(down, "and")
+		return a.members.whyDown(down)
 	case len(behind) > 0:
-		return are(behind, "not in sync"), "stop no broker until the replicas have caught up"
+		return a.members.whyBehind(behind)
 	}
 	return "there is no leader, or min.insync.replicas is above the number of replicas", "`holdfast cluster health` says which"
 }

@@ -23,6 +23,7 @@
 //	failure.go   the failures that lose a record of one partition, or stop its writes
 //	place.go     hosts and racks, and which of them are one failure too many
 //	copies.go    findings about the number, the places and the state of replicas
+//	absence.go   why a broker is down or behind, and what brings it back
 //	target.go    better brokers for a partition
 //	voters.go    findings about the controllers
 //	clients.go   findings about settings, writers and groups

@@ -29,6 +29,7 @@ type Member struct {
 	Votes          bool
 	NeverVotes     bool // process.roles=broker
 	Down           bool
+	Sickness       Sickness
 	// Temporary: its data directory is one that the system may empty at boot, or that goes with its container.
 	Temporary bool
 	// Doubt says why it cannot be counted on although it runs, such as "it does not answer".

@@ -45,8 +45,9 @@ func (a *assessment) judgeVoters(noController bool) {
 	f.What, f.Level = effect(exposed)
 	switch {
 	case len(down) > 0:
-		f.Cause, f.Why = VotersDown, rule+", and "+are(down, "down")
-		f.Advice, f.Commands = "start "+brokers(down, "and"), []string{awaitHealth}
+		why, advice := a.members.whyDown(down)
+		f.Cause, f.Why = VotersDown, rule+", and "+why
+		f.Advice, f.Commands = advice, []string{awaitHealth}
 	case len(voters) < enoughVoters:
 		f.Cause, f.Why = FewVoters, "writes need a controller, and only "+counted(len(voters), "member votes", "members vote")
 		f.Advice, f.Commands = a.otherVoters(voters)

@@ -111,6 +111,8 @@ type PartitionStatuses struct {
 	Partitions []PartitionStatus `json:"partitions"`
 	// DiskFull: free space is below the reserve, and the broker takes no writes.
 	DiskFull bool `json:"disk_full,omitempty"`
+	// Demoted: the broker is in an ISR only where it is needed.
+	Demoted bool `json:"demoted,omitempty"`
 }
 
 // PartitionStatus is one replica. All ends are exclusive.
@@ -217,7 +219,8 @@ func status(look func() View) http.HandlerFunc {
 }
 
 func partitionStatuses(v View) PartitionStatuses {
-	s := PartitionStatuses{Broker: v.Broker, DiskFull: v.Storage.Full, Partitions: make([]PartitionStatus, len(v.Partitions))}
+	s := PartitionStatuses{Broker: v.Broker, DiskFull: v.Storage.Full, Demoted: v.Demoted,
+		Partitions: make([]PartitionStatus, len(v.Partitions))}
 	for i := range v.Partitions {
 		s.Partitions[i] = v.Partitions[i].status()
 	}

@@ -57,12 +57,14 @@ type Cluster struct {
 	t     testing.TB
 	dir   string
 	nodes []*node.Node
+	disks []disk
 }
 
 // Start starts a cluster whose consoles have those pages. It ends with the test.
 func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, dir: t.TempDir(), nodes: make([]*node.Node, max(1, o.Brokers))}
+	c.disks = make([]disk, len(c.nodes))
 	c.must(os.WriteFile(filepath.Join(c.dir, "secret"), []byte(strings.Repeat("5a", 32)), 0o600))
 	c.Addresses = c.freeAddresses()
 	t.Cleanup(func() {
@@ -159,7 +161,9 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	log := slog.New(slog.DiscardHandler)
-	return node.Start(ctx, node.Options{Env: RoomyEnv(), Config: settings, DataDir: c.Dir(i), Version: "test", Log: log, Level: o.Level,
+	ground := env.NewReal()
+	ground.FS = &c.disks[i]
+	return node.Start(ctx, node.Options{Env: ground, Config: settings, DataDir: c.Dir(i), Version: "test", Log: log, Level: o.Level,
 		Console: func(host admin.Host) admin.Console {
 			if o.Host != nil {
 				host = o.Host(host)

@@ -96,7 +96,7 @@ const sizesKeptFor = 30 * time.Second
 
 // sizesOn has the bytes of each topic on a broker, also of those that the user may not see. It is nil without an answer.
 func sizesOn(r *console.Request, m member) map[string]int64 {
-	if m.Status == nil || m.OnlyController {
+	if m.Status == nil || m.OnlyController || m.Fenced {
 		return nil
 	}
 	// After an error, the page shows the sizes as unknown.

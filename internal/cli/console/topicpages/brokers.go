@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/console"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -117,17 +118,34 @@ func stageOf(id int32, told answers[admin.BrokerStatus]) string {
 // State is the member in a word.
 func (m member) State() remark {
 	switch {
+	case m.says(verdict.DiskHangs) != "":
+		return remark{bad, "disk hangs", m.says(verdict.DiskHangs)}
 	case m.Fenced:
 		return remark{bad, "down", "it has stopped, is cut off, or has not caught up: the controller does not count on it"}
 	case m.Silent != "":
 		return unanswered(m.Silent)
 	case m.Status == nil:
 		return remark{Word: "registered"}
+	case m.says(verdict.Demoted) != "" && m.Status.Fitness() != verdict.Unwritable:
+		return remark{bad, "demoted", m.says(verdict.Demoted)}
 	}
 	if checks := m.Checks(); len(checks) > 0 && checks[0].Tone != good {
 		return remark{checks[0].Tone, map[tone]string{bad: "unhealthy", warning: "warning"}[checks[0].Tone], checks[0].Text}
 	}
 	return remark{Tone: good, Word: "healthy"}
+}
+
+// says is the member's own text on a cause; empty: it has not found that.
+func (m member) says(cause verdict.Cause) string {
+	if m.Status == nil {
+		return ""
+	}
+	for _, c := range m.Status.Checks {
+		if c.Cause == cause {
+			return c.Reason
+		}
+	}
+	return ""
 }
 
 // unanswered is the state of a broker that has not told of itself.
@@ -175,7 +193,7 @@ func (m member) Disk() *disk {
 	s := m.Status.Disk
 	d := &disk{DiskStatus: s, Used: s.Total - s.Free, Tone: good}
 	switch {
-	case s.Full || s.Failed:
+	case s.Full || s.Failed || s.Hangs:
 		d.Tone = bad
 	case s.Free < 2*s.Reserve || s.Free < s.Total/10:
 		d.Tone = warning
@@ -184,6 +202,17 @@ func (m member) Disk() *disk {
 		d.FlushMillis = 1000 * s.FlushSeconds / float64(s.FlushRounds)
 	}
 	return d
+}
+
+// Probe is how long a small write takes; empty: an only broker or an older one does not measure that.
+func (d *disk) Probe() string { return delayText(d.ProbeSeconds) }
+
+// RoundTrip is that to the nearest other broker; empty: not known.
+func (m member) RoundTrip() string {
+	if m.Status.Network == nil {
+		return ""
+	}
+	return delayText(m.Status.Network.RoundTripSeconds)
 }
 
 // share is what a broker has of some partitions.

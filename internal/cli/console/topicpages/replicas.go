@@ -49,6 +49,7 @@ type replica struct {
 	// Silent is why its broker does not tell of it, Fault why it does not serve.
 	Silent, Fault string
 	diskFull      bool
+	demoted       bool
 	arriving      bool // a move adds it in the place of another
 }
 
@@ -86,7 +87,8 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition
 	}
 	for _, id := range m.Replicas {
 		x := replica{Broker: id, Role: outOfSync, Durable: unknown, Received: unknown, Bytes: unknown,
-			Down: slices.Contains(m.OfflineReplicas, id), Silent: told.silent[id], diskFull: told.of[id].DiskFull}
+			Down: slices.Contains(m.OfflineReplicas, id), Silent: told.silent[id], diskFull: told.of[id].DiskFull,
+			demoted: told.of[id].Demoted}
 		if _, answered := told.of[id]; answered {
 			x.hear(reportOf(told, id, m.Partition))
 		}
@@ -184,6 +186,8 @@ func (x replica) State() remark {
 		return remark{bad, "disk full", "the broker takes no records until it has more space"}
 	case x.Role == outOfSync && x.arriving:
 		return remark{busy, "moving here", "it copies from the leader, and will replace another replica"}
+	case x.Role == outOfSync && x.demoted:
+		return remark{warning, "demoted", "it copies from the leader, and joins the ISR when it is needed or its broker is promoted"}
 	case x.Role == outOfSync:
 		return remark{warning, string(x.Role), "it copies from the leader, and no write waits for it"}
 	case x.Role == joining:

@@ -27,6 +27,17 @@ type remark struct {
 // unknown stands for an offset or a size that nobody has told.
 const unknown = -1
 
+// delayText is "0.4 ms" or "12.0 s", and empty for 0.
+func delayText(seconds float64) string {
+	switch {
+	case seconds == 0:
+		return ""
+	case seconds < 1:
+		return fmt.Sprintf("%.1f ms", 1000*seconds)
+	}
+	return fmt.Sprintf("%.1f s", seconds)
+}
+
 // brokersText is "broker 1", or "brokers 1, 2 and 3".
 func brokersText(ids []int32) string {
 	if len(ids) == 1 {

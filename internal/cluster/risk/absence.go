@@ -1,0 +1,49 @@
+package risk
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Sickness is why a broker whose process runs is down or not in sync. Neither a start nor waiting cures it.
+type Sickness uint8
+
+// The sicknesses.
+const (
+	Sound Sickness = iota
+	Demoted
+	DiskHangs
+)
+
+// whyDown describes members that are down, and says what brings them back.
+func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
+	hangs := func(id kafka.BrokerID) bool { return m[id].Sickness == DiskHangs }
+	var whys, steps []string
+	if stopped := slices.DeleteFunc(slices.Clone(down), hangs); len(stopped) > 0 {
+		whys = append(whys, are(stopped, "down"))
+		steps = append(steps, "start "+brokers(stopped, "and"))
+	}
+	for _, id := range down {
+		if hangs(id) {
+			whys = append(whys, fmt.Sprintf("the disk of broker %d hangs", id))
+			steps = append(steps, fmt.Sprintf("check the volume of broker %d", id))
+		}
+	}
+	return strings.Join(whys, ", and "), strings.Join(steps, ", and ")
+}
+
+// whyBehind does the same for brokers that run and are not in sync.
+func (m members) whyBehind(behind []kafka.BrokerID) (why, advice string) {
+	at := slices.IndexFunc(behind, func(id kafka.BrokerID) bool { return m[id].Sickness == Demoted })
+	if at < 0 {
+		return are(behind, "not in sync"), "stop no broker until the replicas have caught up"
+	}
+	why = fmt.Sprintf("broker %d is demoted, and would have to catch up first", behind[at])
+	if others := slices.Concat(behind[:at], behind[at+1:]); len(others) > 0 {
+		why = are(others, "not in sync") + ", and " + why
+	}
+	return why, fmt.Sprintf("check its disk and its network; `holdfast cluster promote %d` brings it back", behind[at])
+}
