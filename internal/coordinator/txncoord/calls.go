@@ -21,20 +21,23 @@ const callLimit = time.Minute
 type Call struct {
 	c      *Coordinator
 	from   txn.Client
-	hand   func(*purgatory.Waiter, txn.Client) *host.Ticket
+	id     string // the transactional one
+	hand   func(*shard, *purgatory.Waiter, txn.Client) *host.Ticket
+	shard  *shard
 	waiter arrivals
 	ticket *host.Ticket
 }
 
-func (c *Coordinator) call(from txn.Client, hand func(*purgatory.Waiter, txn.Client) *host.Ticket) *Call {
-	call := &Call{c: c, from: from, hand: hand}
+func (c *Coordinator) call(from txn.Client, id string, hand func(*shard, *purgatory.Waiter, txn.Client) *host.Ticket) *Call {
+	call := &Call{c: c, from: from, id: id, hand: hand}
 	call.begin()
 	return call
 }
 
 func (call *Call) begin() {
 	call.waiter = expect(1)
-	call.ticket = call.hand(call.waiter.Waiter, call.from)
+	call.shard = call.c.host.ShardOf(call.id)
+	call.ticket = call.hand(call.shard, call.waiter.Waiter, call.from)
 }
 
 // Wait returns the machine's reply and the code in it; without a reply, a code that sends the client back to
@@ -43,7 +46,10 @@ func (call *Call) Wait(ctx context.Context, draw func(context.Context) (kafka.Pr
 	for {
 		call.waiter.await(ctx, call.c.o.Clock, callLimit)
 		o := outcomeOf(call.ticket, kafka.ErrNotCoordinator)
-		if code := codeIn(o); code != txn.ErrNeedsProducerID {
+		switch code := codeIn(o); {
+		case endsProducer(code) && call.c.mayBeDeposed(ctx, call.id, call.shard.Epoch()):
+			return nil, kafka.ErrNotCoordinator
+		case code != txn.ErrNeedsProducerID:
 			return o.Value, code
 		}
 		id, err := draw(ctx)
@@ -70,8 +76,8 @@ func codeIn(o host.Outcome) kafka.ErrorCode {
 
 // InitProducerID handles a request with a transactional id: *wire.InitProducerIDResponse.
 func (c *Coordinator) InitProducerID(from txn.Client, q *wire.InitProducerIDRequest) *Call {
-	return c.call(from, func(w *purgatory.Waiter, from txn.Client) *host.Ticket {
-		return c.host.ShardOf(*q.TransactionalID).Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
+	return c.call(from, *q.TransactionalID, func(s *shard, w *purgatory.Waiter, from txn.Client) *host.Ticket {
+		return s.Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
 			return m.InitProducerID(now, id, from, q)
 		})
 	})
@@ -79,8 +85,8 @@ func (c *Coordinator) InitProducerID(from txn.Client, q *wire.InitProducerIDRequ
 
 // AddPartitions handles AddPartitionsToTxn and AddOffsetsToTxn: *txn.Admission. It needs no producer id.
 func (c *Coordinator) AddPartitions(from txn.Client, q txn.AddRequest) *Call {
-	return c.call(from, func(w *purgatory.Waiter, from txn.Client) *host.Ticket {
-		return c.host.ShardOf(q.TransactionalID).Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
+	return c.call(from, q.TransactionalID, func(s *shard, w *purgatory.Waiter, from txn.Client) *host.Ticket {
+		return s.Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
 			return m.AddPartitions(now, id, from, q)
 		})
 	})
@@ -97,8 +103,8 @@ func (c *Coordinator) EndTxn(from txn.Client, q *wire.EndTxnRequest) *Call {
 		}
 		return cut
 	}
-	return c.call(from, func(w *purgatory.Waiter, from txn.Client) *host.Ticket {
-		return c.host.ShardOf(q.TransactionalID).Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
+	return c.call(from, q.TransactionalID, func(s *shard, w *purgatory.Waiter, from txn.Client) *host.Ticket {
+		return s.Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
 			return m.EndTxn(now, id, from, q)
 		})
 	})

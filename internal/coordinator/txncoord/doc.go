@@ -12,6 +12,7 @@
 //  3. What is for this broker takes the same steps without the network.
 //  4. Nothing sleeps unless something was refused.
 //  5. Every marker for __consumer_offsets goes through package coord.
+//  6. A refusal that ends a producer leaves only when the controller has confirmed its coordinator. Otherwise the client retries.
 //
 // # Locks
 //
@@ -27,6 +28,7 @@
 //	coordinator.go  Coordinator: its parts, and the way to other brokers
 //	calls.go        the requests of clients
 //	verify.go       a leader's question before a first batch, and its answer
+//	deposed.go      refusals of a coordinator that may have a successor
 //	sender.go       markers on their way out
 //	leader.go       markers that arrive
 //	inspector.go    transactions that stay open, and an operator's abort or commit

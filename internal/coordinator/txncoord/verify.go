@@ -7,7 +7,6 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/coordinator/host"
 	"holdfast/internal/coordinator/txn"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -40,7 +39,7 @@ type Verdict struct {
 }
 
 // Verify asks the coordinator of a transactional id whether partitions belong to its open transaction; with add, that they
-// shall. It returns a verdict for each claim, and waits about a second at most.
+// shall. It returns a verdict for each claim, and waits about two seconds at most.
 func (c *Coordinator) Verify(ctx context.Context, transactionalID string, add bool, claims []Claim) []Verdict {
 	q, verdicts := gather(claims, c.o.Image().Served().TopicByID)
 	if len(q.Partitions) == 0 {
@@ -84,11 +83,8 @@ func (c *Coordinator) verifyPatiently(ctx context.Context, q *wire.VerifyTransac
 	began := c.o.Clock.Now()
 	for purpose := peer.Verification; ; purpose = peer.Overdue {
 		attempt := c.o.Clock.Now()
-		if to := c.coordinatorOf(q.TransactionalID); to != kafka.NoBroker {
-			answer := ask[*wire.VerifyTransactionResponse](ctx, c, to, purpose, q)
-			if answer != nil && !kafka.ErrorCode(answer.ErrorCode).Retriable() && answer.ErrorCode != int16(kafka.ErrBrokerNotAvailable) {
-				return Verdict{Code: kafka.ErrorCode(answer.ErrorCode), Version: answer.Version, Number: answer.Number}
-			}
+		if verdict, final := c.verifyOnce(ctx, purpose, q); final {
+			return verdict
 		}
 		if c.o.Clock.Since(began) >= verifyLimit || !clock.Wait(ctx, c.o.Clock, max(0, verifyPace-c.o.Clock.Since(attempt)), nil) {
 			return Verdict{Code: kafka.ErrConcurrentTransactions}
@@ -96,13 +92,20 @@ func (c *Coordinator) verifyPatiently(ctx context.Context, q *wire.VerifyTransac
 	}
 }
 
-// coordinatorOf is the broker that the metadata has coordinate an id, NoBroker if there is none.
-func (c *Coordinator) coordinatorOf(transactionalID string) kafka.BrokerID {
-	t := c.o.Image().TopicByName(kafka.TransactionsTopic)
-	if t == nil {
-		return kafka.NoBroker
+func (c *Coordinator) verifyOnce(ctx context.Context, purpose peer.Purpose, q *wire.VerifyTransactionRequest) (v Verdict, final bool) {
+	asked := termOf(c.o.Image(), q.TransactionalID)
+	if asked.leader == kafka.NoBroker {
+		return v, false
 	}
-	return t.Partitions[host.PartitionOf(transactionalID, len(t.Partitions))].Leader
+	answer := ask[*wire.VerifyTransactionResponse](ctx, c, asked.leader, purpose, q)
+	if answer == nil {
+		return v, false
+	}
+	v = Verdict{Code: kafka.ErrorCode(answer.ErrorCode), Version: answer.Version, Number: answer.Number}
+	if endsProducer(v.Code) {
+		return v, !c.mayBeDeposed(ctx, q.TransactionalID, asked.epoch)
+	}
+	return v, !v.Code.Retriable() && v.Code != kafka.ErrBrokerNotAvailable
 }
 
 // verify is the coordinator's side.
