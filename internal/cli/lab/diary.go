@@ -116,7 +116,11 @@ func (d *diary) compareBroker(now *testbed.Picture, was, b testbed.Broker) {
 	if b.State == testbed.Exited && was.State != testbed.Exited {
 		d.add(now, bad, "Broker %d has stopped by itself: %s", b.ID, b.Exit)
 	}
-	if b.Role == testbed.Suspended && was.Role != testbed.Suspended {
+	switch {
+	case b.Role != testbed.Suspended || was.Role == testbed.Suspended:
+	case b.Disk == testbed.Hanging:
+		d.add(now, uneasy, "Broker %d has noticed that its disk hangs. It takes no more writes.", b.ID)
+	default:
 		d.add(now, uneasy, "Broker %d has heard nothing from a majority of the brokers. It takes no more writes.", b.ID)
 	}
 	if gone := goneFrom(was, b); len(gone) > 0 {

@@ -93,6 +93,7 @@ function standing(b) {
   if (b.state === "frozen") return ["frozen", "frozen", "info"];
   if (b.state === "starting") return ["", "starting", "warn"];
   if (b.role === "leader" && b.id === view.partition.leader) return ["leader", "leader", "leader"];
+  if (b.disk === "hanging") return ["", "hangs", "bad"];
   if (b.role === "leader" || b.role === "suspended") return ["", "in doubt", "warn"];
   return ["", b.role || "waiting", ""];
 }

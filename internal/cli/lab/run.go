@@ -156,13 +156,16 @@ func (t *transcript) step(number int, label, said string, p *testbed.Picture) {
 	}
 	t.printf("%s\n\n", line)
 	for _, b := range p.Brokers {
-		t.printf("%s\n", strings.TrimRight(fmt.Sprintf("     broker %d  %-9s %s", b.ID, standing(b), logText(b)), " "))
+		t.printf("%s\n", strings.TrimRight(fmt.Sprintf("     broker %d  %-9s %s", b.ID, standing(b, p.Partition), logText(b)), " "))
 	}
 	t.printf("\n")
 }
 
 // standing is a broker's role while it runs, and otherwise why it does not.
-func standing(b testbed.Broker) string {
+func standing(b testbed.Broker, p testbed.Partition) string {
+	if b.State == testbed.Running && b.Role == testbed.Follower && b.ID == p.Demoted {
+		return "demoted"
+	}
 	if b.State == testbed.Running && b.Role != testbed.NoRole {
 		return string(b.Role)
 	}

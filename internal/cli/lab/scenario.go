@@ -64,7 +64,7 @@ var scenarios = []scenario{
 			{"Write one more record", writePastIt},
 			{"Repair the disk", repairDisk},
 		}},
-	{Name: "power-cut", Title: "A power cut of all three", setup: withDefaults,
+	{Name: "power-cut", Title: "A power cut", setup: withDefaults,
 		Summary: "All machines lose power in the moment of an acknowledgement.",
 		steps:   slices.Concat(powerSteps, []step{{"Write one more record", writeLast}})},
 	{Name: "power-cut-without-fsync", Title: "The same without fsync", Loses: true, setup: withPageCache,
