@@ -128,8 +128,7 @@ groups:
 
       - alert: HoldfastDiskSlow
         # The median, because a sound disk has slow moments, and a sick one has quick ones.
-        expr: >-
-          quantile_over_time(0.5, holdfast_disk_probe_seconds[5m]) > 0.05
+        expr: quantile_over_time(0.5, holdfast_disk_probe_seconds[5m]) > 0.05
           unless ignoring (dir) (holdfast_broker_demoted == 1 or holdfast_disk_hanging == 1)
         for: 5m
         labels: {severity: warning}

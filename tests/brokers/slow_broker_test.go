@@ -84,8 +84,11 @@ func TestSlowBroker_StandsInForOneThatDies(t *testing.T) {
 		}
 		f.wantRoles(c, f.boxes[2], 0, 3)
 		f.startAll()
-		f.throttle(kadm.NewClient(c), "leader", "orders", 1<<30)
-		f.throttle(kadm.NewClient(c), "follower", "orders", 1<<30)
+		<-time.After(3 * time.Second) // until the slow broker names it to clients, too
+		knowsAll := kadm.NewClient(f.client())
+		defer knowsAll.Close()
+		f.throttle(knowsAll, "leader", "orders", 1<<30)
+		f.throttle(knowsAll, "follower", "orders", 1<<30)
 		<-time.After(10 * time.Second)
 		f.wantRoles(c, f.boxes[2], 0, 0)
 		f.wantInAll(c, 2, 23)
