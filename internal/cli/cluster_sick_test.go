@@ -27,6 +27,7 @@ func TestSick_DemoteAndPromoteByHand(t *testing.T) {
 	p.awaitSays("cluster can-stop 1", "promote 3")
 	p.awaitSays("doctor", "broker 3 is demoted")
 	p.run("cluster demote 2").want(t, 1, "only one broker can be")
+	p.run("cluster promote 2").want(t, 0, "broker 3 still is")
 
 	b := p.Browser()
 	b.Await("/", "Broker 3 is demoted")
@@ -41,7 +42,7 @@ func TestSick_DemoteAndPromoteByHand(t *testing.T) {
 func TestSick_AHangingDiskIsNamed(t *testing.T) {
 	t.Parallel()
 	p := startWithPages(t)
-	p.Hang(2)
+	repair := p.Hang(2)
 	hangs := "the disk hangs: " + p.Dir(2)
 	p.Await("the broker turns clients away, and says why", func() bool {
 		r := hf(t, "", "cluster", "health", "-b", p.Addresses[2])
@@ -54,4 +55,9 @@ func TestSick_AHangingDiskIsNamed(t *testing.T) {
 	b.Await("/", hangs)
 	b.Await("/brokers", "disk hangs The disk hangs: "+p.Dir(2))
 	b.Await("/brokers/3", "hangs for")
+	b.Base = p.URL(2)
+	b.Await("/", "The disk hangs: "+p.Dir(2))
+
+	repair()
+	p.settle()
 }

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/storage/probe"
 )
 
 // demotion is what a broker shows of a slow or demoted one, and how it starts and stops beside one.
@@ -19,6 +20,9 @@ type demotion struct{ n *Node }
 func (x demotion) show(image *meta.Image, v *admin.View) {
 	for _, f := range x.n.life.Delays.Findings() {
 		v.Checks = append(v.Checks, verdict.SlowBroker(f))
+	}
+	if v.Storage.Delay > probe.Late {
+		v.Checks = append(v.Checks, verdict.StalledDisk(v.Storage.Path, v.Storage.Delay))
 	}
 	d := image.Demoted()
 	if d == nil {

@@ -25,6 +25,15 @@ func (x hang) turnAway(away bool) {
 	}
 }
 
+// turnedAway says why clients are; empty: they are served.
+func (x hang) turnedAway() string {
+	since := x.n.probe.Reading().Hangs
+	if since == 0 || !x.n.door.IsTurningAway() {
+		return ""
+	}
+	return verdict.HangingDisk(x.n.dir.Path(), since).Reason
+}
+
 // unlessHung is the result of f, which is left behind when the disk hangs.
 func unlessHung[T any](hung <-chan struct{}, f, otherwise func() T) T {
 	result := make(chan T, 1)

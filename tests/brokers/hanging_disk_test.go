@@ -112,10 +112,13 @@ func outliveHang(t *testing.T, f *flock, c *kgo.Client, sick *box) {
 	f.wantPage(sick, "/v1/partitions", 503, "its disk hangs")
 	<-time.After(5 * time.Second)
 	f.wantPage(f.boxes[sick.id%3], "/v1/status", 200, `"disk_hangs":true`)
-	direct := f.client(kgo.SeedBrokers(sick.address()), kgo.RequestRetries(0))
+	direct := f.client(kgo.ClientID("shop"), kgo.SeedBrokers(sick.address()), kgo.RequestRetries(0))
 	defer direct.Close()
 	if _, err := direct.SeedBrokers()[0].Request(t.Context(), kmsg.NewPtrMetadataRequest()); err == nil {
 		t.Error("it gives clients its stale metadata")
+	}
+	if _, err := direct.SeedBrokers()[0].Request(t.Context(), kmsg.NewPtrApiVersionsRequest()); err == nil {
+		t.Error("it greets a client, which then tries no other address")
 	}
 	<-time.After(30 * time.Second)
 	f.wantPage(sick, "/readyz", 200, "ok")
@@ -171,5 +174,24 @@ func TestHangingDisk_DoesNotHoldAStopUp(t *testing.T) {
 			t.Errorf("stop: %v", err)
 		}
 		<-time.After(25 * time.Second)
+	})
+}
+
+func TestHangingDisk_OneWriteThatWaitsIsNamed(t *testing.T) {
+	sickCluster(t, nil, func(_ *testing.T, f *flock, c *kgo.Client) {
+		until := time.Now().Add(15 * time.Second)
+		f.boxes[0].ground.Disk.SetLatency(clock.Real{}, func(_ vfs.Op, name string, _ int) time.Duration {
+			if strings.HasSuffix(name, ".probe") {
+				return time.Until(until)
+			}
+			return 0
+		})
+		for n := 10; n < 18; n++ {
+			f.produceToAll(c, n, n+1)
+			<-time.After(time.Second)
+		}
+		f.wantPage(f.boxes[0], "/v1/status", 200, "a small write to "+dataDir+" has taken")
+		f.wantUnsaid("fenced")
+		<-time.After(15 * time.Second)
 	})
 }

@@ -2,12 +2,17 @@ package cluster
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
 )
 
 const demoteLong = `Stop writes from waiting for a slow broker. Other brokers lead its partitions, and it leaves each
@@ -42,13 +47,26 @@ func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Co
 			return err
 		}
 		return o.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
+			members, _ := connect.Members(ctx, a.App.App) // only for advice: the controller decides
+			if at := slices.IndexFunc(members, isBeforeDemotion); at >= 0 {
+				return o.refused(fmt.Sprintf("broker %d runs an older version: upgrade all brokers, then run `holdfast cluster upgrade`",
+					members[at].ID))
+			}
 			if err := o.sendShownBy(ctx, intent, "cluster info"); err != nil {
 				return err
 			}
 			o.Talk(done, o.ids[0])
+			for _, m := range members {
+				if intent == wire.IntentPromote && m.Demoted && int32(m.ID) != o.ids[0] {
+					o.Talk("warning: broker %d was not demoted; broker %d still is", o.ids[0], m.ID)
+				}
+			}
 			return nil
 		})
 	})
 	o.ClientFlags(cmd)
 	return cmd
 }
+
+// isBeforeDemotion reports whether a member that runs would not understand the order.
+func isBeforeDemotion(m admin.Member) bool { return !m.Fenced && m.Level < int(meta.LevelDemotion) }

@@ -70,7 +70,7 @@ func isTLSRefusal(err error) bool {
 // nil: there was none. http reports an answer of a web server.
 func converse(conn net.Conn, q kmsg.Request) (answer kmsg.Response, http bool) {
 	const answerMaxBytes = 1 << 20
-	id := "\r\n\r\n" // to a web server, this ends a bad request
+	id := "holdfast\r\n\r\n" // to a web server, this ends a bad request
 	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID(id))
 	if _, err := conn.Write(format.AppendRequest(nil, q, 1)); err != nil {
 		return nil, false

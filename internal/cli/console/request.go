@@ -78,6 +78,9 @@ func (c *Console) page(templates *template.Template, answer func(*Request) error
 }
 
 func (r *Request) serve(answer func(*Request) error) (err error) {
+	if r.entry.Hangs != "" {
+		return &refusal{http.StatusServiceUnavailable, r.entry.Hangs + ". Meanwhile, use the console of another broker"}
+	}
 	if err := r.ParseForm(); err != nil { // or else a form that was cut off would count as one with empty fields
 		return command.Usagef("the request cannot be read: %v", err)
 	}

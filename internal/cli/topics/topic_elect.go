@@ -144,7 +144,8 @@ func mayLead(t placing, p kadm.PartitionDetail, id int32) error {
 	case p.Leader < 0:
 		return refuse("the partition has no leader", "See `%s`;", shell.Holdfast("topic recover", t.Topic))
 	case !slices.Contains(p.ISR, id):
-		return refuse("its replica is not in sync", "Start the broker, or wait until it has caught up;")
+		return refuse("its replica is not in sync",
+			"Start the broker, or wait until it has caught up; promote it if it is demoted;")
 	case isMoving && p.Replicas[0] != id: // another order would replace the move
 		return refuse("the partition is moving", "Wait until `holdfast cluster moves` no longer shows it;")
 	}

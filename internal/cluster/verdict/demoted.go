@@ -35,7 +35,7 @@ func (l LeftOut) IsWithin(lag time.Duration) bool {
 func (l LeftOut) String() string {
 	switch text := fmt.Sprintf("%d partition(s) go on without it; it is ", l.Partitions); {
 	case l.Partitions == 0:
-		return "it has left no ISR"
+		return "no partition goes on without it"
 	case l.CatchingUp > 0:
 		return text + fmt.Sprintf("still catching up in %d", l.CatchingUp)
 	case l.LagMs == 0:
@@ -83,7 +83,7 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 
 var notDemoted = map[slow.Reason]string{
 	slow.Due:            "It is about to be demoted",
-	slow.Busy:           "It is not demoted, because its disk is busy, and would have to write the same then",
+	slow.Busy:           "It is not demoted, because its disk is busy, with its records or with other programs, and a demotion takes no load off it",
 	slow.OthersSlow:     "It is not demoted, because the other brokers are not ten times as fast",
 	slow.TooFew:         "It is not demoted, because fewer than two other brokers report their delays",
 	slow.OnlyController: "It holds no partitions, so only changes of metadata may wait for it",

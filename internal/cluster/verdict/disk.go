@@ -8,8 +8,15 @@ import (
 // HangingDisk is the only check of a broker whose disk hangs.
 func HangingDisk(dir string, since time.Duration) Check {
 	return Check{Name: "disk", Cause: DiskHangs,
-		Reason: fmt.Sprintf("the disk hangs: %s has finished no write in time for %v. The broker comes back "+
-			"by itself when it does; check the volume and the kernel's log", dir, since.Round(time.Second))}
+		Reason: fmt.Sprintf("the disk hangs: %s has held writes up for %v. The broker comes back "+
+			"by itself when the disk does; check the volume and the kernel's log", dir, since.Round(time.Second))}
+}
+
+// StalledDisk is for a probe that is as old as that of a disk that hangs, while other writes end.
+func StalledDisk(dir string, delay time.Duration) Check {
+	return Check{Name: "disk delay", OK: true, Damage: true,
+		Reason: fmt.Sprintf("a small write to %s has taken %s, while the device is busy with others. What this broker says "+
+			"of the cluster may be out of date; check the volume, and who else writes to it", dir, brief(delay))}
 }
 
 // FailedProbe warns that the delay of a disk is known only while records are written.

@@ -205,8 +205,8 @@ func (j *stopJudge) bringBack(ids []kafka.BrokerID) string {
 		return fmt.Sprintf("`holdfast cluster health` says what is wrong with broker %s", joined(unwell, " and "))
 	}
 	if demoted := those(ids, func(id kafka.BrokerID) bool { return j.members[id].Has(Demoted) }); len(demoted) > 0 {
-		return fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` lets it back in, `holdfast cluster drain %[1]d` "+
-			"moves its replicas", demoted[0])
+		return fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` lets it back in. With a spare broker, "+
+			"`holdfast cluster drain %[1]d` moves its replicas", demoted[0])
 	}
 	return fmt.Sprintf("let broker %s catch up (--wait)", joined(ids, " and "))
 }

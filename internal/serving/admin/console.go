@@ -74,6 +74,8 @@ type Entry struct {
 	Revision int64
 	// Open: some listener takes clients that do not say who they are. Passwords: some listener takes those.
 	Open, Passwords bool
+	// Hangs says that its disk does, so that pages would get no answers; empty: it does not.
+	Hangs string
 }
 
 // withConsole leaves the routes of this package as they are without a console.

@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 
 	"holdfast/internal/config"
@@ -50,8 +51,16 @@ func (d *Door) Open(a *API) { d.api.Store(a) }
 // reset, unless they only log in and ask how it is.
 func (d *Door) TurnAway(away bool) { d.away.Store(away) }
 
-func leadsToReport(key kafka.APIKey) bool {
-	return key == wire.KeyApiVersions || key == wire.KeySASLHandshake || key == wire.KeySASLAuthenticate || key == wire.KeyDescribeCluster
+// IsTurningAway reports whether it is that time.
+func (d *Door) IsTurningAway() bool { return d.away.Load() }
+
+// leadsToReport greets only our own commands: KafkaJS and librdkafka keep an address that has answered ApiVersions, and
+// would never try the next one. The client id is a hint, and grants nothing.
+func leadsToReport(h *wire.RequestHeader) bool {
+	if h.Key == wire.KeyApiVersions {
+		return h.ClientID != nil && strings.HasPrefix(*h.ClientID, "holdfast")
+	}
+	return h.Key == wire.KeySASLHandshake || h.Key == wire.KeySASLAuthenticate || h.Key == wire.KeyDescribeCluster
 }
 
 // Admits reports whether an address may make another connection, by its quota, and counts it.
@@ -96,7 +105,7 @@ func (d *Door) Begin(r *Request) (*Reply, Pending) {
 		return d.private(r)
 	case a == nil:
 		return awayReply(), nil // starting: the client comes again
-	case d.away.Load() && !isBroker(r.Conn) && !leadsToReport(key):
+	case d.away.Load() && !isBroker(r.Conn) && !leadsToReport(&r.Header):
 		return awayReply().Because("the disk of this broker hangs"), nil
 	case key == wire.KeySASLAuthenticate && isBroker(r.Conn):
 		return d.handOver(r), nil

@@ -12,6 +12,8 @@ import (
 )
 
 const (
+	// Late is a delay at which the disk hangs, unless other writes end.
+	Late = stall.Limit
 	// every is the time from the beginning of one probe to the next.
 	every = time.Second
 	// rateTicks is over how many ticks bytes per second are averaged.
@@ -108,7 +110,7 @@ func (p *Probe) sample() (was, is Reading) {
 	defer p.mu.Unlock()
 	probed := wanted && p.mu.err == nil
 	p.watch.Observe(stall.Sample{Probed: probed, Probe: p.mu.lane, Round: now.own.Round, Bulk: now.own.Bulk,
-		Progress: now.own.Syncs + now.device.Written})
+		Progress: now.own.Syncs, Written: now.device.Written})
 	took := p.mu.took
 	if !probed {
 		took = (now.own.InRounds - first.own.InRounds) / time.Duration(max(1, now.own.Round.Count-first.own.Round.Count))

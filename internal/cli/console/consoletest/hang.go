@@ -5,13 +5,14 @@ import (
 	"sync"
 
 	"holdfast/internal/platform/vfs"
-	"holdfast/internal/storage/probe"
 )
 
-// Hang holds the probes of an idle broker's disk until the test ends. The broker notices that after five seconds.
-func (c *Cluster) Hang(i int) {
+// Hang holds the probes of an idle broker's disk until it is repaired. The broker notices that after five seconds.
+func (c *Cluster) Hang(i int) (repair func()) {
 	c.disks[i].held.Lock()
-	c.t.Cleanup(c.disks[i].held.Unlock)
+	repair = sync.OnceFunc(c.disks[i].held.Unlock)
+	c.t.Cleanup(repair)
+	return repair
 }
 
 type disk struct {
@@ -22,7 +23,7 @@ type disk struct {
 // OpenFile implements vfs.FS.
 func (d *disk) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
 	f, err := d.roomyFS.OpenFile(name, flag)
-	if err != nil || filepath.Base(name) != probe.FileName {
+	if err != nil || filepath.Base(name) != "holdfast.probe" {
 		return f, err
 	}
 	return probeFile{f, d}, nil

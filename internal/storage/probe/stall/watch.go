@@ -9,6 +9,9 @@ const (
 	Limit = 5 * time.Second
 	// WriteLimit is how old any write may get.
 	WriteLimit = time.Minute
+	// deviceStep is so many written bytes as count for one write that has ended. A device with a long queue does that several
+	// times a second. The trickle of other programs must not hide that a device has lost our requests.
+	deviceStep = 8 << 20
 )
 
 // Lane is a row of writes, one after the other.
@@ -22,8 +25,10 @@ type Sample struct {
 	// Probed: the disk is being probed. Otherwise its flush rounds stand in.
 	Probed             bool
 	Probe, Round, Bulk Lane
-	// Progress changes whenever the disk has ended a write that is no probe.
+	// Progress grows whenever a write of the broker has ended that is no probe.
 	Progress int64
+	// Written are the bytes that the device has written, for all programs.
+	Written int64
 }
 
 // aging is a lane, and the age of its present write.
@@ -56,8 +61,8 @@ func (w *Watch) Observe(s Sample) {
 	w.round.tick(s.Round)
 	w.bulk.tick(s.Bulk)
 	w.quiet += Tick
-	if s.Progress != w.progress {
-		w.progress, w.quiet = s.Progress, 0
+	if progress := s.Progress + s.Written/deviceStep; progress != w.progress {
+		w.progress, w.quiet = progress, 0
 	}
 	age, oldest := w.Age(s.Probed), max(w.probe.age, w.round.age, w.bulk.age)
 	switch {

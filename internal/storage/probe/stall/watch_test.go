@@ -24,11 +24,16 @@ func TestWatch(t *testing.T) {
 	bulkEnds := func(s *stall.Sample) { probeEnds(s); s.Bulk.Count++ }
 	roundWaits := func(s *stall.Sample) { s.Probed, s.Round.Busy = false, true }
 	roundEnds := func(s *stall.Sample) { s.Round.Count++ }
+	deviceWrites := func(bytes int64) func(*stall.Sample) {
+		return func(s *stall.Sample) { probeWaits(s); s.Written += bytes }
+	}
 	for name, phases := range map[string][]phase{
-		"at rest":        {{time.Hour, probeEnds, false}},
-		"short stalls":   {{4 * s, probeWaits, false}, {stall.Tick, probeEnds, false}, {4 * s, probeWaits, false}},
-		"a hang":         {{6 * s, probeWaits, true}, {stall.Tick, probeEnds, true}, {stall.Tick, probeEnds, false}},
-		"one large sync": {{59 * s, othersEnd, false}, {2 * s, othersEnd, true}},
+		"at rest":         {{time.Hour, probeEnds, false}},
+		"short stalls":    {{4 * s, probeWaits, false}, {stall.Tick, probeEnds, false}, {4 * s, probeWaits, false}},
+		"a hang":          {{6 * s, probeWaits, true}, {stall.Tick, probeEnds, true}, {stall.Tick, probeEnds, false}},
+		"one large sync":  {{59 * s, othersEnd, false}, {2 * s, othersEnd, true}},
+		"a busy device":   {{59 * s, deviceWrites(1 << 20), false}},
+		"a shared device": {{6 * s, deviceWrites(100 << 10), true}},
 		"each probe is late": {{6 * s, probeWaits, true}, {stall.Tick, probeEnds, true}, {2 * s, othersEnd, true},
 			{4 * s, othersEnd, true}, {stall.Tick, probeEnds, true}},
 		"one file hangs":      {{59 * s, bulkWaits, false}, {2 * s, bulkWaits, true}, {s, bulkEnds, false}, {time.Hour, bulkEnds, false}},
