@@ -187,3 +187,25 @@ func TestSlowBroker_JoinsWhenPromotedUnderLoad(t *testing.T) {
 		sick.slowDisk(0)
 	})
 }
+
+// The only other voter needs longer for a vote or an entry than elections and leaders wait at first.
+func TestSlowBroker_MakesAMajority(t *testing.T) {
+	for _, write := range []time.Duration{700 * time.Millisecond, 2 * time.Second, 3 * time.Second} {
+		for role, after := range map[string]int{"controller": 0, "other": 1} {
+			t.Run(fmt.Sprint(write, " without the ", role), func(t *testing.T) {
+				sickCluster(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
+					active := int(activeOfThreeVoters(t, f)) - 1
+					sick := f.boxes[(active+2)%3]
+					sick.slowDisk(write)
+					defer sick.slowDisk(0)
+					<-time.After(40 * time.Second)
+					f.boxes[(active+after)%3].powerCut(1)
+					<-time.After(5*time.Second + 20*write)
+					if waited := f.produceToAll(c, 10, 13); waited > 4*write {
+						t.Errorf("a write waited for %v", waited)
+					}
+				})
+			})
+		}
+	}
+}

@@ -31,6 +31,7 @@ type core struct {
 	leader  uint64         // raft.None: not known
 	hint    kafka.BrokerID // who leads by the word of another node, where leader is not known
 	pace    pace
+	standIn standIn
 	memory  memory
 	lineage lineage
 	canvass canvass
@@ -116,7 +117,7 @@ const (
 // tick lets a tick of time pass.
 func (c *core) tick() error {
 	c.ticks++
-	if c.memory.proven && c.stalled == nil { // the library would campaign
+	if c.memory.proven && c.stalled == nil && !c.pace.awaitsSlowVotes() { // the library would campaign
 		c.node.Tick()
 	}
 	c.ask()
@@ -226,12 +227,14 @@ func (c *core) handle(rd *raft.Ready) error {
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
 		if rd.HardState.GetVote() != c.store.hard.vote || rd.HardState.GetTerm() != c.store.hard.term {
+			c.standIn.dismiss()
 			c.noteVote(rd.HardState)
 		}
 		if err := c.store.saveVote(rd.HardState); err != nil {
 			return err
 		}
 	}
+	c.standIn.brief(c)
 	if !raft.IsEmptySnap(rd.Snapshot) {
 		if err := c.install(rd.Snapshot); err != nil {
 			return err
@@ -321,6 +324,7 @@ const closingSnapshotBytes = 64 << 10
 
 // close ends the core. A failed one writes nothing more.
 func (c *core) close(failed bool) error {
+	c.standIn.dismiss()
 	c.announce(false)
 	c.failWaiting(ErrClosed)
 	var err error

@@ -63,6 +63,7 @@
 //	reclaim.go    a metadata log that was moved away for a topic with its name
 //	remains.go    a majority that is lost for good: reading, founding anew, joining with the old records
 //	election.go   when a member campaigns; proofs of death; handing over
+//	standin.go    heartbeats are answered while the loop waits for a slow disk
 //	recall.go     whether a directory is an older copy of itself
 //	compare.go    the same before a registration; who a new incarnation may replace
 //	memory.go     what this member recalls of others, and its file

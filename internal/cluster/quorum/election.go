@@ -26,6 +26,10 @@ const (
 	retryTicks    = 2  // after a pre-vote that nobody answered, doubled each time
 	voteTicks     = 5  // after a vote: who got it has to write it down first
 	deadTicks     = 15 // how long the word of a leader that is proven dead is not heard
+	// voteTicks doubles with each vote that elects nobody, up to 8 s: a voter with a slow disk would always be writing down
+	// its vote for an election that has been given up. Where a broker is demoted, that is expected from the first vote on.
+	doublingsMax     = 4
+	doublingsDemoted = 2
 	// unheardTicks is after what time a member to whom nobody sends entries asks for
 	// them: it may be none any more and not know it.
 	unheardTicks = 3 * electionTicks
@@ -39,6 +43,7 @@ type pace struct {
 	campaignAt uint64 // leaderless ticks at which to campaign
 	retry      uint64
 	voted      uint64 // leaderless ticks before which whoever got this member's vote is not disturbed
+	votes      uint64 // that this member has cast since it knew a leader
 	last       uint64 // raft id of the last leader
 
 	dead      uint64 // raft id of a leader that is proven dead
@@ -118,7 +123,7 @@ func (c *core) begin() {
 // noteElection follows the library's role: another leader, or none.
 func (c *core) noteElection(leader uint64) {
 	p := &c.pace
-	p.quiet = 0
+	p.quiet, p.votes = 0, 0
 	if leader != raft.None {
 		p.last, p.retry, p.dead = leader, 0, raft.None
 		return
@@ -131,11 +136,19 @@ func (c *core) noteElection(leader uint64) {
 // noteVote gives whoever has the vote time to win. No voter is left out of the rank here: two that differ about the
 // last leader could have the same, and would split the vote again and again.
 func (c *core) noteVote(h *pb.HardState) {
-	if h.GetVote() != raft.None {
-		c.pace.campaignAt = c.pace.leaderless + voteTicks + rankTicks*c.store.membership.votersBefore(c.id, raft.None)
+	if h.GetVote() != raft.None && c.leader == raft.None {
+		if c.image.Demoted() != nil {
+			c.pace.votes = max(c.pace.votes, doublingsDemoted)
+		}
+		wait := uint64(voteTicks) << min(c.pace.votes, doublingsMax)
+		c.pace.votes++
+		c.pace.campaignAt = c.pace.leaderless + wait + rankTicks*c.store.membership.votersBefore(c.id, raft.None)
 		c.pace.voted = c.pace.campaignAt
 	}
 }
+
+// awaitsSlowVotes reports whether the library's own timeout would end that time early.
+func (p *pace) awaitsSlowVotes() bool { return p.votes > 1 && p.leaderless < p.voted }
 
 // heard notes a message of the leader. It reports false for one that is not to be
 // believed: of a leader that is proven dead, on its way when it died.

@@ -72,6 +72,7 @@ func (q *Quorum) loop() error {
 			}
 		case m := <-q.messages:
 			q.read(m)
+			q.readAll() // one sync for all entries that have come during the last one
 		case f := <-q.calls:
 			f(c)
 		case s := <-submits:
