@@ -179,6 +179,9 @@ func TestOrders(t *testing.T) {
 		"a balance": {line: "balance -y", after: []planner.Status{balancing(holding("staying", 3)), election, holding("staying", 0)},
 			order: wire.IntentBalance, says: []string{"3 move(s)", "the balance has ended"}},
 		"even already": {line: "balance", change: func(o *ordered) { o.preview = o.now }, says: []string{"nothing to do"}},
+		"a rack stays full": {line: "balance", says: []string{"still 99% full", "add a broker in rack b"}, change: func(o *ordered) {
+			o.preview = planner.Status{Available: true, Brokers: []planner.BrokerStatus{{Rack: "b", DiskPercent: 99, Crowded: true}}}
+		}},
 		"too few brokers": {line: "balance -y --expect 3 --wait 0s --if-possible",
 			says: []string{"warning: no balance has begun", "2 of 3 brokers"}},
 		"no balance to cancel": {line: "balance --cancel", says: []string{"nothing to do"}},

@@ -82,6 +82,7 @@ func (o *balance) begin(ctx context.Context) (begun bool, err error) {
 		return true, nil
 	case plan.PlannedCount == 0 && plan.Waits == "":
 		o.Talk("nothing to do: no move would make the brokers more even")
+		o.warnOfCrowded(plan)
 		return false, nil
 	}
 	if err := o.Confirm(o.yes, fmt.Sprintf("This balances the brokers of %s.", o.Target)); err != nil {
@@ -114,7 +115,22 @@ func (o *balance) look(ctx context.Context) (connect.Progress, error) {
 		return progressOf(s, "the brokers are being balanced"), nil
 	}
 	o.Talk("the balance has ended on %s:\n%s", o.Target, sharesText(planner.Status{Brokers: s.Brokers}))
+	o.warnOfCrowded(s)
 	return connect.Progress{}, nil
+}
+
+// warnOfCrowded names the disks that no move relieves.
+func (o *balance) warnOfCrowded(s planner.Status) {
+	for _, b := range s.Brokers {
+		if !b.Crowded {
+			continue
+		}
+		where := ""
+		if b.Rack != "" {
+			where = " in rack " + command.Clean(b.Rack) + ", because partitions keep their racks"
+		}
+		o.Talk("warning: the disk of broker %d is still %d%% full. Enlarge it, or add a broker%s", b.ID, b.DiskPercent, where)
+	}
 }
 
 func (o *balance) stop(ctx context.Context) error {

@@ -17,6 +17,7 @@ func TestReassign_EndsBesideAReplicaThatIsBehind(t *testing.T) {
 		"one that is behind leaves":  {"2", ids{1, 4, 3}, []int{1, 4}, true},
 		"one that is in sync leaves": {"2", ids{1, 4, 3}, []int{1, 2, 4}, true},
 		"below min ISR":              {"3", ids{1, 4, 3}, []int{1, 2, 4}, false},
+		"below min ISR anyway":       {"3", ids{1, 4, 3}, []int{1, 4}, true},
 		"one copy would be left":     {"1", ids{4, 2, 3}, []int{1, 4}, false},
 		"a new one is behind":        {"2", ids{1, 4, 5}, []int{1, 4}, false},
 		"the number of copies grows": {"2", ids{1, 2, 3, 4}, []int{1, 2, 4}, false},

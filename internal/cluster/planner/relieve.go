@@ -57,5 +57,8 @@ func (p *part) canEndWithout(leaving *host) bool {
 			copies++
 		}
 	}
-	return copies >= p.CopiesToEndMove()
+	if leaving == nil {
+		return copies >= p.CopiesToEndMove(p.Removing...)
+	}
+	return copies >= p.CopiesToEndMove(leaving.id)
 }
