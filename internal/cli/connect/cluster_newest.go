@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -57,4 +58,20 @@ func (s *survey) awaitNewest(ctx context.Context, now clock.Clock, brokers []int
 // appliedBy is the end of the metadata that a broker answers from. An older one tells only what it is about to apply.
 func appliedBy(s admin.BrokerStatus) kafka.Offset {
 	return cmp.Or(s.Quorum.Applied, s.Quorum.Committed)
+}
+
+// addUnheardDemotion speaks for a broker whose disk is so slow that it has not stored its own demotion yet.
+func (s *survey) addUnheardDemotion() {
+	var newest admin.BrokerStatus
+	for _, status := range s.Statuses {
+		if appliedBy(status) > appliedBy(newest) {
+			newest = status
+		}
+	}
+	for _, m := range newest.Members {
+		b, disk := s.member(m.ID), s.Statuses[int32(m.ID)].Disk
+		if m.Demoted && b != nil && !b.Fenced && disk != nil && !b.Has(verdict.Demoted) {
+			b.Checks = append(b.Checks, verdict.UnheardDemotion(m.ID, time.Duration(disk.ProbeSeconds*float64(time.Second))))
+		}
+	}
 }

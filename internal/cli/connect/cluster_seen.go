@@ -113,6 +113,7 @@ func (a *App) members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, si
 	}
 	s.addUnlisted(why)
 	s.addRegistrations()
+	s.addUnheardDemotion()
 	if err == nil {
 		s.markLackingListener(registered)
 	}

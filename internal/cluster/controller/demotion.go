@@ -49,6 +49,15 @@ func checkRanked(d *decision, id kafka.BrokerID) *Error {
 	return nil
 }
 
+// IsDemotionTaken reports whether another broker keeps this one from being demoted. One that is down or drained does not.
+func IsDemotionTaken(image *meta.Image, id kafka.BrokerID) bool {
+	other := image.Demoted()
+	if other == nil || image.Broker(other.Broker).Fenced {
+		return false
+	}
+	return image.ShareOf(other.Broker).Replicas > 0 || image.ShareOf(id).Replicas == 0
+}
+
 func (c DemoteBroker) decide(d *decision) (Reply, error) {
 	if err := checkRanked(d, c.Broker); err != nil {
 		return Reply{}, err
@@ -63,7 +72,7 @@ func (c DemoteBroker) decide(d *decision) (Reply, error) {
 		return Reply{}, nil
 	case old.IsProtected(d.in.Now) && !c.ByHand:
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %d was promoted by hand less than an hour ago", c.Broker)
-	case other != nil && !d.image.Broker(other.Broker).Fenced:
+	case IsDemotionTaken(d.image, c.Broker):
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %[1]d is demoted, and only one broker can be: run "+
 			"`holdfast cluster promote %[1]d` first", other.Broker)
 	case other != nil:

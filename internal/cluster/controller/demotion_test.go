@@ -87,3 +87,11 @@ func TestDemotion_OneThatGoesVoidsProposals(t *testing.T) {
 		t.Error(w.first("a"))
 	}
 }
+
+func TestDemotion_PassesFromAnEmptyBroker(t *testing.T) {
+	w := newWorld(t, 4)
+	w.mustDo(create(placedOn("a", 1, 2, 3)))
+	w.mustDo(controller.DemoteBroker{Broker: 4})
+	w.mustDo(controller.DemoteBroker{Broker: 2})
+	w.mustRefuse(controller.DemoteBroker{Broker: 4}, "cluster promote 2")
+}

@@ -81,6 +81,12 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 		Reason: fmt.Sprintf("broker %d is demoted since %s%s. %s, and %s", d.Broker, since, why, present, until)}
 }
 
+// UnheardDemotion stands for DemotedBroker until the broker's own metadata has it.
+func UnheardDemotion(id kafka.BrokerID, disk time.Duration) Check {
+	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
+		Reason: fmt.Sprintf("broker %d is demoted, and its metadata is out of date: its disk takes %s", id, brief(disk))}
+}
+
 var notDemoted = map[slow.Reason]string{
 	slow.Due:            "It is about to be demoted",
 	slow.Busy:           "It is not demoted, because its disk is busy, with its records or with other programs, and a demotion takes no load off it",

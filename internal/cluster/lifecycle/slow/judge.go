@@ -10,11 +10,29 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A broker is slow if it was in slowSeconds of the last windowSeconds.
-const (
-	slowSeconds   = 8
-	windowSeconds = 10
-)
+// window says that a broker is slow if it was in so many of the last seconds.
+type window struct{ slow, seconds int }
+
+// The long one is for a disk that stalls again and again, such as for 3 s of every 6.
+var short, long = window{8, 10}, window{20, 60}
+
+// over are the grades in it whose delay was above the limit.
+func (w window) over(grades []grade) []grade {
+	return slices.DeleteFunc(slices.Clone(last(grades, w.seconds)), func(g grade) bool { return g.over == "" })
+}
+
+// judge gives Due, or the last excuse; empty: the broker was fast enough.
+func (w window) judge(grades []grade) Reason {
+	over := w.over(grades)
+	excused := slices.DeleteFunc(slices.Clone(over), func(g grade) bool { return g.over == Due })
+	switch {
+	case len(over) < w.slow:
+		return ""
+	case len(over)-len(excused) < w.slow:
+		return excused[len(excused)-1].over
+	}
+	return Due
+}
 
 // Report is what a heartbeat says.
 type Report struct {
@@ -46,7 +64,7 @@ type Finding struct {
 // Judge has the evidence. The zero value has none. It has no lock.
 type Judge struct {
 	reports   map[kafka.BrokerID]Report
-	grades    map[kafka.BrokerID][]grade // of the last windowSeconds
+	grades    map[kafka.BrokerID][]grade // of the long window, also while a broker is fenced
 	probation probation
 }
 
@@ -102,9 +120,7 @@ func (j *Judge) Second(m Moment) {
 		if own, has := j.fresh(m, b); has && m.Limit > 0 {
 			g = gradeOf(own, j.others(m, hosts, b.ID), m.Limit)
 		}
-		if b.IsLive() {
-			grades[b.ID] = last(append(j.grades[b.ID], g), windowSeconds)
-		}
+		grades[b.ID] = last(append(j.grades[b.ID], g), long.seconds)
 		if m.Image.IsDemoted(b.ID) {
 			j.probation.note(m.Image.Demoted(), g.calm)
 		}
@@ -124,14 +140,14 @@ func (j *Judge) others(m Moment, hosts []*meta.Broker, but kafka.BrokerID) (list
 // Findings has the slowest first.
 func (j *Judge) Findings(m Moment) (list []Finding) {
 	for _, b := range m.Image.Brokers() {
-		over := slices.DeleteFunc(slices.Clone(j.grades[b.ID]), func(g grade) bool { return g.over == "" })
-		if len(over) < slowSeconds || m.Limit == 0 || !b.IsLive() || m.Image.IsDemoted(b.ID) {
+		grades := j.grades[b.ID]
+		over, lately, often := short.over(grades), short.judge(grades), long.judge(grades)
+		if len(over) == 0 || cmp.Or(lately, often) == "" || m.Limit == 0 || !b.IsLive() || m.Image.IsDemoted(b.ID) {
 			continue
 		}
-		f := Finding{Broker: b.ID, Delays: over[len(over)-1].delays, Reason: obstacle(m, b)}
-		excused := slices.DeleteFunc(slices.Clone(over), func(g grade) bool { return g.over == Due })
-		if len(over)-len(excused) < slowSeconds {
-			f.Reason = excused[len(excused)-1].over
+		f := Finding{Broker: b.ID, Delays: over[len(over)-1].delays, Reason: cmp.Or(lately, often)}
+		if f.Reason == Due {
+			f.Reason = obstacle(m, b)
 		}
 		list = append(list, f)
 	}
@@ -141,14 +157,14 @@ func (j *Judge) Findings(m Moment) (list []Finding) {
 
 // obstacle is what the metadata has against the demotion of a slow broker.
 func obstacle(m Moment, b *meta.Broker) Reason {
-	switch other := m.Image.Demoted(); {
+	switch {
 	case !b.Role.HoldsPartitions():
 		return OnlyController
 	case m.Image.FeatureLevel() < meta.LevelDemotion:
 		return NotUpgraded
 	case m.Image.DemotionOf(b.ID).IsProtected(m.stamp()):
 		return Promoted
-	case other != nil && !m.Image.Broker(other.Broker).Fenced:
+	case controller.IsDemotionTaken(m.Image, b.ID):
 		return AnotherDemoted
 	}
 	return Due

@@ -135,3 +135,16 @@ func TestJudge_APromotionEnds(t *testing.T) {
 		t.Error(c.Image)
 	}
 }
+
+func TestJudge_StallsAgainAndAgain(t *testing.T) {
+	c := newCourt(t, meta.LevelDemotion)
+	for range 20 {
+		c.pass(3, false, sick, fast, fast)
+		c.pass(27, false, fast, fast, fast)
+	}
+	c.pass(60, false, fast, fast, fast)
+	for stall := range 40 {
+		c.pass(3, stall >= 6, sick, fast, fast)
+		c.pass(3, stall >= 6, fast, fast, fast)
+	}
+}
