@@ -152,7 +152,7 @@ func (o *order) preview(ctx context.Context, query string) (planner.Status, erro
 }
 
 func (o *order) refused(why string) error {
-	return command.WithFix(fmt.Errorf("%s is refused: %s", o.typed(), why), cmp.Or(o.ifRefused, "Nothing has moved."))
+	return command.WithFix(fmt.Errorf("%s is refused: %s", o.typed(), why), "%s", cmp.Or(o.ifRefused, "Nothing has moved."))
 }
 
 // typed is the command without its flags.
