@@ -89,7 +89,7 @@ func UnheardDemotion(id kafka.BrokerID, disk time.Duration) Check {
 
 var notDemoted = map[slow.Reason]string{
 	slow.Due:            "It is about to be demoted",
-	slow.Busy:           "It is not demoted, because its disk is busy, with its records or with other programs, and a demotion takes no load off it",
+	slow.Busy:           "It is not demoted, because its disk is busy, maybe with other programs, and a demotion takes no load off it",
 	slow.OthersSlow:     "It is not demoted, because the other brokers are not ten times as fast",
 	slow.TooFew:         "It is not demoted, because fewer than two other brokers report their delays",
 	slow.OnlyController: "It holds no partitions, so only changes of metadata may wait for it",
