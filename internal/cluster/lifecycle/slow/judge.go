@@ -120,10 +120,11 @@ func (j *Judge) Second(m Moment) {
 		if own, has := j.fresh(m, b); has && m.Limit > 0 {
 			g = gradeOf(own, j.others(m, hosts, b.ID), m.Limit)
 		}
-		grades[b.ID] = last(append(j.grades[b.ID], g), long.seconds)
-		if m.Image.IsDemoted(b.ID) {
+		if m.Image.IsDemoted(b.ID) { // the next demotion needs new evidence
 			j.probation.note(m.Image.Demoted(), g.calm)
+			continue
 		}
+		grades[b.ID] = last(append(j.grades[b.ID], g), long.seconds)
 	}
 	j.grades = grades
 }

@@ -148,3 +148,12 @@ func TestJudge_StallsAgainAndAgain(t *testing.T) {
 		c.pass(3, stall >= 6, fast, fast, fast)
 	}
 }
+
+func TestJudge_OldEvidenceDemotesOnce(t *testing.T) {
+	c := newCourt(t, meta.LevelDemotion)
+	c.pass(30, true, sick, fast, fast)
+	c.Limit = 0
+	c.pass(1, false, fast, fast, fast)
+	c.Limit = 50 * ms
+	c.pass(20, false, fast, fast, fast)
+}
