@@ -82,7 +82,7 @@ type FeatureLevel uint16
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelDemotion
+	FeatureLevelMax FeatureLevel = LevelKeepsKnown
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -126,6 +126,9 @@ const LevelUndelete FeatureLevel = 12
 
 // LevelDemotion allows a slow broker to be demoted. An older leader would take it back into the ISR at once.
 const LevelDemotion FeatureLevel = 13
+
+// LevelKeepsKnown allows what is known after a restore or a recovery to be kept: the loss ledger names tails that were set aside.
+const LevelKeepsKnown FeatureLevel = 14
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:
