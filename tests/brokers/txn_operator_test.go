@@ -283,25 +283,15 @@ func TestTransactions_APartitionLosesTheBatches(t *testing.T) {
 	})
 }
 
-// TestTransactions_AfterTheClusterIsRecovered: what was open when two of three disks were lost is in doubt.
+// TestTransactions_AfterTheClusterIsRecovered: what a stale survivor has open is in doubt.
 func TestTransactions_AfterTheClusterIsRecovered(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnFlock(t, 2)
 		p := f.producer("shop", kgo.TransactionTimeout(lossTimeout))
 		p.commit("1", "a", "b")
 		p.open("2", "a", "b")
-		d, left := f.describe("shop"), f.boxes[0]
-		for i, b := range f.boxes {
-			b.powerCut(uint64(i))
-		}
-		if _, err := left.foundAnew(); err != nil {
-			t.Fatal(err)
-		}
-		if err := left.start(context.Background()); err != nil {
-			t.Fatal(err)
-		}
-		f.admin = f.client()
-		defer f.admin.Close()
+		d := f.describe("shop")
+		left := f.recoverFromFirst(3, true)
 		f.wantOpen("a")
 		// The broker may end it by itself at the same moment. The operator is then told to look again, and so does this test.
 		if said := f.operatorEnds(left, d, "a", false); !strings.Contains(said, "look again whether the transaction is open") {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ import (
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/cluster/rescue/survivor"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
@@ -31,7 +32,7 @@ If a majority of the controllers can still come back, wait for them: then nothin
 Otherwise choose the surviving data directory whose broker was connected last, stop that
 broker, and run this command on its machine. It shows what can be recovered and what may be
 missing, and changes nothing until you confirm. First it asks every broker that the directory
-knows, and refuses while a majority of the controllers runs.
+knows and those of --bootstrap, and refuses while a majority of the controllers runs.
 
 The cluster keeps its id, topics, groups and settings. The other brokers are excluded: one that
 is still running stops as soon as it learns of the recovery, even if it is healthy, and one that
@@ -39,8 +40,9 @@ returns with its old directory is refused. With an empty directory it can join. 
 directories survive, too, name their brokers with --survivors, and add them with --join
 afterwards, so that their records are used.
 
-Where a partition has lost records, transactions whose end is unknown are in doubt afterwards:
-"holdfast txn list" shows them, and "holdfast txn resolve" ends them.
+Where this broker was in sync, transactions end as they would have. Elsewhere, those whose end is
+unknown are in doubt afterwards: the plan names them, and "holdfast txn resolve" ends them. If the
+others went on after this broker had stopped or was cut off, it cannot know: say so with --stale.
 
 To read a backup or rehearse a restore, use --as-copy. The directory then becomes a cluster of
 its own, with a new id and without the addresses of the original, and deletes nothing by itself.
@@ -52,6 +54,8 @@ type recoverOptions struct {
 	remake    bool
 	join      string
 	asCopy    bool
+	stale     bool
+	bootstrap string
 	secret    string // file
 	yes       bool
 	dryRun    bool
@@ -79,6 +83,8 @@ func (a *app) clusterRecoverCommand() *cobra.Command {
 	f.BoolVar(&o.remake, "remake-lost", false, "recreate, empty, the partitions that have no surviving copy")
 	f.StringVar(&o.join, "join", "", "add this directory, with its records, to the cluster that was recovered from another one")
 	f.BoolVar(&o.asCopy, "as-copy", false, "make a separate cluster that cannot disturb the original, with deletion paused")
+	f.BoolVar(&o.stale, "stale", false, "the cluster went on without this directory: unfinished transactions are in doubt")
+	f.StringVar(&o.bootstrap, "bootstrap", "", "the broker's setting bootstrap: more addresses to ask (HOLDFAST_BOOTSTRAP)")
 	f.StringVar(&o.secret, "broker-secret-file", "",
 		"file with the brokers' secret, to ask those that still run (HOLDFAST_BROKER_SECRET_FILE)")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
@@ -110,6 +116,9 @@ func (a *app) recoverCluster(ctx context.Context, dir string, o recoverOptions) 
 			return fmt.Errorf("recover: %w", err)
 		}
 	}
+	if o.stale {
+		d.AsStale()
+	}
 	return a.foundAnew(ctx, d, whole, o)
 }
 
@@ -125,19 +134,38 @@ func (a *app) askOthers(ctx context.Context, d *rescue.Directory, o recoverOptio
 	if err != nil && o.secret != "" { // otherwise only a broker that runs needs one, and Needless says so
 		return found, fmt.Errorf("recover: %w", err)
 	}
-	answers := d.Ask(ctx, slices.DeleteFunc(secrets, auth.Secret.IsZero))
+	bootstrap, err := a.bootstrapOf(o)
+	if err != nil {
+		return found, err
+	}
+	answers := d.Ask(ctx, slices.DeleteFunc(secrets, auth.Secret.IsZero), bootstrap...)
 	if err := errors.Join(context.Cause(ctx), survivor.Needless(answers, len(d.Remains().Voters))); err != nil {
 		return found, fmt.Errorf("recover: nothing was changed: %w", err)
 	}
 	for _, x := range answers {
 		switch {
+		case slices.Contains(found.running, x.Broker):
 		case x.State != survivor.Silent:
+			found.silent = slices.DeleteFunc(found.silent, func(id kafka.BrokerID) bool { return id == x.Broker })
 			found.running = append(found.running, x.Broker)
 		case x.Broker != d.Identity().NodeID:
 			found.silent = append(found.silent, x.Broker)
 		}
 	}
 	return found, nil
+}
+
+// bootstrapOf reads the addresses from the flag, or from the environment as a broker does.
+func (a *app) bootstrapOf(o recoverOptions) ([]string, error) {
+	get := a.Streams.Getenv
+	text := cmp.Or(o.bootstrap, get("HOLDFAST_BOOTSTRAP"), get("KAFKA_CFG_BOOTSTRAP"), get("KAFKA_BOOTSTRAP"))
+	addresses := strings.Fields(strings.ReplaceAll(text, ",", " "))
+	for _, address := range addresses {
+		if e, err := config.ParseEndpoint(address); err != nil || e.Wildcard() || e.Port == 0 {
+			return nil, command.Usagef("bootstrap %s: expected HOST:PORT,HOST:PORT,...", command.Clean(text))
+		}
+	}
+	return addresses, nil
 }
 
 // brokersFound are the brokers of the old metadata. Those that run are no majority.
@@ -250,14 +278,15 @@ type recoveryPlan struct {
 	Broker   int32  `json:"broker"`
 	Founding string `json:"founding"`
 	// Heard is when the broker is known to have heard another one last; 0: unknown.
-	Heard      int64              `json:"heard_ms"`
-	Lost       []int32            `json:"lost_brokers"`
-	Survivors  []int32            `json:"survivors"`
-	Settings   []string           `json:"settings_removed"`
-	Partitions []plannedPartition `json:"partitions"`
-	Silent     []int32            `json:"silent_brokers"`
-	Running    []int32            `json:"running_brokers"`
-	CopyOf     string             `json:"copy_of,omitempty"` // the original's cluster id
+	Heard        int64                `json:"heard_ms"`
+	Lost         []int32              `json:"lost_brokers"`
+	Survivors    []int32              `json:"survivors"`
+	Settings     []string             `json:"settings_removed"`
+	Partitions   []plannedPartition   `json:"partitions"`
+	Silent       []int32              `json:"silent_brokers"`
+	Running      []int32              `json:"running_brokers"`
+	CopyOf       string               `json:"copy_of,omitempty"` // the original's cluster id
+	Transactions *plannedTransactions `json:"transactions,omitempty"`
 }
 
 type plannedPartition struct {
@@ -272,7 +301,7 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 	id := d.Identity()
 	v := recoveryPlan{Cluster: d.Cluster(d.Founding()).String(), Broker: int32(id.NodeID), Founding: d.Founding().String(),
 		Lost: plainIDs(plan.Lost), Survivors: plainIDs(others), Silent: plainIDs(found.silent), Running: plainIDs(found.running),
-		Settings: append([]string{}, plan.Settings...), Partitions: []plannedPartition{}}
+		Settings: append([]string{}, plan.Settings...), Partitions: []plannedPartition{}, Transactions: planTransactions(d, plan)}
 	if d.IsCopy() {
 		v.CopyOf = d.Remains().Image.ClusterID().String()
 	}
@@ -304,6 +333,7 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 		if len(found.silent) > 0 {
 			fmt.Fprintf(&b, "No answer from %s. That proves nothing: make sure that they do not run elsewhere, or behind a firewall.\n",
 				brokersText(found.silent))
+			fmt.Fprintln(&b, "Brokers that have joined since this one left are asked only if --bootstrap names them.")
 		}
 		for _, s := range v.Settings {
 			fmt.Fprintf(&b, "Removed, because it refers to them: %s\n", command.Clean(s))
@@ -316,29 +346,11 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 				fmt.Fprintf(&b, "\n%d partitions %s\n%s", n, f.text, partitionLines(plan, f.fate, wide || f.always))
 			}
 		}
-		b.WriteString(ofTransactions(plan))
+		b.WriteString(v.Transactions.text())
 		fmt.Fprintln(&b)
 		_, err := a.Streams.Out.Write([]byte(b.String()))
 		return err
 	}})
-}
-
-// ofTransactions says what the partitions that are not whole mean for transactions, if the cluster has ever had one.
-func ofTransactions(plan *survivor.Plan) (text string) {
-	var had, coordinator, other bool
-	for _, p := range plan.Partitions {
-		own, loses := p.Topic == kafka.TransactionsTopic, p.Fate != survivor.Whole
-		had = had || own
-		coordinator = coordinator || own && loses
-		other = other || !own && loses
-	}
-	if had && other {
-		text += "\n" + verdict.PartitionLoses + "\n"
-	}
-	if coordinator {
-		text += "\n" + verdict.CoordinatorLoses + "\n"
-	}
-	return text
 }
 
 // fates are what a person reads of them, the good news first.

@@ -32,5 +32,6 @@
 //	upgrade_check.go        upgrade-check
 //	feature_levels.go       the feature levels that brokers know, and the one in force
 //	cluster_recover.go      cluster recover
+//	recover_transactions.go the transactions in its plan
 //	loss.go                 loss list and loss accept: the loss ledger
 package cluster

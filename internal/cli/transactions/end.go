@@ -27,6 +27,7 @@ type ending struct {
 	resolve       bool // it is in doubt
 	commit, abort bool // how, if it is
 	yes, dryRun   bool
+	other         []string // partitions that have another transaction open than the coordinator
 }
 
 const abortLong = `Abort an open transaction now, as its timeout would. Readers of committed records never see what
@@ -47,7 +48,10 @@ recover"), when no log says any more whether it was committed. It holds readers 
 
 --commit makes its surviving records visible: choose it if its producer was told that it committed,
 or, in version 2 only, if another of its partitions has the commit marker. --abort hides them for good.
-The wrong choice leaves a transaction half committed. The command needs the right to alter the cluster.`
+The wrong choice leaves a transaction half committed. The command needs the right to alter the cluster.
+
+A choice that contradicts a stored decision is refused. In version 1, a partition may have another
+transaction of the same producer open than the decided one: --other ends it in that partition alone.`
 
 func (a *app) resolveCommand() *cobra.Command {
 	o := ending{resolve: true}
@@ -56,6 +60,8 @@ func (a *app) resolveCommand() *cobra.Command {
 		Example: "  holdfast txn resolve billing-1 --commit --dry-run\n  holdfast txn resolve --producer-id 1007 --abort --yes"}, &o)
 	cmd.Flags().BoolVar(&o.commit, "commit", false, "readers get its records")
 	cmd.Flags().BoolVar(&o.abort, "abort", false, "readers never get its records")
+	cmd.Flags().StringSliceVar(&o.other, "other", nil,
+		"end only what is open in these partitions, such as orders-0: it is another transaction")
 	return cmd
 }
 
@@ -90,6 +96,10 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	if o.commit {
 		verb, done, effect = "commit", "committed", "would get what is left of it"
 	}
+	if t.Coordinator >= 0 && t.Decision != "" && t.Decision != verb {
+		return command.WithFix(fmt.Errorf("transaction %s cannot be %s, because its %s is decided", t.Name(), done, t.Decision),
+			"%s", t.Advice(false))
+	}
 	a.Talk("%s", t.head()+t.table())
 	if o.dryRun {
 		return a.printEnded(ended{t, "would-" + verb, a.Target})
@@ -110,10 +120,12 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 			return fmt.Errorf("that transaction has ended meanwhile, and its producer has begun another: nothing was changed")
 		}
 	}
-	if err := a.decide(ctx, t, o.commit); err != nil {
+	if err := a.decide(ctx, t, o); err != nil {
 		return fmt.Errorf("%s %s: %w", verb, o.choice, err)
 	}
-	a.awaitMarkers(ctx, adm, t)
+	if len(o.other) == 0 { // otherwise the leaders have answered for their markers, and the rest stays open
+		a.awaitMarkers(ctx, adm, t)
+	}
 	return a.printEnded(ended{t, done, a.Target})
 }
 
@@ -148,8 +160,25 @@ func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*Transact
 		return nil, f.List[0].refusal(o.resolve, len(f.List) > 1)
 	case len(fits[0].Partitions) == 0:
 		return nil, fmt.Errorf("%s has joined no partition that this login may describe", o.choice)
+	case len(o.other) > 0:
+		return fits[0].otherIn(o.other)
 	}
 	return fits[0], nil
+}
+
+// otherIn is what is open in some of its partitions, as a transaction that no coordinator knows.
+func (t *Transaction) otherIn(names []string) (*Transaction, error) {
+	other := *t
+	other.Coordinator, other.Decision, other.Partitions = -1, "", nil
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		at := slices.IndexFunc(t.Partitions, func(p *Partition) bool { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) == name })
+		if at < 0 || !t.Partitions[at].Ambiguous {
+			return nil, command.WithFix(fmt.Errorf("--other %s: no other transaction of this producer can be open there", command.Clean(name)),
+				"`%s` warns of the partitions where one can.", t.named("txn describe", false))
+		}
+		other.Partitions = append(other.Partitions, t.Partitions[at])
+	}
+	return &other, nil
 }
 
 // refusal says why it cannot be aborted, or resolved.
@@ -169,7 +198,11 @@ func (t *Transaction) refusal(resolve, several bool) error {
 }
 
 // decide has the coordinator end it, and then each leader that has it in doubt.
-func (a *app) decide(ctx context.Context, t *Transaction, commit bool) error {
+func (a *app) decide(ctx context.Context, t *Transaction, o ending) error {
+	commit, scope := o.commit, int32(-1)
+	if len(o.other) > 0 {
+		scope = delivery.PartitionOnly
+	}
 	if t.Coordinator >= 0 {
 		joined := max(0, slices.IndexFunc(t.Partitions, func(p *Partition) bool { return p.joined }))
 		if err := a.writeMarker(ctx, t.Coordinator, t.marker(t.Partitions[joined], commit, delivery.CoordinatorOnly)); err != nil {
@@ -177,12 +210,16 @@ func (a *app) decide(ctx context.Context, t *Transaction, commit bool) error {
 		}
 	}
 	for _, p := range t.Partitions {
-		if p.Doubt == "" {
+		if p.Doubt == "" && len(o.other) == 0 {
 			continue
 		}
-		err := a.writeMarker(ctx, p.Leader, t.marker(p, commit, -1))
+		err := a.writeMarker(ctx, p.Leader, t.marker(p, commit, scope))
 		if t.Coordinator >= 0 && errors.Is(err, kerr.InvalidTxnState) {
 			continue // the coordinator's own marker was faster
+		}
+		if p.Ambiguous && len(o.other) == 0 && errors.Is(err, kerr.InvalidTxnState) {
+			return command.WithFix(fmt.Errorf("topic %s partition %d: %w", p.Topic, p.Partition, err),
+				"If the records from offset %d on are of another transaction, add --other %s-%d.", p.First, p.Topic, p.Partition)
 		}
 		if err != nil {
 			return command.WithFix(fmt.Errorf("topic %s partition %d: %w", p.Topic, p.Partition, err),

@@ -28,6 +28,8 @@ type Transaction struct {
 	Stuck bool `json:"stuck"`
 	// Doubt says why it is in doubt.
 	Doubt string `json:"doubt,omitempty"`
+	// Decision is what its coordinator has stored for one in doubt, or for one that cannot be told from it: commit or abort.
+	Decision string `json:"stored_decision,omitempty"`
 	// Weak says that a power cut may take a part of it.
 	Weak bool `json:"weak"`
 	// Partitions are those that have no marker yet.
@@ -152,6 +154,7 @@ func merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 			t.Stuck = t.Stuck || r.IsOverdue(o)
 		}
 	}
+	noteDecisions(list, described)
 	for _, t := range list {
 		slices.SortFunc(t.Partitions, func(p, q *Partition) int {
 			return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
@@ -161,6 +164,24 @@ func merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 		return cmp.Or(cmp.Compare(y.AgeMs, x.AgeMs), cmp.Compare(x.ID, y.ID), cmp.Compare(x.Producer, y.Producer))
 	})
 	return list
+}
+
+// decisions are the results that a coordinator's states stand for.
+var decisions = map[string]string{
+	statePrepareCommit: "commit", "CompleteCommit": "commit", statePrepareAbort: "abort", "CompleteAbort": "abort",
+}
+
+// noteDecisions gives the transactions in doubt the decisions that may be theirs.
+func noteDecisions(list []*Transaction, described []kadm.DescribedTransaction) {
+	stored := map[producer]string{}
+	for _, d := range described {
+		stored[producer{d.ProducerID, d.ProducerEpoch}] = decisions[d.State]
+	}
+	for _, t := range list {
+		if t.IsInDoubt() && (t.Coordinator >= 0 || slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return p.Ambiguous })) {
+			t.Decision = stored[producer{t.Producer, t.Epoch}]
+		}
+	}
 }
 
 func ofCoordinator(d *kadm.DescribedTransaction, now time.Time) *Transaction {
@@ -178,6 +199,9 @@ func (t *Transaction) learn(x *verdict.Transaction) {
 	t.Version, t.number, t.Stuck = x.Version, x.Number, x.IsStuck()
 	if x.InDoubt {
 		t.State, t.Doubt = stateInDoubt, "its coordinator has lost records, and a decision may be among them"
+		if decisions[x.State] != "" {
+			t.Doubt = "its coordinator has lost records, and a later transaction of its producer may be among them"
+		}
 	}
 	for _, cut := range x.Cut {
 		if p := t.places[place{cut.Topic, int32(cut.Partition)}]; p != nil {

@@ -93,6 +93,9 @@ func (a *app) print(f *Findings, text func(wide bool) error) error {
 // Standing is its state, with what is unusual about it.
 func (t *Transaction) Standing() string {
 	text := t.State
+	if t.Decision != "" && t.Coordinator >= 0 {
+		text += ", " + t.Decision + " is decided"
+	}
 	if t.Stuck {
 		text += ", stuck"
 	}
@@ -282,6 +285,9 @@ func (t *Transaction) Advice(several bool) string {
 		return "It is decided, and nobody can change that. It ends by itself when these partitions take writes."
 	case stateInDoubt:
 		resolve := t.named("txn resolve", several)
+		if t.Decision != "" {
+			return t.adviceOfDecided(resolve)
+		}
 		proof := "from its log or from\nthe records"
 		if t.Version >= 2 {
 			proof = "or whether its other\npartitions have a commit marker"
@@ -293,4 +299,12 @@ func (t *Transaction) Advice(several bool) string {
 			"If all are up and none knows it, it is in doubt seconds after a recovery of theirs, or else in about a minute."
 	}
 	return "Nothing of this id is open at its coordinator."
+}
+
+// adviceOfDecided is for one in doubt whose coordinator has a decision.
+func (t *Transaction) adviceOfDecided(resolve shell.Command) string {
+	return fmt.Sprintf("It is in doubt: %s.\nThe last stored decision of this producer is to %s. This carries it out:\n  %s\n"+
+		"If the records show that a partition has another transaction open, end that one first:\n"+
+		"  %s --other TOPIC-PARTITION, with --commit or --abort",
+		command.Clean(t.Doubt), t.Decision, resolve.With("--"+t.Decision), resolve)
 }

@@ -126,6 +126,8 @@ func (a *applier) apply(r Record) error {
 // levelOf is the lowest feature level that allows the kind and the version of a record.
 func levelOf(r Record) FeatureLevel {
 	switch kind, version := r.Kind(), r.version(); {
+	case (kind == KindPartition || kind == KindPartitionChange) && version > 4:
+		return LevelKeepsKnown
 	case kind >= KindDemotion:
 		return LevelDemotion
 	case kind >= KindTopicFate, kind == KindTopic && version > 2:

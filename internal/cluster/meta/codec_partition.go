@@ -10,6 +10,8 @@ import (
 
 func (p *PartitionRecord) version() uint8 {
 	switch {
+	case p.Forced != nil && p.Forced.Whole:
+		return 5
 	case p.Move != NoMove || p.Narrowed:
 		return 4
 	case p.Regrow != 0:
@@ -22,6 +24,8 @@ func (p *PartitionRecord) version() uint8 {
 
 func (c *PartitionChange) version() uint8 {
 	switch {
+	case c.Fields&SetForced != 0 && c.Forced != nil && c.Forced.Whole:
+		return 5
 	case c.Fields&^setAllV3 != 0:
 		return 4
 	case c.Fields&^setAllV2 != 0:
@@ -101,6 +105,9 @@ func (p *PartitionRecord) fields(dst []byte, set PartitionFields) []byte {
 	if set&SetMove != 0 {
 		dst = bin.AppendBool(bin.AppendUvarint(dst, uint32(p.Move)), p.Narrowed)
 	}
+	if set&SetForced != 0 && p.Forced != nil && p.Forced.Whole {
+		dst = bin.AppendUvarint(dst, uint32(p.Forced.LostBefore))
+	}
 	return dst
 }
 
@@ -128,6 +135,7 @@ func decodePartition(version uint8, r *bin.Reader) *PartitionRecord {
 	p := new(PartitionRecord)
 	p.decodeHead(r)
 	p.decodeFields(r, fieldsOf(version))
+	p.decodeWhole(r, version)
 	return p
 }
 
@@ -136,7 +144,20 @@ func decodePartitionChange(version uint8, r *bin.Reader) *PartitionChange {
 	c.decodeHead(r)
 	c.Fields = PartitionFields(bounded(r, uint32(fieldsOf(version))))
 	c.decodeFields(r, c.Fields)
+	c.decodeWhole(r, version)
 	return c
+}
+
+// decodeWhole reads what version 5 adds. Only a recovery without a loss is written in it.
+func (p *PartitionRecord) decodeWhole(r *bin.Reader, version uint8) {
+	switch {
+	case version < 5:
+	case p.Forced == nil:
+		r.Fail(fmt.Errorf("version 5 without a recovery: %w", errValue))
+	default:
+		p.Forced.Whole = true
+		p.Forced.LostBefore = kafka.LeaderEpoch(bounded(r, math.MaxInt32))
+	}
 }
 
 func (p *PartitionRecord) decodeHead(r *bin.Reader) {

@@ -132,6 +132,9 @@ func (p *PartitionRecord) String() string {
 	}
 	if f := p.Forced; f != nil {
 		s += fmt.Sprintf(" forced in e%d at offset %d (%s)", f.LeaderEpoch, f.Cut, f.Reason)
+		if f.Whole {
+			s += fmt.Sprintf(" whole since e%d", f.LostBefore)
+		}
 	}
 	if p.Regrow > 0 {
 		s += fmt.Sprintf(" regrows to %d", p.Regrow)

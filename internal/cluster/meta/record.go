@@ -288,6 +288,28 @@ type ForcedRecovery struct {
 	Cut    kafka.Offset
 	At     kafka.Timestamp
 	Reason string
+	// Whole says that the chosen replica had every acknowledged record. LostBefore is then the LostAt of the recovery before.
+	Whole      bool
+	LostBefore kafka.LeaderEpoch
+}
+
+// LostAt is the first leader epoch after the last recovery that may have lost records; 0: there was none. f may be nil.
+func (f *ForcedRecovery) LostAt() kafka.LeaderEpoch {
+	switch {
+	case f == nil:
+		return 0
+	case f.Whole:
+		return f.LostBefore
+	}
+	return f.LeaderEpoch
+}
+
+// RecoveredAt is the first leader epoch after the last recovery of any kind; 0: there was none. f may be nil.
+func (f *ForcedRecovery) RecoveredAt() kafka.LeaderEpoch {
+	if f == nil {
+		return 0
+	}
+	return f.LeaderEpoch
 }
 
 // IsReassigning reports whether replicas are being added or taken away.

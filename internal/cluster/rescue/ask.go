@@ -27,13 +27,18 @@ const (
 
 // Ask looks for the cluster at every address that the metadata here knows, this broker's own too: the directory may be a
 // copy. Secrets are those that the brokers may share. The answers are in the order of broker ids, one for each.
-func (d *Directory) Ask(ctx context.Context, secrets []auth.Secret) []survivor.Answer {
+// Those of the bootstrap addresses at which the cluster answers follow: all voters may have changed since this broker left.
+func (d *Directory) Ask(ctx context.Context, secrets []auth.Secret, bootstrap ...string) []survivor.Answer {
 	if len(secrets) == 0 {
 		secrets = []auth.Secret{auth.NewSecret(d.o.Env.Rand)} // a wrong one still shows who runs
 	}
 	brokers := d.remains.Image.Brokers()
-	answers := make([]survivor.Answer, len(brokers))
-	sideBySide(len(brokers), func(i int) {
+	answers := make([]survivor.Answer, len(brokers)+len(bootstrap))
+	sideBySide(len(answers), func(i int) {
+		if i >= len(brokers) {
+			answers[i] = d.askWithAny(ctx, bootstrap[i-len(brokers)], secrets)
+			return
+		}
 		b := brokers[i]
 		found := make([]survivor.Answer, len(b.Endpoints))
 		sideBySide(len(found), func(n int) {
@@ -46,7 +51,8 @@ func (d *Directory) Ask(ctx context.Context, secrets []auth.Secret) []survivor.A
 		}
 		answers[i].Broker = b.ID
 	})
-	return answers
+	more := slices.DeleteFunc(answers[len(brokers):], func(a survivor.Answer) bool { return a.State == survivor.Silent })
+	return answers[:len(brokers)+len(more)]
 }
 
 func (d *Directory) askWithAny(ctx context.Context, address string, secrets []auth.Secret) (a survivor.Answer) {
@@ -67,7 +73,7 @@ func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secre
 		Self: func() auth.Identity { return self }})
 	defer peers.Close()
 
-	a := survivor.Answer{Address: address}
+	a := survivor.Answer{Broker: kafka.NoBroker, Address: address}
 	probe, who := wire.NewFoundingProbeRequest(), wire.NewFoundingProbeResponse()
 	err := peers.At(address).Do(ctx, wire.KeyFoundingProbe, 0, &probe, &who)
 	refused, isRefusal := errors.AsType[*auth.RefusedError](err)
@@ -80,6 +86,7 @@ func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secre
 		a.State, a.Reason = survivor.Refuses, refused.Reason
 	case err == nil && who.State.ClusterID == id.ClusterID:
 		voter := quorum.Voter{Node: kafka.BrokerID(who.State.BrokerID), Directory: who.State.DirectoryID}
+		a.Broker = voter.Node
 		a.State, a.Leader = whoLeads(ctx, peers, voter.Node)
 		if d.mayVote(voter) {
 			a.Vote = voter.Directory

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/rescue/survivor"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/datadir"
 )
 
@@ -25,9 +26,11 @@ type Options struct {
 type Directory struct {
 	o        Options
 	held     *datadir.Held
-	remains  *quorum.Remains // nil: the directory was on its way into another founding
-	founding kafka.Founding  // the next one
-	asCopy   bool            // it begins a cluster with another id
+	remains  *quorum.Remains    // nil: the directory was on its way into another founding
+	founding kafka.Founding     // the next one
+	asCopy   bool               // it begins a cluster with another id
+	stale    bool               // the cluster has gone on without it
+	journal  *datadir.Rehearsal // from Plan on
 }
 
 // Open locks the directory and reads what it knows of the cluster. Nothing is changed.
@@ -86,6 +89,14 @@ func (d *Directory) AsCopy() error {
 	return nil
 }
 
+// AsStale says that the cluster may have acknowledged records after this directory last heard of it.
+func (d *Directory) AsStale() { d.stale = true }
+
+// Batches reads a partition as its broker will find it. It comes after Plan.
+func (d *Directory) Batches(id kafka.TopicIDPartition, each func([]byte, record.Header) error) error {
+	return d.journal.Batches(id, each)
+}
+
 // IsCopy reports whether the directory is on its way into a cluster of its own.
 func (d *Directory) IsCopy() bool { return d.asCopy }
 
@@ -135,9 +146,16 @@ func (d *Directory) Plan(others []kafka.BrokerID, remake bool) (*survivor.Plan, 
 	if err != nil {
 		return nil, err
 	}
+	d.journal = journal
+	unsynced, err := journal.Unsynced()
+	if err != nil {
+		return nil, err
+	}
+	// The original of a copy has gone on, and the files of a backup may be of different moments.
+	mayLack := func(id kafka.TopicIDPartition) bool { return d.stale || d.asCopy || unsynced(id) }
 	id := d.held.Identity()
 	return survivor.Decide(d.remains.Image, survivor.Options{Self: id.NodeID, Directory: id.DirectoryID, Founding: d.founding, Others: others, Remake: remake,
-		High: journal.High, At: kafka.Timestamp(d.o.Env.Clock.Now().UnixMilli())})
+		High: journal.High, MayLack: mayLack, At: kafka.Timestamp(d.o.Env.Clock.Now().UnixMilli())})
 }
 
 // Found founds the cluster anew, as planned. It is repeated until it succeeds; once it is

@@ -13,7 +13,9 @@
 //     Once a later load of the shard has added markers, those of earlier loads are sent no more.
 //  3. A marker that a leader has kept waiting goes on in other requests than new ones, which it would hold up.
 //  4. A transaction is in doubt only if every coordinator has answered, and none knows it. A leader ends one by itself only
-//     with a result that the producer's epoch proves, whatever the durability of its topic.
+//     with a result that the producer's epoch or the transaction's number proves, whatever the durability of its topic.
+//  5. An operator ends a transaction against a stored decision only if it is another one: by its number, or, where nobody can
+//     tell, by the operator's word for that one partition.
 //
 // # File map
 //

@@ -23,6 +23,12 @@ const (
 // whichever one of the same producer epoch is open in the partition that the request names.
 const CoordinatorOnly = -2
 
+// PartitionOnly, in the same place, is the operator's word that the partition has another transaction open than the coordinator's.
+const PartitionOnly = -3
+
+// AnotherNumber stands for that word in a Question. No transaction has it.
+const AnotherNumber = -1
+
 // Question is a transaction as one partition knows it.
 type Question struct {
 	Partition kafka.TopicIDPartition
@@ -68,10 +74,19 @@ func Judge(action Action, q Question, f txn.Finding) (Answer, Step) {
 	listed := slices.ContainsFunc(f.Partitions, func(p txn.Partition) bool {
 		return p.ID == q.Partition.TopicID && p.Index == q.Partition.Partition
 	})
+	answer := Answer{Finding: Pending, TransactionalID: f.TransactionalID}
+	if q.Number == AnotherNumber && (same || !q.InDoubt && f.Outcome != txn.InDoubt && f.Outcome != txn.Unknown) {
+		return answer.refused("is the one that is open in this partition, and cannot be ended there alone"), NoStep
+	}
+	if why := contradiction(action, f); why != "" && (same || q.Number == 0) {
+		return answer.refused(why), NoStep
+	}
+	if same && f.Decision != txn.Unknown && (f.Outcome == txn.Unknown || f.Outcome == txn.InDoubt && action == Ask) {
+		return answer.decided(f, false), NoStep
+	}
 	if f.Outcome == txn.Unknown || !same && (q.Number != 0 || !listed) {
 		return Answer{}, NoStep
 	}
-	answer := Answer{Finding: Pending, TransactionalID: f.TransactionalID}
 	switch {
 	case f.Outcome == txn.InDoubt && action == Ask:
 		answer.Finding = Doubted
@@ -85,21 +100,27 @@ func Judge(action Action, q Question, f txn.Finding) (Answer, Step) {
 		return Answer{}, NoStep
 	case f.Outcome == txn.Open:
 	default:
-		return answer.decided(action, f, listed && !q.InDoubt), NoStep
+		return answer.decided(f, listed && !q.InDoubt), NoStep
 	}
 	return answer, NoStep
 }
 
-// decided answers for a transaction whose result stands. coming says that the partition will get its marker.
-func (a Answer) decided(action Action, f txn.Finding, coming bool) Answer {
-	commit := f.Outcome == txn.Committing || f.Outcome == txn.Committed
+// contradiction says why an action goes against the stored decision; it is empty if it does not.
+func contradiction(action Action, f txn.Finding) string {
 	switch {
-	case commit && action == Abort:
-		return a.refused("cannot be aborted, because its commit is decided" + outstanding(f.Partitions))
-	case !commit && action == Commit:
-		return a.refused("cannot be committed, because its abort is decided" + outstanding(f.Partitions))
+	case f.Decision == txn.Committed && action == Abort:
+		return "cannot be aborted, because its commit is decided" + outstanding(f.Partitions)
+	case f.Decision == txn.Aborted && action == Commit:
+		return "cannot be committed, because its abort is decided" + outstanding(f.Partitions)
+	}
+	return ""
+}
+
+// decided answers for a transaction whose result stands. coming says that the partition will get its marker.
+func (a Answer) decided(f txn.Finding, coming bool) Answer {
+	switch {
 	case coming:
-	case commit:
+	case f.Decision == txn.Committed:
 		a.Finding = Committed
 	default:
 		a.Finding = Aborted

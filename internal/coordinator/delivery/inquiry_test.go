@@ -44,6 +44,8 @@ func situations() (list []situation) {
 func (s situation) play(fault string) (Answer, Step, Move) {
 	q := Question{Partition: kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}, InDoubt: s.inDoubt}
 	f := txn.Finding{Outcome: s.outcome, TransactionalID: "id", Transaction: txn.Transaction{Number: 2}, Sole: s.sole}
+	f.Decision = map[txn.Outcome]txn.Outcome{txn.Committing: txn.Committed, txn.Committed: txn.Committed,
+		txn.Aborting: txn.Aborted, txn.Aborted: txn.Aborted}[s.outcome]
 	if s.numbered {
 		q.Number = map[bool]int64{true: 1, false: 2}[s.earlier]
 	}
@@ -57,7 +59,7 @@ func (s situation) play(fault string) (Answer, Step, Move) {
 	case fault == "silence means unknown" && s.silent:
 		shards = 0
 	case fault == "an operator bypasses the coordinator" && action != Ask:
-		f.Outcome = txn.Unknown
+		f = txn.Finding{}
 	}
 	in := NewInquiry(action, []Question{q}, shards)
 	request := in.Request()
@@ -141,5 +143,32 @@ func TestInquiry_WhatNobodyRemembers(t *testing.T) {
 	in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0, 7, -1}, Results: make([]wire.FindTransactionsResponseResult, 1)})
 	if move := in.Move(0); move != Doubt {
 		t.Errorf("move %v", move)
+	}
+}
+
+// A coordinator that has lost records, or has had several transactions in the epoch, has stored the commit of number 2.
+func TestJudge_KeepsAStoredDecision(t *testing.T) {
+	for _, outcome := range []txn.Outcome{txn.InDoubt, txn.Unknown} {
+		for name, c := range map[string]struct {
+			action Action
+			number int64
+			want   Move
+		}{
+			"the number proves it":       {Ask, 2, CommitHere},
+			"an abort of that one":       {Abort, 2, Leave},
+			"an abort of what may be it": {Abort, 0, Leave},
+			"its commit":                 {Commit, 0, CommitHere},
+			"a later one":                {Abort, 3, AbortHere},
+			"the operator's word":        {Abort, AnotherNumber, AbortHere},
+			"nothing proves it":          {Ask, 0, Doubt},
+		} {
+			q := Question{Number: c.number, InDoubt: true}
+			answer, _ := Judge(c.action, q, txn.Finding{Outcome: outcome, Decision: txn.Committed, Transaction: txn.Transaction{Number: 2}})
+			in := NewInquiry(c.action, []Question{q}, 1)
+			in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
+			if got := in.Move(0); got != c.want {
+				t.Errorf("outcome %d, %s: move %d, want %d", outcome, name, got, c.want)
+			}
+		}
 	}
 }

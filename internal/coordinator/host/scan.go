@@ -37,7 +37,7 @@ func scanPiece(p *partition.Partition, from, to kafka.Offset, fn func(effect.Sto
 			err = record.ErrTruncated
 		}
 		if err == nil {
-			err = eachOf(batches[:h.Size()], h, fn)
+			err = EachOf(batches[:h.Size()], h, fn)
 		}
 		if err != nil {
 			return from, fmt.Errorf("read %s-%d at %d: %w", p.Topic(), p.ID().Partition, h.BaseOffset, err)
@@ -47,7 +47,8 @@ func scanPiece(p *partition.Partition, from, to kafka.Offset, fn func(effect.Sto
 	return end, nil
 }
 
-func eachOf(b []byte, h record.Header, fn func(effect.Stored) error) error {
+// EachOf calls fn with every record of one batch, or with its marker or gap.
+func EachOf(b []byte, h record.Header, fn func(effect.Stored) error) error {
 	if err := record.Verify(b); err != nil {
 		return err
 	}

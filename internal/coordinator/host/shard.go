@@ -39,7 +39,7 @@ type Shard[M Machine[A], A any] struct {
 	part   *partition.Partition
 	epoch  kafka.LeaderEpoch
 	number uint64
-	forced kafka.LeaderEpoch
+	forced *meta.ForcedRecovery
 	done   chan struct{}
 	// load is nil once the loading has ended. It is the loader's.
 	load *load[M]
@@ -72,10 +72,7 @@ type Shard[M Machine[A], A any] struct {
 // newShard is called when whoever had the partition before has stopped: what that has
 // written is below o.LogEnd, also if it wrote it in the new epoch.
 func newShard[M Machine[A], A any](h *Host[M, A], p *partition.Partition, o partition.Offsets, forced *meta.ForcedRecovery) *Shard[M, A] {
-	s := &Shard[M, A]{h: h, part: p, epoch: o.Epoch, number: h.made.Add(1), forced: kafka.NoLeaderEpoch, done: make(chan struct{})}
-	if forced != nil {
-		s.forced = forced.LeaderEpoch
-	}
+	s := &Shard[M, A]{h: h, part: p, epoch: o.Epoch, number: h.made.Add(1), forced: forced, done: make(chan struct{})}
 	s.load = &load[M]{part: p, epoch: o.Epoch, end: o.LogEnd, began: h.o.Clock.Now()}
 	s.due.Store(never)
 	s.mu.calls = make(map[effect.CallID]*Ticket)
@@ -95,9 +92,8 @@ func (s *Shard[M, A]) Epoch() kafka.LeaderEpoch { return s.epoch }
 // Load numbers the shards of a host in the order in which it made them. One leader epoch may have several.
 func (s *Shard[M, A]) Load() uint64 { return s.number }
 
-// Forced is the leader epoch that the partition's last forced recovery began, NoLeaderEpoch if there was none.
-// What followed a record of an earlier epoch may be lost.
-func (s *Shard[M, A]) Forced() kafka.LeaderEpoch { return s.forced }
+// Forced is the partition's last forced recovery, nil if there was none.
+func (s *Shard[M, A]) Forced() *meta.ForcedRecovery { return s.forced }
 
 // Done is closed when the shard is dropped.
 func (s *Shard[M, A]) Done() <-chan struct{} { return s.done }

@@ -26,9 +26,9 @@
 //  5. A repeated EndTxn gets the first answer from any coordinator, until the id's next end or InitProducerID.
 //  6. A load never shortens a timeout, and no wall clock ends a transaction.
 //  7. An id is what its last record says, so every compaction of the log replays to the same state.
-//  8. After a forced recovery of the log (Settings.TruncatedAt) no producer id from before it is used again, and a
-//     transaction whose end may be lost is in doubt: only Resolve ends it. So it is with every id whose last record lies
-//     before a gap.
+//  8. After a forced recovery of the log no producer id from before it begins or extends a transaction. If the log was cut
+//     (Settings.TruncatedAt, or a gap behind the id's last record), a transaction whose end may be lost is in doubt: only
+//     Resolve ends it, and never against a stored decision.
 //  9. Ids take at most Settings.MaxBytes of the heap, and with their partitions a quarter more. Nothing that ends a
 //     transaction is refused for its size, and a batch never exceeds Settings.MaxBatchBytes.
 //  10. Nothing is written that the log has no room for (At). On a full disk transactions end, and none begins.

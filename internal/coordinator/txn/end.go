@@ -27,6 +27,16 @@ type endRequest struct {
 }
 
 func (q endRequest) try(o *operation, e *entry) kafka.ErrorCode {
+	code := q.judge(o, e)
+	if code == kafka.ErrInvalidProducerIDMapping && q.step == committed && (o.recovered || e != nil && e.trust == outdated) {
+		// The commit may have succeeded before the recovery. At the other code a client aborts and writes the records again,
+		// and Flink, which repeats the commit of its checkpoint at every start, never starts.
+		return kafka.ErrProducerFenced
+	}
+	return code
+}
+
+func (q endRequest) judge(o *operation, e *entry) kafka.ErrorCode {
 	if e == nil {
 		return kafka.ErrInvalidProducerIDMapping
 	}
@@ -43,6 +53,9 @@ func (q endRequest) try(o *operation, e *entry) kafka.ErrorCode {
 			return kafka.ErrInvalidTxnState
 		}
 	}
+	if e.trust == outdated && q.producer == e.txn.Producer {
+		return q.endInherited(o, e)
+	}
 	if code := e.check(q.producer); code != kafka.ErrNone {
 		return code
 	}
@@ -53,6 +66,40 @@ func (q endRequest) try(o *operation, e *entry) kafka.ErrorCode {
 		return q.abortNothing(o, e)
 	}
 	return kafka.ErrInvalidTxnState
+}
+
+// endInherited answers for the newest transaction from before a recovery, unless it is in doubt. In version 1 the request
+// may mean a later transaction of the same epoch, which only the lost brokers knew.
+func (q endRequest) endInherited(o *operation, e *entry) kafka.ErrorCode {
+	switch {
+	case e.state == Ongoing && q.step == committed && !e.sole:
+		return abortableFor(q.Version, endKnowsAbortable)
+	case e.state == Ongoing:
+		return q.end(o, e)
+	case !e.sole:
+		return kafka.ErrInvalidProducerIDMapping
+	case e.decision() != q.step:
+		return kafka.ErrInvalidTxnState
+	case q.Version >= endTakesEpoch && q.producer == e.producer:
+		return q.renew(o, e)
+	case q.Version >= endTakesEpoch: // the answer would name the producer that has taken its place
+		return kafka.ErrInvalidProducerIDMapping
+	}
+	return kafka.ErrNone
+}
+
+// renew gives a new producer id to the producer of a transaction that an operator has resolved.
+func (q endRequest) renew(o *operation, e *entry) kafka.ErrorCode {
+	switch {
+	case !o.mayEnd():
+		return kafka.ErrCoordinatorNotAvailable
+	case q.Fresh == nil:
+		return ErrNeedsProducerID
+	}
+	e.producer, e.trust = Producer{ID: *q.Fresh}, whole
+	e.last = memory{q.producer, q.step}
+	o.save(e)
+	return kafka.ErrNone
 }
 
 func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
@@ -68,7 +115,7 @@ func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
 		if !ok {
 			return ErrNeedsProducerID
 		}
-		e.producer = next
+		e.producer, e.trust = next, whole
 		markerEpoch++
 	} else if q.Connection != 0 && q.Connection < e.connection {
 		// The client has left that connection, so this may be a delayed request for the previous transaction.

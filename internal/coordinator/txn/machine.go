@@ -20,8 +20,10 @@ type Settings struct {
 	MaxBytes int
 
 	Epoch kafka.LeaderEpoch // the shard's leader epoch, which is the coordinator epoch of its markers
-	// TruncatedAt is the first leader epoch after the last forced recovery of the shard's log. 0: there was none.
+	// TruncatedAt is the first leader epoch after the last recovery that may have cut the shard's log. 0: there was none.
 	TruncatedAt kafka.LeaderEpoch
+	// RecoveredAt is the same for any recovery, also from a copy that had every record.
+	RecoveredAt kafka.LeaderEpoch
 	// FirstConnection is the Client.Connection that the broker gives next, at the time of the load. 0: unknown.
 	FirstConnection uint64
 }
@@ -45,6 +47,7 @@ type Machine struct {
 	weight     int
 	skipped    int
 	loaded     bool
+	recovered  bool // the log has had a forced recovery or a gap
 	moment     effect.Moment
 	paused     kafka.Timestamp // Tick has found no room, and looks again then
 }
@@ -57,6 +60,7 @@ func New(settings Settings) *Machine {
 	}
 	return &Machine{
 		settings: settings, entries: map[string]*entry{}, byProducer: map[kafka.ProducerID]*entry{}, busy: map[*entry]struct{}{},
+		recovered: max(settings.TruncatedAt, settings.RecoveredAt) > 0,
 	}
 }
 

@@ -400,9 +400,10 @@ func (w *model) resolve() {
 			}
 		}
 	}
-	if w.m.Describe(theID).Value.InDoubt {
+	if d := w.m.Describe(theID).Value; d.InDoubt {
 		w.stats.doubts++
-		w.call(func(m *Machine, id effect.CallID) Effects { return m.Resolve(w.now, id, theID, false) }, func(any) {})
+		commit := d.State == PrepareCommit || slices.ContainsFunc(w.carried[d.Transaction], func(each *work) bool { return each.promised })
+		w.call(func(m *Machine, id effect.CallID) Effects { return m.Resolve(w.now, id, theID, commit) }, func(any) {})
 	}
 }
 
@@ -473,6 +474,10 @@ func (w *model) step(late *[]func()) {
 	case n < 993 && w.losses:
 		*late = nil
 		w.cutCoordinator()
+	case n < 993 && w.remakes: // a recovery from a copy that has every record
+		w.settings.RecoveredAt = w.settings.Epoch + 1
+		w.changes++
+		w.load()
 	case n < 996 && w.losses:
 		w.cutShelf(w.shelves[n%2])
 	default:

@@ -28,15 +28,15 @@ func (m *Machine) Abort(now kafka.Timestamp, id effect.CallID, transactionalID s
 }
 
 // Resolve ends a transaction that is in doubt as an operator says. The reply is an *Admission: none, also for a repetition;
-// INVALID_TXN_STATE if it is not in doubt; TRANSACTIONAL_ID_NOT_FOUND.
+// INVALID_TXN_STATE if it is not in doubt, or if the opposite is stored; TRANSACTIONAL_ID_NOT_FOUND.
 func (m *Machine) Resolve(now kafka.Timestamp, id effect.CallID, transactionalID string, commit bool) Effects {
 	try := func(o *operation, e *entry) kafka.ErrorCode {
 		switch {
 		case e == nil:
 			return kafka.ErrTransactionalIDNotFound
-		case e.trust == outdated && e.cause == ByResolution && e.commit == commit:
+		case e.trust != inDoubt && e.state != Ongoing && e.cause == ByResolution && e.commit == commit:
 			return kafka.ErrNone
-		case e.trust != inDoubt:
+		case e.trust != inDoubt, e.state.Ending() && e.commit != commit:
 			return kafka.ErrInvalidTxnState
 		case !o.mayEnd():
 			return kafka.ErrCoordinatorNotAvailable
@@ -63,7 +63,7 @@ const (
 	InDoubt
 )
 
-// Finding answers Inquire. Only Outcome is set if no id's newest transaction has that producer id and epoch.
+// Finding answers Inquire. It is zero if no id knows a transaction with that producer id and epoch.
 type Finding struct {
 	Outcome         Outcome
 	TransactionalID string
@@ -73,19 +73,28 @@ type Finding struct {
 	// Sole says that no other transaction has had this producer id and epoch. Without it, a partition that has lost
 	// markers may be asking about an earlier transaction than the one that is open or ending.
 	Sole bool
+	// Decision is the result that the log has for Transaction, whatever Outcome says: Committed, Aborted or Unknown.
+	Decision Outcome
 }
 
 // Inquire finds the transaction whose batches carry p.
 func (m *Machine) Inquire(p Producer) effect.Read[Finding] {
 	e := m.byProducer[p.ID]
-	if e == nil || e.txn.Producer != p {
+	switch {
+	case e != nil && e.txn.Producer == p:
+	case e != nil && e.last == memory{p, committed}: // the one before the newest
+		before := Transaction{Producer: p, Number: e.txn.Number - 1}
+		return effect.Read[Finding]{After: e.seq, Value: Finding{TransactionalID: e.id, Transaction: before, Decision: Committed}}
+	default:
 		return effect.Read[Finding]{After: m.seq}
 	}
 	return effect.Read[Finding]{After: e.seq, Value: Finding{
 		Outcome: e.outcome(), TransactionalID: e.id, Transaction: e.txn, MarkerEpoch: e.markerEpoch,
-		Partitions: append([]Partition(nil), e.partitions...), Sole: e.sole,
+		Partitions: append([]Partition(nil), e.partitions...), Sole: e.sole, Decision: decisions[e.decision()],
 	}}
 }
+
+var decisions = [...]Outcome{noStep: Unknown, committed: Committed, aborted: Aborted}
 
 func (e *entry) outcome() Outcome {
 	switch {

@@ -16,6 +16,7 @@ import (
 func (m *Machine) Replay(r effect.Stored) error {
 	invariant.Check(!m.loaded, "txn: replay after Loaded")
 	if r.Kind == effect.Gap {
+		m.recovered = true
 		for _, e := range m.entries { // the next record of any of them may have been there
 			e.distrust()
 		}
@@ -42,8 +43,12 @@ func (m *Machine) Replay(r effect.Stored) error {
 		return err
 	}
 	e := &entry{id: id, saved: s}
-	if r.LeaderEpoch < m.settings.TruncatedAt {
+	switch {
+	case r.LeaderEpoch < m.settings.TruncatedAt:
 		e.distrust()
+	case r.LeaderEpoch < m.settings.RecoveredAt:
+		// Its transaction ends as it would have. But nobody can rule out that the lost brokers gave out later epochs.
+		e.trust = max(e.trust, outdated)
 	}
 	m.entries[id] = e
 	return nil
@@ -57,7 +62,7 @@ func (e *entry) distrust() {
 	if e.state == Ongoing || e.state.Ending() && e.markerEpoch == e.txn.Epoch {
 		e.trust = inDoubt
 	}
-	if e.txn.Version == 1 {
+	if e.txn.Version == 1 && e.producer == e.txn.Producer { // otherwise its epoch was over
 		e.sole = false
 	}
 	if e.last.of == e.producer {

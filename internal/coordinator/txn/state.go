@@ -112,6 +112,17 @@ func (e *entry) check(p Producer) kafka.ErrorCode {
 	return kafka.ErrInvalidProducerIDMapping
 }
 
+// decision is the stored result of the newest transaction.
+func (e *entry) decision() step {
+	switch {
+	case e.txn.Number == 0, e.state == Ongoing:
+		return noStep
+	case e.commit:
+		return committed
+	}
+	return aborted
+}
+
 // successor is the producer that follows the present one. ok is false if that takes a new producer id and there is none.
 func (e *entry) successor(fresh *kafka.ProducerID) (next Producer, ok bool) {
 	if e.producer.Epoch < lastEpoch && e.trust == whole {

@@ -110,10 +110,10 @@ func (c *Coordinator) EndTxn(from txn.Client, q *wire.EndTxnRequest) *Call {
 	})
 }
 
-// truncated reports whether a recovery was forced on a partition since it joined a transaction.
+// truncated reports whether a partition may have lost records since it joined a transaction.
 func (c *Coordinator) truncated(p txn.Partition) bool {
 	state, known := c.o.Image().Partition(kafka.TopicIDPartition{TopicID: p.ID, Partition: p.Index})
-	return known && state.Forced != nil && state.Forced.LeaderEpoch > p.LeaderEpoch
+	return known && state.Forced.LostAt() > p.LeaderEpoch
 }
 
 // PartitionIn is a partition of a topic as a transaction keeps it. The topic may be nil.

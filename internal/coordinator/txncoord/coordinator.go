@@ -91,7 +91,7 @@ func (c *Coordinator) newMachine(s *shard) *txn.Machine {
 	}
 	return txn.New(txn.Settings{MaxTimeout: settings.MaxTimeout, IDExpiration: settings.IDExpiration,
 		MaxBatchBytes: int(min(int64(topic.MaxMessageBytes), topic.SegmentBytes)), MaxBytes: heapMax / shards,
-		Epoch: s.Epoch(), TruncatedAt: s.Forced(), FirstConnection: c.o.Accepted() + 1})
+		Epoch: s.Epoch(), TruncatedAt: s.Forced().LostAt(), RecoveredAt: s.Forced().RecoveredAt(), FirstConnection: c.o.Accepted() + 1})
 }
 
 // act sends the markers of decisions that are committed.

@@ -54,7 +54,7 @@ func inquire(m *txn.Machine, q *wire.FindTransactionsRequest) (all effect.Read[[
 	for i := range q.Transactions {
 		one := m.Inquire(delivery.QuestionOf(&q.Transactions[i]).Producer)
 		all.After = max(all.After, one.After)
-		if one.Value.Outcome != txn.Unknown {
+		if one.Value.TransactionalID != "" {
 			all.Value = append(all.Value, found{i, one.Value})
 		}
 	}

@@ -1,6 +1,7 @@
 package txncoord
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -219,7 +220,19 @@ type Result struct {
 // End commits or aborts a producer's transaction that has written to a partition. Any broker can have the coordinator do
 // it; one that is in doubt in the partition needs the partition's leader.
 func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
+	return in.end(ctx, at, by, commit, 0)
+}
+
+// EndInPartition is End on the operator's word that the partition has another transaction open than the coordinator's.
+// The word does not count where the epoch or the number proves it wrong.
+func (in *Inspector) EndInPartition(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
+	return in.end(ctx, at, by, commit, delivery.AnotherNumber)
+}
+
+// end takes number for that of the open transaction, unless the leader knows it.
+func (in *Inspector) end(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool, number int64) Result {
 	question, here, code := in.lookUp(at, by)
+	question.Number = cmp.Or(question.Number, number)
 	answer, move := in.order(ctx, question, commit)
 	result := Result{Code: answer.Code, Message: answer.Message, TransactionalID: answer.TransactionalID}
 	switch {

@@ -48,9 +48,7 @@ func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *me
 func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 	t := partition.Leadership{Epoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch, Replicas: state.Replicas,
 		ISR: state.ISR, ELR: state.ELR, Candidates: candidates(image, state), MinISR: state.MinISR, Demotion: demotion(image, state)}
-	if state.Forced != nil {
-		t.Forced = state.Forced.LeaderEpoch
-	}
+	t.Forced = state.Forced.LostAt()
 	return t
 }
 

@@ -6,7 +6,7 @@ package api
 //   - The request never writes half of a transaction's markers. An abort goes to the coordinator, which ends the whole
 //     transaction and fences its producer, or refuses with INVALID_TXN_STATE because a commit is decided.
 //   - Only a transaction in doubt can be committed, or ended in one partition without its coordinator.
-//   - The coordinator epoch is ignored, unless it is delivery.CoordinatorOnly.
+//   - The coordinator epoch is ignored, unless it is delivery.CoordinatorOnly or delivery.PartitionOnly.
 //   - A tagged field of the answer says why something was refused.
 //   - Brokers do not send it.
 
@@ -70,8 +70,11 @@ func (c txnCall) endForOperator(ctx context.Context, m *wire.WriteTxnMarkersRequ
 		return txncoord.Result{Code: kafka.ErrRequestTimedOut, Message: "the request has named more partitions than there was time for"}
 	}
 	end := c.coordinator.Inspector().End
-	if m.CoordinatorEpoch == delivery.CoordinatorOnly {
+	switch m.CoordinatorEpoch {
+	case delivery.CoordinatorOnly:
 		end = c.coordinator.Inspector().EndAtCoordinator
+	case delivery.PartitionOnly:
+		end = c.coordinator.Inspector().EndInPartition
 	}
 	result := end(ctx, p, producerOf(m.ProducerID, m.ProducerEpoch), m.Committed)
 	action := "abort"

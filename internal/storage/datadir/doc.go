@@ -81,6 +81,7 @@
 //	activity.go    which writes are under way, for the probe
 //	run.go        the goroutines
 //	rehearse.go   what the next start will do, without doing it
+//	preview.go    the batches that it will find
 //	held.go       a directory that no broker has, for what changes its identity
 //	step.go       without goroutines, for simulations
 package datadir

@@ -23,7 +23,9 @@ type Options struct {
 	// High is the high watermark that this broker knows of a partition; zero where it knows
 	// none. Nil: of none.
 	High func(kafka.TopicIDPartition) kafka.Offset
-	At   kafka.Timestamp
+	// MayLack reports whether a copy may lack acknowledged records although the metadata here has it in sync. Nil: none does.
+	MayLack func(kafka.TopicIDPartition) bool
+	At      kafka.Timestamp
 }
 
 // Fate is what becomes of a partition.
@@ -53,6 +55,8 @@ type Partition struct {
 	Fate  Fate
 	// Held are those who had copies before.
 	Held []kafka.BrokerID
+	// Forced is the recovery as the metadata will have it; nil for one that is Gone.
+	Forced *meta.ForcedRecovery
 }
 
 // Plan is how the cluster goes on.
@@ -198,6 +202,10 @@ func (d *decision) partition(t *meta.Topic, p meta.Partition) []kafka.BrokerID {
 		}
 		next.Forced = &meta.ForcedRecovery{LeaderEpoch: next.LeaderEpoch, Cut: cut, At: d.o.At,
 			Reason: fmt.Sprintf("the cluster was founded anew (%s) from broker %d", d.o.Founding, d.o.Self)}
+		if shown.Fate == Whole && d.keepsTransactions(kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}) {
+			next.Forced.Whole, next.Forced.LostBefore = true, p.Forced.LostAt()
+		}
+		shown.Forced = next.Forced
 	}
 	d.plan.Partitions = append(d.plan.Partitions, shown)
 	d.emit(changeTo(next))
@@ -219,6 +227,12 @@ func changeTo(next meta.PartitionRecord) *meta.PartitionChange {
 func (d *decision) isWhole(p meta.Partition) bool {
 	known := p.Directories[slices.Index(p.Replicas, d.o.Self)]
 	return (p.InSync(d.o.Self) || slices.Contains(p.ELR, d.o.Self)) && (known.IsZero() || known == d.o.Directory)
+}
+
+// keepsTransactions reports whether transactions may go by a copy that is Whole. The logs of one broker end at one moment.
+// Another survivor may have run for longer, and have the commit marker of a transaction that is still open here.
+func (d *decision) keepsTransactions(id kafka.TopicIDPartition) bool {
+	return d.image.FeatureLevel() >= meta.LevelKeepsKnown && len(d.o.Others) == 0 && (d.o.MayLack == nil || !d.o.MayLack(id))
 }
 
 // hold makes these the replicas; this broker leads if it is the only one.

@@ -1,0 +1,130 @@
+package datadir
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/journal"
+	"holdfast/internal/storage/logfile"
+)
+
+// Unsynced returns a function that reports whether a log was left to the page cache by a stop that was not orderly.
+func (r *Rehearsal) Unsynced() (func(kafka.TopicIDPartition) bool, error) {
+	if r.d.clean {
+		return r.d.MayLack, nil // of none
+	}
+	r.d.previous = NoBrokerEpoch // so that the list is read, and not removed
+	return r.d.MayLack, r.d.loadCached()
+}
+
+// Batches calls each with the batches of a partition in order: those of its segments, then those that only the journal has.
+// It fails unless that is all that the next start will find.
+func (r *Rehearsal) Batches(id kafka.TopicIDPartition, each func([]byte, record.Header) error) error {
+	dir, key, err := r.find(id)
+	if err != nil {
+		return err
+	}
+	report, err := r.Log(dir)
+	if err != nil {
+		return err
+	}
+	names, err := logfile.SegmentFiles(r.d.o.Env.FS, dir)
+	if err != nil {
+		return err
+	}
+	p := preview{each: each, end: report.End}
+	for _, name := range names {
+		if err := p.readFile(r.d.o.Env.FS, name); err != nil {
+			return err
+		}
+	}
+	for _, e := range r.d.mu.unread[key] {
+		if e.Base > p.next {
+			break
+		}
+		if err := p.read(bytes.NewReader(e.Payload), journalName, int64(len(e.Payload))); err != nil {
+			return err
+		}
+	}
+	if p.next < p.end {
+		return fmt.Errorf("offsets %d to %d cannot be read before the broker has started", p.next, p.end-1)
+	}
+	return nil
+}
+
+func (r *Rehearsal) find(id kafka.TopicIDPartition) (dir string, key journal.Key, err error) {
+	dirs, err := r.d.PartitionDirs()
+	if err != nil {
+		return "", key, err
+	}
+	for _, x := range dirs {
+		if x.Aside || x.Name.Partition != id.Partition {
+			continue
+		}
+		dir = path.Join(r.d.o.Dir, x.Dir)
+		if found, err := logfile.ReadIdentity(r.d.o.Env.FS, dir); err == nil && found.Key.TopicID == id.TopicID {
+			return dir, found.Key, nil
+		}
+	}
+	return "", key, fmt.Errorf("find its directory: %w", fs.ErrNotExist)
+}
+
+// preview passes on each batch below end once.
+type preview struct {
+	each      func([]byte, record.Header) error
+	next, end kafka.Offset
+	torn      bool // a segment has ended early, so that only the journal can follow
+}
+
+func (p *preview) readFile(fsys vfs.FS, name string) error {
+	if p.torn {
+		return nil
+	}
+	f, err := fsys.OpenFile(name, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	return p.read(f, name, size)
+}
+
+func (p *preview) read(from io.ReaderAt, name string, size int64) error {
+	walk := logfile.NewWalk(from, name, 0, size)
+	defer walk.Close()
+	for walk.Position < size && p.next < p.end {
+		at := walk.Position
+		h, err := walk.Next()
+		if _, p.torn = errors.AsType[*logfile.CorruptionError](err); p.torn {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		batch := make([]byte, h.Size())
+		if err := vfs.ReadFull(from, batch, at); err != nil {
+			return err
+		}
+		if p.torn = record.Verify(batch) != nil; p.torn {
+			return nil
+		}
+		if h.BaseOffset < p.next {
+			continue
+		}
+		p.next = h.End()
+		if err := p.each(batch, h); err != nil {
+			return err
+		}
+	}
+	return nil
+}
