@@ -18,6 +18,8 @@ type Sim struct {
 	skew   time.Duration
 	timers []*simTimer // armed, by time and number
 	number uint64
+	// monotonic: its times have such a reading.
+	monotonic bool
 }
 
 var _ Clock = (*Sim)(nil)
@@ -25,15 +27,21 @@ var _ Clock = (*Sim)(nil)
 // NewSim returns a clock that shows start.
 func NewSim(start time.Time) *Sim { return &Sim{now: start.Round(0)} }
 
+// NewMonotonicSim returns one whose times have a monotonic reading, as those of a machine have: Jump moves no duration.
+func NewMonotonicSim(start time.Time) *Sim { return &Sim{now: start.Round(0), monotonic: true} }
+
 // Now implements Clock.
 func (s *Sim) Now() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.now.Add(s.skew)
+	shown := s.now.Add(s.skew)
+	if s.monotonic {
+		return showing(s.now, shown.Unix(), shown.Nanosecond())
+	}
+	return shown
 }
 
-// Since implements Clock. A time taken before Jump is off by the jump, because
-// simulated times have no monotonic reading of their own.
+// Since implements Clock. A time taken before Jump is off by the jump, unless the clock is a monotonic one.
 func (s *Sim) Since(t time.Time) time.Duration { return s.Now().Sub(t) }
 
 // Jump moves the wall clock by d, which may be negative, and no timer.

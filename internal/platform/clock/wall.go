@@ -36,12 +36,16 @@ const (
 // Now implements Clock.
 func (w *Wall) Now() time.Time {
 	now := time.Now()
-	seconds, nanoseconds := now.Unix(), int64(now.Nanosecond())
+	return showing(now, now.Unix()+w.skew.Load(), now.Nanosecond())
+}
+
+// showing returns now with a monotonic reading, and with another wall time.
+func showing(now time.Time, seconds int64, nanoseconds int) time.Time {
 	t := (*instant)(unsafe.Pointer(&now))
 	if t.wall&hasMonotonic == 0 {
-		t.ext = (seconds-bubbleBegan)*int64(time.Second) + nanoseconds + 1
+		t.ext = now.UnixNano() - bubbleBegan*int64(time.Second) + 1
 	}
-	t.wall = hasMonotonic | uint64(seconds+w.skew.Load()-secondsFrom)<<secondsAt | uint64(nanoseconds)
+	t.wall = hasMonotonic | uint64(seconds-secondsFrom)<<secondsAt | uint64(nanoseconds)
 	return now
 }
 
