@@ -22,6 +22,8 @@ type checker struct {
 	retention *retention
 	written   map[span][]byte // of a compacted world, the batches that no idempotent producer has sent
 	ledger    *ledger
+	// stirred: this event has changed the metadata, or a shadow in a way that the offsets of its replica do not show.
+	stirred bool
 
 	newest *meta.Image             // of all that any node has applied
 	images map[kafka.Offset]uint64 // digests of the images
@@ -50,30 +52,37 @@ func newChecker(w *World) *checker {
 func (c *checker) step(n *node) {
 	if n != nil && !n.isDown() {
 		for _, r := range n.order {
-			c.look(r)
+			if o := r.p.Offsets(); o != r.seen || c.stirred {
+				r.seen = o
+				c.look(r)
+				if p, ok := c.newest.Partition(r.id); ok {
+					c.everyMemberHasIt(p)
+				}
+			}
 		}
 	}
-	c.everyMemberHasIt()
+	if c.stirred {
+		c.stirred = false
+		for _, p := range partitionsOf(c.newest) {
+			c.everyMemberHasIt(p)
+		}
+	}
 }
 
 // everyMemberHasIt: whoever may be elected has, on stable storage, all that is
 // committed.
-func (c *checker) everyMemberHasIt() {
-	for _, t := range c.newest.Topics() {
-		for _, p := range t.Partitions {
-			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
-			h := c.committed[id]
-			if h == nil || h.end() == 0 {
-				continue
-			}
-			for _, set := range [][]kafka.BrokerID{p.ISR, p.ELR} {
-				for _, member := range set {
-					c.memberHasIt(place{member, id}, p, h)
-				}
-			}
-			c.anyRecoveryHasIt(id, p, h)
+func (c *checker) everyMemberHasIt(p meta.Partition) {
+	id := idOf(p)
+	h := c.committed[id]
+	if h == nil || h.end() == 0 {
+		return
+	}
+	for _, set := range [][]kafka.BrokerID{p.ISR, p.ELR} {
+		for _, member := range set {
+			c.memberHasIt(place{member, id}, p, h)
 		}
 	}
+	c.anyRecoveryHasIt(id, p, h)
 }
 
 func (c *checker) memberHasIt(at place, p meta.Partition, h *history) {
@@ -101,7 +110,9 @@ func (c *checker) memberHasIt(at place, p meta.Partition, h *history) {
 
 // willTell reports whether the broker may have been away while the topic left page-cache
 // mode. It says what it lacks before anybody counts on it.
-func (c *checker) willTell(b *meta.Broker) bool { return b.Fenced && c.w.plan.has(durabilityChange) }
+func (c *checker) willTell(b *meta.Broker) bool {
+	return b.Fenced && c.w.plan.pageCache && c.w.plan.has(durabilityChange)
+}
 
 // anyRecoveryHasIt: a recovery election waits for so many replicas that one of them has
 // all that is committed, whichever they are.
@@ -141,10 +152,9 @@ func (c *checker) applied(n *node, image *meta.Image) {
 	}
 	c.images[image.Offset()] = sum
 	if image.Offset() > c.newest.Offset() {
-		if g := c.w.growth; g != nil {
-			g.applied(c.newest, image)
-		}
+		c.changed(c.newest, image)
 		c.newest = image
+		c.stirred = true
 		c.retention.applied(image)
 		c.w.note("metadata %d, by %s", image.Offset(), n)
 		if c.w.o.Trace != nil {
@@ -153,6 +163,31 @@ func (c *checker) applied(n *node, image *meta.Image) {
 					c.w.note("   partition %d: leader %d epoch %d, ISR %v ELR %v lost %v, partition epoch %d", p.Index, p.Leader, p.LeaderEpoch, p.ISR, p.ELR, p.Lost, p.PartitionEpoch)
 				}
 			}
+		}
+	}
+}
+
+// changed is told of the newest metadata, and of that before it.
+func (c *checker) changed(before, image *meta.Image) {
+	w := c.w
+	if w.growth != nil {
+		w.growth.applied(image)
+	}
+	w.undeleter.applied(before, image)
+	if before.Demoted() == nil && image.Demoted() != nil {
+		w.count(demoted)
+	}
+	for _, p := range partitionsOf(image) {
+		switch old, existed := before.Partition(idOf(p)); {
+		case !existed:
+			c.placed(image, p)
+		case p.Move != meta.NoMove && !old.IsReassigning():
+			c.planned(old, p)
+		case old.Move != meta.NoMove && !p.IsReassigning() && slices.Equal(p.Replicas, old.Target()):
+			w.count("moved: " + old.Move.String())
+			w.count(plannedMoves)
+		case old.Move == meta.NoMove && p.Move == meta.NoMove && !slices.Equal(p.Replicas, old.Replicas):
+			w.count(reassigned)
 		}
 	}
 }

@@ -38,7 +38,8 @@ type shadow struct {
 	rotten   bool         // the disk was damaged on purpose, and it is not made good yet
 	rotEnd   kafka.Offset // of the segment that was damaged last
 	checked  [2]int64     // the end and the size with which its keys were compared last
-	unkept   bool         // it was made good in the page cache, and perhaps not on the disk
+	newest   keyTable
+	unkept   bool // it was made good in the page cache, and perhaps not on the disk
 	// gone: the disk was taken away; the metadata can know of it when another
 	// incarnation than this one is registered.
 	gone        bool
@@ -308,6 +309,7 @@ func spanOf(h record.Header, b []byte) span {
 
 // cutting is told before a log is cut: from here on the rest of it may be gone.
 func (c *checker) cutting(at place, to kafka.Offset) {
+	c.stirred = true
 	if s := c.shadows[at]; s != nil {
 		s.cut(to)
 		s.durable = min(s.durable, to)
@@ -317,6 +319,7 @@ func (c *checker) cutting(at place, to kafka.Offset) {
 // died notes what is left of a node's logs: all of them after the end of a process;
 // what was said to be durable after a power loss.
 func (c *checker) died(n *node, power bool) {
+	c.stirred = true
 	for at, s := range c.shadows {
 		if at.node != n.id || !power {
 			continue
@@ -327,14 +330,15 @@ func (c *checker) died(n *node, power bool) {
 		if !s.rotten { // else opened takes what is there for what it was
 			s.cut(s.durable)
 		}
-		if c.w.plan.pageCache { // and nobody may count on the rest
-			s.gone, s.incarnation = true, c.newest.Broker(n.id).Epoch
+		if b := c.newest.Broker(n.id); b != nil && c.w.plan.pageCache { // and nobody may count on the rest
+			s.gone, s.incarnation = true, b.Epoch
 		}
 	}
 }
 
 // wiped: everything of the node is gone, and nobody may count on it.
 func (c *checker) wiped(n *node, epoch kafka.BrokerEpoch) {
+	c.stirred = true
 	for at := range c.shadows {
 		if at.node == n.id {
 			c.shadows[at] = &shadow{gone: true, incarnation: epoch}
@@ -343,9 +347,12 @@ func (c *checker) wiped(n *node, epoch kafka.BrokerEpoch) {
 }
 
 // dropped and emptied: a replica was given up in order.
-func (c *checker) dropped(r *replica) { delete(c.shadows, place{r.n.id, r.id}) }
+func (c *checker) dropped(r *replica) { c.emptied(r.n, r.id) }
 
-func (c *checker) emptied(n *node, id kafka.TopicIDPartition) { delete(c.shadows, place{n.id, id}) }
+func (c *checker) emptied(n *node, id kafka.TopicIDPartition) {
+	delete(c.shadows, place{n.id, id})
+	c.stirred = true
+}
 
 // mended: a log that had rotten holds again what it held.
 func (c *checker) mended(r *replica) {
@@ -357,7 +364,7 @@ func (c *checker) mended(r *replica) {
 	if r.n.disk.Crashed() || vfs.WriteFailed(err) {
 		return // what was in memory only is written before it is read, and that failed
 	}
-	s.rotten = false
+	s.rotten, c.stirred = false, true
 	if err != nil || !slices.Equal(got, s.spans) {
 		c.w.find("%s was mended, and does not hold what it held: %v", r, err)
 	}

@@ -2,7 +2,9 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -16,10 +18,11 @@ import (
 type retention struct {
 	w        *World
 	settings operator.Settings
+	held     bool // the topic is deleted, or deletion is paused
 	// files are those that brokers have had, by what they state to the controller. A file counts
 	// from when the metadata has its statement.
 	files map[string]operator.Values
-	books map[kafka.PartitionIndex]*kept
+	books map[kafka.TopicIDPartition]*kept
 }
 
 // kept is what is known of one partition. The book has an entry for each committed batch.
@@ -29,16 +32,16 @@ type kept struct {
 }
 
 func newRetention(w *World) *retention {
-	x := &retention{w: w, files: map[string]operator.Values{}, books: map[kafka.PartitionIndex]*kept{}}
+	x := &retention{w: w, files: map[string]operator.Values{}, books: map[kafka.TopicIDPartition]*kept{}}
 	x.settings.Files = map[kafka.BrokerID]operator.Values{}
 	return x
 }
 
 func (x *retention) of(id kafka.TopicIDPartition) *kept {
-	if x.books[id.Partition] == nil {
-		x.books[id.Partition] = &kept{}
+	if x.books[id] == nil {
+		x.books[id] = &kept{}
 	}
-	return x.books[id.Partition]
+	return x.books[id]
 }
 
 func (x *retention) know(file *config.Broker, lines operator.Values) {
@@ -49,7 +52,11 @@ func (x *retention) know(file *config.Broker, lines operator.Values) {
 func (x *retention) applied(image *meta.Image) {
 	x.pass()
 	s := &x.settings
-	s.Topics = map[string]operator.Values{topicName: image.TopicConfig(topicName)}
+	if t := x.topicIn(image); t != nil {
+		s.Topics = map[string]operator.Values{topicName: t.Configs}
+		x.held = t.Deleted != nil || isPaused(image)
+	}
+	maps.DeleteFunc(s.Files, func(id kafka.BrokerID, _ operator.Values) bool { return image.Broker(id) == nil })
 	s.Cluster, s.Brokers = image.Config(meta.ClusterResource()), map[kafka.BrokerID]operator.Values{}
 	for _, b := range image.Brokers() {
 		s.Brokers[b.ID] = image.Config(meta.BrokerResource(b.ID))
@@ -63,16 +70,33 @@ func (x *retention) applied(image *meta.Image) {
 	s.Settle()
 }
 
+// topicIn finds the topic, which has its first name until its clients know it.
+func (x *retention) topicIn(image *meta.Image) *meta.Topic {
+	if x.w.load == nil || x.w.load.topic.IsZero() {
+		return image.TopicByName(topicName)
+	}
+	return image.TopicByID(x.w.load.topic)
+}
+
 // pass notes what may have gone until now. Nothing may before the first defaults are stored.
 func (x *retention) pass() {
-	if !x.settings.IsFinal() || x.w.load == nil {
+	if !x.settings.IsFinal() || x.w.load == nil || x.held {
 		return
 	}
-	for index, k := range x.books {
-		allowed := x.settings.Allows(topicName)
-		allowed.Bytes -= x.w.load.underWay(index) // they count in the size of a leader's log
-		k.book.Pass(epochOfWorld.Add(x.w.now).UnixMilli(), allowed)
+	inForce := x.settings.Allows(topicName)
+	for id, k := range x.books {
+		allowed := inForce
+		allowed.Bytes -= x.w.load.underWay(id.Partition) // they count in the size of a leader's log
+		k.book.Pass(epochOfWorld.Add(x.w.now+x.leeway()).UnixMilli(), allowed)
 	}
+}
+
+// leeway is how early something may expire: a broker goes by its own clock while that is within a second of the others.
+func (x *retention) leeway() time.Duration {
+	if x.w.result.Faults["clock jump"] > 0 {
+		return time.Second
+	}
+	return 0
 }
 
 // look is told where a replica's log starts.

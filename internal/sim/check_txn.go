@@ -210,7 +210,7 @@ func (x *ledger) read(id kafka.TopicIDPartition, by *node, end kafka.Offset, a c
 func (x *ledger) unrest() string {
 	for _, each := range x.works {
 		for _, b := range each.batches {
-			if b.stored && b.result == undecided {
+			if b.stored && b.result == undecided && !x.isPurged(b) {
 				return fmt.Sprintf("%s is open in partition %d", each, b.to.Partition)
 			}
 		}
@@ -222,9 +222,11 @@ func (x *ledger) unrest() string {
 func (x *ledger) rest() {
 	for _, each := range x.works {
 		for _, b := range each.batches {
-			if each.result == committed && b.result != committed {
+			if each.result == committed && b.result != committed && !x.isPurged(b) {
 				x.w.find("LOST: %s is committed, and its batch in partition %d is %v", each, b.to.Partition, b.result)
 			}
 		}
 	}
 }
+
+func (x *ledger) isPurged(b *txnBatch) bool { return x.w.check.newest.TopicByID(b.to.TopicID) == nil }

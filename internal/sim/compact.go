@@ -3,7 +3,6 @@ package sim
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -22,22 +21,25 @@ import (
 // delete them, and every replica cleans without pause.
 const compacting = "compaction"
 
-// notCompacted are the faults that are left out there: the world does not repair whole segments.
-var notCompacted = []string{"bit rot", "unreadable sector"}
-
 const (
 	cleanEvery  = 100 * time.Millisecond
 	replicaWait = 500 * time.Millisecond
 	keysInUse   = 40
 )
 
-var compactedTopic = []controller.Setting{{Key: "cleanup.policy", Value: new("compact")}, {Key: "delete.retention.ms", Value: new("100")},
-	{Key: "max.compaction.lag.ms", Value: new("400")}, {Key: "min.cleanable.dirty.ratio", Value: new("0.2")}}
+func compactedTopic(expires bool) []controller.Setting {
+	cleanup := "compact"
+	if expires {
+		cleanup += ",delete"
+	}
+	return []controller.Setting{{Key: "cleanup.policy", Value: &cleanup}, {Key: "delete.retention.ms", Value: new("100")},
+		{Key: "max.compaction.lag.ms", Value: new("400")}, {Key: "min.cleanable.dirty.ratio", Value: new("0.2")}}
+}
 
 // keyed gives a record a key, and makes some a tombstone. The keys in use move on with time, so that
 // old ones stay as they are.
 func (w *World) keyed(value []byte) (key, kept []byte) {
-	if w.plan.isOperated() { // a topic that is set to compact wants one; no cleaner runs there
+	if w.plan.isOperated() && !w.plan.compacted { // a topic that is set to compact wants one; no cleaner runs there
 		return []byte("k"), value
 	}
 	if !w.plan.compacted {
@@ -53,9 +55,10 @@ func (w *World) keyed(value []byte) (key, kept []byte) {
 func (n *node) clean() {
 	for _, r := range n.order {
 		var err error
+		wasCleaning := r.round != nil
 		if r.round == nil {
 			r.round, err = cleaner.Begin(r.p, n.job())
-		} else if done, failure := r.round.Step(); done || failure != nil {
+		} else if done, failure := r.round.Step(); done || failure != nil && !errors.Is(failure, permit.ErrUnconfirmed) {
 			if err = failure; done {
 				n.w.note("%s is compacted: %+v", r, r.round.Summary)
 				n.w.count("log compacted")
@@ -70,19 +73,53 @@ func (n *node) clean() {
 		case mismatch && n.w.plant.cleaner == cleaner.Faults{}:
 			n.w.find("%s: %v", r, err)
 		case err == nil, mismatch, errors.Is(err, log.ErrChanged), errors.Is(err, partition.ErrNoRole):
+		case errors.Is(err, cleaner.ErrNotCompacted), n.w.check.isRotten(n, r.id):
 		case !n.w.mayFail(n, err) && !errors.Is(err, cleaner.ErrNoRoom):
 			n.w.find("%s is not compacted: %v", r, err)
 		}
-		n.w.check.keys(r)
+		if wasCleaning || n.w.chance(10) {
+			n.w.check.keys(r)
+		}
 	}
 }
 
 func (n *node) job() cleaner.Job {
+	c := &confirmer{n: n}
 	return cleaner.Job{Settings: config.Cleaner{KeyMemory: compaction.KeyBytes * 60, ReadBytes: 16 << 10, ReplicaWait: replicaWait},
-		Rand: n.rand, Now: func() kafka.Timestamp { return kafka.Timestamp(n.clock.Now().UnixMilli()) },
-		Spare: n.dir.Spare, Pace: func(int) error { return nil }, Faults: n.w.plant.cleaner,
-		// The settings of compaction never change in this world.
-		Confirm: func(at kafka.Timestamp) (permit.Confirmed, error) { return permit.Confirm(at, 0, 0) }}
+		Rand: n.rand, Now: c.now, Stamp: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }, Confirm: c.confirm,
+		Spare: n.dir.Spare, Pace: func(int) error { return nil }, Faults: n.w.plant.cleaner}
+}
+
+// confirmer has the time of one round, and the controller's word on its settings.
+type confirmer struct {
+	n      *node
+	answer *controller.Confirmation
+}
+
+func (c *confirmer) now() kafka.Timestamp {
+	now, err := c.n.time.Now()
+	if !c.n.w.plan.isOperated() { // no median is taken there
+		return stampOf(c.n.clock.Now())
+	}
+	if err != nil {
+		return 0
+	}
+	return now
+}
+
+func (c *confirmer) confirm(at kafka.Timestamp) (permit.Confirmed, error) {
+	switch w := c.n.w; {
+	case !w.plan.isOperated() && w.undeleter == nil: // the settings never change
+		return permit.Confirm(at, 0, 0)
+	case c.answer != nil:
+		return permit.Confirm(at, c.answer.Settings, c.n.applied)
+	}
+	c.n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
+		if err == nil {
+			c.answer = new(reply.Confirmation())
+		}
+	})
+	return permit.Confirmed{}, permit.ErrUnconfirmed
 }
 
 // Renew implements partition.Storage.
@@ -116,6 +153,9 @@ func (c *checker) eachSent(x span, fn func(record.Record)) {
 // original returns the committed batches from an offset on that a compacted one stands for: none
 // where it has anything that they had not.
 func (c *checker) original(id kafka.TopicIDPartition, from kafka.Offset, h record.Header, b []byte) (list []span) {
+	if x, _ := c.historyOf(id).at(from); x == spanOf(h, b) {
+		return []span{x}
+	}
 	for at := max(from, h.BaseOffset); at < h.End(); {
 		x, ok := c.historyOf(id).at(at)
 		if !ok || x.epoch != h.LeaderEpoch || x.end > h.End() ||
@@ -148,36 +188,28 @@ func (c *checker) original(id kafka.TopicIDPartition, from kafka.Offset, h recor
 func (c *checker) keys(r *replica) {
 	s := c.shadowOf(r)
 	end := s.verifiedEnd()
-	if end < r.l.Told().Used || s.checked == [2]int64{int64(end), r.l.Size()} {
+	if s.rotten || end < r.l.Told().Used || s.checked == [2]int64{int64(end), r.l.Size()} {
 		return
 	}
 	end = c.ledger.decidedBelow(r.id, end)
-	got, want := map[string]newest{}, map[string]newest{}
-	into := func(table map[string]newest, x record.Record) {
-		table[string(x.Key)] = newest{x.Offset, x.Value == nil}
-	}
-	err := eachBatch(r.l, 0, end, func(h record.Header, b []byte) error {
+	got, want := map[string]newest{}, s.newest.upTo(c, r.id, end)
+	err := eachBatch(r.l, r.l.Start(), end, func(h record.Header, b []byte) error {
 		if !c.ledger.counts(r.id, spanOf(h, b)) {
 			return nil
 		}
 		return record.Iterate(b, 0, func(x record.Record) error {
-			into(got, x)
+			got[string(x.Key)] = newest{x.Offset, x.Value == nil}
 			return nil
 		})
 	})
 	if err != nil && (r.n.disk.Crashed() || c.w.mayFail(r.n, err)) {
 		return
 	}
-	for _, x := range s.spans[:s.verified] {
-		if x.end <= end && c.ledger.counts(r.id, x) {
-			c.eachSent(x, func(x record.Record) { into(want, x) })
-		}
-	}
 	s.checked = [2]int64{int64(end), r.l.Size()}
-	reaped := r.l.Told().Reaped
-	for _, key := range slices.Sorted(maps.Keys(want)) {
+	reaped, start := r.l.Told().Reaped, r.l.Start()
+	for _, key := range s.newest.keys {
 		switch has, ok := got[key]; {
-		case ok && has == want[key]:
+		case ok && has == want[key], !ok && want[key].At < start:
 		case ok || !want[key].Deleted:
 			c.w.find("KEYS: up to %d, %s has key %s as %+v (%t), where %+v was written (%v)", end, r, key, has, ok, want[key], err)
 		case want[key].At >= reaped:
@@ -192,10 +224,37 @@ type newest struct {
 	Deleted bool
 }
 
+// keyTable is what a reader of the committed records below end is left with.
+type keyTable struct {
+	end  kafka.Offset
+	keys []string // in the order in which they came
+	of   map[string]newest
+}
+
+// upTo moves the table to an offset below which all transactions have ended.
+func (t *keyTable) upTo(c *checker, id kafka.TopicIDPartition, end kafka.Offset) map[string]newest {
+	if t.of == nil || end < t.end {
+		*t = keyTable{of: map[string]newest{}}
+	}
+	for _, x := range c.historyOf(id).before(t.end, end) {
+		if t.end = x.end; !c.ledger.counts(id, x) {
+			continue
+		}
+		c.eachSent(x, func(x record.Record) {
+			key := string(x.Key)
+			if _, known := t.of[key]; !known {
+				t.keys = append(t.keys, key)
+			}
+			t.of[key] = newest{x.Offset, x.Value == nil}
+		})
+	}
+	return t.of
+}
+
 // repeatable: when everything is at rest, a log has the headers of the last batches of each producer.
 func (c *checker) repeatable(r *replica) {
 	held, left := map[kafka.Offset]bool{}, map[kafka.ProducerID]int{}
-	_ = eachBatch(r.l, 0, r.l.End(), func(h record.Header, _ []byte) error { // rest has read it before
+	_ = eachBatch(r.l, r.l.Start(), r.l.End(), func(h record.Header, _ []byte) error { // rest has read it before
 		held[h.BaseOffset] = h.HasProducer()
 		return nil
 	})
@@ -203,7 +262,7 @@ func (c *checker) repeatable(r *replica) {
 		if r.isInternal() || x.transactional {
 			continue // nothing of a transaction that has ended is taken again
 		}
-		if left[x.producer]++; left[x.producer] <= windowMax && !held[x.base] {
+		if left[x.producer]++; left[x.producer] <= windowMax && !held[x.base] && x.base >= r.l.Start() {
 			c.w.find("%s has nothing left of %s, which its producer may send again", r, x)
 		}
 	}

@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
 )
 
@@ -20,7 +22,7 @@ type consumer struct {
 }
 
 const (
-	pollEvery = 40 * time.Millisecond
+	pollEvery = 80 * time.Millisecond
 	pollLimit = 500 * time.Millisecond
 	pollBytes = 256 << 10
 )
@@ -31,6 +33,7 @@ type consumed struct {
 	records []byte
 	offsets partition.Offsets
 	aborted []log.Aborted
+	told    compaction.Told
 }
 
 func (c *consumer) poll() {
@@ -73,14 +76,14 @@ func (n *node) consume(id kafka.TopicIDPartition, q partition.ReadRequest, reply
 		reply(consumed{code: kafka.ErrNotLeaderOrFollower})
 		return
 	}
-	q.MaxBytes, q.MinOne, q.LastFetchedEpoch, q.Replica = pollBytes, true, kafka.NoLeaderEpoch, kafka.NoBroker
+	q.MaxBytes, q.MinOne, q.LastFetchedEpoch, q.Replica = cmp.Or(q.MaxBytes, pollBytes), true, kafka.NoLeaderEpoch, kafka.NoBroker
 	var x partition.ReadResult
 	if q.Committed && n.w.plant.stableEarly {
 		x = leader{n}.readBeyond(r, q)
 	} else {
 		x = r.p.Read(q)
 	}
-	a := consumed{code: x.Code, offsets: x.Offsets, aborted: x.Aborted}
+	a := consumed{code: x.Code, offsets: x.Offsets, aborted: x.Aborted, told: x.Told}
 	if x.Range.Source != nil {
 		b, err := bytesOf(x.Range)
 		if err != nil {

@@ -100,7 +100,7 @@ func (n *node) compare() {
 
 func (n *node) registration() controller.RegisterBroker {
 	id := n.dir.Identity()
-	return controller.RegisterBroker{ID: n.id, Incarnation: n.incarnation, Starts: id.Starts,
+	return controller.RegisterBroker{ID: n.id, Incarnation: n.incarnation, Starts: id.Starts, Rack: n.w.plan.rackOf(n.id),
 		Directories:   []kafka.DirectoryID{id.DirectoryID},
 		PreviousEpoch: n.dir.PreviousEpoch(), CacheKept: n.dir.CacheKept(), Features: meta.FeatureLevelMax,
 		Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: n.String(), Port: 9092}}}

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/delivery"
 	"holdfast/internal/coordinator/effect"
@@ -34,7 +35,6 @@ var txnSettings = txn.Settings{MaxTimeout: time.Minute, IDExpiration: 24 * time.
 
 func newCoordinator(n *node) *coordinator {
 	c := &coordinator{n: n}
-	// The world's clock: a broker's own has no monotonic reading here.
 	c.host = host.New(host.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions", Broker: c,
 		Image: func() *meta.Image { return n.quorum.Image() }, Clock: n.w.clock, Log: n.log(), New: c.newMachine,
 		Wall: func() kafka.Timestamp { return kafka.Timestamp(n.clock.Now().UnixMilli()) },
@@ -121,7 +121,7 @@ func (c *coordinator) work() {
 	c.host.Step()
 	requests, confirmation := c.outbox.Take(c.host.Now(), c)
 	if confirmation != nil {
-		c.outbox.Confirmed(c.host.Now(), confirmation, nil) // no topic is deleted here, so the metadata is behind
+		c.confirm(confirmation)
 	}
 	for _, r := range requests {
 		to := c.n.w.node(r.Broker)
@@ -132,11 +132,24 @@ func (c *coordinator) work() {
 			handle: func(reply func(*wire.WriteMarkersResponse)) { leader{to}.writeMarkers(&r.Body, reply) },
 			done:   func(answer *wire.WriteMarkersResponse, _ bool) { c.report(c.outbox.Answered(c.host.Now(), r, answer)) }})
 	}
-	if w := c.n.w; len(requests) > 0 && w.load.transactions.trap && !w.healing {
+	if w := c.n.w; len(requests) > 0 && w.load.transactions.trap && !w.healing && mayLosePower(c.n) {
 		w.load.transactions.trap = false
 		w.happened("power cut", "%s, which has just sent markers", c.n)
 		c.n.die(death{kind: powerDrop, back: w.plan.downtime(w)})
 	}
+}
+
+// confirm finds out whether a topic is purged, or the metadata here is behind.
+func (c *coordinator) confirm(asked *delivery.Confirmation) {
+	c.n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
+		c.n.after(0, func() {
+			var current delivery.View
+			if err == nil && c.n.quorum.Image().Offset() >= reply.Offset {
+				current = c
+			}
+			c.report(c.outbox.Confirmed(c.host.Now(), asked, current))
+		})
+	})
 }
 
 func (c *coordinator) report(done []delivery.Marker) {

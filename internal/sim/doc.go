@@ -74,17 +74,22 @@
 //	txn_producer.go transactional producers of both versions
 //	coordinator.go  their coordinators
 //	txn_leader.go   leaders have their batches verified, and write markers
-//	fault.go        the seed's choice, faults
+//	feature.go      the table of all features and faults
+//	plan.go         the seed's choice
+//	fault.go        crashes, and faults of disks and of the network
 //	peace.go        everything heals, and has to come to rest
 //	founders.go     founders that come late
 //	minority.go     a majority heals first, and has to serve
 //	shortcut.go     the network is interrupted for moments, and everybody knows who leads
 //	rot.go          bits that rot, and who finds them
+//	mend.go         their repair from another replica
 //	compact.go      a compacted topic: keys, rounds, and what each replica has left
 //	operate.go      an operator: settings, files, clocks, trims, cancelled moves
 //	expire.go       what brokers do there: state their files, and apply retention
 //	routine.go      the same without faults: health, a copy of a directory, a removed broker
-//	growth.go       drains, decommissions, balances, deaths for good; the topic is deleted and undeleted
+//	growth.go       drains, decommissions, balances, deaths for good
+//	undelete.go     the topic is deleted, and comes back or is purged
+//	racks.go        racks, and what placements and moves owe them
 //	moves.go        what brokers do there: plan, hand votes over, purge
 //	hang.go         disks that hang, and what their brokers do
 //	relief.go       demotions, and leaders that leave full disks
@@ -98,5 +103,6 @@
 //	check_txn.go    transactions
 //	check_progress.go what may wait, and who must say so
 //	report.go       sums
+//	pairs.go        which features have met
 //	run.go          simulations to run in parallel
 package sim

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"reflect"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -18,7 +19,12 @@ const expireEvery = 250 * time.Millisecond
 
 // state tells the controller what the file says, while the metadata does not.
 func (n *node) state() {
-	if n.epoch < 0 || n.stating || !policy.Due(n.file, n.id, n.quorum.Image()) {
+	image := n.quorum.Image()
+	if n.epoch < 0 || n.stating || image == n.stated {
+		return
+	}
+	if !policy.Due(n.file, n.id, image) {
+		n.stated = image
 		return
 	}
 	n.stating = true
@@ -27,13 +33,32 @@ func (n *node) state() {
 }
 
 // policyOf is what this broker goes by for a topic.
-func (n *node) policyOf(image *meta.Image, t *meta.Topic) config.Topic {
+func (n *node) policyOf(image *meta.Image, all *config.Broker, t *meta.Topic) config.Topic {
 	if n.w.plant.ownFile {
 		own := n.file.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(n.id)))
 		settings, _ := own.TopicInForce(t.Configs) // a doubt holds deletion
 		return settings
 	}
-	return policy.Of(n.file, n.id, image, t)
+	settings, _ := policy.InForce(all, t) // a doubt shows in the limits
+	return settings
+}
+
+// settingsCache saves working out a broker's settings for metadata that has changed only partitions.
+type settingsCache struct {
+	defaults policy.Defaults
+	dynamic  [2]map[string]string
+	level    meta.FeatureLevel
+	settings *config.Broker
+}
+
+func (c *settingsCache) at(n *node, image *meta.Image) *config.Broker {
+	now := settingsCache{policy.Read(image),
+		[2]map[string]string{image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(n.id))}, image.FeatureLevel(), c.settings}
+	if !reflect.DeepEqual(*c, now) {
+		now.settings = policy.Settings(n.file, n.id, image)
+		*c = now
+	}
+	return c.settings
 }
 
 // timed is the answer to a heartbeat, with the time of the cluster where that is known.

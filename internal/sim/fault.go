@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -13,175 +12,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// plan is what the seed has chosen before the world begins.
-type plan struct {
-	nodes, partitions, replication, minISR int
-	minISRLeast                            int  // no fault sets less
-	pageCache                              bool // the topic counts what is not on stable storage
-	compacted                              bool
-	transactional                          bool
-	growing                                bool
-	actions                                []string // of the operator; none: there is none
-	trials                                 []string // none: progress is not checked
-	producers, batchRecords                int
-	writeEvery                             time.Duration
-	segmentBytes                           int
-	reconcileMax                           time.Duration // how long a broker takes to follow the metadata
-	proofs                                 bool          // whether ends of processes are proven
-	downMax                                time.Duration
-	faultMin, faultMax                     time.Duration // bounds of the mean time between two faults
-	faults                                 []fault
-	minorityAway                           bool // when everything heals, a majority does first
-	shortCuts                              bool // when everything has healed, the network is interrupted for moments
-	absentFounder                          bool // some founders come late
-}
-
-// fault is one kind of fault. every is the mean time between two of them.
-type fault struct {
-	name   string
-	every  time.Duration
-	inject func(*World)
-	// added says that the kind came later: dice of its own decide whether it happens, and
-	// where it does not the seed's world is what it was.
-	added bool
-}
-
-// Faults lists the kinds of faults.
-func Faults() (names []string) {
-	for _, f := range allFaults() {
-		names = append(names, f.name)
-	}
-	return names
-}
-
-//lint:table
-func allFaults() []fault {
-	const s = time.Second
-	return []fault{
-		{"kill", 2 * s, (*World).kill, false},
-		{"power cut", 2 * s, (*World).powerCut, false},
-		{"power cut in a write", 2 * s, (*World).powerCutInWrite, false},
-		{"power cut of all", 6 * s, (*World).blackout, false},
-		{"pause", 2 * s, (*World).pause, false},
-		{"cut", 3 * s, (*World).cutOff, false},
-		{"one-way cut", 3 * s, (*World).cutOneWay, false},
-		{"loss", 2 * s, (*World).lose, false},
-		{"delay", 2 * s, (*World).delay, false},
-		{"repetition", 2 * s, (*World).repeat, false},
-		{"slow disk", 2 * s, (*World).slowDown, false},
-		{"failed sync", 4 * s, (*World).failSync, false},
-		{"full disk", 4 * s, (*World).fill, false},
-		{"clock jump", 2 * s, (*World).jump, false},
-		{"controlled shutdown", 3 * s, (*World).leave, false},
-		{"min ISR", 3 * s, (*World).alterMinISR, false},
-		{"wiped disk", 4 * s, (*World).wipe, false},
-		{"power cut of the in-sync", 3 * s, (*World).cutInSync, false},
-		{"leader cut off", 2 * s, (*World).cutLeader, false},
-		{"reassignment", 3 * s, (*World).reassign, false},
-		{"wiped disk in the dark", 4 * s, (*World).wipeAlone, false},
-		{"power cut of a joiner", 2 * s, (*World).trapJoiner, false},
-		{"bit rot", 2 * s, (*World).rot, false},
-		{"refused connection", 3 * s, (*World).refuse, false},
-		{"failed write", 4 * s, (*World).failWrite, true},
-		{"short write", 4 * s, (*World).cutWriteShort, true},
-		{"unreadable sector", 2 * s, (*World).spoil, true},
-		{minorityAway, 0, nil, true},
-		{durabilityChange, 2 * s, (*World).alterDurability, true},
-		{shortCut, 0, nil, true},
-		{absentFounder, 0, nil, true},
-		{compacting, 0, nil, true},
-		{operating, 0, nil, true},
-		{transacting, 0, nil, true},
-		{growing, 0, nil, true},
-		{hangingDisk, 8 * s, hangForAMoment, true},
-		{demotion, 2 * s, drawMark, true},
-		{progressing, 0, nil, true},
-	}
-}
-
-// choose draws the plan.
-func (w *World) choose() plan {
-	r := w.r
-	p := plan{nodes: 3, partitions: 1 + r.IntN(3), replication: 3, minISR: 2, minISRLeast: 1, producers: 1 + r.IntN(5), batchRecords: 1 + r.IntN(20),
-		writeEvery: w.between(20*time.Millisecond, 120*time.Millisecond), segmentBytes: []int{8 << 10, 32 << 10, 1 << 20}[r.IntN(3)],
-		reconcileMax: []time.Duration{time.Millisecond, 20 * time.Millisecond, 200 * time.Millisecond}[r.IntN(3)],
-		proofs:       w.chance(2), downMax: w.between(300*time.Millisecond, 2*time.Second),
-		faultMin: 400 * time.Millisecond, faultMax: 1500 * time.Millisecond}
-	if w.chance(5) {
-		p.nodes, p.replication = 4+r.IntN(2), 2+r.IntN(2)
-	}
-	if w.chance(6) {
-		p.minISR = 1 + r.IntN(p.replication)
-	}
-	p.producers = max(p.producers, p.partitions)
-	p.faults = w.chooseFaults()
-	hasTrials := p.has(progressing)
-	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool { return hasTrials && slices.Contains(notProgressing, f.name) })
-	if p.growing = p.has(growing); p.growing {
-		p.faults = slices.DeleteFunc(p.faults, func(f fault) bool { return slices.Contains(notGrowing, f.name) })
-	}
-	p.minorityAway = p.has(minorityAway)
-	p.shortCuts, p.absentFounder = p.has(shortCut), p.has(absentFounder)
-	p.compacted = p.has(compacting)
-	if p.has(operating) && !p.compacted {
-		p.actions, p.segmentBytes = usualActions, min(p.segmentBytes, 8<<10)
-	}
-	if p.transactional = p.has(transacting); p.transactional { // these have more to do in the same number of events
-		p.writeEvery, p.faultMin, p.faultMax = 3*p.writeEvery, p.faultMin/2, p.faultMax/2
-		p.segmentBytes = min(p.segmentBytes, 8<<10) // so that transactions reach across segments
-	}
-	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
-		return f.inject == nil || p.compacted && slices.Contains(notCompacted, f.name) ||
-			p.isOperated() && slices.Contains(notOperated, f.name)
-	})
-	p.pageCache = w.chance(8) && !p.transactional
-	if p.growing {
-		shapeGrowth(&p)
-	}
-	if hasTrials {
-		shapeProgress(w, &p)
-	}
-	if w.plant.shape != nil {
-		w.plant.shape(&p)
-	}
-	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
-		return p.pageCache && slices.Contains(notInPageCache, f.name) || !p.pageCache && f.name == durabilityChange
-	})
-	if p.has("wiped disk") || p.has("wiped disk in the dark") || p.pageCache {
-		// With min ISR 1 an acknowledged record may have been on that disk alone.
-		p.minISR, p.minISRLeast = max(p.minISR, 2), 2
-	}
-	p.pace(w.between(p.faultMin, p.faultMax))
-	return p
-}
-
-// chooseFaults draws the kinds that happen, and how often. A planted fault is looked for
-// in the worlds in which it is known to come out.
-func (w *World) chooseFaults() (list []fault) {
-	later := rand.New(rand.NewPCG(w.o.Seed, 0x6c61746572))
-	for _, f := range allFaults() {
-		r := w.r
-		if f.added {
-			r = later
-		}
-		chosen := r.IntN(2) == 0 && !(f.added && w.o.Planted != "")
-		if f.name == compacting || f.name == operating || f.name == transacting { // these worlds take longer, and leave faults out
-			chosen = chosen && r.IntN(2) == 0
-		}
-		if wanted := w.wantedFaults(); wanted != nil || f.name == growing || f.name == progressing {
-			chosen = slices.Contains(wanted, f.name)
-		}
-		if chosen {
-			f.every = f.every/2 + time.Duration(r.Int64N(int64(2*f.every-f.every/2)+1))
-			list = append(list, f)
-		}
-	}
-	return list
-}
-
 // notInPageCache are the faults after which a topic in page-cache mode may have lost
 // what it acknowledged: more than one broker ends without order, or the only one that
-// has everything.
+// has everything. They end when the topic first goes into that mode.
 var notInPageCache = []string{"power cut in a write", "power cut of all", "power cut of the in-sync", "failed sync", "failed write", "short write",
 	"full disk", "wiped disk in the dark", hangingDisk}
 
@@ -212,65 +45,6 @@ func (w *World) anotherHas(p meta.Partition, n *node) bool {
 		}
 		return other != n && !other.isDown() && slices.ContainsFunc(w.nodes, heard) && len(other.damage) == 0 && b.IsLive() && b.Epoch == other.epoch
 	})
-}
-
-// wantedFaults are the kinds that happen, nil where the seed chooses.
-func (w *World) wantedFaults() []string {
-	if w.o.Faults == nil {
-		return w.plant.faults
-	}
-	return w.o.Faults
-}
-
-// pace lets one fault happen in each such time: few kinds often, or many kinds seldom,
-// so that the cluster works most of the time.
-func (p *plan) pace(mean time.Duration) {
-	perSecond := 0.0
-	for _, f := range p.faults {
-		perSecond += 1 / f.every.Seconds()
-	}
-	for i := range p.faults {
-		p.faults[i].every = time.Duration(float64(p.faults[i].every) * perSecond * mean.Seconds())
-	}
-}
-
-// has reports whether faults of the kind happen.
-func (p *plan) has(kind string) bool {
-	return slices.ContainsFunc(p.faults, func(f fault) bool { return f.name == kind })
-}
-
-func (p *plan) isOperated() bool { return len(p.actions) > 0 }
-
-func (p *plan) hasTrials() bool { return len(p.trials) > 0 }
-
-// downtime draws how long a process stays away.
-func (p *plan) downtime(w *World) time.Duration {
-	return w.between(50*time.Millisecond, p.downMax)
-}
-
-// armFaults lets the chosen kinds happen until the liveness phase.
-func (w *World) armFaults() {
-	if w.plan.compacted {
-		w.count(compacting)
-	}
-	if w.plan.isOperated() {
-		w.count(operating)
-		w.armOperator()
-	}
-	if w.plan.growing {
-		w.growth = armGrowth(w)
-	}
-	for _, f := range w.plan.faults {
-		var again func()
-		again = func() {
-			if w.healing || w.trials != nil {
-				return
-			}
-			f.inject(w)
-			w.after(w.upTo(2*f.every), again)
-		}
-		w.after(time.Second+w.upTo(2*f.every), again)
-	}
 }
 
 // happened counts a fault and writes it down.
@@ -392,7 +166,7 @@ func (w *World) slowDown() {
 func (w *World) failSync() {
 	if n := w.someNode(); n != nil {
 		w.happened("failed sync", "%s", n)
-		n.faulty = true
+		n.faulty = "failed sync"
 		n.disk.Inject(vfs.Fault{Op: vfs.OpSync, After: w.r.IntN(10), Times: 1})
 	}
 }
@@ -401,7 +175,7 @@ func (w *World) failSync() {
 func (w *World) failWrite() {
 	if n := w.someNode(); n != nil {
 		w.happened("failed write", "%s", n)
-		n.failWrite(0)
+		n.failWrite("failed write", 0)
 	}
 }
 
@@ -410,12 +184,12 @@ func (w *World) cutWriteShort() {
 	if n := w.someNode(); n != nil {
 		short := 1 + w.r.IntN(2000)
 		w.happened("short write", "%s, %d bytes", n, short)
-		n.failWrite(short)
+		n.failWrite("short write", short)
 	}
 }
 
-func (n *node) failWrite(short int) {
-	n.faulty = true
+func (n *node) failWrite(kind string, short int) {
+	n.faulty = kind
 	n.disk.Inject(vfs.Fault{Op: vfs.OpWrite, After: n.w.r.IntN(20), Times: 1, Short: short})
 }
 
@@ -445,9 +219,13 @@ func (n *node) makeRoom() {
 // (message.timestamp.after.max.ms is an hour).
 const skewMax = 55 * time.Minute
 
-// jump moves a wall clock.
+// jump moves a wall clock. Where records expire it is always the same one: nothing helps against a majority of wrong clocks.
 func (w *World) jump() {
-	if n := w.someNode(); n != nil {
+	n := w.someNode()
+	if w.plan.isOperated() {
+		n = w.nodes[len(w.nodes)-1]
+	}
+	if n != nil {
 		d := w.between(-skewMax, skewMax) - n.skew
 		if w.chance(2) {
 			d = min(max(w.between(-5*time.Second, 5*time.Second), -skewMax-n.skew), skewMax-n.skew)
@@ -483,25 +261,44 @@ func (w *World) alterMinISR() {
 const durabilityChange = "durability"
 
 func (w *World) alterDurability() {
+	isFirst := !w.plan.pageCache
+	if isFirst && !allowPageCache(w) {
+		return
+	}
 	w.alterTopic(durabilityChange, "durability", func() string {
-		if w.chance(2) {
+		if isFirst || w.chance(2) {
 			return "page-cache"
 		}
 		return "fsync"
 	})
 }
 
+// allowPageCache ends the faults that page-cache mode does not survive, unless one is at work.
+func allowPageCache(w *World) bool {
+	if !w.isWhole() || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.full || n.hang != nil || n.farewell != nil }) {
+		return false
+	}
+	for _, n := range w.nodes {
+		n.disk.Heal()
+		n.disk.CrashAfter(-1)
+	}
+	w.plan.pageCache = true
+	return true
+}
+
 // alterTopic has some node ask for another value of a setting.
 func (w *World) alterTopic(kind, key string, draw func() string) {
 	n := w.someNode()
-	if n == nil || n.quorum.Image().TopicByName(topicName) == nil {
+	if n == nil || n.quorum.Image().TopicByID(w.load.topic) == nil {
 		return
 	}
 	value := draw()
 	w.happened(kind, "%s", value)
-	n.submit(controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.TopicResource(topicName),
+	n.submit(controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.TopicResource(w.load.name()),
 		Changes: []controller.ConfigChange{{Key: key, Op: controller.ConfigSet, Value: &value}}}}}, func(r controller.Reply, err error) {
-		w.note("%s %s: %+v %v", kind, value, r.Configs, err)
+		if w.note("%s %s: %+v %v", kind, value, r.Configs, err); err == nil && r.Configs[0].Code == kafka.ErrNone {
+			w.count(altered + kind)
+		}
 	})
 }
 
@@ -562,7 +359,7 @@ func (w *World) wipeAlone() {
 	w.check.wiped(empty, epoch)
 	w.after(w.upTo(time.Second), func() {
 		for _, id := range p.Replicas {
-			if n := w.node(id); n != empty {
+			if n := w.node(id); n != empty && !w.plan.pageCache {
 				n.die(death{kind: w.lossKind(), back: w.between(w.plan.downMax/2, w.plan.downMax)})
 			}
 		}
@@ -592,7 +389,7 @@ func (w *World) proposed(by *node, isr []controller.Member, before []kafka.Broke
 
 // somePartition draws one that there is.
 func (w *World) somePartition() (p meta.Partition, ok bool) {
-	t := w.check.newest.TopicByName(topicName)
+	t := w.check.newest.TopicByID(w.load.topic)
 	if t == nil {
 		return p, false
 	}
@@ -642,11 +439,12 @@ func (w *World) reassign() {
 		to = append(to, w.nodes[i].id)
 	}
 	w.happened("reassignment", "partition %d from %v to %v", p.Index, p.Replicas, to)
-	n.submit(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: topicName, Partition: p.Index, Replicas: to}}},
+	move := controller.Reassignment{Topic: w.load.name(), Partition: p.Index, Replicas: to}
+	n.submit(controller.AlterReassignments{Reassignments: []controller.Reassignment{move}},
 		func(r controller.Reply, err error) { w.note("reassignment: %+v %v", r.Partitions, err) })
 }
 
 // mayFail reports whether a failure has a cause among the faults.
 func (w *World) mayFail(n *node, err error) bool {
-	return errors.Is(err, vfs.ErrCrashed) || errors.Is(err, vfs.ErrNoSpace) && n.full || n.faulty
+	return errors.Is(err, vfs.ErrCrashed) || errors.Is(err, vfs.ErrNoSpace) && n.full || n.faulty != ""
 }

@@ -19,9 +19,7 @@ func (w *World) healMajority() {
 	order := w.r.Perm(len(w.nodes))
 	majority := len(order)/2 + 1
 	majority += w.r.IntN(len(order) - majority)
-	// Who has a new disk may have no vote yet; and in page-cache mode whoever ended without
-	// order needs the others.
-	if w.plan.pageCache || slices.ContainsFunc(order[:majority], func(i int) bool { return w.nodes[i].wiped }) {
+	if !canDoWithout(w, order[majority:]) {
 		return
 	}
 	w.net.heal()
@@ -45,6 +43,19 @@ func (w *World) healMajority() {
 		}
 	}
 	w.awaitWrites()
+}
+
+// canDoWithout reports whether the others are sure to have most votes. In page-cache mode whoever
+// has ended without order needs all others.
+func canDoWithout(w *World, minority []int) bool {
+	if w.plan.pageCache && !w.isWhole() {
+		return false
+	}
+	stays := func(n *node) bool { return !slices.Contains(minority, int(n.id)-1) }
+	if slices.ContainsFunc(w.nodes, func(n *node) bool { return stays(n) && n.wiped }) && !w.isWhole() {
+		return false // a new disk may have no vote yet
+	}
+	return w.growth == nil || !w.growth.hasRemoved
 }
 
 func (w *World) awaitWrites() {
@@ -76,6 +87,9 @@ func (w *World) awaitWrites() {
 // enough replicas are here, and one of them may be elected, or so many that a recovery
 // election needs no other.
 func (w *World) majorityServes(id kafka.TopicIDPartition) bool {
+	if w.check.newest.Served().TopicByID(id.TopicID) == nil {
+		return false
+	}
 	p, _ := w.check.newest.Partition(id)
 	here, counted, electable := 0, 0, false
 	for i, member := range p.Replicas {

@@ -42,6 +42,7 @@ func (m *moving) look() {
 		return
 	}
 	now := n.w.moment()
+	n.w.undeleter.noteRoom()
 	s := mover.Sight{Input: m.course.Watch(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
 	s.Disks = map[kafka.BrokerID]*planner.Disk{}
 	for _, other := range n.w.nodes {

@@ -90,9 +90,10 @@ func ask[T any](w *World, q rpc[T]) {
 	if q.from != nil {
 		life = q.from.life
 	}
+	timeout := &event{at: w.now + q.limit, node: q.from, life: life}
 	end := func(answer T, ok bool) {
 		if !over {
-			over = true
+			over, timeout.run = true, nil
 			q.done(answer, ok)
 		}
 	}
@@ -101,9 +102,9 @@ func ask[T any](w *World, q rpc[T]) {
 			w.send(q.to, q.from, life, func() { end(answer, true) })
 		})
 	})
-	timeout := &event{at: w.now + q.limit, node: q.from, life: life, run: func() {
+	timeout.run = func() {
 		var none T
 		end(none, false)
-	}}
+	}
 	w.push(timeout)
 }

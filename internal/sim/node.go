@@ -33,10 +33,10 @@ type node struct {
 	life        int // counts processes
 	running     bool
 	pausedUntil time.Duration
-	wiped       bool // the disk is a new one: it joins and founds nothing
-	sick        int  // counts damage to this disk that recovery may find
-	full        bool // the disk has hardly any space
-	faulty      bool // a sync of the disk has failed, or will
+	wiped       bool   // the disk is a new one: it joins and founds nothing
+	sick        int    // counts damage to this disk that recovery may find
+	full        bool   // the disk has hardly any space
+	faulty      string // the last kind of fault that has failed a write or a sync, or will
 	skew        time.Duration
 	away        bool           // left behind by a majority: down for good, or cut off from everybody
 	votes       *votesInLog    // planted
@@ -52,6 +52,8 @@ type process struct {
 	time        *walltime.Clock
 	readings    walltime.Readings // of all clocks, where the quorum is led
 	stating     bool              // what the file says is on its way to the controller
+	stated      *meta.Image       // the last that was seen to have it
+	settings    settingsCache
 	dir         *datadir.Dir
 	gate        *gate
 	quorum      *quorum.Stepped
@@ -102,14 +104,8 @@ var theCluster = kafka.ClusterID{1, 2, 3}
 
 func newNode(w *World, id kafka.BrokerID) *node {
 	seed := w.o.Seed<<8 + uint64(id)
-	n := &node{w: w, id: id, disk: vfs.NewMem(seed), clock: clock.NewSim(epochOfWorld), rand: env.NewSeededRand(seed)}
-	n.nextFile = config.Default()
-	if w.plan.isOperated() {
-		n.nextFile = w.drawFile()
-	}
-	if w.plan.growing {
-		n.nextFile = growthFile(w)
-	}
+	n := &node{w: w, id: id, disk: vfs.NewMem(seed), clock: clock.NewMonotonicSim(epochOfWorld), rand: env.NewSeededRand(seed)}
+	n.nextFile = w.drawFile()
 	return n
 }
 
@@ -249,7 +245,7 @@ func (n *node) begin() {
 	if n.w.plan.isOperated() {
 		n.every(expireEvery, n.expire)
 	}
-	if n.w.plan.growing || n.w.plan.hasTrials() {
+	if n.w.plan.growing || n.w.plan.has(undeleted) || n.w.plan.hasTrials() {
 		beginMoving(n)
 	}
 	if n.w.plan.has(demotion) || n.w.plan.hasTrials() {
@@ -294,6 +290,9 @@ func (n *node) keepUp() {
 	if err := n.dir.LookAtSpace(); err != nil {
 		n.w.note("%s: %v", n, err)
 	}
+	if n.dir.Full() {
+		n.w.count(fullLooks)
+	}
 }
 
 // note keeps the first failure of the quorum.
@@ -311,12 +310,16 @@ func (n *node) look() {
 	switch err := errors.Join(n.failed, n.dir.Err()); {
 	case n.disk.Crashed():
 		n.w.note("%s loses power in the middle of a write", n)
+		n.w.count(tornWrites)
 		n.die(death{kind: powerLoss, back: n.w.plan.downtime(n.w)})
 	case err != nil:
 		if !n.w.mayFail(n, err) {
 			n.w.find("%s fails without a reason: %v", n, err)
 		}
 		n.w.note("%s ends: %v", n, err)
+		if !errors.Is(err, vfs.ErrNoSpace) {
+			n.w.count(endedBy + n.faulty)
+		}
 		n.disk.Heal()
 		n.die(death{kind: processEnd, back: n.w.plan.downtime(n.w)})
 	default:
@@ -386,7 +389,8 @@ type replica struct {
 	l  *log.Log
 	p  *partition.Partition
 
-	follows  int // counts what the fetcher was told
+	follows  int               // counts what the fetcher was told
+	seen     partition.Offsets // by the checker
 	scrubbed log.ScrubPlace
 	rot      *log.CorruptionError // that was found and is not mended
 	round    *cleaner.Round

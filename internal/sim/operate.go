@@ -15,12 +15,18 @@ import (
 // operating is the kind of "fault" that gives the world an operator, and the brokers retention.
 const operating = "operator"
 
-// notOperated is left out there. The world repairs no log that has lost its beginning, and
-// the operator sets the clocks.
-var notOperated = []string{"bit rot", "unreadable sector", "clock jump"}
-
 // operatedTopic takes writes whatever the clock of its leader says.
 var operatedTopic = []controller.Setting{{Key: "message.timestamp.after.max.ms", Value: new("9223372036854775807")}}
+
+// drawLimit gives two topics in three a limit that a world reaches. The others go by the brokers' files.
+func drawLimit(w *World) []controller.Setting {
+	return [][]controller.Setting{{{Key: "retention.ms", Value: new("2000")}}, {{Key: "retention.bytes", Value: new("16000")}},
+		nil}[w.r.IntN(3)]
+}
+
+func isPaused(image *meta.Image) bool {
+	return image.Config(meta.ClusterResource())[config.DeletionPausedKey] == "true"
+}
 
 // The operator's actions.
 const (
@@ -41,8 +47,13 @@ var actions = map[string]func(*World){newSetting: (*World).alterSetting, otherFi
 // usualActions has each as often as it is drawn.
 var usualActions = []string{newSetting, newSetting, newSetting, newSetting, otherFile, trimming, trimming, cancelled, wrongClock}
 
-// armOperator has the operator act until the liveness phase.
-func (w *World) armOperator() {
+func armOperator(w *World) {
+	w.count(operating)
+	w.operate()
+}
+
+// operate has the operator act until the liveness phase.
+func (w *World) operate() {
 	if w.healing {
 		return
 	}
@@ -50,7 +61,7 @@ func (w *World) armOperator() {
 		if !w.healing && !w.load.topic.IsZero() {
 			actions[w.plan.actions[w.r.IntN(len(w.plan.actions))]](w)
 		}
-		w.armOperator()
+		w.operate()
 	})
 }
 
@@ -67,7 +78,7 @@ func (w *World) alterSetting() {
 	if n == nil {
 		return
 	}
-	resource, level := meta.TopicResource(topicName), operator.Topic
+	resource, level := meta.TopicResource(w.load.name()), operator.Topic
 	switch w.r.IntN(3) {
 	case 0:
 		resource, level = meta.ClusterResource(), operator.Dynamic
@@ -85,13 +96,16 @@ func (w *World) alterSetting() {
 	n.submit(command, func(r controller.Reply, err error) { w.note("%s: %+v %v", s.Key, r.Configs, err) })
 }
 
-// drawFile makes a file of up to three lines that a broker starts with.
+// drawFile makes a file that a broker starts with. An operator writes up to three lines into it.
 func (w *World) drawFile() *config.Broker {
 	for {
 		var lines []config.Setting
 		values := operator.Values{}
+		if w.plan.growing {
+			lines = append(lines, config.Setting{Key: config.ReplaceAfterKey, Value: replaceAfter})
+		}
 		for range w.r.IntN(4) {
-			if s := menus()[operator.File].Draw(w.r); s.Value != "" {
+			if s := menus()[operator.File].Draw(w.r); s.Value != "" && w.plan.isOperated() {
 				lines, values[s.Key] = append(lines, s), s.Value
 			}
 		}
@@ -142,7 +156,7 @@ func (w *World) cancelMove() {
 			return
 		}
 		w.happened(cancelled, "partition %d", p.Index)
-		n.submit(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: topicName, Partition: p.Index}}},
+		n.submit(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: w.load.name(), Partition: p.Index}}},
 			func(r controller.Reply, err error) { w.note("%s: %+v %v", cancelled, r.Partitions, err) })
 	})
 }

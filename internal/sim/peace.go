@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -12,7 +13,7 @@ import (
 // rest.
 func (w *World) heal() {
 	w.healing = true
-	if w.plan.minorityAway {
+	if w.plan.has(minorityAway) {
 		w.healMajority()
 	}
 	w.note("peace")
@@ -22,9 +23,9 @@ func (w *World) heal() {
 			n.heal()
 		}
 	}
-	if w.growth != nil {
+	if w.growth != nil || w.undeleter != nil {
 		w.trap = false
-		w.growth.calm()
+		calm(w)
 	}
 	w.restoreMinISR()
 	if w.plan.isOperated() && !w.plan.pageCache {
@@ -40,10 +41,10 @@ func (w *World) heal() {
 		if why = w.unrest(); why == "" {
 			w.result.Liveness = w.now - began
 			w.check.rest()
-			if w.plan.shortCuts {
+			if w.plan.has(shortCut) {
 				w.interrupt()
 			}
-			if w.plan.isOperated() && !w.plan.shortCuts {
+			if w.plan.isOperated() && !w.plan.has(shortCut) {
 				w.routine()
 			}
 			return
@@ -52,14 +53,24 @@ func (w *World) heal() {
 	w.find("after %s of peace: %s", peaceMax, why)
 }
 
+// calm wants every drain, decommission, replacement, balance and purge to end, and the topic back.
+func calm(w *World) {
+	next, lacking := w.now+lateMax, "commands are under way"
+	w.await("STUCK: the cluster does not finish what its operator has begun", func() string {
+		if w.now >= next {
+			next, lacking = w.now+commandLimit, cmp.Or(w.undeleter.unfinished(), w.growth.unfinished())
+		}
+		return lacking
+	})
+}
+
 // heal mends what is wrong with one broker.
 func (n *node) heal() {
 	n.away = false
 	n.disk.Heal()
 	n.disk.CrashAfter(-1)
 	n.makeRoom()
-	// All to one time, and none back: these clocks have no monotonic reading, and whoever
-	// waits for a moment would wait for an hour.
+	// All to one time, and none back: what a clock has dated ahead would not be compacted for an hour.
 	if !n.w.plan.isOperated() && !n.w.plan.hasTrials() { // or everything would expire
 		n.clock.Jump(skewMax - n.skew)
 		n.skew = skewMax
@@ -89,7 +100,7 @@ func (w *World) restoreMinISR() {
 			w.after(100*time.Millisecond, again)
 			return
 		}
-		n.submit(controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.TopicResource(topicName),
+		n.submit(controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.TopicResource(w.load.name()),
 			Changes: []controller.ConfigChange{{Key: "min.insync.replicas", Op: controller.ConfigSet, Value: &value}}}}}, func(_ controller.Reply, err error) {
 			if err != nil {
 				w.after(100*time.Millisecond, again)

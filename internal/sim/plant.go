@@ -22,6 +22,8 @@ type plant struct {
 	shows string // is part of the finding, where another one would prove nothing
 	// faults are the kinds that bring it out, where the seed's own choice seldom does.
 	faults []string
+	// with, in the place of faults, are features that its worlds have beside those that the seed draws.
+	with []string
 	// shape, when set, makes a world in which it can come out.
 	shape func(*plan)
 	// What the broker does wrong.
@@ -163,9 +165,9 @@ var plants = map[string]plant{
 	"stable-early": {text: "the last stable offset moves behind a marker that is not committed",
 		seeds: 200, from: 1, faults: []string{transacting, "slow disk"}, stableEarly: true},
 	"dir-by-name": {text: "a topic's directories go by its name, which a deleted topic has had too",
-		seeds: 100, faults: []string{growing, "kill"}, dirByName: true},
+		seeds: 100, faults: []string{undeleted, "kill"}, dirByName: true},
 	"forget-deleted": {text: "the controller does not tell a deleted topic of a new disk",
-		seeds: 400, from: 13, faults: []string{growing, "wiped disk in the dark"}, decide: forgetDeleted},
+		seeds: 400, from: 13, faults: []string{growing, undeleted, "wiped disk in the dark"}, decide: forgetDeleted},
 	"ignore-hang": {text: "a broker whose disk hangs keeps its roles", shows: "STALLED: the write",
 		seeds: 20, from: 3, faults: []string{progressing}, shape: trial(3, longHang), ignoreHang: true},
 	"hide-hang": {text: "health takes brokers that answer for sound, though all disks hang", shows: "and health is 0",

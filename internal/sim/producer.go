@@ -33,6 +33,22 @@ func newWorkload(w *World) *workload {
 	return l
 }
 
+// name is what the topic is called now.
+func (l *workload) name() string {
+	if t := l.w.check.newest.TopicByID(l.topic); t != nil {
+		return t.Name
+	}
+	return topicName
+}
+
+// hasTopics reports whether the internal topics are made, too.
+func (l *workload) hasTopics() bool { return !l.w.plan.transactional || !l.transactions.topic.IsZero() }
+
+func (l *workload) isPurged() bool { return !l.topic.IsZero() && len(l.producers) == 0 }
+
+// abandon: nobody waits for the clients of a purged topic.
+func (l *workload) abandon() { l.producers, l.consumers = nil, nil }
+
 // load says whether somebody waits for an answer to a write or just got one, and
 // whether writes are acknowledged.
 func (l *workload) load() (busy, answered bool) {
@@ -76,16 +92,16 @@ func (l *workload) makeTopic() {
 		configs = append(configs, controller.Setting{Key: "durability", Value: new("page-cache")})
 	}
 	if l.w.plan.compacted {
-		configs = append(configs, compactedTopic...)
+		configs = append(configs, compactedTopic(l.w.plan.isOperated())...)
 	}
 	if l.w.plan.isOperated() {
-		configs = append(configs, operatedTopic...)
+		configs = slices.Concat(configs, operatedTopic, drawLimit(l.w))
 	}
 	n.submit(controller.CreateTopics{Topics: []controller.NewTopic{{Name: topicName, Partitions: l.w.plan.partitions, ReplicationFactor: l.w.plan.replication,
 		Configs: configs}}}, func(r controller.Reply, err error) {
 		l.w.note("the topic: %+v %v", r.Topics, err)
-		l.w.after(100*time.Millisecond, l.makeTopic)
 	})
+	l.w.after(100*time.Millisecond, l.makeTopic) // not after the answer: a node that dies is told none
 }
 
 func (l *workload) begin() {

@@ -35,8 +35,9 @@ func (n *node) reconcile() {
 	}
 	dropPurged(n, image)
 	n.repair(image)
+	all := n.settings.at(n, image)
 	for _, t := range image.Topics() {
-		settings := n.policyOf(image, t)
+		settings := n.policyOf(image, all, t)
 		for _, p := range t.Partitions {
 			n.reconcilePartition(image, t, p, &settings)
 		}

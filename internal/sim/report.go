@@ -16,6 +16,7 @@ type Total struct {
 	Acknowledged, Read       int
 	Epochs                   int
 	Faults                   map[string]int
+	Meetings                 Meetings
 	Failed                   []Result // those with a finding
 }
 
@@ -25,6 +26,7 @@ func (t *Total) Add(r Result) {
 		t.Faults = map[string]int{}
 	}
 	t.Worlds++
+	t.Meetings.Add(r.Happened)
 	t.Steps += r.Steps
 	t.Safety += r.Safety
 	t.Loaded += r.Loaded

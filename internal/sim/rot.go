@@ -145,47 +145,6 @@ func (r *replica) noteUnreadable(_ *partition.Partition, err error) {
 	}
 }
 
-// mend asks another replica for what is wrong here.
-func (r *replica) mend() {
-	w := r.n.w
-	wound, err := r.l.Wound(r.rot)
-	if err != nil || r.mending {
-		w.note("%s is not mended yet: %v", r, err)
-		return
-	}
-	if wound == nil {
-		r.rot, r.scrubbed = nil, log.ScrubPlace{}
-		w.check.mended(r)
-		return
-	}
-	state, ok := r.n.quorum.Image().Partition(r.id)
-	if !ok {
-		return
-	}
-	from := w.node(state.Replicas[w.r.IntN(len(state.Replicas))])
-	if from == r.n {
-		return
-	}
-	r.mending = true
-	ask(w, rpc[consumed]{from: r.n, to: from, limit: fetchLimit,
-		handle: func(reply func(consumed)) {
-			from.consume(r.id, partition.ReadRequest{From: wound.From, CurrentEpoch: kafka.NoLeaderEpoch, FromFollower: true}, reply)
-		},
-		done: func(a consumed, ok bool) {
-			r.mending = false
-			if !ok || len(a.records) == 0 || r.n.replicas[r.id] != r {
-				return
-			}
-			err := r.l.Heal(wound, a.records)
-			w.note("%s mends [%d, %d) with what %s has: %v", r, wound.From, wound.To, from, err)
-			if _, other := errors.AsType[*log.CorruptionError](err); other {
-				w.find("%s has other records than %s in [%d, %d): %v", from, r, wound.From, wound.To, err)
-			} else if err != nil {
-				w.check.shadowOf(r).unkept = true
-			}
-		}})
-}
-
 // known: what a replica has found to be wrong nobody gets from it any more, and the rest
 // everybody does.
 func (c *checker) known(r *replica) {

@@ -60,7 +60,9 @@ func (w *World) unhealthy() string {
 	if w.plant.healthOfBrokers {
 		c.Partitions = nil
 	}
-	c.Strand(0)
+	c.Strand(len(slices.DeleteFunc(image.Brokers(), func(b *meta.Broker) bool {
+		return !b.IsLive() || slices.ContainsFunc(c.Controllers, func(x verdict.Controller) bool { return x.ID == b.ID })
+	})))
 	if h := c.Judge(); !h.Well() {
 		return h.Of(verdict.Problem, verdict.Unknown)[0]
 	}

@@ -12,7 +12,7 @@ import (
 const shortCut = "short cut"
 
 const (
-	cutsOfWorld = 6
+	cutsOfWorld = 2
 	cutMax      = 3 * time.Second
 	// knowAfter is when every broker knows the leader of the quorum, from the moment in
 	// which the network is whole; settleAfter is when nobody is fenced any more.

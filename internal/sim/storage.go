@@ -88,6 +88,7 @@ func (g *gate) begin() {
 	}
 	d := g.n.w.between(syncMin, syncMax)
 	if g.n.slow {
+		g.n.w.count(slowSyncs)
 		d = g.n.w.between(slowMin, slowMax)
 	}
 	g.n.after(max(d, g.n.lag), func() { whenDiskWorks(g.n, g.end) })

@@ -16,8 +16,13 @@ import (
 // while check_progress.go looks on. No seed chooses it.
 const progressing = "progress"
 
-// notProgressing is left out there: other kinds of worlds, and what would be a cause that the checker does not know.
-var notProgressing = []string{compacting, operating, growing, minorityAway, shortCut, absentFounder, "min ISR", "clock jump"}
+// fitsTrials is false for what goes on beside them, and would be a cause of waiting that their checker does not know.
+func fitsTrials(f feature) bool {
+	if f.inject == nil {
+		return f.name == progressing || f.name == transacting
+	}
+	return f.arm == nil && !slices.Contains([]string{"min ISR", "clock jump", durabilityChange}, f.name)
+}
 
 // The trials.
 const (

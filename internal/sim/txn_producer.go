@@ -63,7 +63,7 @@ func (x *transactions) makeTopic() {
 		again() // not after the answer: a node that dies is told none
 		command := controller.CreateTransactionsTopic(config.Transactions{Partitions: shards, SegmentBytes: 1 << 20})
 		if w.plan.compacted {
-			command.Topics[0].Configs = compactedTopic
+			command.Topics[0].Configs = compactedTopic(false)
 		}
 		n.submit(command, func(r controller.Reply, err error) { w.note("the topic of transactions: %+v %v", r.Topics, err) })
 		return
@@ -293,6 +293,10 @@ func (p *txnProducer) build(index kafka.PartitionIndex) *txnBatch {
 func (p *txnProducer) send(b *txnBatch, next func()) {
 	w := p.w
 	again := func() { w.after(w.between(produceRetry/2, produceRetry), func() { p.send(b, next) }) }
+	if p.x.l.isPurged() {
+		p.giveUp(b)
+		return
+	}
 	to, _ := p.x.l.believed(b.to)
 	if to == nil {
 		again()

@@ -45,7 +45,8 @@ type Result struct {
 	Read                               int // records that consumers read
 	Epochs                             int // leaderships of partitions
 	Faults                             map[string]int
-	Digest                             uint64 // of all that happened
+	Happened                           []string // the features that have had an effect
+	Digest                             uint64   // of all that happened
 }
 
 // World is a cluster and all that happens to it, driven by one goroutine.
@@ -59,17 +60,18 @@ type World struct {
 	queue queue
 	steps int
 
-	nodes   []*node
-	net     network
-	plan    plan
-	check   *checker
-	load    *workload
-	growth  *growth // nil: the brokers stay
-	trials  *trials // nil until they begin
-	context context.Context
-	began   time.Duration // the safety phase
-	healing bool          // the liveness phase has begun
-	trap    bool          // see trapJoiner
+	nodes     []*node
+	net       network
+	plan      plan
+	check     *checker
+	load      *workload
+	growth    *growth    // nil: the brokers stay
+	undeleter *undeleter // nil: the topic stays
+	trials    *trials    // nil until they begin
+	context   context.Context
+	began     time.Duration // the safety phase
+	healing   bool          // the liveness phase has begun
+	trap      bool          // see trapJoiner
 
 	result Result
 	hash   uint64
@@ -128,6 +130,7 @@ func Run(o Options) (result Result) {
 // end sums up.
 func (w *World) end() Result {
 	w.result.Steps, w.result.Digest = w.steps, w.hash
+	w.result.Happened = w.plan.happened(w.result.Faults)
 	if !w.healing {
 		w.result.Safety = w.now - w.began
 	}
@@ -146,16 +149,16 @@ func (w *World) begin() {
 		w.nodes = append(w.nodes, newNode(w, kafka.BrokerID(id+1)))
 	}
 	w.found()
-	if w.plan.absentFounder {
+	if w.plan.has(absentFounder) {
 		w.awaitFounders()
 	}
 	w.load, w.began = newWorkload(w), w.now
-	w.armFaults()
+	w.armFeatures()
 }
 
 // live is the safety phase.
 func (w *World) live() {
-	for w.steps < w.o.Steps {
+	for end := w.steps + w.o.Steps; w.steps < end && !w.load.isPurged(); {
 		w.step()
 	}
 	if w.plan.hasTrials() {

@@ -19,6 +19,9 @@ what was not synced, a network that loses, delays and repeats messages, and proc
 die at the worst moment. After every event, checkers look for acknowledged writes that could
 be lost. At the end all faults stop, and every acknowledged record must be readable.
 
+Each seed also draws its own mix of features, such as transactions, compaction and moves. The
+report says which pairs of features and faults have had an effect in the same world.
+
 The same seed gives the same run. The exit status is 10 if a checker found a problem; --trace
 shows what led to it. If interrupted, sim reports the results so far and exits with 11.`
 
@@ -65,6 +68,9 @@ type simView struct {
 	Leaderships     int            `json:"leaderships"`
 	FaultsInjected  int            `json:"faults_injected"`
 	Faults          map[string]int `json:"faults"`
+	Happened        map[string]int `json:"worlds_by_feature"`
+	PairsMet        []sim.Pair     `json:"pairs_met"`
+	PairsNeverMet   []sim.Pair     `json:"pairs_never_met"`
 	DurationSeconds float64        `json:"duration_seconds"`
 	Findings        []simFinding   `json:"findings"`
 }
@@ -97,7 +103,7 @@ func (a *app) simulate(ctx context.Context, f *simFlags) error {
 	})
 	view := viewOfSim(f, &total)
 	view.DurationSeconds = clock.Real{}.Since(began).Seconds()
-	err := a.Print(command.Listing{Value: view, Text: func(bool) error { return a.simText(&view, &total) }})
+	err := a.Print(command.Listing{Value: view, Text: func(bool) error { return a.simText(f, &view, &total) }})
 	switch {
 	case err != nil:
 		return err
@@ -127,17 +133,30 @@ func (f *simFlags) check() error {
 	return nil
 }
 
+// features are those that can meet in this run.
+func (f *simFlags) features() []string {
+	if f.faults == nil {
+		return sim.Mixed()
+	}
+	return slices.DeleteFunc(sim.Faults(), func(name string) bool { return !slices.Contains(f.faults, name) })
+}
+
 func viewOfSim(f *simFlags, t *sim.Total) simView {
 	v := simView{Seed: f.seed, Worlds: t.Worlds, Events: t.Steps, SafetySeconds: t.Safety.Seconds(), UnderLoad: t.Share(t.Loaded), Acknowledging: t.Share(t.Answered), RestSeconds: t.Longest.Seconds(),
 		Acknowledged: t.Acknowledged, Read: t.Read, Leaderships: t.Epochs, FaultsInjected: t.Injected(), Faults: maps.Clone(t.Faults), Findings: []simFinding{}}
+	v.PairsMet, v.PairsNeverMet = t.Meetings.Pairs(f.features())
+	v.Happened = map[string]int{}
+	for _, name := range f.features() {
+		v.Happened[name] = t.Meetings.Worlds(name)
+	}
 	for _, r := range t.Failed {
 		v.Findings = append(v.Findings, simFinding{Seed: r.Seed, Finding: r.Finding, Digest: fmt.Sprintf("%016x", r.Digest)})
 	}
 	return v
 }
 
-func (a *app) simText(v *simView, t *sim.Total) error {
-	fmt.Fprint(a.Streams.Out, t)
+func (a *app) simText(f *simFlags, v *simView, t *sim.Total) error {
+	fmt.Fprint(a.Streams.Out, t, t.Meetings.Report(f.features()))
 	fmt.Fprintf(a.Streams.Out, "in %.1f s\n", v.DurationSeconds)
 	for _, x := range v.Findings {
 		fmt.Fprintf(a.Streams.Out, "seed %d: %s\n", x.Seed, x.Finding)

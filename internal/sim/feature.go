@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"slices"
+	"time"
+)
+
+// feature is something that a world has or has not: a kind of client, of operation, or of fault. A seed draws each by itself.
+type feature struct {
+	name string
+	// oneIn so many seeds draw it; onRequest: none does.
+	oneIn int
+	// shape makes a plan in which it can happen, and takes no other feature out.
+	shape func(*World, *plan)
+	// arm begins it, at the start of the safety phase.
+	arm func(*World)
+	// inject is a fault. every is the mean time between two of them, relative to the others. If it counts nothing under its
+	// name, because the cluster could not survive it now, it is tried again soon.
+	inject func(*World)
+	every  time.Duration
+	// sign is the count which shows that it has had an effect; empty: the one under its name.
+	sign string
+}
+
+const onRequest = 0
+
+//lint:table
+func features() []feature {
+	const s = time.Second
+	return []feature{
+		{name: "kill", oneIn: 3, every: 2 * s, inject: (*World).kill},
+		{name: "power cut", oneIn: 3, every: 2 * s, inject: (*World).powerCut},
+		{name: "power cut in a write", oneIn: 3, every: 2 * s, inject: (*World).powerCutInWrite, sign: tornWrites},
+		{name: "power cut of all", oneIn: 3, every: 6 * s, inject: (*World).blackout},
+		{name: "pause", oneIn: 3, every: 2 * s, inject: (*World).pause},
+		{name: "cut", oneIn: 3, every: 3 * s, inject: (*World).cutOff},
+		{name: "one-way cut", oneIn: 3, every: 3 * s, inject: (*World).cutOneWay},
+		{name: "loss", oneIn: 3, every: 2 * s, inject: (*World).lose, sign: "messages lost"},
+		{name: "delay", oneIn: 3, every: 2 * s, inject: (*World).delay, sign: "messages late"},
+		{name: "repetition", oneIn: 3, every: 2 * s, inject: (*World).repeat, sign: "messages repeated"},
+		{name: "slow disk", oneIn: 3, every: 2 * s, inject: (*World).slowDown, sign: slowSyncs},
+		{name: "failed sync", oneIn: 3, every: 4 * s, inject: (*World).failSync, sign: endedBy + "failed sync"},
+		{name: "full disk", oneIn: 2, every: 3 * s, inject: (*World).fill, sign: fullLooks},
+		{name: "clock jump", oneIn: 3, every: 2 * s, inject: (*World).jump},
+		{name: "controlled shutdown", oneIn: 3, every: 3 * s, inject: (*World).leave},
+		{name: "min ISR", oneIn: 3, every: 3 * s, inject: (*World).alterMinISR, sign: altered + "min ISR"},
+		{name: "wiped disk", oneIn: 3, every: 4 * s, inject: (*World).wipe, shape: spareCopy},
+		{name: "power cut of the in-sync", oneIn: 3, every: 3 * s, inject: (*World).cutInSync},
+		{name: "leader cut off", oneIn: 3, every: 2 * s, inject: (*World).cutLeader},
+		{name: "reassignment", oneIn: 2, every: 3 * s, inject: (*World).reassign, sign: reassigned},
+		{name: "wiped disk in the dark", oneIn: 3, every: 4 * s, inject: (*World).wipeAlone, shape: spareCopy},
+		{name: "power cut of a joiner", oneIn: 3, every: 2 * s, inject: (*World).trapJoiner},
+		{name: "bit rot", oneIn: 2, every: 2 * s, inject: (*World).rot, shape: smallSegments},
+		{name: "refused connection", oneIn: 3, every: 3 * s, inject: (*World).refuse},
+		{name: "failed write", oneIn: 3, every: 4 * s, inject: (*World).failWrite, sign: endedBy + "failed write"},
+		{name: "short write", oneIn: 3, every: 4 * s, inject: (*World).cutWriteShort, sign: endedBy + "short write"},
+		{name: "unreadable sector", oneIn: 2, every: 2 * s, inject: (*World).spoil, shape: smallSegments},
+		{name: minorityAway, oneIn: 2},
+		{name: durabilityChange, oneIn: 3, every: 2 * s, inject: (*World).alterDurability, shape: spareCopy,
+			sign: altered + durabilityChange},
+		{name: shortCut, oneIn: 6},
+		{name: absentFounder, oneIn: 5},
+		{name: compacting, oneIn: 3, shape: shapeCompaction, arm: counted(compacting), sign: "log compacted"},
+		{name: operating, oneIn: 2, shape: shapeOperator, arm: armOperator, sign: "segment expired"},
+		{name: transacting, oneIn: 3, shape: shapeTransactions, sign: "transactions committed"},
+		{name: growing, oneIn: 3, shape: shapeGrowth, arm: armGrowth, sign: plannedMoves},
+		{name: undeleted, oneIn: 3, arm: armUndelete},
+		{name: inRacks, oneIn: 3, shape: shapeRacks},
+		{name: hangingDisk, oneIn: 3, every: 6 * s, inject: hangForAMoment},
+		{name: demotion, oneIn: 3, every: 2 * s, inject: drawMark, sign: demoted},
+		{name: progressing, oneIn: onRequest, shape: shapeProgress},
+	}
+}
+
+// Counts that are signs.
+const (
+	tornWrites   = "torn writes"
+	slowSyncs    = "slow syncs"
+	fullLooks    = "looks at a full disk"
+	reassigned   = "replicas changed"
+	plannedMoves = "planned moves ended"
+	demoted      = "brokers demoted"
+	endedBy      = "ended by " // and the kind of fault
+	altered      = "altered: " // likewise
+)
+
+// Faults lists the features and the kinds of faults.
+func Faults() []string { return namesOf(features()) }
+
+// Mixed lists those that seeds draw.
+func Mixed() []string {
+	return namesOf(slices.DeleteFunc(features(), func(f feature) bool { return f.oneIn == onRequest }))
+}
+
+func namesOf(list []feature) (names []string) {
+	for _, f := range list {
+		names = append(names, f.name)
+	}
+	return names
+}
+
+func counted(name string) func(*World) { return func(w *World) { w.count(name) } }
+
+// spareCopy: with min ISR 1 an acknowledged record may be on one disk, or in one page cache, alone.
+func spareCopy(_ *World, p *plan) { p.minISR, p.minISRLeast = max(p.minISR, 2), 2 }
+
+func smallSegments(_ *World, p *plan) { p.segmentBytes = min(p.segmentBytes, 8<<10) }
+
+func shapeCompaction(_ *World, p *plan) { p.compacted = true }
+
+func shapeOperator(w *World, p *plan) {
+	p.actions = usualActions
+	smallSegments(w, p)
+}
+
+func shapeTransactions(w *World, p *plan) {
+	p.transactional = true
+	p.makeRoom()
+	smallSegments(w, p) // so that transactions reach across segments
+}

@@ -1,0 +1,53 @@
+package sim_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/sim"
+)
+
+// TestWorld_FeaturesDoWhatTheyAreAbout runs worlds until all that the checkers of some features look at has happened.
+func TestWorld_FeaturesDoWhatTheyAreAbout(t *testing.T) {
+	for features, counts := range map[string]string{
+		"transactions,kill,delay":     "transactions committed,transactions aborted,transactional batches read,epochs exhausted",
+		"growth,undelete,racks":       "moved: drain,moved: replace,moved: balance,decommission,new machine,reused name,undelete,racks",
+		"compaction,operator,bit rot": "tombstone removed,segment expired,trim acknowledged,rot mended,segments remade",
+	} {
+		o, lacking := sim.Options{Faults: strings.Split(features, ",")}, strings.Split(counts, ",")
+		sim.Campaign(o, 30, 1, func(r sim.Result) bool {
+			if r.Finding != "" {
+				t.Errorf("-from %d -seeds 1 -faults %q: %s", r.Seed, features, r.Finding)
+			}
+			if r.Seed == 0 && fmt.Sprint(r) != fmt.Sprint(sim.Run(o)) {
+				t.Errorf("%s: one seed gives different worlds", features)
+			}
+			lacking = slices.DeleteFunc(lacking, func(what string) bool { return r.Faults[what] > 0 })
+			return len(lacking) > 0
+		})
+		if len(lacking) > 0 {
+			t.Errorf("%s: no %q", features, lacking)
+		}
+	}
+}
+
+// TestResult_WhatIsOnlyChosenHasNotHappened: no fault comes in the first second.
+func TestResult_WhatIsOnlyChosenHasNotHappened(t *testing.T) {
+	r := sim.Run(sim.Options{Steps: 1, Faults: []string{"kill", "operator", "racks"}})
+	if r.Finding != "" || !slices.Equal(r.Happened, []string{"racks"}) {
+		t.Errorf("happened: %q, want only racks; found %q", r.Happened, r.Finding)
+	}
+}
+
+func TestMeetings_NamesPairsThatNeverMet(t *testing.T) {
+	var m sim.Meetings
+	for _, world := range [][]string{{"a", "b"}, {"a", "b"}, {"c", "b"}, {"c"}} {
+		m.Add(world)
+	}
+	const want = "2 of 3 pairs of features have met in a world; the rarest, b + c, in 1\n  never met: a + c\n"
+	if got := m.Report([]string{"a", "b", "c"}); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

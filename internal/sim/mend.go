@@ -1,0 +1,117 @@
+package sim
+
+import (
+	"errors"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logfile"
+)
+
+// mending is one attempt to repair a wound from another replica, as package broker makes it.
+type mending struct {
+	r     *replica
+	from  *node
+	wound *log.Wound
+}
+
+// mend asks another replica for what is wrong here.
+func (r *replica) mend() {
+	w := r.n.w
+	wound, err := r.l.Wound(r.rot)
+	if err != nil || r.mending {
+		w.note("%s is not mended yet: %v", r, err)
+		return
+	}
+	if wound == nil {
+		r.rot, r.scrubbed = nil, log.ScrubPlace{}
+		r.n.mayNotFail(r, partition.ResumeStable(r.p))
+		return
+	}
+	state, ok := r.n.quorum.Image().Partition(r.id)
+	if !ok {
+		return
+	}
+	if from := w.node(state.Replicas[w.r.IntN(len(state.Replicas))]); from != r.n {
+		m := mending{r, from, wound}
+		m.copy(wound.From, int(wound.Size), m.fill)
+	}
+}
+
+// copy calls take with no batches where none have come.
+func (m mending) copy(at kafka.Offset, size int, take func([]byte, compaction.Told)) {
+	r := m.r
+	r.mending = true
+	q := partition.ReadRequest{From: at, MaxBytes: size, CurrentEpoch: kafka.NoLeaderEpoch, FromFollower: true, Mends: true}
+	ask(r.n.w, rpc[consumed]{from: r.n, to: m.from, limit: fetchLimit,
+		handle: func(reply func(consumed)) { m.from.consume(r.id, q, reply) },
+		done: func(a consumed, _ bool) {
+			r.mending = false
+			if r.n.replicas[r.id] != r {
+				a.records = nil
+			}
+			take(a.records, a.told)
+		}})
+}
+
+func (m mending) fill(batches []byte, donor compaction.Told) {
+	r, w := m.r, m.r.n.w
+	if len(batches) == 0 {
+		return
+	}
+	err := logfile.ErrContent
+	if max(donor.Reaped, r.l.Told().Reaped) <= m.wound.From || int64(len(batches)) == m.wound.Size {
+		err = r.n.dir.Heal(r.l, m.wound, batches)
+	}
+	w.note("%s mends [%d, %d) with what %s has: %v", r, m.wound.From, m.wound.To, m.from, err)
+	switch _, differs := errors.AsType[*log.CorruptionError](err); {
+	case errors.Is(err, logfile.ErrContent) && (w.plan.compacted || m.wound.Deleted):
+		w.note("%s makes the segment anew: %v", r, m.remake(donor))
+	case differs && !w.check.isRotten(m.from, r.id):
+		w.find("%s has other records than %s in [%d, %d): %v", m.from, r, m.wound.From, m.wound.To, err)
+	case err != nil:
+		w.check.shadowOf(r).unkept = true
+	}
+}
+
+// remake replaces whole segments: the batches of replicas that were cleaned apart do not fit into each other's wounds.
+func (m mending) remake(donor compaction.Told) error {
+	r := m.r
+	if closed := r.l.Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(m.wound.To, r.l.Told().Reaped) {
+		if err := r.p.CloseSegment(r.l.Writes()); err != nil {
+			return err
+		}
+	}
+	rewrite, err := r.l.Remake(m.wound, donor)
+	if err != nil {
+		return err
+	}
+	if rewrite.Left().To > r.p.Offsets().HighWatermark {
+		rewrite.Abandon()
+		return log.ErrNotYet
+	}
+	m.refill(rewrite)
+	return nil
+}
+
+func (m mending) refill(rewrite *log.Rewrite) {
+	w, left := m.r.n.w, rewrite.Left()
+	if left.From >= left.To {
+		err := rewrite.Replace()
+		rewrite.Abandon()
+		if w.note("%s has made the segments below %d anew: %v", m.r, left.To, err); err == nil {
+			w.count("segments remade")
+		}
+		return
+	}
+	m.copy(left.From, pollBytes, func(batches []byte, donor compaction.Told) {
+		if err := rewrite.AddCopy(batches, donor); err != nil || rewrite.Left().From <= left.From {
+			w.note("%s gets no copy of offset %d from %s: %v", m.r, left.From, m.from, err)
+			rewrite.Abandon()
+			return
+		}
+		m.refill(rewrite)
+	})
+}

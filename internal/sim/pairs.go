@@ -1,0 +1,71 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Pair is two features, and the number of worlds in which both have had an effect.
+type Pair struct {
+	Features [2]string `json:"features"`
+	Worlds   int       `json:"worlds"`
+}
+
+func (p Pair) String() string { return p.Features[0] + " + " + p.Features[1] }
+
+// Meetings counts which features have happened in the same world. The zero value has no world.
+type Meetings struct{ worlds map[[2]string]int }
+
+// Add takes Result.Happened.
+func (m *Meetings) Add(happened []string) {
+	if m.worlds == nil {
+		m.worlds = map[[2]string]int{}
+	}
+	for _, a := range happened {
+		for _, b := range happened {
+			m.worlds[[2]string{a, b}]++
+		}
+	}
+}
+
+// Worlds is in how many a feature has happened.
+func (m *Meetings) Worlds(name string) int { return m.worlds[[2]string{name, name}] }
+
+// Pairs lists every pair of these features, the rarest first.
+func (m *Meetings) Pairs(names []string) (met, never []Pair) {
+	met, never = []Pair{}, []Pair{}
+	for i, a := range names {
+		for _, b := range names[i+1:] {
+			if p := (Pair{[2]string{a, b}, m.worlds[[2]string{a, b}]}); p.Worlds > 0 {
+				met = append(met, p)
+			} else {
+				never = append(never, p)
+			}
+		}
+	}
+	slices.SortStableFunc(met, func(x, y Pair) int { return cmp.Compare(x.Worlds, y.Worlds) })
+	return met, never
+}
+
+// namedMax bounds the pairs that a report names: one world leaves hundreds apart.
+const namedMax = 20
+
+// Report says how many pairs of these features have met, and which have not.
+func (m *Meetings) Report(names []string) string {
+	met, never := m.Pairs(names)
+	var b strings.Builder
+	fmt.Fprintf(&b, "%d of %d pairs of features have met in a world", len(met), len(met)+len(never))
+	if len(met) > 0 {
+		fmt.Fprintf(&b, "; the rarest, %s, in %d", met[0], met[0].Worlds)
+	}
+	b.WriteByte('\n')
+	for _, p := range never[:min(len(never), namedMax)] {
+		fmt.Fprintf(&b, "  never met: %s\n", p)
+	}
+	if len(never) > namedMax {
+		fmt.Fprintf(&b, "  and %d more, which --output json lists\n", len(never)-namedMax)
+	}
+	return b.String()
+}
