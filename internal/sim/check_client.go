@@ -72,15 +72,15 @@ func (c *checker) acked(p *producer, b *batch, by *node, receipt partition.Recei
 
 // read: what a consumer gets is committed, and is what everybody gets. It returns
 // where the consumer goes on.
-func (c *checker) read(reader *consumer, from *node, at kafka.Offset, b []byte) kafka.Offset {
-	h := c.historyOf(reader.id)
+func (c *checker) read(id kafka.TopicIDPartition, from *node, at kafka.Offset, b []byte) kafka.Offset {
+	h := c.historyOf(id)
 	for len(b) > 0 {
 		x, err := record.ParseHeader(b)
 		if err == nil {
 			err = record.Verify(b[:x.Size()])
 		}
 		if err != nil {
-			if c.isRotten(from, reader.id) {
+			if c.isRotten(from, id) {
 				c.w.count("damaged bytes read")
 				return at
 			}
@@ -88,12 +88,12 @@ func (c *checker) read(reader *consumer, from *node, at kafka.Offset, b []byte) 
 		}
 		got := spanOf(x, b[:x.Size()])
 		want, ok := h.at(got.base)
-		if c.w.plan.compacted && len(c.original(reader.id, at, x, b[:x.Size()])) > 0 { // checker.keys looks for what is missing
+		if c.w.plan.compacted && len(c.original(id, at, x, b[:x.Size()])) > 0 { // checker.keys looks for what is missing
 			got, ok = span{base: min(at, got.base), end: got.end}, true
 			want = got
 		}
 		switch {
-		case (!ok || want != got) && c.isRotten(from, reader.id):
+		case (!ok || want != got) && c.isRotten(from, id):
 			c.w.count("damaged bytes read")
 			return at
 		case !ok || want != got:

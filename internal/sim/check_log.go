@@ -258,7 +258,7 @@ func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, e
 		was := []span{spanOf(h, b)}
 		if h.BaseOffset < r.l.Told().Used {
 			was = c.original(r.id, from, h, b)
-		} else if c.w.plan.compacted && (r.isInternal() || was[0].transactional) {
+		} else if c.w.plan.compacted && (r.isInternal() || was[0].transactional) || r.p.Topic() == kafka.OffsetsTopic {
 			c.written[was[0]] = slices.Clone(b)
 		}
 		if len(was) == 0 || was[0].base != from {

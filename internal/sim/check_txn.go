@@ -90,6 +90,13 @@ func (x *ledger) sent(b *txnBatch) {
 }
 
 func (x *ledger) batchOf(id kafka.TopicIDPartition, s span) *txnBatch {
+	if groups := &x.w.load.groups; id == groups.shard() { // their coordinator has made the batch
+		whole, _ := x.w.check.historyOf(id).at(s.base)
+		if c := groups.labelledIn(x.w.check.written[whole]); c != nil {
+			return c.batch
+		}
+		return nil
+	}
 	return x.batches[batchName{id, txn.Producer{ID: s.producer, Epoch: s.producerEpoch}, s.sequence}]
 }
 
@@ -103,6 +110,10 @@ func (x *ledger) commit(r *replica, s span) {
 	b := x.batchOf(r.id, s)
 	if b == nil {
 		x.w.find("%s commits %s, which nobody has sent there", r, s)
+	}
+	if r.isInternal() {
+		b.bytes = x.w.check.written[s]
+		b.work.batches = append(b.work.batches, b)
 	}
 	if h, err := record.ParseHeader(b.bytes); err != nil || h.CRC != s.crc || b.stored {
 		x.w.find("DOUBLED: %s commits %s of %s, which it has already, or which was not sent so", r, s, b.work)
@@ -163,8 +174,11 @@ func (x *ledger) stable(r *replica, lastStable, start kafka.Offset) {
 
 // counts reports whether a reader of committed records sees those of a batch.
 func (x *ledger) counts(id kafka.TopicIDPartition, s span) bool {
+	if !s.transactional {
+		return true
+	}
 	b := x.batchOf(id, s)
-	return !s.transactional || b != nil && b.result == committed
+	return b != nil && b.result == committed
 }
 
 // mayComeAgain reports whether only its sequence would keep a late copy of a batch out: its producer keeps its epoch.

@@ -55,7 +55,7 @@ func (c *consumer) poll() {
 		handle: func(reply func(consumed)) { to.consume(c.id, q, reply) },
 		done: func(a consumed, ok bool) {
 			if ok && len(a.records) > 0 {
-				c.at = w.check.read(c, to, at, a.records)
+				c.at = w.check.read(c.id, to, at, a.records)
 			}
 			if c.committed {
 				w.check.ledger.read(c.id, to, c.at, a)

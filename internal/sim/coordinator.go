@@ -35,7 +35,7 @@ var txnSettings = txn.Settings{MaxTimeout: time.Minute, IDExpiration: 24 * time.
 
 func newCoordinator(n *node) *coordinator {
 	c := &coordinator{n: n}
-	c.host = host.New(host.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions", Broker: c,
+	c.host = host.New(host.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions", Broker: hosted{n},
 		Image: func() *meta.Image { return n.quorum.Image() }, Clock: n.w.clock, Log: n.log(), New: c.newMachine,
 		Wall: func() kafka.Timestamp { return kafka.Timestamp(n.clock.Now().UnixMilli()) },
 		Act: func(s *shard, markers []txn.Marker) {
@@ -79,8 +79,11 @@ var worn = sync.OnceValue(func() (records [wornIDs]effect.Record) {
 	return records
 })
 
+// hosted are the partitions of a process, as its coordinators see them.
+type hosted struct{ n *node }
+
 // ByID implements host.Partitions.
-func (c *coordinator) ByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
+func (c hosted) ByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	r := c.n.replicas[kafka.TopicIDPartition{TopicID: topic, Partition: index}]
 	if r == nil {
 		return nil, kafka.ErrNotLeaderOrFollower
@@ -89,7 +92,7 @@ func (c *coordinator) ByID(topic kafka.TopicID, index kafka.PartitionIndex) (*pa
 }
 
 // Failed implements host.Partitions.
-func (c *coordinator) Failed() map[kafka.TopicIDPartition]error { return nil }
+func (hosted) Failed() map[kafka.TopicIDPartition]error { return nil }
 
 // Leader implements delivery.View.
 func (c *coordinator) Leader(id kafka.TopicIDPartition) (delivery.Leader, bool) {
@@ -141,14 +144,19 @@ func (c *coordinator) work() {
 
 // confirm finds out whether a topic is purged, or the metadata here is behind.
 func (c *coordinator) confirm(asked *delivery.Confirmation) {
-	c.n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
-		c.n.after(0, func() {
-			var current delivery.View
-			if err == nil && c.n.quorum.Image().Offset() >= reply.Offset {
-				current = c
-			}
-			c.report(c.outbox.Confirmed(c.host.Now(), asked, current))
-		})
+	askWhetherCurrent(c.n, func(isCurrent bool) {
+		var current delivery.View
+		if isCurrent {
+			current = c
+		}
+		c.report(c.outbox.Confirmed(c.host.Now(), asked, current))
+	})
+}
+
+// askWhetherCurrent tells whether the metadata here has all that was committed before the call.
+func askWhetherCurrent(n *node, tell func(isCurrent bool)) {
+	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
+		n.after(0, func() { tell(err == nil && n.quorum.Image().Offset() >= reply.Offset) })
 	})
 }
 

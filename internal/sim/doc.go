@@ -74,6 +74,10 @@
 //	txn_producer.go transactional producers of both versions
 //	coordinator.go  their coordinators
 //	txn_leader.go   leaders have their batches verified, and write markers
+//	groups.go       groups, whose consumers come and go
+//	member.go       one of them reads and commits
+//	protocols.go    how it gets partitions: classic, KIP-848, assign()
+//	group_host.go   their coordinators
 //	feature.go      the table of all features and faults
 //	plan.go         the seed's choice
 //	fault.go        crashes, and faults of disks and of the network
@@ -101,6 +105,7 @@
 //	check_client.go what clients are told
 //	check_retention.go what may be gone from the beginning of a log, and what must
 //	check_txn.go    transactions
+//	check_groups.go owners of partitions, and committed offsets
 //	check_progress.go what may wait, and who must say so
 //	report.go       sums
 //	pairs.go        which features have met

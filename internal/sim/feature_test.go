@@ -12,7 +12,9 @@ import (
 // TestWorld_FeaturesDoWhatTheyAreAbout runs worlds until all that the checkers of some features look at has happened.
 func TestWorld_FeaturesDoWhatTheyAreAbout(t *testing.T) {
 	for features, counts := range map[string]string{
-		"transactions,kill,delay":     "transactions committed,transactions aborted,transactional batches read,epochs exhausted",
+		"transactions,kill,delay": "transactions committed,transactions aborted,transactional batches read,epochs exhausted",
+		"classic group,KIP-848 group,assign,transactions,kill": "commits: classic group,commits: KIP-848 group,commits: assign," +
+			"commits in transactions,consumers died,consumers left",
 		"growth,undelete,racks":       "moved: drain,moved: replace,moved: balance,decommission,new machine,reused name,undelete,racks",
 		"compaction,operator,bit rot": "tombstone removed,segment expired,trim acknowledged,rot mended,segments remade",
 	} {

@@ -72,8 +72,9 @@ type process struct {
 	proposals   broker.Proposals
 	asksISR     *loop // sends them
 	damage      broker.Damages
-	telling     bool                // the controller of damage
-	coordinator *coordinator        // nil in a world without transactions
+	telling     bool         // the controller of damage
+	coordinator *coordinator // nil in a world without transactions
+	groups      *groupHost
 	slow        bool                // the disk takes long to sync
 	pace        *partition.Throttle // of the planner's moves; nil in a world without growth
 
@@ -217,6 +218,7 @@ func (n *node) openQuorum(voters []quorum.Voter) error {
 	n.quorum, err = quorum.OpenStepped(o, n.w.plant.decide, func(delta meta.Delta, image *meta.Image) {
 		n.w.check.applied(n, image)
 		n.learned(delta, image)
+		n.groups.learned(delta, image)
 		n.heard()
 	})
 	if err != nil {
@@ -232,6 +234,9 @@ func (n *node) openQuorum(voters []quorum.Voter) error {
 func (n *node) begin() {
 	if n.w.plan.transactional {
 		n.coordinator = newCoordinator(n)
+	}
+	if n.w.plan.grouped {
+		n.groups = newGroupHost(n)
 	}
 	n.every(tickEvery, n.tick)
 	for _, x := range []*loop{n.beats, n.tellings, n.questions, n.reports, n.asksISR} {
@@ -399,9 +404,9 @@ type replica struct {
 
 func (r *replica) String() string {
 	if r.isInternal() {
-		return fmt.Sprintf("%s-%s-%d", r.n, kafka.TransactionsTopic, r.id.Partition)
+		return fmt.Sprintf("%s-%s-%d", r.n, r.p.Topic(), r.id.Partition)
 	}
 	return fmt.Sprintf("%s-%d", r.n, r.id.Partition)
 }
 
-func (r *replica) isInternal() bool { return r.p.Topic() == kafka.TransactionsTopic }
+func (r *replica) isInternal() bool { return kafka.IsInternalTopic(r.p.Topic()) }

@@ -126,7 +126,7 @@ func (w *World) unrest() string {
 			return n.String() + " has not followed the metadata"
 		}
 	}
-	if w.load.topic.IsZero() {
+	if w.load.topic.IsZero() || !w.load.hasTopics() {
 		return "the topic is not made"
 	}
 	if w.check.anyRotten() {
@@ -190,7 +190,7 @@ func (l *workload) unrest() string {
 			return "a consumer has not read everything"
 		}
 	}
-	return ""
+	return l.groups.unrest()
 }
 
 // rest is the last look: every replica holds what is committed and nothing else, as

@@ -19,6 +19,7 @@ type plan struct {
 	pageCache               bool
 	compacted               bool
 	transactional           bool
+	grouped                 bool
 	growing                 bool
 	crowded                 bool     // see makeRoom
 	actions                 []string // of the operator; none: there is none

@@ -35,6 +35,7 @@ type plant struct {
 	markEarly, markAny, ackMarkerEarly                                bool
 	verifyOnce, joinAny, stableEarly, dirByName                       bool
 	ignoreHang, healthOfBrokers, neverStuck                           bool
+	ackCommitEarly, freeUnrevoked                                     bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -164,6 +165,10 @@ var plants = map[string]plant{
 		seeds: 200, from: 2, faults: []string{transacting}, joinAny: true},
 	"stable-early": {text: "the last stable offset moves behind a marker that is not committed",
 		seeds: 200, from: 1, faults: []string{transacting, "slow disk"}, stableEarly: true},
+	"ack-commit-early": {text: "a group's commit is acknowledged when its coordinator alone has it", shows: "COMMIT LOST",
+		seeds: 100, with: []string{classicGroup, consumerGroup, "power cut", "cut", "slow disk"}, ackCommitEarly: true},
+	"free-unrevoked": {text: "a partition is given to a member before its owner has given it up", shows: "TWO OWNERS",
+		seeds: 50, with: []string{consumerGroup}, freeUnrevoked: true},
 	"dir-by-name": {text: "a topic's directories go by its name, which a deleted topic has had too",
 		seeds: 100, faults: []string{undeleted, "kill"}, dirByName: true},
 	"forget-deleted": {text: "the controller does not tell a deleted topic of a new disk",

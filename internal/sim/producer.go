@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
@@ -24,10 +26,11 @@ type workload struct {
 	lastAck   time.Duration
 
 	transactions transactions
+	groups       groups
 }
 
 func newWorkload(w *World) *workload {
-	l := &workload{w: w}
+	l := &workload{w: w, groups: groups{w: w}}
 	l.transactions.l = l
 	w.after(300*time.Millisecond, l.makeTopic)
 	return l
@@ -42,7 +45,27 @@ func (l *workload) name() string {
 }
 
 // hasTopics reports whether the internal topics are made, too.
-func (l *workload) hasTopics() bool { return !l.w.plan.transactional || !l.transactions.topic.IsZero() }
+func (l *workload) hasTopics() bool {
+	return !(l.w.plan.transactional && l.transactions.topic.IsZero() || l.w.plan.grouped && l.groups.topic.IsZero())
+}
+
+// plainName is what the topic's clients call it, also while it is deleted.
+func (l *workload) plainName() string {
+	if t := l.w.check.newest.TopicByID(l.topic); t != nil {
+		return t.PlainName()
+	}
+	return topicName
+}
+
+// isMeant reports whether a name is that of the topic, and of no other since.
+func (l *workload) isMeant(name string, image *meta.Image) bool {
+	t := image.TopicByID(l.topic)
+	return t != nil && t.PlainName() == name && (t.Deleted == nil || !t.Deleted.Reused)
+}
+
+func (l *workload) partition(index int) kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: l.topic, Partition: kafka.PartitionIndex(index)}
+}
 
 func (l *workload) isPurged() bool { return !l.topic.IsZero() && len(l.producers) == 0 }
 
@@ -115,7 +138,27 @@ func (l *workload) begin() {
 	l.addConsumers(false)
 	if l.w.plan.transactional {
 		l.addConsumers(true)
-		l.transactions.makeTopic()
+		settings := config.Transactions{Partitions: shards, SegmentBytes: 1 << 20}
+		l.makeInternal(controller.CreateTransactionsTopic(settings), l.transactions.begin)
+	}
+	if l.w.plan.grouped {
+		l.makeInternal(controller.CreateOffsetsTopic(groupSettings()), l.groups.begin)
+	}
+}
+
+// makeInternal asks for an internal topic until it is there.
+func (l *workload) makeInternal(command controller.CreateTopics, begin func(kafka.TopicID)) {
+	w, topic := l.w, &command.Topics[0]
+	if t := w.check.newest.TopicByName(topic.Name); t != nil {
+		begin(t.ID)
+		return
+	}
+	w.after(100*time.Millisecond, func() { l.makeInternal(command, begin) })
+	if w.plan.compacted {
+		topic.Configs = compactedTopic(false)
+	}
+	if n := w.someNode(); n != nil && len(n.quorum.Image().Brokers()) >= len(w.nodes) { // with fewer it would get fewer replicas
+		n.submit(command, func(r controller.Reply, err error) { w.note("%s: %+v %v", topic.Name, r.Topics, err) })
 	}
 }
 

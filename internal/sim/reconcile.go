@@ -43,6 +43,7 @@ func (n *node) reconcile() {
 		}
 	}
 	n.coordinator.reconciled()
+	n.groups.reconciled()
 	n.findLeaders(image)
 	n.w.check.reconciled(n)
 	if n.applied < kafka.Offset(n.epoch) && !n.isTold() {

@@ -25,7 +25,6 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 		return
 	}
 	claim, verify, code := partition.TransactionsOf(r.p).Begin(b.of.id, b.producer.ID, b.producer.Epoch)
-	to := w.load.transactions.coordinatorBy(l.n, b.of.id)
 	switch {
 	case code != kafka.ErrNone:
 		reply(produced{code: code})
@@ -36,8 +35,22 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 	case !verify:
 		l.append(b, claim, reply)
 		return
-	case to == nil:
-		reply(produced{code: kafka.ErrConcurrentTransactions})
+	}
+	l.verify(b, &claim, func(code kafka.ErrorCode) {
+		if code != kafka.ErrNone {
+			reply(produced{code: txn.ProduceError(code, 12)})
+			return
+		}
+		l.append(b, claim, reply)
+	})
+}
+
+// verify asks the coordinator whether the partition is in the transaction, and writes that into the claim.
+func (l leader) verify(b *txnBatch, claim *table.Claim, done func(kafka.ErrorCode)) {
+	w := l.n.w
+	to := w.load.transactions.coordinatorBy(l.n, b.of.id)
+	if to == nil {
+		done(kafka.ErrConcurrentTransactions)
 		return
 	}
 	q := txn.VerifyRequest{AddRequest: b.addRequest(), Add: b.of.version == 2, Patience: answerWithin}
@@ -49,13 +62,9 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 		if !ok {
 			v.code = kafka.ErrConcurrentTransactions
 		}
-		if v.code != kafka.ErrNone {
-			reply(produced{code: txn.ProduceError(v.code, 12)})
-			return
-		}
 		t := v.transaction
 		claim.Txn = table.Txn{Producer: t.ID, Epoch: t.Epoch, Number: t.Number, Version: t.Version}
-		l.append(b, claim, reply)
+		done(v.code)
 	}})
 }
 
@@ -124,6 +133,15 @@ func (l leader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.
 	if l.n.w.plant.markAny {
 		if open, ok := openOf(r, m.Producer); ok && open.Number != 0 {
 			m.Number = open.Number
+		}
+	}
+	if r.p.Topic() == kafka.OffsetsTopic {
+		ticket := l.n.groups.Mark(waiter, r.id.Partition, m)
+		return func() kafka.ErrorCode {
+			if outcome, isOver := ticket.Outcome(); isOver {
+				return outcome.Code
+			}
+			return kafka.ErrRequestTimedOut
 		}
 	}
 	ending := partition.TransactionsOf(r.p).End(m, waiter)

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/cluster/controller"
-	"holdfast/internal/config"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/coordinator/host"
 	"holdfast/internal/coordinator/txn"
@@ -49,27 +47,9 @@ type transactions struct {
 	producers   kafka.ProducerID // how many ids were handed out
 }
 
-// makeTopic asks for the internal topic until it is there, then clients come.
-func (x *transactions) makeTopic() {
-	w := x.l.w
-	n := w.someNode()
-	again := func() { w.after(100*time.Millisecond, x.makeTopic) }
-	if n == nil || len(n.quorum.Image().Brokers()) < len(w.nodes) { // with fewer it would get fewer replicas
-		again()
-		return
-	}
-	t := n.quorum.Image().TopicByName(kafka.TransactionsTopic)
-	if t == nil {
-		again() // not after the answer: a node that dies is told none
-		command := controller.CreateTransactionsTopic(config.Transactions{Partitions: shards, SegmentBytes: 1 << 20})
-		if w.plan.compacted {
-			command.Topics[0].Configs = compactedTopic(false)
-		}
-		n.submit(command, func(r controller.Reply, err error) { w.note("the topic of transactions: %+v %v", r.Topics, err) })
-		return
-	}
-	w.count(transacting)
-	x.topic, x.newest, x.producers = t.ID, map[string]*txnProducer{}, wornIDs
+func (x *transactions) begin(topic kafka.TopicID) {
+	x.l.w.count(transacting)
+	x.topic, x.newest, x.producers = topic, map[string]*txnProducer{}, wornIDs
 	for i := range transactionalIDs {
 		x.launch(transactionalID(i), int8(1+i%2))
 	}
@@ -210,17 +190,24 @@ func (p *txnProducer) write(left int) {
 		w.after(w.between(transactionTimeout/2, 2*transactionTimeout), func() { p.end(true) })
 		return
 	case left == 0:
-		p.end(!w.chance(4))
+		end := func() { p.end(!w.chance(4)) }
+		if groups := &p.x.l.groups; len(groups.all) == 0 || !w.chance(3) || !groups.commitIn(p, end) {
+			end()
+		}
 		return
 	}
 	b := p.build(kafka.PartitionIndex(w.r.IntN(w.plan.partitions)))
-	send := func() {
+	p.add(b, func() {
 		if w.chance(8) {
 			p.giveUp(b)
 			return
 		}
 		p.send(b, func() { p.write(left - 1) })
-	}
+	})
+}
+
+// add makes the partition of a batch part of the transaction, where the producer has to.
+func (p *txnProducer) add(b *txnBatch, send func()) {
 	if p.version == 2 || slices.ContainsFunc(p.work.batches, func(other *txnBatch) bool { return other != b && other.to == b.to }) {
 		send()
 		return
@@ -265,8 +252,12 @@ type txnBatch struct {
 }
 
 func (b *txnBatch) addRequest() txn.AddRequest {
+	name := topicName
+	if b.to.TopicID != b.of.x.l.topic {
+		name = kafka.OffsetsTopic
+	}
 	return txn.AddRequest{TransactionalID: b.of.id, Producer: b.producer,
-		Partitions: []txn.Partition{{Topic: topicName, ID: b.to.TopicID, Index: b.to.Partition}}}
+		Partitions: []txn.Partition{{Topic: name, ID: b.to.TopicID, Index: b.to.Partition}}}
 }
 
 func (p *txnProducer) build(index kafka.PartitionIndex) *txnBatch {

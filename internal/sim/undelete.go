@@ -12,6 +12,9 @@ import (
 // undeleted is the feature in which the topic is deleted and comes back, at times after another one has had its name.
 const undeleted = "undelete"
 
+// otherName is the one that it may come back under.
+const otherName = "restored"
+
 // What else happens there.
 const (
 	deletedTopic = "deleted topic"
@@ -45,7 +48,7 @@ func (u *undeleter) act() {
 		order(w, reusedName, controller.CreateTopics{Topics: []controller.NewTopic{{Name: topicName, Partitions: w.plan.partitions,
 			ReplicationFactor: w.plan.replication}}})
 	case topic.Deleted != nil && draw < 8:
-		u.undelete([]string{topicName, topicName, "restored"}[w.r.IntN(3)])
+		u.undelete([]string{topicName, topicName, otherName}[w.r.IntN(3)])
 	}
 }
 

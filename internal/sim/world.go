@@ -189,6 +189,7 @@ func (w *World) step() {
 	if n := e.node; n != nil {
 		w.hash = (w.hash ^ uint64(n.id)) * 1099511628211
 		n.coordinator.work()
+		n.groups.work()
 		n.bend()
 		n.look()
 	}

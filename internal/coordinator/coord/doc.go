@@ -42,6 +42,7 @@
 //	state.go    what health says of them
 //	faults.go   planted faults, for proving the rigs
 //	run.go      the goroutines
+//	step.go     the same without goroutines, for the seeded world
 //
 // KIPs: KIP-62, KIP-211, KIP-345, KIP-394, KIP-447 (all in package group).
 package coord

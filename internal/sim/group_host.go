@@ -1,0 +1,179 @@
+package sim
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/host"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+// groupHost is a process's part in groups: the product's coordinator, and what package api does around it. A world without
+// groups has nil.
+type groupHost struct {
+	*coord.Stepped
+	n *node
+}
+
+var groupSettings = sync.OnceValue(func() *config.Broker {
+	s := *config.Default()
+	s.OffsetsPartitions, s.OffsetsReplicationFactor, s.OffsetsSegmentBytes = 1, 3, 1<<20
+	s.MinSession, s.InitialRebalanceDelay = memberSession, 0
+	s.ConsumerGroups.Session, s.ConsumerGroups.Heartbeat = memberSession, memberBeat
+	return &s
+})
+
+func newGroupHost(n *node) *groupHost {
+	o := coord.Options{Image: func() *meta.Image { return n.quorum.Image() }, Clock: n.clock, Rand: n.rand, Log: n.log()}
+	wall := func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }
+	h := &groupHost{coord.NewStepped(o, hosted{n}, groupSettings, wall), n}
+	n.every(commandLimit, func() {
+		if confirm := h.Unconfirmed(); confirm != nil {
+			askWhetherCurrent(n, func(isCurrent bool) {
+				if isCurrent {
+					confirm()
+				}
+			})
+		}
+	})
+	return h
+}
+
+func (h *groupHost) reconciled() {
+	if h != nil {
+		h.Reconciled()
+	}
+}
+
+func (h *groupHost) learned(delta meta.Delta, image *meta.Image) {
+	if h != nil {
+		h.Changed(delta, image)
+	}
+}
+
+// work follows every event of the process.
+func (h *groupHost) work() {
+	if h == nil || h.n.disk.Crashed() {
+		return
+	}
+	for _, job := range h.Step() {
+		h.n.after(h.n.w.upTo(20*time.Millisecond), job)
+	}
+}
+
+// call replies when the outcome is there.
+func (h *groupHost) call(begin func(*purgatory.Waiter) *host.Ticket, reply func(host.Outcome)) {
+	var ticket *host.Ticket
+	ticket = begin(purgatory.New(1, func() {
+		h.n.after(0, func() {
+			outcome, _ := ticket.Outcome() // the waiter was told
+			reply(outcome)
+		})
+	}))
+}
+
+// epoch is that in which this process leads the groups, as far as it knows.
+func (h *groupHost) epoch() kafka.LeaderEpoch {
+	if r := h.n.replicas[h.n.w.load.groups.shard()]; r != nil && r.p.Offsets().Leading {
+		return r.p.Offsets().Epoch
+	}
+	return kafka.NoLeaderEpoch
+}
+
+// isDeposed is what only the world knows.
+func (h *groupHost) isDeposed() bool {
+	p, ok := h.n.w.check.newest.Partition(h.n.w.load.groups.shard())
+	return !ok || p.LeaderEpoch != h.epoch()
+}
+
+// commit answers OffsetCommit.
+func (h *groupHost) commit(c *offsetCommit, reply func(host.Outcome)) {
+	h.call(func(w *purgatory.Waiter) *host.Ticket {
+		ticket := h.Commit(w, 9, h.take(c))
+		if _, isOver := ticket.Outcome(); !isOver && h.n.w.plant.ackCommitEarly && len(c.rivals) == 0 && c.by.hasLease() {
+			reply(c.accepted())
+		}
+		return ticket
+	}, reply)
+}
+
+// take gives a commit its place in the order of calls, and its topic the name that it has here.
+func (h *groupHost) take(c *offsetCommit) *wire.OffsetCommitRequest {
+	c.by.of.book.arrived(c, h)
+	if t := h.n.quorum.Image().TopicByID(h.n.w.load.topic); t != nil {
+		c.request.Topics[0].Topic = t.PlainName()
+	}
+	return &c.request
+}
+
+// commitInTransaction answers TxnOffsetCommit.
+func (h *groupHost) commitInTransaction(c *offsetCommit, b *txnBatch, reply func(host.Outcome)) {
+	by := effect.Producer{ID: b.producer.ID, Epoch: b.producer.Epoch}
+	joining, code := h.BeginTransactional(c.request.Group, b.of.id, by)
+	commit := func(code kafka.ErrorCode) {
+		if code != kafka.ErrNone {
+			reply(host.Outcome{Code: code})
+			return
+		}
+		q := group.CommitRequest{OffsetCommitRequest: h.take(c), Version: int16(3 + b.of.version)}
+		h.call(func(w *purgatory.Waiter) *host.Ticket {
+			return joining.Commit(w, group.TxnCommitRequest{CommitRequest: q, Producer: by})
+		}, reply)
+	}
+	if code != kafka.ErrNone || !joining.Verify {
+		commit(code)
+		return
+	}
+	leader{h.n}.verify(b, &joining.Claim, commit)
+}
+
+// fetch answers OffsetFetch for a topic by its name.
+func (h *groupHost) fetch(g *readers, name string, reply func(host.Outcome)) {
+	w := h.n.w
+	asked := func() wire.OffsetFetchRequestGroup {
+		topic := wire.OffsetFetchRequestGroupTopic{Topic: name}
+		for i := range w.plan.partitions {
+			topic.Partitions = append(topic.Partitions, int32(i))
+		}
+		if t := h.n.quorum.Image().Served().TopicByName(name); t != nil {
+			topic.TopicID = t.ID
+		}
+		return wire.OffsetFetchRequestGroup{Group: g.name, MemberEpoch: -1, Topics: []wire.OffsetFetchRequestGroupTopic{topic}}
+	}
+	answer := func(isCurrent bool) {
+		if !w.load.isMeant(name, w.check.newest) || isCurrent && !w.load.isMeant(name, h.n.quorum.Image()) {
+			reply(host.Outcome{Code: kafka.ErrUnknownTopicOrPartition}) // the answer would be about another topic
+			return
+		}
+		at := g.book.nextTurn(h)
+		h.call(func(w *purgatory.Waiter) *host.Ticket { return h.Fetch(w, asked(), true, isCurrent) }, func(o host.Outcome) {
+			for _, p := range offsetsIn(o) {
+				g.book.fetched(p, at)
+			}
+			reply(o)
+		})
+	}
+	if h.IsInDoubt(asked()) {
+		askWhetherCurrent(h.n, answer)
+		return
+	}
+	answer(false)
+}
+
+// offsetsIn lists the partitions of an answer to OffsetFetch that have no error.
+func offsetsIn(o host.Outcome) []wire.OffsetFetchResponseGroupTopicPartition {
+	a, ok := o.Value.(wire.OffsetFetchResponseGroup)
+	if !ok || a.ErrorCode != 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(a.Topics[0].Partitions),
+		func(p wire.OffsetFetchResponseGroupTopicPartition) bool { return p.ErrorCode != 0 })
+}

@@ -1,0 +1,189 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/coordinator/host"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+)
+
+// member is the process of a consumer with a group. Its protocol says which partitions it has; beside that it reads and commits.
+type member struct {
+	w        *World
+	of       *readers
+	name     string
+	protocol protocol
+	link     link
+
+	id     string
+	epoch  int32    // or generation
+	claims []*claim // by partition; nil: not its own
+	// lease is until when the coordinator cannot have ended its session. It reads and commits beyond that, as real ones do.
+	lease       time.Duration
+	pausedUntil time.Duration
+}
+
+type protocol interface {
+	join()
+	leave()
+}
+
+// claim is a partition that a consumer takes for its own.
+type claim struct {
+	position  kafka.Offset // NoOffset: it has to ask
+	committed kafka.Offset // as far as it knows
+}
+
+func (m *member) runs() bool { return slices.Contains(m.of.members, m) }
+
+func (m *member) hasLease() bool { return m.w.now < m.lease }
+
+func (m *member) end() {
+	m.of.members = slices.DeleteFunc(m.of.members, func(other *member) bool { return other == m })
+}
+
+// later goes on after a heartbeat's interval, unless the process ends.
+func (m *member) later(f func()) {
+	m.w.after(max(m.w.between(memberBeat/2, 3*memberBeat/2), m.pausedUntil-m.w.now), func() {
+		if m.runs() {
+			f()
+		}
+	})
+}
+
+// call asks the coordinator. A process that has ended gets no answer.
+func (m *member) call(limit time.Duration, begin func(*groupHost, *purgatory.Waiter) *host.Ticket, done func(groupAnswer)) {
+	m.link.ask(limit, func(h *groupHost, reply func(host.Outcome)) {
+		h.call(func(w *purgatory.Waiter) *host.Ticket { return begin(h, w) }, reply)
+	}, func(a groupAnswer) {
+		if m.runs() {
+			done(a)
+		}
+	})
+}
+
+// own makes these its partitions.
+func (m *member) own(partitions []int32) {
+	for i := range m.claims {
+		switch {
+		case !slices.Contains(partitions, int32(i)):
+			m.claims[i] = nil
+		case m.claims[i] == nil:
+			m.w.note("%s of %q takes partition %d in epoch %d", m.name, m.of.name, i, m.epoch)
+			m.w.count("partitions taken")
+			m.claims[i] = &claim{position: kafka.NoOffset}
+		}
+	}
+	m.of.book.owns(m)
+}
+
+func (m *member) renew(a groupAnswer) {
+	m.lease = max(m.lease, a.lease)
+	m.of.book.owns(m)
+}
+
+// work does one thing at a time. It asks for offsets that it knows, too, so that the checker sees them.
+func (m *member) work() {
+	has := func(is func(*claim) bool) bool {
+		return slices.ContainsFunc(m.claims, func(c *claim) bool { return c != nil && is(c) })
+	}
+	switch {
+	case !has(func(*claim) bool { return true }):
+		m.later(m.work)
+	case has(func(c *claim) bool { return c.position == kafka.NoOffset }), m.w.chance(5), m.w.healing && m.w.chance(3):
+		m.fetch()
+	default:
+		m.read(0)
+	}
+}
+
+func (m *member) fetch() {
+	name, claims := m.w.load.plainName(), slices.Clone(m.claims)
+	m.link.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.fetch(m.of, name, reply) }, func(a groupAnswer) {
+		for _, p := range offsetsIn(a.Outcome) {
+			if c := claims[p.Partition]; c != nil {
+				c.committed = max(kafka.Offset(p.Offset), 0)
+				if c.position == kafka.NoOffset {
+					c.position = c.committed
+				}
+			}
+		}
+		m.later(m.work)
+	})
+}
+
+// read polls its partitions from one on, and then commits.
+func (m *member) read(index int) {
+	if index == len(m.claims) {
+		m.commit()
+		return
+	}
+	w, c, id := m.w, m.claims[index], m.w.load.partition(index)
+	to, epoch := w.load.believed(id)
+	if c == nil || c.position == kafka.NoOffset || to == nil {
+		m.read(index + 1)
+		return
+	}
+	q := partition.ReadRequest{From: c.position, CurrentEpoch: epoch}
+	ask(w, rpc[consumed]{to: to, limit: requestLimit, handle: func(reply func(consumed)) { to.consume(id, q, reply) },
+		done: func(a consumed, _ bool) {
+			c.position = w.check.read(id, to, q.From, a.records)
+			if a.code == kafka.ErrOffsetOutOfRange {
+				c.position = max(c.position, a.offsets.LogStart) // checker.retention has seen whether it may start there
+			}
+			m.of.book.processed(index, q.From, c.position)
+			if m.runs() {
+				m.read(index + 1)
+			}
+		}})
+}
+
+// commit at times hesitates, so that it names an earlier epoch, or a partition that has moved.
+func (m *member) commit() {
+	c, claims := m.newCommit(), slices.Clone(m.claims)
+	if c == nil || !slices.ContainsFunc(claims, func(c *claim) bool { return c != nil && c.position != c.committed }) {
+		m.later(m.work)
+		return
+	}
+	send := func() {
+		m.link.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupAnswer) {
+			if m.of.book.answered(c, a.Outcome) {
+				m.w.count(commitsOf + m.of.name)
+				for _, p := range c.partitions() {
+					claims[p.Partition].committed = kafka.Offset(p.Offset)
+				}
+			}
+			m.later(m.work)
+		})
+	}
+	if m.w.chance(4) {
+		m.later(send)
+		return
+	}
+	send()
+}
+
+// newCommit is nil where it has no position.
+func (m *member) newCommit() *offsetCommit {
+	x := &m.w.load.groups
+	c := &offsetCommit{by: m, label: fmt.Sprintf(commitLabel, len(x.commits)), request: wire.NewOffsetCommitRequest()}
+	topic := wire.OffsetCommitRequestTopic{TopicID: m.w.load.topic}
+	for i, own := range m.claims {
+		if own != nil && own.position != kafka.NoOffset {
+			topic.Partitions = append(topic.Partitions,
+				wire.OffsetCommitRequestTopicPartition{Partition: int32(i), Offset: int64(own.position), Metadata: &c.label})
+		}
+	}
+	if len(topic.Partitions) == 0 {
+		return nil
+	}
+	c.request.Group, c.request.MemberID, c.request.Generation = m.of.name, m.id, m.epoch
+	c.request.Topics = []wire.OffsetCommitRequestTopic{topic}
+	x.commits = append(x.commits, c)
+	return c
+}
