@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
+	"time"
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/bin"
@@ -84,7 +86,15 @@ func (s *shadow) cut(to kafka.Offset) {
 }
 
 // history is what is committed of a partition.
-type history struct{ spans []span }
+type history struct {
+	spans []span
+	times []time.Duration // when each was committed
+}
+
+// committedAt is when an offset was.
+func (h *history) committedAt(o kafka.Offset) time.Duration {
+	return h.times[sort.Search(len(h.spans)-1, func(i int) bool { return h.spans[i].end > o })]
+}
 
 func (h *history) end() kafka.Offset {
 	if len(h.spans) == 0 {
@@ -229,6 +239,7 @@ func (c *checker) commit(r *replica, s *shadow, h *history) {
 		if next.end > s.high {
 			c.w.find("the high watermark of %s is %d, within the batch %s", r, s.high, next)
 		}
+		h.times = append(h.times[:len(h.spans)], c.w.now)
 		h.spans = append(h.spans, next)
 		s.verified = len(h.spans)
 		switch {

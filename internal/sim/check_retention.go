@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -29,6 +30,8 @@ type retention struct {
 type kept struct {
 	book  operator.Book
 	trims []isr.Trim // acknowledged
+	// compactable is how much was committed when the topic was last set to compact.
+	compactable kafka.Offset
 }
 
 func newRetention(w *World) *retention {
@@ -67,7 +70,9 @@ func (x *retention) applied(image *meta.Image) {
 	if !s.IsFinal() && image.Stored() != nil {
 		s.Finalise()
 	}
-	s.Settle()
+	if len(s.Files) == len(s.Brokers) { // nothing is stored while a broker is unheard
+		s.Settle()
+	}
 }
 
 // topicIn finds the topic, which has its first name until its clients know it.
@@ -88,6 +93,25 @@ func (x *retention) pass() {
 		allowed := inForce
 		allowed.Bytes -= x.w.load.underWay(id.Partition) // they count in the size of a leader's log
 		k.book.Pass(epochOfWorld.Add(x.w.now+x.leeway()).UnixMilli(), allowed)
+		if allowed.Compacts {
+			k.compactable = x.w.check.historyOf(id).end()
+		}
+	}
+}
+
+// demands is what has to be deleted.
+func (x *retention) demands() operator.Allowance {
+	stored := x.w.check.newest.Stored()
+	if x.held || stored == nil {
+		return operator.Allowance{Age: operator.Never, Bytes: operator.Never}
+	}
+	return x.settings.Demands(topicName, stored.Values)
+}
+
+// compacted: a round has taken no record that came when the topic was not compacted any more.
+func (x *retention) compacted(r *replica) {
+	if x.pass(); !r.isInternal() && r.round.Summary.To > x.of(r.id).compactable {
+		x.w.find("GONE: %s is compacted up to %d, and nobody has allowed that: %+v", r, r.round.Summary.To, x.settings)
 	}
 }
 
@@ -112,7 +136,7 @@ func (x *retention) look(r *replica, s *shadow, h *history) {
 	if o.LogStart > s.start {
 		x.pass()
 		last := slices.IndexFunc(h.spans, func(b span) bool { return b.end >= o.LogStart })
-		if last < 0 || !k.book.MayBeGone(last) {
+		if last < 0 || !k.book.MayBeGone(last) && !x.isCompactedAway(r, last) {
 			x.w.find("GONE: %s starts at %d, and nobody has allowed that; the settings allow %+v: %+v", r, o.LogStart,
 				x.settings.Allows(topicName), x.settings)
 		}
@@ -125,6 +149,23 @@ func (x *retention) look(r *replica, s *shadow, h *history) {
 	}
 }
 
+// isCompactedAway reports whether compaction may have removed all that is too young among the batches up to last. A segment is
+// as old as what is left in it.
+func (x *retention) isCompactedAway(r *replica, last int) bool {
+	c, k := x.w.check, x.of(r.id)
+	h := c.historyOf(r.id)
+	if !x.w.plan.compacted || h.spans[last].end > k.compactable {
+		return false
+	}
+	first := sort.Search(last, func(i int) bool { return !k.book.MayBeGone(i) })
+	for _, value := range new(keyTable).upTo(c, r.id, c.ledger.decidedBelow(r.id, h.end())) {
+		if !value.Deleted && h.spans[first].base <= value.At && value.At < h.spans[last].end {
+			return false
+		}
+	}
+	return true
+}
+
 func (x *retention) trimmed(r *replica, t isr.Trim) {
 	x.w.note("%s acknowledges a trim to %d", r, t.Start)
 	k := x.of(r.id)
@@ -134,6 +175,9 @@ func (x *retention) trimmed(r *replica, t isr.Trim) {
 // beyondRetries counts the committed batches that lie before the last ones of every producer.
 func (c *checker) beyondRetries(id kafka.TopicIDPartition) int {
 	spans := c.historyOf(id).spans
+	if c.w.load.isQuiet {
+		return len(spans)
+	}
 	count, seen := len(spans), map[kafka.ProducerID]int{}
 	for i, x := range slices.Backward(spans) {
 		if x.transactional && !c.ledger.mayComeAgain(id, x) {

@@ -33,7 +33,8 @@ func compactedTopic(expires bool) []controller.Setting {
 		cleanup += ",delete"
 	}
 	return []controller.Setting{{Key: "cleanup.policy", Value: &cleanup}, {Key: "delete.retention.ms", Value: new("100")},
-		{Key: "max.compaction.lag.ms", Value: new("400")}, {Key: "min.cleanable.dirty.ratio", Value: new("0.2")}}
+		{Key: "max.compaction.lag.ms", Value: new("400")}, {Key: "min.cleanable.dirty.ratio", Value: new("0.2")},
+		{Key: "min.compaction.lag.ms", Value: new("0")}}
 }
 
 // keyed gives a record a key, and makes some a tombstone. The keys in use move on with time, so that
@@ -62,6 +63,7 @@ func (n *node) clean() {
 			if err = failure; done {
 				n.w.note("%s is compacted: %+v", r, r.round.Summary)
 				n.w.count("log compacted")
+				n.w.check.retention.compacted(r)
 				n.w.result.Faults["tombstone removed"] += int(r.round.Summary.Reaped)
 			}
 			r.round = nil

@@ -63,6 +63,7 @@
 //	death.go        how it ends, and starts again
 //	storage.go      flush rounds that take their time
 //	reconcile.go    metadata to roles; proposals of ISRs
+//	leftovers.go    directories of replicas that went while they were closed
 //	replicate.go    followers: the fetcher's lanes, as events
 //	serve.go        their leaders
 //	stream.go       what these push instead
@@ -89,6 +90,7 @@
 //	mend.go         their repair from another replica
 //	compact.go      a compacted topic: keys, rounds, and what each replica has left
 //	operate.go      an operator: settings, files, clocks, trims, cancelled moves
+//	raise.go        a limit is raised after the broker that kept most has left
 //	expire.go       what brokers do there: state their files, and apply retention
 //	routine.go      the same without faults: health, a copy of a directory, a removed broker
 //	growth.go       drains, decommissions, balances, deaths for good
@@ -104,6 +106,7 @@
 //	check_log.go    logs
 //	check_client.go what clients are told
 //	check_retention.go what may be gone from the beginning of a log, and what must
+//	check_gone.go   what no disk may have any more at rest
 //	check_txn.go    transactions
 //	check_groups.go owners of partitions, and committed offsets
 //	check_progress.go what may wait, and who must say so

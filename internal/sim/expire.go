@@ -109,6 +109,9 @@ func (n *node) expire() {
 		return
 	}
 	for _, r := range n.order {
+		if n.w.plant.keepSegments && !r.p.Offsets().Leading {
+			continue
+		}
 		done, err := r.p.Maintain(at)
 		n.mayNotFail(r, err)
 		// A producer's last batches stay: a replica that has never seen one would store its retry.

@@ -3,6 +3,8 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"holdfast/internal/protocol/kafka"
 )
 
 // feature is something that a world has or has not: a kind of client, of operation, or of fault. A seed draws each by itself.
@@ -113,6 +115,9 @@ func shapeCompaction(_ *World, p *plan) { p.compacted = true }
 
 func shapeOperator(w *World, p *plan) {
 	p.actions = usualActions
+	if w.chance(3) {
+		p.keeper = kafka.BrokerID(1 + w.r.IntN(3))
+	}
 	smallSegments(w, p)
 }
 

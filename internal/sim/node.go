@@ -41,6 +41,7 @@ type node struct {
 	away        bool           // left behind by a majority: down for good, or cut off from everybody
 	votes       *votesInLog    // planted
 	nextFile    *config.Broker // what its next process starts with
+	limit       int            // see plan.firstLimit
 
 	process
 }
@@ -69,6 +70,7 @@ type process struct {
 	pushings    map[kafka.BrokerID]*pushing     // to followers
 	sessionID   int32                           // the last one
 	order       []*replica
+	leftovers   leftovers
 	proposals   broker.Proposals
 	asksISR     *loop // sends them
 	damage      broker.Damages
@@ -106,7 +108,8 @@ var theCluster = kafka.ClusterID{1, 2, 3}
 func newNode(w *World, id kafka.BrokerID) *node {
 	seed := w.o.Seed<<8 + uint64(id)
 	n := &node{w: w, id: id, disk: vfs.NewMem(seed), clock: clock.NewMonotonicSim(epochOfWorld), rand: env.NewSeededRand(seed)}
-	n.nextFile = w.drawFile()
+	n.limit = w.plan.firstLimit(id)
+	n.nextFile = w.drawFile(n.limit)
 	return n
 }
 
@@ -218,6 +221,7 @@ func (n *node) openQuorum(voters []quorum.Voter) error {
 	n.quorum, err = quorum.OpenStepped(o, n.w.plant.decide, func(delta meta.Delta, image *meta.Image) {
 		n.w.check.applied(n, image)
 		n.learned(delta, image)
+		n.leftovers.note(n, delta.From(), image)
 		n.groups.learned(delta, image)
 		n.heard()
 	})

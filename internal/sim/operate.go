@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"sync"
 	"time"
 
@@ -20,6 +21,9 @@ var operatedTopic = []controller.Setting{{Key: "message.timestamp.after.max.ms",
 
 // drawLimit gives two topics in three a limit that a world reaches. The others go by the brokers' files.
 func drawLimit(w *World) []controller.Setting {
+	if w.plan.keeper != 0 {
+		return nil
+	}
 	return [][]controller.Setting{{{Key: "retention.ms", Value: new("2000")}}, {{Key: "retention.bytes", Value: new("16000")}},
 		nil}[w.r.IntN(3)]
 }
@@ -42,10 +46,11 @@ const (
 )
 
 var actions = map[string]func(*World){newSetting: (*World).alterSetting, otherFile: (*World).changeFile, trimming: (*World).trim,
-	cancelled: (*World).cancelMove, wrongClock: (*World).bootWithWrongClock}
+	cancelled: (*World).cancelMove, raisedLimit: raiseLimit, wrongClock: (*World).bootWithWrongClock}
 
 // usualActions has each as often as it is drawn.
-var usualActions = []string{newSetting, newSetting, newSetting, newSetting, otherFile, trimming, trimming, cancelled, wrongClock}
+var usualActions = []string{newSetting, newSetting, newSetting, newSetting, otherFile, raisedLimit,
+	trimming, trimming, cancelled, wrongClock}
 
 func armOperator(w *World) {
 	w.count(operating)
@@ -97,7 +102,7 @@ func (w *World) alterSetting() {
 }
 
 // drawFile makes a file that a broker starts with. An operator writes up to three lines into it.
-func (w *World) drawFile() *config.Broker {
+func (w *World) drawFile(limit int) *config.Broker {
 	for {
 		var lines []config.Setting
 		values := operator.Values{}
@@ -108,6 +113,10 @@ func (w *World) drawFile() *config.Broker {
 			if s := menus()[operator.File].Draw(w.r); s.Value != "" && w.plan.isOperated() {
 				lines, values[s.Key] = append(lines, s), s.Value
 			}
+		}
+		if limit != 0 {
+			values[retentionKey] = fmt.Sprint(limit)
+			lines = append(lines, config.Setting{Key: retentionKey, Value: values[retentionKey]})
 		}
 		if file, _, err := config.Load(config.Sources{File: lines}); err == nil {
 			w.check.retention.know(file, values)
@@ -122,8 +131,8 @@ func (w *World) changeFile() {
 	if n == nil || !w.mayEnd(n) {
 		return
 	}
-	n.nextFile = w.drawFile()
-	if w.chance(2) {
+	n.nextFile = w.drawFile(n.limit)
+	if w.chance(2) && w.plan.keeper == 0 {
 		for _, m := range w.nodes {
 			m.nextFile = n.nextFile
 		}

@@ -41,6 +41,8 @@ func (w *World) heal() {
 		if why = w.unrest(); why == "" {
 			w.result.Liveness = w.now - began
 			w.check.rest()
+			w.trap = false
+			awaitGone(w)
 			if w.plan.has(shortCut) {
 				w.interrupt()
 			}

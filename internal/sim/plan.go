@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"holdfast/internal/protocol/kafka"
 )
 
 // plan is what the seed has chosen before the world begins.
@@ -21,9 +23,10 @@ type plan struct {
 	transactional           bool
 	grouped                 bool
 	growing                 bool
-	crowded                 bool     // see makeRoom
-	actions                 []string // of the operator; none: there is none
-	trials                  []string // none: progress is not checked
+	crowded                 bool           // see makeRoom
+	actions                 []string       // of the operator; none: there is none
+	keeper                  kafka.BrokerID // see raise.go; 0: none
+	trials                  []string       // none: progress is not checked
 	producers, batchRecords int
 	writeEvery              time.Duration
 	segmentBytes            int

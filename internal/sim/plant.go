@@ -35,7 +35,7 @@ type plant struct {
 	markEarly, markAny, ackMarkerEarly                                bool
 	verifyOnce, joinAny, stableEarly, dirByName                       bool
 	ignoreHang, healthOfBrokers, neverStuck                           bool
-	ackCommitEarly, freeUnrevoked                                     bool
+	ackCommitEarly, freeUnrevoked, keepLeftovers, keepSegments        bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -169,6 +169,12 @@ var plants = map[string]plant{
 		seeds: 100, with: []string{classicGroup, consumerGroup, "power cut", "cut", "slow disk"}, ackCommitEarly: true},
 	"free-unrevoked": {text: "a partition is given to a member before its owner has given it up", shows: "TWO OWNERS",
 		seeds: 50, with: []string{consumerGroup}, freeUnrevoked: true},
+	"raise-lowers": {text: "a higher limit in one file lowers a stored default that keeps more", shows: "GONE",
+		seeds: 60, with: []string{operating, inRacks}, shape: func(p *plan) { p.keeper = 1 }, decide: lowerOnAnyChange},
+	"keep-segments": {text: "a follower keeps the segments below its log start", shows: "KEPT",
+		seeds: 30, with: []string{operating}, keepSegments: true},
+	"keep-leftovers": {text: "a broker keeps the replicas that were moved away while it was down", shows: "KEPT",
+		seeds: 60, with: []string{growing, "kill"}, keepLeftovers: true},
 	"dir-by-name": {text: "a topic's directories go by its name, which a deleted topic has had too",
 		seeds: 100, faults: []string{undeleted, "kill"}, dirByName: true},
 	"forget-deleted": {text: "the controller does not tell a deleted topic of a new disk",

@@ -24,6 +24,7 @@ type workload struct {
 	producers []*producer
 	consumers []*consumer
 	lastAck   time.Duration
+	isQuiet   bool // nobody will send a batch again
 
 	transactions transactions
 	groups       groups

@@ -42,6 +42,7 @@ func (n *node) reconcile() {
 			n.reconcilePartition(image, t, p, &settings)
 		}
 	}
+	n.leftovers.remove(n, image)
 	n.coordinator.reconciled()
 	n.groups.reconciled()
 	n.findLeaders(image)

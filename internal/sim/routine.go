@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -122,7 +123,11 @@ func (w *World) stopWhenHealthy() *node {
 func (w *World) routine() {
 	w.startCopy()
 	if len(w.nodes) > 3 {
-		w.removeBroker(w.someNode())
+		w.removeBroker(cmp.Or(w.node(w.plan.keeper), w.someNode()))
+		if w.plan.keeper != 0 {
+			raiseLimit(w)
+			w.goOn(sessionTimeout + 2*expireEvery)
+		}
 		w.stopWhenHealthy()
 	}
 }

@@ -7,7 +7,7 @@
 //
 // # Invariants
 //
-//  1. It errs on one side only: it may allow a record to be gone that a broker keeps.
+//  1. Allows errs on one side only: it may allow a record to be gone that a broker keeps.
 //  2. The same random source draws the same settings.
 //
 // # File map

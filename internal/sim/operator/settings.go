@@ -23,6 +23,9 @@ type Settings struct {
 	// stored is, for each of limits, what the files last agreed on. It is nil until the upgrade
 	// is finalised: before that, each broker deletes by its own file.
 	stored []int64
+	// alone is, for each of limits, the safest that any of so many brokers would use by itself, as of the last Settle.
+	alone   [len(limits)]int64
+	brokers int
 }
 
 // Never is a limit that nothing reaches.
@@ -82,7 +85,7 @@ func (l limit) in(places ...Values) (keeps int64, ok bool) {
 // Clone returns settings that can be changed without changing s.
 func (s Settings) Clone() Settings {
 	return Settings{Topics: clonePlaces(s.Topics), Cluster: maps.Clone(s.Cluster), Brokers: clonePlaces(s.Brokers),
-		Files: clonePlaces(s.Files), stored: slices.Clone(s.stored)}
+		Files: clonePlaces(s.Files), stored: slices.Clone(s.stored), alone: s.alone, brokers: s.brokers}
 }
 
 func clonePlaces[K comparable](places map[K]Values) map[K]Values {
@@ -95,30 +98,41 @@ func clonePlaces[K comparable](places map[K]Values) map[K]Values {
 
 // Finalise begins one policy for all brokers, with the safest of what they use.
 func (s *Settings) Finalise() {
-	s.stored = make([]int64, len(limits))
+	s.alone, s.brokers = s.safestAlone(), len(s.Files)
+	s.stored = slices.Clone(s.alone[:])
+}
+
+func (s Settings) safestAlone() (safest [len(limits)]int64) {
 	for i, l := range limits {
 		for id, file := range s.Files {
 			keeps, _ := l.in(s.Brokers[id], file)
-			s.stored[i] = max(s.stored[i], keeps)
+			safest[i] = max(safest[i], keeps)
 		}
 	}
+	return safest
 }
 
 // IsFinal reports whether Finalise was called.
 func (s Settings) IsFinal() bool { return s.stored != nil }
 
 // Settle follows a change of Files or Brokers. The default changes where all brokers state one,
-// and keeps at least as much as the built-in one where none does.
+// and keeps at least as much as the built-in one where none does. An age or a size falls only when the
+// brokers ask for less than before: not when one comes or goes, nor when a limit is raised.
 func (s *Settings) Settle() {
+	alone := s.safestAlone()
 	for i := range s.stored {
 		builtIn, _ := limits[i].in()
 		switch safest, count := s.stated(limits[i]); count {
 		case len(s.Files):
+			if isLowered := alone[i] < s.alone[i] && len(s.Files) == s.brokers; !isLowered && limits[i].key != "cleanup.policy" {
+				safest = max(safest, s.stored[i])
+			}
 			s.stored[i] = safest
 		case 0:
 			s.stored[i] = max(s.stored[i], builtIn)
 		}
 	}
+	s.alone, s.brokers = alone, len(s.Files)
 }
 
 // stated is the safest of what brokers state themselves, and how many do.
@@ -138,6 +152,15 @@ func (s Settings) Allows(topic string) Allowance {
 		a.Age, a.Bytes = s.keeps(topic, 0), s.keeps(topic, 1)
 	}
 	return a
+}
+
+// Demands says what has to be deleted from a topic, by the defaults that the cluster shows as stored. Those of s may keep less.
+func (s Settings) Demands(topic string, stored Values) Allowance {
+	s.stored = make([]int64, len(limits))
+	for i, l := range limits {
+		s.stored[i], _ = l.in(stored)
+	}
+	return s.Allows(topic)
 }
 
 // keeps is the limit with index i that is in force for the topic.

@@ -1,0 +1,151 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// gone checks that a cluster at rest has removed all that it has to, from every disk.
+type gone struct {
+	w  *World
+	at time.Duration // what is due then counts
+}
+
+// shortLag is the longest lag of compaction, in milliseconds, that a world waits for.
+const shortLag = 1024
+
+// datedWithin is how far ahead something may be dated, so that a world can wait for it.
+const datedWithin = 10 * time.Second
+
+func awaitGone(w *World) {
+	g := gone{w, w.now}
+	w.load.isQuiet = true
+	w.await("KEPT", func() string {
+		for _, n := range w.nodes {
+			if why := g.keptBy(n); why != "" {
+				w.goOn(cleanEvery)
+				return why
+			}
+		}
+		return ""
+	})
+	w.load.isQuiet = false
+}
+
+func (g gone) keptBy(n *node) string {
+	if n.isDown() {
+		return n.String() + " is down"
+	}
+	for _, r := range n.order {
+		if r.id.TopicID != g.w.load.topic {
+			continue
+		}
+		if why := cmp.Or(g.overLimit(r), g.belowStart(r), g.uncompacted(r)); why != "" {
+			return r.String() + " " + why
+		}
+	}
+	return g.strays(n)
+}
+
+// overLimit: a leader's oldest segment has a record that is young enough, and without it the log is below retention.bytes.
+func (g gone) overLimit(r *replica) string {
+	o, demand := r.p.Offsets(), g.w.check.retention.demands()
+	if !o.Leading || o.LogStart == o.LogEnd || !g.w.plan.isOperated() {
+		return ""
+	}
+	end := o.LogEnd
+	if closed := r.l.Closed(); len(closed) > 0 {
+		end = closed[0].End
+		if r.l.Size()-closed[0].Size >= demand.Bytes {
+			return fmt.Sprintf("has %d bytes, and retention.bytes is %d", r.l.Size(), demand.Bytes)
+		}
+	}
+	if age := g.at - g.w.check.historyOf(r.id).committedAt(end-1); age.Milliseconds() > demand.Age {
+		return fmt.Sprintf("has the records below %d, which were %s old, and retention.ms is %d", end, age, demand.Age)
+	}
+	return ""
+}
+
+// belowStart: every replica starts where its leader does, behind every acknowledged trim, and has no file of earlier records.
+func (g gone) belowStart(r *replica) string {
+	start := r.l.Start()
+	p, _ := g.w.check.newest.Partition(r.id) // one that is gone has no leader
+	if s := g.w.check.shadows[place{p.Leader, r.id}]; s != nil && start < s.start {
+		return fmt.Sprintf("starts at %d, and its leader at %d", start, s.start)
+	}
+	for _, t := range g.w.check.retention.of(r.id).trims {
+		if start < t.Start {
+			return fmt.Sprintf("starts at %d, after a trim to %d", start, t.Start)
+		}
+	}
+	if start == r.l.End() && r.l.Size() > 0 {
+		return fmt.Sprintf("is empty from %d, and has %d bytes", start, r.l.Size())
+	}
+	entries, err := r.n.disk.ReadDir(r.l.Dir())
+	if err != nil {
+		return err.Error()
+	}
+	var older []string // the last of them has the start
+	for _, e := range entries {
+		name, extension, _ := strings.Cut(e.Name, ".")
+		if base, err := strconv.ParseInt(name, 10, 64); err == nil && strings.HasPrefix(extension, "log") && kafka.Offset(base) <= start {
+			older = append(older, e.Name)
+		}
+	}
+	return unless(len(older) <= 1 || start == 0, fmt.Sprintf("starts at %d, and has the files %v", start, older))
+}
+
+// uncompacted: no replica has two values of a key, a record of an aborted transaction, or a tombstone before its last record.
+func (g gone) uncompacted(r *replica) string {
+	c, settings := g.w.check, r.p.Config()
+	if !g.w.plan.compacted || !c.retention.demands().Compacts {
+		return ""
+	}
+	if c.newest.TopicByID(r.id.TopicID).IsHeld() {
+		return "is still held after its undelete"
+	}
+	if max(settings.MinCompactionLagMs, settings.MaxCompactionLagMs) > shortLag || c.datedAhead {
+		return ""
+	}
+	want := c.shadowOf(r).newest.upTo(c, r.id, c.historyOf(r.id).end())
+	err := eachBatch(r.l, r.l.Start(), r.l.End(), func(h record.Header, b []byte) error {
+		if h.Attributes.Control() {
+			return nil
+		}
+		return record.Iterate(b, 0, func(x record.Record) error {
+			switch last, ok := want[string(x.Key)]; {
+			case !ok || last.At != x.Offset:
+				return fmt.Errorf("the record at %d is aborted, or not the newest of its key", x.Offset)
+			case last.Deleted && settings.DeleteRetentionMs <= shortLag && x.Offset < r.l.End()-1:
+				return fmt.Errorf("the tombstone at %d is still there", x.Offset)
+			}
+			return nil
+		})
+	})
+	return unless(err == nil, fmt.Sprint("is not compacted: ", err))
+}
+
+// strays: no disk has the directory of a purged topic, or of a replica that has moved away.
+func (g gone) strays(n *node) string {
+	dirs, err := n.dir.PartitionDirs()
+	if err != nil {
+		return err.Error()
+	}
+	for _, d := range dirs {
+		isIt := func(t *meta.Topic) bool {
+			return dirOf(n, t) == d.Name.Topic && t.Partitions[d.Name.Partition].HasReplica(n.id)
+		}
+		if !d.Aside && d.Name.Topic != kafka.MetadataTopic && !slices.ContainsFunc(g.w.check.newest.Topics(), isIt) {
+			return fmt.Sprintf("%s has the directory %s, and no such replica", n, d.Dir)
+		}
+	}
+	return ""
+}

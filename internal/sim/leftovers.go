@@ -1,0 +1,36 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/storage/datadir"
+)
+
+// leftovers are the replicas that entries of the metadata log have taken from a broker. As in package broker, nothing else
+// allows it to remove the directory of a log that is not open.
+type leftovers []datadir.Removal
+
+func (x *leftovers) note(n *node, before, image *meta.Image) {
+	for _, old := range partitionsOf(before) {
+		if p, stays := image.Partition(idOf(old)); !stays || old.HasReplica(n.id) && !p.HasReplica(n.id) {
+			*x = append(*x, datadir.Removal{Topic: dirOf(n, before.TopicByID(old.TopicID)), ID: idOf(old), Deleted: !stays})
+		}
+	}
+}
+
+// remove follows the end of those that were open. One that the broker has been given again stays.
+func (x *leftovers) remove(n *node, image *meta.Image) {
+	*x = slices.DeleteFunc(*x, func(r datadir.Removal) bool {
+		if p, stays := image.Partition(r.ID); stays && p.HasReplica(n.id) || n.w.plant.keepLeftovers {
+			return true
+		}
+		delete(n.damage, r.ID)
+		n.w.check.emptied(n, r.ID)
+		return n.dir.Remove(n.w.context, []datadir.Removal{r}) == nil
+	})
+	if len(*x) > 0 {
+		n.after(200*time.Millisecond, n.heard)
+	}
+}
