@@ -1,8 +1,10 @@
 package log
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 
 	"holdfast/internal/platform/vfs"
@@ -296,7 +298,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 		err = l.forgetShape(s)
 	}
 	if err == nil {
-		err = l.overwrite(s, fits, position)
+		err = l.overwrite(s, w.toSectorEnd(s, fits, position), position)
 	}
 	if err == nil && gap {
 		err = l.transactions.remove(s)
@@ -320,6 +322,17 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 		err = errors.Join(l.learnShape(s), l.transactions.restore(s))
 	}
 	return err
+}
+
+// toSectorEnd fills p up where it ends in a bad sector of the wound, which can only be written as a whole. The filling is no
+// batch, so the rest stays a wound.
+func (w *Wound) toSectorEnd(s *Segment, p []byte, position int64) []byte {
+	end := position + int64(len(p))
+	rest := min((end+vfs.BlockSize-1)/vfs.BlockSize*vfs.BlockSize, w.Position+w.Size) - end
+	if rest <= 0 || s.readFull(make([]byte, rest), end) == nil {
+		return p
+	}
+	return slices.Concat(p, bytes.Repeat([]byte{0xff}, int(rest)))
 }
 
 // overwrite puts p in the place of as many bytes, durably.
