@@ -24,8 +24,8 @@ type checker struct {
 	ledger    *ledger
 	// stirred: this event has changed the metadata, or a shadow in a way that the offsets of its replica do not show.
 	stirred bool
-// datedAhead: a broker has gone by a clock that is ahead, as it does while it cannot tell which one is right.
-datedAhead bool
+	// datedAhead: a broker has gone by a clock that is ahead, as it does while it cannot tell which one is right.
+	datedAhead bool
 
 	newest *meta.Image             // of all that any node has applied
 	images map[kafka.Offset]uint64 // digests of the images
@@ -53,7 +53,7 @@ func newChecker(w *World) *checker {
 // step looks at what the last event can have changed: things of one node.
 func (c *checker) step(n *node) {
 	if n != nil && !n.isDown() {
-c.datedAhead = c.datedAhead || c.w.plan.isOperated() && n.time.Stamp(n.clock.Now()) > stampOf(c.w.moment().Add(datedWithin))
+		c.datedAhead = c.datedAhead || c.w.plan.isOperated() && n.time.Stamp(n.clock.Now()) > stampOf(c.w.moment().Add(datedWithin))
 		for _, r := range n.order {
 			if o := r.p.Offsets(); o != r.seen || c.stirred {
 				r.seen = o

@@ -31,6 +31,9 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 		_, rollErr = p.log.RollExpired(now, hw)
 	}
 	p.mu.Unlock()
+	if writes := p.log.Writes(); p.log.Start() == p.log.End() && p.log.Size() > 0 && p.log.MayRoll() {
+		rollErr = errors.Join(rollErr, p.CloseSegment(writes)) // only a closed segment can go, and no append may ever close this one
+	}
 	deleted, dropErr := p.log.DropBelowStart(now, hw)
 	done, sweepErr := p.sweep(now, deleted)
 	resumeErr := ResumeStable(p)

@@ -120,8 +120,12 @@ func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset)
 // SweepIsDue reports whether Sweep would remove anything. Unlike that, it leaves a checkpoint that
 // is prepared as it is.
 func (l *Log) SweepIsDue(now kafka.Timestamp) bool {
+	latest := now + kafka.Timestamp(l.settings().FileDeleteDelay.Milliseconds())
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	for i := range l.mu.dying { // the clock may have been a month ahead when the segment went
+		l.mu.dying[i].due = min(l.mu.dying[i].due, latest)
+	}
 	return slices.ContainsFunc(l.mu.dying, func(d dyingFile) bool { return d.due <= now })
 }
 
