@@ -1,8 +1,8 @@
 package sim
 
 import (
-	"hash/fnv"
 	"slices"
+	"sync"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
@@ -27,8 +27,8 @@ type checker struct {
 	// datedAhead: a broker has gone by a clock that is ahead, as it does while it cannot tell which one is right.
 	datedAhead bool
 
-	newest *meta.Image             // of all that any node has applied
-	images map[kafka.Offset]uint64 // digests of the images
+	newest *meta.Image // of all that any node has applied
+	images map[kafka.Offset]picture
 	deeds  map[kafka.LeaderEpoch]kafka.BrokerID
 }
 
@@ -47,12 +47,17 @@ type term struct {
 func newChecker(w *World) *checker {
 	return &checker{w: w, retention: newRetention(w), ledger: newLedger(w), written: map[span][]byte{},
 		shadows: map[place]*shadow{}, committed: map[kafka.TopicIDPartition]*history{}, leaders: map[term]kafka.BrokerID{},
-		producers: map[kafka.ProducerID]*account{}, newest: meta.Empty(), images: map[kafka.Offset]uint64{}, deeds: map[kafka.LeaderEpoch]kafka.BrokerID{}}
+		producers: map[kafka.ProducerID]*account{}, newest: meta.Empty(), images: map[kafka.Offset]picture{},
+		deeds: map[kafka.LeaderEpoch]kafka.BrokerID{}}
 }
 
 // step looks at what the last event can have changed: things of one node.
 func (c *checker) step(n *node) {
 	if n != nil && !n.isDown() {
+		if image := n.quorum.Image(); image != n.compared {
+			n.compared = image
+			c.knowsTheSame(n, image)
+		}
 		c.datedAhead = c.datedAhead || c.w.plan.isOperated() && n.time.Stamp(n.clock.Now()) > stampOf(c.w.moment().Add(datedWithin))
 		for _, r := range n.order {
 			if o := r.p.Offsets(); o != r.seen || c.stirred {
@@ -143,17 +148,25 @@ func (c *checker) anyRecoveryHasIt(id kafka.TopicIDPartition, p meta.Partition, 
 	}
 }
 
-// applied is told of every image that a node arrives at. Nodes that have applied
-// the same offset know the same; and what a start reads back from the disk is what
+// picture is the first image that any node had at an offset.
+type picture struct {
+	image *meta.Image
+	text  func() string
+}
+
+// knowsTheSame: nodes that have applied the same offset know the same; and what a start reads back from the disk is what
 // was applied before.
-func (c *checker) applied(n *node, image *meta.Image) {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(image.String()))
-	sum := h.Sum64()
-	if had, ok := c.images[image.Offset()]; ok && had != sum {
+func (c *checker) knowsTheSame(n *node, image *meta.Image) {
+	if first, ok := c.images[image.Offset()]; ok && first.image != image && first.text() != image.String() {
 		c.w.find("the metadata of %s at offset %d is not what another node, or another start, had there:\n%s", n, image.Offset(), image)
 	}
-	c.images[image.Offset()] = sum
+}
+
+// applied is told of every image that a node arrives at.
+func (c *checker) applied(n *node, image *meta.Image) {
+	if _, known := c.images[image.Offset()]; !known {
+		c.images[image.Offset()] = picture{image, sync.OnceValue(image.String)}
+	}
 	if image.Offset() > c.newest.Offset() {
 		c.changed(c.newest, image)
 		c.newest = image
@@ -220,7 +233,7 @@ func (c *checker) fold(n *node) {
 
 // reconciled is told when a node has brought its partitions to an image.
 func (c *checker) reconciled(n *node) {
-	if c.w.chance(20) {
+	if c.w.chance(40) {
 		c.fold(n)
 	}
 }

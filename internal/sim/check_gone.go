@@ -68,7 +68,7 @@ func (g gone) overLimit(r *replica) string {
 			return fmt.Sprintf("has %d bytes, and retention.bytes is %d", r.l.Size(), demand.Bytes)
 		}
 	}
-	if age := g.at - g.w.check.historyOf(r.id).committedAt(end-1); age.Milliseconds() > demand.Age {
+	if age := g.at - g.w.check.historyOf(r.id).committedAt(end-1); age.Milliseconds() > demand.Age && !g.w.check.datedAhead {
 		return fmt.Sprintf("has the records below %d, which were %s old, and retention.ms is %d", end, age, demand.Age)
 	}
 	return ""

@@ -180,9 +180,7 @@ func (g *growth) unfinished() string {
 		if len(g.marked())+1 > len(w.nodes)-w.plan.replication {
 			g.takeBack()
 		}
-		if slices.ContainsFunc(partitionsOf(image), func(p meta.Partition) bool { return p.IsReassigning() && p.Move == meta.NoMove }) {
-			order(g.w, cancelled, controller.CancelReassignments{}) // its target may be the dead broker
-		}
+		g.endOwnMoves()
 		return "the dead broker " + g.dead.String() + " is not replaced:\n" + image.String()
 	}
 	for _, n := range w.nodes {
@@ -192,6 +190,22 @@ func (g *growth) unfinished() string {
 		}
 	}
 	return unless(!image.IsBalancing(), "a balance has not ended:\n"+image.String())
+}
+
+// endOwnMoves ends those that the operator has begun, whose target may have the dead broker. The controller refuses to cancel
+// one whose new replica is needed for min ISR: that gets the replicas in sync as its target.
+func (g *growth) endOwnMoves() {
+	image := g.w.check.newest
+	for _, p := range partitionsOf(image) {
+		if !p.IsReassigning() || p.Move != meta.NoMove {
+			continue
+		}
+		move := controller.Reassignment{Topic: image.TopicByID(p.TopicID).Name, Partition: p.Index}
+		if len(p.ISR) >= p.TargetReplicas {
+			move.Replicas = p.ISR[:p.TargetReplicas]
+		}
+		order(g.w, cancelled, controller.AlterReassignments{Reassignments: []controller.Reassignment{move}})
+	}
 }
 
 func (g *growth) isLastOfRack(n *node) bool {

@@ -54,6 +54,7 @@ type process struct {
 	readings    walltime.Readings // of all clocks, where the quorum is led
 	stating     bool              // what the file says is on its way to the controller
 	stated      *meta.Image       // the last that was seen to have it
+	compared    *meta.Image       // the last that the checker has seen
 	settings    settingsCache
 	dir         *datadir.Dir
 	gate        *gate
