@@ -197,7 +197,7 @@ func TestLoad_GoesInStepsAndKnowsAForcedRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t, 1)
 		b.steps()
-		if forced := b.Shard(0).Forced(); forced != kafka.NoLeaderEpoch {
+		if forced := b.Shard(0).Forced().LostAt(); forced != 0 {
 			t.Errorf("forced in epoch %d", forced)
 		}
 		for range 4 {
@@ -210,7 +210,7 @@ func TestLoad_GoesInStepsAndKnowsAForcedRecovery(t *testing.T) {
 		b.lead(0, 2, 2)
 		steps, records := b.steps(), 0
 		b.Shard(0).Look(func(m *notes) { records = len(m.replayed) })
-		if forced := b.Shard(0).Forced(); steps <= 4 || records != 4 || forced != 2 {
+		if forced := b.Shard(0).Forced().LostAt(); steps <= 4 || records != 4 || forced != 2 {
 			t.Errorf("%d records in %d steps, forced in epoch %d", records, steps, forced)
 		}
 	})
