@@ -23,7 +23,8 @@
 // Deviations from Apache Kafka:
 //   - For some seconds after a change, members are told a shorter heartbeat interval than the configured one.
 //   - A group is Stable when every member holds its target. One whose partitions did not change may have an older epoch.
-//   - A member that claims a partition which is not its own is fenced, and its commit for one that another member holds is refused.
+//   - An offset for a partition that another member holds is refused; in a transaction, all offsets of the request are.
+//   - A partition that a member may still be taking up goes to the next when it has acknowledged that, or after a session.
 //   - OffsetFetch is answered for an older member epoch.
 //   - A member of a group that is gone gets UNKNOWN_MEMBER_ID, and joins again.
 //   - A pattern has the bounds of package pattern, and a group has at most 100 different ones.
@@ -39,6 +40,7 @@
 //	request.go     the form of a heartbeat; patterns
 //	heartbeat.go   ConsumerGroupHeartbeat: joining, leaving, fencing, the interval
 //	reconcile.go   one step of a member towards its target
+//	release.go     when a member has given a partition up
 //	target.go      when a target is computed, and how it is adopted
 //	job.go         the computation: subscriptions, patterns, rights
 //	offsets.go     whose commits and fetches count

@@ -156,9 +156,6 @@ func TestGroup_BadHeartbeatsAreRefusedAndChangeNothing(t *testing.T) {
 	type request = wire.ConsumerGroupHeartbeatRequest
 	c, members := crowd(t, 2, 4, true)
 	a, b := members[0], members[1]
-	claim := func(list ...partition) func(*request) {
-		return func(q *request) { q.MemberID, q.MemberEpoch, q.Topics = a.id, a.epoch, listed(list) }
-	}
 	pattern := func(p string) func(*request) { return func(q *request) { q.SubscribedTopicRegex = &p } }
 	before, written := dump(c.g), len(c.batches)
 	for _, x := range []struct {
@@ -173,8 +170,6 @@ func TestGroup_BadHeartbeatsAreRefusedAndChangeNothing(t *testing.T) {
 		{pattern(strings.Repeat(".{1000}", 6)), kafka.ErrInvalidRegularExpression, "too complex"},
 		{pattern("(?i)" + strings.Repeat("[B-\U0001e942]", 2)), kafka.ErrInvalidRegularExpression, "ignores case"},
 		{func(q *request) { q.ServerAssignor = new("sticky") }, kafka.ErrUnsupportedAssignor, "uniform, range"},
-		{claim(b.holds...), kafka.ErrFencedMemberEpoch, "not assigned to it"},
-		{claim(partition{TopicID: idOf("t"), Partition: -7}), kafka.ErrFencedMemberEpoch, "not assigned to it"},
 		{func(q *request) { q.Topics = listed(b.holds) }, kafka.ErrInvalidRequest, "must be empty"},
 		{func(q *request) { q.MemberID, q.MemberEpoch = a.id, a.epoch+1 }, kafka.ErrFencedMemberEpoch, "join again"},
 		{func(q *request) { q.MemberEpoch = 1 }, kafka.ErrUnknownMemberID, "join again"},

@@ -87,9 +87,12 @@ func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 
 // beat is the heartbeat of a member that stays.
 func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
-	if no := g.checkClaims(m, r); no != nil {
-		return no
+	// A claim of a partition that is not its own changes nothing, and the reply repeats its assignment.
+	if epoch := r.q.MemberEpoch; m.away || epoch != m.epoch && epoch != m.previous {
+		return refuse(kafka.ErrFencedMemberEpoch, "member epoch %d is not the member's: give up all partitions and join again", epoch)
 	}
+	heard := r.report
+	heard.repeated = heard.given && r.q.RebalanceTimeoutMillis >= 0 && heard.fingerprint() == m.reported
 	if s.Writable || !g.Plants(mutantNoRenewal) {
 		g.renew(s, m)
 	}
@@ -106,26 +109,13 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 	case !s.Writable && said:
 		return unwritable() // clients say it only once, unless they get an error
 	case s.Writable && (said || m.behind || m.epoch != g.assignmentEpoch && !g.isPending()):
-		if no := g.move(s, m, p, r.report, r.q.MemberEpoch); no != nil {
+		if no := g.move(s, m, p, heard, r.q.MemberEpoch); no != nil {
 			return no
 		}
 	}
 	if r.report.given {
 		m.confirmed = same(m.assigned, r.report.holds)
-	}
-	return nil
-}
-
-// checkClaims fences a member that names an epoch or a partition that is not its own. What it holds stays its own.
-func (g *Group) checkClaims(m *member, r *Request) *Refusal {
-	if epoch := r.q.MemberEpoch; m.away || epoch != m.epoch && epoch != m.previous {
-		return refuse(kafka.ErrFencedMemberEpoch, "member epoch %d is not the member's: give up all partitions and join again", epoch)
-	}
-	for _, p := range r.report.holds {
-		if g.holders[p] != m {
-			return refuse(kafka.ErrFencedMemberEpoch, "the member claims partition %d of topic %s, which is not assigned to it: "+
-				"give up all partitions and join again", p.Partition, p.TopicID)
-		}
+		m.reported = heard.fingerprint()
 	}
 	return nil
 }

@@ -78,8 +78,8 @@ type member struct {
 	holdsUpSince kafka.Timestamp
 	// confirmed: it has reported exactly what it is assigned. Until then every reply repeats that, since one may be lost.
 	confirmed bool
-	// unclaimed: its last report listed nothing of revoking, so a heartbeat without a report gives that up.
-	unclaimed bool
+	reported  uint64 // the fingerprint of its last report; 0: unknown
+	release
 
 	sessionEnds kafka.Timestamp
 	revokeBy    kafka.Timestamp // 0: it has nothing to do

@@ -7,27 +7,6 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// report is what a request says that its member holds.
-type report struct {
-	given bool // otherwise: the same as last time
-	holds []partition
-	// final: the member takes up nothing until it has the reply. A heartbeat is not final: its sender may be about to
-	// take up a partition of an earlier reply.
-	final bool
-}
-
-func (r report) listsAny(grants []grant) bool {
-	return slices.ContainsFunc(grants, func(g grant) bool { return has(r.holds, g.partition) })
-}
-
-// releases reports whether m has given up what it was told to.
-func (r report) releases(m *member) bool {
-	if r.given {
-		return !r.listsAny(m.revoking)
-	}
-	return m.unclaimed
-}
-
 // advance is the next step of m towards its target. It first gives up what it has too much, in its old epoch. Then it
 // gets the assignment epoch, and each partition of its target as soon as nobody holds it.
 func (g *Group) advance(m *member, r report) holding {
@@ -126,19 +105,20 @@ func (g *Group) move(s *Step, m *member, p profile, r report, cameWith int32) *R
 	if asks {
 		g.holdStill(&next)
 	}
+	next.release = m.at(s.Now)
 	next.holding = g.advance(&next, r)
 	if next.epoch != m.epoch {
 		next.previous = cameWith
 	}
 	next.confirmed = m.confirmed && slices.Equal(m.assigned, next.assigned)
 	anew := !slices.Equal(m.revoking, next.revoking)
-	next.unclaimed = m.unclaimed && !anew
-	if r.given {
-		next.unclaimed = !r.listsAny(next.revoking)
+	if anew {
+		next.release = release{}
 	}
+	next.release = next.after(r, next.revoking, s.Now+min(s.sessionOf(m), kafka.Timestamp(p.rebalanceTimeout)))
 	if len(next.revoking) == 0 {
 		next.revokeBy = 0
-	} else if m.revokeBy == 0 || anew || next.unclaimed {
+	} else if m.revokeBy == 0 || anew || next.release != (release{}) {
 		next.revokeBy = s.Now + kafka.Timestamp(p.rebalanceTimeout)
 	}
 	if _, no := g.store(s, m, next); no != nil {
@@ -163,7 +143,7 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	if no := g.checkRoom(s, old, &p); no != nil {
 		return nil, no
 	}
-	next := member{id: id, profile: p}
+	next := member{id: id, profile: p, reported: report{}.fingerprint()}
 	if old != nil {
 		next.target, next.askedAt, next.holdsUpSince = old.target, old.askedAt, old.holdsUpSince
 		next.assigned, next.revoking = split(old.held(), old.target)
