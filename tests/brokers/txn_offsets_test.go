@@ -336,7 +336,7 @@ func TestTxnOffsets_AfterCompaction(t *testing.T) {
 	})
 }
 
-// TestTxnOffsets_OfADeletedTopic: they go with it, and the transaction ends all the same.
+// TestTxnOffsets_OfADeletedTopic: a new topic of its name does not get them, and the transaction ends all the same.
 func TestTxnOffsets_OfADeletedTopic(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnBox(t, 2)
@@ -345,8 +345,8 @@ func TestTxnOffsets_OfADeletedTopic(t *testing.T) {
 		if deleted, err := kadm.NewClient(f.admin).DeleteTopic(t.Context(), "a"); err != nil || deleted.Err != nil {
 			t.Fatalf("delete the topic: %v, %v", err, deleted.Err)
 		}
-		f.wantOffset(true, -1, kafka.ErrNone)
 		f.createTopic(f.admin, "a", 1, 1)
+		f.wantOffset(true, -1, kafka.ErrNone)
 		w.end(true)
 		f.wantOffset(true, -1, kafka.ErrNone)
 	})

@@ -221,8 +221,7 @@ func (c *Consumers) load(o *operation) {
 const commitHasMemberEpoch = 9
 
 // checkCommit decides whether the sender of an OffsetCommit or TxnOffsetCommit is a member that may commit.
-func (c *Consumers) checkCommit(g *group, r *CommitRequest) kafka.ErrorCode {
-	topics := r.Topics
+func (c *Consumers) checkCommit(g *group, r *CommitRequest, topics ...wire.OffsetCommitRequestTopic) kafka.ErrorCode {
 	partitions := func(yield func(kafka.TopicIDPartition) bool) {
 		for _, t := range topics {
 			for _, p := range t.Partitions {
@@ -238,4 +237,13 @@ func (c *Consumers) checkCommit(g *group, r *CommitRequest) kafka.ErrorCode {
 		return kafka.ErrIllegalGeneration
 	}
 	return code
+}
+
+// checkPartition is checkCommit for one partition. A program may go on naming one that has moved, beside its own.
+func (c *Consumers) checkPartition(g *group, r *CommitRequest, topic kafka.TopicID, partition int32) kafka.ErrorCode {
+	if g.consumer == nil || g.phase == empty || r.Generation < 0 && r.MemberID == "" && r.InstanceID == nil {
+		return kafka.ErrNone // it is no member's
+	}
+	one := []wire.OffsetCommitRequestTopicPartition{{Partition: partition}}
+	return c.checkCommit(g, r, wire.OffsetCommitRequestTopic{TopicID: topic, Partitions: one})
 }

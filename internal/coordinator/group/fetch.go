@@ -13,7 +13,9 @@ import (
 // that was committed under another id belongs to another topic and is not
 // returned. In the answer to nil Topics, TopicID is the id of the commit (perhaps
 // zero). With requireStable a partition that has a pending offset is UNSTABLE_OFFSET_COMMIT: who
-// began at the offset before would process again what the transaction commits (KIP-447).
+// began at the offset before would process again what the transaction commits (KIP-447). So is, always, one that has
+// an offset in a deleted topic whose name is free. "No offset" would skip records after an undelete, and the offset would
+// skip those of a new topic of that name.
 func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
 	answer := wire.OffsetFetchResponseGroup{Group: r.Group}
 	g := m.groups[r.Group]
@@ -62,16 +64,42 @@ func (m *Machine) IsInDoubt(r wire.OffsetFetchRequestGroup) bool {
 func (g *group) fetch(catalog Catalog, topics []wire.OffsetFetchRequestGroupTopic,
 	requireStable bool) []wire.OffsetFetchResponseGroupTopic {
 	answers := make([]wire.OffsetFetchResponseGroupTopic, 0, len(topics))
+	deleted := deletedByName(catalog, topics)
 	for _, topic := range topics {
 		t := wire.OffsetFetchResponseGroupTopic{Topic: topic.Topic, TopicID: topic.TopicID}
 		t.Partitions = make([]wire.OffsetFetchResponseGroupTopicPartition, 0, len(topic.Partitions))
 		for _, p := range topic.Partitions {
 			offsets := g.offsetsFor(catalog, topic.Topic, topic.TopicID, kafka.PartitionIndex(p))
-			t.Partitions = append(t.Partitions, offsets.answer(kafka.PartitionIndex(p), topic.TopicID, requireStable))
+			answer := offsets.answer(kafka.PartitionIndex(p), topic.TopicID, requireStable)
+			for _, id := range deleted[topic.Topic] {
+				if _, found := g.find(id, kafka.PartitionIndex(p)); found {
+					answer.Offset, answer.ErrorCode = int64(kafka.NoOffset), int16(kafka.ErrUnstableOffsetCommit)
+				}
+			}
+			t.Partitions = append(t.Partitions, answer)
 		}
 		answers = append(answers, t)
 	}
 	return answers
+}
+
+// deletedByName lists the topics that can come back under the names that are asked for, and that no topic has.
+func deletedByName(catalog Catalog, topics []wire.OffsetFetchRequestGroupTopic) map[string][]kafka.TopicID {
+	free := map[string][]kafka.TopicID{}
+	for _, t := range topics {
+		if kafka.TopicID(t.TopicID).IsZero() {
+			free[t.Topic] = nil
+		}
+	}
+	if catalog == nil || len(free) == 0 {
+		return nil
+	}
+	for id, name := range catalog.Deleted() {
+		if ids, asked := free[name]; asked {
+			free[name] = append(ids, id)
+		}
+	}
+	return free
 }
 
 // offsetsFor is where a partition is looked up, perhaps nil. A name without an id finds only what is listed under it.

@@ -62,7 +62,7 @@ func (o *operation) checkCommit(r *CommitRequest) (*group, kafka.ErrorCode) {
 	case r.Generation < 0 && r.MemberID == "" && r.InstanceID == nil:
 		return nil, kafka.ErrUnknownMemberID // only members commit while there are any
 	case g.consumer != nil:
-		return g, o.consumers.checkCommit(g, r)
+		return g, o.consumers.checkCommit(g, r) // writeOffsets judges each partition
 	}
 	m, code := g.validate(r.MemberID, r.InstanceID)
 	switch {
@@ -99,6 +99,9 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 	for i, topic := range r.Topics {
 		for j := range topic.Partitions {
 			p := &topic.Partitions[j]
+			if code := o.consumers.checkPartition(g, r, topic.TopicID, p.Partition); code != kafka.ErrNone {
+				response.Topics[i].Partitions[j].ErrorCode = int16(code)
+			}
 			if response.Topics[i].Partitions[j].ErrorCode != 0 {
 				continue
 			}

@@ -73,7 +73,7 @@ func (o *operation) checkTxnMember(r *CommitRequest) (*group, kafka.ErrorCode) {
 	case r.Generation < 0 && (g.phase == empty || r.MemberID == "" && r.InstanceID == nil):
 		return g, kafka.ErrNone
 	case g.consumer != nil:
-		return g, o.consumers.checkCommit(g, r)
+		return g, o.consumers.checkCommit(g, r, r.Topics...) // all or nothing: its output may come from any of them
 	}
 	if _, code := g.validate(r.MemberID, r.InstanceID); code != kafka.ErrNone {
 		return nil, code

@@ -12,9 +12,12 @@ package api
 //     RequireStable.
 //   - Where the group may have offsets of a topic that has just been undeleted, the controller is asked first. Without
 //     its answer the group gets COORDINATOR_LOAD_IN_PROGRESS.
+//   - A partition with an offset in a deleted topic that can come back is UNSTABLE_OFFSET_COMMIT while no topic has the name.
+//     Below version 7 its group gets COORDINATOR_LOAD_IN_PROGRESS.
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -125,6 +128,9 @@ func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o coord.
 		return wire.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: int16(o.Code)}
 	}
 	out := o.Value.(wire.OffsetFetchResponseGroup)
+	if r.Header.Version < 7 && slices.ContainsFunc(out.Topics, isUnstable) { // it may take an unknown code for "no offset"
+		return wire.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: int16(kafka.ErrCoordinatorLoadInProgress)}
+	}
 	if q.Topics != nil {
 		return out
 	}
@@ -148,6 +154,12 @@ func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o coord.
 	}
 	out.Topics = seen
 	return out
+}
+
+func isUnstable(t wire.OffsetFetchResponseGroupTopic) bool {
+	return slices.ContainsFunc(t.Partitions, func(p wire.OffsetFetchResponseGroupTopicPartition) bool {
+		return p.ErrorCode == int16(kafka.ErrUnstableOffsetCommit)
+	})
 }
 
 // flatFetch is the answer in the form of versions below 8. Version 1 has no place
