@@ -169,6 +169,13 @@ groups:
         annotations:
           summary: "A transaction on {{ $labels.job }} has held readers back for {{ $value | humanizeDuration }}"
 
+      - alert: HoldfastTransactionalIDsRunOut
+        expr: max by (job) (holdfast_transactional_id_room_used_ratio) >= 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Transactional ids on {{ $labels.job }} take {{ $value | humanizePercentage }} of their room"
+
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -127,6 +127,7 @@ func brokerLogKeys(topics []Key) []Key {
 		for i, s := range t.Broker {
 			k := Key{Name: s.Name, Type: t.Type, Default: t.Default, Derived: t.Derived, NoDefault: t.NoDefault, Rule: t.Rule, Importance: t.Importance,
 				Dynamic: true, Ignored: t.Ignored, Deprecated: t.Deprecated, Doc: "The default of the topic setting " + t.Name + ". " + t.Doc}
+			k.Most = t.Most
 			if len(t.Broker) > 1 {
 				k.scale(t, s, i == len(t.Broker)-1)
 			}

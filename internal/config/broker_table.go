@@ -90,8 +90,9 @@ var brokerTable = []Key{
 		Doc: "Whether a topic is created when a client uses a name that does not exist. Off by default, so that a typo does not create a topic."},
 	{Name: "delete.topic.enable", Type: Bool, Default: "true", Importance: High, Dynamic: true,
 		Doc: "Whether topics may be deleted."},
-	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", Rule: between(1<<20, 1<<30), Importance: High, Most: 100 << 20, // server.DefaultLimits
-		Doc: "The largest request that is accepted, at most 100 MiB."},
+	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", Rule: atLeast(1 << 20), Importance: High,
+		Most: 100 << 20, // server.DefaultLimits
+		Doc:  "The largest request that is accepted, at most 100 MiB."},
 	{Name: "queued.max.request.bytes", Type: Long, Default: "-1", Rule: atLeast(-1), Importance: Medium,
 		Doc: "The memory for client requests. -1 means 256 MiB, or a quarter of the container's memory limit if that is less."},
 	{Name: "max.connections", Type: Int, Default: "10000", Rule: atLeast(1), Importance: Medium, Dynamic: true,
@@ -117,7 +118,7 @@ var brokerTable = []Key{
 	{Name: "controlled.shutdown.max.wait.ms", Type: Long, Default: "30000", Rule: atLeast(1), Importance: Medium,
 		Doc: "How long a shutdown waits for leaders to move and for pending requests. Up to two thirds of it go to replicas that " +
 			"are catching up, where writes would halt without this broker."},
-	{Name: "offsets.topic.num.partitions", Type: Int, Default: "50", Rule: between(1, 1000), Importance: High,
+	{Name: "offsets.topic.num.partitions", Type: Int, Default: "50", Rule: atLeast(1), Most: 1000, Importance: High,
 		Doc: "The partitions of the internal topic of consumer groups. It applies when the topic is created, at the first request of a group."},
 	{Name: "offsets.topic.replication.factor", Type: Short, Derived: "as default.replication.factor", Rule: between(1, 1<<15-1), Importance: High,
 		Doc: "The replication factor of the internal topic of consumer groups. It applies when the topic is created."},
@@ -129,9 +130,9 @@ var brokerTable = []Key{
 		Doc: "How often expired offsets are removed."},
 	{Name: "offsets.commit.timeout.ms", Type: Int, Default: "5000", Rule: atLeast(1), Importance: High,
 		Doc: "How long an offset commit may take to become durable before it fails with a retriable error."},
-	{Name: "offset.metadata.max.bytes", Type: Int, Default: "4096", Rule: between(0, 1<<20), Importance: High,
+	{Name: "offset.metadata.max.bytes", Type: Int, Default: "4096", Rule: atLeast(0), Most: 1 << 20, Importance: High,
 		Doc: "The maximum size of the metadata that a client may commit with an offset."},
-	{Name: "group.initial.rebalance.delay.ms", Type: Int, Default: "3000", Rule: between(0, 3600_000), Importance: Medium,
+	{Name: "group.initial.rebalance.delay.ms", Type: Int, Default: "3000", Rule: atLeast(0), Most: 3600_000, Importance: Medium,
 		Doc: "How long the first rebalance of an empty group waits for more members."},
 	{Name: "group.min.session.timeout.ms", Type: Int, Default: "6000", Rule: atLeast(1), Importance: Medium,
 		Doc: "The shortest session timeout that a member may ask for."},
@@ -152,7 +153,7 @@ var brokerClusterTable = []Key{
 			"owner. A second line may hold the one before or after it, while the secret is being changed."},
 	{Name: "broker.network.trusted", Type: Bool, Default: "false", Importance: Medium,
 		Doc: "Turns off the encryption of connections between brokers on different machines, if both brokers set it. Use it only if nobody else can reach the network between them."},
-	{Name: "replica.lag.time.max.ms", Type: Long, Default: "10000", Rule: between(100, 3600_000), Importance: High,
+	{Name: "replica.lag.time.max.ms", Type: Long, Default: "10000", Rule: atLeast(100), Most: 3600_000, Importance: High,
 		Doc: "How long a running follower may be behind before it leaves the ISR, and so how long a slow follower can delay acknowledgements. A follower that is down or silent is removed sooner, after broker.session.timeout.ms."},
 	{Name: SlowBrokerKey, Type: Long, Default: "50", Rule: between(0, 60_000), Importance: Medium, Dynamic: true,
 		Doc: "A broker is demoted when its disk and network together take longer than this, and ten times as long as those of the " +
@@ -182,13 +183,13 @@ var brokerClusterTable = []Key{
 		Doc: "Bytes per second that replicas on this broker copy while they are not in sync, in total for the partitions in follower.replication.throttled.replicas."},
 	{Name: "broker.heartbeat.interval.ms", Type: Int, Default: "250", Rule: between(10, 60_000), Importance: Low,
 		Doc: "How often a broker tells the controller that it is alive."},
-	{Name: "broker.session.timeout.ms", Type: Int, Default: "2000", Rule: between(100, 600_000), Importance: Low,
+	{Name: "broker.session.timeout.ms", Type: Int, Default: "2000", Rule: atLeast(100), Most: 600_000, Importance: Low,
 		Doc: "How long a broker may be silent before others take over. This is for a broker that is paused or cut off; one whose process has ended is replaced at once. The value on the controller applies."},
 	{Name: "ready.in.sync.wait.ms", Type: Long, Default: "600000", Rule: between(0, 86_400_000), Importance: Medium,
 		Doc: "How long after its start a broker stays not ready (/readyz) while its replicas are not in sync, so that a rolling restart never stops the second copy. After that it is ready anyway, and says what is missing. 0 disables this."},
 	{Name: "auto.leader.rebalance.enable", Type: Bool, Default: "true", Importance: Medium,
 		Doc: "Whether leaders move back to the preferred replicas once every broker and replica is healthy again."},
-	{Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: "300", Rule: between(1, 86_400), Importance: Medium,
+	{Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: "300", Rule: atLeast(1), Most: 86_400, Importance: Medium,
 		Doc: "How often leaders move back to the preferred replicas, a few at a time. Partitions of __consumer_offsets do so when no group in them is rebalancing."},
 }
 

@@ -524,7 +524,7 @@ func TestCheck_NamesWhatCostsThePromise(t *testing.T) {
 		{[]string{"num.io.threads=many"}, "refused"},
 		{[]string{"socket.request.max.bytes=104857600"}, "accepted"},
 		{[]string{"socket.request.max.bytes=104857601"}, "ignored"},
-		{[]string{"socket.request.max.bytes=2000000000"}, "refused"},
+		{[]string{"socket.request.max.bytes=2000000000"}, "ignored"},
 		{[]string{"sasl.enabled.mechanisms=PLAIN"}, "ignored"},
 		{[]string{"sasl.kerberos.service.name=kafka"}, "ignored"},
 		{[]string{"num.partitons=3"}, "unknown"},

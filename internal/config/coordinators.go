@@ -33,6 +33,9 @@ type ConsumerGroups struct {
 	Upgrade, Downgrade bool
 }
 
+// IDExpirationKey says when an idle transactional id is forgotten.
+const IDExpirationKey = "transactional.id.expiration.ms"
+
 var coordinatorsTable = []Key{
 	{Name: "transaction.state.log.num.partitions", Type: Int, Default: "50", Importance: High,
 		Doc: "The partitions of the internal topic of transactions, 1,000 at most. It applies when the topic is created."},
@@ -45,8 +48,8 @@ var coordinatorsTable = []Key{
 		Doc: "The segment size of the internal topic of transactions, 1 MiB at least. It applies when the topic is created."},
 	{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", Rule: atLeast(1), Importance: High,
 		Doc: "The longest transaction.timeout.ms that a producer may ask for."},
-	{Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000", Rule: atLeast(1), Importance: High,
-		Doc: "How long a transactional id is remembered after its last transaction."},
+	{Name: IDExpirationKey, Type: Int, Default: "604800000", Rule: atLeast(1), Importance: High, Dynamic: true,
+		Doc: "How long a transactional id is remembered after its last transaction. A lower value takes up to ten minutes."},
 	{Name: "group.consumer.session.timeout.ms", Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium,
 		Doc: "How long a member with group.protocol=consumer may be silent before its partitions go to others."},
 	{Name: "group.consumer.min.session.timeout.ms", Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium,
@@ -77,7 +80,7 @@ func transactionsOf(v map[string]Value) Transactions {
 		MinISR:            int(v["transaction.state.log.min.isr"].Int),
 		SegmentBytes:      max(v["transaction.state.log.segment.bytes"].Int, 1<<20),
 		MaxTimeout:        millis(v["transaction.max.timeout.ms"].Int),
-		IDExpiration:      millis(v["transactional.id.expiration.ms"].Int),
+		IDExpiration:      millis(v[IDExpirationKey].Int),
 	}
 }
 
@@ -130,7 +133,7 @@ func dropUnusable(static, origins map[string]string) (warnings []Warning) {
 		}
 		delete(static, k.Name)
 		instead := "the default applies: " + cmp.Or(k.Default, k.Derived)
-		if k.Name == "transactional.id.expiration.ms" { // it deletes, and -1 may have meant never
+		if k.Name == IDExpirationKey { // it deletes, and -1 may have meant never
 			static[k.Name] = strconv.Itoa(math.MaxInt32)
 			instead = "the largest applies: " + static[k.Name]
 		}

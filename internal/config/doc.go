@@ -22,13 +22,14 @@
 //
 // Deviations from Apache Kafka:
 //   - A placeholder that cannot be filled is refused; one in a dynamic setting is text.
-//   - segment.bytes is at least 1,024, and max.message.bytes at most 100 MiB.
+//   - segment.bytes is at least 1,024, and a max.message.bytes above 100 MiB counts as that.
 //   - A listener that controller.listener.names names is opened only with
 //     process.roles=controller.
 //
 // # File map
 //
 //	key.go           Key, the tables by name, the nearest known name
+//	capped.go  values above what has an effect
 //	unknown.go       what is said of a name that is not in a table
 //	value.go         types, parsed values, rules
 //	topic_table.go   the settings of a topic

@@ -102,6 +102,9 @@ func (k Key) Parse(text string) (Value, error) {
 	if err != nil {
 		return Value{}, k.refuse(text, err.Error())
 	}
+	if k.Most > 0 {
+		v.Int = min(v.Int, k.Most)
+	}
 	return v, nil
 }
 

@@ -182,8 +182,8 @@ func Classify(s Setting) Classified {
 		if isForNobody(s.Key) {
 			k.Ignored = "name the mechanism: listener.name.LISTENER.plain.sasl.jaas.config"
 		}
-		if v, err := k.Parse(s.Value); k.Most > 0 && err == nil && v.Int > k.Most {
-			k.Ignored = fmt.Sprintf("more than %d counts as %d", k.Most, k.Most)
+		if why := k.capping(s.Value); why != "" {
+			k.Ignored = why
 		}
 		if k.Ignored == "" {
 			return Classified{Known: true, Sensitive: k.Sensitive}

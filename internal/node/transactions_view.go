@@ -53,7 +53,7 @@ type keeper func(*verdict.Transactions, *verdict.OpenTransaction) bool
 // transactionsOf puts the report of the coordinators together with what the partitions say.
 func transactionsOf(n *Node, r *txncoord.Report, now kafka.Timestamp, keeps keeper) *verdict.Transactions {
 	t := &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds(),
-		Unloaded: r.Unloaded, Full: r.Full, IDs: r.IDs}
+		Unloaded: r.Unloaded, Full: r.Full, Fill: r.Fill, IDs: r.IDs}
 	for i := range r.Unfinished {
 		t.Unfinished = append(t.Unfinished, unfinished(&r.Unfinished[i], now))
 	}

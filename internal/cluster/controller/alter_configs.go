@@ -28,6 +28,11 @@ func (c AlterConfigs) decide(d *decision) (Reply, error) {
 			result.Code, result.Message = err.Code, err.Message
 		} else {
 			result.Warning = cmp.Or(kept, d.warnOf(r))
+			for _, change := range r.Changes {
+				if change.Op == ConfigSet && change.Value != nil {
+					result.Warning = withCapping(result.Warning, change.Key, *change.Value)
+				}
+			}
 		}
 		reply.Configs = append(reply.Configs, result)
 	}

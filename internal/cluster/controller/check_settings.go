@@ -25,6 +25,7 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.DeletedKeptForKey:      meta.LevelUndelete,
 	config.PurgeFillKey:           meta.LevelUndelete,
 	config.SlowBrokerKey:          meta.LevelDemotion,
+	config.IDExpirationKey:        meta.LevelKeepsKnown,
 }
 
 // checkKnown refuses what a release of the level in force rejects.
@@ -33,6 +34,11 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 		if err := d.needLevel(dynamicSince[key], key); err != nil {
 			return err
 		}
+		if config.Capping(key, set[key]) != "" {
+			if err := d.needLevel(meta.LevelKeepsKnown, "so high a "+key); err != nil {
+				return err
+			}
+		}
 		if isCleanupPolicy(key) && len(listOf(set[key])) == 0 {
 			if err := d.needLevel(meta.LevelDeletion, "an empty "+key); err != nil {
 				return err
@@ -40,6 +46,15 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 		}
 	}
 	return nil
+}
+
+// withCapping adds to a warning that a value is above what has an effect, if it is.
+func withCapping(warning, key, value string) string {
+	capping := config.Capping(key, value)
+	if warning == "" || capping == "" {
+		return warning + capping
+	}
+	return warning + "; " + capping
 }
 
 func isCleanupPolicy(key string) bool {

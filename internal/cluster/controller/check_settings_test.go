@@ -66,6 +66,9 @@ func TestSettings_NewOnesWaitForTheirLevel(t *testing.T) {
 		if strings.HasSuffix(k.Name, "cleanup.policy") {
 			value = ""
 		}
+		if k.Most > 0 {
+			value = fmt.Sprint(k.Most + 1)
+		}
 		if !slices.Contains(released, strings.TrimSpace(fmt.Sprintln(kind, k.Name, k.Type, k.Rule.Text))) {
 			w.wantChange(kafka.ErrUnsupportedVersion, r, k.Name+"="+value)
 		}

@@ -135,6 +135,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	d.added += plan.partitions
 	result.ID, result.Partitions, result.ReplicationFactor, result.Configs = id, plan.partitions, plan.factor, overrides
 	result.Warning = d.warnOfCopies(settings, plan.factor)
+	result.Warning = withCapping(result.Warning, "max.message.bytes", overrides["max.message.bytes"])
 	return nil
 }
 

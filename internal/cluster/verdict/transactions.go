@@ -30,6 +30,8 @@ type Transactions struct {
 	Unwritable []kafka.PartitionIndex `json:"unwritable_coordinators"`
 	// Full are those that take no new id.
 	Full []kafka.PartitionIndex `json:"full_coordinators"`
+	// Fill is the share of its room for ids that the fullest coordinator uses.
+	Fill float64 `json:"id_room_used"`
 	// IDs counts the transactional ids, also those that are idle.
 	IDs int `json:"ids"`
 	// Unfinished are the transactions that are open or ending at their coordinator.
@@ -193,6 +195,12 @@ func transactionProblem(format string, args ...any) Check {
 	return Check{Name: "transactions", OK: true, Damage: true, Reason: fmt.Sprintf(format, args...)}
 }
 
+// crowded is the Fill from which health warns. A job that would use up the room in a week leaves three days to act.
+const crowded = 0.5
+
+const fewerIDs = "`holdfast txn list --all` shows who makes so many, and " +
+	"`holdfast cluster config set transactional.id.expiration.ms=86400000` forgets those that are idle for a day"
+
 func (t *Transactions) ofShards() (list []Check) {
 	for _, kind := range []struct {
 		partitions []kafka.PartitionIndex
@@ -201,12 +209,15 @@ func (t *Transactions) ofShards() (list []Check) {
 		{t.Unloaded, "not loaded, so its transactions cannot begin or end; if this stays, the broker's log says why"},
 		{t.Unwritable, "its coordinator cannot write, so no transaction begins there; `holdfast topic describe __transaction_state` " +
 			"says what it waits for"},
-		{t.Full, "its coordinator has no room for new transactional ids; `holdfast txn list --all` shows who makes so many, and a " +
-			"lower transactional.id.expiration.ms forgets them sooner"},
+		{t.Full, "its coordinator has no room for new transactional ids; " + fewerIDs},
 	} {
 		if len(kind.partitions) > 0 {
 			list = append(list, transactionProblem("%s", line(kafka.TransactionsTopic, kind.partitions, kind.text)))
 		}
+	}
+	if len(t.Full) == 0 && t.Fill >= crowded {
+		list = append(list, Check{Name: "transactional ids", OK: true, Reason: fmt.Sprintf(
+			"they take %.0f%% of a coordinator's room, and new ones are refused when it is full; %s", 100*t.Fill, fewerIDs)})
 	}
 	return list
 }

@@ -99,3 +99,13 @@ func TestUnmadeTransactions_NamesTheSettingThatAsksForTooMany(t *testing.T) {
 		}
 	}
 }
+
+func TestTransactions_WarnLongBeforeIDsRunOut(t *testing.T) {
+	if got := (&verdict.Transactions{Fill: 0.49}).Checks(); len(got) > 0 {
+		t.Errorf("below half: %+v", got)
+	}
+	got := (&verdict.Transactions{Fill: 0.5}).Checks()
+	if len(got) != 1 || got[0].Damage || !strings.Contains(got[0].Reason, "cluster config set transactional.id.expiration.ms") {
+		t.Errorf("at half: %+v", got)
+	}
+}

@@ -79,6 +79,23 @@ func (o *operation) fire(e *entry) {
 	o.schedule(e)
 }
 
+// ExpireAfter changes Settings.IDExpiration. A lower one counts as after a load, a higher one when an id is due.
+func (m *Machine) ExpireAfter(now kafka.Timestamp, idle time.Duration) Effects {
+	o := m.begin(now)
+	isLower := idle < m.settings.IDExpiration
+	m.settings.IDExpiration = idle
+	if !isLower {
+		return o.finish()
+	}
+	for _, e := range m.entries {
+		if e.state.idle() && !e.unwritten {
+			o.rest(e)
+			o.schedule(e)
+		}
+	}
+	return o.finish()
+}
+
 // rest sets the deadline of an idle id to its expiry. It goes when that has come and the wall clock agrees.
 func (o *operation) rest(e *entry) {
 	keep := millis(o.settings.IDExpiration)

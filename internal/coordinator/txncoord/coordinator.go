@@ -51,12 +51,13 @@ type shard = host.Shard[*txn.Machine, txn.Marker]
 
 // Coordinator holds the transactions of the partitions that are led here. It is safe for concurrent use.
 type Coordinator struct {
-	o         Options
-	host      *host.Host[*txn.Machine, txn.Marker]
-	sender    *sender
-	leader    leader
-	inspector *Inspector
-	ended     endings
+	o          Options
+	host       *host.Host[*txn.Machine, txn.Marker]
+	sender     *sender
+	leader     leader
+	inspector  *Inspector
+	ended      endings
+	reconciled chan struct{}
 
 	stop  context.CancelFunc
 	group sync.WaitGroup
@@ -64,7 +65,7 @@ type Coordinator struct {
 
 // New makes a coordinator without transactions. Start begins its work.
 func New(o Options) *Coordinator {
-	c := &Coordinator{o: o}
+	c := &Coordinator{o: o, reconciled: make(chan struct{}, 1)}
 	c.host = host.New(host.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions",
 		Broker: o.Broker, Image: o.Image, Submit: o.Submit, Wall: o.Broker.Confirmer().Stamp, Clock: o.Clock, Log: o.Log,
 		New: c.newMachine, Act: c.act})
@@ -78,6 +79,10 @@ func New(o Options) *Coordinator {
 func (c *Coordinator) Reconciled() {
 	c.host.Reconciled()
 	c.inspector.noticeRecovery()
+	select {
+	case c.reconciled <- struct{}{}:
+	default:
+	}
 }
 
 // Inspector is the one of this broker.

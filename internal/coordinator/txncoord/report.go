@@ -16,6 +16,8 @@ type Report struct {
 	Unloaded []kafka.PartitionIndex
 	// Full are those that have no room for another id.
 	Full []kafka.PartitionIndex
+	// Fill is the share of its room for ids that the fullest one uses.
+	Fill float64
 
 	IDs, Open, Ending, InDoubt int
 	Markers                    int // outstanding ones
@@ -77,6 +79,7 @@ func (r *Report) add(index kafka.PartitionIndex, s *txn.Summary) {
 	r.IDs += s.IDs
 	r.Open += s.Open
 	r.Ending += s.Ending
+	r.Fill = max(r.Fill, float64(s.Bytes)/float64(s.MaxBytes))
 	if s.Bytes >= s.MaxBytes-s.MaxBytes/100 { // the next id may be a long one
 		r.Full = append(r.Full, index)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/peer"
+	"holdfast/internal/coordinator/txn"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -18,6 +19,17 @@ func (c *Coordinator) Start() {
 	c.host.Start()
 	c.group.Go(func() { c.sender.run(ctx) })
 	c.group.Go(func() { c.inspector.run(ctx) })
+	c.group.Go(func() { c.followSettings(ctx) })
+}
+
+// followSettings tells the machines of a new expiry. One that is loading hears of it in the next round.
+func (c *Coordinator) followSettings(ctx context.Context) {
+	for clock.Wait(ctx, c.o.Clock, inspectEvery, c.reconciled) {
+		for _, s := range c.host.Shards() {
+			idle := c.o.Broker.Settings().Transactions.IDExpiration
+			s.Tell(func(m *txn.Machine, now kafka.Timestamp) txn.Effects { return m.ExpireAfter(now, idle) })
+		}
+	}
 }
 
 func (in *Inspector) run(ctx context.Context) {

@@ -71,6 +71,8 @@ func (e emitter) transactions(v *View) {
 	e.counter("holdfast_transactions_total", ended, float64(v.Endings.Aborted), "result", "aborted")
 	e.counter("holdfast_transactions_total", ended, float64(v.Endings.TimedOut), "result", "timed_out")
 	e.gauge("holdfast_transactional_ids", "Transactional ids that are coordinated here, also idle ones.", float64(t.IDs))
+	e.gauge("holdfast_transactional_id_room_used_ratio",
+		"Share of its room for transactional ids that the fullest coordinator here uses. At 1, new ids are refused.", t.Fill)
 	e.gauge("holdfast_transactions_unfinished", "Transactions that are open or ending at a coordinator here.", float64(len(t.Unfinished)))
 	c := t.Counts()
 	e.gauge("holdfast_transactions_in_doubt",

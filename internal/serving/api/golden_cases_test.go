@@ -617,6 +617,7 @@ var differences = append([]difference{
 	{"32_describe_configs", "no such topic", "Resources[nothing].ErrorMessage", "we say why"},
 	{"32_describe_configs", "all brokers", "Resources[].Configs", noELR},
 	{"32_describe_configs", "this broker", "Resources[1].Configs[log.cleaner.enable]", "compaction can be paused while the broker runs"},
+	{"32_describe_configs", "this broker", "Resources[1].Configs[transactional.id.expiration.ms]", "it frees room for ids"},
 	{"32_describe_configs", "", "Resources[t].Configs[acks.policy]", "ours"},
 	{"32_describe_configs", "", "Resources[t].Configs[durability]", "ours"},
 	{"32_describe_configs", "", "Resources[t].Configs[flush.m", "every acknowledged record is on the disk"},
