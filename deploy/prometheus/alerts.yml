@@ -96,6 +96,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus"
 
+      - alert: HoldfastTailSetAside
+        expr: max by (job) (holdfast_tails_unaccepted) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has set records aside: see holdfast loss list"
+
       - alert: HoldfastBrokerVanished
         # Counts, because a pod comes back under another address. Older brokers have only the second metric.
         expr: max by (job) (holdfast_cluster_members or kafka_brokers) - count by (job) (up{job=~"holdfast.*"}) > 0

@@ -15,6 +15,18 @@ tests:
             exp_annotations: {summary: "holdfast has lost acknowledged records: see holdfast loss list"}
       - {eval_time: 3m, alertname: HoldfastRecordsLost}
 
+  - name: a tail that was set aside is a warning until it is accepted
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_tails_unaccepted{job="holdfast",instance="a"}', values: 1 0}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: HoldfastTailSetAside
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: "holdfast has set records aside: see holdfast loss list"}
+      - {eval_time: 1m, alertname: HoldfastTailSetAside}
+
   - name: a restart is no alert, a broker that stays away is a warning, and other jobs do not count
     interval: 1m
     input_series:

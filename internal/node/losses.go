@@ -1,10 +1,14 @@
 package node
 
 import (
+	"path"
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/storage/datadir"
 )
 
 // lossLedger is the loss ledger of an image, for the admin door.
@@ -12,7 +16,8 @@ func lossLedger(image *meta.Image) admin.LossLedger {
 	ledger := admin.LossLedger{Kept: image.FeatureLevel() >= meta.LevelDeletion, Offset: image.Offset(), Entries: []admin.Incident{}}
 	for _, x := range image.Incidents() {
 		shown := admin.Incident{Number: x.Number, Cause: x.Cause.String(), Loss: x.Cause.IsLoss(), Open: x.IsOpen(),
-			Statement: statementOf(x.Statement), Partitions: x.Partitions, Ranges: []admin.IncidentRange{}, Folded: x.Folded}
+			Statement: statementOf(x.Statement), Partitions: x.Partitions, Ranges: []admin.IncidentRange{}, Folded: x.Folded,
+			Unproven: x.Cause == meta.TailSetAside}
 		for _, r := range x.Ranges {
 			shown.Ranges = append(shown.Ranges,
 				admin.IncidentRange{Topic: r.Topic, Partition: r.Partition, From: r.From, To: r.To, Text: r.String()})
@@ -28,4 +33,22 @@ func lossLedger(image *meta.Image) admin.LossLedger {
 
 func statementOf(s meta.Statement) admin.Statement {
 	return admin.Statement{Time: time.UnixMilli(int64(s.At)).UTC(), Principal: s.By, Reason: s.Reason}
+}
+
+// lossChecks name what nobody has accepted, in the ledger or on its way there.
+func lossChecks(n *Node) []verdict.Check {
+	tails := n.dir.UnreportedTails()
+	image := n.quorum.Image() // after the tails: what has left them is in it
+	var places []string
+	for _, tail := range tails {
+		place := meta.Range{Topic: tail.ID.TopicID.String(), Partition: tail.ID.Partition, From: tail.From, To: tail.To}
+		if t := image.TopicByID(tail.ID.TopicID); t != nil {
+			place.Topic = t.PlainName()
+		}
+		places = append(places, place.String())
+	}
+	restored := slices.ContainsFunc(tails, func(t datadir.Tail) bool { return t.Restored })
+	all := []verdict.Check{verdict.OpenLosses(image), verdict.OpenTails(image),
+		verdict.UnreportedTails(image, places, restored, path.Join(n.o.DataDir, datadir.KeptName))}
+	return slices.DeleteFunc(all, func(c verdict.Check) bool { return c.Reason == "" })
 }

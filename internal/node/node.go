@@ -85,6 +85,7 @@ type Node struct {
 	broker     *broker.Broker
 	cleaner    *cleaner.Cleaner
 	time       *walltime.Clock
+	runs       *runNotes
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
 	mover      *mover.Mover
@@ -249,5 +250,6 @@ func (n *Node) leave(ctx context.Context) {
 func (n *Node) noteEpoch() {
 	if n.life != nil && n.built.Load() && n.broker.IsWhole() {
 		n.dir.SetEpoch(n.life.Epoch())
+		n.runs.end()
 	}
 }

@@ -85,6 +85,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	n.transactions.Start()
 	n.group.Go(func() { n.broker.Run(background) })
 	n.group.Go(func() { n.cleaner.Run(background) })
+	n.group.Go(func() { n.runs.run(background) })
 	return n.openDoors(ctx, background, epoch)
 }
 
@@ -98,7 +99,11 @@ func (n *Node) openDirectory() (err error) {
 	n.time = walltime.New(n.o.Env.Clock, n.o.Log, func() bool { return n.quorum.Image().FeatureLevel() >= meta.LevelDeletion })
 	n.dir, err = datadir.Open(datadir.Options{Env: n.o.Env, Dir: n.o.DataDir, NodeID: c.NodeID, ClusterID: cluster,
 		Undecided: len(c.Bootstrap) > 0, OlderCopy: n.olderCopy, Stamp: n.time.Stamp, Log: n.o.Log})
-	return n.explainFull(err)
+	if err != nil {
+		return n.explainFull(err)
+	}
+	n.runs, err = openRunNotes(n)
+	return err
 }
 
 // listen binds every listener before anything long happens, so that a port in
@@ -233,7 +238,7 @@ func (n *Node) build(background context.Context) {
 		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
-		Time: n.time,
+		Time: n.time, LastRun: n.runs.last,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
 			return n.life.ReplicaLogs(ctx, id)
 		}})

@@ -24,9 +24,7 @@ func (n *Node) summary() admin.View {
 	image := n.quorum.Image()
 	v := outline(n, image)
 	v.Checks = n.checks()
-	if c := verdict.OpenLosses(image); c.Damage {
-		v.Checks = append(v.Checks, c)
-	}
+	v.Checks = append(v.Checks, lossChecks(n)...)
 	v.Checks = append(v.Checks, checkTransactions(n, image)...)
 	if d := n.quorum.Describe(); d.Fork != "" {
 		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})

@@ -172,6 +172,9 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found ses
 		row.Partition, row.ErrorCode, row.ProgressCode = int32(w.Key.ID.Partition), int16(x.Code), int16(f.refused[w.Key.ID])
 		row.HighWatermark, row.LogStartOffset = int64(x.Offsets.HighWatermark), int64(x.Offsets.LogStart)
 		row.KeepReserve = x.KeepReserve
+		row.Dates = wire.FetchResponseTopicPartitionDates{Base: int64(x.Dates.Base), End: int64(x.Dates.End), Epoch: int32(x.Dates.Epoch),
+			First: int64(x.Dates.First), Last: int64(x.Dates.Last)}
+		row.Blind = wire.FetchResponseTopicPartitionBlind{Below: int32(x.Blind.Below), RanUntil: int64(x.Blind.RanUntil)}
 		row.Compaction = wire.FetchResponseTopicPartitionCompaction{Everywhere: int64(x.Told.Everywhere), Used: int64(x.Told.Used),
 			Reaped: int64(x.Told.Reaped), Reapings: x.Told.Reapings, Wanted: int64(x.Told.Wanted)}
 		if x.Diverging != nil {

@@ -64,6 +64,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"RegisterBroker":      decodeBody[RegisterBroker],
 	"RelieveLeaders":      decodeBody[RelieveLeaders],
 	"ReportLost":          decodeBody[ReportLost],
+	"ReportTails":         decodeBody[ReportTails],
 	"SetBalancing":        decodeBody[SetBalancing],
 	"StartMoves":          decodeBody[StartMoves],
 	"StateDefaults":       decodeBody[StateDefaults],

@@ -101,6 +101,7 @@
 //	recovery.go          RecoverPartitions, ForceRecovery
 //	incidents.go         what the records of a decision put into the loss ledger
 //	losses.go            losses that brokers report; GiveUpRecords, AcceptLosses
+//	tails.go             ReportTails: what followers have set aside
 //	producer_ids.go      AllocateProducerIDs
 //	codec.go             commands and replies on the wire
 //	confirm.go           the command that only asks what is committed

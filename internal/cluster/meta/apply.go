@@ -125,6 +125,9 @@ func (a *applier) apply(r Record) error {
 
 // levelOf is the lowest feature level that allows the kind and the version of a record.
 func levelOf(r Record) FeatureLevel {
+	if x, is := r.(*Incident); is && x.Cause == TailSetAside {
+		return LevelKeepsKnown
+	}
 	switch kind, version := r.Kind(), r.version(); {
 	case (kind == KindPartition || kind == KindPartitionChange) && version > 4:
 		return LevelKeepsKnown

@@ -34,6 +34,8 @@ const (
 	ClusterRecovered Cause = 5
 	// EarlierLosses stands for losses that nobody had accepted when the ring overflowed.
 	EarlierLosses Cause = 6
+	// TailSetAside: a follower has cut records of which nobody knows whether they were acknowledged. From LevelKeepsKnown on.
+	TailSetAside Cause = 11
 )
 
 // The causes of the second ring.
@@ -48,17 +50,19 @@ var causeNames = map[Cause]string{
 	RecordsLost: "records-lost", CacheLost: "page-cache-lost", RecordsGivenUp: "records-given-up", RecoveryForced: "recovery-forced",
 	ClusterRecovered: "cluster-recovered", EarlierLosses: "earlier-losses",
 	TopicDeleted: "topic-deleted", PolicyShortened: "policy-shortened", DirectoryReplaced: "directory-replaced",
-	TopicPurged: "topic-purged",
+	TopicPurged: "topic-purged", TailSetAside: "tail-set-aside",
 }
 
 // String is the name that users see.
 func (c Cause) String() string { return cmp.Or(causeNames[c], "unknown") }
 
 // IsLoss reports whether a partition went on without acknowledged records, or may have.
-func (c Cause) IsLoss() bool { return c < TopicDeleted }
+func (c Cause) IsLoss() bool { return c < TopicDeleted || c == TailSetAside }
 
 // needsAcceptance is false where an operator has decided it, or has chosen the page cache.
-func (c Cause) needsAcceptance() bool { return c == RecordsLost || c == EarlierLosses }
+func (c Cause) needsAcceptance() bool {
+	return c == RecordsLost || c == EarlierLosses || c == TailSetAside
+}
 
 // NextIncident in Incident.Number stands for the next free number.
 const NextIncident = 0

@@ -71,6 +71,7 @@
 //	pull.go       what observers pull, and how they take it
 //	sources.go    whom they pull from, and how long they wait
 //	lineage.go    whether the only voter has what an observer has committed
+//	history.go    whether the leader has what a voter has committed
 //	origin.go     the pulls by which an observer finds that out
 //	canvass.go    those by which the voter does
 //	reserve.go    disk space set aside

@@ -20,6 +20,8 @@ import (
 //   - its own last committed entry. A backup from after that registration goes on in a later term.
 //
 // Where the voter has only a snapshot left of these, the observer looks for what cannot follow from its own image.
+//
+// Several voters may be restored together (history.go). Of them, an observer compares its own last entries.
 
 // lineage is what an observer has found out about the log of its only voter.
 type lineage struct {
@@ -57,6 +59,11 @@ func (c *core) holdings() (holdings, error) {
 func (h holdings) places() []kafka.Offset {
 	if b := h.image.Broker(h.voter); b != nil && !b.IsExpected() && kafka.Offset(b.Epoch) < h.image.Offset() {
 		return []kafka.Offset{h.image.Offset(), kafka.Offset(b.Epoch)}
+	}
+	if h.voter == kafka.NoBroker && len(h.entries) > 0 {
+		if from := max(kafka.Offset(h.entries[0].GetIndex()), h.image.Offset()-summedEntries); from < h.image.Offset() {
+			return []kafka.Offset{h.image.Offset(), from}
+		}
 	}
 	return []kafka.Offset{h.image.Offset()}
 }

@@ -20,7 +20,7 @@ var errOtherStart = errors.New("the node has started again since its log was com
 // pullFrom pulls once, and takes the answer. trusted is the origin whose log is known to hold what is committed here; so is
 // the result. After an error there is none: of an older version, a broken connection is all that shows a new start.
 func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin) (origin, pullResult, error) {
-	if s.guarded && (!trusted.known || trusted.node != node) {
+	if !s.empty && (!trusted.known || trusted.node != node) {
 		var err error
 		if trusted, err = q.checkOrigin(ctx, node); err != nil {
 			return origin{}, pullFailed, err
@@ -30,7 +30,7 @@ func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, tru
 	if err != nil {
 		return origin{}, pullFailed, err
 	}
-	if s.guarded && p.Start != trusted.start {
+	if !s.empty && p.Start != trusted.start {
 		return origin{}, pullFailed, errOtherStart
 	}
 	if err := q.take(ctx, s.from, p); err != nil {
@@ -40,7 +40,7 @@ func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, tru
 	if p.Snapshot == nil && p.Leader() == kafka.NoBroker {
 		result = pullLeaderless
 	}
-	return origin{node: node, start: p.Start, known: s.guarded}, result, nil
+	return origin{node: node, start: p.Start, known: !s.empty}, result, nil
 }
 
 func (q *Quorum) holdings(ctx context.Context) (h holdings, err error) {
@@ -73,6 +73,9 @@ func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID) (origin, 
 		} else if err != nil {
 			return origin{}, err
 		}
+		if p.Snapshot != nil { // so it is at every earlier place
+			break
+		}
 	}
 	if callErr := q.call(ctx, func(c *core) { err = c.noteLineage(byEntries) }); callErr != nil {
 		return origin{}, callErr
@@ -84,6 +87,9 @@ func (c *core) noteFork(voter kafka.BrokerID, why error) {
 	said := c.lineage.fork != ""
 	c.lineage.fork = fmt.Sprintf("broker %d, the only controller, runs on an older copy of its directory (%v), "+
 		"so this broker takes no metadata from it. %s", voter, why, sayWayOut(voter, c.o.Self))
+	if c.guardedVoter() == kafka.NoBroker {
+		c.lineage.fork = sayTwoHistories(voter, why)
+	}
 	if !said {
 		c.o.Log.Error(c.lineage.fork)
 	}

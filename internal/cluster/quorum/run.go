@@ -94,9 +94,7 @@ type sight struct {
 	needed bool
 	from   kafka.Offset
 	nodes  []kafka.BrokerID // to ask, the leader first
-	// guarded: there is one voter, whose log is compared first (lineage.go).
-	guarded bool
-	empty   bool // it joins, and has no metadata yet
+	empty  bool             // it joins, and has no metadata yet that could be compared (lineage.go)
 }
 
 // observe pulls what is committed while nobody sends it.
@@ -149,8 +147,7 @@ func (q *Quorum) wait(ctx context.Context, d time.Duration) {
 
 // sight tells what to pull: everything behind what is applied.
 func (c *core) sight() sight {
-	s := sight{needed: !c.leading && c.observing(), from: c.image.Offset() + 1, guarded: c.guardedVoter() != kafka.NoBroker,
-		empty: c.store.snapIndex == 0}
+	s := sight{needed: !c.leading && c.observing(), from: c.image.Offset() + 1, empty: c.store.snapIndex == 0}
 	if !s.needed {
 		return s
 	}

@@ -45,6 +45,11 @@ func Brings(level int) []string {
 			"switches it on"}
 	case 13:
 		return []string{"a broker with a slow disk or link is demoted, so that writes do not wait for it (slow.broker.ms)"}
+	case 14:
+		return []string{
+			"the loss ledger names records that a follower has set aside",
+			"a recovery from a replica that has every record puts no transaction in doubt",
+		}
 	}
 	return nil
 }

@@ -31,6 +31,7 @@ type Clock struct {
 	calendar clock.Calendar
 	last     atomic.Pointer[answer] // nil: no median yet
 	other    atomic.Pointer[answer] // see HeardOne
+	floor    atomic.Pointer[floor]  // nil: none is known
 }
 
 // answer is a median that was true at some moment between sent and received.
@@ -54,7 +55,12 @@ func (c *Clock) Read() Reading {
 		c.log.Warn("the system clock was set forward: retention ignores the new time for a day; "+
 			"correct the clock, or restart this broker if it is correct now", "ahead", leapt.Round(time.Second), "for", clock.LeapTrust)
 	}
-	return Reading{Shown: kafka.Timestamp(shown.UnixMilli()), Believed: kafka.Timestamp(believed.UnixMilli())}
+	return Reading{Shown: c.shown(shown), Believed: kafka.Timestamp(believed.UnixMilli())}
+}
+
+// shown is what this broker's clock says, unless it was set back.
+func (c *Clock) shown(now time.Time) kafka.Timestamp {
+	return c.floor.Load().lift(kafka.Timestamp(now.UnixMilli()), now)
 }
 
 // Heard takes the controller's answer to what was sent at a time.
@@ -79,7 +85,7 @@ func (c *Clock) Now() (kafka.Timestamp, error) {
 
 // Stamp is the time that is stored with what is written now. now is what the clock has just said.
 func (c *Clock) Stamp(now time.Time) kafka.Timestamp {
-	own := kafka.Timestamp(now.UnixMilli())
+	own := c.shown(now)
 	if a := c.last.Load(); a != nil {
 		return nearest(own, a.Stamp+millis(now.Sub(a.sent))) // a slow answer makes it later
 	}
@@ -118,7 +124,13 @@ func (c *Clock) Warning() string {
 		}
 		return ""
 	}
-	off, side := time.Duration(c.Read().Shown-now)*time.Millisecond, "ahead of"
+	own := c.clock.Now()
+	if reached := c.floor.Load().lift(now, own); reached != now {
+		return fmt.Sprintf("the time that retention goes by is %v earlier than one that this broker has seen. For a day, new records are "+
+			"dated by the later time, and stay so much longer. Correct the clocks; if they are right now, stop this broker and "+
+			"delete holdfast.last-run in its data directory", (time.Duration(reached-now) * time.Millisecond).Round(time.Minute))
+	}
+	off, side := time.Duration(kafka.Timestamp(own.UnixMilli())-now)*time.Millisecond, "ahead of"
 	if off < 0 {
 		off, side = -off, "behind"
 	}

@@ -12,9 +12,11 @@
 //     majority of the voters: the first that comes up after a power cut does not decide alone.
 //  3. What judges is what clock.Calendar believes, so a leap of all clocks has its day of grace.
 //     What stamps is what the clocks show, so what is written on that day is not old after it.
+//  4. A clock that was set back, also while its broker was down, stamps by the time that the cluster had reached, for a day.
 //
 // # File map
 //
 //	readings.go  the controller's side: what the clocks say, and their median: a value
 //	clock.go     a broker's side: its own clock, and the median that it heard last
+//	floor.go     the time that the cluster has reached, also before a restart
 package walltime

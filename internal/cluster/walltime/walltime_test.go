@@ -105,3 +105,23 @@ func TestClock_WithoutAMedianTheLaterOfTwoStamps(t *testing.T) {
 		}
 	})
 }
+
+func TestClock_ATimeBelowTheFloorStampsAfterADay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wall := &clock.Wall{}
+		c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return false })
+		c.Recall(kafka.Timestamp(wall.Now().Add(-walltime.KeepEvery).UnixMilli()) + month)
+		for _, ahead := range []kafka.Timestamp{month, month, 0} {
+			shown := kafka.Timestamp(wall.Now().UnixMilli())
+			kept, err := c.Keep()
+			if judged, _ := c.Now(); err != nil || judged != shown || kept != shown+ahead || c.Stamp(wall.Now()) != kept {
+				t.Errorf("the clock shows %d: judges by %d, keeps %d, stamps %d, %v", shown, judged, kept, c.Stamp(wall.Now()), err)
+			}
+			<-time.After(clock.LeapTrust / 2)
+		}
+		wall.Set(30 * 24 * time.Hour)
+		if kept, _ := c.Keep(); kept != kafka.Timestamp(wall.Now().UnixMilli())-month {
+			t.Errorf("a leap that is not believed moves the floor to %d", kept)
+		}
+	})
+}

@@ -57,6 +57,13 @@ func ownerOf(info os.FileInfo) (owner, group uint32, known bool) {
 	return s.Uid, s.Gid, true
 }
 
+func inodeOf(info os.FileInfo) uint64 {
+	if s, ok := info.Sys().(*syscall.Stat_t); ok {
+		return s.Ino
+	}
+	return 0
+}
+
 func hasNoLinks(info os.FileInfo) bool {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	return ok && s.Nlink == 0

@@ -110,6 +110,8 @@ type Info struct {
 	Shared bool
 	// Modified is when it was written last, by the clock of the machine; zero: unknown.
 	Modified time.Time
+	// Inode tells a file from a copy of it; 0: unknown.
+	Inode uint64
 }
 
 // File is an open file. Methods are safe for concurrent use on disjoint ranges.

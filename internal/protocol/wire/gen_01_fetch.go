@@ -631,6 +631,8 @@ type FetchResponseTopicPartition struct {
 	DivergingEpoch       FetchResponseTopicPartitionDivergingEpoch       // tag 0
 	SnapshotID           FetchResponseTopicPartitionSnapshotID           // tag 2
 	Compaction           FetchResponseTopicPartitionCompaction           // tag 101
+	Dates                FetchResponseTopicPartitionDates                // tag 103
+	Blind                FetchResponseTopicPartitionBlind                // tag 104
 	AbortedTransactions  []FetchResponseTopicPartitionAbortedTransaction // since version 4, nil is null
 	RecordBatches        []byte                                          // nil is null
 	Partition            int32
@@ -702,6 +704,12 @@ func (v *FetchResponseTopicPartition) decode(r *bin.Reader, version int16, flex 
 		case 102:
 			v.KeepReserve = r.Bool()
 			r.CloseTag(rest)
+		case 103:
+			v.Dates.decode(r, version, flex)
+			r.CloseTag(rest)
+		case 104:
+			v.Blind.decode(r, version, flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -756,6 +764,14 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 	if hasKeepReserve {
 		n++
 	}
+	hasDates := v.Dates != NewFetchResponseTopicPartitionDates()
+	if hasDates {
+		n++
+	}
+	hasBlind := v.Blind != NewFetchResponseTopicPartitionBlind()
+	if hasBlind {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasDivergingEpoch {
 		dst = append(dst, 0)
@@ -791,6 +807,18 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 		dst = append(dst, 102)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.KeepReserve)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasDates {
+		dst = append(dst, 103)
+		mark := len(dst)
+		dst = v.Dates.append(dst, version, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasBlind {
+		dst = append(dst, 104)
+		mark := len(dst)
+		dst = v.Blind.append(dst, version, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
@@ -962,6 +990,83 @@ func (v *FetchResponseTopicPartitionCompaction) append(dst []byte, version int16
 		mark := len(dst)
 		dst = bin.AppendInt64(dst, v.Wanted)
 		dst = bin.CloseTag(dst, mark)
+	}
+	return dst
+}
+
+// FetchResponseTopicPartitionDates is the type of FetchResponseTopicPartition.Dates.
+type FetchResponseTopicPartitionDates struct {
+	Base  int64
+	End   int64
+	First int64
+	Last  int64
+	Epoch int32
+}
+
+// NewFetchResponseTopicPartitionDates returns the defaults.
+func NewFetchResponseTopicPartitionDates() (v FetchResponseTopicPartitionDates) {
+	v.Default()
+	return v
+}
+
+// Default sets every field to its default.
+func (v *FetchResponseTopicPartitionDates) Default() {
+	*v = FetchResponseTopicPartitionDates{}
+}
+
+func (v *FetchResponseTopicPartitionDates) decode(r *bin.Reader, version int16, flex bool) {
+	v.Base = r.Int64()
+	v.End = r.Int64()
+	v.Epoch = r.Int32()
+	v.First = r.Int64()
+	v.Last = r.Int64()
+	if flex {
+		r.SkipTags()
+	}
+}
+
+func (v *FetchResponseTopicPartitionDates) append(dst []byte, version int16, flex bool) []byte {
+	dst = bin.AppendInt64(dst, v.Base)
+	dst = bin.AppendInt64(dst, v.End)
+	dst = bin.AppendInt32(dst, v.Epoch)
+	dst = bin.AppendInt64(dst, v.First)
+	dst = bin.AppendInt64(dst, v.Last)
+	if flex {
+		dst = append(dst, 0)
+	}
+	return dst
+}
+
+// FetchResponseTopicPartitionBlind is the type of FetchResponseTopicPartition.Blind.
+type FetchResponseTopicPartitionBlind struct {
+	RanUntil int64
+	Below    int32
+}
+
+// NewFetchResponseTopicPartitionBlind returns the defaults.
+func NewFetchResponseTopicPartitionBlind() (v FetchResponseTopicPartitionBlind) {
+	v.Default()
+	return v
+}
+
+// Default sets every field to its default.
+func (v *FetchResponseTopicPartitionBlind) Default() {
+	*v = FetchResponseTopicPartitionBlind{}
+}
+
+func (v *FetchResponseTopicPartitionBlind) decode(r *bin.Reader, version int16, flex bool) {
+	v.Below = r.Int32()
+	v.RanUntil = r.Int64()
+	if flex {
+		r.SkipTags()
+	}
+}
+
+func (v *FetchResponseTopicPartitionBlind) append(dst []byte, version int16, flex bool) []byte {
+	dst = bin.AppendInt32(dst, v.Below)
+	dst = bin.AppendInt64(dst, v.RanUntil)
+	if flex {
+		dst = append(dst, 0)
 	}
 	return dst
 }

@@ -37,6 +37,8 @@ type Options struct {
 	Epoch func() kafka.BrokerEpoch
 	// Time is what age is measured by; nil: this broker's own clock.
 	Time *walltime.Clock
+	// LastRun is what the process before has left in Dir.
+	LastRun datadir.Run
 	// Followers fetches for the partitions that follow; nil: nobody does.
 	Followers Followers
 	// Logs asks the live replicas of a partition what they hold; nil: there are no others.
@@ -189,7 +191,7 @@ func New(o Options) *Broker {
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,
-		FullFollowers: &b.FullFollowers, ISR: b.propose,
+		FullFollowers: &b.FullFollowers, ISR: b.propose, Blind: BlindAfter(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,
 		Pace: partition.NewPace(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
@@ -54,6 +55,9 @@ func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 	r := partition.Replicated{Epoch: a.asked.Epoch, From: a.asked.From, Records: p.RecordBatches,
 		HighWatermark: kafka.Offset(p.HighWatermark), LogStart: kafka.Offset(p.LogStartOffset), Code: kafka.ErrorCode(p.ErrorCode), Later: flushes}
 	r.Told = toldIn(p)
+	r.Dates = log.Dates{Base: kafka.Offset(p.Dates.Base), End: kafka.Offset(p.Dates.End), Epoch: kafka.LeaderEpoch(p.Dates.Epoch),
+		First: kafka.Timestamp(p.Dates.First), Last: kafka.Timestamp(p.Dates.Last)}
+	r.Blind = isr.BlindSpot{Below: kafka.LeaderEpoch(p.Blind.Below), RanUntil: kafka.Timestamp(p.Blind.RanUntil)}
 	r.KeepReserve = p.KeepReserve || !q.DiskFull // the disk may have filled since the leader was asked
 	if p.DivergingEpoch.Epoch >= 0 || p.DivergingEpoch.EndOffset >= 0 {
 		r.Diverging = &partition.EpochEnd{Epoch: kafka.LeaderEpoch(p.DivergingEpoch.Epoch), End: kafka.Offset(p.DivergingEpoch.EndOffset)}

@@ -92,5 +92,6 @@
 //	trim.go      when a deletion of the oldest records may be acknowledged
 //	rest.go      when a leader needs no ticks, and no fetches of idle followers
 //	follower.go  what a follower cuts, accepts and reports
+//	blind.go     what a replica cannot prove to have
 //	mutants.go   wrong rules that tests must refute
 package isr

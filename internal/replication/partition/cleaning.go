@@ -227,8 +227,11 @@ func (p *Partition) copyLocked() compaction.Copy {
 }
 
 // MustPrepare reports whether Replicate has to wait for the disk before it takes these records,
-// because of compaction.
+// because of compaction or of their age.
 func (p *Partition) MustPrepare(r Replicated) bool {
+	if r.hasOldDates(p) {
+		return true
+	}
 	if r.Code != kafka.ErrNone || !p.isCompacted(r) {
 		return false
 	}

@@ -39,6 +39,8 @@ type Faults struct {
 	ResendsUnverified bool
 	// AwaitsHighWatermark has a read_committed fetch wait for the high watermark. TrimsOpen deletes records of open transactions.
 	AwaitsHighWatermark, TrimsOpen bool
+	// CutsInSilence has a follower drop what a blind leader lacks. DatesCopiesAnew has it date copies by its own time.
+	CutsInSilence, DatesCopiesAnew bool
 }
 
 // bendProgressLocked has planted faults edit what a follower reports.

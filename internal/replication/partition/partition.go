@@ -42,6 +42,8 @@ type Storage interface {
 	// Renew is Surrender of everything, for a replica that has missed tombstones. The records are
 	// kept until the replica is in sync again.
 	Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error)
+	// SetAside keeps what is to be cut although it may have been acknowledged. It waits for the disk.
+	SetAside(l *log.Log, from kafka.Offset, restored bool) error
 	// Restart empties the log and lets it begin at start, which is above its end.
 	// It waits for the disk, as Cut does.
 	Restart(l *log.Log, start kafka.Offset) error
@@ -67,6 +69,8 @@ type Options struct {
 	// HighWatermark is the largest one that this replica is known to have reached
 	// before (datadir.HighWatermark); 0 where none is known.
 	HighWatermark kafka.Offset
+	// Blind is what this replica begins with.
+	Blind isr.BlindSpot
 	// LagMax is replica.lag.time.max.ms; 0 stands for Kafka's 30 s.
 	LagMax time.Duration
 	// ISR, when set, is told of a change of the ISR that this leader proposes. It
@@ -151,6 +155,7 @@ type Partition struct {
 		following following
 		pushes    *pushes // of a leader; nil before the first small append of its epoch
 		sent      lastSent
+		blind     isr.BlindSpot
 		lastCut   *Cut     // since the partition was opened; nil without one
 		reaping   *reaping // nil where compaction has never mattered
 		// high is the largest high watermark that this replica knew when its role
@@ -280,6 +285,7 @@ func New(o Options) *Partition {
 	p.mu.throttles.list(o.Config, o.ID.Partition, o.Self)
 	end := o.Log.End()
 	p.mu.durable = end // recovery has seen to that
+	p.mu.blind = o.Blind
 	p.mu.epoch, p.mu.term = kafka.NoLeaderEpoch, &noTerm
 	p.mu.high = max(o.Log.Start(), min(o.HighWatermark, end))
 	if o.HighWatermark > end {

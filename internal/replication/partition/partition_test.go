@@ -422,3 +422,5 @@ func TestFaults(t *testing.T) {
 		}
 	}
 }
+
+func (h *held) SetAside(*log.Log, kafka.Offset, bool) error { return nil }

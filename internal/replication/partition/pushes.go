@@ -108,7 +108,8 @@ func (x Pushes) appendedLocked(span log.Span, batch []byte, marker bool) {
 		to := &s.list[i]
 		// A log that lacks a trim must not grow: a recovery election would prefer it to those that have the trim.
 		follows := to.by != nil && to.next == span.Base && to.start >= p.log.Start()
-		if small && follows && to.by.Push(p, piece, span.End) {
+		// Only a fetch tells where a segment begins.
+		if small && follows && span.Position > 0 && to.by.Push(p, piece, span.End) {
 			to.next = span.End
 		}
 	}

@@ -64,6 +64,9 @@ type ReadResult struct {
 	Urgent bool
 	// KeepReserve: the follower's disk is full, and it must not copy these records into its reserve.
 	KeepReserve bool
+	// Dates of the records, and the blind spot of the leader, are for followers.
+	Dates log.Dates
+	Blind isr.BlindSpot
 	// Told is for followers, and for who mends.
 	Told     compaction.Told
 	standing standing
@@ -105,6 +108,7 @@ func (p *Partition) Read(r ReadRequest) ReadResult {
 	var result ReadResult
 	if r.Replica != kafka.NoBroker || r.Mends {
 		result = p.readTold(r)
+		result.Dates = log.AgesOf(p.log).Of(result.Range)
 	} else {
 		result = p.read(r)
 	}
@@ -228,6 +232,7 @@ func (p *Partition) readAsReplica(r ReadRequest) ReadResult {
 	throttle := p.sendThrottleLocked(r.Replica)
 	r.Again = r.Again || p.mu.sent.isRepeated(r)
 	result.KeepReserve = matched && diskReserve{p}.isKeptByLocked(r)
+	result.Blind = p.mu.blind
 	p.release(&a)
 	if begun {
 		return ReadResult{Pushed: true}

@@ -96,6 +96,8 @@ type Replicated struct {
 	HighWatermark, LogStart kafka.Offset
 	Code                    kafka.ErrorCode
 	Told                    compaction.Told
+	Dates                   log.Dates
+	Blind                   isr.BlindSpot
 	// KeepReserve says that the leader may be taking plain records: a full disk takes none of these.
 	KeepReserve bool
 	// Later says that the caller has the flush round begun that makes the records durable.
@@ -111,6 +113,15 @@ func (r Replicated) Holder() []byte {
 		return nil
 	}
 	return r.Records[:min(len(r.Records), h.Size())]
+}
+
+// hasOldDates reports whether p has to store the dates before it takes the records.
+func (r Replicated) hasOldDates(p *Partition) bool {
+	if !r.Dates.IsKnown() {
+		return false
+	}
+	h, err := record.ParseHeader(r.Records)
+	return err == nil && log.AgesOf(p.log).MustStore(r.Dates, h.MaxTimestamp, p.outward.appendTime(p.clock.Now()))
 }
 
 // clip has the records begin at From where they begin with a filler that holds it: this log
@@ -149,6 +160,9 @@ type DivergedBelowHighWatermarkError = isr.DivergedBelowHighWatermarkError
 // answer is wrong. log.ErrNoSpace, ErrStillElectable: asking again later may help. A
 // kafka.ErrorCode is the one of the answer. After any other error the log is offline.
 func (p *Partition) Replicate(r Replicated) error {
+	if p.planted.Plants(p.planted.DatesCopiesAnew) {
+		r.Dates = log.Dates{}
+	}
 	var a after
 	p.takeTurn()
 	err := p.replicate(r, &a)
@@ -177,7 +191,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 	case r.Code != kafka.ErrNone:
 		return r.Code
 	case r.Diverging != nil:
-		return p.cutDiverging(*r.Diverging)
+		return p.cutDiverging(*r.Diverging, r.Blind)
 	}
 	if batch := r.Holder(); batch != nil && p.log.Start() == p.log.End() {
 		if err := p.beginAtBatch(batch); err != nil {
@@ -201,8 +215,14 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 	if err := p.followStart(r); err != nil {
 		return err
 	}
+	if r.hasOldDates(p) {
+		if err := log.AgesOf(p.log).Store(r.Dates); err != nil {
+			return err
+		}
+	}
 	p.mu.Lock()
 	err := p.takeOverLocked(r, a)
+	p.mu.blind = p.mu.blind.Following(r.Blind, p.log.End() >= r.HighWatermark)
 	p.mu.Unlock()
 	forgetReceived(p)
 	if err != nil {
@@ -291,7 +311,7 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 			size += headers[n].Size()
 			n++
 		}
-		span, err := p.log.AppendReplica(data[:size], headers[:n], now)
+		span, err := log.AgesOf(p.log).Append(data[:size], headers[:n], now, r.Dates)
 		if err != nil {
 			if !errors.Is(err, log.ErrNoSpace) {
 				p.failLocked(err)
@@ -325,7 +345,7 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 
 // cutDiverging cuts the log to where it may be what the leader has. The next fetch
 // goes on from there, and may find another divergence.
-func (p *Partition) cutDiverging(leader EpochEnd) error {
+func (p *Partition) cutDiverging(leader EpochEnd, blind isr.BlindSpot) error {
 	p.mu.Lock()
 	end, rules := p.log.End(), &p.mu.following.rules
 	if _, matched := rules.Progress(end); matched {
@@ -348,6 +368,8 @@ func (p *Partition) cutDiverging(leader EpochEnd) error {
 		return fmt.Errorf("%s-%d: %w", p.Topic(), p.id.Partition, err)
 	case surrender:
 		return p.giveUp(func() (func() error, error) { return p.storage.Surrender(p.log, to) })
+	case Tail{p}.mayBeAcknowledged(to, blind):
+		return Tail{p}.setAside(to, blind)
 	}
 	return p.endCut(end, false, p.storage.Cut(p.log, to))
 }

@@ -26,6 +26,7 @@ func (lazy) Spend(int64)                                                        
 func (lazy) Err() error                                                         { return nil }
 func (lazy) Note(*log.Log, kafka.Offset)                                        {}
 func (lazy) Cut(*log.Log, kafka.Offset) error                                   { return nil }
+func (lazy) SetAside(*log.Log, kafka.Offset, bool) error                        { return nil }
 func (lazy) Surrender(*log.Log, kafka.Offset) (func() error, error)             { return nil, nil }
 func (lazy) Renew(*log.Log, kafka.LeaderEpoch, int) (func() error, error)       { return nil, nil }
 func (lazy) Restart(*log.Log, kafka.Offset) error                               { return nil }

@@ -169,6 +169,7 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 	p.assignLocked(t)
 	c, end := p.config.Load(), p.log.End()
 	p.mu.term, p.mu.role = &t, leads
+	p.mu.blind = p.mu.blind.Leading(t.Epoch)
 	high := max(p.mu.high, p.log.Start())
 	p.mu.lead = isr.NewLeader(isr.Term{Self: p.self, Epoch: t.Epoch, PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
 		Candidates: t.Candidates, MinISR: t.MinISR, End: end, Durable: min(p.mu.durable, end), HighWatermark: high,

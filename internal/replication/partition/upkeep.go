@@ -30,6 +30,9 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 	if role == leads {
 		_, rollErr = p.log.RollExpired(now, hw)
 	}
+	if rollErr == nil && (role == leads || !p.mu.following.cutting) {
+		rollErr = log.AgesOf(p.log).RollDeleted()
+	}
 	p.mu.Unlock()
 	if writes := p.log.Writes(); p.log.Start() == p.log.End() && p.log.Size() > 0 && p.log.MayRoll() {
 		rollErr = errors.Join(rollErr, p.CloseSegment(writes)) // only a closed segment can go, and no append may ever close this one

@@ -27,6 +27,8 @@ type Incident struct {
 	Loss bool `json:"loss"`
 	// Open: it waits for an operator to accept it.
 	Open bool `json:"open"`
+	// Unproven: the records were acknowledged only if a data directory was restored.
+	Unproven bool `json:"unproven,omitempty"`
 	Statement
 	Partitions int             `json:"partitions"`
 	Ranges     []IncidentRange `json:"ranges"`           // of the first partitions
@@ -67,14 +69,19 @@ func (e emitter) losses(v *View) {
 	if v.Losses == nil {
 		return
 	}
-	open, kept := int64(0), map[string]int{}
+	open, tails, kept := int64(0), 0, map[string]int{}
 	for _, x := range v.Losses().Entries {
 		kept[x.Cause]++
-		if x.Open {
+		switch {
+		case x.Open && x.Unproven:
+			tails++
+		case x.Open:
 			open += max(1, x.Folded)
 		}
 	}
 	e.gauge("holdfast_losses_unaccepted", "Losses of acknowledged records in the cluster that no operator has accepted.", float64(open))
+	e.gauge("holdfast_tails_unaccepted", "Entries of the loss ledger with the cause tail-set-aside that no operator has accepted.",
+		float64(tails))
 	for cause, n := range kept {
 		e.gauge("holdfast_loss_ledger_entries", "Entries that the cluster's loss ledger holds, by cause.", float64(n), "cause", cause)
 	}

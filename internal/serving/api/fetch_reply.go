@@ -328,20 +328,11 @@ func (b *building) records(res partition.ReadResult) {
 // to a follower's progress, compactionTag what a broker has to know about compaction.
 func (b *building) partitionTags(res answered) {
 	n := 0
-	if res.Diverging != nil {
-		n++
-	}
-	if res.hint != noHint {
-		n++
-	}
-	if res.progress != kafka.ErrNone {
-		n++
-	}
-	if res.Told != (compaction.Told{}) {
-		n++
-	}
-	if res.KeepReserve {
-		n++
+	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone, res.Told != (compaction.Told{}),
+		res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists()} {
+		if has {
+			n++
+		}
 	}
 	b.uv(n)
 	if res.Diverging != nil {
@@ -369,10 +360,31 @@ func (b *building) partitionTags(res answered) {
 	if res.KeepReserve {
 		b.reply.buf = append(b.reply.buf, keepReserveTag, 1, 1) // one byte: true
 	}
+	if d := &res.Dates; d.IsKnown() {
+		b.uv(datesTag)
+		b.uv(4*8 + 4 + 1)
+		b.i64(int64(d.Base))
+		b.i64(int64(d.End))
+		b.i32(int32(d.Epoch))
+		b.i64(int64(d.First))
+		b.i64(int64(d.Last))
+		b.uv(0)
+	}
+	if res.Blind.Exists() {
+		b.uv(blindTag)
+		b.uv(4 + 8 + 1)
+		b.i32(int32(res.Blind.Below))
+		b.i64(int64(res.Blind.RanUntil))
+		b.uv(0)
+	}
 }
 
-// keepReserveTag is that of partition.ReadResult.KeepReserve.
-const keepReserveTag = 102
+// The tags of partition.ReadResult's KeepReserve, Dates and Blind.
+const (
+	keepReserveTag = 102
+	datesTag       = 103
+	blindTag       = 104
+)
 
 func (b *building) compaction(t compaction.Told) {
 	b.uv(compactionTag)

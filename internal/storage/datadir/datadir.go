@@ -96,6 +96,8 @@ var ErrClosed = errors.New("the data directory is closed")
 
 // Dir is an open data directory.
 type Dir struct {
+	Tails
+
 	o        Options
 	identity Identity
 	fresh    bool              // this Open made the directory what it is
@@ -251,6 +253,7 @@ func Open(o Options) (*Dir, error) {
 	d.mu.held, d.changed.of = make(map[*logState]struct{}), make(map[*log.Log]struct{})
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
 	d.rolled = newRolledLogs(o.Env.FS)
+	d.Tails = Tails{d: d}
 	d.eraser.d, d.eraser.asked = d, signal()
 	d.sweeper = sweeper{d: d, queue: make(chan doomed, sweepsMax)}
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
@@ -306,6 +309,9 @@ func (d *Dir) open() (err error) {
 		return err
 	}
 	if err := d.removeTrash(); err != nil {
+		return err
+	}
+	if err := d.loadTails(); err != nil {
 		return err
 	}
 	if err := d.loadPoints(); err != nil {

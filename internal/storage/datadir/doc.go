@@ -53,6 +53,8 @@
 //	logs.go       opening logs
 //	salvage.go    repairing a log that does not open
 //	surrender.go  what logs had to give up, kept aside
+//	tails.go      what followers have set aside, until the loss ledger has it
+//	last_run.go   what one process leaves for the next
 //	lower.go      high watermarks of logs that go on after a loss
 //	renew.go      the old copy of a replica that has missed tombstones
 //	create.go     many new logs together

@@ -135,6 +135,8 @@ type source struct {
 	end kafka.Offset
 	// skip hears of the offsets that are left out because of rot. Without it, rot is an error.
 	skip func(from, to kafka.Offset)
+	// spendsReserve lets the copy take half of what is left of the reserve.
+	spendsReserve bool
 }
 
 // read is Read of at least one batch. It fails where the log was cut meanwhile, and returns no batch
@@ -173,6 +175,9 @@ func (d *Dir) checkRoom(s source, from kafka.Offset) error {
 		return err
 	}
 	room := free - d.reserve()
+	if s.spendsReserve {
+		room = max(room, free/2)
+	}
 	if s.l.Size() <= room {
 		return nil
 	}

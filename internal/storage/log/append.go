@@ -54,17 +54,17 @@ func (l *Log) AppendSummed(data []byte, headers []record.Header, now kafka.Times
 	if c := l.settings(); int64(len(data)) > c.SegmentBytes {
 		return Span{}, fmt.Errorf("append %d bytes to %s, where segment.bytes is %d: %w", len(data), l.dir, c.SegmentBytes, ErrTooLarge)
 	}
-	return l.append(data, headers, now, sums)
+	return l.append(data, headers, now, sums, Dates{})
 }
 
 // AppendReplica is Append for what another replica has appended before: it was
 // accepted, whatever segment.bytes is now.
 func (l *Log) AppendReplica(data []byte, headers []record.Header, now kafka.Timestamp) (Span, error) {
-	return l.append(data, headers, now, Sums{})
+	return l.append(data, headers, now, Sums{}, Dates{})
 }
 
-func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, sums Sums) (Span, error) {
-	s, err := l.place(data, headers, now)
+func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, sums Sums, from Dates) (Span, error) {
+	s, err := l.place(data, headers, now, from)
 	if err != nil {
 		return Span{}, err
 	}
@@ -79,6 +79,7 @@ func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, 
 
 	last := &headers[len(headers)-1]
 	l.mu.Lock()
+	s.dateLocked(now, from)
 	if l.noteLocked(s, at, data, headers, now) {
 		l.mu.given = l.mu.given.Gaps(data)
 	}
@@ -121,13 +122,13 @@ func spanChecksum(data []byte, headers []record.Header) uint32 {
 
 // place returns the segment that the batches go to, a new one where the active
 // one has no room for them.
-func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp) (*Segment, error) {
+func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp, from Dates) (*Segment, error) {
 	size, c := int64(len(data)), l.settings()
 	l.mu.Lock()
 	end, epoch := l.mu.end, l.mu.epochs.Latest()
 	err := l.usableLocked()
 	s := l.activeLocked()
-	full := s.size > 0 && len(headers) > 0 && s.fullLocked(&c, size, headers[len(headers)-1].End(), now)
+	full := s.size > 0 && len(headers) > 0 && (s.fullLocked(&c, size, headers[len(headers)-1].End()) || s.endsBeforeLocked(&c, now, from))
 	l.mu.Unlock()
 	l.checkAppend(size, headers, end, epoch)
 	if err != nil {
@@ -175,9 +176,8 @@ func (l *Log) checkAppend(want int64, headers []record.Header, end kafka.Offset,
 
 // fullLocked reports whether an append of size bytes up to end must go to the
 // next segment.
-func (s *Segment) fullLocked(c *Config, size int64, end kafka.Offset, now kafka.Timestamp) bool {
+func (s *Segment) fullLocked(c *Config, size int64, end kafka.Offset) bool {
 	return s.size+size > c.SegmentBytes ||
-		s.oldLocked(c, now) ||
 		(len(s.index)+1)*logfile.IndexEntrySize > c.SegmentIndexBytes ||
 		(len(s.times)+2)*logfile.TimeIndexEntrySize > c.SegmentIndexBytes ||
 		s.transactions.isFull(c) ||
@@ -257,10 +257,6 @@ func (l *Log) noteLocked(s *Segment, at int64, data []byte, headers []record.Hea
 		at += int64(h.Size())
 		l.mu.size += int64(h.Size())
 	}
-	if s.firstAppend == kafka.NoTimestamp {
-		s.firstAppend = now
-	}
-	s.lastAppend = max(s.lastAppend, now)
 	l.mu.end = s.end
 	l.changedLocked()
 	l.mu.sinceWindow += s.size - from

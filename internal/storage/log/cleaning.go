@@ -16,7 +16,7 @@ func (l *Log) Layout(v *compaction.View) error {
 	v.Start, v.Ledger, v.Segments = l.mu.start, l.Ledger(), v.Segments[:0]
 	for _, s := range l.mu.segments {
 		v.Segments = append(v.Segments, compaction.Segment{Base: s.base, End: s.end, Size: s.size, Begun: s.firstAppend,
-			Newest: s.ageFromLocked()})
+			Newest: s.ageFromLocked(v.Now)})
 	}
 	return l.usableLocked()
 }

@@ -104,6 +104,7 @@
 //	exchange.go    which segments make up the log, and the end of those that do not any more
 //	grant.go       the permit that every removal of records takes
 //	retain.go      retention, DeleteRecords
+//	age.go         how old a segment is, here and on the replicas that copy it
 //	truncate.go    TruncateSuffix
 //	restart.go     TruncatePrefix, RestartBelow
 //	reopen.go      the segment that a cut ends in

@@ -170,6 +170,7 @@ type Log struct {
 		size       int64
 		epochs     logfile.Epochs
 		given      logfile.Waivers
+		copied     []Dates // as they are stored; see Ages.Store
 		table      *producer.Table
 		windows    []encodedWindow // encoded and not written yet
 		// sinceWindow counts the bytes appended since the table was last encoded.

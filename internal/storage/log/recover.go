@@ -351,6 +351,7 @@ func (l *Log) assemble(v *survey, r *Report) error {
 	if err := l.recoverEpochs(v, r); err != nil {
 		return err
 	}
+	Ages{l}.recover(v)
 	if n := len(l.mu.segments); n == 0 || l.activeLocked().closed {
 		next, err := l.openNew(v.end)
 		if err != nil {

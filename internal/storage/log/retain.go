@@ -35,30 +35,8 @@ type Deleted struct {
 	Reason    Reason
 }
 
-// How far a record's time may lie from when its segment was written and still
-// decide how long it is kept.
-const (
-	believedBefore = 24 * 3600 * 1000 // milliseconds before the first append
-	believedAfter  = 3600 * 1000      // milliseconds after the last append
-)
-
-// ageFromLocked is the time from which a segment's age counts for retention.ms.
-// As in Kafka it is the largest timestamp of its records, unless that is absurd:
-// more than a day before the segment's first append or more than an hour after
-// its last. Then it is the time of the last append. (Kafka deletes a back-fill
-// of old records at the next pass, and never deletes a record from the future.)
-func (s *segmentState) ageFromLocked() kafka.Timestamp {
-	if s.firstAppend == kafka.NoTimestamp {
-		return s.maxTimestamp
-	}
-	if s.maxTimestamp < s.firstAppend-believedBefore || s.maxTimestamp > s.lastAppend+believedAfter {
-		return s.lastAppend
-	}
-	return s.maxTimestamp
-}
-
 func (s *segmentState) expiredLocked(c *Config, now kafka.Timestamp) bool {
-	return c.RetentionMs >= 0 && s.size > 0 && int64(now-s.ageFromLocked()) > c.RetentionMs
+	return c.RetentionMs >= 0 && s.size > 0 && int64(now-s.ageFromLocked(now)) > c.RetentionMs
 }
 
 // Retain takes the oldest segments out of the log: those below the log start,

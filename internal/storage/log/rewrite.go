@@ -142,7 +142,7 @@ func (r *Rewrite) skipTo(offset kafka.Offset) error {
 func (r *Rewrite) append(batch []byte, h *record.Header) error {
 	c := r.l.settings()
 	if n := len(r.made); n > 0 {
-		if s := r.made[n-1]; s.fullLocked(&c, int64(len(batch)), h.End(), 0) {
+		if s := r.made[n-1]; s.fullLocked(&c, int64(len(batch)), h.End()) {
 			if err := r.finish(s); err != nil {
 				return err
 			}

@@ -24,6 +24,7 @@
 //	relist.go     making that list anew
 //	ledger.go     how far the log is compacted
 //	given.go      what operators have decided to go on without
+//	dates.go      when copied records were first appended
 //	lost.go       ranges of offsets whose records are missing
 //	sidecar.go    the checksums of a closed segment
 //	index.go      Kafka's offset and time indexes

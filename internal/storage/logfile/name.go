@@ -27,6 +27,7 @@ const (
 	NameBounds         = "holdfast.bounds"
 	NameState          = "holdfast.state"
 	NameGiven          = "holdfast.given-up"
+	NameDates          = "holdfast.dates"
 	NameManifest       = "holdfast.manifest"
 	NameLedger         = "holdfast.ledger"
 	SuffixTmp          = ".tmp"

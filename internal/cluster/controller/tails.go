@@ -1,0 +1,52 @@
+package controller
+
+import (
+	"fmt"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// ReportTails puts into the loss ledger what the followers on a broker have set aside. It needs LevelKeepsKnown.
+type ReportTails struct {
+	Broker kafka.BrokerID
+	Epoch  kafka.BrokerEpoch
+	Tails  []Tail
+}
+
+// Tail is what a leader lacks, and cannot prove to be unacknowledged.
+type Tail struct {
+	ID   kafka.TopicIDPartition
+	Span Span
+	// Restored: there are signs that a leader ran on a backup.
+	Restored bool
+}
+
+func (c ReportTails) decide(d *decision) (Reply, error) {
+	if refusal := d.needLevel(meta.LevelKeepsKnown, "an entry for records that were set aside"); refusal != nil {
+		return Reply{}, refusal
+	}
+	if _, refusal := d.incarnation(c.Broker, c.Epoch); refusal != nil {
+		return Reply{}, refusal
+	}
+	where := fmt.Sprintf("broker %d has set them aside in holdfast.kept", c.Broker)
+	lost, aside := meta.Incident{Cause: meta.RecordsLost}, meta.Incident{Cause: meta.TailSetAside}
+	lost.Reason = "a leader that seems restored from a backup lacks these records; " + where
+	aside.Reason = "after all replicas were down, the leader lacks these records; " + where
+	for _, tail := range c.Tails {
+		x, name := &aside, tail.ID.TopicID.String()
+		if tail.Restored {
+			x = &lost
+		}
+		if t := d.image.TopicByID(tail.ID.TopicID); t != nil {
+			name = t.PlainName()
+		}
+		x.Add(meta.Range{Topic: name, Partition: tail.ID.Partition, From: tail.Span.From, To: tail.Span.To})
+	}
+	for _, x := range []meta.Incident{lost, aside} {
+		if x.Partitions > 0 {
+			d.noteOnce(x)
+		}
+	}
+	return Reply{}, nil
+}

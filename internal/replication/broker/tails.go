@@ -1,0 +1,83 @@
+package broker
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/walltime"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/storage/datadir"
+)
+
+// BlindAfter is the blind spot that the replicas of a directory begin with.
+func BlindAfter(last datadir.Run) isr.BlindSpot {
+	switch {
+	case last.Complete:
+		return isr.BlindSpot{}
+	case last.Copied:
+		return isr.BlindStart(0)
+	case last.Time == 0:
+		return isr.BlindStart(math.MaxInt64)
+	}
+	// One interval until the next note was due, and one for the clocks of producers.
+	return isr.BlindStart(last.Time + 2*kafka.Timestamp(walltime.KeepEvery.Milliseconds()))
+}
+
+// TailsReport is the command that puts tails into the loss ledger.
+func TailsReport(self kafka.BrokerID, epoch kafka.BrokerEpoch, tails []datadir.Tail) controller.ReportTails {
+	report := controller.ReportTails{Broker: self, Epoch: epoch}
+	for _, t := range tails {
+		report.Tails = append(report.Tails, controller.Tail{ID: t.ID, Span: controller.Span{From: t.From, To: t.To}, Restored: t.Restored})
+	}
+	return report
+}
+
+// What was set aside within tailsEvery makes one entry of the ledger, up to tailsAtOnce partitions.
+const (
+	tailsEvery  = time.Second
+	tailsAtOnce = 5000
+)
+
+// tailReporter tells the controller of the tails that were set aside here.
+type tailReporter struct{ b *Broker }
+
+func (r tailReporter) run(ctx context.Context) {
+	for r.b.pause(ctx, tailsEvery) {
+		if err := r.report(ctx); err != nil && ctx.Err() == nil {
+			r.b.o.Log.Warn("cannot put records that were set aside into the loss ledger; trying again", "error", err)
+		}
+	}
+}
+
+func (r tailReporter) report(ctx context.Context) error {
+	b, tails := r.b, &r.b.o.Dir.Tails
+	list := tails.UnreportedTails()
+	if len(list) == 0 {
+		return nil
+	}
+	b.mu.Lock()
+	image := b.mu.last
+	b.mu.Unlock()
+	if image == nil || image.FeatureLevel() < meta.LevelKeepsKnown {
+		tails.ForgetRemoved()
+		return nil
+	}
+	list = list[:min(len(list), tailsAtOnce)]
+	ctx, cancel := context.WithTimeout(ctx, proposalTimeout)
+	defer cancel()
+	reply, err := b.o.Controller.Submit(ctx, TailsReport(b.o.Self, b.o.Epoch(), list))
+	if err != nil {
+		return err
+	}
+	// Health names them from the directory until the ledger here does.
+	for b.Applied() < reply.Offset {
+		if !b.pause(ctx, proposalPause) {
+			return ctx.Err()
+		}
+	}
+	return tails.Reported(list)
+}

@@ -1,0 +1,160 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
+)
+
+// A tail that is set aside is a directory below KeptName. Its name says all that the loss ledger needs, and ends in
+// unreported until the ledger has it.
+const (
+	tailMark     = ".tail."
+	tailFormat   = "%s %d %d %d-%d %s"
+	afterCrash   = "crash"
+	afterRestore = "restore"
+	unreported   = ".unreported"
+)
+
+// Tail is the offsets [From, To) that a follower had and its leader has not. They may have been acknowledged.
+type Tail struct {
+	ID       kafka.TopicIDPartition
+	Epoch    kafka.LeaderEpoch // the last one
+	From, To kafka.Offset
+	// Restored: there are signs that a leader ran on a backup.
+	Restored bool
+	label    string // the beginning of the name of the log's directory, for people
+}
+
+// name is "orders-0.tail.TOPIC_ID.0.7.100-200.crash".
+func (t Tail) name() string {
+	after := afterCrash
+	if t.Restored {
+		after = afterRestore
+	}
+	fields := fmt.Sprintf(tailFormat, t.ID.TopicID, t.ID.Partition, t.Epoch, t.From, t.To, after)
+	return t.label + tailMark + strings.ReplaceAll(fields, " ", ".")
+}
+
+func parseTail(name string) (t Tail, ok bool) {
+	at := strings.LastIndex(name, tailMark)
+	if at < 0 {
+		return Tail{}, false
+	}
+	var topic, after string
+	fields := strings.ReplaceAll(name[at+len(tailMark):], ".", " ")
+	if _, err := fmt.Sscanf(fields, tailFormat, &topic, &t.ID.Partition, &t.Epoch, &t.From, &t.To, &after); err != nil {
+		return Tail{}, false
+	}
+	id, err := kafka.ParseUUID(topic)
+	t.ID.TopicID, t.Restored, t.label = kafka.TopicID(id), after == afterRestore, name[:at]
+	return t, err == nil && t.name() == name
+}
+
+// Tails are those of one data directory. They are safe for concurrent use.
+type Tails struct {
+	d  *Dir
+	mu struct {
+		sync.Mutex
+		unreported []Tail
+	}
+}
+
+func (x *Tails) dirOf(t Tail) string { return path.Join(x.d.o.Dir, KeptName, t.name()) }
+
+func (x *Tails) loadTails() error {
+	entries, err := x.d.o.Env.FS.ReadDir(path.Join(x.d.o.Dir, KeptName))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("look for records that were set aside: %w", err)
+	}
+	for _, e := range entries {
+		name, waits := strings.CutSuffix(e.Name, unreported)
+		if t, ok := parseTail(name); ok && waits {
+			x.add(t)
+		}
+	}
+	return nil
+}
+
+func (x *Tails) add(t Tail) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if !slices.Contains(x.mu.unreported, t) {
+		x.mu.unreported = append(x.mu.unreported, t)
+	}
+}
+
+func (x *Tails) remove(list ...Tail) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.mu.unreported = slices.DeleteFunc(x.mu.unreported, func(t Tail) bool { return slices.Contains(list, t) })
+}
+
+// SetAside copies what can be read of a log from an offset on, durably. The caller cuts it afterwards.
+func (x *Tails) SetAside(l *log.Log, from kafka.Offset, restored bool) error {
+	key := l.Key()
+	t := Tail{ID: kafka.TopicIDPartition{TopicID: key.TopicID, Partition: key.Partition}, From: from, Restored: restored}
+	t.Epoch, t.To = l.Tail()
+	t.label = fmt.Sprintf("%.128s", path.Base(l.Dir())) // a name has 255 bytes at most
+	// A full disk is freed only by following the leader, which comes after the cut.
+	s := source{l: l, end: t.To, skip: func(_, _ kafka.Offset) {}, spendsReserve: true}
+	// Not under its final name: a crash must not leave half a copy that is reported as the whole.
+	draft, dir := x.dirOf(t)+".tmp", x.dirOf(t)+unreported
+	_, err := x.d.keepIn(draft, s, from)
+	if err == nil {
+		err = x.replace(draft, dir)
+	}
+	if err == nil {
+		err = x.d.o.Env.FS.SyncDir(path.Dir(dir))
+	}
+	if err != nil {
+		return fmt.Errorf("set aside what %s has from offset %d on: %w", l.Dir(), from, err)
+	}
+	x.add(t)
+	x.d.o.Log.Warn("the leader lacks records, and cannot prove that they were never acknowledged: they are set aside",
+		"topic", l.Topic(), "partition", key.Partition, "from", t.From, "to", t.To, "dir", x.dirOf(t))
+	return nil
+}
+
+// replace renames a copy. One that has the name already is of the same records: a crash came between it and the cut.
+func (x *Tails) replace(from, to string) error {
+	fsys := x.d.o.Env.FS
+	if _, err := fsys.Stat(to); err == nil {
+		return fsys.RemoveAll(from)
+	}
+	return fsys.Rename(from, to)
+}
+
+// UnreportedTails lists those that the loss ledger does not have.
+func (x *Tails) UnreportedTails() []Tail {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return slices.Clone(x.mu.unreported)
+}
+
+// Reported notes that the ledger has these.
+func (x *Tails) Reported(list []Tail) error {
+	for _, t := range list {
+		if err := x.replace(x.dirOf(t)+unreported, x.dirOf(t)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("note that %s is in the loss ledger: %w", x.dirOf(t), err)
+		}
+	}
+	x.remove(list...)
+	return x.d.o.Env.FS.SyncDir(path.Join(x.d.o.Dir, KeptName))
+}
+
+// ForgetRemoved drops those whose directories an operator has taken away. Without a ledger, that is how to accept them.
+func (x *Tails) ForgetRemoved() {
+	for _, t := range x.UnreportedTails() {
+		if _, err := x.d.o.Env.FS.Stat(x.dirOf(t) + unreported); errors.Is(err, fs.ErrNotExist) {
+			x.remove(t)
+		}
+	}
+}

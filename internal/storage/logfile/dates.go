@@ -1,0 +1,67 @@
+package logfile
+
+import (
+	"encoding/binary"
+	"path"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/journal"
+)
+
+// Dates say when the records [Base, End) of one segment were first appended, on whichever replica that was.
+// The zero value says nothing.
+type Dates struct {
+	Base, End   kafka.Offset
+	Epoch       kafka.LeaderEpoch // of the last record
+	First, Last kafka.Timestamp
+}
+
+// IsKnown is false for what a leader of an older version sends, and for a push.
+func (d Dates) IsKnown() bool { return d.End > d.Base }
+
+const (
+	datesMagic = "HFda"
+	datesSize  = 5 * 8
+	// DatesMax is how many entries the file has at most.
+	DatesMax = 1024
+)
+
+// StoreDates replaces the file in dir, durably.
+func StoreDates(fsys vfs.FS, dir string, key journal.Key, all []Dates) error {
+	return vfs.WriteFile(fsys, path.Join(dir, NameDates), encodeDates(key, all))
+}
+
+// ReadDates reads the file in dir. One that is wrong counts as none: records then stay longer.
+func ReadDates(fsys vfs.FS, dir string, key journal.Key) []Dates {
+	raw, err := vfs.ReadFile(fsys, path.Join(dir, NameDates), SmallFileMax)
+	if err != nil {
+		return nil
+	}
+	return decodeDates(key, raw)
+}
+
+func encodeDates(key journal.Key, all []Dates) []byte {
+	return seal(datesMagic, func(dst []byte) []byte {
+		dst = appendKey(dst, key)
+		for _, d := range all {
+			for _, v := range [...]int64{int64(d.Base), int64(d.End), int64(d.Epoch), int64(d.First), int64(d.Last)} {
+				dst = binary.BigEndian.AppendUint64(dst, uint64(v))
+			}
+		}
+		return dst
+	})
+}
+
+func decodeDates(key journal.Key, raw []byte) (all []Dates) {
+	body, err := unseal(datesMagic, raw)
+	f := fields{body}
+	if err != nil || len(body) < keySize || f.key() != key || len(f.b)%datesSize != 0 {
+		return nil
+	}
+	for len(f.b) > 0 {
+		all = append(all, Dates{Base: kafka.Offset(f.i64()), End: kafka.Offset(f.i64()), Epoch: kafka.LeaderEpoch(f.i64()),
+			First: kafka.Timestamp(f.i64()), Last: kafka.Timestamp(f.i64())})
+	}
+	return all
+}

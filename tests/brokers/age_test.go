@@ -1,0 +1,103 @@
+package brokers_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/platform/clock"
+)
+
+func (f *flock) produceAt(c *kgo.Client, topic string, written time.Time) {
+	f.t.Helper()
+	if err := c.ProduceSync(context.Background(), &kgo.Record{Topic: topic, Timestamp: written}).FirstErr(); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// A back-fill is as old as its append. The first is due after 90 s and the second after 130 s, wherever they are by then.
+func TestAge_ANewDiskKeepsTheAgeOfRecords(t *testing.T) {
+	for _, crashes := range []bool{false, true} {
+		bubble(t, func(t *testing.T) {
+			f := newFlock(t, 74, 3, "log.retention.check.interval.ms", "2000", "log.retention.ms", "90000", "log.roll.ms", "30000")
+			f.startAll()
+			defer f.stopAll()
+			c, fresh := f.client(), f.boxes[2]
+			defer c.Close()
+			f.createOn(c, "orders", 1, "2", 3, 1, 2)
+			began := time.Now()
+			f.produceAt(c, "orders", began.Add(-month))
+			<-time.After(40 * time.Second)
+			f.produceAt(c, "orders", began.Add(-month))
+			fresh.powerCut(1)
+			fresh.ground = f.world.Host(fresh.host, 99)
+			<-time.After(20 * time.Second)
+			f.startAll()
+			f.awaitISR(c, "orders", 0, 3)
+			if crashes {
+				fresh.powerCut(2)
+				f.startAll()
+			}
+			for want, at := range []time.Duration{75 * time.Second, 85 * time.Second, 125 * time.Second} {
+				<-time.After(time.Until(began.Add(at)))
+				if start := f.startWhenLedBy(c, fresh, "orders"); start != int64(want) {
+					t.Errorf("crash %v: after %v the log starts at %d, want %d", crashes, time.Since(began), start, want)
+				}
+			}
+			for _, b := range f.boxes {
+				if left := b.files("orders-0", ".log"); len(left) != 1 || !strings.HasSuffix(left[0], "02.log") {
+					t.Errorf("broker %d still has %q", b.id, left)
+				}
+			}
+		})
+	}
+}
+
+func TestAge_MostClocksStartAMonthBehind(t *testing.T) {
+	for _, x := range []struct{ brokers, slow int }{{1, 1}, {2, 2}, {3, 2}} {
+		bubble(t, func(t *testing.T) {
+			f := newFlock(t, 75, x.brokers, "log.retention.check.interval.ms", "2000")
+			f.doors = true
+			f.startAll()
+			defer f.stopAll()
+			reboot := func(skew time.Duration) {
+				for _, b := range f.boxes {
+					b.powerCut(1)
+				}
+				for _, b := range f.boxes[:x.slow] {
+					wall := &clock.Wall{}
+					wall.Set(skew)
+					b.ground.Clock = wall
+				}
+				f.startAll()
+				<-time.After(10 * time.Second)
+			}
+			c, topics := f.client(), []string{"recovered", "back-fill", "meanwhile"}
+			defer c.Close()
+			for _, topic := range topics {
+				f.createTopic(c, topic, 1, int16(x.brokers))
+			}
+			<-time.After(2 * time.Second)
+			f.produceAt(c, "recovered", time.Now())
+			f.produceAt(c, "back-fill", time.Now().Add(-2*month))
+			reboot(-month)
+			f.produceAt(c, "meanwhile", time.Now().Add(-month)) // by a producer on the same machine
+			if said := f.boxes[0].check("clock").Reason; !strings.Contains(said, "earlier than one that this broker has seen") {
+				t.Errorf("%+v: health says %q", x, said)
+			}
+			f.stopAll()
+			f.startAll()
+			reboot(0)
+			starts, err := kadm.NewClient(c).ListStartOffsets(context.Background(), topics...)
+			for _, topic := range topics {
+				if start, ok := starts.Lookup(topic, 0); err != nil || !ok || start.Offset != 0 {
+					t.Errorf("%+v: %+v, %v", x, start, err)
+				}
+			}
+		})
+	}
+}
