@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"path"
 	"slices"
@@ -193,10 +194,8 @@ func (n *Node) comeIn(ctx context.Context) error {
 	})
 	o.Transport, o.Forward, o.Puller = members, members, members
 	o.ComparesFirst, o.InPlace = true, n.succession().inPlace
-	for broker := range n.peers.Learned() {
-		o.Sources = append(o.Sources, broker)
-	}
-	slices.Sort(o.Sources)
+	o.Others = func() []kafka.BrokerID { return slices.Sorted(maps.Keys(n.peers.Learned())) }
+	o.Sources = o.Others()
 	var err error
 	if n.quorum, err = quorum.Open(o); err != nil {
 		return err

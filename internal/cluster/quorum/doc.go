@@ -70,6 +70,7 @@
 //	change.go     changes of the voters
 //	pull.go       what observers pull, and how they take it
 //	sources.go    whom they pull from, and how long they wait
+//	scout.go      finds the voters after all known ones were replaced
 //	lineage.go    whether the only voter has what an observer has committed
 //	history.go    whether the leader has what a voter has committed
 //	origin.go     the pulls by which an observer finds that out

@@ -60,6 +60,8 @@ type Options struct {
 	ComparesFirst bool
 	// Sources are nodes to pull from before the metadata names the voters. They have answered during this start.
 	Sources []kafka.BrokerID
+	// Others lists the brokers that have answered so far, such as those in bootstrap. It never waits. Nil: only voters are asked.
+	Others func() []kafka.BrokerID
 
 	Transport Transport // nil: NoTransport
 	Forward   Forwarder // nil: commands are decided here or refused

@@ -24,7 +24,9 @@ func (q *Quorum) run() {
 		if q.o.Puller != nil {
 			var group sync.WaitGroup
 			group.Go(func() { q.askObservers(ctx, opened) })
-			q.observe(ctx)
+			scout := &scout{q: q}
+			group.Go(func() { scout.search(ctx) })
+			q.observe(ctx, scout)
 			group.Wait()
 		}
 	}()
@@ -94,11 +96,12 @@ type sight struct {
 	needed bool
 	from   kafka.Offset
 	nodes  []kafka.BrokerID // to ask, the leader first
+	voters []kafka.BrokerID
 	empty  bool             // it joins, and has no metadata yet that could be compared (lineage.go)
 }
 
 // observe pulls what is committed while nobody sends it.
-func (q *Quorum) observe(ctx context.Context) {
+func (q *Quorum) observe(ctx context.Context, scout *scout) {
 	pause := observePauseMin
 	var trusted origin
 	var asked sources
@@ -119,6 +122,7 @@ func (q *Quorum) observe(ctx context.Context) {
 		cancel()
 		trusted = proven
 		asked.told(node, result, began, q.o.Env.Clock.Now())
+		scout.unserved.Store(result != pullServed)
 		if err == nil {
 			pause = observePauseMin
 			continue
@@ -160,6 +164,7 @@ func (c *core) sight() sight {
 	for _, x := range c.store.membership.members {
 		if x.roles&(roleVoter|roleOutgoing) != 0 {
 			add(x.node)
+			s.voters = append(s.voters, x.node)
 		}
 	}
 	if c.store.snapIndex == 0 || len(s.nodes) == 0 {
