@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"slices"
-
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
@@ -56,14 +54,11 @@ func (d *decision) addPartitions(m *MorePartitions, asked int, result *TopicResu
 		result.Warning = d.warnOfCopies(settings, factor)
 	}
 	for index := len(t.Partitions); index < m.Count; index++ {
-		var replicas []kafka.BrokerID
-		if m.Assignments == nil {
-			replicas = d.placement().place(factor)
-		} else {
-			replicas = slices.Clone(m.Assignments[index-len(t.Partitions)])
-			d.placement().noteManual(replicas)
+		var chosen []kafka.BrokerID
+		if m.Assignments != nil {
+			chosen = m.Assignments[index-len(t.Partitions)]
 		}
-		d.emit(d.newPartition(t.ID, index, replicas, minISR))
+		d.emit(placer{t.ID, factor, minISR}.partition(d, index, chosen))
 	}
 	d.added += m.Count - len(t.Partitions)
 	result.ID, result.Partitions, result.ReplicationFactor = t.ID, m.Count, factor

@@ -129,7 +129,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	}
 	d.emit(record)
 	for index := range plan.partitions {
-		d.emit(d.newPartition(id, index, plan.replicas(d, index), settings.EffectiveMinISR(plan.factor)))
+		d.emit(placer{id, plan.factor, settings.EffectiveMinISR(plan.factor)}.partition(d, index, plan.chosen(index)))
 	}
 	d.emitSettings(meta.TopicResource(t.Name), overrides)
 	d.added += plan.partitions
@@ -172,14 +172,12 @@ type plan struct {
 	manual             []Assignment
 }
 
-// replicas returns the brokers of a partition and counts them.
-func (p plan) replicas(d *decision, index int) []kafka.BrokerID {
+// chosen are the brokers that the client has named for a partition, or nil.
+func (p plan) chosen(index int) []kafka.BrokerID {
 	if p.manual == nil {
-		return d.placement().place(p.factor)
+		return nil
 	}
-	replicas := slices.Clone(p.manual[index].Brokers)
-	d.placement().noteManual(replicas)
-	return replicas
+	return p.manual[index].Brokers
 }
 
 func (d *decision) plan(t *NewTopic) (plan, *Error) {

@@ -41,8 +41,8 @@
 //     level on that every registered broker knows, and an operator has finalised.
 //
 // Deviations from Apache Kafka:
-//   - A new partition goes to the brokers with the fewest leaders and replicas, on
-//     different racks where possible. Partitions count, not bytes.
+//   - A new partition is led by the broker that leads the fewest of its topic, and then of
+//     the cluster. A rack that is down gets its copy by a move, when it is back.
 //   - A new partition begins in a leader epoch above those of all deleted topics,
 //     so that clients which know topics by name notice that it is another log.
 //   - When an ISR change is refused because of a member, the partition epoch moves

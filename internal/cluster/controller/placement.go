@@ -11,33 +11,94 @@ import (
 // load counts what each registered broker has, the partitions of this decision
 // included.
 type load struct {
+	// brokers are in a ring in which the racks take turns.
 	brokers []brokerLoad
-	racks   bool // every broker has a rack
+	at      map[kafka.BrokerID]int
+	racks   int           // 1 unless every broker has one
+	topic   kafka.TopicID // what brokerLoad.topic is about
 }
 
 type brokerLoad struct {
-	id                kafka.BrokerID
-	rack              string
-	live              bool
-	draining          bool
-	demoted           bool
-	leaders, replicas int
+	id         kafka.BrokerID
+	rack       string
+	live       bool
+	draining   bool
+	demoted    bool
+	all, topic share
+}
+
+// share is of how many partitions a broker is the first replica, the second, and any.
+type share struct{ leaders, seconds, replicas int }
+
+// add counts the nth replica of a partition.
+func (s *share) add(n int) {
+	s.leaders += btoi(n == 0)
+	s.seconds += btoi(n == 1)
+	s.replicas++
+}
+
+func (b *brokerLoad) add(n int) {
+	b.all.add(n)
+	b.topic.add(n)
 }
 
 // placement returns the decision's load.
 func (d *decision) placement() *load {
-	if d.load != nil {
-		return d.load
-	}
-	d.load = &load{racks: true}
-	for _, b := range d.image.Hosts() {
-		share := d.image.ShareOf(b.ID)
-		d.load.brokers = append(d.load.brokers,
-			brokerLoad{id: b.ID, rack: b.Rack, live: b.IsLive(), draining: d.image.DepartureOf(b.ID).Stage != meta.Staying,
-				demoted: d.image.IsDemoted(b.ID), leaders: share.Preferred, replicas: share.Replicas})
-		d.load.racks = d.load.racks && b.Rack != ""
+	if d.load == nil {
+		d.load = newLoad(d.image)
 	}
 	return d.load
+}
+
+func newLoad(image *meta.Image) *load {
+	l, hosts := &load{at: map[kafka.BrokerID]int{}}, image.Hosts()
+	hasRacks := !slices.ContainsFunc(hosts, func(b *meta.Broker) bool { return b.Rack == "" })
+	sizes, turn := map[string]int{}, map[kafka.BrokerID]int{}
+	for _, b := range hosts {
+		has := image.ShareOf(b.ID)
+		x := brokerLoad{id: b.ID, live: b.IsLive(), draining: image.DepartureOf(b.ID).Stage != meta.Staying,
+			demoted: image.IsDemoted(b.ID), all: share{leaders: has.Preferred, replicas: has.Replicas}}
+		if hasRacks {
+			x.rack = b.Rack
+		}
+		turn[b.ID] = sizes[x.rack]
+		sizes[x.rack]++
+		l.brokers = append(l.brokers, x)
+	}
+	slices.SortFunc(l.brokers, func(a, b brokerLoad) int { return cmp.Or(turn[a.id]-turn[b.id], cmp.Compare(a.rack, b.rack)) })
+	for i, b := range l.brokers {
+		l.at[b.id] = i
+	}
+	l.racks = len(sizes)
+	return l
+}
+
+// placementOf is the decision's load for the next partitions of a topic, which may be new.
+func placementOf(d *decision, topic kafka.TopicID) *load {
+	l := d.placement()
+	if l.topic == topic {
+		return l
+	}
+	l.topic = topic
+	for i := range l.brokers {
+		l.brokers[i].topic = share{}
+	}
+	if t := d.image.TopicByID(topic); t != nil {
+		for _, p := range t.Partitions {
+			for n, id := range p.Target() {
+				l.broker(id).topic.add(n)
+			}
+		}
+	}
+	return l
+}
+
+// broker counts for nothing if it is not registered.
+func (l *load) broker(id kafka.BrokerID) *brokerLoad {
+	if i, ok := l.at[id]; ok {
+		return &l.brokers[i]
+	}
+	return &brokerLoad{}
 }
 
 // usable is how many brokers may get replicas. Those that are away count while
@@ -50,60 +111,80 @@ func (l *load) usable() int {
 	return len(l.brokers)
 }
 
-// count adds a partition. The preferred leader is what counts: who leads at the
-// moment is passing.
-func (l *load) count(at map[kafka.BrokerID]int, replicas []kafka.BrokerID) {
-	for n, id := range replicas {
-		i, ok := at[id]
-		if !ok {
-			continue
-		}
-		l.brokers[i].replicas++
-		if n == 0 {
-			l.brokers[i].leaders++
-		}
-	}
+// placer makes the new partitions of one topic.
+type placer struct {
+	topic          kafka.TopicID
+	factor, minISR int
 }
 
-// place chooses the brokers of one partition: as preferred leader the live one
-// with the fewest leaders, then see fill. factor is at most usable.
+// partition is on the brokers that a client has chosen, if it has.
+func (x placer) partition(d *decision, index int, chosen []kafka.BrokerID) *meta.PartitionRecord {
+	l := placementOf(d, x.topic)
+	if chosen != nil {
+		for n, id := range chosen {
+			l.broker(id).add(n)
+		}
+		return d.newPartition(x.topic, index, slices.Clone(chosen), x.minISR)
+	}
+	p := d.newPartition(x.topic, index, l.place(x.factor), x.minISR)
+	p.Narrowed = owesRack(d, p.Replicas)
+	return p
+}
+
+// owesRack reports whether the planner is to give a rack its copy later. A replica on a broker that is down would cost
+// a copy until then, and with two replicas all writes.
+func owesRack(d *decision, replicas []kafka.BrokerID) bool {
+	l := d.placement()
+	return d.image.FeatureLevel() >= meta.LevelMoves && len(l.racksOf(replicas)) < min(len(replicas), l.racks)
+}
+
+// racksOf counts replicas by rack.
+func (l *load) racksOf(replicas []kafka.BrokerID) map[string]int {
+	racks := map[string]int{}
+	for _, id := range replicas {
+		racks[l.broker(id).rack]++
+	}
+	return racks
+}
+
+// place chooses the brokers of one partition. The topic counts before the cluster: an empty broker would get all of it
+// otherwise. factor is at most usable.
 func (l *load) place(factor int) []kafka.BrokerID {
-	leader := l.least(nil, func(a, b *brokerLoad) int {
-		return cmp.Or(btoi(a.demoted)-btoi(b.demoted), cmp.Compare(a.leaders, b.leaders), cmp.Compare(a.replicas, b.replicas),
-			cmp.Compare(a.id, b.id))
+	leader := slices.MinFunc(l.candidates(nil), func(a, b *brokerLoad) int {
+		return cmp.Or(a.topic.leaders-b.topic.leaders, a.all.leaders-b.all.leaders, a.compareReplicas(b))
 	})
-	leader.leaders++
-	leader.replicas++
-	return l.fill([]kafka.BrokerID{leader.id}, factor)
+	replicas := []kafka.BrokerID{leader.id}
+	if factor > 1 {
+		second := successor(l.candidates(replicas), leader.all.leaders)
+		second.add(1)
+		replicas = append(replicas, second.id)
+	}
+	leader.add(0)
+	return l.fill(replicas, factor)
 }
 
-// fill adds followers until there are factor replicas: live brokers first, then
-// those in a rack that the partition is not in yet, then those with the fewest
-// replicas. Where these are equal, the next ids behind the preferred leader's
-// come first, so that what one broker leads goes to different ones when it dies.
-func (l *load) fill(replicas []kafka.BrokerID, factor int) []kafka.BrokerID {
-	racks := map[string]bool{}
-	for _, b := range l.brokers {
-		if l.racks && slices.Contains(replicas, b.id) {
-			racks[b.rack] = true
-		}
+// successor is the second replica of a broker's nth partition, which leads when that broker stops. The candidates take turns,
+// also across topics. One that is two ahead in this topic is passed over.
+func successor(candidates []*brokerLoad, n int) *brokerLoad {
+	least := slices.MinFunc(candidates, func(a, b *brokerLoad) int { return a.topic.seconds - b.topic.seconds })
+	for candidates[n%len(candidates)].topic.seconds >= least.topic.seconds+2 {
+		n++
 	}
-	behind := func(b *brokerLoad) int { return btoi(b.id < replicas[0]) }
-	for len(replicas) < factor {
-		next := l.least(replicas, func(a, b *brokerLoad) int {
-			return cmp.Or(cmp.Compare(btoi(racks[a.rack]), btoi(racks[b.rack])), btoi(a.demoted)-btoi(b.demoted),
-				cmp.Compare(a.replicas, b.replicas), cmp.Compare(behind(a), behind(b)), cmp.Compare(a.id, b.id))
-		})
-		if next == nil {
-			break
-		}
-		if l.racks {
-			racks[next.rack] = true
-		}
-		next.replicas++
+	return candidates[n%len(candidates)]
+}
+
+// fill adds the candidates with the fewest replicas until there are factor replicas.
+func (l *load) fill(replicas []kafka.BrokerID, factor int) []kafka.BrokerID {
+	for len(replicas) < min(factor, len(l.brokers)) {
+		next := slices.MinFunc(l.candidates(replicas), (*brokerLoad).compareReplicas)
+		next.add(len(replicas))
 		replicas = append(replicas, next.id)
 	}
 	return replicas
+}
+
+func (b *brokerLoad) compareReplicas(other *brokerLoad) int {
+	return cmp.Or(b.topic.replicas-other.topic.replicas, b.all.replicas-other.all.replicas)
 }
 
 // extend adds followers to the replicas of a partition until there are factor
@@ -115,19 +196,19 @@ func (l *load) extend(replicas []kafka.BrokerID, factor int) []kafka.BrokerID {
 	for i := range l.brokers {
 		b := &l.brokers[i]
 		if b.id == replicas[0] {
-			b.leaders--
+			b.all.leaders--
 		}
 		if slices.Contains(out, b.id) && (first < 0 || b.leadsBefore(&l.brokers[first])) {
 			first = i
 		}
 	}
-	l.brokers[first].leaders++
+	l.brokers[first].all.leaders++
 	id := l.brokers[first].id
 	return append([]kafka.BrokerID{id}, without(out, id)...)
 }
 
 func (b *brokerLoad) leadsBefore(other *brokerLoad) bool {
-	return cmp.Or(btoi(b.draining)-btoi(other.draining), b.leaders-other.leaders) < 0
+	return cmp.Or(btoi(b.draining)-btoi(other.draining), b.all.leaders-other.all.leaders) < 0
 }
 
 // rank is lowest for the brokers that get a replica first. One that drains gets one only where nobody else is left, or
@@ -139,19 +220,26 @@ func (b *brokerLoad) rank(leads bool) int {
 	return 2*btoi(b.draining) + btoi(!b.live)
 }
 
-// least returns the first broker of the lowest rank in that order, without those that have the partition already.
-func (l *load) least(taken []kafka.BrokerID, compare func(a, b *brokerLoad) int) *brokerLoad {
-	var best *brokerLoad
+// candidates are the brokers that suit a partition's next replica equally well: by rank, then by the copies that their rack has,
+// and a demoted one last. They are in the order of the ring, from the first replica on.
+func (l *load) candidates(taken []kafka.BrokerID) []*brokerLoad {
+	racks, from := l.racksOf(taken), 0
+	if len(taken) > 0 {
+		from = l.at[taken[0]]
+	}
+	var lowest [3]int
+	list := make([]*brokerLoad, 0, len(l.brokers))
 	for i := range l.brokers {
-		b := &l.brokers[i]
-		if slices.Contains(taken, b.id) {
-			continue
-		}
-		if best == nil || cmp.Or(b.rank(len(taken) == 0)-best.rank(len(taken) == 0), compare(b, best)) < 0 {
-			best = b
+		b := &l.brokers[(from+i)%len(l.brokers)]
+		switch cost := [...]int{b.rank(len(taken) == 0), racks[b.rack], btoi(b.demoted)}; {
+		case slices.Contains(taken, b.id):
+		case len(list) == 0 || slices.Compare(cost[:], lowest[:]) < 0:
+			list, lowest = append(list[:0], b), cost
+		case cost == lowest:
+			list = append(list, b)
 		}
 	}
-	return best
+	return list
 }
 
 func btoi(b bool) int {
@@ -159,15 +247,6 @@ func btoi(b bool) int {
 		return 1
 	}
 	return 0
-}
-
-// noteManual counts replicas that somebody else chose.
-func (l *load) noteManual(replicas []kafka.BrokerID) {
-	at := map[kafka.BrokerID]int{}
-	for i, b := range l.brokers {
-		at[b.id] = i
-	}
-	l.count(at, replicas)
 }
 
 // checkAssignment refuses brokers that a partition cannot have. held are those that have it now.

@@ -272,7 +272,7 @@ type PartitionRecord struct {
 	Regrow int
 	// Move says that the reassignment is the planner's, and why.
 	Move MoveCause
-	// Narrowed: the planner has put the replicas into fewer racks than they had, and spreads them again when it can.
+	// Narrowed: a rack was down when the replicas were placed or replaced. The planner spreads them when it can.
 	Narrowed bool
 }
 
