@@ -64,7 +64,8 @@ func (x moves) disk(sizes bool) (*planner.Disk, error) {
 		return nil, fmt.Errorf("read the free space of %s: %w", n.dir.Path(), err)
 	}
 	d.Free, d.Total = free, total-withheld
-	d.Full = n.dir.Full() && d.Free < n.dir.Wanted()
+	d.Wanted = n.dir.Wanted()
+	d.Full = n.dir.Full() && d.Free < d.Wanted
 	if !sizes {
 		return d, nil
 	}

@@ -28,7 +28,7 @@ one. Then choose a new name with --as, or stop those clients and add --force.
 First stop consumers that were started while the topic was gone and choose their partitions
 themselves (assign): they would begin at auto.offset.reset, and commit that.
 
-Afterwards retention and compaction wait for as long as the topic was deleted.`
+Afterwards retention.ms and compaction wait for as long as the topic was deleted.`
 
 var errNotUndeleted = errors.New("the topic was not undeleted")
 

@@ -32,13 +32,13 @@ type Deletion struct {
 // Fate is what deleting and undeleting have left on a topic. For most it is the zero value.
 type Fate struct {
 	Deleted *Deletion // nil: it is not
-	// HeldUntil is when retention and compaction go on after an undelete; 0: they do. A record ends it, not the time.
+	// HeldUntil is when retention.ms and compaction go on after an undelete; 0: they do. A record ends it, not the time.
 	HeldUntil kafka.Timestamp
 	// Restored: it was undeleted once, so its groups may have offsets under another name.
 	Restored bool
 }
 
-// IsHeld reports whether no records of the topic may be removed.
+// IsHeld reports whether the topic is spared retention by age and compaction.
 func (f Fate) IsHeld() bool { return f.Deleted != nil || f.HeldUntil != 0 }
 
 func (f Fate) equal(g Fate) bool {

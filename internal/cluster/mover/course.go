@@ -68,7 +68,7 @@ func planOf(in planner.Input) *planner.Plan {
 
 func (c *Course) commands(s Sight, plan *planner.Plan) (list []controller.Command) {
 	c.watch = c.watch.After(plan, s.Now)
-	var cramped []kafka.BrokerID
+	var cramped map[kafka.BrokerID]int64
 	if plan != nil {
 		list, cramped = moves(s.Image, plan), plan.Cramped
 	}
@@ -101,7 +101,7 @@ func removals(s Sight) (list []controller.Command) {
 	return list
 }
 
-func (c *Course) purges(s Sight, cramped []kafka.BrokerID) []controller.Command {
+func (c *Course) purges(s Sight, cramped map[kafka.BrokerID]int64) []controller.Command {
 	if s.Image.DeletedVolume().Topics == 0 || policy.Pauses(s.Image.Config(meta.ClusterResource())) {
 		return nil
 	}

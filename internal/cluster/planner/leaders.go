@@ -33,13 +33,18 @@ func (l *layout) evenLeaders(c class, open []*host) {
 	for _, h := range open {
 		all += h.leaders[c]
 	}
+	for rest := l.parts; len(rest) > 0; {
+		n := len(rest[0].topic.Partitions)
+		evenTopic(rest[:n], c, all/len(open))
+		rest = rest[n:]
+	}
 	for i := range l.parts {
 		p := &l.parts[i]
 		if p.class != c || !p.isFree() {
 			continue
 		}
 		lacks := func(h *host) bool { return h.leaders[c] < all/len(open) && p.mayLead(h) }
-		if n := slices.IndexFunc(p.to, lacks); n > 0 && p.to[0].leaders[c] > all/len(open) { // most go straight to where they lack
+		if n := slices.IndexFunc(p.to, lacks); n > 0 && p.to[0].leaders[c] > all/len(open) { // straight to where they lack
 			p.prefer(p.to[n])
 		}
 		r.led[p.to[0]] = append(r.led[p.to[0]], p)
@@ -52,6 +57,34 @@ func (l *layout) evenLeaders(c class, open []*host) {
 		}
 		if !r.pass(most) {
 			rest = slices.DeleteFunc(rest, func(h *host) bool { return r.even[h] })
+		}
+	}
+}
+
+// evenTopic passes leaderships from brokers above the mean to those below it, as far as that evens out one topic, too.
+// Otherwise a new broker would lead all of the first topics, and none of the others.
+func evenTopic(parts []part, c class, mean int) {
+	leads := map[*host]int{}
+	for i := range parts {
+		if parts[i].class == c {
+			leads[parts[i].to[0]]++
+		}
+	}
+	for i := range parts {
+		p := &parts[i]
+		from, to := p.to[0], p.to[0]
+		if p.class != c || from.leaders[c] <= mean || !p.isFree() {
+			continue
+		}
+		for _, h := range p.to[1:] {
+			if h.leaders[c] < mean && leads[h] < leads[to] && p.mayLead(h) {
+				to = h
+			}
+		}
+		if leads[from]-leads[to] >= 2 {
+			leads[from]--
+			leads[to]++
+			p.prefer(to)
 		}
 	}
 }

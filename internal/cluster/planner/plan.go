@@ -33,6 +33,7 @@ type Replica struct {
 type Disk struct {
 	Free, Total int64
 	Full        bool         // it takes no writes
+	Wanted      int64        // the free bytes with which a full disk takes writes again; 0 from an older broker
 	LacksFiles  bool         // logs stay closed for the limit of open files
 	Applied     kafka.Offset // the metadata that its logs were brought to before it looked
 	Topics      []TopicSizes // only where they were asked for
@@ -114,8 +115,8 @@ type Plan struct {
 	Stuck   []Stuck
 	// WaitsFor is the broker that holds a balance up; NoBroker: none does.
 	WaitsFor kafka.BrokerID
-	// Cramped are the brokers that could take the replica of a dead one, if they had room.
-	Cramped []kafka.BrokerID
+	// Cramped are the brokers that could take the replica of a dead one, if they had so many bytes more.
+	Cramped map[kafka.BrokerID]int64
 
 	layout *layout
 }

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// IsCrowded reports whether deleted topics have to leave the disk.
+// IsCrowded reports whether deleted topics have to leave the disk, if that relieves it.
 func (d *Disk) IsCrowded(s config.Growth) bool {
 	return d.Full || d.Total > 0 && d.Used() > d.share(s.PurgeFill)
 }
@@ -34,19 +34,18 @@ func Expired(image *meta.Image, now kafka.Timestamp) Purge {
 
 // Crowding are the deleted topics that the first broker in need has to lose, the oldest first. cramped is Plan.Cramped.
 // Only reports from the metadata offset since count: an older one would not show what the last purge has freed.
-func Crowding(in Input, cramped []kafka.BrokerID, since kafka.Offset) Purge {
+func Crowding(in Input, cramped map[kafka.BrokerID]int64, since kafka.Offset) Purge {
 	image, disks := in.Image, in.Disks
 	for _, id := range slices.Sorted(maps.Keys(disks)) {
-		var purge Purge
-		switch d := disks[id]; {
-		case d.Applied < since:
-		case d.IsCrowded(in.Settings):
-			excess := d.Used() - d.share(in.Settings.PurgeFill)
-			purge = Purge{oldestWith(image, d, excess), fmt.Sprintf("the disk of broker %d is %d %% full", id, d.Percent())}
-		case slices.Contains(cramped, id):
-			purge = Purge{oldestWith(image, d, 1), fmt.Sprintf("broker %d needs the room for the replicas of a dead broker", id)}
+		d := disks[id]
+		if d.Applied < since {
+			continue
 		}
-		if d := disks[id]; len(purge.Topics) == 0 && d.LacksFiles && d.Applied >= since {
+		purge := Purge{relieving(in, d), fmt.Sprintf("the disk of broker %d is %d %% full", id, d.Percent())}
+		if len(purge.Topics) == 0 && cramped[id] > 0 {
+			purge = Purge{oldestWith(image, d, cramped[id]), fmt.Sprintf("broker %d needs the room for the replicas of a dead broker", id)}
+		}
+		if len(purge.Topics) == 0 && d.LacksFiles {
 			purge = Purge{oldestOn(image, id), fmt.Sprintf("broker %d has reached its limit of open files", id)}
 		}
 		if len(purge.Topics) > 0 {
@@ -54,6 +53,22 @@ func Crowding(in Input, cramped []kafka.BrokerID, since kafka.Offset) Purge {
 		}
 	}
 	return Purge{}
+}
+
+// relieving are the deleted topics without which a disk is not crowded, or else takes writes again.
+func relieving(in Input, d *Disk) []*meta.Topic {
+	if !d.IsCrowded(in.Settings) {
+		return nil
+	}
+	forWrites := int64(1)
+	if d.Full {
+		forWrites = max(1, d.Wanted-d.Free)
+	}
+	list := oldestWith(in.Image, d, max(forWrites, d.Used()-d.share(in.Settings.PurgeFill)))
+	if len(list) == 0 && d.Full {
+		return oldestWith(in.Image, d, forWrites)
+	}
+	return list
 }
 
 // Percent is how full the disk is; 0 if that is not known.
@@ -64,7 +79,7 @@ func (d *Disk) Percent() int {
 	return int(100 * float64(d.Used()) / float64(d.Total))
 }
 
-// oldestWith are the oldest deleted topics that have bytes on a disk, until they have so many together. It is at least one.
+// oldestWith are the oldest deleted topics that have so many bytes on a disk together; none if all have fewer.
 func oldestWith(image *meta.Image, d *Disk, bytes int64) (list []*meta.Topic) {
 	sizes := d.sizes()
 	for _, t := range image.DeletedTopics() {
@@ -74,6 +89,15 @@ func oldestWith(image *meta.Image, d *Disk, bytes int64) (list []*meta.Topic) {
 		list = append(list, t)
 		if bytes -= sizes[t.ID]; bytes <= 0 {
 			break
+		}
+	}
+	if bytes > 0 {
+		return nil
+	}
+	for n := len(list) - 2; n >= 0; n-- { // 1 MB need not go with the 50 GB that make the room
+		if size := sizes[list[n].ID]; bytes+size <= 0 {
+			bytes += size
+			list = slices.Delete(list, n, n+1)
 		}
 	}
 	return list

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// spread gives partitions more racks: those that a replacement has narrowed, and in a balance all. An operator may have
+// spread gives partitions more racks: those that were narrowed while a rack was down, and in a balance all. An operator may have
 // chosen the racks of the others.
 func (l *layout) spread(all bool) {
 	racks, reach := racksOf(l.hosts), l.openRacks()

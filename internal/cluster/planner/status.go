@@ -247,7 +247,7 @@ func (p *Plan) Refusal(brokers []kafka.BrokerID) string {
 type Deletions struct {
 	// KeptForMs is how long a topic that is deleted now is kept; 0: not at all.
 	KeptForMs int64 `json:"kept_for_ms"`
-	// Crowded are the brokers from whose disks deleted topics are purged at once.
+	// Crowded are the brokers from whose disks deleted topics may be purged at once.
 	Crowded []kafka.BrokerID `json:"crowded_brokers"`
 	Topics  []DeletedTopic   `json:"topics"`
 }

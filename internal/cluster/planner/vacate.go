@@ -149,8 +149,8 @@ func (l *layout) whyNone(p *part, chosen []*host, s Stuck, plan *Plan) Stuck {
 			waited = h.id
 		case h.takes():
 			s.Why = NoRoom
-			if p.urgency() <= onDead && !slices.Contains(plan.Cramped, h.id) {
-				plan.Cramped = append(plan.Cramped, h.id)
+			if p.urgency() <= onDead && p.Leader != kafka.NoBroker {
+				plan.noteCramped(h.id, h.used+p.size-h.disk.share(max(repairFill, l.in.Settings.MoveFill)))
 			}
 		}
 	}
@@ -158,6 +158,16 @@ func (l *layout) whyNone(p *part, chosen []*host, s Stuck, plan *Plan) Stuck {
 		s.Why, s.Broker = BrokerAway, waited
 	}
 	return s
+}
+
+// noteCramped keeps the least that a broker lacks for any replica.
+func (p *Plan) noteCramped(id kafka.BrokerID, lacks int64) {
+	if p.Cramped == nil {
+		p.Cramped = map[kafka.BrokerID]int64{}
+	}
+	if least, noted := p.Cramped[id]; lacks > 0 && (!noted || lacks < least) {
+		p.Cramped[id] = lacks
+	}
 }
 
 // whyNarrow says why no broker in a rack that the target lacks takes a replica.

@@ -13,7 +13,13 @@ func TestInForce_HoldsWhatIsOrWasDeleted(t *testing.T) {
 		topic := &meta.Topic{Configs: map[string]string{"retention.ms": "5", "retention.bytes": "5", "delete.retention.ms": "5"},
 			Fate: fate}
 		s, doubts := policy.InForce(config.Default(), topic)
-		removes := s.RetentionMs == 5 || s.RetentionBytes == 5 || s.DeleteRetentionMs == 5 || s.MinCompactionLagMs == 0
+		removes := s.RetentionMs == 5 || s.DeleteRetentionMs == 5 || s.MinCompactionLagMs == 0
+		if (s.RetentionBytes == 5) != (fate.Deleted == nil) {
+			t.Errorf("%+v: retention.bytes is %d", fate, s.RetentionBytes)
+		}
+		if paused, _ := policy.InForce(config.Default().Holding("paused"), topic); paused.RetentionBytes != -1 {
+			t.Errorf("%+v: retention.bytes counts during a pause", fate)
+		}
 		if want := fate.Deleted == nil && fate.HeldUntil == 0; removes != want || len(doubts) > 0 {
 			t.Errorf("%+v: %+v, %v", fate, s, doubts)
 		}

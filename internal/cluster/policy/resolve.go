@@ -16,12 +16,18 @@ func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Top
 	return settings
 }
 
-// InForce is TopicInForce for a topic of the metadata. Nothing is removed from one that is deleted, or was lately.
+// InForce is TopicInForce for a topic of the metadata. Nothing is removed from one that is deleted. After an undelete only
+// retention.bytes counts for a while: the records have aged meanwhile, but have not become more.
 func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
-	if t.IsHeld() {
-		b = b.Holding("the topic is deleted, or was lately")
+	settings, doubts := b.TopicInForce(t.Configs)
+	if !t.IsHeld() {
+		return settings, doubts
 	}
-	return b.TopicInForce(t.Configs)
+	held, _ := b.Holding("the topic is deleted, or was lately").TopicInForce(t.Configs) // the same doubts
+	if t.Deleted == nil {
+		held.RetentionBytes = settings.RetentionBytes
+	}
+	return held, doubts
 }
 
 // Settings are those of a broker with that file, once it has applied the image.

@@ -286,7 +286,7 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 	if old == nil {
 		return o
 	}
-	o.anew = all || old.again || old.held != e.held || !maps.Equal(old.configs, e.configs)
+	o.anew = all || old.again || old.held != e.held || old.deleted != e.deleted || !maps.Equal(old.configs, e.configs)
 	for i, p := range old.partitions {
 		switch {
 		case p == nil || i >= n:

@@ -16,7 +16,7 @@ import (
 // keeping is whether a deletion can be undone. The zero value: it cannot.
 type keeping struct {
 	For time.Duration
-	// Crowded are brokers with replicas of the topic from whose disks deleted topics are purged at once.
+	// Crowded are brokers with replicas of the topic from whose disks deleted topics may be purged at once.
 	Crowded []kafka.BrokerID
 	// Unknown says why nothing can be promised.
 	Unknown string
