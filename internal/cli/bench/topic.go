@@ -100,7 +100,7 @@ func (t *topic) look(ctx context.Context) error {
 	if err := cmp.Or(err, ends.Error()); err != nil {
 		return err
 	}
-	t.replicas, t.ends = about.Partitions.NumReplicas(), map[int32]int64{}
+	t.replicas, t.ends = connect.ArrivalsIn(ctx, t.app.Client, about).Factor(about), map[int32]int64{}
 	for partition, end := range ends[t.name] {
 		t.ends[partition] = end.Offset
 	}

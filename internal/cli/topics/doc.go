@@ -15,6 +15,7 @@
 //	topic_undelete.go    topic undelete
 //	topic_purge.go       topic purge
 //	topic_copies.go      topic alter --replicas
+//	topic_intended.go    the replicas that partitions keep when their moves are done
 //	topic_move.go        topic move
 //	topic_move_wait.go   topic move: sizes, and --wait
 //	topic_elect.go       topic elect

@@ -299,13 +299,13 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 	if a.Format != command.FormatText { // which does not say what is in sync
 		absent = connect.AskCondition(ctx, a.App).Absent
 	}
-	list := []listedTopic{}
+	list, arrivals := []listedTopic{}, connect.ArrivalsIn(ctx, a.Client, details.Sorted()...)
 	var firstErr error
 	for _, d := range details.Sorted() {
 		if d.IsInternal && !internal && !slices.Contains(names, d.Topic) {
 			continue
 		}
-		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: d.Partitions.NumReplicas(), Internal: d.IsInternal}
+		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: arrivals.Factor(d), Internal: d.IsInternal}
 		if d.ID != (kadm.TopicID{}) {
 			t.ID = kafka.UUID(d.ID).String()
 		}
@@ -314,7 +314,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 			firstErr = command.CmpOr(firstErr, fmt.Errorf("%s: %w", d.Topic, d.Err))
 		}
 		for _, p := range d.Partitions {
-			if len(verdict.InSync(p.ISR, absent)) < len(p.Replicas) {
+			if verdict.IsUnderReplicated(p.Replicas, verdict.InSync(p.ISR, absent), arrivals.Of(d.Topic, p.Partition, p.Replicas)) {
 				t.UnderReplicated++
 			}
 		}

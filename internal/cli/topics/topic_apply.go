@@ -37,7 +37,8 @@ in the file are left to "user apply".
 Topics and settings that are not in the file stay as they are. Nothing is deleted, and a topic
 with more partitions than in the file is an error. The broker checks everything first; if it
 refuses anything, nothing is changed. If a higher min.insync.replicas needs new replicas, run
-the command again once they are in sync.`
+the command again once they are in sync. A partition that is moving counts with the replicas
+that it will keep, so an unchanged file changes nothing, also while a broker is down.`
 
 func (a *App) topicApplyCommand() *cobra.Command {
 	var file string
@@ -291,10 +292,15 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 		return nil, nil, err
 	}
 	var names []string
+	factors := map[string]int{}
 	for _, w := range wanted {
 		if all.Has(w.Topic) {
 			names = append(names, w.Topic)
+			factors[w.Topic] = int(w.Replicas)
 		}
+	}
+	if all, err = intendedTopics(ctx, a, all, factors); err != nil {
+		return nil, nil, err
 	}
 	var configs kadm.ResourceConfigs
 	if len(names) > 0 {
@@ -314,8 +320,8 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 		case err != nil:
 		case w.Partitions > 0 && int(w.Partitions) < len(has.Partitions):
 			err = fmt.Errorf("it has %d partitions, and the file says %d: the number of partitions cannot be reduced", len(has.Partitions), w.Partitions)
-		case int(w.Replicas) > len(brokers):
-			err = fmt.Errorf("the file says %d replicas, but the cluster has only %d brokers", w.Replicas, len(brokers))
+		case !spread.canResize(has, int(w.Replicas)):
+			err = fmt.Errorf("the file says %d replicas, but the cluster has only %d brokers that run", w.Replicas, len(brokers))
 		default:
 			t.before = plan.SettingsFrom(resource.Configs)
 			t.steps, t.changes = a.alterSteps(adm, w, has, resource.Configs, spread)

@@ -24,8 +24,12 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 	if err != nil {
 		return err
 	}
-	if o.replicas > len(brokers) {
-		return command.Usagef("--replicas %d: the cluster has only %d brokers", o.replicas, len(brokers))
+	wanted := map[string]int{}
+	for _, name := range names {
+		wanted[name] = o.replicas
+	}
+	if all, err = intendedTopics(ctx, a, all, wanted); err != nil {
+		return err
 	}
 	if o.replicas == 1 {
 		a.warnOneCopy(len(brokers))
@@ -40,6 +44,9 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 			err = command.CmpOr(err, kerr.UnknownTopicOrPartition)
 			list, firstErr = append(list, failed(name, err, "")), command.CmpOr(firstErr, err)
 			continue
+		}
+		if !spread.canResize(t, o.replicas) {
+			return command.Usagef("--replicas %d: the cluster has only %d brokers that run", o.replicas, len(brokers))
 		}
 		r := topicResult{Topic: name, Result: "nothing-to-do", Detail: fmt.Sprintf("every partition has %d replica(s)", o.replicas)}
 		if had := spread.resizeTopic(t, o.replicas, &q); had > 0 {
@@ -84,6 +91,10 @@ func goingBrokers(ctx context.Context, a *App) func() map[int32]bool {
 		going := map[int32]bool{}
 		for _, m := range members {
 			going[int32(m.ID)] = m.Stage == "draining" || m.Stage == "leaving"
+			if m.Broker && m.Fenced && m.Rack != "" {
+				a.Talk("warning: broker %d in rack %s is down, and gets no new replica: when it is back, `holdfast cluster balance` "+
+					"spreads partitions over the racks", m.ID, command.Clean(m.Rack))
+			}
 		}
 		return going
 	})
@@ -105,6 +116,16 @@ func newSpread(brokers kadm.BrokerDetails, topics kadm.TopicDetails, going func(
 		}
 	}
 	return s
+}
+
+// canResize reports whether a running broker is left for each replica that the topic lacks.
+func (s *spread) canResize(t kadm.TopicDetail, n int) bool {
+	for _, p := range t.Partitions {
+		if len(p.Replicas)+len(without(s.live, p.Replicas)) < n {
+			return false
+		}
+	}
+	return true
 }
 
 // resizeTopic asks for n replicas of each partition of a topic. It returns how many one

@@ -231,7 +231,7 @@ func knownFromBefore(ctx context.Context, open []connect.Door) string {
 }
 
 // withOffsets describes the topics with the first and the last offset of every partition, and the rate of the last minute.
-// The three questions go at once, or a leader that does not answer the first would leave no time for the others.
+// The questions go at once, or a leader that does not answer the first would leave no time for the others.
 func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string, details kadm.TopicDetails, unknown *unknowns) (
 	[]DescribedTopic, error) {
 	partitions := 0
@@ -244,6 +244,8 @@ func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string,
 	var failed [2]error
 	var all sync.WaitGroup
 	since := a.Streams.Clock.Now().Add(-recentWrites).UnixMilli()
+	var arrivals connect.Arrivals
+	all.Go(func() { arrivals = connect.ArrivalsIn(short, a.Client, details.Sorted()...) })
 	all.Go(func() { starts, failed[0] = adm.ListStartOffsets(short, names...) })
 	all.Go(func() { recent, _ = adm.ListOffsetsAfterMilli(short, since, names...) })
 	all.Go(func() { ends, failed[1] = adm.ListEndOffsets(short, names...) })
@@ -256,6 +258,7 @@ func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string,
 	list := make([]DescribedTopic, len(names))
 	for i, name := range names {
 		list[i] = DescribeTopic(details[name], starts, ends)
+		list[i].ReplicationFactor = arrivals.Factor(details[name])
 		list[i].rateOf(recent)
 	}
 	unknown.addOffsets(list, recent)

@@ -139,20 +139,24 @@ func (o topicMove) plan(t placing, sizes map[int32]int64) (list []topicResult, q
 		p := t.Partitions[index]
 		move, isMoving := t.moves[index]
 		away := without(without(o.to, t.running), p.Replicas)
-		r := topicResult{Topic: t.Topic, Partition: &index, Result: "moving", Detail: fmt.Sprintf("brokers %v -> %v", p.Replicas, o.to)}
+		target := p.Replicas
+		if isMoving {
+			target = without(move.Replicas, move.RemovingReplicas)
+		}
+		r := topicResult{Topic: t.Topic, Partition: &index, Result: "moving", Detail: fmt.Sprintf("brokers %v -> %v", target, o.to)}
 		if n := sizes[index] * int64(len(without(o.to, p.Replicas))); n > 0 {
 			r.Detail += ", " + command.BytesText(n) + " to copy"
 		}
 		switch {
-		case isMoving && slices.Equal(without(move.Replicas, move.RemovingReplicas), o.to):
+		case isMoving && slices.Equal(target, o.to):
 			r.Detail = fmt.Sprintf("it is on its way to brokers %v already", o.to)
 		case len(away) > 0:
 			return nil, nil, command.Usagef("--to: %d is down, unknown or only a controller; the brokers that can take replicas are %v",
 				away[0], t.running)
-		case len(o.to) < len(p.Replicas):
-			return nil, nil, command.Usagef("--to names %d broker(s), but partition %d has %d replicas. If it is moving, wait until "+
-				"that is done, or use --cancel; to keep fewer copies, use topic alter --replicas", len(o.to), index, len(p.Replicas))
-		case slices.Equal(p.Replicas, o.to):
+		case len(o.to) < len(target):
+			return nil, nil, command.Usagef("--to names %d broker(s), but partition %d has %d replicas; "+
+				"to keep fewer copies, use topic alter --replicas", len(o.to), index, len(target))
+		case slices.Equal(target, o.to):
 			r.Result, r.Detail = "nothing-to-do", fmt.Sprintf("it is on brokers %v", o.to)
 		case o.dryRun:
 			r.Result = "would-move"

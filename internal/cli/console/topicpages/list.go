@@ -135,11 +135,15 @@ func arrivalsFor(r *console.Request) func() connect.Arrivals {
 	})
 }
 
-// factor is the number of replicas of the partition that has the fewest.
+// factor is the number of replicas of the partition that has the fewest, once moves are done.
 func (t topic) factor() (least int) {
 	for i, p := range t.partitions {
-		if i == 0 || len(p.Replicas) < least {
-			least = len(p.Replicas)
+		target := p.Replicas
+		if len(p.ISR) < len(p.Replicas) && t.arrivals != nil {
+			target = t.arrivals().Target(t.name, p.Partition, p.Replicas)
+		}
+		if i == 0 || len(target) < least {
+			least = len(target)
 		}
 	}
 	return least

@@ -1,0 +1,112 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+)
+
+// intendedTopics is all, but each topic of which so many replicas are wanted has those that it keeps when its moves are done.
+func intendedTopics(ctx context.Context, a *App, all kadm.TopicDetails, wanted map[string]int) (kadm.TopicDetails, error) {
+	all = maps.Clone(all)
+	var doubtful kadm.TopicsSet
+	for name, n := range wanted {
+		t := all[name]
+		differs := func(p kadm.PartitionDetail) bool { return len(p.Replicas) != n }
+		if n > 0 && (connect.MayMove(t) || slices.ContainsFunc(t.Partitions.Sorted(), differs)) {
+			doubtful.Add(name, t.Partitions.Numbers()...)
+			t.Partitions = maps.Clone(t.Partitions)
+			all[name] = t
+		}
+	}
+	const tries = 5
+	err := errors.New("their replicas keep changing; try again")
+	for try := 0; try < tries && len(doubtful) > 0; try++ {
+		switch failed := learnTargets(ctx, a, doubtful, all); {
+		case errors.Is(failed, kerr.ClusterAuthorizationFailed):
+			assumeMoves(a, doubtful, all, wanted)
+			return all, nil
+		case failed != nil:
+			err = failed
+		}
+	}
+	if len(doubtful) > 0 {
+		return nil, fmt.Errorf("find out which partitions of %s are moving: %w", command.SomeNames(doubtful.Topics()), err)
+	}
+	return all, nil
+}
+
+// learnTargets takes the partitions out of doubtful whose replicas it has put into all. One that is not listed as moving may
+// have been a moment earlier or later, so the same broker is asked for its replicas before and after.
+func learnTargets(ctx context.Context, a *App, doubtful kadm.TopicsSet, all kadm.TopicDetails) error {
+	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, a.Client)
+	if err != nil {
+		return err
+	}
+	broker := a.Client.Broker(int(cluster.ControllerID))
+	before, err := replicasAt(ctx, broker, doubtful.Topics())
+	if err != nil {
+		return err
+	}
+	moves, err := connect.ListArrivals(ctx, broker)
+	if err != nil {
+		return err
+	}
+	after, err := replicasAt(ctx, broker, doubtful.Topics())
+	if err != nil {
+		return err
+	}
+	doubtful.Each(func(topic string, index int32) {
+		_, isMoving := moves[topic][index]
+		if now := after[topic][index]; isMoving || len(now) > 0 && slices.Equal(now, before[topic][index]) {
+			p := all[topic].Partitions[index]
+			p.Replicas = moves.Target(topic, index, now)
+			all[topic].Partitions[index] = p
+			doubtful.Delete(topic, index)
+		}
+	})
+	return nil
+}
+
+func replicasAt(ctx context.Context, broker kmsg.Requestor, topics []string) (map[string]map[int32][]int32, error) {
+	q := kmsg.NewPtrMetadataRequest()
+	for _, name := range topics {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	answer, err := q.RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	replicas := map[string]map[int32][]int32{}
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			command.Put(replicas, command.Deref(t.Topic), p.Partition, p.Replicas)
+		}
+	}
+	return replicas, nil
+}
+
+// assumeMoves is for a user who may not list moves, and so may not begin any: what looks like a move counts as one.
+func assumeMoves(a *App, doubtful kadm.TopicsSet, all kadm.TopicDetails, wanted map[string]int) {
+	assumed := 0
+	doubtful.Each(func(topic string, index int32) {
+		if p := all[topic].Partitions[index]; len(p.Replicas) > max(wanted[topic], len(p.ISR)) {
+			p.Replicas = p.Replicas[:wanted[topic]]
+			all[topic].Partitions[index] = p
+			assumed++
+		}
+	})
+	if assumed > 0 {
+		a.Talk("warning: %d partition(s) have more replicas than asked for, and seem to be moving: they are left as they are. "+
+			"It takes Describe on the cluster to be sure", assumed)
+	}
+}
