@@ -1,7 +1,9 @@
 package config
 
 import (
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -11,6 +13,7 @@ var pathKeys = []string{"log.dirs", "log.dir", "broker.secret.file"}
 
 var (
 	drive    = regexp.MustCompile(`^[A-Za-z]:`)
+	comment  = regexp.MustCompile(`[ \t](#|// )`)
 	variable = regexp.MustCompile(`\$[A-Za-z_{(]|%[A-Za-z_]+%`)
 )
 
@@ -21,12 +24,30 @@ const quoteMarks = "\"'`“”„‘’«»"
 func remark(value string) string {
 	value = strings.TrimSpace(value)
 	switch {
-	case strings.Contains(value, " #") || strings.Contains(value, "\t#"):
+	case comment.MatchString(value):
 		return "a comment must be on its own line; here it is part of the value"
 	case value != "" && (strings.ContainsAny(value[:1], quoteMarks) || strings.Trim(value, quoteMarks) != value):
 		return "quotes are part of the value here; remove them"
 	}
 	return ""
+}
+
+// Remark tells of quotes or a comment in a value that is taken as it is written. It never repeats the value. Empty: it has none.
+func (s Setting) Remark() string {
+	if strings.HasSuffix(s.Key, "jaas.config") { // it has quotes and comments of its own
+		return ""
+	}
+	return remark(s.Value)
+}
+
+// remarksOn is Remark for the settings of a broker that starts: broker.rack="a" is another rack than broker.rack=a.
+func remarksOn(static, origins map[string]string) (warnings []Warning) {
+	for _, key := range slices.Sorted(maps.Keys(static)) {
+		if why := (Setting{Key: key, Value: static[key]}).Remark(); why != "" && !slices.Contains(pathKeys, key) {
+			warnings = append(warnings, Warning{Key: key, Origin: origins[key], Text: why})
+		}
+	}
+	return warnings
 }
 
 // misreadPath tells why a path is hardly the one that was meant. Empty: it may be.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -145,6 +146,8 @@ func judge(s Setting) Finding {
 		f.Value = ""
 	}
 	switch c.Fate {
+	case Accepted:
+		f.Text = cmp.Or(f.Text, s.Remark())
 	case Ignored:
 		f.Verdict = VerdictIgnored
 		f.Text = strings.TrimPrefix(c.Warning, WithoutEffect)

@@ -54,6 +54,7 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 		return nil, nil, errors.Join(unread)
 	}
 	static, warnings, origins := merge(Sources{File: file, Env: env, Flags: s.Flags})
+	remarks := remarksOn(static, origins) // before secrets take the place of their placeholders
 	resolved, refused := resolveProviders(static, s)
 	if len(refused) > 0 { // the other settings would be judged by the texts of placeholders
 		return nil, warnings, joinRefusals(refused, origins)
@@ -73,7 +74,7 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 	if len(refused) == 0 {
 		b.SuggestOthers = suggestingOthers(slices.Concat([][]Setting{file}, fromEnv(env), [][]Setting{s.Flags}))
 		b.Container = script.made
-		return b, warnings, nil
+		return b, append(warnings, remarks...), nil
 	}
 	for _, e := range refused {
 		e.explain(static[e.Key])

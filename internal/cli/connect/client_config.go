@@ -200,6 +200,11 @@ func (a *App) PropertiesIn(name string) ([]string, error) {
 		return secures || slices.ContainsFunc(clientOptions, func(o clientOption) bool { return o.name == key })
 	}
 	settings, err := config.ParseProperties(data)
+	for _, s := range settings {
+		if why := s.Remark(); why != "" && hasEffect(s.Key) {
+			a.Talk("warning: %s %s: %s: %s", name, s.Origin, s.Key, why)
+		}
+	}
 	if err == nil {
 		settings, err = config.ResolveClient(config.Sources{File: settings, Env: a.Streams.Env, ReadFile: command.ReadProvided}, hasEffect)
 	}

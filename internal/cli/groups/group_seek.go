@@ -197,14 +197,14 @@ func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, s 
 
 // seekTo is --to.
 func (a *app) seekTo(ctx context.Context, adm *kadm.Client, o groupSeek, s plan.Standing) (plan.Offsets, error) {
-	r, err := position.ParseOffsets(o.to, a.Streams.Clock.Now())
-	if err == nil && r.To.Kind != position.PointNone {
-		err = fmt.Errorf("expected a single position, not a range")
-	}
+	to, err := position.ParseTarget(o.to, a.Streams.Clock.Now())
 	if err != nil {
 		return nil, command.Usagef("--to %s: %v", o.to, err)
 	}
-	return s.At(ctx, adm, r.From, o.topics)
+	if to.Date() != "" {
+		a.Talk("the target is the first record at or after %s", to.Date())
+	}
+	return s.At(ctx, adm, to, o.topics)
 }
 
 // readOffsets reads the offsets that a file has for a group.
@@ -214,7 +214,7 @@ func (a *app) readOffsets(name, group string) (map[string]map[int32]int64, error
 	if err != nil {
 		return nil, fmt.Errorf("--from-file: %w", err)
 	}
-	found, err := offsetsOfGroup(string(data), group)
+	found, err := offsetsOfGroup(string(data), group, a.Talk)
 	if err != nil {
 		return nil, command.Usagef("--from-file %s %v", name, err)
 	}

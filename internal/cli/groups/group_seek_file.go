@@ -1,7 +1,10 @@
 package groups
 
 import (
+	"cmp"
+	"encoding/csv"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,28 +17,39 @@ type offsetRow struct {
 	group, topic, partition, offset string
 }
 
-// splitOffsetRow reads from the right: only the name of a group can contain a separator.
+// splitOffsetRow goes by the last separator in the line: only the name of a group can contain another.
 func splitOffsetRow(line string) (row offsetRow, ok bool) {
-	for _, field := range []*string{&row.offset, &row.partition, &row.topic} {
-		line = strings.TrimRight(line, command.CsvCommas) // a spreadsheet may add empty columns
-		at := strings.LastIndexAny(line, command.CsvCommas)
-		*field = strings.TrimSpace(strings.ReplaceAll(line[at+1:], `"`, ""))
-		line = line[:max(at, 0)]
+	at := strings.LastIndexAny(line, command.CsvCommas)
+	if at < 0 {
+		return row, false
 	}
-	row.group = strings.TrimSpace(line)
-	if g := row.group; len(g) >= 2 && g[0] == '"' && g[len(g)-1] == '"' {
-		row.group = strings.ReplaceAll(g[1:len(g)-1], `""`, `"`)
+	r := csv.NewReader(strings.NewReader(line))
+	r.Comma, r.TrimLeadingSpace = rune(line[at]), line[at] != '\t'
+	fields, err := r.Read()
+	for len(fields) > 0 && fields[len(fields)-1] == "" { // a spreadsheet may add empty columns
+		fields = fields[:len(fields)-1]
 	}
+	if len(fields) == 3 {
+		fields = slices.Insert(fields, 0, "")
+	}
+	if err != nil || len(fields) != 4 {
+		return row, false
+	}
+	if line[0] != '"' {
+		fields[0] = strings.TrimSpace(fields[0])
+	}
+	row = offsetRow{fields[0], strings.TrimSpace(fields[1]), strings.TrimSpace(fields[2]), strings.TrimSpace(fields[3])}
 	return row, row.topic != ""
 }
 
 // offsetsOfGroup reads the rows that name the group, or no group. Those of another group would
 // make this one skip records.
-func offsetsOfGroup(text, group string) (map[string]map[int32]int64, error) {
+func offsetsOfGroup(text, group string, say func(format string, args ...any)) (map[string]map[int32]int64, error) {
 	found := map[string]map[int32]int64{}
-	other := ""
-	for i, line := range strings.Split(strings.TrimSpace(text), "\n") {
-		if line = strings.TrimSpace(line); line == "" || i == 0 && strings.HasPrefix(line, "sep=") {
+	var other string
+	var skipped []int // lines
+	for i, line := range strings.Split(text, "\n") {
+		if line = strings.TrimSpace(line); line == "" || len(found) == 0 && strings.HasPrefix(line, "sep=") {
 			continue
 		}
 		row, ok := splitOffsetRow(line)
@@ -44,7 +58,7 @@ func offsetsOfGroup(text, group string) (map[string]map[int32]int64, error) {
 			continue
 		case !ok:
 			return nil, fmt.Errorf("line %d: expected TOPIC,PARTITION,OFFSET", i+1)
-		case i == 0 && strings.EqualFold(row.partition, "partition"): // the names of the columns
+		case len(found) == 0 && strings.EqualFold(row.partition, "partition"): // the names of the columns
 			continue
 		}
 		partition, err := strconv.ParseInt(row.partition, 10, 32)
@@ -53,7 +67,7 @@ func offsetsOfGroup(text, group string) (map[string]map[int32]int64, error) {
 			return nil, fmt.Errorf("line %d: partition and offset must be numbers", i+1)
 		}
 		if row.group != "" && row.group != group {
-			other = row.group
+			other, skipped = cmp.Or(other, row.group), append(skipped, i+1)
 			continue
 		}
 		if before, twice := found[row.topic][int32(partition)]; twice && before != at {
@@ -65,6 +79,9 @@ func offsetsOfGroup(text, group string) (map[string]map[int32]int64, error) {
 	if len(found) == 0 && other != "" {
 		return nil, fmt.Errorf("has no row of group %s, only of others, such as %s: to use those, remove their first column",
 			command.Clean(group), command.Clean(other))
+	}
+	if len(skipped) > 0 {
+		say("%d row(s) of other groups are left out, such as line %d, of group %s", len(skipped), skipped[0], command.Clean(other))
 	}
 	return found, nil
 }

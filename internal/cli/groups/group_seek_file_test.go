@@ -20,7 +20,7 @@ func TestOffsetsOfGroup(t *testing.T) {
 		{"pay", "shop,0", "line 1: expected"},
 		{"pay", "pay,shop,0,5\naudit,shop,0,x", "line 2: partition and offset"},
 	} {
-		found, err := offsetsOfGroup(c.text, c.group)
+		found, err := offsetsOfGroup(c.text, c.group, t.Logf)
 		if got := fmt.Sprint(found, err); !strings.Contains(got, c.want) {
 			t.Errorf("%q of %q: %s, want %s", c.group, c.text, got, c.want)
 		}
@@ -32,12 +32,12 @@ func FuzzOffsetsOfGroup(f *testing.F) {
 	f.Add("pay", "eu,pay")
 	f.Add(`"`, `""`)
 	f.Fuzz(func(t *testing.T, own, other string) {
-		_, _ = offsetsOfGroup(other, own) // it only has to return
+		_, _ = offsetsOfGroup(other, own, t.Logf) // it only has to return
 		if own == other || own == "" || other == "" || strings.Contains(own+other, "\n") {
 			return
 		}
 		quoted := func(group string) string { return `"` + strings.ReplaceAll(group, `"`, `""`) + `"` }
-		found, err := offsetsOfGroup(quoted(own)+",t,0,5\n"+quoted(other)+",t,0,9\n", own)
+		found, err := offsetsOfGroup(quoted(own)+",t,0,5\n"+quoted(other)+",t,0,9\n", own, t.Logf)
 		if err != nil || found["t"][0] != 5 {
 			t.Errorf("%v, %v", found, err)
 		}

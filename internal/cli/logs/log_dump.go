@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/quorum"
@@ -174,7 +175,14 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 	}
 	out := bufio.NewWriterSize(command.Verbatim(a.Streams.Out), 64<<10)
 	all := []dumpedBatch{}
+	warn := sync.OnceFunc(func() {
+		a.Talk("warning: the dump has the records of aborted and open transactions, too: " +
+			"for a copy, use `holdfast consume --read-committed`")
+	})
 	emit := func(d dumpedBatch) error {
+		if o.records && d.Transactional && !d.Control {
+			warn()
+		}
 		switch a.Format {
 		case command.FormatJSON, command.FormatYAML:
 			all = append(all, d)

@@ -2,7 +2,6 @@ package position
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -234,27 +233,6 @@ func (m Marks) Resolve(ctx context.Context, adm *kadm.Client, p Point, topics []
 		}
 	}
 	return found, nil
-}
-
-// ParseTime reads a point in time: RFC 3339, a date with or without a time of
-// day in UTC, milliseconds since 1970, or a duration before now.
-func ParseTime(text string, now time.Time) (time.Time, error) {
-	if rest, ok := strings.CutPrefix(text, "-"); ok {
-		d, err := time.ParseDuration(rest)
-		if err != nil {
-			return time.Time{}, errors.New("expected a duration before now, such as -24h or -30m")
-		}
-		return now.Add(-d), nil
-	}
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return time.UnixMilli(ms), nil
-	}
-	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02"} {
-		if at, err := time.Parse(layout, text); err == nil {
-			return at, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("%q is not a time; expected 2026-01-31, 2026-01-31T12:00:00Z, milliseconds since 1970, or -24h", text)
 }
 
 // OffsetsMax is how long describe waits for leaders: one that is gone must not keep

@@ -4,4 +4,5 @@
 // # File map
 //
 //	consume_offset.go  what -o may say, and the offsets that it stands for
+//	time.go            times, and numbers in the wrong unit
 package position

@@ -61,7 +61,7 @@ const consumeExample = `  holdfast consume orders                          every
   holdfast consume orders -o @-1h -n 10
   holdfast consume orders --read-committed -o :end
   holdfast consume orders -f jsonl | jq .value
-  holdfast consume orders --group billing -f '%v\n' >> orders.txt
+  holdfast consume orders --group billing --read-committed -f '%v\n' >> orders.txt
   holdfast consume 'order.*' -r -o end --meta-only`
 
 func (a *app) consumeCommand() *cobra.Command {
@@ -130,6 +130,8 @@ type consuming struct {
 	least  int64                // records before this offset are not printed
 	// altered: it was said that records came with a wrong checksum.
 	altered bool
+	// uncommitted: it was said that records of transactions are printed, however those end.
+	uncommitted bool
 	// ends are where bounded partitions end; a partition that has come there is
 	// taken out. nil: not bounded.
 	ends map[string]map[int32]int64
@@ -144,6 +146,9 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	}
 	if err := o.check(span); err != nil {
 		return err
+	}
+	if err := position.CheckUnits(o.offset); err != nil {
+		a.Talk("warning: -o: %v", err)
 	}
 	c := &consuming{app: a, o: o, out: bufio.NewWriterSize(command.Verbatim(a.Streams.Out), 64<<10), left: o.number}
 	if o.number == 0 {
@@ -433,6 +438,7 @@ func (c *consuming) print(r *kgo.Record) error {
 	if c.left > 0 {
 		c.left--
 	}
+	c.warnOfUncommitted(r)
 	if c.format == nil {
 		return c.printJSON(r)
 	}

@@ -101,3 +101,13 @@ func (c *consuming) isAllAborted(ctx context.Context, cl *kgo.Client, topic stri
 	}
 	return true
 }
+
+// warnOfUncommitted speaks at the first record of a transaction. Its marker would come too late, or lie behind the end of the read.
+func (c *consuming) warnOfUncommitted(r *kgo.Record) {
+	if c.o.committed || c.uncommitted || !r.Attrs.IsTransactional() {
+		return
+	}
+	c.uncommitted = true
+	c.app.Talk("warning: topic %s has transactions, and this prints the records of aborted and open ones, too. "+
+		"In a copy they would count as committed: add --read-committed", r.Topic)
+}

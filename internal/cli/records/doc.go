@@ -21,6 +21,7 @@
 //	produce_input.go   produce: bytes into records, with their places
 //	produce_jsonl.go   produce -f jsonl
 //	produce_csv.go     produce --csv
+//	produce_csv_lines.go    its lines, and which of them are empty
 //	produce_waits.go   produce: what is waited for
 //	produce_transaction.go  produce --transaction
 //	produce_leader.go  produce: a leader that is frozen is left

@@ -72,7 +72,7 @@ const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders -f '%k %v\n' < pairs.txt
   echo tea | holdfast produce prices -f '%k\n' -Z     delete a key of a compacted topic
   holdfast produce orders --csv --key-column id < orders.csv
-  holdfast consume orders -o :end -f jsonl | holdfast produce copy -f jsonl --keep-partitions
+  holdfast consume orders --read-committed -o :end -f jsonl | holdfast produce copy -f jsonl --keep-partitions
   holdfast produce orders -k customer-7 -H source:import -z zstd < lines.txt
   holdfast produce orders --transaction < lines.txt   all lines or none
   holdfast produce orders --unacked-file left.txt < lines.txt || holdfast produce --resume left.txt`

@@ -2,14 +2,13 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -19,71 +18,59 @@ import (
 // csvParser makes a JSON object of each row, with the names of the first one. Every value
 // stays the text that it is: what 1,5 or 01/02/2026 means, the file does not say.
 type csvParser struct {
-	lines  lineReader
+	in     csvLines
+	rows   *csv.Reader // nil before the first row
+	say    func(format string, args ...any)
 	key    string // the column of the key; empty: none
 	comma  rune   // 0: the first row tells
 	header []string
-	at     int  // the key's column, -1: none
-	spaced bool // a blank follows each comma
+	at     int // the key's column, -1: none
+	// unsure: the first row has no separator, and may be a title. That is said once.
+	unsure bool
 }
 
-// row reads the next row that has anything in it. A quoted value may span lines.
+// begin finds the separator.
+func (p *csvParser) begin() error {
+	first, err := p.in.peek()
+	if err != nil {
+		return err
+	}
+	if sep, ok := strings.CutPrefix(strings.TrimRight(first, "\r\n"), "sep="); ok && len(sep) == 1 { // as Excel writes it
+		p.comma = cmp.Or(p.comma, rune(sep[0]))
+		p.in.rest, p.in.row = nil, 0
+	}
+	if p.comma == 0 {
+		if err := p.findComma(first); err != nil {
+			return err
+		}
+	}
+	p.rows = csv.NewReader(&p.in)
+	p.rows.Comma, p.rows.FieldsPerRecord = p.comma, -1
+	return nil
+}
+
+// row reads the next row that has anything in it.
 func (p *csvParser) row() ([]string, error) {
 	for {
-		var text []byte
-		for {
-			line, err := p.lines.next()
-			if errors.Is(err, io.EOF) && len(text) > 0 {
-				return nil, errors.New(`a value starts with " and never ends`)
-			}
-			if err != nil {
-				return nil, err
-			}
-			if text = append(text, line...); bytes.Count(text, []byte{'"'})%2 == 0 {
-				break
-			}
-			if len(text) > lineMax {
-				return nil, errors.New(`a value starts with " and does not end`)
-			}
-		}
-		if strings.TrimSpace(string(text)) == "" {
-			continue
-		}
-		if !utf8.Valid(text) {
-			return nil, errNotUTF8
-		}
-		if p.comma == 0 {
-			told, err := p.findComma(string(text))
-			if err != nil {
-				return nil, err
-			}
-			if told {
-				continue
-			}
-		}
-		r := csv.NewReader(bytes.NewReader(text))
-		r.Comma, r.FieldsPerRecord, r.TrimLeadingSpace = p.comma, -1, p.spaced
-		fields, err := r.Read()
-		var syntax *csv.ParseError
-		if errors.As(err, &syntax) {
-			err = syntax.Err
-		}
-		if err != nil {
+		fields, err := p.rows.Read()
+		p.in.row = 0
+		syntax, malformed := errors.AsType[*csv.ParseError](err)
+		switch {
+		case malformed && p.in.ended:
+			return nil, errOpenQuote
+		case malformed:
+			return nil, fmt.Errorf(`%w: put the value between quotes, and write "" for a quote inside it`, syntax.Err)
+		case err != nil:
 			return nil, err
-		}
-		if slices.ContainsFunc(fields, func(f string) bool { return strings.TrimSpace(f) != "" }) {
+		case slices.ContainsFunc(fields, func(f string) bool { return strings.TrimSpace(f) != "" }):
 			return fields, nil
 		}
+		p.in.noteEmpty()
 	}
 }
 
-// findComma finds out what separates the columns from the first row. told: the row only
-// says it, as Excel writes it: sep=;
-func (p *csvParser) findComma(row string) (told bool, err error) {
-	if sep, ok := strings.CutPrefix(strings.TrimRight(row, "\r\n"), "sep="); ok && len(sep) == 1 {
-		p.comma = rune(sep[0])
-		return true, nil
-	}
+// findComma finds out what separates the columns from the first row.
+func (p *csvParser) findComma(row string) error {
 	plain, quoted := strings.Builder{}, false
 	for _, r := range row {
 		if r == '"' {
@@ -100,17 +87,25 @@ func (p *csvParser) findComma(row string) (told bool, err error) {
 	}
 	switch len(found) {
 	case 0:
-		p.comma = ',' // one column
+		p.comma, p.unsure = ',', true // one column
 	case 1:
 		p.comma = found[0]
 	default:
-		return false, fmt.Errorf("the first row contains %q, and each could separate the columns: choose one with --csv-separator", string(found))
+		return fmt.Errorf("the first row contains %q, and each could separate the columns: choose one with --csv-separator", string(found))
 	}
-	return false, nil
+	return nil
 }
 
 // ReadRecord implements recordParser.
 func (p *csvParser) ReadRecord() (*kgo.Record, error) {
+	r, err := p.record()
+	if err != nil && p.in.empty > 0 {
+		p.say("%d empty row(s) gave no record, the first in line %d", p.in.empty, p.in.firstEmpty)
+	}
+	return r, err
+}
+
+func (p *csvParser) record() (*kgo.Record, error) {
 	if p.header == nil {
 		if err := p.readHeader(); err != nil {
 			return nil, err
@@ -125,6 +120,11 @@ func (p *csvParser) ReadRecord() (*kgo.Record, error) {
 	}
 	if len(row) != len(p.header) {
 		return nil, fmt.Errorf("this row has %d columns, but the first row names %d (%s)", len(row), len(p.header), command.Clean(strings.Join(p.header, ", ")))
+	}
+	if p.unsure && strings.ContainsAny(row[0], strings.TrimPrefix(command.CsvCommas, ",")) {
+		p.unsure = false
+		p.say("warning: line %d seems to have several columns, but is read as one column, like the first row: "+
+			"if that is a title, remove it", p.in.count)
 	}
 	r := &kgo.Record{}
 	if p.at >= 0 {
@@ -142,6 +142,9 @@ func (p *csvParser) ReadRecord() (*kgo.Record, error) {
 }
 
 func (p *csvParser) readHeader() error {
+	if err := p.begin(); err != nil {
+		return err
+	}
 	header, err := p.row()
 	if err != nil {
 		return err
@@ -149,7 +152,8 @@ func (p *csvParser) readHeader() error {
 	for len(header) > 0 && strings.TrimSpace(header[len(header)-1]) == "" {
 		header = header[:len(header)-1]
 	}
-	p.spaced = len(header) > 1 && !slices.ContainsFunc(header[1:], func(name string) bool { return !strings.HasPrefix(name, " ") })
+	p.rows.TrimLeadingSpace = len(header) > 1 && p.comma != '\t' && // a blank follows each comma
+		!slices.ContainsFunc(header[1:], func(name string) bool { return !strings.HasPrefix(name, " ") })
 	for i := range header {
 		header[i] = strings.TrimSpace(header[i])
 		switch {

@@ -55,7 +55,7 @@ func (o inputOptions) check(kept bool) error {
 }
 
 // parser makes records of the source.
-func (o inputOptions) parser(s *source) (recordParser, error) {
+func (o inputOptions) parser(s *source, say func(format string, args ...any)) (recordParser, error) {
 	switch {
 	case o.CSV:
 		comma := rune(0)
@@ -64,7 +64,7 @@ func (o inputOptions) parser(s *source) (recordParser, error) {
 		} else if o.Separator != "" {
 			comma = rune(o.Separator[0])
 		}
-		return &csvParser{lines: newLineReader(s), key: o.KeyColumn, comma: comma}, nil
+		return &csvParser{in: csvLines{lines: newLineReader(s)}, say: say, key: o.KeyColumn, comma: comma}, nil
 	case o.asWritten():
 		return jsonlParser{newLineReader(s), o.KeepPartitions}, nil
 	}
@@ -170,7 +170,7 @@ func newSource(in io.Reader, o inputOptions, keep *ledger, say func(format strin
 	if keep != nil && keep.resumed {
 		s.earlier = keep.reader()
 	}
-	parser, err := o.parser(s)
+	parser, err := o.parser(s, say)
 	if err != nil {
 		return nil, err
 	}

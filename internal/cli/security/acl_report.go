@@ -306,7 +306,7 @@ func (a *App) printAccessReport(r AccessReport) error {
 				"To begin: holdfast cluster config set security.mode=observe\n", r.Mode)
 			return nil
 		}
-		since := r.Since.Local().Format(time.DateTime)
+		since := r.Since.UTC().Format(time.DateTime) + " UTC"
 		if len(r.Refused) == 0 {
 			fmt.Fprintf(a.Streams.Out, "Since %s nobody did what the access rules would refuse.\n", since)
 			return nil

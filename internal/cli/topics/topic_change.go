@@ -389,11 +389,12 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 	switch {
 	case o.to == "end":
 	case strings.HasPrefix(o.to, "@"):
-		at, err := position.ParseTime(strings.TrimPrefix(o.to, "@"), a.Streams.Clock.Now())
+		at, err := position.ParseTarget(o.to, a.Streams.Clock.Now())
 		if err != nil {
 			return nil, command.Usagef("-o %s: %v", o.to, err)
 		}
-		if listed, err = adm.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topic); err != nil {
+		a.Talk("the first record to keep is the first at or after %s", at.Date())
+		if listed, err = adm.ListOffsetsAfterMilli(ctx, at.Time().UnixMilli(), topic); err != nil {
 			return nil, err
 		}
 	default:

@@ -83,6 +83,7 @@ type movePlan struct {
 	Again, Skipped int64
 	Open           int    // partitions in which a transaction is cut
 	Export         string // the command that saves the offsets
+	Date           string // that the group goes to, if it goes to a time
 }
 
 func exportCommand(group string) string {
@@ -123,6 +124,9 @@ func proposeMove(r *console.Request, s plan.Standing, f moveForm) (proposal, err
 		return proposal{}, command.Usagef("there is nothing to move: no partition with such an offset matches the topic and partitions")
 	}
 	shown := movePlan{Group: s.Group, Export: exportCommand(s.Group)}
+	if at, err := position.ParseTarget("@"+f.Time, r.App.Streams.Clock.Now()); err == nil && f.To == "time" {
+		shown.Date = at.Date()
+	}
 	shown.Steps, shown.Pager = console.Paginate(r, m.Steps)
 	for _, step := range m.Steps {
 		shown.Again, shown.Skipped = shown.Again+step.Again, shown.Skipped+step.Skipped
@@ -157,9 +161,9 @@ func (f moveForm) target(r *console.Request, s plan.Standing) (plan.Offsets, she
 	if !known {
 		return nil, line, command.Usagef("choose where the group is to go")
 	}
-	place, err := position.ParseOffsets(to, r.App.Streams.Clock.Now())
-	if err != nil || place.To.Kind != position.PointNone {
-		return nil, line, command.Usagef("%v", cmp.Or(err, errors.New("expected a single position, not a range")))
+	place, err := position.ParseTarget(to, r.App.Streams.Clock.Now())
+	if err != nil {
+		return nil, line, command.Usagef("%v", err)
 	}
 	topics := s.Topics()
 	if f.Topic != "" {
@@ -168,7 +172,7 @@ func (f moveForm) target(r *console.Request, s plan.Standing) (plan.Offsets, she
 	if err := plan.Refresh(ctx, r.App.Client, topics...); err != nil {
 		return nil, line, err
 	}
-	wanted, err := s.At(ctx, r.Admin, place.From, topics)
+	wanted, err := s.At(ctx, r.Admin, place, topics)
 	return wanted, line.With("--to", to), err
 }
 

@@ -1,6 +1,7 @@
 package recordpages
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -54,15 +55,13 @@ func parseSearch(topic string, count int32, query url.Values, now time.Time) (s 
 		}
 	}
 	if s.typed.Has("time") {
-		if s.start.Time, err = position.ParseTime(spacedTime.Replace(strings.TrimSpace(s.Get("time"))), now); err != nil {
+		s.start.Time, err = position.ParseTime(s.Get("time"), now)
+		if err = cmp.Or(err, position.CheckUnit(s.Get("time"))); err != nil {
 			return s, command.Usagef("%v", err)
 		}
 	}
 	return s, nil
 }
-
-// spacedTime lets a time be typed as the pages show it.
-var spacedTime = strings.NewReplacer(" UTC", "", " ", "T")
 
 func parseOffset(text string) (int64, error) {
 	n, err := strconv.ParseUint(strings.ReplaceAll(strings.TrimSpace(text), ",", ""), 10, 60)

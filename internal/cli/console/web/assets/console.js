@@ -4,7 +4,7 @@
   const one = (selector, within = document) => within.querySelector(selector);
   const all = (selector, within = document) => [...within.querySelectorAll(selector)];
 
-  // ---- Times are shown in the browser's zone.
+  // ---- Times are shown in the browser's zone, and name it: one that is typed without a zone is in UTC.
 
   function localise(within) {
     const two = (n) => String(n).padStart(2, "0");
@@ -12,8 +12,10 @@
       const d = new Date(t.dateTime);
       if (isNaN(d)) continue;
       t.title = t.dateTime;
+      const east = -d.getTimezoneOffset(), minutes = Math.abs(east);
+      const zone = east ? `${east < 0 ? "-" : "+"}${two(Math.floor(minutes / 60))}:${two(minutes % 60)}` : "UTC";
       t.textContent = `${d.getFullYear()}-${two(d.getMonth() + 1)}-${two(d.getDate())} ` +
-        `${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())}`;
+        `${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())} ${zone}`;
     }
   }
 

@@ -1,0 +1,90 @@
+package position
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// unspaced turns a time as commands and pages print it into RFC 3339. Other names of zones are ambiguous.
+var unspaced = strings.NewReplacer(" UTC", "Z", " +", "+", " -", "-", " ", "T")
+
+// ParseTime reads a point in time: RFC 3339, a date with or without a time of day, milliseconds since 1970, or a duration
+// before now. Without a zone it is in UTC.
+func ParseTime(text string, now time.Time) (time.Time, error) {
+	at, err := parseTime(strings.TrimSpace(text), now)
+	if err == nil && at.UnixMilli() < 0 { // to a broker, -1 is the end of the partition
+		return time.UnixMilli(0), nil
+	}
+	return at, err
+}
+
+func parseTime(text string, now time.Time) (time.Time, error) {
+	if strings.HasPrefix(text, "-") {
+		d, err := time.ParseDuration(text)
+		if err != nil {
+			return time.Time{}, errors.New("expected a duration before now, such as -24h or -30m")
+		}
+		return now.Add(d), nil
+	}
+	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return time.UnixMilli(ms), nil
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if at, err := time.Parse(layout, unspaced.Replace(text)); err == nil {
+			return at, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("%q is not a time; expected 2026-01-31, 2026-01-31T12:00:00Z, milliseconds since 1970, or -24h", text)
+}
+
+// CheckUnit refuses a number that, in another unit than milliseconds, is a time between 2001 and 2096. Any other text passes.
+func CheckUnit(text string) error {
+	const from, to = 1e9, 4e9 // seconds since 1970
+	n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+	for name, perSecond := range map[string]int64{"seconds": 1, "microseconds": 1e6, "nanoseconds": 1e9} {
+		if seconds := n / perSecond; seconds >= from && seconds < to {
+			return fmt.Errorf("%d looks like a time in %s, but numbers are milliseconds, and this one is in the year %d: write %s",
+				n, name, time.UnixMilli(n).UTC().Year(), time.Unix(0, n*(1e9/perSecond)).UTC().Format(time.RFC3339Nano))
+		}
+	}
+	return nil
+}
+
+// CheckUnits is CheckUnit for the times in a text of ParseOffsets.
+func CheckUnits(text string) error {
+	if !strings.HasPrefix(text, "@") {
+		return nil
+	}
+	for part := range strings.SplitSeq(text, ":") {
+		if err := CheckUnit(strings.TrimPrefix(part, "@")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ParseTarget reads the one place that a group is moved to, or a topic is trimmed to.
+func ParseTarget(text string, now time.Time) (Point, error) {
+	r, err := ParseOffsets(text, now)
+	switch {
+	case err != nil:
+		return Point{}, err
+	case r.To.Kind != PointNone:
+		return Point{}, errors.New("expected a single position, not a range")
+	}
+	return r.From, CheckUnits(text)
+}
+
+// Time is zero unless the point was named by one.
+func (p Point) Time() time.Time { return p.at }
+
+// Date is Time for a plan, or empty.
+func (p Point) Date() string {
+	if p.Kind != pointInstant {
+		return ""
+	}
+	return p.at.UTC().Format("2006-01-02 15:04:05.999 UTC")
+}
