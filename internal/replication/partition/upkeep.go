@@ -34,9 +34,6 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 		rollErr = log.AgesOf(p.log).RollDeleted()
 	}
 	p.mu.Unlock()
-	if writes := p.log.Writes(); p.log.Start() == p.log.End() && p.log.Size() > 0 && p.log.MayRoll() {
-		rollErr = errors.Join(rollErr, p.CloseSegment(writes)) // only a closed segment can go, and no append may ever close this one
-	}
 	deleted, dropErr := p.log.DropBelowStart(now, hw)
 	done, sweepErr := p.sweep(now, deleted)
 	resumeErr := ResumeStable(p)
