@@ -10,10 +10,10 @@
 // Sessions, Witness and Farewell; roles and changes of ISRs are broker's Standing and Proposals.
 // Moves and purges are mover's Course. A disk hangs when stall's Watch says so, and slow's Judge demotes.
 // Transactions are decided by txn's Machine on host's shards, and their markers sent as delivery's Outbox says.
-// Only what is done about damaged replicas is a copy of what package broker does. Consumer groups
-// are not in the world either: package group enumerates what a coordinator decides, tests/brokers
-// kills coordinators inside one process, and tests/faults/groups kills real ones.
+// Groups are coord's Coordinator, stepped. Only what is done about damaged replicas and left directories is a copy of what
+// package broker does.
 //
+// A seed draws each feature of feature.go by itself, so that any two can meet; Result.Happened says which have had an effect.
 // In some worlds a minority of the founders comes late; a second after the last one every
 // broker has to know who leads the quorum. Then there is a safety phase, in which the kinds
 // of faults that the seed has chosen happen, and a liveness phase, in which everything is
@@ -49,7 +49,9 @@
 // Where there are transactions, each has one result in all partitions and for its producer, a committed one is there
 // whole and once, and all end in peace. A reader of committed records sees just those, and neither a last stable offset
 // nor the start of a log passes an open transaction. No world forces a recovery, so none is ever in doubt.
-// Where brokers come and go, all of this holds for a deleted topic too, and in peace every move that the planner owes ends.
+// Where there are groups, no partition has two owners whose sessions run, no acknowledged commit is lost, no record is
+// skipped, and in peace all reach the end. At rest no disk has what is expired, trimmed, compacted away, purged or moved.
+// All of this holds for a deleted topic too, and in peace every move that the planner owes ends.
 // Where there are trials, writes, commits of transactions and their markers end within a bound while most voters, an eligible
 // leader and min ISR replicas are sound; where they do not, health is not 0. A move ends, or is listed as stuck.
 //
@@ -102,6 +104,7 @@
 //	trials.go       faults that last for longer than anything may wait
 //	plant.go        faults that are built in and must be found
 //	plant_vote.go   one of them: votes in the log of the metadata
+//	hunt.go         the search for one
 //	check.go        metadata, and who may be elected
 //	check_log.go    logs
 //	check_client.go what clients are told

@@ -64,7 +64,7 @@ func (h *groupHost) work() {
 	if h == nil || h.n.disk.Crashed() {
 		return
 	}
-	for _, job := range h.Step() {
+	for _, job := range h.Step(h.n.w.context) {
 		h.n.after(h.n.w.upTo(20*time.Millisecond), job)
 	}
 }
@@ -96,13 +96,14 @@ func (h *groupHost) isDeposed() bool {
 
 // commit answers OffsetCommit.
 func (h *groupHost) commit(c *offsetCommit, reply func(host.Outcome)) {
-	h.call(func(w *purgatory.Waiter) *host.Ticket {
-		ticket := h.Commit(w, 9, h.take(c))
-		if _, isOver := ticket.Outcome(); !isOver && h.n.w.plant.ackCommitEarly && len(c.rivals) == 0 && c.by.hasLease() {
-			reply(c.accepted())
-		}
-		return ticket
-	}, reply)
+	q := h.take(c)
+	store := func() { h.call(func(w *purgatory.Waiter) *host.Ticket { return h.Commit(w, 9, q) }, reply) }
+	if h.n.w.plant.ackCommitEarly && c.by.of.name == assigning && !h.isDeposed() {
+		reply(c.accepted())
+		h.n.after(memberBeat, store)
+		return
+	}
+	store()
 }
 
 // take gives a commit its place in the order of calls, and its topic the name that it has here.

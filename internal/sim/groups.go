@@ -21,7 +21,7 @@ const (
 	commitsOf     = "commits: " // and the kind of group
 	memberSession = 1500 * time.Millisecond
 	memberBeat    = 200 * time.Millisecond
-	churnEvery    = 1200 * time.Millisecond
+	churnEvery    = 800 * time.Millisecond
 	membersMax    = 3
 )
 

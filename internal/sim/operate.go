@@ -46,7 +46,7 @@ const (
 )
 
 var actions = map[string]func(*World){newSetting: (*World).alterSetting, otherFile: (*World).changeFile, trimming: (*World).trim,
-	cancelled: (*World).cancelMove, raisedLimit: raiseLimit, wrongClock: (*World).bootWithWrongClock}
+	cancelled: (*World).cancelMove, raisedLimit: raiseLimit, flippedLimit: flipLimit, wrongClock: (*World).bootWithWrongClock}
 
 // usualActions has each as often as it is drawn.
 var usualActions = []string{newSetting, newSetting, newSetting, newSetting, otherFile, raisedLimit,

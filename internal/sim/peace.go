@@ -46,7 +46,7 @@ func (w *World) heal() {
 			if w.plan.has(shortCut) {
 				w.interrupt()
 			}
-			if w.plan.isOperated() && !w.plan.has(shortCut) {
+			if w.plan.isOperated() {
 				w.routine()
 			}
 			return

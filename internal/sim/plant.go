@@ -17,8 +17,8 @@ import (
 // plant is a fault built into the brokers: the checkers must find it.
 type plant struct {
 	text  string
-	seeds int // within so many seeds, from the one on that is named
-	from  uint64
+	seeds int    // within so many seeds, from the one on that is named
+	rare  bool   // it comes out in fewer than one world of five
 	shows string // is part of the finding, where another one would prove nothing
 	// faults are the kinds that bring it out, where the seed's own choice seldom does.
 	faults []string
@@ -56,148 +56,155 @@ func Plants() (names []string) {
 // PlantText says what a planted fault is.
 func PlantText(name string) string { return plants[name].text }
 
-// PlantSeeds is within how many seeds the planted fault is found.
-func PlantSeeds(name string) int { return plants[name].seeds }
-
-// PlantFrom is the seed from which PlantSeeds counts: one in which the fault came
-// out last, so that tests are short.
-func PlantFrom(name string) uint64 { return plants[name].from }
-
-// PlantShows is what the finding has to say; empty: anything.
-func PlantShows(name string) string { return plants[name].shows }
-
 var plants = map[string]plant{
 	"": {},
 	"ack-before-sync": {text: "bytes are reported as durable before they are synced",
-		seeds: 30, from: 4, ackBeforeSync: true},
+		seeds: 30, faults: rough, ackBeforeSync: true},
 	"believe-proposal": {text: "a leader takes the ISR that it proposes for the one in force",
-		seeds: 100, from: 17, believeProposal: true},
+		seeds: 100, faults: rough, believeProposal: true},
 	"believe-answer": {text: "a leader acts on the answer to its proposal, however late, and not on the metadata",
-		seeds: 400, from: 659, faults: []string{"pause", "delay"}, believeAnswer: true,
-		shape: func(p *plan) { p.faultMin, p.faultMax = 100*time.Millisecond, 300*time.Millisecond }},
+		seeds: 400, faults: []string{"pause", "slow disk", "one-way cut"}, shape: hectic, believeAnswer: true},
 	"cut-at-high-watermark": {text: "a replica cuts its log at its high watermark when it starts",
-		seeds: 100, from: 4, cutAtHighWatermark: true},
+		seeds: 100, faults: rough, cutAtHighWatermark: true},
 	"report-unsynced": {text: "a follower reports what it has fetched as durable",
-		seeds: 50, from: 1, partition: partition.Faults{ReportUnsynced: true}},
+		seeds: 50, faults: rough, partition: partition.Faults{ReportUnsynced: true}},
 	"report-unmatched": {text: "a follower reports what it has not matched in this epoch",
-		seeds: 200, from: 289, faults: []string{"leader cut off", "delay", "loss"}, partition: partition.Faults{ReportUnmatched: true}},
+		rare: true, seeds: 200, faults: []string{"leader cut off", "delay", "slow disk", "reassignment"}, shape: hectic, partition: partition.Faults{ReportUnmatched: true}},
 	"take-late-answer": {text: "a follower takes the answer of an earlier leader for one of this",
-		seeds: 200, from: 70, takeLateAnswer: true},
+		rare: true, seeds: 200, faults: []string{"delay", "kill"}, shape: hectic, takeLateAnswer: true},
 	"ack-by-offset": {text: "an acknowledgement is keyed by its offset only",
-		seeds: 400, from: 137, ackByOffset: true},
+		rare: true, seeds: 200, faults: []string{"leader cut off", "pause"}, ackByOffset: true},
 	"ack-early": {text: "a batch is acknowledged when the leader alone has it",
-		seeds: 5, partition: partition.Faults{AckEarly: true}},
+		seeds: 5, faults: rough, partition: partition.Faults{AckEarly: true}},
 	"forget-producers": {text: "the producers are not known again after a start",
-		seeds: 50, from: 3, partition: partition.Faults{ForgetProducers: true}},
+		seeds: 50, faults: rough, partition: partition.Faults{ForgetProducers: true}},
 	"ignore-expansion": {text: "the high watermark does not wait for a replica that is proposed for the ISR",
-		seeds: 400, from: 6, isr: isr.IgnoreExpansion},
+		seeds: 400, faults: rough, isr: isr.IgnoreExpansion},
 	"count-union": {text: "min ISR is counted on the committed and the proposed ISR together",
-		seeds: 400, from: 42, isr: isr.CountUnion},
+		seeds: 400, faults: rough, isr: isr.CountUnion},
 	"one-follower": {text: "an acknowledgement waits for the leader and one follower of a larger ISR",
-		seeds: 400, from: 1, isr: isr.OneFollower},
+		seeds: 400, faults: rough, isr: isr.OneFollower},
 	"join-by-fetch": {text: "a joiner is admitted by its fetch end",
-		seeds: 400, from: 6, isr: isr.JoinByFetch},
+		seeds: 400, faults: rough, isr: isr.JoinByFetch},
 	"recover-min-isr": {text: "a recovery election counts on the min ISR of now",
-		seeds: 400, from: 141, shape: forRecovery(3, 1), faults: []string{"kill", "min ISR", "power cut of the in-sync"},
+		rare: true, seeds: 400, shape: forRecovery(3, 1), faults: []string{"kill", "min ISR", "power cut of the in-sync"},
 		decide: mutant.CurrentMinISR},
 	"count-wiped": {text: "a recovery election counts a wiped replica",
-		seeds: 400, from: 3, shape: longAway(forRecovery(2, 2)), faults: []string{"wiped disk in the dark"}, decide: mutant.CountWiped},
+		seeds: 400, shape: longAway(forRecovery(2, 2)), faults: []string{"wiped disk in the dark"}, decide: mutant.CountWiped},
 	"count-learner": {text: "a wiped replica that is back as a learner counts as what it was",
-		seeds: 400, from: 1, shape: forRecovery(2, 2), faults: []string{"wiped disk in the dark"}, decide: mutant.CountLearners},
+		seeds: 400, shape: forRecovery(2, 2), faults: []string{"wiped disk in the dark"}, decide: mutant.CountLearners},
 	"always-clean": {text: "the clean mark is written after a partial load",
-		seeds: 400, from: 5, shape: func(p *plan) { p.pageCache = true }, faults: []string{"min ISR", "power cut"},
+		seeds: 400, shape: inPageCache, faults: []string{"min ISR", "power cut"},
 		decide: mutant.AlwaysClean},
 	"any-incarnation": {text: "a replica joins by the progress of an earlier incarnation",
-		seeds: 400, from: 12, shape: func(p *plan) { p.pageCache = true }, faults: []string{"power cut of a joiner", "power cut"},
+		seeds: 400, shape: inPageCache, faults: []string{"power cut of a joiner", "power cut"},
 		decide: mutant.AnyIncarnation},
 	"forget-cached": {text: "a broker forgets that a topic was in page-cache mode when it died",
-		seeds: 400, from: 716, shape: func(p *plan) { p.pageCache = true },
-		faults: []string{"min ISR", "power cut", "pause", durabilityChange}, forgetCached: true},
+		rare: true, seeds: 400, faults: []string{"power cut", "cut", durabilityChange}, shape: both(hectic, inPageCache), forgetCached: true},
 	"complete-early": {text: "a reassignment is complete before the whole target is in the ISR",
-		seeds: 400, from: 4, shape: forRecovery(2, 2), faults: []string{"kill", "reassignment", "power cut of the in-sync"},
+		seeds: 400, shape: forRecovery(2, 2), faults: []string{"kill", "reassignment", "power cut of the in-sync"},
 		decide: mutant.CompleteEarly},
 	"ignore-fences": {text: "the journal's replay knows no fences",
-		seeds: 400, from: 603, faults: []string{"leader cut off", "power cut"}, ignoreFences: true},
+		seeds: 400, faults: []string{"leader cut off", "power cut", "power cut in a write"}, shape: hectic, ignoreFences: true},
 	"vote-in-log": {text: "a vote is kept in the log of the metadata, and goes with a suffix that is cut",
-		seeds: 400, from: 1192, faults: []string{"cut", "kill", "one-way cut", "reassignment"}, voteInLog: true},
+		seeds: 400, faults: []string{"cut", "kill", "one-way cut", "reassignment"}, shape: hectic, voteInLog: true},
 	"one-word": {text: "one broker's word is taken as proof of another one's death",
 		seeds: 400, faults: []string{"refused connection"}, oneWord: true},
 	"serve-known": {text: "records that are known to be altered go on being served",
-		seeds: 30, from: 4, faults: []string{"bit rot"}, serveKnown: true},
+		seeds: 30, faults: []string{"bit rot"}, serveKnown: true},
 	"forget-change": {text: "the session of a follower does not hear of every change",
-		seeds: 20, from: 9, forgetChange: true},
+		rare: true, seeds: 20, faults: rough, forgetChange: true},
 	"never-forgive": {text: "who was taken for dead is not believed when it answers",
-		seeds: 20, from: 1, faults: []string{shortCut}, neverForgive: true},
+		seeds: 20, faults: []string{shortCut}, neverForgive: true},
 	"own-horizon": {text: "a tombstone goes when its time is over, and nobody asks who has it",
-		seeds: 100, from: 2, faults: awayFromTombstones, cleaner: cleaner.Faults{OwnHorizon: true},
+		seeds: 100, faults: awayFromTombstones, cleaner: cleaner.Faults{OwnHorizon: true},
 		partition: partition.Faults{ForgetReaped: true}},
 	"forget-reaped": {text: "a replica that has missed tombstones goes on",
-		seeds: 100, from: 9, faults: awayFromTombstones, partition: partition.Faults{ForgetReaped: true}},
+		seeds: 100, faults: awayFromTombstones, partition: partition.Faults{ForgetReaped: true}},
 	"inherit-nothing": {text: "a replica forgets that its leader had removed tombstones",
-		seeds: 100, from: 5, faults: awayFromTombstones, partition: partition.Faults{InheritNothing: true}},
+		seeds: 100, faults: awayFromTombstones, partition: partition.Faults{InheritNothing: true}},
 	"receipt-from-map": {text: "the receipt of a round sees the keys as the round does",
 		seeds: 10, faults: []string{compacting}, cleaner: cleaner.Faults{Collide: true, ReceiptFromMap: true}},
 	"forget-batches": {text: "compaction removes batches that their producer may send again",
 		seeds: 100, faults: []string{compacting}, shape: func(p *plan) { p.batchRecords, p.producers = 1, 5 },
 		cleaner: cleaner.Faults{ForgetBatches: true}},
 	"own-file": {text: "each broker deletes by its own file",
-		seeds: 100, from: 5, faults: []string{operating, "kill"}, ownFile: true},
+		seeds: 100, faults: []string{operating, "kill"}, ownFile: true},
 	"unconfirmed": {text: "retention deletes by the settings that its broker has, however old",
-		seeds: 400, from: 118, faults: []string{operating, "pause", "leader cut off"}, shape: only(newSetting), unconfirmed: true},
+		rare: true, seeds: 400, faults: []string{operating, "pause", "leader cut off"}, shape: only(flippedLimit), unconfirmed: true},
 	"own-clock": {text: "retention goes by the clock of its own machine",
-		seeds: 100, from: 19, faults: []string{operating, "kill"}, shape: only(wrongClock), ownClock: true},
+		rare: true, seeds: 100, faults: []string{operating, "kill"}, shape: only(wrongClock), ownClock: true},
 	"ack-trim-alone": {text: "a trim is acknowledged when the leader alone has it",
-		seeds: 100, from: 3, faults: []string{operating, "kill", "cut"}, shape: only(trimming), ackTrimAlone: true},
+		seeds: 100, faults: []string{operating, "kill", "cut"}, shape: only(trimming), ackTrimAlone: true},
 	"take-copy": {text: "a copy of a directory registers in the place of its running broker",
 		seeds: 1, faults: []string{operating}, shape: only(trimming), takeCopy: true},
 	"keep-vote": {text: "a removed broker keeps its vote, and health does not mind",
-		seeds: 20, from: 1, faults: []string{operating}, shape: func(p *plan) { p.nodes, p.actions = 4, []string{trimming} },
+		seeds: 20, faults: []string{operating}, shape: func(p *plan) { p.nodes, p.actions = 4, []string{trimming} },
 		keepVote: true},
 	"mark-early": {text: "markers leave before the coordinator's decision is committed",
-		seeds: 200, from: 13, faults: []string{transacting, "power cut"}, markEarly: true},
+		seeds: 200, faults: []string{transacting, "power cut", "delay"}, shape: hectic, markEarly: true},
 	"mark-any": {text: "a marker ends whichever transaction of its epoch is open",
-		seeds: 200, from: 36, faults: []string{transacting}, markAny: true},
+		rare: true, seeds: 200, faults: []string{transacting}, markAny: true},
 	"ack-marker-early": {text: "a marker counts before it is committed",
-		seeds: 200, from: 24, faults: []string{transacting, "leader cut off"}, ackMarkerEarly: true},
+		rare: true, seeds: 200, faults: []string{transacting, "leader cut off"}, shape: hectic, ackMarkerEarly: true},
 	"verify-once": {text: "a verification still counts after the marker of its transaction",
-		seeds: 200, from: 23, faults: []string{transacting, "delay"}, verifyOnce: true},
+		rare: true, seeds: 200, faults: []string{transacting, "delay"}, verifyOnce: true},
 	"join-any": {text: "a batch joins whichever transaction its producer has open",
-		seeds: 200, from: 2, faults: []string{transacting}, joinAny: true},
+		seeds: 200, faults: []string{transacting}, joinAny: true},
 	"stable-early": {text: "the last stable offset moves behind a marker that is not committed",
-		seeds: 200, from: 1, faults: []string{transacting, "slow disk"}, stableEarly: true},
-	"ack-commit-early": {text: "a group's commit is acknowledged when its coordinator alone has it", shows: "COMMIT LOST",
-		seeds: 100, with: []string{classicGroup, consumerGroup, "power cut", "cut", "slow disk"}, ackCommitEarly: true},
+		seeds: 200, faults: []string{transacting, "slow disk"}, stableEarly: true},
+	"ack-commit-early": {text: "a group's commit is acknowledged before it is written", shows: "COMMIT LOST",
+		seeds: 60, with: []string{assigning, "kill"}, ackCommitEarly: true},
 	"free-unrevoked": {text: "a partition is given to a member before its owner has given it up", shows: "TWO OWNERS",
 		seeds: 50, with: []string{consumerGroup}, freeUnrevoked: true},
 	"raise-lowers": {text: "a higher limit in one file lowers a stored default that keeps more", shows: "GONE",
-		seeds: 60, with: []string{operating, inRacks}, shape: func(p *plan) { p.keeper = 1 }, decide: lowerOnAnyChange},
+		seeds: 60, with: []string{operating, inRacks}, shape: both(only(raisedLimit), func(p *plan) { p.keeper = 1 }), decide: lowerOnAnyChange},
 	"keep-segments": {text: "a follower keeps the segments below its log start", shows: "KEPT",
 		seeds: 30, with: []string{operating}, keepSegments: true},
 	"keep-leftovers": {text: "a broker keeps the replicas that were moved away while it was down", shows: "KEPT",
-		seeds: 60, with: []string{growing, "kill"}, keepLeftovers: true},
+		rare: true, seeds: 60, with: []string{growing, "kill"}, keepLeftovers: true},
 	"dir-by-name": {text: "a topic's directories go by its name, which a deleted topic has had too",
 		seeds: 100, faults: []string{undeleted, "kill"}, dirByName: true},
 	"forget-deleted": {text: "the controller does not tell a deleted topic of a new disk",
-		seeds: 400, from: 13, faults: []string{growing, undeleted, "wiped disk in the dark"}, decide: forgetDeleted},
+		seeds: 400, faults: []string{undeleted, "wiped disk"}, shape: both(hectic, func(p *plan) { p.replication = 2 }), decide: forgetDeleted},
 	"ignore-hang": {text: "a broker whose disk hangs keeps its roles", shows: "STALLED: the write",
-		seeds: 20, from: 3, faults: []string{progressing}, shape: trial(3, longHang), ignoreHang: true},
+		seeds: 20, faults: []string{progressing}, shape: trial(3, longHang), ignoreHang: true},
 	"hide-hang": {text: "health takes brokers that answer for sound, though all disks hang", shows: "and health is 0",
-		seeds: 20, from: 10, faults: []string{progressing}, shape: trial(3, allHang), ignoreHang: true, healthOfBrokers: true},
+		seeds: 20, faults: []string{progressing}, shape: trial(3, allHang), ignoreHang: true, healthOfBrokers: true},
 	"await-whole-target": {text: "a move waits for a replica that stays on a full disk", shows: "does not rescue",
-		seeds: 20, from: 3, faults: []string{progressing}, shape: trial(4, fullCluster), decide: awaitWholeTarget},
+		seeds: 20, faults: []string{progressing}, shape: trial(4, fullCluster), decide: awaitWholeTarget},
 	"never-stuck": {text: "a move that stands still is not listed", shows: "not listed as stuck",
 		seeds: 5, faults: []string{progressing}, shape: trial(4, deadTarget), neverStuck: true},
 	"resend-unverified": {text: "a leader does not verify what a follower asks for again", shows: "STALLED: the move",
 		seeds: 20, faults: []string{progressing}, shape: trial(4, corruptLeader), partition: partition.Faults{ResendsUnverified: true}},
 	"spend-reserve": {text: "full followers copy plain records until no marker has room", shows: "STALLED: the end of",
-		seeds: 40, from: 10, faults: []string{progressing, transacting}, shape: trial(3, fullDisks), partition: partition.Faults{CopiesSpendReserve: true}},
+		seeds: 40, faults: []string{progressing, transacting}, shape: trial(3, fullDisks), partition: partition.Faults{CopiesSpendReserve: true}},
 	"demote-below-min-isr": {text: "a demoted replica is left out of the ISR although it is needed", shows: "goes below min ISR",
 		seeds: 20, faults: []string{progressing}, shape: trial(3, markAndDeath), isr: isr.SpareAlways},
 	"elect-first": {text: "the controller elects the first live replica of the list",
-		seeds: 100, from: 93, decide: electFirst},
+		seeds: 100, faults: rough, decide: electFirst},
 }
 
+// rough makes leaders and ISRs change often.
+var rough = []string{"kill", "power cut", "pause", "leader cut off", "delay", "slow disk"}
+
 var awayFromTombstones = []string{compacting, "kill", "cut", "controlled shutdown"}
+
+// hectic has a fault every 200 ms, and brokers that are back soon.
+func hectic(p *plan) {
+	p.nodes, p.partitions, p.producers, p.replication, p.proofs = 3, 3, 3, 3, true
+	p.faultMin, p.faultMax, p.downMax = 100*time.Millisecond, 300*time.Millisecond, 500*time.Millisecond
+}
+
+// both makes a world of two shapes.
+func both(one, other func(*plan)) func(*plan) {
+	return func(p *plan) {
+		one(p)
+		other(p)
+	}
+}
+
+func inPageCache(p *plan) { p.pageCache = true }
 
 // only leaves the operator one action.
 func only(action string) func(*plan) { return func(p *plan) { p.actions = []string{action} } }

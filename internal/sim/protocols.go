@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"slices"
+	"time"
+
 	kip848 "holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/coordinator/host"
@@ -111,11 +114,27 @@ type incremental struct {
 	*member
 	// owned is what it reports, and target what it was told last.
 	owned, target []wire.ConsumerGroupHeartbeatRequestTopic
+	// taking is the end of its program's work on an assignment, which may not be the last one any more; nil: there is none.
+	taking *event
+	next   heartbeatKind
 }
+
+// heartbeatKind is how much a heartbeat says.
+type heartbeatKind uint8
+
+const (
+	signOfLife      heartbeatKind = iota
+	acknowledgement               // with the partitions that it has
+	everything                    // after a failure
+)
 
 func (m *incremental) join() {
 	m.id, m.epoch, m.lease, m.target = m.name, 0, 0, nil
-	m.reconcile()
+	if m.taking != nil {
+		m.taking.run = nil
+	}
+	m.takeUp(nil)
+	m.next = everything
 	m.beat()
 }
 
@@ -124,8 +143,9 @@ func (m *incremental) leave() {
 	m.beat()
 }
 
-func (m *incremental) reconcile() {
-	m.owned = append([]wire.ConsumerGroupHeartbeatRequestTopic{}, m.target...)
+func (m *incremental) takeUp(assignment []wire.ConsumerGroupHeartbeatRequestTopic) {
+	m.taking, m.next = nil, max(m.next, acknowledgement)
+	m.owned = append([]wire.ConsumerGroupHeartbeatRequestTopic{}, assignment...)
 	var share []int32
 	for _, t := range m.owned {
 		if t.TopicID == m.w.load.topic {
@@ -136,11 +156,17 @@ func (m *incremental) reconcile() {
 }
 
 func (m *incremental) beat() {
-	q := &wire.ConsumerGroupHeartbeatRequest{Group: m.of.name, MemberID: m.id, MemberEpoch: m.epoch, Topics: m.owned,
-		SubscribedTopicNames: []string{topicName, otherName}, RebalanceTimeoutMillis: 300_000}
-	if m.w.plant.freeUnrevoked {
-		q.Topics = q.Topics[:0]
+	q := &wire.ConsumerGroupHeartbeatRequest{Group: m.of.name, MemberID: m.id, MemberEpoch: m.epoch, RebalanceTimeoutMillis: -1}
+	if m.next >= acknowledgement {
+		q.Topics = m.owned
 	}
+	if m.next == everything {
+		q.SubscribedTopicNames, q.RebalanceTimeoutMillis = []string{topicName, otherName}, 300_000
+	}
+	if m.w.plant.freeUnrevoked {
+		q.Topics = append(m.owned[:0:0], m.target...)
+	}
+	m.next = signOfLife
 	request, refusal := kip848.NewRequest(q, 1, kip848.Caller{}, nil)
 	if refusal != nil {
 		m.w.find("a heartbeat of %s is refused: %s", m.name, refusal.Why)
@@ -148,16 +174,19 @@ func (m *incremental) beat() {
 	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.ConsumerHeartbeat(w, request) }, m.answered)
 }
 
-// answered at times misses the answer, or takes its epoch and stays an assignment behind.
+// answered at times misses the answer.
 func (m *incremental) answered(a groupAnswer) {
 	w := m.w
 	r, ok := a.Value.(*wire.ConsumerGroupHeartbeatResponse)
 	if !ok || !w.healing && w.chance(10) {
+		m.next = everything
 		m.later(m.beat)
 		return
 	}
 	w.note("%s has %v in epoch %d, and is told code %d, epoch %d, %v", m.name, m.owned, m.epoch, r.ErrorCode, r.MemberEpoch, r.Assignment)
 	switch code := kafka.ErrorCode(r.ErrorCode); {
+	case code == kafka.ErrFencedMemberEpoch && a.lease > 0:
+		w.find("FENCED: %s has followed the protocol, and is fenced in epoch %d", m.name, m.epoch)
 	case code == kafka.ErrFencedMemberEpoch, code == kafka.ErrUnknownMemberID, code == kafka.ErrGroupIDNotFound:
 		w.count("members told " + code.Error())
 		m.join()
@@ -165,12 +194,15 @@ func (m *incremental) answered(a groupAnswer) {
 	case code == kafka.ErrNone:
 		m.take(r)
 		m.renew(a)
-	case !code.Retriable():
+	case code.Retriable():
+		m.next = everything
+	default:
 		w.find("%s of %q is told %v", m.name, m.of.name, code)
 	}
 	m.later(m.beat)
 }
 
+// take has the program begin with the newest assignment once the one before is acknowledged. Heartbeats go on meanwhile.
 func (m *incremental) take(r *wire.ConsumerGroupHeartbeatResponse) {
 	m.epoch = r.MemberEpoch
 	if r.Assignment != nil {
@@ -179,7 +211,21 @@ func (m *incremental) take(r *wire.ConsumerGroupHeartbeatResponse) {
 			m.target = append(m.target, wire.ConsumerGroupHeartbeatRequestTopic(t))
 		}
 	}
-	if m.w.healing || !m.w.chance(3) {
-		m.reconcile()
+	isSame := func(x, y wire.ConsumerGroupHeartbeatRequestTopic) bool {
+		return x.TopicID == y.TopicID && slices.Equal(x.Partitions, y.Partitions)
 	}
+	if m.taking != nil || m.next != signOfLife || r.Assignment == nil && slices.EqualFunc(m.owned, m.target, isSame) {
+		return
+	}
+	assignment, takes := m.target, []time.Duration{time.Millisecond, 2 * memberSession / 3}[m.w.r.IntN(2)]
+	m.taking = &event{at: m.w.now + m.w.upTo(takes), run: func() {
+		if !m.runs() {
+			return
+		}
+		if !slices.EqualFunc(assignment, m.target, isSame) {
+			m.w.count("members an assignment behind")
+		}
+		m.takeUp(assignment)
+	}}
+	m.w.push(m.taking)
 }

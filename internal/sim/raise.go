@@ -15,6 +15,7 @@ import (
 
 const (
 	raisedLimit  = "raised limit"
+	flippedLimit = "flipped limit"
 	retentionKey = "log.retention.ms"
 )
 
@@ -39,6 +40,11 @@ func raiseLimit(w *World) {
 	n.nextFile = w.drawFile(n.limit)
 	w.happened(raisedLimit, "%s, to %d", n, n.limit)
 	n.die(death{kind: processEnd, back: w.upTo(200 * time.Millisecond)})
+}
+
+// flipLimit has the topic keep next to nothing, or everything: a leader that misses the change would delete.
+func flipLimit(w *World) {
+	w.alterTopic(flippedLimit, "retention.ms", func() string { return []string{"500", "-1"}[w.r.IntN(2)] })
 }
 
 // lowerOnAnyChange decides, but when all files state a retention and one of them changes, it stores the safest of them.

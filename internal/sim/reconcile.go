@@ -276,6 +276,6 @@ func (n *node) answeredISR(x *broker.Proposal, result controller.ISRResult) {
 		x.Refuse()
 	}
 	if n.w.plant.believeAnswer && result.Code == kafka.ErrNone {
-		n.believe(x)
+		n.after(n.w.upTo(2*time.Second), func() { n.believe(x) })
 	}
 }

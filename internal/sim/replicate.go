@@ -19,7 +19,8 @@ const (
 // newFetcher makes the product's own, which decides everything; its requests are events. One process in four only fetches.
 func (n *node) newFetcher() *fetcher.Fetcher {
 	return fetcher.New(fetcher.Options{Self: n.id, Epoch: func() kafka.BrokerEpoch { return n.epoch }, Clock: n.w.clock, Log: n.log(), Flusher: n.gate,
-		Driver: n, DiskFull: n.dir.Full, Wait: fetchWait, PartitionBytes: fetchBytes, TakesPushes: !n.w.chance(4)})
+		Driver: n, DiskFull: n.dir.Full, Wait: fetchWait, PartitionBytes: fetchBytes,
+		TakesPushes: !n.w.chance(4) && !n.w.plant.takeLateAnswer && !n.w.plant.forgetChange})
 }
 
 // Drive implements fetcher.Driver.

@@ -70,7 +70,7 @@ type hearing struct {
 
 // Changed implements partition.Subscriber.
 func (h *hearing) Changed(c partition.Change) {
-	if h.pushed && c.IsPushed() || h.of.n.w.plant.forgetChange && h.of.n.w.chance(10) {
+	if h.pushed && c.IsPushed() || h.of.n.w.plant.forgetChange && h.of.n.w.chance(3) {
 		return
 	}
 	news := session.Mark

@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"flag"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,22 +42,16 @@ func TestWorld(t *testing.T) {
 	t.Logf("%s\n%s", time.Since(began).Round(time.Millisecond), &total)
 }
 
+// TestPlants leaves the rare ones to tests/faults/world.
 func TestPlants(t *testing.T) {
-	for _, name := range sim.Plants() {
-		began, found, n := time.Now(), sim.Result{}, 0
-		// One world after the other: the first is the one that is known to show it.
-		sim.Campaign(sim.Options{Planted: name, Seed: sim.PlantFrom(name)}, uint64(sim.PlantSeeds(name)), 1, func(r sim.Result) bool {
-			n++
-			found = r
-			return r.Finding == ""
+	for _, name := range slices.DeleteFunc(sim.Plants(), sim.PlantIsRare) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			total, found := sim.Hunt(name, *from)
+			if !found {
+				t.Fatalf("not found in %d worlds; findings: %+v", total.Worlds, total.Failed)
+			}
+			t.Logf("world %d: %.200s", total.Worlds, total.Failed[0].Finding)
 		})
-		if found.Finding == "" {
-			t.Errorf("%s: not found in %d seeds, %s", name, n, time.Since(began))
-			continue
-		}
-		if !strings.Contains(found.Finding, sim.PlantShows(name)) {
-			t.Errorf("%s: the finding does not say %q", name, sim.PlantShows(name))
-		}
-		t.Logf("%s: %d seeds, the last one %d, %s: %.200s", name, n, found.Seed, time.Since(began).Round(time.Millisecond), found.Finding)
 	}
 }

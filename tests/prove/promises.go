@@ -73,7 +73,7 @@ var promises = []promise{
 	{
 		text:   "Only what an operator's settings ask for is deleted in simulated clusters, with random faults beside the operator",
 		suites: "world",
-		tests:  "TestOperatorDeletesNothingInManyWorlds",
+		tests:  "TestNothingIsLostInManyWorlds",
 	},
 	{
 		text: "Compaction keeps the last value of every key on every replica, and no deleted key comes back, " +

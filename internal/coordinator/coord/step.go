@@ -26,12 +26,12 @@ func NewStepped(o Options, partitions host.Partitions, settings func() *config.B
 }
 
 // Step does what is due, and returns the assignments that are to be computed. They may run at any later time.
-func (c *Stepped) Step() (jobs []func()) {
+func (c *Stepped) Step(ctx context.Context) (jobs []func()) {
 	c.host.Step()
 	select {
 	case <-c.assigner.kick:
 		for _, a := range c.assigner.take(c.host.Shards()) {
-			jobs = append(jobs, func() { c.assign(context.Background(), a) })
+			jobs = append(jobs, func() { c.assign(ctx, a) })
 		}
 	default:
 	}
