@@ -71,11 +71,6 @@ var promises = []promise{
 		tests:  "TestNothingIsLostInManyWorlds",
 	},
 	{
-		text:   "Only what an operator's settings ask for is deleted in simulated clusters, with random faults beside the operator",
-		suites: "world",
-		tests:  "TestNothingIsLostInManyWorlds",
-	},
-	{
 		text: "Compaction keeps the last value of every key on every replica, and no deleted key comes back, " +
 			"through `kill -9`, power cuts, full disks and changes of leader",
 		suites: "compact",
