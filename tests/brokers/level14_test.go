@@ -1,0 +1,23 @@
+package brokers_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestLevel14_Opens: a directory of feature level 14 opens with its records and a tail that was set aside. make.sh beside it
+// tells how it was made.
+func TestLevel14_Opens(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 5014, 1)
+		f.doors = true
+		b := f.boxes[0]
+		unpackKept(t, b.ground.Disk, "testdata/level14/level14.tar.gz")
+		f.startAll()
+		defer f.stopAll()
+		wantValues(t, f.readAll("orders", 0, 3), numbers(0, 3))
+		if said := b.check("set aside").Reason; !strings.Contains(said, "orders-0 offsets 3 to 3") || len(b.tails()) != 1 {
+			t.Errorf("health says %q of %q", said, b.tails())
+		}
+	})
+}
