@@ -22,6 +22,8 @@ type checker struct {
 	retention *retention
 	written   map[span][]byte // of a compacted world, the batches that no idempotent producer has sent
 	ledger    *ledger
+	// looksAway: what becomes of logs now is going to be undone.
+	looksAway bool
 	// stirred: this event has changed the metadata, or a shadow in a way that the offsets of its replica do not show.
 	stirred bool
 	// datedAhead: a broker has gone by a clock that is ahead, as it does while it cannot tell which one is right.
@@ -53,6 +55,9 @@ func newChecker(w *World) *checker {
 
 // step looks at what the last event can have changed: things of one node.
 func (c *checker) step(n *node) {
+	if c.looksAway {
+		return
+	}
 	if n != nil && !n.isDown() {
 		if image := n.quorum.Image(); image != n.compared {
 			n.compared = image

@@ -180,6 +180,7 @@ func (c *checker) look(r *replica) {
 		s.cut(o.LogEnd)
 	case o.LogEnd > end:
 		s.spans = append(s.spans, c.readFrom(r, end, o.LogEnd)...)
+		c.copied(r, end)
 	}
 	if s.end() != o.LogEnd || o.Durable > o.LogEnd {
 		c.w.find("%s ends at %d, durable up to %d; its last batch ends at %d", r, o.LogEnd, o.Durable, s.end())

@@ -81,8 +81,7 @@ func (n *node) register() {
 	})
 }
 
-// compare asks the voters what they recall of this directory. No copy is ever started on a disk here, so a
-// member that is told that it is an older one ends the world.
+// compare asks the voters what they recall of this directory.
 func (n *node) compare() {
 	for _, m := range n.quorum.Questions() {
 		to := n.w.node(m.To)

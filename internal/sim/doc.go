@@ -94,6 +94,8 @@
 //	operate.go      an operator: settings, files, clocks, trims, cancelled moves
 //	raise.go        a limit is raised after the broker that kept most has left
 //	expire.go       what brokers do there: state their files, and apply retention
+//	clocks.go       wrong clocks, back-fills, and the age of copies
+//	restore.go      directories that go back to a backup
 //	routine.go      the same without faults: health, a copy of a directory, a removed broker
 //	growth.go       drains, decommissions, balances, deaths for good
 //	undelete.go     the topic is deleted, and comes back or is purged

@@ -96,7 +96,7 @@ func (n *node) askTime() bool {
 			return true
 		}
 	}
-	return n.skew >= 0 || !n.w.plan.isOperated()
+	return n.skew >= 0 || n.runs.last.Time > 0 && n.skew == -clockOffBy || !n.w.plan.isOperated()
 }
 
 // expire is a pass of retention: it fixes the time, finds what is due, has the settings confirmed, and deletes.

@@ -16,7 +16,7 @@ import (
 // what it acknowledged: more than one broker ends without order, or the only one that
 // has everything. They end when the topic first goes into that mode.
 var notInPageCache = []string{"power cut in a write", "power cut of all", "power cut of the in-sync", "failed sync", "failed write", "short write",
-	"full disk", "wiped disk in the dark", hangingDisk}
+	"full disk", "wiped disk in the dark", hangingDisk, slowStart}
 
 // mayEnd reports whether a process can end without order now: always, where records
 // are on stable storage before they count, and else while others have them.
@@ -275,6 +275,9 @@ func (w *World) alterDurability() {
 
 // allowPageCache ends the faults that page-cache mode does not survive, unless one is at work.
 func allowPageCache(w *World) bool {
+	if areMostBehind(w) {
+		return false
+	}
 	if !w.isWhole() || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.full || n.hang != nil || n.farewell != nil }) {
 		return false
 	}

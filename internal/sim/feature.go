@@ -73,6 +73,11 @@ func features() []feature {
 		{name: inRacks, oneIn: 3, shape: shapeRacks},
 		{name: hangingDisk, oneIn: 3, every: 6 * s, inject: hangForAMoment},
 		{name: demotion, oneIn: 3, every: 2 * s, inject: drawMark, sign: demoted},
+		{name: wrongClock, oneIn: 4, every: s, inject: bootWithWrongClock, shape: shapeOperator},
+		{name: slowStart, oneIn: 4, every: s, inject: bootMostBehind, shape: shapeOperator},
+		{name: backFill, oneIn: 3, shape: smallSegments},
+		{name: restoredOne, oneIn: 3, every: 3 * s, inject: restoreOne, shape: spareCopy, sign: foundOlder},
+		{name: restoredMost, oneIn: 4},
 		{name: progressing, oneIn: onRequest, shape: shapeProgress},
 	}
 }

@@ -38,6 +38,7 @@ type node struct {
 	full        bool   // the disk has hardly any space
 	faulty      string // the last kind of fault that has failed a write or a sync, or will
 	skew        time.Duration
+	restored    restoredCopy
 	away        bool           // left behind by a majority: down for good, or cut off from everybody
 	votes       *votesInLog    // planted
 	nextFile    *config.Broker // what its next process starts with
@@ -51,6 +52,7 @@ type process struct {
 	presence
 	file        *config.Broker
 	time        *walltime.Clock
+	runs        runNotes
 	readings    walltime.Readings // of all clocks, where the quorum is led
 	stating     bool              // what the file says is on its way to the controller
 	stated      *meta.Image       // the last that was seen to have it
@@ -190,6 +192,7 @@ func (n *node) openDir() error {
 	var err error
 	o := datadir.Options{Env: n.ground(), Dir: dataDir, NodeID: n.id, ClusterID: theCluster,
 		JournalBytes: journalBytes, ReserveBytes: reserveBytes, Log: n.log(), Stepped: true, Stamp: n.time.Stamp}
+	o.OlderCopy = n.restored.found
 	if n.w.plant.ignoreFences {
 		o.IgnoreFences()
 	}
@@ -198,6 +201,8 @@ func (n *node) openDir() error {
 		n.dir.AllowReplacing()
 		n.gate = &gate{Dir: n.dir, n: n}
 		n.fetcher = n.newFetcher()
+		n.restored.found = false
+		err = n.runs.open(n)
 	}
 	return err
 }
@@ -209,8 +214,8 @@ func (n *node) openQuorum(voters []quorum.Voter) error {
 		ground.FS = n.votesInLog()
 	}
 	o := quorum.Options{Env: ground, Dir: dataDir, Self: n.id, ClusterID: id.ClusterID, DirectoryID: id.DirectoryID, Founded: id.Founded, Starts: id.Starts,
-		Config: n.file, Log: n.log(), Voters: voters, Founders: voters, Join: n.wiped, Transport: n, Led: n.led}
-	if n.w.plan.isOperated() {
+		Config: n.file, Log: n.log(), Voters: voters, Founders: voters, Join: n.wiped, Transport: n, Led: n.led, Replaces: id.Replaces}
+	if n.w.plan.isOperated() || n.w.plan.has(restoredOne) {
 		o.ComparesFirst, o.Rounds = true, func() uint64 { return n.dir.Usage().Next - 1 }
 	}
 	for _, m := range n.w.nodes {
@@ -297,6 +302,8 @@ func (n *node) keepUp() {
 	all := n.w.chance(40)
 	n.dir.Upkeep(all)
 	n.scrub()
+	n.runs.keep(n)
+	reportTails(n)
 	if err := n.dir.LookAtSpace(); err != nil {
 		n.w.note("%s: %v", n, err)
 	}
@@ -322,6 +329,8 @@ func (n *node) look() {
 		n.w.note("%s loses power in the middle of a write", n)
 		n.w.count(tornWrites)
 		n.die(death{kind: powerLoss, back: n.w.plan.downtime(n.w)})
+	case n.restored.explains(n, err):
+		n.die(death{kind: processEnd})
 	case err != nil:
 		if !n.w.mayFail(n, err) {
 			n.w.find("%s fails without a reason: %v", n, err)

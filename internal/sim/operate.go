@@ -38,19 +38,17 @@ const (
 	otherFile   = "other file"
 	trimming    = "trim"
 	cancelled   = "cancelled move"
-	wrongClock  = "wrong clock"
-	clockOffBy  = 30 * 24 * time.Hour
 	trimPollAt  = 20 * time.Millisecond
 	trimLimit   = time.Second
 	actionEvery = 300 * time.Millisecond
 )
 
 var actions = map[string]func(*World){newSetting: (*World).alterSetting, otherFile: (*World).changeFile, trimming: (*World).trim,
-	cancelled: (*World).cancelMove, raisedLimit: raiseLimit, flippedLimit: flipLimit, wrongClock: (*World).bootWithWrongClock}
+	cancelled: (*World).cancelMove, raisedLimit: raiseLimit, flippedLimit: flipLimit}
 
 // usualActions has each as often as it is drawn.
 var usualActions = []string{newSetting, newSetting, newSetting, newSetting, otherFile, raisedLimit,
-	trimming, trimming, cancelled, wrongClock}
+	trimming, trimming, cancelled}
 
 func armOperator(w *World) {
 	w.count(operating)
@@ -139,20 +137,6 @@ func (w *World) changeFile() {
 	}
 	w.happened(otherFile, "%s, %v", n, n.nextFile.Stated())
 	n.die(death{kind: processEnd, back: w.upTo(200 * time.Millisecond)})
-}
-
-// bootWithWrongClock restarts the last broker with its clock a month off, or right again. It is
-// always the same one: nothing helps against a majority of wrong clocks.
-func (w *World) bootWithWrongClock() {
-	n := w.nodes[len(w.nodes)-1]
-	if n.isDown() || n.away || !w.mayEnd(n) {
-		return
-	}
-	skew := time.Duration(w.r.IntN(3)-1) * clockOffBy
-	w.happened(wrongClock, "%s, off by %s", n, skew)
-	n.die(death{kind: processEnd, back: w.upTo(200 * time.Millisecond)})
-	n.clock.Jump(skew - n.skew)
-	n.skew = skew
 }
 
 // cancelMove begins a reassignment, and a little later cancels those that are under way.

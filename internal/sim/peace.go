@@ -13,6 +13,7 @@ import (
 // rest.
 func (w *World) heal() {
 	w.healing = true
+	correctClocks(w)
 	if w.plan.has(minorityAway) {
 		w.healMajority()
 	}
@@ -43,6 +44,9 @@ func (w *World) heal() {
 			w.check.rest()
 			w.trap = false
 			awaitGone(w)
+			if w.plan.has(restoredMost) {
+				restoreMost(w)
+			}
 			if w.plan.has(shortCut) {
 				w.interrupt()
 			}

@@ -34,7 +34,7 @@ type plant struct {
 	ownFile, unconfirmed, ownClock, ackTrimAlone, takeCopy, keepVote  bool
 	markEarly, markAny, ackMarkerEarly                                bool
 	verifyOnce, joinAny, stableEarly, dirByName                       bool
-	ignoreHang, healthOfBrokers, neverStuck                           bool
+	ignoreHang, healthOfBrokers, neverStuck, forgetTime               bool
 	ackCommitEarly, freeUnrevoked, keepLeftovers, keepSegments        bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
@@ -133,7 +133,13 @@ var plants = map[string]plant{
 	"unconfirmed": {text: "retention deletes by the settings that its broker has, however old",
 		rare: true, seeds: 400, faults: []string{operating, "pause", "leader cut off"}, shape: only(flippedLimit), unconfirmed: true},
 	"own-clock": {text: "retention goes by the clock of its own machine",
-		rare: true, seeds: 100, faults: []string{operating, "kill"}, shape: only(wrongClock), ownClock: true},
+		rare: true, seeds: 100, with: []string{wrongClock, "kill"}, shape: often(wrongClock), shows: "GONE", ownClock: true},
+	"forget-time": {text: "a start does not recall the time that the cluster had reached",
+		rare: true, seeds: 100, with: []string{slowStart, backFill}, shape: often(slowStart), shows: "GONE", forgetTime: true},
+	"copy-is-young": {text: "a follower dates what it copies by its own time",
+		seeds: 30, with: []string{backFill}, shows: "YOUNGER", partition: partition.Faults{DatesCopiesAnew: true}},
+	"cut-in-silence": {text: "a follower cuts what a restored leader lacks, and tells nobody",
+		seeds: 30, with: []string{restoredMost}, shows: "SILENT", partition: partition.Faults{CutsInSilence: true}},
 	"ack-trim-alone": {text: "a trim is acknowledged when the leader alone has it",
 		seeds: 100, faults: []string{operating, "kill", "cut"}, shape: only(trimming), ackTrimAlone: true},
 	"take-copy": {text: "a copy of a directory registers in the place of its running broker",
@@ -281,4 +287,12 @@ func firstLive(old meta.Partition, r *meta.PartitionChange, brokers map[kafka.Br
 		break
 	}
 	return &next
+}
+
+// often has one fault come early and again and again, in a topic that only retention shortens.
+func often(name string) func(*plan) {
+	return func(p *plan) {
+		p.features[slices.IndexFunc(p.features, func(f feature) bool { return f.name == name })].every /= 8
+		p.compacted, p.faultMax = false, p.faultMin+time.Millisecond
+	}
 }

@@ -251,7 +251,7 @@ func (p *producer) build() *batch {
 	value := bytes.Repeat([]byte{byte('a' + p.pid%26)}, size)
 	for i := range b.count {
 		key, value := w.keyed(fmt.Appendf(value[:len(value):len(value)], "%d/%d", p.pid, p.next.Add(i)))
-		builder.Append(kafka.Timestamp(epochOfWorld.UnixMilli()+w.now.Milliseconds()), key, value)
+		builder.Append(recordTime(w), key, value)
 	}
 	data, err := builder.Build(nil)
 	if err != nil {

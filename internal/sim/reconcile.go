@@ -149,6 +149,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 		Pace:       n.pace,
 		Stamp:      n.time.Stamp,
 		RecordTime: n.time.RecordTime,
+		Blind:      broker.BlindAfter(n.runs.last),
 		Progressed: n.fetcher.Progressed})
 	n.w.note("%s opens at %d, high watermark %d (%s %s)", r, l.End(), n.dir.HighWatermark(l.Key()), report.Case, report.Action)
 	n.replicas[id] = r

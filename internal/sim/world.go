@@ -68,6 +68,7 @@ type World struct {
 	growth    *growth    // nil: the brokers stay
 	undeleter *undeleter // nil: the topic stays
 	trials    *trials    // nil until they begin
+	backup    *backup    // nil: there is none
 	context   context.Context
 	began     time.Duration // the safety phase
 	healing   bool          // the liveness phase has begun

@@ -160,7 +160,7 @@ type DivergedBelowHighWatermarkError = isr.DivergedBelowHighWatermarkError
 // answer is wrong. log.ErrNoSpace, ErrStillElectable: asking again later may help. A
 // kafka.ErrorCode is the one of the answer. After any other error the log is offline.
 func (p *Partition) Replicate(r Replicated) error {
-	if p.planted.Plants(p.planted.DatesCopiesAnew) {
+	if p.planted.DatesCopiesAnew {
 		r.Dates = log.Dates{}
 	}
 	var a after

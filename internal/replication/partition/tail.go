@@ -28,7 +28,7 @@ func (t Tail) AllInSync() {
 // mayBeAcknowledged reports whether a cut needs setAside.
 func (t Tail) mayBeAcknowledged(from kafka.Offset, leader isr.BlindSpot) bool {
 	p := t.p
-	return from < p.log.End() && leader.Hides(p.log.EpochAt(from, kafka.NoLeaderEpoch)) && !p.planted.Plants(p.planted.CutsInSilence)
+	return from < p.log.End() && leader.Hides(p.log.EpochAt(from, kafka.NoLeaderEpoch)) && !p.planted.CutsInSilence
 }
 
 // setAside keeps the records from an offset on in a file, and cuts them. The caller has the turn.

@@ -1,6 +1,7 @@
 #!/bin/sh
 # This made level14.tar.gz: the data directory of the first of two brokers at feature level 14, as kill -9 leaves it.
-# It has copied a back-fill, and has set aside a record that the second broker, restored in place, had lost.
+# It has copied a back-fill, and was restored in place without a record. The second broker has set that aside: its
+# holdfast.kept is in the archive, too.
 # The binary is of the commit that added this file:
 #
 #	sh make.sh bin/holdfast EMPTY_DIR > level14.tar.gz
@@ -43,17 +44,18 @@ start
 "$holdfast" topic move orders --to 2 --yes --wait 1m >&2
 printf '{"value":"%d","timestamp":1600000000000}\n' 0 1 2 | "$holdfast" produce orders -f jsonl
 sleep 11
-"$holdfast" topic move orders --to 2,1 --yes --wait 1m >&2
+"$holdfast" topic move orders --to 1,2 --yes --wait 1m >&2
+"$holdfast" topic elect orders --yes >&2
 sleep 2
-kill -STOP "$second"
-cp -a "$work/data2" "$work/snapshot"
-kill -CONT "$second"
+kill -STOP "$first"
+cp -a "$work/data1" "$work/snapshot"
+kill -CONT "$first"
 echo 3 | "$holdfast" produce orders
 crash
-cp -a "$work/snapshot/." "$work/data2"
+cp -a "$work/snapshot/." "$work/data1"
 start
 until "$holdfast" loss list | grep tail-set-aside >&2; do sleep 1; done
-"$holdfast" topic move orders --to 1 --yes --wait 1m >&2
+"$holdfast" topic alter orders -r 1 --yes >&2
 sleep 2
 crash
-tar -C "$work/data1" --format=ustar --sort=name --owner=0 --group=0 --numeric-owner -c . | gzip -9n
+tar -C "$work/data1" --format=ustar --sort=name --owner=0 --group=0 --numeric-owner -c . -C "$work/data2" ./holdfast.kept | gzip -9n

@@ -1,0 +1,129 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/datadir"
+)
+
+// Features about the age of records.
+const (
+	wrongClock = "wrong clock"
+	slowStart  = "most clocks behind"
+	backFill   = "back-fill"
+	clockOffBy = 30 * 24 * time.Hour
+)
+
+// bootWithWrongClock restarts the last broker with its clock a month off, or right again. It is
+// always the same one: nothing helps against a majority of clocks that are ahead.
+func bootWithWrongClock(w *World) {
+	n := w.nodes[len(w.nodes)-1]
+	if n.isDown() || n.away || !w.mayEnd(n) {
+		return
+	}
+	skew := time.Duration(w.r.IntN(3)-1) * clockOffBy
+	w.happened(wrongClock, "%s, off by %s", n, skew)
+	reboot(n, skew)
+}
+
+func reboot(n *node, skew time.Duration) {
+	n.die(death{kind: processEnd, back: n.w.upTo(200 * time.Millisecond)})
+	n.clock.Jump(skew - n.skew)
+	n.skew = skew
+}
+
+// bootMostBehind restarts all brokers but the last with clocks that are a month behind, and the next time with the right ones.
+func bootMostBehind(w *World) {
+	most := w.nodes[:len(w.nodes)-1]
+	if correctClocks(w) || slices.ContainsFunc(most, func(n *node) bool { return n.runs.noted == 0 }) {
+		return
+	}
+	w.happened(slowStart, "")
+	for _, n := range most {
+		reboot(n, -clockOffBy)
+	}
+}
+
+func areMostBehind(w *World) bool { return w.nodes[0].skew == -clockOffBy }
+
+// correctClocks ends bootMostBehind, and reports whether that was at work.
+func correctClocks(w *World) bool {
+	if !areMostBehind(w) {
+		return false
+	}
+	w.note("the clocks are corrected")
+	for _, n := range w.nodes[:len(w.nodes)-1] {
+		reboot(n, 0)
+	}
+	return true
+}
+
+// recordTime is the timestamp of what an idempotent producer writes now.
+func recordTime(w *World) kafka.Timestamp {
+	if w.plan.has(backFill) {
+		return stampOf(w.moment().Add(-2 * clockOffBy))
+	}
+	return stampOf(w.moment())
+}
+
+// runNotes are what a process has from the one before it, and leaves for the next.
+type runNotes struct {
+	last  datadir.Run
+	noted kafka.Timestamp // by this process; 0: nothing yet
+	next  time.Duration
+}
+
+// noteEvery stands for walltime.KeepEvery.
+const noteEvery = 10 * time.Second
+
+func (x *runNotes) open(n *node) (err error) {
+	if x.last, err = datadir.RunsOf(n.dir).Last(); x.last.Time > 0 && !n.w.plant.forgetTime {
+		n.time.Recall(x.last.Time)
+	}
+	return err
+}
+
+func (x *runNotes) keep(n *node) {
+	if n.w.now < x.next {
+		return
+	}
+	if reached, err := n.time.Keep(); err == nil && datadir.RunsOf(n.dir).Note(datadir.Run{Time: reached}) == nil {
+		x.noted, x.next = reached, n.w.now+noteEvery
+	}
+}
+
+// copied is told that a log has grown from an offset on. A segment that a follower has just begun is as old as its leader's.
+func (c *checker) copied(r *replica, from kafka.Offset) {
+	o := r.p.Offsets()
+	leader := c.w.node(c.leaders[term{r.id, o.Epoch}])
+	if !c.w.plan.has(backFill) || !o.Following || leader == nil || leader.replicas[r.id] == nil || from < r.l.Told().Used {
+		return
+	}
+	own, begins := segmentAt(r, from)
+	if !begins || leader.replicas[r.id].p.Offsets().Epoch != o.Epoch {
+		return
+	}
+	theirs, ok := segmentAt(leader.replicas[r.id], from)
+	if !ok || theirs.End != own.End || theirs.Size != own.Size {
+		return
+	}
+	c.w.count(backFill)
+	if late := time.Duration(own.Newest-theirs.Newest) * time.Millisecond; late > tickEvery {
+		c.w.find("YOUNGER: the records from %d on are %s younger on %s than on its leader", from, late, r)
+	}
+}
+
+func segmentAt(r *replica, base kafka.Offset) (compaction.Segment, bool) {
+	v := compaction.View{Now: stampOf(r.n.w.moment())}
+	if err := r.l.Layout(&v); err == nil {
+		for _, s := range v.Segments {
+			if s.Base == base {
+				return s, true
+			}
+		}
+	}
+	return compaction.Segment{}, false
+}
