@@ -50,7 +50,7 @@ func (r *runNotes) end() {
 
 // note may fail: the older note then counts, which calls no later run complete.
 func (r *runNotes) note(complete bool) {
-	err := datadir.RunsOf(r.n.dir).Note(datadir.Run{Time: r.reached, Complete: complete})
+	err := datadir.RunsOf(r.n.dir).Note(datadir.Run{Time: r.reached, Stamp: r.n.time.Stamp(r.n.o.Env.Clock.Now()), Complete: complete})
 	if err != nil && !r.n.dir.Full() && r.n.dir.Err() == nil {
 		r.n.o.Log.Warn("cannot write "+datadir.LastRunName+"; check its owner and the disk", "error", err)
 	}

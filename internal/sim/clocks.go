@@ -90,7 +90,8 @@ func (x *runNotes) keep(n *node) {
 	if n.w.now < x.next {
 		return
 	}
-	if reached, err := n.time.Keep(); err == nil && datadir.RunsOf(n.dir).Note(datadir.Run{Time: reached}) == nil {
+	reached, err := n.time.Keep()
+	if err == nil && datadir.RunsOf(n.dir).Note(datadir.Run{Time: reached, Stamp: n.time.Stamp(n.clock.Now())}) == nil {
 		x.noted, x.next = reached, n.w.now+noteEvery
 	}
 }

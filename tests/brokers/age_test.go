@@ -101,3 +101,24 @@ func TestAge_MostClocksStartAMonthBehind(t *testing.T) {
 		})
 	}
 }
+
+func TestAge_TheOnlyClockStartsAMonthAhead(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 76, 1, "log.retention.check.interval.ms", "2000")
+		f.doors = true
+		f.startAll()
+		defer f.stopAll()
+		c, b := f.client(), f.boxes[0]
+		defer c.Close()
+		f.createTopic(c, "orders", 1, 1)
+		f.produce(c, "orders", 0, 0, 3)
+		for _, skew := range []time.Duration{0, month, month, 0} {
+			b.bootWith(skew, func() {})
+			<-time.After(10 * time.Second)
+			if said := b.check("clock").Reason; strings.Contains(said, "an hour after a start") != (skew > 0) {
+				t.Errorf("%v ahead, health says %q", skew, said)
+			}
+		}
+		wantValues(t, f.readAll("orders", 0, 3), numbers(0, 3))
+	})
+}

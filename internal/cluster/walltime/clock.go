@@ -137,6 +137,11 @@ func (c *Clock) Warning() string {
 	if off < apart {
 		return ""
 	}
-	return fmt.Sprintf("this broker's clock is %v %s the time that retention goes by, %s, which is that of broker %d",
+	text := fmt.Sprintf("this broker's clock is %v %s the time that retention goes by, %s, which is that of broker %d",
 		off.Round(time.Second), side, time.UnixMilli(int64(now)).UTC().Format(time.RFC3339), a.Of)
+	if r := c.Read(); r.Believed < kafka.Timestamp(own.UnixMilli()) {
+		text += ". It was set forward, or the broker was stopped for over a day. If it is right, it counts a day after it was set, " +
+			"or an hour after a start"
+	}
+	return text
 }

@@ -31,9 +31,21 @@ func (f *floor) lift(t kafka.Timestamp, now time.Time) kafka.Timestamp {
 	return t
 }
 
+// A stop of over longStop looks like a clock that is ahead. stopTrust leaves NTP, or an operator, the time to correct one.
+const (
+	longStop  = 24 * time.Hour
+	stopTrust = time.Hour
+)
+
 // Recall takes what Keep returned last before this start.
 func (c *Clock) Recall(kept kafka.Timestamp) {
-	c.floor.Store(&floor{reached: kept + millis(KeepEvery), at: c.clock.Now()})
+	now := c.clock.Now()
+	c.floor.Store(&floor{reached: kept + millis(KeepEvery), at: now})
+	if stopped := now.Sub(time.UnixMilli(int64(kept))); stopped > longStop {
+		c.calendar.Doubt(stopped, stopTrust, now)
+		c.log.Warn("this broker was stopped for long, or its clock is ahead: retention does not count that time yet; check the clock",
+			"stopped", stopped.Round(time.Minute), "waits", stopTrust)
+	}
 }
 
 // Keep moves the floor to the time of the cluster, and returns it for the next start. A time below the floor has to stand

@@ -125,3 +125,17 @@ func TestClock_ATimeBelowTheFloorStampsAfterADay(t *testing.T) {
 		}
 	})
 }
+
+func TestClock_ALongStopJudgesAfterAnHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wall := &clock.Wall{}
+		c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return false })
+		c.Recall(kafka.Timestamp(wall.Now().UnixMilli()) - month)
+		for _, lag := range []kafka.Timestamp{month, month, 0} {
+			if now, err := c.Now(); err != nil || now != kafka.Timestamp(wall.Now().UnixMilli())-lag {
+				t.Errorf("at %v it judges by %d, %v", wall.Now(), now, err)
+			}
+			<-time.After(30 * time.Minute)
+		}
+	})
+}

@@ -48,3 +48,10 @@ func (c *Calendar) Look(clock Clock) (shown, believed time.Time, leapt time.Dura
 	}
 	return now, now.Add(-c.ahead), leapt
 }
+
+// Doubt takes the clock to have leapt ahead before now, and believes that after trust, which is at most LeapTrust.
+func (c *Calendar) Doubt(ahead, trust time.Duration, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ahead, c.since = ahead, now.Add(trust-LeapTrust)
+}

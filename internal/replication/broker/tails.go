@@ -20,11 +20,11 @@ func BlindAfter(last datadir.Run) isr.BlindSpot {
 		return isr.BlindSpot{}
 	case last.Copied:
 		return isr.BlindStart(0)
-	case last.Time == 0:
+	case last.Stamp == 0:
 		return isr.BlindStart(math.MaxInt64)
 	}
 	// One interval until the next note was due, and one for the clocks of producers.
-	return isr.BlindStart(last.Time + 2*kafka.Timestamp(walltime.KeepEvery.Milliseconds()))
+	return isr.BlindStart(last.Stamp + 2*kafka.Timestamp(walltime.KeepEvery.Milliseconds()))
 }
 
 // TailsReport is the command that puts tails into the loss ledger.

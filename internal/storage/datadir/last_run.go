@@ -16,7 +16,7 @@ import (
 const LastRunName = "holdfast.last-run"
 
 const (
-	runFormat = "version=1\ntime=%d\nstarts=%d\ninode=%d\ncomplete=%t\n"
+	runFormat = "version=1\ntime=%d\nstamp=%d\nstarts=%d\ninode=%d\ncomplete=%t\n"
 	runMax    = 1 << 10 // bytes that are read
 )
 
@@ -24,6 +24,8 @@ const (
 type Run struct {
 	// Time is what the cluster's clocks had reached; 0: not known.
 	Time kafka.Timestamp
+	// Stamp is what appends were dated by, which is later while a clock is in doubt; 0: not known.
+	Stamp kafka.Timestamp
 	// Complete: the process stopped in order, and no replica had a blind spot (isr.BlindSpot).
 	Complete bool
 	// Copied: these are other files than that process wrote, as after cp, tar or rsync. Only Runs.Last sets it.
@@ -38,12 +40,12 @@ type runNote struct {
 }
 
 func (n runNote) encode() []byte {
-	b := fmt.Appendf(nil, runFormat, n.Time, n.starts, n.inode, n.Complete)
+	b := fmt.Appendf(nil, runFormat, n.Time, n.Stamp, n.starts, n.inode, n.Complete)
 	return fmt.Appendf(b, "checksum=%08x\n", bin.CRC32C(b))
 }
 
 func decodeRun(b []byte) (n runNote, ok bool) {
-	_, err := fmt.Sscanf(string(b), runFormat, &n.Time, &n.starts, &n.inode, &n.Complete)
+	_, err := fmt.Sscanf(string(b), runFormat, &n.Time, &n.Stamp, &n.starts, &n.inode, &n.Complete)
 	return n, err == nil && bytes.Equal(b, n.encode())
 }
 
