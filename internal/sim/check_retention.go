@@ -159,7 +159,8 @@ func (x *retention) isCompactedAway(r *replica, last int) bool {
 	}
 	first := sort.Search(last, func(i int) bool { return !k.book.MayBeGone(i) })
 	for _, value := range new(keyTable).upTo(c, r.id, c.ledger.decidedBelow(r.id, h.end())) {
-		if !value.Deleted && h.spans[first].base <= value.At && value.At < h.spans[last].end {
+		at := sort.Search(len(h.spans), func(i int) bool { return h.spans[i].end > value.At })
+		if !value.Deleted && first <= at && at <= last && !k.book.IsExpired(at) {
 			return false
 		}
 	}

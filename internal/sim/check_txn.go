@@ -38,9 +38,11 @@ type work struct {
 	id      string
 	number  int
 	batches []*txnBatch
-	wanted  bool   // its producer has asked to commit
-	unsure  bool   // it has aborted without waiting for a batch
-	result  result // the first that its producer was told, or a log has shown
+	wanted  bool            // its producer has asked to commit
+	unsure  bool            // it has aborted without waiting for a batch
+	result  result          // the first that its producer was told, or a log has shown
+	chosen  result          // by an operator who has found none
+	named   txn.Transaction // by its coordinator, at its first verification
 }
 
 func (x *work) String() string { return fmt.Sprintf("transaction %d of %s", x.number, x.id) }

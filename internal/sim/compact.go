@@ -75,7 +75,7 @@ func (n *node) clean() {
 		case mismatch && n.w.plant.cleaner == cleaner.Faults{}:
 			n.w.find("%s: %v", r, err)
 		case err == nil, mismatch, errors.Is(err, log.ErrChanged), errors.Is(err, partition.ErrNoRole):
-		case errors.Is(err, cleaner.ErrNotCompacted), n.w.check.isRotten(n, r.id):
+		case errors.Is(err, cleaner.ErrNotCompacted), errors.Is(err, partition.ErrSurrendered), n.w.check.isRotten(n, r.id):
 		case !n.w.mayFail(n, err) && !errors.Is(err, cleaner.ErrNoRoom):
 			n.w.find("%s is not compacted: %v", r, err)
 		}

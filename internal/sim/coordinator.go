@@ -50,6 +50,7 @@ func newCoordinator(n *node) *coordinator {
 func (c *coordinator) newMachine(s *shard) *txn.Machine {
 	settings := txnSettings
 	settings.Epoch, settings.FirstConnection = s.Epoch(), c.n.w.load.transactions.connections+1
+	settings.TruncatedAt, settings.RecoveredAt = s.Forced().LostAt(), s.Forced().RecoveredAt()
 	m := txn.New(settings)
 	for id := range wornIDs {
 		if name := transactionalID(id); host.PartitionOf(name, shards) == s.Index() {

@@ -48,7 +48,8 @@
 // leader starts before an acknowledged trim; a cluster that is called healthy serves without one broker.
 // Where there are transactions, each has one result in all partitions and for its producer, a committed one is there
 // whole and once, and all end in peace. A reader of committed records sees just those, and neither a last stable offset
-// nor the start of a log passes an open transaction. No world forces a recovery, so none is ever in doubt.
+// nor the start of a log passes an open transaction. That holds across a forced recovery, where no stored decision is
+// contradicted, and a survivor with every record puts nothing in doubt.
 // Where there are groups, no partition has two owners whose sessions run, no acknowledged commit is lost, no record is
 // skipped, and in peace all reach the end. At rest no disk has what is expired, trimmed, compacted away, purged or moved.
 // All of this holds for a deleted topic too, and in peace every move that the planner owes ends.
@@ -99,6 +100,8 @@
 //	routine.go      the same without faults: health, a copy of a directory, a removed broker
 //	growth.go       drains, decommissions, balances, deaths for good
 //	undelete.go     the topic is deleted, and comes back or is purged
+//	recovery.go     all machines but one are lost, and the cluster is founded anew
+//	resolve.go      the transactions that this leaves: inspectors, an operator, repeated commits
 //	racks.go        racks, and what placements and moves owe them
 //	moves.go        what brokers do there: plan, hand votes over, purge
 //	hang.go         disks that hang, and what their brokers do

@@ -307,7 +307,7 @@ func (w *World) alterTopic(kind, key string, draw func() string) {
 
 // isWhole reports whether nothing is missing anywhere, so that a disk can be lost.
 func (w *World) isWhole() bool {
-	if w.check.anyRotten() {
+	if w.check.anyRotten() || w.recovery.isRegrowing() {
 		return false
 	}
 	for _, n := range w.nodes {

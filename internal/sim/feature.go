@@ -78,6 +78,7 @@ func features() []feature {
 		{name: backFill, oneIn: 3, shape: smallSegments},
 		{name: restoredOne, oneIn: 3, every: 3 * s, inject: restoreOne, shape: spareCopy, sign: foundOlder},
 		{name: restoredMost, oneIn: 4},
+		{name: forcedRecovery, oneIn: 4, arm: armRecovery},
 		{name: progressing, oneIn: onRequest, shape: shapeProgress},
 	}
 }

@@ -15,6 +15,8 @@ func TestWorld_FeaturesDoWhatTheyAreAbout(t *testing.T) {
 		"transactions,kill,delay": "transactions committed,transactions aborted,transactional batches read,epochs exhausted",
 		"classic group,KIP-848 group,assign,transactions,kill": "commits: classic group,commits: KIP-848 group,commits: assign," +
 			"commits in transactions,consumers died,consumers left",
+		"forced recovery,transactions": "recovered whole,recovered as stale,recovered with a loss,commits repeated," +
+			"stored decisions opposed,doubts resolved",
 		"growth,undelete,racks":       "moved: drain,moved: replace,moved: balance,decommission,new machine,reused name,undelete,racks",
 		"compaction,operator,bit rot": "tombstone removed,segment expired,trim acknowledged,rot mended,segments remade",
 	} {

@@ -48,7 +48,7 @@ func (w *World) healMajority() {
 // canDoWithout reports whether the others are sure to have most votes. In page-cache mode whoever
 // has ended without order needs all others.
 func canDoWithout(w *World, minority []int) bool {
-	if w.plan.pageCache && !w.isWhole() {
+	if w.recovery.isRegrowing() || w.plan.pageCache && !w.isWhole() {
 		return false
 	}
 	stays := func(n *node) bool { return !slices.Contains(minority, int(n.id)-1) }

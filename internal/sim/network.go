@@ -48,9 +48,10 @@ func (w *World) send(from, to *node, life int, arrive func()) {
 		w.count("messages repeated")
 		copies = 2
 	}
+	founding := w.recovery.founding()
 	for range copies {
 		w.push(&event{at: w.now + w.net.hop(w), node: to, life: life, run: func() {
-			if !w.isCut(from, to) {
+			if !w.isCut(from, to) && (from == nil || to == nil || founding == w.recovery.founding()) {
 				arrive()
 			}
 		}})

@@ -118,6 +118,9 @@ func (w *World) restoreMinISR() {
 
 // unrest says what is not as it should be in peace; empty: nothing.
 func (w *World) unrest() string {
+	if w.recovery.isRegrowing() {
+		return "the recovered cluster lacks copies or voters"
+	}
 	for _, n := range w.nodes {
 		if n.isDown() || n.epoch < 0 || n.quorum.Image() != w.check.newest && n.quorum.Image().Offset() != w.check.newest.Offset() {
 			return n.String() + " is not there yet"

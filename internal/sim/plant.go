@@ -35,6 +35,7 @@ type plant struct {
 	markEarly, markAny, ackMarkerEarly                                bool
 	verifyOnce, joinAny, stableEarly, dirByName                       bool
 	ignoreHang, healthOfBrokers, neverStuck, forgetTime               bool
+	doubtAll, forgetDecision                                          bool
 	ackCommitEarly, freeUnrevoked, keepLeftovers, keepSegments        bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
@@ -187,6 +188,10 @@ var plants = map[string]plant{
 		seeds: 40, faults: []string{progressing, transacting}, shape: trial(3, fullDisks), partition: partition.Faults{CopiesSpendReserve: true}},
 	"demote-below-min-isr": {text: "a demoted replica is left out of the ISR although it is needed", shows: "goes below min ISR",
 		seeds: 20, faults: []string{progressing}, shape: trial(3, markAndDeath), isr: isr.SpareAlways},
+	"doubt-all": {text: "a recovery puts transactions in doubt although the survivor has every record", shows: "IN DOUBT",
+		seeds: 50, with: []string{forcedRecovery, transacting}, doubtAll: true},
+	"forget-decision": {text: "a transaction in doubt can be resolved against its stored decision", shows: "CONTRADICTED",
+		seeds: 100, with: []string{forcedRecovery, transacting}, forgetDecision: true},
 	"elect-first": {text: "the controller elects the first live replica of the list",
 		seeds: 100, faults: rough, decide: electFirst},
 }

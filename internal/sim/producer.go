@@ -293,10 +293,10 @@ func (p *producer) send(b *batch) {
 		return
 	}
 	b.asking++
-	to := p.leader
+	to, isBehind := p.leader, b != p.window[0]
 	ask(w, rpc[produced]{to: to, limit: produceGive,
 		handle: func(reply func(produced)) {
-			to.produce(p.id(), partition.AppendRequest{Records: bytes.Clone(b.bytes)}, reply)
+			to.produce(p.id(), partition.AppendRequest{Records: bytes.Clone(b.bytes), Behind: isBehind}, reply)
 		},
 		done: func(a produced, ok bool) {
 			b.asking--

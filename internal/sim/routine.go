@@ -33,6 +33,9 @@ func (w *World) await(what string, lacking func() string) {
 
 // unhealthy is the first problem that `cluster health` would print; empty: it returns 0.
 func (w *World) unhealthy() string {
+	if w.recovery.isRegrowing() {
+		return "the recovered cluster lacks copies or voters"
+	}
 	at := slices.IndexFunc(w.nodes, func(n *node) bool { return !n.isDown() && n.quorum.Decides() })
 	if at < 0 || w.load.topic.IsZero() {
 		return "no controller is known"

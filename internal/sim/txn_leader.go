@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"holdfast/internal/coordinator/effect"
@@ -63,6 +64,7 @@ func (l leader) verify(b *txnBatch, claim *table.Claim, done func(kafka.ErrorCod
 			v.code = kafka.ErrConcurrentTransactions
 		}
 		t := v.transaction
+		b.work.named = cmp.Or(b.work.named, t)
 		claim.Txn = table.Txn{Producer: t.ID, Epoch: t.Epoch, Number: t.Number, Version: t.Version}
 		done(v.code)
 	}})

@@ -315,6 +315,10 @@ func (p *txnProducer) send(b *txnBatch, next func()) {
 
 // recover goes on after the coordinator has ended the transaction by itself. No other refusal has a cause in this world.
 func (p *txnProducer) recover(code kafka.ErrorCode) {
+	if code == kafka.ErrTransactionAbortable && p.w.recovery.founding() > 0 {
+		p.start()
+		return
+	}
 	switch code {
 	case kafka.ErrProducerFenced, kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidProducerIDMapping, kafka.ErrInvalidTxnState:
 		p.w.note("%s is told %v", p.work, code)

@@ -8,6 +8,7 @@ type Book struct {
 	bytes   int64
 	// Entries below cut may be gone. So may those whose key has a newer entry below compacted.
 	cut, compacted int
+	expired        int64 // what was written until then has been too old
 }
 
 type entry struct {
@@ -40,6 +41,7 @@ func (b *Book) Pass(now int64, a Allowance) {
 	for b.cut < len(b.entries) && (now-b.entries[b.cut].at >= a.Age || b.bytes-b.entries[b.cut].before >= a.Bytes) {
 		b.cut++
 	}
+	b.expired = max(b.expired, now-a.Age)
 	if a.Compacts {
 		b.compacted = len(b.entries)
 	}
@@ -53,3 +55,6 @@ func (b *Book) MayBeGone(index int) bool {
 	next := b.entries[index].next
 	return index < b.cut || next > 0 && next < b.compacted
 }
+
+// IsExpired reports whether the entry itself has been too old. After an outage, a retry can lie behind younger entries.
+func (b *Book) IsExpired(index int) bool { return b.entries[index].at <= b.expired }

@@ -1,0 +1,275 @@
+package sim
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/cluster/rescue"
+	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+)
+
+// forcedRecovery is the feature in which all machines but one are lost for good, and `cluster recover` goes on from that one.
+// The survivor has every committed record but, at times, those of the transactions' coordinators. So the checkers go on
+// demanding everything else of it.
+const forcedRecovery = "forced recovery"
+
+// survival is what the survivor has, and what its operator says. The names are counts.
+type survival string
+
+const (
+	survivesWhole  survival = "recovered whole"
+	survivesStale  survival = "recovered as stale"    // it has everything, and its operator does not know that
+	survivesBehind survival = "recovered with a loss" // it has left the ISRs of the coordinators
+)
+
+type recoveryStage uint8
+
+const (
+	beforeLoss recoveryStage = iota
+	regrowing                // the new machines lack copies or votes
+	regrown
+)
+
+// recovery is the disaster and its operator. A world without it has nil.
+type recovery struct {
+	w        *World
+	stage    recoveryStage
+	survival survival
+	from     *node
+	// choosyUntil is how long the disaster waits for its worst moment.
+	choosyUntil time.Duration
+	nextOrder   time.Duration
+}
+
+func armRecovery(w *World) {
+	x := &recovery{w: w, survival: survivesWhole}
+	latest := 6 * time.Second
+	if w.plan.transactional {
+		latest = 2 * time.Second // their worlds are short
+		x.survival = []survival{survivesWhole, survivesStale, survivesBehind}[w.r.IntN(3)]
+	}
+	w.recovery = x
+	w.after(w.between(time.Second, latest), x.approach)
+}
+
+// founding counts the recoveries. Brokers of different foundings refuse each other.
+func (x *recovery) founding() int {
+	if x == nil || x.stage == beforeLoss {
+		return 0
+	}
+	return 1
+}
+
+func (x *recovery) isRegrowing() bool { return x != nil && x.stage == regrowing }
+
+// approach waits for a survivor, and for the moment.
+func (x *recovery) approach() {
+	w := x.w
+	switch {
+	case w.healing || w.load.isPurged():
+		x.catchUp()
+	case w.load.topic.IsZero() || !w.load.hasTopics() || !x.gather() || !x.canSurvive():
+		w.after(w.upTo(50*time.Millisecond), x.approach)
+	case !x.isWorstMoment() || !x.strike():
+		w.after(w.upTo(10*time.Millisecond), x.approach)
+	}
+}
+
+// gather moves a replica of every partition to the broker that has most, and reports whether it has all.
+func (x *recovery) gather() bool {
+	w, image := x.w, x.w.check.newest
+	if x.from == nil || x.from.away || image.DepartureOf(x.from.id).Stage != meta.Staying {
+		x.catchUp()
+		x.from = w.nodes[w.r.IntN(len(w.nodes))]
+		for _, n := range w.nodes {
+			if image.DepartureOf(n.id).Stage == meta.Staying && image.ShareOf(n.id).Replicas > image.ShareOf(x.from.id).Replicas {
+				x.from = n
+			}
+		}
+	}
+	var moves []controller.Reassignment
+	for _, p := range partitionsOf(image) {
+		if !p.HasReplica(x.from.id) {
+			to := slices.Concat(p.Target()[1:], []kafka.BrokerID{x.from.id})
+			moves = append(moves, controller.Reassignment{Topic: image.TopicByID(p.TopicID).Name, Partition: p.Index, Replicas: to})
+		}
+	}
+	if len(moves) > 0 && w.now >= x.nextOrder {
+		x.nextOrder = w.now + commandLimit
+		order(w, "moves to a survivor", controller.AlterReassignments{Reassignments: moves})
+	}
+	return len(moves) == 0
+}
+
+// canSurvive reports whether the broker has the newest metadata, and a sound copy of all that the world cannot do without.
+func (x *recovery) canSurvive() bool {
+	w, n := x.w, x.from
+	if n.isDown() || n.disk.Crashed() || n.applied < w.check.newest.Offset() || len(n.damage) > 0 || w.check.anyRotten() {
+		return false
+	}
+	return !slices.ContainsFunc(partitionsOf(w.check.newest), func(p meta.Partition) bool {
+		s := w.check.shadows[place{n.id, idOf(p)}]
+		return s == nil || s.gone || s.unkept || !p.InSync(n.id) && !x.mayLose(p)
+	})
+}
+
+func (x *recovery) mayLose(p meta.Partition) bool {
+	return x.survival == survivesBehind && p.TopicID == x.w.load.transactions.topic
+}
+
+// isWorstMoment is when a decided transaction lacks a marker, and the survivor is as far behind as it is to be.
+func (x *recovery) isWorstMoment() bool {
+	w := x.w
+	if x.choosyUntil == 0 {
+		x.choosyUntil = w.now + 2*lagMax
+	}
+	if !w.plan.transactional || w.now > x.choosyUntil {
+		return true
+	}
+	if x.survival == survivesBehind && !x.fallBehind() {
+		return false
+	}
+	isHalfMarked := func(b openBatch) bool { return b.work.result != undecided && (b.of.version == 1 || w.chance(4)) }
+	return slices.ContainsFunc(partitionsOf(w.check.newest), func(p meta.Partition) bool {
+		return slices.ContainsFunc(w.check.ledger.open[idOf(p)], isHalfMarked)
+	})
+}
+
+// fallBehind stops the survivor's copying of the coordinators' logs, and reports whether it lacks something committed.
+func (x *recovery) fallBehind() (lacks bool) {
+	for _, r := range x.from.order {
+		if p, ok := x.w.check.newest.Partition(r.id); ok && x.mayLose(p) && p.Leader != x.from.id {
+			r.Forget(r.p)
+			lacks = lacks || r.l.End() < x.w.check.historyOf(r.id).end()
+		}
+	}
+	return lacks
+}
+
+// catchUp takes that back.
+func (x *recovery) catchUp() {
+	if x.from != nil && !x.from.isDown() {
+		x.from.heard()
+	}
+}
+
+// strike reports false if metadata that was not committed yet takes a copy from the survivor. Then that one only restarts.
+func (x *recovery) strike() bool {
+	w, n := x.w, x.from
+	end := death{kind: processEnd, back: -1}
+	if correctClocks(w) || !w.mayEnd(n) { // new disks remember no time
+		return false
+	}
+	if !w.plan.pageCache {
+		end.kind = w.lossKind()
+	}
+	n.die(end)
+	n.disk.Heal()
+	n.disk.CrashAfter(-1)
+	n.makeRoom()
+	plan, err := x.foundAnew()
+	if err != nil {
+		w.find("the cluster is not recovered from %s: %v", n, err)
+	}
+	if plan == nil {
+		n.boot()
+		return false
+	}
+	w.happened(forcedRecovery, "from %s, %s: %+v", n, x.survival, plan.Partitions)
+	x.stage = regrowing
+	w.backup = nil
+	x.replaceOthers()
+	x.forgetLost()
+	if w.plan.transactional {
+		beginResolving(w, x.survival != survivesStale && !w.plan.pageCache && plan.Count(survivor.Behind) == 0)
+	}
+	n.boot()
+	x.regrow()
+	return true
+}
+
+// foundAnew is `cluster recover`.
+func (x *recovery) foundAnew() (plan *survivor.Plan, err error) {
+	d, err := rescue.Open(rescue.Options{Env: x.from.ground(), Dir: dataDir, Log: x.from.log()})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	if x.survival == survivesStale || x.w.plant.doubtAll {
+		d.AsStale()
+	}
+	if plan, err = d.Plan(nil, false); err != nil || plan.Count(survivor.Gone) > 0 {
+		return nil, err
+	}
+	return plan, d.Found(plan)
+}
+
+// replaceOthers gives their ids to new machines.
+func (x *recovery) replaceOthers() {
+	w := x.w
+	for _, n := range w.nodes {
+		if n == x.from {
+			continue
+		}
+		n.die(death{kind: processEnd, back: -1})
+		n.disk, n.wiped, n.away = vfs.NewMem(w.r.Uint64()), true, false
+		for _, p := range partitionsOf(w.check.newest) {
+			w.check.emptied(n, idOf(p))
+		}
+		n.rise(w.upTo(time.Second))
+	}
+	if w.growth != nil {
+		w.growth.dead, w.growth.hasRemoved = nil, true
+	}
+}
+
+// forgetLost takes out of the checker what only the lost machines had: their terms, and the ends of coordinators' logs.
+func (x *recovery) forgetLost() {
+	c := x.w.check
+	clear(c.deeds)
+	if x.survival != survivesBehind {
+		x.w.count(string(x.survival))
+	}
+	for _, p := range partitionsOf(c.newest) {
+		s, h := c.shadows[place{x.from.id, idOf(p)}], c.historyOf(idOf(p))
+		if s.compare(h); x.mayLose(p) && !p.InSync(x.from.id) && s.verified < len(h.spans) {
+			x.w.count(string(survivesBehind))
+			h.spans = h.spans[:s.verified]
+		}
+	}
+}
+
+// regrow is the controller's upkeep, until the new machines have their copies and votes.
+func (x *recovery) regrow() {
+	w := x.w
+	at := slices.IndexFunc(w.nodes, func(n *node) bool { return !n.isDown() && n.quorum.Decides() })
+	if at >= 0 {
+		boss := w.nodes[at]
+		lacksCopies := slices.ContainsFunc(partitionsOf(w.check.newest), func(p meta.Partition) bool { return p.Regrow > 0 })
+		votes := len(boss.quorum.Describe().Voters)
+		if !lacksCopies && (votes == len(w.nodes) || w.plan.growing && votes >= 3) {
+			x.stage = regrown
+			return
+		}
+		boss.after(0, func() { regrowAt(boss) })
+	}
+	w.after(w.about(tendEvery), x.regrow)
+}
+
+// regrowAt gives every broker a vote, as at the world's founding. With growth, the controller chooses.
+func regrowAt(boss *node) {
+	boss.submit(controller.EnsureReplication{}, func(controller.Reply, error) {})
+	var voters []quorum.Voter
+	for _, b := range boss.quorum.Image().Brokers() {
+		voters = append(voters, quorum.Voter{Node: b.ID, Directory: b.Directories[0]})
+	}
+	if w := boss.w; !w.plan.growing && len(voters) == len(w.nodes) && boss.quorum.Decides() {
+		boss.note(boss.quorum.ChangeVoters(w.context, voters))
+	}
+}

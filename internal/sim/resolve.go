@@ -1,0 +1,286 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+)
+
+// resolver ends the transactions that a recovery has left. It is the leaders' inspectors, an operator, and applications that
+// repeat their last commit. The operator knows what producers were told, and yet tries the opposite of each stored decision.
+type resolver struct {
+	w       *World
+	isWhole bool    // the survivor had every record, and nobody has said otherwise
+	works   []*work // from before the recovery
+	opposed []*work
+}
+
+const resolveEvery = 100 * time.Millisecond
+
+func beginResolving(w *World, isWhole bool) {
+	x := &resolver{w: w, isWhole: isWhole, works: w.check.ledger.works}
+	w.after(resolveEvery, x.look)
+	repeated := map[string]bool{}
+	for _, each := range slices.Backward(x.works) {
+		if each.wanted && !repeated[each.id] {
+			repeated[each.id] = true
+			x.repeatCommit(each, 3)
+		}
+	}
+}
+
+// repeatCommit is what Flink does at each start. It gets the true result, or a code that it passes over.
+func (x *resolver) repeatCommit(each *work, times int) {
+	w, by := x.w, each.batches[0].producer
+	q := &wire.EndTxnRequest{TransactionalID: each.id, Commit: true, ProducerID: int64(by.ID), ProducerEpoch: int16(by.Epoch)}
+	end := func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects {
+		return m.EndTxn(now, call, from, q)
+	}
+	done := func(v ruling, ok bool) {
+		switch {
+		case !ok || v.code.Retriable():
+			times++
+		case v.code == kafka.ErrNone:
+			w.count("commits repeated")
+			w.check.ledger.told(each, committed)
+		case v.code == kafka.ErrInvalidTxnState && each.named.Version == 2:
+			w.check.ledger.told(each, aborted)
+		case v.code == kafka.ErrInvalidProducerIDMapping:
+			w.find("RESTART: the repeated commit of %s is told %v", each, v.code)
+		}
+		if times > 1 {
+			x.repeatCommit(each, times-1)
+		}
+	}
+	w.after(w.upTo(2*resolveEvery), func() {
+		to := w.load.transactions.coordinatorBy(w.someNode(), each.id)
+		if to == nil {
+			done(ruling{}, false)
+			return
+		}
+		ask(w, rpc[ruling]{to: to, limit: requestLimit, done: done,
+			handle: func(reply func(ruling)) { to.coordinator.call(each.id, txn.Client{Version: 4}, end, reply) }})
+	})
+}
+
+// leading is the replica that leads a partition by the newest metadata; nil: none does.
+func (x *resolver) leading(id kafka.TopicIDPartition) *replica {
+	p, ok := x.w.check.newest.Partition(id)
+	if !ok || p.Leader == kafka.NoBroker {
+		return nil
+	}
+	if r := x.w.node(p.Leader).replicas[id]; r != nil && r.p.Offsets().Leading && r.p.Offsets().Epoch == p.LeaderEpoch {
+		return r
+	}
+	return nil
+}
+
+// coordinatorOf is the replica that leads the shard of an id, or nil.
+func (x *resolver) coordinatorOf(id string) *replica {
+	return x.leading(kafka.TopicIDPartition{TopicID: x.w.load.transactions.topic, Partition: host.PartitionOf(id, shards)})
+}
+
+// isSettled reports whether every partition has a leader, and has committed what the survivor had.
+func (x *resolver) isSettled() bool {
+	for _, p := range partitionsOf(x.w.check.newest) {
+		r := x.leading(idOf(p))
+		if r == nil {
+			return false
+		}
+		if _, end := r.l.EpochFloor(p.Forced.RecoveredAt() - 1); p.Forced != nil && x.w.check.historyOf(r.id).end() < end {
+			return false
+		}
+	}
+	return true
+}
+
+func (x *resolver) look() {
+	x.w.after(x.w.about(resolveEvery), x.look)
+	if !x.isSettled() {
+		return
+	}
+	for i := range transactionalIDs {
+		var d txn.Description
+		id := transactionalID(i)
+		if x.coordinatorOf(id).n.coordinator.host.ShardOf(id).Look(func(m *txn.Machine) { d = m.Describe(id).Value }) {
+			x.lookAt(d)
+		}
+	}
+}
+
+// doubted is a transaction from before the recovery, where it is open.
+type doubted struct {
+	partition.OpenTransaction
+	in   *replica
+	work *work
+}
+
+// openOf lists those of an id. isMarking says that one has a marker which is not committed yet.
+func (x *resolver) openOf(id string) (list []doubted, isMarking bool) {
+	for _, p := range partitionsOf(x.w.check.newest) {
+		r := x.leading(idOf(p))
+		for _, b := range x.w.check.ledger.open[r.id] {
+			if b.work.id != id || b.work.number >= len(x.works) {
+				continue
+			}
+			t, isOpen := openOf(r, b.producer.ID)
+			isMarking = isMarking || !isOpen
+			if isOpen && t.First == b.at {
+				list = append(list, doubted{t, r, b.work})
+			}
+		}
+	}
+	return list, isMarking
+}
+
+// lookAt ends other transactions of an id before the one that its coordinator is in doubt about, as the guide says.
+func (x *resolver) lookAt(d txn.Description) {
+	w := x.w
+	open, isMarking := x.openOf(d.TransactionalID)
+	if x.isWhole && (d.InDoubt || slices.ContainsFunc(open, func(t doubted) bool { return t.Doubt != "" })) {
+		w.find("IN DOUBT: the survivor had every record, and a transaction waits for an operator: %+v, open: %+v", d, open)
+	}
+	hasOthers := isMarking || slices.ContainsFunc(open, func(t doubted) bool { return t.work.named != d.Transaction })
+	for _, t := range open {
+		isOwn := t.work.named == d.Transaction
+		switch {
+		case t.Doubt == "" && !d.InDoubt, w.chance(4):
+			x.inquire(t, delivery.Ask, t.Number)
+		case isOwn && storedIn(d) != undecided && !slices.Contains(x.opposed, t.work):
+			defer func() { x.opposed = append(x.opposed, t.work) }() // in all of its partitions first
+			w.count("stored decisions opposed")
+			x.inquire(t, actionOf(storedIn(d) != committed), t.Number)
+		case isOwn && d.State == txn.Ongoing && !d.InDoubt: // its producer or its timeout comes first
+		case isOwn && !hasOthers:
+			x.inquire(t, actionOf(x.commits(t.work, d)), t.Number)
+		case !isOwn:
+			x.inquire(t, actionOf(x.commits(t.work, d)), delivery.AnotherNumber)
+		}
+	}
+	if d.InDoubt && len(open) == 0 && !isMarking {
+		x.resolveAtCoordinator(d)
+	}
+}
+
+func storedIn(d txn.Description) result {
+	switch d.State {
+	case txn.PrepareCommit, txn.CompleteCommit:
+		return committed
+	case txn.PrepareAbort, txn.CompleteAbort:
+		return aborted
+	}
+	return undecided
+}
+
+func actionOf(commit bool) delivery.Action {
+	if commit {
+		return delivery.Commit
+	}
+	return delivery.Abort
+}
+
+// commits is what the operator finds out. Where nobody has heard of a result, the producer's wish counts.
+func (x *resolver) commits(each *work, d txn.Description) bool {
+	switch {
+	case each.result != undecided:
+		return each.result == committed
+	case each.named == d.Transaction && storedIn(d) != undecided:
+		return storedIn(d) == committed
+	}
+	if each.chosen == undecided {
+		each.chosen = resultOf(each.wanted)
+	}
+	return each.chosen == committed
+}
+
+// resolveAtCoordinator is for a transaction that no partition has open.
+func (x *resolver) resolveAtCoordinator(d txn.Description) {
+	commit := storedIn(d) == committed
+	if at := slices.IndexFunc(x.works, func(each *work) bool { return each.named == d.Transaction }); at >= 0 {
+		commit = x.commits(x.works[at], d)
+	}
+	n := x.coordinatorOf(d.TransactionalID).n
+	n.after(0, func() {
+		n.coordinator.call(d.TransactionalID, txn.Client{}, resolving(d.TransactionalID, commit), func(ruling) {})
+	})
+}
+
+func resolving(id string, commit bool) question {
+	return func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, _ txn.Client) txn.Effects {
+		return m.Resolve(now, call, id, commit)
+	}
+}
+
+// inquire takes a leader's question to the one coordinator that can know the transaction.
+func (x *resolver) inquire(t doubted, action delivery.Action, number int64) {
+	q := delivery.Question{Partition: t.in.id, Producer: txn.Producer{ID: t.Producer, Epoch: t.Epoch},
+		Number: number, InDoubt: t.Doubt != ""}
+	to := x.coordinatorOf(t.work.id).n
+	ask(x.w, rpc[delivery.Answer]{from: t.in.n, to: to, limit: brokerLimit,
+		handle: func(reply func(delivery.Answer)) { answerInquiry(to, t.work, action, q, reply) },
+		done: func(answer delivery.Answer, ok bool) {
+			if ok {
+				in := delivery.NewInquiry(action, []delivery.Question{q}, 1)
+				in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
+				x.w.note("%s asks %+v about %s, action %d: %+v, move %d", t.in, q, t.work, action, answer, in.Move(0))
+				t.move(in.Move(0))
+			}
+		}})
+}
+
+func answerInquiry(n *node, each *work, action delivery.Action, q delivery.Question, reply func(delivery.Answer)) {
+	var ticket *host.Ticket
+	judge := func() {
+		outcome, _ := ticket.Outcome() // the waiter was told
+		f, ok := outcome.Value.(txn.Finding)
+		if !ok {
+			return
+		}
+		isOpposed := f.Transaction == each.named && f.Decision != txn.Unknown && action == actionOf(f.Decision != txn.Committed)
+		if n.w.plant.forgetDecision && f.Outcome == txn.InDoubt {
+			f.Decision = txn.Unknown
+		}
+		answer, step := delivery.Judge(action, q, f)
+		if isOpposed && answer.Code == kafka.ErrNone {
+			n.w.find("CONTRADICTED: the log has the decision of %s, and an operator may end it the other way: %+v", each, f)
+		}
+		switch step {
+		case delivery.NoStep:
+			reply(answer)
+		case delivery.ResolveStep:
+			n.coordinator.call(each.id, txn.Client{}, resolving(each.id, action == delivery.Commit), func(v ruling) {
+				answer.Code = v.code
+				reply(answer)
+			})
+		}
+	}
+	ticket = host.Read(n.coordinator.host.ShardOf(each.id), purgatory.New(1, func() { n.after(0, judge) }),
+		func(m *txn.Machine) effect.Read[txn.Finding] { return m.Inquire(q.Producer) })
+}
+
+// move is the leader's part. The next look shows what has become of it.
+func (t doubted) move(move delivery.Move) {
+	if move == delivery.Leave {
+		return
+	}
+	n, of := t.in.n, partition.TransactionsOf(t.in.p)
+	of.Doubt(t.Producer, t.First, "its coordinator sends no marker")
+	if move == delivery.Doubt {
+		return
+	}
+	n.w.count("doubts resolved")
+	if t.in.isInternal() {
+		n.groups.Resolve(purgatory.New(1, func() {}), t.in.id.Partition, t.Producer, t.First, move == delivery.CommitHere)
+	} else {
+		of.Resolve(t.Producer, t.First, move == delivery.CommitHere, nil)
+	}
+	n.gate.Flush()
+}
