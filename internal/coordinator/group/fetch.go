@@ -13,9 +13,11 @@ import (
 // that was committed under another id belongs to another topic and is not
 // returned. In the answer to nil Topics, TopicID is the id of the commit (perhaps
 // zero). With requireStable a partition that has a pending offset is UNSTABLE_OFFSET_COMMIT: who
-// began at the offset before would process again what the transaction commits (KIP-447). So is, always, one that has
-// an offset in a deleted topic whose name is free. "No offset" would skip records after an undelete, and the offset would
-// skip those of a new topic of that name.
+// began at the offset before would process again what the transaction commits (KIP-447).
+//
+// An offset in a deleted topic whose name is free is never "no offset", which would skip records after an undelete. It is
+// UNSTABLE_OFFSET_COMMIT, because a new topic may get the name. But clients then wait with all partitions of the request, so
+// one that also names an existing topic is told the offset, and stands where a consumer does that has run through the deletion.
 func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
 	answer := wire.OffsetFetchResponseGroup{Group: r.Group}
 	g := m.groups[r.Group]
@@ -65,22 +67,35 @@ func (g *group) fetch(catalog Catalog, topics []wire.OffsetFetchRequestGroupTopi
 	requireStable bool) []wire.OffsetFetchResponseGroupTopic {
 	answers := make([]wire.OffsetFetchResponseGroupTopic, 0, len(topics))
 	deleted := deletedByName(catalog, topics)
+	mayWait := !slices.ContainsFunc(topics, func(t wire.OffsetFetchRequestGroupTopic) bool { return t.TopicID != [16]byte{} })
 	for _, topic := range topics {
 		t := wire.OffsetFetchResponseGroupTopic{Topic: topic.Topic, TopicID: topic.TopicID}
 		t.Partitions = make([]wire.OffsetFetchResponseGroupTopicPartition, 0, len(topic.Partitions))
 		for _, p := range topic.Partitions {
 			offsets := g.offsetsFor(catalog, topic.Topic, topic.TopicID, kafka.PartitionIndex(p))
 			answer := offsets.answer(kafka.PartitionIndex(p), topic.TopicID, requireStable)
-			for _, id := range deleted[topic.Topic] {
-				if _, found := g.find(id, kafka.PartitionIndex(p)); found {
-					answer.Offset, answer.ErrorCode = int64(kafka.NoOffset), int16(kafka.ErrUnstableOffsetCommit)
-				}
+			switch kept := g.latestAmong(deleted[topic.Topic], kafka.PartitionIndex(p)); {
+			case kept == nil:
+			case mayWait:
+				answer.Offset, answer.ErrorCode = int64(kafka.NoOffset), int16(kafka.ErrUnstableOffsetCommit)
+			default:
+				answer = kept.answer(kafka.PartitionIndex(p), kafka.TopicID{}, requireStable)
 			}
 			t.Partitions = append(t.Partitions, answer)
 		}
 		answers = append(answers, t)
 	}
 	return answers
+}
+
+// latestAmong is where the group has its last commit for a partition of any of these topics, or nil.
+func (g *group) latestAmong(ids []kafka.TopicID, p kafka.PartitionIndex) (latest *topicOffsets) {
+	for _, id := range ids {
+		if key, found := g.find(id, p); found && (latest == nil || g.offsets[key.Topic].partitions[p].at > latest.partitions[p].at) {
+			latest = g.offsets[key.Topic]
+		}
+	}
+	return latest
 }
 
 // deletedByName lists the topics that can come back under the names that are asked for, and that no topic has.

@@ -40,6 +40,11 @@ func TestFetch_WaitsWhileTheTopicIsDeleted(t *testing.T) {
 	w.commitTo(0, 0, "a")
 	w.topics[id] = Standing{Name: "a", Deleted: true}
 	want("deleted", -1, kafka.ErrUnstableOffsetCommit)
+	both := asking("a", kafka.TopicID{})
+	both.Topics = append(both.Topics, asking("b", kafka.TopicID{3}).Topics...)
+	if got := w.m.Fetch(both, true).Value.Topics[0].Partitions[0]; got.Offset != 1 || got.ErrorCode != 0 {
+		t.Errorf("beside a topic that exists: %+v", got)
+	}
 	w.topics[kafka.TopicID{2}] = Standing{Name: "a"}
 	want("another topic has the name", -1, kafka.ErrNone)
 	w.topics = shelf{id: {Name: "a"}}

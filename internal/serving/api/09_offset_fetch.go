@@ -13,7 +13,7 @@ package api
 //   - Where the group may have offsets of a topic that has just been undeleted, the controller is asked first. Without
 //     its answer the group gets COORDINATOR_LOAD_IN_PROGRESS.
 //   - A partition with an offset in a deleted topic that can come back is UNSTABLE_OFFSET_COMMIT while no topic has the name.
-//     Below version 7 its group gets COORDINATOR_LOAD_IN_PROGRESS.
+//     Below version 7 its group gets COORDINATOR_LOAD_IN_PROGRESS. Beside a topic that exists, the offset is told.
 
 import (
 	"context"
