@@ -3,6 +3,7 @@ package lint
 import (
 	"go/ast"
 	"path"
+	"regexp"
 	"strings"
 )
 
@@ -63,6 +64,7 @@ var goroutinePackages = []string{"server", "node", "datadir", "quorum", "cli", "
 // an owner who stops it and waits.
 func checkGoroutines(t *tree) (found []finding) {
 	for _, f := range t.shipped() {
+		found = append(found, uncaughtPanics(f)...)
 		if mayStartGoroutines(f) {
 			continue
 		}
@@ -72,6 +74,22 @@ func checkGoroutines(t *tree) (found []finding) {
 			}
 		})
 	}
+	return found
+}
+
+// ofPages are the packages whose code the pages of the console run inside a broker. The frame catches its own panics.
+var ofPages = regexp.MustCompile(`/cli/(console/(overview|\w+pages)|lag|plan|scan|connect|transactions|cluster|doctor|topics|security)/`)
+
+func uncaughtPanics(f *file) (found []finding) {
+	if !ofPages.MatchString(f.path) || path.Base(f.path) == "client_known.go" { // which reads a terminal user's files
+		return nil
+	}
+	f.inspect(func(n ast.Node, within string) {
+		_, isGo := n.(*ast.GoStmt)
+		if s, ok := n.(*ast.SelectorExpr); isGo || ok && s.Sel.Name == "WaitGroup" {
+			found = append(found, f.at(n.Pos(), within, "a panic in this goroutine would end the broker: use fanout.Group"))
+		}
+	})
 	return found
 }
 

@@ -88,7 +88,8 @@ var plants = map[string]planted{
 	"rule that names no package":  {checkKnownNames, "internal/log/a.go", ``, "a rule names vnet, which has no line"},
 
 	"cli's folder: a call":      {checkCalls, "internal/cli/topics/a.go", `import "os"; var _, _ = os.Open("x")`, ""},
-	"cli's folder: a goroutine": {checkGoroutines, "internal/cli/topics/a.go", `func f() { go f() }`, ""},
+	"cli's folder: a goroutine": {checkGoroutines, "internal/cli/topics/a.go", `func f() { all.Go(f) }`, ""},
+	"cli's folder: a panic":     {checkGoroutines, "internal/cli/topics/a.go", `func f() { go f() }`, "use fanout.Group"},
 	"cli's folder: a module":    {checkLayers, "internal/cli/topics/a.go", `import "example.com/flags"`, ""},
 	"cli's folder: an import":   {checkLayers, "internal/cli/topics/a.go", `import "holdfast/internal/cli"`, "may not import"},
 	"cli's module elsewhere":    {checkLayers, "internal/log/a.go", `import "example.com/flags"`, "only cli may use"},

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/serving/admin"
@@ -106,7 +107,7 @@ func doorsWithin(ctx context.Context, a *App, adm *kadm.Client, brokers kadm.Bro
 	defer cancel()
 	login := a.DoorLogin()
 	found := make([]*Door, len(brokers))
-	var wg sync.WaitGroup
+	var wg fanout.Group
 	for i, b := range brokers {
 		wg.Go(func() {
 			if login.closed {
@@ -230,7 +231,7 @@ func isLoopback(host string) bool {
 // AskDoors asks all doors at once for a path and gives each answer to take, one
 // after another: the answer as JSON, or why there is none.
 func AskDoors(ctx context.Context, list []Door, path string, take func(d Door, body []byte, why string)) {
-	var wg sync.WaitGroup
+	var wg fanout.Group
 	var mu sync.Mutex
 	for _, d := range list {
 		wg.Go(func() {

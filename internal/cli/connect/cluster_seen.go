@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -36,7 +36,7 @@ func (a *App) leaveSilent(ctx context.Context) (silent []string) {
 			break
 		}
 	}
-	var wg sync.WaitGroup
+	var wg fanout.Group
 	answers := make([]bool, len(brokers))
 	for i, b := range brokers {
 		wg.Go(func() {

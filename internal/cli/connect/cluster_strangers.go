@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/cluster/verdict"
 )
 
@@ -22,7 +23,7 @@ func (a *App) severalClusters(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 	defer cancel()
-	var wg sync.WaitGroup
+	var wg fanout.Group
 	var mu sync.Mutex
 	clusters := map[string]string{} // by id: the address of a broker
 	for _, seed := range seeds {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +30,7 @@ type Dialer func(ctx context.Context, address string) (net.Conn, error)
 
 // Through is an App without a terminal, whose connections dial makes: they need no TLS and no login. It reads no
 // profile and no environment. The caller closes its Client.
-func Through(dial Dialer, seed, clientID string, now clock.Clock) (*App, error) {
+func Through(dial Dialer, seed, clientID string, now clock.Clock, more ...kgo.Opt) (*App, error) {
 	a := New(command.Program{Streams: command.Streams{In: strings.NewReader(""), Out: io.Discard, Err: io.Discard, Clock: now,
 		Interrupts: func() <-chan os.Signal { return nil }}})
 	noting := func(ctx context.Context, address string) (net.Conn, error) {
@@ -47,7 +48,7 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock) (*App, error) 
 	own := []kgo.Opt{kgo.MaxDecompressBatchBytes(unpackedMax),
 		kgo.RequestRetries(3), kgo.RetryTimeout(DialMax), kgo.MetadataMinAge(10 * time.Millisecond),
 		kgo.RetryBackoffFn(func(tries int) time.Duration { return time.Duration(tries) * 30 * time.Millisecond })} // somebody waits
-	cl, err := kgo.NewClient(append(c.Options(), own...)...)
+	cl, err := kgo.NewClient(slices.Concat(c.Options(), own, more)...)
 	if err != nil {
 		return nil, err
 	}

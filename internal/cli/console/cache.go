@@ -1,11 +1,13 @@
 package console
 
 import (
+	"container/list"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
-	"sync"
 	"time"
 
 	"holdfast/internal/platform/clock"
@@ -28,27 +30,47 @@ const (
 
 // cache is what was read for one seat.
 type cache struct {
-	ctx   context.Context
-	clock clock.Clock
-
-	mu      sync.Mutex
-	entries map[string]*entry
+	ctx     context.Context
+	clock   clock.Clock
+	log     *slog.Logger
+	budget  *budget
+	entries map[digest]*entry // guarded by budget.mu. A key may hold a name of any length
 }
 
 type entry struct {
 	last, next *loading // the newest that is done; the one under way. Either may be nil
 	used       time.Time
+	place      *list.Element // in budget.kept, while there is a last
 }
 
 // loading is one call of a load. Its other fields are set when done is closed.
 type loading struct {
 	began time.Time
 	done  chan struct{}
-	value any
-	err   error
-	due   time.Time
+	// started is closed when it has had its turn, or has given up.
+	started chan struct{}
+	bytes   int
+	value   any
+	err     error
+	due     time.Time
 	// revision is that of the metadata from which the value follows, or unrelated.
 	revision int64
+}
+
+// question is what a page asks of the cache.
+type question struct {
+	key      digest
+	lane     lane
+	every    time.Duration
+	revision int64
+	load     func(context.Context) (any, error)
+}
+
+// questionOf keeps the keys and the turns of different types apart.
+func questionOf[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) question {
+	kind := fmt.Sprintf("%T", (*T)(nil))
+	return question{key: sha256.Sum256([]byte(kind + " " + key)), lane: r.seat.cache.budget.laneOf(kind), every: every,
+		revision: unrelated, load: func(ctx context.Context) (any, error) { return load(ctx) }}
 }
 
 // unrelated is the revision of a value that may change while the metadata does not.
@@ -62,24 +84,40 @@ func (l *loading) holdsAt(revision int64) bool {
 // Cached is what load has returned for this user and address within the last every. One load of a key runs at a time.
 // If it takes long, the value before it is returned, and the page shows that. Nobody may change the value.
 //
-// load may outlive the request: it uses its own context, and of the request only its clients and what is cached.
+// load may outlive the request: it uses its own context, and of the request only its clients and cached values of other types.
 func Cached[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
-	return awaited(r, key, every, unrelated, load)
+	return awaited[T](r, questionOf(r, key, every, load))
 }
 
 // CachedWhileUnchanged is Cached for a value that follows from the metadata of this broker alone, rules and settings
 // included. It is not loaded again until that changes, and then no sooner than Cached would.
 func CachedWhileUnchanged[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
-	return awaited(r, key, every, r.entry.Revision, load)
+	q := questionOf(r, key, every, load)
+	q.revision = r.entry.Revision
+	return awaited[T](r, q)
 }
 
-func awaited[T any](r *Request, key string, every time.Duration, revision int64, load func(ctx context.Context) (T, error)) (T, error) {
-	got, next := r.seat.cache.get(keyOf[T](key), every, revision, func(ctx context.Context) (any, error) { return load(ctx) })
+// cachedSmall is Cached for what every page needs, and what does not grow with the data. It waits for no other seat.
+func cachedSmall[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
+	q := questionOf(r, key, every, load)
+	q.lane = make(lane, 1)
+	return awaited[T](r, q)
+}
+
+func awaited[T any](r *Request, q question) (none T, err error) {
+	got, next := r.seat.cache.get(q)
 	if next != nil && (got == nil || got.err != nil) {
+		t := r.seat.cache.clock.NewTimer(turnWait)
+		defer t.Stop()
+		select {
+		case <-next.started:
+		case <-t.C():
+			return none, errBusy
+		}
 		<-next.done
 		got = next
 	}
-	if got.holdsAt(revision) { // however old it is, it is not late
+	if got.holdsAt(q.revision) { // however old it is, it is not late
 		value, _ := got.value.(T)
 		return value, nil
 	}
@@ -91,15 +129,12 @@ var ErrPending = errors.New("the answer is not there yet")
 
 // CachedIfReady is Cached for a live page that can do without the value: instead of waiting, it returns ErrPending.
 func CachedIfReady[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (value T, err error) {
-	got, _ := r.seat.cache.get(keyOf[T](key), every, unrelated, func(ctx context.Context) (any, error) { return load(ctx) })
+	got, _ := r.seat.cache.get(questionOf(r, key, every, load))
 	if got == nil {
 		return value, ErrPending
 	}
 	return valueOf[T](r, got)
 }
-
-// keyOf keeps the keys of families apart.
-func keyOf[T any](key string) string { return fmt.Sprintf("%T %s", (*T)(nil), key) }
 
 func valueOf[T any](r *Request, got *loading) (T, error) {
 	if now := r.seat.cache.clock.Now(); now.Sub(got.due) >= lateAfter {
@@ -110,21 +145,24 @@ func valueOf[T any](r *Request, got *loading) (T, error) {
 }
 
 // get returns the best value that there is within patience, or else the load that will bring one.
-func (c *cache) get(key string, every time.Duration, revision int64, load func(context.Context) (any, error)) (got, next *loading) {
+func (c *cache) get(q question) (got, next *loading) {
 	now := c.clock.Now()
-	c.mu.Lock()
-	e := c.entryLocked(key, now)
+	c.budget.mu.Lock()
+	e := c.entryLocked(q.key, now)
 	last := e.last
-	if last != nil && (now.Before(last.due) || last.holdsAt(revision)) {
-		c.mu.Unlock()
+	if last != nil {
+		c.budget.kept.MoveToFront(e.place)
+	}
+	if last != nil && (now.Before(last.due) || last.holdsAt(q.revision)) {
+		c.budget.mu.Unlock()
 		return last, nil
 	}
 	if e.next == nil {
-		e.next = &loading{began: now, revision: revision, done: make(chan struct{})}
-		go c.run(e, e.next, every, load)
+		e.next = &loading{began: now, revision: q.revision, done: make(chan struct{}), started: make(chan struct{})}
+		go c.run(e, e.next, q)
 	}
 	next = e.next
-	c.mu.Unlock()
+	c.budget.mu.Unlock()
 	if last != nil && now.Sub(last.due) >= uselessAfter {
 		last = nil
 	}
@@ -140,18 +178,19 @@ func (c *cache) get(key string, every time.Duration, revision int64, load func(c
 }
 
 // entryLocked makes room for a new key by dropping the one that was used longest ago.
-func (c *cache) entryLocked(key string, now time.Time) *entry {
+func (c *cache) entryLocked(key digest, now time.Time) *entry {
 	if c.entries == nil {
-		c.entries = map[string]*entry{}
+		c.entries = map[digest]*entry{}
 	}
 	if c.entries[key] == nil {
-		oldest := ""
+		var oldest digest
 		for k, e := range c.entries {
-			if oldest == "" || e.used.Before(c.entries[oldest].used) {
+			if c.entries[oldest] == nil || e.used.Before(c.entries[oldest].used) {
 				oldest = k
 			}
 		}
-		if len(c.entries) >= entriesMax || oldest != "" && now.Sub(c.entries[oldest].used) >= seatIdle {
+		if len(c.entries) >= entriesMax || len(c.entries) > 0 && now.Sub(c.entries[oldest].used) >= seatIdle {
+			c.budget.dropLocked(c.entries[oldest])
 			delete(c.entries, oldest)
 		}
 		c.entries[key] = &entry{}
@@ -160,29 +199,42 @@ func (c *cache) entryLocked(key string, now time.Time) *entry {
 	return c.entries[key]
 }
 
-func (c *cache) run(e *entry, l *loading, every time.Duration, load func(context.Context) (any, error)) {
-	defer func() {
-		if fault := recover(); fault != nil { // a fault in a page must not end the broker
-			l.err = fmt.Errorf("the console has a fault: %v", fault)
-		}
-		took := c.clock.Since(l.began)
-		l.due = l.began.Add(max(every, took+min(restFactor*took, restMax)))
-		if l.err != nil {
-			l.due = l.began.Add(took + min(every, errorRest))
-		}
-		c.mu.Lock()
-		e.last, e.next = l, nil
-		c.mu.Unlock()
-		close(l.done)
-	}()
+func (c *cache) run(e *entry, l *loading, q question) {
+	defer close(l.done)
+	l.err = contained(c.log, func() error { return c.load(l, q) })
+	took := c.clock.Since(l.began)
+	l.due = l.began.Add(max(q.every, took+min(restFactor*took, restMax)))
+	if l.err != nil {
+		l.due = l.began.Add(took + min(q.every, errorRest))
+	}
+	c.budget.mu.Lock()
+	defer c.budget.mu.Unlock()
+	e.next = nil
+	if c.entries[q.key] == e && c.ctx.Err() == nil {
+		c.budget.keepLocked(e, l)
+	}
+}
+
+func (c *cache) load(l *loading, q question) error {
+	leave, err := q.lane.enter(c.ctx, c.clock, loadTurnWait)
+	close(l.started)
+	if err != nil {
+		return err
+	}
+	defer leave()
 	ctx, cancel := context.WithTimeout(c.ctx, answerMax)
 	defer cancel()
-	l.value, l.err = load(ctx)
+	l.value, err = q.load(ctx)
+	l.bytes = weigh(l.value) + len(fmt.Sprint(err))
+	return err
 }
 
 // forget drops every value, also those whose loads have begun.
 func (c *cache) forget() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.budget.mu.Lock()
+	defer c.budget.mu.Unlock()
+	for _, e := range c.entries {
+		c.budget.dropLocked(e)
+	}
 	c.entries = nil
 }

@@ -84,7 +84,7 @@ func New(o Options) *Console {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.sessions = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
 	c.links = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
-	c.seats = seats{ctx: c.ctx, clock: o.Env.Clock, host: o.Host}
+	c.seats = seats{ctx: c.ctx, clock: o.Env.Clock, host: o.Host, log: o.Log}
 	mux := http.NewServeMux()
 	var style strings.Builder
 	for _, f := range o.Families {

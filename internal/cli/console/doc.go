@@ -12,7 +12,7 @@
 //
 // # Locks
 //
-// sessions.mu, seats.mu, pace.mu, notices.mu and cache.mu are leaves; no wait happens under them.
+// sessions.mu, seats.mu, pace.mu, notices.mu and budget.mu are leaves; no wait happens under them.
 //
 // # File map
 //
@@ -23,6 +23,8 @@
 //	sessions.go  who has logged in
 //	seats.go     the client of each user and address
 //	cache.go     what was read lately
+//	budget.go    what all pages may use together
+//	weigh.go     the bytes of a cached value
 //	request.go   what a page gets
 //	page.go      what it answers; frame.html draws the rest
 //	notices.go   what a form tells the next page of its browser

@@ -12,6 +12,7 @@ import (
 
 // loginPage is the form, or why there is none.
 type loginPage struct {
+	Cluster           string
 	Next, User, Error string
 	Passwords         bool // the broker takes them
 	Links             bool // a link lets a visitor in, too
@@ -73,7 +74,7 @@ func (c *Console) showLogin(w http.ResponseWriter, r *http.Request, status int, 
 		return
 	}
 	c.write(w, status, "login", loginPage{Next: ownPath(r.FormValue("next")), User: r.PostFormValue("user"), Error: why,
-		Links: c.needsLink(e), Passwords: e.Passwords,
+		Cluster: e.Cluster, Links: c.needsLink(e), Passwords: e.Passwords,
 		InClear: r.TLS == nil && !addressOf(r).Addr().IsLoopback() && !c.o.Config.AdminPlain})
 }
 

@@ -41,6 +41,7 @@ type layout struct {
 	Notice      string
 	Late        time.Duration
 	Broker      kafka.BrokerID
+	Cluster     string
 	Version     string
 	User        string // empty: nobody has said who it is
 	Here        string
@@ -61,7 +62,7 @@ func (r *Request) Render(p Page) error {
 		return err
 	}
 	l := layout{Page: p, Body: body, Late: time.Duration(r.late.Load()), Broker: r.entry.Broker, Version: r.console.o.Version,
-		Here: r.URL.RequestURI(), Quit: r.visitor.session, LogIn: !r.visitor.session && r.entry.Passwords}
+		Cluster: r.entry.Cluster, Here: r.URL.RequestURI(), Quit: r.visitor.session, LogIn: !r.visitor.session && r.entry.Passwords}
 	l.Title = cmp.Or(p.Title, p.Topic)
 	if r.User != kafka.Anonymous {
 		l.User = strings.TrimPrefix(string(r.User), "User:")
@@ -77,6 +78,7 @@ func (r *Request) Render(p Page) error {
 	}
 	l.Nav, l.Crumbs = r.whereabouts(p)
 	l.Tabs = r.tabs(p)
+	r.endTurn()
 	r.console.write(r.w, cmp.Or(p.Status, http.StatusOK), "layout", l)
 	return nil
 }

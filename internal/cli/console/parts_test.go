@@ -161,7 +161,7 @@ func TestSeats_AreBoundedAndEndWhenNobodyLooks(t *testing.T) {
 
 func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		x := &seat{cache: &cache{ctx: t.Context(), clock: clock.Real{}}}
+		x := seatIn(t, &budget{})
 		var loads, takes atomic.Int64
 		expect := func(value int64, late, waited time.Duration) {
 			t.Helper()
@@ -195,7 +195,7 @@ func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
 
 func TestCachedWhileUnchanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		x := &seat{cache: &cache{ctx: t.Context(), clock: clock.Real{}}}
+		x := seatIn(t, &budget{})
 		var loads int
 		var failure error
 		expect := func(after time.Duration, revision int64, value int) {

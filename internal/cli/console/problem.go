@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/console/web"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/platform/shell"
 )
 
@@ -34,6 +36,15 @@ type refusal struct {
 }
 
 func (r *refusal) Error() string { return r.text }
+
+// contained turns a panic of f into an error: a fault in a page must not end the broker.
+func contained(log *slog.Logger, f func() error) (err error) {
+	if p := fanout.Catch(func() { err = f() }); p != nil {
+		log.Error("a page of the console has failed", "panic", fmt.Sprint(p.Value), "stack", p.Stack)
+		return &refusal{http.StatusInternalServerError, fmt.Sprintf("the console has a fault: %v", p.Value)}
+	}
+	return err
+}
 
 // NotFound is the error for a page about something that does not exist.
 func NotFound(format string, args ...any) error {

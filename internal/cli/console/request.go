@@ -43,6 +43,7 @@ type Request struct {
 	seat      *seat
 	limit     clock.Timer
 	cancel    context.CancelCauseFunc
+	endTurn   func()       // lets the next request of the route in, before this one waits for its browser
 	stream    *Stream      // nil: the answer is none
 	late      atomic.Int64 // the age of a cached value that should have been newer; 0: there is none
 
@@ -55,6 +56,7 @@ func isRefresh(r *http.Request) bool { return r.Header.Get("X-Refresh") != "" }
 
 // page is the handler of a route.
 func (c *Console) page(templates *template.Template, answer func(*Request) error) http.Handler {
+	turns := make(lane, pagesAtOnce)
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		e := c.o.Host.Entry()
 		if e.Starting != "" {
@@ -70,14 +72,14 @@ func (c *Console) page(templates *template.Template, answer func(*Request) error
 		defer cancel(nil)
 		defer context.AfterFunc(c.ctx, func() { cancel(errStopping) })()
 		r := &Request{Request: q.WithContext(ctx), User: v.user, console: c, w: w, templates: templates,
-			entry: e, visitor: v, cancel: cancel}
+			entry: e, visitor: v, cancel: cancel, endTurn: func() {}}
 		r.limit = c.o.Env.Clock.AfterFunc(answerMax, func() { cancel(context.DeadlineExceeded) })
 		defer r.limit.Stop()
-		r.finish(r.serve(answer))
+		r.finish(contained(c.o.Log, func() error { return r.serve(turns, answer) }))
 	})
 }
 
-func (r *Request) serve(answer func(*Request) error) (err error) {
+func (r *Request) serve(turns lane, answer func(*Request) error) (err error) {
 	if r.entry.Hangs != "" {
 		return &refusal{http.StatusServiceUnavailable, r.entry.Hangs + ". Meanwhile, use the console of another broker"}
 	}
@@ -88,6 +90,13 @@ func (r *Request) serve(answer func(*Request) error) (err error) {
 		return err
 	}
 	defer r.console.seats.leave(r.seat)
+	leave, err := turns.enter(r.Context(), r.console.o.Env.Clock, turnWait)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	r.endTurn = leave
+	r.limit.Reset(answerMax)
 	defer r.closeClients()
 	if r.Method == http.MethodPost {
 		defer r.seat.cache.forget()
@@ -157,7 +166,7 @@ func (r *Request) SeesCluster() bool {
 
 // MaySeeCluster is SeesCluster for a page that must not take a failure for a refusal.
 func (r *Request) MaySeeCluster() (bool, error) {
-	return Cached(r, "sees the cluster", pictureEvery, func(ctx context.Context) (bool, error) {
+	return cachedSmall(r, "sees the cluster", pictureEvery, func(ctx context.Context) (bool, error) {
 		q := kmsg.NewPtrDescribeClusterRequest()
 		q.IncludeClusterAuthorizedOperations = true
 		answer, err := r.App.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
@@ -183,7 +192,7 @@ func (r *Request) Doors() ([]connect.Door, error) {
 	}
 	// Finding them takes a question to every broker. Those that are open stay so while the same brokers live.
 	key := fmt.Sprint(brokers.NodeIDs())
-	doors, err := Cached(r, key, openDoorsEvery, find)
+	doors, err := cachedSmall(r, key, openDoorsEvery, find)
 	if err != nil || !slices.ContainsFunc(doors, connect.Door.IsShut) {
 		return doors, err
 	}
@@ -197,7 +206,7 @@ func (r *Request) doorsAgain(key string, brokers kadm.BrokerDetails, first []con
 		return connect.WithUnlisted(connect.DoorsAgain(ctx, r.App, r.Admin, brokers)), ctx.Err()
 	}
 	if !slices.ContainsFunc(first, func(d connect.Door) bool { return d.Broker == int32(r.entry.Broker) && !d.IsShut() }) {
-		return Cached(r, key, pictureEvery, find)
+		return cachedSmall(r, key, pictureEvery, find)
 	}
 	doors, err := CachedIfReady(r, key, pictureEvery, find)
 	if errors.Is(err, ErrPending) {
@@ -208,7 +217,7 @@ func (r *Request) doorsAgain(key string, brokers kadm.BrokerDetails, first []con
 
 // Brokers are the live ones, by their ids. They are cached. Admin.BrokerMetadata may answer with what was so minutes ago.
 func (r *Request) Brokers() (kadm.BrokerDetails, error) {
-	return Cached(r, "brokers", pictureEvery/2, func(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
+	return cachedSmall(r, "brokers", pictureEvery/2, func(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
 		q := kmsg.NewPtrMetadataRequest()
 		q.Topics = []kmsg.MetadataRequestTopic{} // null would be all
 		answer, err := r.App.Client.SeedBrokers()[0].RetriableRequest(ctx, q)

@@ -2,11 +2,14 @@ package console
 
 import (
 	"context"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/platform/clock"
@@ -49,14 +52,17 @@ type seat struct {
 func (s *seat) close() {
 	s.idle.Stop()
 	s.cancel()
+	s.cache.forget()
 	s.app.Client.Close()
 	s.surveyor.Client.Close()
 }
 
 type seats struct {
-	ctx   context.Context
-	clock clock.Clock
-	host  admin.Host
+	ctx    context.Context
+	clock  clock.Clock
+	host   admin.Host
+	log    *slog.Logger
+	budget budget
 
 	mu      sync.Mutex
 	all     map[seatKey]*seat
@@ -81,7 +87,7 @@ func (s *seats) take(user kafka.Principal, from netip.AddrPort, seed string) (*s
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			return s.host.Dial(ctx, address, user, from)
 		}
-		app, err := connect.Through(dial, seed, clientID, s.clock)
+		app, err := connect.Through(dial, seed, clientID, s.clock, kgo.BrokerMaxReadBytes(answerBytesMax), kgo.FetchMaxBytes(answerBytesMax/2))
 		if err != nil {
 			return nil, err
 		}
@@ -91,7 +97,7 @@ func (s *seats) take(user kafka.Principal, from netip.AddrPort, seed string) (*s
 			return nil, err
 		}
 		ctx, cancel := context.WithCancel(s.ctx)
-		x = &seat{app: app, surveyor: surveyor, cache: &cache{ctx: ctx, clock: s.clock}, cancel: cancel}
+		x = &seat{app: app, surveyor: surveyor, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget}, cancel: cancel}
 		x.idle = s.clock.AfterFunc(seatIdle, func() { s.expire(key) })
 		s.all[key] = x
 	}

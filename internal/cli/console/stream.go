@@ -44,14 +44,15 @@ func (r *Request) Stream() (*Stream, error) {
 		return nil, errBusy
 	}
 	r.limit.Stop()
+	r.endTurn()
 	r.w.Header().Set("Content-Type", eventStream)
 	r.w.Header().Set("X-Accel-Buffering", "no") // proxies pass each event on at once
 	r.stream = &Stream{r: r}
-	r.stream.watch.Go(r.stream.look)
+	r.stream.watch.Go(func() { r.cancel(contained(r.console.o.Log, r.stream.look)) })
 	return r.stream, r.stream.send(event{Do: "alive"})
 }
 
-func (s *Stream) look() {
+func (s *Stream) look() error {
 	r, c := s.r, s.r.console
 	for clock.Wait(r.Context(), c.o.Env.Clock, streamLook, nil) {
 		e := c.o.Host.Entry()
@@ -64,6 +65,7 @@ func (s *Stream) look() {
 			_ = s.send(event{Do: "alive"}) // a failure ends the context
 		}
 	}
+	return r.Context().Err()
 }
 
 // Append draws a template behind what the element with that id holds.

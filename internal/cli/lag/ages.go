@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/cli/position"
 )
 
@@ -72,7 +73,7 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 		}
 		of[p] = probes[at]
 	}
-	var all sync.WaitGroup
+	var all fanout.Group
 	for leader, some := range byLeader {
 		all.Go(func() { s.read(ctx, leader, some, e.Bytes) })
 	}

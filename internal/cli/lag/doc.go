@@ -10,6 +10,7 @@
 //
 //	group.go         a group, its members and positions; their sums
 //	source.go        asks the coordinators
+//	pieces.go        many groups, a few at a time
 //	marks.go         asks the leaders where partitions begin and end
 //	assignments.go   current and target assignments of the consumer protocol
 //	transactions.go  the transactions that hold a group back, or have offsets pending

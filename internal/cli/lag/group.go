@@ -2,6 +2,7 @@ package lag
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -124,8 +125,12 @@ func groupOf(d kadm.DescribedGroup, committed kadm.OffsetResponses, m *marks, as
 		}
 		g.Members = append(g.Members, row)
 	}
-	for _, l := range kadm.CalculateGroupLagWithStartOffsets(d, committed, m.starts, m.ends).Sorted() {
-		g.Offsets = append(g.Offsets, positionOf(l, m, asOf))
+	lags := kadm.CalculateGroupLagWithStartOffsets(d, committed, m.starts, m.ends)
+	for _, topic := range slices.Sorted(maps.Keys(lags)) {
+		g.Offsets = slices.Grow(g.Offsets, len(lags[topic]))
+		for _, partition := range slices.Sorted(maps.Keys(lags[topic])) {
+			g.Offsets = append(g.Offsets, positionOf(lags[topic][partition], m, asOf))
+		}
 	}
 	g.sumUp()
 	return g

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/fanout"
 )
 
 var errGone = errors.New("the partition no longer exists")
@@ -61,14 +62,15 @@ func (s Source) marksOf(ctx context.Context, topics []string) *marks {
 	if m.err = err; err != nil {
 		return m
 	}
-	var all sync.WaitGroup
-	for _, led := range m.learn(answer) {
-		all.Go(func() {
+	var all fanout.Group
+	for leader, led := range m.learn(answer) {
+		ask := func() {
 			const earliest, latest, committedOnly = -2, -1, 1
 			s.listOffsets(ctx, m, m.starts, offsetsRequest(led, earliest, 0))
 			s.listOffsets(ctx, m, m.ends, offsetsRequest(led, latest, 0))
 			s.listOffsets(ctx, m, m.stables, offsetsRequest(led, latest, committedOnly))
-		})
+		}
+		all.Go(func() { s.unlessSilent(ctx, leader, ask) })
 	}
 	all.Wait()
 	return m

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -19,6 +21,8 @@ type Source struct {
 	App *connect.App // connected
 	// Patience bounds each round of questions, so that a silent broker does not keep the rest from being shown.
 	Patience time.Duration
+	// silent has the leaders that are not asked again; nil: all are.
+	silent *sync.Map
 }
 
 func (s Source) admin() *kadm.Client { return kadm.NewClient(s.App.Client) }
@@ -36,20 +40,48 @@ func inTime(err error) error {
 // List finds the groups in some states, or all, sorted and with their lags in records. silent are the brokers
 // whose groups are missing, because they have not answered within listing.
 func (s Source) List(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
-	newer := make(chan map[string]bool, 1)
-	go func() { newer <- s.consumerGroups(ctx) }()
+	if list, silent, err = s.Listed(ctx, listing, states...); err != nil {
+		return nil, nil, err
+	}
+	for i, g := range s.Lags(ctx, Names(list)) {
+		list[i] = g.As(&list[i])
+	}
+	return list, silent, nil
+}
+
+// Names are those of the groups.
+func Names(list []Group) []string {
+	names := make([]string, len(list))
+	for i := range list {
+		names[i] = list[i].Group
+	}
+	return names
+}
+
+// As is a group of Lags, with what Listed has said of it.
+func (g Group) As(listed *Group) Group {
+	g.State, g.Protocol, g.Coordinator, g.Type = listed.State, listed.Protocol, listed.Coordinator, listed.Type
+	return g
+}
+
+// Listed is List without members, offsets and lags: each group has an Err.
+func (s Source) Listed(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
+	var asking fanout.Group
+	var isNewer map[string]bool
+	asking.Go(func() { isNewer = s.consumerGroups(ctx) })
 	short, cancel := context.WithTimeout(ctx, listing)
 	defer cancel()
 	found, err := s.admin().ListGroups(short, states...)
-	isNewer := <-newer
+	asking.Wait()
 	if some, partly := errors.AsType[*kadm.ShardErrors](err); partly && !some.AllFailed {
 		silent = some.Errs
 	} else if err != nil {
 		return nil, nil, err
 	}
-	list = s.Lags(ctx, found.Groups())
-	for i := range list {
-		g, listed := &list[i], found[list[i].Group]
+	list = make([]Group, len(found))
+	for i, name := range found.Groups() {
+		list[i] = failedGroup(name, errNoAnswer)
+		g, listed := &list[i], found[name]
 		g.State, g.Protocol, g.Coordinator = listed.State, listed.ProtocolType, listed.Coordinator
 		if isNewer[g.Group] {
 			g.Type = Consumer

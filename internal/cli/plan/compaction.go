@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/storage/compaction"
 )
@@ -60,7 +60,7 @@ func AskReplicas(ctx context.Context, cl *kgo.Client, topic string, what int64, 
 	defer cancel()
 	brokers := slices.Sorted(maps.Keys(asked))
 	answers, errs := make([]wire.DeleteRecordsResponse, len(brokers)), make([]error, len(brokers))
-	var all sync.WaitGroup
+	var all fanout.Group
 	for i, broker := range brokers {
 		q := &wire.DeleteRecordsRequest{Topics: []wire.DeleteRecordsRequestTopic{{Topic: topic, Partitions: asked[broker]}},
 			TimeoutMillis: int32(compactAnswerMax / time.Millisecond)}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/cli/position"
 )
 
@@ -37,14 +38,12 @@ func Refresh(ctx context.Context, cl *kgo.Client, topics ...string) error {
 func Extents(ctx context.Context, adm *kadm.Client, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
 	short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	asked := make(chan error, 1)
-	go func() {
-		var err error
-		starts, err = adm.ListStartOffsets(short, topics...)
-		asked <- err
-	}()
+	var asking fanout.Group
+	var noStarts error
+	asking.Go(func() { starts, noStarts = adm.ListStartOffsets(short, topics...) })
 	ends, err = adm.ListEndOffsets(short, topics...)
-	err = cmp.Or(err, <-asked)
+	asking.Wait()
+	err = cmp.Or(err, noStarts)
 	if some, part := errors.AsType[*kadm.ShardErrors](err); part && some != nil || short.Err() != nil {
 		err = ctx.Err()
 	}
@@ -157,8 +156,8 @@ func unreadKinds(list []Unread) (kinds []Kind) {
 	return kinds
 }
 
-// groupsAtOnce is how many groups one request asks what they have read.
-const groupsAtOnce = 1000
+// groupsAtOnce is how many groups one request asks what they have read. With 200 partitions each, the answer takes 3 MB.
+const groupsAtOnce = 64
 
 // unreadIn counts the lost records that groups have not read, of the groups that read the partition and that the user may see.
 func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int32]loss) (list []Unread, unknown error) {

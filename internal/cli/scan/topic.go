@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cli/fanout"
 )
 
 // Fetch is one question for batches.
@@ -106,7 +108,7 @@ func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[in
 		p.Partition, p.Timestamp = number, time
 		found[number], led[leader] = Listed{Err: errLeftOut}, append(led[leader], p)
 	}
-	var wg sync.WaitGroup
+	var wg fanout.Group
 	var mu sync.Mutex
 	for leader, asked := range led {
 		wg.Go(func() {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,6 +13,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/cli/plan"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/storage/compaction"
@@ -103,7 +103,7 @@ func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails
 	ctx, cancel := context.WithTimeout(ctx, patience(connect.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	answers := make([]wire.DescribeLogDirsResponse, len(brokers))
-	var all sync.WaitGroup
+	var all fanout.Group
 	for i, b := range brokers {
 		all.Go(func() {
 			_ = plan.Exchange(ctx, a.Client.Broker(int(b.NodeID)), kmsg.NewPtrDescribeLogDirsRequest(), q, &answers[i])

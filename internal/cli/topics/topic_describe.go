@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/cli/plan"
 	"holdfast/internal/cli/position"
 	"holdfast/internal/cluster/verdict"
@@ -242,7 +242,7 @@ func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string,
 	defer cancel()
 	var starts, ends, recent kadm.ListedOffsets
 	var failed [2]error
-	var all sync.WaitGroup
+	var all fanout.Group
 	since := a.Streams.Clock.Now().Add(-recentWrites).UnixMilli()
 	var arrivals connect.Arrivals
 	all.Go(func() { arrivals = connect.ArrivalsIn(short, a.Client, details.Sorted()...) })

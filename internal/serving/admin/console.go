@@ -67,6 +67,7 @@ type Host interface {
 type Entry struct {
 	// Starting says what the broker waits for; then nothing else is set.
 	Starting string
+	Cluster  string // its id
 	Broker   kafka.BrokerID
 	Address  string // its own, for Dial
 	Enforced bool   // access rules are

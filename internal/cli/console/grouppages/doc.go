@@ -5,5 +5,6 @@
 //
 //	pages.go  the routes, and what the templates call
 //	list.go   all groups: filtered, sorted and paged
+//	picture.go  the sums of all groups, within limits
 //	group.go  one group: causes, partitions, members
 package grouppages

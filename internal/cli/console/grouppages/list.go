@@ -13,53 +13,18 @@ import (
 	"holdfast/internal/cli/lag"
 )
 
-// picture is all groups that a user may see, by name. It is shared between requests.
-type picture struct {
-	made          time.Time
-	groups        []lag.Group
-	silent        []int32 // brokers whose groups are missing
-	uncoordinated int     // partitions whose groups are missing
-}
-
-// paceOf is how often the picture is made. That costs in proportion to the groups, so 1,000 of them get 20 s.
-func paceOf(r *console.Request) time.Duration {
-	const perGroup, slowest, recount = 20 * time.Millisecond, 30 * time.Second, time.Minute
-	// Without a count the pace is that of few groups, and the picture has the error.
-	n, _ := console.CachedIfReady(r, "number of groups", recount, func(ctx context.Context) (int, error) {
-		ctx, cancel := context.WithTimeout(ctx, patience)
-		defer cancel()
-		listed, err := r.Admin.ListGroups(ctx)
-		return len(listed), err
-	})
-	return min(max(time.Duration(n)*perGroup, every), slowest).Round(time.Second)
-}
-
-func pictureOf(r *console.Request, pace time.Duration) (picture, error) {
-	return console.Cached(r, "groups", pace, func(ctx context.Context) (picture, error) {
-		groups, silent, err := source(r).List(ctx, patience)
-		p := picture{groups: groups, made: r.App.Streams.Clock.Now()}
-		for _, s := range silent {
-			p.silent = append(p.silent, s.Broker.NodeID)
-		}
-		if err == nil && r.SeesCluster() {
-			p.uncoordinated, err = lag.Uncoordinated(ctx, r.Admin)
-		}
-		return p, err
-	})
-}
-
 // filter is a choice of groups. Its key is the value of the parameter show.
 type filter struct {
 	key, title string
-	takes      func(*lag.Group) bool
+	takes      func(*summary) bool
 }
 
 var filters = []filter{
-	{"", "All", func(*lag.Group) bool { return true }},
-	{"lagging", "Lagging", func(g *lag.Group) bool { return g.LeastLag > 0 }},
-	{"empty", "No members", func(g *lag.Group) bool { return g.Err == nil && len(g.Members) == 0 }},
-	{"expired", "Expired unread", func(g *lag.Group) bool { return g.Unread > 0 }},
-	{"unknown", "Lag unknown", func(g *lag.Group) bool { return g.Lag == lag.Unknown }},
+	{"", "All", func(*summary) bool { return true }},
+	{"lagging", "Lagging", func(g *summary) bool { return g.LeastLag > 0 }},
+	{"empty", "No members", func(g *summary) bool { return g.Err == nil && g.members == 0 }},
+	{"expired", "Expired unread", func(g *summary) bool { return g.Unread > 0 }},
+	{"unknown", "Lag unknown", func(g *summary) bool { return g.Lag == lag.Unknown }},
 }
 
 type segment struct {
@@ -69,17 +34,18 @@ type segment struct {
 }
 
 type listView struct {
-	Total            int // without any filter
-	Silent           []int32
-	Made             time.Time
-	Pace             time.Duration
-	Uncoordinated    int
-	Topic, AllTopics string // the only topic, and the address without it
-	Segments         []segment
-	ByName           bool
-	NameURL, LagURL  string
-	Rows             []row
-	Pager            console.Pager
+	Total               int // without any filter
+	Silent              []int32
+	Made                time.Time
+	Pace                time.Duration
+	Uncoordinated       int
+	Unlisted, Uncounted int
+	Topic, AllTopics    string // the only topic, and the address without it
+	Segments            []segment
+	ByName              bool
+	NameURL, LagURL     string
+	Rows                []row
+	Pager               console.Pager
 }
 
 // row is a group without its partitions and members: the cache keeps the rows of many pages.
@@ -91,26 +57,25 @@ type row struct {
 	MoreTopics int
 }
 
-func listGroups(r *console.Request) error {
-	pace := paceOf(r)
-	all, err := pictureOf(r, pace)
+func (x *pictures) list(r *console.Request) error {
+	all, pace, err := x.of(r)
 	if err != nil {
 		return err
 	}
 	q := r.URL.Query()
 	v := listView{Total: len(all.groups), Silent: all.silent, Uncoordinated: all.uncoordinated,
+		Unlisted: all.unlisted, Uncounted: all.uncounted,
 		Made: all.made, Pace: pace, Topic: q.Get("topic"), AllTopics: r.With("topic", ""),
 		ByName: q.Get("sort") == "name", NameURL: r.With("sort", "name"), LagURL: r.With("sort", "")}
-	var matching []*lag.Group
+	var matching []*summary
 	for i := range all.groups {
-		reads := func(p lag.Position) bool { return p.Topic == v.Topic }
-		if g := &all.groups[i]; r.Matches(g.Group) && (v.Topic == "" || slices.ContainsFunc(g.Offsets, reads)) {
+		if g := &all.groups[i]; r.Matches(g.Group.Group) && (v.Topic == "" || slices.Contains(g.topics, v.Topic)) {
 			matching = append(matching, g)
 		}
 	}
 	chosen := matching
 	for _, f := range filters {
-		taken := slices.DeleteFunc(slices.Clone(matching), func(g *lag.Group) bool { return !f.takes(g) })
+		taken := slices.DeleteFunc(slices.Clone(matching), func(g *summary) bool { return !f.takes(g) })
 		s := segment{Title: f.title, URL: r.With("show", f.key), Count: len(taken), IsCurrent: f.key == q.Get("show")}
 		if s.IsCurrent {
 			chosen = taken
@@ -120,7 +85,7 @@ func listGroups(r *console.Request) error {
 		}
 	}
 	if !v.ByName {
-		slices.SortStableFunc(chosen, byLag)
+		slices.SortStableFunc(chosen, func(x, y *summary) int { return byLag(&x.Group, &y.Group) })
 	}
 	chosen, v.Pager = console.Paginate(r, chosen)
 	if v.Rows, err = rowsOf(r, all, chosen); err != nil {
@@ -138,24 +103,33 @@ func byLag(x, y *lag.Group) int {
 const probesPerPage = 400
 
 // rowsOf adds the ages. They take a read each, so only the groups of one page get them.
-func rowsOf(r *console.Request, of picture, groups []*lag.Group) ([]row, error) {
+func rowsOf(r *console.Request, of picture, groups []*summary) ([]row, error) {
 	if len(groups) == 0 {
 		return nil, nil
 	}
 	names := fmt.Append(nil, of.made.UnixNano()) // rows belong to one picture
 	for _, g := range groups {
-		names = strconv.AppendQuote(names, g.Group)
+		names = strconv.AppendQuote(names, g.Group.Group)
 	}
 	return console.Cached(r, fmt.Sprintf("groups/%x", sha256.Sum256(names)), time.Minute, func(ctx context.Context) ([]row, error) {
-		aged := make([]lag.Group, len(groups))
+		listed := make([]lag.Group, len(groups))
 		for i, g := range groups {
-			aged[i] = *g
-			aged[i].Offsets = slices.Clone(g.Offsets)
+			listed[i] = g.Group
+			listed[i].Offsets = slices.Clone(g.Offsets)
 		}
-		source(r).FindAges(ctx, aged, lag.Effort{Partitions: probesPerPage / len(groups), Bytes: ageBytes})
-		rows := make([]row, len(aged))
-		for i := range aged {
-			rows[i] = rowOf(&aged[i])
+		pieces := slices.Values([][]lag.Group{listed})
+		if !of.isWhole {
+			pieces = source(r).Pieces(ctx, lag.Names(listed))
+		}
+		aging, cancel := context.WithTimeout(ctx, 2*patience) // a frozen leader takes its time from all pieces together
+		defer cancel()
+		rows := make([]row, 0, len(groups))
+		for piece := range pieces {
+			effort := lag.Effort{Partitions: probesPerPage / len(groups), Bytes: ageBytes / len(groups) * len(piece)}
+			source(r).FindAges(aging, piece, effort)
+			for _, g := range piece {
+				rows = append(rows, rowOf(new(g.As(&listed[len(rows)]))))
+			}
 		}
 		return rows, nil
 	})

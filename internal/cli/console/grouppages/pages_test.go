@@ -233,3 +233,17 @@ func TestPages_ADeadLeaderLeavesOnlyItsLagsUnknown(t *testing.T) {
 	d.shows("/group?name=none", "Lag unknown", "Expired unread unknown", "The lag of 1 partition is unknown")
 	d.shows("/group?name=partly", "Lag at least 3", "nobody reads at least 3 records")
 }
+
+// The picture keeps only the sums of so many offsets, and the rows are asked for again.
+func TestList_OfManyOffsets(t *testing.T) {
+	d := start(t, consoletest.Options{})
+	d.topic("orders")
+	_, err := d.Admin.CreateTopic(t.Context(), 40, 1, nil, "wide")
+	d.must(err)
+	for n := range 60 {
+		d.commit(fmt.Sprint("g", n), "wide", 0)
+	}
+	d.commit("last", "orders", 3)
+	d.shows("/groups", "last Empty 0 orders 7 7", "no members", "of 61")
+	d.shows("/groups?topic=orders", "last Empty 0 orders 7 7", "All 1 ")
+}

@@ -3,11 +3,11 @@ package overview
 import (
 	"embed"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/fanout"
 )
 
 //go:embed *.html
@@ -67,7 +67,7 @@ func (p *pages) overview(r *console.Request) error {
 		return restricted(r)
 	}
 	var o overview
-	var all sync.WaitGroup // each may wait for a moment
+	var all fanout.Group // each may wait for a moment
 	all.Go(func() { o.Verdict = partOf(p.verdict(r)) })
 	all.Go(func() { o.Traffic = p.traffic(r) })
 	all.Go(func() { o.Ledger = partOf(newestEntries(r)) })

@@ -37,7 +37,7 @@ func TestOverview_FollowsTheCluster(t *testing.T) {
 			return all.MatchString(text)
 		})
 	}
-	awaitAll("Overview Live Healthy", "checked", "Brokers up 3 of 3 Topics 1 Partitions 3", "2 without losing a record",
+	awaitAll(`Overview Cluster \S+ Live Healthy`, "checked", "Brokers up 3 of 3 Topics 1 Partitions 3", "2 without losing a record",
 		"1 without stopping writes", `Records Written [1-9]\d*/s`, `Median [\d.,]+ ms`, "topic-deleted")
 	b.Await("/ledger", "User:admin")
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,6 +14,7 @@ import (
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 )
@@ -130,7 +130,7 @@ func askEach[T any](ctx context.Context, brokers []int32, ask func(ctx context.C
 	ctx, cancel := context.WithTimeout(ctx, answerMax)
 	defer cancel()
 	got, errs := make([]T, len(brokers)), make([]error, len(brokers))
-	var all sync.WaitGroup
+	var all fanout.Group
 	for i, id := range brokers {
 		all.Go(func() { got[i], errs[i] = ask(ctx, id) })
 	}

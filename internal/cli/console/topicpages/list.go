@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/cluster/verdict"
 )
 
@@ -86,7 +87,7 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, arrivals: arrivals, presence: now}
 	}
 	var sizes answers[map[place]stored]
-	var asking sync.WaitGroup
+	var asking fanout.Group
 	if len(topics) > 0 && r.SeesCluster() {
 		var brokers []int32
 		for _, b := range live {

@@ -6,12 +6,12 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/console"
+	"holdfast/internal/cli/fanout"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -52,7 +52,7 @@ func showTopic(r *console.Request) error {
 	}
 	chosen, page.Pager = console.Paginate(r, chosen)
 	page.Whole = len(chosen) == len(t.partitions)
-	var asking sync.WaitGroup // a silent broker is waited for once
+	var asking fanout.Group // a silent broker is waited for once
 	asking.Go(func() { page.Rows = partitionsOf(r.Context(), r, t.only(chosen)) })
 	if page.Ends {
 		asking.Go(func() { page.Findings = findingsOf(r, t) })
