@@ -140,7 +140,7 @@ var promises = []promise{
 		text:   "No write fails or is lost while the released version is replaced by this one, broker by broker, and back",
 		suites: "cluster",
 		tests: "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost TestUpgradeToMovesNothingIsLost " +
-			"TestUpgradeToDemotionNothingIsLost",
+			"TestUpgradeToDemotionNothingIsLost TestUpgradeToDatesNothingIsLost",
 	},
 	{
 		text:   "A running cluster gets TLS, logins and access rules, and no client is refused anything on the way",

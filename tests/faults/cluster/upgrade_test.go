@@ -54,6 +54,18 @@ func TestUpgradeToDemotionNothingIsLost(t *testing.T) {
 	})
 }
 
+// TestUpgradeToDatesNothingIsLost is the same from a version whose fetches carry neither dates nor blind spots. Nothing is set aside.
+func TestUpgradeToDatesNothingIsLost(t *testing.T) {
+	t.Parallel()
+	upgrade(t, rig.BinaryOf(t, rig.BeforeDates), func(c *cluster.Cluster) error {
+		body, err := c.Nodes[0].Get(t.Context(), "/v1/losses")
+		if strings.Contains(string(body), `"loss":true`) {
+			return fmt.Errorf("the loss ledger has %s", body)
+		}
+		return err
+	})
+}
+
 // switchedOff checks that an upgraded cluster keeps no deleted topic and replaces no broker.
 func switchedOff(c *cluster.Cluster) error {
 	return c.Await(time.Minute, func(ctx context.Context) error {

@@ -90,6 +90,9 @@ const BeforeMoves = "4a8ff47e3e8a51aa8f9556c8dc91d56093ffa3ed"
 // BeforeDemotion is release 0.3.0, whose newest feature level is 12.
 const BeforeDemotion = "0750abd0d762ba219ab026024aa12aa411398555"
 
+// BeforeDates is the last version whose newest feature level is 13.
+const BeforeDates = "25bccde0f247fdcdf37fc86ade3bf30f33f73c7e"
+
 // ReleasedBinary is the broker of the commit Released.
 func ReleasedBinary(tb testing.TB) string {
 	tb.Helper()
