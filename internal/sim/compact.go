@@ -66,6 +66,9 @@ func (n *node) clean() {
 				n.w.check.retention.compacted(r)
 				n.w.result.Faults["tombstone removed"] += int(r.round.Summary.Reaped)
 			}
+			if r.round.IsStale() {
+				err = log.ErrChanged
+			}
 			r.round = nil
 		}
 		if n.disk.Crashed() || r.l.Err() != nil {

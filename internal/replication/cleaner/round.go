@@ -302,6 +302,9 @@ func (r *Round) Step() (done bool, err error) {
 	return err == nil, err
 }
 
+// IsStale reports whether the log was cut or made anew under the round. Its error then says nothing about the log.
+func (r *Round) IsStale() bool { return r.cleaning.Check() != nil }
+
 // confirm makes sure, once, that the range was chosen by the newest settings.
 func (r *Round) confirm() error {
 	if _, err := r.confirmed.Time(); err == nil {

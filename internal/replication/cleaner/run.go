@@ -80,7 +80,7 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 	_, mismatch := errors.AsType[*compaction.MismatchError](err)
 	_, held := e.p.Cleanable(job.Settings.ReplicaWait)
 	// What changed under a round may look like anything to it.
-	interrupted := err != nil && (r != nil && r.cleaning.Check() != nil || held != nil || ctx.Err() != nil ||
+	interrupted := err != nil && (r != nil && r.IsStale() || held != nil || ctx.Err() != nil ||
 		errors.Is(err, log.ErrChanged) || errors.Is(err, log.ErrClosed) || errors.Is(err, ErrPaused) || errors.Is(err, ErrNotCompacted))
 	switch {
 	case interrupted:
