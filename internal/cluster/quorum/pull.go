@@ -170,6 +170,11 @@ func (c *core) takePulled(from kafka.Offset, p Pulled) error {
 	term := binary.BigEndian.Uint64(p.Entries[1:])
 	c.hint = p.Leader()
 	if len(entries) == 0 {
+		// Entries from a voter that knew no leader were taken in the name of any voter, see stepPulled.
+		_, isMember := c.store.membership.find(c.id)
+		if !isMember && c.hint != kafka.NoBroker && c.hint != c.leaderNode() && term >= c.node.BasicStatus().GetTerm() {
+			_ = c.node.ForgetLeader() // a follower always can
+		}
 		return nil
 	}
 	if from < kafka.Offset(c.store.first) || from > kafka.Offset(c.store.last()+1) {
