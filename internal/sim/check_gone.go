@@ -133,7 +133,8 @@ func (g gone) uncompacted(r *replica) string {
 	return unless(err == nil, fmt.Sprint("is not compacted: ", err))
 }
 
-// strays: no disk has the directory of a purged topic, or of a replica that has moved away.
+// strays: no disk has the directory of a purged topic, or of a replica that has moved away. A broker that has no word of
+// it keeps the directory, and warns.
 func (g gone) strays(n *node) string {
 	dirs, err := n.dir.PartitionDirs()
 	if err != nil {
@@ -144,7 +145,10 @@ func (g gone) strays(n *node) string {
 			return dirOf(n, t) == d.Name.Topic && t.Partitions[d.Name.Partition].HasReplica(n.id)
 		}
 		if !d.Aside && d.Name.Topic != kafka.MetadataTopic && !slices.ContainsFunc(g.w.check.newest.Topics(), isIt) {
-			return fmt.Sprintf("%s has the directory %s, and no such replica", n, d.Dir)
+			if n.leftovers.names(d.Name) {
+				return fmt.Sprintf("%s has the directory %s, and no such replica", n, d.Dir)
+			}
+			g.w.count("looks at a stray directory")
 		}
 	}
 	return ""

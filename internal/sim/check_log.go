@@ -91,10 +91,12 @@ type history struct {
 	times []time.Duration // when each was committed
 }
 
-// committedAt is when an offset was.
-func (h *history) committedAt(o kafka.Offset) time.Duration {
-	return h.times[sort.Search(len(h.spans)-1, func(i int) bool { return h.spans[i].end > o })]
+// indexOf finds the batch that holds an offset, or else the last one.
+func (h *history) indexOf(o kafka.Offset) int {
+	return sort.Search(len(h.spans)-1, func(i int) bool { return h.spans[i].end > o })
 }
+
+func (h *history) committedAt(o kafka.Offset) time.Duration { return h.times[h.indexOf(o)] }
 
 func (h *history) end() kafka.Offset {
 	if len(h.spans) == 0 {

@@ -5,24 +5,26 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/datadir"
 )
 
 // leftovers are the replicas that entries of the metadata log have taken from a broker. As in package broker, nothing else
 // allows it to remove the directory of a log that is not open.
-type leftovers []datadir.Removal
+type leftovers struct{ told, due []datadir.Removal }
 
 func (x *leftovers) note(n *node, before, image *meta.Image) {
 	for _, old := range partitionsOf(before) {
 		if p, stays := image.Partition(idOf(old)); !stays || old.HasReplica(n.id) && !p.HasReplica(n.id) {
-			*x = append(*x, datadir.Removal{Topic: dirOf(n, before.TopicByID(old.TopicID)), ID: idOf(old), Deleted: !stays})
+			r := datadir.Removal{Topic: dirOf(n, before.TopicByID(old.TopicID)), ID: idOf(old), Deleted: !stays}
+			x.told, x.due = append(x.told, r), append(x.due, r)
 		}
 	}
 }
 
 // remove follows the end of those that were open. One that the broker has been given again stays.
 func (x *leftovers) remove(n *node, image *meta.Image) {
-	*x = slices.DeleteFunc(*x, func(r datadir.Removal) bool {
+	x.due = slices.DeleteFunc(x.due, func(r datadir.Removal) bool {
 		if p, stays := image.Partition(r.ID); stays && p.HasReplica(n.id) || n.w.plant.keepLeftovers {
 			return true
 		}
@@ -30,7 +32,12 @@ func (x *leftovers) remove(n *node, image *meta.Image) {
 		n.w.check.emptied(n, r.ID)
 		return n.dir.Remove(n.w.context, []datadir.Removal{r}) == nil
 	})
-	if len(*x) > 0 {
+	if len(x.due) > 0 {
 		n.after(200*time.Millisecond, n.heard)
 	}
+}
+
+// names reports whether this process was told that a directory may go. A snapshot of the metadata can hide that.
+func (x *leftovers) names(dir kafka.TopicPartition) bool {
+	return slices.ContainsFunc(x.told, func(r datadir.Removal) bool { return r.Topic == dir.Topic && r.ID.Partition == dir.Partition })
 }

@@ -72,6 +72,7 @@ func (w *World) operate() {
 // not survive, and those that faults or worlds of their own change.
 var menus = sync.OnceValue(func() []*operator.Menu {
 	return operator.Menus("message.", "compression.type", "segment.bytes", "min.insync.replicas", "durability", "node.id", "broker.id",
+		"replication.factor", "log.min.isr",
 		config.ReplaceAfterKey, config.MoveRateKey, config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey)
 })
 

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -61,7 +62,11 @@ func (w *World) heal() {
 
 // calm wants every drain, decommission, replacement, balance and purge to end, and the topic back.
 func calm(w *World) {
-	next, lacking := w.now+lateMax, "commands are under way"
+	w.goOn(lateMax)
+	w.await("no controller is known", func() string { // until then a command may lie in a log, and be committed later
+		return unless(slices.ContainsFunc(w.nodes, func(n *node) bool { return !n.isDown() && n.quorum.Decides() }), "nobody decides")
+	})
+	next, lacking := w.now+tickEvery, "commands are under way"
 	w.await("STUCK: the cluster does not finish what its operator has begun", func() string {
 		if w.now >= next {
 			next, lacking = w.now+commandLimit, cmp.Or(w.undeleter.unfinished(), w.growth.unfinished())

@@ -154,17 +154,26 @@ func (w *World) startCopy() {
 // removeBroker moves a broker's replicas away, stops it and unregisters it.
 func (w *World) removeBroker(n *node) {
 	w.happened(removeOne, "%s", n)
+	others := slices.DeleteFunc(slices.Clone(w.nodes), func(m *node) bool { return m == n })
+	for _, m := range append(others, n) { // or the planner would bring the replicas back
+		stage := meta.Staying
+		if m == n {
+			stage = meta.Draining
+		}
+		w.insist(controller.MarkBrokers{Brokers: []kafka.BrokerID{m.id}, Stage: stage},
+			func() bool { return w.check.newest.DepartureOf(m.id).Stage == stage })
+	}
 	var moves controller.AlterReassignments
 	for _, p := range partitionsOf(w.check.newest) {
-		if at := slices.Index(p.Replicas, n.id); at >= 0 {
-			to := slices.Clone(p.Replicas)
-			to[at] = w.nodes[slices.IndexFunc(w.nodes, func(m *node) bool { return !p.HasReplica(m.id) })].id
+		if to := slices.Clone(p.Target()); slices.Contains(to, n.id) {
+			to[slices.Index(to, n.id)] = others[slices.IndexFunc(others, func(m *node) bool { return !slices.Contains(to, m.id) })].id
 			topic := w.check.newest.TopicByID(p.TopicID).Name
 			moves.Reassignments = append(moves.Reassignments, controller.Reassignment{Topic: topic, Partition: p.Index, Replicas: to})
 		}
 	}
 	isThere := func(p meta.Partition) bool { return p.HasReplica(n.id) }
 	w.insist(moves, func() bool { return !slices.ContainsFunc(partitionsOf(w.check.newest), isThere) })
+	w.await("the cluster does not become healthy", w.unhealthy)
 	n.die(death{kind: processEnd, back: -1})
 	n.away = true
 	w.insist(controller.UnregisterBroker{Broker: n.id}, func() bool { return w.check.newest.Broker(n.id) == nil })
@@ -174,7 +183,7 @@ func (w *World) removeBroker(n *node) {
 func (w *World) insist(command controller.Command, done func() bool) {
 	next := w.now
 	w.await("an operator's command", func() string {
-		if n := w.someNode(); w.now >= next && !done() {
+		if n := w.someNode(); n != nil && w.now >= next && !done() {
 			next = w.now + commandLimit
 			n.after(0, func() { n.submit(command, func(_ controller.Reply, err error) { w.note("%T: %v", command, err) }) })
 		}
