@@ -177,7 +177,7 @@ func (g *growth) unfinished() string {
 		g.takeBack()
 	}
 	if g.dead != nil {
-		if len(g.marked())+1 > len(w.nodes)-w.plan.replication {
+		if len(g.marked())+1 > len(w.nodes)-3 { // internal topics have three replicas
 			g.takeBack()
 		}
 		g.endOwnMoves()
