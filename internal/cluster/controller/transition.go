@@ -33,7 +33,7 @@ type transition struct {
 	// renew begins a new leadership even if the leader stays: its log may have
 	// been recovered.
 	renew bool
-	// dropped: replicas left before a reassignment was done.
+	// dropped: replicas left before a reassignment's whole target was in the ISR.
 	dropped bool
 	// doubted is a replica that gives up its place without having lost anything that is
 	// known; NoBroker: none.
@@ -129,6 +129,7 @@ func (x *transition) complete() {
 	if !isSubset(target, x.next.ISR) && (slices.ContainsFunc(target, isDown) || !x.next.IsExchanged()) {
 		return
 	}
+	x.dropped = x.dropped || !isSubset(target, x.next.ISR)
 	x.retain(target)
 	x.next.Adding, x.next.Removing = nil, nil
 	x.next.TargetReplicas = len(target)
