@@ -87,7 +87,8 @@ func (s *seats) take(user kafka.Principal, from netip.AddrPort, seed string) (*s
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			return s.host.Dial(ctx, address, user, from)
 		}
-		app, err := connect.Through(dial, seed, clientID, s.clock, kgo.BrokerMaxReadBytes(answerBytesMax), kgo.FetchMaxBytes(answerBytesMax/2))
+		app, err := connect.Through(dial, seed, clientID, s.clock,
+			kgo.BrokerMaxReadBytes(answerBytesMax), kgo.FetchMaxBytes(answerBytesMax/2))
 		if err != nil {
 			return nil, err
 		}

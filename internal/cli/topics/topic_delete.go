@@ -115,7 +115,8 @@ func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan
 	}
 	for _, id := range keeping.Crowded {
 		if slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool { return slices.Contains(t.Brokers, int32(id)) }) {
-			return doubtful, fmt.Sprintf("The disk of broker %d is fuller than %s: a deleted topic with records on it may be purged at once.",
+			return doubtful, fmt.Sprintf("The disk of broker %d is fuller than %s: "+
+				"a deleted topic with records on it may be purged at once.",
 				id, config.PurgeFillKey)
 		}
 	}
