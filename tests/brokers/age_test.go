@@ -122,3 +122,17 @@ func TestAge_TheOnlyClockStartsAMonthAhead(t *testing.T) {
 		wantValues(t, f.readAll("orders", 0, 3), numbers(0, 3))
 	})
 }
+
+func TestAge_ABackFillDoesNotGoWithTheRecordsBeforeIt(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f, c := newClocked(t)
+		defer f.stopAll()
+		defer c.Close()
+		f.produceAt(c, "orders", time.Now())
+		<-time.After(85 * time.Second)
+		f.produceAt(c, "orders", time.Now().Add(-month))
+		if start := f.startWhenLedBy(c, f.boxes[2], "orders"); start != 1 {
+			t.Errorf("the log starts at %d", start)
+		}
+	})
+}

@@ -55,11 +55,24 @@ func (s *segmentState) dateLocked(now kafka.Timestamp, from Dates) {
 
 // endsBeforeLocked reports whether time closes the segment before an append. A copy ends where the leader's segment does:
 // in one segment with newer records, old ones would wait for those.
-func (s *Segment) endsBeforeLocked(c *Config, now kafka.Timestamp, from Dates) bool {
+func (s *Segment) endsBeforeLocked(c *Config, written, now kafka.Timestamp, from Dates) bool {
 	if from.IsKnown() {
 		return s.end == from.Base
 	}
-	return s.oldLocked(c, now)
+	return s.oldLocked(c, now) || written < now-believedBefore && s.shortensLocked(c, now)
+}
+
+// A back-fill may lose a sixteenth of its retention, or a minute, to older records in its segment. That bounds how often it rolls.
+const (
+	shortenedShare = 16
+	shortenedLeast = 60_000
+)
+
+// shortensLocked reports whether a back-fill needs a new segment. After a record of Monday, one that is loaded on Sunday would
+// go on the next day.
+func (s *segmentState) shortensLocked(c *Config, now kafka.Timestamp) bool {
+	age := int64(now - max(s.maxTimestamp, s.firstAppend))
+	return c.RetentionMs >= 0 && s.ageFromLocked(now) == s.maxTimestamp && age > max(c.RetentionMs/shortenedShare, shortenedLeast)
 }
 
 // Ages is the side of a log that passes the age of records from one replica to another.

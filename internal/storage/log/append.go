@@ -128,7 +128,8 @@ func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp, f
 	end, epoch := l.mu.end, l.mu.epochs.Latest()
 	err := l.usableLocked()
 	s := l.activeLocked()
-	full := s.size > 0 && len(headers) > 0 && (s.fullLocked(&c, size, headers[len(headers)-1].End()) || s.endsBeforeLocked(&c, now, from))
+	full := s.size > 0 && len(headers) > 0 &&
+		(s.fullLocked(&c, size, headers[len(headers)-1].End()) || s.endsBeforeLocked(&c, headers[0].MaxTimestamp, now, from))
 	l.mu.Unlock()
 	l.checkAppend(size, headers, end, epoch)
 	if err != nil {
