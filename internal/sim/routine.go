@@ -125,7 +125,8 @@ func (w *World) stopWhenHealthy() *node {
 // where the replicas fit on the others.
 func (w *World) routine() {
 	w.startCopy()
-	if len(w.nodes) > 3 {
+	needsAll := func(p meta.Partition) bool { return len(p.Target()) == len(w.nodes) } // an internal topic that has regrown by a file
+	if len(w.nodes) > 3 && !slices.ContainsFunc(partitionsOf(w.check.newest), needsAll) {
 		w.removeBroker(cmp.Or(w.node(w.plan.keeper), w.someNode()))
 		if w.plan.keeper != 0 {
 			raiseLimit(w)
