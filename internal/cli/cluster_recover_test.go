@@ -33,9 +33,9 @@ func TestClusterRecover_BesideTheCluster(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if err := os.CopyFS(restored, os.DirFS(original)); err != nil {
-		t.Fatal(err)
-	}
+	await(t, "a copy during which the broker renames no file", func() bool {
+		return os.RemoveAll(restored) == nil && os.CopyFS(restored, os.DirFS(original)) == nil
+	})
 	run := func(args ...string) result {
 		return hf(t, "", append([]string{"cluster", "recover", restored, "--yes"}, args...)...)
 	}
