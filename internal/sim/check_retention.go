@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -85,7 +84,13 @@ func (x *retention) topicIn(image *meta.Image) *meta.Topic {
 
 // pass notes what may have gone until now. Nothing may before the first defaults are stored.
 func (x *retention) pass() {
-	if !x.settings.IsFinal() || x.w.load == nil || x.held {
+	if !x.held {
+		x.allow()
+	}
+}
+
+func (x *retention) allow() {
+	if !x.settings.IsFinal() || x.w.load == nil {
 		return
 	}
 	inForce := x.settings.Allows(topicName)
@@ -136,7 +141,7 @@ func (x *retention) look(r *replica, s *shadow, h *history) {
 	if o.LogStart > s.start {
 		x.pass()
 		last := slices.IndexFunc(h.spans, func(b span) bool { return b.end >= o.LogStart })
-		if last < 0 || !k.book.MayBeGone(last) && !x.isCompactedAway(r, last) {
+		if last < 0 || !k.book.MayBeGone(last) && !x.agesEarlier(r, last) {
 			x.w.find("GONE: %s starts at %d, and nobody has allowed that; the settings allow %+v: %+v", r, o.LogStart,
 				x.settings.Allows(topicName), x.settings)
 		}
@@ -149,18 +154,29 @@ func (x *retention) look(r *replica, s *shadow, h *history) {
 	}
 }
 
-// isCompactedAway reports whether compaction may have removed all that is too young among the batches up to last. A segment is
-// as old as what is left in it.
-func (x *retention) isCompactedAway(r *replica, last int) bool {
+// agesEarlier reports whether nothing that is too young among the batches up to last counts for the age of its segment. What
+// compaction has removed does not. Nor does a back-fill beside records of the present, which transactions write: as in Kafka,
+// such a segment is as old as its newest timestamp.
+func (x *retention) agesEarlier(r *replica, last int) bool {
 	c, k := x.w.check, x.of(r.id)
 	h := c.historyOf(r.id)
-	if !x.w.plan.compacted || h.spans[last].end > k.compactable {
-		return false
+	isMixed := false
+	for i, b := range h.spans[:last+1] {
+		isMixed = isMixed || x.w.plan.has(backFill) && b.transactional && k.book.IsExpired(i)
 	}
-	first := sort.Search(last, func(i int) bool { return !k.book.MayBeGone(i) })
+	counts := func(i int) bool {
+		return i <= last && !k.book.MayBeGone(i) && !k.book.IsExpired(i) && (!isMixed || h.spans[i].transactional)
+	}
+	for i, b := range h.spans {
+		if counts(i) && (!x.w.plan.compacted || b.end > k.compactable) {
+			return false
+		}
+	}
+	if !x.w.plan.compacted {
+		return true
+	}
 	for _, value := range new(keyTable).upTo(c, r.id, c.ledger.decidedBelow(r.id, h.end())) {
-		at := sort.Search(len(h.spans), func(i int) bool { return h.spans[i].end > value.At })
-		if !value.Deleted && first <= at && at <= last && !k.book.IsExpired(at) {
+		if !value.Deleted && counts(h.indexOf(value.At)) {
 			return false
 		}
 	}

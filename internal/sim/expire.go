@@ -138,9 +138,21 @@ func (r *replica) confirmAndExpire(at kafka.Timestamp, below kafka.Offset) {
 	}
 	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
 		if err == nil {
-			n.after(0, func() { expire(reply.Confirmation().Settings) })
+			n.after(0, func() { expire(neededBy(n, reply.Confirmation())) })
 		}
 	})
+}
+
+// neededBy is how much metadata a broker has to have before it deletes. As in broker.Confirmer, one with a full disk does not
+// wait to hear that a topic is deleted.
+func neededBy(n *node, c controller.Confirmation) kafka.Offset {
+	if !n.dir.Full() {
+		return c.Committed
+	}
+	if !isPaused(n.w.check.newest) {
+		n.w.check.retention.allow()
+	}
+	return c.Settings
 }
 
 func (n *node) mayNotFail(r *replica, err error) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -275,6 +276,10 @@ func (w *World) alterDurability() {
 
 // allowPageCache ends the faults that page-cache mode does not survive, unless one is at work.
 func allowPageCache(w *World) bool {
+	isOwed := func(name string) bool { return w.plan.has(name) && w.result.Faults[name] == 0 }
+	if w.plan.overtime && slices.ContainsFunc(notInPageCache, isOwed) {
+		return false
+	}
 	if areMostBehind(w) {
 		return false
 	}
@@ -287,6 +292,24 @@ func allowPageCache(w *World) bool {
 	}
 	w.plan.pageCache = true
 	return true
+}
+
+// leavePageCache has a cluster at rest sync everything, from now on.
+func leavePageCache(w *World) {
+	change := controller.ResourceChange{Resource: meta.TopicResource(w.load.name()),
+		Changes: []controller.ConfigChange{{Key: "durability", Op: controller.ConfigSet, Value: new("fsync")}}}
+	w.insist(controller.AlterConfigs{Resources: []controller.ResourceChange{change}},
+		func() bool { return w.check.newest.TopicByID(w.load.topic).Configs["durability"] == "fsync" })
+	hasCached := func(n *node) bool {
+		return slices.ContainsFunc(n.order, func(r *replica) bool { return r.p.IsCached() })
+	}
+	w.await("the topic leaves page-cache mode", func() string {
+		return cmp.Or(w.unrest(), unless(!slices.ContainsFunc(w.nodes, hasCached), "a replica has not synced everything"))
+	})
+	for _, n := range w.nodes {
+		n.forgetCached() // as its upkeep would
+	}
+	w.plan.pageCache = false
 }
 
 // alterTopic has some node ask for another value of a setting.

@@ -19,9 +19,22 @@ func (w *World) healMajority() {
 	order := w.r.Perm(len(w.nodes))
 	majority := len(order)/2 + 1
 	majority += w.r.IntN(len(order) - majority)
-	if !canDoWithout(w, order[majority:]) {
-		return
+	if canDoWithout(w, order[majority:]) {
+		leaveBehind(w, order, majority)
 	}
+}
+
+// leaveOneBehind makes up for that at rest, in a world that needed all its brokers when the faults ended.
+func leaveOneBehind(w *World) {
+	w.await("the cluster does not become healthy", w.unhealthy)
+	order := w.r.Perm(len(w.nodes))
+	leaveBehind(w, order, len(order)-1)
+	w.nodes[order[len(order)-1]].heal()
+	w.await("after a broker was left behind", w.unrest)
+}
+
+// leaveBehind mends the first brokers of an order.
+func leaveBehind(w *World, order []int, majority int) {
 	w.net.heal()
 	w.trap = false
 	for _, i := range order[majority:] {

@@ -45,6 +45,9 @@ func (w *World) heal() {
 			w.check.rest()
 			w.trap = false
 			awaitGone(w)
+			if w.plan.has(minorityAway) && w.result.Faults[minorityAway] == 0 {
+				leaveOneBehind(w)
+			}
 			if w.plan.has(restoredMost) {
 				restoreMost(w)
 			}

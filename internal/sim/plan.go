@@ -24,6 +24,7 @@ type plan struct {
 	grouped                 bool
 	growing                 bool
 	crowded                 bool           // see makeRoom
+	overtime                bool           // see playOvertime
 	actions                 []string       // of the operator; none: there is none
 	keeper                  kafka.BrokerID // see raise.go; 0: none
 	trials                  []string       // none: progress is not checked
@@ -53,6 +54,7 @@ func (w *World) choose() plan {
 	}
 	p.producers = max(p.producers, p.partitions)
 	p.features = w.chooseFeatures()
+	p.overtime = w.wantedFaults() == nil && w.chance(5)
 	p.pageCache = w.chance(8) && !slices.ContainsFunc(notInPageCache, p.has)
 	for _, f := range p.features {
 		if f.shape != nil {
@@ -156,7 +158,7 @@ func (w *World) armFeatures() {
 
 func (f feature) injectIn(w *World, d time.Duration) {
 	w.after(d, func() {
-		if w.healing || w.trials != nil || w.plan.pageCache && slices.Contains(notInPageCache, f.name) {
+		if w.healing || w.trials != nil || f.isOver(w) {
 			return
 		}
 		f.inject(w)
@@ -166,4 +168,19 @@ func (f feature) injectIn(w *World, d time.Duration) {
 		}
 		f.injectIn(w, w.upTo(2*f.every))
 	})
+}
+
+func (f feature) isOver(w *World) bool {
+	return w.plan.pageCache && slices.Contains(notInPageCache, f.name) || w.inOvertime && w.result.Faults[f.name] > 0
+}
+
+// playOvertime goes on with just the faults that have not happened yet. Those that need a whole cluster, such as two kinds
+// of lost disks, would otherwise hardly ever meet.
+func playOvertime(w *World) {
+	w.inOvertime = true
+	w.note("overtime")
+	isOwed := func(f feature) bool { return f.inject != nil && !f.isOver(w) }
+	for end := w.steps + 2*w.o.Steps; w.steps < end && !w.load.isPurged() && slices.ContainsFunc(w.plan.features, isOwed); {
+		w.goOn(retryWithin)
+	}
 }

@@ -81,8 +81,11 @@ func reportTails(n *node) {
 // restoreMost begins at rest. The power fails just when a write is acknowledged, and all brokers but one follower come back on
 // snapshots from before it. The checkers do not see that acknowledgement, and the producer sends the batch again.
 func restoreMost(w *World) {
+	if w.plan.pageCache && !w.load.isPurged() {
+		leavePageCache(w)
+	}
 	p, ok := w.somePartition()
-	if !ok || w.plan.pageCache || len(p.ISR) < 2 {
+	if !ok || len(p.ISR) < 2 {
 		return
 	}
 	id, metadata := idOf(p), w.check.newest

@@ -29,7 +29,7 @@ type Options struct {
 }
 
 // StepsDefault is the length of the safety phase in events.
-const StepsDefault = 20_000
+const StepsDefault = 15_000
 
 // Result is what became of a world.
 type Result struct {
@@ -60,20 +60,21 @@ type World struct {
 	queue queue
 	steps int
 
-	nodes     []*node
-	net       network
-	plan      plan
-	check     *checker
-	load      *workload
-	growth    *growth    // nil: the brokers stay
-	undeleter *undeleter // nil: the topic stays
-	recovery  *recovery  // nil: the majority stays
-	trials    *trials    // nil until they begin
-	backup    *backup    // nil: there is none
-	context   context.Context
-	began     time.Duration // the safety phase
-	healing   bool          // the liveness phase has begun
-	trap      bool          // see trapJoiner
+	nodes      []*node
+	net        network
+	plan       plan
+	check      *checker
+	load       *workload
+	growth     *growth    // nil: the brokers stay
+	undeleter  *undeleter // nil: the topic stays
+	recovery   *recovery  // nil: the majority stays
+	trials     *trials    // nil until they begin
+	backup     *backup    // nil: there is none
+	context    context.Context
+	began      time.Duration // the safety phase
+	healing    bool          // the liveness phase has begun
+	trap       bool          // see trapJoiner
+	inOvertime bool          // see playOvertime
 
 	result Result
 	hash   uint64
@@ -165,6 +166,8 @@ func (w *World) live() {
 	}
 	if w.plan.hasTrials() {
 		runTrials(w)
+	} else if w.plan.overtime {
+		playOvertime(w)
 	}
 	w.result.Safety = w.now - w.began
 }
