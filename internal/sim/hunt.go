@@ -2,8 +2,8 @@ package sim
 
 import "strings"
 
-// huntMax is how many worlds a hunt has. The rarest planted fault comes out in about one of 40.
-const huntMax = 600
+// huntMax is how many worlds a hunt has. The rarest planted fault comes out in about one of 50.
+const huntMax = 1000
 
 // Hunt runs worlds with a planted fault, from any seed on, up to the first finding. It reports whether there is one, and that
 // is of the kind which the fault causes.

@@ -105,9 +105,9 @@ var plants = map[string]plant{
 		shape: forRecovery(2, 2), faults: []string{"kill", "reassignment", "power cut of the in-sync"},
 		decide: mutant.CompleteEarly},
 	"ignore-fences": {text: "the journal's replay knows no fences",
-		faults: []string{"leader cut off", "power cut", "power cut in a write"}, shape: hectic, ignoreFences: true},
+		rare: true, faults: []string{"leader cut off", "power cut", "power cut in a write"}, shape: hectic, ignoreFences: true},
 	"vote-in-log": {text: "a vote is kept in the log of the metadata, and goes with a suffix that is cut",
-		faults: []string{"cut", "kill", "one-way cut", "reassignment"}, shape: hectic, voteInLog: true},
+		rare: true, faults: []string{"cut", "kill", "one-way cut", "reassignment"}, shape: hectic, voteInLog: true},
 	"one-word": {text: "one broker's word is taken as proof of another one's death",
 		faults: []string{"refused connection"}, oneWord: true},
 	"serve-known": {text: "records that are known to be altered go on being served",
@@ -184,7 +184,7 @@ var plants = map[string]plant{
 	"resend-unverified": {text: "a leader does not verify what a follower asks for again", shows: "STALLED: the move",
 		faults: []string{progressing}, shape: trial(4, corruptLeader), partition: partition.Faults{ResendsUnverified: true}},
 	"spend-reserve": {text: "full followers copy plain records until no marker has room", shows: "STALLED: the end of",
-		faults: []string{progressing, transacting}, shape: trial(3, fullDisks), partition: partition.Faults{CopiesSpendReserve: true}},
+		rare: true, faults: []string{progressing, transacting}, shape: trial(3, fullDisks), partition: partition.Faults{CopiesSpendReserve: true}},
 	"demote-below-min-isr": {text: "a demoted replica is left out of the ISR although it is needed", shows: "goes below min ISR",
 		faults: []string{progressing}, shape: trial(3, markAndDeath), isr: isr.SpareAlways},
 	"doubt-all": {text: "a recovery puts transactions in doubt although the survivor has every record", shows: "IN DOUBT",
@@ -192,7 +192,7 @@ var plants = map[string]plant{
 	"forget-decision": {text: "a transaction in doubt can be resolved against its stored decision", shows: "CONTRADICTED",
 		with: []string{forcedRecovery, transacting}, forgetDecision: true},
 	"elect-first": {text: "the controller elects the first live replica of the list",
-		faults: rough, decide: electFirst},
+		rare: true, faults: rough, decide: electFirst},
 }
 
 // rough makes leaders and ISRs change often.

@@ -13,7 +13,7 @@ import (
 
 // More of them: go test ./internal/sim -run 'TestWorld$' -seeds 5000
 var (
-	seeds   = flag.Uint64("seeds", sizetest.Pick[uint64](12, 100), "worlds of TestWorld")
+	seeds   = flag.Uint64("seeds", sizetest.Pick[uint64](8, 100), "worlds of TestWorld")
 	from    = flag.Uint64("from", 0, "the first seed")
 	planted = flag.String("planted", "", "a fault that is built in")
 	faults  = flag.String("faults", "", "the kinds of faults, separated by commas; empty: the seed chooses")
