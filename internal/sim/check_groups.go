@@ -145,7 +145,8 @@ func (b *offsetBook) fetched(p wire.OffsetFetchResponseGroupTopicPartition, at t
 		return sent.Partition == p.Partition && sent.Offset == p.Offset
 	}
 	if p.Offset >= 0 && (got == nil || got.by.of != b.of || !got.counts() || !slices.ContainsFunc(got.partitions(), isIt)) {
-		w.find("SKIPPED: %q is told offset %d (%s) of partition %d, which it has not committed", b.of.name, p.Offset, *p.Metadata, p.Partition)
+		w.find("SKIPPED: %q is told offset %d (%s) of partition %d, which it has not committed",
+			b.of.name, p.Offset, *p.Metadata, p.Partition)
 	}
 	for _, c := range mark.acked {
 		if c.counts() && c.at.isBefore(at) && (got == nil || got.at.isBefore(c.at)) {

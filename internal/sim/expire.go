@@ -53,7 +53,8 @@ type settingsCache struct {
 
 func (c *settingsCache) at(n *node, image *meta.Image) *config.Broker {
 	now := settingsCache{policy.Read(image),
-		[2]map[string]string{image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(n.id))}, image.FeatureLevel(), c.settings}
+		[2]map[string]string{image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(n.id))},
+		image.FeatureLevel(), c.settings}
 	if !reflect.DeepEqual(*c, now) {
 		now.settings = policy.Settings(n.file, n.id, image)
 		*c = now
