@@ -86,6 +86,9 @@ func (l *Leader) Fetched(f Fetch, now time.Time) Effects {
 		return Effects{}
 	}
 	r.start = max(r.start, f.Start)
+	if l.pageCache && !r.committed && !r.proposed { // it may have begun anew, and must not join by what it had before
+		r.fetch.end = min(r.fetch.end, f.From)
+	}
 	r.fetch.moved(f.From, l.end, now)
 	return l.settle(now, false)
 }

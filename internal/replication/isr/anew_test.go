@@ -1,0 +1,14 @@
+package isr
+
+import "testing"
+
+// A follower that has missed tombstones hears so in the answer to its first fetch, and empties its log.
+func TestLeader_PageCacheForgetsTheFetchOfWhoBeginsAnew(t *testing.T) {
+	r := newRig(t, 1, 0)
+	r.l.pageCache = true
+	r.l.Appended(r.l.end+5, r.s)
+	r.wantProposal(r.fetch(1, r.l.end))
+	r.wantProposal(r.fetch(1, 0))
+	r.wantProposal(r.l.Reported(Report{Replica: 1, Epoch: r.l.replica(1).epoch}, r.s))
+	r.wantProposal(r.fetch(1, r.l.end), 0, 1)
+}
