@@ -69,6 +69,7 @@ type process struct {
 	applied     kafka.Offset      // metadata that the partitions are brought to
 	replicas    map[kafka.TopicIDPartition]*replica
 	fetcher     *fetcher.Fetcher
+	lateAnswers lateAnswers                     // planted
 	sessions    map[kafka.BrokerID]*openSession // of followers
 	pushings    map[kafka.BrokerID]*pushing     // to followers
 	sessionID   int32                           // the last one

@@ -71,7 +71,7 @@ var plants = map[string]plant{
 	"report-unmatched": {text: "a follower reports what it has not matched in this epoch",
 		rare: true, faults: []string{"leader cut off", "delay", "slow disk", "reassignment"}, shape: hectic, partition: partition.Faults{ReportUnmatched: true}},
 	"take-late-answer": {text: "a follower takes the answer of an earlier leader for one of this",
-		rare: true, faults: []string{"delay", "kill"}, shape: hectic, takeLateAnswer: true},
+		rare: true, faults: []string{"leader cut off", "kill"}, takeLateAnswer: true},
 	"ack-by-offset": {text: "an acknowledgement is keyed by its offset only",
 		rare: true, faults: []string{"leader cut off", "pause"}, ackByOffset: true},
 	"ack-early": {text: "a batch is acknowledged when the leader alone has it",

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
@@ -63,10 +64,24 @@ func (n *node) askLeader(leader kafka.BrokerID, q *fetcher.Ask, done func(error)
 				err = q.Response.Decode(b, q.Version)
 			}
 			if n.w.plant.takeLateAnswer && ok && key == wire.KeyFetch {
-				n.takeLate(q.Response.(*wire.FetchResponse))
+				n.lateAnswers.repeat(n, b, version)
 			}
 			done(err)
 		}})
+}
+
+// lateAnswers are the last answers with records. A planted fault has them arrive once more, before each new one.
+type lateAnswers []*wire.FetchResponse
+
+func (x *lateAnswers) repeat(n *node, next []byte, version int16) {
+	for _, a := range *x {
+		n.takeLate(a)
+	}
+	a := new(wire.NewFetchResponse())
+	hasRecords := func(t wire.FetchResponseTopic) bool { return len(t.Partitions[0].RecordBatches) > 0 }
+	if a.Decode(next, version) == nil && slices.ContainsFunc(a.Topics, hasRecords) {
+		*x = append((*x)[max(0, len(*x)-20):], a)
+	}
 }
 
 // takeLate is what no follower may do: it takes an answer for one to what it would ask now.
