@@ -71,7 +71,7 @@ func (u *undeleter) unfinished() string {
 	}
 	image := u.w.check.newest
 	if t := image.TopicByID(u.w.load.topic); t != nil && t.Deleted != nil {
-		u.undelete(topicName)
+		u.undelete([]string{topicName, otherName}[u.w.r.IntN(2)]) // delete.topic.enable may keep the first one taken
 		return "the topic is deleted"
 	}
 	return unless(image.DeletedVolume().Topics == 0 || isPaused(image), "a deleted topic is not purged when its time is over")

@@ -53,7 +53,7 @@ func simulate(t *testing.T, args ...string) (got totals) {
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
-	if len(out) == 0 || !json.Valid(out) || err != nil {
+	if !json.Valid(out) {
 		t.Logf("%s\n%s%s", strings.Join(cmd.Args[1:], " "), errs.String(), out)
 	}
 	if jsonErr := json.Unmarshal(out, &got); jsonErr != nil {
