@@ -100,7 +100,7 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 	if no := g.checkPatterns(&p); no != nil {
 		return no
 	}
-	said := !p.equal(&m.profile)
+	said, told := !p.equal(&m.profile), m.assigned
 	switch {
 	case !s.Writable && g.Plants(mutantFalseSuccess):
 	case !s.Writable && len(m.revoking) > 0 && r.report.releases(m):
@@ -114,7 +114,8 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 		}
 	}
 	if r.report.given {
-		m.confirmed = same(m.assigned, r.report.holds)
+		// A report confirms no assignment that is newer than itself: the member may be about to take up the one before.
+		m.confirmed = same(m.assigned, r.report.holds) && slices.Equal(told, m.assigned)
 		m.reported = heard.fingerprint()
 	}
 	return nil
