@@ -238,7 +238,11 @@ func (x *recovery) forgetLost() {
 	}
 	for _, p := range partitionsOf(c.newest) {
 		s, h := c.shadows[place{x.from.id, idOf(p)}], c.historyOf(idOf(p))
-		if s.compare(h); x.mayLose(p) && !p.InSync(x.from.id) && s.verified < len(h.spans) {
+		if !x.mayLose(p) || p.InSync(x.from.id) {
+			continue
+		}
+		s.cut(s.durable) // the rest may have been in the memory of its process only
+		if s.compare(h); s.verified < len(h.spans) {
 			x.w.count(string(survivesBehind))
 			h.spans = h.spans[:s.verified]
 		}
