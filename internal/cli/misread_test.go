@@ -21,13 +21,15 @@ func TestMisread_Times(t *testing.T) {
 		run("consume", "t", "-o", "@"+number+":end").want(t, 0, "warning", unit)
 	}
 	for _, typed := range []string{"1769860800000", "2026-01-31 12:00:00 UTC", "2026-01-31 12:00 UTC", "2026-01-31 12:00:00.000 UTC",
-		"2026-01-31 17:30:00 +05:30", "2026-01-31T12:00Z", "2026-01-31 12:00:00"} {
+		"2026-01-31 17:30:00 +05:30", "2026-01-31T12:00Z", "2026-01-31 12:00:00", "2026-01-31 13:00:00 +0100"} {
 		run("topic", "trim", "t", "-o", "@"+typed, "--dry-run").want(t, 0, "2026-01-31 12:00:00 UTC")
 		run("group", "seek", "g", "-t", "t", "--to", "@"+typed).want(t, 0, "2026-01-31 12:00:00 UTC")
 	}
-	for _, typed := range []string{"2026-01-31 12:00 CET", "--1h"} {
+	for _, typed := range []string{"2026-01-31 12:00 CET", "--1h", "20260131120000", "20260131"} {
 		run("topic", "trim", "t", "-o", "@"+typed, "--yes").want(t, 2)
 	}
+	run("consume", "t", "-o", "@04:30").want(t, 0, "time of day")
+	run("group", "seek", "g", "-t", "t", "--to", "1769860800000", "--yes").want(t, 2, "@1769860800000")
 	run("topic", "trim", "t", "-o", "@1969-12-31T23:59:59.999Z", "--yes").want(t, 0) // -1 is the protocol's word for the end
 	run("consume", "t", "-o", ":end").want(t, 0, `"a"`)
 }
@@ -39,6 +41,7 @@ func TestMisread_NoRowGoesWithoutAWord(t *testing.T) {
 	for in, says := range map[string][]string{
 		"a,b\n1,2\n,\n3,4\n":      {"1 empty row(s)", "line 3", "acknowledged=2"},
 		"a\n1\n\n\"\"\n2\n\n":     {"3 empty row(s)", "line 3", "acknowledged=2"},
+		"a,b\n1,2\n\ufeffa,b\n":   {"line 3", "repeats"},
 		"My orders\nid;name\n1;x": {"line 2", "one column"},
 	} {
 		hf(t, in, "produce", "t", "--csv", "-b", addr).want(t, 0, says...)
@@ -86,4 +89,15 @@ func TestCopy_TakesOnlyCommittedRecordsOrWarns(t *testing.T) {
 
 func TestCopy_ADumpOfFilesWarns(t *testing.T) {
 	hf(t, "", "log", "dump", "--records", transactionalLog(t)).want(t, 0, "records of aborted and open")
+}
+
+func TestMisread_ApplyTakesEveryFile(t *testing.T) {
+	_, addr := fake(t, "t")
+	file := filepath.Join(t.TempDir(), "first.yaml")
+	if err := os.WriteFile(file, []byte("- name: first"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	apply := []string{"topic", "apply", "-f", file, "-f", "-", "-b", addr}
+	hf(t, "- name: first", apply...).want(t, 2, "keep one")
+	hf(t, "- name: second", apply...).want(t, 0, "first: created", "second: created")
 }

@@ -13,7 +13,7 @@ var pathKeys = []string{"log.dirs", "log.dir", "broker.secret.file"}
 
 var (
 	drive    = regexp.MustCompile(`^[A-Za-z]:`)
-	comment  = regexp.MustCompile(`[ \t](#|// )`)
+	comment  = regexp.MustCompile(`[ \t](#|// |; )`)
 	variable = regexp.MustCompile(`\$[A-Za-z_{(]|%[A-Za-z_]+%`)
 )
 

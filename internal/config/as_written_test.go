@@ -159,7 +159,7 @@ func TestBroker_Unsafe(t *testing.T) {
 }
 
 func TestLoad_RemarksOnQuotesAndComments(t *testing.T) {
-	for value, want := range map[string]int{`"a"`: 1, "a # upstairs": 1, "a#1": 0, "o'hare": 0} {
+	for value, want := range map[string]int{`"a"`: 1, "a # upstairs": 1, "a ; upstairs": 1, "a#1": 0, "o'hare": 0} {
 		if _, warnings := load(t, config.Sources{Env: []string{"KAFKA_BROKER_RACK=" + value}}); len(warnings) != want {
 			t.Errorf("%s: %v", value, warnings)
 		}

@@ -36,7 +36,7 @@ consumers first.
 Choose one of:
   --to start|end         the first record; after the last one
   --to N, +N, -N         an offset; N after the start; N before the end
-  --to @TIME             the first record at or after a time: RFC 3339, a date,
+  --to @TIME             the first record at or after a time: RFC 3339, a date (UTC),
                          milliseconds since 1970, or a duration ago: @-24h
   --shift N              N records after the committed offset, or before it with -N
   --from-file FILE       lines TOPIC,PARTITION,OFFSET (- is stdin), as --export and
@@ -112,7 +112,9 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 		return err
 	}
 	move, err := s.Move(ctx, adm, wanted, o.partitions)
+	reached := int64(0)
 	for _, step := range move.Steps {
+		reached = max(reached, step.To)
 		if step.Open >= 0 {
 			a.Talk("warning: topic %s partition %d: a transaction has been open since offset %d, and the group will "+
 				"miss its first records", command.Clean(step.Topic), step.Partition, step.Open)
@@ -120,6 +122,9 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	}
 	if err != nil {
 		return err
+	}
+	if err := position.CheckReached(o.to, reached); err != nil {
+		return command.Usagef("--to: %v", err)
 	}
 	switch {
 	case len(move.Steps) == 0 && s.Exists:

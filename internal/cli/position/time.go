@@ -25,14 +25,15 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	if strings.HasPrefix(text, "-") {
 		d, err := time.ParseDuration(text)
 		if err != nil {
-			return time.Time{}, errors.New("expected a duration before now, such as -24h or -30m")
+			return time.Time{}, errors.New("expected a duration before now in h, m or s, such as -24h or -30m")
 		}
 		return now.Add(d), nil
 	}
 	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return time.UnixMilli(ms), nil
 	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04Z07:00",
+		"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
 		if at, err := time.Parse(layout, unspaced.Replace(text)); err == nil {
 			return at, nil
 		}
@@ -40,7 +41,8 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q is not a time; expected 2026-01-31, 2026-01-31T12:00:00Z, milliseconds since 1970, or -24h", text)
 }
 
-// CheckUnit refuses a number that, in another unit than milliseconds, is a time between 2001 and 2096. Any other text passes.
+// CheckUnit refuses a number that, as a date or in another unit than milliseconds, is a time between 2001 and 2096.
+// Any other text passes.
 func CheckUnit(text string) error {
 	const from, to = 1e9, 4e9 // seconds since 1970
 	n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
@@ -50,6 +52,12 @@ func CheckUnit(text string) error {
 				n, name, time.UnixMilli(n).UTC().Year(), time.Unix(0, n*(1e9/perSecond)).UTC().Format(time.RFC3339Nano))
 		}
 	}
+	for _, layout := range []string{"20060102150405", "200601021504", "20060102"} {
+		if at, err := time.Parse(layout, strings.TrimSpace(text)); err == nil && at.Unix() >= from && at.Unix() < to {
+			return fmt.Errorf("%d looks like a date, but numbers are milliseconds, and this one is in the year %d: write %s",
+				n, time.UnixMilli(n).UTC().Year(), at.Format(time.RFC3339))
+		}
+	}
 	return nil
 }
 
@@ -57,6 +65,9 @@ func CheckUnit(text string) error {
 func CheckUnits(text string) error {
 	if !strings.HasPrefix(text, "@") {
 		return nil
+	}
+	if _, err := time.Parse("@15:04", text); err == nil {
+		return fmt.Errorf("%s looks like a time of day, but is a range of milliseconds: add the date, as in @2026-01-31T12:00", text)
 	}
 	for part := range strings.SplitSeq(text, ":") {
 		if err := CheckUnit(strings.TrimPrefix(part, "@")); err != nil {
@@ -68,6 +79,9 @@ func CheckUnits(text string) error {
 
 // ParseTarget reads the one place that a group is moved to, or a topic is trimmed to.
 func ParseTarget(text string, now time.Time) (Point, error) {
+	if err := CheckUnits(text); err != nil {
+		return Point{}, err
+	}
 	r, err := ParseOffsets(text, now)
 	switch {
 	case err != nil:
@@ -75,7 +89,16 @@ func ParseTarget(text string, now time.Time) (Point, error) {
 	case r.To.Kind != PointNone:
 		return Point{}, errors.New("expected a single position, not a range")
 	}
-	return r.From, CheckUnits(text)
+	return r.From, nil
+}
+
+// CheckReached refuses an offset that no partition has reached, and that is a present time with its @ forgotten.
+func CheckReached(text string, reached int64) error {
+	const from, to = 1e12, 4e12 // milliseconds since 1970
+	if n, _ := strconv.ParseInt(text, 10, 64); n > reached && n >= from && n < to {
+		return fmt.Errorf("offset %d is beyond the end, and looks like a time: write @%d for that time, or end", n, n)
+	}
+	return nil
 }
 
 // Time is zero unless the point was named by one.

@@ -126,6 +126,9 @@ func (p *csvParser) record() (*kgo.Record, error) {
 		p.say("warning: line %d seems to have several columns, but is read as one column, like the first row: "+
 			"if that is a title, remove it", p.in.count)
 	}
+	if len(row) > 1 && strings.TrimPrefix(row[0], "\ufeff") == p.header[0] && slices.Equal(row[1:], p.header[1:]) {
+		p.say("warning: line %d repeats the first row, and is stored as a record: load joined files one by one", p.in.count)
+	}
 	r := &kgo.Record{}
 	if p.at >= 0 {
 		r.Key = []byte(row[p.at])

@@ -34,19 +34,22 @@ with -O yaml or -O json, or written by hand:
 The list may stand below "topics:". KafkaTopic resources of Strimzi work, too. Users and quotas
 in the file are left to "user apply".
 
-Topics and settings that are not in the file stay as they are. Nothing is deleted, and a topic
+Topics and settings that are not in the file stay as they are. No topic is deleted, and one
 with more partitions than in the file is an error. The broker checks everything first; if it
 refuses anything, nothing is changed. If a higher min.insync.replicas needs new replicas, run
 the command again once they are in sync. A partition that is moving counts with the replicas
-that it will keep, so an unchanged file changes nothing, also while a broker is down.`
+that it will keep, so an unchanged file changes nothing, also while a broker is down.
+
+A lower retention deletes records. On a terminal the command asks first; in a script it warns
+and goes on, so try --dry-run there.`
 
 func (a *App) topicApplyCommand() *cobra.Command {
-	var file string
+	var files []string
 	var dryRun, yes bool
 	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change topics to match a file", Long: topicApplyLong, Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast topic describe orders -O yaml > orders.yaml\n  holdfast topic apply -f orders.yaml --dry-run\n  holdfast topic apply -f orders.yaml",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
-			wanted, err := a.readTopics(file)
+			wanted, err := topicsOfFiles(a, files)
 			if err != nil {
 				return err
 			}
@@ -54,7 +57,7 @@ func (a *App) topicApplyCommand() *cobra.Command {
 				return a.applyTopics(ctx, adm, wanted, TopicAlter{dryRun: dryRun, yes: yes})
 			})
 		})}
-	cmd.Flags().StringVarP(&file, "file", "f", "", "YAML or JSON file; - is stdin")
+	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "YAML or JSON file; - is stdin; may be repeated")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "let the broker check the request, but change nothing")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation, even if a change deletes existing records")
 	_ = cmd.MarkFlagRequired("file")
@@ -99,7 +102,7 @@ func (n *wantedPartitions) UnmarshalJSON(data []byte) error {
 	}
 	count, err := strconv.ParseUint(strings.Trim(string(data), `"`), 10, 31)
 	if err != nil || count < 1 {
-		return errors.New("partitions: expected a number")
+		return errors.New("partitions: expected a number above 0")
 	}
 	*n = wantedPartitions(count)
 	return nil
@@ -137,6 +140,24 @@ func (s *wantedSettings) UnmarshalJSON(data []byte) error {
 		(*s)[key] = text
 	}
 	return nil
+}
+
+func topicsOfFiles(a *App, files []string) (all []wantedTopic, err error) {
+	fileOf := map[string]string{}
+	for _, file := range files {
+		topics, err := a.readTopics(file)
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range topics {
+			if other, twice := fileOf[t.Topic]; twice {
+				return nil, command.Usagef("topic %s is in %s and in %s: keep one", command.Clean(t.Topic), other, file)
+			}
+			fileOf[t.Topic] = file
+		}
+		all = append(all, topics...)
+	}
+	return all, nil
 }
 
 // readTopics reads the topics of a file, and refuses what it does not understand.
