@@ -293,7 +293,7 @@ func (b *Broker) fill(v map[string]Value) {
 		QueuedRequestBytes:  v["queued.max.request.bytes"].Int,
 		Connections:         int(v["max.connections"].Int),
 		ConnectionsPerIP:    int(v["max.connections.per.ip"].Int),
-		ConnectionIdle:      millis(v["connections.max.idle.ms"].Int),
+		ConnectionIdle:      connectionIdle(v["connections.max.idle.ms"].Int),
 		FetchBytesMax:       int(v["fetch.max.bytes"].Int),
 		FetchSessions:       int(v["max.incremental.fetch.session.cache.slots"].Int),
 		ControlledStopLimit: millis(v["controlled.shutdown.max.wait.ms"].Int),

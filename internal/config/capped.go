@@ -1,6 +1,9 @@
 package config
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
 
 // capping says what counts instead of a value above Most. It is empty for any other.
 func (k Key) capping(text string) string {
@@ -20,4 +23,12 @@ func Capping(name, text string) string {
 		return name + ": " + why
 	}
 	return ""
+}
+
+// connectionIdle is what connections.max.idle.ms counts as.
+func connectionIdle(ms int64) time.Duration {
+	if ms < 0 {
+		return 100 * 365 * 24 * time.Hour
+	}
+	return max(millis(ms), time.Second)
 }

@@ -151,6 +151,9 @@ func judge(s Setting) Finding {
 	case Ignored:
 		f.Verdict = VerdictIgnored
 		f.Text = strings.TrimPrefix(c.Warning, WithoutEffect)
+		if Capping(s.Key, s.Value) != "" {
+			f.Verdict = VerdictAccepted
+		}
 	case Unknown:
 		f.Verdict = VerdictUnknown
 	}

@@ -45,7 +45,7 @@ func TestSettings_TransactionalIDsExpireSoonerWithoutARestart(t *testing.T) {
 	})
 }
 
-func TestUndelete_ClientsOfEveryVersionAskAgainForTheirOffset(t *testing.T) {
+func TestUndelete_OldClientsAskAgainAndNewOnesGetAnEpoch(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 1)
 		f.begin()
@@ -69,6 +69,16 @@ func TestUndelete_ClientsOfEveryVersionAskAgainForTheirOffset(t *testing.T) {
 			if code != int16(want) {
 				t.Errorf("version %d: %+v", version, answer)
 			}
+		}
+		adm := kadm.NewClient(f.admin)
+		q := &kmsg.OffsetFetchRequest{Version: 8, Groups: []kmsg.OffsetFetchRequestGroup{{Group: "g",
+			Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "orders", Partitions: []int32{0}}}}}}
+		l.send(q)
+		kept := hear[*kmsg.OffsetFetchResponse](l, q, time.Minute).Groups[0].Topics[0].Partitions[0]
+		f.createOn(f.admin, "orders", 1, "1", 1)
+		ends, err := adm.OffsetForLeaderEpoch(t.Context(), kadm.OffsetForLeaderEpochRequest{"orders": {0: kept.LeaderEpoch}})
+		if end := ends["orders"][0]; err != nil || kept.Offset != 400 || end.Err != nil || end.LeaderEpoch < 0 || end.EndOffset != 0 {
+			t.Errorf("%+v is validated in a new topic as %+v, %v", kept, end, err)
 		}
 	})
 }

@@ -15,9 +15,7 @@ import (
 // zero). With requireStable a partition that has a pending offset is UNSTABLE_OFFSET_COMMIT: who
 // began at the offset before would process again what the transaction commits (KIP-447).
 //
-// An offset in a deleted topic whose name is free is never "no offset", which would skip records after an undelete. It is
-// UNSTABLE_OFFSET_COMMIT, because a new topic may get the name. But clients then wait with all partitions of the request, so
-// one that also names an existing topic is told the offset, and stands where a consumer does that has run through the deletion.
+// An offset in a deleted topic whose name is free is told: "no offset" would skip records after an undelete.
 func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
 	answer := wire.OffsetFetchResponseGroup{Group: r.Group}
 	g := m.groups[r.Group]
@@ -67,18 +65,13 @@ func (g *group) fetch(catalog Catalog, topics []wire.OffsetFetchRequestGroupTopi
 	requireStable bool) []wire.OffsetFetchResponseGroupTopic {
 	answers := make([]wire.OffsetFetchResponseGroupTopic, 0, len(topics))
 	deleted := deletedByName(catalog, topics)
-	mayWait := !slices.ContainsFunc(topics, func(t wire.OffsetFetchRequestGroupTopic) bool { return t.TopicID != [16]byte{} })
 	for _, topic := range topics {
 		t := wire.OffsetFetchResponseGroupTopic{Topic: topic.Topic, TopicID: topic.TopicID}
 		t.Partitions = make([]wire.OffsetFetchResponseGroupTopicPartition, 0, len(topic.Partitions))
 		for _, p := range topic.Partitions {
 			offsets := g.offsetsFor(catalog, topic.Topic, topic.TopicID, kafka.PartitionIndex(p))
 			answer := offsets.answer(kafka.PartitionIndex(p), topic.TopicID, requireStable)
-			switch kept := g.latestAmong(deleted[topic.Topic], kafka.PartitionIndex(p)); {
-			case kept == nil:
-			case mayWait:
-				answer.Offset, answer.ErrorCode = int64(kafka.NoOffset), int16(kafka.ErrUnstableOffsetCommit)
-			default:
+			if kept := g.latestAmong(deleted[topic.Topic], kafka.PartitionIndex(p)); kept != nil {
 				answer = kept.answer(kafka.PartitionIndex(p), kafka.TopicID{}, requireStable)
 			}
 			t.Partitions = append(t.Partitions, answer)

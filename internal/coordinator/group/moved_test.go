@@ -27,26 +27,21 @@ func TestCommit_WithAPartitionThatHasMoved(t *testing.T) {
 	r.want("stored", fmt.Sprint(stored[0].Offset, stored[1].Offset), "7 -1")
 }
 
-func TestFetch_WaitsWhileTheTopicIsDeleted(t *testing.T) {
+func TestFetch_TellsTheOffsetWhileTheTopicIsDeleted(t *testing.T) {
 	w, id := newNameWorld(1, func(s Standing) Standing { return s }), kafka.TopicID{1}
-	want := func(when string, offset int64, code kafka.ErrorCode) {
+	want := func(when string, offset int64) {
 		t.Helper()
 		got := w.m.Fetch(asking("a", w.topics.ID("a")), false).Value.Topics[0].Partitions
-		if got[0].Offset != offset || got[0].ErrorCode != int16(code) || got[1].ErrorCode != 0 {
+		if got[0].Offset != offset || got[0].ErrorCode != 0 || got[1].ErrorCode != 0 {
 			t.Errorf("%s: %+v", when, got)
 		}
 	}
 	w.topics[id] = Standing{Name: "a"}
 	w.commitTo(0, 0, "a")
 	w.topics[id] = Standing{Name: "a", Deleted: true}
-	want("deleted", -1, kafka.ErrUnstableOffsetCommit)
-	both := asking("a", kafka.TopicID{})
-	both.Topics = append(both.Topics, asking("b", kafka.TopicID{3}).Topics...)
-	if got := w.m.Fetch(both, true).Value.Topics[0].Partitions[0]; got.Offset != 1 || got.ErrorCode != 0 {
-		t.Errorf("beside a topic that exists: %+v", got)
-	}
+	want("deleted", 1)
 	w.topics[kafka.TopicID{2}] = Standing{Name: "a"}
-	want("another topic has the name", -1, kafka.ErrNone)
+	want("another topic has the name", -1)
 	w.topics = shelf{id: {Name: "a"}}
-	want("back", 1, kafka.ErrNone)
+	want("back", 1)
 }

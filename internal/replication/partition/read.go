@@ -394,6 +394,9 @@ func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kaf
 	if epoch == o.Epoch {
 		return EpochEnd{Epoch: epoch, End: o.LogEnd}, kafka.ErrNone
 	}
+	if last, end := p.log.Tail(); last < epoch && epoch < o.Epoch { // an only replica notes no epoch before its first record
+		return EpochEnd{Epoch: epoch, End: end}, kafka.ErrNone
+	}
 	e, end := p.log.EpochEnd(epoch)
 	return EpochEnd{Epoch: e, End: end}, kafka.ErrNone
 }

@@ -12,8 +12,7 @@ package api
 //     RequireStable.
 //   - Where the group may have offsets of a topic that has just been undeleted, the controller is asked first. Without
 //     its answer the group gets COORDINATOR_LOAD_IN_PROGRESS.
-//   - A partition with an offset in a deleted topic that can come back is UNSTABLE_OFFSET_COMMIT while no topic has the name.
-//     Below version 7 its group gets COORDINATOR_LOAD_IN_PROGRESS. Beside a topic that exists, the offset is told.
+//   - An offset in a deleted topic that can come back is told while no topic has the name: see guardKept.
 
 import (
 	"context"
@@ -21,6 +20,7 @@ import (
 	"sync"
 	"time"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -128,6 +128,9 @@ func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o coord.
 		return wire.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: int16(o.Code)}
 	}
 	out := o.Value.(wire.OffsetFetchResponseGroup)
+	if q.Topics != nil {
+		guardKept(a.o.Quorum.Image(), out.Topics, r.Header.Version)
+	}
 	if r.Header.Version < 7 && slices.ContainsFunc(out.Topics, isUnstable) { // it may take an unknown code for "no offset"
 		return wire.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: int16(kafka.ErrCoordinatorLoadInProgress)}
 	}
@@ -154,6 +157,28 @@ func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o coord.
 	}
 	out.Topics = seen
 	return out
+}
+
+// guardKept keeps the offsets of deleted topics from counting in a new topic of that name. They get a leader epoch below those of
+// a new one, so a client that validates its position (KIP-320) begins at the start there. Clients below version 8 may not, and are
+// told to ask again, unless an existing topic would wait with them.
+func guardKept(image *meta.Image, topics []wire.OffsetFetchResponseGroupTopic, version int16) {
+	exists := func(t wire.OffsetFetchResponseGroupTopic) bool { return t.TopicID != [16]byte{} }
+	waits := version < 8 && !slices.ContainsFunc(topics, exists)
+	for _, t := range topics {
+		if exists(t) || len(slices.Collect(image.DeletedAs(t.Topic))) == 0 {
+			continue
+		}
+		for i := range t.Partitions {
+			switch p := &t.Partitions[i]; {
+			case p.Offset < 0:
+			case waits:
+				p.Offset, p.ErrorCode = int64(kafka.NoOffset), int16(kafka.ErrUnstableOffsetCommit)
+			case p.LeaderEpoch < 0:
+				p.LeaderEpoch = int32(image.FirstLeaderEpoch() - 1)
+			}
+		}
+	}
 }
 
 func isUnstable(t wire.OffsetFetchResponseGroupTopic) bool {
