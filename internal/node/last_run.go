@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -15,6 +16,7 @@ import (
 type runNotes struct {
 	n       *Node
 	last    datadir.Run
+	seen    map[kafka.BrokerID]*meta.Broker // the registrations that the last process had stored
 	reached kafka.Timestamp
 }
 

@@ -200,6 +200,9 @@ func (n *Node) comeIn(ctx context.Context) error {
 	if n.quorum, err = quorum.Open(o); err != nil {
 		return err
 	}
+	if n.runs.seen, err = n.quorum.Registrations(); err != nil {
+		return err
+	}
 	// Before anything is decided: what is lost from here on is lost, not absent.
 	if err := n.dir.MarkFounded(); err != nil {
 		return err
@@ -237,7 +240,7 @@ func (n *Node) build(background context.Context) {
 		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
-		Time: n.time, LastRun: n.runs.last,
+		Time: n.time, LastRun: n.runs.last, LastSeen: n.runs.seen,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
 			return n.life.ReplicaLogs(ctx, id)
 		}})
@@ -341,12 +344,21 @@ func (n *Node) register(ctx, background context.Context) (kafka.BrokerEpoch, err
 	}
 	// The others know now where this broker is, and can answer. It is fenced until its
 	// first heartbeat, which an older copy must not send.
-	for n.quorum.Image().Offset() < kafka.Offset(epoch) || !n.quorum.IsCompared() {
+	for !hasStart(n.quorum.Image(), epoch, n.dir.Identity()) || !n.quorum.IsCompared() {
 		if err := n.wait(ctx, lookPause); err != nil {
 			return 0, fmt.Errorf("wait for the metadata: %w", err)
 		}
 	}
-	return epoch, nil
+	if !n.isOneOfSeveral() {
+		return epoch, nil
+	}
+	return epoch, n.quorum.SaveCommit(ctx)
+}
+
+// hasStart reports whether an image has come to this start's registration. One of another history may be as long without it.
+func hasStart(image *meta.Image, epoch kafka.BrokerEpoch, own datadir.Identity) bool {
+	b := image.Broker(own.NodeID)
+	return image.Offset() >= kafka.Offset(epoch) && (b == nil || !b.HasDirectory(own.DirectoryID) || b.Starts >= own.Starts)
 }
 
 func (n *Node) wait(ctx context.Context, d time.Duration) error {

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,10 +19,7 @@ import (
 // before it has a vote: two that vote and acknowledge as one broker would break every
 // promise. The own name leads here, as a rule; of a cloned machine it leads to the other one.
 func (n *Node) refuseTwin(ctx context.Context) error {
-	stored, err := n.quorum.Registrations()
-	if err != nil {
-		return err
-	}
+	stored := maps.Clone(n.runs.seen)
 	self := n.dir.Identity().NodeID
 	own := stored[self]
 	delete(stored, self)

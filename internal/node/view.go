@@ -187,7 +187,9 @@ func (n *Node) checks() []admin.Check {
 		out = append(out, admin.Check{Name: "data", OK: true, Damage: true, Reason: n.corrupt(len(rot))})
 	}
 	if k := n.broker.Strays(); k > 0 {
-		out = append(out, admin.Check{Name: "directories", OK: true, Reason: fmt.Sprintf("%d partition directories do not belong to any known topic; see the log", k)})
+		out = append(out, admin.Check{Name: "directories", OK: true, Reason: fmt.Sprintf(
+			"%d partition directories do not belong to any known topic; see the log. If other brokers were restored from backups, "+
+				"these may have the only copy of acknowledged records", k)})
 	}
 	out = append(out, diverged(served(n.broker.Partitions()))...)
 	out = append(out, usable(n)...)

@@ -71,7 +71,7 @@ func TestUndelete_OldClientsAskAgainAndNewOnesGetAnEpoch(t *testing.T) {
 			}
 		}
 		adm := kadm.NewClient(f.admin)
-		q := &kmsg.OffsetFetchRequest{Version: 8, Groups: []kmsg.OffsetFetchRequestGroup{{Group: "g",
+		q := &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{Group: "g", MemberEpoch: -1,
 			Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "orders", Partitions: []int32{0}}}}}}
 		l.send(q)
 		kept := hear[*kmsg.OffsetFetchResponse](l, q, time.Minute).Groups[0].Topics[0].Partitions[0]

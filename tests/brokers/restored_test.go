@@ -107,14 +107,14 @@ func TestRestored_BelowLevel14TheDirectorySaysIt(t *testing.T) {
 		defer f.stopAll()
 		good.powerCut(2)
 		f.startAll()
-		if c := good.check("set aside"); !strings.Contains(c.Reason, "orders-0 offsets 10 to 10") {
+		if c := good.check("set aside here"); !strings.Contains(c.Reason, "orders-0 offsets 10 to 10") {
 			t.Fatalf("after a restart, health says %+v", c)
 		}
 		if err := good.ground.FS.RemoveAll(good.tails()[0]); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(3 * time.Second)
-		if c := good.check("set aside"); c.Reason != "" {
+		if c := good.check("set aside here"); c.Reason != "" {
 			t.Errorf("without the directory, health says %+v", c)
 		}
 	})
@@ -167,7 +167,7 @@ func TestRestored_AnOrdinaryFailOverSetsNothingAside(t *testing.T) {
 
 // The backups are of a stopped cluster, so both histories go on with the same terms and leader epochs.
 func TestRestored_TwoHistoriesAreNotJoined(t *testing.T) {
-	for _, x := range []struct{ brokers, restarts int }{{3, 0}, {3, 1}, {4, 0}, {4, 1}} {
+	for _, x := range []struct{ brokers, topics, restarts int }{{3, 0, 0}, {3, 20, 0}, {3, 20, 1}, {4, 20, 0}, {4, 20, 1}} {
 		bubble(t, func(t *testing.T) {
 			f := newFlock(t, 5005, x.brokers)
 			f.doors = true
@@ -183,7 +183,12 @@ func TestRestored_TwoHistoriesAreNotJoined(t *testing.T) {
 			}
 			f.startAll()
 			f.awaitISR(c, "orders", 0, 3)
-			<-time.After(5 * time.Second)
+			if x.topics == 0 { // then the history of the good copy is the longer one
+				for i := range 20 {
+					f.createOn(c, fmt.Sprint("own", i), 1, "1", 1)
+				}
+				<-time.After(2 * time.Second)
+			}
 			f.produce(c, "orders", 0, 0, 1)
 			c.Close()
 			for _, b := range slices.Backward(f.boxes) {
@@ -194,7 +199,7 @@ func TestRestored_TwoHistoriesAreNotJoined(t *testing.T) {
 			}
 			startFor(time.Minute, restored...)
 			c = f.client()
-			for i := range 20 {
+			for i := range x.topics {
 				f.createOn(c, fmt.Sprint("other", i), 1, "1", 1)
 			}
 			c.Close()
@@ -212,6 +217,34 @@ func TestRestored_TwoHistoriesAreNotJoined(t *testing.T) {
 			}
 			startFor(time.Minute, good)
 			wantValues(t, f.readAll("orders", 0, 1), numbers(0, 1))
+		})
+	}
+}
+
+func TestRestored_AReplicaThatWasReplacedMeanwhileIsKept(t *testing.T) {
+	for down, kept := range map[int]int{1: 0, 3: 1} {
+		bubble(t, func(t *testing.T) {
+			f := newFlock(t, 5006, 4, "broker.replace.after.ms", "10000")
+			f.doors = true
+			f.startAll()
+			defer f.stopAll()
+			c, good := f.client(), f.boxes[0]
+			defer c.Close()
+			f.createOn(c, "orders", 1, "2", 1, 2, 3)
+			f.produce(c, "orders", 0, 0, 10)
+			for _, b := range f.boxes[:down] {
+				b.powerCut(1)
+			}
+			startFor(time.Minute, f.boxes[1:down]...)
+			<-time.After(time.Minute)
+			for range 2 {
+				f.startAll()
+				said := good.check("directories").Reason
+				if strays := good.files("", "-stray"); len(strays) != kept || (said != "") != (kept > 0) {
+					t.Errorf("%d were down: kept %q, and health says %q", down, strays, said)
+				}
+				good.powerCut(2)
+			}
 		})
 	}
 }

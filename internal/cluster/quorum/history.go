@@ -2,7 +2,9 @@ package quorum
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -104,4 +106,16 @@ func sayTwoHistories(other kafka.BrokerID, why error) string {
 		"Stop all brokers, run `holdfast cluster recover` on a directory that was not restored and start it, "+
 		"then start the restored brokers on empty directories. To keep the older copies instead, and lose what they lack, "+
 		"start the other brokers on empty directories", other, why)
+}
+
+// SaveCommit notes durably how far the log is committed, which otherwise trails by a second. A member that has forgotten its own
+// registration would let the leader of another history overwrite it.
+func (q *Quorum) SaveCommit(ctx context.Context) error {
+	var err error
+	callErr := q.call(ctx, func(c *core) {
+		if c.store.witness {
+			err = c.store.saveWitness()
+		}
+	})
+	return errors.Join(callErr, err)
 }

@@ -107,8 +107,8 @@ func (h *Health) broker(b Broker) {
 	case b.Fenced && b.Unlisted:
 		h.add(Problem, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
 	case b.Fenced && b.Listens:
-		h.add(Problem, "broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it",
-			b.ID, b.Address)
+		h.add(Problem, "broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
+			"Read its log before you replace its disk", b.ID, b.Address)
 	case b.Fenced, gone && b.Instead == "":
 		h.add(Problem, "broker %d (%s) is down: nothing answers there", b.ID, b.Address)
 	case gone:

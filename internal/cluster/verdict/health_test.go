@@ -78,7 +78,8 @@ func TestHealth_Brokers(t *testing.T) {
 		{verdict.Broker{ID: 4, Fenced: true}, nil},
 		{verdict.Broker{ID: 4, Fenced: true, Address: "b:4"}, []verdict.Reason{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
 		{verdict.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []verdict.Reason{{problem,
-			"broker 4 (b:4) is running, but fenced: it has not caught up yet, or the controller does not hear from it"}}},
+			"broker 4 (b:4) is running, but fenced: it has not caught up yet, or the controller does not hear from it. " +
+				"Read its log before you replace its disk"}}},
 		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused}, []verdict.Reason{{problem,
 			"broker 4 (b:4) is down: nothing answers there"}}},
 		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused, Instead: "c:4"}, []verdict.Reason{{problem,

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 
 	"holdfast/internal/cluster/meta"
 )
@@ -35,7 +36,7 @@ func OpenTails(image *meta.Image) Check {
 
 // UnreportedTails is for those that the ledger does not have, in the directory kept. restored makes it a problem.
 func UnreportedTails(image *meta.Image, places []string, restored bool, kept string) Check {
-	c := Check{Name: setAside, OK: true, Damage: restored}
+	c := Check{Name: setAside + " here", OK: true, Damage: restored}
 	if len(places) == 0 {
 		return c
 	}
@@ -50,15 +51,17 @@ func UnreportedTails(image *meta.Image, places []string, restored bool, kept str
 	return c
 }
 
-// openIncidents counts either the open tails or the other open losses, and names a place of each.
+// openIncidents counts either the open tails or the other open losses, and names their places.
 func openIncidents(image *meta.Image, tails bool) (count int64, places []string) {
 	for _, x := range image.Losses() {
 		if !x.IsOpen() || (x.Cause == meta.TailSetAside) != tails {
 			continue
 		}
 		count += max(1, x.Folded)
-		if len(x.Ranges) > 0 {
-			places = append(places, x.Ranges[0].String())
+		for _, r := range x.Ranges {
+			if !slices.Contains(places, r.String()) {
+				places = append(places, r.String())
+			}
 		}
 	}
 	return count, places

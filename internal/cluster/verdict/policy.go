@@ -60,7 +60,7 @@ func firstDoubt(byTopic map[string]config.Doubt) string {
 // isOfCluster reports whether every broker would say the same, because the check goes by the metadata alone.
 func (c Check) isOfCluster() bool {
 	switch c.Name {
-	case "defaults", "access rules", "losses", "moves", "spare copies":
+	case "defaults", "access rules", "losses", setAside, "moves", "spare copies":
 		return true
 	}
 	return c.Cause == DeletionHeld

@@ -99,7 +99,7 @@ func (c *Clock) Stamp(now time.Time) kafka.Timestamp {
 // time, as far as it lies between the two middle clocks. By Stamp, one clock of two that is a month ahead would make
 // the other broker refuse correct producers. now is what the clock has just said.
 func (c *Clock) RecordTime(now time.Time) kafka.Timestamp {
-	own, a := kafka.Timestamp(now.UnixMilli()), c.last.Load()
+	own, a := c.shown(now), c.last.Load()
 	if a == nil {
 		return own
 	}

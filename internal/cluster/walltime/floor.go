@@ -67,5 +67,8 @@ func (c *Clock) Keep() (kafka.Timestamp, error) {
 		next.reached = judged
 	}
 	c.floor.Store(&next)
+	if !next.doubted.IsZero() { // or each start would add to it
+		return next.reached - millis(KeepEvery), nil
+	}
 	return next.reached, nil
 }

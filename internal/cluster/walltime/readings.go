@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -39,13 +40,10 @@ func (r *Readings) Note(broker kafka.BrokerID, reading Reading, now time.Time) {
 // Median is that of the brokers that were heard within a session. It is false until all live ones are among
 // them, and as many as make a majority of the voters.
 func (r *Readings) Median(live []kafka.BrokerID, voters int, session time.Duration, now time.Time) (Median, bool) {
-	maps.DeleteFunc(r.of, func(_ kafka.BrokerID, h heard) bool { return now.Sub(h.at) > session })
+	maps.DeleteFunc(r.of, func(_ kafka.BrokerID, h heard) bool { return now.Sub(h.at) > clock.LeapTrust })
 	unheard := func(id kafka.BrokerID) bool {
-		_, ok := r.of[id]
-		return !ok
-	}
-	if len(r.of) <= voters/2 || slices.ContainsFunc(live, unheard) {
-		return Median{}, false
+		h, ok := r.of[id]
+		return !ok || now.Sub(h.at) > session
 	}
 	all := make([]heard, 0, len(r.of))
 	for _, h := range r.of {
@@ -56,9 +54,17 @@ func (r *Readings) Median(live []kafka.BrokerID, voters int, session time.Durati
 	slices.SortFunc(all, func(x, y heard) int {
 		return cmp.Or(cmp.Compare(x.Believed, y.Believed), cmp.Compare(x.broker, y.broker))
 	})
-	earlier := all[(len(all)-1)/2]
-	slices.SortFunc(all, func(x, y heard) int { return cmp.Compare(x.Shown, y.Shown) })
-	return Median{Judge: earlier.Believed, Stamp: all[len(all)/2].Shown, Of: earlier.broker}, true
+	present := slices.DeleteFunc(slices.Clone(all), func(h heard) bool { return unheard(h.broker) })
+	if len(present) <= voters/2 || slices.ContainsFunc(live, unheard) {
+		return Median{}, false
+	}
+	earlier := present[(len(present)-1)/2]
+	// A broker that stops must not leave the judging to a clock that is ahead: for a day, it can still make the time earlier.
+	if with := all[(len(all)-1)/2]; with.Believed < earlier.Believed-millis(apart) {
+		earlier = with
+	}
+	slices.SortFunc(present, func(x, y heard) int { return cmp.Compare(x.Shown, y.Shown) })
+	return Median{Judge: earlier.Believed, Stamp: present[len(present)/2].Shown, Of: earlier.broker}, true
 }
 
 func millis(d time.Duration) kafka.Timestamp { return kafka.Timestamp(d.Milliseconds()) }

@@ -114,7 +114,11 @@ func TestClock_ATimeBelowTheFloorStampsAfterADay(t *testing.T) {
 		for _, ahead := range []kafka.Timestamp{month, month, 0} {
 			shown := kafka.Timestamp(wall.Now().UnixMilli())
 			kept, err := c.Keep()
-			if judged, _ := c.Now(); err != nil || judged != shown || kept != shown+ahead || c.Stamp(wall.Now()) != kept {
+			judged, _ := c.Now()
+			if c.RecordTime(wall.Now()) != shown+ahead {
+				t.Errorf("LogAppendTime is %d, want %d", c.RecordTime(wall.Now()), shown+ahead)
+			}
+			if err != nil || judged != shown || kept < shown+ahead-60_000 || c.Stamp(wall.Now()) != shown+ahead {
 				t.Errorf("the clock shows %d: judges by %d, keeps %d, stamps %d, %v", shown, judged, kept, c.Stamp(wall.Now()), err)
 			}
 			<-time.After(clock.LeapTrust / 2)
@@ -138,4 +142,17 @@ func TestClock_ALongStopJudgesAfterAnHour(t *testing.T) {
 			<-time.After(30 * time.Minute)
 		}
 	})
+}
+
+func TestMedian_AStoppedBrokerStillHoldsAFastClockBack(t *testing.T) {
+	var readings walltime.Readings
+	now := time.Unix(0, 0)
+	readings.Note(2, walltime.Reading{Shown: right, Believed: right}, now)
+	for _, want := range []kafka.BrokerID{2, 1} {
+		now = now.Add(clock.LeapTrust - time.Hour)
+		readings.Note(1, walltime.Reading{Shown: right + month, Believed: right + month}, now)
+		if m, ok := readings.Median([]kafka.BrokerID{1}, 1, session, now); !ok || m.Of != want {
+			t.Errorf("%+v, %v, want the time of broker %d", m, ok, want)
+		}
+	}
 }

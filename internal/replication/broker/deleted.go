@@ -26,6 +26,9 @@ func (b *Broker) noteDroppedLocked(delta meta.Delta, image *meta.Image) {
 		after, is := image.Partition(id)
 		if was && is && before.HasReplica(b.o.Self) && !after.HasReplica(b.o.Self) {
 			b.mu.dropped[id] = image.TopicByID(id.TopicID).Dir()
+			if b.mu.last == nil && isUncompared(&b.o, before, image) {
+				b.mu.uncompared[id] = true
+			}
 		}
 	}
 }
@@ -129,6 +132,9 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 			next.set(t, id.Partition, nil)
 		}
 		b.forgetFailure(id)
+		b.mu.Lock()
+		r.Stray = r.Log == nil && b.mu.uncompared[id]
+		b.mu.Unlock()
 		list = append(list, r)
 	}
 	if len(list) == 0 {

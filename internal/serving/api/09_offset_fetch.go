@@ -160,11 +160,11 @@ func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o coord.
 }
 
 // guardKept keeps the offsets of deleted topics from counting in a new topic of that name. They get a leader epoch below those of
-// a new one, so a client that validates its position (KIP-320) begins at the start there. Clients below version 8 may not, and are
+// a new one, so a client that validates its position (KIP-320) begins at the start there. Clients below version 9 may not, and are
 // told to ask again, unless an existing topic would wait with them.
 func guardKept(image *meta.Image, topics []wire.OffsetFetchResponseGroupTopic, version int16) {
 	exists := func(t wire.OffsetFetchResponseGroupTopic) bool { return t.TopicID != [16]byte{} }
-	waits := version < 8 && !slices.ContainsFunc(topics, exists)
+	waits := version < 9 && !slices.ContainsFunc(topics, exists)
 	for _, t := range topics {
 		if exists(t) || len(slices.Collect(image.DeletedAs(t.Topic))) == 0 {
 			continue

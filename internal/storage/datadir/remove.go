@@ -35,6 +35,8 @@ type Removal struct {
 	Log   *log.Log // nil: it is not open; its directory goes if it is this topic's
 	// Keep sets the directory aside, until DropDamaged: what is in it may be needed yet.
 	Keep bool
+	// Stray sets it aside for good, until an operator decides.
+	Stray bool
 	// Deleted: the whole topic goes, and not only its replica here.
 	Deleted bool
 }
@@ -46,6 +48,8 @@ func (r *Removal) named() permit.Removal {
 		x.From, x.To = r.Log.Start(), r.Log.End()
 	}
 	switch {
+	case r.Stray:
+		x.Cause = permit.Uncompared
 	case r.Keep:
 		x.Cause = permit.SetAside
 	case r.Deleted:
@@ -111,7 +115,7 @@ func (d *Dir) Remove(ctx context.Context, list []Removal) error {
 	)
 	for i := range list {
 		x, found, err := d.doom(&list[i])
-		x.keep, x.named = list[i].Keep, list[i].named()
+		x.keep, x.named = list[i].Keep || list[i].Stray, list[i].named()
 		if err != nil {
 			failed = append(failed, err)
 			continue
@@ -239,6 +243,9 @@ func (d *Dir) moveAway(list []doomed) error {
 		list[i].trash = d.beside(list[i].dir, trashSuffix)
 		if list[i].keep {
 			list[i].trash = d.damagedName(list[i].key)
+		}
+		if list[i].allowed.Cause == permit.Uncompared {
+			list[i].trash = d.beside(list[i].dir, straySuffix)
 		}
 		err := list[i].allowed.Move(list[i].dir, list[i].trash)
 		if list[i].keep && errors.Is(err, fs.ErrNotExist) {

@@ -21,6 +21,7 @@ const (
 	FromScratch    Cause = "copied from scratch"
 	Repaired       Cause = "repaired from another replica"
 	GivenUp        Cause = "corrupt or missing, and given up"
+	Uncompared     Cause = "replaced replica set aside"
 	TopicDeleted   Cause = "topic deleted"
 	ReplicaRemoved Cause = "replica removed"
 	SetAside       Cause = "corrupt log set aside"
