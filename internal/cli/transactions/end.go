@@ -173,7 +173,8 @@ func (t *Transaction) otherIn(names []string) (*Transaction, error) {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		at := slices.IndexFunc(t.Partitions, func(p *Partition) bool { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) == name })
 		if at < 0 || !t.Partitions[at].Ambiguous {
-			return nil, command.WithFix(fmt.Errorf("--other %s: no other transaction of this producer can be open there", command.Clean(name)),
+			return nil, command.WithFix(
+				fmt.Errorf("--other %s: no other transaction of this producer can be open there", command.Clean(name)),
 				"`%s` warns of the partitions where one can.", t.named("txn describe", false))
 		}
 		other.Partitions = append(other.Partitions, t.Partitions[at])

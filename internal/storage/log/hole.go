@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
@@ -42,7 +43,7 @@ func (t *Transactions) Damage() *CorruptionError {
 func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 	l := t.l
 	l.mu.Lock()
-	was := t.hole
+	was := cmp.Or(t.hole, t.skipped)
 	due := was != nil && (was.end <= l.mu.start || was.segment.known() == nil || !slices.Contains(l.mu.segments, was.segment))
 	l.mu.Unlock()
 	if !due {
@@ -66,14 +67,15 @@ func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 		l.mu.Lock()
 		if done = r.through == l.mu.end; done {
 			t.installLocked(table, r.hole)
+			t.skipped = r.skipped
 			l.mu.sinceWindow = windowMinBytes // the next checkpoint writes it
 			l.changedLocked()
 		}
 		l.mu.Unlock()
 		writer.Unlock()
 	}
-	if r.hole != nil {
-		l.takeDown(r.hole.rot) // a known wound keeps the next call from reading all of it again
+	if left := cmp.Or(r.hole, r.skipped); left != nil {
+		l.takeDown(left.rot) // a known wound keeps the next call from reading all of it again
 	}
 	return true, nil
 }

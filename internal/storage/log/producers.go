@@ -41,6 +41,7 @@ func (l *Log) replay(table *producer.Table) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.transactions.installLocked(table, r.hole)
+	l.transactions.skipped = r.skipped
 	l.mu.sinceWindow = windowMinBytes // the next checkpoint writes it
 	return nil
 }
@@ -52,6 +53,7 @@ type rebuild struct {
 	now     kafka.Timestamp
 	through kafka.Offset // it has been over everything below
 	hole    *hole
+	skipped *hole // see Transactions
 
 	s             *Segment // that it is in
 	transactional bool     // of s
@@ -99,7 +101,11 @@ func (t *rebuild) catchUp() error {
 // missed notes that rot hides the batches from End up to an offset.
 func (t *rebuild) missed(to kafka.Offset, rot *CorruptionError) {
 	switch {
-	case !t.transactional || to <= t.End() || t.hole != nil:
+	case to <= t.End() || t.hole != nil:
+	case !t.transactional:
+		if t.skipped == nil && to > t.l.Start() {
+			t.skipped = &hole{segment: t.s, end: to, rot: rot}
+		}
 	case to <= t.l.Start(): // those transactions were decided, and their markers may be in there
 		*t.Table = *producer.NewAt(to)
 	default:
@@ -111,8 +117,8 @@ func (t *rebuild) missed(to kafka.Offset, rot *CorruptionError) {
 }
 
 // segment steps over rot to the next batch that is whole: it costs the memory of who
-// wrote there, and not the partition. What a producer sends again of it is stored again:
-// it cannot be read where it was. The segment is [next, end). Where the walk begins further
+// wrote there, and not the partition. What a producer sends again of it before a repair is stored
+// again: it cannot be read where it was. The segment is [next, end). Where the walk begins further
 // on, with a batch that the index knows, first is where that one ends.
 func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *CorruptionError, err error) {
 	defer w.Close()

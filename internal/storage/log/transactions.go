@@ -22,6 +22,8 @@ type Transactions struct {
 	// seen is false while no transaction can hold the last stable offset back. Then nobody takes a lock to find that out.
 	seen atomic.Bool
 	hole *hole // guarded by Log.mu; nil while the producer table has missed nothing
+	// skipped is the same in a segment without transactions. It holds no reader back, but a retry of what it hides is not recognised.
+	skipped *hole
 }
 
 // TransactionsOf returns those of a log.
