@@ -291,8 +291,12 @@ func offsetsGo(t *testing.T, mode string) {
 	switch mode {
 	case "slowly":
 		<-time.After(5 * time.Second)
-		l.wantOffset("new", "t", -1)
-		l.wantOffset("old", "t", -1)
+		for _, group := range []string{"new", "old"} { // the topic may come back: its offsets are not listed, and not denied
+			listed, _ := l.offset(group, "t", true)
+			if _, code := l.offset(group, "t", false); listed != -1 || !code.Retriable() {
+				t.Errorf("group %s lists %d, and asked by name says %v", group, listed, code)
+			}
+		}
 	case "power cut":
 		r.powerCut(1)
 		r.mustStart()

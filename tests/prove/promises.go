@@ -89,6 +89,12 @@ var promises = []promise{
 		figures: true,
 	},
 	{
+		text:   "Twenty viewers of 1,000 groups with 200 partitions each add at most 128 MB to a broker",
+		suites: "visits",
+		tests:  "TestViewersOfGroupsStayWithinTheBudget",
+		plain:  true,
+	},
+	{
 		text:   "Partitions that nobody uses cost a broker no work",
 		suites: "idle,visits",
 		tests:  "TestIdlePartitionsAreLeftAlone TestRequestsLeaveIdlePartitionsAlone",

@@ -42,7 +42,7 @@ func TestDeleted_OffsetsStayUntilThePurge(t *testing.T) {
 			t.Errorf("a commit that was looked up before the deletion: %v", code)
 		}
 		want("on metadata that may lack an undelete", "t", kafka.TopicID{}, false, kafka.ErrCoordinatorLoadInProgress, 0)
-		want("on current metadata", "t", kafka.TopicID{}, true, kafka.ErrNone, -1)
+		want("on current metadata", "t", kafka.TopicID{}, true, kafka.ErrNone, 7)
 		d.change(&meta.TopicFate{ID: idOfT, Name: "u", Fate: meta.Fate{Restored: true}})
 		want("undeleted", "u", idOfT, false, kafka.ErrNone, 7)
 		want("under the name that it had", "t", kafka.TopicID{}, true, kafka.ErrNone, -1)

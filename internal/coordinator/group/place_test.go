@@ -291,11 +291,11 @@ func TestPlace_TheKeyGetsTheName(t *testing.T) {
 	}
 }
 
-func TestPlace_ADeletedTopicHasNoOffsetsByName(t *testing.T) {
+func TestPlace_AFreeNameHasTheOffsetOfTheTopicThatCanComeBack(t *testing.T) {
 	w := remade()
 	w.commitTo(0, 1, "a")
 	delete(w.topics, kafka.TopicID{2})
-	if got := w.m.Fetch(asking("a", kafka.TopicID{}), false).Value.Topics[0].Partitions[0].Offset; got != -1 {
+	if got := w.m.Fetch(asking("a", kafka.TopicID{}), false).Value.Topics[0].Partitions[0].Offset; got != 1 {
 		t.Errorf("the offset is %d", got)
 	}
 }

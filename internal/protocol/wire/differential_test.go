@@ -82,6 +82,8 @@ var ownMembers = map[string]ownMember{
 	"FetchRequest.TakesPushes":                            {100, 0},
 	"FetchRequest.DiskFull":                               {101, 0},
 	"FetchResponseTopicPartition.KeepReserve":             {102, 0},
+	"FetchResponseTopicPartition.Dates":                   {103, 0},
+	"FetchResponseTopicPartition.Blind":                   {104, 0},
 	"FetchRequestTopicPartition.DurableEnd":               {100, -1},
 	"FetchResponseTopicPartition.ProgressCode":            {100, 0},
 	"DeleteRecordsRequestTopicPartition.CompactBelow":     {100, 0},
@@ -111,12 +113,27 @@ func setPrivate(dst, src reflect.Value, own ownMember) {
 			}
 		case dst.Type() == reflect.TypeFor[FetchResponseTopicPartitionCompaction]():
 			dst.Set(reflect.ValueOf(compactionIn(value)))
+		case dst.Type() == reflect.TypeFor[FetchResponseTopicPartitionDates]():
+			setNumbers(dst, value, "Base", "End", "Epoch", "First", "Last")
+		case dst.Type() == reflect.TypeFor[FetchResponseTopicPartitionBlind]():
+			setNumbers(dst, value, "Below", "RanUntil")
 		default:
 			if _, err := binary.Decode(value, binary.BigEndian, dst.Addr().Interface()); err != nil {
 				panic(err)
 			}
 		}
 	})
+}
+
+// setNumbers reads members in their order on the wire, which is not the one in memory.
+func setNumbers(dst reflect.Value, b []byte, names ...string) {
+	for _, name := range names {
+		n, err := binary.Decode(b, binary.BigEndian, dst.FieldByName(name).Addr().Interface())
+		if err != nil {
+			panic(err)
+		}
+		b = b[n:]
+	}
 }
 
 // compactionIn reads four numbers and a count of tags; with one tag, that, its size and its number follow.
