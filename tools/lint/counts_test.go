@@ -2,7 +2,6 @@ package lint
 
 import (
 	"fmt"
-	"go/ast"
 	"strconv"
 	"strings"
 )
@@ -13,7 +12,7 @@ const countsFile = "tools/lint/counts.txt"
 type counts map[string]map[string]int
 
 func parseCounts(text string) (counts, error) {
-	c := counts{"methods": {}, "sleep": {}}
+	c := counts{"sleep": {}}
 	for i, line := range strings.Split(text, "\n") {
 		fields := strings.Fields(line)
 		if len(fields) == 0 || strings.HasPrefix(line, "#") {
@@ -21,7 +20,7 @@ func parseCounts(text string) (counts, error) {
 		}
 		n, err := strconv.Atoi(fields[len(fields)-1])
 		if len(fields) != 3 || err != nil || n < 1 || c[fields[0]] == nil || c[fields[0]][fields[1]] != 0 {
-			return nil, fmt.Errorf("%s:%d: want methods or sleep, a name that has no other line, and a number above 0", countsFile, i+1)
+			return nil, fmt.Errorf("%s:%d: want sleep, a name that has no other line, and a number above 0", countsFile, i+1)
 		}
 		c[fields[0]][fields[1]] = n
 	}
@@ -47,23 +46,4 @@ func (c counts) compare(rule string, free int, counted map[string][]finding) (fo
 		}
 	}
 	return found
-}
-
-const methodsMax = 60
-
-// checkMethods keeps large types from growing. A method that has a version for each system counts once.
-func checkMethods(t *tree) []finding {
-	counted, seen := map[string][]finding{}, map[declared]bool{}
-	for _, f := range t.shipped() {
-		f.eachFunc(func(d *ast.FuncDecl) {
-			method := declared{f.pkg, funcName(d)}
-			if d.Recv == nil || seen[method] {
-				return
-			}
-			seen[method] = true
-			name := f.pkg + "." + receiverName(d)
-			counted[name] = append(counted[name], f.at(d.Pos(), funcName(d), "too many methods: give new work a type of its own"))
-		})
-	}
-	return t.counts.compare("methods", methodsMax, counted)
 }

@@ -28,7 +28,7 @@
 //	removals_test.go   records are removed with a permit
 //	planted_test.go    planted faults stay out of the released program
 //	budgets_test.go    lengths, parameters, placement of goroutines
-//	counts_test.go     those numbers; how many methods a type may have
+//	counts_test.go     those numbers
 //	sleep_test.go      tests on the real clock wait for a condition
 //	docs_test.go       comments, names, links and formats
 //	map_test.go        ARCHITECTURE.md names every package, and only files that exist

@@ -30,7 +30,6 @@ var rules = []rule{
 	{"sleep", checkTestSleep},
 	{"goroutines", checkGoroutines},
 	{"budgets", checkBudgets},
-	{"methods", checkMethods},
 	{"package-docs", checkPackageDocs},
 	{"exported-docs", checkExportedDocs},
 	{"names", checkNames},

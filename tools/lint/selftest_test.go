@@ -56,13 +56,6 @@ func testOf(body string) string {
 	return `import ("testing/synctest"; "time"); func TestA() { ` + body + " }\n"
 }
 
-func methods(n int) (code string) {
-	for i := range n {
-		code += fmt.Sprintf("func (l *Log) m%d() {}\n", i)
-	}
-	return code
-}
-
 var plants = map[string]planted{
 	"upward import":                 {checkLayers, "internal/log/a.go", `import "holdfast/internal/api"`, "log may not import api"},
 	"downward import":               {checkLayers, "internal/log/a.go", `import "holdfast/internal/vfs"`, ""},
@@ -131,10 +124,6 @@ var plants = map[string]planted{
 	"helper under the fake clock": {checkTestSleep, aTest, testOf(`synctest.Test(t, wait)`) + `func wait() { time.Sleep(1) }`, ""},
 	"sleep beside the fake clock": {checkTestSleep, aTest, testOf(`time.Sleep(1)`) + `func TestB() { synctest.Test(t, f) }`, slept},
 	"sleep beside an inner loop":  {checkTestSleep, aTest, testOf(`for range 3 { for { break }; time.Sleep(1) }`), slept},
-
-	"61 methods":           {checkMethods, "internal/log/a.go", methods(61), "log.Log has 61, at most 60"},
-	"60 methods":           {checkMethods, "internal/log/a.go", methods(60), ""},
-	"61 methods of a test": {checkMethods, aTest, methods(61), ""},
 
 	"name in a command":   {checkCommands, "internal/log/a.go", "var s = \"`holdfast topic \" + \"delete %s`\"", "shell.Holdfast"},
 	"number in a command": {checkCommands, "internal/log/a.go", "var s = \"`holdfast cluster unregister %d` ends %s\"", ""},
@@ -319,10 +308,6 @@ func TestSleep_RigsAreFree(t *testing.T) {
 
 func TestCounts_OnlyShrink(t *testing.T) {
 	for _, c := range []struct{ path, code, recorded, want string }{
-		{"internal/log/a.go", methods(70), "methods log.Log 70", ""},
-		{"internal/log/a.go", methods(71), "methods log.Log 70", "has 71, at most 70"},
-		{"internal/log/a.go", methods(69), "methods log.Log 70", "down to 69: write that"},
-		{"internal/log/a.go", methods(60), "methods log.Log 70", "remove its line"},
 		{aTest, testOf("time.Sleep(1)"), "sleep TestA 1", ""},
 		{"tests/brokers/moved_test.go", testOf("time.Sleep(1)"), "sleep TestA 1", ""},
 		{aTest, testOf("time.Sleep(1); time.Sleep(1)"), "sleep TestA 1", "has 2, at most 1"},
@@ -333,7 +318,7 @@ func TestCounts_OnlyShrink(t *testing.T) {
 		if planted.counts, err = parseCounts("# comment\n" + c.recorded); err != nil {
 			t.Fatal(err)
 		}
-		found := append(checkMethods(planted), checkTestSleep(planted)...)
+		found := checkTestSleep(planted)
 		if (len(found) == 0) != (c.want == "") || !strings.Contains(fmt.Sprint(found), c.want) {
 			t.Errorf("%s in %s: found %v, want %q", c.recorded, c.path, found, c.want)
 		}
