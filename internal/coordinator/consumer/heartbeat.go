@@ -92,7 +92,8 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 		return refuse(kafka.ErrFencedMemberEpoch, "member epoch %d is not the member's: give up all partitions and join again", epoch)
 	}
 	heard := r.report
-	heard.repeated = heard.given && r.q.RebalanceTimeoutMillis >= 0 && heard.fingerprint() == m.reported
+	saidBefore := heard.fingerprint() == m.reported || m.reported == 0 // after a load, any report may be the last one
+	heard.repeated = heard.given && r.q.RebalanceTimeoutMillis >= 0 && saidBefore
 	if s.Writable || !g.Plants(mutantNoRenewal) {
 		g.renew(s, m)
 	}

@@ -63,3 +63,20 @@ func TestRelease_OfWhatIsNeverAcknowledgedTakesASession(t *testing.T) {
 		t.Fatalf("a is told %v, and b has %v", a.told, a.b.holds)
 	}
 }
+
+// A new coordinator does not know the member's last report, so it cannot tell a release from a repetition.
+func TestRelease_WaitsAfterAFailOver(t *testing.T) {
+	a := newSlowMember(t)
+	a.c.reload(t)
+	a.c.pass(1000)
+	for range 3 {
+		a.reports(nil)
+	}
+	if len(a.b.holds) > 0 {
+		t.Fatal("a partition has two owners")
+	}
+	a.reports(a.first)
+	if a.reports(a.told); len(a.b.holds) != 1 {
+		t.Fatalf("b has %v after the release", a.b.holds)
+	}
+}
