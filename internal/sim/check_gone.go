@@ -109,8 +109,9 @@ func (g gone) uncompacted(r *replica) string {
 	if !g.w.plan.compacted || !c.retention.demands().Compacts {
 		return ""
 	}
-	if c.newest.TopicByID(r.id.TopicID).IsHeld() {
-		return "is still held after its undelete"
+	if t := c.newest.TopicByID(r.id.TopicID); t.IsHeld() { // for as long as it was deleted, which may outlast the wait
+		isLong := time.UnixMilli(int64(t.HeldUntil)).After(epochOfWorld.Add(g.at + peaceMax/2))
+		return unless(isLong, "is still held after its undelete")
 	}
 	if max(settings.MinCompactionLagMs, settings.MaxCompactionLagMs) > shortLag || c.datedAhead {
 		return ""

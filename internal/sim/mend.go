@@ -61,8 +61,8 @@ func (m mending) fill(batches []byte, donor compaction.Told) {
 	if len(batches) == 0 {
 		return
 	}
-	err := logfile.ErrContent
-	if max(donor.Reaped, r.l.Told().Reaped) <= m.wound.From || int64(len(batches)) == m.wound.Size {
+	err := r.l.Admit(m.wound, batches, donor)
+	if err == nil {
 		err = r.n.dir.Heal(r.l, m.wound, batches)
 	}
 	w.note("%s mends [%d, %d) with what %s has: %v", r, m.wound.From, m.wound.To, m.from, err)

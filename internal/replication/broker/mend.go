@@ -170,12 +170,10 @@ func (b *Broker) fill(ctx context.Context, p *partition.Partition, w *log.Wound)
 	failed := []error{errNoReplica}
 	for _, from := range b.donors(p.ID()) {
 		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), w.From, int(min(w.Size, mendBytes)))
-		switch {
-		case err != nil:
-		case max(told.Reaped, p.Log().Told().Reaped) > w.From && int64(len(batches)) != w.Size:
-			// A part that fits could still lack a tombstone, or bring back the value that one has deleted.
-			err = fmt.Errorf("broker %d has %d bytes in the place of %d: %w", from, len(batches), w.Size, logfile.ErrContent)
-		default:
+		if err == nil {
+			err = p.Log().Admit(w, batches, told)
+		}
+		if err == nil {
 			err = b.heal(p, w, batches)
 		}
 		if errors.Is(err, logfile.ErrContent) { // one of the two was cleaned

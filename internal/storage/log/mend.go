@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/logfile"
 	"holdfast/internal/storage/permit"
 )
@@ -249,6 +250,24 @@ func (x *examination) narrow(at, size int64, from, to kafka.Offset) (int64, kafk
 		}
 		w.Position = max(w.Position, end-1) // what begins before does not lead further
 	}
+}
+
+// Admit comes before Heal, with the batches of a replica that has told donor. Where one of the two was compacted, they must fill
+// the wound, or it is logfile.ErrContent: a part that fits could lack a tombstone, or bring back the value that one has deleted.
+// They may lack what later records have superseded there, so the ledger inherits that first.
+func (l *Log) Admit(w *Wound, batches []byte, donor compaction.Told) error {
+	if max(donor.Used, donor.Reaped, l.Told().Reaped) > w.From && int64(len(batches)) != w.Size {
+		return fmt.Errorf("another replica has %d bytes in the place of %d: %w", len(batches), w.Size, logfile.ErrContent)
+	}
+	if donor.Used <= w.From {
+		return nil
+	}
+	l.takeTurn()
+	defer l.endTurn()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	return l.storeLedger(l.Ledger().Inherit(min(donor.Used, l.End()), 0))
 }
 
 // Heal puts batches of another replica in the place of a wound, as far as they reach, and

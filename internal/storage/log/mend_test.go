@@ -10,7 +10,9 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logfile"
 	"holdfast/tests/harness/sizetest"
 )
 
@@ -251,6 +253,25 @@ func TestHeal_Refusals(t *testing.T) {
 	}
 	if left, err := l.Wound(rot); err != nil || left == nil || *left != *w {
 		t.Errorf("wound %+v, was %+v: %v", left, w, err)
+	}
+}
+
+// TestAdmit_ACompactedCopyFillsTheWoundAndIsInherited: a log that is later cut below Used would lack old and new values alike.
+func TestAdmit_ACompactedCopyFillsTheWoundAndIsInherited(t *testing.T) {
+	m, o, all := mendable(t)
+	must(t, m.FlipBit(segmentFile(0, ".log"), 30_000))
+	l, _, err := log.Open(o, log.Replay{Clean: true})
+	must(t, err)
+	defer l.Close()
+	w, err := l.Wound(scrubAll(t, l)[0])
+	must(t, err)
+	right, donor := copyOf(t, all, w.From, int(w.Size)), compaction.Told{Used: w.To + 5}
+	must(t, l.Admit(w, right[:1], compaction.Told{Used: w.From}))
+	if err := l.Admit(w, right[:1], donor); !errors.Is(err, logfile.ErrContent) || l.Told().Used != 0 {
+		t.Errorf("a part: %v, and Used is %d", err, l.Told().Used)
+	}
+	if err := l.Admit(w, right, donor); err != nil || l.Told().Used != donor.Used {
+		t.Errorf("the whole: %v, and Used is %d", err, l.Told().Used)
 	}
 }
 
