@@ -78,6 +78,9 @@ func (n *node) register() {
 			n.epoch, n.answered = reply.BrokerEpoch, n.w.moment()
 			n.heard()
 		}
+		if errors.Is(err, kafka.ErrStaleBrokerEpoch) {
+			n.note(errors.Join(quorum.ErrOlderCopy, err))
+		}
 	})
 }
 
