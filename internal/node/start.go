@@ -200,9 +200,6 @@ func (n *Node) comeIn(ctx context.Context) error {
 	if n.quorum, err = quorum.Open(o); err != nil {
 		return err
 	}
-	if n.runs.seen, err = n.quorum.Registrations(); err != nil {
-		return err
-	}
 	// Before anything is decided: what is lost from here on is lost, not absent.
 	if err := n.dir.MarkFounded(); err != nil {
 		return err
@@ -240,7 +237,7 @@ func (n *Node) build(background context.Context) {
 		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
-		Time: n.time, LastRun: n.runs.last, LastSeen: n.runs.seen,
+		Time: n.time, LastRun: n.runs.last, LastPeers: n.runs.peers,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
 			return n.life.ReplicaLogs(ctx, id)
 		}})
@@ -263,6 +260,7 @@ func (n *Node) build(background context.Context) {
 		n.coord.Changed(delta, image)
 		n.life.Changed(delta, image)
 		n.mover.Changed(delta)
+		n.runs.metadataChanged(delta)
 		if delta.Security() && n.built.Load() {
 			n.api.UsersChanged(image)
 		}

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +18,10 @@ import (
 // before it has a vote: two that vote and acknowledge as one broker would break every
 // promise. The own name leads here, as a rule; of a cloned machine it leads to the other one.
 func (n *Node) refuseTwin(ctx context.Context) error {
-	stored := maps.Clone(n.runs.seen)
+	stored, err := n.quorum.Registrations()
+	if err != nil {
+		return err
+	}
 	self := n.dir.Identity().NodeID
 	own := stored[self]
 	delete(stored, self)

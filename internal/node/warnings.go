@@ -70,6 +70,7 @@ func (n *Node) warnings() (list []admin.Check) {
 	say("listeners", missingListeners(image, n.dir.Identity().NodeID), false)
 	say("compaction", n.lateCompaction(), false)
 	say("clock", n.time.Warning(), false)
+	say("last run", n.runs.warning(), false)
 	say("audit log", n.unaudited(), false)
 	take(verdict.SpareCopies(image))
 	take(verdict.BoundedMinISR(n.broker.Settings(), image))

@@ -22,6 +22,10 @@ const (
 // ErrNoMedian says why nothing may expire by age.
 var ErrNoMedian = errors.New("the controller has not heard the clocks of all live brokers yet")
 
+// ErrForgotten is another reason.
+var ErrForgotten = errors.New("holdfast.last-run was damaged, so this broker cannot tell whether the clocks have jumped since its last " +
+	"run. Check them: they count an hour after its start, or after a restart")
+
 // Clock is a broker's view of the time of the cluster. It is safe for concurrent use.
 type Clock struct {
 	clock    clock.Clock
@@ -32,6 +36,7 @@ type Clock struct {
 	last     atomic.Pointer[answer] // nil: no median yet
 	other    atomic.Pointer[answer] // see HeardOne
 	floor    atomic.Pointer[floor]  // nil: none is known
+	forgot   atomic.Bool            // see Forget
 }
 
 // answer is a median that was true at some moment between sent and received.
@@ -71,10 +76,12 @@ func (c *Clock) HeardOne(stamp kafka.Timestamp, sent time.Time) {
 	c.other.Store(&answer{Median: Median{Stamp: stamp}, sent: sent})
 }
 
-// Now is the time that age is measured by. With ErrNoMedian it is this broker's own, and nothing may be deleted by it.
+// Now is the time that age is measured by. With an error it is this broker's own, and nothing may be deleted by it.
 func (c *Clock) Now() (kafka.Timestamp, error) {
 	own, a := c.Read().Believed, c.last.Load()
 	switch {
+	case c.forgot.Load() && c.clock.Since(c.began) < stopTrust:
+		return own, ErrForgotten
 	case a != nil:
 		return nearest(own, a.Judge+millis(c.clock.Since(a.received))), nil // a slow answer makes it earlier
 	case c.required():
@@ -118,10 +125,10 @@ func nearest(own, median kafka.Timestamp) kafka.Timestamp {
 func (c *Clock) Warning() string {
 	now, err := c.Now()
 	a := c.last.Load()
-	if a == nil {
-		if err != nil && c.clock.Since(c.began) > apart {
-			return "nothing expires and nothing is compacted here: " + err.Error()
-		}
+	switch {
+	case errors.Is(err, ErrForgotten), err != nil && c.clock.Since(c.began) > apart:
+		return "nothing expires and nothing is compacted here: " + err.Error()
+	case a == nil:
 		return ""
 	}
 	own := c.clock.Now()

@@ -48,6 +48,9 @@ func (c *Clock) Recall(kept kafka.Timestamp) {
 	}
 }
 
+// Forget is for a start that cannot read what Keep returned last. Any clock may be ahead then, as after a long stop.
+func (c *Clock) Forget() { c.forgot.Store(true) }
+
 // Keep moves the floor to the time of the cluster, and returns it for the next start. A time below the floor has to stand
 // for a day first. One goroutine calls it.
 func (c *Clock) Keep() (kafka.Timestamp, error) {

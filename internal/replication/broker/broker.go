@@ -39,8 +39,8 @@ type Options struct {
 	Time *walltime.Clock
 	// LastRun is what the process before has left in Dir.
 	LastRun datadir.Run
-	// LastSeen are the registrations that it had stored.
-	LastSeen map[kafka.BrokerID]*meta.Broker
+	// LastPeers are the other processes that ran beside it.
+	LastPeers datadir.Peers
 	// Followers fetches for the partitions that follow; nil: nobody does.
 	Followers Followers
 	// Logs asks the live replicas of a partition what they hold; nil: there are no others.
@@ -113,8 +113,8 @@ type Broker struct {
 		// dropped are partitions of which the metadata log has taken the replica here
 		// away, with what their directories are named after.
 		dropped map[kafka.TopicIDPartition]string
-		// uncompared are those of them that are set aside: see isUncompared.
-		uncompared map[kafka.TopicIDPartition]bool
+		// witnesses say which of them are set aside instead.
+		witnesses witnesses
 		// candidates: a broker's registration changed, and with it who may be in sync.
 		candidates bool
 		// corrupt are the segments in which the scrub or a reader has found rot.
@@ -209,7 +209,7 @@ func New(o Options) *Broker {
 	b.mu.failed = make(map[kafka.TopicIDPartition]error)
 	b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
 	b.mu.dropped = make(map[kafka.TopicIDPartition]string)
-	b.mu.uncompared = make(map[kafka.TopicIDPartition]bool)
+	b.mu.witnesses = newWitnesses(&b.o)
 	b.mu.corrupt = make(map[corruptBlock]*corruption)
 	b.mu.damaged = make(Damages)
 	b.mu.starved = make(map[kafka.TopicIDPartition]struct{})

@@ -24,11 +24,14 @@ func (b *Broker) noteDroppedLocked(delta meta.Delta, image *meta.Image) {
 	for _, id := range delta.Partitions() {
 		before, was := delta.From().Partition(id)
 		after, is := image.Partition(id)
-		if was && is && before.HasReplica(b.o.Self) && !after.HasReplica(b.o.Self) {
+		if !was || !is || !before.HasReplica(b.o.Self) {
+			continue
+		}
+		if !after.HasReplica(b.o.Self) {
 			b.mu.dropped[id] = image.TopicByID(id.TopicID).Dir()
-			if b.mu.last == nil && isUncompared(&b.o, before, image) {
-				b.mu.uncompared[id] = true
-			}
+		}
+		if b.mu.last == nil {
+			b.mu.witnesses.note(id, before, after, image)
 		}
 	}
 }
@@ -122,6 +125,9 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 	for id, dir := range dropped {
 		state, known := image.Partition(id)
 		if !known || state.HasReplica(b.o.Self) {
+			b.mu.Lock()
+			delete(b.mu.witnesses.lacking, id)
+			b.mu.Unlock()
 			continue // deleted as a whole, or back
 		}
 		r := datadir.Removal{Topic: dir, ID: id}
@@ -133,7 +139,7 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 		}
 		b.forgetFailure(id)
 		b.mu.Lock()
-		r.Stray = r.Log == nil && b.mu.uncompared[id]
+		r.Stray = r.Log == nil && b.mu.witnesses.lacking[id]
 		b.mu.Unlock()
 		list = append(list, r)
 	}
@@ -152,6 +158,11 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 		b.mu.Unlock()
 		return
 	}
+	b.mu.Lock()
+	for _, r := range list {
+		delete(b.mu.witnesses.lacking, r.ID)
+	}
+	b.mu.Unlock()
 	b.o.Log.Info("deleted replicas that were moved away", "replicas", len(list))
 }
 

@@ -50,6 +50,7 @@
 //	remake.go     the same for a whole segment, where the copies differ
 //	goon.go       going on without records that nobody has
 //	losses.go     what goes into the loss ledger before a leader goes on
+//	witnesses.go  whether a replica that was replaced meanwhile may be deleted
 //	tails.go      what followers have set aside, on its way into the loss ledger
 //	elsewhere.go  who else may have what a closed log lacks
 //	deleted.go    directories of deleted topics and replicas, and of unknown ones

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"math"
-	"slices"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -26,16 +25,6 @@ func BlindAfter(last datadir.Run) isr.BlindSpot {
 	}
 	// One interval until the next note was due, and one for the clocks of producers.
 	return isr.BlindStart(last.Stamp + 2*kafka.Timestamp(walltime.KeepEvery.Milliseconds()))
-}
-
-// isUncompared reports whether a replica that was replaced while this broker was down may be the only one with some record. That
-// is so if all others have started again since the crash here: they may run on backups.
-func isUncompared(o *Options, before meta.Partition, image *meta.Image) bool {
-	hasRunOn := func(id kafka.BrokerID) bool {
-		then, now := o.LastSeen[id], image.Broker(id)
-		return id != o.Self && !slices.Contains(before.Adding, id) && then != nil && now != nil && now.Starts <= then.Starts
-	}
-	return len(o.LastSeen) > 0 && !o.Dir.WasClean() && !before.InSync(o.Self) && !slices.ContainsFunc(before.Replicas, hasRunOn)
 }
 
 // TailsReport is the command that puts tails into the loss ledger.

@@ -55,6 +55,7 @@
 //	surrender.go  what logs had to give up, kept aside
 //	tails.go      what followers have set aside, until the loss ledger has it
 //	last_run.go   what one process leaves for the next
+//	peers.go      which other processes ran beside it
 //	lower.go      high watermarks of logs that go on after a loss
 //	renew.go      the old copy of a replica that has missed tombstones
 //	create.go     many new logs together

@@ -30,6 +30,8 @@ type Run struct {
 	Complete bool
 	// Copied: these are other files than that process wrote, as after cp, tar or rsync. Only Runs.Last sets it.
 	Copied bool
+	// Damaged: the file is there, and cannot be read. Only Runs.Last sets it.
+	Damaged bool
 }
 
 // runNote is the file.
@@ -55,15 +57,27 @@ type Runs struct{ d *Dir }
 // RunsOf returns that side.
 func RunsOf(d *Dir) Runs { return Runs{d} }
 
-// Last is for before the first Note. A missing or damaged file gives the zero Run.
+// read returns no bytes for a file that is missing or has a bad sector.
+func (r Runs) read(name string, most int64) (b []byte, exists bool, err error) {
+	b, err = vfs.ReadFile(r.d.o.Env.FS, path.Join(r.d.o.Dir, name), most)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, false, nil
+	case err != nil && !vfs.BadSector(err):
+		return nil, true, fmt.Errorf("read %s: %w", name, err)
+	}
+	return b, true, nil
+}
+
+// Last is for before the first Note. A missing file gives the zero Run.
 func (r Runs) Last() (Run, error) {
-	b, err := vfs.ReadFile(r.d.o.Env.FS, path.Join(r.d.o.Dir, LastRunName), runMax)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !vfs.BadSector(err) {
-		return Run{}, fmt.Errorf("read %s: %w", LastRunName, err)
+	b, exists, err := r.read(LastRunName, runMax)
+	if err != nil {
+		return Run{}, err
 	}
 	last, ok := decodeRun(b)
 	if !ok {
-		return Run{}, nil
+		return Run{Damaged: exists}, nil
 	}
 	this, err := r.noteOf(Run{})
 	if err != nil {

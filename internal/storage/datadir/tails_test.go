@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"path"
+	"strings"
 	"testing"
 
 	"holdfast/internal/platform/env"
@@ -92,11 +93,15 @@ func TestRuns_OnlyTheNextStartOnTheSameFilesIsComplete(t *testing.T) {
 func FuzzTailsAndRuns(f *testing.F) {
 	f.Add(Tail{From: 1, To: 2, label: "a.tail.b-0"}.name())
 	f.Add(string(runNote{starts: 3}.encode()))
+	f.Add(string(Peers{2: {7}}.encode()))
 	f.Fuzz(func(t *testing.T, text string) {
 		if tail, ok := parseTail(text); ok {
 			if again, ok := parseTail(tail.name()); !ok || again != tail {
 				t.Errorf("%+v is read back as %+v", tail, again)
 			}
+		}
+		if p := decodePeers([]byte(text)); p != nil && decodePeers([]byte(strings.Replace(text, "\n", "\n1", 1))) != nil {
+			t.Errorf("damaged peers count: %v", p)
 		}
 		if _, ok := decodeRun([]byte(text)); ok {
 			if n, ok := decodeRun(bytes.Replace([]byte(text), []byte("time="), []byte("time=1"), 1)); ok {
