@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/cli/cluster"
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/doctor"
+	"holdfast/internal/cli/diagnose"
 	"holdfast/internal/cli/groups"
 	"holdfast/internal/cli/lab"
 	"holdfast/internal/cli/logs"
@@ -26,6 +26,7 @@ import (
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cli/transactions"
 	"holdfast/internal/cli/verify"
+	"holdfast/internal/ops/failure"
 )
 
 // Program is what the command line is made of.
@@ -63,11 +64,11 @@ func Run(ctx context.Context, p Program, args []string) int {
 		err = ran.Err
 	} else {
 		// Everything that fails before a command runs is a wrong command line.
-		err = command.Usagef("%w", command.InWords(err))
+		err = failure.Usagef("%w", command.InWords(err))
 	}
-	var f *command.Failure
+	var f *failure.Failure
 	if errors.As(err, &f) && f.Code == command.ExitUsage && f.Fix == "" {
-		err = &command.Failure{Code: command.ExitUsage, Err: err, Fix: command.UsageFix(cmd, err)}
+		err = &failure.Failure{Code: command.ExitUsage, Err: err, Fix: command.UsageFix(cmd, err)}
 	}
 	return command.Report(p.Streams, err)
 }
@@ -101,7 +102,7 @@ const rootExample = `  holdfast dev                                  three durab
   holdfast consume orders -o start -n 1`
 
 func (a *app) root() *cobra.Command {
-	client := &connect.App{App: a.App}
+	client := connect.For(a.App)
 	root := &cobra.Command{Use: "holdfast", Short: "A durable log broker that speaks Kafka's protocol", Long: rootLong, Example: rootExample,
 		SilenceUsage: true, SilenceErrors: true, Args: command.NoSuchCommand, RunE: command.ShowHelp}
 	root.CompletionOptions.HiddenDefaultCmd = false
@@ -114,7 +115,7 @@ func (a *app) root() *cobra.Command {
 			transactions.Commands(client), security.Commands(client), cluster.Commands(client), verify.Commands(client),
 			bench.Commands(client)),
 		"tools": slices.Concat(logs.Commands(a.App), simulate.Commands(a.App), settings.Commands(a.App),
-			profiles.Commands(client), doctor.Commands(client), []*cobra.Command{a.versionCommand()}),
+			profiles.Commands(client), diagnose.Commands(client), []*cobra.Command{a.versionCommand()}),
 	} {
 		for _, c := range list {
 			c.GroupID = id

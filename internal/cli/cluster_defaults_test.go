@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cli/console/consoletest"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/console/consoletest"
 	"holdfast/internal/node"
 )
 

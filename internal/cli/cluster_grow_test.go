@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cli/console/consoletest"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/console/consoletest"
 )
 
 // anyDisk lets replicas move although others have filled the disk of the test.

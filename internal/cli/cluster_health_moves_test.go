@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/console/consoletest"
 )
 
 // A drain is routine, and no alarm. A move by hand is waited for: a script may stop the old broker next.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/serving/admin"
@@ -65,7 +65,7 @@ type pausing struct {
 }
 
 func (p pausing) NewTimer(d time.Duration) clock.Timer {
-	if d == connect.HealthEvery {
+	if d == ops.HealthEvery {
 		p.meanwhile()
 	}
 	return p.unhurried.NewTimer(d)

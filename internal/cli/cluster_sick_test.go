@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cli/console/consoletest"
-	"holdfast/internal/cli/console/overview"
-	"holdfast/internal/cli/console/topicpages"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/overview"
+	"holdfast/internal/console/topicpages"
 )
 
 func startWithPages(t *testing.T) patient {

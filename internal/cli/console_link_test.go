@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cli/console/consoletest"
-	"holdfast/internal/cli/serve"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/pages"
 	"holdfast/internal/serving/admin"
 )
 
 func TestConsole_OpensOnlyByThePrintedLink(t *testing.T) {
-	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"admin.console=auto"}}, serve.ConsolePages()...), t}
+	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"admin.console=auto"}}, pages.All()...), t}
 	b := p.Browser()
 	if got := b.Get("/topics"); got.URL.Path != "/login" || !strings.Contains(got.Text(), "Run holdfast console") {
 		t.Errorf("without a link: %s", got.Text())

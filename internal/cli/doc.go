@@ -17,15 +17,14 @@
 //	lab       lab
 //	settings  config
 //	profiles  profile
-//	doctor    doctor
+//	diagnose  doctor
 //	logs      log
 //	simulate  sim
 //	verify    verify
 //	bench     bench
 //
-// They are made of command (streams, errors, output), connect (the way to a cluster), client (TLS and
-// logins), position (places in a partition), plan (what a change would lose), lag (how far groups are behind)
-// and locks. A new family embeds command.App or connect.App in a
+// They are made of command (streams, errors, output), connect (from flags to a cluster) and locks. What they ask of a
+// cluster is in ops. A new family embeds command.App or connect.App in a
 // type of its own, and adds its Commands in cli.go. Tests that run whole command lines are here.
 //
 // # Invariants
@@ -37,9 +36,4 @@
 //  3. Nothing is destroyed without --yes or a person's "yes"; --dry-run shows the
 //     plan.
 //  4. Errors say what failed, why, and what to do.
-//
-// # File map
-//
-//	cli.go      Main, Run, the root command
-//	version.go  the version, and its command
 package cli

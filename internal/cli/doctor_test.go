@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/console/consoletest"
 	"holdfast/internal/config"
+	"holdfast/internal/console/consoletest"
 	"holdfast/internal/protocol/kafka"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/console/consoletest"
 )
 
 func TestDoctor_ARecordWithoutATimeHasNoKnownAge(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/console/consoletest"
+	"holdfast/internal/console/consoletest"
 )
 
 // The move from 1,2 to 1,3 cannot end, because broker 3 is down.

@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cli/console/consoletest"
-	"holdfast/internal/cli/serve"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/pages"
 )
 
 // The only voter is gone, so the metadata has it in sync for ever.
 func TestListings_DoNotBelieveAnISRThatCannotShrink(t *testing.T) {
 	t.Parallel()
-	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 2}, serve.ConsolePages()...), t}
+	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 2}, pages.All()...), t}
 	p.run("cluster controllers --set 2").want(t, 0)
 	p.run("topic create orders -p 1 -r 2").want(t, 0)
 	b := p.Browser()

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/doctor"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/doctor"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -203,7 +203,7 @@ func (x *riskTrial) ask() risk.Report {
 	for _, topic := range x.plan.topics {
 		p := m.Topics[topic.name].Partitions[0]
 		seen.Partitions = append(seen.Partitions, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: topic.name},
-			Leader: kafka.BrokerID(p.Leader), Replicas: connect.BrokerIDs(p.Replicas), ISR: connect.BrokerIDs(p.ISR), MinISR: topic.minISR})
+			Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR), MinISR: topic.minISR})
 	}
 	return risk.Assess(doctor.Gather(x.t.Context(), x.c, &seen, m))
 }

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/cli/console/web"
+	"holdfast/internal/console/web"
 )
 
 var noticeFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)`)

@@ -58,7 +58,8 @@ func warnings(t *tree) (found []finding) {
 
 // goroutinePackages own goroutines as their job. Elsewhere they start in a file
 // named run.go.
-var goroutinePackages = []string{"server", "node", "datadir", "quorum", "cli", "cmd", "tests"}
+var goroutinePackages = []string{"server", "node", "datadir", "quorum", "cmd", "tests",
+	"cli", "console", "ops", "machine", "stage", "testbed", "load", "witness"}
 
 // checkGoroutines keeps the places few where goroutines begin, so that each has
 // an owner who stops it and waits.
@@ -78,10 +79,10 @@ func checkGoroutines(t *tree) (found []finding) {
 }
 
 // ofPages are the packages whose code the pages of the console run inside a broker. The frame catches its own panics.
-var ofPages = regexp.MustCompile(`/cli/(console/(overview|\w+pages)|lag|plan|scan|connect|transactions|cluster|doctor|topics|security)/`)
+var ofPages = regexp.MustCompile(`^internal/(console/(overview|\w+pages)|ops)/`)
 
 func uncaughtPanics(f *file) (found []finding) {
-	if !ofPages.MatchString(f.path) || path.Base(f.path) == "client_known.go" { // which reads a terminal user's files
+	if !ofPages.MatchString(f.path) || f.top() == "fanout" {
 		return nil
 	}
 	f.inspect(func(n ast.Node, within string) {

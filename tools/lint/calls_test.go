@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // ban is a call that has a better place or a replacement.
@@ -16,9 +17,9 @@ type ban struct {
 
 var bans = []ban{
 	{"time", clockCalls, []string{"clock", "tests"}, "use clock.Clock"},
-	{"os", nil, []string{"vfs", "vnet", "cli", "cmd", "tests"}, "use vfs.FS"},
+	{"os", nil, []string{"vfs", "vnet", "machine", "ackfile", "consoletest", "cli", "cmd", "tests"}, "use vfs.FS"},
 	{"net", []string{"Dial", "DialTimeout", "DialTCP", "DialUDP", "DialUnix", "DialIP", "Listen", "ListenTCP", "ListenPacket", "ListenUDP", "ListenUnix", "Pipe"},
-		[]string{"vnet", "cli", "cmd", "tests"}, "use vnet.Net"},
+		[]string{"vnet", "ops", "consoletest", "cli", "cmd", "tests"}, "use vnet.Net"},
 	{"fmt", []string{"Print", "Printf", "Println"}, []string{"cli", "cmd", "tests"}, "write to an io.Writer or to slog"},
 	{"context", []string{"Background", "TODO"}, nil, "pass the caller's context; only what may start goroutines begins one"},
 	{"sync/atomic", []string{"AddInt32", "AddInt64", "AddUint32", "AddUint64", "LoadInt32", "LoadInt64", "LoadUint32", "LoadUint64", "LoadPointer",
@@ -26,8 +27,36 @@ var bans = []ban{
 		nil, "use the typed atomics (atomic.Int64)"},
 }
 
+// terminalModules make flags, tables and prompts.
+var terminalModules = []string{"github.com/spf13/", "github.com/jedib0t/go-pretty/", "golang.org/x/term"}
+
+// checkTerminals keeps flags and terminals inside cli, whatever layers.txt allows: the rest also runs inside a broker.
+func checkTerminals(t *tree) (found []finding) {
+	const instead = "only cli knows flags and terminals; return a value, or take an io.Writer"
+	for _, f := range t.shipped() {
+		if f.isCommand() || f.isAmong("cli", "cmd", "tests", "tools") {
+			continue
+		}
+		imports := f.imports()
+		for _, spec := range f.ast.Imports {
+			importPath, _ := strconv.Unquote(spec.Path.Value)
+			if slices.ContainsFunc(terminalModules, func(prefix string) bool { return strings.HasPrefix(importPath, prefix) }) {
+				found = append(found, f.at(spec.Pos(), importPath, "import of %s: %s", importPath, instead))
+			}
+		}
+		f.inspect(func(n ast.Node, within string) {
+			if e, ok := n.(*ast.SelectorExpr); ok {
+				if from, name := member(imports, e); from == "os" && isOneOf(name, "Stdin", "Stdout", "Stderr", "Args") {
+					found = append(found, f.at(n.Pos(), within, "os.%s: %s", name, instead))
+				}
+			}
+		})
+	}
+	return found
+}
+
 // dialers may build a net.Dialer or a net.ListenConfig.
-var dialers = []string{"vnet", "cli", "tests"}
+var dialers = []string{"vnet", "machine", "ops", "cli", "tests"}
 
 // secretKeepers are the packages that compare passwords, keys and proofs, and secretBans are for them
 // alone.
@@ -48,7 +77,7 @@ var bannedImports = []ban{
 	{"io/ioutil", nil, nil, "use io, or vfs.FS"},
 	{"os/exec", nil, []string{"tests", "cli"}, "a broker runs no other program"},
 	{"math/rand", nil, nil, "use env.Rand"},
-	{"math/rand/v2", nil, []string{"env", "vfs", "vnet", "sim", "cli", "tests"}, "use env.Rand"},
+	{"math/rand/v2", nil, []string{"env", "vfs", "vnet", "sim", "load", "cli", "tests"}, "use env.Rand"},
 	{"crypto/rand", nil, []string{"env", "tests"}, "use env.Rand"},
 }
 

@@ -31,7 +31,7 @@
 //	counts_test.go     those numbers
 //	sleep_test.go      tests on the real clock wait for a condition
 //	docs_test.go       comments, names, links and formats
-//	map_test.go        ARCHITECTURE.md names every package, and only files that exist
+//	map_test.go        the list of packages names every package, and only files that exist
 //	filemap_test.go    maps like this one
 //	uses_test.go       functions that nothing calls
 //	named_test.go      tests that documents name, and those that guard docs/internals/rules.md

@@ -70,11 +70,11 @@ func (l layers) nameOf(pkg string) string {
 	return ""
 }
 
-// rightsOf lists the names under which a package may be allowed a call or a module. What cli may do, each package of
-// its folder may: together they are the command line.
+// rightsOf lists the names under which a package may be allowed a call or a module. What cli, console or ops may do,
+// each package of its folder may.
 func (l layers) rightsOf(pkg string) []string {
-	if folderOf(pkg) == "cli" {
-		return []string{l.nameOf(pkg), "cli"}
+	if folder := folderOf(pkg); isOneOf(folder, "cli", "console", "ops") {
+		return []string{l.nameOf(pkg), folder}
 	}
 	return []string{l.nameOf(pkg)}
 }

@@ -24,6 +24,7 @@ var rules = []rule{
 	{"known-names", checkKnownNames},
 	{"purity", checkPurity},
 	{"calls", checkCalls},
+	{"terminals", checkTerminals},
 	{"commands", checkCommands},
 	{"removals", checkRemovals},
 	{"planted", checkPlanted},

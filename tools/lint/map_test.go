@@ -7,20 +7,23 @@ import (
 )
 
 const (
-	houseMap  = "ARCHITECTURE.md"
+	houseMap  = "docs/internals/packages.md"
+	frontPage = "ARCHITECTURE.md"
 	pathsPage = "docs/internals/paths.md"
 )
 
 // pathSpan is a code span that may be a package, a folder or a file.
 var pathSpan = regexp.MustCompile("`([a-z0-9_/]+(?:\\.go|\\.txt)?)`")
 
-// checkHouseMap keeps ARCHITECTURE.md true: its tables name every package of layers.txt by its path, and each path in
-// them and in pathsPage exists. A file without a path is in the package that its row has named last. Each entry of internal/ says
+// checkHouseMap keeps the list of packages true: its tables name every package of layers.txt by its path, and each path in
+// them, in frontPage and in pathsPage exists. A file without a path is in the package that its row has named last. Each entry of internal/ says
 // what it is for.
 func checkHouseMap(t *tree) (found []finding) {
 	named, found := t.pathsOfPage(houseMap)
-	_, gone := t.pathsOfPage(pathsPage)
-	found = append(found, gone...)
+	for _, page := range []string{frontPage, pathsPage} {
+		_, gone := t.pathsOfPage(page)
+		found = append(found, gone...)
+	}
 	entries := map[string]bool{}
 	for _, name := range sortedKeys(t.layers.paths) {
 		pkg := t.layers.paths[name]

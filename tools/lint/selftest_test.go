@@ -58,6 +58,9 @@ func testOf(body string) string {
 
 var plants = map[string]planted{
 	"upward import":                 {checkLayers, "internal/log/a.go", `import "holdfast/internal/api"`, "log may not import api"},
+	"cobra below cli":               {checkTerminals, "internal/log/a.go", `import "github.com/spf13/cobra"`, "only cli knows"},
+	"stderr below cli":              {checkTerminals, "internal/log/a.go", `import "os"; var w = os.Stderr`, "os.Stderr"},
+	"stderr in cli":                 {checkTerminals, "internal/cli/a.go", `import "os"; var w = os.Stderr`, ""},
 	"downward import":               {checkLayers, "internal/log/a.go", `import "holdfast/internal/vfs"`, ""},
 	"import of a test's package":    {checkLayers, "internal/api/a.go", `import "holdfast/internal/log/logtest"`, "serves tests"},
 	"import below the own package":  {checkLayers, "internal/log/a.go", `import "holdfast/internal/log/index"`, ""},
@@ -82,7 +85,7 @@ var plants = map[string]planted{
 
 	"cli's folder: a call":      {checkCalls, "internal/cli/topics/a.go", `import "os"; var _, _ = os.Open("x")`, ""},
 	"cli's folder: a goroutine": {checkGoroutines, "internal/cli/topics/a.go", `func f() { all.Go(f) }`, ""},
-	"cli's folder: a panic":     {checkGoroutines, "internal/cli/topics/a.go", `func f() { go f() }`, "use fanout.Group"},
+	"a panic below a page":      {checkGoroutines, "internal/ops/lag/a.go", `func f() { go f() }`, "use fanout.Group"},
 	"cli's folder: a module":    {checkLayers, "internal/cli/topics/a.go", `import "example.com/flags"`, ""},
 	"cli's folder: an import":   {checkLayers, "internal/cli/topics/a.go", `import "holdfast/internal/cli"`, "may not import"},
 	"cli's module elsewhere":    {checkLayers, "internal/log/a.go", `import "example.com/flags"`, "only cli may use"},

@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/trial/load"
 )
 
 // stage is a fake cluster of three brokers with the topic orders.
@@ -162,7 +163,8 @@ func TestATopicThatHasTakenTheNameStays(t *testing.T) {
 	}
 	defer cl.Close()
 	adm := kadm.NewClient(cl)
-	with := &connect.App{App: &command.App{}, Client: cl}
+	with := connect.New(command.Program{})
+	with.Client = cl
 	ours := &topic{app: &app{App: with, topic: command.LoadTopic{New: "mine"}, partitions: 1}, adm: adm}
 	ours.app.Streams.Clock = clock.Real{}
 	if err := ours.create(t.Context()); err != nil {
@@ -190,9 +192,9 @@ func TestFailedWritesAreCounted(t *testing.T) {
 }
 
 func TestWritesWithoutAnAnswerFail(t *testing.T) {
-	r := result{figures: figures{Failed: 2, Unanswered: 2}}
-	if r.status() != command.ExitBad || !strings.Contains(r.text(), "FAILED: 2 writes were not acknowledged") {
-		t.Errorf("status %d\n%s", r.status(), r.text())
+	r := result{Figures: load.Figures{Failed: 2, Unanswered: 2}}
+	if statusOf[r.Outcome()] != command.ExitBad || !strings.Contains(r.text(), "FAILED: 2 writes were not acknowledged") {
+		t.Errorf("status %d\n%s", statusOf[r.Outcome()], r.text())
 	}
 }
 
@@ -202,7 +204,7 @@ func TestASecondCtrlCBlamesNobody(t *testing.T) {
 	s.ControlKey(int16(kmsg.InitProducerID), func(kmsg.Request) (kmsg.Response, error, bool) {
 		s.DropControl()
 		go func() {
-			for ; s.t.Context().Err() == nil; (clock.Real{}).Sleep(lookEvery) {
+			for ; s.t.Context().Err() == nil; (clock.Real{}).Sleep(load.LookEvery) {
 				select {
 				case s.interrupts <- os.Interrupt:
 				default:
@@ -238,30 +240,5 @@ func TestWrongFlags(t *testing.T) {
 		"--producers 1000 --record-size 1000000", "--acks 0", "-X acks=0", "--acks 2", "-z rar", "-p 0", "-r -2", "-s x", "--topic __x",
 		"--existing-topic=", "--existing-topic __consumer_offsets", "--existing-topic orders -p 3", "--existing-topic orders --keep"} {
 		s.bench(args, 2)
-	}
-}
-
-func TestMeaning(t *testing.T) {
-	for _, c := range []struct {
-		settings, acks string
-		replicas       int
-		stored, text   string
-	}{
-		{"durability=fsync min.insync.replicas=2", "all", 3, onDisk, "disk of every in-sync replica, at least 2 of 3"},
-		{"durability=fsync acks.policy=upgrade", "1", 3, onDisk, "every in-sync replica"},
-		{"durability=page-cache flush.messages=1", "all", 1, inMemory, "memory of the only replica"},
-		{"flush.messages=9223372036854775807", "1", 3, inMemory, "memory of the leader alone, if this is Apache Kafka"},
-		{"flush.messages=1", "all", 3, onDisk, "if this is Apache Kafka"},
-		{"durability=other flush.messages=1", "all", 3, unknown, "does not tell"},
-		{"", "all", 3, unknown, "does not tell"},
-	} {
-		settings := map[string]string{}
-		for word := range strings.FieldsSeq(c.settings) {
-			key, value, _ := strings.Cut(word, "=")
-			settings[key] = value
-		}
-		if got := meaningOf(settings, c.acks, c.replicas); got.Stored != c.stored || !strings.Contains(got.Text, c.text) {
-			t.Errorf("%+v: %+v", c, got)
-		}
 	}
 }

@@ -7,22 +7,4 @@
 //  2. At a fixed rate, a record's time counts from when it was due, however late it is sent.
 //  3. Status 0 means that every record that was sent was acknowledged, in the warm-up too.
 //  4. Memory does not grow with the duration or the rate.
-//
-// # Locks
-//
-// tally.mu is a leaf.
-//
-// # File map
-//
-//	bench.go      the flags
-//	run.go        the steps of a run, and the line on stderr
-//	topic.go      the topic, from its creation to its removal
-//	meaning.go    what an acknowledgement means on the cluster
-//	load.go       the clients, their start and their end
-//	producer.go   when a record is sent
-//	consumer.go   when it is read
-//	tally.go      what is counted, and for which part of the run
-//	histogram.go  percentiles
-//	report.go     the result as data, as text and as a status
-//	plot.go       bars in a terminal
 package bench

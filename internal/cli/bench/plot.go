@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"strings"
+
+	"holdfast/internal/trial/load"
 )
 
 // plotLines is the height of a plot. Each line has eight steps.
@@ -12,7 +14,7 @@ const plotLines = 4
 var eighths = []rune(" ▁▂▃▄▅▆▇█")
 
 // plot has a bar for each point, on an axis that begins at 0. Only 0 itself has no bar, so that a pause shows as a gap.
-func plot(title string, points []point, value func(point) float64) string {
+func plot(title string, points []load.Point, value func(load.Point) float64) string {
 	top := 0.0
 	for _, p := range points {
 		top = max(top, value(p))
@@ -22,7 +24,7 @@ func plot(title string, points []point, value func(point) float64) string {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%s\n", title)
-	for line, label := plotLines-1, number(top); line >= 0; line, label = line-1, "" {
+	for line, label := plotLines-1, load.Number(top); line >= 0; line, label = line-1, "" {
 		var bars []rune
 		for _, p := range points {
 			height := int(math.Ceil(value(p) / top * plotLines * 8))

@@ -10,7 +10,11 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/trial/load"
 )
 
 // A terminal has one line, which is drawn again and again. A log gets a new one now and then.
@@ -38,13 +42,13 @@ func (a *app) run(ctx context.Context) (err error) {
 	if err := t.await(running); err != nil {
 		return connect.Explain(c.Brokers, err)
 	}
-	meaning := meaningOf(t.settings(running), a.plan.acks, t.replicas)
-	l, err := startLoad(ctx, a.plan, a.Streams.Clock, c.Options(), t)
+	meaning := load.MeaningOf(t.settings(running), a.plan.Acks, t.replicas)
+	l, err := load.StartLoad(ctx, a.plan, a.Streams.Clock, c.Options(), load.Topic{Name: t.name, Ends: t.ends})
 	if err != nil {
 		return err
 	}
-	a.Talk("writing to %s on %s: %s of warm-up, then %s", command.Clean(t.name), a.Target, a.plan.warmUp, a.plan.duration)
-	a.watch(running, l.tally)
+	a.Talk("writing to %s on %s: %s of warm-up, then %s", display.Clean(t.name), a.Target, a.plan.WarmUp, a.plan.Duration)
+	a.watch(running, l.Tally)
 	interrupted := running.Err() != nil
 	if interrupted {
 		a.Talk("interrupted; waiting for the last answers. Ctrl-C again does not wait")
@@ -52,13 +56,13 @@ func (a *app) run(ctx context.Context) (err error) {
 	done()
 	ending, done := a.Interruptible(ctx)
 	defer done()
-	slow := a.Streams.Clock.AfterFunc(connect.Patience, func() { a.Talk("waiting for the last answers, for up to %s", a.plan.wait) })
-	l.stop(ending)
+	slow := a.Streams.Clock.AfterFunc(ops.Patience, func() { a.Talk("waiting for the last answers, for up to %s", a.plan.Wait) })
+	l.Stop(ending)
 	slow.Stop()
-	if err := l.tally.refusal(); err != nil {
+	if err := l.Tally.Refusal(); err != nil {
 		return explainRefusal(err)
 	}
-	r := result{Load: describe(a.plan, t), Meaning: meaning, Interrupted: interrupted, figures: l.tally.figures()}
+	r := result{Load: describe(a.plan, t), Meaning: meaning, Interrupted: interrupted, Figures: l.Tally.Figures()}
 	if ending.Err() != nil { // these say nothing about the cluster
 		r.Failed, r.Abandoned, r.Unanswered = r.Failed-r.Unanswered, r.Unanswered, 0
 	}
@@ -70,32 +74,32 @@ func (a *app) first(err, later error) error {
 	if err != nil && later != nil {
 		command.Report(a.Streams, later)
 	}
-	return command.CmpOr(err, later)
+	return display.CmpOr(err, later)
 }
 
 func explainRefusal(err error) error {
 	err = fmt.Errorf("the cluster refuses the first records: %w", err)
 	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
-		return command.WithFix(err, "Lower --record-size or --batch-size, or raise the topic's limit with --set max.message.bytes=BYTES.")
+		return failure.WithFix(err, "Lower --record-size or --batch-size, or raise the topic's limit with --set max.message.bytes=BYTES.")
 	}
-	return command.WithFix(err, "bench needs the right to write to its topic, which must take records without a key. "+
+	return failure.WithFix(err, "bench needs the right to write to its topic, which must take records without a key. "+
 		"For a cluster without idempotent producers, add --no-idempotence.")
 }
 
 // watch shows the progress until the time is over, Ctrl-C comes, or the cluster refuses the load.
-func (a *app) watch(ctx context.Context, t *tally) {
+func (a *app) watch(ctx context.Context, t *load.Tally) {
 	show, every := func(text string) { a.Talk("%s", text) }, logEvery
 	if a.Streams.ErrTTY {
 		show, every = a.draw, drawEvery
 		defer a.draw("")
 	}
-	end := a.plan.warmUp + a.plan.duration
-	for clock.Wait(ctx, a.Streams.Clock, min(every, end-t.now()), t.refused) && t.now() < end && t.refusal() == nil {
-		step, now, c := "measuring", t.now(), t.counts()
-		if now < a.plan.warmUp {
+	end := a.plan.WarmUp + a.plan.Duration
+	for clock.Wait(ctx, a.Streams.Clock, min(every, end-t.Now()), t.Refused) && t.Now() < end && t.Refusal() == nil {
+		step, now, c := "measuring", t.Now(), t.Counts()
+		if now < a.plan.WarmUp {
 			step = "warming up"
 		}
-		show(fmt.Sprintf("%s of %s, %s: acknowledged %d, failed %d", now.Truncate(time.Second), end, step, c.acked, c.failed))
+		show(fmt.Sprintf("%s of %s, %s: acknowledged %d, failed %d", now.Truncate(time.Second), end, step, c.Acked, c.Failed))
 	}
 }
 

@@ -13,9 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/trial/load"
 )
 
 // topic is what a run writes to.
@@ -33,7 +36,7 @@ func (t *topic) create(ctx context.Context) error {
 	a := t.app
 	began := a.Streams.Clock.Now().UTC().Format("20060102-150405")
 	t.name = cmp.Or(a.topic.New, fmt.Sprintf("holdfast-bench-%s-%06x", began, rand.IntN(1<<24)))
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connect.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.AnswerMax)
 	defer cancel()
 	m, err := t.adm.BrokerMetadata(ctx)
 	if err != nil {
@@ -45,13 +48,13 @@ func (t *topic) create(ctx context.Context) error {
 	answer, err := t.adm.CreateTopic(ctx, a.partitions, cmp.Or(a.replicas, int16(min(3, len(m.Brokers)))), a.topicSettings(), t.name)
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists):
-		return command.WithFix(fmt.Errorf("topic %s exists already, and bench writes only to a topic of its own", t.name),
+		return failure.WithFix(fmt.Errorf("topic %s exists already, and bench writes only to a topic of its own", t.name),
 			"Choose another name. If its consumers may get test records: `%s`.", shell.Holdfast("bench").With("--existing-topic", t.name))
 	case answer.Err != nil && !errors.Is(err, kerr.RequestTimedOut):
-		return command.WithFix(fmt.Errorf("create topic %s: %s", t.name, command.Detailed(err, answer.ErrMessage)),
+		return failure.WithFix(fmt.Errorf("create topic %s: %s", t.name, display.Detailed(err, answer.ErrMessage)),
 			"-p, -r and --set change what is asked for. --existing-topic takes a topic that was created for you.")
 	case err != nil:
-		return command.WithFix(fmt.Errorf("create topic %s: %w", t.name, err),
+		return failure.WithFix(fmt.Errorf("create topic %s: %w", t.name, err),
 			"It may have been created all the same. If it is new and empty, `%s` removes it.", t.removal())
 	}
 	t.id = answer.ID
@@ -70,7 +73,7 @@ func (a *app) topicSettings() map[string]*string {
 
 // await returns when the leader of every partition answers, so that no election is measured.
 func (t *topic) await(ctx context.Context) error {
-	waiting, cancel := clock.Within(ctx, t.app.Streams.Clock, t.app.plan.wait)
+	waiting, cancel := clock.Within(ctx, t.app.Streams.Clock, t.app.plan.Wait)
 	defer cancel()
 	for {
 		err := t.look(waiting)
@@ -83,8 +86,8 @@ func (t *topic) await(ctx context.Context) error {
 			return nil
 		case refused || t.app.topic.Existing != "" && errors.Is(err, kerr.UnknownTopicOrPartition):
 			return fmt.Errorf("topic %s: %w", t.name, err)
-		case !clock.Wait(waiting, t.app.Streams.Clock, connect.HealthEvery, nil) && ctx.Err() == nil:
-			return command.WithFix(fmt.Errorf("the leaders of topic %s have not answered within %s: %w", t.name, t.app.plan.wait, err),
+		case !clock.Wait(waiting, t.app.Streams.Clock, ops.HealthEvery, nil) && ctx.Err() == nil:
+			return failure.WithFix(fmt.Errorf("the leaders of topic %s have not answered within %s: %w", t.name, t.app.plan.Wait, err),
 				"Every broker must be reachable from here, at the address that it advertises. --wait gives them more time.")
 		}
 	}
@@ -100,7 +103,7 @@ func (t *topic) look(ctx context.Context) error {
 	if err := cmp.Or(err, ends.Error()); err != nil {
 		return err
 	}
-	t.replicas, t.ends = connect.ArrivalsIn(ctx, t.app.Client, about).Factor(about), map[int32]int64{}
+	t.replicas, t.ends = ops.ArrivalsIn(ctx, t.app.Client, about).Factor(about), map[int32]int64{}
 	for partition, end := range ends[t.name] {
 		t.ends[partition] = end.Offset
 	}
@@ -112,10 +115,10 @@ func (t *topic) look(ctx context.Context) error {
 
 // settings are those that say what an acknowledgement means; none where the cluster does not tell them.
 func (t *topic) settings(ctx context.Context) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, connect.DialMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
 	defer cancel()
 	values := map[string]string{}
-	for _, said := range connect.TopicSettings(ctx, t.app.Client, []string{t.name}, meaningKeys...) {
+	for _, said := range ops.TopicSettings(ctx, t.app.Client, []string{t.name}, load.MeaningKeys...) {
 		for _, c := range said.Configs {
 			values[c.Key] = c.MaybeValue()
 		}
@@ -129,12 +132,12 @@ func (t *topic) leave(ctx context.Context) error {
 		t.app.Talk("to clean up: %s", t.removal())
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connect.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.AnswerMax)
 	defer cancel()
 	if err := t.remove(ctx); err != nil {
-		return command.WithFix(fmt.Errorf("delete topic %s, which bench has created: %w", t.name, err), "`%s` removes it.", t.removal())
+		return failure.WithFix(fmt.Errorf("delete topic %s, which bench has created: %w", t.name, err), "`%s` removes it.", t.removal())
 	}
-	t.app.Talk("deleted topic %s", command.Clean(t.name))
+	t.app.Talk("deleted topic %s", display.Clean(t.name))
 	return nil
 }
 
@@ -145,7 +148,7 @@ func (t *topic) remove(ctx context.Context) error {
 	if t.id == (kadm.TopicID{}) {
 		request.Topics[0].Topic, request.TopicNames = &t.name, []string{t.name}
 	}
-	connect.KeepNothing(request)
+	ops.KeepNothing(request)
 	answer, err := request.RequestWith(ctx, t.app.Client)
 	if err != nil {
 		return err
@@ -157,7 +160,7 @@ func (t *topic) remove(ctx context.Context) error {
 	if err == nil || errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil
 	}
-	return errors.New(command.Detailed(err, command.Deref(answer.Topics[0].ErrorMessage)))
+	return errors.New(display.Detailed(err, display.Deref(answer.Topics[0].ErrorMessage)))
 }
 
 // removal is the command that deletes the topic. The flags of a login are left out: they may have a password.

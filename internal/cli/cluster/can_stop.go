@@ -12,8 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -38,7 +40,7 @@ func canStopCommand(a *app) *cobra.Command {
 			"  holdfast cluster can-stop 2 -O json",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if wait < 0 {
-				return command.Usagef("--wait %s: expected a duration such as 30s", wait)
+				return failure.Usagef("--wait %s: expected a duration such as 30s", wait)
 			}
 			ids, err := membersNamed(args)
 			if err != nil {
@@ -57,7 +59,7 @@ func membersNamed(args []string) (ids []kafka.BrokerID, err error) {
 	for word := range strings.SplitSeq(strings.Join(args, ","), ",") {
 		id, err := strconv.ParseInt(word, 10, 32)
 		if err != nil || id < 0 {
-			return nil, command.Usagef("%q is not a broker id; `holdfast cluster info` lists the brokers", command.Clean(word))
+			return nil, failure.Usagef("%q is not a broker id; `holdfast cluster info` lists the brokers", display.Clean(word))
 		}
 		ids = append(ids, kafka.BrokerID(id))
 	}
@@ -99,14 +101,14 @@ func (q stopQuestion) ask(ctx context.Context, adm *kadm.Client, wait time.Durat
 		if err == nil {
 			v := seen.CanStop(q.ids)
 			if !seen.Foreign && len(v.Strangers) > 0 && len(seen.Unanswered) == 0 {
-				return command.WithFix(fmt.Errorf("the cluster at %s has no member with the id %s", q.Target, idsText(v.Strangers)),
+				return failure.WithFix(fmt.Errorf("the cluster at %s has no member with the id %s", q.Target, idsText(v.Strangers)),
 					"`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers.")
 			}
 			if over || seen.Foreign || v.Worst() == verdict.Warning {
 				return q.answer(v)
 			}
 		}
-		if !clock.Wait(ctx, q.Streams.Clock, connect.HealthEvery, nil) {
+		if !clock.Wait(ctx, q.Streams.Clock, ops.HealthEvery, nil) {
 			return ctx.Err()
 		}
 	}
@@ -119,7 +121,7 @@ func (q stopQuestion) look(ctx context.Context, adm *kadm.Client) (*verdict.Clus
 		return nil, err
 	}
 	addReplicas(ctx, &s.Cluster, s.Doors(), q.ids)
-	deleted, _ := connect.ReplicaStatuses(ctx, s.Doors(), []string{admin.DeletedTopics}) // they are never an obstacle
+	deleted, _ := ops.ReplicaStatuses(ctx, s.Doors(), []string{admin.DeletedTopics}) // they are never an obstacle
 	s.Partitions = append(s.Partitions, deletedPartitions(deleted)...)
 	return &s.Cluster, ctx.Err()
 }

@@ -7,16 +7,16 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
 // addReplicas asks the brokers how their replicas are. Those that are to stop need not answer.
-func addReplicas(ctx context.Context, c *verdict.Cluster, doors []connect.Door, stopping []kafka.BrokerID) {
-	replicas, silent := connect.ReplicaStatuses(ctx, doors, nil)
+func addReplicas(ctx context.Context, c *verdict.Cluster, doors []ops.Door, stopping []kafka.BrokerID) {
+	replicas, silent := ops.ReplicaStatuses(ctx, doors, nil)
 	for _, b := range c.Brokers {
 		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced && !slices.Contains(stopping, b.ID) {
 			c.Unanswered = append(c.Unanswered, fmt.Sprintf("broker %d has not said how its replicas are: %s", b.ID, why))
@@ -39,7 +39,7 @@ func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionSt
 	}
 	for id, list := range said {
 		for _, x := range list {
-			key := kafka.TopicPartition{Topic: command.Clean(x.Topic), Partition: x.Index}
+			key := kafka.TopicPartition{Topic: display.Clean(x.Topic), Partition: x.Index}
 			faults[replica{key, kafka.BrokerID(id)}] = x.Fault
 			p, known := all[key]
 			if !known {

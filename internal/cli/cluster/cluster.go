@@ -18,6 +18,9 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 func (a *app) clusterCommand() *cobra.Command {
@@ -42,7 +45,7 @@ func (a *app) clusterUnregisterCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {
-				return command.Usagef("%q is not a broker id; `holdfast cluster health` names the brokers that are down", command.Clean(args[0]))
+				return failure.Usagef("%q is not a broker id; `holdfast cluster health` names the brokers that are down", display.Clean(args[0]))
 			}
 			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.unregister(ctx, int32(id)) })
 		})}
@@ -58,7 +61,7 @@ func (a *app) unregister(ctx context.Context, id int32) error {
 		return err
 	}
 	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
-		return fmt.Errorf("unregister %d: %s", id, command.Detailed(err, command.Deref(answer.ErrorMessage)))
+		return fmt.Errorf("unregister %d: %s", id, display.Detailed(err, display.Deref(answer.ErrorMessage)))
 	}
 	a.Talk("removed broker %d from the cluster at %s", id, a.Target)
 	return nil
@@ -100,7 +103,7 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 		}
 	}
 	add := func(id int32, host string, port int32, rack *string, fenced bool) {
-		info.Brokers = append(info.Brokers, clusterBroker{ID: id, Host: host, Port: port, Rack: command.Deref(rack),
+		info.Brokers = append(info.Brokers, clusterBroker{ID: id, Host: host, Port: port, Rack: display.Deref(rack),
 			Controller: id == info.Controller && !fenced, Fenced: fenced})
 	}
 	for _, b := range m.Brokers {
@@ -114,7 +117,7 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 	slices.SortFunc(info.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
 	addStages(ctx, a, info.Brokers)
 	condition := connect.AskCondition(ctx, a.App.App)
-	info.count(m.Topics, condition.Absent, sync.OnceValue(func() connect.Arrivals { return connect.AskArrivals(ctx, a.Client) }))
+	info.count(m.Topics, condition.Absent, sync.OnceValue(func() ops.Arrivals { return ops.AskArrivals(ctx, a.Client) }))
 	defer condition.Tell(a.App.App)
 	return a.Print(command.Listing{Value: info, Text: func(bool) error {
 		fmt.Fprintf(a.Streams.Out, "Cluster:           %s\nTopics:            %d\nPartitions:        %d\nLeaderless:        %d\nUnder-replicated:  %d\n\n",
@@ -143,9 +146,9 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 
 // addStages marks the brokers that are being emptied, are demoted or hang.
 func addStages(ctx context.Context, a *app, brokers []clusterBroker) {
-	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
-	members, _ := connect.Members(ctx, a.App.App) // older brokers and those of another make have no stages
+	members, _ := ops.Members(ctx, a.Conn) // older brokers and those of another make have no stages
 	for _, m := range members {
 		at := slices.IndexFunc(brokers, func(b clusterBroker) bool { return b.ID == int32(m.ID) })
 		if at >= 0 {
@@ -158,7 +161,7 @@ func addStages(ctx context.Context, a *app, brokers []clusterBroker) {
 }
 
 // count adds the topics. It asks for the arrivals only if a replica is not in sync.
-func (info *clusterInfo) count(all kadm.TopicDetails, absent verdict.Absent, arrivals func() connect.Arrivals) {
+func (info *clusterInfo) count(all kadm.TopicDetails, absent verdict.Absent, arrivals func() ops.Arrivals) {
 	for _, t := range all {
 		info.Topics++
 		for _, p := range t.Partitions {

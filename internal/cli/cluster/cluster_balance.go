@@ -11,6 +11,9 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -45,7 +48,7 @@ func (o *balance) run(ctx context.Context, _ *kadm.Client) error {
 		return o.stop(ctx)
 	}
 	begun, err := o.begin(ctx)
-	f, isFailure := errors.AsType[*command.Failure](err)
+	f, isFailure := errors.AsType[*failure.Failure](err)
 	isMistyped := isFailure && f.Code == command.ExitUsage
 	if err != nil && o.ifPossible && ctx.Err() == nil && !isMistyped {
 		o.Talk("warning: no balance has begun: %v. Run `holdfast cluster balance` later", err)
@@ -93,7 +96,7 @@ func (o *balance) begin(ctx context.Context) (begun bool, err error) {
 
 // expected counts the brokers that are up.
 func (o *balance) expected(ctx context.Context) (connect.Progress, error) {
-	s, err := connect.Moves(ctx, o.App.App, "")
+	s, err := ops.Moves(ctx, o.Conn, "")
 	up := 0
 	for _, b := range s.Brokers {
 		if b.State == stateUp {
@@ -107,7 +110,7 @@ func (o *balance) expected(ctx context.Context) (connect.Progress, error) {
 }
 
 func (o *balance) look(ctx context.Context) (connect.Progress, error) {
-	s, err := connect.Moves(ctx, o.App.App, "")
+	s, err := ops.Moves(ctx, o.Conn, "")
 	switch {
 	case err != nil:
 		return connect.Progress{}, err
@@ -127,7 +130,7 @@ func (o *balance) warnOfCrowded(s planner.Status) {
 		}
 		where := ""
 		if b.Rack != "" {
-			where = " in rack " + command.Clean(b.Rack) + ", because partitions keep their racks"
+			where = " in rack " + display.Clean(b.Rack) + ", because partitions keep their racks"
 		}
 		o.Talk("warning: the disk of broker %d is still %d%% full. Enlarge it, or add a broker%s", b.ID, b.DiskPercent, where)
 	}

@@ -11,9 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 func (a *app) clusterConfigCommand() *cobra.Command {
@@ -54,7 +56,7 @@ func (a *app) clusterConfigGetCommand() *cobra.Command {
 }
 
 func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []string) error {
-	brokers, err := connect.ListBrokers(ctx, a.Client)
+	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return err
 	}
@@ -65,7 +67,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 	list, answered := []brokerSetting{}, 0
 	for _, b := range brokers.NodeIDs() {
 		resource, err := all.On(fmt.Sprint(b), nil)
-		if err = command.CmpOr(err, resource.Err); err != nil {
+		if err = display.CmpOr(err, resource.Err); err != nil {
 			a.Talk("warning: no answer from broker %d: %v", b, err)
 			continue
 		}
@@ -76,7 +78,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 			}
 			source, inForce := sourceName(c.Source), inForceOf(c.Key, resource.Configs)
 			same := slices.IndexFunc(list, func(s brokerSetting) bool {
-				return s.Key == c.Key && s.Source == source && command.Deref(s.Value) == command.Deref(c.Value) && s.InForce.Value == inForce.Value
+				return s.Key == c.Key && s.Source == source && display.Deref(s.Value) == display.Deref(c.Value) && s.InForce.Value == inForce.Value
 			})
 			if same < 0 {
 				same, list = len(list), append(list, brokerSetting{Key: c.Key, Value: c.Value, Source: source, InForce: inForce})
@@ -112,7 +114,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 			if len(s.Broker) < answered {
 				who = topics.IDs(s.Broker)
 			}
-			grid = append(grid, []any{s.Key, command.Clean(command.Dash(command.Deref(s.Value))), s.Source, who, s.InForce.String()}[:len(header)])
+			grid = append(grid, []any{s.Key, display.Clean(display.Dash(display.Deref(s.Value))), s.Source, who, s.InForce.String()}[:len(header)])
 		}
 		return a.Grid(header, grid)
 	}})
@@ -121,12 +123,12 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 // notListed is the error for a setting that no broker has told.
 func notListed(key string) error {
 	if why := config.NotOfRunningBrokers(key); why != "" {
-		return fmt.Errorf("the brokers do not list %s: %s", command.Clean(key), why)
+		return fmt.Errorf("the brokers do not list %s: %s", display.Clean(key), why)
 	}
 	if k, known := config.BrokerKey(key); known && k.Deprecated {
 		return fmt.Errorf("no broker has set %s, which is deprecated", k.Name)
 	}
-	return command.WithFix(fmt.Errorf("the brokers have no setting %s", command.Clean(key)), "`holdfast config keys` lists every setting.")
+	return failure.WithFix(fmt.Errorf("the brokers have no setting %s", display.Clean(key)), "`holdfast config keys` lists every setting.")
 }
 
 func (a *app) clusterConfigSetCommand() *cobra.Command {
@@ -139,7 +141,7 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			changes, err := topics.TopicAlter{Set: args, Del: del}.Changes()
 			if err != nil {
-				return command.Usagef("expected KEY=VALUE, such as max.connections=500, or --delete KEY")
+				return failure.Usagef("expected KEY=VALUE, such as max.connections=500, or --delete KEY")
 			}
 			ask := a.Ask
 			if a.Streams.InTTY { // a person may take longer than a broker
@@ -166,7 +168,7 @@ type configSet struct {
 func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, o configSet) error {
 	brokers, yes := o.brokers, o.yes || o.dryRun
 	if len(brokers) > 0 {
-		known, err := connect.ListBrokers(ctx, a.Client)
+		known, err := ops.ListBrokers(ctx, a.Client)
 		if err != nil {
 			return err
 		}
@@ -192,7 +194,7 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 	}
 	for _, r := range answers {
 		if r.Err != nil {
-			return adviseDynamic(fmt.Errorf("%s", command.Detailed(r.Err, r.ErrMessage)), changes)
+			return adviseDynamic(fmt.Errorf("%s", display.Detailed(r.Err, r.ErrMessage)), changes)
 		}
 	}
 	where := "on " + a.Target
@@ -204,11 +206,11 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 		case o.dryRun && c.Op == kadm.DeleteConfig:
 			a.Talk("%s: the value would be removed %s; nothing was changed", c.Name, where)
 		case o.dryRun:
-			a.Talk("%s=%s would be set %s; nothing was changed", c.Name, command.Clean(*c.Value), where)
+			a.Talk("%s=%s would be set %s; nothing was changed", c.Name, display.Clean(*c.Value), where)
 		case c.Op == kadm.DeleteConfig:
 			a.Talk("%s: the value was removed %s", c.Name, where)
 		default:
-			a.Talk("%s=%s %s", c.Name, command.Clean(*c.Value), where)
+			a.Talk("%s=%s %s", c.Name, display.Clean(*c.Value), where)
 		}
 	}
 	warnOfIgnored(a, changes)

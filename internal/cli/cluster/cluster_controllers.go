@@ -12,8 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 )
 
@@ -59,7 +61,7 @@ func parseVoters(text string) (ids []int32, err error) {
 	for item := range strings.SplitSeq(text, ",") {
 		id, err := strconv.ParseInt(strings.TrimSpace(item), 10, 32)
 		if err != nil || id < 0 {
-			return nil, command.Usagef("--set %s: expected ids such as 1,2,3, or auto", command.Clean(text))
+			return nil, failure.Usagef("--set %s: expected ids such as 1,2,3, or auto", display.Clean(text))
 		}
 		ids = append(ids, int32(id))
 	}
@@ -97,7 +99,7 @@ func (a *app) listControllers(ctx context.Context, _ *kadm.Client) error {
 // setControllers names the voters, and waits until they are; none: the cluster chooses.
 func (a *app) setControllers(ctx context.Context, adm *kadm.Client, voters []int32, wait time.Duration) error {
 	if len(voters) == 1 {
-		if brokers, err := connect.ListBrokers(ctx, a.Client); err == nil && len(brokers) > 1 {
+		if brokers, err := ops.ListBrokers(ctx, a.Client); err == nil && len(brokers) > 1 {
 			a.Talk("warning: --set %d: while %d is down there is no controller, and soon all writes wait; losing its disk loses the metadata of all topics", voters[0], voters[0])
 		}
 	}
@@ -121,7 +123,7 @@ func nameVoters(ctx context.Context, adm *kadm.Client, voters []int32) error {
 	}
 	for _, r := range answers {
 		if r.Err != nil {
-			return &connect.Answered{Err: r.Err, Message: r.ErrMessage}
+			return &ops.Answered{Err: r.Err, Message: r.ErrMessage}
 		}
 	}
 	return nil
@@ -150,7 +152,7 @@ func (a *app) chooseVoters(ctx context.Context, adm *kadm.Client, voters []int32
 		if a.Streams.Clock.Since(began) > wait {
 			return fmt.Errorf("the choice is stored, but after %s the voters are still %s, not %s: a new voter must be running and catch up first", wait, topics.IDs(have), topics.IDs(voters))
 		}
-		if !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+		if !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
 			return ctx.Err()
 		}
 	}

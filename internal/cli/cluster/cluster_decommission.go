@@ -15,6 +15,8 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -134,12 +136,12 @@ func (o *decommission) begin(ctx context.Context, adm *kadm.Client, now leavers)
 	}
 	err = o.insist(ctx, func(ctx context.Context) error {
 		err := nameVoters(ctx, adm, voters)
-		if _, answered := errors.AsType[*connect.Answered](err); answered && !kerr.IsRetriable(err) {
+		if _, answered := errors.AsType[*ops.Answered](err); answered && !kerr.IsRetriable(err) {
 			return final(err)
 		}
 		return err
 	})
-	return true, command.WithFix(err, "The replicas move, but the votes stay. Run the command again.")
+	return true, failure.WithFix(err, "The replicas move, but the votes stay. Run the command again.")
 }
 
 func (o *decommission) question() string {
@@ -148,13 +150,13 @@ func (o *decommission) question() string {
 
 // survey describes the cluster. Whatever is not known for certain is an error.
 func (o *decommission) survey(ctx context.Context, adm *kadm.Client) (l leavers, err error) {
-	if l.members, err = connect.Members(ctx, o.App.App); err != nil {
+	if l.members, err = ops.Members(ctx, o.Conn); err != nil {
 		return l, err
 	}
 	if l.voters, l.named, err = o.votes(ctx, adm); err != nil {
 		return l, err
 	}
-	l.status, err = connect.Moves(ctx, o.App.App, "")
+	l.status, err = ops.Moves(ctx, o.Conn, "")
 	return l, err
 }
 
@@ -191,7 +193,7 @@ func (o *decommission) runOlder(ctx context.Context, adm *kadm.Client) error {
 			"--cancel` ends the moves of a topic", meta.LevelMoves)
 		return nil
 	case o.detach:
-		return command.Usagef("--detach: below feature level %d the command does the work itself, and has to wait for it", meta.LevelMoves)
+		return failure.Usagef("--detach: below feature level %d the command does the work itself, and has to wait for it", meta.LevelMoves)
 	}
 	older, d := &olderDecommission{app: o.app, leaving: o.ids, remove: o.remove}, departure{}
 	if err := o.insist(ctx, func(ctx context.Context) (err error) {

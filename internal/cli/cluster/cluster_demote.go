@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/ops"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 )
@@ -47,7 +47,7 @@ func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Co
 			return err
 		}
 		return o.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
-			members, _ := connect.Members(ctx, a.App.App) // only for advice: the controller decides
+			members, _ := ops.Members(ctx, a.Conn) // only for advice: the controller decides
 			if at := slices.IndexFunc(members, isBeforeDemotion); at >= 0 {
 				return o.refused(fmt.Sprintf("broker %d runs an older version: upgrade all brokers, then run `holdfast cluster upgrade`",
 					members[at].ID))

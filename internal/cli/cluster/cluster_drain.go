@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/ops"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/wire"
 )
@@ -78,7 +79,7 @@ func (o *drain) run(ctx context.Context, _ *kadm.Client) error {
 }
 
 func (o *drain) look(ctx context.Context) (connect.Progress, error) {
-	s, err := connect.Moves(ctx, o.App.App, "")
+	s, err := ops.Moves(ctx, o.Conn, "")
 	if err != nil {
 		return connect.Progress{}, err
 	}

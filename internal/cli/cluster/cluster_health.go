@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,30 +12,11 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/topics"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
 )
-
-// Health is the verdict over a cluster.
-type Health struct {
-	Healthy  bool     `json:"healthy"`
-	Reasons  []string `json:"reasons"`  // why not; empty where it is
-	Warnings []string `json:"warnings"` // what does not stop anything yet, or could not be asked
-	Brokers  int      `json:"brokers"`
-	Topics   int      `json:"topics"`
-	// Partitions of all topics, those without a leader, those that refuse writes,
-	// those with a replica that is not in sync.
-	Partitions      int `json:"partitions"`
-	Leaderless      int `json:"leaderless_partitions"`
-	Refusing        int `json:"refusing_partitions"`
-	UnderReplicated int `json:"under_replicated_partitions"`
-	// Seen and Metadata are what the verdict goes by.
-	Seen     *verdict.Cluster `json:"-"`
-	Metadata kadm.Metadata    `json:"-"`
-	// mayPass: what was found may come from answers of different moments.
-	mayPass bool
-}
 
 const healthLong = `Check every broker, controller and partition. The exit status is 0 if all is well, 10 if there
 is a problem (each is printed), and 1 if no broker could be asked.
@@ -66,14 +46,14 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 		Example: "  holdfast cluster health\n  holdfast cluster health --wait 30s && next-step\n  holdfast cluster health -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			if wait < 0 {
-				return command.Usagef("--wait %s: expected a duration such as 30s", wait)
+				return failure.Usagef("--wait %s: expected a duration such as 30s", wait)
 			}
 			if watch {
 				return a.Watch(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.clusterHealth(ctx, adm, 0) })
 			}
 			err := a.askWithin(cmd, wait, a.clusterHealth)
 			if hanging, is := errors.AsType[*connect.HangingError](err); is {
-				h := Health{Reasons: hanging.Reasons,
+				h := health.Health{Reasons: hanging.Reasons,
 					Warnings: []string{"the rest of the cluster was not seen: name another broker with -b"}}
 				return cmp.Or(a.printHealth(h), command.Exit(command.ExitBad))
 			}
@@ -87,13 +67,10 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 	return cmd
 }
 
-// refusalLooks is how often partitions are looked at again that seem to refuse writes.
-const refusalLooks = 3
-
 func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
 	began := a.Streams.Clock.Now()
 	for {
-		h, err := Judge(ctx, a.App.App, adm)
+		h, err := health.Judge(ctx, a.Conn, adm)
 		if err != nil && (isDenied(err) || a.Streams.Clock.Since(began) >= wait) {
 			return err
 		}
@@ -107,46 +84,13 @@ func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Dur
 			}
 			return nil
 		}
-		if !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+		if !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
 			return ctx.Err()
 		}
 	}
 }
 
-// Judge is the verdict of cluster health, without its warning about feature levels.
-func Judge(ctx context.Context, with *connect.App, adm *kadm.Client) (Health, error) {
-	a := &app{App: &topics.App{App: with}}
-	h, err := a.judge(ctx, adm)
-	for look := 0; look < refusalLooks && err == nil && h.mayPass && clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil); look++ {
-		// The in-sync sets are older than the settings, or of a broker that learns later, or a topic has just been deleted.
-		h, err = a.judge(ctx, adm)
-	}
-	return h, err
-}
-
-// judge asks everybody once.
-func (a *app) judge(ctx context.Context, adm *kadm.Client) (Health, error) {
-	s, m, err := a.Survey(ctx, adm)
-	if err != nil {
-		return Health{}, err
-	}
-	v := s.Judge()
-	v.Reasons = append(v.Reasons, a.stalls(ctx, adm, s.Brokers)...)
-	if v.Well() { // else a broker that is down has its own line
-		for _, address := range s.StillSilent() {
-			v.Reasons = append(v.Reasons, verdict.Reason{Severity: verdict.Problem, Text: "nothing answers at " + command.Clean(address) +
-				", although all brokers are up: its listener or its broker is gone, and clients that know only this address are cut off"})
-		}
-	}
-	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
-		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
-		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated, Seen: &s.Cluster, Metadata: m,
-		mayPass: v.Refusing > 0 || s.HasNewcomer() || s.Shifted ||
-			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
-	}, nil
-}
-
-func (a *app) printHealth(h Health) error {
+func (a *app) printHealth(h health.Health) error {
 	return a.Print(command.Listing{Value: h, Text: func(bool) error {
 		out := a.Streams.Out
 		verdict := "healthy"

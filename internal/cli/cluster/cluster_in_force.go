@@ -9,9 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 // valueInForce is the default that topics without a value of their own go by.
@@ -55,7 +56,7 @@ func inForceOf(name string, configs []kadm.Config) valueInForce {
 			if layers[s.Source] == nil {
 				layers[s.Source] = map[string]string{}
 			}
-			layers[s.Source][s.Key] = command.Deref(s.Value)
+			layers[s.Source][s.Key] = display.Deref(s.Value)
 		}
 	}
 	for _, source := range []kmsg.ConfigSource{kmsg.ConfigSourceDynamicBrokerConfig, kmsg.ConfigSourceDynamicDefaultBrokerConfig,
@@ -68,7 +69,7 @@ func inForceOf(name string, configs []kadm.Config) valueInForce {
 }
 
 func agreedValue(key string, s kadm.ConfigSynonym) valueInForce {
-	v := valueInForce{Key: key, Value: command.Deref(s.Value), Source: sourceAgreed}
+	v := valueInForce{Key: key, Value: display.Deref(s.Value), Source: sourceAgreed}
 	if s.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig {
 		v.Source = sourceName(s.Source)
 	}
@@ -103,7 +104,7 @@ func (v valueInForce) String() string {
 
 // noteHolds says when nothing may be deleted, whatever the values are.
 func noteHolds(ctx context.Context, a *app, all kadm.ResourceConfigs, running []int32) {
-	pauses := func(c kadm.Config) bool { return policy.Pauses(map[string]string{c.Key: command.Deref(c.Value)}) }
+	pauses := func(c kadm.Config) bool { return policy.Pauses(map[string]string{c.Key: display.Deref(c.Value)}) }
 	if slices.ContainsFunc(all, func(r kadm.ResourceConfig) bool { return slices.ContainsFunc(r.Configs, pauses) }) {
 		a.Talk("note: deletion is paused: retention and compaction wait until `holdfast cluster config set --delete deletion.paused`")
 	}
@@ -122,8 +123,8 @@ func adviseDynamic(refusal error, changes []kadm.AlterConfig) error {
 		if key == "" || key == c.Name || c.Op != kadm.SetConfig {
 			continue
 		}
-		if value, valid := config.PolicyValue(key, config.PolicyIn(map[string]string{c.Name: command.Deref(c.Value)})[key]); valid {
-			return command.WithFix(refusal, "Or set %s=%s, which means the same and works at once.", key, value)
+		if value, valid := config.PolicyValue(key, config.PolicyIn(map[string]string{c.Name: display.Deref(c.Value)})[key]); valid {
+			return failure.WithFix(refusal, "Or set %s=%s, which means the same and works at once.", key, value)
 		}
 	}
 	return refusal

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
+	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
 )
 
@@ -36,7 +37,7 @@ func TestJudge_TimeIsUp(t *testing.T) {
 		cancel()
 		return nil, nil, false
 	})
-	if h, err := a.judge(ctx, adm); err == nil {
+	if h, err := health.JudgeOnce(ctx, a.Conn, adm); err == nil {
 		t.Errorf("a verdict without answers: %+v", h)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/ops"
 )
 
 const movesLong = `Show what each broker holds now and will hold, the moves that are under way or planned, and the
@@ -26,7 +27,7 @@ func movesCommand(a *app) *cobra.Command {
 	show := func(ctx context.Context, _ *kadm.Client) error {
 		var s planner.Status
 		ask := func(ctx context.Context) (err error) {
-			s, err = connect.Moves(ctx, a.App.App, "")
+			s, err = ops.Moves(ctx, a.Conn, "")
 			return err
 		}
 		limit := electionMax

@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
 )
 
@@ -26,9 +26,9 @@ func warnOfIgnored(a *app, changes []kadm.AlterConfig) {
 // warnOfOutranked says on which brokers a change for the cluster has no effect, because they have a value of their own.
 // kafka-reassign-partitions.sh --throttle leaves such values.
 func warnOfOutranked(ctx context.Context, a *app, adm *kadm.Client, changes []kadm.AlterConfig) {
-	ctx, cancel := context.WithTimeout(ctx, 2*connect.DoorAnswerMax) // a frozen broker never answers
+	ctx, cancel := context.WithTimeout(ctx, 2*ops.DoorAnswerMax) // a frozen broker never answers
 	defer cancel()
-	brokers, err := connect.ListBrokers(ctx, a.Client)
+	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
 		a.Talk("warning: it is not known whether a broker has a value of its own, which would win: %v", err)
 		return
@@ -38,7 +38,7 @@ func warnOfOutranked(ctx context.Context, a *app, adm *kadm.Client, changes []ka
 	owners := map[string][]int32{}
 	for _, b := range brokers.NodeIDs() {
 		resource, err := all.On(fmt.Sprint(b), nil)
-		if command.CmpOr(err, resource.Err) != nil {
+		if display.CmpOr(err, resource.Err) != nil {
 			silent = append(silent, b)
 		}
 		for _, c := range resource.Configs {
@@ -50,7 +50,7 @@ func warnOfOutranked(ctx context.Context, a *app, adm *kadm.Client, changes []ka
 	for _, c := range changes {
 		if own := owners[c.Name]; len(own) > 0 {
 			a.Talk("warning: this has no effect on broker(s) %s: their own value of %s wins. `%s` removes it", topics.IDs(own), c.Name,
-				shell.Holdfast("cluster config set").With("--delete", c.Name, "--broker", command.Joined(own, ",")))
+				shell.Holdfast("cluster config set").With("--delete", c.Name, "--broker", display.Joined(own, ",")))
 		}
 	}
 	if len(silent) > 0 {

@@ -15,11 +15,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/cluster/rescue/survivor"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
@@ -74,7 +76,7 @@ func (a *app) clusterRecoverCommand() *cobra.Command {
 				return err
 			}
 			if o.join != "" && (o.remake || o.survivors != "") {
-				return command.Usagef("--join adds this directory to a cluster that was already recovered: use --survivors and --remake-lost only with the first directory")
+				return failure.Usagef("--join adds this directory to a cluster that was already recovered: use --survivors and --remake-lost only with the first directory")
 			}
 			return a.recoverCluster(cmd.Context(), args[0], o)
 		})}
@@ -99,7 +101,7 @@ func (a *app) recoverCluster(ctx context.Context, dir string, o recoverOptions) 
 		return err
 	}
 	if held := locks.HeldIn(whole); held != "" {
-		return command.WithFix(fmt.Errorf("recover: %s is in use by %s", whole, locks.HolderText(held)), "Stop that broker first (Ctrl-C or SIGTERM).")
+		return failure.WithFix(fmt.Errorf("recover: %s is in use by %s", whole, locks.HolderText(held)), "Stop that broker first (Ctrl-C or SIGTERM).")
 	}
 	ground := env.NewReal()
 	ground.Clock = a.Streams.Clock
@@ -130,7 +132,7 @@ func (a *app) askOthers(ctx context.Context, d *rescue.Directory, o recoverOptio
 	if d.IsCopy() || d.Identity().Recovering != "" { // it excludes nobody; there is no way back
 		return found, nil
 	}
-	secrets, err := a.BrokerSecrets(connect.ClientConfig{SecretFile: o.secret})
+	secrets, err := a.BrokerSecrets(ops.ClientConfig{SecretFile: o.secret})
 	if err != nil && o.secret != "" { // otherwise only a broker that runs needs one, and Needless says so
 		return found, fmt.Errorf("recover: %w", err)
 	}
@@ -162,7 +164,7 @@ func (a *app) bootstrapOf(o recoverOptions) ([]string, error) {
 	addresses := strings.Fields(strings.ReplaceAll(text, ",", " "))
 	for _, address := range addresses {
 		if e, err := config.ParseEndpoint(address); err != nil || e.Wildcard() || e.Port == 0 {
-			return nil, command.Usagef("bootstrap %s: expected HOST:PORT,HOST:PORT,...", command.Clean(text))
+			return nil, failure.Usagef("bootstrap %s: expected HOST:PORT,HOST:PORT,...", display.Clean(text))
 		}
 	}
 	return addresses, nil
@@ -179,7 +181,7 @@ func parseSurvivors(text string) (ids []kafka.BrokerID, err error) {
 	for item := range strings.SplitSeq(text, ",") {
 		id, err := strconv.ParseInt(strings.TrimSpace(item), 10, 32)
 		if err != nil || id < 0 {
-			return nil, command.Usagef("--survivors %s: expected ids such as 4,5", command.Clean(text))
+			return nil, failure.Usagef("--survivors %s: expected ids such as 4,5", display.Clean(text))
 		}
 		ids = append(ids, kafka.BrokerID(id))
 	}
@@ -223,7 +225,7 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 		}
 	}
 	if err := d.Found(plan); err != nil {
-		return command.WithFix(fmt.Errorf("recover: %w", err), "Run the command again: it continues where it stopped.")
+		return failure.WithFix(fmt.Errorf("recover: %w", err), "Run the command again: it continues where it stopped.")
 	}
 	join := d.Founding().String()
 	if d.IsCopy() {
@@ -245,11 +247,11 @@ func (a *app) joinRecovered(d *rescue.Directory, dir string, o recoverOptions) e
 	text, ofCopy := strings.CutPrefix(strings.TrimSpace(o.join), copyPrefix)
 	founding, err := kafka.ParseFounding(text)
 	if err != nil || founding == 0 {
-		return command.Usagef("--join %s: expected what `holdfast cluster recover` printed on the first survivor, such as 1-0123456789ab", command.Clean(o.join))
+		return failure.Usagef("--join %s: expected what `holdfast cluster recover` printed on the first survivor, such as 1-0123456789ab", display.Clean(o.join))
 	}
 	if o.asCopy && !ofCopy {
-		return command.Usagef("--join %s is no copy: with --as-copy, the first directory prints a value that begins with %s",
-			command.Clean(o.join), copyPrefix)
+		return failure.Usagef("--join %s is no copy: with --as-copy, the first directory prints a value that begins with %s",
+			display.Clean(o.join), copyPrefix)
 	}
 	if ofCopy {
 		if err := d.AsCopy(); err != nil {
@@ -336,7 +338,7 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 			fmt.Fprintln(&b, "Brokers that have joined since this one left are asked only if --bootstrap names them.")
 		}
 		for _, s := range v.Settings {
-			fmt.Fprintf(&b, "Removed, because it refers to them: %s\n", command.Clean(s))
+			fmt.Fprintf(&b, "Removed, because it refers to them: %s\n", display.Clean(s))
 		}
 		for _, f := range fates {
 			if d.IsCopy() && f.fate == survivor.Behind {
@@ -383,7 +385,7 @@ func partitionLines(plan *survivor.Plan, fate survivor.Fate, list bool) string {
 			fmt.Fprintf(&b, "  and %d more; -O json lists all\n", left-listedMost)
 			break
 		}
-		fmt.Fprintf(&b, "  %s-%d\n", command.Clean(p.Topic), p.Index)
+		fmt.Fprintf(&b, "  %s-%d\n", display.Clean(p.Topic), p.Index)
 	}
 	return b.String()
 }
@@ -422,5 +424,5 @@ func brokersText(list []kafka.BrokerID) string {
 	case 1:
 		return fmt.Sprintf("broker %d", list[0])
 	}
-	return "brokers " + command.Joined(plainIDs(list), " and ")
+	return "brokers " + display.Joined(plainIDs(list), " and ")
 }

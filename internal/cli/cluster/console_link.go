@@ -13,7 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/serving/admin"
 )
 
@@ -40,7 +42,7 @@ func consoleCommand(a *app) *cobra.Command {
 		Example: "  holdfast console\n  holdfast console --broker 2 --url http://localhost:9645",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			if q.base = strings.TrimSuffix(q.base, "/"); q.base != "" && !isOrigin(q.base) {
-				return command.Usagef("--url %s: expected http://HOST:PORT or https://HOST:PORT", q.base)
+				return failure.Usagef("--url %s: expected http://HOST:PORT or https://HOST:PORT", q.base)
 			}
 			return a.Ask(cmd, q.print)
 		})}
@@ -65,15 +67,15 @@ func (q *linkRequest) print(ctx context.Context, adm *kadm.Client) error {
 			return err
 		}
 	}
-	_, err = fmt.Fprintln(q.Streams.Out, command.Clean(q.base+link.Path))
+	_, err = fmt.Fprintln(q.Streams.Out, display.Clean(q.base+link.Path))
 	return err
 }
 
 // ask takes the first answer at the addresses that the command was given.
 func (q *linkRequest) ask(ctx context.Context) (link admin.ConsoleLink, err error) {
 	for _, via := range q.Client.SeedBrokers() {
-		doors := []connect.Door{{Broker: q.broker, Via: via}}
-		connect.AskDoors(ctx, doors, admin.ConsoleLinkRoute, func(_ connect.Door, body []byte, why string) {
+		doors := []ops.Door{{Broker: q.broker, Via: via}}
+		ops.AskDoors(ctx, doors, admin.ConsoleLinkRoute, func(_ ops.Door, body []byte, why string) {
 			if why != "" {
 				err = fmt.Errorf("the broker gives no link to its console: %s", why)
 				return
@@ -84,7 +86,7 @@ func (q *linkRequest) ask(ctx context.Context) (link admin.ConsoleLink, err erro
 			return link, nil
 		}
 	}
-	return link, command.WithFix(err,
+	return link, failure.WithFix(err,
 		"With enforced access rules, or on an older broker, no link is needed: open the address in admin.listen.")
 }
 
@@ -101,7 +103,7 @@ func originOf(ctx context.Context, adm *kadm.Client, link admin.ConsoleLink) (st
 		}
 		at := slices.IndexFunc(brokers, func(b kadm.BrokerDetail) bool { return b.NodeID == int32(link.Broker) })
 		if at < 0 {
-			return "", command.WithFix(fmt.Errorf("clients are not told where broker %d is", link.Broker), "Say it with --url.")
+			return "", failure.WithFix(fmt.Errorf("clients are not told where broker %d is", link.Broker), "Say it with --url.")
 		}
 		host = brokers[at].Host
 	}

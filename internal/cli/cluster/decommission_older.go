@@ -11,14 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 // olderStepMax bounds a step, which may wait a minute for new voters.
-const olderStepMax = time.Minute + connect.AnswerMax
+const olderStepMax = time.Minute + ops.AnswerMax
 
 // olderDecommission is a decommission below the feature level of moves: the command itself moves the replicas and the votes.
 type olderDecommission struct {
@@ -39,8 +41,8 @@ func (o *olderDecommission) plan(d departure) (work bool, err error) {
 	}
 	o.Talk("Below feature level %d this command moves the replicas itself, all at once and without a throttle: %d partition(s).",
 		meta.LevelMoves, len(moves))
-	for _, p := range moves[:min(len(moves), command.SomeShown)] {
-		o.Talk("  %s/%d to brokers %s", command.Clean(p.topic), p.index, topics.IDs(p.replicas))
+	for _, p := range moves[:min(len(moves), display.SomeShown)] {
+		o.Talk("  %s/%d to brokers %s", display.Clean(p.topic), p.index, topics.IDs(p.replicas))
 	}
 	if len(voters) > 0 {
 		o.Talk("The votes go to %s.", topics.IDs(voters))
@@ -96,7 +98,7 @@ func startMoves(ctx context.Context, adm *kadm.Client, moves []placement) error 
 	}
 	for _, r := range answers.Sorted() {
 		if r.Err != nil {
-			return fmt.Errorf("move partition %d of %s: %s", r.Partition, r.Topic, command.Detailed(r.Err, r.ErrMessage))
+			return fmt.Errorf("move partition %d of %s: %s", r.Partition, r.Topic, display.Detailed(r.Err, r.ErrMessage))
 		}
 	}
 	return nil
@@ -108,10 +110,10 @@ func (o *olderDecommission) handOver(ctx context.Context, adm *kadm.Client, vote
 	if len(named) > 0 {
 		return err
 	}
-	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), connect.AnswerMax)
+	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.AnswerMax)
 	defer cancel()
 	if failed := o.chooseVoters(undoing, adm, nil, 0); failed != nil {
-		return command.WithFix(errors.Join(err, failed),
+		return failure.WithFix(errors.Join(err, failed),
 			"Let the cluster choose its voters again: `holdfast cluster controllers --set auto`.")
 	}
 	return err
@@ -124,7 +126,7 @@ func (o *olderDecommission) confirmEmpty(ctx context.Context, adm *kadm.Client, 
 			continue
 		}
 		dirs, err := adm.DescribeBrokerLogDirs(ctx, b.ID, nil)
-		if err = command.CmpOr(err, dirs.Error()); err != nil {
+		if err = display.CmpOr(err, dirs.Error()); err != nil {
 			return fmt.Sprintf("broker %d does not say what it holds: %v", b.ID, err)
 		}
 		if n := len(dirs.SortedPartitions()); n > 0 {
@@ -161,7 +163,7 @@ func (o *olderDecommission) unregisterStopped(ctx context.Context, d departure) 
 func (o *olderDecommission) look(ctx context.Context, adm *kadm.Client) (d departure, err error) {
 	d.leaving = o.leaving
 	for _, b := range o.Registered(ctx) {
-		d.brokers = append(d.brokers, clusterBroker{ID: b.NodeID, Rack: command.Deref(b.Rack), Fenced: b.IsFenced})
+		d.brokers = append(d.brokers, clusterBroker{ID: b.NodeID, Rack: display.Deref(b.Rack), Fenced: b.IsFenced})
 	}
 	at := slices.IndexFunc(d.brokers, func(b clusterBroker) bool { return !b.Fenced })
 	if at < 0 {
@@ -199,7 +201,7 @@ func placements(ctx context.Context, broker kmsg.Requestor) (list []placement, e
 		return nil, err
 	}
 	for _, t := range m.Topics {
-		name := command.Deref(t.Topic)
+		name := display.Deref(t.Topic)
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
 			return nil, fmt.Errorf("topic %s: %w", name, err)
 		}

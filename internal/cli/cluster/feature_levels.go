@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 )
 
 // levelFeature is how the brokers call the level of their metadata among Kafka's features.
@@ -27,7 +27,7 @@ type featureLevels struct {
 // featureLevels asks every live broker what it knows.
 func (a *app) featureLevels(ctx context.Context, adm *kadm.Client) (featureLevels, error) {
 	l := featureLevels{known: map[int32]int{}}
-	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
 	brokers, err := adm.ApiVersions(ctx)
 	if err != nil {
@@ -66,7 +66,7 @@ func (a *app) refusal(ctx context.Context, l featureLevels) (refusal, err error)
 	if len(older) > 0 { // the controller may be one of them, and would say that it does not know the level
 		slices.Sort(older)
 		return fmt.Errorf("level %d can be finalised once every broker runs the newer version; %s still on the older one", l.newest,
-			command.AreText(older)), nil
+			display.AreText(older)), nil
 	}
 	return a.finalizeLevel(ctx, l.newest, true)
 }
@@ -84,10 +84,10 @@ func (a *app) finalizeLevel(ctx context.Context, level int, check bool) (refusal
 	}
 	err = kerr.ErrorForCode(answer.ErrorCode)
 	if errors.Is(err, kerr.InvalidUpdateVersion) || errors.Is(err, kerr.UnsupportedVersion) {
-		return errors.New(command.Clean(command.Deref(answer.ErrorMessage))), nil
+		return errors.New(display.Clean(display.Deref(answer.ErrorMessage))), nil
 	}
 	if err != nil {
-		return nil, errors.New(command.Detailed(err, command.Deref(answer.ErrorMessage)))
+		return nil, errors.New(display.Detailed(err, display.Deref(answer.ErrorMessage)))
 	}
 	return nil, nil
 }

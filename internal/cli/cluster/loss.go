@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -18,8 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/health"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 )
@@ -87,12 +89,12 @@ func (a *app) lossAcceptCommand() *cobra.Command {
 		Example: "  holdfast loss accept 7 --reason 'replayed from the database'\n  holdfast loss accept --all",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if o.all == (len(args) > 0) {
-				return command.Usagef("give either the numbers of the losses, or --all; `holdfast loss list --open` shows them")
+				return failure.Usagef("give either the numbers of the losses, or --all; `holdfast loss list --open` shows them")
 			}
 			for _, word := range args {
 				number, err := strconv.ParseInt(word, 10, 64)
 				if err != nil || number < 1 {
-					return command.Usagef("%s: expected the number of a loss", command.Clean(word))
+					return failure.Usagef("%s: expected the number of a loss", display.Clean(word))
 				}
 				o.numbers = append(o.numbers, number)
 			}
@@ -157,7 +159,7 @@ type acceptedLoss struct {
 }
 
 func (x acceptedLoss) outcome() command.Outcome {
-	o := command.Outcome{Name: fmt.Sprint("entry ", x.Number), Result: "accepted", Detail: command.Clean(x.Cause + ": " + x.Where), Cluster: x.Cluster}
+	o := command.Outcome{Name: fmt.Sprint("entry ", x.Number), Result: "accepted", Detail: display.Clean(x.Cause + ": " + x.Where), Cluster: x.Cluster}
 	if !x.Changed {
 		o.Result = "was not open"
 	}
@@ -170,45 +172,16 @@ func openLosses(entries []admin.Incident) []admin.Incident {
 
 // readLossLedger asks every broker, and believes the one with the newest metadata.
 func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Incident, error) {
-	brokers, err := connect.ListBrokers(ctx, a.Client)
+	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return nil, err
 	}
-	return LossLedger(ctx, a.Doors(ctx, adm, brokers), a.Target)
-}
-
-// LossLedger has the entries of the broker with the newest metadata. Errors call the cluster by that name.
-func LossLedger(ctx context.Context, doors []connect.Door, name string) ([]admin.Incident, error) {
-	var newest *admin.LossLedger
-	var silent []string
-	connect.AskDoors(ctx, doors, admin.LossesRoute, func(d connect.Door, body []byte, why string) {
-		var ledger admin.LossLedger
-		if why != "" && d.Older {
-			why = "it runs an older version, which has none"
-		}
-		if why == "" && (json.Unmarshal(body, &ledger) != nil || ledger.Entries == nil) {
-			why = "it answers something else"
-		}
-		if why != "" {
-			silent = append(silent, fmt.Sprintf("broker %d: %s", d.Broker, why))
-		} else if newest == nil || ledger.Offset > newest.Offset {
-			newest = &ledger
-		}
-	})
-	slices.Sort(silent)
-	switch {
-	case newest == nil:
-		return nil, fmt.Errorf("no broker of %s has shown the loss ledger: %s", name,
-			cmp.Or(strings.Join(silent, "; "), "this command is for clusters of Holdfast"))
-	case !newest.Kept: // an empty list would say that nothing was lost
-		return nil, fmt.Errorf("%s keeps no loss ledger yet: when every broker runs this version, run `holdfast cluster upgrade`", name)
-	}
-	return newest.Entries, nil
+	return health.LossLedger(ctx, a.Doors(ctx, adm, brokers), a.Target)
 }
 
 func sendAcceptance(ctx context.Context, to kmsg.Requestor, numbers []int64, reason string) error {
 	q := kmsg.NewPtrElectLeadersRequest()
-	q.ElectionType, q.TimeoutMillis = wire.ElectionAccept, int32(connect.AnswerMax/time.Millisecond)
+	q.ElectionType, q.TimeoutMillis = wire.ElectionAccept, int32(ops.AnswerMax/time.Millisecond)
 	q.Topics = []kmsg.ElectLeadersRequestTopic{} // null would be every partition
 	// Compact arrays and strings begin with their length plus one.
 	list := binary.AppendUvarint(nil, uint64(len(numbers))+1)
@@ -225,7 +198,7 @@ func sendAcceptance(ctx context.Context, to kmsg.Requestor, numbers []int64, rea
 	if err := told.Decode(answer.AppendTo(nil), answer.Version); err != nil {
 		return err
 	}
-	return errors.New(command.Detailed(kerr.ErrorForCode(answer.ErrorCode), told.Message))
+	return errors.New(display.Detailed(kerr.ErrorForCode(answer.ErrorCode), told.Message))
 }
 
 func printIncidents(a *app, entries []admin.Incident) error {

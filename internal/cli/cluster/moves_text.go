@@ -14,6 +14,8 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/planner"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -25,7 +27,7 @@ func isStaying(b planner.BrokerStatus) bool { return b.Stage == meta.Staying.Str
 // printMoves prints what the cluster moves, or the plan of what it would.
 func printMoves(a *app, s planner.Status, isPlan bool) error {
 	return a.Print(command.Listing{Value: s, Text: func(wide bool) error {
-		shown := command.SomeShown
+		shown := display.SomeShown
 		if wide {
 			shown = planner.ListedMax
 		}
@@ -58,8 +60,8 @@ func sharesText(s planner.Status) string {
 		if b.Crowded {
 			disk += ", takes no more"
 		}
-		grid = append(grid, []any{fmt.Sprint(b.ID), command.Dash(b.Rack), state, change(b.Now.Replicas, b.After.Replicas),
-			change(b.Now.Leaders, b.After.Leaders), change(command.BytesText(b.Now.Bytes), command.BytesText(b.After.Bytes)), disk})
+		grid = append(grid, []any{fmt.Sprint(b.ID), display.Dash(b.Rack), state, change(b.Now.Replicas, b.After.Replicas),
+			change(b.Now.Leaders, b.After.Leaders), change(display.BytesText(b.Now.Bytes), display.BytesText(b.After.Bytes)), disk})
 	}
 	return gridText([]any{"BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "BYTES", "DISK"}, grid, len(grid))
 }
@@ -88,7 +90,7 @@ func copyText(m planner.MoveStatus) string {
 	if m.Cause != "cancel" && slices.Equal(slices.Sorted(slices.Values(m.From)), slices.Sorted(slices.Values(m.To))) {
 		return "leader only"
 	}
-	return command.BytesText(m.BytesLeft)
+	return display.BytesText(m.BytesLeft)
 }
 
 func stuckText(s planner.Status, shown int) string {
@@ -122,18 +124,18 @@ func idsText(ids []kafka.BrokerID) string {
 func summaryText(s planner.Status, isPlan bool) string {
 	lines := []string{"No replica moves."}
 	if s.RunningCount+s.PlannedCount > 0 {
-		left := connect.TimeLeft(s)
+		left := ops.TimeLeft(s)
 		if !s.IsStalled() {
 			left += " at " + config.MoveRateKey
 		}
 		lines[0] = fmt.Sprintf("%d move(s) under way and %d planned: %s to copy, %s.", s.RunningCount, s.PlannedCount,
-			command.BytesText(s.BytesLeft), left)
+			display.BytesText(s.BytesLeft), left)
 	}
 	if s.StuckCount > 0 {
 		lines = append(lines, fmt.Sprintf("%d partition(s) cannot move.", s.StuckCount))
 	}
 	if s.Waits != "" {
-		lines = append(lines, "The balance waits: "+command.Clean(s.Waits)+".")
+		lines = append(lines, "The balance waits: "+display.Clean(s.Waits)+".")
 	} else if s.Balancing && !isPlan {
 		lines = append(lines, "A balance is under way.")
 	}
@@ -162,7 +164,7 @@ func standingLines(s planner.Status) (lines []string) {
 // progressOf tells work that goes on, and the first thing that holds it up.
 func progressOf(s planner.Status, what string) connect.Progress {
 	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%d move(s) and %s left, %s", s.RunningCount+s.PlannedCount,
-		command.BytesText(s.BytesLeft), connect.TimeLeft(s))}
+		display.BytesText(s.BytesLeft), ops.TimeLeft(s))}
 	if s.RunningCount+s.PlannedCount == 0 {
 		p.Figures = ""
 	}

@@ -20,6 +20,9 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -48,7 +51,7 @@ func (o *order) flags(cmd *cobra.Command, run func(context.Context, *kadm.Client
 			return err
 		}
 		if o.wait < 0 {
-			return command.Usagef("--wait %s: want a time such as 30s", o.wait)
+			return failure.Usagef("--wait %s: want a time such as 30s", o.wait)
 		}
 		if !cmd.Flags().Changed("wait") {
 			o.wait = connect.Endless
@@ -70,7 +73,7 @@ func parseBrokers(args []string) (ids []int32, err error) {
 		for word := range strings.SplitSeq(arg, ",") {
 			id, err := strconv.ParseInt(word, 10, 32)
 			if err != nil || id < 0 {
-				return nil, command.Usagef("%q is not a broker id; `holdfast cluster info` lists the brokers", command.Clean(arg))
+				return nil, failure.Usagef("%q is not a broker id; `holdfast cluster info` lists the brokers", display.Clean(arg))
 			}
 			ids = append(ids, int32(id))
 		}
@@ -81,15 +84,15 @@ func parseBrokers(args []string) (ids []int32, err error) {
 
 // final makes an error one after which connect.Follow does not look again.
 func final(err error) error {
-	if _, is := errors.AsType[*command.Failure](err); is || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+	if _, is := errors.AsType[*failure.Failure](err); is || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return err
 	}
-	return command.WithFix(err, "")
+	return failure.WithFix(err, "")
 }
 
 // insist asks until there is an answer: the cluster may be electing a controller.
 func (o *order) insist(ctx context.Context, ask func(context.Context) error) error {
-	limit := connect.AnswerMax
+	limit := ops.AnswerMax
 	if o.wait != connect.Endless {
 		limit = max(limit, o.wait)
 	}
@@ -99,7 +102,7 @@ func (o *order) insist(ctx context.Context, ask func(context.Context) error) err
 // isPlanned reports whether the cluster has the feature level at which it plans moves.
 func (o *order) isPlanned(ctx context.Context) (is bool, err error) {
 	err = o.insist(ctx, func(ctx context.Context) error {
-		if _, err := connect.ListBrokers(ctx, o.Client); err != nil { // so that the client knows others than those it was given
+		if _, err := ops.ListBrokers(ctx, o.Client); err != nil { // so that the client knows others than those it was given
 			return err
 		}
 		answer, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, o.Client)
@@ -119,7 +122,7 @@ func (o *order) needPlanner(ctx context.Context) error {
 	if is, err := o.isPlanned(ctx); is || err != nil {
 		return err
 	}
-	return command.WithFix(
+	return failure.WithFix(
 		fmt.Errorf("`%s` needs feature level %d, which the cluster at %s does not use, or it is not Holdfast",
 			o.name, meta.LevelMoves, o.Target),
 		"When every broker runs this version, `holdfast cluster upgrade` brings it. Until then, `holdfast topic move` moves replicas.")
@@ -128,7 +131,7 @@ func (o *order) needPlanner(ctx context.Context) error {
 // status asks what moves, or with a query what would.
 func (o *order) status(ctx context.Context, query string) (s planner.Status, err error) {
 	err = o.insist(ctx, func(ctx context.Context) (err error) {
-		s, err = connect.Moves(ctx, o.App.App, query)
+		s, err = ops.Moves(ctx, o.Conn, query)
 		return err
 	})
 	return s, err
@@ -146,18 +149,18 @@ func (o *order) preview(ctx context.Context, query string) (planner.Status, erro
 		}
 	}
 	if s.Refusal != "" {
-		return s, o.refused(command.Clean(s.Refusal))
+		return s, o.refused(display.Clean(s.Refusal))
 	}
 	return s, nil
 }
 
 func (o *order) refused(why string) error {
-	return command.WithFix(fmt.Errorf("%s is refused: %s", o.typed(), why), "%s", cmp.Or(o.ifRefused, "Nothing has moved."))
+	return failure.WithFix(fmt.Errorf("%s is refused: %s", o.typed(), why), "%s", cmp.Or(o.ifRefused, "Nothing has moved."))
 }
 
 // typed is the command without its flags.
 func (o *order) typed() string {
-	return strings.TrimSpace(o.name + " " + command.Joined(o.ids, " "))
+	return strings.TrimSpace(o.name + " " + display.Joined(o.ids, " "))
 }
 
 // send gives the cluster the order. To give one twice does no harm.
@@ -192,14 +195,14 @@ func (o *order) judge(answer *kmsg.AlterPartitionAssignmentsResponse, intent int
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
 		repeated = repeated || tag == wire.IntentTag && slices.Equal(value, []byte{byte(intent)})
 	})
-	err, why := kerr.ErrorForCode(answer.ErrorCode), command.Deref(answer.ErrorMessage)
+	err, why := kerr.ErrorForCode(answer.ErrorCode), display.Deref(answer.ErrorMessage)
 	switch {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return &connect.Answered{Err: err, Message: why}
+		return &ops.Answered{Err: err, Message: why}
 	case kerr.IsRetriable(err), errors.Is(err, kerr.UnknownServerError):
-		return errors.New(command.Detailed(err, why))
+		return errors.New(display.Detailed(err, why))
 	case err != nil:
-		return o.refused(command.Detailed(err, why))
+		return o.refused(display.Detailed(err, why))
 	case !repeated:
 		return o.refused("the broker that was asked does not know this order: it runs an older version")
 	}
@@ -226,12 +229,12 @@ func (o *order) takeBack(ctx context.Context, stays func(int32) bool) error {
 	marked := slices.DeleteFunc(slices.Clone(o.ids), stays)
 	switch {
 	case len(marked) == 0:
-		o.Talk("nothing to take back: broker %s is neither drained nor decommissioned", command.Joined(o.ids, ","))
+		o.Talk("nothing to take back: broker %s is neither drained nor decommissioned", display.Joined(o.ids, ","))
 	case o.dryRun:
-		o.Talk("broker %s would take replicas again; %s", command.Joined(marked, ","), nothingChanged)
+		o.Talk("broker %s would take replicas again; %s", display.Joined(marked, ","), nothingChanged)
 	default:
 		o.Talk("broker %s may take replicas again on %s. Those that have moved stay; `holdfast cluster balance` evens them out",
-			command.Joined(marked, ","), o.Target)
+			display.Joined(marked, ","), o.Target)
 	}
 	return nil
 }
@@ -267,5 +270,5 @@ func isRetired(s planner.Status, id int32) bool {
 }
 
 func noSuchBroker(ids []int32) string {
-	return fmt.Sprintf("the cluster has no broker %s: `holdfast cluster info` lists its brokers", command.Joined(ids, ","))
+	return fmt.Sprintf("the cluster has no broker %s: `holdfast cluster info` lists its brokers", display.Joined(ids, ","))
 }

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/cluster/rescue/survivor"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/coordinator/host"
 	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 )
@@ -92,10 +92,10 @@ func (v *plannedTransactions) text() string {
 	v.list(&b, "producer", "are open, and hold readers back until their producers or their timeouts end them")
 	v.list(&b, "operator", "may be in doubt, and hold readers back until `holdfast txn resolve`")
 	if len(v.Unread) > 0 {
-		fmt.Fprintf(&b, "\nSome transactions cannot be listed: %s\n", command.Clean(verdict.Some(v.Unread)))
+		fmt.Fprintf(&b, "\nSome transactions cannot be listed: %s\n", display.Clean(verdict.Some(v.Unread)))
 	}
 	if len(v.Doubted) > 0 {
-		fmt.Fprintf(&b, "\n%s\nThis goes for %s.\n", verdict.PartitionLoses, command.Clean(verdict.Some(v.Doubted)))
+		fmt.Fprintf(&b, "\n%s\nThis goes for %s.\n", verdict.PartitionLoses, display.Clean(verdict.Some(v.Doubted)))
 	}
 	if v.coordinatorsCut > 0 {
 		fmt.Fprintf(&b, "\n%s\n", verdict.CoordinatorLoses)
@@ -113,7 +113,7 @@ func (v *plannedTransactions) list(b *strings.Builder, waitsFor, heading string)
 		fmt.Fprintf(b, "\n%d transactions %s:\n", len(some), heading)
 	}
 	for _, t := range some[:min(len(some), listedMost)] {
-		fmt.Fprintf(b, "  %.200s (%s) in %s\n", command.Clean(t.ID), t.State, command.Clean(verdict.Some(t.Partitions)))
+		fmt.Fprintf(b, "  %.200s (%s) in %s\n", display.Clean(t.ID), t.State, display.Clean(verdict.Some(t.Partitions)))
 	}
 	if len(some) > listedMost {
 		fmt.Fprintf(b, "  and %d more; -O json lists all\n", len(some)-listedMost)

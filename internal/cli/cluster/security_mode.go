@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
+	"holdfast/internal/ops/display"
 )
 
 // securityModes are in the order from open to closed.
@@ -23,7 +23,7 @@ func (a *app) allowOpening(ctx context.Context, adm *kadm.Client, changes []kadm
 		}
 		to := config.SecurityOff
 		if c.Op != kadm.DeleteConfig {
-			to = strings.TrimSpace(command.Deref(c.Value))
+			to = strings.TrimSpace(display.Deref(c.Value))
 		}
 		rank := slices.Index(securityModes, to)
 		if rank < 0 || to == config.SecurityEnforce { // the controller refuses what is no mode
@@ -45,7 +45,7 @@ func modeInForce(ctx context.Context, adm *kadm.Client) string {
 	}
 	for _, c := range all[0].Configs {
 		if c.Key == config.SecurityModeKey {
-			return strings.TrimSpace(command.Deref(c.Value))
+			return strings.TrimSpace(display.Deref(c.Value))
 		}
 	}
 	return config.SecurityOff

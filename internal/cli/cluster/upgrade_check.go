@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 )
 
@@ -38,7 +40,7 @@ func (a *app) upgradeCheckCommand() *cobra.Command {
 			"  holdfast upgrade-check -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			if wait < 0 {
-				return command.Usagef("--wait %s: want a time such as 30s", wait)
+				return failure.Usagef("--wait %s: want a time such as 30s", wait)
 			}
 			return a.askWithin(cmd, wait, a.upgradeCheck)
 		})}
@@ -90,7 +92,7 @@ func (a *app) upgradeCheck(ctx context.Context, adm *kadm.Client, wait time.Dura
 			}
 			return command.Exit(command.ExitBad)
 		}
-		if !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+		if !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
 			return ctx.Err()
 		}
 	}
@@ -159,7 +161,7 @@ func (a *app) printUpgradeState(s upgradeState) error {
 			if version == "" {
 				version = "?"
 			}
-			grid = append(grid, []any{b.ID, command.Clean(version), level, may})
+			grid = append(grid, []any{b.ID, display.Clean(version), level, may})
 			for _, r := range b.Reasons {
 				notes = append(notes, fmt.Sprintf("  - broker %d, not now: %s", b.ID, r))
 			}
@@ -177,7 +179,7 @@ func (a *app) printUpgradeState(s upgradeState) error {
 			fmt.Fprintln(a.Streams.Out, n)
 		}
 		for _, d := range s.Differences {
-			fmt.Fprintln(a.Streams.Out, "  ! "+command.Clean(d))
+			fmt.Fprintln(a.Streams.Out, "  ! "+display.Clean(d))
 		}
 		if text := s.levelText(); text != "" {
 			fmt.Fprintln(a.Streams.Out, "\n"+text)

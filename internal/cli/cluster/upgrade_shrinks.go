@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/plan"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/plan"
 )
 
 // shrinking is a topic that has asked for compaction, and has kept every record so far.
@@ -40,7 +40,7 @@ func (a *app) shrinking(ctx context.Context, adm *kadm.Client, l featureLevels) 
 	}
 	var list []topics.DescribedTopic
 	for _, c := range configs {
-		if err = command.CmpOr(err, c.Err); strings.Contains(plan.SettingsFrom(c.Configs).Values["cleanup.policy"], "compact") {
+		if err = display.CmpOr(err, c.Err); strings.Contains(plan.SettingsFrom(c.Configs).Values["cleanup.policy"], "compact") {
 			list = append(list, topics.DescribeTopic(details[c.Name], nil, nil))
 		}
 	}
@@ -65,12 +65,12 @@ func (s shrinks) text(short bool) string {
 	for _, t := range s.Topics {
 		size := "size unknown"
 		if t.Bytes >= 0 {
-			size = command.BytesText(t.Bytes)
+			size = display.BytesText(t.Bytes)
 		}
-		names = append(names, fmt.Sprintf("%s (%s)", command.Clean(t.Topic), size))
+		names = append(names, fmt.Sprintf("%s (%s)", display.Clean(t.Topic), size))
 	}
 	if s.Unknown != "" {
-		names = append(names, fmt.Sprintf("perhaps others, whose settings cannot be read (%s)", command.Clean(s.Unknown)))
+		names = append(names, fmt.Sprintf("perhaps others, whose settings cannot be read (%s)", display.Clean(s.Unknown)))
 	}
 	if len(names) == 0 {
 		return ""

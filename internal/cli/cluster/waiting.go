@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vnet"
 )
@@ -38,7 +39,7 @@ func (a *app) askWithin(cmd *cobra.Command, wait time.Duration, check func(conte
 			return err
 		}
 		ctx, cancel := a.Interruptible(cmd.Context())
-		goesOn := clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil)
+		goesOn := clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil)
 		cancel()
 		if !goesOn {
 			return err
@@ -52,13 +53,13 @@ func isDenied(err error) bool { return errors.Is(err, kerr.ClusterAuthorizationF
 
 // awaitStart waits while all the brokers start, for at most so long. A client that fails to connect tries
 // TLS to find out why, and a broker without TLS would warn of that in its log.
-func (a *app) awaitStart(ctx context.Context, c connect.ClientConfig, wait time.Duration) error {
+func (a *app) awaitStart(ctx context.Context, c ops.ClientConfig, wait time.Duration) error {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
 	began := a.Streams.Clock.Now()
 	mayServe := func(address string) bool { return !isStarting(ctx, address) }
 	for !c.Security.Encrypts() && a.Streams.Clock.Since(began) < wait && !slices.ContainsFunc(c.Brokers, mayServe) {
-		if !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+		if !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
 			break
 		}
 	}
@@ -67,12 +68,12 @@ func (a *app) awaitStart(ctx context.Context, c connect.ClientConfig, wait time.
 
 // isStarting reports whether nobody listens at an address yet, or a request is answered with a reset.
 func isStarting(ctx context.Context, address string) bool {
-	conn, err := (&net.Dialer{Timeout: connect.ProbeMax}).DialContext(ctx, "tcp", address)
+	conn, err := (&net.Dialer{Timeout: ops.ProbeMax}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return vnet.IsRefused(err) || vnet.IsReset(err)
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(clock.Real{}.Now().Add(connect.ProbeMax)); err != nil {
+	if err := conn.SetDeadline(clock.Real{}.Now().Add(ops.ProbeMax)); err != nil {
 		return false
 	}
 	_, err = connect.Exchange[*kmsg.ApiVersionsResponse](conn, kmsg.NewPtrApiVersionsRequest())

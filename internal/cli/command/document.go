@@ -11,6 +11,9 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 // Shape is what kind of value a Node is.
@@ -50,7 +53,7 @@ func (s Streams) ReadDocuments(name string) ([]*Node, error) {
 		return nil, fmt.Errorf("-f: %w", err)
 	}
 	if len(data) > documentBytesMax {
-		return nil, fmt.Errorf("-f %s: longer than %s", name, BytesText(documentBytesMax))
+		return nil, fmt.Errorf("-f %s: longer than %s", name, display.BytesText(documentBytesMax))
 	}
 	return ParseDocuments(name, data)
 }
@@ -63,7 +66,7 @@ func ParseDocuments(file string, data []byte) (all []*Node, err error) {
 		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
-			return nil, Usagef("-f %s: %s", file, syntaxText(err, data))
+			return nil, failure.Usagef("-f %s: %s", file, syntaxText(err, data))
 		}
 		n, err := b.build(document.Content[0], "", 0)
 		if err != nil {
@@ -187,7 +190,7 @@ func (b *nodeBuilder) fill(n *Node, pairs []*yaml.Node, depth int) error {
 
 // Faultf is an error at the node's place.
 func (n *Node) Faultf(format string, args ...any) error {
-	return Usagef("-f %s: line %d: %s", n.File, n.Line, fmt.Sprintf(format, args...))
+	return failure.Usagef("-f %s: line %d: %s", n.File, n.Line, fmt.Sprintf(format, args...))
 }
 
 // Get follows keys through maps; nil: there is no such field. n may be nil.

@@ -7,45 +7,22 @@ import (
 	"strings"
 	"syscall"
 
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 )
 
 // The exit statuses of every command.
 const (
-	ExitOK      = 0  // done, or the answer is good
-	ExitFailed  = 1  // it could not be done or asked
-	ExitUsage   = 2  // the command line is wrong
-	ExitBad     = 10 // asked, and the answer is bad: unsafe, corrupt, lost
-	ExitUnknown = 11 // asked, and the answer is unknown or partial
+	ExitOK      = 0              // done, or the answer is good
+	ExitFailed  = failure.Failed // it could not be done or asked
+	ExitUsage   = failure.Usage  // the command line is wrong
+	ExitBad     = 10             // asked, and the answer is bad: unsafe, corrupt, lost
+	ExitUnknown = 11             // asked, and the answer is unknown or partial
 )
-
-// Failure is an error with an exit status and what to do about it.
-type Failure struct {
-	Code int
-	Err  error
-	Fix  string // what the user can do; may be empty
-	// Silent: the command has already said everything.
-	Silent bool
-}
-
-func (f *Failure) Error() string { return f.Err.Error() }
-func (f *Failure) Unwrap() error { return f.Err }
-
-func Usagef(format string, args ...any) error {
-	return &Failure{Code: ExitUsage, Err: fmt.Errorf(format, args...)}
-}
-
-// WithFix adds what to do about an error.
-func WithFix(err error, format string, args ...any) error {
-	if err == nil {
-		return nil
-	}
-	return &Failure{Code: ExitFailed, Err: err, Fix: fmt.Sprintf(format, args...)}
-}
 
 // Exit is an error that only sets the status: the command has said the rest.
 func Exit(code int) error {
-	return &Failure{Code: code, Err: errors.New("see above"), Silent: true}
+	return &failure.Failure{Code: code, Err: errors.New("see above"), Silent: true}
 }
 
 // Report prints an error with its cause and fix and returns the exit status.
@@ -53,9 +30,9 @@ func Report(s Streams, err error) int {
 	if err == nil || QuietEnd(err) {
 		return ExitOK
 	}
-	var f *Failure
+	var f *failure.Failure
 	if !errors.As(err, &f) {
-		f = &Failure{Code: ExitFailed, Err: err}
+		f = &failure.Failure{Code: ExitFailed, Err: err}
 	}
 	if f.Silent {
 		return f.Code

@@ -9,7 +9,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/platform/shell"
+	"holdfast/internal/ops/display"
 )
 
 // The output formats.
@@ -96,7 +96,7 @@ func PrintOutcomes[T any](to printer, list []T, tell func(T) Outcome) (refused b
 			if o.Failure != "" {
 				continue
 			}
-			text := Clean(o.Name) + ": " + o.Result
+			text := display.Clean(o.Name) + ": " + o.Result
 			if o.Detail != "" {
 				text += " (" + o.Detail + ")"
 			}
@@ -114,7 +114,7 @@ func PrintOutcomes[T any](to printer, list []T, tell func(T) Outcome) (refused b
 	}
 	for _, r := range list {
 		if o := tell(r); o.Failure != "" {
-			a.Talk("error: %s: %s", Clean(o.Name), o.Failure)
+			a.Talk("error: %s: %s", display.Clean(o.Name), o.Failure)
 			refused = true
 		}
 	}
@@ -139,7 +139,7 @@ func GridText(header []any, rows [][]any) string {
 		row := slices.Clone(r)
 		for i, cell := range row {
 			if text, ok := cell.(string); ok {
-				row[i] = Clean(text) // a line break would forge a row
+				row[i] = display.Clean(text) // a line break would forge a row
 			}
 		}
 		t.AppendRow(row)
@@ -177,6 +177,3 @@ func (a *App) Paragraphs(rows [][]any, width int) error {
 
 // Talk prints a line for people, on stderr.
 func (a *App) Talk(format string, args ...any) { fmt.Fprintf(a.Streams.Err, format+"\n", args...) }
-
-// Clean makes a name of strangers fit for one line of a terminal.
-func Clean(text string) string { return shell.Visible(text) }

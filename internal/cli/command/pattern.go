@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 )
 
@@ -40,14 +42,14 @@ func matches(pattern string, all []string, what string) (found []string, err err
 	for _, x := range all {
 		ok, err := path.Match(pattern, x)
 		if err != nil && !isName {
-			return nil, Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", pattern)
+			return nil, failure.Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", pattern)
 		}
 		if ok || x == pattern {
 			found = append(found, x)
 		}
 	}
 	if len(found) == 0 {
-		return nil, WithFix(fmt.Errorf("no %s matches %s", what, Clean(pattern)), "`%s` shows what exists.", shell.Holdfast(what+" list"))
+		return nil, failure.WithFix(fmt.Errorf("no %s matches %s", what, display.Clean(pattern)), "`%s` shows what exists.", shell.Holdfast(what+" list"))
 	}
 	return found, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/internal/config"
+	"holdfast/internal/ops/failure"
 )
 
 // InWords takes the words of a Go function out of what a flag says of its value.
@@ -28,7 +29,7 @@ func BadFormat(format string, err error) error {
 	if strings.Contains(format, "%s") || strings.Contains(format, "%S") {
 		hint = "; the value is %v here, and its size %V"
 	}
-	return Usagef("-f %s: %v%s", format, err, hint)
+	return failure.Usagef("-f %s: %v%s", format, err, hint)
 }
 
 // WordFormat is what people write who take -f for the name of a kind of output: a word
@@ -36,7 +37,7 @@ func BadFormat(format string, err error) error {
 var WordFormat = regexp.MustCompile(`^[A-Za-z]{2,}$`)
 
 func WordAsFormat(format, known string) error {
-	return Usagef("-f %s contains no field of a record, such as %%v for the value; %s", format, known)
+	return failure.Usagef("-f %s contains no field of a record, such as %%v for the value; %s", format, known)
 }
 
 // UsageFix says how a command line that was refused is meant.

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
 )
 
@@ -86,7 +87,7 @@ func (w *yamlWriter) value(indent, beforeWord, beforeBlock string) error {
 		word = fmt.Sprint(t)
 	}
 	w.to.add(beforeWord, word, "\n")
-	return CmpOr(err, w.to.err)
+	return display.CmpOr(err, w.to.err)
 }
 
 // block writes the entries behind an opening bracket. The line of the first one has been begun.

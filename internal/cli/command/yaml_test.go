@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
 )
 
@@ -59,7 +60,7 @@ func FuzzPrint_InPiecesAsInOne(f *testing.F) {
 			enc := json.NewEncoder(&data)
 			enc.SetEscapeHTML(false)
 			enc.SetIndent("", indent)
-			if err := CmpOr(enc.Encode(value), WriteJSON(&got, value, indent)); err != nil {
+			if err := display.CmpOr(enc.Encode(value), WriteJSON(&got, value, indent)); err != nil {
 				t.Fatal(err)
 			}
 			if shell.Lines(data.String()) == data.String() && got.String() != data.String() {
@@ -70,7 +71,7 @@ func FuzzPrint_InPiecesAsInOne(f *testing.F) {
 		dec, enc := json.NewDecoder(&data), yaml.NewEncoder(&want)
 		dec.UseNumber()
 		enc.SetIndent(2)
-		if err := CmpOr(CmpOr(enc.Encode(treeOf(t, dec)), enc.Close()), writeYAML(&got, value)); err != nil {
+		if err := display.CmpOr(display.CmpOr(enc.Encode(treeOf(t, dec)), enc.Close()), writeYAML(&got, value)); err != nil {
 			t.Fatal(err)
 		}
 		if got.String() != shell.Lines(want.String()) {

@@ -13,25 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vnet"
-)
-
-const (
-	DefaultBroker = "127.0.0.1:9092"
-	// AnswerMax is how long a command that asks once waits for its answer.
-	AnswerMax = 30 * time.Second
-	// Patience is how long anything may be waited for before stderr says so.
-	Patience = 2 * time.Second
-	DialMax  = 5 * time.Second
-	// silenceMax is how long a broker may be silent, beyond what a request itself
-	// waits for, before another one is asked. A paused one is silent for good.
-	silenceMax = 3 * time.Second
 )
 
 // ClientFlags gives a command the flags of a client.
 func (a *App) ClientFlags(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVarP(&a.Brokers, "brokers", "b", nil, "HOST:PORT of one or more brokers (HOLDFAST_BROKERS; default "+DefaultBroker+"); also --bootstrap-server")
+	cmd.Flags().StringSliceVarP(&a.Brokers, "brokers", "b", nil, "HOST:PORT of one or more brokers (HOLDFAST_BROKERS; default "+ops.DefaultBroker+"); also --bootstrap-server")
 	cmd.Flags().StringArrayVarP(&a.options, "client-option", "X", nil, "client property KEY=VALUE; -X list shows all of them")
 	cmd.Flags().StringVarP(&a.file, "command-config", "F", "",
 		"file with client properties, as for Kafka's own tools or kcat (HOLDFAST_COMMAND_CONFIG)")
@@ -52,7 +42,7 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 				return a.listClientOptions()
 			}
 		}
-		a.Needs = Needs{cmd, func() string { return a.DoorLogin().user }}
+		a.Needs = Needs{cmd, func() string { return a.DoorLogin().User }}
 		return a.Needs.Explain(runs(cmd, args))
 	}
 	args := cmd.Args
@@ -71,34 +61,21 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 
 // localBroker is who is asked when nobody says whom: the first broker of dev, and where
 // that one is dead or frozen, the next that answers.
-func localBroker(s Secured) (brokers, silent []string) {
-	for _, address := range []string{DefaultBroker, "127.0.0.1:9093", "127.0.0.1:9094"} {
-		if probe(address, s) == spokenKafka {
+func localBroker(s ops.Secured) (brokers, silent []string) {
+	for _, address := range []string{ops.DefaultBroker, "127.0.0.1:9093", "127.0.0.1:9094"} {
+		if ops.Probe(address, s) == ops.SpokenKafka {
 			return []string{address}, silent
 		}
-		if Listens(address) {
+		if ops.Listens(address) {
 			silent = append(silent, address)
 		}
 	}
-	return append(silent, DefaultBroker)[:1], nil
-}
-
-// Options are those of every client.
-func (c ClientConfig) Options() []kgo.Opt {
-	return append(c.Secured.options(),
-		kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.clientID), kgo.DialTimeout(DialMax), kgo.DisableClientMetrics(),
-		kgo.ProduceRequestTimeout(c.requestMax), kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestTimeoutOverhead(silenceMax))
-}
-
-// connectMax is how long is waited for brokers that are silent, what is asked to explain it
-// included.
-func (c ClientConfig) connectMax() time.Duration {
-	return time.Duration(max(1, len(c.Brokers)))*silenceMax + DialMax
+	return append(silent, ops.DefaultBroker)[:1], nil
 }
 
 // Admin connects for commands that ask and answer. It fails at once where no
 // broker listens.
-func (a *App) Admin(ctx context.Context) (*kadm.Client, ClientConfig, error) {
+func (a *App) Admin(ctx context.Context) (*kadm.Client, ops.ClientConfig, error) {
 	c, err := a.ClientConfig()
 	if err != nil {
 		return nil, c, err
@@ -107,16 +84,16 @@ func (a *App) Admin(ctx context.Context) (*kadm.Client, ClientConfig, error) {
 	return adm, c, err
 }
 
-func (a *App) connect(ctx context.Context, c ClientConfig) (*kadm.Client, error) {
-	links := NewLinks(a.Streams.Clock, c.Secured)
-	for _, b := range c.silent { // the client would ask them again, and wait
-		links.Cut(b, AnswerMax)
+func (a *App) connect(ctx context.Context, c ops.ClientConfig) (*kadm.Client, error) {
+	links := ops.NewLinks(a.Streams.Clock, c.Secured)
+	for _, b := range c.Silent { // the client would ask them again, and wait
+		links.Cut(b, ops.AnswerMax)
 	}
-	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(AnswerMax), kgo.Dialer(links.Dial))...)
+	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(ops.AnswerMax), kgo.Dialer(links.Dial))...)
 	if err != nil {
-		return nil, command.Usagef("%v", err)
+		return nil, failure.Usagef("%v", err)
 	}
-	pingCtx, cancel := context.WithTimeout(ctx, c.connectMax()-time.Duration(1+len(c.Brokers))*ProbeMax)
+	pingCtx, cancel := context.WithTimeout(ctx, c.ConnectMax()-time.Duration(1+len(c.Brokers))*ops.ProbeMax)
 	defer cancel()
 	err = cl.Ping(pingCtx)
 	for isSilence(err) && pingCtx.Err() == nil {
@@ -130,12 +107,12 @@ func (a *App) connect(ctx context.Context, c ClientConfig) (*kadm.Client, error)
 		if why := ExplainSecured(ctx, c, err); why != nil {
 			return nil, why
 		}
-		if !vnet.IsRefused(err) && firstOf(c.Brokers, func(b string) bool { return probe(b, Secured{}) == spokenHTTP }) != "" {
+		if !vnet.IsRefused(err) && firstOf(c.Brokers, func(b string) bool { return ops.Probe(b, ops.Secured{}) == ops.SpokenHTTP }) != "" {
 			err = ErrHTTP
 		}
 		return nil, withTroubles(Explain(c.Brokers, err), a.startingBrokers(ctx, c.Brokers))
 	}
-	a.Client, a.links, a.Target = cl, links, c.target()
+	a.Client, a.Links, a.Target = cl, links, c.Target()
 	return kadm.NewClient(cl), nil
 }
 
@@ -154,10 +131,10 @@ func (a *App) AskFor(cmd *cobra.Command, looks time.Duration, f func(ctx context
 	ctx, cancel := a.Interruptible(cmd.Context())
 	defer cancel()
 	return a.asked(ctx, cmd, func(ctx context.Context, adm *kadm.Client) error {
-		ctx, stop := context.WithTimeout(ctx, looks+AnswerMax)
+		ctx, stop := context.WithTimeout(ctx, looks+ops.AnswerMax)
 		defer stop()
-		a.Silence = a.Streams.Clock.AfterFunc(looks+Patience, func() {
-			a.explainSilence(ctx, cmd, fmt.Sprintf("no answer yet, waiting for up to %s", AnswerMax))
+		a.Silence = a.Streams.Clock.AfterFunc(looks+ops.Patience, func() {
+			a.explainSilence(ctx, cmd, fmt.Sprintf("no answer yet, waiting for up to %s", ops.AnswerMax))
 		})
 		defer a.Silence.Stop()
 		return f(ctx, adm)
@@ -171,9 +148,9 @@ func (a *App) asked(ctx context.Context, cmd *cobra.Command, f func(ctx context.
 	if err != nil {
 		return err
 	}
-	silence := a.Streams.Clock.AfterFunc(Patience, func() {
-		asked := command.Clean(strings.Join(c.Brokers, ","))
-		a.explainSilence(ctx, cmd, fmt.Sprintf("no answer from %s yet, waiting for up to %s", asked, c.connectMax()))
+	silence := a.Streams.Clock.AfterFunc(ops.Patience, func() {
+		asked := display.Clean(strings.Join(c.Brokers, ","))
+		a.explainSilence(ctx, cmd, fmt.Sprintf("no answer from %s yet, waiting for up to %s", asked, c.ConnectMax()))
 	})
 	adm, err := a.connectFor(ctx, cmd, c)
 	silence.Stop()
@@ -239,7 +216,7 @@ func (a *App) Complete(cmd *cobra.Command, toComplete string, ask func(context.C
 	}
 	var names []string
 	for _, name := range all {
-		if strings.HasPrefix(name, toComplete) && command.Clean(name) == name { // the shell reads a name a line, and shows it
+		if strings.HasPrefix(name, toComplete) && display.Clean(name) == name { // the shell reads a name a line, and shows it
 			names = append(names, name)
 		}
 	}
@@ -252,7 +229,7 @@ func (a *App) AskAfter(cmd *cobra.Command, f func(ctx context.Context, adm *kadm
 	ctx, cancel := a.Interruptible(cmd.Context())
 	defer cancel()
 	return a.asked(ctx, cmd, func(ctx context.Context, adm *kadm.Client) error {
-		a.Silence = a.Streams.Clock.AfterFunc(Patience, func() { a.explainSilence(ctx, cmd, "no answer yet") })
+		a.Silence = a.Streams.Clock.AfterFunc(ops.Patience, func() { a.explainSilence(ctx, cmd, "no answer yet") })
 		defer a.Silence.Stop()
 		return f(ctx, adm)
 	})

@@ -12,92 +12,69 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/client"
 	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/security/client"
 )
 
 // clientOption is one key of -X.
 type clientOption struct {
 	name, doc string
-	apply     func(c *ClientConfig, value string) error
-}
-
-// ClientConfig is what -X can set.
-type ClientConfig struct {
-	Security    client.Settings
-	Secured     Secured // what security comes to, with its files read
-	withheld    string  // a profile whose login is for other brokers; empty: none
-	Brokers     []string
-	silent      []string // other brokers, that were asked first and said nothing
-	profile     string   // that the brokers are from; empty: they were named otherwise
-	clientID    string
-	Acks        string
-	Linger      time.Duration
-	HasLinger   bool // linger.ms was given, perhaps as 0
-	Compression string
-	SecretFile  string // of the broker; empty: where it usually is
-	requestMax  time.Duration
-	Instance    string        // of a group's member
-	SessionMax  time.Duration // of a group's member; 0: the client's default
-	// ReadCommitted is isolation.level=read_committed, ConsumerProtocol group.protocol=consumer.
-	ReadCommitted, ConsumerProtocol bool
+	apply     func(c *ops.ClientConfig, value string) error
 }
 
 var clientOptions = []clientOption{
-	{"acks", "produce: all (or -1), 1 or 0; all is the default", func(c *ClientConfig, v string) error {
+	{"acks", "produce: all (or -1), 1 or 0; all is the default", func(c *ops.ClientConfig, v string) error {
 		c.Acks = v
 		_, err := ParseAcks(v)
 		return err
 	}},
-	{"bootstrap.servers", "the same as -b", func(c *ClientConfig, v string) error {
-		c.Brokers, c.profile = strings.Split(v, ","), ""
+	{"bootstrap.servers", "the same as -b", func(c *ops.ClientConfig, v string) error {
+		c.Brokers, c.Profile = strings.Split(v, ","), ""
 		return nil
 	}},
 	{"broker.secret.file", "file with the broker's secret: a login on its machine, to manage users and rights, and to check the cluster",
-		(*ClientConfig).setSecretFile},
-	{"client.id", "name of this client, as brokers see it; default holdfast", func(c *ClientConfig, v string) error {
-		c.clientID = v
+		(*ops.ClientConfig).SetSecretFile},
+	{"client.id", "name of this client, as brokers see it; default holdfast", func(c *ops.ClientConfig, v string) error {
+		c.ClientID = v
 		return nil
 	}},
-	{"compression.type", "produce: none, gzip, snappy, lz4 or zstd; default none", func(c *ClientConfig, v string) error {
+	{"compression.type", "produce: none, gzip, snappy, lz4 or zstd; default none", func(c *ops.ClientConfig, v string) error {
 		c.Compression = v
 		_, err := ParseCodec(v)
 		return err
 	}},
 	{"group.instance.id", "consume --group: fixed name of this member, whose partitions wait for its next run; " +
 		"after a crash with group.protocol=consumer, that run is refused until the session has ended",
-		func(c *ClientConfig, v string) error {
+		func(c *ops.ClientConfig, v string) error {
 			c.Instance = v
 			return nil
 		}},
-	{"group.protocol", "consume --group: classic, or consumer (KIP-848); default classic", func(c *ClientConfig, v string) (err error) {
+	{"group.protocol", "consume --group: classic, or consumer (KIP-848); default classic", func(c *ops.ClientConfig, v string) (err error) {
 		c.ConsumerProtocol, err = isSecond(v, "classic", "consumer")
 		return err
 	}},
-	{"isolation.level", "consume: read_uncommitted, or read_committed as --read-committed", func(c *ClientConfig, v string) (err error) {
+	{"isolation.level", "consume: read_uncommitted, or read_committed as --read-committed", func(c *ops.ClientConfig, v string) (err error) {
 		c.ReadCommitted, err = isSecond(v, "read_uncommitted", "read_committed")
 		return err
 	}},
-	{"linger.ms", "produce: how long a batch waits for more records; default 0", func(c *ClientConfig, v string) (err error) {
+	{"linger.ms", "produce: how long a batch waits for more records; default 0", func(c *ops.ClientConfig, v string) (err error) {
 		c.Linger, err = parseMillis(v)
 		c.HasLinger = true
 		return err
 	}},
-	{"request.timeout.ms", "how long the broker may take for one request; default 10000", func(c *ClientConfig, v string) (err error) {
-		c.requestMax, err = parseMillis(v)
+	{"request.timeout.ms", "how long the broker may take for one request; default 10000", func(c *ops.ClientConfig, v string) (err error) {
+		c.RequestMax, err = parseMillis(v)
 		return err
 	}},
 	{"session.timeout.ms", "consume --group: how long a classic group waits for a silent member; default 45000",
-		func(c *ClientConfig, v string) (err error) {
+		func(c *ops.ClientConfig, v string) (err error) {
 			c.SessionMax, err = parseMillis(v)
 			return err
 		}},
-}
-
-func (c *ClientConfig) setSecretFile(name string) error {
-	c.SecretFile = name
-	return nil
 }
 
 // isSecond reads one of two words, in any case.
@@ -150,33 +127,29 @@ func (a *App) listClientOptions() error {
 	return nil
 }
 
-func DefaultClient() ClientConfig {
-	return ClientConfig{clientID: "holdfast", Acks: "all", Compression: "none", requestMax: 10 * time.Second}
-}
-
 // WithOptions applies -X KEY=VALUE.
-func (a *App) WithOptions(c ClientConfig, options []string) (ClientConfig, error) {
+func (a *App) WithOptions(c ops.ClientConfig, options []string) (ops.ClientConfig, error) {
 	for _, o := range options {
 		name, value, ok := strings.Cut(o, "=")
 		if !ok {
-			return c, command.Usagef("-X %s: expected KEY=VALUE; -X list shows the keys", withoutValue(o))
+			return c, failure.Usagef("-X %s: expected KEY=VALUE; -X list shows the keys", withoutValue(o))
 		}
 		if _, ok := client.Find(name); ok {
 			var err error
 			if c.Security, err = c.Security.With(name, value); err != nil {
-				return c, command.Usagef("-X %s: %v", command.Clean(client.Show(o)), err)
+				return c, failure.Usagef("-X %s: %v", display.Clean(client.Show(o)), err)
 			}
 			continue
 		}
 		if name == "transactional.id" {
-			return c, command.Usagef("-X %s: not a client property here; produce takes --transaction --transactional-id ID", name)
+			return c, failure.Usagef("-X %s: not a client property here; produce takes --transaction --transactional-id ID", name)
 		}
 		i := sort.Search(len(clientOptions), func(i int) bool { return clientOptions[i].name >= name })
 		if i == len(clientOptions) || clientOptions[i].name != name { // other clients may well know it
-			return c, command.Usagef("-X %s: not a client property of these commands; -X list shows theirs", name)
+			return c, failure.Usagef("-X %s: not a client property of these commands; -X list shows theirs", name)
 		}
 		if err := clientOptions[i].apply(&c, value); err != nil {
-			return c, command.Usagef("-X %s: %v", o, err)
+			return c, failure.Usagef("-X %s: %v", o, err)
 		}
 	}
 	return c, nil
@@ -220,45 +193,32 @@ func (a *App) PropertiesIn(name string) ([]string, error) {
 		}
 	}
 	if len(unused) > 0 {
-		a.Talk("%s: properties with no effect here: %s", name, command.Clean(strings.Join(unused, ", ")))
+		a.Talk("%s: properties with no effect here: %s", name, display.Clean(strings.Join(unused, ", ")))
 	}
 	return known, nil
 }
 
-// target names the cluster for people: its profile, and where it is.
-func (c ClientConfig) target() string {
-	const shown = 3
-	at := strings.Join(c.Brokers[:min(shown, len(c.Brokers))], ",")
-	if len(c.Brokers) > shown {
-		at += ",..."
-	}
-	if c.profile != "" {
-		return command.Clean(fmt.Sprintf("%s (%s)", c.profile, at))
-	}
-	return command.Clean(at)
-}
-
 // ClientConfig reads -b, -X, --command-config, --profile, the environment and the profile
 // in use, which outrank each other in that order.
-func (a *App) ClientConfig() (ClientConfig, error) {
-	if a.config != nil {
-		return *a.config, nil
+func (a *App) ClientConfig() (ops.ClientConfig, error) {
+	if a.Config != nil {
+		return *a.Config, nil
 	}
 	name, p, err := a.ChosenProfile()
 	if err != nil {
-		return ClientConfig{}, err
+		return ops.ClientConfig{}, err
 	}
 	l := layers{app: a, profile: name, brokers: p.Brokers, options: p.Options}
 	if err := l.read(); err != nil {
-		return ClientConfig{}, err
+		return ops.ClientConfig{}, err
 	}
 	c, err := l.apply()
-	if err == nil && c.profile == "" && a.Profile == "" && a.ofOthers(p.Brokers, c.Brokers) &&
+	if err == nil && c.Profile == "" && a.Profile == "" && a.ofOthers(p.Brokers, c.Brokers) &&
 		slices.ContainsFunc(p.Options, isSecurityOption) {
 		// The login of a profile is for its own cluster: another one would learn the password.
 		l.options = slices.DeleteFunc(slices.Clone(p.Options), isSecurityOption)
 		c, err = l.apply()
-		c.withheld = name
+		c.Withheld = name
 	}
 	if err != nil {
 		return c, err
@@ -268,20 +228,20 @@ func (a *App) ClientConfig() (ClientConfig, error) {
 	}
 	named := len(c.Brokers) > 0
 	if !named {
-		c.Brokers, c.silent = localBroker(c.Secured)
+		c.Brokers, c.Silent = localBroker(c.Secured)
 	}
 	for i, b := range c.Brokers {
 		if b = strings.TrimSpace(b); b == "" {
-			return c, command.Usagef("-b %s: an address is empty", strings.Join(c.Brokers, ","))
+			return c, failure.Usagef("-b %s: an address is empty", strings.Join(c.Brokers, ","))
 		}
 		if err := checkAddress(b); err != nil {
-			return c, command.Usagef("-b %s: %v", b, err)
+			return c, failure.Usagef("-b %s: %v", b, err)
 		}
 		c.Brokers[i] = b
 	}
 	if named && !a.AsWritten { // who answers on this machine may be another one next time
-		c.Brokers, c.silent = a.past(c)
-		a.config = &c
+		c.Brokers, c.Silent = a.past(c)
+		a.Config = &c
 	}
 	return c, nil
 }
@@ -312,8 +272,8 @@ func (l *layers) read() (err error) {
 }
 
 // apply applies them, the weakest first.
-func (l *layers) apply() (ClientConfig, error) {
-	a, c := l.app, DefaultClient()
+func (l *layers) apply() (ops.ClientConfig, error) {
+	a, c := l.app, ops.DefaultClient()
 	var err error
 	inEnvironment := func() error {
 		if c, err = a.WithOptions(c, l.env); err != nil {
@@ -326,13 +286,13 @@ func (l *layers) apply() (ClientConfig, error) {
 			return c, err
 		}
 	}
-	c.Brokers, c.profile = slices.Clone(l.brokers), l.profile
+	c.Brokers, c.Profile = slices.Clone(l.brokers), l.profile
 	if c, err = a.WithOptions(c, l.options); err != nil {
 		return c, fmt.Errorf("profile %s: %w", l.profile, err)
 	}
 	if a.Profile == "" {
 		if env := a.Streams.Getenv("HOLDFAST_BROKERS"); env != "" {
-			c.Brokers, c.profile = strings.Split(env, ","), ""
+			c.Brokers, c.Profile = strings.Split(env, ","), ""
 		}
 		if err := inEnvironment(); err != nil {
 			return c, err
@@ -345,7 +305,7 @@ func (l *layers) apply() (ClientConfig, error) {
 		return c, err
 	}
 	if len(a.Brokers) > 0 {
-		c.Brokers, c.profile = slices.Clone(a.Brokers), ""
+		c.Brokers, c.Profile = slices.Clone(a.Brokers), ""
 	}
 	return c, nil
 }

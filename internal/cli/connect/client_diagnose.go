@@ -16,12 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/client"
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/client"
 )
 
 // A connection can fail at the name, the port, TLS, the login or the protocol. The client
@@ -56,7 +58,7 @@ type Finding struct {
 
 // diagnosis is the state of checking one address.
 type diagnosis struct {
-	client   ClientConfig
+	client   ops.ClientConfig
 	address  string
 	seen     listener // before any login was tried
 	Found    []Finding
@@ -64,12 +66,12 @@ type diagnosis struct {
 }
 
 func (d *diagnosis) good(check, format string, args ...any) bool {
-	d.Found = append(d.Found, Finding{Address: d.address, Check: check, OK: true, Detail: command.Clean(fmt.Sprintf(format, args...))})
+	d.Found = append(d.Found, Finding{Address: d.address, Check: check, OK: true, Detail: display.Clean(fmt.Sprintf(format, args...))})
 	return true
 }
 
 func (d *diagnosis) bad(check string, t trouble) bool {
-	d.Found = append(d.Found, Finding{Address: d.address, Check: check, Detail: command.Clean(t.what), Side: t.side, Fix: t.fix})
+	d.Found = append(d.Found, Finding{Address: d.address, Check: check, Detail: display.Clean(t.what), Side: t.side, Fix: t.fix})
 	return false
 }
 
@@ -77,7 +79,7 @@ func (d *diagnosis) bad(check string, t trouble) bool {
 type trouble struct{ what, side, fix string }
 
 // Diagnose checks an address up to the first fault.
-func Diagnose(ctx context.Context, c ClientConfig, address string) *diagnosis {
+func Diagnose(ctx context.Context, c ops.ClientConfig, address string) *diagnosis {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		address = net.JoinHostPort(strings.Trim(address, "[]"), "9092") // the client's default
 	}
@@ -94,19 +96,19 @@ func (d *diagnosis) name(ctx context.Context) bool {
 	if net.ParseIP(host) != nil {
 		return d.good(CheckName, "%s is an IP address", host)
 	}
-	ctx, cancel := context.WithTimeout(ctx, DialMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
 	defer cancel()
-	all := lookup(ctx, host)
+	all := ops.Lookup(ctx, host)
 	if len(all) == 0 {
 		return d.bad(CheckName, trouble{fmt.Sprintf("the name %q cannot be resolved here", host), sideNetwork,
 			"Check its spelling, and the DNS server or the hosts file of this machine."})
 	}
-	return d.good(CheckName, "%s is %s", host, command.SomeNames(all))
+	return d.good(CheckName, "%s is %s", host, display.SomeNames(all))
 }
 
 func (d *diagnosis) port(ctx context.Context) bool {
 	began := clock.Real{}.Now()
-	conn, err := Secured{}.dial(ctx, "tcp", d.address)
+	conn, err := ops.Secured{}.Dial(ctx, "tcp", d.address)
 	switch {
 	case err == nil:
 		_ = conn.Close()
@@ -137,10 +139,10 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 	seen := lookAt(ctx, d.client, d.address)
 	d.seen = seen
 	switch {
-	case seen.speaks == spokenHTTP:
+	case seen.speaks == ops.SpokenHTTP:
 		return d.bad(checkProtocol, trouble{d.address + " speaks HTTP, not Kafka's protocol", sideClient,
 			"Is that the broker's admin listener? Use an address from its listeners."})
-	case seen.state == nil && seen.speaks == spokenNothing:
+	case seen.state == nil && seen.speaks == ops.SpokenNothing:
 		return d.bad(checkProtocol, trouble{d.address + " takes connections, but speaks neither Kafka's protocol nor TLS", SideBroker,
 			"A broker does this while it waits for the rest of its cluster, and while it is frozen; its log says more. Otherwise " +
 				"another program " +
@@ -155,7 +157,7 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 	case !s.Encrypts():
 		return d.good(checkTLS, "not used: security.protocol is %s", s.Protocol())
 	}
-	conn, err := d.client.Secured.dial(ctx, "tcp", d.address)
+	conn, err := d.client.Secured.Dial(ctx, "tcp", d.address)
 	if err != nil {
 		if t, ok := tlsTrouble(d.address, err); ok {
 			return d.bad(checkTLS, t)
@@ -165,7 +167,7 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 	_ = conn.Close()
 	leaf := seen.state.PeerCertificates[0]
 	return d.good(checkTLS, "%s; the certificate is valid until %s, for %s", tls.VersionName(seen.state.Version), day(leaf.NotAfter),
-		command.SomeNames(namesIn(leaf)))
+		display.SomeNames(namesIn(leaf)))
 }
 
 func withoutTLS(protocol string) string {
@@ -196,7 +198,7 @@ func namesIn(c *x509.Certificate) []string {
 // nothing else.
 func (d *diagnosis) login(ctx context.Context) bool {
 	s := d.client.Security
-	m, err := MetadataOf(ctx, d.client.Secured, d.address, []kmsg.MetadataRequestTopic{})
+	m, err := ops.MetadataOf(ctx, d.client.Secured, d.address, []kmsg.MetadataRequestTopic{})
 	if err == nil {
 		d.Metadata = m
 		if !s.LogsIn() {
@@ -224,11 +226,11 @@ func (d *diagnosis) protocol(ctx context.Context) bool {
 		return d.good(checkProtocol, "answers requests of Kafka's protocol")
 	}
 	return d.good(checkProtocol, "answers %d kinds of requests; %d broker(s) in cluster %s", len(seen.versions.ApiKeys),
-		len(d.Metadata.Brokers), command.Deref(d.Metadata.ClusterID))
+		len(d.Metadata.Brokers), display.Deref(d.Metadata.ClusterID))
 }
 
 // loginTrouble says why a login failed, or that one is missing.
-func loginTrouble(c ClientConfig, address string, seen listener, err error) (trouble, bool) {
+func loginTrouble(c ops.ClientConfig, address string, seen listener, err error) (trouble, bool) {
 	s := c.Security
 	var token *client.TokenError
 	switch {
@@ -245,7 +247,7 @@ func loginTrouble(c ClientConfig, address string, seen listener, err error) (tro
 			sideClient,
 			fmt.Sprintf("Set sasl.mechanism=%s, or add %s to the broker's sasl.enabled.mechanisms.", bestOf(seen.mechanisms),
 				s.Mechanism())}, true
-	case len(seen.mechanisms) == 0 && seen.speaks == spokenKafka:
+	case len(seen.mechanisms) == 0 && seen.speaks == ops.SpokenKafka:
 		return trouble{fmt.Sprintf("%s takes no login, but security.protocol is %s", address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, or use the address of a listener with a login.",
 				strings.TrimPrefix(s.Protocol(), "SASL_"))}, true
@@ -301,7 +303,7 @@ func tlsTrouble(address string, err error) (trouble, bool) {
 		return trouble{fmt.Sprintf("the certificate of %s is signed by %s, whom this client does not trust", address, by), sideClient,
 			"Set ssl.truststore.location (or ssl.ca.location) to a file with the certificate of that authority."}, true
 	case errors.As(err, &name):
-		return trouble{fmt.Sprintf("the certificate of %s is for %s, not for %s", address, command.SomeNames(namesIn(name.Certificate)), name.Host),
+		return trouble{fmt.Sprintf("the certificate of %s is for %s, not for %s", address, display.SomeNames(namesIn(name.Certificate)), name.Host),
 			SideBroker,
 			"Connect by a name that is in it, or give the broker a certificate with this name " +
 				"(ssl.keystore.location).\nssl.endpoint.identification.algorithm=none accepts any name, and with it any holder of a " +
@@ -341,7 +343,7 @@ func (e notLetIn) Error() string { return string(e) }
 
 // ExplainSecured finds out whether encryption or a login is why a connection failed; nil:
 // it is something else.
-func ExplainSecured(ctx context.Context, c ClientConfig, err error) error {
+func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
 	if _, dns := errors.AsType[*net.DNSError](err); dns || vnet.IsRefused(err) {
 		return nil
 	}
@@ -358,28 +360,28 @@ func ExplainSecured(ctx context.Context, c ClientConfig, err error) error {
 		if last.OK || last.Check != checkTLS && last.Check != checkLogin {
 			continue
 		}
-		if c.withheld != "" {
+		if c.Withheld != "" {
 			last.Fix += fmt.Sprintf("\nThe login of profile %s was not used, because its brokers are others; --profile %s uses it.",
-				c.withheld,
-				shell.Word(c.withheld))
+				c.Withheld,
+				shell.Word(c.Withheld))
 		}
-		return command.WithFix(notLetIn(last.Detail), "%s", last.Fix)
+		return failure.WithFix(notLetIn(last.Detail), "%s", last.Fix)
 	}
 	return nil
 }
 
 // explainHeldLogin finds a broker that answers everything but the login. It tries no password: each wrong one makes the next wait longer.
-func explainHeldLogin(ctx context.Context, c ClientConfig) error {
+func explainHeldLogin(ctx context.Context, c ops.ClientConfig) error {
 	if c.Security.User() == "" {
 		return nil
 	}
 	at := firstOf(c.Brokers, func(b string) bool {
-		return probe(b, c.Secured) == spokenKafka && slices.Contains(lookAt(ctx, c, b).mechanisms, c.Security.Mechanism())
+		return ops.Probe(b, c.Secured) == ops.SpokenKafka && slices.Contains(lookAt(ctx, c, b).mechanisms, c.Security.Mechanism())
 	})
 	if at == "" {
 		return nil
 	}
-	return command.WithFix(notLetIn(command.Clean(fmt.Sprintf("%s is up, but has not answered the login of %s", at, c.Security.User()))),
+	return failure.WithFix(notLetIn(display.Clean(fmt.Sprintf("%s is up, but has not answered the login of %s", at, c.Security.User()))),
 		"A broker delays its answer after several wrong passwords. Check sasl.username and sasl.password.")
 }
 
@@ -393,7 +395,7 @@ func IsSecurityError(err error) bool {
 
 // listener is what is known of a port after a few questions.
 type listener struct {
-	speaks     spoken               // without TLS, or inside it
+	speaks     ops.Spoken           // without TLS, or inside it
 	state      *tls.ConnectionState // nil: it does not use TLS
 	versions   *kmsg.ApiVersionsResponse
 	asked      string   // the mechanism that it was asked for
@@ -415,20 +417,20 @@ func (l listener) protocol() string {
 
 // lookAt finds out what an address speaks. It trusts any certificate, and sends nothing but
 // questions that need no login.
-func lookAt(ctx context.Context, c ClientConfig, address string) (l listener) {
-	ctx, cancel := context.WithTimeout(ctx, DialMax)
+func lookAt(ctx context.Context, c ops.ClientConfig, address string) (l listener) {
+	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
 	defer cancel()
 	l.asked = cmp.Or(c.Security.Mechanism(), kafka.ScramSHA512)
 	anybody := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}
-	if c.Secured.tls != nil {
-		anybody.GetClientCertificate = c.Secured.tls.GetClientCertificate
+	if c.Secured.TLS != nil {
+		anybody.GetClientCertificate = c.Secured.TLS.GetClientCertificate
 	}
-	ways := []Secured{{}, {tls: anybody}}
+	ways := []ops.Secured{{}, {TLS: anybody}}
 	if c.Security.Encrypts() { // the likely one first: brokers log the other
 		slices.Reverse(ways)
 	}
 	for _, way := range ways {
-		conn, err := way.dial(ctx, "tcp", address)
+		conn, err := way.Dial(ctx, "tcp", address)
 		if err != nil {
 			continue
 		}
@@ -438,7 +440,7 @@ func lookAt(ctx context.Context, c ClientConfig, address string) (l listener) {
 		}
 		l.interview(conn)
 		_ = conn.Close()
-		if l.speaks != spokenNothing || l.state != nil {
+		if l.speaks != ops.SpokenNothing || l.state != nil {
 			break
 		}
 	}
@@ -447,24 +449,24 @@ func lookAt(ctx context.Context, c ClientConfig, address string) (l listener) {
 
 // interview asks for the versions of requests, and for the mechanisms of a login.
 func (l *listener) interview(conn net.Conn) {
-	if conn.SetDeadline(clock.Real{}.Now().Add(2*ProbeMax)) != nil {
+	if conn.SetDeadline(clock.Real{}.Now().Add(2*ops.ProbeMax)) != nil {
 		return
 	}
 	versions := kmsg.NewPtrApiVersionsRequest() // version 0: every broker knows it
-	answer, http := converse(conn, versions)
+	answer, http := ops.Converse(conn, versions)
 	if http {
-		l.speaks = spokenHTTP
+		l.speaks = ops.SpokenHTTP
 	}
 	if answer == nil {
 		return
 	}
-	l.speaks, l.versions = spokenKafka, answer.(*kmsg.ApiVersionsResponse)
+	l.speaks, l.versions = ops.SpokenKafka, answer.(*kmsg.ApiVersionsResponse)
 	ask := kmsg.NewPtrSASLHandshakeRequest()
 	if !slices.ContainsFunc(l.versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == ask.Key() }) {
 		return
 	}
 	ask.Version, ask.Mechanism = 1, l.asked
-	if answer, _ = converse(conn, ask); answer != nil {
+	if answer, _ = ops.Converse(conn, ask); answer != nil {
 		h := answer.(*kmsg.SASLHandshakeResponse)
 		if h.ErrorCode == 0 || h.ErrorCode == kerr.UnsupportedSaslMechanism.Code {
 			l.mechanisms = h.SupportedMechanisms

@@ -13,11 +13,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"holdfast/internal/ops"
 	"holdfast/internal/security/certs/certstest"
 )
 
 // withLogin is the configuration of a client with a password.
-func withLogin(t *testing.T, address string, options ...string) ClientConfig {
+func withLogin(t *testing.T, address string, options ...string) ops.ClientConfig {
 	t.Helper()
 	a := asks(t, t.TempDir(), &bytes.Buffer{}, address)
 	a.options = append([]string{"sasl.mechanism=PLAIN", "sasl.username=ann", "sasl.password=secret"}, options...)

@@ -10,7 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 )
 
 // A command may know one address only, of a broker that is frozen or dead, while the others
@@ -101,7 +102,7 @@ func (a *App) learn(ctx context.Context, asked []string) {
 	}
 	var brokers []string
 	for _, b := range m.Brokers {
-		brokers = append(brokers, Address(b.Host, b.Port))
+		brokers = append(brokers, ops.Address(b.Host, b.Port))
 	}
 	a.Remember(*m.ClusterID, brokers, asked)
 }
@@ -127,15 +128,15 @@ func (a *App) othersOf(brokers []string) (others knownCluster) {
 
 // past returns whom to ask: the brokers that were named, or, where that is one and it is
 // silent, another one of the same cluster.
-func (a *App) past(c ClientConfig) (ask, silent []string) {
+func (a *App) past(c ops.ClientConfig) (ask, silent []string) {
 	brokers := c.Brokers
 	if len(brokers) > 1 { // the client finds its way past some of them
 		return brokers, nil
 	}
 	others := a.othersOf(brokers)
 	answers := func(b string) bool { // a refusal is one, too: another listener may ask for less
-		says := probe(b, c.Secured)
-		return says == spokenKafka || says == spokenRefusal
+		says := ops.Probe(b, c.Secured)
+		return says == ops.SpokenKafka || says == ops.SpokenRefusal
 	}
 	if len(others.Brokers) == 0 || firstOf(brokers, answers) != "" {
 		return brokers, nil
@@ -143,20 +144,15 @@ func (a *App) past(c ClientConfig) (ask, silent []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), reachMax)
 	defer cancel()
 	found := firstOf(others.Brokers, func(b string) bool {
-		m, err := MetadataOf(ctx, c.Secured, b, []kmsg.MetadataRequestTopic{})
+		m, err := ops.MetadataOf(ctx, c.Secured, b, []kmsg.MetadataRequestTopic{})
 		return err == nil && (others.ID == "" || m.ClusterID != nil && *m.ClusterID == others.ID)
 	})
 	// A listener that expects TLS is silent without it, and the reverse. Another one would let the command in as somebody else.
-	if found == "" || probe(brokers[0], c.Secured.opposite()) != spokenNothing {
+	if found == "" || ops.Probe(brokers[0], c.Secured.Opposite()) != ops.SpokenNothing {
 		return brokers, nil
 	}
-	a.Talk("no answer from %s; asking %s, another broker of the same cluster", command.Clean(strings.Join(brokers, ",")), command.Clean(found))
+	a.Talk("no answer from %s; asking %s, another broker of the same cluster", display.Clean(strings.Join(brokers, ",")), display.Clean(found))
 	return []string{found}, brokers
-}
-
-// StillSilent are the addresses that the command was given and went past, and at which nobody answers now either.
-func (s *survey) StillSilent() []string {
-	return slices.DeleteFunc(slices.Clone(s.given.silent), func(b string) bool { return probe(b, s.given.Secured) != spokenNothing })
 }
 
 // firstOf asks all at once and returns the first that is right; empty: none is.

@@ -35,9 +35,11 @@ func frozen(t *testing.T) string {
 
 func asks(t *testing.T, home string, said *bytes.Buffer, brokers ...string) *App {
 	t.Helper()
-	return &App{Brokers: brokers, App: &command.App{Program: command.Program{Streams: command.Streams{
+	a := New(command.Program{Streams: command.Streams{
 		Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return nil }, Err: said, Env: []string{"HOME=" + home},
-	}}}}
+	}})
+	a.Brokers = brokers
+	return a
 }
 
 // TestPast: whoever names one broker, and that one is frozen, gets an answer from another one

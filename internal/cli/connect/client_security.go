@@ -1,94 +1,28 @@
 package connect
 
 import (
-	"context"
-	"crypto/tls"
-	"fmt"
-	"net"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
-
-	"holdfast/internal/cli/client"
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/security/client"
 )
 
-// Secured is how the connections to brokers are encrypted, and how they log in. The zero
-// value does neither.
-type Secured struct {
-	tls  *tls.Config // without the broker's name
-	sasl []sasl.Mechanism
-	// through makes the connections in place of the network; nil: it does not.
-	through Dialer
-}
-
 // Secure reads what the properties name.
-func Secure(s client.Settings) (Secured, error) {
+func Secure(s client.Settings) (ops.Secured, error) {
 	if err := s.Check(); err != nil {
-		return Secured{}, command.Usagef("%v", err)
+		return ops.Secured{}, failure.Usagef("%v", err)
 	}
 	encrypted, err := s.TLS(vfs.OS{})
 	if err != nil {
-		return Secured{}, err
+		return ops.Secured{}, err
 	}
 	login, err := s.SASL(vfs.OS{})
-	return Secured{tls: encrypted, sasl: login}, err
-}
-
-// opposite is for asking who is there: without TLS where s has it, and else with TLS that trusts anybody.
-func (s Secured) opposite() Secured {
-	if s.tls != nil {
-		return Secured{through: s.through}
-	}
-	return Secured{through: s.through, tls: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}}
-}
-
-// options are those of a client that connects in this way.
-func (s Secured) options() []kgo.Opt {
-	opts := []kgo.Opt{kgo.Dialer(s.dial)}
-	if len(s.sasl) > 0 {
-		opts = append(opts, kgo.SASL(s.sasl...))
-	}
-	return opts
-}
-
-// dial connects to a broker.
-func (s Secured) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if s.through != nil {
-		return s.through(ctx, address)
-	}
-	conn, err := (&net.Dialer{Timeout: DialMax}).DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	return s.encrypt(ctx, conn, address)
-}
-
-// encrypt begins TLS on a new connection, where connections are encrypted. It closes the
-// connection when that fails.
-func (s Secured) encrypt(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {
-	if s.tls == nil {
-		return conn, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, DialMax)
-	defer cancel()
-	c := tls.Client(conn, s.tlsFor(address))
-	if err := c.HandshakeContext(ctx); err != nil {
-		_ = conn.Close()
-		return nil, fmt.Errorf("TLS with %s: %w", address, err)
-	}
-	return c, nil
-}
-
-func (s Secured) tlsFor(address string) *tls.Config {
-	if host, _, err := net.SplitHostPort(address); err == nil {
-		return client.ForHost(s.tls, host)
-	}
-	return client.ForHost(s.tls, address)
+	return ops.Secured{TLS: encrypted, Sasl: login}, err
 }
 
 // The environment's names of client properties: HOLDFAST_CLIENT_SASL_PASSWORD is
@@ -111,7 +45,7 @@ func (a *App) propertiesInEnvironment() ([]string, error) {
 			continue
 		}
 		if names[key] == "" {
-			return nil, command.Usagef("%s: no client property has that name; -X list shows all of them", command.Clean(key))
+			return nil, failure.Usagef("%s: no client property has that name; -X list shows all of them", display.Clean(key))
 		}
 		options = append(options, names[key]+"="+value)
 	}

@@ -19,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 )
 
@@ -30,13 +32,14 @@ func TestAskFor_LookingOnTakesNothingFromTheAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	a := &App{App: &command.App{Program: command.Program{Streams: command.Streams{Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return nil }}}}, Brokers: c.ListenAddrs()}
+	a := New(command.Program{Streams: command.Streams{Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return nil }}})
+	a.Brokers = c.ListenAddrs()
 	cmd := &cobra.Command{}
 	cmd.SetContext(t.Context())
 	for _, looks := range []time.Duration{0, time.Minute} {
 		began := time.Now()
 		err := a.AskFor(cmd, looks, func(ctx context.Context, _ *kadm.Client) error {
-			if until, ok := ctx.Deadline(); !ok || until.Sub(began) < looks+AnswerMax {
+			if until, ok := ctx.Deadline(); !ok || until.Sub(began) < looks+ops.AnswerMax {
 				t.Errorf("looking on for %s ends after %s", looks, until.Sub(began))
 			}
 			return nil
@@ -56,8 +59,9 @@ func TestAsk_SaysThatItWaits(t *testing.T) {
 	}
 	defer c.Close()
 	time, said := clock.NewSim(time.Time{}), bytes.Buffer{}
-	thinks := readerFunc(func(p []byte) (int, error) { time.Advance(AnswerMax); return copy(p, "\n"), nil })
-	a := &App{App: &command.App{Program: command.Program{Streams: command.Streams{Clock: time, Interrupts: func() <-chan os.Signal { return nil }, Err: &said, In: thinks, InTTY: true}}}, Brokers: c.ListenAddrs()}
+	thinks := readerFunc(func(p []byte) (int, error) { time.Advance(ops.AnswerMax); return copy(p, "\n"), nil })
+	a := New(command.Program{Streams: command.Streams{Clock: time, Interrupts: func() <-chan os.Signal { return nil }, Err: &said, In: thinks, InTTY: true}})
+	a.Brokers = c.ListenAddrs()
 	cmd := &cobra.Command{}
 	cmd.SetContext(t.Context())
 	err = a.Ask(cmd, func(context.Context, *kadm.Client) error {
@@ -65,10 +69,10 @@ func TestAsk_SaysThatItWaits(t *testing.T) {
 		if strings.Contains(said.String(), "no answer") {
 			t.Errorf("a person thought, and %q was said", said.String())
 		}
-		time.Advance(Patience)
+		time.Advance(ops.Patience)
 		return nil
 	})
-	if time.Advance(AnswerMax); err != nil || strings.Count(said.String(), "no answer yet") != 1 {
+	if time.Advance(ops.AnswerMax); err != nil || strings.Count(said.String(), "no answer yet") != 1 {
 		t.Errorf("%v; said %q", err, said.String())
 	}
 }
@@ -85,8 +89,8 @@ func TestProbe(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if probe(l.Listener.Addr().String(), Secured{}) != spokenHTTP || probe(c.ListenAddrs()[0], Secured{}) != spokenKafka ||
-		probe("127.0.0.1:1", Secured{}) != spokenNothing {
+	if ops.Probe(l.Listener.Addr().String(), ops.Secured{}) != ops.SpokenHTTP || ops.Probe(c.ListenAddrs()[0], ops.Secured{}) != ops.SpokenKafka ||
+		ops.Probe("127.0.0.1:1", ops.Secured{}) != ops.SpokenNothing {
 		t.Error("an HTTP server and a broker are taken for each other")
 	}
 	if err := Explain([]string{"h:9644"}, ErrHTTP); err.Error() != "h:9644 speaks HTTP, not Kafka's protocol" {
@@ -100,7 +104,7 @@ func TestExplain_OneAddressThatIsSilentIsNotEnough(t *testing.T) {
 		brokers []string
 		says    bool
 	}{{[]string{"a:1"}, true}, {[]string{"a:1", "b:1"}, false}} {
-		var f *command.Failure
+		var f *failure.Failure
 		if err := Explain(c.brokers, context.DeadlineExceeded); !errors.As(err, &f) || strings.Contains(f.Fix, "Name a second broker") != c.says {
 			t.Errorf("%v: %v: %s", c.brokers, err, f.Fix)
 		}
@@ -112,7 +116,7 @@ func TestExplain_AnInvalidTopicIsExplainedOnce(t *testing.T) {
 		err  error
 		says bool
 	}{{fmt.Errorf("topic x: %w", kerr.InvalidTopicException), true}, {&reasoned{kerr.InvalidTopicException, "why"}, false}} {
-		var f *command.Failure
+		var f *failure.Failure
 		err := Explain(nil, c.err)
 		if said := errors.As(err, &f) && strings.Contains(f.Fix, "up to 249 letters"); said != c.says {
 			t.Errorf("%v: explained %v", err, said)
@@ -132,7 +136,7 @@ func (r *reasoned) Unwrap() error { return r.error }
 // The size that the client reads from an HTTP answer is no fault of the broker.
 func TestExplain_AnAdminListenerIsNoBroker(t *testing.T) {
 	err := Explain([]string{"h:9644"}, errors.New("invalid large response size 1213486160 > limit 104857600; the four size bytes are 'HTTP' in ascii, the beginning of an HTTP response; is your broker port correct?"))
-	var f *command.Failure
+	var f *failure.Failure
 	if !errors.As(err, &f) || f.Code != command.ExitFailed || err.Error() != "h:9644 speaks HTTP, not Kafka's protocol" || !strings.Contains(f.Fix, "admin listener") {
 		t.Errorf("%v", err)
 	}
@@ -142,18 +146,19 @@ func TestExplain_AnAdminListenerIsNoBroker(t *testing.T) {
 // flags; what is nothing here is named; a connection that lacks something is refused.
 func TestClientConfig_TakesKafkasFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "client.properties")
-	read := func(text string, options ...string) (ClientConfig, string, error) {
+	read := func(text string, options ...string) (ops.ClientConfig, string, error) {
 		t.Helper()
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		var said bytes.Buffer
-		a := &App{App: &command.App{Program: command.Program{Streams: command.Streams{Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return nil }, Err: &said, Env: []string{"HOLDFAST_CONFIG=" + file + ".none"}}}}, file: file, options: options}
+		a := New(command.Program{Streams: command.Streams{Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return nil }, Err: &said, Env: []string{"HOLDFAST_CONFIG=" + file + ".none"}}})
+		a.file, a.options = file, options
 		c, err := a.ClientConfig()
 		return c, said.String(), err
 	}
 	c, said, err := read("# of ours\nbootstrap.servers = a:1,b:2\nsecurity.protocol=PLAINTEXT\nclient.id=me\nacks=1\nkey.deserializer=x.Y\n", "acks=all")
-	if err != nil || strings.Join(c.Brokers, " ") != "a:1 b:2" || c.clientID != "me" || c.Acks != "all" {
+	if err != nil || strings.Join(c.Brokers, " ") != "a:1 b:2" || c.ClientID != "me" || c.Acks != "all" {
 		t.Errorf("%+v, %v", c, err)
 	}
 	if !strings.HasSuffix(said, "no effect here: key.deserializer\n") {

@@ -18,6 +18,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 // Whatever a command shows or waits for, it may be a broker that is the trouble. What
@@ -46,7 +49,7 @@ func AskCondition(ctx context.Context, a *App) Condition {
 	if err != nil {
 		return Condition{}
 	}
-	links := NewLinks(a.Streams.Clock, c.Secured)
+	links := ops.NewLinks(a.Streams.Clock, c.Secured)
 	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(2), kgo.Dialer(links.Dial))...)
 	if err != nil {
 		return Condition{}
@@ -54,14 +57,14 @@ func AskCondition(ctx context.Context, a *App) Condition {
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(ctx, troublesMax)
 	defer cancel()
-	asks := &App{App: &command.App{Program: a.Program}, config: &c, Client: cl, links: links}
+	asks := &ops.Conn{Clock: a.Streams.Clock, Config: &c, Client: cl, Links: links}
 	adm := kadm.NewClient(cl)
-	silent := asks.leaveSilent(ctx)
-	m, err := pastDown(asks, func() (kadm.Metadata, error) { return adm.BrokerMetadata(ctx) })
+	silent := asks.LeaveSilent(ctx)
+	m, err := ops.PastDown(asks, func() (kadm.Metadata, error) { return adm.BrokerMetadata(ctx) })
 	if err != nil {
 		return Condition{Troubles: a.startingBrokers(ctx, c.Brokers)}
 	}
-	seen := asks.members(ctx, adm, m, silent)
+	seen := asks.Members(ctx, adm, m, silent)
 	h := seen.Health()
 	list := h.Of(verdict.Problem)
 	if more := len(list) - troublesShown; more > 0 {
@@ -105,7 +108,7 @@ var ofBrokers = []*kerr.Error{kerr.CoordinatorNotAvailable, kerr.NotCoordinator,
 // do not know yet which one.
 func (a *App) brokersFault(ctx context.Context, err error) bool {
 	var code *kerr.Error
-	may := IsAway(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &code) && slices.Contains(ofBrokers, code)
+	may := ops.IsAway(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &code) && slices.Contains(ofBrokers, code)
 	return may && !errors.Is(ctx.Err(), context.Canceled) && !a.told.Load()
 }
 
@@ -115,21 +118,21 @@ func withTroubles(err error, list []string) error {
 		return err
 	}
 	text := strings.Join(list, "\n")
-	if f, ok := errors.AsType[*command.Failure](err); ok {
-		return &command.Failure{Code: f.Code, Err: f.Err, Fix: strings.TrimSuffix(text+"\n"+f.Fix, "\n"), Silent: f.Silent}
+	if f, ok := errors.AsType[*failure.Failure](err); ok {
+		return &failure.Failure{Code: f.Code, Err: f.Err, Fix: strings.TrimSuffix(text+"\n"+f.Fix, "\n"), Silent: f.Silent}
 	}
-	return &command.Failure{Code: command.ExitFailed, Err: err, Fix: text}
+	return &failure.Failure{Code: command.ExitFailed, Err: err, Fix: text}
 }
 
 // startingBrokers says what brokers wait for that take no clients yet. Their admin listeners
 // tell: those that are named, and those at the default place beside the given addresses.
 func (a *App) startingBrokers(ctx context.Context, brokers []string) []string {
 	_, p, _ := a.ChosenProfile() // none: others may be named
-	var list []Door
+	var list []ops.Door
 	add := func(address string) {
-		if address != "" && !slices.ContainsFunc(list, func(d Door) bool { return d.Address == address }) && Listens(address) &&
-			probe(address, Secured{}) == spokenHTTP {
-			list = append(list, Door{Broker: anyBroker - int32(len(list)), Address: address})
+		if address != "" && !slices.ContainsFunc(list, func(d ops.Door) bool { return d.Address == address }) && ops.Listens(address) &&
+			ops.Probe(address, ops.Secured{}) == ops.SpokenHTTP {
+			list = append(list, ops.Door{Broker: ops.AnyBroker - int32(len(list)), Address: address})
 		}
 	}
 	add(a.Streams.Getenv("HOLDFAST_ADMIN"))
@@ -137,21 +140,21 @@ func (a *App) startingBrokers(ctx context.Context, brokers []string) []string {
 	for _, b := range brokers {
 		host, port, err := net.SplitHostPort(b)
 		n, err2 := strconv.Atoi(port)
-		if command.CmpOr(err, err2) != nil {
+		if display.CmpOr(err, err2) != nil {
 			continue
 		}
 		beside := defaultAdminPort
-		if isLoopback(host) && n > defaultPort && n < defaultPort+DevBrokersMax {
+		if ops.IsLoopback(host) && n > defaultPort && n < defaultPort+DevBrokersMax {
 			beside += n - defaultPort // the brokers of dev count on
 		}
 		add(net.JoinHostPort(host, strconv.Itoa(beside)))
 	}
 	var all []string
-	statuses, _ := BrokerStatuses(ctx, list)
+	statuses, _ := ops.BrokerStatuses(ctx, list)
 	for _, i := range slices.Backward(slices.Sorted(maps.Keys(statuses))) {
 		for _, c := range statuses[i].Checks {
 			if !c.OK {
-				all = append(all, fmt.Sprintf("broker %d is not ready: %s", statuses[i].Broker, command.Clean(c.Reason)))
+				all = append(all, fmt.Sprintf("broker %d is not ready: %s", statuses[i].Broker, display.Clean(c.Reason)))
 			}
 		}
 	}

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
 )
 
 // Confirm asks before something is destroyed. Without a terminal, only --yes
@@ -14,11 +15,11 @@ func (a *App) Confirm(yes bool, question string) error {
 		return nil
 	}
 	if !a.Streams.InTTY {
-		return command.Usagef("%s\nuse --yes to confirm it in a script, or --dry-run to see what would be done", question)
+		return failure.Usagef("%s\nuse --yes to confirm it in a script, or --dry-run to see what would be done", question)
 	}
 	if a.Silence != nil { // it is a person who is waited for
 		a.Silence.Stop()
-		defer a.Silence.Reset(Patience)
+		defer a.Silence.Reset(ops.Patience)
 	}
 	fmt.Fprintf(a.Streams.Err, "%s Type yes to continue: ", question)
 	answer := make([]byte, 0, 8)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vnet"
 )
 
@@ -43,18 +43,12 @@ func refusedAddress(err error) string {
 // ErrHTTP: an address is one of HTTP.
 var ErrHTTP = errors.New("speaks HTTP, not Kafka's protocol")
 
-// IsAway reports whether a broker did not answer, or knows no leader.
-func IsAway(err error) bool {
-	return vnet.IsRefused(err) || vnet.IsReset(err) || errors.Is(err, io.EOF) ||
-		errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.KafkaStorageError)
-}
-
 // Explain turns an error of the client into a cause and a fix.
 func Explain(brokers []string, err error) error {
 	if err == nil {
 		return nil
 	}
-	var already *command.Failure
+	var already *failure.Failure
 	if errors.As(err, &already) {
 		return err
 	}
@@ -65,28 +59,28 @@ func Explain(brokers []string, err error) error {
 	case errors.As(err, &code):
 		return explainCode(err, code)
 	case vnet.IsRefused(err) && toldAddress(brokers, err) != "":
-		return command.WithFix(fmt.Errorf("cannot connect to %s, where a broker tells clients to connect: connection refused", toldAddress(brokers, err)),
+		return failure.WithFix(fmt.Errorf("cannot connect to %s, where a broker tells clients to connect: connection refused", toldAddress(brokers, err)),
 			"That broker is down, or its advertised.listeners is wrong: it must be an address that clients can reach.")
 	case vnet.IsRefused(err):
 		if at := refusedAddress(err); at != "" && len(brokers) > 1 {
 			where = at
 		}
-		return command.WithFix(fmt.Errorf("cannot connect to %s: connection refused", where),
+		return failure.WithFix(fmt.Errorf("cannot connect to %s: connection refused", where),
 			"Is a broker running there? `holdfast dev` starts one on this machine; -b HOST:PORT or HOLDFAST_BROKERS selects another.")
 	case errors.As(err, &dns):
-		return command.WithFix(fmt.Errorf("cannot connect to %s: the name %q cannot be resolved", where, dns.Name),
+		return failure.WithFix(fmt.Errorf("cannot connect to %s: the name %q cannot be resolved", where, dns.Name),
 			"If you did not enter that name, a broker sent it: set its advertised.listeners to a name that clients can resolve.")
 	case errors.Is(err, ErrHTTP), strings.Contains(err.Error(), "an HTTP response"):
-		return command.WithFix(fmt.Errorf("%s %w", where, ErrHTTP),
+		return failure.WithFix(fmt.Errorf("%s %w", where, ErrHTTP),
 			"Is that the broker's admin listener (--admin)? -b needs an address from its --listeners.")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		fix := "Check the address and firewalls. A broker that is still starting answers a little later."
 		if len(brokers) == 1 {
 			fix += "\nOne that is frozen never answers. Name a second broker of the cluster, too: -b HOST:PORT,HOST:PORT."
 		}
-		return command.WithFix(fmt.Errorf("no answer from %s in time", where), "%s", fix)
+		return failure.WithFix(fmt.Errorf("no answer from %s in time", where), "%s", fix)
 	case errors.Is(err, io.EOF), vnet.IsReset(err):
-		return command.WithFix(fmt.Errorf("%s closed the connection without an answer: %w", where, err),
+		return failure.WithFix(fmt.Errorf("%s closed the connection without an answer: %w", where, err),
 			"A broker does this while it waits for the rest of its cluster: its log and its admin listener (HOLDFAST_ADMIN=HOST:PORT) "+
 				"say what it waits for. So does a listener that expects TLS or another protocol, and a broker at max.connections: "+
 				"on its machine, `holdfast cluster config set --delete max.connections` gets in with the broker's secret, "+
@@ -116,5 +110,5 @@ func explainCode(err error, code *kerr.Error) error {
 	if code == kerr.InvalidTopicException && !strings.Contains(err.Error(), code.Description) {
 		return err // the broker said what is wrong with the name
 	}
-	return command.WithFix(err, "%s", fixes[code])
+	return failure.WithFix(err, "%s", fixes[code])
 }

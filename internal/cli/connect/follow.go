@@ -9,7 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 )
 
@@ -31,9 +33,9 @@ type Progress struct {
 // String is one line.
 func (p Progress) String() string {
 	if p.Figures == "" {
-		return command.Clean(p.Waits)
+		return display.Clean(p.Waits)
 	}
-	return command.Clean(p.Waits + " (" + p.Figures + ")")
+	return display.Clean(p.Waits + " (" + p.Figures + ")")
 }
 
 // UnfinishedError says that Follow has stopped looking. The cluster may go on.
@@ -54,7 +56,7 @@ func (e *UnfinishedError) Error() string {
 // IfUnfinished adds what to do to an UnfinishedError, and leaves other errors as they are.
 func IfUnfinished(err error, fix string) error {
 	if _, is := errors.AsType[*UnfinishedError](err); is {
-		return command.WithFix(err, "%s", fix)
+		return failure.WithFix(err, "%s", fix)
 	}
 	return err
 }
@@ -68,11 +70,11 @@ func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.
 	now := a.Streams.Clock
 	began, last := now.Now(), Progress{Waits: "the cluster has not answered yet"}
 	said, saidAt := Progress{}, began
-	for pause := HealthEvery; ; pause = min(pause+HealthEvery/2, followPauseMax) {
+	for pause := ops.HealthEvery; ; pause = min(pause+ops.HealthEvery/2, followPauseMax) {
 		one, cancel := context.WithTimeout(ctx, watchAnswerMax)
 		p, err := look(one)
 		cancel()
-		_, isFinal := errors.AsType[*command.Failure](err)
+		_, isFinal := errors.AsType[*failure.Failure](err)
 		switch {
 		case isFinal, errors.Is(err, kerr.ClusterAuthorizationFailed), err == nil && p.Waits == "":
 			return err

@@ -8,8 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/serving/admin"
 )
@@ -27,18 +28,18 @@ func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) erro
 	if !vnet.IsReset(closed) && !errors.Is(closed, io.EOF) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
 	var seen verdict.Cluster
 	for _, seed := range cl.SeedBrokers() {
 		var s admin.BrokerStatus
-		if AskAt(ctx, a, seed, statusRoute, &s) == nil && OfItself(s).Has(verdict.DiskHangs) {
-			seen.Brokers = append(seen.Brokers, OfItself(s))
+		if ops.AskAt(ctx, a.Conn, seed, ops.StatusRoute, &s) == nil && ops.OfItself(s).Has(verdict.DiskHangs) {
+			seen.Brokers = append(seen.Brokers, ops.OfItself(s))
 		}
 	}
 	if len(seen.Brokers) == 0 {
 		return nil
 	}
 	h := seen.Health()
-	return command.WithFix(&HangingError{h.Of(verdict.Problem)}, "Name another broker with -b.")
+	return failure.WithFix(&HangingError{h.Of(verdict.Problem)}, "Name another broker with -b.")
 }

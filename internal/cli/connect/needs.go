@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 )
 
@@ -93,10 +95,10 @@ func (n Needs) Explain(err error) error {
 	if advice == "" {
 		return err
 	}
-	if f, ok := errors.AsType[*command.Failure](err); ok {
-		return &command.Failure{Code: f.Code, Err: err, Fix: strings.TrimSuffix(advice+"\n"+f.Fix, "\n"), Silent: f.Silent}
+	if f, ok := errors.AsType[*failure.Failure](err); ok {
+		return &failure.Failure{Code: f.Code, Err: err, Fix: strings.TrimSuffix(advice+"\n"+f.Fix, "\n"), Silent: f.Silent}
 	}
-	return command.WithFix(err, "%s", advice)
+	return failure.WithFix(err, "%s", advice)
 }
 
 // names are those of the resources; none where the command line has only patterns for them.
@@ -130,7 +132,7 @@ func (x need) advice(path, user string, names []string) string {
 	case len(names) == 0 || len(names) > namesShown:
 		on, allow = "each "+x.resource+" that it is about", allow.With("--"+x.resource, "NAME")
 	default:
-		on = x.resource + " " + command.Clean(strings.Join(names, ", "))
+		on = x.resource + " " + display.Clean(strings.Join(names, ", "))
 		for _, name := range names {
 			allow = allow.With("--"+x.resource, name)
 		}

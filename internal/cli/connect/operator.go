@@ -20,8 +20,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/security/auth"
@@ -56,7 +58,7 @@ func removedLimits(cmd *cobra.Command) (changes []kadm.AlterConfig) {
 }
 
 // connectToRemove connects as an operator if that helps: older brokers let none remove a limit. Otherwise it is nil.
-func (a *App) connectToRemove(ctx context.Context, c ClientConfig, limits []kadm.AlterConfig) *kadm.Client {
+func (a *App) connectToRemove(ctx context.Context, c ops.ClientConfig, limits []kadm.AlterConfig) *kadm.Client {
 	adm, err := a.ConnectAsOperator(ctx, c)
 	if err != nil {
 		return nil
@@ -71,8 +73,8 @@ func (a *App) connectToRemove(ctx context.Context, c ClientConfig, limits []kadm
 
 // connectFor connects, with the broker's secret where the command may use it and there is no
 // other login.
-func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ClientConfig) (*kadm.Client, error) {
-	if _, refused := errors.AsType[*Answered](a.notOperator); !refused { // each try of a wrong secret would count as a failed login
+func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientConfig) (*kadm.Client, error) {
+	if _, refused := errors.AsType[*ops.Answered](a.notOperator); !refused { // each try of a wrong secret would count as a failed login
 		a.notOperator = nil // of an earlier try, when the broker may have been starting
 	}
 	if limits := removedLimits(cmd); len(limits) > 0 && !c.Security.LogsIn() {
@@ -124,7 +126,7 @@ func showsCluster(cmd *cobra.Command) bool {
 
 // maySeeSettings reports whether the client may. Who does not answer in time refuses nothing.
 func maySeeSettings(ctx context.Context, adm *kadm.Client) bool {
-	ctx, cancel := context.WithTimeout(ctx, ProbeMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.ProbeMax)
 	defer cancel()
 	all, err := adm.DescribeBrokerConfigs(ctx)
 	if err == nil && len(all) > 0 {
@@ -143,16 +145,16 @@ func (a *App) explainOperator(err error) error {
 
 func (a *App) withoutSecret(err error) error {
 	login := "Log in as an administrator, or"
-	if f, ok := errors.AsType[*command.Failure](err); ok && f.Fix != "" {
+	if f, ok := errors.AsType[*failure.Failure](err); ok && f.Fix != "" {
 		login, err = f.Fix+"\nOr", f.Err
 	}
-	return command.WithFix(err, "%s run the command on a broker's machine as somebody who can read the\nbroker's secret. "+
+	return failure.WithFix(err, "%s run the command on a broker's machine as somebody who can read the\nbroker's secret. "+
 		"That was no login here: %v.", login, a.notOperator)
 }
 
 // ConnectAsOperator connects to a broker of this machine alone: it passes on to the others what
 // is asked of it.
-func (a *App) ConnectAsOperator(ctx context.Context, c ClientConfig) (*kadm.Client, error) {
+func (a *App) ConnectAsOperator(ctx context.Context, c ops.ClientConfig) (*kadm.Client, error) {
 	secrets, err := a.BrokerSecrets(c)
 	if err != nil {
 		return nil, err
@@ -161,12 +163,12 @@ func (a *App) ConnectAsOperator(ctx context.Context, c ClientConfig) (*kadm.Clie
 	if err = way.find(ctx, c.Brokers, secrets); err != nil {
 		return nil, err
 	}
-	c.Brokers, c.Secured = []string{way.broker}, Secured{}
-	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(AnswerMax), kgo.Dialer(way.dial))...)
+	c.Brokers, c.Secured = []string{way.broker}, ops.Secured{}
+	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(ops.AnswerMax), kgo.Dialer(way.dial))...)
 	if err != nil {
 		return nil, err
 	}
-	a.Client, a.Target, a.secret = cl, c.target(), way.secret
+	a.Client, a.Target, a.Secret = cl, c.Target(), way.secret
 	return kadm.NewClient(cl), nil
 }
 
@@ -175,7 +177,7 @@ const serviceSecret = "/etc/holdfast/broker.secret"
 
 // BrokerSecrets reads what may be the secret of this machine's brokers: the file that is named,
 // or else those that this user can read.
-func (a *App) BrokerSecrets(c ClientConfig) (list []auth.Secret, err error) {
+func (a *App) BrokerSecrets(c ops.ClientConfig) (list []auth.Secret, err error) {
 	named := c.SecretFile
 	if named == "" {
 		named = a.Streams.Getenv("HOLDFAST_BROKER_SECRET_FILE")
@@ -232,7 +234,7 @@ func (w *localWay) find(ctx context.Context, brokers []string, secrets []auth.Se
 				return conn.Close()
 			}
 			err = failed
-			if _, answers := errors.AsType[*Answered](failed); !answers {
+			if _, answers := errors.AsType[*ops.Answered](failed); !answers {
 				break // it is not the secret
 			}
 		}
@@ -246,12 +248,12 @@ var errElsewhere = errors.New("the broker does not run on this machine")
 const nearMax = 500 * time.Millisecond
 
 func (w *localWay) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer, near := net.Dialer{Timeout: DialMax}, net.Dialer{Timeout: nearMax}
+	dialer, near := net.Dialer{Timeout: ops.DialMax}, net.Dialer{Timeout: nearMax}
 	if address == w.broker {
 		near = dialer
 	}
 	conn, err := near.DialContext(ctx, network, address)
-	if err == nil && !connectionOf(conn).IsLocal() {
+	if err == nil && !ops.ConnectionOf(conn).IsLocal() {
 		_ = conn.Close()
 		err = errElsewhere
 	}
@@ -268,13 +270,9 @@ func (w *localWay) dial(ctx context.Context, network, address string) (net.Conn,
 	return conn, nil
 }
 
-func connectionOf(c net.Conn) auth.Connection {
-	return auth.ConnectionOf(c.LocalAddr().String(), c.RemoteAddr().String())
-}
-
 // login is the client's side of auth.OperatorMechanism.
 func (w *localWay) login(conn net.Conn) error {
-	if err := conn.SetDeadline(clock.Real{}.Now().Add(silenceMax)); err != nil {
+	if err := conn.SetDeadline(clock.Real{}.Now().Add(ops.SilenceMax)); err != nil {
 		return err
 	}
 	hello := kmsg.NewPtrSASLHandshakeRequest()
@@ -288,7 +286,7 @@ func (w *localWay) login(conn net.Conn) error {
 	}
 	var nonce auth.Nonce
 	env.NewReal().Rand.Read(nonce[:])
-	own := connectionOf(conn)
+	own := ops.ConnectionOf(conn)
 	c := auth.NewOperatorClient(w.secret, nonce, func(seen auth.Connection) bool { return seen == own })
 	for message, done := c.Hello(), false; !done; {
 		q := kmsg.NewPtrSASLAuthenticateRequest()
@@ -298,7 +296,7 @@ func (w *localWay) login(conn net.Conn) error {
 			return err
 		}
 		if code := kerr.ErrorForCode(p.ErrorCode); code != nil {
-			return &Answered{code, command.Deref(p.ErrorMessage)}
+			return &ops.Answered{Err: code, Message: display.Deref(p.ErrorMessage)}
 		}
 		if message, done, err = c.Step(p.SASLAuthBytes); err != nil {
 			return err
@@ -361,13 +359,3 @@ func isBelow(name, dir string) bool {
 		}
 	}
 }
-
-// Answered is an error of a broker with what it said.
-type Answered struct {
-	Err     error
-	Message string
-}
-
-func (e *Answered) Error() string { return command.Detailed(e.Err, e.Message) }
-
-func (e *Answered) Unwrap() error { return e.Err }

@@ -13,6 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 // profiles is the configuration file of the client's commands.
@@ -49,7 +51,7 @@ func (a *App) profileFile() (string, error) {
 	if filepath.IsAbs(home) {
 		return filepath.Join(home, ".config", "holdfast", "config.yaml"), nil
 	}
-	return "", command.WithFix(errors.New("no file for profiles: neither HOLDFAST_CONFIG, XDG_CONFIG_HOME nor HOME is set"), "Set HOLDFAST_CONFIG to the path of a file.")
+	return "", failure.WithFix(errors.New("no file for profiles: neither HOLDFAST_CONFIG, XDG_CONFIG_HOME nor HOME is set"), "Set HOLDFAST_CONFIG to the path of a file.")
 }
 
 func (a *App) LoadProfiles() (profiles, error) {
@@ -104,7 +106,7 @@ func ReplacePrivate(name string, data []byte) error {
 		return err
 	}
 	_, err = f.Write(data)
-	if err = command.CmpOr(command.CmpOr(err, f.Sync()), f.Close()); err == nil {
+	if err = display.CmpOr(display.CmpOr(err, f.Sync()), f.Close()); err == nil {
 		err = os.Rename(f.Name(), name)
 	}
 	if err != nil {
@@ -143,7 +145,7 @@ func (a *App) ChosenProfile() (string, Profile, error) {
 }
 
 func UnknownProfile(name string) error {
-	return &command.Failure{Code: command.ExitUsage, Err: fmt.Errorf("there is no profile %q", name), Fix: "`holdfast profile list` shows what exists; `holdfast profile create NAME -b HOST:PORT` creates one."}
+	return &failure.Failure{Code: command.ExitUsage, Err: fmt.Errorf("there is no profile %q", name), Fix: "`holdfast profile list` shows what exists; `holdfast profile create NAME -b HOST:PORT` creates one."}
 }
 
 // CompleteProfiles offers the names of profiles to the shell.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 )
 
@@ -52,7 +53,7 @@ func (a *App) Watch(cmd *cobra.Command, f func(ctx context.Context, adm *kadm.Cl
 		if a.Streams.OutTTY {
 			fmt.Fprint(command.Verbatim(out), home)
 		}
-		if f, ok := errors.AsType[*command.Failure](err); err != nil && !(ok && f.Silent) { // a verdict that is bad is no failure
+		if f, ok := errors.AsType[*failure.Failure](err); err != nil && !(ok && f.Silent) { // a verdict that is bad is no failure
 			a.Talk("%s: %v; asking again", a.Streams.Clock.Now().Format("15:04:05"), Explain(c.Brokers, err))
 		}
 		if _, err := out.Write(page.Bytes()); err != nil {

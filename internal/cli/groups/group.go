@@ -15,8 +15,11 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/lag"
-	"holdfast/internal/cli/plan"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/clock"
 )
 
@@ -75,10 +78,10 @@ func matchingGroups(ctx context.Context, adm *kadm.Client, names []string) ([]st
 const coordinatorMax = 5 * time.Second
 
 // describeMax is how long group describe waits for each round of answers: three fit into the time of a command.
-const describeMax = connect.AnswerMax / 3
+const describeMax = ops.AnswerMax / 3
 
 func (a *app) source(patience time.Duration) lag.Source {
-	return lag.Source{App: a.App, Patience: patience}
+	return lag.Source{Conn: a.Conn, Patience: patience}
 }
 
 // lags waits for coordinators that are being replaced.
@@ -87,13 +90,13 @@ func (a *app) lags(ctx context.Context, names []string) ([]lag.Group, error) {
 		lags := a.source(describeMax).Lags(ctx, names)
 		var gone error
 		for _, l := range lags {
-			gone = command.CmpOr(gone, l.Err)
+			gone = display.CmpOr(gone, l.Err)
 		}
-		if !connect.IsAway(gone) && !errors.Is(gone, kerr.CoordinatorNotAvailable) && !errors.Is(gone, kerr.NotCoordinator) {
+		if !ops.IsAway(gone) && !errors.Is(gone, kerr.CoordinatorNotAvailable) && !errors.Is(gone, kerr.NotCoordinator) {
 			return lags, nil
 		}
-		if a.Streams.Clock.Since(began) > coordinatorMax || !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
-			return nil, command.WithFix(fmt.Errorf("the coordinator of group %s is down, and no other broker has taken over: %w", command.Clean(strings.Join(names, ", ")), gone),
+		if a.Streams.Clock.Since(began) > coordinatorMax || !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
+			return nil, failure.WithFix(fmt.Errorf("the coordinator of group %s is down, and no other broker has taken over: %w", display.Clean(strings.Join(names, ", ")), gone),
 				"Its offsets are safe in __consumer_offsets; `holdfast topic describe __consumer_offsets` shows what each partition waits for.")
 		}
 	}
@@ -113,7 +116,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 			return g.Err
 		}
 		if g.Err != nil || g.IsNotFound() {
-			return fmt.Errorf("describe group %s: %w", command.Clean(g.Group), command.CmpOr(g.Err, kerr.GroupIDNotFound))
+			return fmt.Errorf("describe group %s: %w", display.Clean(g.Group), display.CmpOr(g.Err, kerr.GroupIDNotFound))
 		}
 	}
 	gaps := a.source(describeMax).Explain(ctx, list, lag.Effort{})
@@ -163,7 +166,7 @@ func lagText(g lag.Group) string {
 func (a *app) printGroup(g lag.Group, wide bool) error {
 	out := a.Streams.Out
 	fmt.Fprintf(out, "Group:           %s\nState:           %s\nAssignor:        %s\nCoordinator:     %d\nMembers:         %d\n",
-		command.Clean(g.Group), g.State, command.Clean(command.Dash(g.Assignor)), g.Coordinator, len(g.Members))
+		display.Clean(g.Group), g.State, display.Clean(display.Dash(g.Assignor)), g.Coordinator, len(g.Members))
 	fmt.Fprintf(out, "Lag:             %s\n", lagText(g))
 	if g.Type == lag.Consumer {
 		fmt.Fprintf(out, "Protocol:        consumer (KIP-848), group epoch %d\n", g.Epoch)
@@ -190,15 +193,15 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 			if p.Committed >= 0 {
 				committed = fmt.Sprint(p.Committed)
 			}
-			row := []any{command.Clean(p.Topic), p.Partition, committed, command.Offset(p.End), lag, late, command.Clean(command.Dash(p.Client)), command.Clean(command.Dash(p.Host))}
+			row := []any{display.Clean(p.Topic), p.Partition, committed, command.Offset(p.End), lag, late, display.Clean(display.Dash(p.Client)), display.Clean(display.Dash(p.Host))}
 			if held != "" {
 				row = slices.Insert(row, afterLag, any(command.Offset(p.Stable)), any(stableLag(p, lag)))
 			}
 			if members {
-				row = append(row, command.Clean(command.Dash(p.Member)))
+				row = append(row, display.Clean(display.Dash(p.Member)))
 			}
 			if wide {
-				row = append(row, command.Clean(command.Dash(p.Metadata)))
+				row = append(row, display.Clean(display.Dash(p.Metadata)))
 			}
 			if p.Error != "" {
 				row = append(row, p.Error)
@@ -256,7 +259,7 @@ func (a *app) printMembers(out io.Writer, g lag.Group, wide bool) error {
 	}
 	var grid [][]any
 	for _, m := range g.Members {
-		grid = append(grid, []any{command.Clean(m.Member), command.Clean(command.Dash(m.Instance)), command.Clean(command.Dash(m.Client)), command.Clean(command.Dash(m.Host)), m.Partitions})
+		grid = append(grid, []any{display.Clean(m.Member), display.Clean(display.Dash(m.Instance)), display.Clean(display.Dash(m.Client)), display.Clean(display.Dash(m.Host)), m.Partitions})
 	}
 	return a.Grid([]any{"MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"}, grid)
 }
@@ -297,7 +300,7 @@ func (a *app) groupResults(list []groupResult, firstErr error) error {
 			if r.Error != "" {
 				continue
 			}
-			text := command.Clean(r.where()) + ": " + r.Result
+			text := display.Clean(r.where()) + ": " + r.Result
 			if r.Detail != "" {
 				text += " (" + r.Detail + ")"
 			}
@@ -312,10 +315,10 @@ func (a *app) groupResults(list []groupResult, firstErr error) error {
 	}
 	for _, r := range list {
 		if r.Error != "" {
-			a.Talk("error: %s: %s", command.Clean(r.where()), r.Error)
+			a.Talk("error: %s: %s", display.Clean(r.where()), r.Error)
 		}
 	}
-	var f *command.Failure
+	var f *failure.Failure
 	if errors.As(connect.Explain(nil, a.Needs.Explain(firstErr)), &f) && f.Fix != "" {
 		a.Talk("  %s", strings.ReplaceAll(f.Fix, "\n", "\n  "))
 	}
@@ -357,7 +360,7 @@ func (a *app) deleteGroups(ctx context.Context, adm *kadm.Client, names []string
 		return a.groupResults(plan, nil)
 	}
 	for _, r := range plan {
-		a.Talk("%s: %s", command.Clean(r.Group), r.Detail)
+		a.Talk("%s: %s", display.Clean(r.Group), r.Detail)
 	}
 	if err := a.Confirm(yes, fmt.Sprintf("Deleting %d group(s) with %d committed offset(s) on %s cannot be undone.", len(names), offsets, a.Target)); err != nil {
 		return err
@@ -371,7 +374,7 @@ func (a *app) deleteGroups(ctx context.Context, adm *kadm.Client, names []string
 	for _, name := range names {
 		if err := resp[name].Err; err != nil {
 			list = append(list, groupResult{Group: name, Result: "failed", Error: err.Error()})
-			firstErr = command.CmpOr(firstErr, err)
+			firstErr = display.CmpOr(firstErr, err)
 			continue
 		}
 		list = append(list, groupResult{Group: name, Result: "deleted"})
@@ -423,7 +426,7 @@ func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 func offsetPlan(ctx context.Context, adm *kadm.Client, group string, topics []string) ([]groupResult, error) {
 	committed, err := adm.FetchOffsetsForTopics(ctx, group, topics...)
 	if err != nil {
-		return nil, fmt.Errorf("group %s: %w", command.Clean(group), err)
+		return nil, fmt.Errorf("group %s: %w", display.Clean(group), err)
 	}
 	var plan []groupResult
 	for _, p := range committed.Sorted() {
@@ -432,7 +435,7 @@ func offsetPlan(ctx context.Context, adm *kadm.Client, group string, topics []st
 		}
 	}
 	if len(plan) == 0 {
-		return nil, fmt.Errorf("group %s has committed nothing for %s", command.Clean(group), strings.Join(topics, ", "))
+		return nil, fmt.Errorf("group %s has committed nothing for %s", display.Clean(group), strings.Join(topics, ", "))
 	}
 	return plan, nil
 }
@@ -455,7 +458,7 @@ func (a *app) deleteOffsets(ctx context.Context, adm *kadm.Client, plan []groupR
 		r := &plan[i]
 		r.Result, r.Detail = "deleted", ""
 		if err, _ := resp.Lookup(r.Topic, *r.Partition); err != nil {
-			r.Result, r.Error, firstErr = "failed", err.Error(), command.CmpOr(firstErr, err)
+			r.Result, r.Error, firstErr = "failed", err.Error(), display.CmpOr(firstErr, err)
 		}
 	}
 	return a.groupResults(plan, firstErr)

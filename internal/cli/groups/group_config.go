@@ -13,6 +13,8 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 func (a *app) groupConfigCommand() *cobra.Command {
@@ -89,14 +91,14 @@ func (a *app) settingsOf(ctx context.Context, names []string) ([]groupSetting, e
 	}
 	for _, r := range answer.Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return nil, fmt.Errorf("group %s: %s", command.Clean(r.ResourceName), command.Detailed(err, command.Deref(r.ErrorMessage)))
+			return nil, fmt.Errorf("group %s: %s", display.Clean(r.ResourceName), display.Detailed(err, display.Deref(r.ErrorMessage)))
 		}
 		if len(r.Configs) == 0 {
-			return nil, command.WithFix(fmt.Errorf("groups have no settings on %s yet", a.Target),
+			return nil, failure.WithFix(fmt.Errorf("groups have no settings on %s yet", a.Target),
 				"After an upgrade they come with `holdfast cluster upgrade`.")
 		}
 		for _, c := range r.Configs {
-			list = append(list, groupSetting{Group: r.ResourceName, Key: c.Name, Value: command.Deref(c.Value), Source: sourceOf(c.Source)})
+			list = append(list, groupSetting{Group: r.ResourceName, Key: c.Name, Value: display.Deref(c.Value), Source: sourceOf(c.Source)})
 		}
 	}
 	slices.SortStableFunc(list, func(x, y groupSetting) int { return strings.Compare(x.Group, y.Group) })
@@ -157,19 +159,19 @@ func changesOf(set, del []string) (changes []settingChange, err error) {
 	for _, pair := range set {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok {
-			return nil, command.Usagef("%s: expected KEY=VALUE, such as %s=60000", command.Clean(pair), config.GroupSessionKey)
+			return nil, failure.Usagef("%s: expected KEY=VALUE, such as %s=60000", display.Clean(pair), config.GroupSessionKey)
 		}
 		changes = append(changes, settingChange{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value})
 	}
 	for _, key := range del {
 		if _, known := config.GroupKey(key); !known { // the broker would remove nothing, and say yes
-			return nil, command.Usagef("--delete %s: expected %s or %s", command.Clean(key),
+			return nil, failure.Usagef("--delete %s: expected %s or %s", display.Clean(key),
 				config.GroupSessionKey, config.GroupHeartbeatKey)
 		}
 		changes = append(changes, settingChange{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
 	}
 	if len(changes) == 0 {
-		return nil, command.Usagef("nothing to change: expected KEY=VALUE, or --delete KEY")
+		return nil, failure.Usagef("nothing to change: expected KEY=VALUE, or --delete KEY")
 	}
 	return changes, nil
 }
@@ -186,7 +188,7 @@ func (a *app) setConfig(ctx context.Context, group string, changes []settingChan
 	}
 	for _, r := range answer.Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return fmt.Errorf("group %s: %s", command.Clean(group), command.Detailed(err, command.Deref(r.ErrorMessage)))
+			return fmt.Errorf("group %s: %s", display.Clean(group), display.Detailed(err, display.Deref(r.ErrorMessage)))
 		}
 	}
 	was, after := "was", ""
@@ -198,7 +200,7 @@ func (a *app) setConfig(ctx context.Context, group string, changes []settingChan
 		if c.Value != nil {
 			what = c.Name + "=" + *c.Value + " " + was + " set"
 		}
-		a.Talk("%s for group %s on %s%s", command.Clean(what), command.Clean(group), a.Target, after)
+		a.Talk("%s for group %s on %s%s", display.Clean(what), display.Clean(group), a.Target, after)
 	}
 	return nil
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/lag"
-	"holdfast/internal/cli/transactions"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/txns"
 )
 
 // heldText has a line for each transaction that holds readers of the group's partitions back.
@@ -34,7 +34,7 @@ func heldText(g lag.Group) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Stable lag:      %s, for readers of committed records\n", recordsText(g.StableLag))
 	for _, who := range order {
-		fmt.Fprintf(&b, "Held back by:    %s: %s\n", who, command.SomeNames(places[who]))
+		fmt.Fprintf(&b, "Held back by:    %s: %s\n", who, display.SomeNames(places[who]))
 	}
 	return b.String()
 }
@@ -49,11 +49,11 @@ func pendingText(g lag.Group) string {
 }
 
 func holderText(h *lag.Holder) string {
-	return fmt.Sprintf("transaction %s (%s) for %s, since %s", h.Name, h.State, transactions.Spell(h.AgeMs),
+	return fmt.Sprintf("transaction %s (%s) for %s, since %s", h.Name, h.State, txns.Spell(h.AgeMs),
 		time.UnixMilli(h.Began).UTC().Format("2006-01-02 15:04:05 UTC"))
 }
 
-func placeText(p lag.Place) string { return fmt.Sprintf("%s-%d", command.Clean(p.Topic), p.Partition) }
+func placeText(p lag.Place) string { return fmt.Sprintf("%s-%d", display.Clean(p.Topic), p.Partition) }
 
 func placesText(places []lag.Place) string {
 	var names []string
@@ -61,7 +61,7 @@ func placesText(places []lag.Place) string {
 		names = append(names, placeText(p))
 	}
 	slices.Sort(names)
-	return command.SomeNames(names)
+	return display.SomeNames(names)
 }
 
 // tellGaps warns of what has not been found out, and reports whether an answer is missing that the user has the right to.
@@ -72,16 +72,16 @@ func (a *app) tellGaps(gaps []lag.Gap) (isPartial bool) {
 		case lag.WhichAssignments:
 			whose := "the groups"
 			if g.Group != "" {
-				whose = "group " + command.Clean(g.Group)
+				whose = "group " + display.Clean(g.Group)
 			}
-			a.Talk("warning: the assignments of %s are unknown: %s", whose, command.Detailed(g.Err, g.Message))
+			a.Talk("warning: the assignments of %s are unknown: %s", whose, display.Detailed(g.Err, g.Message))
 		case lag.WhichOpen:
 			a.Talk("warning: the open transactions are unknown: %v", g.Err)
 		case lag.WhichPending:
 			a.Talk("warning: an open transaction has pending offsets, and it is unknown which: %v", g.Err)
 		case lag.WhosePending:
 			a.Talk("group %s has pending offsets for %s, of a transaction that has just ended or that no broker names to this user, "+
-				"who may lack the right Describe on the cluster", command.Clean(g.Group), placesText(g.Places))
+				"who may lack the right Describe on the cluster", display.Clean(g.Group), placesText(g.Places))
 		}
 	}
 	return isPartial
@@ -93,18 +93,18 @@ func (a *app) tellUnanswered(list []lag.Group) (isPartial bool) {
 	for i := range list {
 		switch lags, ages := list[i].Unanswered(); {
 		case lags > 0:
-			noLag = append(noLag, command.Clean(list[i].Group))
+			noLag = append(noLag, display.Clean(list[i].Group))
 		case ages > 0:
-			noAge = append(noAge, command.Clean(list[i].Group))
+			noAge = append(noAge, display.Clean(list[i].Group))
 		}
 	}
 	if len(noLag) > 0 {
 		a.Talk("warning: the lag of %d of %d group(s) is unknown, as leaders have not told where partitions end: %s",
-			len(noLag), len(list), command.SomeNames(noLag))
+			len(noLag), len(list), display.SomeNames(noLag))
 	}
 	if len(noAge) > 0 {
 		a.Talk("warning: BEHIND of %d of %d group(s) is unknown, as leaders have not sent their next records in time: %s",
-			len(noAge), len(list), command.SomeNames(noAge))
+			len(noAge), len(list), display.SomeNames(noAge))
 	}
 	return len(noLag)+len(noAge) > 0
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/position"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/position"
 )
 
 // listedGroup is one line of group list.
@@ -50,7 +51,7 @@ func (a *app) groupListCommand() *cobra.Command {
 }
 
 func (a *app) listGroups(ctx context.Context, states []string) error {
-	found, silent, err := a.source(position.OffsetsMax).List(ctx, connect.AnswerMax, states...)
+	found, silent, err := a.source(position.OffsetsMax).List(ctx, ops.AnswerMax, states...)
 	if err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 		}
 		var grid [][]any
 		for _, g := range list {
-			row := []any{command.Clean(g.Group), g.State, command.Offset(g.Lag)}
+			row := []any{display.Clean(g.Group), g.State, command.Offset(g.Lag)}
 			if wide {
 				row = append(row, g.Protocol, g.Coordinator, g.Type)
 			}

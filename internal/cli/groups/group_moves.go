@@ -9,24 +9,24 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/lag"
-	"holdfast/internal/cli/transactions"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/txns"
 )
 
 // assignmentText is such as "orders:0,1 refunds:2".
 func assignmentText(a lag.Assignment) string {
 	var words []string
 	for _, topic := range slices.Sorted(maps.Keys(a)) {
-		words = append(words, command.Clean(topic)+":"+command.Joined(a[topic], ","))
+		words = append(words, display.Clean(topic)+":"+display.Joined(a[topic], ","))
 	}
-	return command.Dash(strings.Join(words, " "))
+	return display.Dash(strings.Join(words, " "))
 }
 
 // stateOf is the state of a group as group describe has it.
 func (a *app) stateOf(ctx context.Context, g kadm.DescribedGroup) string {
-	state, gaps := a.source(connect.AnswerMax).StateOf(ctx, g)
+	state, gaps := a.source(ops.AnswerMax).StateOf(ctx, g)
 	a.tellGaps(gaps)
 	return state
 }
@@ -38,15 +38,15 @@ func heldUpText(g lag.Group) string {
 		if m.Reconciling == nil || len(m.Releasing) == 0 {
 			continue
 		}
-		line := fmt.Sprintf("Move held up by: %s (%s at %s), which has yet to give up %s", command.Clean(m.Member),
-			command.Clean(command.Dash(m.Client)), command.Clean(command.Dash(m.Host)), assignmentText(m.Releasing))
+		line := fmt.Sprintf("Move held up by: %s (%s at %s), which has yet to give up %s", display.Clean(m.Member),
+			display.Clean(display.Dash(m.Client)), display.Clean(display.Dash(m.Host)), assignmentText(m.Releasing))
 		if m.ReleasingMs >= 0 {
-			line += ", for " + transactions.Spell(m.ReleasingMs)
+			line += ", for " + txns.Spell(m.ReleasingMs)
 		}
 		lines = append(lines, line+"\n")
 	}
-	if more := len(lines) - command.SomeShown; more > 0 {
-		lines = append(lines[:command.SomeShown], fmt.Sprintf("Move held up by: %d more\n", more))
+	if more := len(lines) - display.SomeShown; more > 0 {
+		lines = append(lines[:display.SomeShown], fmt.Sprintf("Move held up by: %d more\n", more))
 	}
 	return strings.Join(lines, "")
 }
@@ -59,8 +59,8 @@ func (a *app) printAssignments(g lag.Group, wide bool) error {
 	}
 	var grid [][]any
 	for _, m := range g.Members {
-		row := []any{m.Member, command.Dash(m.Client), command.Dash(m.Host), assignmentText(m.Current), assignmentText(m.Target),
-			command.Dash(m.Instance), m.Epoch, m.Protocol}
+		row := []any{m.Member, display.Dash(m.Client), display.Dash(m.Host), assignmentText(m.Current), assignmentText(m.Target),
+			display.Dash(m.Instance), m.Epoch, m.Protocol}
 		grid = append(grid, row[:len(header)])
 	}
 	return a.Grid(header, grid)

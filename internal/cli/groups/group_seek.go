@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/plan"
-	"holdfast/internal/cli/position"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
+	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/shell"
 )
 
@@ -59,7 +61,7 @@ func (a *app) groupSeekCommand() *cobra.Command {
 		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteGroups,
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if f := cmd.Flags(); !f.Changed("to") && !f.Changed("shift") && !f.Changed("from-file") && !f.Changed("to-group") {
-				return command.Usagef("the target is missing: use --to, --shift, --from-file or --to-group")
+				return failure.Usagef("the target is missing: use --to, --shift, --from-file or --to-group")
 			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.seekGroup(ctx, adm, args[0], o) })
 		})}
@@ -117,20 +119,20 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 		reached = max(reached, step.To)
 		if step.Open >= 0 {
 			a.Talk("warning: topic %s partition %d: a transaction has been open since offset %d, and the group will "+
-				"miss its first records", command.Clean(step.Topic), step.Partition, step.Open)
+				"miss its first records", display.Clean(step.Topic), step.Partition, step.Open)
 		}
 	}
 	if err != nil {
 		return err
 	}
 	if err := position.CheckReached(o.to, reached); err != nil {
-		return command.Usagef("--to: %v", err)
+		return failure.Usagef("--to: %v", err)
 	}
 	switch {
 	case len(move.Steps) == 0 && s.Exists:
-		return command.WithFix(fmt.Errorf("group %s has nothing to move", group), "The group has committed no matching offsets; name the topics with --topic to set offsets anyway.")
+		return failure.WithFix(fmt.Errorf("group %s has nothing to move", group), "The group has committed no matching offsets; name the topics with --topic to set offsets anyway.")
 	case len(move.Steps) == 0:
-		return command.WithFix(fmt.Errorf("there is no group %s", group), "`holdfast group list` shows what exists; use --topic to create the group with offsets for these topics.")
+		return failure.WithFix(fmt.Errorf("there is no group %s", group), "`holdfast group list` shows what exists; use --topic to create the group with offsets for these topics.")
 	case !s.Exists && !o.execute && !o.yes:
 		a.Talk("there is no group %s yet: --execute creates it; `holdfast group list` shows what exists", group)
 	}
@@ -147,7 +149,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 		r := seekRow{Group: group, Topic: step.Topic, Partition: step.Partition, From: step.From, To: step.To, Again: step.Again,
 			Skipped: step.Skipped, Result: result, Cluster: a.Target}
 		if step.Err != nil {
-			r.Result, r.Error, firstErr = "failed", step.Err.Error(), command.CmpOr(firstErr, step.Err)
+			r.Result, r.Error, firstErr = "failed", step.Err.Error(), display.CmpOr(firstErr, step.Err)
 		}
 		rows = append(rows, r)
 	}
@@ -158,7 +160,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 func (a *app) refuseMembers(ctx context.Context, group string, g kadm.DescribedGroup) error {
 	clients := map[string]bool{}
 	for _, m := range g.Members {
-		clients[command.Clean(m.ClientID)+" at "+command.Clean(m.ClientHost)] = true
+		clients[display.Clean(m.ClientID)+" at "+display.Clean(m.ClientHost)] = true
 	}
 	who := slices.Sorted(maps.Keys(clients))
 	const shown = 5
@@ -166,7 +168,7 @@ func (a *app) refuseMembers(ctx context.Context, group string, g kadm.DescribedG
 		who = append(who[:shown], "...")
 	}
 	state := a.stateOf(ctx, g)
-	return command.WithFix(fmt.Errorf("group %s is %s with %d member(s): %s", group, state, len(g.Members), strings.Join(who, ", ")),
+	return failure.WithFix(fmt.Errorf("group %s is %s with %d member(s): %s", group, state, len(g.Members), strings.Join(who, ", ")),
 		"Stop its consumers first; a consumer that was killed leaves the group after its session timeout. `%s` shows them.",
 		shell.Holdfast("group describe", group))
 }
@@ -187,7 +189,7 @@ func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, s 
 			return nil, fmt.Errorf("group %s: %w", o.toGroup, err)
 		}
 		if found = plan.Shifted(other, 0); len(found) == 0 {
-			return nil, command.WithFix(fmt.Errorf("--to-group %s: that group has no committed offsets", o.toGroup), "`holdfast group list` shows what exists.")
+			return nil, failure.WithFix(fmt.Errorf("--to-group %s: that group has no committed offsets", o.toGroup), "`holdfast group list` shows what exists.")
 		}
 	case o.to == "":
 		found = plan.Shifted(s.Committed, o.shift)
@@ -204,7 +206,7 @@ func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, s 
 func (a *app) seekTo(ctx context.Context, adm *kadm.Client, o groupSeek, s plan.Standing) (plan.Offsets, error) {
 	to, err := position.ParseTarget(o.to, a.Streams.Clock.Now())
 	if err != nil {
-		return nil, command.Usagef("--to %s: %v", o.to, err)
+		return nil, failure.Usagef("--to %s: %v", o.to, err)
 	}
 	if to.Date() != "" {
 		a.Talk("the target is the first record at or after %s", to.Date())
@@ -221,7 +223,7 @@ func (a *app) readOffsets(name, group string) (map[string]map[int32]int64, error
 	}
 	found, err := offsetsOfGroup(string(data), group, a.Talk)
 	if err != nil {
-		return nil, command.Usagef("--from-file %s %v", name, err)
+		return nil, failure.Usagef("--from-file %s %v", name, err)
 	}
 	return found, nil
 }
@@ -246,7 +248,7 @@ func (a *app) printSeek(rows []seekRow, o groupSeek, firstErr error) error {
 			if r.From >= 0 {
 				from = fmt.Sprint(r.From)
 			}
-			row := []any{command.Clean(r.Topic), r.Partition, from, r.To, r.Again, r.Skipped, r.Result}
+			row := []any{display.Clean(r.Topic), r.Partition, from, r.To, r.Again, r.Skipped, r.Result}
 			if r.Error != "" {
 				row = append(row, r.Error)
 			}
@@ -255,7 +257,7 @@ func (a *app) printSeek(rows []seekRow, o groupSeek, firstErr error) error {
 		return a.Grid([]any{"TOPIC", "PARTITION", "FROM", "TO", "AGAIN", "SKIPPED", "RESULT"}, grid)
 	}})
 	if err != nil || firstErr != nil {
-		return command.CmpOr(err, firstErr)
+		return display.CmpOr(err, firstErr)
 	}
 	if o.execute || o.yes {
 		a.Talk("moved on %s", a.Target)

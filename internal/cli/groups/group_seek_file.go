@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
 )
 
 // offsetRow is a line [GROUP,]TOPIC,PARTITION,OFFSET. Kafka's tool puts the group first where it
@@ -63,7 +64,7 @@ func offsetsOfGroup(text, group string, say func(format string, args ...any)) (m
 		}
 		partition, err := strconv.ParseInt(row.partition, 10, 32)
 		at, err2 := strconv.ParseInt(row.offset, 10, 64)
-		if command.CmpOr(err, err2) != nil || partition < 0 || at < 0 {
+		if display.CmpOr(err, err2) != nil || partition < 0 || at < 0 {
 			return nil, fmt.Errorf("line %d: partition and offset must be numbers", i+1)
 		}
 		if row.group != "" && row.group != group {
@@ -72,16 +73,16 @@ func offsetsOfGroup(text, group string, say func(format string, args ...any)) (m
 		}
 		if before, twice := found[row.topic][int32(partition)]; twice && before != at {
 			return nil, fmt.Errorf("line %d: offset %d for partition %d of %s, and an earlier line has %d: remove one of them",
-				i+1, at, partition, command.Clean(row.topic), before)
+				i+1, at, partition, display.Clean(row.topic), before)
 		}
-		command.Put(found, row.topic, int32(partition), at)
+		display.Put(found, row.topic, int32(partition), at)
 	}
 	if len(found) == 0 && other != "" {
 		return nil, fmt.Errorf("has no row of group %s, only of others, such as %s: to use those, remove their first column",
-			command.Clean(group), command.Clean(other))
+			display.Clean(group), display.Clean(other))
 	}
 	if len(skipped) > 0 {
-		say("%d row(s) of other groups are left out, such as line %d, of group %s", len(skipped), skipped[0], command.Clean(other))
+		say("%d row(s) of other groups are left out, such as line %d, of group %s", len(skipped), skipped[0], display.Clean(other))
 	}
 	return found, nil
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/trial/stage"
 )
 
 const (
@@ -56,7 +58,7 @@ func loopback(address string) (netip.AddrPort, error) {
 	}
 	at, err := netip.ParseAddrPort(numeric)
 	if err != nil || !at.Addr().IsLoopback() {
-		return at, command.Usagef("--listen %s: the lab has no login, so it listens only on a loopback address, such as %s; "+
+		return at, failure.Usagef("--listen %s: the lab has no login, so it listens only on a loopback address, such as %s; "+
 			"from another machine, use an SSH tunnel", address, defaultAddress)
 	}
 	return at, nil
@@ -68,14 +70,14 @@ func (a *app) serve(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	c := newConductor(a.Streams.Clock, a.Version)
-	handler, err := routes(c)
+	c := stage.NewConductor(a.Streams.Clock, a.Version)
+	handler, err := stage.Routes(c)
 	if err != nil {
 		return err
 	}
 	listener, err := net.Listen("tcp", at.String())
 	if err != nil {
-		return command.WithFix(err, "If another lab runs there, open that one. Otherwise choose another port with --listen 127.0.0.1:0")
+		return failure.WithFix(err, "If another lab runs there, open that one. Otherwise choose another port with --listen 127.0.0.1:0")
 	}
 	a.Streams.Interrupts() // from here on a signal is an end in order
 	ctx, cancel := a.Interruptible(ctx)
@@ -84,7 +86,7 @@ func (a *app) serve(ctx context.Context, address string) error {
 	defer cancel()
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: headerLimit, IdleTimeout: idleLimit,
 		BaseContext: func(net.Listener) context.Context { return ctx }}
-	running.Go(func() { c.run(ctx) })
+	running.Go(func() { c.Run(ctx) })
 	running.Go(func() {
 		<-ctx.Done()
 		_ = server.Close() // Serve says how it ended

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
 )
 
 // lockName is the file that a broker keeps locked in its data directory.
@@ -59,7 +59,7 @@ func HolderText(dir string) string {
 	if len(name) > most {
 		name = name[:most] + "..."
 	}
-	return fmt.Sprintf("process %s (%s)", pid, command.Clean(name))
+	return fmt.Sprintf("process %s (%s)", pid, display.Clean(name))
 }
 
 // HeldIn is the data directory around dir, or dir itself, that a running broker

@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/locks"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
@@ -75,7 +76,7 @@ func places(fsys vfs.FS, names []string) ([]place, error) {
 		}
 		if !st.IsDir {
 			if !strings.HasSuffix(name, segmentSuffix) {
-				return nil, command.Usagef("%s is not a segment: its name does not end in %s", name, segmentSuffix)
+				return nil, failure.Usagef("%s is not a segment: its name does not end in %s", name, segmentSuffix)
 			}
 			found = append(found, place{dir: path.Dir(name), file: path.Base(name)})
 			continue
@@ -139,7 +140,7 @@ func (a *app) checkLogs(names []string, running bool) error {
 	}
 	for _, p := range list {
 		if dir := locks.HeldIn(p.dir); dir != "" && !running {
-			return command.WithFix(fmt.Errorf("log check: %s is in use by %s, which writes there while it runs", dir, locks.HolderText(dir)),
+			return failure.WithFix(fmt.Errorf("log check: %s is in use by %s, which writes there while it runs", dir, locks.HolderText(dir)),
 				"Stop that broker first (Ctrl-C or SIGTERM), or check a snapshot of the directory.\n--while-running checks it anyway; then ignore an incomplete end of a newest segment.")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -202,7 +203,7 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 		for _, name := range files {
 			broken, err := dumpSegment(fsys, name, o, emit)
 			if err != nil {
-				return fmt.Errorf("log dump %s: %w", name, command.CmpOr(err, out.Flush()))
+				return fmt.Errorf("log dump %s: %w", name, display.CmpOr(err, out.Flush()))
 			}
 			bad = bad || broken
 		}

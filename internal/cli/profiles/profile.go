@@ -11,6 +11,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 )
 
@@ -52,13 +55,13 @@ func (a *app) profileCreateCommand() *cobra.Command {
 				return err
 			}
 			if _, exists := all.Profiles[args[0]]; exists && !force {
-				return command.WithFix(fmt.Errorf("profile %s exists", args[0]), "--force replaces it.")
+				return failure.WithFix(fmt.Errorf("profile %s exists", args[0]), "--force replaces it.")
 			}
 			if args[0] == "" || strings.ContainsAny(args[0], " \t\n") {
-				return command.Usagef("the name of a profile must be a single word")
+				return failure.Usagef("the name of a profile must be a single word")
 			}
 			if len(p.Brokers) == 0 {
-				return command.Usagef("-b HOST:PORT is missing: a profile needs at least one broker")
+				return failure.Usagef("-b HOST:PORT is missing: a profile needs at least one broker")
 			}
 			if file != "" {
 				of, err := a.PropertiesIn(file)
@@ -70,12 +73,12 @@ func (a *app) profileCreateCommand() *cobra.Command {
 			if p.Options, err = connect.WithFullPaths(p.Options); err != nil {
 				return err
 			}
-			c, err := a.WithOptions(connect.DefaultClient(), p.Options)
+			c, err := a.WithOptions(ops.DefaultClient(), p.Options)
 			if err != nil {
 				return err
 			}
 			if err := c.Security.Check(); err != nil {
-				return command.Usagef("%v", err)
+				return failure.Usagef("%v", err)
 			}
 			all.Profiles[args[0]], all.Current = p, args[0]
 			if err := a.SaveProfiles(all); err != nil {
@@ -120,10 +123,10 @@ func (a *app) profileUseCommand() *cobra.Command {
 func (a *app) tellOutranked(current string) {
 	if brokers := a.Streams.Getenv("HOLDFAST_BROKERS"); brokers != "" {
 		a.Talk("warning: HOLDFAST_BROKERS is set and takes precedence: commands use %s. Run `unset HOLDFAST_BROKERS`, or use --profile %s",
-			command.Clean(brokers), shell.Word(current))
+			display.Clean(brokers), shell.Word(current))
 	} else if name := a.Streams.Getenv("HOLDFAST_PROFILE"); name != "" && name != current {
 		a.Talk("warning: HOLDFAST_PROFILE is set and takes precedence: commands use profile %s. "+
-			"Run `unset HOLDFAST_PROFILE`, or use --profile %s", command.Clean(name), shell.Word(current))
+			"Run `unset HOLDFAST_PROFILE`, or use --profile %s", display.Clean(name), shell.Word(current))
 	}
 }
 
@@ -154,7 +157,7 @@ func (a *app) profileListCommand() *cobra.Command {
 					if p.Current {
 						mark = "*"
 					}
-					grid = append(grid, []any{mark, command.Clean(p.Name), command.Clean(strings.Join(p.Brokers, ",")), command.Clean(command.Dash(p.Admin))})
+					grid = append(grid, []any{mark, display.Clean(p.Name), display.Clean(strings.Join(p.Brokers, ",")), display.Clean(display.Dash(p.Admin))})
 				}
 				return a.Grid([]any{"", "NAME", "BROKERS", "ADMIN"}, grid)
 			}})
@@ -175,11 +178,11 @@ func (a *app) profileShowCommand() *cobra.Command {
 				return err
 			}
 			if name == "" {
-				return command.WithFix(errors.New("no profile is in use"), "Commands then use %s. `holdfast profile create NAME -b HOST:PORT` creates one.", connect.DefaultBroker)
+				return failure.WithFix(errors.New("no profile is in use"), "Commands then use %s. `holdfast profile create NAME -b HOST:PORT` creates one.", ops.DefaultBroker)
 			}
 			return a.Print(command.Listing{Value: listedProfile{Name: name, Current: true, Profile: p.Shown()}, Text: func(bool) error {
-				_, err := fmt.Fprintf(a.Streams.Out, "Profile:  %s\nBrokers:  %s\nAdmin:    %s\nOptions:  %s\n", command.Clean(name),
-					command.Clean(strings.Join(p.Brokers, ",")), command.Clean(command.Dash(p.Admin)), command.Clean(command.Dash(strings.Join(p.Shown().Options, " "))))
+				_, err := fmt.Fprintf(a.Streams.Out, "Profile:  %s\nBrokers:  %s\nAdmin:    %s\nOptions:  %s\n", display.Clean(name),
+					display.Clean(strings.Join(p.Brokers, ",")), display.Clean(display.Dash(p.Admin)), display.Clean(display.Dash(strings.Join(p.Shown().Options, " "))))
 				return err
 			}})
 		})}
@@ -208,7 +211,7 @@ func (a *app) profileDeleteCommand() *cobra.Command {
 			}
 			a.Talk("profile %s is deleted", args[0])
 			if inUse {
-				a.Talk("no profile is in use now: commands use %s by default; `holdfast profile use NAME` chooses a profile", connect.DefaultBroker)
+				a.Talk("no profile is in use now: commands use %s by default; `holdfast profile use NAME` chooses a profile", ops.DefaultBroker)
 			}
 			return nil
 		})}

@@ -18,7 +18,10 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/position"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/clock"
 )
 
@@ -99,22 +102,22 @@ func (o *consumeOptions) check(span position.OffsetRange) error {
 	case command.FormatJSON, command.FormatJSONL:
 		o.format = o.output
 	default:
-		return command.Usagef("-O %s: records are printed as json or jsonl; -f takes a format such as '%%v\\n'", o.output)
+		return failure.Usagef("-O %s: records are printed as json or jsonl; -f takes a format such as '%%v\\n'", o.output)
 	}
 	if o.format == command.FormatYAML || o.format == command.FormatText || o.format == command.FormatWide {
-		return command.Usagef("-f %s: records are printed as json or jsonl, or by a format such as '%%v\\n'", o.format)
+		return failure.Usagef("-f %s: records are printed as json or jsonl, or by a format such as '%%v\\n'", o.format)
 	}
 	if o.number < 0 {
-		return command.Usagef("-n %d: expected a number of records", o.number)
+		return failure.Usagef("-n %d: expected a number of records", o.number)
 	}
 	if o.group == "" {
 		return nil
 	}
 	if len(o.partitions) > 0 {
-		return command.Usagef("-p cannot be combined with --group: the group decides who reads which partition")
+		return failure.Usagef("-p cannot be combined with --group: the group decides who reads which partition")
 	}
 	if span.To.Kind != position.PointNone || span.From.Kind != position.PointStart && span.From.Kind != position.PointEnd {
-		return command.Usagef("-o %s cannot be combined with --group, where it can only be start or end, for a group that has committed nothing; `holdfast group seek` moves a group", o.offset)
+		return failure.Usagef("-o %s cannot be combined with --group, where it can only be start or end, for a group that has committed nothing; `holdfast group seek` moves a group", o.offset)
 	}
 	return nil
 }
@@ -142,7 +145,7 @@ type consuming struct {
 func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) error {
 	span, err := position.ParseOffsets(o.offset, a.Streams.Clock.Now())
 	if err != nil {
-		return command.Usagef("-o %s: %v", o.offset, err)
+		return failure.Usagef("-o %s: %v", o.offset, err)
 	}
 	if err := o.check(span); err != nil {
 		return err
@@ -179,7 +182,7 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	seen := &presence{clock: a.Streams.Clock}
 	cl, err := kgo.NewClient(append(append(client.Options(), opts...), kgo.WithHooks(seen), kgo.WithLogger(seen))...)
 	if err != nil {
-		return command.Usagef("%v", err)
+		return failure.Usagef("%v", err)
 	}
 	defer cl.CloseAllowingRebalance()
 	defer c.leaveForRestart(ctx, cl, client)
@@ -190,7 +193,7 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 		go c.watchTransactions(watched, kadm.NewClient(cl))
 	}
 	err = c.poll(ctx, cl)
-	return endOfConsume(ctx, connect.Explain(client.Brokers, command.CmpOr(err, c.out.Flush())))
+	return endOfConsume(ctx, connect.Explain(client.Brokers, display.CmpOr(err, c.out.Flush())))
 }
 
 // endOfConsume makes Ctrl-C a success.
@@ -204,7 +207,7 @@ func endOfConsume(ctx context.Context, err error) error {
 // planning is what plan asks with.
 type planning struct {
 	adm    *kadm.Client
-	client connect.ClientConfig
+	client ops.ClientConfig
 }
 
 // planWhenPossible waits while somebody answers, and the broker that leads a partition
@@ -212,11 +215,11 @@ type planning struct {
 func (c *consuming) planWhenPossible(ctx context.Context, with planning, topics []string, r position.OffsetRange) ([]kgo.Opt, error) {
 	for said := false; ; {
 		opts, err := c.plan(ctx, with, topics, r)
-		if !connect.IsAway(err) {
+		if !ops.IsAway(err) {
 			return opts, err
 		}
 		if _, other := with.adm.BrokerMetadata(ctx); other != nil {
-			return nil, command.CmpOr(ctx.Err(), err)
+			return nil, display.CmpOr(ctx.Err(), err)
 		}
 		if !said {
 			if errors.Is(err, kerr.KafkaStorageError) {
@@ -305,10 +308,10 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 				continue
 			}
 			if bounded {
-				command.Put(c.ends, topic, number, stop)
-				command.Put(c.next, topic, number, start)
+				display.Put(c.ends, topic, number, stop)
+				display.Put(c.next, topic, number, start)
 			}
-			command.Put(read, topic, number, kgo.NewOffset().At(start))
+			display.Put(read, topic, number, kgo.NewOffset().At(start))
 			reached = reached || start+held >= c.least
 		}
 	}
@@ -322,7 +325,7 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 func (c *consuming) checkPartitions(t kadm.TopicDetail) error {
 	for _, p := range c.o.partitions {
 		if _, ok := t.Partitions[p]; !ok {
-			return command.Usagef("-p %d: topic %s has %d partitions", p, t.Topic, len(t.Partitions))
+			return failure.Usagef("-p %d: topic %s has %d partitions", p, t.Topic, len(t.Partitions))
 		}
 	}
 	return nil
@@ -353,7 +356,7 @@ func (c *consuming) topics(ctx context.Context, adm *kadm.Client, wanted []strin
 	for _, w := range wanted {
 		re, err := regexp.Compile("^(?:" + w + ")$")
 		if err != nil {
-			return nil, command.Usagef("-r %s: %v", w, err)
+			return nil, failure.Usagef("-r %s: %v", w, err)
 		}
 		for name := range details {
 			matched[name] = matched[name] || re.MatchString(name)
@@ -361,7 +364,7 @@ func (c *consuming) topics(ctx context.Context, adm *kadm.Client, wanted []strin
 	}
 	maps.DeleteFunc(matched, func(_ string, ok bool) bool { return !ok })
 	if len(matched) == 0 {
-		return nil, command.WithFix(fmt.Errorf("no topic matches %v", wanted), "`holdfast topic list` shows what exists.")
+		return nil, failure.WithFix(fmt.Errorf("no topic matches %v", wanted), "`holdfast topic list` shows what exists.")
 	}
 	names := slices.Sorted(maps.Keys(matched))
 	for _, name := range names {
@@ -459,7 +462,7 @@ func (c *consuming) passedEnds(fetches kgo.Fetches) bool {
 			return
 		}
 		next := max(c.next[p.Topic][p.Partition], p.Records[len(p.Records)-1].Offset+1)
-		command.Put(c.next, p.Topic, p.Partition, next)
+		display.Put(c.next, p.Topic, p.Partition, next)
 		if next >= end {
 			c.close(p.Topic, p.Partition)
 		}

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/position"
-	"holdfast/internal/cli/scan"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/position"
+	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/clock"
 )
 
@@ -97,7 +97,7 @@ func (c *consuming) isAllAborted(ctx context.Context, cl *kgo.Client, topic stri
 		if p.Err != nil || next <= from || len(p.Records) > 0 && p.Records[0].Offset < end {
 			return false
 		}
-		command.Put(c.next, topic, number, next)
+		display.Put(c.next, topic, number, next)
 	}
 	return true
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/position"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/position"
 )
 
 // groupOptions make the client a member that commits nothing by itself, and that
@@ -22,7 +22,7 @@ import (
 //
 // A committed offset that retention has overtaken goes on at the first record
 // that is there, never at the end: that would skip records nobody has seen.
-func (c *consuming) groupOptions(client connect.ClientConfig, topics []string, first position.Point) []kgo.Opt {
+func (c *consuming) groupOptions(client ops.ClientConfig, topics []string, first position.Point) []kgo.Opt {
 	opts := []kgo.Opt{
 		kgo.ConsumerGroup(c.o.group), kgo.ConsumeTopics(topics...), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.ConsumeStartOffset(first.Offset()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
@@ -45,7 +45,7 @@ func (c *consuming) groupOptions(client connect.ClientConfig, topics []string, f
 }
 
 // tellUnused names settings of groups that do nothing in this run. They are no error: a profile may hold them for other runs.
-func (c *consuming) tellUnused(client connect.ClientConfig) {
+func (c *consuming) tellUnused(client ops.ClientConfig) {
 	switch {
 	case !client.ConsumerProtocol:
 	case c.o.group == "":
@@ -62,7 +62,7 @@ const (
 
 // leaveForRestart frees the instance id of a static member of the consumer protocol. The client's own
 // request lacks that id and is refused, and the next run could not join until the session has ended.
-func (c *consuming) leaveForRestart(ctx context.Context, cl *kgo.Client, client connect.ClientConfig) {
+func (c *consuming) leaveForRestart(ctx context.Context, cl *kgo.Client, client ops.ClientConfig) {
 	member, _ := cl.GroupMetadata()
 	if member == "" || client.Instance == "" || !client.ConsumerProtocol {
 		return

@@ -25,7 +25,6 @@
 //	produce_waits.go   produce: what is waited for
 //	produce_transaction.go  produce --transaction
 //	produce_leader.go  produce: a leader that is frozen is left
-//	produce_one.go     one record, sent once, for the console
 //	ledger.go          the unacked file
 //	ledger_pipe_*.go   from a pipe into the unacked file, in the kernel
 //	consume.go         consume

@@ -14,8 +14,9 @@ import (
 	"sync"
 	"time"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/locks"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
 )
@@ -82,7 +83,7 @@ type stateHeader struct {
 // never overwritten.
 func createLedger(path string, o inputOptions, c clock.Clock) (*ledger, error) {
 	if st, err := os.Stat(path); err == nil && st.Size() > 0 {
-		return nil, command.WithFix(fmt.Errorf("--unacked-file %s: it still holds %d bytes of unacknowledged input from an earlier run", path, st.Size()),
+		return nil, failure.WithFix(fmt.Errorf("--unacked-file %s: it still holds %d bytes of unacknowledged input from an earlier run", path, st.Size()),
 			"Send them with `%s`, or choose another file.", shell.Holdfast("produce").With("--resume", path))
 	}
 	l, err := openLedger(path, c)
@@ -94,7 +95,7 @@ func createLedger(path string, o inputOptions, c clock.Clock) (*ledger, error) {
 		return nil, err
 	}
 	l.header = append(header, '\n')
-	if err := command.CmpOr(l.restate(nil), command.CmpOr(l.data.Truncate(0), syncDir(path))); err != nil {
+	if err := display.CmpOr(l.restate(nil), display.CmpOr(l.data.Truncate(0), syncDir(path))); err != nil {
 		return nil, fmt.Errorf("--unacked-file %s: %w", path, err)
 	}
 	go l.serve()
@@ -105,7 +106,7 @@ func createLedger(path string, o inputOptions, c clock.Clock) (*ledger, error) {
 func resumeLedger(path string, goesOn bool, o *inputOptions, c clock.Clock) (*ledger, error) {
 	if _, err := os.Stat(path); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, command.WithFix(fmt.Errorf("--resume %s: there is no such file", path), "The file is removed once everything in it was acknowledged.")
+			return nil, failure.WithFix(fmt.Errorf("--resume %s: there is no such file", path), "The file is removed once everything in it was acknowledged.")
 		}
 		return nil, err
 	}
@@ -159,7 +160,7 @@ func (l *ledger) load(o *inputOptions) error {
 	var h stateHeader
 	if found && json.Unmarshal(first, &h) == nil && h.Version == stateVersion {
 		if o.Topic != "" && o.Topic != h.Topic {
-			return command.Usagef("--resume %s: its records belong to topic %s, not %s", l.path, h.Topic, o.Topic)
+			return failure.Usagef("--resume %s: its records belong to topic %s, not %s", l.path, h.Topic, o.Topic)
 		}
 		*o, l.header = h.inputOptions, text[:len(first)+1]
 		l.acked, l.ended = parseState(string(rest), l.size)
@@ -171,7 +172,7 @@ func (l *ledger) load(o *inputOptions) error {
 		// The state is gone or was never complete: everything counts as not
 		// acknowledged, and flags have to say what it is.
 		if o.Topic == "" {
-			return command.Usagef("--resume %s: %s.state does not name the topic: add the topic, and -f if you used it before", l.path, l.path)
+			return failure.Usagef("--resume %s: %s.state does not name the topic: add the topic, and -f if you used it before", l.path, l.path)
 		}
 		header, err := json.Marshal(stateHeader{Version: stateVersion, inputOptions: *o})
 		if err != nil {
@@ -391,7 +392,7 @@ func (l *ledger) settle(complete bool) (left int64, err error) {
 		}
 		if left == 0 || complete {
 			left = 0
-			return command.CmpOr(os.Remove(l.path), command.CmpOr(os.Remove(l.path+".state"), syncDir(l.path)))
+			return display.CmpOr(os.Remove(l.path), display.CmpOr(os.Remove(l.path+".state"), syncDir(l.path)))
 		}
 		return l.rewrite(gaps)
 	})

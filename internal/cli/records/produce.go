@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +15,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 // produceOptions are the flags of produce.
@@ -131,7 +133,7 @@ func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
 		return err
 	}
 	if o.goesOn && o.resume == "" {
-		return command.Usagef("--continue needs --resume FILE")
+		return failure.Usagef("--continue needs --resume FILE")
 	}
 	if o.acks != "" {
 		c.Acks = o.acks
@@ -167,7 +169,7 @@ func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
 }
 
 // newProducing checks every option before anything is read or sent.
-func (a *app) newProducing(c connect.ClientConfig, o produceOptions, keep *ledger, txn *transaction) (*producing, error) {
+func (a *app) newProducing(c ops.ClientConfig, o produceOptions, keep *ledger, txn *transaction) (*producing, error) {
 	p := &producing{app: a, client: c, o: o, keep: keep, clock: a.Streams.Clock, pending: map[int64]time.Time{}, idle: make(chan struct{}, 1), readEnd: make(chan error, 1), begunReading: make(chan struct{})}
 	var err error
 	if p.source, err = newSource(a.Streams.In, o.input, keep, a.Talk); err != nil {
@@ -178,7 +180,7 @@ func (a *app) newProducing(c connect.ClientConfig, o produceOptions, keep *ledge
 	}
 	if o.ackFormat != "" {
 		if p.ackFormat, err = kgo.NewRecordFormatter(o.ackFormat); err != nil {
-			return nil, command.Usagef("--ack-format: %v", err)
+			return nil, failure.Usagef("--ack-format: %v", err)
 		}
 	}
 	opts, err := producerOptions(c, o.input)
@@ -187,27 +189,27 @@ func (a *app) newProducing(c connect.ClientConfig, o produceOptions, keep *ledge
 	}
 	p.acksNone = c.Acks == "0"
 	p.waits = &waits{broker: strings.Join(c.Brokers, ",")}
-	p.links = connect.NewLinks(p.clock, c.Secured)
+	p.links = ops.NewLinks(p.clock, c.Secured)
 	p.txn = txn
 	opts = append(opts, txn.options()...)
 	p.batchMax.Store(batchBytes)
 	opts = append(opts, kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchMax.Load() }))
 	p.cl, err = kgo.NewClient(append(opts, kgo.Dialer(p.links.Dial), kgo.WithHooks(p.waits, p.links), kgo.WithLogger(p.waits))...)
 	if err != nil {
-		return nil, command.Usagef("%v", err)
+		return nil, failure.Usagef("%v", err)
 	}
 	return p, nil
 }
 
 // producerOptions are those of a client that never gives a record up by itself.
-func producerOptions(c connect.ClientConfig, in inputOptions) ([]kgo.Opt, error) {
+func producerOptions(c ops.ClientConfig, in inputOptions) ([]kgo.Opt, error) {
 	acks, err := connect.ParseAcks(c.Acks)
 	if err != nil {
-		return nil, command.Usagef("--acks %s: %v", c.Acks, err)
+		return nil, failure.Usagef("--acks %s: %v", c.Acks, err)
 	}
 	codec, err := connect.ParseCodec(c.Compression)
 	if err != nil {
-		return nil, command.Usagef("-z %s: %v", c.Compression, err)
+		return nil, failure.Usagef("-z %s: %v", c.Compression, err)
 	}
 	opts := append(c.Options(), kgo.RequiredAcks(acks), kgo.ProducerBatchCompression(codec), kgo.ProducerLinger(c.Linger),
 		kgo.RequestRetries(math.MaxInt32), kgo.RetryTimeout(0), kgo.RecordRetries(math.MaxInt64), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(),
@@ -220,39 +222,6 @@ func producerOptions(c connect.ClientConfig, in inputOptions) ([]kgo.Opt, error)
 		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
 	return opts, nil
-}
-
-// fate is what became of a record.
-type fate uint8
-
-const (
-	acknowledged fate = iota
-	refused           // the broker, or the client before it was sent, said no
-	unknownFate       // sent, perhaps, and never answered
-)
-
-// ambiguous are errors that end a record without saying whether it is stored.
-var ambiguous = []*kerr.Error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
-	kerr.UnknownServerError, kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch, kerr.ProducerFenced}
-
-func fateOf(err error) fate {
-	if err == nil {
-		return acknowledged
-	}
-	var code *kerr.Error
-	if errors.As(err, &code) && !code.Retriable && !slices.Contains(ambiguous, code) {
-		return refused
-	}
-	if code == nil && lacksPartition(err) {
-		return refused
-	}
-	return unknownFate
-}
-
-// lacksPartition finds an error for which the client has no name: a partition that does not exist, before
-// anything was sent.
-func lacksPartition(err error) bool {
-	return strings.Contains(err.Error(), "invalid record partitioning choice")
 }
 
 // batchBytes is the largest batch where a topic says nothing else: Kafka's default of
@@ -273,11 +242,11 @@ func (p *producing) fit(ctx context.Context, adm *kadm.Client) {
 	if err != nil || len(configs) != 1 || configs[0].Err != nil {
 		return
 	}
-	most, ok := command.NumberOf(configs[0], "max.message.bytes")
+	most, ok := display.NumberOf(configs[0], "max.message.bytes")
 	if !ok {
 		return
 	}
-	if segment, ok := command.NumberOf(configs[0], "segment.bytes"); ok {
+	if segment, ok := display.NumberOf(configs[0], "segment.bytes"); ok {
 		most = min(most, segment)
 	}
 	p.batchMax.Store(int32(min(max(most, smallest), largest)))
@@ -291,7 +260,7 @@ func (p *producing) connect(ctx context.Context) error {
 	for tries := 1; ; tries++ {
 		// A broker that refuses the connection answers Ping at once; requests would
 		// be tried again inside the client where nobody sees it.
-		try, cancel := context.WithTimeout(ctx, connect.DialMax)
+		try, cancel := context.WithTimeout(ctx, ops.DialMax)
 		err := p.cl.Ping(try)
 		if err == nil && p.o.input.Topic != "" {
 			var topics kadm.TopicDetails

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
 )
 
 // csvParser makes a JSON object of each row, with the names of the first one. Every value
@@ -119,7 +120,7 @@ func (p *csvParser) record() (*kgo.Record, error) {
 		row = row[:len(row)-1]
 	}
 	if len(row) != len(p.header) {
-		return nil, fmt.Errorf("this row has %d columns, but the first row names %d (%s)", len(row), len(p.header), command.Clean(strings.Join(p.header, ", ")))
+		return nil, fmt.Errorf("this row has %d columns, but the first row names %d (%s)", len(row), len(p.header), display.Clean(strings.Join(p.header, ", ")))
 	}
 	if p.unsure && strings.ContainsAny(row[0], strings.TrimPrefix(command.CsvCommas, ",")) {
 		p.unsure = false
@@ -172,7 +173,7 @@ func (p *csvParser) readHeader() error {
 		p.at = slices.IndexFunc(header, func(name string) bool { return strings.EqualFold(name, p.key) })
 	}
 	if p.at < 0 && p.key != "" {
-		return fmt.Errorf("--key-column %s: there is no such column in the first row, which names %s", command.Clean(p.key), command.Clean(strings.Join(header, ", ")))
+		return fmt.Errorf("--key-column %s: there is no such column in the first row, which names %s", display.Clean(p.key), display.Clean(strings.Join(header, ", ")))
 	}
 	p.header = header
 	return nil

@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/produce"
 )
 
 // inputOptions say how bytes become records. They are kept with an unacked file,
@@ -39,15 +42,15 @@ func (o inputOptions) asWritten() bool { return !o.CSV && o.Format == command.Fo
 func (o inputOptions) check(kept bool) error {
 	switch {
 	case o.KeepPartitions && !o.asWritten():
-		return command.Usagef("--keep-partitions needs -f jsonl; in another format, %%p reads the partition")
+		return failure.Usagef("--keep-partitions needs -f jsonl; in another format, %%p reads the partition")
 	case o.CSV && kept:
-		return command.Usagef("--csv cannot be combined with --unacked-file or --resume, because the rest of the input would lack the first row")
+		return failure.Usagef("--csv cannot be combined with --unacked-file or --resume, because the rest of the input would lack the first row")
 	case !o.CSV && (o.KeyColumn != "" || o.Separator != ""):
-		return command.Usagef("--key-column and --csv-separator need --csv")
+		return failure.Usagef("--key-column and --csv-separator need --csv")
 	case o.Separator != "" && o.Separator != `\t` && (len(o.Separator) != 1 || strings.ContainsAny(o.Separator, "\"\r\n")):
-		return command.Usagef("--csv-separator %s: expected one character, or \\t", command.Clean(o.Separator))
+		return failure.Usagef("--csv-separator %s: expected one character, or \\t", display.Clean(o.Separator))
 	case !o.CSV && o.Format == command.FormatJSON:
-		return command.Usagef("-f json: produce needs one record per line: use -f jsonl, here and with `holdfast consume`")
+		return failure.Usagef("-f json: produce needs one record per line: use -f jsonl, here and with `holdfast consume`")
 	case !o.CSV && !o.asWritten() && command.WordFormat.MatchString(o.Format):
 		return command.WordAsFormat(o.Format, "--csv and -f jsonl cannot be combined: one reads CSV, the other the output of `holdfast consume -f jsonl`")
 	}
@@ -82,22 +85,13 @@ func (o inputOptions) template() (kgo.Record, error) {
 		r.Key = []byte(o.Key)
 	}
 	for _, h := range o.Headers {
-		header, ok := ParseHeader(h)
+		header, ok := produce.ParseHeader(h)
 		if !ok {
-			return r, command.Usagef("-H %s: expected NAME:VALUE", h)
+			return r, failure.Usagef("-H %s: expected NAME:VALUE", h)
 		}
 		r.Headers = append(r.Headers, header)
 	}
 	return r, nil
-}
-
-// ParseHeader reads NAME:VALUE or NAME=VALUE.
-func ParseHeader(text string) (h kgo.RecordHeader, ok bool) {
-	name, value, ok := strings.Cut(text, ":")
-	if !ok {
-		name, value, ok = strings.Cut(text, "=")
-	}
-	return kgo.RecordHeader{Key: name, Value: []byte(value)}, ok && name != ""
 }
 
 // lines reports whether every record ends at the end of a line.
@@ -160,7 +154,7 @@ func newSource(in io.Reader, o inputOptions, keep *ledger, say func(format strin
 	s := &source{in: in, keep: keep, byLine: o.lines(), lines: o.linesPerRecord(), lastByte: '\n', buf: make([]byte, command.ChunkBytes)}
 	s.oneByte = !s.byLine && keep != nil
 	if keep != nil && strings.Contains(o.Format, "{re") {
-		return nil, command.Usagef("-f %s: a format with a regular expression cannot be combined with --unacked-file or --resume, because the end of a record is not known exactly", o.Format)
+		return nil, failure.Usagef("-f %s: a format with a regular expression cannot be combined with --unacked-file or --resume, because the end of a record is not known exactly", o.Format)
 	}
 	if o.lines() && (keep == nil || o.Text) {
 		s.in = &command.Sniffer{In: in, Text: o.Text || o.CSV || o.asWritten(), Say: say}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
 )
 
 // recordParser makes records of an input.
@@ -47,7 +48,7 @@ func (l lineReader) next() ([]byte, error) {
 			return nil, err
 		}
 	}
-	return nil, fmt.Errorf("a line is longer than %s", command.BytesText(lineMax))
+	return nil, fmt.Errorf("a line is longer than %s", display.BytesText(lineMax))
 }
 
 // jsonlParser reads what consume -f jsonl writes: one record a line. Key, value, headers and
@@ -122,10 +123,10 @@ func parseWritten(line []byte) (*kgo.Record, error) {
 	for _, h := range w.Headers {
 		key, err3 := unprintable(&h.Key, h.KeyBase64)
 		value, err4 := unprintable(h.Value, h.ValueBase64)
-		err = command.CmpOr(err, command.CmpOr(err3, err4))
+		err = display.CmpOr(err, display.CmpOr(err3, err4))
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(key), Value: value})
 	}
-	return r, command.CmpOr(err, err2)
+	return r, display.CmpOr(err, err2)
 }
 
 // unprintable undoes printable.

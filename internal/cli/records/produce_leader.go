@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
 )
 
@@ -77,7 +77,7 @@ type ledBy struct{ broker, epoch int32 }
 func (v *leadersView) add(from string, m *kmsg.MetadataResponse) {
 	v.answered = from
 	for _, b := range m.Brokers {
-		v.brokers[b.NodeID] = connect.Address(b.Host, b.Port)
+		v.brokers[b.NodeID] = ops.Address(b.Host, b.Port)
 	}
 	for _, t := range m.Topics {
 		if t.Topic == nil {
@@ -85,7 +85,7 @@ func (v *leadersView) add(from string, m *kmsg.MetadataResponse) {
 		}
 		for _, q := range t.Partitions {
 			if has, ok := v.leaders[*t.Topic][q.Partition]; !ok || q.LeaderEpoch > has.epoch {
-				command.Put(v.leaders, *t.Topic, q.Partition, ledBy{q.Leader, q.LeaderEpoch})
+				display.Put(v.leaders, *t.Topic, q.Partition, ledBy{q.Leader, q.LeaderEpoch})
 			}
 		}
 	}
@@ -116,7 +116,7 @@ func (v *leadersView) others() string {
 	if slices.Sort(all); len(all) == 0 {
 		return "no longer leads"
 	}
-	return fmt.Sprintf("broker %s leads now", command.Joined(all, ", "))
+	return fmt.Sprintf("broker %s leads now", display.Joined(all, ", "))
 }
 
 // whoLeads asks brokers at once for the leaders of what is written to.
@@ -134,7 +134,7 @@ func (p *producing) whoLeads(ctx context.Context, at []string) leadersView {
 	var mu sync.Mutex
 	for _, one := range at {
 		wg.Go(func() {
-			m, err := connect.MetadataOf(ctx, p.client.Secured, one, topics)
+			m, err := ops.MetadataOf(ctx, p.client.Secured, one, topics)
 			if err != nil {
 				return // another one may know
 			}

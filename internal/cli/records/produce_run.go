@@ -15,6 +15,10 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/produce"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
 )
@@ -24,7 +28,7 @@ import (
 // signals.
 type producing struct {
 	app       *app
-	client    connect.ClientConfig
+	client    ops.ClientConfig
 	o         produceOptions
 	keep      *ledger      // nil without --unacked-file
 	txn       *transaction // nil without --transaction
@@ -35,7 +39,7 @@ type producing struct {
 	ackFormat *kgo.RecordFormatter
 	acksNone  bool
 	waits     *waits
-	links     *connect.Links
+	links     *ops.Links
 	// batchMax is the largest batch in bytes that the topic takes. connect sets it,
 	// before the first record is handed over.
 	batchMax atomic.Int32
@@ -247,20 +251,20 @@ func (p *producing) begin() (int64, bool) {
 
 // answered is the client's promise: it is called once for each record.
 func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
-	f := fateOf(err)
-	if f == acknowledged && p.acksNone {
-		f = unknownFate
+	f := produce.FateOf(err)
+	if f == produce.Acknowledged && p.acksNone {
+		f = produce.UnknownFate
 	}
-	if f == acknowledged && p.keep != nil {
+	if f == produce.Acknowledged && p.keep != nil {
 		p.keep.acknowledge(in.start, in.end)
 	}
 	p.mu.Lock()
 	delete(p.pending, number)
 	p.counts[f]++
 	switch {
-	case f == refused && len(p.faults) < faultsShown:
+	case f == produce.Refused && len(p.faults) < faultsShown:
 		p.faults = append(p.faults, in.where+": "+refusal(r, err))
-	case f == unknownFate && err != nil && p.doubt == "":
+	case f == produce.UnknownFate && err != nil && p.doubt == "":
 		p.doubt = in.where + ": " + err.Error()
 	case err == nil && in.from >= 0 && in.from != r.Partition && p.o.input.Partition < 0 && !p.moved && !p.finished:
 		p.moved = true
@@ -269,15 +273,15 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 	}
 	empty := len(p.pending) == 0
 	p.mu.Unlock()
-	if f == acknowledged && p.ackFormat != nil {
+	if f == produce.Acknowledged && p.ackFormat != nil {
 		// Promises run one after another, so that lines do not mix.
 		if _, err := command.Verbatim(p.app.Streams.Out).Write(p.ackFormat.AppendRecord(nil, r)); err != nil {
 			p.mu.Lock()
-			p.outErr = command.CmpOr(p.outErr, err)
+			p.outErr = display.CmpOr(p.outErr, err)
 			p.mu.Unlock()
 		}
 	}
-	if f != acknowledged {
+	if f != produce.Acknowledged {
 		p.txn.doom()
 	}
 	if empty {
@@ -290,9 +294,9 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 
 // refusal is why a record was refused, with what can be done about it.
 func refusal(r *kgo.Record, err error) string {
-	if lacksPartition(err) {
+	if produce.LacksPartition(err) {
 		return fmt.Sprintf("topic %s has no partition %d (%v); `holdfast topic alter` adds partitions",
-			command.Clean(r.Topic), r.Partition, err)
+			display.Clean(r.Topic), r.Partition, err)
 	}
 	if errors.Is(err, kerr.InvalidRecord) && r.Key == nil {
 		return err.Error() + " A compacted topic (cleanup.policy) needs a key in every record: use -k KEY, or %k in -f. " +
@@ -301,7 +305,7 @@ func refusal(r *kgo.Record, err error) string {
 	if errors.Is(err, kerr.InvalidRecord) {
 		return err.Error() + " The fault may be in another record of its batch."
 	}
-	if f, ok := errors.AsType[*command.Failure](connect.Explain(nil, err)); ok && f.Fix != "" {
+	if f, ok := errors.AsType[*failure.Failure](connect.Explain(nil, err)); ok && f.Fix != "" {
 		return err.Error() + " " + f.Fix
 	}
 	return err.Error()
@@ -340,13 +344,13 @@ func (p *producing) snapshot() (counts [3]int64, pending int, oldest time.Durati
 func (p *producing) finish(end ending) error {
 	p.stop()
 	counts, pending, _ := p.snapshot()
-	counts[unknownFate] += int64(pending)
+	counts[produce.UnknownFate] += int64(pending)
 	if end.gaveUp {
 		go p.cl.Close() // it waits for requests under way, and nobody waits for it
 	} else {
 		p.cl.Close()
 	}
-	complete := end.read == nil && !end.interrupted && !end.gaveUp && counts[refused] == 0 && counts[unknownFate] == 0
+	complete := end.read == nil && !end.interrupted && !end.gaveUp && counts[produce.Refused] == 0 && counts[produce.UnknownFate] == 0
 	p.mu.Lock()
 	p.finished = true
 	faults, doubt, outErr := p.faults, p.doubt, p.outErr
@@ -354,7 +358,7 @@ func (p *producing) finish(end ending) error {
 	for _, f := range faults {
 		p.app.Talk("refused: %s", f)
 	}
-	if more := counts[refused] - int64(len(faults)); more > 0 {
+	if more := counts[produce.Refused] - int64(len(faults)); more > 0 {
 		p.app.Talk("refused: %d more", more)
 	}
 	p.app.adviseOn(faults)
@@ -363,10 +367,10 @@ func (p *producing) finish(end ending) error {
 		p.keepUnread()
 	}
 	if p.keep != nil {
-		keepErr = p.settle(complete, counts[refused])
+		keepErr = p.settle(complete, counts[produce.Refused])
 	}
 	code := command.ExitFailed
-	var f *command.Failure
+	var f *failure.Failure
 	if errors.As(end.read, &f) {
 		code = f.Code
 	}
@@ -378,7 +382,7 @@ func (p *producing) finish(end ending) error {
 		p.app.Talk("sending it again will not help: %s starts with a record that cannot be sent as it is; fix or remove it there", p.keep.path)
 	}
 	p.sayWhy(end, counts, doubt)
-	p.app.Talk("acknowledged=%d failed=%d unknown=%d", counts[acknowledged], counts[refused], counts[unknownFate])
+	p.app.Talk("acknowledged=%d failed=%d unknown=%d", counts[produce.Acknowledged], counts[produce.Refused], counts[produce.UnknownFate])
 	switch {
 	case keepErr != nil:
 		return keepErr
@@ -386,7 +390,7 @@ func (p *producing) finish(end ending) error {
 		return fmt.Errorf("write the acknowledged records: %w", outErr)
 	case complete:
 		return nil
-	case end.read == nil && counts[refused] == 0 && counts[unknownFate] > 0:
+	case end.read == nil && counts[produce.Refused] == 0 && counts[produce.UnknownFate] > 0:
 		return command.Exit(command.ExitUnknown)
 	}
 	return command.Exit(code)
@@ -400,16 +404,16 @@ func (p *producing) sayWhy(end ending, counts [3]int64, doubt string) {
 		p.app.Talk("gave up after %s (--give-up-after) and sent nothing: %s: %s", p.o.giveUpAfter, p.waits.where(), p.waits.why())
 	default:
 		p.app.Talk("gave up after %s (--give-up-after): %d record(s) were acknowledged, %d were refused, and %d got no answer in time and may or may not be stored",
-			p.o.giveUpAfter, counts[acknowledged], counts[refused], counts[unknownFate])
+			p.o.giveUpAfter, counts[produce.Acknowledged], counts[produce.Refused], counts[produce.UnknownFate])
 	}
 	switch {
-	case counts[unknownFate] == 0:
+	case counts[produce.UnknownFate] == 0:
 	case p.acksNone:
 		p.app.Talk("with acks=0 nothing is acknowledged")
 	case doubt != "":
 		p.app.Talk("may or may not be stored: %s", doubt)
 	case p.o.giveUpAfter <= 0 || end.interrupted:
-		p.app.Talk("%d record(s) got no answer and may or may not be stored; %s: %s", counts[unknownFate], p.waits.where(), p.waits.why())
+		p.app.Talk("%d record(s) got no answer and may or may not be stored; %s: %s", counts[produce.UnknownFate], p.waits.where(), p.waits.why())
 	}
 	if end.interrupted && end.unread {
 		p.app.Talk("interrupted, and nothing was sent: %s: %s", p.waits.where(), p.waits.why())
@@ -419,8 +423,8 @@ func (p *producing) sayWhy(end ending, counts [3]int64, doubt string) {
 // stuck reports whether a resumed run came to nothing but a record that will
 // never be taken: a script that resumes until it succeeds would do so for ever.
 func (p *producing) stuck(end ending, counts [3]int64) bool {
-	hopeless := counts[refused] > 0 || end.read != nil && !end.unread && p.source.keepFault == nil
-	return p.keep != nil && p.keep.resumed && hopeless && !end.interrupted && !end.gaveUp && counts[acknowledged] == 0 && counts[unknownFate] == 0
+	hopeless := counts[produce.Refused] > 0 || end.read != nil && !end.unread && p.source.keepFault == nil
+	return p.keep != nil && p.keep.resumed && hopeless && !end.interrupted && !end.gaveUp && counts[produce.Acknowledged] == 0 && counts[produce.UnknownFate] == 0
 }
 
 // settle leaves the unacked file as its reader expects it.
@@ -459,9 +463,9 @@ func (g *progress) beat(ctx context.Context, begun bool) {
 	if at := g.p.links.SilentLongest(leaderPatience); at != "" {
 		where = g.p.links.Name(at)
 	}
-	g.p.waits.closely.Store(oldest > connect.Patience/4)
+	g.p.waits.closely.Store(oldest > ops.Patience/4)
 	now := g.p.clock.Now()
-	if oldest > connect.Patience && now.Sub(g.told) >= g.pause(oldest) {
+	if oldest > ops.Patience && now.Sub(g.told) >= g.pause(oldest) {
 		g.told = now
 		g.clear()
 		what := fmt.Sprintf("%d record(s) not acknowledged", pending)
@@ -476,7 +480,7 @@ func (g *progress) beat(ctx context.Context, begun bool) {
 	if g.p.app.Streams.ErrTTY && begun {
 		g.shown = true
 		fmt.Fprintf(command.Verbatim(g.p.app.Streams.Err), "\r\x1b[Kacknowledged %d, pending %d, failed %d",
-			counts[acknowledged], pending, counts[refused])
+			counts[produce.Acknowledged], pending, counts[produce.Refused])
 	}
 }
 
@@ -494,7 +498,7 @@ func (p *producing) tellTroubles(ctx context.Context) {
 
 // pause is the time between two explanations: it grows with the wait.
 func (g *progress) pause(waited time.Duration) time.Duration {
-	return min(max(connect.Patience, waited/2), time.Minute)
+	return min(max(ops.Patience, waited/2), time.Minute)
 }
 
 func (g *progress) clear() {

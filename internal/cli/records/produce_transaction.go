@@ -17,6 +17,10 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/produce"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/shell"
@@ -50,21 +54,21 @@ func newTransaction(cmd *cobra.Command, o produceOptions, acks string) (*transac
 	changed := cmd.Flags().Changed
 	if !o.transaction.wanted {
 		if changed("transactional-id") || changed("transaction-timeout") {
-			return nil, command.Usagef("--transactional-id and --transaction-timeout need --transaction")
+			return nil, failure.Usagef("--transactional-id and --transaction-timeout need --transaction")
 		}
 		return nil, nil
 	}
 	switch level, err := connect.ParseAcks(acks); {
 	case o.unackedFile != "" || o.resume != "":
-		return nil, command.Usagef("--transaction leaves no part of the input to resume: leave out --unacked-file and --resume")
+		return nil, failure.Usagef("--transaction leaves no part of the input to resume: leave out --unacked-file and --resume")
 	case o.ackFormat != "":
-		return nil, command.Usagef("--ack-format would print records that may yet be aborted: it cannot be combined with --transaction")
+		return nil, failure.Usagef("--ack-format would print records that may yet be aborted: it cannot be combined with --transaction")
 	case err == nil && level != kgo.AllISRAcks():
-		return nil, command.Usagef("--transaction needs --acks all")
+		return nil, failure.Usagef("--transaction needs --acks all")
 	case o.transaction.timeout < time.Millisecond || o.transaction.timeout > timeoutMost:
-		return nil, command.Usagef("--transaction-timeout %s: expected a duration such as 5m", o.transaction.timeout)
+		return nil, failure.Usagef("--transaction-timeout %s: expected a duration such as 5m", o.transaction.timeout)
 	case changed("transactional-id") && o.transaction.id == "":
-		return nil, command.Usagef("--transactional-id is empty")
+		return nil, failure.Usagef("--transactional-id is empty")
 	}
 	t := &transaction{id: o.transaction.id, timeout: o.transaction.timeout, doomed: make(chan struct{}, 1)}
 	if t.id == "" {
@@ -121,14 +125,14 @@ func (t *transaction) begin(ctx context.Context, cl *kgo.Client) error {
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	err = fmt.Errorf("begin transaction %s: %w", command.Clean(t.id), err)
+	err = fmt.Errorf("begin transaction %s: %w", display.Clean(t.id), err)
 	switch {
 	case errors.Is(err, kerr.InvalidTransactionTimeout):
-		return command.WithFix(err, "--transaction-timeout %s is above the brokers' transaction.max.timeout.ms.", t.timeout)
+		return failure.WithFix(err, "--transaction-timeout %s is above the brokers' transaction.max.timeout.ms.", t.timeout)
 	case errors.Is(err, kerr.UnsupportedVersion):
-		return command.WithFix(err, "After an upgrade, transactions begin to work with `holdfast cluster upgrade`.")
+		return failure.WithFix(err, "After an upgrade, transactions begin to work with `holdfast cluster upgrade`.")
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
-		return command.WithFix(err, "The user needs the right Write on this id: see `holdfast acl grant --help`, and --transactional-id.\n"+
+		return failure.WithFix(err, "The user needs the right Write on this id: see `holdfast acl grant --help`, and --transactional-id.\n"+
 			"Brokers of a version without transactions give the same answer: `holdfast upgrade-check` shows their version.")
 	}
 	return err
@@ -146,7 +150,7 @@ func (p *producing) finishTransaction(ctx context.Context, end ending, began tim
 	p.stop()
 	defer func() { go p.cl.Close() }() // it waits for requests under way, and nobody waits for it
 	counts, pending, _ := p.snapshot()
-	sent := counts[acknowledged] + counts[refused] + counts[unknownFate] + int64(pending)
+	sent := counts[produce.Acknowledged] + counts[produce.Refused] + counts[produce.UnknownFate] + int64(pending)
 	p.mu.Lock()
 	p.finished = true
 	faults, doubt := p.faults, p.doubt
@@ -158,7 +162,7 @@ func (p *producing) finishTransaction(ctx context.Context, end ending, began tim
 	if doubt != "" {
 		p.app.Talk("not acknowledged: %s", whyFenced(doubt))
 	}
-	whole := end.read == nil && !end.interrupted && !end.gaveUp && sent == counts[acknowledged]
+	whole := end.read == nil && !end.interrupted && !end.gaveUp && sent == counts[produce.Acknowledged]
 	if whole && !p.isInterruptedSoon() {
 		return p.commit(ctx, sent, began)
 	}
@@ -204,7 +208,7 @@ func (p *producing) await(ctx context.Context, what string, most time.Duration, 
 		defer t.Stop()
 		late = t.C()
 	}
-	slow := p.clock.NewTimer(connect.Patience)
+	slow := p.clock.NewTimer(ops.Patience)
 	defer slow.Stop()
 	for {
 		select {
@@ -259,7 +263,7 @@ func (p *producing) untilVisible(ctx context.Context) error {
 	for pause := time.Millisecond; ; pause = min(2*pause, tick) {
 		described, err := kadm.NewClient(p.cl).DescribeTransactions(ctx, p.txn.id)
 		t := described[p.txn.id]
-		if err = command.CmpOr(err, t.Err); err != nil || t.State != "PrepareCommit" {
+		if err = display.CmpOr(err, t.Err); err != nil || t.State != "PrepareCommit" {
 			return err
 		}
 		if !clock.Wait(ctx, p.clock, pause, nil) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
 	"holdfast/internal/platform/vnet"
 )
 
@@ -56,7 +56,7 @@ func (w *waits) noteText(text string) {
 // OnBrokerConnect is called by the client after every attempt to connect.
 func (w *waits) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	w.mu.Lock()
-	w.broker = connect.Address(meta.Host, meta.Port)
+	w.broker = ops.Address(meta.Host, meta.Port)
 	if err == nil {
 		w.last = ""
 	}

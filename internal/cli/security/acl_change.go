@@ -12,13 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/rights"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
 
 // aclRules are rules as flags say them.
 type aclRules struct {
-	names       aclNames
+	names       rights.ACLNames
 	allow, deny []string
 	hosts       []string
 	dryRun, yes bool
@@ -44,8 +46,8 @@ func (a *App) aclRuleFlags(cmd *cobra.Command, o *aclRules) {
 
 func completeOperations(_ *cobra.Command, _ []string, toComplete string) (list []string, _ cobra.ShellCompDirective) {
 	for op := access.All; op <= access.TwoPhaseCommit; op++ {
-		if strings.HasPrefix(aclWord(op), toComplete) {
-			list = append(list, aclWord(op))
+		if strings.HasPrefix(rights.ACLWord(op), toComplete) {
+			list = append(list, rights.ACLWord(op))
 		}
 	}
 	return list, cobra.ShellCompDirectiveNoFileComp
@@ -66,7 +68,7 @@ func (o aclRules) said() (list []said, err error) {
 		for _, word := range words.operations {
 			op, ok := access.ParseOperation(word)
 			if !ok || op < access.All {
-				return nil, command.Usagef("%s %s: unknown operation; expected "+operationsHelp, words.flag, word)
+				return nil, failure.Usagef("%s %s: unknown operation; expected "+operationsHelp, words.flag, word)
 			}
 			list = append(list, said{op, words.permission})
 		}
@@ -94,7 +96,7 @@ func (a *App) aclCreateCommand() *cobra.Command {
 			}
 			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
 				if o.dryRun {
-					return a.printACLs(aclRows(rules, "would-create"))
+					return a.printACLs(rights.ACLRows(rules, "would-create"))
 				}
 				return a.CreateACLs(ctx, rules)
 			})
@@ -105,11 +107,11 @@ func (a *App) aclCreateCommand() *cobra.Command {
 
 // rules are all that the flags add up to.
 func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
-	who, err := principals(users)
+	who, err := rights.Principals(users)
 	if err != nil {
 		return nil, err
 	}
-	places, err := o.names.places()
+	places, err := o.names.Places()
 	if err != nil {
 		return nil, err
 	}
@@ -119,9 +121,9 @@ func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
 	}
 	switch {
 	case len(operations) == 0:
-		return nil, command.Usagef("say what the user may do: --allow read, for example")
+		return nil, failure.Usagef("say what the user may do: --allow read, for example")
 	case len(places) == 0:
-		return nil, command.Usagef("say on what: --topic, --group, --transactional-id or --cluster")
+		return nil, failure.Usagef("say on what: --topic, --group, --transactional-id or --cluster")
 	}
 	hosts := o.hosts
 	if len(hosts) == 0 {
@@ -132,9 +134,9 @@ func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
 			for _, x := range operations {
 				for _, host := range hosts {
 					rules = append(rules, access.Rule{
-						Resource:   p.resource,
-						Pattern:    p.name.Pattern,
-						Name:       p.name.Text,
+						Resource:   p.Resource,
+						Pattern:    p.Name.Pattern,
+						Name:       p.Name.Text,
 						Principal:  principal,
 						Host:       host,
 						Operation:  x.operation,
@@ -153,7 +155,7 @@ func (a *App) CreateACLs(ctx context.Context, rules []access.Rule) error {
 	if err != nil {
 		return err
 	}
-	list := aclRows(rules, "created")
+	list := rights.ACLRows(rules, "created")
 	noteRefused(list, refusals)
 	return a.printACLs(list)
 }
@@ -176,7 +178,7 @@ func createRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]er
 	if err != nil {
 		return nil, err
 	}
-	return refusalsOf(rules, answer.Results, func(r *kmsg.CreateACLsResponseResult) error { return aclError(r.ErrorCode, r.ErrorMessage) })
+	return refusalsOf(rules, answer.Results, func(r *kmsg.CreateACLsResponseResult) error { return rights.ACLError(r.ErrorCode, r.ErrorMessage) })
 }
 
 func refusalsOf[Answer any](rules []access.Rule, answers []Answer, refusal func(*Answer) error) (list []error, err error) {
@@ -190,7 +192,7 @@ func refusalsOf[Answer any](rules []access.Rule, answers []Answer, refusal func(
 }
 
 // noteRefused notes in list which rules the broker has refused to create or delete.
-func noteRefused(list []aclRow, refusals []error) {
+func noteRefused(list []rights.ACLRow, refusals []error) {
 	for i, err := range refusals {
 		if err != nil {
 			list[i].Result, list[i].Error = "failed", err.Error()
@@ -212,7 +214,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 			"  holdfast acl delete --topic orders --allow write\n" +
 			"  holdfast acl delete --all --dry-run",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			who, err := principals(args)
+			who, err := rights.Principals(args)
 			if err != nil {
 				return err
 			}
@@ -221,10 +223,10 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 				return err
 			}
 			if choose == nil && !all {
-				return command.Usagef("say which rules: a user, --topic, --group, --allow, --deny or --host; --all deletes every rule")
+				return failure.Usagef("say which rules: a user, --topic, --group, --allow, --deny or --host; --all deletes every rule")
 			}
 			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
-				rules, err := findACLs(ctx, a.Client, rulesOf(who)...)
+				rules, err := rights.FindACLs(ctx, a.Client, rulesOf(who)...)
 				if err != nil {
 					return err
 				}
@@ -252,7 +254,7 @@ func rulesOf(who []kafka.Principal) []access.Filter {
 
 // chooser tells which rules the flags describe; nil where they describe none.
 func (o aclRules) chooser(who []kafka.Principal) (func(access.Rule) bool, error) {
-	places, err := o.names.places()
+	places, err := o.names.Places()
 	if err != nil {
 		return nil, err
 	}
@@ -265,7 +267,7 @@ func (o aclRules) chooser(who []kafka.Principal) (func(access.Rule) bool, error)
 	}
 	return func(r access.Rule) bool {
 		return (len(who) == 0 || slices.Contains(who, r.Principal)) && (len(o.hosts) == 0 || slices.Contains(o.hosts, r.Host)) &&
-			(len(places) == 0 || slices.Contains(places, aclPlace{r.Resource, access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
+			(len(places) == 0 || slices.Contains(places, rights.ACLPlace{Resource: r.Resource, Name: access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
 			(len(operations) == 0 || slices.Contains(operations, said{r.Operation, r.Permission}))
 	}, nil
 }
@@ -276,7 +278,7 @@ func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclRules) e
 		if len(rules) == 0 {
 			a.Talk("no rule is like that; `holdfast acl list` shows what exists")
 		}
-		return a.printACLs(aclRows(rules, "would-delete"))
+		return a.printACLs(rights.ACLRows(rules, "would-delete"))
 	}
 	if !o.yes {
 		if err := a.showACLs(rules); err != nil {
@@ -286,7 +288,7 @@ func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclRules) e
 	if err := a.Confirm(o.yes, fmt.Sprintf("%d access rule(s) on %s will be deleted.", len(rules), a.Target)); err != nil {
 		return err
 	}
-	list := aclRows(rules, "deleted")
+	list := rights.ACLRows(rules, "deleted")
 	for first := 0; first < len(rules); first += deletionsMax {
 		last := min(first+deletionsMax, len(rules))
 		refusals, err := deleteRules(ctx, a.Client, rules[first:last])
@@ -320,7 +322,7 @@ func deleteRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]er
 	if err != nil {
 		return nil, err
 	}
-	return refusalsOf(rules, answer.Results, func(r *kmsg.DeleteACLsResponseResult) error { return aclError(r.ErrorCode, r.ErrorMessage) })
+	return refusalsOf(rules, answer.Results, func(r *kmsg.DeleteACLsResponseResult) error { return rights.ACLError(r.ErrorCode, r.ErrorMessage) })
 }
 
 // showACLs shows people what a question is about.
@@ -328,5 +330,5 @@ func (a *App) showACLs(rules []access.Rule) error {
 	out := a.Streams.Out
 	a.Streams.Out = a.Streams.Err
 	defer func() { a.Streams.Out = out }()
-	return a.Grid(aclTable(aclRows(rules, "")))
+	return a.Grid(aclTable(rights.ACLRows(rules, "")))
 }

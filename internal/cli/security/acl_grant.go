@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/rights"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
@@ -31,16 +31,16 @@ func (a *App) aclGrantCommand() *cobra.Command {
 			"  holdfast acl grant streams counts --topic words --group word-count\n" +
 			"  holdfast acl grant admin root --yes",
 	}, func(ctx context.Context, rules []access.Rule, o aclRules) error {
-		there, err := findACLs(ctx, a.Client, rulesOf([]kafka.Principal{rules[0].Principal})...)
+		there, err := rights.FindACLs(ctx, a.Client, rulesOf([]kafka.Principal{rules[0].Principal})...)
 		if err != nil {
 			return err
 		}
 		missing := slices.DeleteFunc(slices.Clone(rules), func(r access.Rule) bool { return slices.Contains(there, r) })
 		switch {
 		case len(missing) == 0:
-			return a.printACLs(aclRows(rules, "exists"))
+			return a.printACLs(rights.ACLRows(rules, "exists"))
 		case o.dryRun:
-			return a.printACLs(aclRows(missing, "would-create"))
+			return a.printACLs(rights.ACLRows(missing, "would-create"))
 		}
 		if !o.yes {
 			if err := a.showACLs(missing); err != nil {
@@ -60,7 +60,7 @@ func (a *App) aclRevokeCommand() *cobra.Command {
 			"If another role of the user needs some of them, too, grant that role again.\n\n" + aclRolesHelp,
 		Example: "  holdfast acl revoke producer ann --topic orders\n  holdfast acl revoke admin root --dry-run",
 	}, func(ctx context.Context, rules []access.Rule, o aclRules) error {
-		there, err := findACLs(ctx, a.Client, rulesOf([]kafka.Principal{rules[0].Principal})...)
+		there, err := rights.FindACLs(ctx, a.Client, rulesOf([]kafka.Principal{rules[0].Principal})...)
 		if err != nil {
 			return err
 		}
@@ -74,12 +74,12 @@ func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []acce
 	cmd.Args = command.Words(2, 2)
 	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, _ string) (list []string, _ cobra.ShellCompDirective) {
 		if len(args) == 0 {
-			list = roleNames()
+			list = rights.RoleNames()
 		}
 		return list, cobra.ShellCompDirectiveNoFileComp
 	}
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
-		rules, err := o.names.role(args[0], args[1])
+		rules, err := o.names.Role(args[0], args[1])
 		if err != nil {
 			return err
 		}
@@ -91,48 +91,4 @@ func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []acce
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
-}
-
-func roleNames() (list []string) {
-	for _, r := range access.Roles {
-		list = append(list, string(r))
-	}
-	return list
-}
-
-// role are the rules of a role for what the flags name.
-func (n aclNames) role(name, user string) ([]access.Rule, error) {
-	role := access.Role(name)
-	if !slices.Contains(access.Roles, role) {
-		return nil, command.Usagef("%q is no role; expected %s", name, strings.Join(roleNames(), ", "))
-	}
-	who, err := principals([]string{user})
-	if err != nil {
-		return nil, err
-	}
-	topics, err := parseNames("--topic", n.topics)
-	if err != nil {
-		return nil, err
-	}
-	groups, err := parseNames("--group", n.groups)
-	if err != nil {
-		return nil, err
-	}
-	ids, err := parseNames("--transactional-id", n.ids)
-	if err != nil {
-		return nil, err
-	}
-	switch {
-	case len(topics) == 0 && (role == access.Producer || role == access.Consumer):
-		return nil, command.Usagef("a %s needs topics: --topic NAME; '*' stands for every topic", role)
-	case len(groups) == 0 && role == access.Consumer:
-		return nil, command.Usagef("a consumer needs its group: --group NAME; '*' stands for every group")
-	case len(groups) == 0 && role == access.Streams:
-		return nil, command.Usagef("a Kafka Streams application needs its application.id: --group APPLICATION-ID")
-	case len(groups) > 0 && role == access.Producer:
-		return nil, command.Usagef("a producer has no group: leave --group out")
-	case len(ids) > 0 && role == access.Consumer:
-		return nil, command.Usagef("a consumer has no transactional id: a program that also writes needs the role producer, too")
-	}
-	return role.Rules(who[0], topics, groups, ids...), nil
 }

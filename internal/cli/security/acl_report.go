@@ -3,25 +3,20 @@ package security
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/rights"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/security/access"
-	"holdfast/internal/serving/admin"
 )
 
 const aclReportLong = `List who would be refused if access rules were enforced, and how to let them in. Each broker
@@ -37,7 +32,7 @@ func (a *App) aclReportCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				r, err := a.accessReport(ctx, adm)
-				if err == nil && len(r.Open) > 0 && clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
+				if err == nil && len(r.Open) > 0 && clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
 					r, err = a.accessReport(ctx, adm) // the mode may just have been changed
 				}
 				if err != nil {
@@ -51,242 +46,17 @@ func (a *App) aclReportCommand() *cobra.Command {
 	return cmd
 }
 
-// AccessReport is what all brokers have seen.
-type AccessReport struct {
-	Mode    string           `json:"mode"`
-	Since   time.Time        `json:"since,omitzero"` // every broker has watched from then on
-	Refused []RefusedUser    `json:"refused"`
-	Lost    int64            `json:"lost,omitempty"` // refusals that brokers had no room for
-	Unasked map[int32]string `json:"unasked,omitempty"`
-	// Open are the brokers that do not enforce the rules although others do. Mode is theirs then.
-	Open []int32 `json:"open_brokers,omitempty"`
-}
-
-// Failure is why the report must not be relied on; nil: it may.
-func (r AccessReport) Failure() error {
-	switch {
-	case len(r.Open) > 0:
-		return command.WithFix(fmt.Errorf("only some brokers enforce the rules: %s open to every client", command.AreText(r.Open)),
-			"A broker with authorizer.class.name in its file always enforces them. Set it in every file or in none.")
-	case len(r.Unasked) > 0:
-		return command.WithFix(fmt.Errorf("the report is incomplete: %s", command.Clean(firstReason(r.Unasked))),
-			"Do not enforce the rules yet. `holdfast cluster health` says what is wrong with that broker.")
-	}
-	return nil
-}
-
-// RefusedUser is somebody who would be refused something.
-type RefusedUser struct {
-	Principal kafka.Principal `json:"principal"`
-	Needs     []RefusedNeed   `json:"needs"`
-	// Steps let the user in: commands, or what to do first.
-	Steps []string `json:"steps"`
-}
-
-// RefusedNeed is one right that somebody lacks.
-type RefusedNeed struct {
-	Operation string    `json:"operation"`
-	Resource  string    `json:"resource"`
-	Name      string    `json:"name"`
-	Hosts     []string  `json:"hosts"`
-	Software  []string  `json:"software,omitempty"`
-	Count     int64     `json:"count"`
-	Last      time.Time `json:"last"`
-}
-
-func (a *App) accessReport(ctx context.Context, adm *kadm.Client) (AccessReport, error) {
+func (a *App) accessReport(ctx context.Context, adm *kadm.Client) (rights.AccessReport, error) {
 	m, err := a.Metadata(ctx, adm)
 	if err != nil {
-		return AccessReport{}, err
+		return rights.AccessReport{}, err
 	}
-	return Report(ctx, m, connect.WithUnlisted(a.Doors(ctx, adm, m.Brokers)))
+	return rights.Report(ctx, m, ops.WithUnlisted(a.Doors(ctx, adm, m.Brokers)))
 }
 
-// Report asks the members of a cluster what they have seen.
-func Report(ctx context.Context, m kadm.Metadata, doors []connect.Door) (AccessReport, error) {
-	var all []admin.AccessStatus
-	unasked := map[int32]string{}
-	for _, b := range m.Brokers {
-		unasked[b.NodeID] = "it has no admin listener"
-	}
-	connect.AskDoors(ctx, doors, "/v1/access", func(d connect.Door, body []byte, why string) {
-		var s admin.AccessStatus
-		if why == "" && json.Unmarshal(body, &s) != nil {
-			why = "its admin listener answers something else"
-		}
-		if d.Cluster != "" && d.Cluster != m.Cluster {
-			why = "a broker of another cluster answers at its address"
-		}
-		if unasked[d.Broker] = why; why == "" {
-			delete(unasked, d.Broker)
-			all = append(all, s)
-		}
-	})
-	if len(all) == 0 {
-		return AccessReport{}, fmt.Errorf("no broker tells what it has seen: %s", firstReason(unasked))
-	}
-	r := joinAccess(all)
-	r.Unasked = unasked
-	return r, nil
-}
-
-func firstReason(unasked map[int32]string) string {
-	for _, id := range slices.Sorted(maps.Keys(unasked)) {
-		return fmt.Sprintf("broker %d: %s", id, unasked[id])
-	}
-	return "there is none"
-}
-
-// joinAccess joins what several brokers have seen.
-func joinAccess(all []admin.AccessStatus) AccessReport {
-	r := AccessReport{Mode: all[0].Mode, Refused: []RefusedUser{}}
-	users := map[kafka.Principal]map[refusedKey]*RefusedNeed{}
-	var logins []string
-	enforcing := slices.ContainsFunc(all, func(s admin.AccessStatus) bool { return s.Mode == config.SecurityEnforce })
-	for _, s := range all {
-		r.Lost += s.Lost
-		logins = append(logins, s.Logins...)
-		if s.Mode != config.SecurityEnforce && enforcing {
-			r.Open = append(r.Open, int32(s.Broker))
-		}
-		if r.Mode == config.SecurityEnforce {
-			r.Mode = s.Mode
-		}
-		if s.Mode == config.SecurityObserve && s.Since.After(r.Since) {
-			r.Mode, r.Since = s.Mode, s.Since
-		}
-		for _, x := range s.Refusals {
-			if users[x.Principal] == nil {
-				users[x.Principal] = map[refusedKey]*RefusedNeed{}
-			}
-			key := refusedKey{flagWord(x.Operation), flagWord(x.Resource), x.Name}
-			need := users[x.Principal][key]
-			if need == nil {
-				need = &RefusedNeed{Operation: key.operation, Resource: key.resource, Name: key.name}
-				users[x.Principal][key] = need
-			}
-			need.Count += x.Count
-			need.Hosts = with(need.Hosts, x.Host)
-			need.Software = with(need.Software, x.Software)
-			if x.Last.After(need.Last) {
-				need.Last = x.Last
-			}
-		}
-	}
-	slices.Sort(logins)
-	slices.Sort(r.Open)
-	for _, principal := range slices.Sorted(maps.Keys(users)) {
-		u := RefusedUser{Principal: principal}
-		for _, need := range users[principal] {
-			if !isImplied(users[principal], need) {
-				u.Needs = append(u.Needs, *need)
-			}
-		}
-		slices.SortFunc(u.Needs, func(a, b RefusedNeed) int {
-			return cmp.Or(strings.Compare(a.Resource, b.Resource), strings.Compare(a.Name, b.Name), strings.Compare(a.Operation,
-				b.Operation))
-		})
-		if u.Steps = grants(u); principal == kafka.Anonymous {
-			u.Steps = loginSteps(slices.Compact(logins))
-		}
-		r.Refused = append(r.Refused, u)
-	}
-	return r
-}
-
-type refusedKey struct{ operation, resource, name string }
-
-func with(list []string, text string) []string {
-	if text == "" || slices.Contains(list, text) {
-		return list
-	}
-	return append(list, text)
-}
-
-// flagWord is one of Kafka's names as the flags of acl create take it.
-func flagWord(name string) string { return strings.ReplaceAll(strings.ToLower(name), "_", "-") }
-
-// isImplied reports whether another need of the same user brings this one along.
-func isImplied(needs map[refusedKey]*RefusedNeed, n *RefusedNeed) bool {
-	stronger := map[string][]string{"describe": {"read", "write", "delete", "alter"}, "describe-configs": {"alter-configs"}}
-	for _, op := range stronger[n.Operation] {
-		if needs[refusedKey{op, n.Resource, n.Name}] != nil {
-			return true
-		}
-	}
-	if n.Operation == "idempotent-write" { // whoever may write to a topic may do so
-		for k := range needs {
-			if k.operation == "write" && k.resource == "topic" {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// grants are the commands that let somebody in: one for all resources that need the same.
-func grants(u RefusedUser) (steps []string) {
-	if why := noRuleFor("user", strings.TrimPrefix(string(u.Principal), "User:")); why != "" {
-		return []string{why}
-	}
-	type place struct{ resource, name string }
-	operations := map[place][]string{}
-	var order []place
-	for _, n := range u.Needs {
-		p := place{n.Resource, n.Name}
-		if why := noRuleFor(p.resource, p.name); why != "" {
-			steps = with(steps, why)
-			continue
-		}
-		if operations[p] == nil {
-			order = append(order, p)
-		}
-		operations[p] = append(operations[p], n.Operation)
-	}
-	flags := map[string][]any{}
-	var sets []string
-	for _, p := range order {
-		set := strings.Join(operations[p], ",")
-		if flags[set] == nil {
-			sets = append(sets, set)
-		}
-		flags[set] = append(flags[set], "--"+p.resource)
-		if p.resource != "cluster" {
-			flags[set] = append(flags[set], access.Name{Pattern: access.Literal, Text: p.name})
-		}
-	}
-	for _, set := range sets {
-		steps = append(steps, shell.Holdfast("acl create", userArgument(u.Principal)).With("--allow", set).With(flags[set]...).String())
-	}
-	return steps
-}
-
-// noRuleFor says what to do about a name for which no command makes a rule; "" for any other.
-// The name itself is left out, because people paste these lines.
-func noRuleFor(what, name string) string {
-	switch {
-	case name == access.Wildcard:
-		return fmt.Sprintf("# rename the %s whose name is *: a rule for it would be one for every %s", what, what)
-	case name == "", !shell.CanPass(name), strings.ContainsRune(name, utf8.RuneError): // JSON has that for bytes that are not UTF-8
-		return fmt.Sprintf("# rename each %s whose name is empty, has a NUL or is not UTF-8: no command can name it", what)
-	}
-	return ""
-}
-
-// loginSteps say how a client without a login gets one. A rule for everybody who does not log
-// in would be worth nothing.
-func loginSteps(logins []string) []string {
-	if len(logins) == 0 {
-		return []string{"add a listener where clients log in, such as SASL_SSL, to listeners in the configuration of each broker",
-			"create a user for each program (`holdfast user create NAME`), and let it connect there"}
-	}
-	return []string{"create a user for each program: `holdfast user create NAME`",
-		"let it connect with that login to " + strings.Join(logins, " or ")}
-}
-
-func (a *App) printAccessReport(r AccessReport) error {
+func (a *App) printAccessReport(r rights.AccessReport) error {
 	for id, why := range r.Unasked {
-		a.Talk("warning: what broker %d has seen is unknown: %s", id, command.Clean(why))
+		a.Talk("warning: what broker %d has seen is unknown: %s", id, display.Clean(why))
 	}
 	if r.Lost > 0 {
 		a.Talk("warning: %d refusals are not listed: let in who is, and look again", r.Lost)
@@ -315,21 +85,21 @@ func (a *App) printAccessReport(r AccessReport) error {
 		var rows [][]any
 		for _, u := range r.Refused {
 			for _, n := range u.Needs {
-				rows = append(rows, []any{command.Clean(strings.TrimPrefix(string(u.Principal), "User:")), n.Operation, n.Resource, command.Clean(n.Name),
-					command.Clean(strings.Join(n.Hosts, ", ")), n.Count, command.Clean(strings.Join(n.Software, ", "))})
+				rows = append(rows, []any{display.Clean(strings.TrimPrefix(string(u.Principal), "User:")), n.Operation, n.Resource, display.Clean(n.Name),
+					display.Clean(strings.Join(n.Hosts, ", ")), n.Count, display.Clean(strings.Join(n.Software, ", "))})
 			}
 		}
 		if err := a.Grid([]any{"USER", "NEEDS", "RESOURCE", "NAME", "FROM", "TIMES", "SOFTWARE"}, rows); err != nil {
 			return err
 		}
 		for _, u := range r.Refused {
-			who := "To let " + command.Clean(strings.TrimPrefix(string(u.Principal), "User:")) + " in:"
+			who := "To let " + display.Clean(strings.TrimPrefix(string(u.Principal), "User:")) + " in:"
 			if u.Principal == kafka.Anonymous {
 				who = "Clients that do not log in need a login first:"
 			}
 			fmt.Fprintf(a.Streams.Out, "\n%s\n", who)
 			for _, step := range u.Steps {
-				fmt.Fprintf(a.Streams.Out, "  %s\n", command.Clean(step))
+				fmt.Fprintf(a.Streams.Out, "  %s\n", display.Clean(step))
 			}
 		}
 		return nil

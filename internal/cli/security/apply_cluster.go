@@ -9,8 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/rights"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
@@ -24,7 +25,7 @@ type applier struct {
 
 func (x applier) read(ctx context.Context) (present, error) {
 	has := present{map[kafka.Principal][]access.Rule{}, map[quota.Entity]quota.Values{}, map[string][]kadm.ScramMechanism{}}
-	rules, err := findACLs(ctx, x.cl, access.Everything())
+	rules, err := rights.FindACLs(ctx, x.cl, access.Everything())
 	if err != nil {
 		return has, fmt.Errorf("read the access rules: %w", err)
 	}
@@ -178,7 +179,7 @@ func alterQuotas(ctx context.Context, batch []*change,
 		if r, answered := byEntity[c.of.entity]; !answered {
 			c.refusal = fmt.Errorf("the broker did not answer for %s", c.of)
 		} else if r.Err != nil {
-			c.refusal = &connect.Answered{Err: r.Err, Message: r.ErrMessage}
+			c.refusal = &ops.Answered{Err: r.Err, Message: r.ErrMessage}
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/rights"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
 )
@@ -100,7 +101,7 @@ func (w *wanted) readRules(s *subject, n *command.Node) error {
 	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
 		return err
 	}
-	names, read := aclNames{topics: topics, groups: groups, ids: ids, cluster: cluster}, s.saidRules
+	names, read := rights.ACLNames{Topics: topics, Groups: groups, Ids: ids, Cluster: cluster}, s.saidRules
 	if n.Get("role") != nil {
 		read = s.roleRules
 	}
@@ -121,7 +122,7 @@ func (w *wanted) readRules(s *subject, n *command.Node) error {
 	return nil
 }
 
-func (s *subject) roleRules(n *command.Node, names aclNames) ([]access.Rule, error) {
+func (s *subject) roleRules(n *command.Node, names rights.ACLNames) ([]access.Rule, error) {
 	if n.Get("allow") != nil || n.Get("deny") != nil || n.Get("cluster") != nil {
 		return nil, n.Faultf("a role cannot be combined with allow, deny or cluster: give those an entry of their own")
 	}
@@ -129,17 +130,17 @@ func (s *subject) roleRules(n *command.Node, names aclNames) ([]access.Rule, err
 	if err != nil {
 		return nil, err
 	}
-	rules, err := names.role(role, string(s.principal()))
+	rules, err := names.Role(role, string(s.principal()))
 	if err != nil {
 		return nil, n.Faultf("%s", withoutFlags.Replace(err.Error()))
 	}
 	return rules, nil
 }
 
-func (s *subject) saidRules(n *command.Node, names aclNames) (rules []access.Rule, err error) {
+func (s *subject) saidRules(n *command.Node, names rights.ACLNames) (rules []access.Rule, err error) {
 	allowed, err1 := operationsAt(n, "allow")
 	denied, err2 := operationsAt(n, "deny")
-	places, err3 := names.places()
+	places, err3 := names.Places()
 	switch err := cmp.Or(err1, err2, err3); {
 	case err != nil:
 		return nil, err
@@ -149,7 +150,7 @@ func (s *subject) saidRules(n *command.Node, names aclNames) (rules []access.Rul
 		return nil, n.Faultf("say on what: topic, group, transactional_id or cluster")
 	}
 	for _, p := range places {
-		r := access.Rule{Resource: p.resource, Pattern: p.name.Pattern, Name: p.name.Text, Principal: s.principal()}
+		r := access.Rule{Resource: p.Resource, Pattern: p.Name.Pattern, Name: p.Name.Text, Principal: s.principal()}
 		for r.Operation = access.All; r.Operation <= access.TwoPhaseCommit; r.Operation++ {
 			if r.Permission = access.Allow; slices.Contains(allowed, r.Operation) {
 				rules = append(rules, r)

@@ -9,6 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/rights"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
@@ -67,14 +70,14 @@ func wantedIn(documents []*command.Node) (*wanted, error) {
 		case "KafkaTopic":
 			w.note(topicsNote)
 		default:
-			err = d.Faultf("a resource of kind %s cannot be applied; leave out all but KafkaUser and Secret", command.Clean(kind))
+			err = d.Faultf("a resource of kind %s cannot be applied; leave out all but KafkaUser and Secret", display.Clean(kind))
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
 	if len(w.subjects) == 0 {
-		return nil, command.Usagef("-f: the file lists no user and no quota")
+		return nil, failure.Usagef("-f: the file lists no user and no quota")
 	}
 	return w, nil
 }
@@ -245,12 +248,12 @@ func operationsAt(n *command.Node, key string) (list []access.Operation, err err
 
 // ruleText is a rule without its user, in the words of the commands.
 func ruleText(r access.Rule) string {
-	place := fmt.Sprintf("%s %s", aclWord(r.Resource), access.Name{Pattern: r.Pattern, Text: r.Name})
+	place := fmt.Sprintf("%s %s", rights.ACLWord(r.Resource), access.Name{Pattern: r.Pattern, Text: r.Name})
 	if r.Resource == access.Cluster {
 		place = "the cluster"
 	}
 	if r.Host != access.Wildcard {
 		place += " from " + r.Host
 	}
-	return fmt.Sprintf("%s %s on %s", aclWord(r.Permission), aclWord(r.Operation), place)
+	return fmt.Sprintf("%s %s on %s", rights.ACLWord(r.Permission), rights.ACLWord(r.Operation), place)
 }

@@ -6,7 +6,6 @@
 //	acl.go            acl list; how rules are named and shown
 //	acl_change.go     acl create, delete
 //	acl_grant.go      acl grant, revoke
-//	acl_lines.go      the rules as values, for the console
 //	acl_report.go     who access rules would refuse, and how to let them in
 //	apply.go          user apply: flags, the order of its steps, output
 //	apply_wanted.go   user apply: what files want, and how their fields are read

@@ -13,6 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/rights"
 	"holdfast/internal/security/quota"
 )
 
@@ -58,7 +61,7 @@ func (o *quotaEntity) parsed(cmd *cobra.Command) (e kadm.ClientQuotaEntity, err 
 			e = append(e, kadm.ClientQuotaEntityComponent{Type: kind})
 		case cmd.Flags().Changed(kind):
 			if *o.names[kind] == "" {
-				return nil, command.Usagef("--%s has no name; --default-%s is for all", kind, kind)
+				return nil, failure.Usagef("--%s has no name; --default-%s is for all", kind, kind)
 			}
 			e = append(e, kadm.ClientQuotaEntityComponent{Type: kind, Name: o.names[kind]})
 		}
@@ -70,7 +73,7 @@ func (o *quotaEntity) parsed(cmd *cobra.Command) (e kadm.ClientQuotaEntity, err 
 func (o *quotaEntity) needed(cmd *cobra.Command) (kadm.ClientQuotaEntity, error) {
 	e, err := o.parsed(cmd)
 	if err == nil && len(e) == 0 {
-		err = command.Usagef("whom is the quota for? Use --user, --client-id or --ip, or --default-user and so on")
+		err = failure.Usagef("whom is the quota for? Use --user, --client-id or --ip, or --default-user and so on")
 	}
 	return e, err
 }
@@ -101,7 +104,7 @@ func (a *App) quotaSetCommand() *cobra.Command {
 				key, text, _ := strings.Cut(word, "=")
 				value, ok := parseAmount(text)
 				if !ok {
-					return command.Usagef("%s: expected KEY=VALUE, such as producer_byte_rate=10MiB", command.Clean(word))
+					return failure.Usagef("%s: expected KEY=VALUE, such as producer_byte_rate=10MiB", display.Clean(word))
 				}
 				ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Value: value})
 			}
@@ -131,14 +134,14 @@ func (a *App) alterQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 	}
 	for _, r := range answers {
 		if r.Err != nil {
-			return errors.New(command.Detailed(r.Err, r.ErrMessage))
+			return errors.New(display.Detailed(r.Err, r.ErrMessage))
 		}
 	}
 	for _, op := range ops {
 		if op.Remove {
 			a.Talk("%s of %s: removed on %s", op.Key, entityText(e), a.Target)
 		} else {
-			a.Talk("%s of %s: %s on %s", op.Key, entityText(e), amountText(op.Key, op.Value), a.Target)
+			a.Talk("%s of %s: %s on %s", op.Key, entityText(e), rights.AmountText(op.Key, op.Value), a.Target)
 		}
 	}
 	return nil
@@ -151,18 +154,10 @@ func entityText(e kadm.ClientQuotaEntity) string {
 		if c.Name == nil {
 			parts = append(parts, "each "+c.Type)
 		} else {
-			parts = append(parts, c.Type+" "+command.Clean(*c.Name))
+			parts = append(parts, c.Type+" "+display.Clean(*c.Name))
 		}
 	}
 	return strings.Join(parts, " with ")
-}
-
-// amountText is a value as people read it.
-func amountText(key string, v float64) string {
-	if k, _ := quota.KindOf(key); (k == quota.ProducedBytes || k == quota.ConsumedBytes) && v < 1<<62 {
-		return command.BytesText(int64(v)) + "/s"
-	}
-	return strconv.FormatFloat(v, 'g', -1, 64)
 }
 
 func (a *App) quotaDeleteCommand() *cobra.Command {
@@ -200,12 +195,12 @@ func (a *App) deleteQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQu
 	var ops []kadm.AlterClientQuotaOp
 	for _, key := range keys {
 		if !slices.Contains(there, key) {
-			return command.WithFix(fmt.Errorf("there is no %s of %s", command.Clean(key), entityText(e)), "`holdfast quota list` shows what exists.")
+			return failure.WithFix(fmt.Errorf("there is no %s of %s", display.Clean(key), entityText(e)), "`holdfast quota list` shows what exists.")
 		}
 		ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
 	}
 	if len(ops) == 0 {
-		return command.WithFix(fmt.Errorf("there is no quota for %s", entityText(e)), "`holdfast quota list` shows what exists.")
+		return failure.WithFix(fmt.Errorf("there is no quota for %s", entityText(e)), "`holdfast quota list` shows what exists.")
 	}
 	return a.alterQuota(ctx, adm, e, ops)
 }
@@ -246,27 +241,6 @@ func (a *App) quotaListCommand() *cobra.Command {
 	return cmd
 }
 
-// QuotaLine is one limit for people. A part of its entity is a name, "(default)", or empty.
-type QuotaLine struct{ User, ClientID, Address, Quota, Value string }
-
-// QuotaLines has a line for each limit.
-func QuotaLines(all kadm.DescribedClientQuotas) (lines []QuotaLine) {
-	for _, q := range all {
-		names := map[string]string{}
-		for _, c := range q.Entity {
-			names[c.Type] = "(default)"
-			if c.Name != nil {
-				names[c.Type] = command.Clean(*c.Name)
-			}
-		}
-		for _, v := range q.Values {
-			lines = append(lines,
-				QuotaLine{names[quota.TypeUser], names[quota.TypeClientID], names[quota.TypeIP], v.Key, amountText(v.Key, v.Value)})
-		}
-	}
-	return lines
-}
-
 func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity) error {
 	all, err := adm.DescribeClientQuotas(ctx, false, matchOf(e))
 	if err != nil {
@@ -283,8 +257,8 @@ func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 		}
 		list, rows = append(list, row), append(rows, row)
 	}
-	for _, l := range QuotaLines(all) {
-		grid = append(grid, []any{command.Dash(l.User), command.Dash(l.ClientID), command.Dash(l.Address), l.Quota, l.Value})
+	for _, l := range rights.QuotaLines(all) {
+		grid = append(grid, []any{display.Dash(l.User), display.Dash(l.ClientID), display.Dash(l.Address), l.Quota, l.Value})
 	}
 	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
 		return a.Grid([]any{"USER", "CLIENT ID", "ADDRESS", "QUOTA", "VALUE"}, grid)

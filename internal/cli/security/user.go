@@ -12,7 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/rights"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -59,7 +62,7 @@ func (o *userPassword) flags(cmd *cobra.Command, mechanisms string) {
 // parsed are the mechanisms that were named.
 func (o *userPassword) parsed() (list []kadm.ScramMechanism, err error) {
 	if o.iterations < 4096 || o.iterations > 16384 {
-		return nil, command.Usagef("--iterations %d: expected 4096 to 16384", o.iterations)
+		return nil, failure.Usagef("--iterations %d: expected 4096 to 16384", o.iterations)
 	}
 	for _, name := range o.mechanisms {
 		switch strings.ToUpper(name) {
@@ -68,7 +71,7 @@ func (o *userPassword) parsed() (list []kadm.ScramMechanism, err error) {
 		case kafka.ScramSHA512, "SHA-512":
 			list = append(list, kadm.ScramSha512)
 		default:
-			return nil, command.Usagef("--mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", name)
+			return nil, failure.Usagef("--mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", name)
 		}
 	}
 	slices.Sort(list)
@@ -101,7 +104,7 @@ func (p NewPassword) Set(ctx context.Context, adm *kadm.Client) error {
 	}
 	for _, r := range answers {
 		if r.Err != nil {
-			return fmt.Errorf("user %s: %w", command.Clean(p.User), &connect.Answered{Err: r.Err, Message: r.ErrMessage})
+			return fmt.Errorf("user %s: %w", display.Clean(p.User), &ops.Answered{Err: r.Err, Message: r.ErrMessage})
 		}
 	}
 	return nil
@@ -115,7 +118,7 @@ func mechanismsOf(ctx context.Context, adm *kadm.Client, user string) (list []ka
 	}
 	u := all[user]
 	if u.Err != nil && !errors.Is(u.Err, kerr.ResourceNotFound) {
-		return nil, &connect.Answered{Err: u.Err, Message: u.ErrMessage}
+		return nil, &ops.Answered{Err: u.Err, Message: u.ErrMessage}
 	}
 	for _, c := range u.CredInfos {
 		list = append(list, c.Mechanism)
@@ -157,7 +160,7 @@ func (a *App) userCreateCommand() *cobra.Command {
 					return err
 				}
 				if len(has) > 0 {
-					return command.WithFix(fmt.Errorf("user %s exists", command.Clean(args[0])),
+					return failure.WithFix(fmt.Errorf("user %s exists", display.Clean(args[0])),
 						"`%s` changes the password.", shell.Holdfast("user alter", args[0]))
 				}
 				if err := (NewPassword{args[0], password, o.iterations, want, nil}).Set(ctx, adm); err != nil {
@@ -176,7 +179,7 @@ func (a *App) userCreateCommand() *cobra.Command {
 func (a *App) userDone(r userResult) error {
 	r.Cluster = a.Target
 	err := a.Print(command.Listing{Value: r, Text: func(bool) error {
-		text := fmt.Sprintf("%s: %s (%s) on %s\n", command.Clean(r.User), r.Result, strings.Join(r.Mechanisms, ", "), r.Cluster)
+		text := fmt.Sprintf("%s: %s (%s) on %s\n", display.Clean(r.User), r.Result, strings.Join(r.Mechanisms, ", "), r.Cluster)
 		if r.Password != "" {
 			text += "password: " + r.Password + "\n"
 		}
@@ -204,7 +207,7 @@ func (a *App) userAlterCommand() *cobra.Command {
 				return err
 			}
 			if draw == o.source.isGiven() {
-				return command.Usagef("where is the password from? Use one of --ask-password, --password-file, --password-stdin and --new-password")
+				return failure.Usagef("where is the password from? Use one of --ask-password, --password-file, --password-stdin and --new-password")
 			}
 			password, drawn, err := a.Password(o.source)
 			if err != nil {
@@ -216,7 +219,7 @@ func (a *App) userAlterCommand() *cobra.Command {
 					return err
 				}
 				if len(has) == 0 {
-					return command.WithFix(fmt.Errorf("there is no user %s", command.Clean(args[0])), "`holdfast user list` shows what exists.")
+					return failure.WithFix(fmt.Errorf("there is no user %s", display.Clean(args[0])), "`holdfast user list` shows what exists.")
 				}
 				if len(want) == 0 {
 					want = has
@@ -260,7 +263,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 			return err
 		}
 		if len(has) == 0 {
-			return command.WithFix(fmt.Errorf("there is no user %s", command.Clean(name)), "`holdfast user list` shows what exists. Nobody was deleted.")
+			return failure.WithFix(fmt.Errorf("there is no user %s", display.Clean(name)), "`holdfast user list` shows what exists. Nobody was deleted.")
 		}
 		for _, m := range has {
 			del = append(del, kadm.DeleteSCRAM{User: name, Mechanism: m})
@@ -270,7 +273,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 	if dryRun {
 		return a.userResults(list)
 	}
-	who := command.Clean(strings.Join(names, ", "))
+	who := display.Clean(strings.Join(names, ", "))
 	question := fmt.Sprintf("Deleting %s on %s: clients can no longer log in as this user, and their connections end.", who, a.Target)
 	if err := a.Confirm(yes, question); err != nil {
 		return err
@@ -283,7 +286,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 		r := &list[i]
 		r.Result, r.Cluster = "deleted", a.Target
 		if got := answers[r.User]; got.Err != nil {
-			r.Result, r.Cluster, r.Error = "failed", "", command.Detailed(got.Err, got.ErrMessage)
+			r.Result, r.Cluster, r.Error = "failed", "", display.Detailed(got.Err, got.ErrMessage)
 		}
 	}
 	a.warnOfRules(ctx, names)
@@ -293,17 +296,17 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 // warnOfRules tells of access rules that outlive their users: whoever gets such a name next has
 // the same rights.
 func (a *App) warnOfRules(ctx context.Context, names []string) {
-	who, err := principals(names)
+	who, err := rights.Principals(names)
 	if err != nil {
 		return
 	}
-	rules, err := findACLs(ctx, a.Client, rulesOf(who)...)
+	rules, err := rights.FindACLs(ctx, a.Client, rulesOf(who)...)
 	if err != nil || len(rules) == 0 {
 		return // perhaps nobody may look, and there is nothing to say
 	}
 	var users []string
 	for _, r := range rules {
-		users = append(users, userArgument(r.Principal))
+		users = append(users, rights.UserArgument(r.Principal))
 	}
 	a.Talk("warning: %d access rule(s) for deleted users remain, and apply to the next users with these names; "+
 		"`%s` deletes them", len(rules), shell.Holdfast("acl delete", slices.Compact(users)...))
@@ -312,7 +315,7 @@ func (a *App) warnOfRules(ctx context.Context, names []string) {
 // userResults prints what became of several users, and fails when one of them failed.
 func (a *App) userResults(list []userResult) error {
 	refused, err := command.PrintOutcomes(a, list, func(r userResult) command.Outcome {
-		return command.Outcome{Name: command.Clean(r.User), Result: r.Result, Cluster: r.Cluster, Failure: r.Error}
+		return command.Outcome{Name: display.Clean(r.User), Result: r.Result, Cluster: r.Cluster, Failure: r.Error}
 	})
 	if err == nil && refused {
 		err = command.Exit(command.ExitFailed)
@@ -363,7 +366,7 @@ func (a *App) listUsers(ctx context.Context, adm *kadm.Client, names []string) e
 	for _, name := range chosen {
 		u, ok := all[name]
 		if !ok {
-			return command.WithFix(fmt.Errorf("there is no user %s", command.Clean(name)), "`holdfast user list` shows what exists.")
+			return failure.WithFix(fmt.Errorf("there is no user %s", display.Clean(name)), "`holdfast user list` shows what exists.")
 		}
 		row := listedUser{User: name, Mechanisms: []listedMechanism{}}
 		slices.SortFunc(u.CredInfos, func(x, y kadm.CredInfo) int { return int(x.Mechanism) - int(y.Mechanism) })
@@ -383,7 +386,7 @@ func (a *App) listUsers(ctx context.Context, adm *kadm.Client, names []string) e
 				}
 				mechanisms = append(mechanisms, text)
 			}
-			grid = append(grid, []any{command.Clean(u.User), strings.Join(mechanisms, ", ")})
+			grid = append(grid, []any{display.Clean(u.User), strings.Join(mechanisms, ", ")})
 		}
 		return a.Grid([]any{"NAME", "MECHANISMS"}, grid)
 	}})

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/env"
 )
 
@@ -86,7 +87,7 @@ func checkPassword(password string) error {
 func (a *App) typedPassword() (string, error) {
 	f, ok := a.Streams.In.(*os.File)
 	if !ok || !a.Streams.InTTY {
-		return "", command.Usagef("--ask-password needs a terminal; in a script, use --password-file or --password-stdin")
+		return "", failure.Usagef("--ask-password needs a terminal; in a script, use --password-file or --password-stdin")
 	}
 	before, err := term.MakeRaw(int(f.Fd()))
 	if err != nil {

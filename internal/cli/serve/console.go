@@ -4,38 +4,17 @@ import (
 	"net"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/console"
-	"holdfast/internal/cli/console/grouppages"
-	"holdfast/internal/cli/console/movepages"
-	"holdfast/internal/cli/console/overview"
-	"holdfast/internal/cli/console/planpages"
-	"holdfast/internal/cli/console/recordpages"
-	"holdfast/internal/cli/console/topicpages"
-	"holdfast/internal/cli/console/txnpages"
-	"holdfast/internal/cli/console/userpages"
 	"holdfast/internal/config"
+	"holdfast/internal/console"
+	"holdfast/internal/console/pages"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/serving/admin"
 )
 
-// ConsolePages are all pages of the console.
-func ConsolePages() []console.Family {
-	return []console.Family{
-		topicpages.Pages(),
-		grouppages.Pages(),
-		planpages.Pages(),
-		recordpages.Pages(),
-		txnpages.Pages(),
-		userpages.Pages(),
-		movepages.Pages(),
-		overview.Pages(),
-	}
-}
-
 func newConsole(o command.BrokerOptions) func(admin.Host) admin.Console {
 	return func(host admin.Host) admin.Console {
 		return console.New(console.Options{Host: host, Config: o.Config, Env: env.NewReal(), Version: o.Version, Log: o.Log,
-			Families: ConsolePages()})
+			Families: pages.All()})
 	}
 }
 

@@ -17,12 +17,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/client"
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/security/client"
 )
 
 // The bounds of dev.
@@ -72,8 +75,8 @@ type devEvent struct {
 
 // devCluster is the brokers of one terminal.
 type devCluster struct {
-	secured  connect.Secured // how this process asks its brokers
-	security *devSecurity    // nil without --secure
+	secured  ops.Secured  // how this process asks its brokers
+	security *devSecurity // nil without --secure
 	a        *app
 	first    *config.Broker // as it was configured; the others are like it
 	brokers  []*devBroker
@@ -87,7 +90,7 @@ func (a *app) serveCluster(ctx context.Context, o serverOptions) error {
 		return err
 	}
 	if a.Format != command.FormatText && a.Format != command.FormatJSON && a.Format != command.FormatJSONL {
-		return command.Usagef("-O %s: dev prints text or json", a.Format)
+		return failure.Usagef("-O %s: dev prints text or json", a.Format)
 	}
 	var security *devSecurity
 	if o.secure {
@@ -130,10 +133,10 @@ func (a *app) serveCluster(ctx context.Context, o serverOptions) error {
 // one broker, counted on.
 func (a *app) planCluster(o serverOptions, security *devSecurity) (*devCluster, error) {
 	if o.brokers > connect.DevBrokersMax {
-		return nil, command.Usagef("--brokers %d: at most %d brokers can run on one machine", o.brokers, connect.DevBrokersMax)
+		return nil, failure.Usagef("--brokers %d: at most %d brokers can run on one machine", o.brokers, connect.DevBrokersMax)
 	}
 	if o.logFormat != "text" {
-		return nil, command.Usagef("--log-format %s: several brokers log as text only; use --brokers 1 for other formats", o.logFormat)
+		return nil, failure.Usagef("--log-format %s: several brokers log as text only; use --brokers 1 for other formats", o.logFormat)
 	}
 	var err error
 	if o.dataDir == "" && !a.saysDataDir(o) {
@@ -149,10 +152,10 @@ func (a *app) planCluster(o serverOptions, security *devSecurity) (*devCluster, 
 		return nil, err
 	}
 	if len(first.Listeners) != 1 {
-		return nil, command.Usagef("--brokers %d: several brokers can have only one listener each; %d are configured", o.brokers, len(first.Listeners))
+		return nil, failure.Usagef("--brokers %d: several brokers can have only one listener each; %d are configured", o.brokers, len(first.Listeners))
 	}
 	if l := first.Listeners[0]; l.Advertised != l.Bind {
-		return nil, command.Usagef("%s would be advertised as %s: several brokers must listen on the address that clients connect to, such as PLAINTEXT://%s; with --brokers 1 any listener works", l, l.Advertised, connect.DefaultBroker)
+		return nil, failure.Usagef("%s would be advertised as %s: several brokers must listen on the address that clients connect to, such as PLAINTEXT://%s; with --brokers 1 any listener works", l, l.Advertised, ops.DefaultBroker)
 	}
 	if first.DataDir, err = filepath.Abs(first.DataDir); err != nil {
 		return nil, err
@@ -185,11 +188,11 @@ func (a *app) planBroker(first *config.Broker, i int) (*devBroker, error) {
 	}
 	host, port, err := net.SplitHostPort(first.AdminListen)
 	if err != nil {
-		return nil, command.Usagef("--admin-listen %s: %v", first.AdminListen, err)
+		return nil, failure.Usagef("--admin-listen %s: %v", first.AdminListen, err)
 	}
 	n, err := strconv.Atoi(port)
 	if err != nil {
-		return nil, command.Usagef("--admin-listen %s: expected a port", first.AdminListen)
+		return nil, failure.Usagef("--admin-listen %s: expected a port", first.AdminListen)
 	}
 	b.Admin, err = countOn(host, n, i)
 	return b, err
@@ -355,7 +358,7 @@ func (d *devCluster) single(ctx context.Context) (names []string) {
 	if len(d.brokers) == 1 {
 		return nil
 	}
-	m, err := connect.MetadataOf(ctx, d.secured, d.brokers[0].Listener, nil)
+	m, err := ops.MetadataOf(ctx, d.secured, d.brokers[0].Listener, nil)
 	if err != nil {
 		return nil // a hint only
 	}
@@ -385,8 +388,8 @@ func (d *devCluster) missing(ctx context.Context) error {
 }
 
 // brokersKnownAt asks exactly one broker how many it knows.
-func brokersKnownAt(ctx context.Context, s connect.Secured, address string) (int, error) {
-	m, err := connect.MetadataOf(ctx, s, address, []kmsg.MetadataRequestTopic{})
+func brokersKnownAt(ctx context.Context, s ops.Secured, address string) (int, error) {
+	m, err := ops.MetadataOf(ctx, s, address, []kmsg.MetadataRequestTopic{})
 	if err != nil {
 		return 0, err
 	}
@@ -395,7 +398,7 @@ func brokersKnownAt(ctx context.Context, s connect.Secured, address string) (int
 
 // remember lets commands that know one of the brokers find the others.
 func (d *devCluster) remember(ctx context.Context) {
-	m, err := connect.MetadataOf(ctx, d.secured, d.brokers[0].Listener, []kmsg.MetadataRequestTopic{})
+	m, err := ops.MetadataOf(ctx, d.secured, d.brokers[0].Listener, []kmsg.MetadataRequestTopic{})
 	if err != nil || m.ClusterID == nil {
 		return
 	}
@@ -421,12 +424,12 @@ func (d *devCluster) watch(ctx context.Context) error {
 			}
 		case <-d.tick():
 			for _, b := range d.brokers {
-				if b.down && connect.Listens(b.Listener) {
+				if b.down && ops.Listens(b.Listener) {
 					b.down = false
 					if err := d.tell(devEvent{Event: "back", Broker: b.ID}); err != nil {
 						return errors.Join(err, d.stop())
 					}
-				} else if !b.ours && !b.down && !connect.Listens(b.Listener) {
+				} else if !b.ours && !b.down && !ops.Listens(b.Listener) {
 					b.down = true
 					if err := d.tell(devEvent{Event: "died", Broker: b.ID, Status: "its process is not ours", Command: b.Command}); err != nil {
 						return errors.Join(err, d.stop())
@@ -559,7 +562,7 @@ func (d *devCluster) welcome(e devEvent) error {
 		if err := e.Clients.tell(a); err != nil {
 			return err
 		}
-	} else if d.brokers[0].Listener != connect.DefaultBroker {
+	} else if d.brokers[0].Listener != ops.DefaultBroker {
 		flag = " -b " + shell.Word(d.brokers[0].Listener)
 		anyOf = " -b " + shell.Word(d.brokers[0].Listener+","+d.brokers[n-1].Listener)
 	}
@@ -567,7 +570,7 @@ func (d *devCluster) welcome(e devEvent) error {
 	if len(e.Single) > 0 {
 		fmt.Fprintf(a.Streams.Out, "\nThese topics still have a single copy, from the time with one broker: %s\n"+
 			"To copy them to the other brokers: %s topic alter NAME --replicas %d%s\n",
-			command.SomeNames(e.Single), shell.Word(a.Called()), min(n, 3), flag)
+			display.SomeNames(e.Single), shell.Word(a.Called()), min(n, 3), flag)
 	}
 	_, err := fmt.Fprintf(a.Streams.Out, `
 survives  %s

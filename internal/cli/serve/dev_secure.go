@@ -14,13 +14,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cli/client"
-	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/security"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
+	"holdfast/internal/security/client"
 )
 
 // The users of dev --secure, and the profile that logs in as its administrator.
@@ -77,12 +78,12 @@ func (a *app) secureDev(o *serverOptions) (*devSecurity, error) {
 		o.dataDir = dir + "-secure" // the clients of an open one do not log in
 	}
 	if o.listeners == "" {
-		o.listeners = client.SASLSSL + "://" + connect.DefaultBroker
+		o.listeners = client.SASLSSL + "://" + ops.DefaultBroker
 	}
 	scheme, at, _ := strings.Cut(o.listeners, "://")
 	host, _, err := net.SplitHostPort(at)
 	if scheme != client.SASLSSL || err != nil {
-		return nil, command.Usagef("--listeners %s: with --secure, expected %s://HOST:PORT", o.listeners, client.SASLSSL)
+		return nil, failure.Usagef("--listeners %s: with --secure, expected %s://HOST:PORT", o.listeners, client.SASLSSL)
 	}
 	dir, err := filepath.Abs(o.dataDir)
 	if err != nil {
@@ -123,16 +124,16 @@ func (a *app) keptPassword(file string) (string, error) {
 }
 
 // as is how a user connects.
-func (s *devSecurity) as(a *app, user string) (connect.Secured, error) {
+func (s *devSecurity) as(a *app, user string) (ops.Secured, error) {
 	return a.secureBy("security.protocol="+client.SASLSSL, "sasl.mechanism="+kafka.ScramSHA512, "ssl.ca.location="+s.file("ca.pem"),
 		"sasl.username="+user, "sasl.password="+s.passwords[user])
 }
 
 // secureBy is secure for properties.
-func (a *app) secureBy(properties ...string) (connect.Secured, error) {
-	c, err := a.WithOptions(connect.DefaultClient(), properties)
+func (a *app) secureBy(properties ...string) (ops.Secured, error) {
+	c, err := a.WithOptions(ops.DefaultClient(), properties)
 	if err != nil {
-		return connect.Secured{}, err
+		return ops.Secured{}, err
 	}
 	return connect.Secure(c.Security)
 }
@@ -141,7 +142,7 @@ func (a *app) secureBy(properties ...string) (connect.Secured, error) {
 // with the secret of the brokers, which this user has.
 func (d *devCluster) enforce(ctx context.Context) error {
 	s, a := d.security, d.a
-	c := connect.DefaultClient()
+	c := ops.DefaultClient()
 	c.Brokers = []string{d.brokers[0].Listener}
 	var err error
 	if c.Secured, err = a.secureBy("security.protocol="+client.SSL, "ssl.ca.location="+s.file("ca.pem")); err != nil {

@@ -14,10 +14,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/config"
 	"holdfast/internal/node"
+	"holdfast/internal/node/machine"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/vfs"
 )
@@ -113,7 +115,7 @@ func (a *app) devCommand() *cobra.Command {
 			o.counted = cmd.Flags().Changed("brokers")
 			switch {
 			case o.brokers < 1:
-				return command.Usagef("--brokers %d: at least one is needed", o.brokers)
+				return failure.Usagef("--brokers %d: at least one is needed", o.brokers)
 			case o.brokers > 1, a.Format != command.FormatText, o.secure:
 				return a.serveCluster(cmd.Context(), o)
 			}
@@ -128,7 +130,7 @@ func (a *app) devCommand() *cobra.Command {
 
 // brokerConfig merges flags, environment and file.
 func (a *app) brokerConfig(o serverOptions) (*config.Broker, []config.Warning, error) {
-	s := config.Sources{Env: a.Streams.Env, Holds: holdsBroker, ReadFile: command.ReadProvided, OnVolume: onVolume}
+	s := config.Sources{Env: a.Streams.Env, Holds: holdsBroker, ReadFile: command.ReadProvided, OnVolume: machine.OnVolume}
 	var err error
 	if s.Hostname, err = os.Hostname(); err != nil {
 		s.Hostname = ""
@@ -148,7 +150,7 @@ func (a *app) brokerConfig(o serverOptions) (*config.Broker, []config.Warning, e
 	for _, item := range o.set {
 		key, value, ok := strings.Cut(item, "=")
 		if !ok || key == "" {
-			return nil, nil, command.Usagef("--set %s: expected KEY=VALUE", item)
+			return nil, nil, failure.Usagef("--set %s: expected KEY=VALUE", item)
 		}
 		s.Flags = append(s.Flags, config.Setting{Key: key, Value: value, Origin: "--set"})
 	}
@@ -168,7 +170,7 @@ func (a *app) brokerConfig(o serverOptions) (*config.Broker, []config.Warning, e
 	}
 	b, warnings, err := config.Load(s)
 	if err != nil {
-		return nil, warnings, command.WithFix(err, "`holdfast config keys` lists every setting with its meaning.")
+		return nil, warnings, failure.WithFix(err, "`holdfast config keys` lists every setting with its meaning.")
 	}
 	return b, warnings, nil
 }
@@ -222,7 +224,7 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 		return err
 	}
 	if b.DataDir == "" {
-		return command.WithFix(errors.New("no data directory is set"), "Set --data-dir DIR, or log.dirs in the configuration. `holdfast dev` chooses one by itself.")
+		return failure.WithFix(errors.New("no data directory is set"), "Set --data-dir DIR, or log.dirs in the configuration. `holdfast dev` chooses one by itself.")
 	}
 	if b.DataDir, err = filepath.Abs(b.DataDir); err != nil {
 		return err
@@ -233,7 +235,7 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 		}
 	}
 	a.reapOrphans(ctx)
-	memory, err := containerMemory()
+	memory, err := machine.ContainerMemory()
 	if err != nil {
 		logger.Info("the memory limit of the container could not be read, and is ignored", "error", err)
 	}
@@ -244,11 +246,11 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 		logger.Info("stopped before it was ready", "signal", fmt.Sprint(signal))
 		return nil
 	case o.child && errors.Is(err, node.ErrDecommissioned):
-		return &command.Failure{Code: exitRetired, Err: explainStart(b, err)}
+		return &failure.Failure{Code: exitRetired, Err: explainStart(b, err)}
 	case err != nil:
 		return explainStart(b, err)
 	}
-	if reason := ephemeral(b.DataDir); reason != "" {
+	if reason := machine.Ephemeral(b.DataDir); reason != "" {
 		logger.Warn(reason, "dir", b.DataDir)
 	}
 	if o.dev {
@@ -303,7 +305,7 @@ func (a *app) start(ctx context.Context, o command.BrokerOptions) (running comma
 		case <-done:
 		}
 	}()
-	o.Version, o.UserSecret = a.Version, secretFor(o.Config, a.UserSecret(o.Config.DataDir), exists)
+	o.Version, o.UserSecret = a.Version, machine.SecretFor(o.Config, a.UserSecret(o.Config.DataDir))
 	running, err = a.StartBroker(ctx, o)
 	close(done)
 	signal = <-heard
@@ -351,22 +353,22 @@ func explainStart(b *config.Broker, err error) error {
 	err = fmt.Errorf("start the broker: %w", err)
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
-		return command.WithFix(fmt.Errorf("%s is in use by %s", b.DataDir, locks.HolderText(b.DataDir)),
+		return failure.WithFix(fmt.Errorf("%s is in use by %s", b.DataDir, locks.HolderText(b.DataDir)),
 			"Only one broker can use a directory. Stop the other one, or choose another directory with --data-dir DIR (and other ports with --listeners and --admin-listen).")
 	case errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), "for metrics"):
-		return command.WithFix(err, "Another program, perhaps a broker, is already listening there. --admin-listen HOST:PORT selects another port for metrics.")
+		return failure.WithFix(err, "Another program, perhaps a broker, is already listening there. --admin-listen HOST:PORT selects another port for metrics.")
 	case errors.Is(err, syscall.EADDRINUSE):
-		return command.WithFix(err, "Another program is already listening there; `holdfast cluster info` shows if it is a broker.\n--listeners PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644 selects other ports.")
+		return failure.WithFix(err, "Another program is already listening there; `holdfast cluster info` shows if it is a broker.\n--listeners PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644 selects other ports.")
 	case errors.Is(err, vfs.ErrNoSpace):
-		return command.WithFix(err, "The disk of %s is full. Make it larger, or delete other files on it; every file in that "+
+		return failure.WithFix(err, "The disk of %s is full. Make it larger, or delete other files on it; every file in that "+
 			"directory is needed.\nThen start the broker again: `holdfast topic delete --now` and a shorter retention.ms free space.",
 			b.DataDir)
-	case errors.Is(err, os.ErrPermission) && inImage(exists):
-		return command.WithFix(err,
+	case errors.Is(err, os.ErrPermission) && machine.InImage():
+		return failure.WithFix(err,
 			"The container runs as user %d. Let that user read the files and write to %s, or name their owner in `user:`.",
 			os.Getuid(), b.DataDir)
 	case errors.Is(err, syscall.EACCES), errors.Is(err, os.ErrPermission):
-		return command.WithFix(err, "This user may not write to %s; choose another directory with --data-dir.", b.DataDir)
+		return failure.WithFix(err, "This user may not write to %s; choose another directory with --data-dir.", b.DataDir)
 	}
 	return err
 }
@@ -384,7 +386,7 @@ func (a *app) userDataDir() (string, error) {
 	}
 	home := a.Streams.Getenv("HOME")
 	if !filepath.IsAbs(home) {
-		return "", command.WithFix(errors.New("no data directory: neither XDG_DATA_HOME nor HOME is set"), "Set --data-dir DIR.")
+		return "", failure.WithFix(errors.New("no data directory: neither XDG_DATA_HOME nor HOME is set"), "Set --data-dir DIR.")
 	}
 	return filepath.Join(home, ".local", "share", "holdfast", "dev"), nil
 }
@@ -407,7 +409,7 @@ func (a *app) logger(o serverOptions) (*slog.Logger, error) {
 	case "json":
 		log = slog.New(slog.NewJSONHandler(w, options))
 	default:
-		return nil, command.Usagef("--log-format %s: expected text or json", o.logFormat)
+		return nil, failure.Usagef("--log-format %s: expected text or json", o.logFormat)
 	}
 	return log, nil
 }
@@ -416,7 +418,7 @@ func (a *app) logger(o serverOptions) (*slog.Logger, error) {
 func (a *app) welcome(b *config.Broker, r command.Running, took time.Duration) {
 	listener := strings.Join(r.Listeners(), ", ")
 	flag := ""
-	if listener != connect.DefaultBroker {
+	if listener != ops.DefaultBroker {
 		flag = " -b " + shell.Word(strings.Split(listener, ", ")[0])
 	}
 	fmt.Fprintf(a.Streams.Out, `Holdfast %s is ready after %d ms.

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
+	"holdfast/internal/ops/display"
 )
 
 func (a *app) configCommand() *cobra.Command {
@@ -59,7 +60,7 @@ func (a *app) findings(files []string, withEnv bool) (found []config.Finding, er
 		return append(config.CheckWithEnv(s), a.checkCertificates(s, config.Load, slices.Concat(s.File, variables))...), nil
 	}
 	if len(variables) > 0 {
-		a.Talk("a broker would also read variables such as %s; --env checks them too", command.Clean(variables[0].Origin))
+		a.Talk("a broker would also read variables such as %s; --env checks them too", display.Clean(variables[0].Origin))
 	}
 	return append(config.CheckSources(s), a.checkCertificates(s, config.LoadFile, s.File)...), nil
 }
@@ -86,15 +87,15 @@ func (a *app) checkConfig(files []string, withEnv bool) error {
 				if row.Verdict != string(v) {
 					continue
 				}
-				text := fmt.Sprintf("%-9s %s", row.Verdict, command.Clean(row.Key))
+				text := fmt.Sprintf("%-9s %s", row.Verdict, display.Clean(row.Key))
 				if row.Value != "" {
-					text += "=" + command.Clean(row.Value)
+					text += "=" + display.Clean(row.Value)
 				}
 				if row.Origin != "" {
-					text += "  (" + command.Clean(row.Origin) + ")"
+					text += "  (" + display.Clean(row.Origin) + ")"
 				}
 				if row.Text != "" {
-					text += "\n          " + command.Clean(row.Text)
+					text += "\n          " + display.Clean(row.Text)
 				}
 				if _, err := fmt.Fprintln(a.Streams.Out, text); err != nil {
 					return err

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/sim"
 )
@@ -119,16 +120,16 @@ func (a *app) simulate(ctx context.Context, f *simFlags) error {
 func (f *simFlags) check() error {
 	for _, kind := range f.faults {
 		if !slices.Contains(sim.Faults(), kind) {
-			return command.Usagef("unknown kind of fault %q; choose from: %s", kind, strings.Join(sim.Faults(), ", "))
+			return failure.Usagef("unknown kind of fault %q; choose from: %s", kind, strings.Join(sim.Faults(), ", "))
 		}
 	}
 	switch {
 	case f.planted != "" && !slices.Contains(sim.Plants(), f.planted):
-		return command.Usagef("unknown planted fault %q; choose from: %s", f.planted, strings.Join(sim.Plants(), ", "))
+		return failure.Usagef("unknown planted fault %q; choose from: %s", f.planted, strings.Join(sim.Plants(), ", "))
 	case f.steps < 1 || f.seeds < 1:
-		return command.Usagef("a run needs at least one seed and one step")
+		return failure.Usagef("a run needs at least one seed and one step")
 	case f.trace && f.seeds > 1:
-		return command.Usagef("--trace works only with a single seed")
+		return failure.Usagef("--trace works only with a single seed")
 	}
 	return nil
 }

@@ -14,9 +14,12 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/plan"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -68,7 +71,7 @@ func (a *App) results(list []topicResult, firstErr error) error {
 	if err != nil || firstErr == nil {
 		return err
 	}
-	var f *command.Failure
+	var f *failure.Failure
 	if errors.As(connect.Explain(nil, a.Needs.Explain(firstErr)), &f) && f.Fix != "" {
 		a.Talk("  %s", strings.ReplaceAll(f.Fix, "\n", "\n  "))
 	}
@@ -77,7 +80,7 @@ func (a *App) results(list []topicResult, firstErr error) error {
 
 // failed is the result of a topic that an error met.
 func failed(topic string, err error, message string) topicResult {
-	return topicResult{Topic: topic, Result: "failed", Error: command.Detailed(err, message)}
+	return topicResult{Topic: topic, Result: "failed", Error: display.Detailed(err, message)}
 }
 
 // settingFlags reads -c and --set: KEY=VALUE.
@@ -86,7 +89,7 @@ func settingFlags(list []string) (map[string]*string, error) {
 	for _, item := range list {
 		key, value, ok := strings.Cut(item, "=")
 		if !ok || key == "" {
-			return nil, command.Usagef("%q: expected KEY=VALUE, for example retention.ms=86400000", item)
+			return nil, failure.Usagef("%q: expected KEY=VALUE, for example retention.ms=86400000", item)
 		}
 		settings[key] = &value
 	}
@@ -191,7 +194,7 @@ func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string
 			list = append(list, topicResult{Topic: name, Result: "exists"})
 		case r.Err != nil:
 			list = append(list, failed(name, r.Err, r.ErrMessage))
-			firstErr = command.CmpOr(firstErr, r.Err)
+			firstErr = display.CmpOr(firstErr, r.Err)
 		default:
 			detail := ""
 			if r.NumPartitions > 0 {
@@ -268,7 +271,7 @@ func keepMatches(details kadm.TopicDetails, names []string) error {
 		for topic := range details {
 			ok, err := path.Match(name, topic)
 			if err != nil {
-				return command.Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
+				return failure.Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
 			}
 			chosen[topic] = chosen[topic] || ok
 		}
@@ -299,7 +302,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 	if a.Format != command.FormatText { // which does not say what is in sync
 		absent = connect.AskCondition(ctx, a.App).Absent
 	}
-	list, arrivals := []listedTopic{}, connect.ArrivalsIn(ctx, a.Client, details.Sorted()...)
+	list, arrivals := []listedTopic{}, ops.ArrivalsIn(ctx, a.Client, details.Sorted()...)
 	var firstErr error
 	for _, d := range details.Sorted() {
 		if d.IsInternal && !internal && !slices.Contains(names, d.Topic) {
@@ -311,7 +314,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 		}
 		if d.Err != nil {
 			t.Error = d.Err.Error()
-			firstErr = command.CmpOr(firstErr, fmt.Errorf("%s: %w", d.Topic, d.Err))
+			firstErr = display.CmpOr(firstErr, fmt.Errorf("%s: %w", d.Topic, d.Err))
 		}
 		for _, p := range d.Partitions {
 			if verdict.IsUnderReplicated(p.Replicas, verdict.InSync(p.ISR, absent), arrivals.Of(d.Topic, p.Partition, p.Replicas)) {
@@ -342,5 +345,5 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 		}
 		return a.Grid(header, grid)
 	}})
-	return command.CmpOr(err, firstErr)
+	return display.CmpOr(err, firstErr)
 }

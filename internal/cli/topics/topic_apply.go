@@ -17,7 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/plan"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
 )
 
 const topicApplyLong = `Create and change topics to match a file: create missing topics, change settings, add
@@ -151,7 +153,7 @@ func topicsOfFiles(a *App, files []string) (all []wantedTopic, err error) {
 		}
 		for _, t := range topics {
 			if other, twice := fileOf[t.Topic]; twice {
-				return nil, command.Usagef("topic %s is in %s and in %s: keep one", command.Clean(t.Topic), other, file)
+				return nil, failure.Usagef("topic %s is in %s and in %s: keep one", display.Clean(t.Topic), other, file)
 			}
 			fileOf[t.Topic] = file
 		}
@@ -175,7 +177,7 @@ func (a *App) readTopics(name string) ([]wantedTopic, error) {
 		}
 		var list []wantedTopic
 		if err := strictly(topics, &list); err != nil {
-			return nil, command.Usagef("-f %s: %v", name, err)
+			return nil, failure.Usagef("-f %s: %v", name, err)
 		}
 		all, others = append(all, list...), others+skipped
 	}
@@ -188,14 +190,14 @@ func (a *App) readTopics(name string) ([]wantedTopic, error) {
 		t.Topic, t.Replicas = cmp.Or(t.Topic, t.Name), cmp.Or(t.Replicas, t.Factor)
 		switch {
 		case t.Topic == "":
-			return nil, command.Usagef("-f %s: topic %d of the file has no name", name, i+1)
+			return nil, failure.Usagef("-f %s: topic %d of the file has no name", name, i+1)
 		case seen[t.Topic]:
-			return nil, command.Usagef("-f %s: topic %s is listed twice", name, command.Clean(t.Topic))
+			return nil, failure.Usagef("-f %s: topic %s is listed twice", name, display.Clean(t.Topic))
 		}
 		seen[t.Topic] = true
 	}
 	if len(all) == 0 {
-		return nil, command.Usagef("-f %s: the file lists no topic", name)
+		return nil, failure.Usagef("-f %s: the file lists no topic", name)
 	}
 	return all, nil
 }
@@ -268,7 +270,7 @@ func changesOf(topics []appliedTopic) map[string]plan.Change {
 func runSteps(ctx context.Context, plan []appliedTopic, check bool) (list []topicResult, firstErr error) {
 	for _, t := range plan {
 		r, err := t.run(ctx, check)
-		list, firstErr = append(list, r), command.CmpOr(firstErr, err)
+		list, firstErr = append(list, r), display.CmpOr(firstErr, err)
 	}
 	return list, firstErr
 }
@@ -334,7 +336,7 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 		t := appliedTopic{name: w.Topic, isNew: !all.Has(w.Topic)}
 		has := all[w.Topic]
 		resource := byName(w.Topic)
-		err := command.CmpOr(has.Err, resource.Err)
+		err := display.CmpOr(has.Err, resource.Err)
 		switch {
 		case t.isNew:
 			t.steps, err = []applyStep{a.createStep(adm, w)}, nil
@@ -348,7 +350,7 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 			t.steps, t.changes = a.alterSteps(adm, w, has, resource.Configs, spread)
 		}
 		if err != nil {
-			bad, firstErr = append(bad, failed(w.Topic, err, "")), command.CmpOr(firstErr, err)
+			bad, firstErr = append(bad, failed(w.Topic, err, "")), display.CmpOr(firstErr, err)
 		}
 		list = append(list, t)
 	}
@@ -370,7 +372,7 @@ func (a *App) createStep(adm *kadm.Client, w wantedTopic) applyStep {
 		list = append(list, fmt.Sprintf("replicas: %d", factor))
 	}
 	for _, key := range slices.Sorted(maps.Keys(w.Configs)) {
-		list = append(list, key+": "+command.Clean(w.Configs[key]))
+		list = append(list, key+": "+display.Clean(w.Configs[key]))
 	}
 	return applyStep{text: strings.Join(list, "; "), do: func(ctx context.Context, check bool) (string, error) {
 		create := adm.CreateTopics
@@ -381,7 +383,7 @@ func (a *App) createStep(adm *kadm.Client, w wantedTopic) applyStep {
 		if check && err == nil { // every step is checked before any is made
 			(&copiesWarner{a: a}).created(ctx, resp[w.Topic], factor, settings)
 		}
-		return resp[w.Topic].ErrMessage, command.CmpOr(err, resp[w.Topic].Err)
+		return resp[w.Topic].ErrMessage, display.CmpOr(err, resp[w.Topic].Err)
 	}}
 }
 
@@ -426,7 +428,7 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 			if check && had == 0 { // otherwise the answer is about the replicas of before
 				warnOfGrown(a, resp[w.Topic])
 			}
-			return resp[w.Topic].ErrMessage, command.CmpOr(err, resp[w.Topic].Err)
+			return resp[w.Topic].ErrMessage, display.CmpOr(err, resp[w.Topic].Err)
 		}})
 	}
 	return steps, changes
@@ -486,6 +488,6 @@ func (a *App) settingsStep(adm *kadm.Client, w wantedTopic, configs []kadm.Confi
 		if needsCopies && !check && r.Err != nil {
 			r.ErrMessage += "; apply the file again once the new replicas are in sync"
 		}
-		return r.ErrMessage, command.CmpOr(err, r.Err)
+		return r.ErrMessage, display.CmpOr(err, r.Err)
 	}}, changes
 }

@@ -14,8 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/plan"
-	"holdfast/internal/cli/position"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
+	"holdfast/internal/ops/position"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -35,7 +37,7 @@ func (a *App) topicAlterCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("replicas") {
 				if o.replicas < 1 || len(o.Set)+len(o.Del)+len(o.add)+len(o.sub)+o.partitions > 0 {
-					return command.Usagef("--replicas: expected 1 or more, without other changes in the same command")
+					return failure.Usagef("--replicas: expected 1 or more, without other changes in the same command")
 				}
 				return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.alterReplicas(ctx, adm, args, o) })
 			}
@@ -84,7 +86,7 @@ func (o TopicAlter) Changes() ([]kadm.AlterConfig, error) {
 	}
 	sort.SliceStable(changes, func(i, j int) bool { return changes[i].Name < changes[j].Name })
 	if len(changes) == 0 && o.partitions == 0 {
-		return nil, command.Usagef("nothing to change: use --set KEY=VALUE, --delete KEY, -p PARTITIONS or -r REPLICAS")
+		return nil, failure.Usagef("nothing to change: use --set KEY=VALUE, --delete KEY, -p PARTITIONS or -r REPLICAS")
 	}
 	return changes, nil
 }
@@ -136,7 +138,7 @@ func (a *App) alterTopics(ctx context.Context, adm *kadm.Client, names []string,
 		for _, r := range resp {
 			if r.Err != nil {
 				errs[r.Name] = failed(r.Name, r.Err, r.ErrMessage)
-				firstErr = command.CmpOr(firstErr, r.Err)
+				firstErr = display.CmpOr(firstErr, r.Err)
 			}
 		}
 	}
@@ -149,7 +151,7 @@ func (a *App) alterTopics(ctx context.Context, adm *kadm.Client, names []string,
 			warnOfGrown(a, r)
 			if r.Err != nil {
 				errs[r.Topic] = failed(r.Topic, r.Err, r.ErrMessage)
-				firstErr = command.CmpOr(firstErr, r.Err)
+				firstErr = display.CmpOr(firstErr, r.Err)
 			}
 		}
 	}
@@ -185,7 +187,7 @@ func changeText(s plan.Settings, changes []kadm.AlterConfig, had, partitions int
 		}
 		value := ""
 		if c.Value != nil {
-			value = command.Clean(*c.Value)
+			value = display.Clean(*c.Value)
 		}
 		switch c.Op {
 		case kadm.DeleteConfig:
@@ -193,13 +195,13 @@ func changeText(s plan.Settings, changes []kadm.AlterConfig, had, partitions int
 				list = append(list, c.Name+": there is no such setting")
 				continue
 			}
-			list = append(list, fmt.Sprintf("%s: %s -> the broker's default", c.Name, command.Clean(old)))
+			list = append(list, fmt.Sprintf("%s: %s -> the broker's default", c.Name, display.Clean(old)))
 		case kadm.AppendConfig:
-			list = append(list, fmt.Sprintf("%s: %s, and %s", c.Name, command.Clean(old), value))
+			list = append(list, fmt.Sprintf("%s: %s, and %s", c.Name, display.Clean(old), value))
 		case kadm.SubtractConfig:
-			list = append(list, fmt.Sprintf("%s: %s, without %s", c.Name, command.Clean(old), value))
+			list = append(list, fmt.Sprintf("%s: %s, without %s", c.Name, display.Clean(old), value))
 		default:
-			list = append(list, fmt.Sprintf("%s: %s -> %s", c.Name, command.Clean(old), value))
+			list = append(list, fmt.Sprintf("%s: %s -> %s", c.Name, display.Clean(old), value))
 		}
 	}
 	if partitions > 0 {
@@ -217,7 +219,7 @@ func (a *App) topicAddPartitionsCommand() *cobra.Command {
 		Example: "  holdfast topic add-partitions orders -n 3        three more\n  holdfast topic add-partitions orders -n 3 --dry-run",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if more < 1 {
-				return command.Usagef("-n %d: expected the number of partitions to add", more)
+				return failure.Usagef("-n %d: expected the number of partitions to add", more)
 			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.addPartitions(ctx, adm, args, more, o) })
 		})}
@@ -252,7 +254,7 @@ func (a *App) addPartitions(ctx context.Context, adm *kadm.Client, names []strin
 	for _, name := range names {
 		if r := resp[name]; r.Err != nil {
 			list = append(list, failed(name, r.Err, r.ErrMessage))
-			firstErr = command.CmpOr(firstErr, r.Err)
+			firstErr = display.CmpOr(firstErr, r.Err)
 			continue
 		}
 		had := len(details[name].Partitions)
@@ -305,13 +307,13 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 		if kafka.IsInternalTopic(topic) {
 			why = "the brokers keep their own state there, and compaction removes what is outdated"
 		}
-		return fmt.Errorf("%s cannot be trimmed: %s", command.Clean(topic), why)
+		return fmt.Errorf("%s cannot be trimmed: %s", display.Clean(topic), why)
 	}
 	offsets, about := kadm.Offsets{}, about(settings[topic].IsCompacted())
 	var lost int64
 	for _, t := range targets {
 		start, ok := starts.Lookup(topic, t.Partition)
-		if err := command.CmpOr(t.Err, start.Err); err != nil {
+		if err := display.CmpOr(t.Err, start.Err); err != nil {
 			return position.InPartition(topic, t.Partition, err)
 		}
 		if !ok || t.Offset <= start.Offset {
@@ -341,7 +343,7 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	for i, r := range plan {
 		switch done := resp[topic][*r.Partition]; {
 		case done.Err != nil:
-			plan[i], firstErr = failed(topic, done.Err, whyNotTrimmed(done.Err)), command.CmpOr(firstErr, done.Err)
+			plan[i], firstErr = failed(topic, done.Err, whyNotTrimmed(done.Err)), display.CmpOr(firstErr, done.Err)
 			plan[i].Partition = r.Partition
 		case r.Result == "would-trim":
 			plan[i].Result, plan[i].Detail = "trimmed", fmt.Sprintf("begins at %d", done.LowWatermark)
@@ -391,7 +393,7 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 	case strings.HasPrefix(o.to, "@"):
 		at, err := position.ParseTarget(o.to, a.Streams.Clock.Now())
 		if err != nil {
-			return nil, command.Usagef("-o %s: %v", o.to, err)
+			return nil, failure.Usagef("-o %s: %v", o.to, err)
 		}
 		a.Talk("the first record to keep is the first at or after %s", at.Date())
 		if listed, err = adm.ListOffsetsAfterMilli(ctx, at.Time().UnixMilli(), topic); err != nil {
@@ -400,7 +402,7 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 	default:
 		n, err := strconv.ParseUint(o.to, 10, 63)
 		if err != nil {
-			return nil, command.Usagef("-o %s: expected an offset, end or @TIME", o.to)
+			return nil, failure.Usagef("-o %s: expected an offset, end or @TIME", o.to)
 		}
 		fixed = int64(n)
 	}
@@ -419,11 +421,11 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 		}
 		end, _ := ends.Lookup(topic, t.Partition)
 		if target.Err = end.Err; target.Err == nil && target.Offset > end.Offset {
-			return nil, command.Usagef("-o %s: partition %d ends at offset %d", o.to, t.Partition, end.Offset)
+			return nil, failure.Usagef("-o %s: partition %d ends at offset %d", o.to, t.Partition, end.Offset)
 		}
 		if open, ok := stable.Lookup(topic, t.Partition); ok && open.Err == nil && open.Offset < target.Offset && target.Err == nil {
 			if fixed >= 0 {
-				return nil, command.WithFix(fmt.Errorf("-o %s: an open transaction begins at offset %d of partition %d",
+				return nil, failure.WithFix(fmt.Errorf("-o %s: an open transaction begins at offset %d of partition %d",
 					o.to, open.Offset, t.Partition), "Nothing was deleted. Trim up to there, or wait; `holdfast txn list` names it.")
 			}
 			a.Talk("partition %d keeps offsets %d and later: an open transaction begins there (`holdfast txn list`)",
@@ -433,7 +435,7 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 		targets = append(targets, target)
 	}
 	if len(targets) == 0 {
-		return nil, command.Usagef("-p: topic %s has %d partitions", topic, len(ends[topic]))
+		return nil, failure.Usagef("-p: topic %s has %d partitions", topic, len(ends[topic]))
 	}
 	return targets, nil
 }

@@ -12,8 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/plan"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/wire"
@@ -52,7 +54,7 @@ func (a *App) topicCompactCommand() *cobra.Command {
 }
 
 func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []string, o topicCompact) error {
-	short, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	short, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
 	named := slices.Clone(names)
 	names, err := matchingTopics(short, adm, named)
@@ -79,8 +81,8 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 			return fmt.Errorf("topic %s: %w", name, err)
 		}
 		if isPlain(name) {
-			policy := command.Clean(settings[name].Values["cleanup.policy"])
-			return command.WithFix(fmt.Errorf("topic %s is not compacted: its cleanup.policy is %s", name, policy),
+			policy := display.Clean(settings[name].Values["cleanup.policy"])
+			return failure.WithFix(fmt.Errorf("topic %s is not compacted: its cleanup.policy is %s", name, policy),
 				"`%s` changes that; --dry-run says how many records would go.",
 				shell.Holdfast("topic alter", name).With("--set", "cleanup.policy=compact"))
 		}
@@ -102,7 +104,7 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 		if err != nil && ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
-			r, firstErr = failed(name, err, ""), command.CmpOr(firstErr, err)
+			r, firstErr = failed(name, err, ""), display.CmpOr(firstErr, err)
 		}
 		list = append(list, r)
 	}
@@ -116,7 +118,7 @@ func choosePartitions(d kadm.TopicDetail, named []int32) error {
 	}
 	for _, p := range named {
 		if _, ok := d.Partitions[p]; !ok {
-			return command.Usagef("-p %d: topic %s has %d partition(s)", p, d.Topic, len(d.Partitions))
+			return failure.Usagef("-p %d: topic %s has %d partition(s)", p, d.Topic, len(d.Partitions))
 		}
 	}
 	maps.DeleteFunc(d.Partitions, func(p int32, _ kadm.PartitionDetail) bool { return len(named) > 0 && !slices.Contains(named, p) })
@@ -161,7 +163,7 @@ func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 		for _, r := range reports {
 			switch {
 			case r.Stuck:
-				return "", "", fmt.Errorf("partition %d on broker %d: %s", r.Partition, r.Broker, command.Clean(r.State))
+				return "", "", fmt.Errorf("partition %d on broker %d: %s", r.Partition, r.Broker, display.Clean(r.State))
 			case r.Busy:
 				ask[r.Replica], ran[r.Replica] = 0, true
 			case r.Broker == d.Partitions[r.Partition].Leader:
@@ -175,7 +177,7 @@ func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 			return "compacted", sum.String(), nil
 		case !wait:
 			return "compacting", fmt.Sprintf("`%s` shows how far it is", shell.Holdfast("topic describe", d.Topic)), nil
-		case !told && a.Streams.Clock.Since(began) > connect.Patience:
+		case !told && a.Streams.Clock.Since(began) > ops.Patience:
 			told = true
 			a.Talk("%s: waiting for %d replica(s); they go on after Ctrl-C", d.Topic, len(ask))
 		}

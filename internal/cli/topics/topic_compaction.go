@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/fanout"
-	"holdfast/internal/cli/plan"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/fanout"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/storage/compaction"
 )
@@ -39,15 +39,15 @@ func (a *App) CompactionLoss(ctx context.Context, topic string) string {
 func (a *App) compactionText(topic string, c plan.Compaction) string {
 	switch {
 	case c.Unknown != nil:
-		a.Talk("warning: %s: cannot estimate how many records would go: %v", command.Clean(topic), c.Unknown)
-		return fmt.Sprintf("an unknown number of records of %s", command.Clean(topic))
+		a.Talk("warning: %s: cannot estimate how many records would go: %v", display.Clean(topic), c.Unknown)
+		return fmt.Sprintf("an unknown number of records of %s", display.Clean(topic))
 	case c.Keyless > 0:
-		a.Talk("%s: about %d record(s) have no key, and stay", command.Clean(topic), c.Keyless)
+		a.Talk("%s: about %d record(s) have no key, and stay", display.Clean(topic), c.Keyless)
 	}
 	if c.Go == 0 {
 		return ""
 	}
-	return fmt.Sprintf("about %d of the %d record(s) of %s that exist now", c.Go, c.Records, command.Clean(topic))
+	return fmt.Sprintf("about %d of the %d record(s) of %s that exist now", c.Go, c.Records, display.Clean(topic))
 }
 
 // compactedSum adds up what the leaders say after `topic compact`.
@@ -60,7 +60,7 @@ type compactedSum struct {
 func (s *compactedSum) add(r compaction.Report, asked int64, ran bool) {
 	s.keys, s.tombstones, s.bytes = s.keys+r.Keys, s.tombstones+r.Tombstones, s.bytes+r.CleanBytes
 	if int64(r.Cleaned) < asked {
-		s.waits = command.Clean(r.State)
+		s.waits = display.Clean(r.State)
 	}
 	if ran {
 		s.removed += r.Removed
@@ -68,7 +68,7 @@ func (s *compactedSum) add(r compaction.Report, asked int64, ran bool) {
 }
 
 func (s *compactedSum) String() string {
-	text := fmt.Sprintf("%d live key(s) and %d tombstone(s) in %s", s.keys, s.tombstones, command.BytesText(s.bytes))
+	text := fmt.Sprintf("%d live key(s) and %d tombstone(s) in %s", s.keys, s.tombstones, display.BytesText(s.bytes))
 	if s.removed > 0 {
 		text += fmt.Sprintf("; the last round removed %d record(s)", s.removed)
 	}
@@ -100,7 +100,7 @@ func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails
 	if len(q.Topics) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience(connect.DoorAnswerMax, partitionsOf(list)))
+	ctx, cancel := context.WithTimeout(ctx, patience(ops.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	answers := make([]wire.DescribeLogDirsResponse, len(brokers))
 	var all fanout.Group
@@ -128,7 +128,7 @@ func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails
 }
 
 func (c describedConfig) isCompact() bool {
-	return c.Key == "cleanup.policy" && strings.Contains(command.Deref(c.Value), "compact")
+	return c.Key == "cleanup.policy" && strings.Contains(display.Deref(c.Value), "compact")
 }
 
 // printCompaction shows the leaders, and the other replicas where they are stuck.
@@ -144,8 +144,8 @@ func (a *App) printCompaction(t DescribedTopic) error {
 				ago := a.Streams.Clock.Now().Sub(time.UnixMilli(int64(r.LastRound)))
 				keys, last = fmt.Sprint(r.Keys), max(ago, 0).Round(time.Second).String()+" ago"
 			}
-			grid = append(grid, []any{p.Partition, r.Broker, command.BytesText(r.CleanBytes), command.BytesText(r.DirtyBytes + r.HeldBytes), keys,
-				last, command.Clean(r.State)})
+			grid = append(grid, []any{p.Partition, r.Broker, display.BytesText(r.CleanBytes), display.BytesText(r.DirtyBytes + r.HeldBytes), keys,
+				last, display.Clean(r.State)})
 		}
 	}
 	if len(grid) == 0 {

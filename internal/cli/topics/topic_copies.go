@@ -9,8 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 // alterReplicas asks for another number of copies of topics. The brokers copy in the
@@ -41,12 +42,12 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 	for _, name := range names {
 		t, ok := all[name]
 		if err := t.Err; !ok || err != nil {
-			err = command.CmpOr(err, kerr.UnknownTopicOrPartition)
-			list, firstErr = append(list, failed(name, err, "")), command.CmpOr(firstErr, err)
+			err = display.CmpOr(err, kerr.UnknownTopicOrPartition)
+			list, firstErr = append(list, failed(name, err, "")), display.CmpOr(firstErr, err)
 			continue
 		}
 		if !spread.canResize(t, o.replicas) {
-			return command.Usagef("--replicas %d: the cluster has only %d brokers that run", o.replicas, len(brokers))
+			return failure.Usagef("--replicas %d: the cluster has only %d brokers that run", o.replicas, len(brokers))
 		}
 		r := topicResult{Topic: name, Result: "nothing-to-do", Detail: fmt.Sprintf("every partition has %d replica(s)", o.replicas)}
 		if had := spread.resizeTopic(t, o.replicas, &q); had > 0 {
@@ -67,7 +68,7 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 	for i := range list {
 		for _, p := range resp[list[i].Topic] {
 			if p.Err != nil {
-				list[i], firstErr = failed(list[i].Topic, p.Err, p.ErrMessage), command.CmpOr(firstErr, p.Err)
+				list[i], firstErr = failed(list[i].Topic, p.Err, p.ErrMessage), display.CmpOr(firstErr, p.Err)
 			}
 		}
 	}
@@ -85,15 +86,15 @@ type spread struct {
 // goingBrokers asks once, when a replica needs a place.
 func goingBrokers(ctx context.Context, a *App) func() map[int32]bool {
 	return sync.OnceValue(func() map[int32]bool {
-		ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+		ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 		defer cancel()
-		members, _ := connect.Members(ctx, a.App) // older brokers and those of another make have no stages
+		members, _ := ops.Members(ctx, a.Conn) // older brokers and those of another make have no stages
 		going := map[int32]bool{}
 		for _, m := range members {
 			going[int32(m.ID)] = m.Stage == "draining" || m.Stage == "leaving"
 			if m.Broker && m.Fenced && m.Rack != "" {
 				a.Talk("warning: broker %d in rack %s is down, and gets no new replica: when it is back, `holdfast cluster balance` "+
-					"spreads partitions over the racks", m.ID, command.Clean(m.Rack))
+					"spreads partitions over the racks", m.ID, display.Clean(m.Rack))
 			}
 		}
 		return going

@@ -15,10 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/plan"
 	"holdfast/internal/cluster/planner"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -60,7 +61,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, keepingMax)
-	keeping, unknown := connect.Keeping(limited, o.App.App)
+	keeping, unknown := ops.Keeping(limited, o.Conn)
 	cancel()
 	planned, total := recordsIn(deletions)
 	verdict, note := outlookOf(keeping, unknown, o.now, deletions)
@@ -86,7 +87,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	if unknown == nil {
 		limited, cancel := context.WithTimeout(ctx, keepingMax)
 		defer cancel()
-		after, _ := connect.Deletions(limited, o.App.App) // without it, nothing is promised
+		after, _ := ops.Deletions(limited, o.Conn) // without it, nothing is promised
 		kept = lasting(after, deletions)
 	}
 	return o.tell(names, answers, kept)
@@ -106,7 +107,7 @@ func lasting(after planner.Deletions, topics []plan.TopicDeletion) []planner.Del
 func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (verdict, note string) {
 	const final, doubtful = "cannot be undone", "may be final"
 	switch {
-	case now, errors.Is(unknown, connect.ErrNoSuchReport):
+	case now, errors.Is(unknown, ops.ErrNoSuchReport):
 		return final, ""
 	case unknown != nil:
 		return doubtful, "The cluster does not tell whether it keeps deleted topics: " + unknown.Error()
@@ -158,7 +159,7 @@ func (o *topicDelete) send(ctx context.Context, names []string) (map[string]kmsg
 		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
 	}
 	if o.now {
-		connect.KeepNothing(q)
+		ops.KeepNothing(q)
 	}
 	answer, err := q.RequestWith(ctx, o.Client)
 	if err != nil {
@@ -166,7 +167,7 @@ func (o *topicDelete) send(ctx context.Context, names []string) (map[string]kmsg
 	}
 	byName := map[string]kmsg.DeleteTopicsResponseTopic{}
 	for _, t := range answer.Topics {
-		byName[command.Deref(t.Topic)] = t
+		byName[display.Deref(t.Topic)] = t
 	}
 	return byName, nil
 }
@@ -186,7 +187,7 @@ func (o *topicDelete) tell(names []string, answers map[string]kmsg.DeleteTopicsR
 			err = errUnanswered
 		}
 		if err != nil {
-			list, firstErr = append(list, failed(name, err, command.Deref(answer.ErrorMessage))), command.CmpOr(firstErr, err)
+			list, firstErr = append(list, failed(name, err, display.Deref(answer.ErrorMessage))), display.CmpOr(firstErr, err)
 			continue
 		}
 		r, id := topicResult{Topic: name, Result: "deleted"}, kafka.UUID(answer.TopicID).String()
@@ -203,7 +204,7 @@ func (o *topicDelete) tell(names []string, answers map[string]kmsg.DeleteTopicsR
 		list = append(list, r)
 	}
 	err := o.resultsHere(list, firstErr)
-	for _, line := range back[:min(len(back), command.SomeShown)] {
+	for _, line := range back[:min(len(back), display.SomeShown)] {
 		o.Talk("to bring it back: %s", line)
 	}
 	if len(earlier) > 0 {

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cli/plan"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/protocol/kafka"
 )
 

@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -25,9 +27,9 @@ type deletedTopics struct {
 
 func askDeleted(ctx context.Context, a *App) (deletedTopics, error) {
 	found := deletedTopics{App: a}
-	deletions, err := connect.Deletions(ctx, a.App)
+	deletions, err := ops.Deletions(ctx, a.Conn)
 	switch {
-	case errors.Is(err, connect.ErrNoSuchReport):
+	case errors.Is(err, ops.ErrNoSuchReport):
 		found.noneKept = fmt.Sprintf("Deletions on %s are final: a broker runs an older version, or is not Holdfast.", a.Target)
 	case err != nil:
 		return found, fmt.Errorf("ask for the deleted topics: %w", err)
@@ -42,10 +44,10 @@ func askDeleted(ctx context.Context, a *App) (deletedTopics, error) {
 func (d deletedTopics) matching(names []string) ([]planner.DeletedTopic, error) {
 	for _, name := range names {
 		if _, err := path.Match(name, ""); err != nil && command.IsPattern(name) {
-			return nil, command.Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
+			return nil, failure.Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
 		}
 		if !command.IsPattern(name) && !slices.ContainsFunc(d.all, func(t planner.DeletedTopic) bool { return t.Topic == name }) {
-			return nil, d.notKept("is called " + command.Clean(name))
+			return nil, d.notKept("is called " + display.Clean(name))
 		}
 	}
 	list := []planner.DeletedTopic{}
@@ -67,7 +69,7 @@ func (d deletedTopics) chosen(names []string, id string) ([]planner.DeletedTopic
 	if err != nil {
 		return nil, err
 	}
-	what := "matches " + command.Clean(command.SomeNames(names))
+	what := "matches " + display.Clean(display.SomeNames(names))
 	if id != "" {
 		list = slices.DeleteFunc(list, func(t planner.DeletedTopic) bool { return t.ID != id })
 		what += " and has the id " + id
@@ -81,9 +83,9 @@ func (d deletedTopics) chosen(names []string, id string) ([]planner.DeletedTopic
 func (d deletedTopics) notKept(what string) error {
 	err := fmt.Errorf("no deleted topic on %s %s", d.Target, what)
 	if d.noneKept != "" && len(d.all) == 0 {
-		return command.WithFix(err, "%s", d.noneKept)
+		return failure.WithFix(err, "%s", d.noneKept)
 	}
-	return command.WithFix(err, "`%s` shows those that are kept, and `%s` when others were purged.",
+	return failure.WithFix(err, "`%s` shows those that are kept, and `%s` when others were purged.",
 		commandHere(d.App, "topic list").With("--deleted"), commandHere(d.App, "loss list"))
 }
 
@@ -101,7 +103,7 @@ func idFlag(a *App, cmd *cobra.Command, id *string, usage string) {
 // checkID also refuses an empty id, as from a variable that is not set: it would choose other topics.
 func checkID(cmd *cobra.Command, id string) error {
 	if _, err := kafka.ParseUUID(id); cmd.Flags().Changed("id") && err != nil {
-		return command.Usagef("--id %q: expected the id of a topic, as `holdfast topic list --deleted` shows it", id)
+		return failure.Usagef("--id %q: expected the id of a topic, as `holdfast topic list --deleted` shows it", id)
 	}
 	return nil
 }
@@ -114,7 +116,7 @@ func completeDeletedNames(a *App) cobra.CompletionFunc {
 func completeDeleted(a *App, word func(t planner.DeletedTopic, named []string) string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		return a.Complete(cmd, toComplete, func(ctx context.Context, _ *kadm.Client) (words []string, err error) {
-			deletions, err := connect.Deletions(ctx, a.App)
+			deletions, err := ops.Deletions(ctx, a.Conn)
 			for _, t := range deletions.Topics {
 				if w := word(t, args); w != "" {
 					words = append(words, w)
@@ -150,9 +152,9 @@ func listDeleted(ctx context.Context, a *App, names []string) error {
 		}
 		var grid [][]any
 		for _, t := range list {
-			row := []any{t.Topic, t.Partitions, command.BytesText(t.Bytes), momentText(t.DeletedAt), momentText(t.KeptUntil), t.ID}
+			row := []any{t.Topic, t.Partitions, display.BytesText(t.Bytes), momentText(t.DeletedAt), momentText(t.KeptUntil), t.ID}
 			if wide {
-				row = append(row, command.Dash(string(t.By)), t.Reused)
+				row = append(row, display.Dash(string(t.By)), t.Reused)
 			}
 			grid = append(grid, row)
 		}

@@ -13,11 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/fanout"
-	"holdfast/internal/cli/plan"
-	"holdfast/internal/cli/position"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/fanout"
+	"holdfast/internal/ops/plan"
+	"holdfast/internal/ops/position"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -85,7 +87,7 @@ func (a *App) topicDescribeCommand() *cobra.Command {
 			"  holdfast topic describe orders --rate 2s\n  holdfast topic describe orders --all-configs -O yaml",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if o.over < 0 {
-				return command.Usagef("--rate %s: expected a duration such as 2s", o.over)
+				return failure.Usagef("--rate %s: expected a duration such as 2s", o.over)
 			}
 			if o.watch {
 				return a.Watch(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.describeTopics(ctx, adm, args, o) })
@@ -156,7 +158,7 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 }
 
 // adminListeners are the one that the user has named, and those of brokers that answer nowhere else.
-func (a *App) adminListeners(named string, open []connect.Door) (list []string) {
+func (a *App) adminListeners(named string, open []ops.Door) (list []string) {
 	if named == "" && a.Profile == "" {
 		named = a.Streams.Getenv("HOLDFAST_ADMIN")
 	}
@@ -197,11 +199,11 @@ func describeSettings(ctx context.Context, adm *kadm.Client, list []DescribedTop
 		for i := range some {
 			resource := byName(some[i].Topic)
 			if some[i].addConfigs(resource.Configs, all); resource.Err != nil {
-				lacking, why = append(lacking, some[i].Topic), command.CmpOr(why, resource.Err)
+				lacking, why = append(lacking, some[i].Topic), display.CmpOr(why, resource.Err)
 			}
 		}
 	}
-	unknown.add("the settings of "+command.SomeNames(lacking), why)
+	unknown.add("the settings of "+display.SomeNames(lacking), why)
 	return nil
 }
 
@@ -221,11 +223,11 @@ func (a *App) printTopics(list []DescribedTopic, short bool) error {
 }
 
 // knownFromBefore says why brokers may name leaders that are gone; empty: they do not.
-func knownFromBefore(ctx context.Context, open []connect.Door) string {
-	statuses, _ := connect.BrokerStatuses(ctx, open)
+func knownFromBefore(ctx context.Context, open []ops.Door) string {
+	statuses, _ := ops.BrokerStatuses(ctx, open)
 	var brokers []verdict.Broker
 	for _, s := range statuses {
-		brokers = append(brokers, connect.OfItself(s))
+		brokers = append(brokers, ops.OfItself(s))
 	}
 	return verdict.NoController(brokers)
 }
@@ -244,8 +246,8 @@ func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string,
 	var failed [2]error
 	var all fanout.Group
 	since := a.Streams.Clock.Now().Add(-recentWrites).UnixMilli()
-	var arrivals connect.Arrivals
-	all.Go(func() { arrivals = connect.ArrivalsIn(short, a.Client, details.Sorted()...) })
+	var arrivals ops.Arrivals
+	all.Go(func() { arrivals = ops.ArrivalsIn(short, a.Client, details.Sorted()...) })
 	all.Go(func() { starts, failed[0] = adm.ListStartOffsets(short, names...) })
 	all.Go(func() { recent, _ = adm.ListOffsetsAfterMilli(short, since, names...) })
 	all.Go(func() { ends, failed[1] = adm.ListEndOffsets(short, names...) })
@@ -274,7 +276,7 @@ func DescribeTopic(d kadm.TopicDetail, starts, ends kadm.ListedOffsets) Describe
 		row := describedPartition{Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR, Start: -1, End: -1}
 		start, okStart := starts.Lookup(d.Topic, p.Partition)
 		end, okEnd := ends.Lookup(d.Topic, p.Partition)
-		if err := command.CmpOr(p.Err, command.CmpOr(start.Err, end.Err)); err != nil {
+		if err := display.CmpOr(p.Err, display.CmpOr(start.Err, end.Err)); err != nil {
 			row.Error = err.Error()
 		}
 		if okStart && start.Err == nil {
@@ -328,7 +330,7 @@ func (a *App) printTopic(t DescribedTopic) error {
 	for _, p := range t.Partitions {
 		size := "?"
 		if p.Bytes != nil {
-			size = command.BytesText(*p.Bytes)
+			size = display.BytesText(*p.Bytes)
 		}
 		row := []any{p.Partition, leaderText(p.Leader), p.LeaderEpoch, IDs(p.Replicas), isrText(p), command.Offset(p.Start), command.Offset(p.End), size}
 		if p.Error != "" {
@@ -350,7 +352,7 @@ func (a *App) printTopic(t DescribedTopic) error {
 	for _, c := range t.Configs {
 		value := "-"
 		if c.Value != nil {
-			value = command.Clean(*c.Value)
+			value = display.Clean(*c.Value)
 		}
 		grid = append(grid, []any{c.Key, value, c.Source})
 	}
@@ -398,4 +400,4 @@ func durabilityMeaning(mode string) string {
 	return "(unknown: this broker does not have this setting)"
 }
 
-func IDs(list []int32) string { return command.Joined(list, ",") }
+func IDs(list []int32) string { return display.Joined(list, ",") }

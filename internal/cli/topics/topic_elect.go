@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 )
 
@@ -46,7 +48,7 @@ func topicElectCommand(a *App) *cobra.Command {
 			if !cmd.Flags().Changed("leader") {
 				o.leader = -1
 			} else if o.leader < 0 {
-				return command.Usagef("--leader %d: expected the id of a broker", o.leader)
+				return failure.Usagef("--leader %d: expected the id of a broker", o.leader)
 			}
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return o.run(ctx, a, adm, args[0]) })
 		})}
@@ -96,7 +98,7 @@ func (o topicElect) run(ctx context.Context, a *App, adm *kadm.Client, name stri
 	if err != nil {
 		return err
 	}
-	return a.resultsHere(e.list, command.CmpOr(refused, notElected))
+	return a.resultsHere(e.list, display.CmpOr(refused, notElected))
 }
 
 // plan refuses everything if one partition cannot have its leader.
@@ -134,7 +136,7 @@ func (o topicElect) plan(t placing) (e election, err error) {
 
 func mayLead(t placing, p kadm.PartitionDetail, id int32) error {
 	refuse := func(why string, fix string, args ...any) error {
-		return command.WithFix(fmt.Errorf("broker %d cannot lead %s/%d: %s", id, command.Clean(t.Topic), p.Partition, why),
+		return failure.WithFix(fmt.Errorf("broker %d cannot lead %s/%d: %s", id, display.Clean(t.Topic), p.Partition, why),
 			"Nothing was changed. "+fix+" -p chooses other partitions.", args...)
 	}
 	_, isMoving := t.moves[p.Partition]
@@ -154,13 +156,13 @@ func mayLead(t placing, p kadm.PartitionDetail, id int32) error {
 
 // hold elects the preferred leaders, and notes in the list what was refused. It returns the first refusal.
 func (e election) hold(ctx context.Context, adm *kadm.Client) (refused, err error) {
-	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
 	answers, err := adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, e.elect)
 	for i, r := range e.list {
 		answer := answers[r.Topic][*r.Partition]
 		if r.Error == "" && answer.Err != nil && !errors.Is(answer.Err, kerr.ElectionNotNeeded) {
-			e.list[i], refused = failed(r.Topic, answer.Err, answer.ErrMessage), command.CmpOr(refused, answer.Err)
+			e.list[i], refused = failed(r.Topic, answer.Err, answer.ErrMessage), display.CmpOr(refused, answer.Err)
 			e.list[i].Partition = r.Partition
 		}
 	}

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/plan"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/plan"
 )
 
 // copiesWarner tells of topics that get too few copies.
@@ -22,7 +22,7 @@ func (w *copiesWarner) created(ctx context.Context, r kadm.CreateTopicResponse, 
 		w.a.Talk("warning: %s: %s", r.Topic, few.Warning)
 	case few.Single && !w.ownSaid:
 		w.ownSaid = true
-		if brokers, err := connect.ListBrokers(ctx, w.a.Client); err == nil {
+		if brokers, err := ops.ListBrokers(ctx, w.a.Client); err == nil {
 			w.a.warnOneCopy(len(brokers))
 		}
 	}

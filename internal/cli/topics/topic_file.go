@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
 )
 
 // nameKeys hold names, which stay as they are written: 007 is not 7.
@@ -20,7 +21,7 @@ func topicsIn(document *command.Node) (topics any, others int, err error) {
 	case "KafkaUser", "Secret":
 		return nil, 1, nil
 	default:
-		return nil, 0, document.Faultf("a resource of kind %s is not a KafkaTopic", command.Clean(kind))
+		return nil, 0, document.Faultf("a resource of kind %s is not a KafkaTopic", display.Clean(kind))
 	}
 	if document.Get("topics") == nil && document.Get("users") == nil && document.Get("quotas") == nil {
 		if document.Shape == command.Map {
@@ -76,7 +77,7 @@ func ofStrimzi(resource *command.Node) (map[string]any, error) {
 			case "config":
 				short["configs"] = field.Plain()
 			default:
-				return nil, field.Faultf("KafkaTopic %v: spec.%s is unknown", short["name"], command.Clean(field.Key))
+				return nil, field.Faultf("KafkaTopic %v: spec.%s is unknown", short["name"], display.Clean(field.Key))
 			}
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/storage/log"
 )
@@ -27,7 +27,7 @@ func mergeGivenUp(told []admin.GivenUp) (list []admin.GivenUp) {
 
 // givenUpTexts says what was given up, the last decisions of many.
 func givenUpTexts(list []admin.GivenUp) (texts []string) {
-	if more := len(list) - command.SomeShown; more > 0 {
+	if more := len(list) - display.SomeShown; more > 0 {
 		texts, list = append(texts, fmt.Sprintf("records were given up in %d other places", more)), list[more:]
 	}
 	for _, g := range list {
@@ -36,7 +36,7 @@ func givenUpTexts(list []admin.GivenUp) (texts []string) {
 			text += " on " + time.UnixMilli(int64(g.At)).UTC().Format("2006-01-02 15:04 UTC")
 		}
 		if g.Reason != "" {
-			text += fmt.Sprintf(" (%s)", command.Clean(g.Reason))
+			text += fmt.Sprintf(" (%s)", display.Clean(g.Reason))
 		}
 		texts = append(texts, text)
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -35,7 +36,7 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, topic string, o
 		return fmt.Errorf("partition %d of %s is led by broker %d: --from is only for a partition without a leader", o.partition, topic, leader)
 	}
 	q := kmsg.NewPtrElectLeadersRequest()
-	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(connect.AnswerMax/time.Millisecond)
+	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(ops.AnswerMax/time.Millisecond)
 	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
 	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: leader, ValidateOnly: !o.execute, Reason: o.reason}.Append(nil))
 	if choice, ok := undecidedChoices[o.undecided]; ok {
@@ -49,7 +50,7 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, topic string, o
 	for _, t := range reply.(*kmsg.ElectLeadersResponse).Topics {
 		for _, p := range t.Partitions {
 			if code = p.ErrorCode; p.ErrorMessage != nil {
-				message = command.Clean(*p.ErrorMessage)
+				message = display.Clean(*p.ErrorMessage)
 			}
 		}
 	}
@@ -89,6 +90,6 @@ func goOnRefused(r missingRecords, err error) error {
 	case kerr.InvalidRequest: // the question is newer than the broker
 		return fmt.Errorf("partition %d of %s is led by broker %d, which runs an older version and cannot tell what is missing: upgrade it and ask again", r.Partition, r.Topic, r.Leader)
 	default:
-		return fmt.Errorf("partition %d of %s on broker %d: %s", r.Partition, r.Topic, r.Leader, command.Detailed(err, r.Missing))
+		return fmt.Errorf("partition %d of %s on broker %d: %s", r.Partition, r.Topic, r.Leader, display.Detailed(err, r.Missing))
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 )
 
 // intendedTopics is all, but each topic of which so many replicas are wanted has those that it keeps when its moves are done.
@@ -22,7 +22,7 @@ func intendedTopics(ctx context.Context, a *App, all kadm.TopicDetails, wanted m
 	for name, n := range wanted {
 		t := all[name]
 		differs := func(p kadm.PartitionDetail) bool { return len(p.Replicas) != n }
-		if n > 0 && (connect.MayMove(t) || slices.ContainsFunc(t.Partitions.Sorted(), differs)) {
+		if n > 0 && (ops.MayMove(t) || slices.ContainsFunc(t.Partitions.Sorted(), differs)) {
 			doubtful.Add(name, t.Partitions.Numbers()...)
 			t.Partitions = maps.Clone(t.Partitions)
 			all[name] = t
@@ -40,7 +40,7 @@ func intendedTopics(ctx context.Context, a *App, all kadm.TopicDetails, wanted m
 		}
 	}
 	if len(doubtful) > 0 {
-		return nil, fmt.Errorf("find out which partitions of %s are moving: %w", command.SomeNames(doubtful.Topics()), err)
+		return nil, fmt.Errorf("find out which partitions of %s are moving: %w", display.SomeNames(doubtful.Topics()), err)
 	}
 	return all, nil
 }
@@ -57,7 +57,7 @@ func learnTargets(ctx context.Context, a *App, doubtful kadm.TopicsSet, all kadm
 	if err != nil {
 		return err
 	}
-	moves, err := connect.ListArrivals(ctx, broker)
+	moves, err := ops.ListArrivals(ctx, broker)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func replicasAt(ctx context.Context, broker kmsg.Requestor, topics []string) (ma
 	replicas := map[string]map[int32][]int32{}
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
-			command.Put(replicas, command.Deref(t.Topic), p.Partition, p.Replicas)
+			display.Put(replicas, display.Deref(t.Topic), p.Partition, p.Replicas)
 		}
 	}
 	return replicas, nil

@@ -9,23 +9,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/plan"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/plan"
 )
 
 // ExpiryText says what a change of settings deletes of the records that a topic has now.
 func ExpiryText(topic string, e plan.Expiry) string {
 	const shown = 5
 	if e.Records == 0 && e.Unknown != nil {
-		return fmt.Sprintf("perhaps records of %s, which could not be counted", command.Clean(topic))
+		return fmt.Sprintf("perhaps records of %s, which could not be counted", display.Clean(topic))
 	}
-	text := fmt.Sprintf("%s %d record(s) of %s that exist now", about(e.AtMost), e.Records, command.Clean(topic))
+	text := fmt.Sprintf("%s %d record(s) of %s that exist now", about(e.AtMost), e.Records, display.Clean(topic))
 	var details []string
 	if e.Most > e.Records {
 		details = append(details, fmt.Sprintf("up to %d if the oldest are the smallest", e.Most))
 	}
 	for _, g := range e.Unread[:min(shown, len(e.Unread))] {
-		details = append(details, fmt.Sprintf("%s unread by group %s", unreadCount(g), command.Clean(g.Group)))
+		details = append(details, fmt.Sprintf("%s unread by group %s", unreadCount(g), display.Clean(g.Group)))
 	}
 	if more := len(e.Unread) - shown; more > 0 {
 		details = append(details, fmt.Sprintf("%d more group(s) have unread records there", more))
@@ -53,10 +53,10 @@ func limitText(l plan.Limit) string {
 	case plan.AgeKey:
 		return fmt.Sprintf("retention.ms=%d: records older than %s %s", l.Age.Milliseconds(), l.Age, deleted)
 	case plan.SizeKey:
-		return fmt.Sprintf("retention.bytes=%d: the oldest records of a partition above %s %s", l.Size, command.BytesText(l.Size), deleted)
+		return fmt.Sprintf("retention.bytes=%d: the oldest records of a partition above %s %s", l.Size, display.BytesText(l.Size), deleted)
 	}
 	return fmt.Sprintf("cleanup.policy=%s: records beyond retention.ms and retention.bytes are permanently deleted",
-		command.Clean(l.Policy))
+		display.Clean(l.Policy))
 }
 
 // allowLosses says what the changes delete. Where that is something that exists now it is
@@ -66,15 +66,15 @@ func (a *App) allowLosses(ctx context.Context, changes map[string]plan.Change, y
 	for _, topic := range slices.Sorted(maps.Keys(changes)) {
 		p := plan.Alter(ctx, a.Client, changes[topic], a.Streams.Clock.Now())
 		for _, l := range p.Limits {
-			a.Talk("warning: %s: %s", command.Clean(topic), limitText(l))
+			a.Talk("warning: %s: %s", display.Clean(topic), limitText(l))
 		}
 		for _, key := range p.Idle {
 			a.Talk("warning: %s: %s has no effect while cleanup.policy is compact; use compact,delete",
-				command.Clean(topic), command.Clean(key))
+				display.Clean(topic), display.Clean(key))
 		}
 		if p.Compaction != nil {
 			a.Talk("warning: %s: cleanup.policy=compact: only the newest record of each key is kept. Records without a key stay, "+
-				"but new ones are refused", command.Clean(topic))
+				"but new ones are refused", display.Clean(topic))
 			if loss := a.compactionText(topic, *p.Compaction); loss != "" {
 				all = append(all, loss)
 			}
@@ -111,6 +111,6 @@ func about(atMost bool) string {
 func (a *App) warnMovedKeys(topic string, s plan.Settings, changes []kadm.AlterConfig) {
 	if s.IsCompactedAfter(changes) {
 		a.Talk("warning: %s is compacted, and more partitions move keys: a new value or a tombstone does not remove "+
-			"the old value in another partition", command.Clean(topic))
+			"the old value in another partition", display.Clean(topic))
 	}
 }

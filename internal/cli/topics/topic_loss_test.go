@@ -3,7 +3,7 @@ package topics
 import (
 	"testing"
 
-	"holdfast/internal/cli/plan"
+	"holdfast/internal/ops/plan"
 )
 
 func TestExpiryText_SaysHowFarAnEstimateBySizeCanBeOff(t *testing.T) {

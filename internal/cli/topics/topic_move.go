@@ -11,7 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 )
 
 const topicMoveLong = `Put the replicas of partitions on the brokers that you name; the first is the preferred leader.
@@ -46,10 +48,10 @@ func topicMoveCommand(a *App) *cobra.Command {
 			"  holdfast topic move orders --to 1,2,4 --dry-run     all partitions\n  holdfast topic move orders --cancel",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if !o.cancel && (len(o.to) == 0 || len(slices.Compact(slices.Sorted(slices.Values(o.to)))) < len(o.to)) {
-				return command.Usagef("--to: expected the ids of different brokers, such as 1,2,4")
+				return failure.Usagef("--to: expected the ids of different brokers, such as 1,2,4")
 			}
 			if o.wait < 0 {
-				return command.Usagef("--wait %s: want a time such as 30s", o.wait)
+				return failure.Usagef("--wait %s: want a time such as 30s", o.wait)
 			}
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return o.run(ctx, a, adm, args[0]) })
 		})}
@@ -102,7 +104,7 @@ func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name strin
 
 // placingOf asks the cluster. What is wrong with the topic is its Err.
 func placingOf(ctx context.Context, adm *kadm.Client, name string) (placing, error) {
-	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
 	m, err := adm.Metadata(ctx, name)
 	if err != nil {
@@ -110,7 +112,7 @@ func placingOf(ctx context.Context, adm *kadm.Client, name string) (placing, err
 	}
 	t, exists := m.Topics[name]
 	if !exists || t.Err != nil {
-		return placing{TopicDetail: kadm.TopicDetail{Topic: name, Err: command.CmpOr(t.Err, kerr.UnknownTopicOrPartition)}}, nil
+		return placing{TopicDetail: kadm.TopicDetail{Topic: name, Err: display.CmpOr(t.Err, kerr.UnknownTopicOrPartition)}}, nil
 	}
 	moves, err := adm.ListPartitionReassignments(ctx, kadm.TopicDetails{name: t}.TopicsSet())
 	return placing{TopicDetail: t, running: m.Brokers.NodeIDs(), moves: moves[name]}, err
@@ -123,7 +125,7 @@ func (t placing) chosen(named []int32) ([]int32, error) {
 	}
 	for _, index := range named {
 		if _, exists := t.Partitions[index]; !exists {
-			return nil, command.Usagef("--partitions %d: the topic has %d partition(s)", index, len(t.Partitions))
+			return nil, failure.Usagef("--partitions %d: the topic has %d partition(s)", index, len(t.Partitions))
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(named))), nil
@@ -145,16 +147,16 @@ func (o topicMove) plan(t placing, sizes map[int32]int64) (list []topicResult, q
 		}
 		r := topicResult{Topic: t.Topic, Partition: &index, Result: "moving", Detail: fmt.Sprintf("brokers %v -> %v", target, o.to)}
 		if n := sizes[index] * int64(len(without(o.to, p.Replicas))); n > 0 {
-			r.Detail += ", " + command.BytesText(n) + " to copy"
+			r.Detail += ", " + display.BytesText(n) + " to copy"
 		}
 		switch {
 		case isMoving && slices.Equal(target, o.to):
 			r.Detail = fmt.Sprintf("it is on its way to brokers %v already", o.to)
 		case len(away) > 0:
-			return nil, nil, command.Usagef("--to: %d is down, unknown or only a controller; the brokers that can take replicas are %v",
+			return nil, nil, failure.Usagef("--to: %d is down, unknown or only a controller; the brokers that can take replicas are %v",
 				away[0], t.running)
 		case len(o.to) < len(target):
-			return nil, nil, command.Usagef("--to names %d broker(s), but partition %d has %d replicas; "+
+			return nil, nil, failure.Usagef("--to names %d broker(s), but partition %d has %d replicas; "+
 				"to keep fewer copies, use topic alter --replicas", len(o.to), index, len(target))
 		case slices.Equal(target, o.to):
 			r.Result, r.Detail = "nothing-to-do", fmt.Sprintf("it is on brokers %v", o.to)
@@ -174,19 +176,19 @@ func askOnTerminal(a *App, yes bool, list []topicResult, question string, partit
 		return nil
 	}
 	for _, r := range list {
-		a.Talk("%s/%d: %s", command.Clean(r.Topic), *r.Partition, r.Detail)
+		a.Talk("%s/%d: %s", display.Clean(r.Topic), *r.Partition, r.Detail)
 	}
 	return a.Confirm(false, fmt.Sprintf(question+" on %s.", partitions, a.Target))
 }
 
 // sendMoves sends the request, and notes in the list what was refused. It returns the first refusal.
 func sendMoves(ctx context.Context, adm *kadm.Client, q kadm.AlterPartitionAssignmentsReq, list []topicResult) (refused, err error) {
-	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
 	answers, err := adm.AlterPartitionAssignments(ctx, q) // it asks nobody if q is empty
 	for i, r := range list {
 		if answer := answers[r.Topic][*r.Partition]; answer.Err != nil {
-			list[i], refused = failed(r.Topic, answer.Err, answer.ErrMessage), command.CmpOr(refused, answer.Err)
+			list[i], refused = failed(r.Topic, answer.Err, answer.ErrMessage), display.CmpOr(refused, answer.Err)
 			list[i].Partition = r.Partition
 		}
 	}

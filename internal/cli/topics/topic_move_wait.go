@@ -8,14 +8,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
 )
 
 // replicaSizes are bytes by partition and broker. Brokers that do not answer soon are left out.
 func replicaSizes(ctx context.Context, adm *kadm.Client, t placing) map[int32]map[int32]int64 {
-	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
 	dirs, _ := adm.DescribeAllLogDirs(ctx, kadm.TopicDetails{t.Topic: t.TopicDetail}.TopicsSet()) // sizes only inform
 	sizes := map[int32]map[int32]int64{}
@@ -66,9 +67,9 @@ func (p *pace) text(now time.Time, left int64) string {
 	if left > p.from {
 		*p = pace{now, left}
 	}
-	text := command.BytesText(left) + " left"
+	text := display.BytesText(left) + " left"
 	if done := p.from - left; done > 0 {
-		text += ", " + connect.TimeText(int64(now.Sub(p.since).Seconds()*float64(left)/float64(done)))
+		text += ", " + ops.TimeText(int64(now.Sub(p.since).Seconds()*float64(left)/float64(done)))
 	}
 	return text
 }
@@ -77,12 +78,12 @@ func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before placing, o
 	var speed pace
 	err := connect.Follow(ctx, a.App, o.wait, func(ctx context.Context) (p connect.Progress, err error) {
 		now, err := placingOf(ctx, adm, before.Topic)
-		if err = command.CmpOr(err, now.Err); err != nil {
+		if err = display.CmpOr(err, now.Err); err != nil {
 			return p, err
 		}
 		open := o.underWay(before, now)
 		if len(open) == 0 {
-			a.Talk("%s: %d partition(s) are on brokers %v", command.Clean(now.Topic), len(o.partitions), o.to)
+			a.Talk("%s: %d partition(s) are on brokers %v", display.Clean(now.Topic), len(o.partitions), o.to)
 			return p, nil
 		}
 		p.Waits = fmt.Sprintf("not every partition is on brokers %v yet", o.to)

@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -57,15 +58,15 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 	for i, t := range chosen {
 		bytes += t.Bytes
 		list[i] = topicResult{Topic: t.Topic, ID: t.ID, Result: "would-purge",
-			Detail: fmt.Sprintf("%d partitions, %s, deleted at %s", t.Partitions, command.BytesText(t.Bytes), momentText(t.DeletedAt))}
+			Detail: fmt.Sprintf("%d partitions, %s, deleted at %s", t.Partitions, display.BytesText(t.Bytes), momentText(t.DeletedAt))}
 	}
 	if o.dryRun {
 		return o.resultsHere(list, nil)
 	}
 	for _, r := range list {
-		o.Talk("%s: %s", command.Clean(r.Topic), r.Detail)
+		o.Talk("%s: %s", display.Clean(r.Topic), r.Detail)
 	}
-	question := fmt.Sprintf("Purging %d deleted topic(s) with %s on %s cannot be undone.", len(list), command.BytesText(bytes), o.Target)
+	question := fmt.Sprintf("Purging %d deleted topic(s) with %s on %s cannot be undone.", len(list), display.BytesText(bytes), o.Target)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
 	}
@@ -82,7 +83,7 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 		}
 		list[i] = topicResult{Topic: t.Topic, Result: "purged"}
 		if err != nil {
-			list[i], firstErr = failed(t.Topic, err, command.Deref(answer.ErrorMessage)), command.CmpOr(firstErr, err)
+			list[i], firstErr = failed(t.Topic, err, display.Deref(answer.ErrorMessage)), display.CmpOr(firstErr, err)
 		}
 		list[i].ID = t.ID
 	}
@@ -99,7 +100,7 @@ func (o *topicPurge) send(ctx context.Context, topics []planner.DeletedTopic) (m
 		}
 		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: id})
 	}
-	connect.Purge(q)
+	ops.Purge(q)
 	answer, err := q.RequestWith(ctx, o.Client)
 	if err != nil {
 		return nil, err

@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -61,11 +63,11 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			switch {
 			case o.execute && o.reason == "":
-				return command.Usagef("--execute needs --reason TEXT, which is stored with the decision")
+				return failure.Usagef("--execute needs --reason TEXT, which is stored with the decision")
 			case o.undecided != "" && undecidedChoices[o.undecided] == 0:
-				return command.Usagef("--undecided %s: expected commit or abort", o.undecided)
+				return failure.Usagef("--undecided %s: expected commit or abort", o.undecided)
 			case o.partition < 0:
-				return command.Usagef("-p %d: expected a partition", o.partition)
+				return failure.Usagef("-p %d: expected a partition", o.partition)
 			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.recoverPartition(ctx, adm, args[0], o) })
 		})}
@@ -114,13 +116,13 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	d, ok := details[topic].Partitions[o.partition]
 	switch {
 	case !ok:
-		return command.Usagef("-p %d: topic %s has %d partitions", o.partition, topic, len(details[topic].Partitions))
+		return failure.Usagef("-p %d: topic %s has %d partitions", o.partition, topic, len(details[topic].Partitions))
 	case d.Leader >= 0:
 		return a.goOnWithout(ctx, adm, topic, o, d.Leader)
 	case o.execute && o.from < 0:
-		return command.Usagef("partition %d of %s has no leader: --execute needs --from BROKER as well", o.partition, topic)
+		return failure.Usagef("partition %d of %s has no leader: --execute needs --from BROKER as well", o.partition, topic)
 	}
-	brokers, err := connect.ListBrokers(ctx, a.Client)
+	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return err
 	}
@@ -162,9 +164,9 @@ func recoveryOf(topic string, p *describedPartition) recovery {
 		x := recoverableState{Broker: s.Broker, LastEpoch: s.LastEpoch, Durable: s.Durable}
 		switch {
 		case s.Unknown != "":
-			x.Loses = command.Clean(s.Unknown)
+			x.Loses = display.Clean(s.Unknown)
 		case s.Fault != "":
-			x.Loses = "it cannot lead: " + command.Clean(s.Fault)
+			x.Loses = "it cannot lead: " + display.Clean(s.Fault)
 		case s.Durable < known:
 			x.Loses = fmt.Sprintf("offsets %d to %d, which are known to be acknowledged, and any records after them", s.Durable, known-1)
 		default:
@@ -178,7 +180,7 @@ func recoveryOf(topic string, p *describedPartition) recovery {
 // forceElection asks for the forced recovery, or only for what it would lose.
 func (a *App) forceElection(ctx context.Context, topic string, o topicRecover) (string, error) {
 	q := kmsg.NewPtrElectLeadersRequest()
-	q.ElectionType, q.TimeoutMillis = wire.ElectionForced, int32(connect.AnswerMax/time.Millisecond)
+	q.ElectionType, q.TimeoutMillis = wire.ElectionForced, int32(ops.AnswerMax/time.Millisecond)
 	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
 	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: o.from, ValidateOnly: !o.execute, Reason: o.reason}.Append(nil))
 	answer, err := q.RequestWith(ctx, a.Client)
@@ -195,9 +197,9 @@ func (a *App) forceElection(ctx context.Context, topic string, o topicRecover) (
 		}
 	}
 	if err := kerr.ErrorForCode(code); err != nil {
-		return "", fmt.Errorf("%s", command.Detailed(err, message))
+		return "", fmt.Errorf("%s", display.Detailed(err, message))
 	}
-	return command.Clean(message), nil
+	return display.Clean(message), nil
 }
 
 func (a *App) printRecovery(r recovery, o topicRecover) error {
@@ -209,7 +211,7 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		fmt.Fprintf(out, "Partition %d of %s on %s %s no leader.", r.Partition, r.Topic, r.Cluster, has)
 		if len(r.Complete) > 0 && !r.Executed {
 			fmt.Fprintf(out, " Broker %s has every acknowledged record: if it can come back, wait for it, and\nnothing is lost.",
-				command.Joined(r.Complete, " or "))
+				display.Joined(r.Complete, " or "))
 		}
 		fmt.Fprint(out, "\n\n")
 		var grid [][]any
@@ -241,7 +243,7 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 // forcedText is the record of a forced recovery, for describe.
 func (f forcedRecovery) text() string {
 	return fmt.Sprintf("a recovery was forced on %s, in leader epoch %d: acknowledged records from offset %d on may be lost (%s)",
-		time.UnixMilli(f.At).UTC().Format("2006-01-02 15:04 UTC"), f.LeaderEpoch, f.Cut, command.Clean(f.Reason))
+		time.UnixMilli(f.At).UTC().Format("2006-01-02 15:04 UTC"), f.LeaderEpoch, f.Cut, display.Clean(f.Reason))
 }
 
 // forcedTogether is the text where one decision was about every partition of several, as it
@@ -255,7 +257,7 @@ func (t DescribedTopic) forcedTogether() string {
 	}
 	f := t.Partitions[0].Forced
 	return fmt.Sprintf("a recovery was forced on %s: records that only other brokers had are lost (%s)",
-		time.UnixMilli(f.At).UTC().Format("2006-01-02 15:04 UTC"), command.Clean(f.Reason))
+		time.UnixMilli(f.At).UTC().Format("2006-01-02 15:04 UTC"), display.Clean(f.Reason))
 }
 
 // forcedRecovery is what an operator has decided about a partition.

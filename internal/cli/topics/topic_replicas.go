@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -41,9 +41,9 @@ type describedReplica struct {
 // describeReplicas adds to the topics what their brokers say of the replicas, and
 // what a write waits for.
 func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, list []DescribedTopic,
-	unknown *unknowns) []connect.Door {
+	unknown *unknowns) []ops.Door {
 	open := a.Doors(ctx, adm, brokers)
-	statuses, silent := connect.ReplicaStatuses(ctx, open, namesOf(list))
+	statuses, silent := ops.ReplicaStatuses(ctx, open, namesOf(list))
 	told := indexReplicas(statuses)
 	electable, late := a.electable(ctx, list)
 	unknown.add("the replicas that may be elected", late)
@@ -84,7 +84,7 @@ func indexReplicas(statuses map[int32][]admin.PartitionStatus) map[replicaID]*ad
 // naming those that are.
 func answering(brokers kadm.BrokerDetails, silent map[int32]string) (live []int32) {
 	for _, b := range brokers {
-		if silent[b.NodeID] == "" || connect.Listens(connect.Address(b.Host, b.Port)) {
+		if silent[b.NodeID] == "" || ops.Listens(ops.Address(b.Host, b.Port)) {
 			live = append(live, b.NodeID)
 		}
 	}
@@ -94,7 +94,7 @@ func answering(brokers kadm.BrokerDetails, silent map[int32]string) (live []int3
 // electable asks for the replicas that could be elected besides those in sync
 // (KIP-966). A broker that does not know the question leaves it unanswered. The error says that the time was up.
 func (a *App) electable(ctx context.Context, list []DescribedTopic) (map[string]map[int32][]int32, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience(connect.DoorAnswerMax, partitionsOf(list)))
+	ctx, cancel := context.WithTimeout(ctx, patience(ops.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	all := map[string]map[int32][]int32{}
 	for some := range slices.Chunk(list, topicsAtOnce) { // the request for each page names its topics again
@@ -109,7 +109,7 @@ func (a *App) electable(ctx context.Context, list []DescribedTopic) (map[string]
 			}
 			for _, t := range answer.Topics {
 				for _, p := range t.Partitions {
-					command.Put(all, command.Deref(t.Topic), p.Partition, p.EligibleLeaderReplicas)
+					display.Put(all, display.Deref(t.Topic), p.Partition, p.EligibleLeaderReplicas)
 				}
 			}
 			if more = answer.NextCursor != nil; more {
@@ -184,11 +184,11 @@ func (p *describedPartition) addSilence(live []int32, silent map[int32]string) {
 
 // judged is what a verdict over the partition goes by.
 func (p *describedPartition) judged() *verdict.Partition {
-	v := &verdict.Partition{Leader: kafka.BrokerID(p.Leader), Replicas: connect.BrokerIDs(p.Replicas), ISR: connect.BrokerIDs(p.ISR), MinISR: p.MinISR,
-		Electable: connect.BrokerIDs(p.ELR), Suspended: p.Suspended, Waiting: p.Waiting}
+	v := &verdict.Partition{Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR), MinISR: p.MinISR,
+		Electable: ops.BrokerIDs(p.ELR), Suspended: p.Suspended, Waiting: p.Waiting}
 	for _, r := range p.States {
-		x := verdict.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: r.Unknown == isDown, Silent: command.Clean(r.Unknown),
-			Fault: command.Clean(r.Fault)}
+		x := verdict.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: r.Unknown == isDown, Silent: display.Clean(r.Unknown),
+			Fault: display.Clean(r.Fault)}
 		if r.Lag != nil {
 			x.Lacks = *r.Lag
 		}
@@ -202,7 +202,7 @@ func (p *describedPartition) copies() string {
 	var list []string
 	for _, r := range p.States {
 		if r.Left != nil && r.Fault == "" {
-			list = append(list, fmt.Sprintf("broker %d is catching up: %d record(s) and about %s to go", r.Broker, *r.Lag, command.BytesText(*r.Left)))
+			list = append(list, fmt.Sprintf("broker %d is catching up: %d record(s) and about %s to go", r.Broker, *r.Lag, display.BytesText(*r.Left)))
 		}
 	}
 	return strings.Join(list, "; ")
@@ -330,7 +330,7 @@ func bytesRow(t DescribedTopic, brokers []int32) []any {
 			row = append(row, "?")
 			continue
 		}
-		row = append(row, command.BytesText(total))
+		row = append(row, display.BytesText(total))
 	}
 	return row
 }

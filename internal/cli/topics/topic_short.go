@@ -3,13 +3,13 @@ package topics
 import (
 	"fmt"
 
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
 )
 
 // printShort is a topic in a few lines: one where all is well, and one more for each
 // partition that is not, and for each setting of its own.
 func (a *App) printShort(t DescribedTopic) error {
-	text := fmt.Sprintf("%s: %d partition(s) with %d replica(s)", command.Clean(t.Topic), len(t.Partitions), t.ReplicationFactor)
+	text := fmt.Sprintf("%s: %d partition(s) with %d replica(s)", display.Clean(t.Topic), len(t.Partitions), t.ReplicationFactor)
 	var records int64
 	for _, p := range t.Partitions {
 		if p.Start >= 0 && p.End >= 0 {
@@ -18,7 +18,7 @@ func (a *App) printShort(t DescribedTopic) error {
 	}
 	text += fmt.Sprintf(", about %d record(s)", records)
 	if t.Bytes != nil {
-		text += ", " + command.BytesText(*t.Bytes)
+		text += ", " + display.BytesText(*t.Bytes)
 	}
 	if t.Rate != nil {
 		text += fmt.Sprintf(", %.1f record(s)/s", *t.Rate)
@@ -32,12 +32,12 @@ func (a *App) printShort(t DescribedTopic) error {
 	if len(trouble) == 0 {
 		text += "; all in sync"
 	}
-	if more := len(trouble) - command.SomeShown; more > 0 {
-		trouble = append(trouble[:command.SomeShown], fmt.Sprintf("and %d more partitions", more))
+	if more := len(trouble) - display.SomeShown; more > 0 {
+		trouble = append(trouble[:display.SomeShown], fmt.Sprintf("and %d more partitions", more))
 	}
 	for _, c := range t.Configs {
 		if c.Source == "dynamic_topic" {
-			trouble = append(trouble, c.Key+"="+command.Clean(command.Deref(c.Value)))
+			trouble = append(trouble, c.Key+"="+display.Clean(display.Deref(c.Value)))
 		}
 	}
 	for _, line := range append(trouble, t.warnPromise()) {

@@ -17,8 +17,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/serving/admin"
 )
@@ -76,7 +76,7 @@ func Sizes(ctx context.Context, adm *kadm.Client, list []DescribedTopic) error {
 			set.Add(t.Topic, p.Partition)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience(connect.DoorAnswerMax, partitionsOf(list)))
+	ctx, cancel := context.WithTimeout(ctx, patience(ops.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	dirs, err := adm.DescribeAllLogDirs(ctx, set)
 	dirs.Each(func(d kadm.DescribedLogDir) {
@@ -143,8 +143,8 @@ func (a *App) rates(ctx context.Context, adm *kadm.Client, list []DescribedTopic
 
 // weakAcks asks brokers who writes with less than acks=all: each counts what came to it. Those that do not tell
 // on the port for clients do at their admin listeners. The error is of one that has just answered on that port.
-func (a *App) weakAcks(ctx context.Context, open []connect.Door, admins []string, list []DescribedTopic) (missed error) {
-	open = slices.DeleteFunc(slices.Clone(open), func(d connect.Door) bool { return d.Via == nil })
+func (a *App) weakAcks(ctx context.Context, open []ops.Door, admins []string, list []DescribedTopic) (missed error) {
+	open = slices.DeleteFunc(slices.Clone(open), func(d ops.Door) bool { return d.Via == nil })
 	if len(open)+len(admins) == 0 {
 		for i := range list {
 			list[i].WeakWhy = "use --admin HOST:PORT with the broker's admin listener, which counts them (holdfast_partition_weak_acks_total)"
@@ -170,7 +170,7 @@ func (a *App) weakAcks(ctx context.Context, open []connect.Door, admins []string
 		}
 	}
 	route := admin.WeakAcksRoute + admin.TopicsQuery(namesOf(list))
-	connect.AskDoors(ctx, open, route, func(d connect.Door, body []byte, why string) {
+	ops.AskDoors(ctx, open, route, func(d ops.Door, body []byte, why string) {
 		broker, counts, err := reportedWeakAcks(body)
 		if why != "" {
 			err = errors.New(why)
@@ -243,7 +243,7 @@ func listenerURL(listener string) string {
 
 // listenerWeakAcks is reportedWeakAcks at an admin listener. Only a broker that is too old for the route has to
 // build all its metrics, 19 MB with 10,000 topics.
-func listenerWeakAcks(ctx context.Context, login connect.DoorLogin, listener, route string) (string, map[string]weakRequests, error) {
+func listenerWeakAcks(ctx context.Context, login ops.DoorLogin, listener, route string) (string, map[string]weakRequests, error) {
 	body, status, err := askListener(ctx, login, listener, route)
 	if err == nil {
 		if broker, counts, err := reportedWeakAcks(body); err == nil {
@@ -260,8 +260,8 @@ func listenerWeakAcks(ctx context.Context, login connect.DoorLogin, listener, ro
 }
 
 // askListener reads a route. The status is that of HTTP, 0 without an answer.
-func askListener(ctx context.Context, login connect.DoorLogin, listener, route string) (body []byte, status int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, connect.DoorAnswerMax)
+func askListener(ctx context.Context, login ops.DoorLogin, listener, route string) (body []byte, status int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, listenerURL(listener)+route, nil)
 	if err != nil {
@@ -281,7 +281,7 @@ func askListener(ctx context.Context, login connect.DoorLogin, listener, route s
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		req.URL.RawQuery = "" // it may name 256 topics
-		return nil, resp.StatusCode, fmt.Errorf("%s answers %s%s", req.URL, resp.Status, connect.Unread(resp.StatusCode))
+		return nil, resp.StatusCode, fmt.Errorf("%s answers %s%s", req.URL, resp.Status, ops.Unread(resp.StatusCode))
 	}
 	body, err = io.ReadAll(io.LimitReader(resp.Body, metricsMax))
 	return body, resp.StatusCode, err
@@ -348,7 +348,7 @@ func parseSample(line string) (name string, labels map[string]string, value int6
 func (t traffic) lines() string {
 	var text strings.Builder
 	if t.Bytes != nil {
-		fmt.Fprintf(&text, "Size:                %s\n", command.BytesText(*t.Bytes))
+		fmt.Fprintf(&text, "Size:                %s\n", display.BytesText(*t.Bytes))
 	}
 	if t.Rate != nil {
 		over := fmt.Sprintf("over %.1f s", t.Over)
@@ -376,9 +376,9 @@ func (t traffic) lines() string {
 	switch {
 	case t.WeakWhy == "":
 	case t.Weak == nil:
-		fmt.Fprintf(&text, "Weak acks:           not known: %s\n", command.Clean(t.WeakWhy))
+		fmt.Fprintf(&text, "Weak acks:           not known: %s\n", display.Clean(t.WeakWhy))
 	default:
-		fmt.Fprintf(&text, "                     not counted: %s\n", command.Clean(t.WeakWhy))
+		fmt.Fprintf(&text, "                     not counted: %s\n", display.Clean(t.WeakWhy))
 	}
 	return text.String()
 }

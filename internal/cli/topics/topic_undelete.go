@@ -13,6 +13,8 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -46,9 +48,9 @@ func topicUndeleteCommand(a *App) *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			switch {
 			case command.IsPattern(args[0]):
-				return command.Usagef("%q: expected the name of one topic, not a pattern", args[0])
+				return failure.Usagef("%q: expected the name of one topic, not a pattern", args[0])
 			case cmd.Flags().Changed("as") && o.as == "":
-				return command.Usagef("--as: expected a name")
+				return failure.Usagef("--as: expected a name")
 			}
 			if err := checkID(cmd, o.id); err != nil {
 				return err
@@ -78,7 +80,7 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 	t := all[len(all)-1]
 	if len(all) > 1 {
 		o.Talk("%d deleted topics are called %s. This is the last one; `%s` shows the ids of the others, for --id.",
-			len(all), command.Clean(name), commandHere(o.App, "topic list", name).With("--deleted"))
+			len(all), display.Clean(name), commandHere(o.App, "topic list", name).With("--deleted"))
 	}
 	answer, err := o.send(ctx, t)
 	if err != nil {
@@ -90,12 +92,12 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		if errors.Is(err, kerr.TopicAlreadyExists) && cmp.Or(o.as, name) == name {
 			refusal = o.nameInUse(t)
 		}
-		return o.results([]topicResult{failed(name, err, command.Deref(answer.ErrorMessage))}, refusal)
+		return o.results([]topicResult{failed(name, err, display.Deref(answer.ErrorMessage))}, refusal)
 	}
 	r := topicResult{Topic: cmp.Or(o.as, name), ID: t.ID, Result: "undeleted",
 		Detail: fmt.Sprintf("%d partitions, deleted at %s", t.Partitions, momentText(t.DeletedAt))}
 	if r.Topic != name {
-		r.Detail += " as " + command.Clean(name)
+		r.Detail += " as " + display.Clean(name)
 	}
 	if o.dryRun {
 		r.Result = "would-undelete"
@@ -106,7 +108,7 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 // nameInUse gives the next commands. They have the id: once the other topic is deleted, the name alone means that one.
 func (o *topicUndelete) nameInUse(t planner.DeletedTopic) error {
 	undelete := func() shell.Command { return commandHere(o.App, "topic undelete", t.Topic).With("--id", t.ID) }
-	return command.WithFix(errNotUndeleted,
+	return failure.WithFix(errNotUndeleted,
 		"To have both topics:\n  %s\nTo put it in the place of the other one, stop that topic's clients, and then:\n  %s\n  %s",
 		undelete().With("--as", t.Topic+"-old"), commandHere(o.App, "topic delete", t.Topic), undelete().With("--force"))
 }

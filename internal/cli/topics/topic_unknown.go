@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/position"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/position"
 )
 
 // unknowns are the answers that topic describe was due and has not got, a line for each kind. What the login
@@ -29,7 +30,7 @@ func (u *unknowns) add(what string, why error) {
 	if errors.Is(why, context.DeadlineExceeded) {
 		why = errLate
 	}
-	*u = append(*u, fmt.Sprintf("%s are unknown: %s", what, command.Clean(why.Error())))
+	*u = append(*u, fmt.Sprintf("%s are unknown: %s", what, display.Clean(why.Error())))
 }
 
 // addPartitions notes the partitions of which something is not known, with the first reason.
@@ -39,7 +40,7 @@ func (u *unknowns) addPartitions(what string, list []DescribedTopic, whyNot func
 	for i := range list {
 		for j := range list[i].Partitions {
 			if why := whyNot(&list[i], &list[i].Partitions[j]); why != nil {
-				first, lacking = command.CmpOr(first, why), lacking+1
+				first, lacking = display.CmpOr(first, why), lacking+1
 			}
 		}
 	}
@@ -76,13 +77,13 @@ func (u *unknowns) addSizes(list []DescribedTopic, failed error) {
 	})
 }
 
-func (u *unknowns) addReplicas(list []DescribedTopic, doors []connect.Door) {
+func (u *unknowns) addReplicas(list []DescribedTopic, doors []ops.Door) {
 	u.addPartitions("replicas", list, func(_ *DescribedTopic, p *describedPartition) error {
 		for _, r := range p.States {
-			if r.Unknown == "" || r.Unknown == isDown || connect.IsNotAllowed(r.Unknown) {
+			if r.Unknown == "" || r.Unknown == isDown || ops.IsNotAllowed(r.Unknown) {
 				continue
 			}
-			if !slices.ContainsFunc(doors, func(d connect.Door) bool { return d.Broker == r.Broker && d.Older }) {
+			if !slices.ContainsFunc(doors, func(d ops.Door) bool { return d.Broker == r.Broker && d.Older }) {
 				return fmt.Errorf("broker %d: %s", r.Broker, r.Unknown)
 			}
 		}

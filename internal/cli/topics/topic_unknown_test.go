@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
 )
 
 func TestUnknowns_OnlyAnswersThatWereDue(t *testing.T) {
@@ -21,7 +21,7 @@ func TestUnknowns_OnlyAnswersThatWereDue(t *testing.T) {
 	u.addSizes(list, nil)
 	u.addSizes(list, &kadm.AuthError{Err: kerr.ClusterAuthorizationFailed})
 	u.addSizes(list, context.DeadlineExceeded)
-	u.addReplicas(list, []connect.Door{{Broker: 2, Older: true}, {Broker: 3}})
+	u.addReplicas(list, []ops.Door{{Broker: 2, Older: true}, {Broker: 3}})
 	const want = "the sizes of 1 of 3 partition(s) are unknown: no answer in time\n" +
 		"replicas of 1 of 3 partition(s) are unknown: broker 3: it does not answer"
 	if got := strings.Join(u, "\n"); got != want {

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/txns"
 )
 
 // app runs the commands of this package.
@@ -21,47 +22,29 @@ func Commands(with *connect.App) []*cobra.Command {
 		a.listCommand(), a.describeCommand(), a.abortCommand(), a.resolveCommand())}
 }
 
-// choice is how a command line names a transaction.
-type choice struct {
-	id       string
-	producer int64 // -1: any
-	epoch    int16 // -1: any
-}
-
 // choose lets a command take an id, or the producer of a transaction whose id nobody knows any more.
-func (a *app) choose(cmd *cobra.Command, c *choice) {
-	cmd.Flags().Int64Var(&c.producer, "producer-id", -1, "the transaction of this producer, in place of an id or beside it")
-	cmd.Flags().Int16Var(&c.epoch, "producer-epoch", -1, "only that of this producer epoch")
+func (a *app) choose(cmd *cobra.Command, c *txns.Choice) {
+	cmd.Flags().Int64Var(&c.Producer, "producer-id", -1, "the transaction of this producer, in place of an id or beside it")
+	cmd.Flags().Int16Var(&c.Epoch, "producer-epoch", -1, "only that of this producer epoch")
 	cmd.ValidArgsFunction = a.completeIDs
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		least := 1
-		if c.producer >= 0 {
+		if c.Producer >= 0 {
 			least = 0
 		}
 		if len(args) > 0 {
-			c.id = args[0]
+			c.ID = args[0]
 		}
-		if len(args) > 0 && c.id == "" {
+		if len(args) > 0 && c.ID == "" {
 			return fmt.Errorf("the transactional id is empty")
 		}
 		return command.Words(least, 1)(cmd, args)
 	}
 }
 
-func (c choice) String() string {
-	if c.id != "" {
-		return "transaction " + command.Clean(c.id)
-	}
-	return fmt.Sprintf("transaction of producer %d", c.producer)
-}
-
-func (c choice) takes(t *Transaction) bool {
-	return (c.id == "" || t.ID == c.id) && (c.producer < 0 || t.Producer == c.producer) && (c.epoch < 0 || t.Epoch == c.epoch)
-}
-
 func (a *app) completeIDs(cmd *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 	return a.Complete(cmd, toComplete, func(ctx context.Context, adm *kadm.Client) ([]string, error) {
-		listed, err := adm.ListTransactions(ctx, nil, unfinished)
+		listed, err := adm.ListTransactions(ctx, nil, txns.Unfinished)
 		return listed.TransactionalIDs(), err
 	})
 }

@@ -15,15 +15,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
 	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/txns"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/wire"
 )
 
 // ending is what an operator asks for.
 type ending struct {
-	choice
+	txns.Choice
 	resolve       bool // it is in doubt
 	commit, abort bool // how, if it is
 	yes, dryRun   bool
@@ -68,11 +71,11 @@ func (a *app) resolveCommand() *cobra.Command {
 func (a *app) endCommand(cmd *cobra.Command, o *ending) *cobra.Command {
 	cmd.RunE = command.Run(func(cmd *cobra.Command, _ []string) error {
 		if o.resolve && o.commit == o.abort {
-			return command.Usagef("say how it ends: either --commit or --abort")
+			return failure.Usagef("say how it ends: either --commit or --abort")
 		}
 		return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.end(ctx, adm, *o) })
 	})
-	a.choose(cmd, &o.choice)
+	a.choose(cmd, &o.Choice)
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be ended, but change nothing")
 	a.OutputFlag(cmd)
@@ -82,7 +85,7 @@ func (a *app) endCommand(cmd *cobra.Command, o *ending) *cobra.Command {
 
 // ended is what became of a transaction.
 type ended struct {
-	*Transaction
+	*txns.Transaction
 	Result  string `json:"result"`  // would-abort, would-commit, aborted, committed
 	Cluster string `json:"cluster"` // its profile and address
 }
@@ -97,10 +100,10 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 		verb, done, effect = "commit", "committed", "would get what is left of it"
 	}
 	if t.Coordinator >= 0 && t.Decision != "" && t.Decision != verb {
-		return command.WithFix(fmt.Errorf("transaction %s cannot be %s, because its %s is decided", t.Name(), done, t.Decision),
+		return failure.WithFix(fmt.Errorf("transaction %s cannot be %s, because its %s is decided", t.Name(), done, t.Decision),
 			"%s", t.Advice(false))
 	}
-	a.Talk("%s", t.head()+t.table())
+	a.Talk("%s", headOf(t)+tableOf(t))
 	if o.dryRun {
 		return a.printEnded(ended{t, "would-" + verb, a.Target})
 	}
@@ -108,7 +111,7 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	if err := a.Confirm(o.yes, question); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
 	if !o.yes { // a person takes a while, and version 1 gives the next transaction the same producer epoch
 		again, err := a.target(ctx, adm, o)
@@ -121,7 +124,7 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 		}
 	}
 	if err := a.decide(ctx, t, o); err != nil {
-		return fmt.Errorf("%s %s: %w", verb, o.choice, err)
+		return fmt.Errorf("%s %s: %w", verb, o.Choice, err)
 	}
 	if len(o.other) == 0 { // otherwise the leaders have answered for their markers, and the rest stays open
 		a.awaitMarkers(ctx, adm, t)
@@ -137,76 +140,44 @@ func (a *app) printEnded(e ended) error {
 }
 
 // target is the one transaction that the command line means, if it can be ended in that way.
-func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*Transaction, error) {
-	f, err := a.find(ctx, adm, o.choice)
+func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*txns.Transaction, error) {
+	f, err := a.find(ctx, adm, o.Choice)
 	if err != nil {
 		return nil, err
 	}
-	fits := slices.DeleteFunc(slices.Clone(f.List), func(t *Transaction) bool {
-		return t.behind || o.resolve && !t.IsInDoubt() || !o.resolve && t.State != stateOngoing
+	fits := slices.DeleteFunc(slices.Clone(f.List), func(t *txns.Transaction) bool {
+		return t.Behind || o.resolve && !t.IsInDoubt() || !o.resolve && t.State != txns.StateOngoing
 	})
 	switch {
-	case !f.ours && len(f.Missing) == 0:
+	case !f.Ours && len(f.Missing) == 0:
 		return nil, fmt.Errorf("the brokers at %s are not Holdfast's: use their own tool to end a transaction", a.Target)
-	case f.denied:
-		return nil, command.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")), rightsNeeded)
-	case !f.ours, o.resolve && len(f.Missing) > 0: // it may be in doubt in more partitions than are known
-		return nil, command.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")),
+	case f.Denied:
+		return nil, failure.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")), rightsNeeded)
+	case !f.Ours, o.resolve && len(f.Missing) > 0: // it may be in doubt in more partitions than are known
+		return nil, failure.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")),
 			"`holdfast cluster health` says what is wrong. "+rightsNeeded)
 	case len(fits) > 1:
-		return nil, command.WithFix(fmt.Errorf("%d transactions fit", len(fits)), "`%s` shows each, with the command that ends it.",
-			fits[0].named("txn describe", false))
+		return nil, failure.WithFix(fmt.Errorf("%d transactions fit", len(fits)), "`%s` shows each, with the command that ends it.",
+			fits[0].Named("txn describe", false))
 	case len(fits) == 0:
-		return nil, f.List[0].refusal(o.resolve, len(f.List) > 1)
+		return nil, f.List[0].Refusal(o.resolve, len(f.List) > 1)
 	case len(fits[0].Partitions) == 0:
-		return nil, fmt.Errorf("%s has joined no partition that this login may describe", o.choice)
+		return nil, fmt.Errorf("%s has joined no partition that this login may describe", o.Choice)
 	case len(o.other) > 0:
-		return fits[0].otherIn(o.other)
+		return fits[0].OtherIn(o.other)
 	}
 	return fits[0], nil
 }
 
-// otherIn is what is open in some of its partitions, as a transaction that no coordinator knows.
-func (t *Transaction) otherIn(names []string) (*Transaction, error) {
-	other := *t
-	other.Coordinator, other.Decision, other.Partitions = -1, "", nil
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		at := slices.IndexFunc(t.Partitions, func(p *Partition) bool { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) == name })
-		if at < 0 || !t.Partitions[at].Ambiguous {
-			return nil, command.WithFix(
-				fmt.Errorf("--other %s: no other transaction of this producer can be open there", command.Clean(name)),
-				"`%s` warns of the partitions where one can.", t.named("txn describe", false))
-		}
-		other.Partitions = append(other.Partitions, t.Partitions[at])
-	}
-	return &other, nil
-}
-
-// refusal says why it cannot be aborted, or resolved.
-func (t *Transaction) refusal(resolve, several bool) error {
-	why := fmt.Sprintf("is not open (%s)", t.State)
-	switch {
-	case resolve:
-		why = fmt.Sprintf("is not in doubt (%s)", t.State)
-	case t.IsInDoubt():
-		why = "is in doubt, and may have been committed"
-	case t.State == statePrepareCommit:
-		why = "cannot be aborted, because its commit is decided; markers are outstanding for " + t.Where()
-	case t.State == statePrepareAbort:
-		why = "is being aborted already; markers are outstanding for " + t.Where()
-	}
-	return command.WithFix(fmt.Errorf("transaction %s %s", t.Name(), why), "%s", t.Advice(several))
-}
-
 // decide has the coordinator end it, and then each leader that has it in doubt.
-func (a *app) decide(ctx context.Context, t *Transaction, o ending) error {
+func (a *app) decide(ctx context.Context, t *txns.Transaction, o ending) error {
 	commit, scope := o.commit, int32(-1)
 	if len(o.other) > 0 {
 		scope = delivery.PartitionOnly
 	}
 	if t.Coordinator >= 0 {
-		joined := max(0, slices.IndexFunc(t.Partitions, func(p *Partition) bool { return p.joined }))
-		if err := a.writeMarker(ctx, t.Coordinator, t.marker(t.Partitions[joined], commit, delivery.CoordinatorOnly)); err != nil {
+		joined := max(0, slices.IndexFunc(t.Partitions, func(p *txns.Partition) bool { return p.Joined }))
+		if err := a.writeMarker(ctx, t.Coordinator, t.Marker(t.Partitions[joined], commit, delivery.CoordinatorOnly)); err != nil {
 			return err
 		}
 	}
@@ -214,27 +185,20 @@ func (a *app) decide(ctx context.Context, t *Transaction, o ending) error {
 		if p.Doubt == "" && len(o.other) == 0 {
 			continue
 		}
-		err := a.writeMarker(ctx, p.Leader, t.marker(p, commit, scope))
+		err := a.writeMarker(ctx, p.Leader, t.Marker(p, commit, scope))
 		if t.Coordinator >= 0 && errors.Is(err, kerr.InvalidTxnState) {
 			continue // the coordinator's own marker was faster
 		}
 		if p.Ambiguous && len(o.other) == 0 && errors.Is(err, kerr.InvalidTxnState) {
-			return command.WithFix(fmt.Errorf("topic %s partition %d: %w", p.Topic, p.Partition, err),
+			return failure.WithFix(fmt.Errorf("topic %s partition %d: %w", p.Topic, p.Partition, err),
 				"If the records from offset %d on are of another transaction, add --other %s-%d.", p.First, p.Topic, p.Partition)
 		}
 		if err != nil {
-			return command.WithFix(fmt.Errorf("topic %s partition %d: %w", p.Topic, p.Partition, err),
+			return failure.WithFix(fmt.Errorf("topic %s partition %d: %w", p.Topic, p.Partition, err),
 				"Other partitions may have their markers: repeat the command with the same choice.")
 		}
 	}
 	return nil
-}
-
-func (t *Transaction) marker(p *Partition, commit bool, coordinatorEpoch int32) kmsg.WriteTxnMarkersRequestMarker {
-	m := kmsg.NewWriteTxnMarkersRequestMarker()
-	m.ProducerID, m.ProducerEpoch, m.Committed, m.CoordinatorEpoch = t.Producer, t.Epoch, commit, coordinatorEpoch
-	m.Topics = []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: p.Topic, Partitions: []int32{p.Partition}}}
-	return m
 }
 
 func (a *app) writeMarker(ctx context.Context, broker int32, m kmsg.WriteTxnMarkersRequestMarker) error {
@@ -257,7 +221,7 @@ func (a *app) writeMarker(ctx context.Context, broker int32, m kmsg.WriteTxnMark
 			message = (&kbin.Reader{Src: value}).CompactString()
 		}
 	})
-	return &refused{code, command.Detailed(code, message)}
+	return &refused{code, display.Detailed(code, message)}
 }
 
 // refused is an error code in the broker's words.
@@ -273,21 +237,21 @@ func (r *refused) Unwrap() error { return r.code }
 const markersMax = 5 * time.Second
 
 // awaitMarkers returns when readers go on, or says that they do not yet.
-func (a *app) awaitMarkers(ctx context.Context, adm *kadm.Client, t *Transaction) {
+func (a *app) awaitMarkers(ctx context.Context, adm *kadm.Client, t *txns.Transaction) {
 	if a.Silence != nil {
 		a.Silence.Stop()
 	}
-	awaited := func(x *Transaction) bool { return !x.IsFinished() && (x.Coordinator >= 0 || t.Coordinator < 0) }
+	awaited := func(x *txns.Transaction) bool { return !x.IsFinished() && (x.Coordinator >= 0 || t.Coordinator < 0) }
 	for began := a.Streams.Clock.Now(); ; {
-		f, err := surveyOf(ctx, a.App, adm, choice{id: t.ID, producer: t.Producer, epoch: t.Epoch})
+		f, err := txns.SurveyOf(ctx, a.Conn, adm, txns.Choice{ID: t.ID, Producer: t.Producer, Epoch: t.Epoch})
 		if err == nil && len(f.Missing) == 0 && !slices.ContainsFunc(f.List, awaited) {
-			if slices.ContainsFunc(f.List, func(x *Transaction) bool { return !x.IsFinished() }) {
-				a.Talk("another transaction of this producer is still open: `%s` shows it", t.named("txn describe", false))
+			if slices.ContainsFunc(f.List, func(x *txns.Transaction) bool { return !x.IsFinished() }) {
+				a.Talk("another transaction of this producer is still open: `%s` shows it", t.Named("txn describe", false))
 			}
 			return
 		}
-		if a.Streams.Clock.Since(began) > markersMax || !clock.Wait(ctx, a.Streams.Clock, connect.HealthEvery, nil) {
-			a.Talk("it is decided, but some markers may be outstanding: `%s` shows them", t.named("txn describe", false))
+		if a.Streams.Clock.Since(began) > markersMax || !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
+			a.Talk("it is decided, but some markers may be outstanding: `%s` shows them", t.Named("txn describe", false))
 			return
 		}
 	}

@@ -8,13 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops/txns"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
 func TestMerge_TellsTransactionsApart(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
-	ongoing := []kadm.DescribedTransaction{{TxnID: "a", State: stateOngoing, ProducerID: 7, ProducerEpoch: 3, StartTimestamp: 999_000,
+	ongoing := []kadm.DescribedTransaction{{TxnID: "a", State: txns.StateOngoing, ProducerID: 7, ProducerEpoch: 3, StartTimestamp: 999_000,
 		Topics: kadm.TopicsSet{"t": {1: {}}}}}
 	inDoubt := []verdict.Transaction{{ID: "a", Producer: 7, Epoch: 3, Version: 2, InDoubt: true}}
 	open := func(age int64, doubt string) []verdict.OpenTransaction {
@@ -33,8 +34,8 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 		"version 1: an earlier one of the same epoch is in doubt": {ongoing, verdict.Transactions{Open: open(9_000, "lost")},
 			"(producer 7) InDoubt, weak t-0; a Ongoing t-1; "},
 	} {
-		f, got := Findings{ours: true}, ""
-		f.List = merge(c.described, []admin.TransactionStatus{{Broker: 1, Transactions: c.report}}, now)
+		f, got := txns.Findings{Ours: true}, ""
+		f.List = txns.Merge(c.described, []admin.TransactionStatus{{Broker: 1, Transactions: c.report}}, now)
 		for _, x := range f.List {
 			got += x.Name() + " " + x.Standing() + " " + x.Where() + "; "
 		}
@@ -49,7 +50,7 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 
 // The coordinator has gone back to transaction 2 of version 1, which has joined t-1.
 func TestMerge_BehindAStaleCoordinator(t *testing.T) {
-	described := []kadm.DescribedTransaction{{TxnID: "a", State: stateOngoing, ProducerID: 7, StartTimestamp: 1,
+	described := []kadm.DescribedTransaction{{TxnID: "a", State: txns.StateOngoing, ProducerID: 7, StartTimestamp: 1,
 		Topics: kadm.TopicsSet{"t": {1: {}}}}}
 	for name, c := range map[string]struct {
 		version int8
@@ -67,7 +68,7 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 		c.open.Topic, c.open.Producer, c.open.First = "t", 7, 40
 		report := verdict.Transactions{Open: []verdict.OpenTransaction{c.open},
 			Unfinished: []verdict.Transaction{{ID: "a", Producer: 7, Version: c.version, Number: 2, InDoubt: true}}}
-		list, got := merge(described, []admin.TransactionStatus{{Broker: 1, Transactions: report}}, time.UnixMilli(9000)), ""
+		list, got := txns.Merge(described, []admin.TransactionStatus{{Broker: 1, Transactions: report}}, time.UnixMilli(9000)), ""
 		for _, x := range list {
 			got += x.Name() + " " + x.Where() + "; "
 		}
@@ -75,7 +76,7 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 			continue
 		}
-		text := list[0].table()
+		text := tableOf(list[0])
 		if strings.Contains(text, "may be a later transaction") != c.warns || strings.Contains(text, "t-1 from offset 40") != c.warns {
 			t.Errorf("%s: %s", name, text)
 		}
@@ -86,10 +87,10 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 }
 
 func TestMerge_SaysWhyItCannotCommit(t *testing.T) {
-	described := []kadm.DescribedTransaction{{TxnID: "a", State: stateOngoing, Topics: kadm.TopicsSet{"t": {1: {}}}}}
+	described := []kadm.DescribedTransaction{{TxnID: "a", State: txns.StateOngoing, Topics: kadm.TopicsSet{"t": {1: {}}}}}
 	report := verdict.Transactions{Unfinished: []verdict.Transaction{{ID: "a", Cut: []kafka.TopicPartition{{Topic: "t", Partition: 1}}}}}
-	list := merge(described, []admin.TransactionStatus{{Transactions: report}}, time.UnixMilli(9000))
-	if text := list[0].table(); !strings.Contains(text, "cannot commit") {
+	list := txns.Merge(described, []admin.TransactionStatus{{Transactions: report}}, time.UnixMilli(9000))
+	if text := tableOf(list[0]); !strings.Contains(text, "cannot commit") {
 		t.Error(text)
 	}
 }

@@ -7,12 +7,4 @@
 //  1. It deletes nothing. It writes to a topic that it has not created only with --existing-topic, and changes
 //     neither the settings nor the partitions of that one.
 //  2. Status 0 means that every acknowledged record was read. --check writes nothing, to cluster or file.
-//
-// # File map
-//
-//	verify.go    the flags
-//	run.go       a run, and the check of an earlier one
-//	topic.go     the topic, with a leader on every broker
-//	progress.go  the line on stderr
-//	report.go    the verdict as text, and as a status
 package verify

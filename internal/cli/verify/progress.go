@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/verify/witness"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/trial/witness"
 )
 
 // A terminal has one line, which is drawn again and again. A log gets a new one now and then.
@@ -46,7 +47,7 @@ func (a *app) showProgress(w *witness.Witness, line func(witness.Progress) strin
 			p := w.Progress()
 			text := fmt.Sprintf("%s: %s", a.Streams.Clock.Since(began).Truncate(time.Second), line(p))
 			if p.Trouble != "" {
-				text += "; " + command.Clean(p.Trouble)
+				text += "; " + display.Clean(p.Trouble)
 			}
 			show(text)
 		}

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/verify/witness"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/trial/witness"
 )
 
 const timeLayout = "2006-01-02 15:04:05 UTC"
@@ -39,8 +40,8 @@ func verdictText(v witness.Verdict, wide bool) string {
 	var b strings.Builder
 	row := func(name string, value any) { fmt.Fprintf(&b, "%-18s %v\n", name, value) }
 	fmt.Fprintf(&b, "%s\n\n", headline(v))
-	row("topic", command.Clean(v.Topic))
-	row("acknowledged", fmt.Sprintf("%d (acks=%s)", v.Acknowledged, command.Clean(v.Acks)))
+	row("topic", display.Clean(v.Topic))
+	row("acknowledged", fmt.Sprintf("%d (acks=%s)", v.Acknowledged, display.Clean(v.Acks)))
 	row("present", v.Present)
 	row("lost", v.Lost)
 	row("undecided", v.Undecided)
@@ -61,10 +62,10 @@ func verdictText(v witness.Verdict, wide bool) string {
 		b.WriteString("\n")
 	}
 	for _, doubt := range v.Doubts {
-		fmt.Fprintf(&b, "undecided: %s\n", command.Clean(doubt))
+		fmt.Fprintf(&b, "undecided: %s\n", display.Clean(doubt))
 	}
 	for _, note := range v.Notes {
-		fmt.Fprintf(&b, "note: %s\n", command.Clean(note))
+		fmt.Fprintf(&b, "note: %s\n", display.Clean(note))
 	}
 	return b.String()
 }

@@ -14,17 +14,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/verify/ackfile"
-	"holdfast/internal/cli/verify/witness"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/trial/ackfile"
+	"holdfast/internal/trial/witness"
 )
 
 // settle is long enough for a new leader to hear from followers that answer.
 const settle = 5 * time.Second
 
-func (a *app) witnessOptions(c connect.ClientConfig) witness.Options {
+func (a *app) witnessOptions(c ops.ClientConfig) witness.Options {
 	return witness.Options{Client: c.Options(), Clock: a.Streams.Clock, Patience: a.wait, Settle: settle}
 }
 
@@ -82,18 +84,18 @@ func (a *app) where() (flags []any) {
 func createFile(name string) (*os.File, error) {
 	file, err := ackfile.Create(name)
 	if errors.Is(err, fs.ErrExist) {
-		return nil, command.WithFix(fmt.Errorf("%s exists already", name),
+		return nil, failure.WithFix(fmt.Errorf("%s exists already", name),
 			"`%s` checks it again; a new run needs a new file.", shell.Holdfast("verify").With("--check", name))
 	}
-	return file, command.WithFix(err, "--file names another place for the acknowledgements.")
+	return file, failure.WithFix(err, "--file names another place for the acknowledgements.")
 }
 
 func explainRefusal(err error) error {
 	if errors.Is(err, kerr.MessageTooLarge) {
-		return command.WithFix(err, "Raise the topic's max.message.bytes, or lower --record-size. "+
+		return failure.WithFix(err, "Raise the topic's max.message.bytes, or lower --record-size. "+
 			"To keep its batches below that limit, verify needs the right to describe the topic's settings.")
 	}
-	return command.WithFix(err, "verify needs the rights to write and read its topic. "+
+	return failure.WithFix(err, "verify needs the rights to write and read its topic. "+
 		"For a cluster without idempotent producers, add --no-idempotence.")
 }
 
@@ -123,7 +125,7 @@ func (a *app) announce(topic kadm.TopicDetail, file string) {
 	if a.duration > 0 {
 		until = "for " + a.duration.String()
 	}
-	a.Talk("writing %d records a second to %s on %s, %s", a.rate, command.Clean(topic.Topic), a.Target, until)
+	a.Talk("writing %d records a second to %s on %s, %s", a.rate, display.Clean(topic.Topic), a.Target, until)
 	a.Talk("partitions: %d, replicas of each: %d; acknowledgements go to %s", len(topic.Partitions), topic.Partitions.NumReplicas(), file)
 }
 
@@ -185,7 +187,7 @@ func (a *app) recall(ctx context.Context) (*witness.Witness, error) {
 		return nil, err
 	}
 	adm.Close()
-	a.Talk("checking the run of %s in %s on %s", acks.Header.Began.UTC().Format(timeLayout), command.Clean(acks.Header.Topic), a.Target)
+	a.Talk("checking the run of %s in %s on %s", acks.Header.Began.UTC().Format(timeLayout), display.Clean(acks.Header.Topic), a.Target)
 	w, err := witness.Recall(ctx, a.witnessOptions(c), acks)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", a.check, err)

@@ -13,10 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/command"
-	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/verify/ackfile"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/trial/ackfile"
 )
 
 // kept is how long the records of a run stay after its end, for --check.
@@ -24,7 +25,7 @@ const kept = 7 * 24 * time.Hour
 
 // prepare returns the topic to write to.
 func (a *app) prepare(ctx context.Context, adm *kadm.Client, name string) (kadm.TopicDetail, error) {
-	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax+a.wait)
+	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax+a.wait)
 	defer cancel()
 	find := a.create
 	if a.topic.Existing != "" {
@@ -36,7 +37,7 @@ func (a *app) prepare(ctx context.Context, adm *kadm.Client, name string) (kadm.
 	}
 	topic := m.Topics[name]
 	if idle := withoutLeader(m.Brokers, topic); len(idle) > 0 {
-		a.Talk("warning: %s not the leader of any partition of the topic, and so hardly tested", command.AreText(idle))
+		a.Talk("warning: %s not the leader of any partition of the topic, and so hardly tested", display.AreText(idle))
 	}
 	if topic.Partitions.NumReplicas() == 1 && len(m.Brokers) > 1 {
 		a.Talk("warning: each partition has a single replica, so replication is not tested; -r 3 gives a new topic three")
@@ -53,9 +54,9 @@ func (a *app) findExisting(ctx context.Context, adm *kadm.Client, name string) (
 	case topic.Err != nil:
 		return m, fmt.Errorf("topic %s: %w", name, topic.Err)
 	case topic.IsInternal:
-		return m, command.Usagef("topic %s belongs to the brokers; choose another one", name)
+		return m, failure.Usagef("topic %s belongs to the brokers; choose another one", name)
 	case len(topic.Partitions) > ackfile.PartitionsMax:
-		return m, command.Usagef("topic %s has %d partitions, and verify takes at most %d",
+		return m, failure.Usagef("topic %s has %d partitions, and verify takes at most %d",
 			name, len(topic.Partitions), ackfile.PartitionsMax)
 	}
 	return m, nil
@@ -74,15 +75,15 @@ func (a *app) create(ctx context.Context, adm *kadm.Client, name string) (kadm.M
 	answer, err := adm.CreateTopic(ctx, int32(count), a.replicas, a.topicSettings(), name)
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists):
-		return m, command.WithFix(fmt.Errorf("topic %s exists already, and verify writes only to a topic of its own", name),
+		return m, failure.WithFix(fmt.Errorf("topic %s exists already, and verify writes only to a topic of its own", name),
 			"Choose another name. If its consumers may get test records: `%s`.", shell.Holdfast("verify").With("--existing-topic", name))
 	case answer.Err != nil:
-		return m, command.WithFix(fmt.Errorf("create topic %s: %s", name, command.Detailed(err, answer.ErrMessage)),
+		return m, failure.WithFix(fmt.Errorf("create topic %s: %s", name, display.Detailed(err, answer.ErrMessage)),
 			"-p, -r and --set change what is asked for. --existing-topic takes a topic that was created for you.")
 	case err != nil:
 		return m, fmt.Errorf("create topic %s: %w", name, err)
 	}
-	a.Talk("created topic %s", command.Clean(name))
+	a.Talk("created topic %s", display.Clean(name))
 	if m, err = a.awaitLeaders(ctx, adm, name, count); err != nil {
 		return m, err
 	}
@@ -113,13 +114,13 @@ func (a *app) topicSettings() map[string]*string {
 // batchLimit is the topic's max.message.bytes, or 0 if it is not told: a run needs no right to describe settings.
 func (a *app) batchLimit(ctx context.Context, name string) int64 {
 	const key = "max.message.bytes"
-	if limit, err := strconv.ParseInt(command.Deref(a.topicSettings()[key]), 10, 64); err == nil {
+	if limit, err := strconv.ParseInt(display.Deref(a.topicSettings()[key]), 10, 64); err == nil {
 		return limit // the broker that would be asked may not know of the new topic yet
 	}
-	ctx, cancel := context.WithTimeout(ctx, connect.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
-	for _, said := range connect.TopicSettings(ctx, a.Client, []string{name}, key) {
-		if limit, told := command.NumberOf(said, key); told {
+	for _, said := range ops.TopicSettings(ctx, a.Client, []string{name}, key) {
+		if limit, told := display.NumberOf(said, key); told {
 			return limit
 		}
 	}
@@ -138,12 +139,12 @@ func (a *app) awaitLeaders(ctx context.Context, adm *kadm.Client, name string, c
 		if err == nil && len(partitions) >= count && led {
 			return m, nil
 		}
-		t := a.Streams.Clock.NewTimer(connect.HealthEvery)
+		t := a.Streams.Clock.NewTimer(ops.HealthEvery)
 		select {
 		case <-t.C():
 		case <-ctx.Done():
 			t.Stop()
-			return m, fmt.Errorf("wait for the leaders of topic %s: %w", name, command.CmpOr(err, ctx.Err()))
+			return m, fmt.Errorf("wait for the leaders of topic %s: %w", name, display.CmpOr(err, ctx.Err()))
 		}
 	}
 }
@@ -161,7 +162,7 @@ func (a *app) addPartitions(ctx context.Context, name string, count int, more []
 	}
 	for _, t := range answer.Topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
-			return errors.New(command.Detailed(err, command.Deref(t.ErrorMessage)))
+			return errors.New(display.Detailed(err, display.Deref(t.ErrorMessage)))
 		}
 	}
 	return nil
@@ -190,8 +191,8 @@ func assignments(brokers kadm.BrokerDetails, topic kadm.TopicDetail) (more [][]i
 		var replicas []int32
 		racks := map[string]bool{}
 		for rest := slices.Concat(brokers[i:], brokers[:i]); len(replicas) < factor; {
-			next := max(0, slices.IndexFunc(rest, func(b kadm.BrokerDetail) bool { return !racks[command.Deref(b.Rack)] }))
-			racks[command.Deref(rest[next].Rack)] = true
+			next := max(0, slices.IndexFunc(rest, func(b kadm.BrokerDetail) bool { return !racks[display.Deref(b.Rack)] }))
+			racks[display.Deref(rest[next].Rack)] = true
 			replicas = append(replicas, rest[next].NodeID)
 			rest = slices.Delete(rest, next, next+1)
 		}

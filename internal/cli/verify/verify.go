@@ -8,8 +8,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/history"
-	"holdfast/internal/cli/verify/ackfile"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/trial/ackfile"
+	"holdfast/internal/trial/history"
 )
 
 // app runs the command, and has its flags.
@@ -88,7 +89,7 @@ func (a *app) checkFlags(cmd *cobra.Command) error {
 	given := cmd.Flags().Changed
 	for _, name := range slices.Concat(writingFlags, creatingFlags) {
 		if given("check") && given(name) {
-			return command.Usagef("--%s has no effect with --check, which writes nothing", name)
+			return failure.Usagef("--%s has no effect with --check, which writes nothing", name)
 		}
 	}
 	if err := a.topic.Check(given, creatingFlags...); err != nil {
@@ -96,15 +97,15 @@ func (a *app) checkFlags(cmd *cobra.Command) error {
 	}
 	switch {
 	case a.duration < 0:
-		return command.Usagef("--duration %s: expected a time such as 10m, or 0 for no limit", a.duration)
+		return failure.Usagef("--duration %s: expected a time such as 10m, or 0 for no limit", a.duration)
 	case a.wait <= 0:
-		return command.Usagef("--wait %s: expected a time such as 30s", a.wait)
+		return failure.Usagef("--wait %s: expected a time such as 30s", a.wait)
 	case a.rate < 1 || a.rate > rateMax:
-		return command.Usagef("--rate %d: expected 1 to %d", a.rate, rateMax)
+		return failure.Usagef("--rate %d: expected 1 to %d", a.rate, rateMax)
 	case a.size < history.ValueSizeMin || a.size > sizeMax:
-		return command.Usagef("--record-size %d: expected %d to %d", a.size, history.ValueSizeMin, sizeMax)
+		return failure.Usagef("--record-size %d: expected %d to %d", a.size, history.ValueSizeMin, sizeMax)
 	case a.partitions < 0 || a.partitions > ackfile.PartitionsMax:
-		return command.Usagef("--partitions %d: expected at most %d", a.partitions, ackfile.PartitionsMax)
+		return failure.Usagef("--partitions %d: expected at most %d", a.partitions, ackfile.PartitionsMax)
 	}
 	return nil
 }
@@ -117,7 +118,7 @@ func isAcksOne(acks string) (bool, error) {
 	case "1":
 		return true, nil
 	case "0":
-		return false, command.Usagef("acks=0: nothing is acknowledged, so there is nothing to verify; use --acks all or --acks 1")
+		return false, failure.Usagef("acks=0: nothing is acknowledged, so there is nothing to verify; use --acks all or --acks 1")
 	}
-	return false, command.Usagef("--acks %s: expected all, -1 or 1", acks)
+	return false, failure.Usagef("--acks %s: expected all, -1 or 1", acks)
 }

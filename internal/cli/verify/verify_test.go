@@ -20,8 +20,8 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cli/verify/witness"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/trial/witness"
 )
 
 // stage is a fake cluster of three brokers with the topic orders, and the name of a file.

@@ -26,6 +26,7 @@
 //
 //	vfs.go         the interfaces, flags and errors
 //	align.go       memory for Direct files
+//	flushing.go   synchronous writes on macOS
 //	walk.go        small functions over any FS: ReadFile, WriteFile, SyncAll
 //	small.go       ReadSmall: ReadFile with fewer system calls
 //	small_linux.go, small_other.go  the same, for each system

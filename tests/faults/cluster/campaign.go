@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/history"
+	"holdfast/internal/trial/history"
 	"holdfast/tests/harness/rig"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/history"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/history"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )

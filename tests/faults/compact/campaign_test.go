@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cli/history"
+	"holdfast/internal/trial/history"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/faults/compact"
 	"holdfast/tests/harness/rig"

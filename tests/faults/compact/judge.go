@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/trial/history"
 )
 
 // The ways in which compaction breaks its promise, besides those that package history names.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/trial/history"
 )
 
 // written is a log with a record each second: key 1 has two values, key 2 a value and a tombstone,

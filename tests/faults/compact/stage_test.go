@@ -18,8 +18,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/history"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/faults/compact"
 	"holdfast/tests/harness/rig"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cli/history"
+	"holdfast/internal/trial/history"
 	"holdfast/tests/harness/rig"
 )
 

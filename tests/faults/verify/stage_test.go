@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cli/verify/ackfile"
-	"holdfast/internal/cli/verify/witness"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/ackfile"
+	"holdfast/internal/trial/witness"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )

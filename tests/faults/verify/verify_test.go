@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"holdfast/internal/cli/verify/witness"
+	"holdfast/internal/trial/witness"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"holdfast/internal/cli/console"
-	"holdfast/internal/cli/console/consoletest"
-	"holdfast/internal/cli/serve"
+	"holdfast/internal/console"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/pages"
 	"holdfast/tests/harness/browser"
 )
 
@@ -25,7 +25,7 @@ func consoleLogIn(p *browser.Page, user string) {
 
 func TestConsole_BrokersDieWhileThePageIsOpen(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{Brokers: 3}, serve.ConsolePages()...)
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3}, pages.All()...)
 	if _, err := c.Admin.CreateTopic(t.Context(), 3, 3, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestConsole_BrokersDieWhileThePageIsOpen(t *testing.T) {
 
 func TestConsole_AUserWithoutRights(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{Secure: true}, serve.ConsolePages()...)
+	c := consoletest.Start(t, consoletest.Options{Secure: true}, pages.All()...)
 	c.AddUser("alice")
 	if _, err := c.Admin.CreateTopic(t.Context(), 1, 1, nil, "salaries"); err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestConsole_AnotherOrigin(t *testing.T) {
 		changes.Add(1)
 		return r.Redirect("/", "changed")
 	}}}
-	c := consoletest.Start(t, consoletest.Options{Secure: true}, append(serve.ConsolePages(), change)...)
+	c := consoletest.Start(t, consoletest.Options{Secure: true}, append(pages.All(), change)...)
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = fmt.Fprintf(w, `<!doctype html><link rel="icon" href="/"><a href="%[1]s/topics">link</a>`+ // the test sees what came
 			`<form method="post" action="%[1]s/probe"><button>send</button></form>`, c.URL(0))
@@ -106,7 +106,7 @@ func TestConsole_AnotherOrigin(t *testing.T) {
 
 func TestConsole_KeyboardAndPhone(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{}, serve.ConsolePages()...)
+	c := consoletest.Start(t, consoletest.Options{}, pages.All()...)
 	if _, err := c.Admin.CreateTopics(t.Context(), 1, 1, nil, "orders", strings.Repeat("long", 60)); err != nil {
 		t.Fatal(err)
 	}

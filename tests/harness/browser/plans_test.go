@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/console/consoletest"
-	"holdfast/internal/cli/serve"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/pages"
 	"holdfast/tests/harness/browser"
 )
 
@@ -17,7 +17,7 @@ import (
 func TestPlans_FromATopicToItsDeletion(t *testing.T) {
 	t.Parallel()
 	const group = "<img src=x onerror=alert(1)>\n/.."
-	c := consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}}, serve.ConsolePages()...)
+	c := consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}}, pages.All()...)
 	write := func() {
 		if err := c.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("v")}).FirstErr(); err != nil {
 			t.Fatal(err)

@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/console"
-	"holdfast/internal/cli/console/consoletest"
-	"holdfast/internal/cli/console/recordpages"
-	"holdfast/internal/cli/console/txnpages"
-	"holdfast/internal/cli/console/userpages"
+	"holdfast/internal/console"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/recordpages"
+	"holdfast/internal/console/txnpages"
+	"holdfast/internal/console/userpages"
 	"holdfast/tests/harness/browser"
 )
 

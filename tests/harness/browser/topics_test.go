@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/console/consoletest"
-	"holdfast/internal/cli/console/topicpages"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/topicpages"
 	"holdfast/tests/harness/browser"
 )
 

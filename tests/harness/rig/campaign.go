@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/history"
+	"holdfast/internal/trial/history"
 )
 
 // Accident is what happens to a broker under load. It returns when the process

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/history"
 )
 
 // Ledger is a history.Checker that many goroutines may feed: every

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/history"
 )
 
 // WriterSpec is one producer of a load.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cli/history"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/history"
 	"holdfast/tests/harness/rig"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/cli/history"
+	"holdfast/internal/trial/history"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )

@@ -1,7 +1,0 @@
-// Package txnpages is the console's pages of transactions. They show what holdfast txn list and describe show, and
-// name the command that ends one.
-//
-// # File map
-//
-//	pages.go  the list, and one transaction
-package txnpages

@@ -1,0 +1,2 @@
+// Package diagnose is holdfast doctor. Package doctor collects its facts.
+package diagnose

@@ -1,0 +1,151 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/cluster/verdict"
+)
+
+// The bounds of a report that is not asked to be whole.
+const (
+	topicsShown   = 30
+	findingsShown = 15
+	fixesShown    = 3 // topics whose commands one finding prints
+)
+
+// text is the report for people. whole leaves nothing out.
+func text(r *risk.Report, whole bool) string {
+	var out strings.Builder
+	fmt.Fprintf(&out, "%s\n%s.\n%s.\n", headline(r), r.LossText(), r.StopText())
+	topics := slices.SortedStableFunc(slices.Values(r.Topics), func(a, b risk.TopicReport) int { return cmp.Compare(b.Level, a.Level) })
+	switch {
+	case whole:
+		for _, t := range topics {
+			writeFailures(&out, t)
+		}
+	case len(topics) > 0:
+		writeTable(&out, topics)
+	}
+	findings := r.Summary()
+	for i, f := range findings {
+		if i == findingsShown && !whole {
+			fmt.Fprintf(&out, "\nand %d more findings; -O wide shows all\n", len(findings)-i)
+			break
+		}
+		writeFinding(&out, f, whole)
+	}
+	writeUnknown(&out, r, whole)
+	fmt.Fprintf(&out, "\nAssumed: %s.\n", strings.Join(r.Assumed, "; "))
+	return out.String()
+}
+
+// headline is such as "can lose: 12 topic(s); 1 can lose, 2 can stop, 9 safe".
+func headline(r *risk.Report) string {
+	line, separator := fmt.Sprintf("%s: %d topic(s)", r.Level, len(r.Topics)), "; "
+	for _, level := range slices.Backward(risk.Levels()) {
+		if count := r.Count(level); count > 0 {
+			line, separator = fmt.Sprintf("%s%s%d %s", line, separator, count, level), ", "
+		}
+	}
+	return line
+}
+
+// writeTable has the worst topics, each with its mildest failures.
+func writeTable(out *strings.Builder, topics []risk.TopicReport) {
+	var rows [][]any
+	for _, t := range topics[:min(len(topics), topicsShown)] {
+		rows = append(rows, []any{t.Name, t.Level.String(), cmp.Or(t.OneEvent(), mildest(t.Loses)), mildest(t.Stops)})
+	}
+	out.WriteString("\n" + command.GridText([]any{"TOPIC", "VERDICT", "A RECORD IS LOST IF", "WRITES STOP IF"}, rows))
+	if more := len(topics) - len(rows); more > 0 {
+		fmt.Fprintf(out, "and %d more topics, none of them worse; -O wide shows all\n", more)
+	}
+}
+
+func mildest(list []risk.Failure) string {
+	switch {
+	case len(list) == 0:
+		return "?"
+	case len(list) > 1 && !list[1].Later && list[1].Count == list[0].Count:
+		return list[0].String() + ", or ..."
+	}
+	return list[0].String()
+}
+
+// writeFailures has all those of a topic.
+func writeFailures(out *strings.Builder, t risk.TopicReport) {
+	fmt.Fprintf(out, "\n%s: %s\n", t.Name, t.Level)
+	if event := t.OneEvent(); event != "" {
+		fmt.Fprintf(out, "  a record is lost if %s\n", event)
+	}
+	for _, f := range t.Loses {
+		fmt.Fprintf(out, "  a record is lost if %s (%s)\n", f, risk.PartitionsText(f.Partitions))
+	}
+	for _, f := range t.Stops {
+		text := "writes are stopped now"
+		if f.Count > 0 {
+			text = "writes stop if " + f.String()
+		}
+		fmt.Fprintf(out, "  %s (%s)\n", text, risk.PartitionsText(f.Partitions))
+	}
+}
+
+func writeFinding(out *strings.Builder, f risk.Shared, whole bool) {
+	about := "topics " + verdict.Some(f.Topics)
+	switch {
+	case f.OfCluster:
+		about, f.Fixes = "the cluster", [][]string{f.Commands}
+	case len(f.Topics) == 1 && len(f.Partitions) > 0:
+		about = fmt.Sprintf("topic %s, %s", f.Topics[0], risk.PartitionsText(f.Partitions))
+	case len(f.Topics) == 1:
+		about = "topic " + f.Topics[0]
+	}
+	fmt.Fprintf(out, "\n%s: %s\n  what: %s\n  why:  %s\n", strings.ToUpper(f.Level.String()), about, f.What, f.Why)
+	label := "  fix:  "
+	say := func(line string) {
+		out.WriteString(label + line + "\n")
+		label = "        "
+	}
+	if f.Advice != "" {
+		say(f.Advice)
+	}
+	fixes := slices.CompactFunc(slices.Clone(f.Fixes), slices.Equal)
+	for i, commands := range fixes {
+		if i == fixesShown && !whole {
+			say(fmt.Sprintf("and likewise for %d more topics; -O wide shows all", len(fixes)-i))
+			break
+		}
+		for _, line := range commands {
+			say(line)
+		}
+	}
+}
+
+func writeUnknown(out *strings.Builder, r *risk.Report, whole bool) {
+	topics := map[string][]string{}
+	for i := range r.Topics {
+		for _, why := range r.Topics[i].Unknown {
+			topics[why] = append(topics[why], r.Topics[i].Name)
+		}
+	}
+	lines := slices.Clone(r.Unknown)
+	for _, why := range slices.Sorted(maps.Keys(topics)) {
+		lines = append(lines, fmt.Sprintf("%s: %s", verdict.Some(topics[why]), why))
+	}
+	if len(lines) > 0 {
+		out.WriteString("\nUNKNOWN, and so not counted as safe:\n")
+	}
+	for i, line := range lines {
+		if i == findingsShown && !whole {
+			fmt.Fprintf(out, "  and %d more; -O wide shows all\n", len(lines)-i)
+			break
+		}
+		fmt.Fprintf(out, "  - %s\n", line)
+	}
+}

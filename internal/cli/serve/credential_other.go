@@ -1,6 +1,0 @@
-//go:build !linux
-
-package serve
-
-// onlyOurs reads no access control lists here: the mode of a file decides.
-func onlyOurs(string) bool { return false }

@@ -1,0 +1,140 @@
+package grouppages
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/lag"
+)
+
+// How much the page of a group shows and reads.
+const (
+	causesShown    = 8
+	membersShown   = 100
+	probesPerGroup = 256
+)
+
+// explained is what the brokers say of one group. It is shared between requests.
+type explained struct {
+	lag.Group
+	gaps []lag.Gap
+}
+
+type groupView struct {
+	*lag.Group
+	Causes      []cause
+	MoreCauses  int
+	Gaps        []console.Problem
+	Unnamed     []lag.Place // have pending offsets of a transaction that nobody names
+	Positions   []lag.Position
+	LargestLag  int64
+	Pager       console.Pager
+	ByLag       bool
+	PlaceURL    string
+	LagURL      string
+	Members     []member
+	MoreMembers int
+}
+
+type cause struct {
+	lag.Cause
+	Next    *lag.Position // the one of its partitions with the oldest record
+	Members int           // of the group
+	IsAlone bool          // no other member is slow
+	IsPart  bool          // the lag of some partition of the group is unknown
+}
+
+type member struct {
+	lag.Member
+	Places []lag.Place
+	Share  lag.Group // as if its partitions were a group of their own
+}
+
+func showGroup(r *console.Request) error {
+	q := r.URL.Query()
+	name := q.Get("name")
+	e, err := console.Cached(r, "group/"+name, every, func(ctx context.Context) (*explained, error) {
+		return explain(ctx, source(r), name)
+	})
+	if err != nil {
+		return err
+	}
+	v := groupView{Group: &e.Group, ByLag: q.Get("sort") == "lag", PlaceURL: r.With("sort", ""), LagURL: r.With("sort", "lag")}
+	v.Causes, v.MoreCauses = causesOf(&e.Group)
+	v.Members, v.MoreMembers = membersOf(&e.Group)
+	for _, gap := range e.gaps {
+		if v.Unnamed = append(v.Unnamed, gap.Places...); gap.Err != nil {
+			v.Gaps = append(v.Gaps, console.Explain(gap.Err))
+		}
+	}
+	positions := slices.Clone(e.Offsets)
+	if v.ByLag {
+		slices.SortStableFunc(positions, func(x, y lag.Position) int { return cmp.Compare(y.Lag, x.Lag) })
+	}
+	for _, p := range positions {
+		v.LargestLag = max(v.LargestLag, p.Lag)
+	}
+	v.Positions, v.Pager = console.Paginate(r, positions)
+	query := "?name=" + url.QueryEscape(name)
+	return r.Render(console.Page{Title: display.Clean(name), Template: "group", Data: v, Section: listURL, Live: every,
+		Actions: []console.Link{{Title: "Move offsets", URL: "/change/move-group" + query},
+			{Title: "Delete", URL: "/change/delete-group" + query, Class: "danger"}}})
+}
+
+func explain(ctx context.Context, s lag.Source, name string) (*explained, error) {
+	list := s.Lags(ctx, []string{name})
+	switch g := list[0]; {
+	case g.IsNotFound():
+		return nil, console.NotFound("There is no group %s.", display.Clean(name))
+	case g.Err != nil:
+		return nil, g.Err
+	}
+	gaps := s.Explain(ctx, list, lag.Effort{Partitions: probesPerGroup, Bytes: ageBytes})
+	return &explained{list[0], gaps}, nil
+}
+
+// causesOf keeps the first cause of every reason, so that twenty slow members do not hide expired records.
+func causesOf(g *lag.Group) (list []cause, more int) {
+	all, counts := g.Causes(), map[lag.Reason]int{}
+	for _, c := range all {
+		counts[c.Reason]++
+	}
+	positions := make(map[lag.Place]*lag.Position, len(g.Offsets))
+	for i := range g.Offsets {
+		positions[g.Offsets[i].Place] = &g.Offsets[i]
+	}
+	for i, c := range all {
+		if len(list) >= causesShown && c.Reason == all[i-1].Reason {
+			continue
+		}
+		shown := cause{Cause: c, Members: len(g.Members), IsAlone: counts[c.Reason] == 1, IsPart: !g.IsLagWhole()}
+		for _, place := range c.Places {
+			if p := positions[place]; p != nil && (shown.Next == nil || p.BehindMs > shown.Next.BehindMs) {
+				shown.Next = p
+			}
+		}
+		list = append(list, shown)
+	}
+	return list, len(all) - len(list)
+}
+
+// membersOf adds up the partitions of each member. The one that is farthest behind comes first.
+func membersOf(g *lag.Group) (list []member, more int) {
+	owned := map[string][]lag.Position{}
+	for _, p := range g.Offsets {
+		owned[p.Member] = append(owned[p.Member], p)
+	}
+	for _, m := range g.Members {
+		row := member{Member: m, Share: lag.Sum(owned[m.Member])}
+		for _, p := range row.Share.Offsets {
+			row.Places = append(row.Places, p.Place)
+		}
+		list = append(list, row)
+	}
+	slices.SortStableFunc(list, func(x, y member) int { return byLag(&x.Share, &y.Share) })
+	return list[:min(membersShown, len(list))], max(0, len(list)-membersShown)
+}

@@ -1,0 +1,149 @@
+package grouppages
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/lag"
+)
+
+// filter is a choice of groups. Its key is the value of the parameter show.
+type filter struct {
+	key, title string
+	takes      func(*summary) bool
+}
+
+var filters = []filter{
+	{"", "All", func(*summary) bool { return true }},
+	{"lagging", "Lagging", func(g *summary) bool { return g.LeastLag > 0 }},
+	{"empty", "No members", func(g *summary) bool { return g.Err == nil && g.members == 0 }},
+	{"expired", "Expired unread", func(g *summary) bool { return g.Unread > 0 }},
+	{"unknown", "Lag unknown", func(g *summary) bool { return g.Lag == lag.Unknown }},
+}
+
+type segment struct {
+	Title, URL string
+	Count      int
+	IsCurrent  bool
+}
+
+type listView struct {
+	Total               int // without any filter
+	Silent              []int32
+	Made                time.Time
+	Pace                time.Duration
+	Uncoordinated       int
+	Unlisted, Uncounted int
+	Topic, AllTopics    string // the only topic, and the address without it
+	Segments            []segment
+	ByName              bool
+	NameURL, LagURL     string
+	Rows                []row
+	Pager               console.Pager
+}
+
+// row is a group without its partitions and members: the cache keeps the rows of many pages.
+type row struct {
+	lag.Group
+	Size       int // members
+	Reasons    []lag.Reason
+	FirstTopic string
+	MoreTopics int
+}
+
+func (x *pictures) list(r *console.Request) error {
+	all, pace, err := x.of(r)
+	if err != nil {
+		return err
+	}
+	q := r.URL.Query()
+	v := listView{Total: len(all.groups), Silent: all.silent, Uncoordinated: all.uncoordinated,
+		Unlisted: all.unlisted, Uncounted: all.uncounted,
+		Made: all.made, Pace: pace, Topic: q.Get("topic"), AllTopics: r.With("topic", ""),
+		ByName: q.Get("sort") == "name", NameURL: r.With("sort", "name"), LagURL: r.With("sort", "")}
+	var matching []*summary
+	for i := range all.groups {
+		if g := &all.groups[i]; r.Matches(g.Group.Group) && (v.Topic == "" || slices.Contains(g.topics, v.Topic)) {
+			matching = append(matching, g)
+		}
+	}
+	chosen := matching
+	for _, f := range filters {
+		taken := slices.DeleteFunc(slices.Clone(matching), func(g *summary) bool { return !f.takes(g) })
+		s := segment{Title: f.title, URL: r.With("show", f.key), Count: len(taken), IsCurrent: f.key == q.Get("show")}
+		if s.IsCurrent {
+			chosen = taken
+		}
+		if s.IsCurrent || s.Count > 0 || f.key == "" {
+			v.Segments = append(v.Segments, s)
+		}
+	}
+	if !v.ByName {
+		slices.SortStableFunc(chosen, func(x, y *summary) int { return byLag(&x.Group, &y.Group) })
+	}
+	chosen, v.Pager = console.Paginate(r, chosen)
+	if v.Rows, err = rowsOf(r, all, chosen); err != nil {
+		return err
+	}
+	return r.Render(console.Page{Title: "Groups", Lead: "How far consumers are behind, and why.", Template: "list", Data: v, Live: every})
+}
+
+// byLag has the largest lags first, and an unknown one before none.
+func byLag(x, y *lag.Group) int {
+	return cmp.Or(cmp.Compare(y.LeastLag, x.LeastLag), cmp.Compare(x.Lag, y.Lag))
+}
+
+// probesPerPage is in how many partitions one page of the list looks for the oldest unread record.
+const probesPerPage = 400
+
+// rowsOf adds the ages. They take a read each, so only the groups of one page get them.
+func rowsOf(r *console.Request, of picture, groups []*summary) ([]row, error) {
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	names := fmt.Append(nil, of.made.UnixNano()) // rows belong to one picture
+	for _, g := range groups {
+		names = strconv.AppendQuote(names, g.Group.Group)
+	}
+	return console.Cached(r, fmt.Sprintf("groups/%x", sha256.Sum256(names)), time.Minute, func(ctx context.Context) ([]row, error) {
+		listed := make([]lag.Group, len(groups))
+		for i, g := range groups {
+			listed[i] = g.Group
+			listed[i].Offsets = slices.Clone(g.Offsets)
+		}
+		pieces := slices.Values([][]lag.Group{listed})
+		if !of.isWhole {
+			pieces = source(r).Pieces(ctx, lag.Names(listed))
+		}
+		aging, cancel := context.WithTimeout(ctx, 2*patience) // a frozen leader takes its time from all pieces together
+		defer cancel()
+		rows := make([]row, 0, len(groups))
+		for piece := range pieces {
+			effort := lag.Effort{Partitions: probesPerPage / len(groups), Bytes: ageBytes / len(groups) * len(piece)}
+			source(r).FindAges(aging, piece, effort)
+			for _, g := range piece {
+				rows = append(rows, rowOf(new(g.As(&listed[len(rows)]))))
+			}
+		}
+		return rows, nil
+	})
+}
+
+func rowOf(g *lag.Group) row {
+	r := row{Group: *g, Size: len(g.Members)}
+	r.Offsets, r.Members = nil, nil
+	for _, c := range g.Causes() {
+		r.Reasons = append(r.Reasons, c.Reason)
+	}
+	r.Reasons = slices.Compact(r.Reasons)
+	if topics := g.Topics(); len(topics) > 0 {
+		r.FirstTopic, r.MoreTopics = topics[0], len(topics)-1
+	}
+	return r
+}

@@ -1,0 +1,249 @@
+package grouppages_test
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/console"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/grouppages"
+)
+
+// desk is a cluster, and a browser at its console.
+type desk struct {
+	*consoletest.Cluster
+	t *testing.T
+	b *consoletest.Browser
+}
+
+// forget is a page that changes nothing. As every POST does, it empties the cache, which spares the tests its seconds.
+var forget = console.Family{Routes: map[string]func(*console.Request) error{
+	"POST /forget": func(r *console.Request) error { return r.Redirect("/assets/icon.svg", "") }}}
+
+func start(t *testing.T, o consoletest.Options) desk {
+	o.Set = append(o.Set, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
+	c := consoletest.Start(t, o, grouppages.Pages(), forget)
+	return desk{c, t, c.Browser()}
+}
+
+func (d desk) must(err error) {
+	d.t.Helper()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+func (d desk) client(opts ...kgo.Opt) *kgo.Client {
+	d.t.Helper()
+	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(d.Addresses...), kgo.DisableClientMetrics())...)
+	d.must(err)
+	d.t.Cleanup(cl.Close)
+	return cl
+}
+
+// topic has one partition with ten records in one batch. The one at offset n is 10-n days old, and a minute.
+func (d desk) topic(name string) {
+	d.t.Helper()
+	_, err := d.Admin.CreateTopic(d.t.Context(), 1, 1, map[string]*string{"retention.ms": new("-1")}, name)
+	d.must(err)
+	var records []*kgo.Record
+	for n := range 10 {
+		age := time.Duration(10-n)*24*time.Hour + time.Minute
+		records = append(records, &kgo.Record{Topic: name, Value: []byte("v"), Timestamp: time.Now().Add(-age)})
+	}
+	d.must(d.Client.ProduceSync(d.t.Context(), records...).FirstErr())
+}
+
+func (d desk) commit(group, topic string, at int64) {
+	d.t.Helper()
+	offsets := kadm.Offsets{}
+	offsets.AddOffset(topic, 0, at, -1)
+	d.Await("the offset is committed", func() bool { return d.Admin.CommitAllOffsets(d.t.Context(), group, offsets) == nil })
+}
+
+// shows waits until a page has all the texts.
+func (d desk) shows(path string, texts ...string) (last consoletest.Answer) {
+	d.t.Helper()
+	missing := ""
+	defer func() {
+		if missing != "" {
+			d.t.Logf("%q is missing: %s", missing, last.Text())
+		}
+	}()
+	d.Await(path+" shows everything", func() bool {
+		d.b.Post("/forget", nil)
+		last, missing = d.b.Get(path), ""
+		for _, text := range texts {
+			if !strings.Contains(last.Text(), text) {
+				missing = text
+			}
+		}
+		return missing == ""
+	})
+	return last
+}
+
+func TestPages_SayWhyAGroupLags(t *testing.T) {
+	t.Parallel()
+	all := start(t, consoletest.Options{})
+	all.shows("/groups", "No groups yet")
+	for name, test := range map[string]func(desk){"no members": noMembers, "slow": slowMembers, "transaction": openTransaction,
+		"expired": expired, "no commit": noCommit, "pages": pages} {
+		t.Run(name, func(t *testing.T) { test(desk{all.Cluster, t, all.b}) })
+	}
+}
+
+func noMembers(d desk) {
+	const group = `<script>x</script>/../"a&b=c`
+	path := "/group?name=" + url.QueryEscape(group)
+	if got := d.shows(path, "There is no group"); got.Status != http.StatusNotFound {
+		d.t.Errorf("status %d", got.Status)
+	}
+	d.topic("idle")
+	d.commit(group, "idle", 7)
+	list := d.shows("/groups?topic=idle", group+" Empty 0 idle 3 3 d no members")
+	page := d.shows(path, "The group has no members: nobody reads 3 records", "Behind 3 d", "idle/0")
+	if strings.Contains(list.Body+page.Body, "<script>x") || !strings.Contains(page.Body, "/topics/idle/records?partition=0&amp;offset=7") {
+		d.t.Errorf("%s\n%s", list.Body, page.Body)
+	}
+	d.commit(group, "idle", 10)
+	d.shows(path, "has consumed everything")
+	d.commit(group, "idle", 11)
+	d.shows(path, "beyond the end of 1 partition")
+}
+
+func slowMembers(d desk) {
+	for protocol, opts := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
+		d.topic(protocol)
+		d.commit(protocol, protocol, 2)
+		d.client(append(opts, kgo.ClientID("snail"), kgo.ConsumerGroup(protocol), kgo.ConsumeTopics(protocol), kgo.DisableAutoCommit())...)
+		d.shows("/group?name="+protocol, "Slow member: snail at 127.0.0.1 is 8 records and 8 d behind", "Protocol "+protocol)
+		d.shows("/groups?q="+protocol, "Stable 1 "+protocol+" 8 8 d slow member")
+	}
+}
+
+func openTransaction(d desk) {
+	d.topic("held")
+	d.commit("waits", "held", 10)
+	d.client(kgo.ConsumerGroup("waits"), kgo.ConsumeTopics("held"), kgo.DisableAutoCommit(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	writer := d.client(kgo.TransactionalID("checkout"), kgo.TransactionTimeout(10*time.Minute), kgo.DefaultProduceTopic("held"))
+	d.must(writer.BeginTransaction())
+	d.must(writer.ProduceSync(d.t.Context(), kgo.StringRecord("a"), kgo.StringRecord("b")).FirstErr())
+	d.shows("/group?name=waits", "An open transaction holds back 2 records", "Transaction checkout has been open", "Members 1 Stable")
+	d.shows("/groups?q=waits", "open transaction")
+	d.must(writer.EndTransaction(d.t.Context(), kgo.TryCommit))
+	d.commit("marker", "held", 12)
+	d.shows("/group?name=marker", "held /0 12 13 0", "has consumed everything")
+	d.shows("/groups?q=marker", "held 0 – up to date")
+}
+
+func expired(d desk) {
+	d.topic("short")
+	d.commit("late", "short", 1)
+	trim := kadm.Offsets{}
+	trim.AddOffset("short", 0, 5, -1)
+	done, err := d.Admin.DeleteRecords(d.t.Context(), trim)
+	d.must(cmp.Or(err, done.Error()))
+	d.shows("/group?name=late", "Expired unread: 4 offsets deleted", "nobody reads 5 records", "Behind 5 d")
+	d.shows("/groups?show=expired", "late Empty 0 short 9 5 d no members expired unread")
+}
+
+func noCommit(d desk) {
+	d.topic("fresh")
+	member := d.client(kgo.ConsumerGroup("new"), kgo.ConsumeTopics("fresh"), kgo.DisableAutoCommit())
+	d.shows("/group?name=new", "Lag unknown", "has committed nothing in 1 partition with records")
+	d.shows("/groups?show=unknown", "new Stable 1 fresh unknown unknown nothing committed")
+	member.LeaveGroup()
+	d.shows("/groups?q=new", "new Empty 0 0 – no offsets")
+
+	// 3 records are left of one topic, and of the other none or all 10.
+	d.topic("begun")
+	d.commit("half", "begun", 7)
+	d.client(kgo.ConsumerGroup("half"), kgo.ConsumeTopics("begun", "fresh"), kgo.DisableAutoCommit())
+	d.shows("/group?name=half", "Lag at least 3 records")
+	d.shows("/groups?q=half", "begun and 1 more at least 3 3 d")
+}
+
+func pages(d desk) {
+	d.topic("many")
+	for i := range console.PageSize + 1 {
+		d.commit(fmt.Sprintf("g%02d", i), "many", int64(min(console.PageSize-i, 10)))
+	}
+	d.shows("/groups?topic=many", "Why g50 Empty 0 many 10 10 d no members g49 Empty 0 many 9 9 d", "1–50 of 51", "All 51 Lagging 10")
+	d.shows("/groups?topic=many&page=2", "Why g40 Empty 0 many 0 – up to date 51–51")
+	d.shows("/groups?topic=many&sort=name", "Why g00")
+	d.shows("/groups?q=none+such", "No group matches")
+}
+
+func TestPages_ShowWhatTheUserMaySee(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{Secure: true})
+	d.topic("t")
+	d.commit("hers", "t", 4)
+	d.commit("secret", "t", 5)
+	d.AddUser("alice")
+	d.b = d.Login("alice")
+	d.shows("/groups", "No groups yet")
+	allow := func(rules *kadm.ACLBuilder) {
+		made, err := d.Admin.CreateACLs(t.Context(),
+			rules.Allow("User:alice").AllowHosts("*").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpDescribe))
+		d.must(cmp.Or(err, made[0].Err))
+	}
+	allow(kadm.NewACLs().Topics("t").Groups("hers"))
+	if got := d.shows("/groups", "hers Empty 0 t 6 unknown no members"); strings.Contains(got.Body, "secret") { // an age needs Read
+		t.Errorf("%s", got.Text())
+	}
+	if got := d.b.Get("/group?name=secret"); got.Status != http.StatusForbidden {
+		t.Errorf("status %d: %s", got.Status, got.Text())
+	}
+	allow(kadm.NewACLs().Clusters()) // all groups are listed now, and one of them is refused
+	d.shows("/groups", "hers Empty 0 t 6", "secret Empty unknown unknown unknown not described")
+}
+
+func TestPages_ADeadLeaderLeavesOnlyItsLagsUnknown(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{Brokers: 3})
+	on := map[int32]string{} // a topic that each broker leads
+	for i := 0; on[1] == "" || on[3] == ""; i++ {
+		name := fmt.Sprint("t", i)
+		d.topic(name)
+		d.Await("a broker knows the leader", func() bool { // the client may remember the error of one that lagged
+			topics, err := d.Admin.ListTopics(t.Context(), name)
+			p, known := topics[name].Partitions[0]
+			if known = known && err == nil && p.Err == nil; known {
+				on[p.Leader] = name
+			}
+			return known
+		})
+	}
+	d.commit("whole", on[1], 4)
+	d.commit("partly", on[1], 7)
+	d.commit("partly", on[3], 1)
+	d.commit("none", on[3], 1)
+	d.Stop(2)
+	d.shows("/groups", "whole Empty 0 "+on[1]+" 6 6 d", "at least 3 at least 3 d", "none Empty 0 "+on[3]+" unknown unknown no answer")
+	d.shows("/group?name=none", "Lag unknown", "Expired unread unknown", "The lag of 1 partition is unknown")
+	d.shows("/group?name=partly", "Lag at least 3", "nobody reads at least 3 records")
+}
+
+// The picture keeps only the sums of so many offsets, and the rows are asked for again.
+func TestList_OfManyOffsets(t *testing.T) {
+	d := start(t, consoletest.Options{})
+	d.topic("orders")
+	_, err := d.Admin.CreateTopic(t.Context(), 40, 1, nil, "wide")
+	d.must(err)
+	for n := range 60 {
+		d.commit(fmt.Sprint("g", n), "wide", 0)
+	}
+	d.commit("last", "orders", 3)
+	d.shows("/groups", "last Empty 0 orders 7 7", "no members", "of 61")
+	d.shows("/groups?topic=orders", "last Empty 0 orders 7 7", "All 1 ")
+}

@@ -1,0 +1,59 @@
+package movepages
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/console"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+const (
+	movesEvery = 2 * time.Second
+	// stuckShown is how many partitions that cannot move are listed. Most have the same reason.
+	stuckShown = 20
+)
+
+type movesPage struct {
+	report[planner.Status]
+	Moves []move
+	Pager console.Pager
+	Stuck []planner.StuckStatus
+	// MoreMoves and MoreStuck are how many are in no list.
+	MoreMoves, MoreStuck int
+	// IsMoving: brokers will hold something else than now.
+	IsMoving bool
+}
+
+type move struct {
+	planner.MoveStatus
+	IsRunning bool
+}
+
+// Leaves and Joins say what becomes of a broker of the move.
+func (m move) Leaves(id kafka.BrokerID) bool { return !slices.Contains(m.To, id) }
+func (m move) Joins(id kafka.BrokerID) bool  { return !slices.Contains(m.From, id) }
+
+func showMoves(r *console.Request) error {
+	got, err := reportOf[planner.Status](r, admin.MovesRoute, movesEvery)
+	if err != nil {
+		return err
+	}
+	page := movesPage{report: got}
+	if s := got.Value; s != nil {
+		var all []move
+		for i, m := range slices.Concat(s.Running, s.Planned) {
+			if r.Matches(m.Topic) {
+				all = append(all, move{m, i < len(s.Running)})
+			}
+		}
+		page.Moves, page.Pager = console.Paginate(r, all)
+		page.MoreMoves = s.RunningCount + s.PlannedCount - len(s.Running) - len(s.Planned)
+		page.Stuck = s.Stuck[:min(len(s.Stuck), stuckShown)]
+		page.MoreStuck, page.IsMoving = s.StuckCount-len(page.Stuck), s.RunningCount+s.PlannedCount > 0
+	}
+	return r.Render(console.Page{Title: "Moves", Template: "moves", Data: page, Live: movesEvery,
+		Lead: "Replicas that are copied to other brokers. An old copy goes once the new one is in sync."})
+}

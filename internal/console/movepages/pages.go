@@ -1,0 +1,59 @@
+package movepages
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"html/template"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops"
+	"holdfast/internal/protocol/kafka"
+)
+
+//go:embed *.html
+var templates embed.FS
+
+// Pages are those of moves and of deleted topics.
+func Pages() console.Family {
+	return console.Family{
+		Templates: templates,
+		Style:     "tbody tr.way-back { border-top: 0; }\n.way-back td { padding-top: 0; }\n",
+		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(ops.TimeText(s), "about ") },
+			"millis": func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
+			"moment": func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
+		Nav:    []console.Link{{Title: "Moves", URL: "/moves"}},
+		Routes: map[string]func(*console.Request) error{"GET /moves": showMoves, "GET /deleted": showDeleted},
+	}
+}
+
+// report is the controller's answer, or why there is none. A live page goes on without one, as during an election.
+type report[T any] struct {
+	Value   *T // other requests share it
+	Older   bool
+	Problem *console.Problem
+}
+
+// reportOf reads a route for a user who may describe the cluster.
+func reportOf[T any](r *console.Request, route string, every time.Duration) (report[T], error) {
+	sees, err := r.MaySeeCluster()
+	if err != nil {
+		return report[T]{}, err
+	}
+	if !sees {
+		return report[T]{}, &ops.Answered{Err: kerr.ClusterAuthorizationFailed,
+			Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
+	}
+	value, err := console.Cached(r, route, every, func(ctx context.Context) (T, error) { return console.Planned[T](ctx, r, route) })
+	switch {
+	case errors.Is(err, ops.ErrNoSuchReport):
+		return report[T]{Older: true}, nil
+	case err != nil:
+		return report[T]{Problem: new(console.Explain(err))}, nil
+	}
+	return report[T]{Value: &value}, nil
+}

@@ -1,0 +1,169 @@
+package movepages_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/pages"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
+)
+
+const hostile = `"><img src=x onerror=alert(1)>` + "\u202e"
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// want checks the text of an answer. A ! in front of a text says that it must not be there.
+func want(t *testing.T, got consoletest.Answer, status int, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if text, lacks := strings.CutPrefix(text, "!"); strings.Contains(got.Text(), text) == lacks {
+			t.Errorf("%s: it is %t that it says %q:\n%s", got.URL, lacks, text, got.Text())
+		}
+	}
+	if got.Status != status || strings.Contains(got.Body, "<img src=x") || strings.Contains(got.Body, "\u202e") {
+		t.Errorf("%s: status %d, or a name is not text:\n%s", got.URL, got.Status, got.Body)
+	}
+}
+
+// create makes a topic with one partition on these brokers.
+func create(t *testing.T, c *consoletest.Cluster, name string, replicas ...int32) {
+	t.Helper()
+	q := kmsg.NewPtrCreateTopicsRequest()
+	q.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}}}
+	made, err := q.RequestWith(t.Context(), c.Client)
+	if must(t, err); made.Topics[0].ErrorCode != 0 {
+		t.Fatalf("%+v", made.Topics[0])
+	}
+}
+
+func drain(t *testing.T, c *consoletest.Cluster, id int32) {
+	t.Helper()
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	q.UnknownTags.Set(wire.IntentTag, []byte{byte(wire.IntentDrain)})
+	q.UnknownTags.Set(wire.BrokersTag, kbin.AppendInt32(kbin.AppendCompactArrayLen(nil, 1), id))
+	c.Await("the drain begins", func() bool {
+		answer, err := q.RequestWith(t.Context(), c.Client)
+		return err == nil && answer.ErrorCode == 0
+	})
+}
+
+func TestMoves_ADrainAsItHappens(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"move.bytes.per.second=1024", "broker.rack=" + hostile}},
+		pages.All()...)
+	b := c.Browser()
+	want(t, b.Await("/moves", "No replica moves"), http.StatusOK, "Broker 3 rack", "<img src=x", "down for 30 min are replaced")
+	create(t, c, "orders", 3)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	must(t, err)
+	defer cl.Close()
+	for range 20 {
+		must(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 512<<10)}).FirstErr())
+	}
+	drain(t, c, 3)
+	want(t, b.Await("/moves", "under way"), http.StatusOK, "Under way 1 Planned 0", "up draining 1 → 0", "orders/0 3",
+		" drain ", "min an estimate")
+	want(t, b.Await("/moves?q=other", "No listed move matches"), http.StatusOK, "!orders/0")
+	want(t, b.Await("/", "1 move under way"), http.StatusOK, "to copy")
+	b.Await("/brokers", "draining")
+	want(t, b.Await("/topics", "orders"), http.StatusOK, "Not in sync 0")
+	b.Await("/topics/orders", "moving here")
+
+	create(t, c, "everywhere", 1, 2, 3)
+	want(t, b.Await("/moves", "Cannot move 1"), http.StatusOK, "everywhere/0 No other broker is left to take the replica of broker 3")
+
+	_, err = c.Admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "move.bytes.per.second", Value: new("1000000000")}})
+	must(t, err)
+	b.Await("/moves", "No replica moves")
+	c.Await("the overview has no line on moves", func() bool { return !strings.Contains(b.Get("/").Text(), "under way") })
+}
+
+func TestDeleted_ToThoseWhoMaySeeTheCluster(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Secure: true}, pages.All()...)
+	b := c.Login("admin")
+	want(t, b.Await("/deleted", "No deleted topic is kept"), http.StatusOK, "stays here for 1 d")
+	var ids []string
+	for range 2 {
+		made, err := c.Admin.CreateTopic(t.Context(), 2, 1, nil, "pay")
+		must(t, err)
+		ids = append(ids, kafka.TopicID(made.ID).String())
+		_, err = c.Admin.DeleteTopic(t.Context(), "pay")
+		must(t, err)
+	}
+	got := b.Await("/deleted", ids[1])
+	want(t, got, http.StatusOK, "pay 2 partitions", "by User:admin",
+		fmt.Sprintf("holdfast topic undelete pay --id=%s pay 2 partitions", ids[1]),
+		fmt.Sprintf("holdfast topic undelete pay --id=%s --as=pay-restored Another topic has had its name", ids[0]))
+	want(t, b.Get("/deleted?q=other"), http.StatusOK, "No deleted topic matches", "!undelete")
+	want(t, b.Get("/topics"), http.StatusOK, "Deleted topics")
+
+	c.AddUser("alice")
+	alice := c.Login("alice")
+	for _, path := range []string{"/deleted", "/moves"} {
+		want(t, alice.Get(path), http.StatusForbidden, "DESCRIBE on the cluster", "!pay")
+	}
+	want(t, alice.Get("/topics"), http.StatusOK, "!Deleted topics")
+}
+
+// olderHost has the broker answer as one that lacks the routes: they are asked for under other names.
+type olderHost struct{ admin.Host }
+
+func (h olderHost) Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
+	conn, err := h.Host.Dial(ctx, address, who, from)
+	if err != nil {
+		return nil, err
+	}
+	return olderConn{conn}, nil
+}
+
+type olderConn struct{ net.Conn }
+
+func (c olderConn) Write(request []byte) (int, error) {
+	for _, route := range []string{admin.MovesRoute, admin.DeletedRoute} {
+		request = bytes.ReplaceAll(request, []byte(route), []byte(route[:len(route)-1]+"_"))
+	}
+	return c.Conn.Write(request)
+}
+
+func TestPages_WithAnOlderController(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Host: func(h admin.Host) admin.Host { return olderHost{h} }}, pages.All()...)
+	create(t, c, "orders", 1)
+	b := c.Browser()
+	for _, path := range []string{"/moves", "/deleted"} {
+		want(t, b.Await(path, "This is not available"), http.StatusOK, "runs an older version")
+	}
+	want(t, b.Await("/change/delete-topic?topic=orders", "This permanently deletes"), http.StatusOK, "!undelete")
+}
+
+func TestPages_BeforeAnUpgradeIsFinalised(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Level: meta.LevelMoves - 1}, pages.All()...)
+	create(t, c, "orders", 1)
+	b := c.Browser()
+	want(t, b.Await("/moves", "The cluster plans no moves yet"), http.StatusOK, "holdfast cluster upgrade", "!are replaced")
+	b.Await("/deleted", "A topic that is deleted now is gone for good")
+	b.Await("/change/delete-topic?topic=orders", "It cannot be undone")
+}

@@ -1,0 +1,75 @@
+package overview
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/health"
+	"holdfast/internal/serving/admin"
+)
+
+const (
+	ledgerEvery  = 4 * time.Second
+	entriesShown = 5
+)
+
+// ledger is some entries of the loss ledger.
+type ledger struct {
+	Entries             []admin.Incident
+	Total, Losses, Open int
+	Pager               console.Pager
+}
+
+// readLedger has the open losses first, then the newest entries.
+func readLedger(ctx context.Context, r *console.Request) (l ledger, err error) {
+	doors, err := r.Doors()
+	if err != nil {
+		return l, err
+	}
+	entries, err := health.LossLedger(ctx, doors, "the cluster")
+	if err != nil {
+		return l, err
+	}
+	var others []admin.Incident
+	for _, x := range slices.Backward(entries) {
+		if x.Loss {
+			l.Losses++
+		}
+		if x.Open {
+			l.Entries = append(l.Entries, x)
+		} else {
+			others = append(others, x)
+		}
+	}
+	l.Open, l.Total = len(l.Entries), len(entries)
+	l.Entries = append(l.Entries, others...)
+	return l, nil
+}
+
+func newestEntries(r *console.Request) (ledger, error) {
+	l, err := console.CachedIfReady(r, "", ledgerEvery, func(ctx context.Context) (ledger, error) { return readLedger(ctx, r) })
+	l.Entries = first(l.Entries, entriesShown)
+	return l, err
+}
+
+func ledgerPage(r *console.Request) error {
+	sees, err := r.MaySeeCluster()
+	if err != nil {
+		return err
+	}
+	if !sees {
+		return &ops.Answered{Err: kerr.ClusterAuthorizationFailed, Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
+	}
+	l, err := console.Cached(r, "", ledgerEvery, func(ctx context.Context) (ledger, error) { return readLedger(ctx, r) })
+	if err != nil {
+		return err
+	}
+	l.Entries, l.Pager = console.Paginate(r, l.Entries)
+	return r.Render(console.Page{Title: "Loss ledger", Section: "/", Template: "ledger", Data: l, Live: ledgerEvery,
+		Lead: "Every loss, forced decision and destructive change. Retention, compaction and trims are in the brokers' logs."})
+}

@@ -1,0 +1,90 @@
+package overview
+
+import (
+	"embed"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/fanout"
+)
+
+//go:embed *.html
+var templates embed.FS
+
+//go:embed overview.css
+var style string
+
+// refreshEvery is how often the open page is fetched again.
+const refreshEvery = 2 * time.Second
+
+// pages is what the overviews of one console share.
+type pages struct {
+	history history
+	live    liveBrokers
+	turn    turn
+	topics  atomic.Int64 // how many the cluster had at the last verdict
+}
+
+// Pages are the overview and the ledger.
+func Pages() console.Family {
+	p := &pages{turn: make(turn, 1)}
+	return console.Family{Templates: templates, Style: style, Nav: []console.Link{{Title: "Overview", URL: "/"}},
+		Routes: map[string]func(*console.Request) error{"GET /{$}": p.overview, "GET /ledger": ledgerPage}}
+}
+
+// part is a part of the page. While it is being loaded, it has neither a value nor a problem.
+type part[T any] struct {
+	Value   *T
+	Problem *console.Problem
+}
+
+func partOf[T any](value T, err error) part[T] {
+	switch {
+	case errors.Is(err, console.ErrPending):
+		return part[T]{}
+	case err != nil:
+		return part[T]{Problem: new(console.Explain(err))}
+	}
+	return part[T]{Value: &value}
+}
+
+type overview struct {
+	Verdict part[verdict]
+	Age     time.Duration // of the verdict
+	Traffic traffic
+	Ledger  part[ledger]
+	Moving  *moving
+}
+
+func (p *pages) overview(r *console.Request) error {
+	sees, err := r.MaySeeCluster()
+	if err != nil {
+		return err
+	}
+	if !sees {
+		return restricted(r)
+	}
+	var o overview
+	var all fanout.Group // each may wait for a moment
+	all.Go(func() { o.Verdict = partOf(p.verdict(r)) })
+	all.Go(func() { o.Traffic = p.traffic(r) })
+	all.Go(func() { o.Ledger = partOf(newestEntries(r)) })
+	all.Go(func() { o.Moving = movingNow(r) })
+	all.Wait()
+	if v := o.Verdict.Value; v != nil {
+		o.Age = r.Conn.Clock.Since(v.At).Truncate(time.Second)
+	}
+	return r.Render(console.Page{Title: "Overview", Template: "overview", Data: o, Live: refreshEvery, Plots: true})
+}
+
+// restricted is the overview of a user who may not describe the cluster.
+func restricted(r *console.Request) error {
+	m, err := r.Metadata()
+	if err != nil {
+		return err
+	}
+	return r.Render(console.Page{Title: "Overview", Template: "restricted",
+		Data: map[string]any{"User": r.User, "Brokers": len(m.Brokers), "Topics": len(m.Topics)}})
+}

@@ -1,0 +1,129 @@
+package overview
+
+import (
+	"math"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/platform/clock"
+)
+
+func TestOverview_FollowsTheCluster(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3, Secure: true}, Pages())
+	b := c.Login("admin")
+	b.Await("/", "No loss is on record")
+	if _, err := c.Admin.CreateTopics(t.Context(), 3, 3, nil, "orders", "old"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Admin.DeleteTopic(t.Context(), "old"); err != nil {
+		t.Fatal(err)
+	}
+	awaitAll := func(patterns ...string) {
+		t.Helper()
+		text, all := "", regexp.MustCompile(strings.Join(patterns, ".*"))
+		defer func() { t.Log(text) }()
+		c.Await("the overview matches "+all.String(), func() bool {
+			if err := c.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("x")}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+			text = b.Get("/").Text()
+			return all.MatchString(text)
+		})
+	}
+	awaitAll(`Overview Cluster \S+ Live Healthy`, "checked", "Brokers up 3 of 3 Topics 1 Partitions 3", "2 without losing a record",
+		"1 without stopping writes", `Records Written [1-9]\d*/s`, `Median [\d.,]+ ms`, "topic-deleted")
+	b.Await("/ledger", "User:admin")
+
+	c.AddUser("alice")
+	alice := c.Login("alice")
+	if text := alice.Get("/").Text(); !strings.Contains(text, "You may not see how the cluster is") || strings.Contains(text, "Healthy") {
+		t.Errorf("a user without rights reads: %s", text)
+	}
+	if got := alice.Get("/ledger"); got.Status != 403 || strings.Contains(got.Body, "topic-deleted") {
+		t.Errorf("a user without rights gets the ledger: %d %s", got.Status, got.Text())
+	}
+
+	c.Stop(2)
+	b.Await("/", "Brokers up 2 of 3")
+	b.Await("/", "Not healthy")
+	b.Await("/", "0 without stopping writes")
+	b.Await("/", "Not counted: broker 3")
+}
+
+func TestBetween(t *testing.T) {
+	before := sample{1: {Started: 1, BytesIn: 100, Acks: map[int64]int64{1000: 5, 64000: 7}},
+		2: {Started: 1}, 3: {Started: 1, BytesIn: 9000}}
+	after := sample{
+		1: {Started: 1, BytesIn: 300, RecordsIn: 4, Flushes: 2, FlushMicros: 3000, Acks: map[int64]int64{1000: 103, 8000: 2, 64000: 7}},
+		2: {Started: 2, BytesIn: 5000}, // has started again
+		3: {Started: 1, BytesIn: 10},   // has lost a partition
+		4: {Started: 1, BytesIn: 7000}, // is new
+	}
+	if got, want := between(before, after, 2*time.Second), [valueCount]float64{100, 0, 2, 1, 8, 1.5}; got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	if idle := between(after, after, time.Second); idle[bytesIn] != 0 || !math.IsNaN(idle[ackMedian]) || !math.IsNaN(idle[flushMean]) {
+		t.Errorf("an idle cluster has %v", idle)
+	}
+}
+
+func TestHistory_ShowsWhatNobodyLookedAtAsAGap(t *testing.T) {
+	var h history
+	start := time.Unix(1000, 0)
+	for _, second := range []int64{0, 1, 2, 60, 62} { // the second one is of another user, and too soon
+		h.add(start.Add(time.Duration(second)*time.Second), sample{1: {Started: 1, RecordsIn: 10 * second}})
+	}
+	got := plots(h.upTo(start.Add(63 * time.Second)))[1]
+	if got.Data != "[[1000,1002,1060,1062],[null,10,null,10]]" || got.Lines[0].Now != "10/s" {
+		t.Errorf("got %v", got)
+	}
+	if got := plots(h.upTo(start.Add(time.Hour)))[1]; got.Data != "[[4600],[null]]" || got.Lines[0].Now != "–" {
+		t.Errorf("an hour later: %v", got)
+	}
+}
+
+func TestHistory_TakesOneSampleForAllUsers(t *testing.T) {
+	var h history
+	start := time.Unix(1000, 0)
+	if !h.begin(start) || h.begin(start) || h.begin(start.Add(sampleEvery-1)) || !h.begin(start.Add(sampleEvery)) {
+		t.Errorf("not one sample every %s", sampleEvery)
+	}
+	h.add(start, sample{1: {Started: 1}}, 2)
+	if silent := h.uncounted(); len(silent) != 1 || silent[0] != 2 {
+		t.Errorf("%v are not counted, want broker 2", silent)
+	}
+}
+
+func TestTurn_IsNotWaitedForWithoutEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := make(turn, 1)
+		take := func(want time.Duration) (leave func()) {
+			t.Helper()
+			began := time.Now()
+			if leave = x.take(clock.Real{}); time.Since(began) != want {
+				t.Errorf("waited for %s, want %s", time.Since(began), want)
+			}
+			return leave
+		}
+		leaveFirst := take(0)
+		take(turnMax)() // it has not had the turn, and frees none
+		time.AfterFunc(turnMax/2, leaveFirst)
+		take(turnMax / 2)()
+		take(0)()
+	})
+}
+
+func TestLiveBrokers_OneThatIsBackBeginsANewPeriod(t *testing.T) {
+	var live liveBrokers
+	before, same, without, back := live.period("1 2 3"), live.period("1 2 3"), live.period("1 2"), live.period("1 2 3")
+	if same != before || without == before || back == before || back == without {
+		t.Errorf("periods %s, %s, %s, %s", before, same, without, back)
+	}
+}

@@ -1,0 +1,49 @@
+package console_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+
+	"holdfast/internal/console"
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/ops"
+)
+
+func TestPanic_EndsOnlyItsPage(t *testing.T) {
+	beside := func(ctx context.Context, r *console.Request) (int, error) {
+		doors, err := r.Doors()
+		ops.AskDoors(ctx, doors, "/livez", func(ops.Door, []byte, string) { panic("planted") })
+		return 0, err
+	}
+	routes := map[string]func(*console.Request) error{
+		"/own":    func(*console.Request) error { panic("planted") },
+		"/beside": func(r *console.Request) error { _, err := beside(r.Context(), r); return err },
+		"/load": func(r *console.Request) error {
+			_, err := console.Cached(r, "", 0, func(ctx context.Context) (int, error) { return beside(ctx, r) })
+			return err
+		},
+	}
+	b := consoletest.Start(t, consoletest.Options{}, console.Family{Routes: routes}).Browser()
+	for path := range routes {
+		for range 10 { // more than there are turns
+			if a := b.Get(path); a.Status != http.StatusInternalServerError || !strings.Contains(a.Text(), "planted") {
+				t.Fatalf("%s: %d %s", path, a.Status, a.Text())
+			}
+		}
+	}
+}
+
+func TestFrame_NamesTheCluster(t *testing.T) {
+	c := consoletest.Start(t, consoletest.Options{}, probe())
+	m, err := c.Admin.Metadata(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{"/", "/missing", "/login"} {
+		if a := c.Browser().Get(path); !strings.Contains(a.Body, m.Cluster) {
+			t.Errorf("%s lacks %s: %s", path, m.Cluster, a.Text())
+		}
+	}
+}

@@ -1,0 +1,223 @@
+package planpages
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
+	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/shell"
+)
+
+const groupsURL = "/groups"
+
+// standingOf finds the group that the query names. A form has the name escaped once more: a browser changes
+// the line breaks in a field, and would name another group.
+func standingOf(r *console.Request) (plan.Standing, error) {
+	q := r.URL.Query()
+	name, err := url.QueryUnescape(q.Get("escaped"))
+	if q.Has("name") {
+		name, err = q.Get("name"), nil
+	}
+	if err != nil || !q.Has("name") && !q.Has("escaped") {
+		return plan.Standing{}, failure.Usagef("the address names no group")
+	}
+	s, err := plan.StandingOf(r.Context(), r.Admin, name)
+	if err == nil && !s.Exists {
+		err = console.NotFound("There is no group %s.", display.Clean(name))
+	}
+	return s, err
+}
+
+// busyForm stands in for the form of a group that has members.
+type busyForm struct {
+	Members []kadm.DescribedGroupMember
+	More    int
+}
+
+// groupDialog opens a dialog about the group that the query names. fill adds its form and its proposal, unless the
+// group has members.
+func groupDialog(r *console.Request, verb, name string, fill func(*dialog, plan.Standing)) (dialog, error) {
+	s, err := standingOf(r)
+	if err != nil {
+		return dialog{}, err
+	}
+	d := dialog{title: verb + " group " + display.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group), name: name,
+		group: s.Group}
+	if s.Busy != nil {
+		return refuseBusy(d, s.Busy), nil
+	}
+	fill(&d, s)
+	return d, nil
+}
+
+// refuseBusy is a dialog that has no way forward.
+func refuseBusy(d dialog, g *kadm.DescribedGroup) dialog {
+	shown := min(display.SomeShown, len(g.Members))
+	d.name, d.form = "busy", busyForm{Members: g.Members[:shown], More: len(g.Members) - shown}
+	d.propose = func() (proposal, error) { return proposal{}, kerr.NonEmptyGroup }
+	return d
+}
+
+type moveForm struct {
+	Escaped                                           string
+	Topics                                            []string
+	To, Time, Offset, Shift, Other, Topic, Partitions string
+}
+
+type movePlan struct {
+	Group          string
+	Steps          []plan.Step
+	Pager          console.Pager
+	Again, Skipped int64
+	Open           int    // partitions in which a transaction is cut
+	Export         string // the command that saves the offsets
+	Date           string // that the group goes to, if it goes to a time
+}
+
+func exportCommand(group string) string {
+	return shell.Holdfast("group seek", group).With("--shift", 0, "--export").String() + " > offsets.csv"
+}
+
+func moveGroup(r *console.Request) (dialog, error) {
+	return groupDialog(r, "Move", "move", func(d *dialog, s plan.Standing) {
+		q := r.URL.Query()
+		field := func(name string) string { return strings.TrimSpace(q.Get(name)) }
+		f := moveForm{Escaped: url.QueryEscape(s.Group), Topics: s.Topics(), To: field("to"), Time: field("time"), Offset: field("offset"),
+			Shift: field("shift"), Other: q.Get("other"), Topic: field("topic"), Partitions: field("partitions")}
+		d.form, d.propose = f, func() (proposal, error) { return proposeMove(r, s, f) }
+	})
+}
+
+func proposeMove(r *console.Request, s plan.Standing, f moveForm) (proposal, error) {
+	only, err := parsePartitions(f.Partitions)
+	if err != nil {
+		return proposal{}, err
+	}
+	wanted, line, err := f.target(r, s)
+	if err != nil {
+		return proposal{}, err
+	}
+	if f.Topic != "" {
+		maps.DeleteFunc(wanted, func(topic string, _ map[int32]int64) bool { return topic != f.Topic })
+		line = line.With("--topic", f.Topic)
+	}
+	if len(only) > 0 {
+		line = line.With("-p", display.Joined(only, ","))
+	}
+	m, err := s.Move(r.Context(), r.Admin, wanted, only)
+	if err != nil {
+		return proposal{}, err
+	}
+	if len(m.Steps) == 0 {
+		return proposal{}, failure.Usagef("there is nothing to move: no partition with such an offset matches the topic and partitions")
+	}
+	shown := movePlan{Group: s.Group, Export: exportCommand(s.Group)}
+	if at, err := position.ParseTarget("@"+f.Time, r.Conn.Clock.Now()); err == nil && f.To == "time" {
+		shown.Date = at.Date()
+	}
+	shown.Steps, shown.Pager = console.Paginate(r, m.Steps)
+	for _, step := range m.Steps {
+		shown.Again, shown.Skipped = shown.Again+step.Again, shown.Skipped+step.Skipped
+		if step.Open >= 0 {
+			shown.Open++
+		}
+	}
+	return proposal{plan: shown, kinds: m.Kinds(), unknown: m.Unknown, command: line, button: "Move the group",
+		loses: shown.Skipped > 0, next: console.GroupURL(s.Group), done: "The group was moved.",
+		make: func() error { return makeMove(r, m) }}, nil
+}
+
+// target finds the offsets that the form asks for, and the command that does so.
+func (f moveForm) target(r *console.Request, s plan.Standing) (plan.Offsets, shell.Command, error) {
+	ctx, line := r.Context(), shell.Holdfast("group seek", s.Group)
+	switch f.To {
+	case "shift":
+		n, err := strconv.ParseInt(f.Shift, 10, 48)
+		if err != nil {
+			return nil, line, failure.Usagef("expected a number of records, such as -100, but got %q", f.Shift)
+		}
+		return plan.Shifted(s.Committed, n), line.With("--shift", n), plan.Refresh(ctx, r.Conn.Client, s.Topics()...)
+	case "group":
+		other, err := r.Admin.FetchOffsets(ctx, f.Other)
+		wanted := plan.Shifted(other, 0)
+		if errors.Is(err, kerr.GroupIDNotFound) || err == nil && len(wanted) == 0 {
+			err = failure.Usagef("group %q has no committed offsets", f.Other)
+		}
+		return wanted, line.With("--to-group", f.Other), cmp.Or(err, plan.Refresh(ctx, r.Conn.Client, slices.Collect(maps.Keys(wanted))...))
+	}
+	to, known := map[string]string{"start": "start", "end": "end", "time": "@" + f.Time, "offset": f.Offset}[f.To]
+	if !known {
+		return nil, line, failure.Usagef("choose where the group is to go")
+	}
+	place, err := position.ParseTarget(to, r.Conn.Clock.Now())
+	if err != nil {
+		return nil, line, failure.Usagef("%v", err)
+	}
+	topics := s.Topics()
+	if f.Topic != "" {
+		topics = []string{f.Topic}
+	}
+	if err := plan.Refresh(ctx, r.Conn.Client, topics...); err != nil {
+		return nil, line, err
+	}
+	wanted, err := s.At(ctx, r.Admin, place, topics)
+	return wanted, line.With("--to", to), err
+}
+
+// makeMove fails if any partition has not moved.
+func makeMove(r *console.Request, m plan.Move) error {
+	if err := m.Make(r.Context(), r.Admin); err != nil {
+		return err
+	}
+	failed := slices.DeleteFunc(slices.Clone(m.Steps), func(s plan.Step) bool { return s.Err == nil })
+	if len(failed) == 0 {
+		return nil
+	}
+	err := position.InPartition(failed[0].Topic, failed[0].Partition, failed[0].Err)
+	if len(failed) == len(m.Steps) {
+		return err
+	}
+	return failure.WithFix(err, "%d of the %d partitions were moved. The page of the group shows where each one is.",
+		len(m.Steps)-len(failed), len(m.Steps))
+}
+
+type groupDeletionPlan struct {
+	plan.GroupDeletion
+	Topics []string
+	Pager  console.Pager
+	Export string // the command that saves the offsets
+}
+
+func deleteGroup(r *console.Request) (dialog, error) {
+	return groupDialog(r, "Delete", "delete-group", func(d *dialog, s plan.Standing) {
+		d.propose = func() (proposal, error) { return proposeGroupDeletion(r, s) }
+	})
+}
+
+func proposeGroupDeletion(r *console.Request, s plan.Standing) (proposal, error) {
+	list, err := plan.DeleteGroups(r.Context(), r.Admin, s.Group)
+	if err != nil {
+		return proposal{}, err
+	}
+	shown := groupDeletionPlan{GroupDeletion: list[0], Export: exportCommand(s.Group)}
+	shown.Topics, shown.Pager = console.Paginate(r, slices.Sorted(maps.Keys(shown.ByTopic)))
+	return proposal{plan: shown, kinds: shown.Kinds(), command: shell.Holdfast("group delete", s.Group), button: "Delete the group",
+		loses: true, next: groupsURL, done: fmt.Sprintf("Group %s was deleted.", display.Clean(s.Group)),
+		make: func() error {
+			answer, err := r.Admin.DeleteGroup(r.Context(), s.Group)
+			return cmp.Or(answerOf(answer.Err, answer.ErrMessage), err)
+		}}, nil
+}

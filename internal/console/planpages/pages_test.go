@@ -1,0 +1,385 @@
+package planpages_test
+
+import (
+	"cmp"
+	"fmt"
+	"html"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/planpages"
+	"holdfast/internal/ops/plan"
+)
+
+// desk is a cluster, and a browser at its console.
+type desk struct {
+	*consoletest.Cluster
+	t *testing.T
+	b *consoletest.Browser
+}
+
+func start(t *testing.T, o consoletest.Options) desk {
+	o.Set = append([]string{"offsets.topic.num.partitions=1"}, o.Set...)
+	c := consoletest.Start(t, o, planpages.Pages())
+	return desk{c, t, c.Browser()}
+}
+
+func (d desk) must(err error) {
+	d.t.Helper()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+// topic creates one with a single partition.
+func (d desk) topic(name string, ages ...time.Duration) {
+	d.t.Helper()
+	_, err := d.Admin.CreateTopic(d.t.Context(), 1, 1, nil, name)
+	d.must(err)
+	d.write(name, ages...)
+}
+
+// write adds a record of each age. All have the same key.
+func (d desk) write(topic string, ages ...time.Duration) {
+	d.t.Helper()
+	for _, age := range ages {
+		r := &kgo.Record{Topic: topic, Key: []byte("k"), Value: []byte("v"), Timestamp: time.Now().Add(-age)}
+		d.must(d.Client.ProduceSync(d.t.Context(), r).FirstErr())
+	}
+}
+
+func (d desk) commit(group, topic string, at int64) {
+	d.t.Helper()
+	offsets := kadm.Offsets{}
+	offsets.AddOffset(topic, 0, at, -1)
+	d.Await("the offset is committed", func() bool { return d.Admin.CommitAllOffsets(d.t.Context(), group, offsets) == nil })
+}
+
+func (d desk) committed(group, topic string) int64 {
+	d.t.Helper()
+	all, err := d.Admin.FetchOffsets(d.t.Context(), group)
+	d.must(err)
+	if o, ok := all.Lookup(topic, 0); ok {
+		return o.At
+	}
+	return -1
+}
+
+// setting is empty for a topic that does not exist.
+func (d desk) setting(topic, key string) string {
+	d.t.Helper()
+	all, err := plan.SettingsOf(d.t.Context(), d.Admin, topic)
+	d.must(err)
+	return all[topic].Values[key]
+}
+
+func (d desk) want(a consoletest.Answer, status int, texts ...string) consoletest.Answer {
+	d.t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(a.Text(), text) {
+			d.t.Errorf("%q is missing: %s", text, a.Text())
+		}
+	}
+	if status != 0 && a.Status != status {
+		d.t.Fatalf("status %d, want %d: %s", a.Status, status, a.Text())
+	}
+	return a
+}
+
+func (d desk) get(path string, texts ...string) consoletest.Answer {
+	d.t.Helper()
+	return d.want(d.b.Get(path), http.StatusOK, texts...)
+}
+
+var confirmation = regexp.MustCompile(`method="post" action="([^"]*)">\s*<input type="hidden" name="shown" value="([^"]*)"`)
+
+// confirm presses the button of a plan.
+func (d desk) confirm(shown consoletest.Answer, typed string) consoletest.Answer {
+	d.t.Helper()
+	form := confirmation.FindStringSubmatch(shown.Body)
+	if form == nil {
+		d.t.Fatalf("there is nothing to confirm: %s", shown.Text())
+	}
+	return d.b.Post(html.UnescapeString(form[1]), url.Values{"shown": {form[2]}, "typed": {typed}})
+}
+
+// done confirms a plan that is carried out. The page that says so is another family's.
+func (d desk) done(shown consoletest.Answer, typed, next string) {
+	d.t.Helper()
+	if got := d.confirm(shown, typed); got.URL.Path != next {
+		d.t.Fatalf("status %d at %s, want %s: %s", got.Status, got.URL, next, got.Text())
+	}
+}
+
+const grown = "this is not the plan that you were shown"
+
+func TestForms(t *testing.T) {
+	t.Parallel()
+	all := start(t, consoletest.Options{})
+	for name, test := range map[string]func(desk){"create": creation, "retention": retention, "compaction": compaction,
+		"delete topic": topicDeletion, "move": move, "delete group": groupDeletion, "members": members, "sizes": unevenSizes} {
+		t.Run(name, func(t *testing.T) { test(desk{all.Cluster, t, all.b}) })
+	}
+}
+
+func creation(d desk) {
+	const form = "/change/create-topic"
+	d.get(form, "Show the plan")
+	for query, says := range map[string]string{"topic=a+b": "INVALID_TOPIC", "topic=": "no plan", "topic=new&partitions=0": "from 1",
+		"topic=new&replicas=2": "INVALID_REPLICATION_FACTOR", "topic=new&settings=x": "KEY=VALUE",
+		"topic=new&settings=x%3D1": "INVALID_CONFIG"} {
+		d.want(d.b.Get(form+"?plan&"+query), http.StatusUnprocessableEntity, says, "Show the plan")
+	}
+	const asked = form + "?plan&topic=new&partitions=2&settings=durability%3Dpage-cache"
+	shown := d.get(asked, "durability=page-cache is not safe", "single copy", "Partitions 2", "retention.ms 604800000 7 d",
+		"holdfast topic create new -p 2 --set durability=page-cache")
+	d.want(d.b.Post(asked, nil), http.StatusConflict, grown)
+	if got := d.setting("new", "durability"); got != "" {
+		d.t.Fatal("it was created without a confirmation")
+	}
+	d.done(shown, "", "/topics/new")
+	if got := d.setting("new", "durability"); got != "page-cache" {
+		d.t.Errorf("durability is %q", got)
+	}
+	d.want(d.confirm(shown, ""), http.StatusUnprocessableEntity, "TOPIC_ALREADY_EXISTS")
+}
+
+func retention(d desk) {
+	const form = "/change/topic-settings?topic=kept"
+	const hour = form + "&key=retention.ms&plan=set&value=3600000"
+	d.topic("kept")
+	d.get(form, "retention.bytes")
+	d.get(form+"&key=retention.ms", "Now: 604800000 7 d")
+	d.want(d.b.Get(form+"&key=nonsense"), http.StatusNotFound)
+	d.want(d.b.Get(form+"&key=retention.ms&plan=set&value=1h"), http.StatusUnprocessableEntity, "1h is 3600000 milliseconds")
+	d.get(form+"&key=retention.ms&plan=set&value=-1", "no limit", "lowers no limit")
+	shown := d.get(hour, "Records older than 1 h are permanently deleted", "No record is due yet")
+
+	// Records fall due, and then a group that has not read them appears. Each is a new kind of loss.
+	d.write("kept", 3*time.Hour, 3*time.Hour)
+	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "permanently deletes about 2 records")
+	d.commit("late", "kept", 1)
+	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "late 1")
+	other := shown
+	other.Body = strings.ReplaceAll(shown.Body, "value=3600000", "value=1")
+	d.want(d.confirm(other, ""), http.StatusConflict, grown)
+	if got := d.setting("kept", "retention.ms"); got != "604800000" {
+		d.t.Fatalf("retention.ms is %s after three refusals", got)
+	}
+	d.write("kept", 3*time.Hour, 0) // more of the same kind
+	d.get(form+"&key=retention.bytes&plan=set&value=1", "of a partition above 1 B", "permanently deletes about 3 records")
+	d.done(shown, "", "/topics/kept/settings")
+	if got := d.setting("kept", "retention.ms"); got != "3600000" {
+		d.t.Errorf("retention.ms is %s", got)
+	}
+	for _, key := range []string{"retention.bytes", "cleanup.policy", "retention.ms"} {
+		d.done(d.get(form+"&plan=default&key="+key, "the brokers' default: ", "--delete "+key), "", "/topics/kept/settings")
+	}
+	if got := d.setting("kept", "retention.ms"); got != "604800000" {
+		d.t.Errorf("retention.ms is %s, and not its default", got)
+	}
+}
+
+// Half of the bytes are not half of the records: here all the small ones are in the older half.
+func unevenSizes(d desk) {
+	const form = "/change/topic-settings?topic=uneven&key=retention.bytes&plan=set&value="
+	d.topic("uneven", 0, 0, 0, 0, 0, 0, 0, 0)
+	for range 2 {
+		large := make([]byte, 10_000)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(large) // it never fails, and the bytes cannot be compressed
+		d.must(d.Client.ProduceSync(d.t.Context(), &kgo.Record{Topic: "uneven", Value: large}).FirstErr())
+	}
+	d.commit("far", "uneven", 1)
+	shown := d.get(form+"10000", "about 5 records", "up to 10 go", "far 4 or up to 9")
+	d.commit("near", "uneven", 7)
+	d.want(d.confirm(shown, ""), http.StatusConflict, grown, "near up to 3")
+	d.get(form+"20000", "about 1 record", "far up to 9") // by its share of the bytes, less than one would go
+}
+
+func compaction(d desk) {
+	const compact = "/change/topic-settings?topic=keyed&key=cleanup.policy&plan=set&value=compact"
+	d.topic("keyed", 0)
+	shown := d.get(compact, "Only the newest record of each key is kept")
+	d.write("keyed", 0, 0)
+	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "about 2 of the 3 records")
+	d.done(shown, "", "/topics/keyed/settings")
+	d.get("/change/topic-settings?topic=keyed&key=retention.ms&plan=set&value=5", "has no effect while cleanup.policy is compact")
+	d.get("/change/topic-settings?topic=keyed&key=delete.retention.ms&plan=set&value=5", "Tombstones are removed sooner")
+	d.get("/change/delete-topic?topic=keyed", "at most 3 records")
+}
+
+func topicDeletion(d desk) {
+	const form = "/change/delete-topic?topic=doomed"
+	d.want(d.b.Get(form), http.StatusNotFound, "no topic doomed")
+	d.want(d.b.Get("/change/delete-topic"), http.StatusBadRequest)
+	d.topic("doomed")
+	shown := d.get(form, "1 partition without records")
+	_, err := d.Admin.DeleteTopic(d.t.Context(), "doomed")
+	d.must(err)
+	d.topic("doomed")
+	shown = d.want(d.confirm(shown, "doomed"), http.StatusConflict, grown) // it is another topic
+	d.write("doomed", 0, 0)
+	d.commit("reader", "doomed", 1)
+	d.want(d.b.Get("/change/delete-topic?topic=__consumer_offsets"), http.StatusBadRequest, "cannot be deleted")
+	shown = d.want(d.confirm(shown, "doomed"), http.StatusConflict, grown, "1 partition with about 2 records", "reader 1")
+	d.want(d.confirm(shown, "doome"), http.StatusConflict, "is not doomed")
+	if d.setting("doomed", "retention.ms") == "" {
+		d.t.Fatal("it was deleted all the same")
+	}
+	d.write("doomed", 0)
+	d.done(shown, "doomed", "/topics")
+	d.Await("the topic is gone", func() bool { return d.setting("doomed", "retention.ms") == "" })
+	d.topic("doomed")
+	d.Await("its offsets are gone, as the plan says", func() bool { return d.committed("reader", "doomed") == -1 })
+}
+
+func move(d desk) {
+	const group = "<b>a\r\nb/..%41" // a browser would change the line break in a field
+	form := "/change/move-group?name=" + url.QueryEscape(group)
+	d.want(d.b.Get(form), http.StatusNotFound)
+	d.topic("moved", 3*time.Hour, 3*time.Hour, 0, 0)
+	d.commit(group, "moved", 4)
+	field := regexp.MustCompile(`name="escaped" value="([^"\r\n<]*)"`).FindStringSubmatch(d.get(form, "Read on from").Body)
+	form = "/change/move-group?plan&escaped=" + url.QueryEscape(html.UnescapeString(field[1])) + "&to="
+	for _, bad := range []string{"", "time&time=soon", "offset&offset=1:2", "shift&shift=x", "group&other=nobody", "end&partitions=9",
+		"end&partitions=,", "end&topic=gone"} {
+		d.want(d.b.Get(form+bad), http.StatusUnprocessableEntity, "Read on from")
+	}
+	shown := d.get(form+"end", "No record is skipped")
+	d.write("moved", 0)
+	d.want(d.confirm(shown, ""), http.StatusConflict, grown, "will never read 1 record")
+	d.commit("model", "moved", 3)
+	for _, c := range []struct {
+		to, says string
+		want     int64
+	}{{"start", "read 4 records again", 0}, {"time&time=-1h", "never read 2 records", 2}, {"offset&offset=99", "never read 3", 5},
+		{"group&other=model", "read 2 records again", 3}, {"shift&shift=-1&topic=moved&partitions=0", "read 1 record again", 2}} {
+		shown = d.get(form+c.to, c.says)
+		d.done(shown, "", "/group")
+		if got := d.committed(group, "moved"); got != c.want || strings.Contains(shown.Body, "<b>") {
+			d.t.Errorf("to %s: the group is at %d, want %d: %s", c.to, got, c.want, shown.Body)
+		}
+	}
+	d.want(d.confirm(shown, ""), http.StatusConflict, grown) // a second click does not shift again
+	if got := d.committed(group, "moved"); got != 2 {
+		d.t.Errorf("the group is at %d", got)
+	}
+}
+
+func groupDeletion(d desk) {
+	d.topic("one")
+	d.topic("two")
+	d.commit("done", "one", 0)
+	shown := d.get("/change/delete-group?name=done", "with 1 committed offset")
+	d.commit("done", "two", 0)
+	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "with 2 committed offsets")
+	d.done(shown, "", "/groups")
+	d.want(d.confirm(shown, ""), http.StatusNotFound, "no group done")
+}
+
+func members(d desk) {
+	d.topic("read", 0)
+	d.commit("busy", "read", 1)
+	plans := []consoletest.Answer{d.get("/change/move-group?name=busy&plan&to=start"), d.get("/change/delete-group?name=busy")}
+	cl, err := kgo.NewClient(kgo.SeedBrokers(d.Addresses...), kgo.ClientID("latecomer"), kgo.ConsumerGroup("busy"),
+		kgo.ConsumeTopics("read"))
+	d.must(err)
+	defer cl.Close()
+	d.b.Await("/change/move-group?name=busy", "latecomer")
+	for _, shown := range plans {
+		d.want(d.confirm(shown, ""), http.StatusUnprocessableEntity, "stop its consumers first")
+	}
+	if got := d.committed("busy", "read"); got != 1 {
+		d.t.Errorf("the group is at %d", got)
+	}
+}
+
+const unknown = "would be lost cannot be worked out"
+
+func TestForms_HaveOnlyTheRightsOfTheUser(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{Secure: true})
+	d.topic("t", 0)
+	d.commit("g", "t", 1)
+	d.AddUser("alice")
+	d.b = d.Login("admin")
+	const lower = "/change/topic-settings?topic=t&key=retention.bytes&plan=set&value=1"
+	plans := map[string]consoletest.Answer{}
+	for _, path := range []string{"/change/create-topic?plan&topic=u", lower, "/change/delete-topic?topic=t",
+		"/change/move-group?name=g&plan&to=start", "/change/delete-group?name=g"} {
+		plans[path] = d.get(path)
+	}
+	d.b = d.Login("alice")
+	for path := range plans {
+		d.want(d.b.Get(path), http.StatusForbidden)
+	}
+	allow := func(operations ...kadm.ACLOperation) {
+		made, err := d.Admin.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:alice").AllowHosts("*").Topics("t").Groups("g").
+			ResourcePatternType(kadm.ACLPatternLiteral).Operations(operations...))
+		d.must(cmp.Or(err, made[0].Err))
+	}
+	allow(kadm.OpDescribe, kadm.OpDescribeConfigs)
+	d.b.Await("/change/delete-group?name=g", "1 committed offset")
+	for path, shown := range plans {
+		typed := ""
+		if strings.Contains(path, "delete-topic") {
+			typed, shown = "t", d.get(path, "Whether it can be undone is not known") // the plan of the admin has promised more
+		}
+		d.want(d.confirm(shown, typed), http.StatusForbidden)
+	}
+	// She may lower the limit now, but not ask for the sizes that say what it takes.
+	allow(kadm.OpAlterConfigs)
+	if got := d.b.Await(lower, unknown); confirmation.MatchString(got.Body) {
+		t.Errorf("it can be confirmed: %s", got.Text())
+	}
+	d.want(d.confirm(plans[lower], ""), http.StatusConflict, "Nothing was changed: what "+unknown)
+	if d.setting("t", "retention.bytes") != "-1" || d.setting("u", "retention.ms") != "" || d.committed("g", "t") != 1 {
+		t.Error("something was changed")
+	}
+}
+
+func TestForms_RefuseWhatABrokerThatIsDownWouldHaveToTell(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{Brokers: 3, Set: []string{"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=1"}})
+	on := map[int32]string{} // a topic that each broker leads
+	for i := 0; on[1] == "" || on[3] == ""; i++ {
+		name := fmt.Sprint("t", i)
+		d.topic(name, 0)
+		leader, _, err := d.Client.PartitionLeader(name, 0)
+		d.must(err)
+		on[leader] = name
+	}
+	d.commit("g", on[1], 0)
+	plans := map[string]consoletest.Answer{}
+	for _, topic := range on {
+		plans[topic] = d.b.Await("/change/delete-topic?topic="+topic, "to confirm")
+	}
+	d.Stop(2)
+	d.b.Await("/change/delete-topic?topic="+on[1], "1 partition(s) of __consumer_offsets have no leader")
+	d.want(d.confirm(plans[on[1]], on[1]), http.StatusConflict, unknown)
+	d.want(d.confirm(plans[on[3]], on[3]), http.StatusConflict, unknown, "1 partition that no broker serves now")
+}
+
+func TestDeletion_APromisedUndeleteIsKeptOrNothingIsDeleted(t *testing.T) {
+	t.Parallel()
+	const form = "/change/delete-topic?topic=orders"
+	d := start(t, consoletest.Options{})
+	d.topic("orders", 0)
+	shown := d.get(form, "This deletes 1 partition with about 1 record", "For 1 d, holdfast topic undelete brings back")
+	if strings.Contains(shown.Text(), "permanently") || strings.Contains(shown.Text(), "cannot be undone") {
+		t.Errorf("it can be undone: %s", shown.Text())
+	}
+	_, err := d.Admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "topic.delete.retention.ms", Value: new("0")}})
+	d.must(err)
+	d.b.Await(form, "This permanently deletes 1 partition")
+	d.done(d.want(d.confirm(shown, "orders"), http.StatusConflict, grown, "It cannot be undone"), "orders", "/topics")
+}

@@ -1,0 +1,286 @@
+package planpages
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
+	"holdfast/internal/console"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+const topicsURL = "/topics"
+
+type creationForm struct{ Name, Partitions, Replicas, Settings string }
+
+type creationPlan struct {
+	plan.Creation
+	Topic    string
+	Settings []setting // that were asked for, and those that say what is kept
+}
+
+// setting is a value for people.
+type setting struct{ Key, Value string }
+
+// Time is the value of a setting in milliseconds; 0 for others.
+func (s setting) Time() time.Duration {
+	ms, err := strconv.ParseInt(s.Value, 10, 64)
+	if !strings.HasSuffix(s.Key, ".ms") || err != nil || ms < 0 || ms > int64(math.MaxInt64/time.Millisecond) {
+		return 0
+	}
+	return time.Duration(ms) * time.Millisecond
+}
+
+// Size is the value of a setting in bytes; 0 for others.
+func (s setting) Size() int64 {
+	n, err := strconv.ParseInt(s.Value, 10, 64)
+	if !strings.HasSuffix(s.Key, ".bytes") || err != nil {
+		return 0
+	}
+	return max(0, n)
+}
+
+// IsEndless reports whether it is a limit of retention that limits nothing.
+func (s setting) IsEndless() bool {
+	return s.Value == "-1" && (s.Key == plan.AgeKey || s.Key == plan.SizeKey)
+}
+
+func createTopic(r *console.Request) (dialog, error) {
+	q := r.URL.Query()
+	f := creationForm{strings.TrimSpace(q.Get("topic")), q.Get("partitions"), q.Get("replicas"), q.Get("settings")}
+	return dialog{title: "Create a topic", section: topicsURL, back: topicsURL, name: "create", form: f,
+		propose: func() (proposal, error) { return proposeCreation(r, f) }}, nil
+}
+
+func proposeCreation(r *console.Request, f creationForm) (proposal, error) {
+	partitions, badPartitions := parseCount("partitions", f.Partitions, 32)
+	replicas, badReplicas := parseCount("copies", f.Replicas, 16)
+	settings, badSettings := parseSettings(f.Settings)
+	if err := cmp.Or(badPartitions, badReplicas, badSettings); err != nil {
+		return proposal{}, err
+	}
+	t := plan.NewTopic{Name: f.Name, Partitions: int32(partitions), Replicas: int16(replicas), Settings: settings}
+	c, err := plan.Create(r.Context(), r.Admin, t)
+	if err := cmp.Or(err, answerOf(c.Answer.Err, c.Answer.ErrMessage)); err != nil {
+		return proposal{}, err
+	}
+	values := map[string]string{}
+	for _, key := range []string{plan.PolicyKey, plan.AgeKey, plan.SizeKey, config.MinISRKey} {
+		if value := c.Answer.Configs[key].Value; value != nil {
+			values[key] = *value
+		}
+	}
+	for key, value := range settings {
+		values[key] = *value
+	}
+	shown := creationPlan{Creation: c, Topic: t.Name}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		shown.Settings = append(shown.Settings, setting{key, values[key]})
+	}
+	return proposal{plan: shown, kinds: c.Kinds(), command: creationCommand(t), button: "Create the topic",
+		next: console.TopicURL(t.Name), done: "Topic " + t.Name + " was created.",
+		make: func() error {
+			answer, err := r.Admin.CreateTopic(r.Context(), t.Partitions, t.Replicas, t.Settings, t.Name)
+			return cmp.Or(answerOf(answer.Err, answer.ErrMessage), err)
+		}}, nil
+}
+
+func creationCommand(t plan.NewTopic) shell.Command {
+	line := shell.Holdfast("topic create", t.Name)
+	if t.Partitions > 0 {
+		line = line.With("-p", t.Partitions)
+	}
+	if t.Replicas > 0 {
+		line = line.With("-r", t.Replicas)
+	}
+	for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
+		line = line.With("--set", key+"="+*t.Settings[key])
+	}
+	return line
+}
+
+// topicOf finds the topic that the query names, as it is now.
+func topicOf(r *console.Request) (kadm.TopicDetail, error) {
+	name := r.URL.Query().Get("topic")
+	if name == "" {
+		return kadm.TopicDetail{}, failure.Usagef("the address names no topic")
+	}
+	if err := plan.Refresh(r.Context(), r.Conn.Client, name); err != nil {
+		return kadm.TopicDetail{}, err
+	}
+	details, err := r.Admin.ListTopicsWithInternal(r.Context(), name)
+	err = cmp.Or(err, details[name].Err)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.InvalidTopicException) {
+		return kadm.TopicDetail{}, console.NotFound("There is no topic %s.", display.Clean(name))
+	}
+	return details[name], err
+}
+
+type settingForm struct {
+	Topic string
+	Keys  []config.Key // to choose from, if Key has no name
+	Key   config.Key
+	Now   setting
+	Value string
+}
+
+type settingPlan struct {
+	plan.Alteration
+	Topic     string
+	From, To  setting
+	ToDefault bool
+	Ignored   string // why the setting has no effect
+	Unread    unread
+}
+
+// unread is the first of the groups that have not read what would go.
+type unread struct {
+	Groups []plan.Unread
+	More   int
+}
+
+func firstUnread(all []plan.Unread) unread {
+	const shown = 20
+	return unread{Groups: all[:min(shown, len(all))], More: max(0, len(all)-shown)}
+}
+
+// missingGroups is an error while groups with unread records may be missing from a plan.
+func missingGroups(r *console.Request) error {
+	sees, err := r.MaySeeCluster()
+	if err != nil {
+		return fmt.Errorf("ask whether all groups can be seen: %w", err)
+	}
+	if !sees {
+		return nil // the plan says that it has only the groups that the user sees
+	}
+	n, err := lag.Uncoordinated(r.Context(), r.Admin)
+	if err == nil && n > 0 {
+		err = fmt.Errorf("some groups cannot be asked what they have read: %d partition(s) of %s have no leader", n, kafka.OffsetsTopic)
+	}
+	return err
+}
+
+func changeSetting(r *console.Request) (dialog, error) {
+	t, err := topicOf(r)
+	if err != nil {
+		return dialog{}, err
+	}
+	all, err := plan.SettingsOf(r.Context(), r.Admin, t.Topic)
+	if err := cmp.Or(err, all[t.Topic].Err); err != nil {
+		return dialog{}, err
+	}
+	q, before := r.URL.Query(), all[t.Topic]
+	key, known := config.TopicKey(q.Get("key"))
+	if !known && (q.Get("key") != "" || q.Has("plan")) {
+		return dialog{}, console.NotFound("Topics have no setting %q.", q.Get("key"))
+	}
+	f := settingForm{Topic: t.Topic, Key: key, Now: setting{key.Name, before.Values[key.Name]}, Value: before.Values[key.Name],
+		Keys: slices.DeleteFunc(config.TopicKeys(), func(k config.Key) bool { return k.Deprecated || k.Ignored != "" })}
+	if q.Has("value") {
+		f.Value = strings.TrimSpace(q.Get("value"))
+	}
+	change := kadm.AlterConfig{Op: kadm.SetConfig, Name: key.Name, Value: &f.Value}
+	if q.Get("plan") == "default" {
+		change = kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key.Name}
+	}
+	return dialog{title: "Change a setting of " + t.Topic, section: topicsURL, back: console.TopicURL(t.Topic) + "/settings",
+		name: "setting", form: f, propose: func() (proposal, error) { return proposeSetting(r, t, before, change) }}, nil
+}
+
+func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings, change kadm.AlterConfig) (proposal, error) {
+	c := plan.Change{Topic: t.Topic, Before: before, Configs: []kadm.AlterConfig{change}}
+	if err := alter(r.Context(), r.Admin.ValidateAlterTopicConfigs, c); err != nil {
+		return proposal{}, err
+	}
+	a := plan.Alter(r.Context(), r.Conn.Client, c, r.Conn.Clock.Now())
+	if a.Expiry.Records > 0 {
+		a.Unknown = cmp.Or(a.Unknown, missingGroups(r))
+	}
+	to, _ := before.NewValue(change) // a default that no broker names is shown without its value
+	key, _ := config.TopicKey(change.Name)
+	shown := settingPlan{Alteration: a, Topic: t.Topic, From: setting{key.Name, before.Values[key.Name]}, To: setting{key.Name, to},
+		ToDefault: change.Op == kadm.DeleteConfig, Ignored: key.Ignored, Unread: firstUnread(a.Expiry.Unread)}
+	line := shell.Holdfast("topic alter", t.Topic).With("--set", key.Name+"="+to)
+	if shown.ToDefault {
+		line = shell.Holdfast("topic alter", t.Topic).With("--delete", key.Name)
+	}
+	return proposal{plan: shown, kinds: append(a.Kinds(), plan.Kind{What: plan.Basis, Of: t.ID.String()}), unknown: a.Unknown,
+		command: line, button: "Change the setting", loses: len(a.Kinds()) > 0,
+		next: console.TopicURL(t.Topic) + "/settings", done: fmt.Sprintf("%s of topic %s was changed.", key.Name, t.Topic),
+		make: func() error { return alter(r.Context(), r.Admin.AlterTopicConfigs, c) }}, nil
+}
+
+// alter lets the brokers check a change, or make it.
+func alter(ctx context.Context, send func(context.Context, []kadm.AlterConfig, ...string) (kadm.AlterConfigsResponses, error),
+	c plan.Change) error {
+	answers, err := send(ctx, c.Configs, c.Topic)
+	if err != nil {
+		return err
+	}
+	answer, err := answers.On(c.Topic, nil)
+	return cmp.Or(answerOf(answer.Err, answer.ErrMessage), err)
+}
+
+type topicDeletionPlan struct {
+	plan.TopicDeletion
+	Unread  unread
+	Keeping keeping
+}
+
+func deleteTopic(r *console.Request) (dialog, error) {
+	t, err := topicOf(r)
+	if t.IsInternal {
+		return dialog{}, failure.Usagef("%s cannot be deleted: the brokers keep their own state there", t.Topic)
+	}
+	propose := func() (proposal, error) {
+		list, err := plan.DeleteTopics(r.Context(), r.Admin, t.Topic)
+		if err != nil {
+			return proposal{}, err
+		}
+		d := list[0]
+		if d.Records > 0 {
+			d.FindUnread(r.Context(), r.Admin)
+			d.Unknown = cmp.Or(d.Unknown, missingGroups(r))
+		}
+		kept, done := keepingOf(r, d), "Topic "+d.Topic+" was deleted."
+		if kept.IsKept() {
+			done += " The page of deleted topics says how to bring it back."
+		}
+		return proposal{plan: topicDeletionPlan{d, firstUnread(d.Unread), kept}, kinds: append(d.Kinds(), kept.kinds()...),
+			unknown: d.Unknown, command: shell.Holdfast("topic delete", d.Topic), button: "Delete the topic", loses: true,
+			retype: d.Topic, next: topicsURL, done: done, make: func() error { return deleteByID(r, d.ID) }}, nil
+	}
+	return dialog{title: "Delete topic " + t.Topic, section: topicsURL, back: console.TopicURL(t.Topic), name: "delete-topic",
+		propose: propose}, err
+}
+
+// deleteByID spares a topic that has just been created under the name of the one in the plan.
+func deleteByID(r *console.Request, id kadm.TopicID) error {
+	q := kmsg.NewPtrDeleteTopicsRequest()
+	q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}
+	answer, err := q.RequestWith(r.Context(), r.Conn.Client)
+	switch {
+	case err != nil:
+		return err
+	case len(answer.Topics) != 1:
+		return fmt.Errorf("the broker has answered for %d topics", len(answer.Topics))
+	}
+	return answerOf(kerr.ErrorForCode(answer.Topics[0].ErrorCode), display.Deref(answer.Topics[0].ErrorMessage))
+}

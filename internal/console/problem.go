@@ -1,0 +1,126 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/console/web"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/fanout"
+	"holdfast/internal/platform/shell"
+)
+
+// Problem is an error as the template "problem" shows it.
+type Problem struct {
+	Status int // of HTTP
+	Title  string
+	Text   string
+	Fix    string // what the user can do; may be empty
+
+	unanswered bool // the cluster may have done what it was asked
+}
+
+// refusal is an error of the console itself.
+type refusal struct {
+	status int
+	text   string
+}
+
+func (r *refusal) Error() string { return r.text }
+
+// contained turns a panic of f into an error: a fault in a page must not end the broker.
+func contained(log *slog.Logger, f func() error) (err error) {
+	if p := fanout.Catch(func() { err = f() }); p != nil {
+		log.Error("a page of the console has failed", "panic", fmt.Sprint(p.Value), "stack", p.Stack)
+		return &refusal{http.StatusInternalServerError, fmt.Sprintf("the console has a fault: %v", p.Value)}
+	}
+	return err
+}
+
+// NotFound is the error for a page about something that does not exist.
+func NotFound(format string, args ...any) error {
+	return &refusal{http.StatusNotFound, fmt.Sprintf(format, args...)}
+}
+
+var (
+	denials = []error{kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed,
+		kerr.TransactionalIDAuthorizationFailed}
+	absences = []error{kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound}
+	titles   = map[int]string{http.StatusBadRequest: "That does not work", http.StatusUnauthorized: "Logged out",
+		http.StatusForbidden: "You lack the right for this", http.StatusNotFound: "Not found", http.StatusTooManyRequests: "Too busy",
+		http.StatusInternalServerError: "This page has failed", http.StatusBadGateway: "The cluster could not do this",
+		http.StatusServiceUnavailable: "This broker is not serving", http.StatusGatewayTimeout: "The cluster does not answer"}
+)
+
+// Explain says what has failed and what to do about it.
+func Explain(err error) Problem {
+	p := Problem{Status: http.StatusBadGateway, Text: web.Sentence(err.Error())}
+	known, explained := errors.AsType[*failure.Failure](err)
+	if explained {
+		p.Fix = shell.Lines(known.Fix)
+	}
+	own, isOwn := errors.AsType[*refusal](err)
+	_, denied := errors.AsType[*kadm.AuthError](err)
+	is := func(target error) bool { return errors.Is(err, target) }
+	switch {
+	case isOwn:
+		p.Status = own.status
+	case denied, slices.ContainsFunc(denials, is):
+		p.Status = http.StatusForbidden
+		p.Fix = "The console has the rights of whoever is logged in. Log in as another user, or ask an administrator for an access rule."
+	case slices.ContainsFunc(absences, is):
+		p.Status = http.StatusNotFound
+	case explained && known.Code == failure.Usage:
+		p.Status = http.StatusBadRequest
+	case is(context.DeadlineExceeded), is(kerr.RequestTimedOut):
+		p.Status = http.StatusGatewayTimeout
+		p.Text = strings.NewReplacer("Context deadline exceeded", "No answer came in time",
+			"context deadline exceeded", "no answer came in time").Replace(p.Text)
+		fallthrough
+	case ops.IsAway(err):
+		p.Fix = "A broker may be down or frozen: the overview says which."
+		p.unanswered = true
+	}
+	p.Title = titles[p.Status]
+	return p
+}
+
+// explainAfter is Explain for the error that has ended a request. Only a form can have changed something.
+func explainAfter(method string, err error) Problem {
+	p := Explain(err)
+	if p.unanswered && method == http.MethodPost {
+		p.Fix += " The change may have been made all the same."
+	}
+	return p
+}
+
+// finish shows the error of a handler, if it has one.
+func (r *Request) finish(err error) {
+	cause := context.Cause(r.Context())
+	if cause != nil && (errors.Is(err, context.Canceled) || err == nil && r.stream != nil) {
+		err = cause
+	}
+	switch {
+	case r.stream != nil:
+		r.stream.end(err)
+	case err == nil:
+	case r.Header.Get("Accept") == eventStream: // a browser does not read the answer to such a request unless it is a stream
+		html, _ := r.draw("problem", Explain(err)) // without it, the page says that the stream has failed
+		r.w.Header().Set("Content-Type", eventStream)
+		_ = (&Stream{r: r}).send(event{Do: "failed", HTML: html}) // nobody may be left to tell
+	default:
+		p := explainAfter(r.Method, err)
+		if failed := r.Render(Page{Title: p.Title, Template: "failed", Data: p, Status: p.Status}); failed != nil {
+			http.Error(r.w, p.Text, p.Status)
+		}
+	}
+}

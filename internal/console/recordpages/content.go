@@ -1,0 +1,163 @@
+package recordpages
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"holdfast/internal/ops/scan"
+	"holdfast/internal/platform/shell"
+)
+
+// The ways to show bytes.
+const (
+	viewJSON = "json"
+	viewText = "text"
+	viewHex  = "hex"
+)
+
+// shown is a key or a value, laid out. The template escapes its pieces.
+type shown struct {
+	View   string
+	Pieces []piece
+	// Bytes is how much of the field the pieces cover, Size how much there is.
+	Bytes, Size int
+}
+
+// piece is a run of text in one colour.
+type piece struct{ Class, Text string }
+
+// textOf is the field without a character that clipping has cut in two; not ok: it is binary.
+func textOf(f scan.Field) (text []byte, ok bool) {
+	text = f.Bytes
+	for cut := 1; f.IsClipped() && cut < utf8.UTFMax && len(text) > 0 && !utf8.Valid(text); cut++ {
+		text = text[:len(text)-1]
+	}
+	isControl := func(r rune) bool { return r < ' ' && !strings.ContainsRune("\t\n\r\x1b", r) }
+	return text, utf8.Valid(text) && !bytes.ContainsFunc(text, isControl)
+}
+
+// typedForm is what the search takes for these bytes.
+func typedForm(b []byte) string {
+	if text := string(b); shell.Visible(text) == text {
+		return text
+	}
+	return "0x" + hex.EncodeToString(b)
+}
+
+// line is at most so many bytes of a field, on one line.
+func line(f scan.Field, most int) string {
+	_, isText := textOf(f)
+	if !isText {
+		most /= 2
+	}
+	f.Bytes = f.Bytes[:min(most, len(f.Bytes))]
+	text := "0x" + hex.EncodeToString(f.Bytes)
+	if isText {
+		f.Bytes, _ = textOf(f)
+		text = oneLine.Replace(shell.Lines(string(f.Bytes)))
+	}
+	if f.IsClipped() {
+		text += "…"
+	}
+	return text
+}
+
+var oneLine = strings.NewReplacer("\n", `\n`, "\t", `\t`)
+
+// content lays a field out, in at most so many lines of JSON or hex. An empty view is the one that suits it.
+func content(f scan.Field, view string, lines int) shown {
+	text, isText := textOf(f)
+	switch {
+	case view == viewHex, view != viewText && !isText:
+		b := f.Bytes[:min(len(f.Bytes), 16*lines)]
+		return shown{View: viewHex, Pieces: []piece{{Text: hex.Dump(b)}}, Bytes: len(b), Size: f.Size}
+	case view != viewText && isJSON(text, f.IsClipped()):
+		pieces, n := indent(text, lines)
+		return shown{View: viewJSON, Pieces: pieces, Bytes: n, Size: f.Size}
+	}
+	return shown{View: viewText, Pieces: []piece{{Text: shell.Lines(string(text))}}, Bytes: len(text), Size: f.Size}
+}
+
+// isJSON reports whether the text is an object or an array, or the beginning of one where it is clipped.
+func isJSON(text []byte, isClipped bool) bool {
+	if start := bytes.TrimLeft(text, jsonSpace); len(start) == 0 || start[0] != '{' && start[0] != '[' {
+		return false
+	}
+	if json.Valid(text) {
+		return true
+	}
+	return isClipped && errors.Is(json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage)), io.ErrUnexpectedEOF)
+}
+
+const (
+	jsonSpace = " \t\r\n"
+	// depthMax is where lines move no further to the right: 4 KiB of brackets would else become 8 MB of spaces.
+	depthMax = 24
+)
+
+// indent lays JSON out, and returns how many bytes have fitted into the lines. Only white space changes: decoding
+// would round numbers, sort names and drop those that are there twice.
+func indent(text []byte, lines int) (pieces []piece, n int) {
+	depth, last := 0, byte(0)
+	for ; n < len(text); n += len(tokenAt(text[n:])) {
+		token := tokenAt(text[n:])
+		first := token[0]
+		if strings.IndexByte(jsonSpace, first) >= 0 {
+			continue
+		}
+		closes, opened := first == '}' || first == ']', last == '{' || last == '['
+		if closes {
+			depth--
+		}
+		if last == ',' || opened != closes {
+			if lines--; lines <= 0 {
+				break
+			}
+			pieces = append(pieces, piece{Text: "\n" + strings.Repeat("  ", min(depth, depthMax))})
+		}
+		if first == '{' || first == '[' {
+			depth++
+		}
+		pieces, last = append(pieces, coloured(token, text[n+len(token):])), first
+	}
+	return pieces, n
+}
+
+// tokenAt is a string, a number, a word, or else one byte.
+func tokenAt(text []byte) []byte {
+	if text[0] == '"' {
+		for i := 1; i < len(text); i++ {
+			switch text[i] {
+			case '\\':
+				i++
+			case '"':
+				return text[:i+1]
+			}
+		}
+		return text
+	}
+	if end := bytes.IndexAny(text, `{}[]:,"`+jsonSpace); end >= 0 {
+		return text[:max(1, end)]
+	}
+	return text
+}
+
+func coloured(token, rest []byte) piece {
+	switch text := shell.Lines(string(token)); {
+	case text == ":":
+		return piece{Text: ": "}
+	case strings.Contains("{}[],", text[:1]):
+		return piece{Text: text}
+	case text[0] != '"':
+		return piece{"rec-literal", text}
+	case bytes.HasPrefix(bytes.TrimLeft(rest, jsonSpace), []byte(":")):
+		return piece{"rec-name", text}
+	default:
+		return piece{"rec-string", text}
+	}
+}

@@ -1,0 +1,91 @@
+package recordpages
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/scan"
+)
+
+// oneClip is what the page of a record shows. The rest of its key and value can be downloaded.
+var oneClip = scan.Clip{Key: 16 << 10, Value: 256 << 10, Header: 1 << 10, Headers: 200}
+
+// onePage is the data of the template record.
+type onePage struct {
+	row
+	View string
+	// Before and After are the addresses of its neighbours; Before is empty at offset 0.
+	Before, After, From string
+}
+
+// entryOf reads what the address names.
+func (p *pages) entryOf(r *console.Request, clip scan.Clip) (row, error) {
+	topic, err := openTopic(r)
+	if err != nil {
+		return row{}, err
+	}
+	partition, err := strconv.ParseUint(r.PathValue("partition"), 10, 31)
+	if _, exists := topic.Partitions[int32(partition)]; err != nil || !exists {
+		return row{}, console.NotFound("topic %s has no partition %q", topic.Topic, r.PathValue("partition"))
+	}
+	offset, err := parseOffset(r.PathValue("offset"))
+	if err != nil {
+		return row{}, err
+	}
+	e, err := p.scanner.One(r.Context(), topic, int32(partition), offset, clip)
+	if errors.Is(err, scan.ErrNoRecord) {
+		return row{}, console.NotFound("partition %d of topic %s has %v", partition, topic.Topic, err)
+	}
+	return row{e, topic.Topic}, err
+}
+
+func (p *pages) one(r *console.Request) error {
+	e, err := p.entryOf(r, oneClip)
+	if err != nil {
+		return err
+	}
+	first, end := e.Offset, e.End
+	if !e.IsData() { // it stands for its whole batch
+		first, end = int64(e.Batch.BaseOffset), int64(e.Batch.End())
+	}
+	data := onePage{row: e, View: r.FormValue("view"), After: recordURL(e.Topic, e.Partition, end),
+		From: fmt.Sprintf("%s?partition=%d&offset=%d", recordsURL(e.Topic), e.Partition, e.Offset)}
+	if first > 0 {
+		data.Before = recordURL(e.Topic, e.Partition, first-1)
+	}
+	return r.Render(console.Page{Topic: e.Topic, Template: "record", Data: data})
+}
+
+// download sends a key or a value as it is stored.
+func (p *pages) download(r *console.Request) error {
+	part := r.PathValue("part")
+	clip, ok := map[string]scan.Clip{"key": {Key: math.MaxInt}, "value": {Value: math.MaxInt}}[part]
+	if !ok {
+		return console.NotFound("a record has a key and a value, but no %q", part)
+	}
+	select {
+	case p.downloads <- struct{}{}: // each holds its bytes until the browser has taken them
+		defer func() { <-p.downloads }()
+	case <-r.Context().Done():
+		return failure.WithFix(errors.New("other downloads keep this broker busy"), "Try again, or use `holdfast consume`.")
+	}
+	e, err := p.entryOf(r, clip)
+	if err != nil {
+		return err
+	}
+	field := e.Value
+	if part == "key" {
+		field = e.Key
+	}
+	if !e.IsData() {
+		return console.NotFound("%s", e.Note())
+	}
+	if field.IsNull() {
+		return console.NotFound("the %s of that record is null", part)
+	}
+	return r.Download(fmt.Sprintf("%s-%d-%d.%s", e.Topic, e.Partition, e.Offset, part), field.Bytes)
+}

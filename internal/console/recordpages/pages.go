@@ -1,0 +1,49 @@
+package recordpages
+
+import (
+	"embed"
+	"html/template"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/scan"
+	"holdfast/internal/platform/clock"
+)
+
+//go:embed *.html
+var templates embed.FS
+
+//go:embed records.css
+var style string
+
+// pages are those of one broker.
+type pages struct {
+	scanner *scan.Scanner
+	pace    Pace
+	// downloads has an element for each that is under way.
+	downloads chan struct{}
+}
+
+// Pages are the pages of records.
+func Pages() console.Family { return Paced(usualPace) }
+
+// Paced is Pages at another pace: tests make a search long without many records.
+func Paced(at Pace) console.Family {
+	p := &pages{scanner: scan.NewScanner(clock.Real{}), pace: at, downloads: make(chan struct{}, 2)}
+	return console.Family{
+		Templates: templates,
+		Style:     style,
+		Funcs:     template.FuncMap{"line": line, "content": content},
+		TopicTabs: []console.Link{{Title: "Records", URL: "/records"}},
+		Routes: map[string]func(*console.Request) error{
+			"GET /topics/{topic}/records":                             p.list,
+			"GET /topics/{topic}/records/scan":                        p.stream,
+			"GET /topics/{topic}/records/tail":                        p.tail,
+			"GET /topics/{topic}/records/{partition}/{offset}":        p.one,
+			"GET /topics/{topic}/records/{partition}/{offset}/{part}": p.download,
+			"GET /topics/{topic}/records/write":                       writeForm,
+			"POST /topics/{topic}/records/write":                      write,
+		},
+	}
+}
+
+func recordsURL(topic string) string { return console.TopicURL(topic) + "/records" }

@@ -1,0 +1,125 @@
+package recordpages
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/produce"
+)
+
+// writePage is the data of the template write.
+type writePage struct {
+	url.Values
+	Records string // the address of the topic's
+	Last    int    // partition
+	Problem *console.Problem
+	// Unknown says that the record may be stored in spite of the problem.
+	Unknown bool
+}
+
+func showForm(r *console.Request, data writePage, status int) error {
+	topic, err := openTopic(r)
+	if err != nil && data.Problem == nil { // otherwise what was typed, and its fate, matter more
+		return err
+	}
+	if err == nil {
+		data.Last = len(topic.Partitions) - 1
+	}
+	data.Records = recordsURL(r.PathValue("topic"))
+	return r.Render(console.Page{Topic: r.PathValue("topic"), Template: "write", Data: data, Status: status})
+}
+
+func writeForm(r *console.Request) error { return showForm(r, writePage{}, http.StatusOK) }
+
+func write(r *console.Request) error {
+	if !r.PostForm.Has("value") {
+		return failure.Usagef("the form has no value, and nothing was written")
+	}
+	record, err := recordOf(r.PostForm)
+	if err == nil {
+		record.Topic, record.Timestamp = r.PathValue("topic"), r.Conn.Clock.Now()
+		err = produce.ProduceOne(r.Context(), r.Conn.Client, record)
+	}
+	if err != nil {
+		problem := console.Explain(err)
+		return showForm(r, writePage{Values: r.PostForm, Problem: &problem, Unknown: errors.Is(err, produce.ErrUnknownFate)},
+			http.StatusUnprocessableEntity)
+	}
+	// Whoever may only write could not open the record's page, and would take the refusal for a failure.
+	notice := fmt.Sprintf("The record was acknowledged: partition %d, offset %d.", record.Partition, record.Offset)
+	if !mayRead(r) {
+		return r.Redirect(recordsURL(record.Topic)+"/write", notice)
+	}
+	return r.Redirect(recordURL(record.Topic, record.Partition, record.Offset), notice)
+}
+
+func mayRead(r *console.Request) bool {
+	topic, err := openTopic(r)
+	return err == nil && topic.MayRead()
+}
+
+// recordOf reads the form.
+func recordOf(form url.Values) (r *kgo.Record, err error) {
+	r = &kgo.Record{Partition: -1}
+	if text := strings.TrimSpace(form.Get("partition")); text != "" {
+		n, err := strconv.ParseUint(text, 10, 31)
+		if err != nil {
+			return nil, failure.Usagef("%q is not the number of a partition", text)
+		}
+		r.Partition = int32(n)
+	}
+	if form.Get("key") != "" {
+		if r.Key, err = decode("key", form.Get("key"), form.Get("key-as")); err != nil {
+			return nil, err
+		}
+	}
+	if r.Value, err = decode("value", form.Get("value"), form.Get("value-as")); err != nil {
+		return nil, err
+	}
+	for text := range strings.Lines(form.Get("headers")) {
+		if text = strings.TrimRight(text, "\r\n"); text == "" {
+			continue
+		}
+		h, ok := produce.ParseHeader(text)
+		if !ok {
+			return nil, failure.Usagef("%q is not a header; expected NAME:VALUE", text)
+		}
+		r.Headers = append(r.Headers, h)
+	}
+	return r, nil
+}
+
+// decode is the bytes that a field of the form stands for.
+func decode(field, text, as string) ([]byte, error) {
+	b := []byte(strings.ReplaceAll(text, "\r\n", "\n")) // a browser sends each line break as both
+	switch {
+	case as == "" || as == viewText:
+		return b, nil
+	case as == viewJSON:
+		if err := json.Unmarshal(b, new(json.RawMessage)); err != nil {
+			return nil, failure.Usagef("the %s is not JSON: %v", field, err)
+		}
+		return b, nil
+	case as == viewHex:
+		b, err := hex.AppendDecode([]byte{}, []byte(strings.TrimPrefix(strings.Join(strings.Fields(text), ""), "0x")))
+		if err != nil {
+			return nil, failure.Usagef("the %s is not hex; expected pairs of digits, such as 00 ff 1a", field)
+		}
+		return b, nil
+	case as == "tombstone" && field == "value" && text == "":
+		return nil, nil
+	case as == "tombstone" && field == "value":
+		return nil, failure.Usagef("a tombstone has no value; empty the field, or choose another format")
+	}
+	return nil, failure.Usagef("%q is not a format of a %s", as, field)
+}

@@ -1,0 +1,201 @@
+package topicpages
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/console"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/fanout"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// answerMax is how long a page waits for other brokers. It is drawn without those that take longer, unless
+	// they are known to be slow.
+	answerMax = ops.DoorAnswerMax
+	// keptFor is how long answers about the whole cluster are used again.
+	keptFor = 2 * time.Second
+)
+
+// here is the broker that serves the page. The client would choose any, also one that is frozen.
+func here(r *console.Request) kmsg.Requestor { return retrying{r.Conn.Client.SeedBrokers()[0]} }
+
+// broker is one of those that clients are told of.
+func broker(r *console.Request, id int32) kmsg.Requestor {
+	return retrying{r.Conn.Client.Broker(int(id))}
+}
+
+// retrying asks a second time: the tabs of a user share a connection, and one that gives up closes it for all. The
+// client's own retries would spend all of answerMax on a broker that is down.
+type retrying struct{ to kmsg.Requestor }
+
+// Request implements kmsg.Requestor.
+func (b retrying) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+	answer, err := b.to.Request(ctx, q)
+	if err != nil && ctx.Err() == nil {
+		return b.to.Request(ctx, q)
+	}
+	return answer, err
+}
+
+// allTopics is the metadata of the topics that the user may see, in the order of their names. It must not be changed.
+func allTopics(r *console.Request) (*kmsg.MetadataResponse, error) {
+	return console.CachedWhileUnchanged(r, "topics", keptFor, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
+		m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, here(r))
+		if err != nil {
+			return nil, fmt.Errorf("list the topics: %w", err)
+		}
+		return m, nil
+	})
+}
+
+// topic is the metadata of one topic.
+type topic struct {
+	name       string
+	partitions []kmsg.MetadataResponseTopicPartition
+	operations int32 // what the user may do to it, a bit each
+	arrivals   func() ops.Arrivals
+	presence   presence
+}
+
+// topicOf asks for the topic that the path names. The brokers decide here whether the user may see it.
+func topicOf(r *console.Request) (topic, error) {
+	name := r.PathValue("topic")
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics, q.AllowAutoTopicCreation, q.IncludeTopicAuthorizedOperations = []kmsg.MetadataRequestTopic{{Topic: &name}}, false, true
+	m, err := q.RequestWith(r.Context(), here(r))
+	if err != nil {
+		return topic{}, fmt.Errorf("describe topic %q: %w", name, err)
+	}
+	if len(m.Topics) != 1 {
+		return topic{}, fmt.Errorf("describe topic %q: the broker names %d topics", name, len(m.Topics))
+	}
+	switch t := m.Topics[0]; t.ErrorCode {
+	case 0:
+		return topic{name: name, partitions: t.Partitions, operations: t.AuthorizedOperations, arrivals: arrivalsFor(r)}, nil
+	case kerr.UnknownTopicOrPartition.Code, kerr.InvalidTopicException.Code:
+		return topic{}, console.NotFound("there is no topic %q", name)
+	default:
+		return topic{}, fmt.Errorf("describe topic %q: %w", name, kerr.ErrorForCode(t.ErrorCode))
+	}
+}
+
+// may reports whether the user has a right on the topic. A page that tried would fill the audit log with refusals.
+func (t topic) may(op kmsg.ACLOperation) bool { return t.operations&(1<<op) != 0 }
+
+// only is the topic with some of its partitions.
+func (t topic) only(partitions []kmsg.MetadataResponseTopicPartition) topic {
+	t.partitions = partitions
+	return t
+}
+
+// holders are the brokers that have replicas of the partitions, sorted.
+func holders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
+	var ids []int32
+	for _, p := range partitions {
+		ids = append(ids, p.Replicas...)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// answers are what brokers have told, and why the others have not.
+type answers[T any] struct {
+	of     map[int32]T
+	silent map[int32]string
+}
+
+func newAnswers[T any]() answers[T] { return answers[T]{of: map[int32]T{}, silent: map[int32]string{}} }
+
+// missing names the brokers without an answer, and the reasons.
+func (a answers[T]) missing() (list []string) {
+	for _, id := range slices.Sorted(maps.Keys(a.silent)) {
+		list = append(list, fmt.Sprintf("broker %d is left out: %s", id, a.silent[id]))
+	}
+	return list
+}
+
+// askEach asks brokers side by side.
+func askEach[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, id int32) (T, error)) answers[T] {
+	ctx, cancel := context.WithTimeout(ctx, answerMax)
+	defer cancel()
+	got, errs := make([]T, len(brokers)), make([]error, len(brokers))
+	var all fanout.Group
+	for i, id := range brokers {
+		all.Go(func() { got[i], errs[i] = ask(ctx, id) })
+	}
+	all.Wait()
+	a := newAnswers[T]()
+	for i, id := range brokers {
+		if errs[i] != nil {
+			a.silent[id] = silence(errs[i])
+			continue
+		}
+		a.of[id] = got[i]
+	}
+	return a
+}
+
+// silence says why a broker has not told what it was asked.
+func silence(err error) string {
+	if refusal, refused := errors.AsType[*kerr.Error](err); refused {
+		return "it answers " + refusal.Message
+	}
+	if errors.Is(err, kafka.ErrUnsupportedVersion) {
+		return "it runs an older version"
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return ops.Late
+	}
+	return verdict.Paused
+}
+
+// everybody stands for all members, also those that clients are not told of.
+var everybody []int32
+
+// askRoute reads a route of the admin listener of each of the brokers. It needs the right to describe the cluster.
+func askRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route string) answers[T] {
+	a, why := newAnswers[T](), verdict.Paused
+	doors, err := r.Doors()
+	if err != nil {
+		why = "it cannot be asked: " + err.Error()
+	}
+	for _, id := range brokers {
+		a.silent[id] = why
+	}
+	if brokers != nil {
+		doors = slices.DeleteFunc(slices.Clone(doors), func(d ops.Door) bool { return !slices.Contains(brokers, d.Broker) })
+	}
+	patience := answerMax
+	for _, d := range doors {
+		patience = max(patience, d.Patience())
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	ops.AskDoors(ctx, doors, route, func(d ops.Door, body []byte, why string) {
+		if why == verdict.Paused && !d.IsShut() && ctx.Err() != nil {
+			why = ops.Late
+		}
+		var report T
+		if why == "" && json.Unmarshal(body, &report) != nil {
+			why = "its report cannot be read"
+		}
+		if why != "" {
+			a.silent[d.Broker] = why
+			return
+		}
+		a.of[d.Broker] = report
+		delete(a.silent, d.Broker)
+	})
+	return a
+}

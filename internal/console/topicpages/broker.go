@@ -1,0 +1,135 @@
+package topicpages
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/console"
+)
+
+type brokerPage struct {
+	brokerRow
+	Allowed bool // the user may describe the cluster
+	Topics  []hosted
+	Pager   console.Pager
+}
+
+// hosted is what a broker has of a topic.
+type hosted struct {
+	Name string
+	share
+	Bytes int64 // or unknown
+}
+
+// memberOf is the one that the path names.
+func memberOf(r *console.Request) (member, error) {
+	members, err := membersOf(r)
+	if err != nil {
+		return member{}, err
+	}
+	at := slices.IndexFunc(members, func(m member) bool { return strconv.Itoa(int(m.ID)) == r.PathValue("id") })
+	if at < 0 {
+		return member{}, console.NotFound("the cluster has no broker %q", r.PathValue("id"))
+	}
+	return members[at], nil
+}
+
+// page is the frame of a member's pages. Clients cannot ask one that is only a controller for its settings.
+func (m member) page(template string, data any) console.Page {
+	p := console.Page{Title: fmt.Sprint("Controller ", m.ID), Lead: m.Address, Template: template, Data: data}
+	if home := fmt.Sprint("/brokers/", m.ID); !m.OnlyController {
+		p.Title = fmt.Sprint("Broker ", m.ID)
+		p.Tabs = []console.Link{{Title: "State", URL: home}, {Title: "Settings", URL: home + "/settings"}}
+	}
+	return p
+}
+
+func showBroker(r *console.Request) error {
+	m, err := memberOf(r)
+	if err != nil {
+		return err
+	}
+	all, err := allTopics(r)
+	if err != nil {
+		return err
+	}
+	page := brokerPage{brokerRow: brokerRow{member: m}, Allowed: r.SeesCluster()}
+	var list []hosted
+	sizes, arrivals, now := sizesOn(r, m), arrivalsFor(r), presenceOf([]member{m})
+	for i := range all.Topics {
+		t := topic{name: *all.Topics[i].Topic, partitions: all.Topics[i].Partitions, arrivals: arrivals, presence: now}
+		page.add(m.ID, t)
+		h := hosted{Name: t.name, Bytes: unknown}
+		h.add(m.ID, t)
+		if size, known := sizes[h.Name]; known {
+			h.Bytes = size
+		}
+		if h.Replicas > 0 && r.Matches(h.Name) {
+			list = append(list, h)
+		}
+	}
+	slices.SortFunc(list, hosted.compare)
+	page.Topics, page.Pager = console.Paginate(r, list)
+	p := m.page("broker", page)
+	p.Live = membersEvery
+	return r.Render(p)
+}
+
+// compare puts the topics first in which the broker is behind, and then the largest.
+func (a hosted) compare(b hosted) int {
+	if order := cmp.Or(min(b.Behind, 1)-min(a.Behind, 1), cmp.Compare(b.Bytes, a.Bytes)); order != 0 {
+		return order
+	}
+	return cmp.Compare(a.Name, b.Name)
+}
+
+// sizesKeptFor is long, because the broker lists every replica for them.
+const sizesKeptFor = 30 * time.Second
+
+// sizesOn has the bytes of each topic on a broker, also of those that the user may not see. It is nil without an answer.
+func sizesOn(r *console.Request, m member) map[string]int64 {
+	if m.Status == nil || m.OnlyController || m.Fenced {
+		return nil
+	}
+	// After an error, the page shows the sizes as unknown.
+	sizes, _ := console.Cached(r, fmt.Sprint("sizes/", m.ID), sizesKeptFor, func(ctx context.Context) (map[string]int64, error) {
+		told := askLogDirs(ctx, r, []int32{m.ID}, logDirsOf())
+		if why := told.silent[m.ID]; why != "" {
+			return nil, errors.New(why) // so that it is asked again soon
+		}
+		sizes := map[string]int64{}
+		for at, replica := range told.of[m.ID] {
+			sizes[at.topic] += replica.Size
+		}
+		return sizes, nil
+	})
+	return sizes
+}
+
+func showBrokerSettings(r *console.Request) error {
+	m, err := memberOf(r)
+	if err != nil {
+		return err
+	}
+	if m.Fenced || m.OnlyController {
+		return r.Render(m.page("no-settings", "it is down, or takes no clients"))
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), answerMax)
+	defer cancel()
+	all, err := settingsOf(ctx, broker(r, m.ID), kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(m.ID)), nil)
+	if _, refused := errors.AsType[*kerr.Error](err); refused {
+		return err
+	}
+	if err != nil {
+		return r.Render(m.page("no-settings", silence(err)))
+	}
+	return r.Render(m.page("settings", newSettingsPage(r, all)))
+}

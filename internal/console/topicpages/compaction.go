@@ -1,0 +1,80 @@
+package topicpages
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/console"
+	"holdfast/internal/storage/compaction"
+)
+
+// compactionEvery is rare, because each replica plans its next round for the answer.
+const compactionEvery = 5 * time.Second
+
+type compactionPage struct {
+	// Policy is cleanup.policy; Plain: it is known not to compact.
+	Policy  string
+	Plain   bool
+	Allowed bool // the user may describe the cluster
+	Rows    []compacted
+	Pager   console.Pager
+	Missing []string
+}
+
+// compacted is how far one replica is.
+type compacted struct {
+	Partition, Broker int32
+	Leads             bool
+	compaction.Report
+}
+
+func showCompaction(r *console.Request) error {
+	t, err := topicOf(r)
+	if err != nil {
+		return err
+	}
+	page := compactionPage{Allowed: r.SeesCluster()}
+	if t.may(kmsg.ACLOperationDescribeConfigs) {
+		const key = "cleanup.policy"
+		list, err := settingsOf(r.Context(), here(r), kmsg.ConfigResourceTypeTopic, t.name, []string{key})
+		if err != nil {
+			return err
+		}
+		page.Policy = valueOf(list, key)
+		page.Plain = !strings.Contains(page.Policy, "compact")
+	}
+	if page.Allowed && !page.Plain {
+		t.partitions, page.Pager = console.Paginate(r, t.partitions)
+		page.Rows, page.Missing = compactionOf(r.Context(), r, t)
+	}
+	return r.Render(console.Page{Topic: t.name, Template: "compaction", Data: page, Live: compactionEvery})
+}
+
+// compactionOf lists the replicas that are compacted, each of which does that for itself.
+func compactionOf(ctx context.Context, r *console.Request, t topic) (rows []compacted, missing []string) {
+	q := logDirsOf(t)
+	q.Compaction = 1
+	told := askLogDirs(ctx, r, holders(t.partitions), q)
+	for _, p := range t.partitions {
+		for _, id := range p.Replicas {
+			row := compacted{Partition: p.Partition, Broker: id, Leads: id == p.Leader}
+			if json.Unmarshal([]byte(told.of[id][place{t.name, p.Partition}].Compaction), &row.Report) == nil {
+				rows = append(rows, row)
+			}
+		}
+	}
+	return rows, told.missing()
+}
+
+// Dirty is the bytes that no round has read yet.
+func (c compacted) Dirty() int64 { return c.DirtyBytes + c.HeldBytes }
+
+// All is the bytes of the replica.
+func (c compacted) All() int64 { return c.CleanBytes + c.Dirty() }
+
+// Ended is when the last round did.
+func (c compacted) Ended() time.Time { return time.UnixMilli(int64(c.LastRound)) }

@@ -1,0 +1,36 @@
+package topicpages
+
+import (
+	"embed"
+	"html/template"
+
+	"holdfast/internal/console"
+)
+
+var (
+	//go:embed *.html
+	templates embed.FS
+	//go:embed lanes.css
+	style string
+)
+
+// Pages are those of topics and brokers.
+func Pages() console.Family {
+	return console.Family{
+		Templates: templates,
+		Funcs:     template.FuncMap{"toneOf": toneOf},
+		Style:     style,
+		Nav:       []console.Link{{Title: "Topics", URL: "/topics"}, {Title: "Brokers", URL: "/brokers"}},
+		TopicTabs: []console.Link{{Title: "Partitions"}, {Title: "Settings", URL: "/settings"}, {Title: "Compaction", URL: "/compaction"}},
+		Routes: map[string]func(*console.Request) error{
+			"GET /topics":                        showList,
+			"GET /topics/{topic}":                showTopic,
+			"GET /topics/{topic}/partitions/{n}": showPartition,
+			"GET /topics/{topic}/settings":       showTopicSettings,
+			"GET /topics/{topic}/compaction":     showCompaction,
+			"GET /brokers":                       showBrokers,
+			"GET /brokers/{id}":                  showBroker,
+			"GET /brokers/{id}/settings":         showBrokerSettings,
+		},
+	}
+}

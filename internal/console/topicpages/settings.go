@@ -1,0 +1,135 @@
+package topicpages
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/display"
+)
+
+// showAll is the value of the parameter show for every setting.
+const showAll = "all"
+
+// keepers decide what an acknowledgement is worth and how long records stay. They are shown with their defaults, too.
+var keepers = []string{"acks.policy", "cleanup.policy", "durability", "min.insync.replicas", "retention.bytes", "retention.ms"}
+
+// setting is one of a topic or a broker.
+type setting struct {
+	Key, Value, Doc string
+	Secret          bool
+	source          kmsg.ConfigSource
+}
+
+// settingsOf asks for the keys, or without any for all.
+func settingsOf(ctx context.Context, asked kmsg.Requestor, kind kmsg.ConfigResourceType, name string, keys []string) ([]setting, error) {
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}}
+	q.IncludeDocumentation = keys == nil
+	answer, err := q.RequestWith(ctx, asked)
+	if err != nil {
+		return nil, fmt.Errorf("read the settings: %w", err)
+	}
+	var list []setting
+	for _, resource := range answer.Resources {
+		if err := kerr.ErrorForCode(resource.ErrorCode); err != nil {
+			return nil, fmt.Errorf("read the settings: %w", err)
+		}
+		for _, c := range resource.Configs {
+			list = append(list, setting{Key: c.Name, Value: display.Deref(c.Value), Doc: display.Deref(c.Documentation),
+				Secret: c.IsSensitive, source: c.Source})
+		}
+	}
+	slices.SortFunc(list, func(a, b setting) int { return strings.Compare(a.Key, b.Key) })
+	return list, nil
+}
+
+func valueOf(list []setting, key string) string {
+	if at := slices.IndexFunc(list, func(s setting) bool { return s.Key == key }); at >= 0 {
+		return list[at].Value
+	}
+	return ""
+}
+
+// Source says where the value was set.
+func (s setting) Source() remark {
+	switch s.source {
+	case kmsg.ConfigSourceDynamicTopicConfig:
+		return remark{Tone: busy, Word: "this topic"}
+	case kmsg.ConfigSourceDynamicBrokerConfig:
+		return remark{Tone: busy, Word: "this broker"}
+	case kmsg.ConfigSourceDynamicDefaultBrokerConfig:
+		return remark{Tone: busy, Word: "cluster"}
+	case kmsg.ConfigSourceStaticBrokerConfig:
+		return remark{Tone: busy, Word: "broker's start"}
+	}
+	return remark{Word: "default"}
+}
+
+// Duration is the value of a setting in milliseconds, 0 for others and where a number says as much.
+func (s setting) Duration() time.Duration {
+	n, err := strconv.ParseInt(s.Value, 10, 64)
+	if err != nil || !strings.HasSuffix(s.Key, ".ms") || n < 1000 || n > math.MaxInt64/int64(time.Millisecond) {
+		return 0
+	}
+	return time.Duration(n) * time.Millisecond
+}
+
+// Bytes is the same for sizes.
+func (s setting) Bytes() int64 {
+	n, err := strconv.ParseInt(s.Value, 10, 64)
+	if err != nil || !strings.HasSuffix(s.Key, ".bytes") || n < 1024 || n == math.MaxInt64 {
+		return 0
+	}
+	return n
+}
+
+type settingsPage struct {
+	Segments []segment
+	Rows     []setting
+	Pager    console.Pager
+	// Change is the form for a setting, to which its key is added; empty: there is none for this user.
+	Change string
+}
+
+// newSettingsPage searches among all settings, whichever are shown without a filter.
+func newSettingsPage(r *console.Request, all []setting) (page settingsPage) {
+	all = slices.DeleteFunc(all, func(s setting) bool { return !r.Matches(s.Key) })
+	chosen := slices.DeleteFunc(slices.Clone(all), func(s setting) bool {
+		return r.FormValue("q") == "" && s.source == kmsg.ConfigSourceDefaultConfig && !slices.Contains(keepers, s.Key)
+	})
+	page.Segments = []segment{newSegment(r, "Set or important", "", len(chosen)), newSegment(r, "All", showAll, len(all))}
+	if r.FormValue("show") == showAll {
+		chosen = all
+	}
+	page.Rows, page.Pager = console.Paginate(r, chosen)
+	return page
+}
+
+func showTopicSettings(r *console.Request) error {
+	t, err := topicOf(r)
+	if err != nil {
+		return err
+	}
+	all, err := settingsOf(r.Context(), here(r), kmsg.ConfigResourceTypeTopic, t.name, nil)
+	if err != nil {
+		return err
+	}
+	page := newSettingsPage(r, all)
+	if t.may(kmsg.ACLOperationAlterConfigs) {
+		page.Change = "/change/topic-settings" + t.query()
+	}
+	var actions []console.Link
+	if t.may(kmsg.ACLOperationDelete) {
+		actions = []console.Link{{Title: "Delete topic", URL: "/change/delete-topic" + t.query(), Class: "danger"}}
+	}
+	return r.Render(console.Page{Topic: t.name, Template: "settings", Data: page, Actions: actions})
+}

@@ -1,0 +1,3 @@
+// Package txnpages is the console's pages of transactions. They show what holdfast txn list and describe show, and
+// name the command that ends one.
+package txnpages

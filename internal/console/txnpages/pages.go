@@ -1,0 +1,167 @@
+package txnpages
+
+import (
+	"context"
+	"embed"
+	"fmt"
+	"html/template"
+	"net/url"
+	"strconv"
+	"time"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/txns"
+	"holdfast/internal/platform/shell"
+)
+
+//go:embed *.html
+var templates embed.FS
+
+const (
+	listURL = "/transactions"
+	every   = 2 * time.Second
+)
+
+// Pages are the pages of transactions.
+func Pages() console.Family {
+	return console.Family{
+		Templates: templates,
+		Style:     ".txn-advice { white-space: pre-wrap; overflow-wrap: anywhere; margin: 0; }\n",
+		Funcs: template.FuncMap{"spell": txns.Spell, "millis": time.UnixMilli, "txnURL": urlOf, "tone": tone,
+			"lines": shell.Lines, "timeout": func(t *txns.Transaction) string { return txns.Spell(int64(t.TimeoutMs)) }},
+		Nav:    []console.Link{{Title: "Transactions", URL: listURL}},
+		Routes: map[string]func(*console.Request) error{"GET " + listURL: list, "GET /transaction": one},
+	}
+}
+
+// urlOf names a transaction whose id nobody knows by its producer.
+func urlOf(t *txns.Transaction) string {
+	if t.ID == "" {
+		return fmt.Sprintf("/transaction?producer=%d", t.Producer)
+	}
+	return "/transaction?id=" + url.QueryEscape(t.ID)
+}
+
+// tone is the colour of its state.
+func tone(t *txns.Transaction) string {
+	switch {
+	case t.IsInDoubt():
+		return "bad"
+	case t.Stuck, t.Weak, t.Coordinator < 0:
+		return "warn"
+	case t.IsFinished():
+		return ""
+	}
+	return "info"
+}
+
+// seen is what both pages say beside their transactions.
+type seen struct {
+	Lacks []string
+	// Partly says that the user may not ask the leaders.
+	Partly bool
+}
+
+// look returns findings that other requests share.
+func look(r *console.Request, q txns.Question) (*txns.Findings, seen, error) {
+	sees, err := r.MaySeeCluster()
+	if err != nil {
+		return nil, seen{}, err
+	}
+	q.NoReports = !sees
+	load := func(ctx context.Context) (*txns.Findings, error) {
+		return txns.Look(ctx, r.Conn, r.Admin, q)
+	}
+	f, err := console.Cached(r, fmt.Sprintf("transactions %t %t %q", q.Idle, q.NoReports, q.ID), every, load)
+	if err != nil {
+		return nil, seen{}, err
+	}
+	return f, seen{Lacks: f.Lacks(), Partly: q.NoReports}, nil
+}
+
+type listPage struct {
+	seen
+	List  []*txns.Transaction
+	Pager console.Pager
+	// Of all that are unfinished, whatever the filter:
+	Open, Stuck, InDoubt int
+	OldestMs             int64
+
+	Idle, IsFiltered                 bool
+	Topic                            string
+	UnfinishedURL, AllURL, TopicsURL string
+}
+
+func list(r *console.Request) error {
+	data := listPage{Idle: r.FormValue("all") != "", Topic: r.FormValue("topic"), OldestMs: -1,
+		UnfinishedURL: r.With("all", ""), AllURL: r.With("all", "1"), TopicsURL: r.With("topic", "")}
+	data.IsFiltered = data.Topic != "" || r.FormValue("q") != ""
+	f, what, err := look(r, txns.Question{Idle: data.Idle})
+	if err != nil {
+		return err
+	}
+	var chosen []*txns.Transaction
+	for _, t := range f.List {
+		data.count(t)
+		if r.Matches(t.Name()) && (data.Topic == "" || t.HasJoined(data.Topic)) {
+			chosen = append(chosen, t)
+		}
+	}
+	data.seen = what
+	data.List, data.Pager = console.Paginate(r, chosen)
+	return r.Render(console.Page{Title: "Transactions",
+		Lead:     "Readers of committed records wait at the first record of each that is unfinished.",
+		Template: "transactions", Data: data, Live: every})
+}
+
+func (p *listPage) count(t *txns.Transaction) {
+	if t.IsFinished() {
+		return
+	}
+	p.Open++
+	p.OldestMs = max(p.OldestMs, t.AgeMs)
+	if t.IsInDoubt() {
+		p.InDoubt++
+	} else if t.Stuck {
+		p.Stuck++
+	}
+}
+
+type onePage struct {
+	seen
+	List []shown
+}
+
+// shown is a transaction with a page of its partitions.
+type shown struct {
+	*txns.Transaction
+	Page  []*txns.Partition
+	Pager console.Pager
+}
+
+// one shows the newest transaction of an id and older ones that a partition still has open, or those of a producer.
+func one(r *console.Request) error {
+	id := r.FormValue("id")
+	title, takes := display.Clean(id), func(*txns.Transaction) bool { return true }
+	if id == "" {
+		producer, err := strconv.ParseInt(r.FormValue("producer"), 10, 64)
+		if err != nil {
+			return failure.Usagef("the address names no transaction; expected ?id=ID or ?producer=NUMBER")
+		}
+		title, takes = fmt.Sprintf("Producer %d", producer), func(t *txns.Transaction) bool { return t.Producer == producer }
+	}
+	f, what, err := look(r, txns.Question{ID: id, Idle: id != ""})
+	if err != nil {
+		return err
+	}
+	data := onePage{seen: what}
+	for _, t := range f.List {
+		if takes(t) {
+			page, pager := console.Paginate(r, t.Partitions)
+			data.List = append(data.List, shown{t, page, pager})
+		}
+	}
+	return r.Render(console.Page{Title: title, Section: listURL, Template: "transaction", Data: data, Live: every})
+}

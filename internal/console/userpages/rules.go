@@ -1,0 +1,91 @@
+package userpages
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/rights"
+)
+
+type rulesPage struct {
+	Mode mode
+	// Choice says in words what the rules were chosen for; empty: they are all.
+	Choice string
+	List   []rights.RuleLine
+	Pager  console.Pager
+	Total  int
+}
+
+// choiceOf reads the address, as acl list reads its arguments.
+func choiceOf(r *console.Request) (c rights.RuleChoice, words string) {
+	var parts []string
+	for _, part := range []struct {
+		parameter, prefix string
+		list              *[]string
+	}{{"user", "User:", &c.Users}, {"topic", "", &c.Topics}, {"group", "", &c.Groups}} {
+		if name := r.FormValue(part.parameter); name != "" {
+			*part.list, parts = []string{part.prefix + name}, append(parts, part.parameter+" "+name)
+		}
+	}
+	return c, strings.Join(parts, " and ")
+}
+
+func rules(r *console.Request) error {
+	choice, words := choiceOf(r)
+	all, err := console.Cached(r, fmt.Sprintf("rules %q", choice), every, func(ctx context.Context) ([]rights.RuleLine, error) {
+		return rights.RuleLines(ctx, r.Conn.Client, choice)
+	})
+	if err != nil {
+		return fmt.Errorf("list the access rules: %w", err)
+	}
+	data := rulesPage{Mode: modeOf(r), Choice: words, Total: len(all)}
+	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l rights.RuleLine) bool {
+		return !slices.ContainsFunc([]string{l.User, l.Resource, l.Name, l.Host}, r.Matches)
+	}))
+	return render(r, "Access rules", "rules", data)
+}
+
+// need is a line of the report. The last of a user has the steps that let that user in.
+type need struct {
+	User string
+	rights.RefusedNeed
+	Steps []string
+}
+
+type refusedPage struct {
+	Mode  mode
+	List  []need
+	Pager console.Pager
+}
+
+// refused is acl report.
+func refused(r *console.Request) error {
+	sees, err := r.MaySeeCluster()
+	if err == nil && !sees {
+		err = kerr.ClusterAuthorizationFailed
+	}
+	if err != nil {
+		return fmt.Errorf("ask who would be refused: %w", err)
+	}
+	told, err := report(r)
+	if err != nil {
+		return err
+	}
+	var all []need
+	for _, u := range told.Refused {
+		for i, n := range u.Needs {
+			all = append(all, need{User: strings.TrimPrefix(string(u.Principal), "User:"), RefusedNeed: n})
+			if i == len(u.Needs)-1 {
+				all[len(all)-1].Steps = u.Steps
+			}
+		}
+	}
+	data := refusedPage{Mode: mode{AccessReport: told}}
+	data.List, data.Pager = console.Paginate(r, all)
+	return render(r, "Access rules", "refused", data)
+}

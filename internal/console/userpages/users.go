@@ -1,0 +1,87 @@
+package userpages
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/rights"
+)
+
+// user is somebody who has a password, a rule, or both. Who logs in with a certificate or a token has no password.
+type user struct {
+	Name       string
+	Mechanisms []string
+	Rules      int // lines on the page of rules
+}
+
+type usersPage struct {
+	Mode  mode
+	List  []*user
+	Pager console.Pager
+	Total int
+}
+
+func users(r *console.Request) error {
+	all, err := console.Cached(r, "users", every, func(ctx context.Context) ([]*user, error) { return loadUsers(ctx, r) })
+	if err != nil {
+		return err
+	}
+	data := usersPage{Mode: modeOf(r), Total: len(all)}
+	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(u *user) bool { return !r.Matches(u.Name) }))
+	return render(r, "Users", "users", data)
+}
+
+func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
+	described, err := r.Admin.DescribeUserSCRAMs(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the users: %w", err)
+	}
+	lines, err := rights.RuleLines(ctx, r.Conn.Client, rights.RuleChoice{})
+	if err != nil {
+		return nil, fmt.Errorf("list the access rules: %w", err)
+	}
+	found := map[string]*user{}
+	for name, d := range described {
+		if d.Err != nil {
+			return nil, fmt.Errorf("user %q: %w", name, &ops.Answered{Err: d.Err, Message: d.ErrMessage})
+		}
+		found[name] = &user{Name: name}
+		for _, c := range d.CredInfos {
+			found[name].Mechanisms = append(found[name].Mechanisms, c.Mechanism.String())
+		}
+		slices.Sort(found[name].Mechanisms)
+	}
+	for _, l := range lines {
+		if found[l.User] == nil {
+			found[l.User] = &user{Name: l.User}
+		}
+		found[l.User].Rules++
+	}
+	return slices.SortedFunc(maps.Values(found), func(x, y *user) int { return cmp.Compare(x.Name, y.Name) }), nil
+}
+
+type quotasPage struct {
+	List  []rights.QuotaLine
+	Pager console.Pager
+	Total int
+}
+
+func quotas(r *console.Request) error {
+	all, err := console.Cached(r, "quotas", every, func(ctx context.Context) ([]rights.QuotaLine, error) {
+		described, err := r.Admin.DescribeClientQuotas(ctx, false, nil)
+		return rights.QuotaLines(described), err
+	})
+	if err != nil {
+		return fmt.Errorf("list the quotas: %w", err)
+	}
+	data := quotasPage{Total: len(all)}
+	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l rights.QuotaLine) bool {
+		return !slices.ContainsFunc([]string{l.User, l.ClientID, l.Address, l.Quota}, r.Matches)
+	}))
+	return render(r, "Quotas", "quotas", data)
+}

@@ -1,0 +1,41 @@
+package ops
+
+import (
+	"crypto/tls"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+)
+
+// TestDoorLogin_PasswordsStayPrivate: the password goes over TLS or stays on this machine,
+// unless the client sends it in the clear anyway.
+func TestDoorLogin_PasswordsStayPrivate(t *testing.T) {
+	var user string
+	answer := http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) { user, _, _ = q.BasicAuth() })
+	plain, encrypted := httptest.NewServer(answer), httptest.NewTLSServer(answer)
+	defer plain.Close()
+	defer encrypted.Close()
+	trusting := encrypted.Client().Transport.(*http.Transport).TLSClientConfig
+	for _, c := range []struct {
+		login DoorLogin
+		url   string
+		want  string
+	}{
+		{DoorLogin{}, plain.URL, ""},
+		{DoorLogin{User: "ann"}, plain.URL, "ann"},
+		{DoorLogin{User: "ann", tls: trusting}, encrypted.URL, "ann"},
+		{DoorLogin{User: "ann", tls: &tls.Config{}}, encrypted.URL, ""}, // somebody else answers there
+	} {
+		user = ""
+		q, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.url, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := c.login.Do(q); err == nil {
+			_ = got.Body.Close()
+		}
+		if user != c.want {
+			t.Errorf("%s hears of user %q, want %q", c.url, user, c.want)
+		}
+	}
+}

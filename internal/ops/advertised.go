@@ -1,0 +1,72 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// A broker tells clients where to connect. Where it names an address that nobody answers
+// at, the first question still gets its answer, and everything after it fails: the
+// commonest mistake with Kafka.
+
+// unnamed is an address that was given to this program, where somebody answers who is not
+// at any of the addresses that the brokers name and that answer; empty: there is none.
+func (a *Conn) unnamed(ctx context.Context, brokers kadm.BrokerDetails) string {
+	c, err := a.CurrentConfig()
+	if err != nil {
+		return ""
+	}
+	for _, given := range c.Brokers {
+		is := func(b kadm.BrokerDetail) bool { return sameAddress(ctx, given, b.Host, b.Port) }
+		if !slices.ContainsFunc(brokers, is) && Listens(given) {
+			return given
+		}
+	}
+	return ""
+}
+
+// sameAddress reports whether an address that was given can be that of a broker.
+func sameAddress(ctx context.Context, given, host string, port int32) bool {
+	name, number, err := net.SplitHostPort(given)
+	if err != nil {
+		name, number = given, "9092" // the client's default
+	}
+	if number != fmt.Sprint(port) {
+		return false
+	}
+	if name == host || IsLoopback(name) && IsLoopback(host) {
+		return true
+	}
+	here, there := Lookup(ctx, name), Lookup(ctx, host)
+	return slices.ContainsFunc(here, func(ip string) bool {
+		a, err := netip.ParseAddr(ip)
+		return slices.Contains(there, ip) || err == nil && a.IsLoopback() && slices.ContainsFunc(there, isOwn)
+	})
+}
+
+func Lookup(ctx context.Context, host string) []string {
+	list, err := net.DefaultResolver.LookupHost(ctx, host)
+	if err != nil {
+		return nil
+	}
+	return list
+}
+
+// isHere reports whether a name or address is this machine's.
+func isHere(ctx context.Context, host string) bool {
+	return IsLoopback(host) || slices.ContainsFunc(Lookup(ctx, host), func(ip string) bool { return IsLoopback(ip) || isOwn(ip) })
+}
+
+// isOwn reports whether an address is one of this machine.
+func isOwn(ip string) bool {
+	own, err := net.InterfaceAddrs()
+	return err == nil && slices.ContainsFunc(own, func(a net.Addr) bool {
+		n, ok := a.(*net.IPNet)
+		return ok && n.IP.String() == ip
+	})
+}

@@ -1,0 +1,43 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+)
+
+// Survey gathers the facts of some topics, or of all, with their writers.
+func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
+	s, m, err := a.Survey(ctx, adm, topics...)
+	if err != nil {
+		return risk.Cluster{}, err
+	}
+	for _, name := range topics {
+		if err := m.Topics[name].Err; err != nil {
+			return risk.Cluster{}, fmt.Errorf("topic %s: %w", display.Clean(name), err)
+		}
+	}
+	facts := Gather(ctx, a.Client, &s.Cluster, m)
+	addWriters(ctx, s.Doors(), &facts)
+	return facts, nil
+}
+
+// OfTopic assesses one topic, without its groups.
+func OfTopic(ctx context.Context, a *ops.Conn, adm *kadm.Client, name string) (risk.TopicReport, error) {
+	facts, err := Survey(ctx, a, adm, []string{name})
+	if err != nil {
+		return risk.TopicReport{}, err
+	}
+	r := risk.Assess(facts)
+	t := r.Topic(name)
+	if t == nil {
+		return risk.TopicReport{}, fmt.Errorf("the cluster has not described topic %s", display.Clean(name))
+	}
+	t.Unknown = append(t.Unknown, r.Unknown...)
+	return *t, nil
+}

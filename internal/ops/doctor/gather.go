@@ -1,0 +1,178 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Gather adds to a survey of the cluster what an assessment needs besides. Writers and groups are left out.
+func Gather(ctx context.Context, cl *kgo.Client, seen *verdict.Cluster, m kadm.Metadata) risk.Cluster {
+	c := risk.Cluster{Members: members(seen, m), Topics: topicsOf(seen.Partitions), Unknown: slices.Clone(seen.Unanswered),
+		NoController: seen.NoController || len(seen.Controllers) == 0 && verdict.NoController(seen.Brokers) != ""}
+	addSettings(ctx, cl, c.Topics)
+	if seen.Foreign {
+		c.Unknown = append(c.Unknown, "these brokers are not Holdfast's, and may acknowledge and elect by other rules")
+		doubtHighMinISR(c.Topics)
+	}
+	addElectable(ctx, cl, c.Topics)
+	return c
+}
+
+func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
+	for _, b := range seen.Brokers {
+		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
+			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Doubt: b.Doubt()}
+		x.Temporary = b.Has(verdict.TemporaryDirectory)
+		switch {
+		case b.Has(verdict.DiskHangs):
+			x.Sickness = risk.DiskHangs
+		case b.Has(verdict.Demoted):
+			x.Sickness = risk.Demoted
+		}
+		at := slices.IndexFunc(m.Brokers, func(listed kadm.BrokerDetail) bool { return listed.NodeID == int32(b.ID) })
+		if at >= 0 {
+			x.Rack = display.Clean(display.Deref(m.Brokers[at].Rack))
+		}
+		x.Rack = cmp.Or(b.Rack, x.Rack)
+		list = append(list, x)
+	}
+	for _, voter := range seen.Controllers {
+		at := slices.IndexFunc(list, func(x risk.Member) bool { return x.ID == voter.ID })
+		if at < 0 {
+			host := risk.HostOf(display.Clean(voter.Address))
+			at, list = len(list), append(list, risk.Member{ID: voter.ID, Host: host, OnlyController: true})
+		}
+		x := &list[at]
+		x.Votes = true
+		switch {
+		case voter.Up && !voter.Stranded:
+		case x.OnlyController:
+			x.Down = true
+		case x.Doubt == "":
+			x.Doubt = "the active controller does not hear from it"
+		}
+	}
+	return list
+}
+
+func topicsOf(partitions []verdict.Partition) (list []risk.Topic) {
+	for _, p := range partitions {
+		if len(list) == 0 || list[len(list)-1].Name != p.Topic {
+			list = append(list, risk.Topic{Name: p.Topic, RetentionMs: -1, RetentionBytes: -1})
+		}
+		t := &list[len(list)-1]
+		t.Partitions = append(t.Partitions, risk.Partition{Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR,
+			MinISR: p.MinISR})
+	}
+	return list
+}
+
+func byName(topics []risk.Topic) map[string]*risk.Topic {
+	all := make(map[string]*risk.Topic, len(topics))
+	for i := range topics {
+		all[topics[i].Name] = &topics[i]
+	}
+	return all
+}
+
+// addSettings leaves those empty that no broker tells, and risk names them.
+func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
+	names := make([]string, len(topics))
+	for i := range topics {
+		names[i] = topics[i].Name
+	}
+	all := byName(topics)
+	for _, r := range ops.TopicSettings(ctx, cl, names, "durability", "acks.policy", "min.insync.replicas") {
+		t := all[r.Name]
+		if t == nil {
+			continue
+		}
+		if r.Err != nil {
+			t.Unknown = append(t.Unknown, "its settings were not described: "+r.Err.Error())
+		}
+		if minISR, told := display.NumberOf(r, "min.insync.replicas"); told {
+			for i := range t.Partitions { // the survey has less patience, but knows better where a leader has told it
+				t.Partitions[i].MinISR = cmp.Or(t.Partitions[i].MinISR, int(minISR))
+			}
+		}
+		for _, c := range r.Configs {
+			switch c.Key {
+			case "durability":
+				t.Durability = c.MaybeValue()
+			case "acks.policy":
+				t.AcksPolicy = c.MaybeValue()
+			case "min.insync.replicas":
+				t.MinISRSet = c.Source != kmsg.ConfigSourceDefaultConfig
+			}
+		}
+	}
+}
+
+// doubtHighMinISR is for brokers that are not Holdfast's. With one replica and min.insync.replicas=2, some refuse writes and
+// others, such as Kafka 4.3, acknowledge with the one. The assessment takes the case that can lose a record.
+func doubtHighMinISR(topics []risk.Topic) {
+	for i := range topics {
+		t, lowered := &topics[i], false
+		for j := range t.Partitions {
+			if p := &t.Partitions[j]; len(p.Replicas) > 0 && p.MinISR > len(p.Replicas) {
+				p.MinISR, lowered = len(p.Replicas), true
+			}
+		}
+		if lowered {
+			t.Unknown = append(t.Unknown, "whether it takes writes is not known: min.insync.replicas is above the number of replicas")
+		}
+	}
+}
+
+// addElectable asks for the replicas that have every record without being in sync. There are some only where writes are stopped.
+func addElectable(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
+	q, asked := kmsg.NewPtrDescribeTopicPartitionsRequest(), map[string]*risk.Topic{}
+	isStopped := func(p risk.Partition) bool { return p.Leader == kafka.NoBroker || len(p.ISR) < p.MinISR }
+	for i := range topics {
+		if slices.ContainsFunc(topics[i].Partitions, isStopped) {
+			q.Topics, asked[topics[i].Name] = append(q.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: topics[i].Name}), &topics[i]
+		}
+	}
+	for len(asked) > 0 {
+		answer, err := q.RequestWith(ctx, cl)
+		if err != nil {
+			for _, t := range asked {
+				t.Unknown = append(t.Unknown, fmt.Sprintf("which replicas out of sync have every record is not known: %v", err))
+			}
+			return
+		}
+		for _, said := range answer.Topics {
+			if t := asked[display.Deref(said.Topic)]; t != nil {
+				takeElectable(t, said)
+			}
+		}
+		if answer.NextCursor == nil {
+			return
+		}
+		q.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: answer.NextCursor.Topic, Partition: answer.NextCursor.Partition}
+	}
+}
+
+func takeElectable(t *risk.Topic, said kmsg.DescribeTopicPartitionsResponseTopic) {
+	if err := kerr.ErrorForCode(said.ErrorCode); err != nil {
+		t.Unknown = append(t.Unknown, fmt.Sprintf("which replicas out of sync have every record is not known: %v", err))
+	}
+	for _, p := range said.Partitions {
+		if at := int(p.Partition); at >= 0 && at < len(t.Partitions) && t.Partitions[at].Index == kafka.PartitionIndex(at) {
+			t.Partitions[at].ELR = ops.BrokerIDs(p.EligibleLeaderReplicas)
+		}
+	}
+}

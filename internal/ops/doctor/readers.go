@@ -1,0 +1,263 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/protocol/kafka"
+)
+
+// The timestamps by which ListOffsets asks for the ends of a partition.
+const (
+	atStart = -2
+	atEnd   = -1
+)
+
+// readers collects the positions of groups. A partition that does not answer a question drops out, and is named.
+type readers struct {
+	cl      *kgo.Client
+	cluster *risk.Cluster
+	topics  map[string]*risk.Topic
+	all     map[kafka.TopicPartition][]risk.Reader
+}
+
+// AddReaders adds the groups that have records left to read in topics with retention.
+func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
+	now := a.Clock.Now()
+	r := &readers{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.Reader{}}
+	r.addCommitted(ctx)
+	r.addLimits(ctx)
+	r.list(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.Reader, found kafka.Offset, _ int64) { x.End = found })
+	r.keep(func(x risk.Reader) bool { return x.Committed < x.End })
+	r.list(ctx, func(*risk.Topic) int64 { return atStart }, func(x *risk.Reader, found kafka.Offset, _ int64) { x.Start = found })
+	r.list(ctx, func(t *risk.Topic) int64 {
+		if t.RetentionMs < 0 {
+			return atStart
+		}
+		return max(0, now.UnixMilli()-risk.AgeOfWarning(t.RetentionMs))
+	}, func(x *risk.Reader, found kafka.Offset, _ int64) {
+		if x.Young = found; found < 0 {
+			x.Young = x.End
+		}
+	})
+	r.dropMarkers(ctx, lag.Source{Conn: a, Patience: 2 * ops.DoorAnswerMax})
+	r.addOldest(ctx, now)
+	r.addSizes(ctx)
+	for at, list := range r.all {
+		r.topics[at.Topic].Readers = append(r.topics[at.Topic].Readers, list...)
+	}
+}
+
+func (r *readers) unknown(format string, args ...any) {
+	if text := display.Clean(fmt.Sprintf(format, args...)); !slices.Contains(r.cluster.UnknownOfClients, text) {
+		r.cluster.UnknownOfClients = append(r.cluster.UnknownOfClients, text)
+	}
+}
+
+// keep drops the other positions.
+func (r *readers) keep(is func(risk.Reader) bool) {
+	for at, list := range r.all {
+		if r.all[at] = slices.DeleteFunc(list, func(x risk.Reader) bool { return !is(x) }); len(r.all[at]) == 0 {
+			delete(r.all, at)
+		}
+	}
+}
+
+// dropUnanswered drops the partitions that have not answered a question, and names their topics.
+func (r *readers) dropUnanswered(what string, answered func(kafka.TopicPartition) bool) {
+	var names []string
+	for at := range r.all {
+		if !answered(at) {
+			names = append(names, at.Topic)
+			delete(r.all, at)
+		}
+	}
+	if slices.Sort(names); len(names) > 0 {
+		r.unknown("how near groups are to retention is not known for %s: no broker has told %s", verdict.Some(slices.Compact(names)), what)
+	}
+}
+
+func (r *readers) addCommitted(ctx context.Context) {
+	adm := kadm.NewClient(r.cl)
+	groups, err := adm.ListGroups(ctx)
+	if err != nil {
+		r.unknown("not all groups were listed: %v", err)
+	}
+	if leaderless, err := lag.Uncoordinated(ctx, adm); err != nil || leaderless > 0 {
+		r.unknown("not all groups were listed: partitions of %s have no leader, or were not described", kafka.OffsetsTopic)
+	}
+	if len(groups) == 0 {
+		return
+	}
+	var silent []string
+	fetched := adm.FetchManyOffsets(ctx, groups.Groups()...)
+	for _, name := range groups.Groups() {
+		g, answered := fetched[name]
+		if !answered || g.Err != nil || g.Fetched.Error() != nil {
+			silent = append(silent, name)
+		}
+		g.Fetched.Each(func(o kadm.OffsetResponse) {
+			if t := r.topics[o.Topic]; t != nil && o.Err == nil && o.At >= 0 && int(o.Partition) < len(t.Partitions) {
+				at := kafka.TopicPartition{Topic: o.Topic, Partition: kafka.PartitionIndex(o.Partition)}
+				r.all[at] = append(r.all[at], risk.Reader{Group: name, Partition: at.Partition, Committed: kafka.Offset(o.At)})
+			}
+		})
+	}
+	if len(silent) > 0 {
+		r.unknown("the offsets of these groups are not known: %s", verdict.Some(silent))
+	}
+}
+
+// addLimits reads the retention of the topics that have readers. It drops those that only compact, and keep the newest record of each key.
+func (r *readers) addLimits(ctx context.Context) {
+	deletes := map[string]bool{}
+	names := map[string]bool{}
+	for at := range r.all {
+		names[at.Topic] = true
+	}
+	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
+	for _, said := range ops.TopicSettings(ctx, r.cl, slices.Collect(maps.Keys(names)), keys...) {
+		ms, hasMs := display.NumberOf(said, "retention.ms")
+		bytes, hasBytes := display.NumberOf(said, "retention.bytes")
+		at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == "cleanup.policy" })
+		if t := r.topics[said.Name]; t != nil && hasMs && hasBytes && at >= 0 {
+			t.RetentionMs, t.RetentionBytes = ms, bytes
+			deletes[t.Name] = strings.Contains(said.Configs[at].MaybeValue(), "delete")
+		}
+	}
+	r.dropUnanswered("their settings", func(at kafka.TopicPartition) bool { _, told := deletes[at.Topic]; return told })
+	maps.DeleteFunc(r.all, func(at kafka.TopicPartition, _ []risk.Reader) bool { return !deletes[at.Topic] })
+}
+
+// list asks every partition for the offset at a timestamp, in one request to each leader.
+func (r *readers) list(ctx context.Context, when func(*risk.Topic) int64, take func(x *risk.Reader, found kafka.Offset, ms int64)) {
+	if len(r.all) == 0 {
+		return
+	}
+	q, places := kmsg.NewPtrListOffsetsRequest(), map[string]int{}
+	for at := range r.all {
+		if _, known := places[at.Topic]; !known {
+			places[at.Topic], q.Topics = len(q.Topics), append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: at.Topic})
+		}
+		p, t := kmsg.NewListOffsetsRequestTopicPartition(), &q.Topics[places[at.Topic]]
+		p.Partition, p.Timestamp = int32(at.Partition), when(r.topics[at.Topic])
+		t.Partitions = append(t.Partitions, p)
+	}
+	answered := map[kafka.TopicPartition]bool{}
+	for _, shard := range r.cl.RequestSharded(ctx, q) {
+		if shard.Err != nil {
+			continue
+		}
+		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				at := kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}
+				answered[at] = kerr.ErrorForCode(p.ErrorCode) == nil
+				for i := range r.all[at] {
+					take(&r.all[at][i], kafka.Offset(p.Offset), p.Timestamp)
+				}
+			}
+		}
+	}
+	r.dropUnanswered("their offsets", func(at kafka.TopicPartition) bool { return answered[at] })
+}
+
+// markersMost is how many offsets at the end of a partition are looked at to see whether all of them are markers.
+const markersMost = 100
+
+// dropMarkers drops the positions behind which only old markers are left: most consumers commit before the last marker of
+// a partition, and would seem to be behind for ever. A position that cannot be read stays.
+func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
+	suspects := map[string][]lag.Place{}
+	for at, list := range r.all {
+		for _, x := range list {
+			if x.Start <= x.Committed && x.Committed < x.Young && x.End-x.Committed <= markersMost {
+				suspects[x.Group] = append(suspects[x.Group], lag.Place{Topic: at.Topic, Partition: int32(at.Partition)})
+			}
+		}
+	}
+	if len(suspects) == 0 {
+		return
+	}
+	groups := source.Lags(ctx, slices.Collect(maps.Keys(suspects)))
+	for i, g := range groups {
+		groups[i].Offsets = slices.DeleteFunc(g.Offsets, func(p lag.Position) bool { return !slices.Contains(suspects[g.Group], p.Place) })
+	}
+	source.FindAges(ctx, groups, lag.Effort{})
+	for _, g := range groups {
+		for _, p := range g.Offsets {
+			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
+			r.all[at] = slices.DeleteFunc(r.all[at], func(x risk.Reader) bool { return x.Group == g.Group && p.Lag == 0 && p.Error == "" })
+		}
+	}
+}
+
+// earliestAppend is 2016-01-01 in milliseconds, the year in which Kafka's records got timestamps. A record with an
+// earlier one (-1 for none, 0, seconds instead of milliseconds) was not appended at that time.
+const earliestAppend = 1_451_606_400_000
+
+// addOldest finds the age of each partition's first record that has a time. Retention ages the others by the time of
+// their append, which no client can ask for. So a group that has only such records to read before the young ones is
+// named as not known: they may be a second old, or about to go.
+func (r *readers) addOldest(ctx context.Context, now time.Time) {
+	r.list(ctx, func(*risk.Topic) int64 { return earliestAppend }, func(x *risk.Reader, found kafka.Offset, ms int64) {
+		if found >= 0 && found < x.Young {
+			x.Oldest = max(time.Millisecond, now.Sub(time.UnixMilli(ms))) // 0 stays for none
+		}
+	})
+	var names []string
+	for at, list := range r.all {
+		for i, x := range list {
+			if x.Oldest == 0 && max(x.Committed, x.Start) < x.Young {
+				list[i].Young, names = x.Start, append(names, at.Topic)
+			}
+		}
+	}
+	if slices.Sort(names); len(names) > 0 {
+		r.unknown("how near groups are to retention.ms is not known for %s: unread records have no timestamp, or one before 2016, "+
+			"and are kept by the time of their append", verdict.Some(slices.Compact(names)))
+	}
+}
+
+// addSizes asks for the partitions that have a limit of bytes. Of the replicas the largest counts.
+func (r *readers) addSizes(ctx context.Context) {
+	var limited kadm.TopicsSet
+	for at := range r.all {
+		if r.topics[at.Topic].RetentionBytes >= 0 {
+			limited.Add(at.Topic, int32(at.Partition))
+		}
+	}
+	if len(limited) == 0 {
+		return
+	}
+	sizes := map[kafka.TopicPartition]int64{}
+	brokers, _ := kadm.NewClient(r.cl).DescribeAllLogDirs(ctx, limited) // one replica's answer is enough; a partition without any is named
+	brokers.Each(func(dir kadm.DescribedLogDir) {
+		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
+			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
+			sizes[at] = max(sizes[at], p.Size)
+		})
+	})
+	r.dropUnanswered("their sizes", func(at kafka.TopicPartition) bool {
+		_, told := sizes[at]
+		return told || r.topics[at.Topic].RetentionBytes < 0
+	})
+	for at, list := range r.all {
+		for i := range list {
+			list[i].Bytes = sizes[at]
+		}
+	}
+}

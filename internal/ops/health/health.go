@@ -1,0 +1,68 @@
+package health
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/clock"
+)
+
+// Health is the verdict over a cluster.
+type Health struct {
+	Healthy  bool     `json:"healthy"`
+	Reasons  []string `json:"reasons"`  // why not; empty where it is
+	Warnings []string `json:"warnings"` // what does not stop anything yet, or could not be asked
+	Brokers  int      `json:"brokers"`
+	Topics   int      `json:"topics"`
+	// Partitions of all topics, those without a leader, those that refuse writes,
+	// those with a replica that is not in sync.
+	Partitions      int `json:"partitions"`
+	Leaderless      int `json:"leaderless_partitions"`
+	Refusing        int `json:"refusing_partitions"`
+	UnderReplicated int `json:"under_replicated_partitions"`
+	// Seen and Metadata are what the verdict goes by.
+	Seen     *verdict.Cluster `json:"-"`
+	Metadata kadm.Metadata    `json:"-"`
+	// mayPass: what was found may come from answers of different moments.
+	mayPass bool
+}
+
+// refusalLooks is how often partitions are looked at again that seem to refuse writes.
+const refusalLooks = 3
+
+// Judge is the verdict of cluster health, without its warning about feature levels.
+func Judge(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
+	h, err := JudgeOnce(ctx, a, adm)
+	for look := 0; look < refusalLooks && err == nil && h.mayPass && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); look++ {
+		// The in-sync sets are older than the settings, or of a broker that learns later, or a topic has just been deleted.
+		h, err = JudgeOnce(ctx, a, adm)
+	}
+	return h, err
+}
+
+// JudgeOnce asks everybody once.
+func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
+	s, m, err := a.Survey(ctx, adm)
+	if err != nil {
+		return Health{}, err
+	}
+	v := s.Judge()
+	v.Reasons = append(v.Reasons, stalls(ctx, a, adm, s.Brokers)...)
+	if v.Well() { // else a broker that is down has its own line
+		for _, address := range s.StillSilent() {
+			v.Reasons = append(v.Reasons, verdict.Reason{Severity: verdict.Problem, Text: "nothing answers at " + display.Clean(address) +
+				", although all brokers are up: its listener or its broker is gone, and clients that know only this address are cut off"})
+		}
+	}
+	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
+		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
+		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated, Seen: &s.Cluster, Metadata: m,
+		mayPass: v.Refusing > 0 || s.HasNewcomer() || s.Shifted ||
+			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
+	}, nil
+}

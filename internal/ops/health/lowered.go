@@ -1,0 +1,29 @@
+package health
+
+import (
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/plan"
+)
+
+// Of is the change as if it were made to one topic.
+func (x DefaultsChange) Of(configs []kadm.Config) (before plan.Settings, changes []kadm.AlterConfig) {
+	before = plan.SettingsFrom(configs)
+	for _, c := range configs {
+		l, is := x.Lowered[c.Key]
+		if !is || c.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			l, is = lowered{To: display.Deref(c.Value)}, x.Resumes
+		}
+		if x.Resumes { // a pause is like having no limits and no policy
+			l.From = map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}[c.Key]
+			is = l.From != "" || c.Key == "cleanup.policy"
+		}
+		if is {
+			before.Values[c.Key] = l.From
+			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: c.Key, Value: &l.To})
+		}
+	}
+	return before, changes
+}

@@ -1,0 +1,163 @@
+package lag
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops/display"
+)
+
+// Assignment lists partitions by topic.
+type Assignment map[string][]int32
+
+func assignmentOf(a kmsg.Assignment) Assignment {
+	out := Assignment{}
+	for _, t := range a.TopicPartitions {
+		if len(t.Partitions) > 0 {
+			out[t.Topic] = slices.Sorted(slices.Values(t.Partitions))
+		}
+	}
+	return out
+}
+
+// without are its partitions that the other does not have.
+func (a Assignment) without(other Assignment) Assignment {
+	out := Assignment{}
+	for topic, partitions := range a {
+		for _, p := range partitions {
+			if _, has := slices.BinarySearch(other[topic], p); !has {
+				out[topic] = append(out[topic], p)
+			}
+		}
+	}
+	return out
+}
+
+// Places lists its partitions, sorted.
+func (a Assignment) Places() (list []Place) {
+	for _, topic := range slices.Sorted(maps.Keys(a)) {
+		for _, p := range a[topic] {
+			list = append(list, Place{topic, p})
+		}
+	}
+	return list
+}
+
+// Reconciling is what a member of a group of the consumer protocol has, and is to have.
+type Reconciling struct {
+	Protocol string     `json:"protocol"` // that the member itself speaks
+	Epoch    int32      `json:"member_epoch"`
+	Current  Assignment `json:"assignment"`
+	Target   Assignment `json:"target_assignment"`
+	// Releasing are partitions that others wait for, and ReleasingMs for how long; -1: unknown, or there are none.
+	Releasing   Assignment `json:"releasing"`
+	ReleasingMs int64      `json:"releasing_ms"`
+}
+
+// holdingTag is the tagged field of a described member that says for how long it has had partitions to give up.
+const holdingTag = 100
+
+// findAssignments adds what the coordinators know of groups of the consumer protocol. The others stay classic.
+func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
+	q := kmsg.NewPtrConsumerGroupDescribeRequest()
+	byName := map[string]*Group{}
+	for i := range list {
+		q.Groups, byName[list[i].Group] = append(q.Groups, list[i].Group), &list[i]
+	}
+	shards := s.Conn.Client.RequestSharded(ctx, q)
+	if ctx.Err() != nil {
+		gaps = append(gaps, Gap{What: WhichAssignments, Err: inTime(ctx.Err())})
+	}
+	for _, shard := range shards {
+		answer, ok := shard.Resp.(*kmsg.ConsumerGroupDescribeResponse)
+		if !ok || shard.Err != nil { // a broker without the protocol does not know the request
+			continue
+		}
+		for i := range answer.Groups {
+			d := &answer.Groups[i]
+			switch err := kerr.ErrorForCode(d.ErrorCode); {
+			case byName[d.Group] == nil, err == kerr.GroupIDNotFound, err == kerr.UnsupportedVersion:
+			case err != nil:
+				gaps = append(gaps, Gap{What: WhichAssignments, Group: d.Group, Err: err, Message: display.Deref(d.ErrorMessage)})
+			default:
+				byName[d.Group].learn(d)
+			}
+		}
+	}
+	return gaps
+}
+
+// learn replaces what the classic description has said of state and members.
+func (g *Group) learn(d *kmsg.ConsumerGroupDescribeResponseGroup) {
+	g.Type, g.State, g.Assignor, g.Epoch, g.Members = Consumer, d.State, d.AssignorName, d.Epoch, []Member{}
+	for i := range d.Members {
+		m := &d.Members[i]
+		r := &Reconciling{Protocol: Consumer, Epoch: m.MemberEpoch, Current: assignmentOf(m.Assignment),
+			Target: assignmentOf(m.TargetAssignment), ReleasingMs: -1}
+		if m.MemberType == 0 {
+			r.Protocol = Classic
+		}
+		r.Releasing = r.Current.without(r.Target)
+		m.UnknownTags.Each(func(tag uint32, value []byte) {
+			if tag == holdingTag && len(r.Releasing) > 0 {
+				r.ReleasingMs = (&kbin.Reader{Src: value}).Int64()
+			}
+		})
+		row := Member{Member: m.MemberID, Instance: display.Deref(m.InstanceID), Client: m.ClientID, Host: m.ClientHost,
+			Reconciling: r}
+		for _, partitions := range r.Current {
+			row.Partitions += len(partitions)
+		}
+		g.Members = append(g.Members, row)
+	}
+	slices.SortFunc(g.Members, func(x, y Member) int { return strings.Compare(x.Member, y.Member) })
+	owners := map[string]map[int32]*Member{}
+	for i := range g.Members {
+		for topic, partitions := range g.Members[i].Current {
+			for _, p := range partitions {
+				display.Put(owners, topic, p, &g.Members[i])
+			}
+		}
+	}
+	for i := range g.Offsets {
+		p := &g.Offsets[i]
+		if m := owners[p.Topic][p.Partition]; m != nil { // also one that has been told to give it up
+			p.Member, p.Client, p.Host = m.Member, m.Client, m.Host
+		}
+	}
+}
+
+// StateOf is the state of a group as Explain has it. The classic description has only classic names.
+func (s Source) StateOf(ctx context.Context, g kadm.DescribedGroup) (state string, gaps []Gap) {
+	list := []Group{{Group: g.Group, State: g.State}}
+	if len(g.Members) > 0 {
+		gaps = s.findAssignments(ctx, list)
+	}
+	return list[0].State, gaps
+}
+
+// consumerGroups are those of the consumer protocol, as far as brokers tell. One that is too old for the filter names all its groups.
+func (s Source) consumerGroups(ctx context.Context) map[string]bool {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
+	q := kmsg.NewPtrListGroupsRequest()
+	q.TypesFilter = []string{Consumer}
+	found := map[string]bool{}
+	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
+		if answer, ok := shard.Resp.(*kmsg.ListGroupsResponse); ok && shard.Err == nil {
+			for _, g := range answer.Groups {
+				found[g.Group] = strings.EqualFold(g.GroupType, Consumer)
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,126 @@
+package lag
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/ops/position"
+	"holdfast/internal/ops/txns"
+)
+
+// Holder is the transaction at which the readers of committed records wait.
+type Holder struct {
+	ID       string `json:"transactional_id"` // empty: nobody knows it
+	Producer int64  `json:"producer_id"`
+	State    string `json:"state"`
+	Began    int64  `json:"began_ms"` // since 1970
+	AgeMs    int64  `json:"age_ms"`
+	Name     string `json:"-"` // what people call it
+}
+
+func holderOf(t *txns.Transaction) Holder {
+	return Holder{ID: t.ID, Producer: t.Producer, State: t.State, Began: t.Began, AgeMs: t.AgeMs, Name: t.Name()}
+}
+
+// Pending is an offset that an open transaction has sent. A member that is given its partition waits until that has ended.
+type Pending struct {
+	Place
+	Offset int64  `json:"offset"`
+	By     Holder `json:"transaction"` // with the age of the offset
+}
+
+// findTransactions adds those that hold the last stable offsets, and the pending offsets, the oldest first. The
+// brokers' reports are fetched only if a group has any.
+func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap) {
+	isHeld := slices.ContainsFunc(list, func(g Group) bool { return g.has(Position.IsHeld) })
+	unstable := s.unstable(ctx, list)
+	if !isHeld && len(unstable) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(2*position.OffsetsMax, 2*s.Patience))
+	defer cancel()
+	found, err := txns.Survey(ctx, s.Conn, s.admin())
+	if err != nil && isHeld {
+		gaps = append(gaps, Gap{What: WhichOpen, Err: err})
+	}
+	if err != nil && len(unstable) > 0 {
+		gaps = append(gaps, Gap{What: WhichPending, Err: err})
+	}
+	if err != nil {
+		return gaps
+	}
+	for i := range list {
+		g := &list[i]
+		g.learnHolders(found)
+		if places := unstable[g.Group]; len(places) > 0 {
+			if g.learnPending(found, s.Conn.Clock.Now().UnixMilli()); len(g.Pending) == 0 {
+				gaps = append(gaps, Gap{What: WhosePending, Group: g.Group, Places: places})
+			}
+		}
+	}
+	return gaps
+}
+
+// unstable are the partitions with pending offsets, by group.
+func (s Source) unstable(ctx context.Context, list []Group) map[string][]Place {
+	ctx, cancel := context.WithTimeout(ctx, min(2*position.OffsetsMax, s.Patience))
+	defer cancel()
+	var names []string
+	for i := range list {
+		names = append(names, list[i].Group)
+	}
+	found := map[string][]Place{}
+	for _, g := range s.admin().FetchManyOffsets(kadm.RequireStable(ctx), names...) {
+		for _, o := range g.Fetched.Sorted() {
+			if errors.Is(o.Err, kerr.UnstableOffsetCommit) {
+				found[g.Group] = append(found[g.Group], Place{o.Topic, o.Partition})
+			}
+		}
+	}
+	return found
+}
+
+func (g *Group) learnHolders(found *txns.Findings) {
+	for i := range g.Offsets {
+		p := &g.Offsets[i]
+		if !p.IsHeld() {
+			continue
+		}
+		if t := found.Holder(p.Topic, p.Partition, p.Stable); t != nil {
+			p.HeldBy = new(holderOf(t))
+		}
+	}
+}
+
+func (g *Group) learnPending(found *txns.Findings, nowMs int64) {
+	for _, p := range found.Pending {
+		if p.Group != g.Group {
+			continue
+		}
+		at := slices.IndexFunc(found.List, func(t *txns.Transaction) bool { return t.Producer == int64(p.Producer) })
+		if at < 0 { // it has ended meanwhile
+			continue
+		}
+		by := holderOf(found.List[at])
+		by.Began, by.AgeMs = nowMs-p.AgeMs, p.AgeMs
+		g.Pending = append(g.Pending, Pending{Place: Place{p.Topic, int32(p.Partition)}, Offset: int64(p.Offset), By: by})
+	}
+}
+
+// OldestPending names the transaction with the oldest pending offset, and the partitions that it has sent offsets for.
+// A busy group always has some young ones.
+func (g *Group) OldestPending() (oldest *Holder, places []Place) {
+	if len(g.Pending) == 0 {
+		return nil, nil
+	}
+	for _, p := range g.Pending {
+		if p.By.Producer == g.Pending[0].By.Producer {
+			places = append(places, p.Place)
+		}
+	}
+	return &g.Pending[0].By, places
+}

@@ -1,0 +1,73 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/platform/vnet"
+)
+
+// HealthEvery is the pause between two questions of --wait.
+const HealthEvery = 200 * time.Millisecond
+
+// metadataTries is how often a client is asked again that has found nobody, although one
+// listens.
+const metadataTries = 10
+
+func (a *Conn) someListens() bool {
+	c, err := a.CurrentConfig()
+	return err == nil && slices.ContainsFunc(c.Brokers, Listens)
+}
+
+// Metadata asks for that of the cluster, past brokers that are down. It has all topics unless some are named.
+func (a *Conn) Metadata(ctx context.Context, adm *kadm.Client, topics ...string) (kadm.Metadata, error) {
+	return PastDown(a, func() (kadm.Metadata, error) { return adm.Metadata(ctx, topics...) })
+}
+
+// ListBrokers asks which brokers run, sorted by id. That of kadm has every topic described for it.
+func ListBrokers(ctx context.Context, cl *kgo.Client) (kadm.BrokerDetails, error) {
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{}
+	answer, err := q.RequestWith(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	list := make(kadm.BrokerDetails, len(answer.Brokers))
+	for i, b := range answer.Brokers {
+		list[i] = kadm.BrokerDetail{NodeID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack}
+	}
+	slices.SortFunc(list, func(x, y kadm.BrokerDetail) int { return cmp.Compare(x.NodeID, y.NodeID) })
+	return list, nil
+}
+
+// metadataAnew is Metadata without the client's cache, which it fills first.
+func metadataAnew(ctx context.Context, a *Conn, adm *kadm.Client, topics []string) (kadm.Metadata, error) {
+	q := kmsg.NewPtrMetadataRequest()
+	for _, topic := range topics {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	}
+	return PastDown(a, func() (kadm.Metadata, error) {
+		if _, err := a.Client.RequestCachedMetadata(ctx, q, time.Nanosecond); err != nil {
+			return kadm.Metadata{}, err
+		}
+		return adm.Metadata(ctx, topics...)
+	})
+}
+
+func PastDown(a *Conn, ask func() (kadm.Metadata, error)) (kadm.Metadata, error) {
+	m, err := ask()
+	for range metadataTries {
+		if !errors.Is(err, errAside) && (!vnet.IsRefused(err) || !a.someListens()) {
+			break
+		}
+		m, err = ask() // the client asked one that is down
+	}
+	return m, err
+}

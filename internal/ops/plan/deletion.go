@@ -1,0 +1,121 @@
+package plan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/ops/display"
+)
+
+// TopicDeletion is what goes with a topic.
+type TopicDeletion struct {
+	Topic      string
+	ID         kadm.TopicID
+	Partitions int
+	Brokers    []int32 // that have replicas of it
+	Uncounted  int     // partitions that no broker serves now
+	Records    int64
+	AtMost     bool     // otherwise it is about so many: markers have offsets, too
+	Unread     []Unread // only after FindUnread
+	Unknown    error
+
+	spans map[int32]span
+}
+
+// DeleteTopics counts what the topics hold.
+func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list []TopicDeletion, err error) {
+	details, err := adm.ListTopicsWithInternal(ctx, topics...)
+	if err != nil {
+		return nil, err
+	}
+	for _, topic := range topics {
+		if err := details[topic].Err; err != nil {
+			return nil, fmt.Errorf("topic %s: %w", topic, err)
+		}
+	}
+	starts, ends, err := Extents(ctx, adm, topics...)
+	if err != nil {
+		return nil, err
+	}
+	settings, _ := SettingsOf(ctx, adm, topics...) // only for AtMost
+	for _, topic := range topics {
+		t := details[topic]
+		d := TopicDeletion{Topic: topic, ID: t.ID, Partitions: len(t.Partitions), AtMost: settings[topic].IsCompacted()}
+		for _, p := range t.Partitions {
+			d.Brokers = append(d.Brokers, p.Replicas...)
+		}
+		slices.Sort(d.Brokers)
+		d.Brokers = slices.Compact(d.Brokers)
+		d.spans, d.Unknown = spansIn(t, starts, ends)
+		d.Uncounted = d.Partitions - len(d.spans)
+		for _, s := range d.spans {
+			d.Records += s.to - s.from
+		}
+		list = append(list, d)
+	}
+	return list, nil
+}
+
+// FindUnread adds the groups that have not read all of the records. It asks for the offsets of every group.
+func (d *TopicDeletion) FindUnread(ctx context.Context, adm *kadm.Client) {
+	lost := map[int32]loss{}
+	for p, s := range d.spans {
+		lost[p] = certainLoss(s)
+	}
+	unread, unknown := unreadIn(ctx, adm, d.Topic, lost)
+	d.Unread, d.Unknown = unread, cmp.Or(d.Unknown, unknown)
+}
+
+// Kinds are those of the plan.
+func (d TopicDeletion) Kinds() []Kind {
+	kinds := append(unreadKinds(d.Unread), Kind{Basis, d.ID.String()})
+	if d.Records > 0 {
+		kinds = append(kinds, Kind{What: ExistingRecords})
+	}
+	return kinds
+}
+
+// GroupDeletion is what goes with a group.
+type GroupDeletion struct {
+	kadm.DescribedGroup
+	Offsets int            // that it has committed
+	ByTopic map[string]int // the same
+}
+
+// DeleteGroups counts what the groups have committed, for the topics that the user may see.
+func DeleteGroups(ctx context.Context, adm *kadm.Client, names ...string) (list []GroupDeletion, err error) {
+	groups, err := adm.DescribeGroups(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		d := GroupDeletion{DescribedGroup: groups[name], ByTopic: map[string]int{}}
+		committed, err := adm.FetchOffsets(ctx, name)
+		if err = cmp.Or(d.Err, err); err != nil {
+			return nil, fmt.Errorf("group %s: %w", display.Clean(name), err)
+		}
+		committed.Each(func(o kadm.OffsetResponse) {
+			d.Offsets++
+			d.ByTopic[o.Topic]++
+		})
+		if d.State == "Dead" && d.Offsets == 0 {
+			return nil, fmt.Errorf("group %s: %w", display.Clean(name), kerr.GroupIDNotFound)
+		}
+		list = append(list, d)
+	}
+	return list, nil
+}
+
+// Kinds are those of the plan.
+func (d GroupDeletion) Kinds() (kinds []Kind) {
+	for _, topic := range slices.Sorted(maps.Keys(d.ByTopic)) {
+		kinds = append(kinds, Kind{GroupOffsets, topic})
+	}
+	return kinds
+}

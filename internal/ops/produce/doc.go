@@ -1,0 +1,2 @@
+// Package produce writes one record, and tells a refused write from one whose result is unknown.
+package produce

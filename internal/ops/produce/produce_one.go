@@ -1,0 +1,82 @@
+package produce
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/scan"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// ErrUnknownFate says that a record was neither acknowledged nor refused.
+var ErrUnknownFate = errors.New("the record may or may not be stored")
+
+// oneAnswerMax is how long the leader waits for its followers.
+const oneAnswerMax = 10 * time.Second
+
+// ProduceOne sends a record once, and sets its partition and offset. A partition below 0 is chosen as produce
+// chooses it. The client has to have acks=all, which is its default. An error that is not ErrUnknownFate means that
+// nothing was stored: a producer that retries could not say so.
+func ProduceOne(ctx context.Context, cl *kgo.Client, r *kgo.Record) error {
+	topic, err := scan.OpenTopic(ctx, cl, r.Topic)
+	if err != nil {
+		return err
+	}
+	if r.Partition < 0 && len(topic.Partitions) > 0 {
+		r.Partition = int32(kgo.StickyKeyPartitioner(nil).ForTopic(r.Topic).Partition(r, len(topic.Partitions)))
+	}
+	leader, err := topic.Leader(r.Partition)
+	if err != nil {
+		return fmt.Errorf("partition %d: %w", r.Partition, err)
+	}
+	p := kmsg.NewProduceRequestTopicPartition()
+	p.Partition = r.Partition
+	if p.Records, err = batchOf(r); err != nil {
+		return err
+	}
+	q := kmsg.NewPtrProduceRequest()
+	q.TimeoutMillis = int32(oneAnswerMax.Milliseconds())
+	q.Topics = []kmsg.ProduceRequestTopic{{Topic: r.Topic, TopicID: topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
+	answer, err := q.RequestWith(ctx, cl.Broker(leader))
+	if err != nil {
+		return fmt.Errorf("%w: broker %d has not answered: %w", ErrUnknownFate, leader, err)
+	}
+	r.Offset, err = offsetOf(answer)
+	return err
+}
+
+func batchOf(r *kgo.Record) ([]byte, error) {
+	var headers []record.KeyValue
+	for _, h := range r.Headers {
+		headers = append(headers, record.KeyValue{Key: h.Key, Value: h.Value})
+	}
+	b := record.NewBuilder(record.Options{})
+	b.Append(kafka.Timestamp(r.Timestamp.UnixMilli()), r.Key, r.Value, headers...)
+	return b.Build(nil)
+}
+
+// offsetOf reads the answer to one batch.
+func offsetOf(answer *kmsg.ProduceResponse) (int64, error) {
+	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return -1, fmt.Errorf("%w: the answer lacks the partition", ErrUnknownFate)
+	}
+	got := &answer.Topics[0].Partitions[0]
+	code := kerr.ErrorForCode(got.ErrorCode)
+	if code == nil {
+		return got.BaseOffset, nil
+	}
+	err := &ops.Answered{Err: code, Message: display.Deref(got.ErrorMessage)}
+	if FateOf(code) == Refused || errors.Is(code, kerr.NotEnoughReplicas) { // that one is said before the append
+		return -1, err
+	}
+	return -1, fmt.Errorf("%w: %w", ErrUnknownFate, err)
+}

@@ -1,0 +1,201 @@
+package rights
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+)
+
+// ACLNames are the resources that a command is about.
+type ACLNames struct {
+	Topics, Groups, Ids []string
+	Cluster             bool
+}
+
+// ACLPlace is one resource that a command names.
+type ACLPlace struct {
+	Resource access.Resource
+	Name     access.Name
+}
+
+func (n ACLNames) Places() (list []ACLPlace, err error) {
+	for _, kind := range []struct {
+		flag     string
+		resource access.Resource
+		names    []string
+	}{{"--topic", access.Topic, n.Topics}, {"--group", access.Group, n.Groups}, {"--transactional-id", access.TransactionalID, n.Ids}} {
+		names, err := parseNames(kind.flag, kind.names)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			list = append(list, ACLPlace{kind.resource, name})
+		}
+	}
+	if n.Cluster {
+		list = append(list, ACLPlace{access.Cluster, access.Name{Pattern: access.Literal, Text: access.ClusterName}})
+	}
+	return list, nil
+}
+
+func parseNames(flag string, texts []string) (names []access.Name, err error) {
+	for _, text := range texts {
+		if text == "" {
+			return nil, failure.Usagef("%s: the name is empty; * stands for every name", flag)
+		}
+		names = append(names, access.ParseName(text))
+	}
+	return names, nil
+}
+
+// Principals are users as rules name them. Whoever writes User: means it.
+func Principals(users []string) (list []kafka.Principal, err error) {
+	for _, user := range users {
+		if user == "" || user == "User:" {
+			return nil, failure.Usagef("the name of the user is empty; * stands for everybody")
+		}
+		if !strings.HasPrefix(user, "User:") {
+			user = "User:" + user
+		}
+		list = append(list, kafka.Principal(user))
+	}
+	return list, nil
+}
+
+// UserArgument is what principals reads as that principal.
+func UserArgument(p kafka.Principal) string {
+	short := strings.TrimPrefix(string(p), "User:")
+	if short == "" || strings.HasPrefix(short, "-") || strings.HasPrefix(short, "User:") {
+		return string(p)
+	}
+	return short
+}
+
+// ACLRow is a rule as the commands print it, and what became of it.
+type ACLRow struct {
+	Principal  string `json:"principal"`
+	Permission string `json:"permission"`
+	Operation  string `json:"operation"`
+	Resource   string `json:"resource"`
+	Name       string `json:"name"`
+	Pattern    string `json:"pattern"`
+	Host       string `json:"host"`
+	Result     string `json:"result,omitempty"` // created, exists, deleted, would-..., failed
+	Error      string `json:"error,omitempty"`
+	// Shown is the name as people write it.
+	Shown string
+}
+
+// ACLWord is one of Kafka's names as a flag takes it.
+func ACLWord(name fmt.Stringer) string {
+	return strings.ReplaceAll(strings.ToLower(name.String()), "_", "-")
+}
+
+func aclRowOf(r access.Rule, result string) ACLRow {
+	return ACLRow{
+		Principal:  string(r.Principal),
+		Permission: ACLWord(r.Permission),
+		Operation:  ACLWord(r.Operation),
+		Resource:   ACLWord(r.Resource),
+		Name:       r.Name,
+		Pattern:    ACLWord(r.Pattern),
+		Host:       r.Host,
+		Result:     result,
+		Shown:      access.Name{Pattern: r.Pattern, Text: r.Name}.String(),
+	}
+}
+
+func ACLRows(rules []access.Rule, result string) []ACLRow {
+	rows := make([]ACLRow, len(rules))
+	for i, r := range rules {
+		rows[i] = aclRowOf(r, result)
+	}
+	return rows
+}
+
+// JoinRows joins rules that differ in their operation alone.
+func JoinRows(rows []ACLRow) (joined []ACLRow, operations map[ACLRow][]string) {
+	operations = map[ACLRow][]string{}
+	for _, r := range rows {
+		operation := r.Operation
+		r.Operation = ""
+		if operations[r] == nil {
+			joined = append(joined, r)
+		}
+		operations[r] = append(operations[r], operation)
+	}
+	return joined, operations
+}
+
+// Applying are the rules that apply to one of the users at one of the places; none of either stands for all.
+func Applying(ctx context.Context, cl *kgo.Client, who []kafka.Principal, places []ACLPlace) ([]access.Rule, error) {
+	filters := []access.Filter{access.Everything()}
+	if len(places) > 0 {
+		filters = nil
+	}
+	for _, p := range places {
+		f := access.Everything()
+		f.Resource, f.Name, f.Pattern = p.Resource, &p.Name.Text, access.Match
+		if p.Name.Pattern == access.Prefixed || p.Name.Text == access.Wildcard {
+			f.Pattern = p.Name.Pattern // the rule itself
+		}
+		filters = append(filters, f)
+	}
+	rules, err := FindACLs(ctx, cl, filters...)
+	return slices.DeleteFunc(rules, func(r access.Rule) bool {
+		return len(who) > 0 && r.Principal != access.Everybody && !slices.Contains(who, r.Principal)
+	}), err
+}
+
+// FindACLs asks for the rules that any of the filters chooses, sorted by user.
+func FindACLs(ctx context.Context, cl *kgo.Client, filters ...access.Filter) ([]access.Rule, error) {
+	found := []access.Rule{}
+	for _, f := range filters {
+		q := kmsg.NewPtrDescribeACLsRequest()
+		q.ResourceType, q.ResourcePatternType = kmsg.ACLResourceType(f.Resource), kmsg.ACLResourcePatternType(f.Pattern)
+		q.ResourceName, q.Principal, q.Host = f.Name, (*string)(f.Principal), f.Host
+		q.Operation, q.PermissionType = kmsg.ACLOperation(f.Operation), kmsg.ACLPermissionType(f.Permission)
+		answer, err := q.RequestWith(ctx, cl)
+		if err == nil {
+			err = ACLError(answer.ErrorCode, answer.ErrorMessage)
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range answer.Resources {
+			for _, x := range r.ACLs {
+				found = append(found, access.Rule{
+					Resource:   access.Resource(r.ResourceType),
+					Pattern:    access.Pattern(r.ResourcePatternType),
+					Name:       r.ResourceName,
+					Principal:  kafka.Principal(x.Principal),
+					Host:       x.Host,
+					Operation:  access.Operation(x.Operation),
+					Permission: access.Permission(x.PermissionType),
+				})
+			}
+		}
+	}
+	slices.SortFunc(found, func(x, y access.Rule) int { return cmp.Or(cmp.Compare(x.Principal, y.Principal), x.Compare(y)) })
+	return slices.Compact(found), nil
+}
+
+// ACLError is the answer's error in the broker's words.
+func ACLError(code int16, message *string) error {
+	if err := kerr.ErrorForCode(code); err != nil {
+		return &ops.Answered{Err: err, Message: display.Deref(message)}
+	}
+	return nil
+}

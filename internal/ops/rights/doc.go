@@ -1,0 +1,2 @@
+// Package rights reads the ACLs and quotas of a cluster, and what enforcing the ACLs would refuse.
+package rights

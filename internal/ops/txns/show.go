@@ -1,0 +1,134 @@
+package txns
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/shell"
+)
+
+// Standing is its state, with what is unusual about it.
+func (t *Transaction) Standing() string {
+	text := t.State
+	if t.Decision != "" && t.Coordinator >= 0 {
+		text += ", " + t.Decision + " is decided"
+	}
+	if t.Stuck {
+		text += ", stuck"
+	}
+	if t.Weak {
+		text += ", weak"
+	}
+	return text
+}
+
+// Where names its first few partitions.
+func (t *Transaction) Where() string {
+	const shown = 3
+	var names []string
+	for _, p := range t.Partitions[:min(shown, len(t.Partitions))] {
+		names = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Partition))
+	}
+	if more := len(t.Partitions) - shown; more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return display.Dash(strings.Join(names, " "))
+}
+
+// Spell is a time in milliseconds for people; a negative one is a dash.
+func Spell(ms int64) string {
+	if ms < 0 {
+		return "-"
+	}
+	d := time.Duration(ms) * time.Millisecond
+	if d < time.Second {
+		return d.String()
+	}
+	return d.Round(time.Second).String()
+}
+
+// Note says what is unusual about one of its partitions.
+func (t *Transaction) Note(p *Partition) string {
+	var notes []string
+	if t.State == statePrepareCommit || t.State == statePrepareAbort {
+		notes = append(notes, "marker outstanding: "+cmp.Or(p.Marker, "under way"))
+	}
+	if p.Doubt != "" {
+		notes = append(notes, "in doubt: "+p.Doubt)
+	}
+	if p.Cut {
+		notes = append(notes, "lost records since it joined: the transaction cannot commit")
+	}
+	if p.Weak {
+		notes = append(notes, "weak: durability=page-cache")
+	}
+	return strings.Join(notes, "; ")
+}
+
+// Ambiguity warns where nobody can tell which transaction is open.
+func (t *Transaction) Ambiguity() string {
+	var places strings.Builder
+	for _, p := range t.Partitions {
+		if p.Ambiguous {
+			fmt.Fprintf(&places, "  %s-%d from offset %d\n", p.Topic, p.Partition, p.First)
+		}
+	}
+	if places.Len() == 0 {
+		return ""
+	}
+	other := "a later transaction than the coordinator's, which began at the time above"
+	if t.Coordinator < 0 {
+		other = "any transaction of this producer epoch, unless the producer uses version 2"
+	}
+	return "\nWarning: in version 1 the transactions of a producer epoch look alike. What is open in\n" + places.String() +
+		"may be " + other + ".\nA commit makes these records visible. Only the producer's own log, or the records themselves, " +
+		"prove their result.\n"
+}
+
+// Named is a command about it. exactly tells it from others of its id.
+func (t *Transaction) Named(words string, exactly bool) shell.Command {
+	if exactly || t.ID == "" || !shell.CanPass(t.ID) {
+		return shell.Holdfast(words).With("--producer-id", t.Producer, "--producer-epoch", t.Epoch)
+	}
+	return shell.Holdfast(words, t.ID)
+}
+
+// Advice says what ends it. several: its id has others, from which a command must tell it.
+func (t *Transaction) Advice(several bool) string {
+	if t.Behind {
+		return "It is not the transaction that its coordinator is in doubt about, and may have another result.\n" +
+			"Resolve that one first, which leaves this one open. Then describe this one again."
+	}
+	switch t.State {
+	case StateOngoing:
+		return fmt.Sprintf("Its producer ends it, or its timeout. `%s` ends it now.", t.Named("txn abort", several))
+	case statePrepareCommit, statePrepareAbort:
+		return "It is decided, and nobody can change that. It ends by itself when these partitions take writes."
+	case stateInDoubt:
+		resolve := t.Named("txn resolve", several)
+		if t.Decision != "" {
+			return t.adviceOfDecided(resolve)
+		}
+		proof := "from its log or from\nthe records"
+		if t.Version >= 2 {
+			proof = "or whether its other\npartitions have a commit marker"
+		}
+		return fmt.Sprintf("It is in doubt: %s.\nNo timeout ends it. Find out whether its producer was told that it committed, "+
+			"%s. Then run one of:\n  %s\n  %s", display.Clean(t.Doubt), proof, resolve.With("--commit"), resolve.With("--abort"))
+	case stateUnknown:
+		return "No coordinator has named it. One may be down (`holdfast cluster health`), or this login may not describe its id.\n" +
+			"If all are up and none knows it, it is in doubt seconds after a recovery of theirs, or else in about a minute."
+	}
+	return "Nothing of this id is open at its coordinator."
+}
+
+// adviceOfDecided is for one in doubt whose coordinator has a decision.
+func (t *Transaction) adviceOfDecided(resolve shell.Command) string {
+	return fmt.Sprintf("It is in doubt: %s.\nThe last stored decision of this producer is to %s. This carries it out:\n  %s\n"+
+		"If the records show that a partition has another transaction open, end that one first:\n"+
+		"  %s --other TOPIC-PARTITION, with --commit or --abort",
+		display.Clean(t.Doubt), t.Decision, resolve.With("--"+t.Decision), resolve)
+}

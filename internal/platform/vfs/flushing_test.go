@@ -1,0 +1,24 @@
+package vfs
+
+import (
+	"errors"
+	"testing"
+)
+
+// TestOpenFlushing: a synchronous write survives a power cut, although the file below is not synchronous.
+func TestOpenFlushing(t *testing.T) {
+	for seed := range uint64(20) {
+		disk := NewMem(seed)
+		f, err := openFlushing(disk, "/journal", Write|Create|DataSync)
+		if err != nil {
+			t.Fatal(err)
+		}
+		synced := disk.SyncDir("/")
+		if _, err = f.WriteAt([]byte("record"), 0); errors.Join(synced, err) != nil {
+			t.Fatal(synced, err)
+		}
+		if got, err := ReadFile(disk.Crash(seed), "/journal", 100); string(got) != "record" {
+			t.Fatalf("seed %d: %q, %v", seed, got, err)
+		}
+	}
+}

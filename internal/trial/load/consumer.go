@@ -1,0 +1,45 @@
+package load
+
+import (
+	"context"
+	"encoding/binary"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/platform/clock"
+)
+
+const (
+	fetchBytes = 16 << 20 // from each broker
+	// failedPause keeps a consumer that is refused from spinning.
+	failedPause = 100 * time.Millisecond
+)
+
+// consumerOptions are those of a consumer without a group, which leaves nothing behind on the cluster.
+func consumerOptions(topic string, from map[int32]int64) []kgo.Opt {
+	offsets := map[int32]kgo.Offset{}
+	for partition, offset := range from {
+		offsets[partition] = kgo.NewOffset().At(offset)
+	}
+	return []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}), kgo.FetchMaxBytes(fetchBytes)}
+}
+
+// read times the records of the run until the client is closed. Both ends use the clock of this process.
+func (l *load) read(cl *kgo.Client) {
+	ctx := context.Background()
+	for fetches := cl.PollFetches(ctx); !fetches.IsClientClosed(); fetches = cl.PollFetches(ctx) {
+		now := l.Tally.Now()
+		for r := range fetches.RecordsAll() {
+			if len(r.Value) >= stampBytes && binary.BigEndian.Uint64(r.Value) == l.run {
+				l.Tally.receive(time.Duration(binary.BigEndian.Uint64(r.Value[8:])), now)
+			}
+		}
+		if err := fetches.Err(); err != nil {
+			l.Tally.readFailed(err)
+			if fetches.Empty() {
+				clock.Wait(ctx, l.clock, failedPause, nil)
+			}
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package load
+
+import (
+	"math"
+	"math/bits"
+	"time"
+)
+
+// precision is how many leading bits of a time choose its bucket, which is then less than 1 % wide.
+const precision = 8
+
+// histogram counts times in microseconds. A second takes 1,800 buckets, and an hour 3,300.
+type histogram struct {
+	buckets     []int64
+	count, most int64
+}
+
+func bucketOf(micros int64) int {
+	shift := max(0, bits.Len64(uint64(micros))-precision)
+	return shift<<(precision-1) + int(micros>>shift)
+}
+
+// highestIn is the longest time of a bucket.
+func highestIn(bucket int) int64 {
+	shift := max(0, bucket>>(precision-1)-1)
+	return int64(bucket-shift<<(precision-1)+1)<<shift - 1
+}
+
+func (h *histogram) add(d time.Duration, times int64) {
+	micros := max(0, d.Microseconds())
+	bucket := bucketOf(micros)
+	if bucket >= len(h.buckets) {
+		h.buckets = append(h.buckets, make([]int64, bucket+1-len(h.buckets))...)
+	}
+	h.buckets[bucket] += times
+	h.count += times
+	h.most = max(h.most, micros)
+}
+
+// at is the time in milliseconds that this share of all did not exceed. It errs upwards.
+func (h *histogram) at(share float64) float64 {
+	left := int64(math.Ceil(share * float64(h.count)))
+	for bucket, n := range h.buckets {
+		if left -= n; left <= 0 {
+			return float64(min(highestIn(bucket), h.most)) / 1000
+		}
+	}
+	return 0
+}
+
+// percentiles is nil where nothing was counted.
+func (h *histogram) percentiles() *percentiles {
+	if h.count == 0 {
+		return nil
+	}
+	return &percentiles{P50: h.at(0.5), P90: h.at(0.9), P99: h.at(0.99), P999: h.at(0.999), Max: h.at(1)}
+}

@@ -1,0 +1,101 @@
+package stage
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/trial/testbed"
+)
+
+// lineWidth is where the text of a step is broken.
+const lineWidth = 96
+
+// Played is a scenario and what has come of it.
+type Played struct {
+	Scenario string       `json:"scenario"`
+	Settings string       `json:"settings"`
+	Steps    []playedStep `json:"steps"`
+	verdict
+}
+
+type playedStep struct {
+	Step string `json:"step"`
+	Text string `json:"text"`
+}
+
+// PlayAlone plays a scenario for which nobody clicks.
+func PlayAlone(ctx context.Context, wall clock.Clock, version string, sc Scenario, text *Transcript) Played {
+	s := newStage(ctx, wall, version, sc.Setup)
+	defer s.bed.Close()
+	p := Played{Scenario: sc.Name, Settings: sc.Setup.Said, Steps: []playedStep{}}
+	text.printf("%s (%s)\n\n", sc.Title, sc.Setup.Said)
+	v, err := sc.play(s, func(step) error { return text.Err }, func(st step, said string) {
+		p.Steps = append(p.Steps, playedStep{Step: st.label, Text: said})
+		text.step(len(p.Steps), st.label, said, &s.now)
+	})
+	switch {
+	case ctx.Err() != nil:
+		v = verdict{Result: Undecided, Text: "interrupted", Count: s.now.Count}
+	case err != nil:
+		v = verdict{Result: Undecided, Text: err.Error(), Count: s.now.Count}
+	}
+	p.verdict = v
+	text.printf("%s: %s: %s\n\n", sc.Name, v.Result, v.Text)
+	return p
+}
+
+// Transcript is a scenario as text. It keeps the first error.
+type Transcript struct {
+	To  io.Writer
+	Err error
+}
+
+func (t *Transcript) printf(format string, args ...any) {
+	if t.Err == nil {
+		_, t.Err = fmt.Fprintf(t.To, format, args...)
+	}
+}
+
+func (t *Transcript) step(number int, label, said string, p *testbed.Picture) {
+	t.printf("%d. %s\n", number, label)
+	line := "  "
+	for word := range strings.FieldsSeq(said) {
+		if len(line)+1+len(word) > lineWidth {
+			t.printf("%s\n", line)
+			line = "  "
+		}
+		line += " " + word
+	}
+	t.printf("%s\n\n", line)
+	for _, b := range p.Brokers {
+		t.printf("%s\n", strings.TrimRight(fmt.Sprintf("     broker %d  %-9s %s", b.ID, standing(b, p.Partition), logText(b)), " "))
+	}
+	t.printf("\n")
+}
+
+// standing is a broker's role while it runs, and otherwise why it does not.
+func standing(b testbed.Broker, p testbed.Partition) string {
+	if b.State == testbed.Running && b.Role == testbed.Follower && b.ID == p.Demoted {
+		return "demoted"
+	}
+	if b.State == testbed.Running && b.Role != testbed.NoRole {
+		return string(b.Role)
+	}
+	return string(b.State)
+}
+
+// logText is "1 2 3 (4)", where record 4 is not on the disk.
+func logText(b testbed.Broker) string {
+	var words []string
+	for _, c := range b.Records {
+		if c.Offset < b.Durable {
+			words = append(words, fmt.Sprint(c.Number))
+		} else {
+			words = append(words, fmt.Sprintf("(%d)", c.Number))
+		}
+	}
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,203 @@
+package stage
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/console/web"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/testbed"
+)
+
+const (
+	// entriesKept is how many entries a diary has at most.
+	entriesKept = 40
+	// settled is the time after which an action has had its effects.
+	settled = 15 * time.Second
+)
+
+// tone is the colour of an entry.
+type tone string
+
+const (
+	byHand tone = "hand" // somebody has done it
+	plain  tone = "info"
+	good   tone = "ok"
+	uneasy tone = "warn"
+	bad    tone = "bad"
+)
+
+// entry is one thing that has happened.
+type entry struct {
+	Millis int64  `json:"ms"` // since the diary began, in the testbed's time
+	Tone   tone   `json:"tone"`
+	Text   string `json:"text"`
+}
+
+// diary puts the differences between pictures into words. It says nothing before begin.
+type diary struct {
+	risk    risk
+	open    bool
+	began   time.Duration
+	entries []entry // replaced, never changed
+	// idle is when the writer last waited for nothing.
+	idle time.Duration
+	// led is the last epoch whose leader has taken up its work.
+	led kafka.LeaderEpoch
+	// touched is the time of the last action. harmed: it has hit the leader, and nobody has taken over since.
+	touched time.Duration
+	harmed  bool
+	// takeover waits for the reader to confirm it; nil: none does.
+	takeover *takeover
+	lesson   *lesson
+	// explained are the records that were lost when the last lesson was given.
+	explained []int
+}
+
+func (d *diary) begin(p *testbed.Picture) {
+	d.open, d.began, d.led = true, p.At, p.Partition.Epoch
+	d.add(p, plain, "Three brokers have formed a cluster. Broker %d leads the topic %s.", p.Partition.Leader, testbed.Topic)
+}
+
+func (d *diary) add(p *testbed.Picture, t tone, format string, args ...any) {
+	e := entry{Millis: (p.At - d.began).Milliseconds(), Tone: t, Text: fmt.Sprintf(format, args...)}
+	d.entries = append(slices.Clone(d.entries[max(0, len(d.entries)+1-entriesKept):]), e)
+}
+
+// did notes an action. p is the picture before it.
+func (d *diary) did(a testbed.Action, p *testbed.Picture) {
+	who := fmt.Sprintf("Broker %d", a.Broker)
+	if a.Broker == p.Partition.Leader {
+		who += ", the leader,"
+	}
+	link := fmt.Sprintf("The link between brokers %d and %d", a.Broker, a.Other)
+	d.add(p, byHand, "%s", map[testbed.Verb]string{
+		testbed.Kill:     who + " is killed.",
+		testbed.Freeze:   who + " is frozen: it keeps its connections, and answers nobody.",
+		testbed.Thaw:     who + " goes on.",
+		testbed.PowerOff: who + " loses its power, and all that was only in memory.",
+		testbed.Start:    who + " is started.",
+		testbed.Fill:     who + " has no byte left on its disk.",
+		testbed.Free:     who + " has space on its disk again.",
+		testbed.Isolate:  who + " is cut off from the other brokers.",
+		testbed.Join:     who + " is connected again.",
+		testbed.Cut:      link + " is cut.",
+		testbed.Connect:  link + " is back.",
+		testbed.Blackout: "All three machines lose their power.",
+		testbed.Repair:   "Every fault is undone.",
+		testbed.Recover:  "An operator decides to go on with the longest log.",
+
+		testbed.SlowDisk:   who + " has a disk that takes " + web.Duration(testbed.SlowWrite) + " for each write.",
+		testbed.HangDisk:   who + " runs on, but its disk finishes no write.",
+		testbed.RepairDisk: who + " has a fast disk again.",
+	}[a.Verb])
+	harms := slices.Contains([]testbed.Verb{testbed.Kill, testbed.Freeze, testbed.PowerOff, testbed.Fill, testbed.Isolate,
+		testbed.SlowDisk, testbed.HangDisk}, a.Verb)
+	d.touched, d.harmed = p.At, harms && a.Broker == p.Partition.Leader || a.Verb == testbed.Blackout
+	if d.harmed {
+		d.lesson, d.takeover = nil, nil // they would be taken for those of this fault
+	}
+}
+
+// compare notes what has changed.
+func (d *diary) compare(was, now *testbed.Picture) {
+	if !d.open {
+		return
+	}
+	for i, b := range now.Brokers {
+		d.compareBroker(now, was.Brokers[i], b)
+	}
+	d.comparePartition(was, now)
+	d.compareClients(was, now)
+}
+
+func (d *diary) compareBroker(now *testbed.Picture, was, b testbed.Broker) {
+	if b.State == testbed.Exited && was.State != testbed.Exited {
+		d.add(now, bad, "Broker %d has stopped by itself: %s", b.ID, b.Exit)
+	}
+	switch {
+	case b.Role != testbed.Suspended || was.Role == testbed.Suspended:
+	case b.Disk == testbed.Hanging:
+		d.add(now, uneasy, "Broker %d has noticed that its disk hangs. It takes no more writes.", b.ID)
+	default:
+		d.add(now, uneasy, "Broker %d has heard nothing from a majority of the brokers. It takes no more writes.", b.ID)
+	}
+	if gone := goneFrom(was, b); len(gone) > 0 {
+		d.add(now, uneasy, "Broker %d no longer has its copy of %s.", b.ID, recordsText(gone))
+	}
+}
+
+func (d *diary) comparePartition(was, now *testbed.Picture) {
+	p := now.Partition
+	switch before := was.Partition.Demoted; p.Demoted {
+	case before:
+	case kafka.NoBroker:
+		d.add(now, good, "Broker %d has been fast for long enough, and is no longer demoted.", before)
+	default:
+		d.add(now, uneasy, "Broker %d is much slower than the others, and is demoted until it has been fast for a while.", p.Demoted)
+	}
+	for _, b := range now.Brokers {
+		switch before, after := slices.Contains(was.Partition.InSync, b.ID), slices.Contains(p.InSync, b.ID); {
+		case before && !after:
+			d.add(now, plain, "Broker %d is no longer in sync: writes do not wait for it.", b.ID)
+		case after && !before:
+			d.add(now, good, "Broker %d is in sync again.", b.ID)
+		}
+	}
+	if p.Leader == kafka.NoBroker && was.Partition.Leader != kafka.NoBroker {
+		d.add(now, uneasy, "Nobody leads: no broker is there that is sure to have every acknowledged record.")
+	}
+	leader := now.Broker(p.Leader)
+	if p.Epoch == d.led || leader.Role != testbed.Leader || leader.Epoch != p.Epoch {
+		return
+	}
+	why := ""
+	switch since := now.At - d.touched; {
+	case d.harmed:
+		why = fmt.Sprintf(", %s after the fault", web.Duration(since))
+	case since > settled && leader.ID == testbed.Preferred && len(p.InSync) == testbed.Brokers:
+		why = ": a healthy cluster gives the lead back to the broker that it prefers"
+	}
+	d.add(now, good, "Broker %d is the leader now%s.", leader.ID, why)
+	d.led, d.harmed = p.Epoch, false
+	d.takeover = &takeover{leader: leader.ID, acknowledged: now.Count.Acknowledged, onDisk: lastOnDisk(leader),
+		pending: now.Writer.Pending, lostBefore: d.explained}
+}
+
+func (d *diary) compareClients(was, now *testbed.Picture) {
+	w := now.Writer
+	if w.Pending == 0 {
+		d.idle = now.At
+	}
+	if w.Pending > 0 && w.Failure != "" && (was.Writer.Pending != w.Pending || was.Writer.Failure == "") {
+		d.add(now, uneasy, "Record %d is not acknowledged: %s. The writer tries again.", w.Pending, w.Failure)
+	}
+	if before := was.Writer; before.Failure != "" && before.Pending > 0 && now.Count.Acknowledged >= before.Pending {
+		d.add(now, good, "Record %d is acknowledged after all.", before.Pending)
+	}
+	if lost := lostSince(was.Count.Lost, now); len(lost) > 0 {
+		d.add(now, bad, "Acknowledged and lost: %s. The reader finds a later record there.", recordsText(lost))
+	}
+	if t := d.takeover; t != nil && now.Count.Acknowledged > t.acknowledged && isRead(now) {
+		d.lesson, d.takeover, d.explained = t.explain(d.risk, now), nil, now.Count.Lost
+	}
+}
+
+// lostSince lists the lost records that are not among those of before, which are sorted.
+func lostSince(before []int, p *testbed.Picture) []int {
+	return slices.DeleteFunc(slices.Clone(p.Count.Lost), func(n int) bool {
+		_, known := slices.BinarySearch(before, n)
+		return known
+	})
+}
+
+// goneFrom lists the records that a broker had, and has not. Those that are merely too old to be shown do not count.
+func goneFrom(was, now testbed.Broker) (numbers []int) {
+	for _, c := range was.Records {
+		if c.Offset >= now.End-testbed.CellsShown && !slices.Contains(now.Records, c) {
+			numbers = append(numbers, c.Number)
+		}
+	}
+	return numbers
+}

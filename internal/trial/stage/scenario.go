@@ -1,0 +1,138 @@
+package stage
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/trial/history"
+	"holdfast/internal/trial/testbed"
+)
+
+// Scenario is a story that a testbed acts out.
+type Scenario struct {
+	Name    string `json:"name"`
+	Title   string `json:"title"`
+	Summary string `json:"summary"`
+	// Loses says how it should end: with acknowledged records lost, or with none.
+	Loses bool `json:"loses"`
+	Setup setup
+	steps []step
+}
+
+// step is one click. do returns what has come of it.
+type step struct {
+	label string
+	do    func(*stage) (string, error)
+}
+
+// The same steps lose a record or keep it: only the settings differ.
+var (
+	accidentSteps = []step{
+		{"Write three records", writeThree},
+		{"Cut the leader off from its followers", isolateLeader},
+		{"Write a fourth record", writeAlone},
+		{"Kill the leader", killLeader},
+		{"Write one more record", writeLast},
+		{"Bring the old leader back", bringBack},
+	}
+	powerSteps = []step{
+		{"Write three records", writeThree},
+		{"Write a fourth, and cut all power at its acknowledgement", writeAndBlackOut},
+		{"Switch the power on", powerOn},
+	}
+)
+
+var Scenarios = []Scenario{
+	{Name: "accident", Title: "The classic accident", Loses: true, Setup: WithWeakAcks, steps: accidentSteps,
+		Summary: "With an unsafe setting, the leader acknowledges a record, and dies before a follower has it."},
+	{Name: "defaults", Title: "The same with the defaults", Setup: withAcksOne, steps: accidentSteps,
+		Summary: "The writer and the faults of the accident, with Holdfast's default settings."},
+	{Name: "too-few-replicas", Title: "Too few replicas", Setup: withDefaults,
+		Summary: "Two of three brokers die. Writes fail, and the writer tries again.",
+		steps: []step{
+			{"Write three records", writeThree},
+			{"Kill a follower, and write", killOneAndWrite},
+			{"Kill the other follower, and write", killOtherAndWrite},
+			{"Bring the followers back", bringBackForWriter},
+		}},
+	{Name: "slow-disk", Title: "A slow disk", Setup: withDefaults,
+		Summary: "A follower's disk holds every write up. The follower falls out of sync, and returns.",
+		steps: []step{
+			{"Write three records", writeThree},
+			{"Slow a follower's disk down, and write", slowDownAndWrite},
+			{"Wait for the cluster to notice", awaitDemotion},
+			{"Write one more record", writePastIt},
+			{"Repair the disk", repairDisk},
+		}},
+	{Name: "power-cut", Title: "A power cut", Setup: withDefaults,
+		Summary: "All machines lose power in the moment of an acknowledgement.",
+		steps:   slices.Concat(powerSteps, []step{{"Write one more record", writeLast}})},
+	{Name: "power-cut-without-fsync", Title: "The same without fsync", Loses: true, Setup: withPageCache,
+		Summary: "With an unsafe setting, brokers acknowledge what they have in memory. Then the power goes.",
+		steps:   slices.Concat(powerSteps, []step{{"Go on with what is left", force}, {"Write one more record", writeLast}})},
+}
+
+func ScenarioNamed(name string) (Scenario, bool) {
+	i := slices.IndexFunc(Scenarios, func(s Scenario) bool { return s.Name == name })
+	if i < 0 {
+		return Scenario{}, false
+	}
+	return Scenarios[i], true
+}
+
+// result is how a scenario has ended.
+type result string
+
+const (
+	expected   result = "expected"
+	Unexpected result = "unexpected"
+	Undecided  result = "undecided"
+)
+
+// verdict is the end of a scenario.
+type verdict struct {
+	Result result `json:"result"`
+	Text   string `json:"text"`
+	testbed.Count
+}
+
+// judge compares what the clients have seen with how the scenario should end.
+func (sc Scenario) judge(s *stage) (verdict, error) {
+	if err := s.await(normal, "the reader has the last record", isRead); err != nil {
+		return verdict{}, err
+	}
+	report, c := s.bed.Judge(), s.now.Count
+	v := verdict{Result: expected, Count: c}
+	v.Text = fmt.Sprintf("%d acknowledged, %d present, %d lost", c.Acknowledged, c.Present, len(c.Lost))
+	switch {
+	case report.Count(history.LostWrite) != int64(len(c.Lost)), len(c.Lost) == 0 && !report.OK():
+		v.Result, v.Text = Unexpected, v.Text+". The checker finds: "+report.String()
+	case sc.Loses && len(c.Lost) == 0:
+		v.Result, v.Text = Unexpected, v.Text+". This scenario should have lost records."
+	case !sc.Loses && len(c.Lost) > 0:
+		v.Result, v.Text = Unexpected, v.Text+". These settings must lose nothing: please report this as a bug."
+	case sc.Loses:
+		v.Text += ": the price of " + sc.Setup.changed() + "."
+	default:
+		v.Text += "."
+	}
+	return v, nil
+}
+
+// play does the steps. before is called ahead of each, and tell with what has come of it.
+func (sc Scenario) play(s *stage, before func(step) error, tell func(step, string)) (verdict, error) {
+	if err := s.begin(); err != nil {
+		return verdict{}, err
+	}
+	for _, st := range sc.steps {
+		if err := before(st); err != nil {
+			return verdict{}, err
+		}
+		text, err := st.do(s)
+		if err != nil {
+			return verdict{}, err
+		}
+		tell(st, text)
+	}
+	return sc.judge(s)
+}

@@ -1,0 +1,58 @@
+package stage
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/console/web"
+	"holdfast/internal/trial/testbed"
+)
+
+// slowFollower is the broker whose disk is slow in the scenario.
+const slowFollower = testbed.Brokers
+
+// timedWrite ends at the acknowledgement of one record.
+func timedWrite(s *stage) (time.Duration, error) {
+	began := s.now.At
+	if err := s.write(1); err != nil {
+		return 0, err
+	}
+	err := s.await(easy, "the record is acknowledged", func(p *testbed.Picture) bool { return p.Writer.Idle })
+	return s.now.At - began, err
+}
+
+func slowDownAndWrite(s *stage) (string, error) {
+	if err := s.do(testbed.Action{Verb: testbed.SlowDisk, Broker: slowFollower}); err != nil {
+		return "", err
+	}
+	took, err := timedWrite(s)
+	return fmt.Sprintf("Record %d has waited %s for its acknowledgement. Broker %d is in sync, so every write waits for its disk.",
+		s.now.Count.Acknowledged, web.Duration(took), slowFollower), err
+}
+
+func awaitDemotion(s *stage) (string, error) {
+	began := s.now.At
+	err := s.await(normal, "the slow broker is demoted", func(p *testbed.Picture) bool {
+		return p.Partition.Demoted == slowFollower && !slices.Contains(p.Partition.InSync, slowFollower)
+	})
+	return fmt.Sprintf("After %s the cluster has demoted broker %d, and it is no longer in sync. That is allowed because %s stay.",
+		web.Duration(s.now.At-began), slowFollower, brokersText(s.now.Partition.InSync)), err
+}
+
+func writePastIt(s *stage) (string, error) {
+	took, err := timedWrite(s)
+	return fmt.Sprintf("Record %d is acknowledged after %s. Broker %d goes on copying, and its disk is at record %d. "+
+		"It cannot be elected while it is out of sync.", s.now.Count.Acknowledged, web.Duration(took), slowFollower,
+		lastOnDisk(s.now.Broker(slowFollower))), err
+}
+
+func repairDisk(s *stage) (string, error) {
+	began := s.now.At
+	if err := s.do(testbed.Action{Verb: testbed.RepairDisk, Broker: slowFollower}); err != nil {
+		return "", err
+	}
+	err := s.await(hurried, "all brokers are in sync", isWhole)
+	return fmt.Sprintf("The disk has been fast for %s, and broker %d is in sync again. Nobody had to help.",
+		web.Duration(s.now.At-began), slowFollower), err
+}

@@ -1,0 +1,67 @@
+package witness
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"holdfast/internal/trial/ackfile"
+	"holdfast/internal/trial/history"
+)
+
+// Recall reads the file of an earlier run, for Check.
+func Recall(ctx context.Context, o Options, file *ackfile.Reader) (*Witness, error) {
+	h := file.Header
+	t, err := openTopic(o, h.Topic, identity{cluster: h.ClusterID, topic: h.TopicID})
+	if err != nil {
+		return nil, err
+	}
+	w := newWitness(o, t, h)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.recallLocked(ctx, file); err != nil {
+		w.Close()
+		return nil, err
+	}
+	w.longest = file.Pause
+	if !file.Ended {
+		w.notes = append(w.notes, "the run was killed or still goes on, so its last acknowledgements may be missing from the file")
+	}
+	if file.Torn > 0 {
+		w.notes = append(w.notes, fmt.Sprintf("the last %d bytes of the file were not written completely, and do not count", file.Torn))
+	}
+	if file.Damaged > 0 {
+		w.doubts = append(w.doubts, fmt.Sprintf("%d bytes of the file are damaged: what was noted there cannot be checked", file.Damaged))
+	}
+	return w, nil
+}
+
+func (w *Witness) recallLocked(ctx context.Context, file *ackfile.Reader) error {
+	for {
+		acks, err := file.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		l := w.lanes[acks.Partition]
+		if err := w.assumeSentLocked(ctx, l, acks.Counter+acks.Count-1); err != nil {
+			return err
+		}
+		for i := range acks.Count {
+			w.ackLocked(l, history.Value{Writer: l.writer, Counter: acks.Counter + i}, acks.OffsetOf(i))
+		}
+		if w.checker.Bytes() > historyMax {
+			return errTooLong
+		}
+	}
+}
+
+// assumeSentLocked has every record up to the counter count as sent. The file names only those that were acknowledged.
+func (w *Witness) assumeSentLocked(ctx context.Context, l *lane, counter uint32) error {
+	for l.sent <= int64(counter) && ctx.Err() == nil {
+		w.invokeLocked(l)
+	}
+	return ctx.Err()
+}

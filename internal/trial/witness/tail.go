@@ -1,0 +1,88 @@
+package witness
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/history"
+)
+
+// tail reads a partition while it is written: what a consumer was given must still be there in the end.
+func (w *Witness) tail(ctx context.Context, l *lane) {
+	var at *seat
+	for ctx.Err() == nil {
+		var more bool
+		var err error
+		if at == nil {
+			at, err = w.topic.locate(ctx, w.topic.client, l.partition())
+		}
+		if err == nil {
+			more, err = w.follow(ctx, l, at)
+		}
+		if err != nil {
+			at = nil
+		}
+		if ctx.Err() == nil {
+			w.setTrouble(l, err)
+		}
+		if !more {
+			sleep(ctx, w.o.Clock, again)
+		}
+	}
+}
+
+func (w *Witness) setTrouble(l *lane, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	l.trouble = err
+}
+
+// follow reads once, and reports whether there is more to read.
+func (w *Witness) follow(ctx context.Context, l *lane, at *seat) (bool, error) {
+	w.mu.Lock()
+	reader, offset := l.reader, l.next
+	w.mu.Unlock()
+	got, err := w.topic.fetch(ctx, at, offset)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return false, w.passDeleted(ctx, l, at)
+	}
+	if err != nil {
+		return false, err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if l.reader != reader { // an acknowledgement has sent the reader back meanwhile
+		return true, nil
+	}
+	for _, r := range got.records {
+		switch v, err := history.Decode(r.Value); {
+		case !w.isOurs(r):
+			w.checker.PollForeign(reader, l.tp, kafka.Offset(r.Offset))
+		case err != nil:
+			w.checker.PollCorrupt(reader, l.tp, kafka.Offset(r.Offset), err)
+		default:
+			w.checker.Poll(reader, l.tp, kafka.Offset(r.Offset), v)
+		}
+	}
+	l.next = got.next
+	return got.more, nil
+}
+
+// passDeleted moves the reader up to the start of the log. One that stands behind the end stays: the next
+// acknowledgement says where the log goes on.
+func (w *Witness) passDeleted(ctx context.Context, l *lane, at *seat) error {
+	start, err := w.topic.offset(ctx, at, logStart)
+	if err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if start <= l.next {
+		return errors.New("the log ends before what was already read")
+	}
+	l.next, l.reader = start, w.newReaderLocked()
+	return nil
+}

@@ -1,0 +1,155 @@
+package witness
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/trial/history"
+)
+
+// Result is a verdict in one word.
+type Result string
+
+// The results. A cluster that is seen to break its promise is Broken, whatever else is undecided.
+const (
+	OK        Result = "ok"
+	Broken    Result = "broken"
+	Undecided Result = "undecided"
+)
+
+// Verdict is what has become of the records of a run. Each acknowledged one is present, lost or undecided.
+type Verdict struct {
+	Result       Result `json:"result"`
+	Topic        string `json:"topic"`
+	Acks         string `json:"acks"`
+	Idempotent   bool   `json:"idempotent"`
+	Acknowledged int64  `json:"acknowledged"`
+	Present      int64  `json:"present"`
+	Lost         int64  `json:"lost"`
+	Undecided    int64  `json:"undecided"`
+	Doubled      int64  `json:"doubled"` // breaks the promise only where the writers were idempotent
+	Reordered    int64  `json:"reordered"`
+	// Other counts the rarer ways to break it, by what a Range calls them.
+	Other        map[string]int64 `json:"other"`
+	Offsets      []Range          `json:"offsets"`
+	LongestPause Pause            `json:"longest_pause"`
+	Doubts       []string         `json:"doubts"` // what could not be decided, and why
+	Notes        []string         `json:"notes"`
+}
+
+// Range is offsets of one partition, from First to Last. They are -1 for records that were acknowledged without one.
+type Range struct {
+	What      string `json:"what"`
+	Partition int32  `json:"partition"`
+	First     int64  `json:"first"`
+	Last      int64  `json:"last"`
+}
+
+// Pause is a time in which a partition owed an acknowledgement and gave none.
+type Pause struct {
+	Millis    int64     `json:"ms"`
+	Partition int32     `json:"partition"`
+	Ended     time.Time `json:"ended,omitzero"`
+}
+
+// word is what people are told for a kind of finding.
+type word struct {
+	kind history.Kind
+	text string
+}
+
+// words are in the order in which a verdict lists them.
+var words = []word{
+	{history.LostWrite, "lost"}, {history.Duplicate, "doubled"}, {history.Repeat, "doubled"}, {history.Reorder, "reordered"},
+	{history.Withdrawn, "withdrawn"}, {history.Corrupt, "corrupt"}, {history.Phantom, "never sent"},
+	{history.InconsistentOffsets, "offset used twice"}, {history.PollSkip, "skipped"}, {history.NonmonotonicPoll, "read backwards"},
+	{history.Undecided, "undecided"},
+}
+
+func rankOf(kind history.Kind) int {
+	return slices.IndexFunc(words, func(w word) bool { return w.kind == kind })
+}
+
+func wordOf(kind history.Kind) string {
+	if rank := rankOf(kind); rank >= 0 {
+		return words[rank].text
+	}
+	return string(kind)
+}
+
+// finding is the outcome of the complete read of one partition.
+type finding struct {
+	history.Tally
+	partition int32
+	reach     history.Reach
+	failure   error
+}
+
+// doubt is why the partition is not known to be well; empty: it has none.
+func (f finding) doubt() string {
+	switch {
+	case f.failure != nil:
+		return fmt.Sprintf("partition %d was not read from offset %d on: %v", f.partition, f.reach.End, f.failure)
+	case f.Undecided > 0:
+		return fmt.Sprintf("partition %d now starts at offset %d: retention or a trim has deleted %d records before they were checked",
+			f.partition, f.reach.Start, f.Undecided)
+	case f.Present+f.Lost == 0:
+		return fmt.Sprintf("partition %d has acknowledged no record, so nothing was tested there", f.partition)
+	}
+	return ""
+}
+
+func (w *Witness) verdictLocked(findings []finding) Verdict {
+	report := w.checker.Report()
+	v := Verdict{
+		Topic: w.header.Topic, Acks: w.header.Acks, Idempotent: w.header.Idempotent, Acknowledged: report.Acknowledged,
+		Doubled: report.Count(history.Duplicate) + report.Repeats, Reordered: report.Count(history.Reorder),
+		LongestPause: Pause{Millis: w.longest.Length.Milliseconds(), Partition: w.longest.Partition, Ended: w.longest.Ended.UTC()},
+		Doubts:       append([]string{}, w.doubts...), Notes: append([]string{}, w.notes...), Other: map[string]int64{},
+	}
+	var spans []history.Span
+	for _, f := range findings {
+		v.Present += f.Present
+		v.Lost += f.Lost
+		v.Undecided += f.Undecided
+		if f.Withdrawn > 0 {
+			v.Other[wordOf(history.Withdrawn)] += f.Withdrawn
+		}
+		if doubt := f.doubt(); doubt != "" {
+			v.Doubts = append(v.Doubts, doubt)
+		}
+		spans = append(spans, f.Spans...)
+	}
+	// The reads have named what is gone. That the offsets of lost records were used again adds nothing.
+	told := func(k history.Kind) bool {
+		return k == history.LostWrite || k == history.InconsistentOffsets && v.Lost > 0
+	}
+	for kind, n := range report.Counts {
+		if !told(kind) && kind != history.Duplicate && kind != history.Reorder {
+			v.Other[wordOf(kind)] = n
+		}
+	}
+	v.Offsets = rangesOf(append(spans, slices.DeleteFunc(report.Spans, func(s history.Span) bool { return told(s.Kind) })...))
+	switch {
+	case !report.OK():
+		v.Result = Broken
+	case len(v.Doubts) > 0:
+		v.Result = Undecided
+	default:
+		v.Result = OK
+	}
+	return v
+}
+
+func rangesOf(spans []history.Span) []Range {
+	slices.SortStableFunc(spans, func(a, b history.Span) int {
+		return cmp.Or(cmp.Compare(rankOf(a.Kind), rankOf(b.Kind)), cmp.Compare(a.Partition.Partition, b.Partition.Partition))
+	})
+	ranges := make([]Range, len(spans))
+	for i, s := range spans {
+		ranges[i] = Range{What: wordOf(s.Kind), Partition: int32(s.Partition.Partition), First: int64(s.First), Last: int64(s.Last)}
+	}
+	return ranges
+}
