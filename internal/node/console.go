@@ -98,7 +98,7 @@ func (h consoleHost) LogIn(ctx context.Context, v admin.Visitor) (kafka.Principa
 	if listener == "" || !h.n.built.Load() {
 		return "", nil, errors.New("no listener of this broker takes passwords")
 	}
-	return api.CheckGuest(ctx, h.n.api, listener, api.Visitor{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password})
+	return h.n.api.CheckGuest(ctx, listener, api.Visitor{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password})
 }
 
 // Certified implements admin.Host. A certificate that only the admin listener trusts is for metrics, and no login.

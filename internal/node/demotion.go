@@ -62,7 +62,7 @@ func (x demotion) keptUpWith(ctx context.Context, image *meta.Image) []kafka.Bro
 	if !image.IsDemoted(self) {
 		return nil
 	}
-	return brokersThat(ctx, x.n, liveOthers(image, self), func(s *admin.BrokerStatus) bool {
+	return x.n.brokersThat(ctx, liveOthers(image, self), func(s *admin.BrokerStatus) bool {
 		return s.Quorum.Applied > image.Offset() && s.LeftOut.IsWithin(x.n.broker.Settings().ReplicaLagMax)
 	})
 }

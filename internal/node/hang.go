@@ -62,7 +62,7 @@ func (x hang) guard(look func() admin.View) func() admin.View {
 
 // view is what the broker knows without a look at its partitions.
 func (x hang) view() admin.View {
-	v := outline(x.n, x.n.quorum.Image())
+	v := x.n.outline(x.n.quorum.Image())
 	v.Storage.Hangs = true // also if it has answered in this moment: the rest is missing
 	v.Checks = []admin.Check{verdict.HangingDisk(v.Storage.Path, x.n.probe.Reading().Hangs)}
 	return v

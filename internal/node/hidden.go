@@ -20,18 +20,18 @@ func isDeleted(image *meta.Image, id kafka.TopicID) bool {
 
 // served takes the replicas of deleted topics out of a list.
 func served(list []*partition.Partition) []*partition.Partition {
-	return slices.DeleteFunc(list, func(p *partition.Partition) bool { return partition.NameOf(p).IsDeleted() })
+	return slices.DeleteFunc(list, func(p *partition.Partition) bool { return p.Name().IsDeleted() })
 }
 
 // failedServed are the logs that did not open, with the reasons.
-func failedServed(n *Node) map[kafka.TopicIDPartition]error {
+func (n *Node) failedServed() map[kafka.TopicIDPartition]error {
 	image, failed := n.quorum.Image(), n.broker.Failed()
 	maps.DeleteFunc(failed, func(id kafka.TopicIDPartition, _ error) bool { return isDeleted(image, id.TopicID) })
 	return failed
 }
 
 // deletedDamage names the replicas of deleted topics that are offline or corrupt here.
-func deletedDamage(n *Node, image *meta.Image) verdict.Check {
+func (n *Node) deletedDamage(image *meta.Image) verdict.Check {
 	if image.DeletedVolume().Topics == 0 {
 		return verdict.Check{}
 	}
@@ -43,7 +43,7 @@ func deletedDamage(n *Node, image *meta.Image) verdict.Check {
 }
 
 // deletedReplicas are the replicas of deleted topics that are open here.
-func deletedReplicas(n *Node) (list []admin.Partition) {
+func (n *Node) deletedReplicas() (list []admin.Partition) {
 	image := n.quorum.Image()
 	for _, p := range n.broker.Partitions() {
 		if state, known := image.Partition(p.ID()); known && isDeleted(image, p.ID().TopicID) {

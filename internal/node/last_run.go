@@ -27,15 +27,15 @@ type runNotes struct {
 	timeFailure, peersFailure atomic.Pointer[error]
 }
 
-func openRunNotes(n *Node) (*runNotes, error) {
-	last, err := datadir.RunsOf(n.dir).Last()
+func (n *Node) openRunNotes() (*runNotes, error) {
+	last, err := n.dir.Runs().Last()
 	switch {
 	case last.Damaged:
 		n.time.Forget()
 	case last.Time > 0:
 		n.time.Recall(last.Time)
 	}
-	peers, peersErr := datadir.RunsOf(n.dir).Peers()
+	peers, peersErr := n.dir.Runs().Peers()
 	return &runNotes{n: n, last: last, peers: peers, reached: last.Time, changed: make(chan struct{}, 1)}, errors.Join(err, peersErr)
 }
 
@@ -92,7 +92,7 @@ func (r *runNotes) keepPeers() {
 	if maps.Equal(peers, r.peers) || !r.isCompared() {
 		return
 	}
-	err := datadir.RunsOf(r.n.dir).NotePeers(peers)
+	err := r.n.dir.Runs().NotePeers(peers)
 	if err == nil {
 		r.peers = peers
 	}
@@ -101,7 +101,7 @@ func (r *runNotes) keepPeers() {
 
 // isCompared reports whether no replica here may still have records that nobody else has.
 func (r *runNotes) isCompared() bool {
-	isBlind := func(p *partition.Partition) bool { return partition.TailOf(p).BlindSpot().Exists() }
+	isBlind := func(p *partition.Partition) bool { return p.Tail().BlindSpot().Exists() }
 	return r.n.broker.IsWhole() && !r.n.broker.HasUnwitnessed() && !slices.ContainsFunc(r.n.broker.Partitions(), isBlind)
 }
 
@@ -110,7 +110,7 @@ func (r *runNotes) end() { r.note(r.isCompared()) }
 
 // note may fail: the older note then counts, which calls no later run complete.
 func (r *runNotes) note(complete bool) {
-	err := datadir.RunsOf(r.n.dir).Note(datadir.Run{Time: r.reached, Stamp: r.n.time.Stamp(r.n.o.Env.Clock.Now()), Complete: complete})
+	err := r.n.dir.Runs().Note(datadir.Run{Time: r.reached, Stamp: r.n.time.Stamp(r.n.o.Env.Clock.Now()), Complete: complete})
 	r.written(datadir.LastRunName, &r.timeFailure, err)
 }
 

@@ -36,7 +36,7 @@ func statementOf(s meta.Statement) admin.Statement {
 }
 
 // lossChecks name what nobody has accepted, in the ledger or on its way there.
-func lossChecks(n *Node) []verdict.Check {
+func (n *Node) lossChecks() []verdict.Check {
 	tails := n.dir.UnreportedTails()
 	image := n.quorum.Image() // after the tails: what has left them is in it
 	var places []string

@@ -35,7 +35,7 @@ func (n *Node) openAdmin(ctx context.Context) error {
 	if current := n.adminDoor.TLS; current != nil {
 		l = tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current(), nil }})
 	}
-	o := reportOptions(n)
+	o := n.reportOptions()
 	o.Profiles, o.Gate, o.Operator = admin.Profiles(n.o.Config.AdminProfiles), n.admit, n.operator
 	o.Console, o.Log = newConsole(n), n.o.Log
 	n.admin = admin.New(o)

@@ -19,7 +19,7 @@ type Peeked struct {
 }
 
 // Peek looks into a broker without a request. It is false while the broker has no such replica.
-func Peek(n *Node, topic string) (Peeked, bool) {
+func (n *Node) Peek(topic string) (Peeked, bool) {
 	image := n.quorum.Image()
 	t := image.TopicByName(topic)
 	p, _ := n.broker.ByName(topic, 0)

@@ -17,8 +17,8 @@ func newPushes(n *Node) *push.Streams {
 		Clock: n.o.Env.Clock, Log: n.o.Log})
 }
 
-// pushesOf is nil where the settings say that this broker only fetches, and is only fetched from.
-func pushesOf(n *Node) api.Pushes {
+// apiPushes is nil where the settings say that this broker only fetches, and is only fetched from.
+func (n *Node) apiPushes() api.Pushes {
 	if !n.o.Config.ReplicaPush {
 		return nil
 	}

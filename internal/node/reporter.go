@@ -73,8 +73,8 @@ func (r reporter) ReportOf(ctx context.Context, member kafka.BrokerID, route str
 	return answer.Report, nil
 }
 
-// membersOf lists everybody who is registered, at the address that other brokers use.
-func membersOf(n *Node, image *meta.Image) (list []admin.Member) {
+// members lists everybody who is registered, at the address that other brokers use.
+func (n *Node) members(image *meta.Image) (list []admin.Member) {
 	for _, b := range image.Brokers() {
 		list = append(list, admin.Member{ID: b.ID, Address: n.addressOf(b), Broker: b.Role.HoldsPartitions(), MayVote: b.Role.MayVote(),
 			Fenced: b.Fenced, Level: int(b.FeatureLevel()), Rack: b.Rack, Stage: image.DepartureOf(b.ID).Stage.String(),

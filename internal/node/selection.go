@@ -9,7 +9,7 @@ import (
 type selector struct{ n *Node }
 
 // reportOptions are what the routes below /v1 read.
-func reportOptions(n *Node) admin.Options {
+func (n *Node) reportOptions() admin.Options {
 	x, guard := selector{n}, hang{n}.guard
 	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return x.view(s) })() }
 	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: x.brief, Transactions: guard(x.transactions),
@@ -23,7 +23,7 @@ func (x selector) brief() admin.View {
 		return n.viewOfStart()
 	}
 	image, id := n.quorum.Image(), n.dir.Identity()
-	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: membersOf(n, image),
+	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: n.members(image),
 		Losses: func() admin.LossLedger { return lossLedger(image) }}
 }
 
@@ -34,7 +34,7 @@ func (x selector) transactions() admin.View {
 		return n.viewOfStart()
 	}
 	v := admin.View{Broker: n.dir.Identity().NodeID}
-	fillTransactions(n, n.quorum.Image(), &v)
+	n.fillTransactions(n.quorum.Image(), &v)
 	return v
 }
 
@@ -46,7 +46,7 @@ func (x selector) view(s admin.Selection) admin.View {
 	}
 	v := admin.View{Broker: n.dir.Identity().NodeID, Storage: admin.Storage{Full: n.dir.Full()}}
 	if s.Topic == admin.DeletedTopics {
-		v.Partitions = deletedReplicas(n)
+		v.Partitions = n.deletedReplicas()
 		return v
 	}
 	t := n.quorum.Image().Served().TopicByName(s.Topic)

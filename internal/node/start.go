@@ -103,7 +103,7 @@ func (n *Node) openDirectory() (err error) {
 	if err != nil {
 		return n.explainFull(err)
 	}
-	n.runs, err = openRunNotes(n)
+	n.runs, err = n.openRunNotes()
 	return err
 }
 
@@ -378,16 +378,16 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	if err != nil {
 		return err
 	}
-	reports := reporter{admin.NewReports(reportOptions(n)), n.peers, moves{n}, consoleHost{n}}
+	reports := reporter{admin.NewReports(n.reportOptions()), n.peers, moves{n}, consoleHost{n}}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions,
-		Reporter: reports, Pushes: pushesOf(n), Refusal: moves{n}.refusal})
+		Reporter: reports, Pushes: n.apiPushes(), Refusal: moves{n}.refusal})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)
 	}
-	if c := alone(n, n.quorum.Image()); c.Reason != "" {
+	if c := n.alone(n.quorum.Image()); c.Reason != "" {
 		n.o.Log.Warn(c.Reason)
 	}
 	n.door.Open(n.api)

@@ -32,7 +32,7 @@ type waiting struct {
 }
 
 // EndStopWait lets a broker that waits to stop go on with its stop, and reports whether it did wait.
-func EndStopWait(n *Node) bool {
+func (n *Node) EndStopWait() bool {
 	w := n.stopWait.now.Load()
 	if w != nil {
 		w.end()
@@ -66,7 +66,7 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 		if w.Partitions > 0 {
 			s.now.Store(&waiting{w.String(), end})
 		}
-		unfit := unfitOf(ctx, n, w.CountedOn)
+		unfit := n.unfitOf(ctx, w.CountedOn)
 		if w.Partitions > 0 && ctx.Err() != nil {
 			n.o.Log.Warn("stopping without waiting any longer: "+w.String(), "waited", n.o.Env.Clock.Since(began))
 			return
@@ -87,13 +87,13 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 }
 
 // unfitOf asks brokers how they are, and returns those that cannot be counted on.
-func unfitOf(ctx context.Context, n *Node, ids []kafka.BrokerID) []kafka.BrokerID {
-	fit := brokersThat(ctx, n, ids, func(s *admin.BrokerStatus) bool { return s.Fitness() <= verdict.Joining })
+func (n *Node) unfitOf(ctx context.Context, ids []kafka.BrokerID) []kafka.BrokerID {
+	fit := n.brokersThat(ctx, ids, func(s *admin.BrokerStatus) bool { return s.Fitness() <= verdict.Joining })
 	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return slices.Contains(fit, id) })
 }
 
 // brokersThat asks brokers how they are, and returns those that answer, and of whose status something is true.
-func brokersThat(ctx context.Context, n *Node, ids []kafka.BrokerID, is func(*admin.BrokerStatus) bool) []kafka.BrokerID {
+func (n *Node) brokersThat(ctx context.Context, ids []kafka.BrokerID, is func(*admin.BrokerStatus) bool) []kafka.BrokerID {
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, stopWaitAnswer)
 	defer cancel()
 	are := make([]bool, len(ids))

@@ -15,7 +15,7 @@ import (
 
 // checkTransactions says what is wrong with transactions. It lists only those in trouble, and a bounded number of them. It looks
 // at no partition in a cluster that has never had a transaction.
-func checkTransactions(n *Node, image *meta.Image) []admin.Check {
+func (n *Node) checkTransactions(image *meta.Image) []admin.Check {
 	if image.FeatureLevel() < meta.LevelTransactions {
 		return nil
 	}
@@ -28,18 +28,18 @@ func checkTransactions(n *Node, image *meta.Image) []admin.Check {
 	now := n.broker.Confirmer().Stamp()
 	r := n.transactions.Troubled(txn.Trouble{DecidedBefore: now - kafka.Timestamp(verdict.EndsLate.Milliseconds()),
 		InDoubt: verdict.TroubleMax, Late: verdict.TroubleMax})
-	return transactionsOf(n, &r, now, new(verdict.Sieve).Keeps).Checks()
+	return n.transactionsIn(&r, now, new(verdict.Sieve).Keeps).Checks()
 }
 
 // fillTransactions adds all that the broker knows of transactions.
-func fillTransactions(n *Node, image *meta.Image, v *admin.View) {
+func (n *Node) fillTransactions(image *meta.Image, v *admin.View) {
 	if image.FeatureLevel() < meta.LevelTransactions || image.TopicByName(kafka.TransactionsTopic) == nil {
 		v.Transactions = &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds()}
 		return
 	}
 	now, r := n.broker.Confirmer().Stamp(), n.transactions.Report()
 	v.Endings = admin.Endings{Committed: r.Committed, Aborted: r.Aborted - r.TimedOut, TimedOut: r.TimedOut}
-	t := transactionsOf(n, &r, now, func(*verdict.Transactions, *verdict.OpenTransaction) bool { return true })
+	t := n.transactionsIn(&r, now, func(*verdict.Transactions, *verdict.OpenTransaction) bool { return true })
 	for _, p := range n.coord.Pending() {
 		t.Pending = append(t.Pending, verdict.PendingOffset{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Offset: p.Offset,
 			Producer: p.Producer.ID, AgeMs: max(0, int64(now-p.Since))})
@@ -50,8 +50,8 @@ func fillTransactions(n *Node, image *meta.Image, v *admin.View) {
 // keeper chooses the open transactions that are listed.
 type keeper func(*verdict.Transactions, *verdict.OpenTransaction) bool
 
-// transactionsOf puts the report of the coordinators together with what the partitions say.
-func transactionsOf(n *Node, r *txncoord.Report, now kafka.Timestamp, keeps keeper) *verdict.Transactions {
+// transactionsIn puts the report of the coordinators together with what the partitions say.
+func (n *Node) transactionsIn(r *txncoord.Report, now kafka.Timestamp, keeps keeper) *verdict.Transactions {
 	t := &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds(),
 		Unloaded: r.Unloaded, Full: r.Full, Fill: r.Fill, IDs: r.IDs}
 	for i := range r.Unfinished {
@@ -79,7 +79,7 @@ func unfinished(u *txncoord.Unfinished, now kafka.Timestamp) verdict.Transaction
 }
 
 func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.Timestamp, inspector *txncoord.Inspector, keeps keeper) {
-	topic, index, of := p.Topic(), p.ID().Partition, partition.TransactionsOf(p)
+	topic, index, of := p.Topic(), p.ID().Partition, p.Transactions()
 	if topic == kafka.TransactionsTopic && p.Offsets().Leading && p.Admits() != kafka.ErrNone {
 		t.Unwritable = append(t.Unwritable, index)
 	}

@@ -12,16 +12,16 @@ import (
 )
 
 // usable are the checks of what clients need besides partitions, as far as they have something to say.
-func usable(n *Node) []verdict.Check {
+func (n *Node) usable() []verdict.Check {
 	image := n.quorum.Image()
-	list := []verdict.Check{alone(n, image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
+	list := []verdict.Check{n.alone(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
 	if n.o.Config.Role.HoldsPartitions() {
-		list = slices.Concat(list, groupChecks(n, image), tokenChecks(n.tokenKeys))
+		list = slices.Concat(list, n.groupChecks(image), tokenChecks(n.tokenKeys))
 	}
 	return slices.DeleteFunc(list, func(c verdict.Check) bool { return c.Reason == "" })
 }
 
-func groupChecks(n *Node, image *meta.Image) []verdict.Check {
+func (n *Node) groupChecks(image *meta.Image) []verdict.Check {
 	if image.TopicByName(coord.OffsetsTopic) == nil {
 		s := n.broker.Settings()
 		return []verdict.Check{verdict.UnmadeGroups(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor), len(image.Hosts()))}
@@ -43,7 +43,7 @@ func tokenChecks(byListener map[string]*jwks.Keys) (list []verdict.Check) {
 }
 
 // alone says nothing once others have joined: the first broker of a cluster needs no bootstrap.
-func alone(n *Node, image *meta.Image) verdict.Check {
+func (n *Node) alone(image *meta.Image) verdict.Check {
 	if len(n.o.Config.Bootstrap) > 0 || len(image.Brokers()) > 1 {
 		return verdict.Check{}
 	}

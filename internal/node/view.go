@@ -22,14 +22,14 @@ func (n *Node) summary() admin.View {
 		return n.viewOfStart()
 	}
 	image := n.quorum.Image()
-	v := outline(n, image)
+	v := n.outline(image)
 	v.Checks = n.checks()
-	v.Checks = append(v.Checks, lossChecks(n)...)
-	v.Checks = append(v.Checks, checkTransactions(n, image)...)
+	v.Checks = append(v.Checks, n.lossChecks()...)
+	v.Checks = append(v.Checks, n.checkTransactions(image)...)
 	if d := n.quorum.Describe(); d.Fork != "" {
 		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})
 	}
-	v.Risks = risksOf(n, image, v.Quorum)
+	v.Risks = n.risks(image, v.Quorum)
 	moves{n}.show(&v)
 	demotion{n}.show(image, &v)
 	if v.Quorum.IsLeader {
@@ -43,11 +43,11 @@ func (n *Node) summary() admin.View {
 }
 
 // outline is the part of the picture that takes no lock of a partition.
-func outline(n *Node, image *meta.Image) admin.View {
+func (n *Node) outline(image *meta.Image) admin.View {
 	id := n.dir.Identity()
 	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
 		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Access: n.accessStatus,
-		Members: membersOf(n, image), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
+		Members: n.members(image), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
 	v.Losses = func() admin.LossLedger { return lossLedger(image) }
 	d := n.quorum.Describe()
 	v.Quorum = admin.Quorum{Leader: d.Leader, Vote: d.Vote, Term: int64(d.Term), HighWatermark: d.HighWatermark, LogEnd: d.LogEnd,
@@ -80,7 +80,7 @@ func (n *Node) view() admin.View {
 	}
 	n.fillRequests(&v)
 	n.fillGroups(&v)
-	fillTransactions(n, image, &v)
+	n.fillTransactions(image, &v)
 	n.fillCleaner(&v)
 	n.fillTrail(&v)
 	if v.Quorum.IsLeader {
@@ -192,7 +192,7 @@ func (n *Node) checks() []admin.Check {
 				"these may have the only copy of acknowledged records", k)})
 	}
 	out = append(out, diverged(served(n.broker.Partitions()))...)
-	out = append(out, usable(n)...)
+	out = append(out, n.usable()...)
 	out = append(out, n.warnings()...)
 	if missing := n.missingFounders(); missing != "" {
 		out = append(out, admin.Check{Name: "founding", OK: true, Damage: true, Reason: missing})

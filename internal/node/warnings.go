@@ -30,13 +30,13 @@ func (n *Node) warnings() (list []admin.Check) {
 	}
 	image := n.quorum.Image()
 	var taken []kafka.TopicIDPartition
-	for id, err := range failedServed(n) {
+	for id, err := range n.failedServed() {
 		if _, is := errors.AsType[*datadir.NameTakenError](err); is {
 			taken = append(taken, id)
 		}
 	}
 	take(verdict.BadNames(image, taken))
-	take(deletedDamage(n, image))
+	take(n.deletedDamage(image))
 	if err := n.probe.Reading().Err; err != nil && !n.dir.Full() && n.dir.Err() == nil {
 		take(verdict.FailedProbe(err))
 	}
@@ -82,7 +82,7 @@ func (n *Node) warnings() (list []admin.Check) {
 
 // unexplained are the logs that do not open for a reason that has no check of its own.
 func (n *Node) unexplained() map[kafka.TopicIDPartition]error {
-	failed := failedServed(n)
+	failed := n.failedServed()
 	maps.DeleteFunc(failed, func(_ kafka.TopicIDPartition, err error) bool {
 		_, taken := errors.AsType[*datadir.NameTakenError](err)
 		return taken || errors.Is(err, datadir.ErrTooManyLogs)
@@ -93,7 +93,7 @@ func (n *Node) unexplained() map[kafka.TopicIDPartition]error {
 // tooManyLogs says that partitions stay closed so that clients can get in.
 func (n *Node) tooManyLogs() string {
 	closed := 0
-	for _, err := range failedServed(n) {
+	for _, err := range n.failedServed() {
 		if errors.Is(err, datadir.ErrTooManyLogs) {
 			closed++
 		}

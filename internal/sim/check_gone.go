@@ -25,7 +25,7 @@ const shortLag = 1024
 // datedWithin is how far ahead something may be dated, so that a world can wait for it.
 const datedWithin = 10 * time.Second
 
-func awaitGone(w *World) {
+func (w *World) awaitGone() {
 	g := gone{w, w.now}
 	w.load.isQuiet = true
 	w.await("KEPT", func() string {
@@ -143,7 +143,7 @@ func (g gone) strays(n *node) string {
 	}
 	for _, d := range dirs {
 		isIt := func(t *meta.Topic) bool {
-			return dirOf(n, t) == d.Name.Topic && t.Partitions[d.Name.Partition].HasReplica(n.id)
+			return n.dirOf(t) == d.Name.Topic && t.Partitions[d.Name.Partition].HasReplica(n.id)
 		}
 		if !d.Aside && d.Name.Topic != kafka.MetadataTopic && !slices.ContainsFunc(g.w.check.newest.Topics(), isIt) {
 			if n.leftovers.names(d.Name) {

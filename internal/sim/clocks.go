@@ -26,10 +26,10 @@ func bootWithWrongClock(w *World) {
 	}
 	skew := time.Duration(w.r.IntN(3)-1) * clockOffBy
 	w.happened(wrongClock, "%s, off by %s", n, skew)
-	reboot(n, skew)
+	n.reboot(skew)
 }
 
-func reboot(n *node, skew time.Duration) {
+func (n *node) reboot(skew time.Duration) {
 	n.die(death{kind: processEnd, back: n.w.upTo(200 * time.Millisecond)})
 	n.clock.Jump(skew - n.skew)
 	n.skew = skew
@@ -38,31 +38,31 @@ func reboot(n *node, skew time.Duration) {
 // bootMostBehind restarts all brokers but the last with clocks that are a month behind, and the next time with the right ones.
 func bootMostBehind(w *World) {
 	most := w.nodes[:len(w.nodes)-1]
-	if correctClocks(w) || slices.ContainsFunc(most, func(n *node) bool { return n.runs.noted == 0 }) {
+	if w.correctClocks() || slices.ContainsFunc(most, func(n *node) bool { return n.runs.noted == 0 }) {
 		return
 	}
 	w.happened(slowStart, "")
 	for _, n := range most {
-		reboot(n, -clockOffBy)
+		n.reboot(-clockOffBy)
 	}
 }
 
-func areMostBehind(w *World) bool { return w.nodes[0].skew == -clockOffBy }
+func (w *World) areMostBehind() bool { return w.nodes[0].skew == -clockOffBy }
 
 // correctClocks ends bootMostBehind, and reports whether that was at work.
-func correctClocks(w *World) bool {
-	if !areMostBehind(w) {
+func (w *World) correctClocks() bool {
+	if !w.areMostBehind() {
 		return false
 	}
 	w.note("the clocks are corrected")
 	for _, n := range w.nodes[:len(w.nodes)-1] {
-		reboot(n, 0)
+		n.reboot(0)
 	}
 	return true
 }
 
 // recordTime is the timestamp of what an idempotent producer writes now.
-func recordTime(w *World) kafka.Timestamp {
+func (w *World) recordTime() kafka.Timestamp {
 	if w.plan.has(backFill) {
 		return stampOf(w.moment().Add(-2 * clockOffBy))
 	}
@@ -80,7 +80,7 @@ type runNotes struct {
 const noteEvery = 10 * time.Second
 
 func (x *runNotes) open(n *node) (err error) {
-	if x.last, err = datadir.RunsOf(n.dir).Last(); x.last.Time > 0 && !n.w.plant.forgetTime {
+	if x.last, err = n.dir.Runs().Last(); x.last.Time > 0 && !n.w.plant.forgetTime {
 		n.time.Recall(x.last.Time)
 	}
 	return err
@@ -91,7 +91,7 @@ func (x *runNotes) keep(n *node) {
 		return
 	}
 	reached, err := n.time.Keep()
-	if err == nil && datadir.RunsOf(n.dir).Note(datadir.Run{Time: reached, Stamp: n.time.Stamp(n.clock.Now())}) == nil {
+	if err == nil && n.dir.Runs().Note(datadir.Run{Time: reached, Stamp: n.time.Stamp(n.clock.Now())}) == nil {
 		x.noted, x.next = reached, n.w.now+noteEvery
 	}
 }

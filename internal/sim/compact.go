@@ -117,7 +117,7 @@ func (c *confirmer) confirm(at kafka.Timestamp) (permit.Confirmed, error) {
 	case !w.plan.isOperated() && w.undeleter == nil: // the settings never change
 		return permit.Confirm(at, 0, 0)
 	case c.answer != nil:
-		return permit.Confirm(at, neededBy(c.n, *c.answer), c.n.applied)
+		return permit.Confirm(at, c.n.neededBy(*c.answer), c.n.applied)
 	}
 	c.n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
 		if err == nil {

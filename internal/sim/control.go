@@ -142,7 +142,7 @@ func (n *node) controllerUpkeep() {
 // replaceVoters gives a voter whose directory was replaced its vote back, and takes that of a removed one.
 func (n *node) replaceVoters(image *meta.Image) {
 	if n.w.plan.growing {
-		followVoters(n, image)
+		n.followVoters(image)
 		return
 	}
 	have := n.quorum.Describe().Voters

@@ -136,7 +136,7 @@ func (c *coordinator) work() {
 			handle: func(reply func(*wire.WriteMarkersResponse)) { leader{to}.writeMarkers(&r.Body, reply) },
 			done:   func(answer *wire.WriteMarkersResponse, _ bool) { c.report(c.outbox.Answered(c.host.Now(), r, answer)) }})
 	}
-	if w := c.n.w; len(requests) > 0 && w.load.transactions.trap && !w.healing && mayLosePower(c.n) {
+	if w := c.n.w; len(requests) > 0 && w.load.transactions.trap && !w.healing && c.n.mayLosePower() {
 		w.load.transactions.trap = false
 		w.happened("power cut", "%s, which has just sent markers", c.n)
 		c.n.die(death{kind: powerDrop, back: w.plan.downtime(w)})
@@ -145,7 +145,7 @@ func (c *coordinator) work() {
 
 // confirm finds out whether a topic is purged, or the metadata here is behind.
 func (c *coordinator) confirm(asked *delivery.Confirmation) {
-	askWhetherCurrent(c.n, func(isCurrent bool) {
+	c.n.askWhetherCurrent(func(isCurrent bool) {
 		var current delivery.View
 		if isCurrent {
 			current = c
@@ -155,7 +155,7 @@ func (c *coordinator) confirm(asked *delivery.Confirmation) {
 }
 
 // askWhetherCurrent tells whether the metadata here has all that was committed before the call.
-func askWhetherCurrent(n *node, tell func(isCurrent bool)) {
+func (n *node) askWhetherCurrent(tell func(isCurrent bool)) {
 	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
 		n.after(0, func() { tell(err == nil && n.quorum.Image().Offset() >= reply.Offset) })
 	})

@@ -139,14 +139,14 @@ func (r *replica) confirmAndExpire(at kafka.Timestamp, below kafka.Offset) {
 	}
 	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
 		if err == nil {
-			n.after(0, func() { expire(neededBy(n, reply.Confirmation())) })
+			n.after(0, func() { expire(n.neededBy(reply.Confirmation())) })
 		}
 	})
 }
 
 // neededBy is how much metadata a broker has to have before it deletes. As in broker.Confirmer, one with a full disk does not
 // wait to hear that a topic is deleted.
-func neededBy(n *node, c controller.Confirmation) kafka.Offset {
+func (n *node) neededBy(c controller.Confirmation) kafka.Offset {
 	if !n.dir.Full() {
 		return c.Committed
 	}

@@ -66,7 +66,7 @@ func (w *World) powerCut() {
 		w.load.transactions.trap = true
 		return
 	}
-	if n := w.someNode(); n != nil && mayLosePower(n) {
+	if n := w.someNode(); n != nil && n.mayLosePower() {
 		w.happened("power cut", "%s", n)
 		n.die(death{kind: w.lossKind(), back: w.plan.downtime(w)})
 	}
@@ -263,7 +263,7 @@ const durabilityChange = "durability"
 
 func (w *World) alterDurability() {
 	isFirst := !w.plan.pageCache
-	if isFirst && !allowPageCache(w) {
+	if isFirst && !w.allowPageCache() {
 		return
 	}
 	w.alterTopic(durabilityChange, "durability", func() string {
@@ -275,12 +275,12 @@ func (w *World) alterDurability() {
 }
 
 // allowPageCache ends the faults that page-cache mode does not survive, unless one is at work.
-func allowPageCache(w *World) bool {
+func (w *World) allowPageCache() bool {
 	isOwed := func(name string) bool { return w.plan.has(name) && w.result.Faults[name] == 0 }
 	if w.plan.overtime && slices.ContainsFunc(notInPageCache, isOwed) {
 		return false
 	}
-	if areMostBehind(w) {
+	if w.areMostBehind() {
 		return false
 	}
 	if !w.isWhole() || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.full || n.hang != nil || n.farewell != nil }) {
@@ -295,7 +295,7 @@ func allowPageCache(w *World) bool {
 }
 
 // leavePageCache has a cluster at rest sync everything, from now on.
-func leavePageCache(w *World) {
+func (w *World) leavePageCache() {
 	change := controller.ResourceChange{Resource: meta.TopicResource(w.load.name()),
 		Changes: []controller.ConfigChange{{Key: "durability", Op: controller.ConfigSet, Value: new("fsync")}}}
 	w.insist(controller.AlterConfigs{Resources: []controller.ResourceChange{change}},
@@ -399,7 +399,7 @@ func (w *World) trapJoiner() { w.trap = true }
 // proposed is told of a proposal before it is sent.
 func (w *World) proposed(by *node, isr []controller.Member, before []kafka.BrokerID) {
 	for _, m := range isr {
-		if joiner := w.node(m.ID); w.trap && joiner != by && !slices.Contains(before, m.ID) && mayLosePower(joiner) {
+		if joiner := w.node(m.ID); w.trap && joiner != by && !slices.Contains(before, m.ID) && joiner.mayLosePower() {
 			w.trap = false
 			w.happened("power cut of a joiner", "%s, that %s proposes", joiner, by)
 			joiner.die(death{kind: powerDrop, back: w.upTo(50 * time.Millisecond)})

@@ -37,7 +37,7 @@ func newGroupHost(n *node) *groupHost {
 	h := &groupHost{coord.NewStepped(o, hosted{n}, groupSettings, wall), n}
 	n.every(commandLimit, func() {
 		if confirm := h.Unconfirmed(); confirm != nil {
-			askWhetherCurrent(n, func(isCurrent bool) {
+			n.askWhetherCurrent(func(isCurrent bool) {
 				if isCurrent {
 					confirm()
 				}
@@ -163,7 +163,7 @@ func (h *groupHost) fetch(g *readers, name string, reply func(host.Outcome)) {
 		})
 	}
 	if h.IsInDoubt(asked()) {
-		askWhetherCurrent(h.n, answer)
+		h.n.askWhetherCurrent(answer)
 		return
 	}
 	answer(false)

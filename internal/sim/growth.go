@@ -58,7 +58,7 @@ func armGrowth(w *World) {
 }
 
 // order gives a command through any broker. Whether it has its effect shows in the metadata.
-func order(w *World, kind string, command controller.Command) {
+func (w *World) order(kind string, command controller.Command) {
 	if n := w.someNode(); n != nil {
 		w.note("%s: %+v", kind, command)
 		n.after(0, func() {
@@ -72,7 +72,7 @@ func order(w *World, kind string, command controller.Command) {
 }
 
 func (g *growth) mark(kind string, stage meta.Stage, id kafka.BrokerID) {
-	order(g.w, kind, controller.MarkBrokers{Brokers: []kafka.BrokerID{id}, Stage: stage})
+	g.w.order(kind, controller.MarkBrokers{Brokers: []kafka.BrokerID{id}, Stage: stage})
 }
 
 func (g *growth) act() {
@@ -95,7 +95,7 @@ func (g *growth) act() {
 	case draw < 8:
 		g.takeBack()
 	case draw < 10:
-		order(g.w, balanced, controller.SetBalancing{On: !w.chance(4)})
+		g.w.order(balanced, controller.SetBalancing{On: !w.chance(4)})
 	default:
 		g.destroy(n)
 	}
@@ -204,7 +204,7 @@ func (g *growth) endOwnMoves() {
 		if len(p.ISR) >= p.TargetReplicas {
 			move.Replicas = p.ISR[:p.TargetReplicas]
 		}
-		order(g.w, cancelled, controller.AlterReassignments{Reassignments: []controller.Reassignment{move}})
+		g.w.order(cancelled, controller.AlterReassignments{Reassignments: []controller.Reassignment{move}})
 	}
 }
 

@@ -23,10 +23,10 @@ type hang struct {
 }
 
 func hangForAMoment(w *World) {
-	hangDisks(w, []int{1, 1, 1, 2, len(w.nodes)}[w.r.IntN(5)], w.between(time.Second, stall.Limit+3*time.Second))
+	w.hangDisks([]int{1, 1, 1, 2, len(w.nodes)}[w.r.IntN(5)], w.between(time.Second, stall.Limit+3*time.Second))
 }
 
-func hangDisks(w *World, count int, d time.Duration) {
+func (w *World) hangDisks(count int, d time.Duration) {
 	ofMember := !w.chance(3)
 	for _, i := range w.r.Perm(len(w.nodes))[:count] {
 		if n := w.nodes[i]; !n.isDown() && n.hang == nil {
@@ -79,9 +79,9 @@ func (h *hang) giveUpRoles() {
 }
 
 // whenDiskWorks runs f at once, or when the disk hangs no more.
-func whenDiskWorks(n *node, f func()) {
+func (n *node) whenDiskWorks(f func()) {
 	if n.hang.blocks() {
-		n.after(stall.Tick, func() { whenDiskWorks(n, f) })
+		n.after(stall.Tick, func() { n.whenDiskWorks(f) })
 		return
 	}
 	f()

@@ -16,7 +16,7 @@ type leftovers struct{ told, due []datadir.Removal }
 func (x *leftovers) note(n *node, before, image *meta.Image) {
 	for _, old := range partitionsOf(before) {
 		if p, stays := image.Partition(idOf(old)); !stays || old.HasReplica(n.id) && !p.HasReplica(n.id) {
-			r := datadir.Removal{Topic: dirOf(n, before.TopicByID(old.TopicID)), ID: idOf(old), Deleted: !stays}
+			r := datadir.Removal{Topic: n.dirOf(before.TopicByID(old.TopicID)), ID: idOf(old), Deleted: !stays}
 			x.told, x.due = append(x.told, r), append(x.due, r)
 		}
 	}

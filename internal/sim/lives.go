@@ -117,7 +117,7 @@ func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
 	h := controller.Heartbeat{Broker: n.id, Epoch: n.epoch, Applied: n.applied, WantShutdown: n.farewell != nil}
 	to := n.w.node(r.To)
 	reading, sent := n.time.Read(), n.clock.Now()
-	report, full := reportOf(n), n.relief != nil && n.dir.Full()
+	report, full := n.slowReport(), n.relief != nil && n.dir.Full()
 	ask(n.w, rpc[timed]{from: n, to: to, limit: patience, handle: func(reply func(timed)) {
 		to.relief.hear(n.id, report)
 		to.hear(h, full, func(a lifecycle.Heard) { reply(timed{a, to.median(n.id, reading)}) })

@@ -27,7 +27,7 @@ func (r *replica) mend() {
 	}
 	if wound == nil {
 		r.rot, r.scrubbed = nil, log.ScrubPlace{}
-		r.n.mayNotFail(r, partition.ResumeStable(r.p))
+		r.n.mayNotFail(r, r.p.ResumeStable())
 		return
 	}
 	state, ok := r.n.quorum.Image().Partition(r.id)

@@ -19,22 +19,22 @@ func (w *World) healMajority() {
 	order := w.r.Perm(len(w.nodes))
 	majority := len(order)/2 + 1
 	majority += w.r.IntN(len(order) - majority)
-	if canDoWithout(w, order[majority:]) {
-		leaveBehind(w, order, majority)
+	if w.canDoWithout(order[majority:]) {
+		w.leaveBehind(order, majority)
 	}
 }
 
 // leaveOneBehind makes up for that at rest, in a world that needed all its brokers when the faults ended.
-func leaveOneBehind(w *World) {
+func (w *World) leaveOneBehind() {
 	w.await("the cluster does not become healthy", w.unhealthy)
 	order := w.r.Perm(len(w.nodes))
-	leaveBehind(w, order, len(order)-1)
+	w.leaveBehind(order, len(order)-1)
 	w.nodes[order[len(order)-1]].heal()
 	w.await("after a broker was left behind", w.unrest)
 }
 
 // leaveBehind mends the first brokers of an order.
-func leaveBehind(w *World, order []int, majority int) {
+func (w *World) leaveBehind(order []int, majority int) {
 	w.net.heal()
 	w.trap = false
 	for _, i := range order[majority:] {
@@ -60,7 +60,7 @@ func leaveBehind(w *World, order []int, majority int) {
 
 // canDoWithout reports whether the others are sure to have most votes. In page-cache mode whoever
 // has ended without order needs all others.
-func canDoWithout(w *World, minority []int) bool {
+func (w *World) canDoWithout(minority []int) bool {
 	if w.recovery.isRegrowing() || w.plan.pageCache && !w.isWhole() {
 		return false
 	}

@@ -25,7 +25,7 @@ type moving struct {
 	seen   planner.Input // at the last look; without an image where this is not the controller
 }
 
-func beginMoving(n *node) {
+func (n *node) beginMoving() {
 	rate := int64(moveRate)
 	if n.w.plan.hasTrials() { // these worlds last longer, and have megabytes to move within moveMax
 		rate *= 5
@@ -47,7 +47,7 @@ func (m *moving) look() {
 	s.Disks = map[kafka.BrokerID]*planner.Disk{}
 	for _, other := range n.w.nodes {
 		if works(other) && other.pausedUntil <= n.w.now && !n.w.isCut(n, other) && !n.w.isCut(other, n) {
-			s.Disks[other.id] = diskOf(other)
+			s.Disks[other.id] = other.plannerDisk()
 		}
 	}
 	for _, v := range n.quorum.Describe().Voters {
@@ -73,8 +73,8 @@ func (m *moving) listsAsStuck(p meta.Partition) bool {
 	})
 }
 
-// diskOf has sizes, and a limit only where a fault has set one.
-func diskOf(n *node) *planner.Disk {
+// plannerDisk has sizes, and a limit only where a fault has set one.
+func (n *node) plannerDisk() *planner.Disk {
 	d := &planner.Disk{Applied: n.applied}
 	if n.full {
 		d.Free, d.Total = n.dir.Space()
@@ -88,7 +88,7 @@ func diskOf(n *node) *planner.Disk {
 }
 
 // followVoters gives the votes to those who should have them.
-func followVoters(n *node, image *meta.Image) {
+func (n *node) followVoters(image *meta.Image) {
 	d := n.quorum.Describe()
 	want := lifecycle.NextVoters(d.Voters, image, func(kafka.BrokerID) bool { return false })
 	isSame := func(x quorum.Replica, y quorum.Voter) bool { return x.Node == y.Node && x.Directory == y.Directory }
@@ -100,7 +100,7 @@ func followVoters(n *node, image *meta.Image) {
 }
 
 // dropPurged ends the replicas of topics that the metadata does not have any more.
-func dropPurged(n *node, image *meta.Image) {
+func (n *node) dropPurged(image *meta.Image) {
 	for _, r := range slices.Clone(n.order) {
 		if image.TopicByID(r.id.TopicID) == nil {
 			n.drop(r, r.p.Topic())
@@ -109,7 +109,7 @@ func dropPurged(n *node, image *meta.Image) {
 }
 
 // dirOf is where a broker keeps a topic.
-func dirOf(n *node, t *meta.Topic) string {
+func (n *node) dirOf(t *meta.Topic) string {
 	if n.w.plant.dirByName {
 		return t.PlainName()
 	}

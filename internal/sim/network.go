@@ -24,7 +24,7 @@ const (
 	hopMax = 400 * time.Microsecond
 )
 
-func placeOf(n *node) int {
+func (n *node) place() int {
 	if n == nil {
 		return clients
 	}
@@ -70,7 +70,7 @@ func (x *network) hop(w *World) time.Duration {
 
 // isCut reports whether nothing gets from one place to another.
 func (w *World) isCut(from, to *node) bool {
-	return w.net.cut[placeOf(from)][placeOf(to)] || from != nil && from.away || to != nil && to.away
+	return w.net.cut[from.place()][to.place()] || from != nil && from.away || to != nil && to.away
 }
 
 // heal makes the network whole.

@@ -262,7 +262,7 @@ func (n *node) begin() {
 		n.every(expireEvery, n.expire)
 	}
 	if n.w.plan.growing || n.w.plan.has(undeleted) || n.w.plan.hasTrials() {
-		beginMoving(n)
+		n.beginMoving()
 	}
 	if n.w.plan.has(demotion) || n.w.plan.hasTrials() {
 		n.relief = newRelief(n)
@@ -304,7 +304,7 @@ func (n *node) keepUp() {
 	n.dir.Upkeep(all)
 	n.scrub()
 	n.runs.keep(n)
-	reportTails(n)
+	n.reportTails()
 	if err := n.dir.LookAtSpace(); err != nil {
 		n.w.note("%s: %v", n, err)
 	}

@@ -20,7 +20,7 @@ const operating = "operator"
 var operatedTopic = []controller.Setting{{Key: "message.timestamp.after.max.ms", Value: new("9223372036854775807")}}
 
 // drawLimit gives two topics in three a limit that a world reaches. The others go by the brokers' files.
-func drawLimit(w *World) []controller.Setting {
+func (w *World) drawLimit() []controller.Setting {
 	if w.plan.keeper != 0 {
 		return nil
 	}

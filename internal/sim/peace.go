@@ -14,7 +14,7 @@ import (
 // rest.
 func (w *World) heal() {
 	w.healing = true
-	correctClocks(w)
+	w.correctClocks()
 	if w.plan.has(minorityAway) {
 		w.healMajority()
 	}
@@ -27,7 +27,7 @@ func (w *World) heal() {
 	}
 	if w.growth != nil || w.undeleter != nil {
 		w.trap = false
-		calm(w)
+		w.calm()
 	}
 	w.restoreMinISR()
 	if w.plan.isOperated() && !w.plan.pageCache {
@@ -44,12 +44,12 @@ func (w *World) heal() {
 			w.result.Liveness = w.now - began
 			w.check.rest()
 			w.trap = false
-			awaitGone(w)
+			w.awaitGone()
 			if w.plan.has(minorityAway) && w.result.Faults[minorityAway] == 0 {
-				leaveOneBehind(w)
+				w.leaveOneBehind()
 			}
 			if w.plan.has(restoredMost) {
-				restoreMost(w)
+				w.restoreMost()
 			}
 			if w.plan.has(shortCut) {
 				w.interrupt()
@@ -64,7 +64,7 @@ func (w *World) heal() {
 }
 
 // calm wants every drain, decommission, replacement, balance and purge to end, and the topic back.
-func calm(w *World) {
+func (w *World) calm() {
 	w.goOn(lateMax)
 	w.await("no controller is known", func() string { // until then a command may lie in a log, and be committed later
 		return unless(slices.ContainsFunc(w.nodes, func(n *node) bool { return !n.isDown() && n.quorum.Decides() }), "nobody decides")

@@ -176,7 +176,7 @@ func (f feature) isOver(w *World) bool {
 
 // playOvertime goes on with just the faults that have not happened yet. Those that need a whole cluster, such as two kinds
 // of lost disks, would otherwise hardly ever meet.
-func playOvertime(w *World) {
+func (w *World) playOvertime() {
 	w.inOvertime = true
 	w.note("overtime")
 	isOwed := func(f feature) bool { return f.inject != nil && !f.isOver(w) }

@@ -119,7 +119,7 @@ func (l *workload) makeTopic() {
 		configs = append(configs, compactedTopic(l.w.plan.isOperated())...)
 	}
 	if l.w.plan.isOperated() {
-		configs = slices.Concat(configs, operatedTopic, drawLimit(l.w))
+		configs = slices.Concat(configs, operatedTopic, l.w.drawLimit())
 	}
 	n.submit(controller.CreateTopics{Topics: []controller.NewTopic{{Name: topicName, Partitions: l.w.plan.partitions, ReplicationFactor: l.w.plan.replication,
 		Configs: configs}}}, func(r controller.Reply, err error) {
@@ -251,7 +251,7 @@ func (p *producer) build() *batch {
 	value := bytes.Repeat([]byte{byte('a' + p.pid%26)}, size)
 	for i := range b.count {
 		key, value := w.keyed(fmt.Appendf(value[:len(value):len(value)], "%d/%d", p.pid, p.next.Add(i)))
-		builder.Append(recordTime(w), key, value)
+		builder.Append(w.recordTime(), key, value)
 	}
 	data, err := builder.Build(nil)
 	if err != nil {

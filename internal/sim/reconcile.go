@@ -23,7 +23,7 @@ func (n *node) heard() {
 		return
 	}
 	n.wanted = true
-	n.after(n.w.upTo(n.w.plan.reconcileMax), func() { whenDiskWorks(n, n.reconcile) })
+	n.after(n.w.upTo(n.w.plan.reconcileMax), func() { n.whenDiskWorks(n.reconcile) })
 }
 
 // reconcile makes the partitions here what the metadata says.
@@ -33,7 +33,7 @@ func (n *node) reconcile() {
 	if n.epoch < 0 || image.Offset() < kafka.Offset(n.epoch) {
 		return
 	}
-	dropPurged(n, image)
+	n.dropPurged(image)
 	n.repair(image)
 	all := n.settings.at(n, image)
 	for _, t := range image.Topics() {
@@ -74,7 +74,7 @@ func (n *node) reconcilePartition(image *meta.Image, t *meta.Topic, state meta.P
 			return
 		}
 	}
-	partition.SetName(r.p, partition.Name{Topic: t.Name, Plain: t.PlainName()})
+	r.p.SetName(partition.Name{Topic: t.Name, Plain: t.PlainName()})
 	settings = n.noteCached(id, settings)
 	r.l.SetConfig(logConfig(settings))
 	r.p.SetConfig(settings)
@@ -120,7 +120,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 		n.after(200*time.Millisecond, n.heard)
 		return nil
 	}
-	l, report, err := n.dir.OpenLog(dirOf(n, t), id, logConfig(settings))
+	l, report, err := n.dir.OpenLog(n.dirOf(t), id, logConfig(settings))
 	if err != nil {
 		n.w.note("%s-%d does not open: %v", n, id.Partition, err)
 		damaged := n.damage.Closed(n.id, id, state, n.quorum.Image(), err)

@@ -102,7 +102,7 @@ func (x *recovery) gather() bool {
 	}
 	if len(moves) > 0 && w.now >= x.nextOrder {
 		x.nextOrder = w.now + commandLimit
-		order(w, "moves to a survivor", controller.AlterReassignments{Reassignments: moves})
+		w.order("moves to a survivor", controller.AlterReassignments{Reassignments: moves})
 	}
 	return len(moves) == 0
 }
@@ -163,7 +163,7 @@ func (x *recovery) catchUp() {
 func (x *recovery) strike() bool {
 	w, n := x.w, x.from
 	end := death{kind: processEnd, back: -1}
-	if correctClocks(w) || !w.mayEnd(n) { // new disks remember no time
+	if w.correctClocks() || !w.mayEnd(n) { // new disks remember no time
 		return false
 	}
 	if !w.plan.pageCache {
@@ -187,7 +187,7 @@ func (x *recovery) strike() bool {
 	x.replaceOthers()
 	x.forgetLost()
 	if w.plan.transactional {
-		beginResolving(w, x.survival != survivesStale && !w.plan.pageCache && plan.Count(survivor.Behind) == 0)
+		w.beginResolving(x.survival != survivesStale && !w.plan.pageCache && plan.Count(survivor.Behind) == 0)
 	}
 	n.boot()
 	x.regrow()

@@ -52,8 +52,8 @@ func newRelief(n *node) *relief {
 	return x
 }
 
-// reportOf is what a broker's heartbeat says of its disk.
-func reportOf(n *node) slow.Report {
+// slowReport is what a broker's heartbeat says of its disk.
+func (n *node) slowReport() slow.Report {
 	r := slow.Report{Epoch: n.epoch, At: n.w.moment(), Disk: max(syncMax, n.lag), Link: 2 * hopMax, Going: n.dir.Full()}
 	if n.slow {
 		r.Disk = slowMax

@@ -25,7 +25,7 @@ type resolver struct {
 
 const resolveEvery = 100 * time.Millisecond
 
-func beginResolving(w *World, isWhole bool) {
+func (w *World) beginResolving(isWhole bool) {
 	x := &resolver{w: w, isWhole: isWhole, works: w.check.ledger.works}
 	w.after(resolveEvery, x.look)
 	repeated := map[string]bool{}
@@ -225,7 +225,7 @@ func (x *resolver) inquire(t doubted, action delivery.Action, number int64) {
 		Number: number, InDoubt: t.Doubt != ""}
 	to := x.coordinatorOf(t.work.id).n
 	ask(x.w, rpc[delivery.Answer]{from: t.in.n, to: to, limit: brokerLimit,
-		handle: func(reply func(delivery.Answer)) { answerInquiry(to, t.work, action, q, reply) },
+		handle: func(reply func(delivery.Answer)) { to.answerInquiry(t.work, action, q, reply) },
 		done: func(answer delivery.Answer, ok bool) {
 			if ok {
 				in := delivery.NewInquiry(action, []delivery.Question{q}, 1)
@@ -236,7 +236,7 @@ func (x *resolver) inquire(t doubted, action delivery.Action, number int64) {
 		}})
 }
 
-func answerInquiry(n *node, each *work, action delivery.Action, q delivery.Question, reply func(delivery.Answer)) {
+func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Question, reply func(delivery.Answer)) {
 	var ticket *host.Ticket
 	judge := func() {
 		outcome, _ := ticket.Outcome() // the waiter was told
@@ -271,7 +271,7 @@ func (t doubted) move(move delivery.Move) {
 	if move == delivery.Leave {
 		return
 	}
-	n, of := t.in.n, partition.TransactionsOf(t.in.p)
+	n, of := t.in.n, t.in.p.Transactions()
 	of.Doubt(t.Producer, t.First, "its coordinator sends no marker")
 	if move == delivery.Doubt {
 		return

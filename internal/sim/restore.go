@@ -27,7 +27,7 @@ type backup struct {
 	directory kafka.DirectoryID
 }
 
-func snapshotOf(n *node) *vfs.Mem { return n.disk.CrashClone(vfs.CrashOptions{Kind: vfs.CrashKeep}) }
+func (n *node) snapshot() *vfs.Mem { return n.disk.CrashClone(vfs.CrashOptions{Kind: vfs.CrashKeep}) }
 
 // restoreOne takes a backup of a broker, and the next time puts it back, where the others have everything.
 func restoreOne(w *World) {
@@ -37,7 +37,7 @@ func restoreOne(w *World) {
 	b := w.backup
 	if b == nil || b.of.dir == nil || b.of.dir.Identity().DirectoryID != b.directory {
 		if n := w.someNode(); !n.full && n.faulty == "" {
-			w.backup = &backup{n, snapshotOf(n), n.dir.Identity().DirectoryID}
+			w.backup = &backup{n, n.snapshot(), n.dir.Identity().DirectoryID}
 			n.die(death{kind: processEnd, back: w.upTo(200 * time.Millisecond)})
 		}
 		return
@@ -66,7 +66,7 @@ func (x *restoredCopy) explains(n *node, err error) bool {
 }
 
 // reportTails tells the controller what was set aside here.
-func reportTails(n *node) {
+func (n *node) reportTails() {
 	list := n.dir.UnreportedTails()
 	if len(list) == 0 || n.epoch < 0 {
 		return
@@ -80,9 +80,9 @@ func reportTails(n *node) {
 
 // restoreMost begins at rest. The power fails just when a write is acknowledged, and all brokers but one follower come back on
 // snapshots from before it. The checkers do not see that acknowledgement, and the producer sends the batch again.
-func restoreMost(w *World) {
+func (w *World) restoreMost() {
 	if w.plan.pageCache && !w.load.isPurged() {
-		leavePageCache(w)
+		w.leavePageCache()
 	}
 	p, ok := w.somePartition()
 	if !ok || len(p.ISR) < 2 {
@@ -93,10 +93,10 @@ func restoreMost(w *World) {
 	others := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == good })
 	var snapshots []*vfs.Mem
 	for _, n := range others {
-		snapshots = append(snapshots, snapshotOf(n))
+		snapshots = append(snapshots, n.snapshot())
 	}
 	at := w.check.historyOf(id).end()
-	if writeUnseen(w, p) && w.check.newest == metadata {
+	if w.writeUnseen(p) && w.check.newest == metadata {
 		w.happened(restoredMost, "all but %s, which has offset %d of partition %d", good, at, p.Index)
 		good.die(death{kind: w.lossKind(), back: -1})
 		for i, n := range others {
@@ -118,7 +118,7 @@ func restoreMost(w *World) {
 }
 
 // writeUnseen has one batch written, and reports whether its leader has just acknowledged it.
-func writeUnseen(w *World, p meta.Partition) bool {
+func (w *World) writeUnseen(p meta.Partition) bool {
 	leader := w.node(p.Leader).replicas[idOf(p)]
 	before := leader.p.Offsets().HighWatermark
 	writer := w.load.producers[slices.IndexFunc(w.load.producers, func(x *producer) bool { return x.partition == p.Index })]

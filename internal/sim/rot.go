@@ -183,7 +183,7 @@ func (c *checker) isRotten(n *node, id kafka.TopicIDPartition) bool {
 
 // mayLosePower is mayEnd for an end that takes the page cache with it. In page-cache mode the only
 // good copy of what has rotted on another disk can be there, and then nobody could repair that.
-func mayLosePower(n *node) bool {
+func (n *node) mayLosePower() bool {
 	w := n.w
 	if !w.mayEnd(n) {
 		return false

@@ -205,7 +205,7 @@ func (f *serving) readOne(at *session.Partition, p *partition.Partition) partiti
 		return p.Read(q)
 	}
 	if f.q.TakesPushes && at.IsSettled() && f.refused[w.Key.ID] == kafka.ErrNone {
-		q.Pusher = pusherOf(f.n, f.from)
+		q.Pusher = f.n.pusherOf(f.from)
 	}
 	x := p.Read(q)
 	h.pushed = x.Pushed

@@ -91,7 +91,7 @@ func (g *gate) begin() {
 		g.n.w.count(slowSyncs)
 		d = g.n.w.between(slowMin, slowMax)
 	}
-	g.n.after(max(d, g.n.lag), func() { whenDiskWorks(g.n, g.end) })
+	g.n.after(max(d, g.n.lag), func() { g.n.whenDiskWorks(g.end) })
 }
 
 func (g *gate) end() {

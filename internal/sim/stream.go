@@ -35,7 +35,7 @@ type pipe struct {
 }
 
 // pusherOf is the way from a leader to a follower.
-func pusherOf(n *node, follower kafka.BrokerID) partition.Pusher {
+func (n *node) pusherOf(follower kafka.BrokerID) partition.Pusher {
 	if n.pushings[follower] == nil {
 		x := &pushing{from: n, to: n.w.node(follower)}
 		x.sender = push.NewSender(follower, x)

@@ -66,7 +66,7 @@ type trials struct {
 	holdsWrites bool
 }
 
-func runTrials(w *World) {
+func (w *World) runTrials() {
 	t := &trials{w: w}
 	w.trials = t
 	w.count(progressing)
@@ -138,12 +138,12 @@ func (t *trials) perhapsDemote() {
 
 func (t *trials) hang() {
 	t.perhapsDemote()
-	hangDisks(t.w, 1+t.w.r.IntN(2), trialTime)
+	t.w.hangDisks(1+t.w.r.IntN(2), trialTime)
 	t.hold(trialTime)
 }
 
 func (t *trials) hangAll() {
-	hangDisks(t.w, len(t.w.nodes), trialTime)
+	t.w.hangDisks(len(t.w.nodes), trialTime)
 	t.hold(trialTime)
 }
 

@@ -11,7 +11,6 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
-	"holdfast/internal/storage/log"
 	table "holdfast/internal/storage/producer"
 )
 
@@ -25,7 +24,7 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 		reply(produced{code: kafka.ErrNotLeaderOrFollower})
 		return
 	}
-	claim, verify, code := partition.TransactionsOf(r.p).Begin(b.of.id, b.producer.ID, b.producer.Epoch)
+	claim, verify, code := r.p.Transactions().Begin(b.of.id, b.producer.ID, b.producer.Epoch)
 	switch {
 	case code != kafka.ErrNone:
 		reply(produced{code: code})
@@ -72,7 +71,7 @@ func (l leader) verify(b *txnBatch, claim *table.Claim, done func(kafka.ErrorCod
 
 func (l leader) append(b *txnBatch, claim table.Claim, reply func(produced)) {
 	if r := l.n.replicas[b.to]; r != nil && l.n.w.plant.verifyOnce && !b.stored {
-		code := partition.TransactionsOf(r.p).Admit(claim, b.producer.ID, b.producer.Epoch)
+		code := r.p.Transactions().Admit(claim, b.producer.ID, b.producer.Epoch)
 		if code == kafka.ErrInvalidTxnState || code == kafka.ErrInvalidProducerEpoch {
 			l.smuggle(r, b, reply)
 			return
@@ -94,7 +93,7 @@ func meetsAnother(r *replica, b *txnBatch) bool {
 }
 
 func openOf(r *replica, id kafka.ProducerID) (partition.OpenTransaction, bool) {
-	for _, t := range partition.TransactionsOf(r.p).Open() {
+	for _, t := range r.p.Transactions().Open() {
 		if t.Producer == id {
 			return t, true
 		}
@@ -146,7 +145,7 @@ func (l leader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.
 			return kafka.ErrRequestTimedOut
 		}
 	}
-	ending := partition.TransactionsOf(r.p).End(m, waiter)
+	ending := r.p.Transactions().End(m, waiter)
 	l.n.w.note("%s takes the marker %+v: %+v", r, m, ending)
 	if !ending.Waiting {
 		waiter.Arrive()
@@ -166,7 +165,7 @@ func (l leader) readBeyond(r *replica, q partition.ReadRequest) partition.ReadRe
 	if x.Range.Source == nil {
 		return x
 	}
-	x.Aborted, _ = log.TransactionsOf(r.l).Aborted(x.Range) // without them it is only more wrong
+	x.Aborted, _ = r.l.Transactions().Aborted(x.Range) // without them it is only more wrong
 	if first, open := r.l.Producers().FirstOpenTxn(); open {
 		x.Range.Length = 0
 		_ = eachBatch(r.l, q.From, min(first, x.Offsets.HighWatermark), func(h record.Header, _ []byte) error { // or nothing is read

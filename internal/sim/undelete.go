@@ -43,9 +43,9 @@ func (u *undeleter) act() {
 	switch topic, draw := w.check.newest.TopicByID(w.load.topic), w.r.IntN(12); {
 	case topic == nil:
 	case topic.Deleted == nil && draw < 2:
-		order(w, deletedTopic, controller.DeleteTopics{Topics: []controller.TopicRef{{ID: topic.ID}}, At: stampOf(w.moment())})
+		w.order(deletedTopic, controller.DeleteTopics{Topics: []controller.TopicRef{{ID: topic.ID}}, At: stampOf(w.moment())})
 	case topic.Deleted != nil && draw < 2:
-		order(w, reusedName, controller.CreateTopics{Topics: []controller.NewTopic{{Name: topicName, Partitions: w.plan.partitions,
+		w.order(reusedName, controller.CreateTopics{Topics: []controller.NewTopic{{Name: topicName, Partitions: w.plan.partitions,
 			ReplicationFactor: w.plan.replication}}})
 	case topic.Deleted != nil && draw < 8:
 		u.undelete([]string{topicName, topicName, otherName}[w.r.IntN(3)])
@@ -58,10 +58,10 @@ func stampOf(t time.Time) kafka.Timestamp { return kafka.Timestamp(t.UnixMilli()
 func (u *undeleter) undelete(name string) {
 	w := u.w
 	if other := w.check.newest.TopicByName(name); other != nil && other.ID != w.load.topic {
-		order(w, "name freed", controller.DeleteTopics{Topics: []controller.TopicRef{{ID: other.ID}}, At: 1})
+		w.order("name freed", controller.DeleteTopics{Topics: []controller.TopicRef{{ID: other.ID}}, At: 1})
 		return
 	}
-	order(w, undeleted, controller.UndeleteTopic{ID: w.load.topic, Name: name, Force: true, At: stampOf(w.moment())})
+	w.order(undeleted, controller.UndeleteTopic{ID: w.load.topic, Name: name, Force: true, At: stampOf(w.moment())})
 }
 
 // unfinished says what is in peace, and brings the topic back. Like applied, it takes nil for a world without the feature.

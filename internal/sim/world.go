@@ -165,9 +165,9 @@ func (w *World) live() {
 		w.step()
 	}
 	if w.plan.hasTrials() {
-		runTrials(w)
+		w.runTrials()
 	} else if w.plan.overtime {
-		playOvertime(w)
+		w.playOvertime()
 	}
 	w.result.Safety = w.now - w.began
 }

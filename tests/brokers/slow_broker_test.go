@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/node"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/wire"
 )
@@ -157,7 +156,7 @@ func wantTwoCopiesDuring(t *testing.T, witness *box, stopped <-chan time.Duratio
 	fewest := 3
 	for len(stopped) == 0 {
 		<-time.After(5 * time.Millisecond)
-		seen, _ := node.Peek(witness.node, "orders")
+		seen, _ := witness.node.Peek("orders")
 		fewest = min(fewest, len(seen.State.ISR))
 	}
 	if took := <-stopped; fewest < 2 || took > 15*time.Second {

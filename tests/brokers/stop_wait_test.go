@@ -75,7 +75,7 @@ func TestStopWait_Ends(t *testing.T) {
 		at   time.Duration
 	}{
 		"after two thirds of the time": {func(*flock, *node.Node) {}, 20 * time.Second},
-		"at a second signal":           {func(_ *flock, n *node.Node) { node.EndStopWait(n) }, told},
+		"at a second signal":           {func(_ *flock, n *node.Node) { n.EndStopWait() }, told},
 		"when the other dies":          {func(f *flock, _ *node.Node) { f.boxes[2].kill(1) }, told},
 		"when the one in sync stops":   {func(f *flock, _ *node.Node) { <-stopping(f.boxes[1]) }, told},
 	} {
@@ -94,7 +94,7 @@ func TestStopWait_Ends(t *testing.T) {
 				if waited := time.Since(began); waited < x.at || waited > x.at+time.Second {
 					t.Errorf("it waited for %v, want about %v", waited, x.at)
 				}
-				if <-took; node.EndStopWait(n) {
+				if <-took; n.EndStopWait() {
 					t.Error("it still waits")
 				}
 			})

@@ -55,4 +55,4 @@ func (r runningNode) Listeners() (all []string) {
 func (r runningNode) Admin() string { return r.AdminAddress() }
 
 // EndWait implements Running.
-func (r runningNode) EndWait() bool { return node.EndStopWait(r.Node) }
+func (r runningNode) EndWait() bool { return r.Node.EndStopWait() }

@@ -237,7 +237,7 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 	}
 	d.emitDifference(r, before, after)
 	if was, _ := d.settings().TopicInForce(before); t.IsHeld() && len(policy.DeletesMore(was, settings)) > 0 {
-		endHold(d, t) // who keeps less wants the space now
+		d.endHold(t) // who keeps less wants the space now
 	}
 	if _, err := obeyed(d.settings(), after); err == nil { // otherwise min ISR stays as it was
 		d.emitMinISR(t, settings)

@@ -21,7 +21,7 @@ func (c CreatePartitions) decide(d *decision) (Reply, error) {
 		}
 		reply.Topics = append(reply.Topics, result)
 	}
-	giveWay(d)
+	d.giveWay()
 	if c.ValidateOnly {
 		d.records = nil
 	}

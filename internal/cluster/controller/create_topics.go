@@ -29,7 +29,7 @@ func (c CreateTopics) decide(d *decision) (Reply, error) {
 		}
 		reply.Topics = append(reply.Topics, result)
 	}
-	giveWay(d)
+	d.giveWay()
 	if c.ValidateOnly {
 		d.records = nil
 	}
@@ -89,7 +89,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	if err := n.check(d.image, t.Name); err != nil {
 		return err
 	}
-	if err := checkReserved(d, t.Name, n.own); err != nil {
+	if err := d.checkReserved(t.Name, n.own); err != nil {
 		return err
 	}
 	overrides, err := overridesOf(t.Configs)
@@ -109,7 +109,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 		return err
 	}
 	if t.Name == kafka.TransactionsTopic {
-		raiseMinISR(d, overrides, &settings, plan.factor)
+		d.raiseMinISR(overrides, &settings, plan.factor)
 	}
 	if err := settings.CheckReplication(plan.factor); err != nil {
 		return refuse(kafka.ErrInvalidConfig, "%v", err)
@@ -122,7 +122,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 		return err
 	}
 	n.take(t.Name)
-	noteReused(d, t.Name, id)
+	d.noteReused(t.Name, id)
 	record := &meta.TopicRecord{ID: id, Name: t.Name, Directory: directoryOf(d.image, t.Name, id)}
 	if d.image.FeatureLevel() >= meta.LevelRemade {
 		record.OldProducers = d.image.ProducerIDs().Next

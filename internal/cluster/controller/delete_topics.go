@@ -25,18 +25,18 @@ func (c DeleteTopics) decide(d *decision) (Reply, error) {
 		reply.Topics = append(reply.Topics, result)
 	}
 	for _, t := range deleted {
-		if keepsDeleted(d) && !c.Now && t.Name != kafka.MetadataTopic { // an older version let that one be made, and it has no log
-			hide(d, t, c)
+		if d.keepsDeleted() && !c.Now && t.Name != kafka.MetadataTopic { // an older version let that one be made, and it has no log
+			d.hide(t, c)
 		} else {
 			d.emit(&meta.RemoveTopic{ID: t.ID})
 		}
 	}
-	raiseEpochs(d, deleted)
+	d.raiseEpochs(deleted)
 	return reply, nil
 }
 
 // raiseEpochs has new partitions begin above the leader epochs of topics that go.
-func raiseEpochs(d *decision, topics []*meta.Topic) {
+func (d *decision) raiseEpochs(topics []*meta.Topic) {
 	next := d.image.FirstLeaderEpoch()
 	for _, t := range topics {
 		for _, p := range t.Partitions {

@@ -36,7 +36,7 @@ type NoteGoing struct {
 	Brokers []kafka.BrokerID
 }
 
-func checkRanked(d *decision, id kafka.BrokerID) *Error {
+func (d *decision) checkRanked(id kafka.BrokerID) *Error {
 	if err := d.needLevel(meta.LevelDemotion, "demoting or promoting a broker"); err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func IsDemotionTaken(image *meta.Image, id kafka.BrokerID) bool {
 }
 
 func (c DemoteBroker) decide(d *decision) (Reply, error) {
-	if err := checkRanked(d, c.Broker); err != nil {
+	if err := d.checkRanked(c.Broker); err != nil {
 		return Reply{}, err
 	}
 	old, other := d.image.DemotionOf(c.Broker), d.image.Demoted()
@@ -76,9 +76,9 @@ func (c DemoteBroker) decide(d *decision) (Reply, error) {
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %[1]d is demoted, and only one broker can be: run "+
 			"`holdfast cluster promote %[1]d` first", other.Broker)
 	case other != nil:
-		endDemotion(d, *other, meta.Regular)
+		d.endDemotion(*other, meta.Regular)
 	}
-	next := &meta.Demotion{Broker: c.Broker, Rank: meta.DemotedByHand, Since: d.in.Now, Delays: c.Delays, Going: going(d, c.Going)}
+	next := &meta.Demotion{Broker: c.Broker, Rank: meta.DemotedByHand, Since: d.in.Now, Delays: c.Delays, Going: d.going(c.Going)}
 	if old.IsWithin(probationKept, d.in.Now) {
 		next.Probation = old.Probation
 	}
@@ -90,24 +90,24 @@ func (c DemoteBroker) decide(d *decision) (Reply, error) {
 }
 
 func (c PromoteBroker) decide(d *decision) (Reply, error) {
-	if err := checkRanked(d, c.Broker); err != nil {
+	if err := d.checkRanked(c.Broker); err != nil {
 		return Reply{}, err
 	}
 	switch old := d.image.DemotionOf(c.Broker); {
 	case c.ByHand:
-		endDemotion(d, old, meta.PromotedByHand)
+		d.endDemotion(old, meta.PromotedByHand)
 	case old.Rank == meta.DemotedAsSlow, old.Rank == meta.PromotedByHand && !old.IsProtected(d.in.Now):
-		endDemotion(d, old, meta.Regular)
+		d.endDemotion(old, meta.Regular)
 	}
 	return Reply{}, nil
 }
 
-func endDemotion(d *decision, old meta.Demotion, rank meta.Rank) {
+func (d *decision) endDemotion(old meta.Demotion, rank meta.Rank) {
 	d.emit(&meta.Demotion{Broker: old.Broker, Rank: rank, Since: d.in.Now, Probation: old.Probation})
 }
 
 // going are the registered ones of some brokers, in order.
-func going(d *decision, ids []kafka.BrokerID) (list []kafka.BrokerID) {
+func (d *decision) going(ids []kafka.BrokerID) (list []kafka.BrokerID) {
 	for _, b := range d.image.Hosts() {
 		if slices.Contains(ids, b.ID) {
 			list = append(list, b.ID)
@@ -122,7 +122,7 @@ func (c NoteGoing) decide(d *decision) (Reply, error) {
 		return Reply{}, nil
 	}
 	next := *old
-	if next.Going = going(d, c.Brokers); slices.Equal(next.Going, old.Going) {
+	if next.Going = d.going(c.Brokers); slices.Equal(next.Going, old.Going) {
 		return Reply{}, nil
 	}
 	d.emit(&next)

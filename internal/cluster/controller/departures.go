@@ -125,7 +125,7 @@ func (c MarkBrokers) checkVotes(image *meta.Image) *Error {
 }
 
 // checkEmpty refuses to unregister a broker that has replicas. Kafka's tools do not see those of deleted topics.
-func checkEmpty(d *decision, id kafka.BrokerID) *Error {
+func (d *decision) checkEmpty(id kafka.BrokerID) *Error {
 	all, deleted := 0, 0
 	d.hosted(id, func(t *meta.Topic, _ meta.Partition) { all, deleted = all+1, deleted+btoi(t.Deleted != nil) })
 	switch {
@@ -174,7 +174,7 @@ var offAfterUpgrade = []struct {
 }
 
 // switchOff emits them, unless the operator has chosen already.
-func switchOff(d *decision, to meta.FeatureLevel) {
+func (d *decision) switchOff(to meta.FeatureLevel) {
 	for _, s := range offAfterUpgrade {
 		if d.image.FeatureLevel() < s.level && s.level <= to && !d.in.Config.IsInFile(s.key) {
 			d.emit(&meta.Config{Resource: meta.ClusterResource(), Key: s.key, Value: &s.value})

@@ -44,12 +44,12 @@ func (c FinalizeLevel) decide(d *decision) (Reply, error) {
 			"come back with `holdfast cluster unregister`",
 			c.Level, clip(strings.Join(reasons, ", ")))
 	}
-	if err := checkNameIsFree(d, c.Level); err != nil {
+	if err := d.checkNameIsFree(c.Level); err != nil {
 		return Reply{}, err
 	}
 	if !c.ValidateOnly {
 		d.emit(&meta.FeatureLevelRecord{Level: c.Level})
-		switchOff(d, c.Level)
+		d.switchOff(c.Level)
 	}
 	return Reply{}, nil
 }

@@ -131,7 +131,7 @@ func (c UnregisterBroker) decide(d *decision) (Reply, error) {
 		}
 		return Reply{}, nil
 	}
-	if refusal := checkEmpty(d, c.Broker); refusal != nil {
+	if refusal := d.checkEmpty(c.Broker); refusal != nil {
 		return Reply{}, refusal
 	}
 	d.emit(&meta.RemoveBroker{ID: c.Broker})

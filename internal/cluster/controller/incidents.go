@@ -104,7 +104,7 @@ func addTopic(x *meta.Incident, t *meta.Topic) {
 }
 
 // purgedTopics lists one incident for the deleted topics that the records remove, or none.
-func purgedTopics(d *decision) []meta.Incident {
+func (d *decision) purgedTopics() []meta.Incident {
 	x := meta.Incident{Cause: meta.TopicPurged, Statement: meta.Statement{Reason: d.purgedFor}}
 	for _, r := range d.records {
 		if r, is := r.(*meta.RemoveTopic); is && d.image.TopicByID(r.ID).Deleted != nil {
@@ -186,7 +186,7 @@ func (d *decision) noteIncidents(by kafka.Principal) error {
 	if err != nil {
 		return err
 	}
-	for _, x := range slices.Concat(incidentsOf(d.image, d.records), purgedTopics(d), shortened) {
+	for _, x := range slices.Concat(incidentsOf(d.image, d.records), d.purgedTopics(), shortened) {
 		x.At, x.By = d.in.Now, by
 		d.emit(x.Fitted())
 	}

@@ -41,7 +41,7 @@ func keepSynced(name string, overrides map[string]string) {
 }
 
 // syncOldOffsets does that for a topic of groups that an older version has made. Brokers of that version obey it, too.
-func syncOldOffsets(d *decision) {
+func (d *decision) syncOldOffsets() {
 	if t := d.image.TopicByName(kafka.OffsetsTopic); t != nil && t.Configs[config.DurabilityKey] == "" {
 		d.emitSettings(meta.TopicResource(t.Name), map[string]string{config.DurabilityKey: config.DurabilityFsync.String()})
 	}
@@ -49,7 +49,7 @@ func syncOldOffsets(d *decision) {
 
 // raiseMinISR gives the topic of transactions transaction.state.log.min.isr, as far as it has replicas, and reports whether it
 // did. Only a higher value counts, because many files for Kafka say 1. One that an operator has set on the topic stays.
-func raiseMinISR(d *decision, overrides map[string]string, settings *config.Topic, factor int) bool {
+func (d *decision) raiseMinISR(overrides map[string]string, settings *config.Topic, factor int) bool {
 	want := min(d.settings().Transactions.MinISR, factor)
 	if _, own := overrides[minISRKey]; own || want <= settings.EffectiveMinISR(factor) {
 		return false
@@ -61,7 +61,7 @@ func raiseMinISR(d *decision, overrides map[string]string, settings *config.Topi
 
 // ensureMinISR is raiseMinISR for a topic that has grown, or is older than the setting. It waits until all replicas are in sync
 // and an upgrade is finalised: otherwise it could stop transactions in the middle of a rolling restart.
-func ensureMinISR(d *decision) {
+func (d *decision) ensureMinISR() {
 	t := d.image.TopicByName(kafka.TransactionsTopic)
 	if t == nil || d.image.FeatureLevel() < meta.FeatureLevelMax {
 		return
@@ -71,7 +71,7 @@ func ensureMinISR(d *decision) {
 	overrides := map[string]string{}
 	maps.Copy(overrides, t.Configs)
 	settings, err := d.topicSettings(t)
-	if err != nil || slices.ContainsFunc(t.Partitions, isUnsettled) || !raiseMinISR(d, overrides, &settings, factor) {
+	if err != nil || slices.ContainsFunc(t.Partitions, isUnsettled) || !d.raiseMinISR(overrides, &settings, factor) {
 		return
 	}
 	d.emitDifference(meta.TopicResource(t.Name), t.Configs, overrides)
@@ -103,7 +103,7 @@ func checkInternal(name string, settings config.Topic) *Error {
 
 // checkReserved keeps the name of the topic of transactions free for the brokers, and the names that
 // would be in its way. A client's topic may have one replica, and would hold the outcome of every transaction.
-func checkReserved(d *decision, name string, own bool) *Error {
+func (d *decision) checkReserved(name string, own bool) *Error {
 	switch {
 	case meta.Folded(name) != meta.Folded(kafka.TransactionsTopic):
 		return nil
@@ -115,7 +115,7 @@ func checkReserved(d *decision, name string, own bool) *Error {
 }
 
 // checkNameIsFree refuses the level of transactions while a client's topic, which older versions allowed, has their name.
-func checkNameIsFree(d *decision, level meta.FeatureLevel) *Error {
+func (d *decision) checkNameIsFree(level meta.FeatureLevel) *Error {
 	if level < meta.LevelTransactions || d.image.FeatureLevel() >= meta.LevelTransactions {
 		return nil
 	}

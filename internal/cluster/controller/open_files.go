@@ -20,7 +20,7 @@ func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 	if d.replicas == 0 {
 		d.replicas = d.image.ReplicaCount()
 	}
-	replicas := d.replicas - yielding(d.image).Replicas + partitions*factor + internalReserve(d)
+	replicas := d.replicas - yielding(d.image).Replicas + partitions*factor + d.internalReserve()
 	if replicas > most*hosts {
 		return refuse(kafka.ErrPolicyViolation, "the cluster would have %d replicas on %d broker(s), with those of the internal topics, "+
 			"but a broker keeps at most %d open, because %s",
@@ -31,7 +31,7 @@ func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 }
 
 // internalReserve counts the replicas of the internal topics that are not made yet.
-func internalReserve(d *decision) (replicas int) {
+func (d *decision) internalReserve() (replicas int) {
 	s, hosts := d.settings(), len(d.image.Hosts())
 	if d.image.TopicByName(offsetsTopic) == nil {
 		replicas += s.OffsetsPartitions * max(1, s.OffsetsReplicationFactor, s.EffectiveReplicationFactor(hosts))

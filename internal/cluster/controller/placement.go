@@ -74,7 +74,7 @@ func newLoad(image *meta.Image) *load {
 }
 
 // placementOf is the decision's load for the next partitions of a topic, which may be new.
-func placementOf(d *decision, topic kafka.TopicID) *load {
+func (d *decision) placementOf(topic kafka.TopicID) *load {
 	l := d.placement()
 	if l.topic == topic {
 		return l
@@ -119,7 +119,7 @@ type placer struct {
 
 // partition is on the brokers that a client has chosen, if it has.
 func (x placer) partition(d *decision, index int, chosen []kafka.BrokerID) *meta.PartitionRecord {
-	l := placementOf(d, x.topic)
+	l := d.placementOf(x.topic)
 	if chosen != nil {
 		for n, id := range chosen {
 			l.broker(id).add(n)
@@ -127,13 +127,13 @@ func (x placer) partition(d *decision, index int, chosen []kafka.BrokerID) *meta
 		return d.newPartition(x.topic, index, slices.Clone(chosen), x.minISR)
 	}
 	p := d.newPartition(x.topic, index, l.place(x.factor), x.minISR)
-	p.Narrowed = owesRack(d, p.Replicas)
+	p.Narrowed = d.owesRack(p.Replicas)
 	return p
 }
 
 // owesRack reports whether the planner is to give a rack its copy later. A replica on a broker that is down would cost
 // a copy until then, and with two replicas all writes.
-func owesRack(d *decision, replicas []kafka.BrokerID) bool {
+func (d *decision) owesRack(replicas []kafka.BrokerID) bool {
 	l := d.placement()
 	return d.image.FeatureLevel() >= meta.LevelMoves && len(l.racksOf(replicas)) < min(len(replicas), l.racks)
 }

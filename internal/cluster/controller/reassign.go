@@ -74,7 +74,7 @@ func (d *decision) reassign(t *meta.Topic, p meta.Partition, target []kafka.Brok
 		return refuse(kafka.ErrInvalidReplicaAssignment, "%v", err)
 	}
 	x := d.transition(t, p)
-	x.next.Move, x.next.Narrowed = meta.NoMove, regrow && owesRack(d, target)
+	x.next.Move, x.next.Narrowed = meta.NoMove, regrow && d.owesRack(target)
 	if !regrow && p.Regrow > 0 { // an operator decides how many copies there are from now on
 		x.next.Regrow = len(target)
 	}
@@ -154,7 +154,7 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 			left--
 		case len(p.Replicas) < want && p.Leader != kafka.NoBroker:
 			short = append(short, func() {
-				target := placementOf(d, t.ID).extend(p.Replicas, want)
+				target := d.placementOf(t.ID).extend(p.Replicas, want)
 				reply.Partitions = append(reply.Partitions, resultOf(t, p, d.reassign(t, p, target, false, true)))
 			})
 		}
@@ -175,7 +175,7 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 		begin()
 	}
 	if len(short) == 0 {
-		ensureMinISR(d)
+		d.ensureMinISR()
 	}
 	return reply, nil
 }

@@ -58,7 +58,7 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 		how = stopKilled
 	}
 	d.restartPartitions(next, how)
-	syncOldOffsets(d)
+	d.syncOldOffsets()
 	return Reply{BrokerEpoch: meta.EpochOfEntry}, nil
 }
 

@@ -41,7 +41,7 @@ type EndHolds struct {
 }
 
 // hide is the deletion of a topic that can come back.
-func hide(d *decision, t *meta.Topic, c DeleteTopics) {
+func (d *decision) hide(t *meta.Topic, c DeleteTopics) {
 	at := cmp.Or(c.At, d.in.Now)
 	until := at + kafka.Timestamp(d.settings().Growth.DeletedKeptFor.Milliseconds())
 	fate := t.Fate
@@ -50,7 +50,7 @@ func hide(d *decision, t *meta.Topic, c DeleteTopics) {
 }
 
 // keepsDeleted reports whether a deletion can be undone.
-func keepsDeleted(d *decision) bool {
+func (d *decision) keepsDeleted() bool {
 	return d.image.FeatureLevel() >= meta.LevelUndelete && d.settings().Growth.DeletedKeptFor > 0
 }
 
@@ -63,7 +63,7 @@ func directoryOf(image *meta.Image, name string, id kafka.TopicID) string {
 }
 
 // noteReused marks the deleted topics whose name another one takes.
-func noteReused(d *decision, name string, by kafka.TopicID) {
+func (d *decision) noteReused(name string, by kafka.TopicID) {
 	for t := range d.image.DeletedAs(name) {
 		if t.ID == by || t.Deleted.Reused {
 			continue
@@ -88,7 +88,7 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 	// hours, and for what was left of an earlier hold.
 	at := max(cmp.Or(c.At, d.in.Now), t.Deleted.At)
 	held := at + (at - t.Deleted.At) + max(0, t.HeldUntil-t.Deleted.At)
-	noteReused(d, c.Name, t.ID)
+	d.noteReused(c.Name, t.ID)
 	d.emit(&meta.TopicFate{ID: t.ID, Name: c.Name, Fate: meta.Fate{HeldUntil: held, Restored: true}})
 	for _, p := range t.Partitions { // clients ignore metadata with a lower epoch than they have seen under this name
 		change := changeOf(p.PartitionRecord)
@@ -129,16 +129,16 @@ func (c PurgeTopics) decide(d *decision) (Reply, error) {
 		seen[x.ID] = true
 		reply.Topics = append(reply.Topics, result)
 	}
-	purge(d, gone, c.Reason)
+	d.purge(gone, c.Reason)
 	return reply, nil
 }
 
-func purge(d *decision, topics []*meta.Topic, reason string) {
+func (d *decision) purge(topics []*meta.Topic, reason string) {
 	for _, t := range topics {
 		d.emit(&meta.RemoveTopic{ID: t.ID})
 	}
 	d.purgedFor = reason
-	raiseEpochs(d, topics)
+	d.raiseEpochs(topics)
 }
 
 // yielding is how much deleted topics give up for new ones: all that they have, unless deletion is paused.
@@ -150,14 +150,14 @@ func yielding(image *meta.Image) meta.Volume {
 }
 
 // giveWay purges the oldest deleted topics until the new partitions of a decision are within the limits beside the rest.
-func giveWay(d *decision) {
+func (d *decision) giveWay() {
 	kept := yielding(d.image)
 	if d.added == 0 || kept.Topics == 0 {
 		return
 	}
 	partitions, replicas := d.image.PartitionCount()+d.added-ClusterPartitionsMax, 0
 	if most := config.LogsMax(d.in.OpenFiles) * len(d.image.Hosts()); most > 0 {
-		replicas = max(d.replicas, d.image.ReplicaCount()) + internalReserve(d) - most
+		replicas = max(d.replicas, d.image.ReplicaCount()) + d.internalReserve() - most
 	}
 	if partitions <= 0 && replicas <= 0 {
 		return
@@ -172,18 +172,18 @@ func giveWay(d *decision) {
 			partitions, replicas = partitions-1, replicas-len(p.Replicas)
 		}
 	}
-	purge(d, gone, "new partitions needed their place")
+	d.purge(gone, "new partitions needed their place")
 }
 
 func (c EndHolds) decide(d *decision) (Reply, error) {
 	for t := range d.image.Held() {
 		if t.Deleted == nil && t.HeldUntil <= c.At {
-			endHold(d, t)
+			d.endHold(t)
 		}
 	}
 	return Reply{}, nil
 }
 
-func endHold(d *decision, t *meta.Topic) {
+func (d *decision) endHold(t *meta.Topic) {
 	d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: meta.Fate{Restored: true}})
 }

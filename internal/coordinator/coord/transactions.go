@@ -26,7 +26,7 @@ func (c *Coordinator) BeginTransactional(name, transactionalID string, by effect
 	if s == nil {
 		return Joining{}, kafka.ErrNotCoordinator
 	}
-	claim, verify, code := partition.TransactionsOf(s.Partition()).Begin(transactionalID, by.ID, by.Epoch)
+	claim, verify, code := s.Partition().Transactions().Begin(transactionalID, by.ID, by.Epoch)
 	if code != kafka.ErrNone {
 		return Joining{}, kafka.ErrNotCoordinator
 	}
@@ -63,7 +63,7 @@ func (c *Coordinator) end(w *purgatory.Waiter, index kafka.PartitionIndex, marke
 	write func(partition.Transactions, *purgatory.Waiter) partition.Ending) *Ticket {
 	s := c.host.Shard(index)
 	return s.CallAfter(w, func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode) {
-		ending := write(partition.TransactionsOf(s.Partition()), w)
+		ending := write(s.Partition().Transactions(), w)
 		marker.Written = ending.Written
 		return ending.Receipt, ending.Code
 	}, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {

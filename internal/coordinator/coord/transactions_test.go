@@ -144,7 +144,7 @@ func TestResolve_EndsPendingOffsets(t *testing.T) {
 		if o := d.outcome(d.Resolve(nobody(), 0, 7, 0, true)); o.Code != kafka.ErrInvalidTxnState || len(d.Pending()) != 1 {
 			t.Fatalf("without a doubt: %v, and pending are %+v", o.Code, d.Pending())
 		}
-		partition.TransactionsOf(d.b.Partitions[0]).Doubt(7, 0, "no coordinator knows it")
+		d.b.Partitions[0].Transactions().Doubt(7, 0, "no coordinator knows it")
 		if o := d.outcome(d.Resolve(nobody(), 0, 7, 0, true)); o.Code != kafka.ErrNone || d.stable() != "10" {
 			t.Errorf("in doubt: %v, and the group is at %s", o.Code, d.stable())
 		}
@@ -156,7 +156,7 @@ var deskMutants = map[string]func(d *desk){
 		d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
 			s := d.shardOf("g")
 			return s.CallAfter(w, func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode) {
-				ending := partition.TransactionsOf(s.Partition()).End(m, w)
+				ending := s.Partition().Transactions().End(m, w)
 				return ending.Receipt, ending.Code
 			}, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 				return m.EndTransaction(now, id, group.Marker{})
@@ -171,7 +171,7 @@ var deskMutants = map[string]func(d *desk){
 	},
 	"a commit that was verified once is admitted": func(d *desk) {
 		d.admitted = func(claim producer.Claim) producer.Claim {
-			if partition.TransactionsOf(d.b.Partitions[0]).Admit(claim, 7, claim.Txn.Epoch) != kafka.ErrNone {
+			if d.b.Partitions[0].Transactions().Admit(claim, 7, claim.Txn.Epoch) != kafka.ErrNone {
 				claim.Txn = txnOf(100)
 			}
 			return claim

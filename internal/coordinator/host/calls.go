@@ -42,7 +42,7 @@ func (s *Shard[M, A]) CallReserve(w *purgatory.Waiter, ask Ask[M, A], checks ...
 // anything. No marker comes in between: all go through CallAfter. The codes are those of partition.Transactions.Admit.
 func (s *Shard[M, A]) CallInTransaction(w *purgatory.Waiter, claim producer.Claim, ask Ask[M, A], checks ...Check) *Ticket {
 	admit := func() kafka.ErrorCode {
-		return partition.TransactionsOf(s.part).Admit(claim, claim.Txn.Producer, claim.Txn.Epoch)
+		return s.part.Transactions().Admit(claim, claim.Txn.Producer, claim.Txn.Epoch)
 	}
 	return s.call(w, effect.HasRoom, &claim, ask, append([]Check{admit}, checks...))
 }

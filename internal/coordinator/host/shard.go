@@ -129,7 +129,7 @@ func (s *Shard[M, A]) room(admits kafka.ErrorCode) effect.Room {
 	switch {
 	case admits != kafka.ErrNotEnoughReplicas:
 		return effect.HasRoom
-	case partition.TransactionsOf(s.part).Admits() == kafka.ErrNone:
+	case s.part.Transactions().Admits() == kafka.ErrNone:
 		return effect.ReserveOnly
 	}
 	return effect.NoRoom

@@ -141,7 +141,7 @@ func (in *Inspector) suspects(after time.Duration) (list []open) {
 	before, now := in.mu.seen, o.Clock.Now()
 	seen := make(map[place]sighting, len(before))
 	for _, p := range o.Broker.Partitions() {
-		for _, t := range partition.TransactionsOf(p).Open() {
+		for _, t := range p.Transactions().Open() {
 			at := place{p.ID(), t.First}
 			s, known := before[at]
 			if !known {
@@ -196,7 +196,7 @@ func (in *Inspector) move(ctx context.Context, t *open, move delivery.Move, answ
 		why = doubtEnded
 	}
 	if t.Doubt == "" {
-		partition.TransactionsOf(t.partition).Doubt(t.Producer, t.First, why)
+		t.partition.Transactions().Doubt(t.Producer, t.First, why)
 	}
 	if move == delivery.Doubt {
 		return kafka.ErrNone // health shows it
@@ -302,7 +302,7 @@ func (in *Inspector) lookUp(at kafka.TopicPartition, by txn.Producer) (q deliver
 	if !p.Offsets().Leading {
 		return q, nil, kafka.ErrNotLeaderOrFollower
 	}
-	for _, t := range partition.TransactionsOf(p).Open() {
+	for _, t := range p.Transactions().Open() {
 		if t.Producer == by.ID && t.Epoch == by.Epoch {
 			here = &open{t, p}
 			return here.question(), here, kafka.ErrNone

@@ -48,7 +48,7 @@ func (l leader) end(w *purgatory.Waiter, in *wire.WriteMarkersRequestMarker) out
 	if p.Topic() == kafka.OffsetsTopic {
 		return ticketed(l.o.Groups.Mark(w, p.ID().Partition, m))
 	}
-	return ending(w, p, partition.TransactionsOf(p).End(m, w))
+	return ending(w, p, p.Transactions().End(m, w))
 }
 
 // resolveLimit is how long the marker of a transaction in doubt is waited for.
@@ -61,7 +61,7 @@ func (l leader) resolve(ctx context.Context, t *open, commit bool) kafka.ErrorCo
 	if t.partition.Topic() == kafka.OffsetsTopic {
 		code = ticketed(l.o.Groups.Resolve(w.Waiter, t.partition.ID().Partition, t.Producer, t.First, commit))
 	} else {
-		code = ending(w.Waiter, t.partition, partition.TransactionsOf(t.partition).Resolve(t.Producer, t.First, commit, w.Waiter))
+		code = ending(w.Waiter, t.partition, t.partition.Transactions().Resolve(t.Producer, t.First, commit, w.Waiter))
 	}
 	l.o.Flush()
 	w.await(ctx, l.o.Clock, resolveLimit)

@@ -147,7 +147,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		}
 		text = fmt.Sprintf("%s (%s)", text, e.who())
 	}
-	if err := log.TransactionsOf(p.Log()).CheckWounds(g.Undecided); err != nil {
+	if err := p.Log().Transactions().CheckWounds(g.Undecided); err != nil {
 		if _, undecided := errors.AsType[*log.UndecidedError](err); undecided {
 			return askToDecide(text, err, do)
 		}
@@ -183,7 +183,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 	}
 	if do {
 		b.mendNow(ctx, p) // nothing is wrong any more
-		return text, errors.Join(partition.ResumeStable(p), ctx.Err())
+		return text, errors.Join(p.ResumeStable(), ctx.Err())
 	}
 	return text, ctx.Err()
 }

@@ -75,7 +75,7 @@ func (s *scrub) mendAll(ctx context.Context) {
 		}
 		place, err := s.b.mendOne(ctx, p, key)
 		if err == nil {
-			err = partition.ResumeStable(p)
+			err = p.ResumeStable()
 		}
 		if err != nil {
 			s.b.postponeMending(p, key, err)

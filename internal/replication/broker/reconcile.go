@@ -418,7 +418,7 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 	options.Topic, options.ID, options.Log, options.Config, options.OldProducers = o.topic.Name, id, l, o.settings, o.topic.OldProducers
 	options.HighWatermark, options.LagMax = b.o.Dir.HighWatermark(l.Key()), b.Settings().ReplicaLagMax
 	p := partition.New(options)
-	partition.SetName(p, nameOf(o.topic))
+	p.SetName(nameOf(o.topic))
 	b.noteOpened(p, state)
 	b.noteShort(p, state, o.image)
 	b.adopt(p, state, o)
@@ -429,7 +429,7 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening) {
 	p.Log().SetConfig(LogConfig(o.settings))
 	p.SetConfig(o.settings)
-	partition.SyncCopies(p, o.syncsCopies)
+	p.SyncCopies(o.syncsCopies)
 	if b.o.Configured != nil {
 		b.o.Configured(p)
 	}

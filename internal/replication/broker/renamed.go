@@ -11,7 +11,7 @@ import (
 func nameOf(t *meta.Topic) partition.Name { return partition.Name{Topic: t.Name, Plain: t.PlainName()} }
 
 // ServedByID is ByID for clients: it does not find a deleted topic.
-func ServedByID(b *Broker, id kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
+func (b *Broker) ServedByID(id kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	ahead := b.renamed.Load() // before the table, which has every rename once this is nil
 	return pick(served(b.table.Load().topic(id), ahead), index, kafka.ErrUnknownTopicID)
 }
@@ -55,7 +55,7 @@ func (t *table) rename(image *meta.Image, ids []kafka.TopicID) {
 		t.byID, t.byName = t.byID.Set(id, n), t.byName.Set(n.name, n)
 		for _, p := range n.partitions {
 			if p != nil {
-				partition.SetName(p, nameOf(meant))
+				p.SetName(nameOf(meant))
 			}
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/replication/broker"
 	"holdfast/internal/storage/permit"
 )
 
@@ -64,7 +63,7 @@ func TestRenamed_KeepsItsDirectory(t *testing.T) {
 			r.wantDirs("t-0", nextDir)
 			r.wantNamed("t", next)
 			r.wantNamed(r.partition(old).Topic(), kafka.TopicIDPartition{})
-			if _, code := broker.ServedByID(r.Broker, old.TopicID, 0); code != kafka.ErrUnknownTopicID || r.Strays() > 0 {
+			if _, code := r.Broker.ServedByID(old.TopicID, 0); code != kafka.ErrUnknownTopicID || r.Strays() > 0 {
 				t.Errorf("by its id: %v; %d strays", code, r.Strays())
 			}
 			r.close()
@@ -120,7 +119,7 @@ func TestRenamed_WhileTheBrokerIsBehind(t *testing.T) {
 			t.Fatal("the broker is not behind; the test shows nothing")
 		}
 		r.wantNamed("t", kafka.TopicIDPartition{})
-		if _, code := broker.ServedByID(r.Broker, second.TopicID, 0); code != kafka.ErrUnknownTopicID {
+		if _, code := r.Broker.ServedByID(second.TopicID, 0); code != kafka.ErrUnknownTopicID {
 			t.Errorf("the deleted one by its id: %v", code)
 		}
 		r.applied(last.Offset)

@@ -29,7 +29,7 @@ type Fetching interface {
 // Assume gives a partition the role that the metadata says.
 func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *meta.Image, fetching Fetching) {
 	if len(state.ISR) == len(state.Replicas) {
-		partition.TailOf(p).AllInSync()
+		p.Tail().AllInSync()
 	}
 	switch leader := state.Leader; {
 	case leader == kafka.NoBroker, leader == s.Self && s.Lost:

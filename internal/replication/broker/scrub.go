@@ -162,7 +162,7 @@ func (b *Broker) Corrupt() map[string]error {
 	b.mu.Unlock()
 	out := make(map[string]error, len(all))
 	for key, c := range all {
-		if p, _ := ServedByID(b, key.id.TopicID, key.id.Partition); p != nil {
+		if p, _ := b.ServedByID(key.id.TopicID, key.id.Partition); p != nil {
 			out[key.file] = c.rot
 		}
 	}

@@ -339,7 +339,7 @@ func (r *replica) committed(headers []record.Header) error {
 	for _, offsets := range r.open {
 		want = min(want, offsets[0])
 	}
-	transactions := log.TransactionsOf(r.log)
+	transactions := r.log.Transactions()
 	if got := transactions.LastStable(r.log.End()); got != want {
 		return fmt.Errorf("the last stable offset is %d, expected %d", got, want)
 	}

@@ -217,7 +217,7 @@ func (r *Round) note(t *compaction.Transactions) error {
 	if t != nil {
 		terms.Transactions, limit = *t, r.job.Faults.stable(t)
 	}
-	terms.Fenced = log.TransactionsOf(r.p.Log()).Fenced()
+	terms.Fenced = r.p.Log().Transactions().Fenced()
 	r.todo = slices.DeleteFunc(slices.Clone(r.began.Segments[:len(r.began.Segments)-1]),
 		func(s compaction.Segment) bool { return s.End <= r.began.Start || s.End > limit })
 	if len(r.todo) == 0 || t != nil && r.todo[len(r.todo)-1].End <= plan.Dirty && plan.ReapFrom == plan.ReapBelow {

@@ -247,7 +247,7 @@ const noHurry = time.Minute
 func (l *leader) positionLocked(n *follower, now time.Time) (partition.FetchPosition, bool) {
 	pos, ok := n.p.FetchPosition()
 	if pos.Pushed { // the leader may not have heard the last report on that stream
-		partition.PushesOf(n.p).Recall()
+		n.p.Pushes().Recall()
 		l.reportLocked(n)
 		l.progress.wake()
 	}

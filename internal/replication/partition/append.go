@@ -148,7 +148,7 @@ func (p *Partition) appendedLocked(at time.Time, a *after) {
 }
 
 func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
-	if NameOf(p).IsDeleted() { // since the request has found it
+	if p.Name().IsDeleted() { // since the request has found it
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the topic is deleted"}
 	}
 	if refusal, ok := p.admitLocked(r.Wait == WaitISR, r.Reserve); !ok {
@@ -177,7 +177,7 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 			return result
 		}
 	}
-	result := storeLocked(p, &r, h, sums, now)
+	result := p.storeLocked(&r, h, sums, now)
 	if result.Code == kafka.ErrNone {
 		producers.Own(h, r.Owner)
 	}
@@ -185,7 +185,7 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 }
 
 // storeLocked writes a batch that has passed every check.
-func storeLocked(p *Partition, r *AppendRequest, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
+func (p *Partition) storeLocked(r *AppendRequest, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
 	result := AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.log.Start(), Origin: producer.OriginOf(h)}
 	base, epoch := p.log.End(), p.mu.lead.Epoch()
 	record.SetBase(r.Records, base, epoch)
@@ -293,7 +293,7 @@ func (p *Partition) Outcome(r Receipt, wait Wait) kafka.ErrorCode {
 		return kafka.ErrNone
 	case p.mu.failed != nil:
 		return kafka.ErrKafkaStorageError
-	case p.mu.role != leads || p.mu.suspended || p.mu.lead.Epoch() != r.Epoch || NameOf(p).IsDeleted():
+	case p.mu.role != leads || p.mu.suspended || p.mu.lead.Epoch() != r.Epoch || p.Name().IsDeleted():
 		return kafka.ErrNotLeaderOrFollower
 	case !p.mu.lead.CanAppend():
 		return kafka.ErrNotEnoughReplicasAfterAppend

@@ -68,7 +68,7 @@ func (t Transactions) writeLocked(m producer.Marker, w *purgatory.Waiter, a *aft
 	r.Records = record.AppendEndTxn(nil, m.Producer, m.MarkerEpoch, p.outward.rulesTime(at), marker)
 	h, err := record.ParseHeader(r.Records)
 	invariant.Check(err == nil, "the header of a marker: %v", err)
-	result := storeLocked(p, &r, h, log.Sums{}, p.outward.appendTime(at))
+	result := p.storeLocked(&r, h, log.Sums{}, p.outward.appendTime(at))
 	if result.Code != kafka.ErrNone {
 		return Ending{Code: result.Code}
 	}

@@ -9,12 +9,12 @@ type Name struct {
 // IsDeleted reports whether the topic is deleted. Its partitions go on replicating, and take markers but no records.
 func (n Name) IsDeleted() bool { return n.Topic != n.Plain }
 
-// NameOf is that of a partition now.
-func NameOf(p *Partition) Name { return *p.name.Load() }
+// Name is that of a partition now.
+func (p *Partition) Name() Name { return *p.name.Load() }
 
 // SetName gives a partition another name. Every request that waits looks again, and no longer finds it under the old one.
-func SetName(p *Partition, to Name) {
-	if NameOf(p) == to {
+func (p *Partition) SetName(to Name) {
+	if p.Name() == to {
 		return
 	}
 	a := after{change: Altered}

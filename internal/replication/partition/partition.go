@@ -339,18 +339,18 @@ func (p *Partition) SetConfig(c *config.Topic) {
 
 // SyncCopies says whether a follower syncs what it copies also in page-cache mode. It has to where its leader may
 // be in fsync mode, and wait for that.
-func SyncCopies(p *Partition, on bool) {
+func (p *Partition) SyncCopies(on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	begins := on && !p.mu.syncsCopies
 	p.mu.syncsCopies = on
 	if begins && p.mu.role == follows {
-		coverCopiesLocked(p)
+		p.coverCopiesLocked()
 	}
 }
 
 // coverCopiesLocked has such a follower sync what it has from before: as a leader it has synced nothing.
-func coverCopiesLocked(p *Partition) {
+func (p *Partition) coverCopiesLocked() {
 	if p.mu.syncsCopies && p.pageCache(p.config.Load()) {
 		p.coverLocked()
 	}
@@ -427,7 +427,7 @@ func (p *Partition) offsetsLocked() Offsets {
 	case follows:
 		o.Epoch = p.mu.epoch
 	}
-	o.LastStable = log.TransactionsOf(p.log).LastStable(o.HighWatermark)
+	o.LastStable = p.log.Transactions().LastStable(o.HighWatermark)
 	return o
 }
 

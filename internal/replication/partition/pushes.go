@@ -72,8 +72,8 @@ func (x *pushed) end(a *after) {
 // Pushes is the side of a partition that has to do with pushing, as a leader and as a follower.
 type Pushes struct{ p *Partition }
 
-// PushesOf returns that side.
-func PushesOf(p *Partition) Pushes { return Pushes{p} }
+// Pushes returns that side.
+func (p *Partition) Pushes() Pushes { return Pushes{p} }
 
 // suits reports whether a piece says all that the topic's followers have to know. In page-cache mode a leader
 // counts fetches, and the records of a compacted log come with what compaction has done to it.
@@ -253,7 +253,7 @@ func (x Pushes) Take(leader kafka.BrokerID, piece Piece, to Reporter) bool {
 	taken = taken && p.takeOverLocked(r, &a) == nil
 	p.noticeLocked(&a)
 	p.mu.Unlock()
-	forgetReceived(p)
+	p.forgetReceived()
 	p.endTurn()
 	p.finish(&a)
 	return taken

@@ -108,7 +108,7 @@ func (p *Partition) Read(r ReadRequest) ReadResult {
 	var result ReadResult
 	if r.Replica != kafka.NoBroker || r.Mends {
 		result = p.readTold(r)
-		result.Dates = log.AgesOf(p.log).Of(result.Range)
+		result.Dates = p.log.Ages().Of(result.Range)
 	} else {
 		result = p.read(r)
 	}
@@ -242,14 +242,14 @@ func (p *Partition) readAsReplica(r ReadRequest) ReadResult {
 		return result
 	}
 	if throttle == nil {
-		return readForReplica(p, r, result)
+		return p.readForReplica(r, result)
 	}
 	room, _ := throttle.room()
 	if room == 0 {
 		return result
 	}
 	r.MaxBytes = int(min(int64(r.MaxBytes), room))
-	result = readForReplica(p, r, result)
+	result = p.readForReplica(r, result)
 	throttle.take(result.Range.Length)
 	return result
 }
@@ -303,7 +303,7 @@ func (p *Partition) Await(wait Await, w *purgatory.Waiter) bool {
 	role, high := p.mu.role, p.highLocked()
 	nothingNew := wait.DataOnly || high <= wait.HighWatermark
 	if wait.Committed && !p.planted.Plants(p.planted.AwaitsHighWatermark) {
-		high = lastStableLocked(p)
+		high = p.lastStableLocked()
 	}
 	switch {
 	case role != leads && !(role == follows && wait.FromFollower && wait.Replica == kafka.NoBroker):

@@ -121,7 +121,7 @@ func (r Replicated) hasOldDates(p *Partition) bool {
 		return false
 	}
 	h, err := record.ParseHeader(r.Records)
-	return err == nil && log.AgesOf(p.log).MustStore(r.Dates, h.MaxTimestamp, p.outward.appendTime(p.clock.Now()))
+	return err == nil && p.log.Ages().MustStore(r.Dates, h.MaxTimestamp, p.outward.appendTime(p.clock.Now()))
 }
 
 // clip has the records begin at From where they begin with a filler that holds it: this log
@@ -216,7 +216,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 		return err
 	}
 	if r.hasOldDates(p) {
-		if err := log.AgesOf(p.log).Store(r.Dates); err != nil {
+		if err := p.log.Ages().Store(r.Dates); err != nil {
 			return err
 		}
 	}
@@ -224,7 +224,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 	err := p.takeOverLocked(r, a)
 	p.mu.blind = p.mu.blind.Following(r.Blind, p.log.End() >= r.HighWatermark)
 	p.mu.Unlock()
-	forgetReceived(p)
+	p.forgetReceived()
 	if err != nil {
 		return err
 	}
@@ -235,7 +235,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 // be many partitions.
 const receivedKeep = 64
 
-func forgetReceived(p *Partition) {
+func (p *Partition) forgetReceived() {
 	if cap(p.received) > receivedKeep {
 		p.received = nil
 	}
@@ -286,7 +286,7 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 	p.mu.following.pacing.pay(p.mu.throttles.pace, r, p.log.End())
 	first := p.mu.following.rules.Matched(p.log.End(), r.HighWatermark)
 	if first {
-		coverCopiesLocked(p)
+		p.coverCopiesLocked()
 	}
 	if p.highLocked() > before {
 		a.wake = p.mu.readers.TakeAll(a.wake)
@@ -311,7 +311,7 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 			size += headers[n].Size()
 			n++
 		}
-		span, err := log.AgesOf(p.log).Append(data[:size], headers[:n], now, r.Dates)
+		span, err := p.log.Ages().Append(data[:size], headers[:n], now, r.Dates)
 		if err != nil {
 			if !errors.Is(err, log.ErrNoSpace) {
 				p.failLocked(err)

@@ -26,7 +26,7 @@ func (s *lastSent) note(r ReadRequest) {
 }
 
 // readForReplica reads to the end of the log, and notes what the follower gets.
-func readForReplica(p *Partition, r ReadRequest, result ReadResult) ReadResult {
+func (p *Partition) readForReplica(r ReadRequest, result ReadResult) ReadResult {
 	result = p.readTo(result.Offsets.LogEnd, r, result)
 	if result.Range.Length > 0 && !p.planted.ResendsUnverified {
 		p.mu.Lock()

@@ -8,8 +8,8 @@ import (
 // Tail is the side of a partition that decides about records which its leader lacks.
 type Tail struct{ p *Partition }
 
-// TailOf returns that side.
-func TailOf(p *Partition) Tail { return Tail{p} }
+// Tail returns that side.
+func (p *Partition) Tail() Tail { return Tail{p} }
 
 // BlindSpot is that of this replica.
 func (t Tail) BlindSpot() isr.BlindSpot {

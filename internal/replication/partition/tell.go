@@ -64,7 +64,7 @@ func (p *Partition) Unsubscribe(s Subscriber) {
 }
 
 func (p *Partition) faceLocked() face {
-	return face{start: p.log.Start(), high: p.highLocked(), stable: lastStableLocked(p), end: p.log.End(), everywhere: p.everywhereLocked(),
+	return face{start: p.log.Start(), high: p.highLocked(), stable: p.lastStableLocked(), end: p.log.End(), everywhere: p.everywhereLocked(),
 		wanted: p.wantedLocked(), role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil}
 }
 

@@ -14,8 +14,8 @@ import (
 // producer.Term of the leader epoch. Its methods are safe for concurrent use and never wait.
 type Transactions struct{ p *Partition }
 
-// TransactionsOf costs nothing.
-func TransactionsOf(p *Partition) Transactions { return Transactions{p} }
+// Transactions costs nothing.
+func (p *Partition) Transactions() Transactions { return Transactions{p} }
 
 // termLocked is the term of a leader, and the table that it decides with.
 func (t Transactions) termLocked() (*producer.Term, *producer.Table) {
@@ -85,7 +85,7 @@ func (t Transactions) appendLocked(r AppendRequest, c *config.Topic, h record.He
 			return t.p.repeatedLocked(r, c, h, verdict)
 		}
 	}
-	result := storeLocked(t.p, &r, h, sums, now)
+	result := t.p.storeLocked(&r, h, sums, now)
 	if result.Code == kafka.ErrNone {
 		term.Joined(table, *r.Claim)
 	}
@@ -117,8 +117,8 @@ func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (pr
 }
 
 // lastStableLocked is where those stop who read committed records only.
-func lastStableLocked(p *Partition) kafka.Offset {
-	return log.TransactionsOf(p.log).LastStable(p.highLocked())
+func (p *Partition) lastStableLocked() kafka.Offset {
+	return p.log.Transactions().LastStable(p.highLocked())
 }
 
 // readTries is how often a read begins again because its segment was replaced meanwhile.
@@ -131,7 +131,7 @@ func (t Transactions) read(r ReadRequest, empty ReadResult) ReadResult {
 		if result.Range.Source == nil {
 			return result
 		}
-		aborted, err := log.TransactionsOf(t.p.log).Aborted(result.Range)
+		aborted, err := t.p.log.Transactions().Aborted(result.Range)
 		if err == nil {
 			result.Aborted = aborted
 			return result
@@ -161,7 +161,7 @@ func (t Transactions) Open() []OpenTransaction {
 }
 
 // Held reports whether corruption, which may hide a marker, holds the last stable offset back.
-func (t Transactions) Held() bool { return log.TransactionsOf(t.p.log).Damage() != nil }
+func (t Transactions) Held() bool { return t.p.log.Transactions().Damage() != nil }
 
 // Doubt says why the outcome of a producer's open transaction, which begins at first, is not known; an empty
 // reason withdraws that. It counts for the leader epoch.

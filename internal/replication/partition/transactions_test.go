@@ -15,7 +15,7 @@ import (
 // txnOf is transaction number n of producer 7, in version 1.
 func txnOf(n int64) producer.Txn { return producer.Txn{Producer: 7, Number: n, Version: 1} }
 
-func (n *node) txns() partition.Transactions { return partition.TransactionsOf(n.Partition) }
+func (n *node) txns() partition.Transactions { return n.Partition.Transactions() }
 
 // claim is that of a batch of x, verified where the partition asks for it.
 func (n *node) claim(x producer.Txn) *producer.Claim {

@@ -3,7 +3,6 @@ package partition
 import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
-	"holdfast/internal/storage/log"
 )
 
 // Trim is DeleteRecords for a client: TrimOutcome says when it may be acknowledged. A topic that is
@@ -46,7 +45,7 @@ func (p *Partition) DeleteRecords(before kafka.Offset) (kafka.Offset, kafka.Erro
 
 func (p *Partition) trim(before kafka.Offset) (isr.Trim, kafka.ErrorCode) {
 	o := p.snapshot()
-	decided := log.TransactionsOf(p.log).Retainable(o.HighWatermark)
+	decided := p.log.Transactions().Retainable(o.HighWatermark)
 	switch {
 	case !o.Leading:
 		return isr.Trim{}, kafka.ErrNotLeaderOrFollower

@@ -31,12 +31,12 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 		_, rollErr = p.log.RollExpired(now, hw)
 	}
 	if rollErr == nil && (role == leads || !p.mu.following.cutting) {
-		rollErr = log.AgesOf(p.log).RollDeleted()
+		rollErr = p.log.Ages().RollDeleted()
 	}
 	p.mu.Unlock()
 	deleted, dropErr := p.log.DropBelowStart(now, hw)
 	done, sweepErr := p.sweep(now, deleted)
-	resumeErr := ResumeStable(p)
+	resumeErr := p.ResumeStable()
 	if role == leads {
 		done.Due = p.log.Due(now, hw)
 	}
@@ -45,8 +45,8 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 
 // ResumeStable lets the last stable offset go on after the corruption that held it back was repaired or deleted. While it is
 // there, its repair is asked for. It waits for the disk.
-func ResumeStable(p *Partition) error {
-	transactions := log.TransactionsOf(p.log)
+func (p *Partition) ResumeStable() error {
+	transactions := p.log.Transactions()
 	rebuilt, err := transactions.Resume(&p.mu)
 	if rot := transactions.Damage(); rot != nil {
 		p.tellUnreadable(rot)
@@ -73,7 +73,7 @@ func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset) (Upke
 	}
 	deleted, retainErr := p.log.Retain(at, min(hw, below))
 	done, sweepErr := p.sweep(at, deleted)
-	return done, errors.Join(retainErr, sweepErr, ResumeStable(p))
+	return done, errors.Join(retainErr, sweepErr, p.ResumeStable())
 }
 
 // sweep follows the deletion of segments.

@@ -162,7 +162,7 @@ func (x *pair) fetchAll() bool {
 	x.t.Helper()
 	for range 4 {
 		x.asked, _ = x.follower.FetchPosition()
-		partition.PushesOf(x.follower.Partition).Recall()
+		x.follower.Partition.Pushes().Recall()
 		x.must(x.follower.dir.Barrier(x.t.Context()))
 		if p, matched := x.follower.Progress(); matched {
 			x.succeeds(x.leader.ReplicaDurable(follows, incarnation, p.Epoch, p.Durable))

@@ -54,7 +54,7 @@ func (r *Receiver) Take(b []byte) (used, taken int, err error) {
 		}
 		used += size
 		switch p := r.self.Find(x.id); {
-		case p != nil && partition.PushesOf(p).Take(r.leader, x.Piece, r):
+		case p != nil && p.Pushes().Take(r.leader, x.Piece, r):
 			taken += len(x.Records)
 		case len(x.Records) == 0: // a fetch has overtaken a high watermark, and had it
 		case !r.refuse(x):

@@ -174,7 +174,7 @@ func (s *Sender) Hear(b []byte) (used int) {
 		if p == nil {
 			continue // its pushing has ended, and the follower repeats this with its fetch
 		}
-		x, progress := partition.PushesOf(p), isr.Report{Replica: s.follower, Epoch: r.broker, Durable: r.durable}
+		x, progress := p.Pushes(), isr.Report{Replica: s.follower, Epoch: r.broker, Durable: r.durable}
 		if r.durable == kafka.NoOffset || x.Reported(progress, r.epoch) != kafka.ErrNone {
 			x.End(s.follower)
 		}
@@ -210,7 +210,7 @@ func (s *Sender) Sweep() error {
 	s.mu.Unlock()
 	s.end(idle)
 	for _, x := range before {
-		if x.swept != kafka.NoOffset && partition.PushesOf(x.p).Awaits(s.follower, x.epoch, x.swept) {
+		if x.swept != kafka.NoOffset && x.p.Pushes().Awaits(s.follower, x.epoch, x.swept) {
 			return ErrSilent
 		}
 	}
@@ -239,6 +239,6 @@ func (s *Sender) Retry() {
 
 func (s *Sender) end(list []*partition.Partition) {
 	for _, p := range list {
-		partition.PushesOf(p).End(s.follower)
+		p.Pushes().End(s.follower)
 	}
 }

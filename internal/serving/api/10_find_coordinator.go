@@ -57,10 +57,10 @@ func (a *API) findCoordinator(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	kind := coordinatorKinds[q.CoordinatorType]
-	if kind != nil && a.o.Quorum.Image().TopicByName(kind.topic) == nil && (kind == &groupCoordinators || wantsTransactions(a, r, &q)) {
+	if kind != nil && a.o.Quorum.Image().TopicByName(kind.topic) == nil && (kind == &groupCoordinators || a.wantsTransactions(r, &q)) {
 		kept := &Request{Conn: r.Conn, Received: r.Received, Header: r.Header}
 		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
-			makeInternalTopic(ctx, a, kind)
+			a.makeInternalTopic(ctx, kind)
 			return a.coordinators(kept, &q)
 		})
 	}
@@ -68,19 +68,19 @@ func (a *API) findCoordinator(r *Request) (*Reply, Pending) {
 }
 
 // wantsTransactions reports whether the request names a transactional id that will not be refused.
-func wantsTransactions(a *API, r *Request, q *wire.FindCoordinatorRequest) bool {
+func (a *API) wantsTransactions(r *Request, q *wire.FindCoordinatorRequest) bool {
 	ids := q.CoordinatorKeys
 	if r.Header.Version < 4 {
 		ids = []string{q.CoordinatorKey}
 	}
-	return hasTransactions(a) && slices.ContainsFunc(ids, func(id string) bool {
+	return a.hasTransactions() && slices.ContainsFunc(ids, func(id string) bool {
 		return a.sees(r.Conn, wire.KeyFindCoordinator, transactionCoordinators.field, id)
 	})
 }
 
 // makeInternalTopic makes the topic of a kind of coordinators. Where that fails, the
 // clients find no coordinator and ask again.
-func makeInternalTopic(ctx context.Context, a *API, kind *coordinatorKind) {
+func (a *API) makeInternalTopic(ctx context.Context, kind *coordinatorKind) {
 	failed := "the internal topic of " + kind.all + " cannot be created"
 	reply, err := a.submit(ctx, kind.create(a.settings()))
 	if errors.Is(err, context.Canceled) { // the client has gone, as librdkafka does from the broker that it asked first
@@ -124,7 +124,7 @@ func (a *API) coordinator(r *Request, key string, keyType int8) wire.FindCoordin
 		return refuse(kafka.ErrInvalidRequest, "unknown coordinator type")
 	case !a.may(r.Conn, wire.KeyFindCoordinator, kind.field, key):
 		return refuse(rightFor(wire.KeyFindCoordinator, kind.field).refusal(), needs(r.Conn, wire.KeyFindCoordinator, kind.field, key))
-	case kind == &transactionCoordinators && !hasTransactions(a):
+	case kind == &transactionCoordinators && !a.hasTransactions():
 		return refuse(a.refuseTransaction(r), noTransactions)
 	}
 	image := a.o.Quorum.Image()

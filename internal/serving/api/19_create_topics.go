@@ -38,7 +38,7 @@ func (a *API) createTopics(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	if slices.ContainsFunc(q.Topics, isUndelete) {
-		return undeleteTopic(a, r, &q)
+		return a.undeleteTopic(r, &q)
 	}
 	command := controller.CreateTopics{ValidateOnly: q.ValidateOnly}
 	var refused []wire.CreateTopicsResponseTopic

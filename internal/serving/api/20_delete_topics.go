@@ -25,7 +25,7 @@ func (a *API) deleteTopics(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	if q.Removal == wire.RemovalPurge {
-		return purgeTopics(a, r, &q)
+		return a.purgeTopics(r, &q)
 	}
 	if q.Removal != 0 && q.Removal != wire.RemovalNow {
 		return respond(r, deleteRefused(&q, kafka.ErrInvalidRequest, "unknown kind of removal")), nil

@@ -74,7 +74,7 @@ func (a *API) initProducerID(r *Request) (*Reply, Pending) {
 		return respond(r, granted(id)), nil
 	}
 	return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
-		id, err := drawProducerID(ctx, a)
+		id, err := a.drawProducerID(ctx)
 		if err != nil && !errors.Is(err, context.Canceled) { // else its client has gone, or the one whose request it shared
 			a.o.Log.Warn("no producer ids", "client", r.Conn.Client, "error", err)
 		}
@@ -106,7 +106,7 @@ func (c txnCall) initProducer(q *wire.InitProducerIDRequest, done chan<- struct{
 }
 
 // drawProducerID returns an id that nobody has had. It may wait for the controller.
-func drawProducerID(ctx context.Context, a *API) (kafka.ProducerID, error) {
+func (a *API) drawProducerID(ctx context.Context) (kafka.ProducerID, error) {
 	for {
 		if id, ok := a.producers.take(); ok {
 			return id, nil

@@ -32,7 +32,7 @@ func (c txnCall) addOffsets(q *wire.AddOffsetsToTxnRequest) (*Reply, Pending) {
 		return c.await(call, answer)
 	}
 	return c.later(func(ctx context.Context) wire.Message {
-		makeInternalTopic(ctx, c.a, &groupCoordinators)
+		c.a.makeInternalTopic(ctx, &groupCoordinators)
 		call := c.addGroup(q)
 		if call == nil {
 			return answer(nil, kafka.ErrCoordinatorNotAvailable)

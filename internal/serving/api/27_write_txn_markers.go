@@ -27,7 +27,7 @@ func (c txnCall) writeMarkers(q *wire.WriteTxnMarkersRequest) (*Reply, Pending) 
 	switch {
 	case refusal.Code != kafka.ErrNone:
 		refusal.Message = needs(c.request.Conn, wire.KeyWriteTxnMarkers, "", "")
-	case !hasTransactions(c.a):
+	case !c.a.hasTransactions():
 		refusal = txncoord.Result{Code: kafka.ErrUnsupportedVersion, Message: noTransactions}
 	default:
 		return c.later(func(ctx context.Context) wire.Message {

@@ -10,6 +10,6 @@ import (
 )
 
 // aboutTransactions answers one of the three.
-func aboutTransactions(a *API, r *Request, q wire.Request) Pending {
+func (a *API) aboutTransactions(r *Request, q wire.Request) Pending {
 	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Transactions.Answer(ctx, q) })
 }

@@ -52,7 +52,7 @@ func (a *API) replicaSizes(asked []wire.DescribeLogDirsRequestTopic, compaction 
 	}
 	if asked == nil {
 		for _, p := range a.o.Broker.Partitions() {
-			name := partition.NameOf(p)
+			name := p.Name()
 			if name.IsDeleted() {
 				continue
 			}

@@ -43,7 +43,7 @@ func (a *API) alterReassignments(r *Request) (*Reply, Pending) {
 		return respond(r, &out), nil
 	}
 	if q.Intent != 0 {
-		return nil, intend(a, r, &q)
+		return nil, a.intend(r, &q)
 	}
 	if len(q.Topics) == 0 {
 		out.ErrorMessage = new(string) // as Kafka

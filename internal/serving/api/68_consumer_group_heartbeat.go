@@ -31,10 +31,10 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
-	asked, no := checkedHeartbeat(a, r, &q)
+	asked, no := a.checkedHeartbeat(r, &q)
 	if no != nil {
 		a.fail(r)
-		complainOfHeartbeat(a, r, q.Group, no.Code, no.Why)
+		a.complainOfHeartbeat(r, q.Group, no.Code, no.Why)
 		return respond(r, group.RefusedHeartbeat(no)), nil
 	}
 	g := a.newGrouped(r, 1, groupWait)
@@ -44,7 +44,7 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 		}
 		out := parts[0].Value.(*wire.ConsumerGroupHeartbeatResponse)
 		if out.ErrorMessage != nil {
-			complainOfHeartbeat(a, &g.request, q.Group, kafka.ErrorCode(out.ErrorCode), *out.ErrorMessage)
+			a.complainOfHeartbeat(&g.request, q.Group, kafka.ErrorCode(out.ErrorCode), *out.ErrorMessage)
 		}
 		return out
 	}, a.o.Coord.ConsumerHeartbeat(g.waiter, asked))
@@ -52,14 +52,14 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 
 // complainOfHeartbeat names a refusal in the log, because some clients try again for ever and say nothing. It leaves out
 // those after which a member only joins again.
-func complainOfHeartbeat(a *API, r *Request, name string, code kafka.ErrorCode, why string) {
+func (a *API) complainOfHeartbeat(r *Request, name string, code kafka.ErrorCode, why string) {
 	if code != kafka.ErrUnknownMemberID && code != kafka.ErrFencedMemberEpoch {
 		a.complain(r, code, "", fmt.Sprintf("group %q: %s", clipName(name), why))
 	}
 }
 
 // checkedHeartbeat does what needs no coordinator: rights, the feature level and the form of the request.
-func checkedHeartbeat(a *API, r *Request, q *wire.ConsumerGroupHeartbeatRequest) (*consumer.Request, *consumer.Refusal) {
+func (a *API) checkedHeartbeat(r *Request, q *wire.ConsumerGroupHeartbeatRequest) (*consumer.Request, *consumer.Refusal) {
 	const key = wire.KeyConsumerGroupHeartbeat
 	if code := a.refusal(r.Conn, key, "Group", q.Group); code != kafka.ErrNone {
 		return nil, &consumer.Refusal{Code: code, Why: needs(r.Conn, key, "Group", q.Group)}

@@ -32,7 +32,7 @@ func consumerGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 		for i, p := range parts {
 			one := wire.ConsumerGroupDescribeResponseGroup{Group: q.Groups[i], ErrorCode: int16(p.Code)}
 			if p.Code == kafka.ErrNone {
-				one = describable(a, r.Conn, p.Value.(wire.ConsumerGroupDescribeResponseGroup))
+				one = a.describable(r.Conn, p.Value.(wire.ConsumerGroupDescribeResponseGroup))
 			}
 			one.AuthorizedOperations = math.MinInt32
 			if q.IncludeAuthorizedOperations && one.ErrorCode == 0 {
@@ -45,7 +45,7 @@ func consumerGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 }
 
 // describable is the group, or a refusal if it reads a topic that the client may not describe. The refusal does not name it.
-func describable(a *API, c *Conn, g wire.ConsumerGroupDescribeResponseGroup) wire.ConsumerGroupDescribeResponseGroup {
+func (a *API) describable(c *Conn, g wire.ConsumerGroupDescribeResponseGroup) wire.ConsumerGroupDescribeResponseGroup {
 	allowed := map[string]bool{}
 	for _, m := range g.Members {
 		for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {

@@ -47,7 +47,7 @@ func (p *producing) claimAll(q *wire.ProduceRequest) *claims {
 				continue
 			}
 			verify := false
-			if c.claim, verify, c.code = partition.TransactionsOf(c.part).Begin(*q.TransactionID, h.ProducerID, h.ProducerEpoch); verify {
+			if c.claim, verify, c.code = c.part.Transactions().Begin(*q.TransactionID, h.ProducerID, h.ProducerEpoch); verify {
 				all.unverified = append(all.unverified, c)
 			}
 		}

@@ -80,7 +80,7 @@ var (
 
 // CheckGuest checks a visitor's password as a listener does, with the same limits, delays and audit log. holds reports
 // from then on whether it is still the user's password.
-func CheckGuest(ctx context.Context, a *API, listener string, v Visitor) (who kafka.Principal, holds func() bool, err error) {
+func (a *API) CheckGuest(ctx context.Context, listener string, v Visitor) (who kafka.Principal, holds func() bool, err error) {
 	c := &Conn{Listener: listener, Console: true, Principal: kafka.Anonymous, Client: v.From}
 	if !v.Encrypted && !isLoopback(c.Host()) && !a.settings().AdminPlain {
 		return "", nil, ErrInClear
@@ -92,7 +92,7 @@ func CheckGuest(ctx context.Context, a *API, listener string, v Visitor) (who ka
 	_, _, err = plain.Step([]byte("\x00" + v.User + "\x00" + v.Password))
 	a.logins.plain.leave()
 	if err != nil {
-		return "", nil, refuseGuest(ctx, a, c, err)
+		return "", nil, a.refuseGuest(ctx, c, err)
 	}
 	a.stats.Logins.Add(1)
 	proved := (*meta.Credential)(plain.Who().Credential)
@@ -106,7 +106,7 @@ func CheckGuest(ctx context.Context, a *API, listener string, v Visitor) (who ka
 }
 
 // refuseGuest notes a failed login, and holds the answer back.
-func refuseGuest(ctx context.Context, a *API, c *Conn, err error) error {
+func (a *API) refuseGuest(ctx context.Context, c *Conn, err error) error {
 	a.stats.LoginsFailed.Add(1)
 	refused, ok := errors.AsType[*login.RefusedError](err)
 	if !ok {

@@ -6,7 +6,6 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/partition"
 )
 
@@ -116,10 +115,10 @@ func (a *API) usableByID(c *Conn, key kafka.APIKey, id kafka.TopicID, index int3
 	if isBroker(c) {
 		return a.byID(id, index)
 	}
-	part, code := broker.ServedByID(a.o.Broker, id, kafka.PartitionIndex(index))
+	part, code := a.o.Broker.ServedByID(id, kafka.PartitionIndex(index))
 	var name string
 	if part != nil {
-		name = partition.NameOf(part).Plain
+		name = part.Name().Plain
 	} else if t := a.o.Quorum.Image().Served().TopicByID(id); t != nil {
 		name, code = t.Name, a.elsewhere(t, index, code)
 	} else {

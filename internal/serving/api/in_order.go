@@ -143,7 +143,7 @@ func (o *inOrder) isUnderWay(id kafka.ProducerID, at *partition.Partition) bool 
 		for i := range p.parked {
 			x := &p.parked[i]
 			if x.origin.ID == id && x.partition.ID().Partition == at.ID().Partition &&
-				partition.NameOf(x.partition).Plain == partition.NameOf(at).Plain {
+				x.partition.Name().Plain == at.Name().Plain {
 				return true
 			}
 		}

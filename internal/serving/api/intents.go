@@ -15,11 +15,11 @@ import (
 const intentBrokersMax = 1000
 
 // intend answers the tag Intent of AlterPartitionReassignments, whose right the caller has checked.
-func intend(a *API, r *Request, q *wire.AlterPartitionAssignmentsRequest) Pending {
+func (a *API) intend(r *Request, q *wire.AlterPartitionAssignmentsRequest) Pending {
 	return a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
 		out := wire.NewAlterPartitionAssignmentsResponse()
 		out.AllowReplicationFactorChange, out.Intent = q.AllowReplicationFactorChange, q.Intent
-		command, err := intended(ctx, a, q)
+		command, err := a.intended(ctx, q)
 		if err == nil {
 			_, err = a.submitFor(ctx, r, command)
 		}
@@ -31,7 +31,7 @@ func intend(a *API, r *Request, q *wire.AlterPartitionAssignmentsRequest) Pendin
 }
 
 // intended is the command for an intent, unless the plan says that it cannot be carried out.
-func intended(ctx context.Context, a *API, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
+func (a *API) intended(ctx context.Context, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
 	refuse := func(code kafka.ErrorCode, why string) error { return &controller.Error{Code: code, Message: why} }
 	stages := map[int8]meta.Stage{wire.IntentStay: meta.Staying, wire.IntentDrain: meta.Draining, wire.IntentLeave: meta.Leaving}
 	stage, marks := stages[q.Intent]

@@ -92,7 +92,7 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 	}
 	switch q.(type) {
 	case *wire.WriteMarkersRequest, *wire.VerifyTransactionRequest, *wire.FindTransactionsRequest:
-		return nil, aboutTransactions(a, r, q)
+		return nil, a.aboutTransactions(r, q)
 	}
 	return a.privateOfAPI(r, from, q), nil
 }

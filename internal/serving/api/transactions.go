@@ -18,7 +18,9 @@ type Verifier interface {
 }
 
 // hasTransactions reports whether the cluster's feature level allows them.
-func hasTransactions(a *API) bool { return a.o.Quorum.Image().FeatureLevel() >= meta.LevelTransactions }
+func (a *API) hasTransactions() bool {
+	return a.o.Quorum.Image().FeatureLevel() >= meta.LevelTransactions
+}
 
 // noTransactions is what a client is told that wants transactions below that level.
 const noTransactions = "transactions are not switched on in this cluster yet: upgrade every broker, then run `holdfast cluster upgrade`"

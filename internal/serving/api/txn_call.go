@@ -42,7 +42,7 @@ func (c txnCall) refusal(id string) kafka.ErrorCode {
 	if code := c.lacks("TransactionalID", id); code != kafka.ErrNone {
 		return code
 	}
-	if !hasTransactions(c.a) {
+	if !c.a.hasTransactions() {
 		return c.a.refuseTransaction(c.request)
 	}
 	return kafka.ErrNone
@@ -76,7 +76,7 @@ func (c txnCall) later(work func(context.Context) wire.Message) (*Reply, Pending
 // connection's requests.
 func (c txnCall) await(call *txncoord.Call, answer func(value any, code kafka.ErrorCode) wire.Message) (*Reply, Pending) {
 	return c.later(func(ctx context.Context) wire.Message {
-		value, code := call.Wait(ctx, func(ctx context.Context) (kafka.ProducerID, error) { return drawProducerID(ctx, c.a) })
+		value, code := call.Wait(ctx, func(ctx context.Context) (kafka.ProducerID, error) { return c.a.drawProducerID(ctx) })
 		if code == txn.ErrOldConnection {
 			// A client that still waits asks again, on a new connection. An end without an answer is final for franz-go.
 			return lastAnswer{answer(nil, kafka.ErrCoordinatorNotAvailable), "its EndTxn may be meant for an earlier transaction"}

@@ -13,7 +13,7 @@ import (
 )
 
 // currentImage has all that the controller had decided before the call. Rights to a deleted topic go by its name in there.
-func currentImage(ctx context.Context, a *API) (*meta.Image, error) {
+func (a *API) currentImage(ctx context.Context) (*meta.Image, error) {
 	reply, err := a.submit(ctx, controller.Confirm())
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func deletedTopic(image *meta.Image, id kafka.TopicID) (*meta.Topic, error) {
 }
 
 // require is refusal with its reason, and nil for a client that may.
-func require(a *API, c *Conn, key kafka.APIKey, field, name string) error {
+func (a *API) require(c *Conn, key kafka.APIKey, field, name string) error {
 	if code := a.refusal(c, key, field, name); code != kafka.ErrNone {
 		return &controller.Error{Code: code, Message: needs(c, key, field, name)}
 	}
@@ -46,20 +46,20 @@ func require(a *API, c *Conn, key kafka.APIKey, field, name string) error {
 func isUndelete(t wire.CreateTopicsRequestTopic) bool { return !kafka.TopicID(t.Undelete).IsZero() }
 
 // undeleteTopic answers a CreateTopics request that has the tag.
-func undeleteTopic(a *API, r *Request, q *wire.CreateTopicsRequest) (*Reply, Pending) {
+func (a *API) undeleteTopic(r *Request, q *wire.CreateTopicsRequest) (*Reply, Pending) {
 	in := &q.Topics[0]
 	if len(q.Topics) > 1 || len(in.Configs) > 0 || len(in.ReplicaAssignment) > 0 {
 		return respond(r, createRefused(q, kafka.ErrInvalidRequest,
 			"an undelete is about one topic, and takes no settings or replicas")), nil
 	}
 	for _, field := range []string{"Undelete", "Topics"} {
-		if err := require(a, r.Conn, wire.KeyCreateTopics, field, in.Topic); err != nil {
+		if err := a.require(r.Conn, wire.KeyCreateTopics, field, in.Topic); err != nil {
 			return respond(r, createRefused(q, codeOf(err), reasonOf(err))), nil
 		}
 	}
 	command := controller.UndeleteTopic{ID: in.Undelete, Name: in.Topic, Force: in.UndeleteForce, ValidateOnly: q.ValidateOnly}
 	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
-		if err := mayUndelete(ctx, a, r.Conn, command.ID); err != nil {
+		if err := a.mayUndelete(ctx, r.Conn, command.ID); err != nil {
 			return createRefused(q, codeOf(err), reasonOf(err))
 		}
 		command.At = a.o.Broker.Confirmer().Stamp()
@@ -74,8 +74,8 @@ func undeleteTopic(a *API, r *Request, q *wire.CreateTopicsRequest) (*Reply, Pen
 }
 
 // mayUndelete asks for the rights to the old name. Without them, another name would open anybody's records.
-func mayUndelete(ctx context.Context, a *API, c *Conn, id kafka.TopicID) error {
-	image, err := currentImage(ctx, a)
+func (a *API) mayUndelete(ctx context.Context, c *Conn, id kafka.TopicID) error {
+	image, err := a.currentImage(ctx)
 	if err != nil {
 		return err
 	}
@@ -83,14 +83,14 @@ func mayUndelete(ctx context.Context, a *API, c *Conn, id kafka.TopicID) error {
 	if err != nil {
 		return err
 	}
-	if err := require(a, c, wire.KeyCreateTopics, "UndeleteDeleted", t.PlainName()); err != nil {
+	if err := a.require(c, wire.KeyCreateTopics, "UndeleteDeleted", t.PlainName()); err != nil {
 		return err
 	}
-	return require(a, c, wire.KeyCreateTopics, "UndeleteRecords", t.PlainName())
+	return a.require(c, wire.KeyCreateTopics, "UndeleteRecords", t.PlainName())
 }
 
 // purgeTopics answers a DeleteTopics request with wire.RemovalPurge.
-func purgeTopics(a *API, r *Request, q *wire.DeleteTopicsRequest) (*Reply, Pending) {
+func (a *API) purgeTopics(r *Request, q *wire.DeleteTopicsRequest) (*Reply, Pending) {
 	byName := len(q.TopicNames) > 0
 	for _, t := range q.Topics {
 		byName = byName || t.Topic != nil
@@ -102,14 +102,14 @@ func purgeTopics(a *API, r *Request, q *wire.DeleteTopicsRequest) (*Reply, Pendi
 		return respond(r, deleteRefused(q, kafka.ErrTopicDeletionDisabled, "delete.topic.enable is false")), nil
 	}
 	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
-		image, err := currentImage(ctx, a)
+		image, err := a.currentImage(ctx)
 		if err != nil {
 			return deleteRefused(q, codeOf(err), reasonOf(err))
 		}
 		command := controller.PurgeTopics{Reason: "purged on request"}
 		var refused []wire.DeleteTopicsResponseTopic
 		for _, in := range q.Topics {
-			if t, err := purgeable(a, r.Conn, image, in.TopicID); err != nil {
+			if t, err := a.purgeable(r.Conn, image, in.TopicID); err != nil {
 				why := reasonOf(err)
 				refused = append(refused, wire.DeleteTopicsResponseTopic{TopicID: in.TopicID, ErrorCode: int16(codeOf(err)),
 					ErrorMessage: &why})
@@ -128,12 +128,12 @@ func purgeTopics(a *API, r *Request, q *wire.DeleteTopicsRequest) (*Reply, Pendi
 }
 
 // purgeable finds a deleted topic that the client may purge. Its name is told only to who may see it.
-func purgeable(a *API, c *Conn, image *meta.Image, id kafka.TopicID) (*meta.Topic, error) {
+func (a *API) purgeable(c *Conn, image *meta.Image, id kafka.TopicID) (*meta.Topic, error) {
 	t, err := deletedTopic(image, id)
 	if err != nil {
 		return nil, err
 	}
-	err = require(a, c, wire.KeyDeleteTopics, "Topics", t.PlainName())
+	err = a.require(c, wire.KeyDeleteTopics, "Topics", t.PlainName())
 	if err != nil && !a.sees(c, wire.KeyDeleteTopics, "Names", t.PlainName()) {
 		err = &controller.Error{Code: codeOf(err), Message: "not authorised"}
 	}

@@ -207,7 +207,7 @@ func (c *conn) serve() {
 			}
 			c.stream = seal.New(c.stream, channel)
 		}
-		if handOver(c) {
+		if c.handOver() {
 			return
 		}
 	}

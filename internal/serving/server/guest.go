@@ -40,7 +40,7 @@ func (s *Server) ServeGuest(nc net.Conn, listener string, g api.Guest) {
 
 // handOver gives a broker's connection away if its last request has asked for that, and then returns true when it has ended.
 // Nothing of what the broker had proved goes to a guest.
-func handOver(c *conn) bool {
+func (c *conn) handOver() bool {
 	guest, heir := c.api.TakeGuest(), c.api.Heir()
 	if guest == nil && heir == nil {
 		return false

@@ -14,8 +14,8 @@ type Activity struct {
 	InRounds    time.Duration // of the flush rounds that have ended
 }
 
-// ActivityOf takes no lock: whoever holds one may be waiting for the disk.
-func ActivityOf(d *Dir) Activity {
+// Activity takes no lock: whoever holds one may be waiting for the disk.
+func (d *Dir) Activity() Activity {
 	rounds, bulk := d.stats.Rounds.Load(), d.stats.DirectSyncs.Load()
 	// A journal that waits for free space, or is closed, does not wait for the disk.
 	works := !(d.stuck.Load() && d.Full()) && d.ctx.Err() == nil

@@ -106,9 +106,9 @@ func (d *Dir) upkeep(all bool) bool {
 		return true
 	}
 	u := d.journal.Usage()
-	plan := planGrowth(d, u)
+	plan := d.planGrowth(u)
 	if plan.before > 0 {
-		growRing(d, plan.before)
+		d.growRing(plan.before)
 		u = d.journal.Usage()
 	}
 	much := d.muchToReread()
@@ -128,7 +128,7 @@ func (d *Dir) upkeep(all bool) bool {
 	}
 	ok := d.checkpoint(upTo, all)
 	if plan.after > 0 && d.Err() == nil {
-		growRing(d, plan.after)
+		d.growRing(plan.after)
 	}
 	return ok
 }
@@ -193,7 +193,7 @@ func (b batch) isLarge(d *Dir) bool {
 
 func (b batch) unsealed() (n int) {
 	for _, s := range b {
-		n += log.Unsealed(s.log)
+		n += s.log.Unsealed()
 	}
 	return n
 }
@@ -301,7 +301,7 @@ func (d *Dir) states(upTo uint64, all bool) []*logState {
 func (d *Dir) eachState(states []*logState, f func(*logState) bool) bool {
 	workers := min(1+len(states)/logsPerWorker, workersMax)
 	calm := workersCalm
-	if isSlow(d) && !d.o.Stepped { // a log takes four to twelve requests in a row, and those of several overlap
+	if d.isSlow() && !d.o.Stepped { // a log takes four to twelve requests in a row, and those of several overlap
 		workers, calm = min(len(states), syncsAtOnce), syncsAtOnce
 	}
 	var next atomic.Int64

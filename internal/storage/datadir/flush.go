@@ -228,7 +228,7 @@ func (d *Dir) trySyncExtents(g *group) error {
 			}
 		}
 		for i := range g.slots {
-			if err := log.WritePieces(g.slots[i].state.log); err != nil {
+			if err := g.slots[i].state.log.WritePieces(); err != nil {
 				return err
 			}
 		}

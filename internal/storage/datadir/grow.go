@@ -22,14 +22,14 @@ const (
 // growth is by how many bytes the ring grows before a checkpoint, and after it.
 type growth struct{ before, after int64 }
 
-func planGrowth(d *Dir, u journal.Usage) growth {
+func (d *Dir) planGrowth(u journal.Usage) growth {
 	d.mu.Lock()
 	few := len(d.mu.held) <= fewLogs
 	d.mu.Unlock()
 	switch {
 	case u.Used < threshold(u):
 		return growth{}
-	case isSlow(d):
+	case d.isSlow():
 		// Doubling is some seven requests in a row. A checkpoint is twenty, and a young ring would be full before its end.
 		return growth{before: u.Size}
 	case few && !d.pressed():
@@ -43,10 +43,10 @@ func planGrowth(d *Dir, u journal.Usage) growth {
 	return growth{before: u.Size}
 }
 
-func growRing(d *Dir, bytes int64) {
+func (d *Dir) growRing(bytes int64) {
 	began := d.o.Env.Clock.Now()
 	step := int64(growStep)
-	if isSlow(d) {
+	if d.isSlow() {
 		step = growStepSlow
 	}
 	grew, err := d.journal.Grow(journal.Growth{Bytes: bytes, Step: step, Enough: func() bool {

@@ -54,8 +54,8 @@ func decodeRun(b []byte) (n runNote, ok bool) {
 // Runs is the side of a directory that passes a Run from one process to the next.
 type Runs struct{ d *Dir }
 
-// RunsOf returns that side.
-func RunsOf(d *Dir) Runs { return Runs{d} }
+// Runs returns that side.
+func (d *Dir) Runs() Runs { return Runs{d} }
 
 // read returns no bytes for a file that is missing or has a bad sector.
 func (r Runs) read(name string, most int64) (b []byte, exists bool, err error) {

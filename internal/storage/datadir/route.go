@@ -117,7 +117,7 @@ func (r *router) mostPerLog(round int64, batch int) int64 {
 }
 
 // isSlow reports whether the time of the disk's requests counts, and hardly their size or number.
-func isSlow(d *Dir) bool {
+func (d *Dir) isSlow() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.mu.router.roundTime() > slowRound

@@ -277,8 +277,8 @@ func TestCheckpoint_WritesOutInPieces(t *testing.T) {
 				return
 			}
 			f.must(err)
-			if most := max(fsys.most.Load(), fsys.dirty.Load()); most > 8<<20 || ActivityOf(d).Syncs < 3 {
-				t.Errorf("%d bytes at once, and %d syncs are counted", most, ActivityOf(d).Syncs)
+			if most := max(fsys.most.Load(), fsys.dirty.Load()); most > 8<<20 || d.Activity().Syncs < 3 {
+				t.Errorf("%d bytes at once, and %d syncs are counted", most, d.Activity().Syncs)
 			}
 		})
 	}

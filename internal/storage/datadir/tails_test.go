@@ -74,14 +74,14 @@ func TestRuns_OnlyTheNextStartOnTheSameFilesIsComplete(t *testing.T) {
 	run := func(want Run, leave func(*Dir) error) {
 		t.Helper()
 		d, _ := openWithLog(t, ground)
-		got, err := RunsOf(d).Last()
+		got, err := d.Runs().Last()
 		if err := errors.Join(err, leave(d), d.Close()); err != nil || got != want {
 			t.Errorf("%+v, want %+v: %v", got, want, err)
 		}
 	}
 	complete := Run{Time: 7, Complete: true}
 	nothing := func(*Dir) error { return nil }
-	run(Run{}, func(d *Dir) error { return RunsOf(d).Note(complete) })
+	run(Run{}, func(d *Dir) error { return d.Runs().Note(complete) })
 	run(complete, nothing)
 	run(Run{Time: 7}, func(d *Dir) error {
 		elsewhere := runNote{Run: complete, starts: d.Identity().Starts, inode: 99}

@@ -78,8 +78,8 @@ func (s *segmentState) shortensLocked(c *Config, now kafka.Timestamp) bool {
 // Ages is the side of a log that passes the age of records from one replica to another.
 type Ages struct{ l *Log }
 
-// AgesOf returns that side.
-func AgesOf(l *Log) Ages { return Ages{l} }
+// Ages returns that side.
+func (l *Log) Ages() Ages { return Ages{l} }
 
 // Of returns the dates of the segment that was read.
 func (a Ages) Of(r Range) Dates {

@@ -44,7 +44,7 @@ func (w *txnWorld) giveUp(t *testing.T, chosen log.Outcome) error {
 		_, err := w.l.Wound(rot)
 		must(t, err)
 	}
-	if err := log.TransactionsOf(w.l).CheckWounds(chosen); err != nil {
+	if err := w.l.Transactions().CheckWounds(chosen); err != nil {
 		return err
 	}
 	for list := w.l.Wounds(); len(list) > 0; list = w.l.Wounds() {
@@ -52,7 +52,7 @@ func (w *txnWorld) giveUp(t *testing.T, chosen log.Outcome) error {
 		must(t, err)
 		must(t, w.l.Heal(&list[0], gap))
 	}
-	_, err := log.TransactionsOf(w.l).Resume(&sync.Mutex{})
+	_, err := w.l.Transactions().Resume(&sync.Mutex{})
 	return err
 }
 
@@ -175,7 +175,7 @@ func TestSalvage_LastTransactionStaysOpen(t *testing.T) {
 	}
 	_, err := log.Salvage(w.o, log.Replay{}, "rm", true)
 	must(t, errors.Join(err, w.reopen(w.disk)))
-	if stable := log.TransactionsOf(w.l).LastStable(w.high); stable != 2 {
+	if stable := w.l.Transactions().LastStable(w.high); stable != 2 {
 		t.Errorf("the last stable offset is %d; the transaction at 2 has no marker", stable)
 	}
 }

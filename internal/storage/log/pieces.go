@@ -80,7 +80,7 @@ func (s *Segment) writePieces(dirty *dirtyRange, leave int64) error {
 
 // WritePieces has the disk write most of what a log has in the page cache, before a sync of the whole file system.
 // Errors are those of Segment.SyncData.
-func WritePieces(l *Log) error {
+func (l *Log) WritePieces() error {
 	for _, s := range l.unsealed() {
 		s.handle.Lock()
 		f, _ := s.handle.file.(*lazyFile)

@@ -138,7 +138,7 @@ func (l *Log) proveChain(w *logfile.Walk, next, end kafka.Offset) error {
 
 // proveOffsets checks that the batches of a range leave no gap, also towards what follows them. No checksum covers a base
 // offset, and proveBatches does not see that the first one has become smaller.
-func proveOffsets(l *Log, rng Range) error {
+func (l *Log) proveOffsets(rng Range) error {
 	s := rng.Source
 	l.mu.Lock()
 	size, end := s.size, s.end

@@ -80,7 +80,7 @@ func (x *sealing) end() {
 }
 
 // Unsealed is how many closed segments of a log wait for a checkpoint.
-func Unsealed(l *Log) int { return len(l.unsealed()) - 1 }
+func (l *Log) Unsealed() int { return len(l.unsealed()) - 1 }
 
 // sealedAtOnce segments share two syncs. Their logs can neither be cut nor change their role meanwhile.
 const sealedAtOnce = 1024

@@ -26,8 +26,8 @@ type Transactions struct {
 	skipped *hole
 }
 
-// TransactionsOf returns those of a log.
-func TransactionsOf(l *Log) *Transactions { return &l.transactions }
+// Transactions returns those of a log.
+func (l *Log) Transactions() *Transactions { return &l.transactions }
 
 // LastStable is the last stable offset at a high watermark. A transaction counts as open until its marker is below that.
 // The caller has the writer's lock.

@@ -122,13 +122,13 @@ func damagedMarker(t *testing.T, mutant uint8, without ...string) (w *txnWorld, 
 
 func TestTransactions_DamageHoldsTheStableOffsetUntilRepair(t *testing.T) {
 	w, sound := damagedMarker(t, 0, ".transactions")
-	txns := log.TransactionsOf(w.l)
+	txns := w.l.Transactions()
 	for range 2 { // the second time after a checkpoint and a restart
 		if stable := txns.LastStable(w.high); stable != 2 || txns.Damage() == nil {
 			t.Fatalf("the last stable offset is %d, damage %v; the transaction at 2 may be open", stable, txns.Damage())
 		}
 		must(t, errors.Join(w.write(0), w.seal(), w.reopen(w.disk.Kill())))
-		txns = log.TransactionsOf(w.l)
+		txns = w.l.Transactions()
 	}
 	rng, err := w.l.Read(2, 4, 0, true)
 	must(t, err)
@@ -146,7 +146,7 @@ func TestTransactions_DamageHoldsTheStableOffsetUntilRepair(t *testing.T) {
 	must(t, w.verify())
 
 	w, _ = damagedMarker(t, log.PassHole)
-	if stable := log.TransactionsOf(w.l).LastStable(w.high); stable <= 4 {
+	if stable := w.l.Transactions().LastStable(w.high); stable <= 4 {
 		t.Errorf("the planted fault leaves the last stable offset at %d: the test shows nothing", stable)
 	}
 }
@@ -163,7 +163,7 @@ func TestTransactions_DamageDoesNotStopRetention(t *testing.T) {
 		return w
 	}
 	w := retain(0)
-	_, err := log.TransactionsOf(w.l).Resume(&sync.Mutex{})
+	_, err := w.l.Transactions().Resume(&sync.Mutex{})
 	must(t, errors.Join(err, w.write(0), w.commit(w.l.End()), w.verify()))
 	if start := w.l.Start(); start != 9 {
 		t.Errorf("the log starts at %d, before the end of the damaged segment", start)
@@ -190,7 +190,7 @@ func TestTransactions_PlainLog(t *testing.T) {
 	}
 	must(t, w.disk.Corrupt(segmentFile(0, ".log"), 22, []byte{0x10}))
 	must(t, w.reopen(w.disk, ".window"))
-	if txns := log.TransactionsOf(w.l); txns.LastStable(w.high) != w.high {
+	if txns := w.l.Transactions(); txns.LastStable(w.high) != w.high {
 		t.Errorf("the last stable offset is %d of %d", txns.LastStable(w.high), w.high)
 	}
 }
@@ -206,7 +206,7 @@ func TestTransactions_LookupOpensNoLaterIndex(t *testing.T) {
 	rng, err := w.l.Read(0, 2, 0, true)
 	must(t, err)
 	defer rng.Source.Release()
-	list, err := log.TransactionsOf(w.l).Aborted(rng)
+	list, err := w.l.Transactions().Aborted(rng)
 	must(t, err)
 	if missing := strings.Count(w.findings(), "rebuilds"); !slices.Equal(list, []log.Aborted{{Producer: 1}}) || missing != 4 {
 		t.Errorf("aborted: %v; %d of 6 indexes were not rebuilt, want 4", list, missing)

@@ -64,7 +64,7 @@ func (w *flipped) oldestOpen() kafka.ProducerID {
 
 // checkReaders: they may have to wait for the repair, but only where there are transactions.
 func (w *flipped) checkReaders() error {
-	switch stable, most := log.TransactionsOf(w.l).LastStable(w.high), w.stable(w.high); {
+	switch stable, most := w.l.Transactions().LastStable(w.high), w.stable(w.high); {
 	case stable > most:
 		return fmt.Errorf("the last stable offset is %d, behind the open transaction at %d", stable, most)
 	case stable < most && w.plain:
@@ -86,7 +86,7 @@ func (w *flipped) repair(t *testing.T) error {
 		}
 		must(t, w.l.Heal(&wound, batches))
 	}
-	if _, err := log.TransactionsOf(w.l).Resume(&sync.Mutex{}); err != nil {
+	if _, err := w.l.Transactions().Resume(&sync.Mutex{}); err != nil {
 		return err
 	}
 	return w.verify()
@@ -100,7 +100,7 @@ func (w *flipped) expire() error {
 		if _, err := w.l.Retain(1000, w.high); err != nil {
 			return err
 		}
-		if _, err := log.TransactionsOf(w.l).Resume(&sync.Mutex{}); err != nil {
+		if _, err := w.l.Transactions().Resume(&sync.Mutex{}); err != nil {
 			return err
 		}
 	}

@@ -195,7 +195,7 @@ func (w *txnWorld) step() error {
 
 // clean removes aborted records and markers without records, segment by segment, while a reader holds what it has read before.
 func (w *txnWorld) clean() error {
-	stable := log.TransactionsOf(w.l).LastStable(w.high)
+	stable := w.l.Transactions().LastStable(w.high)
 	rng, err := w.l.Read(w.boundary(w.l.Start(), stable), stable, 1000, true)
 	if err != nil {
 		return err
@@ -274,7 +274,7 @@ func batchesOf(rng log.Range) (batches [][]byte, err error) {
 
 // deliver does with a range what a read_committed client does with a reply, and compares the result with the story.
 func (w *txnWorld) deliver(rng log.Range) error {
-	list, err := log.TransactionsOf(w.l).Aborted(rng)
+	list, err := w.l.Transactions().Aborted(rng)
 	if err != nil {
 		return err
 	}
@@ -301,7 +301,7 @@ func (w *txnWorld) deliver(rng log.Range) error {
 
 // verify reads all that is stable, in replies of any size.
 func (w *txnWorld) verify() error {
-	start, stable := w.l.Start(), log.TransactionsOf(w.l).LastStable(w.high)
+	start, stable := w.l.Start(), w.l.Transactions().LastStable(w.high)
 	switch most := w.stable(w.committed); {
 	case start > most:
 		return fmt.Errorf("the log starts at %d, behind the open transaction at %d", start, most)

@@ -103,7 +103,7 @@ func (l *Log) ReadVerified(from, upTo kafka.Offset, maxBytes int, minOne bool) (
 	}
 	_, err = l.proveBatches(rng.Source, rng.Position, rng.Position+rng.Length)
 	if err == nil {
-		err = proveOffsets(l, rng)
+		err = l.proveOffsets(rng)
 	}
 	if _, rot := errors.AsType[*CorruptionError](err); !rot {
 		return rng, nil // it was cut, or cannot be read: whoever sends it finds out

@@ -103,7 +103,7 @@ func (p *Probe) measure(f *file) time.Duration {
 
 // sample makes the reading of a tick, and returns it with the one before.
 func (p *Probe) sample() (was, is Reading) {
-	now := moment{datadir.ActivityOf(p.o.Dir), p.device()}
+	now := moment{p.o.Dir.Activity(), p.device()}
 	p.past = append(p.past[max(0, len(p.past)-rateTicks):], now)
 	first, wanted := p.past[0], p.o.Wanted()
 	p.mu.Lock()

@@ -146,7 +146,7 @@ func (m *machine) look() (node.Peeked, bool) {
 		return node.Peeked{}, false
 	}
 	m.seen.State = Running
-	peeked, ok := node.Peek(n, Topic)
+	peeked, ok := n.Peek(Topic)
 	if !ok {
 		return node.Peeked{}, false
 	}
