@@ -37,7 +37,7 @@ func (h consoleHost) Entry() admin.Entry {
 		}
 		return admin.Entry{Starting: "the broker is starting or stopping"}
 	}
-	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(), Hangs: hang{n}.turnedAway(),
+	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(), Hangs: n.turnedAway(),
 		Enforced: n.broker.Settings().Access.Mode == config.SecurityEnforce, Passwords: passwordListener(c) != "",
 		Cluster: n.identity().Cluster.String(),
 		Open:    slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return !l.Proves() })}

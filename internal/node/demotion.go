@@ -14,11 +14,10 @@ import (
 	"holdfast/internal/storage/probe"
 )
 
-// demotion is what a broker shows of a slow or demoted one, and how it starts and stops beside one.
-type demotion struct{ n *Node }
+// What a broker shows of a slow or demoted one, and how it starts and stops beside one.
 
-func (x demotion) show(image *meta.Image, v *admin.View) {
-	for _, f := range x.n.life.Delays.Findings() {
+func (n *Node) showDemotion(image *meta.Image, v *admin.View) {
+	for _, f := range n.life.Delays.Findings() {
 		v.Checks = append(v.Checks, verdict.SlowBroker(f))
 	}
 	if v.Storage.Delay > probe.Late {
@@ -33,14 +32,14 @@ func (x demotion) show(image *meta.Image, v *admin.View) {
 	}
 	for t, state := range image.Unsettled() {
 		if state.Leader == v.Broker && t.Deleted == nil && state.HasReplica(d.Broker) && !state.InSync(d.Broker) {
-			p, _ := x.n.broker.ByID(t.ID, state.Index)
-			v.LeftOut.Add(x.leftOut(p, d.Broker))
+			p, _ := n.broker.ByID(t.ID, state.Index)
+			v.LeftOut.Add(n.leftOut(p, d.Broker))
 		}
 	}
 }
 
 // leftOut is how far a replica is behind in a partition that is led here.
-func (x demotion) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.LeftOut {
+func (n *Node) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.LeftOut {
 	var d partition.Description
 	if p != nil {
 		d = p.Describe()
@@ -48,7 +47,7 @@ func (x demotion) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.Lef
 	switch at := slices.IndexFunc(d.Replicas, func(r isr.ReplicaState) bool { return r.ID == id && r.Candidate && r.FetchEnd >= 0 }); {
 	case at < 0:
 	case !d.Replicas[at].LagSince.IsZero():
-		return verdict.LeftOut{Partitions: 1, LagMs: x.n.o.Env.Clock.Since(d.Replicas[at].LagSince).Milliseconds()}
+		return verdict.LeftOut{Partitions: 1, LagMs: n.o.Env.Clock.Since(d.Replicas[at].LagSince).Milliseconds()}
 	case max(d.Replicas[at].FetchEnd, d.Replicas[at].DurableEnd) >= d.LogEnd:
 		return verdict.LeftOut{Partitions: 1}
 	}
@@ -57,19 +56,18 @@ func (x demotion) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.Lef
 
 // keptUpWith are the leaders that see this broker within replica.lag.time.max.ms, if it is demoted. For /readyz that is as
 // good as in sync: a rolling restart would wait for a join that never comes.
-func (x demotion) keptUpWith(ctx context.Context, image *meta.Image) []kafka.BrokerID {
-	self := x.n.dir.Identity().NodeID
+func (n *Node) keptUpWith(ctx context.Context, image *meta.Image) []kafka.BrokerID {
+	self := n.dir.Identity().NodeID
 	if !image.IsDemoted(self) {
 		return nil
 	}
-	return x.n.brokersThat(ctx, liveOthers(image, self), func(s *admin.BrokerStatus) bool {
-		return s.Quorum.Applied > image.Offset() && s.LeftOut.IsWithin(x.n.broker.Settings().ReplicaLagMax)
+	return n.brokersThat(ctx, liveOthers(image, self), func(s *admin.BrokerStatus) bool {
+		return s.Quorum.Applied > image.Offset() && s.LeftOut.IsWithin(n.broker.Settings().ReplicaLagMax)
 	})
 }
 
 // announceStop waits until no leader counts on this broker when it leaves a demoted one out.
-func (x demotion) announceStop(ctx context.Context) {
-	n := x.n
+func (n *Node) announceStop(ctx context.Context) {
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, stopWaitAnswer)
 	defer cancel()
 	n.life.Delays.Stopping()

@@ -9,8 +9,7 @@ import (
 	"holdfast/internal/storage/probe"
 )
 
-// hang is what a broker still does while its disk hangs. Any lock of a partition may be held by a write that does not return.
-type hang struct{ n *Node }
+// What a broker still does while its disk hangs. Any lock of a partition may be held by a write that does not return.
 
 func newProbe(n *Node) *probe.Probe {
 	return probe.New(probe.Options{Env: n.o.Env, Dir: n.dir, Log: n.o.Log,
@@ -18,20 +17,20 @@ func newProbe(n *Node) *probe.Probe {
 }
 
 // turnAway is lifecycle.Options.TurnAway.
-func (x hang) turnAway(away bool) {
-	x.n.door.TurnAway(away)
+func (n *Node) turnAway(away bool) {
+	n.door.TurnAway(away)
 	if away {
-		x.n.server.CloseClients()
+		n.server.CloseClients()
 	}
 }
 
 // turnedAway says why clients are; empty: they are served.
-func (x hang) turnedAway() string {
-	since := x.n.probe.Reading().Hangs
-	if since == 0 || !x.n.door.IsTurningAway() {
+func (n *Node) turnedAway() string {
+	since := n.probe.Reading().Hangs
+	if since == 0 || !n.door.IsTurningAway() {
 		return ""
 	}
-	return verdict.HangingDisk(x.n.dir.Path(), since).Reason
+	return verdict.HangingDisk(n.dir.Path(), since).Reason
 }
 
 // unlessHung is the result of f, which is left behind when the disk hangs.
@@ -46,32 +45,32 @@ func unlessHung[T any](hung <-chan struct{}, f, otherwise func() T) T {
 	}
 }
 
-// guard makes a look at the broker that never waits for a disk that hangs.
-func (x hang) guard(look func() admin.View) func() admin.View {
+// guardLook makes a look at the broker that never waits for a disk that hangs.
+func (n *Node) guardLook(look func() admin.View) func() admin.View {
 	return func() admin.View {
-		switch n := x.n; {
+		switch {
 		case !n.built.Load():
 			return look()
 		case n.probe.Reading().Hangs > 0:
-			return x.view()
+			return n.hungView()
 		default:
-			return unlessHung(n.probe.Hung(), look, x.view)
+			return unlessHung(n.probe.Hung(), look, n.hungView)
 		}
 	}
 }
 
-// view is what the broker knows without a look at its partitions.
-func (x hang) view() admin.View {
-	v := x.n.outline(x.n.quorum.Image())
+// hungView is what the broker knows without a look at its partitions.
+func (n *Node) hungView() admin.View {
+	v := n.outline(n.quorum.Image())
 	v.Storage.Hangs = true // also if it has answered in this moment: the rest is missing
-	v.Checks = []admin.Check{verdict.HangingDisk(v.Storage.Path, x.n.probe.Reading().Hangs)}
+	v.Checks = []admin.Check{verdict.HangingDisk(v.Storage.Path, n.probe.Reading().Hangs)}
 	return v
 }
 
-// stop does not wait for files that cannot be closed.
-func (x hang) stop(ctx context.Context) error {
-	return unlessHung(x.n.probe.Hung(), func() error { return x.n.shutdown(ctx) }, func() error {
+// stopUnlessHung does not wait for files that cannot be closed.
+func (n *Node) stopUnlessHung(ctx context.Context) error {
+	return unlessHung(n.probe.Hung(), func() error { return n.shutdown(ctx) }, func() error {
 		return fmt.Errorf("the disk of %s hangs, so its files were not closed; acknowledged records are safe, "+
-			"and the next start checks the logs", x.n.dir.Path())
+			"and the next start checks the logs", n.dir.Path())
 	})
 }

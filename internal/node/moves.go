@@ -27,23 +27,22 @@ const (
 	controllerRoute = "/controller"
 )
 
-// moves connects the mover to this broker's disk, to the other brokers, and to those who ask for its plan.
-type moves struct{ n *Node }
+// This file connects the mover to this broker's disk, to the other brokers, and to those who ask for its plan.
 
 func newMover(n *Node) *mover.Mover {
 	return mover.New(mover.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
-		Time: n.time.Now, Disk: moves{n}.diskOf})
+		Time: n.time.Now, Disk: n.diskOf})
 }
 
-func (x moves) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*planner.Disk, error) {
-	if id == x.n.dir.Identity().NodeID {
-		return x.disk(sizes)
+func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*planner.Disk, error) {
+	if id == n.dir.Identity().NodeID {
+		return n.ownDisk(sizes)
 	}
 	route := spaceRoute
 	if sizes {
 		route = sizesRoute
 	}
-	report, err := reporter{peers: x.n.peers}.ReportOf(ctx, id, route)
+	report, err := reporter{peers: n.peers}.ReportOf(ctx, id, route)
 	if err != nil {
 		return nil, err
 	}
@@ -54,9 +53,8 @@ func (x moves) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*plan
 	return d, nil
 }
 
-// disk asks the file system itself: what the directory has seen last may be from before a purge.
-func (x moves) disk(sizes bool) (*planner.Disk, error) {
-	n := x.n
+// ownDisk asks the file system itself: what the directory has seen last may be from before a purge.
+func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != ""}
 	free, total, err := n.o.Env.FS.Space(n.dir.Path())
 	withheld, failed := vfs.Withheld(n.o.Env.FS, n.dir.Path())
@@ -84,9 +82,9 @@ func (x moves) disk(sizes bool) (*planner.Disk, error) {
 	return d, nil
 }
 
-// show adds what the mover has to say, if this is the active controller.
-func (x moves) show(v *admin.View) {
-	o := x.n.mover.Outlook()
+// showMoves adds what the mover has to say, if this is the active controller.
+func (n *Node) showMoves(v *admin.View) {
+	o := n.mover.Outlook()
 	if o == nil {
 		return
 	}
@@ -96,46 +94,46 @@ func (x moves) show(v *admin.View) {
 	}
 }
 
-// forBroker answers the routes between brokers.
-func (x moves) forBroker(ctx context.Context, route string) ([]byte, error) {
+// movesForBroker answers the routes between brokers.
+func (n *Node) movesForBroker(ctx context.Context, route string) ([]byte, error) {
 	if route == spaceRoute || route == sizesRoute {
-		return asJSON(x.disk(route == sizesRoute))
+		return asJSON(n.ownDisk(route == sizesRoute))
 	}
 	asked, err := url.Parse(strings.TrimPrefix(route, controllerRoute))
 	if err != nil {
 		return nil, fmt.Errorf("read the route: %w", err)
 	}
-	return x.own(ctx, asked.Path, asked.Query())
+	return n.ownPlan(ctx, asked.Path, asked.Query())
 }
 
 // planned is admin.Options.Planned.
-func (x moves) planned(ctx context.Context, route string, query url.Values) ([]byte, error) {
+func (n *Node) planned(ctx context.Context, route string, query url.Values) ([]byte, error) {
 	if _, err := previewIn(query); err != nil {
 		return nil, err
 	}
-	if !x.n.built.Load() {
+	if !n.built.Load() {
 		return nil, errors.New("the broker is starting")
 	}
-	leader := x.n.quorum.Leader()
-	if leader == kafka.NoBroker || x.n.mover.Leads() {
-		return x.own(ctx, route, query)
+	leader := n.quorum.Leader()
+	if leader == kafka.NoBroker || n.mover.Leads() {
+		return n.ownPlan(ctx, route, query)
 	}
-	report, err := reporter{peers: x.n.peers}.ReportOf(ctx, leader, controllerRoute+route+"?"+query.Encode())
+	report, err := reporter{peers: n.peers}.ReportOf(ctx, leader, controllerRoute+route+"?"+query.Encode())
 	if err != nil {
 		return nil, fmt.Errorf("ask the active controller, %d: %w", leader, err)
 	}
 	return report, nil
 }
 
-func (x moves) own(ctx context.Context, route string, query url.Values) ([]byte, error) {
+func (n *Node) ownPlan(ctx context.Context, route string, query url.Values) ([]byte, error) {
 	if route == admin.DeletedRoute {
-		return asJSON(x.n.mover.Deletions(ctx, query.Get("topics") != "0"))
+		return asJSON(n.mover.Deletions(ctx, query.Get("topics") != "0"))
 	}
 	after, err := previewIn(query)
 	if err != nil {
 		return nil, err
 	}
-	return asJSON(x.n.mover.Status(ctx, after))
+	return asJSON(n.mover.Status(ctx, after))
 }
 
 // previewKeys are the stages as a query names them.
@@ -164,13 +162,13 @@ func previewIn(query url.Values) (controller.Command, error) {
 	return nil, nil
 }
 
-// refusal is api.Options.Refusal.
-func (x moves) refusal(ctx context.Context, mark controller.MarkBrokers) (string, error) {
+// drainRefusal is api.Options.Refusal.
+func (n *Node) drainRefusal(ctx context.Context, mark controller.MarkBrokers) (string, error) {
 	words := make([]string, len(mark.Brokers))
 	for i, id := range mark.Brokers {
 		words[i] = strconv.Itoa(int(id))
 	}
-	report, err := x.planned(ctx, admin.MovesRoute, url.Values{previewKeys[mark.Stage]: {strings.Join(words, ",")}})
+	report, err := n.planned(ctx, admin.MovesRoute, url.Values{previewKeys[mark.Stage]: {strings.Join(words, ",")}})
 	if err != nil {
 		return "", err
 	}

@@ -182,7 +182,7 @@ func (n *Node) Failed() error { return n.dir.Err() }
 // Stop ends the broker: doors first, then partitions, then the directory. The
 // error says what was not closed in order; the next start recovers.
 func (n *Node) Stop(ctx context.Context) error {
-	n.stop.Do(func() { n.stopErr = hang{n}.stop(ctx) })
+	n.stop.Do(func() { n.stopErr = n.stopUnlessHung(ctx) })
 	return n.stopErr
 }
 

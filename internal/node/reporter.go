@@ -18,7 +18,7 @@ import (
 type reporter struct {
 	own     *admin.Reports
 	peers   *peer.Peers
-	moves   moves
+	node    *Node
 	console consoleHost
 }
 
@@ -30,7 +30,7 @@ func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string
 	case route == admin.ConsoleLinkRoute:
 		return r.console.link()
 	case route == spaceRoute, route == sizesRoute, strings.HasPrefix(route, controllerRoute):
-		return r.moves.forBroker(ctx, route)
+		return r.node.movesForBroker(ctx, route)
 	}
 	return r.own.Get(ctx, route)
 }

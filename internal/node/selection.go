@@ -5,20 +5,18 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// selector shows parts of the broker, and looks at nothing else.
-type selector struct{ n *Node }
+// These views show parts of the broker, and look at nothing else.
 
 // reportOptions are what the routes below /v1 read.
 func (n *Node) reportOptions() admin.Options {
-	x, guard := selector{n}, hang{n}.guard
-	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return x.view(s) })() }
-	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: x.brief, Transactions: guard(x.transactions),
-		Traffic: consoleHost{n}.traffic, Planned: moves{n}.planned}
+	guard := n.guardLook
+	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return n.selectedView(s) })() }
+	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: n.briefView,
+		Transactions: guard(n.transactionsView), Traffic: consoleHost{n}.traffic, Planned: n.planned}
 }
 
-// brief has who this broker is, the members and the loss ledger.
-func (x selector) brief() admin.View {
-	n := x.n
+// briefView has who this broker is, the members and the loss ledger.
+func (n *Node) briefView() admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
 	}
@@ -27,9 +25,8 @@ func (x selector) brief() admin.View {
 		Losses: func() admin.LossLedger { return lossLedger(image) }}
 }
 
-// transactions has all that the broker knows of them.
-func (x selector) transactions() admin.View {
-	n := x.n
+// transactionsView has all that the broker knows of them.
+func (n *Node) transactionsView() admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
 	}
@@ -38,9 +35,8 @@ func (x selector) transactions() admin.View {
 	return v
 }
 
-// view has the selected replicas that are open here, and who writes to their topic with weak acks.
-func (x selector) view(s admin.Selection) admin.View {
-	n := x.n
+// selectedView has the selected replicas that are open here, and who writes to their topic with weak acks.
+func (n *Node) selectedView(s admin.Selection) admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
 	}

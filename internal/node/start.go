@@ -248,7 +248,7 @@ func (n *Node) build(background context.Context) {
 	n.probe = newProbe(n)
 	// Their parts are there before anything is reconciled.
 	n.life = lifecycle.New(lifecycle.Options{Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Peers: n.others(), Registration: n.registration(),
-		Time: n.time, Disk: n.probe.Reading, TurnAway: hang{n}.turnAway,
+		Time: n.time, Disk: n.probe.Reading, TurnAway: n.turnAway,
 		Applied: n.broker.Applied, DiskFull: n.dir.Full, Stopped: func() bool { return n.dir.Err() != nil }, Isolated: n.broker.Isolate, Logs: n.replicaLogs, QuietGroups: n.coord.Quiet, Settings: n.broker.Settings})
 	for _, b := range n.quorum.Image().Brokers() {
 		n.locate(b)
@@ -378,11 +378,11 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	if err != nil {
 		return err
 	}
-	reports := reporter{admin.NewReports(n.reportOptions()), n.peers, moves{n}, consoleHost{n}}
+	reports := reporter{admin.NewReports(n.reportOptions()), n.peers, n, consoleHost{n}}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions,
-		Reporter: reports, Pushes: n.apiPushes(), Refusal: moves{n}.refusal})
+		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)

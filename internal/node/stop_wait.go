@@ -56,7 +56,7 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 	ctx, end := context.WithCancel(limited)
 	defer end()
 	defer s.now.Store(nil)
-	demotion{n}.announceStop(ctx)
+	n.announceStop(ctx)
 	self, began, said := n.dir.Identity().NodeID, n.o.Env.Clock.Now(), false
 	for {
 		w := verdict.WaitBeforeStop(n.quorum.Image(), self, nil)

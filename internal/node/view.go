@@ -30,8 +30,8 @@ func (n *Node) summary() admin.View {
 		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})
 	}
 	v.Risks = n.risks(image, v.Quorum)
-	moves{n}.show(&v)
-	demotion{n}.show(image, &v)
+	n.showMoves(&v)
+	n.showDemotion(image, &v)
 	if v.Quorum.IsLeader {
 		for _, c := range []verdict.Check{verdict.FewerCopies(image), verdict.DeletedCopies(image)} {
 			if c.Reason != "" {

@@ -145,7 +145,7 @@ func (c *core) tick() error {
 // library would keep an answer to each. So are those of another history. How a snapshot went is said once, and always taken.
 func (c *core) step(m *pb.Message) {
 	if m.GetType() != pb.MsgSnapStatus {
-		if c.stalled == nil && c.lineage.fork == "" && m.GetTo() == c.id && c.heard(m) && c.believes(m) && (history{c}).admits(m) {
+		if c.stalled == nil && c.lineage.fork == "" && m.GetTo() == c.id && c.heard(m) && c.believes(m) && c.admitsHistory(m) {
 			_ = c.node.Step(m)
 			c.memory.note(m, c.node.BasicStatus())
 			c.memory.heard = c.o.Env.Clock.Now()
@@ -253,7 +253,7 @@ func (c *core) handle(rd *raft.Ready) error {
 	}
 	if len(rd.Messages) > 0 {
 		for _, m := range rd.Messages {
-			history{c}.sign(m)
+			c.signHistory(m)
 		}
 		messages, err := c.store.membership.outgoing(rd.Messages)
 		if err != nil {

@@ -41,26 +41,22 @@ func sumBefore(entries []*pb.Entry, index uint64, most int) []byte {
 	return binary.BigEndian.AppendUint32([]byte{byte(len(entries))}, sum)
 }
 
-// history is the side of a member that keeps the logs of two histories apart.
-type history struct{ c *core }
-
-// holds reports whether the entry before an append is stored here, with its term.
-func (h history) holds(m *pb.Message) bool {
-	term, err := h.c.store.Term(m.GetIndex())
+// historyHolds reports whether the entry before an append is stored here, with its term.
+func (c *core) historyHolds(m *pb.Message) bool {
+	term, err := c.store.Term(m.GetIndex())
 	return err == nil && term == m.GetLogTerm()
 }
 
-// sign adds the sum to an append that leaves.
-func (h history) sign(m *pb.Message) {
-	if m.GetType() == pb.MsgApp && h.holds(m) {
-		m.Context = sumBefore(h.c.store.entries, m.GetIndex(), summedEntries)
+// signHistory adds the sum to an append that leaves.
+func (c *core) signHistory(m *pb.Message) {
+	if m.GetType() == pb.MsgApp && c.historyHolds(m) {
+		m.Context = sumBefore(c.store.entries, m.GetIndex(), summedEntries)
 	}
 }
 
-// admits reports whether a message may be of this member's history. If not, the member takes no more.
-func (h history) admits(m *pb.Message) bool {
-	c := h.c
-	why := h.compare(m)
+// admitsHistory reports whether a message may be of this member's history. If not, the member takes no more.
+func (c *core) admitsHistory(m *pb.Message) bool {
+	why := c.compareHistory(m)
 	if !isFork(why) {
 		return true
 	}
@@ -69,9 +65,8 @@ func (h history) admits(m *pb.Message) bool {
 	return false
 }
 
-// compare looks for what no leader of this history sends. One of an earlier term may lack entries in order.
-func (h history) compare(m *pb.Message) error {
-	c := h.c
+// compareHistory looks for what no leader of this history sends. One of an earlier term may lack entries in order.
+func (c *core) compareHistory(m *pb.Message) error {
 	if kind := m.GetType(); kind != pb.MsgApp && kind != pb.MsgSnap || m.GetTerm() < c.store.hard.term {
 		return nil
 	}
@@ -91,7 +86,7 @@ func (h history) compare(m *pb.Message) error {
 	if before, err := c.store.Term(m.GetIndex()); err == nil && before != m.GetLogTerm() && m.GetIndex() <= committed {
 		return forked("entry %d is of term %d here, and of term %d there", m.GetIndex(), before, m.GetLogTerm())
 	}
-	if theirs := m.GetContext(); len(theirs) > 0 && h.holds(m) {
+	if theirs := m.GetContext(); len(theirs) > 0 && c.historyHolds(m) {
 		sum := sumBefore(own.entries, m.GetIndex(), int(theirs[0]))
 		if sum != nil && sum[0] == theirs[0] && !bytes.Equal(sum, theirs) {
 			return forked("the two logs differ before entry %d", m.GetIndex()+1)

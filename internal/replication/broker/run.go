@@ -26,7 +26,7 @@ func (b *Broker) Run(ctx context.Context) {
 	if b.o.Controller != nil {
 		group.Go(func() { b.runProposals(ctx) })
 		group.Go(func() { b.stater.run(ctx) })
-		group.Go(func() { tailReporter{b}.run(ctx) })
+		group.Go(func() { b.keepReportingTails(ctx) })
 	}
 	b.runReconcile(ctx)
 	// Not deferred: a failed assertion has to end the process, and nobody waits for that.

@@ -42,19 +42,17 @@ const (
 	tailsAtOnce = 5000
 )
 
-// tailReporter tells the controller of the tails that were set aside here.
-type tailReporter struct{ b *Broker }
-
-func (r tailReporter) run(ctx context.Context) {
-	for r.b.pause(ctx, tailsEvery) {
-		if err := r.report(ctx); err != nil && ctx.Err() == nil {
-			r.b.o.Log.Warn("cannot put records that were set aside into the loss ledger; trying again", "error", err)
+// keepReportingTails tells the controller of the tails that were set aside here.
+func (b *Broker) keepReportingTails(ctx context.Context) {
+	for b.pause(ctx, tailsEvery) {
+		if err := b.reportTails(ctx); err != nil && ctx.Err() == nil {
+			b.o.Log.Warn("cannot put records that were set aside into the loss ledger; trying again", "error", err)
 		}
 	}
 }
 
-func (r tailReporter) report(ctx context.Context) error {
-	b, tails := r.b, &r.b.o.Dir.Tails
+func (b *Broker) reportTails(ctx context.Context) error {
+	tails := &b.o.Dir.Tails
 	list := tails.UnreportedTails()
 	if len(list) == 0 {
 		return nil
