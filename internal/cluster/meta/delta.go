@@ -65,36 +65,6 @@ func (d Delta) ConfigsOfBrokers() bool { return d.configs }
 // Security reports whether an access rule or a credential changed.
 func (d Delta) Security() bool { return d.security }
 
-// LocalChanges is what an entry means for one broker. Every list is in the order
-// of topic id and index.
-type LocalChanges struct {
-	Create []kafka.TopicIDPartition // not hosted before; also in Lead or Follow
-	Lead   []kafka.TopicIDPartition // led here, and anything of it changed: epoch, ISR, min ISR
-	Follow []kafka.TopicIDPartition // hosted and not led here, and anything of it changed
-	Delete []kafka.TopicIDPartition // hosted before and no longer
-}
-
-// LocalChanges sorts the changed partitions by what the broker has to do.
-func (d Delta) LocalChanges(broker kafka.BrokerID) LocalChanges {
-	var out LocalChanges
-	for _, tp := range d.partitions {
-		before, after := d.from.partition(tp), d.to.partition(tp)
-		was, is := before != nil && before.HasReplica(broker), after != nil && after.HasReplica(broker)
-		if is && !was {
-			out.Create = append(out.Create, tp)
-		}
-		switch {
-		case is && after.Leader == broker:
-			out.Lead = append(out.Lead, tp)
-		case is:
-			out.Follow = append(out.Follow, tp)
-		case was:
-			out.Delete = append(out.Delete, tp)
-		}
-	}
-	return out
-}
-
 // partition looks a partition up, nil when there is none.
 func (i *Image) partition(tp kafka.TopicIDPartition) *PartitionRecord {
 	t := i.TopicByID(tp.TopicID)

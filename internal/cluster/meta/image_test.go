@@ -94,9 +94,8 @@ func everyPartition(images ...*meta.Image) (out []kafka.TopicIDPartition) {
 	return out
 }
 
-// TestDelta_LocalChanges follows one partition from its creation to its end, as
-// two brokers and a stranger see it.
-func TestDelta_LocalChanges(t *testing.T) {
+// TestDelta_Partitions follows one partition from its creation to its end.
+func TestDelta_Partitions(t *testing.T) {
 	i := baseImage(t)
 	tp := []kafka.TopicIDPartition{{TopicID: topicID(1)}}
 	change := func(fields meta.PartitionFields, p meta.PartitionRecord) *meta.PartitionChange {
@@ -106,29 +105,27 @@ func TestDelta_LocalChanges(t *testing.T) {
 	steps := []struct {
 		name    string
 		records []meta.Record
-		want    map[kafka.BrokerID]meta.LocalChanges
+		want    []kafka.TopicIDPartition
 	}{
 		{"created", []meta.Record{&meta.TopicRecord{ID: topicID(1), Name: "a"}, newPartition(topicID(1), 0)},
-			map[kafka.BrokerID]meta.LocalChanges{1: {Create: tp, Lead: tp}, 2: {Create: tp, Follow: tp}, 3: {}}},
+			tp},
 		{"setting", []meta.Record{&meta.Config{Resource: meta.TopicResource("a"), Key: "k", Value: ptr("v")}},
-			map[kafka.BrokerID]meta.LocalChanges{1: {}, 2: {}}},
+			nil},
 		{"isr shrinks", []meta.Record{change(meta.SetISR, meta.PartitionRecord{PartitionEpoch: 1, ISR: []kafka.BrokerID{1}})},
-			map[kafka.BrokerID]meta.LocalChanges{1: {Lead: tp}, 2: {Follow: tp}}},
+			tp},
 		{"moves", []meta.Record{change(meta.SetISR|meta.SetLeader|meta.SetReplicas|meta.SetDirectories, meta.PartitionRecord{PartitionEpoch: 2, ISR: []kafka.BrokerID{2},
 			Leader: 2, LeaderEpoch: 1, Replicas: []kafka.BrokerID{2, 3}, Directories: []kafka.DirectoryID{{2}, {3}}})},
-			map[kafka.BrokerID]meta.LocalChanges{1: {Delete: tp}, 2: {Lead: tp}, 3: {Create: tp, Follow: tp}}},
+			tp},
 		{"goes offline", []meta.Record{change(meta.SetLeader, meta.PartitionRecord{PartitionEpoch: 3, Leader: kafka.NoBroker, LeaderEpoch: 2})},
-			map[kafka.BrokerID]meta.LocalChanges{1: {}, 2: {Follow: tp}, 3: {Follow: tp}}},
+			tp},
 		{"removed", []meta.Record{&meta.RemoveTopic{ID: topicID(1)}},
-			map[kafka.BrokerID]meta.LocalChanges{1: {}, 2: {Delete: tp}, 3: {Delete: tp}}},
+			tp},
 	}
 	for n, s := range steps {
 		var d meta.Delta
 		i, d = mustApply(t, i, kafka.Offset(n+1), s.records...)
-		for broker, want := range s.want {
-			if got := d.LocalChanges(broker); fmt.Sprint(got) != fmt.Sprint(want) {
-				t.Errorf("%s, broker %d: got %v, want %v", s.name, broker, got, want)
-			}
+		if !slices.Equal(d.Partitions(), s.want) {
+			t.Errorf("%s: partitions %v, want %v", s.name, d.Partitions(), s.want)
 		}
 		if !slices.Equal(d.TopicIDs(), []kafka.TopicID{topicID(1)}) {
 			t.Errorf("%s: topics %v", s.name, d.TopicIDs())

@@ -57,23 +57,6 @@ func (q *Quorum) ChangeVoters(ctx context.Context, voters []Voter) error {
 	}
 }
 
-// AddVoter is ChangeVoters with one more member.
-func (q *Quorum) AddVoter(ctx context.Context, v Voter) error {
-	return q.ChangeVoters(ctx, append(q.voters(), v))
-}
-
-// RemoveVoter is ChangeVoters without one member.
-func (q *Quorum) RemoveVoter(ctx context.Context, v Voter) error {
-	return q.ChangeVoters(ctx, slices.DeleteFunc(q.voters(), func(x Voter) bool { return x == v }))
-}
-
-func (q *Quorum) voters() (list []Voter) {
-	for _, x := range q.Describe().Voters {
-		list = append(list, Voter{x.Node, x.Directory})
-	}
-	return list
-}
-
 func checkVoters(list []member) error {
 	if len(list) == 0 || len(list) > VotersMax {
 		return fmt.Errorf("%d voters: %w", len(list), ErrVoters)

@@ -32,11 +32,6 @@ func (s *Shard[M, A]) CallWrite(w *purgatory.Waiter, ask Ask[M, A], checks ...Ch
 	return s.call(w, effect.HasRoom, nil, ask, checks)
 }
 
-// CallReserve is CallWrite for a request whose records may use the disk reserve.
-func (s *Shard[M, A]) CallReserve(w *purgatory.Waiter, ask Ask[M, A], checks ...Check) *Ticket {
-	return s.call(w, effect.ReserveOnly, nil, ask, checks)
-}
-
 // CallInTransaction is CallWrite for a request whose records are part of a producer's transaction, which claim proves.
 // Whether that is still open is decided before the machine sees the request, so a fenced producer costs nobody else
 // anything. No marker comes in between: all go through CallAfter. The codes are those of partition.Transactions.Admit.

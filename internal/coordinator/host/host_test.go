@@ -151,7 +151,6 @@ func TestShard_AWriteWithoutRoomIsRefusedBeforeTheMachineSeesIt(t *testing.T) {
 		b.steps()
 		s := b.Shard(0)
 		wantOutcome(t, s.CallWrite(nobody(), note("a")), Outcome{Code: kafka.ErrCoordinatorNotAvailable})
-		wantOutcome(t, s.CallReserve(nobody(), note("a")), Outcome{Code: kafka.ErrCoordinatorNotAvailable})
 		refuse := func() kafka.ErrorCode { return kafka.ErrInvalidRequest }
 		wantOutcome(t, s.Call(nobody(), note("a"), refuse), Outcome{Code: kafka.ErrInvalidRequest})
 		if n := len(s.mu.calls); n != 0 {

@@ -26,14 +26,8 @@ func AppendUint16(dst []byte, v uint16) []byte { return binary.BigEndian.AppendU
 // AppendInt32 appends four bytes.
 func AppendInt32(dst []byte, v int32) []byte { return binary.BigEndian.AppendUint32(dst, uint32(v)) }
 
-// AppendUint32 appends four bytes.
-func AppendUint32(dst []byte, v uint32) []byte { return binary.BigEndian.AppendUint32(dst, v) }
-
 // AppendInt64 appends eight bytes.
 func AppendInt64(dst []byte, v int64) []byte { return binary.BigEndian.AppendUint64(dst, uint64(v)) }
-
-// AppendUint64 appends eight bytes.
-func AppendUint64(dst []byte, v uint64) []byte { return binary.BigEndian.AppendUint64(dst, v) }
 
 // AppendFloat64 appends eight bytes.
 func AppendFloat64(dst []byte, v float64) []byte {

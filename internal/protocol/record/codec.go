@@ -34,16 +34,3 @@ func (c Codec) String() string {
 	}
 	return fmt.Sprintf("codec-%d", uint8(c))
 }
-
-// ParseCodec reads a codec's name; "uncompressed" is None, as in topic configs.
-func ParseCodec(name string) (Codec, error) {
-	for c := None; c <= Zstd; c++ {
-		if c.String() == name {
-			return c, nil
-		}
-	}
-	if name == "uncompressed" {
-		return None, nil
-	}
-	return None, fmt.Errorf("parse codec %q: unknown", name)
-}

@@ -63,13 +63,6 @@ func (a Attributes) Transactional() bool { return a&attrTransactional != 0 }
 // Control reports whether the batch holds a control record and no data.
 func (a Attributes) Control() bool { return a&attrControl != 0 }
 
-// DeleteHorizon reports whether BaseTimestamp is the time after which a cleaner
-// may drop the tombstones of the batch (KIP-534).
-func (a Attributes) DeleteHorizon() bool { return a&attrDeleteHorizon != 0 }
-
-// WithLogAppendTime is a with the mark that SetLogAppendTime sets.
-func (a Attributes) WithLogAppendTime() Attributes { return a | attrLogAppendTime }
-
 // Header is the fixed part of a batch.
 type Header struct {
 	BaseOffset      kafka.Offset

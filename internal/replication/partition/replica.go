@@ -311,7 +311,7 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 			size += headers[n].Size()
 			n++
 		}
-		span, err := p.log.Ages().Append(data[:size], headers[:n], now, r.Dates)
+		span, err := p.log.AppendReplica(data[:size], headers[:n], now, r.Dates)
 		if err != nil {
 			if !errors.Is(err, log.ErrNoSpace) {
 				p.failLocked(err)

@@ -222,9 +222,6 @@ func (j *Journal) Usage() Usage {
 	return u
 }
 
-// Direct reports whether the ring is written past the page cache.
-func (j *Journal) Direct() bool { return j.direct }
-
 // Close closes the file. clean says that everything is on stable storage in its
 // segments: the next Open has nothing to read. Nobody may be in Commit, Release,
 // Grow or Erase.

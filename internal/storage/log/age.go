@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/logfile"
 )
 
@@ -94,11 +93,6 @@ func (a Ages) Of(r Range) Dates {
 	}
 	epoch, _ := a.l.mu.epochs.At(s.end - 1)
 	return Dates{Base: s.base, End: s.end, Epoch: epoch, First: s.firstAppend, Last: s.lastAppend}
-}
-
-// Append is Log.AppendReplica of records that have these dates.
-func (a Ages) Append(data []byte, headers []record.Header, now kafka.Timestamp, from Dates) (Span, error) {
-	return a.l.append(data, headers, now, Sums{}, from)
 }
 
 // justWritten is for how many milliseconds after an append its date is as good as the time of a recovery.

@@ -58,9 +58,9 @@ func (l *Log) AppendSummed(data []byte, headers []record.Header, now kafka.Times
 }
 
 // AppendReplica is Append for what another replica has appended before: it was
-// accepted, whatever segment.bytes is now.
-func (l *Log) AppendReplica(data []byte, headers []record.Header, now kafka.Timestamp) (Span, error) {
-	return l.append(data, headers, now, Sums{}, Dates{})
+// accepted, whatever segment.bytes is now. from are the dates that the records have there.
+func (l *Log) AppendReplica(data []byte, headers []record.Header, now kafka.Timestamp, from Dates) (Span, error) {
+	return l.append(data, headers, now, Sums{}, from)
 }
 
 func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, sums Sums, from Dates) (Span, error) {

@@ -20,7 +20,7 @@ func TestAppendReplica_IgnoresSegmentBytes(t *testing.T) {
 	}
 	for range 3 {
 		data := batchOf(l.End(), 1, 1, 2000, 1, nil)
-		_, err := l.AppendReplica(data, headersOf(data), 1)
+		_, err := l.AppendReplica(data, headersOf(data), 1, log.Dates{})
 		must(t, err)
 	}
 	if l.End() != 3 || l.Segments() != 3 {

@@ -39,7 +39,7 @@
 // A batch whose producer the table does not know and whose sequence is not 0
 // continues something that this partition has forgotten, or never had. Kafka
 // accepts it always. Here it is accepted, and counted, only where something
-// that could be it was forgotten: by expiry, by eviction, by DropBefore, or
+// that could be it was forgotten: by expiry, by eviction, or
 // because the table does not reach back to the start of the partition, or was made
 // from a log in which compaction has removed batches (see also MayHaveMissed). Else
 // it is OUT_OF_ORDER_SEQUENCE_NUMBER, as it is for a transactional producer of

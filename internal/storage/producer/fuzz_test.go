@@ -48,7 +48,6 @@ func fuzzDecoder(f *testing.F, decode func([]byte) (*producer.Table, error), enc
 		}
 		table.Apply(data(1, 1, 0, 1), 0)
 		table.Expire(1, 0)
-		table.DropBefore(table.End())
 	})
 }
 

@@ -280,24 +280,6 @@ func (t *Table) Expire(now kafka.Timestamp, after time.Duration) int {
 	return n
 }
 
-// DropBefore forgets producers whose every batch is below start, the log's new
-// start, and returns how many. Kafka keeps them until they expire, and so may
-// the caller: this is for a table that shall hold nothing that a scan of the
-// remaining log would not find.
-func (t *Table) DropBefore(start kafka.Offset) int {
-	n := 0
-	for e := t.first; e != nil; {
-		next := e.next
-		if e.txnFirst == kafka.NoOffset && (e.count == 0 || e.batches[e.count-1].lastOffset < start) {
-			t.forget(e)
-			n++
-		}
-		e = next
-	}
-	t.end = max(t.end, start)
-	return n
-}
-
 // ForgetUnknown records that batches of any producer may be missing from the
 // table: the log begins above 0 and no window reaches back to its start.
 func (t *Table) ForgetUnknown() { t.forgotten = forgottenAll }

@@ -215,19 +215,6 @@ func TestEvict_TheMostSilentGoesFirst(t *testing.T) {
 	}
 }
 
-func TestDropBefore_KeepsWhatTheLogStillHolds(t *testing.T) {
-	table := producer.New()
-	add(table, data(1, 0, 0, 10), 0)
-	add(table, data(2, 0, 0, 10), 0)
-	if n := table.DropBefore(11); n != 1 || table.Producers()[0].ID != 2 {
-		t.Fatalf("dropped %d, left %+v", n, table.Producers())
-	}
-	wantCheck(t, table, data(1, 0, 10, 1), nil)
-	if n := table.DropBefore(500); n != 1 || table.End() != 500 {
-		t.Errorf("dropped %d, end %d", n, table.End())
-	}
-}
-
 func TestClone_IsIndependent(t *testing.T) {
 	table := producer.New()
 	add(table, data(1, 0, 0, 1), 0)
