@@ -31,13 +31,8 @@ type Finding struct {
 	Nearest string // of an unknown one; may be empty
 }
 
-// Check judges every setting of a file, in the file's order. A setting may have
-// two findings: that it is ignored and that it is unsafe, for example.
-func Check(settings []Setting) []Finding {
-	return CheckSources(Sources{File: settings, Hostname: "localhost"})
-}
-
-// CheckSources is Check for the file of s, whose placeholders may name files and variables.
+// CheckSources judges every setting of the file of s, in the file's order; its placeholders may name files and variables.
+// A setting may have two findings: that it is ignored and that it is unsafe, for example.
 func CheckSources(s Sources) []Finding { return check(s, nil) }
 
 // CheckWithEnv is CheckSources with the variables that are settings, as a broker takes them.

@@ -110,10 +110,6 @@ func APIs() []API {
 	return slices.DeleteFunc(slices.Clone(apis[:]), func(a API) bool { return makerOf(a.Key) == nil })
 }
 
-// PrivateAPIs returns the table of the APIs that brokers speak among themselves,
-// by ascending key. They are never advertised.
-func PrivateAPIs() []API { return append([]API(nil), private[:]...) }
-
 // IsPrivate reports whether only brokers may send requests of key.
 func IsPrivate(key kafka.APIKey) bool { return key >= PrivateFirst }
 

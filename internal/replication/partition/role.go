@@ -370,17 +370,6 @@ func (p *Partition) Tick(now time.Time) (again bool) {
 	return again
 }
 
-// ISRProposal is the ISR change that the leader has asked for and whose outcome is
-// not known, for sending it, also again. It is false where there is none.
-func (p *Partition) ISRProposal() (isr.Proposal, bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.mu.role != leads || p.mu.failed != nil {
-		return isr.Proposal{}, false
-	}
-	return p.mu.lead.Outstanding()
-}
-
 // ISRAnswered tells the controller's answer to a proposal. Only a definite refusal
 // changes anything: that of the only attempt that was made. The refusal of an attempt
 // that was made again says nothing about the first one, which may have been applied;

@@ -94,13 +94,6 @@ func (r *Rules) With(rule Rule) *Rules {
 	return e.Rules()
 }
 
-// Without returns the set without the rule.
-func (r *Rules) Without(rule Rule) *Rules {
-	e := r.Edit()
-	e.Remove(rule)
-	return e.Rules()
-}
-
 // Edit is a set on its way to the next one. Many changes in one edit cost little more than
 // going over the set once.
 type Edit struct {

@@ -459,9 +459,6 @@ func (d *Dir) readCleanMark() (there bool, err error) {
 // Identity says whose directory this is.
 func (d *Dir) Identity() Identity { return d.identity }
 
-// WasClean reports whether the last process stopped in order.
-func (d *Dir) WasClean() bool { return d.clean }
-
 // Path is the directory.
 func (d *Dir) Path() string { return d.o.Dir }
 

@@ -79,3 +79,10 @@ func (l *Log) Spare() int {
 	defer l.mu.Unlock()
 	return cap(f.tail) + cap(l.mu.recent.ring) + cap(l.mu.cursors.ring)
 }
+
+// Segments is the number of segments.
+func (l *Log) Segments() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.mu.segments)
+}

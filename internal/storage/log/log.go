@@ -243,13 +243,6 @@ func (l *Log) Size() int64 {
 	return l.mu.size
 }
 
-// Segments is the number of segments.
-func (l *Log) Segments() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.mu.segments)
-}
-
 // Err is the failure that took the log offline, nil while it is not.
 func (l *Log) Err() error {
 	l.mu.Lock()
