@@ -10,11 +10,5 @@
 //  2. No deleted topic is purged while deletion is paused, and none by age without the time of the cluster.
 //  3. While nothing is to be done, it asks nobody and looks at no settled partition.
 //
-// # File map
-//
-//	course.go   Course: from what is seen to commands, without I/O
-//	mover.go    Mover: one look after the other
-//	status.go   plans and previews for people
-//	outlook.go  what health and metrics say
-//	run.go      asking all brokers at once
+// Course, which turns what is seen into commands, does no I/O. status.go is for people, outlook.go for health and metrics.
 package mover

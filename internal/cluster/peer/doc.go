@@ -18,16 +18,5 @@
 //
 // Locks: Peers.mu and connection.mu are leaves; neither is held across a wait.
 //
-// File map
-//
-//	peers.go       Peers: links
-//	places.go      where brokers are, and where else they may be
-//	client.go      Do and Post
-//	link.go        one link: connect, write, lose, connect again
-//	connection.go  one connection: the proof, who waits, reading
-//	members.go     the metadata quorum's way to its other members
-//	recall.go      a starting broker's question to the voters
-//	tunnel.go      a connection that is given up to the guest of a console
-//	errors.go      what can go wrong
-//	run.go         the goroutines
+// recall.go has the question of a starting broker to the voters. tunnel.go gives a connection up to the guest of a console.
 package peer

@@ -16,13 +16,5 @@
 //  5. One broker's dynamic value counts as its file, and outranks the cluster's if it keeps more.
 //  6. Members that hold no partitions do not count.
 //
-// # File map
-//
-//	safer.go      which of two values keeps more
-//	defaults.go   what brokers state, what is stored, and what is in force
-//	leave.go      what stays when a member leaves
-//	resolve.go    the settings of a broker and of a topic, from an image
-//	shorten.go    whether a change deletes more
-//	durability.go brokers that differ in durability, until the first defaults are stored
-//	differ.go     files that differ, for people
+// safer.go says which of two values keeps more, and leave.go what stays when a member leaves.
 package policy

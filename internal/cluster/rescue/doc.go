@@ -14,11 +14,4 @@
 //  3. The metadata is made: a snapshot with this broker as the only voter, or that of a
 //     directory that joins.
 //  4. The identity says that it is done.
-//
-// # File map
-//
-//	rescue.go  Directory: Open, Plan, Found, Join
-//	keep.go    the copy of what was there
-//	ask.go     whether the cluster still works
-//	run.go     the goroutines
 package rescue

@@ -14,10 +14,4 @@
 //     What stamps is what the clocks show, so what is written on that day is not old after it.
 //  4. A clock that was set back, also while its broker was down, stamps by the time that the cluster had reached, for a day.
 //     One that starts over a day later than that judges by it, for an hour.
-//
-// # File map
-//
-//	readings.go  the controller's side: what the clocks say, and their median: a value
-//	clock.go     a broker's side: its own clock, and the median that it heard last
-//	floor.go     the time that the cluster has reached, also before a restart
 package walltime

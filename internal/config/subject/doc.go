@@ -12,9 +12,4 @@
 //   - Mapping rules are regular expressions without look-around and back-references inside
 //     the pattern. Others are refused at the start.
 //   - A name that is not valid UTF-8 is refused, where Java puts question marks into it.
-//
-// File map
-//
-//	name.go   the name as Java writes it
-//	rules.go  Kafka's ssl.principal.mapping.rules
 package subject

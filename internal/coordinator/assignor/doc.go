@@ -12,10 +12,5 @@
 // Deviations from Apache Kafka:
 //   - Uniform places a partition that has to move in a rack that has a replica of it, where balance allows.
 //
-// # File map
-//
-//	assignor.go  what goes in and comes out
-//	range.go     the assignor range
-//	uniform.go   the assignor uniform: how many partitions each member gets
-//	deal.go      which of the moving partitions each gets: promises and racks
+// The assignor uniform decides in uniform.go how many partitions each member gets, and in deal.go which: by promises and racks.
 package assignor

@@ -17,9 +17,5 @@
 //  5. An operator ends a transaction against a stored decision only if it is another one: by its number, or, where nobody can
 //     tell, by the operator's word for that one partition.
 //
-// # File map
-//
-//	outbox.go   the markers that a broker's coordinators wait for
-//	finding.go  what one coordinator says of an open transaction, and does for an operator
-//	inquiry.go  what a leader makes of the answers of all coordinators
+// What one coordinator says of an open transaction is in finding.go; what a leader makes of all their answers, in inquiry.go.
 package delivery

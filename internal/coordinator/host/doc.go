@@ -31,16 +31,4 @@
 // Deviations from Apache Kafka:
 //   - A coordinator that has lost its state answers NOT_COORDINATOR, which sends
 //     every client back to FindCoordinator.
-//
-// # File map
-//
-//	host.go     Machine, Options, and which shards exist
-//	shard.go    one partition: its life, and its time
-//	calls.go    requests, commands and reads
-//	commit.go   appends, and what waits for them
-//	load.go     replay, in steps
-//	scan.go     reads the log
-//	ticket.go   a call that waits for its reply
-//	faults*.go  planted faults, for proving the rigs
-//	run.go      the goroutines
 package host

@@ -23,18 +23,8 @@
 //     A new id beyond that gets POLICY_VIOLATION.
 //   - Brokers speak requests of their own instead of AddPartitionsToTxn 4 and WriteTxnMarkers.
 //
-// # File map
-//
-//	coordinator.go  Coordinator: its parts, and the way to other brokers
-//	calls.go        the requests of clients
-//	verify.go       a leader's question before a first batch, and its answer
-//	deposed.go      refusals of a coordinator that may have a successor
-//	sender.go       markers on their way out
-//	leader.go       markers that arrive
-//	inspector.go    transactions that stay open, and an operator's abort or commit
-//	find.go         what coordinators answer to that
-//	report.go       what health and metrics show
-//	run.go          the goroutines
+// Markers leave through sender.go and arrive in leader.go. inspector.go looks after transactions that stay open, and find.go has
+// what coordinators answer to it. deposed.go has the refusals of a coordinator that may have a successor.
 //
 // KIPs: KIP-98, KIP-360, KIP-664, KIP-890.
 package txncoord

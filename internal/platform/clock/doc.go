@@ -19,13 +19,4 @@
 // Deviations from Apache Kafka:
 //   - Retention believes a wall clock that was set ahead by a minute or more after
 //     a day, or after a restart.
-//
-// # File map
-//
-//	clock.go     the interfaces; Real
-//	calendar.go  Calendar: the time to delete by
-//	sim.go       Sim
-//	ticks.go     Ticks
-//	wall.go      Wall
-//	wait.go      Wait, Within
 package clock

@@ -10,10 +10,4 @@
 //
 //  1. Every field of an Env is set.
 //  2. Two test grounds of one seed draw the same random numbers.
-//
-// # File map
-//
-//	env.go    Env, Rand, the real ground
-//	fixed.go  predictable randomness for simulations
-//	test.go   the test ground
 package env

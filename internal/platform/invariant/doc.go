@@ -5,9 +5,5 @@
 // It is not for operating errors (a full disk, a closed connection) nor for
 // corruption found on disk: those are returned. It is pure.
 //
-// # File map
-//
-//	invariant.go      Check, Unreachable, Expensive, Spoil
-//	expensive_on.go   Expensive runs: under the race detector or the tag invariants
-//	expensive_off.go  it does not: everywhere else
+// Expensive runs under the race detector or with the tag invariants, and nowhere else.
 package invariant

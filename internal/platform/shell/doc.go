@@ -7,9 +7,4 @@
 //  2. A name that no program can be given is in no Command: NAME stands in its place.
 //  3. Nothing that this package returns has a character that a terminal acts on, apart from
 //     the line breaks and tabs that Lines keeps.
-//
-// # File map
-//
-//	command.go  command lines for pasting
-//	visible.go  text for a terminal
 package shell

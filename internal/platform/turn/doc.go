@@ -2,8 +2,4 @@
 //
 // Whoever waits for it waits on a channel, as tests with Go's fake clock need it (testing/synctest).
 // Every partition has two, so the channel is made only when somebody has to wait.
-//
-// # File map
-//
-//	turn.go  Turn
 package turn

@@ -17,12 +17,4 @@
 //     capacity ends where they end, so an append to one never writes into its
 //     neighbour. Strings are copies.
 //  5. Append functions only append; given capacity they do not allocate.
-//
-// File map:
-//
-//	reader.go   Reader: numbers, spans, errors
-//	lengths.go  Reader: counts, strings, byte arrays, tagged fields
-//	budget.go   Reader: the memory budget
-//	append.go   the writers
-//	crc.go      CRC32C
 package bin

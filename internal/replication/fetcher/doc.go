@@ -35,16 +35,5 @@
 //
 // Fetcher.mu, then leader.mu, then the partitions' own. None is held across a wait.
 //
-// # File map
-//
-//	fetcher.go   Fetcher: who follows whom
-//	lane.go      what a lane is, and who drives it
-//	leader.go    one leader: its followers and where each of them is
-//	session.go   the fetch that is always at work
-//	aside.go     fetches beside it
-//	apply.go     answers into partitions
-//	copy.go      a piece of a partition, from any replica
-//	progress.go  what is durable here, told to the leader
-//	buffer.go    where answers are read into
-//	run.go       the driver with goroutines
+// session.go has the fetch that is always at work, and aside.go those beside it. copy.go gets a piece of a partition from any replica.
 package fetcher

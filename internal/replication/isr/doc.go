@@ -83,15 +83,6 @@
 //   - A follower does not cut below its own high watermark. It goes offline
 //     instead.
 //
-// # File map
-//
-//	leader.go    the leader's state, beginning of a term, what may be asked
-//	events.go    what happens to a leader: progress, time, metadata, answers
-//	propose.go   who is in sync, who joins, who leaves
-//	demotion.go when a slow replica is left out
-//	trim.go      when a deletion of the oldest records may be acknowledged
-//	rest.go      when a leader needs no ticks, and no fetches of idle followers
-//	follower.go  what a follower cuts, accepts and reports
-//	blind.go     what a replica cannot prove to have
-//	mutants.go   wrong rules that tests must refute
+// rest.go says when a leader needs no ticks and no fetches of idle followers; trim.go, when a deletion of the oldest records may be
+// acknowledged; blind.go, what a replica cannot prove to have.
 package isr

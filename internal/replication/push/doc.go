@@ -18,11 +18,4 @@
 // # Lock order
 //
 // The partition's, then that of a Sender or a Receiver, which is a leaf.
-//
-// # File map
-//
-//	frame.go     the bytes of a stream
-//	sender.go    the leader's end
-//	receiver.go  the follower's end
-//	run.go       Streams: connections and goroutines
 package push

@@ -12,10 +12,4 @@
 //     character that a terminal obeys.
 //  4. Equal refusals are one line at once, and one line with a count for each window. No
 //     client makes more lines in a window than are allowed for one address.
-//
-// # File map
-//
-//	audit.go   the events, and who hears of them
-//	digest.go  which of them become lines
-//	line.go    a line
 package audit

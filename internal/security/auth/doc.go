@@ -28,14 +28,4 @@
 //     start on and without a gap.
 //  6. An operator's proof is good for one connection within one machine, and never
 //     makes anybody a broker.
-//
-// File map
-//
-//	handshake.go  the two machines
-//	founding.go   brokers of before the cluster was founded anew
-//	proof.go      what is signed
-//	operator.go   an operator's login with the same secret
-//	channel.go    keys, and chunks that are sealed and opened
-//	secret.go     the secret and its text form
-//	key.go        keys made of it for other purposes
 package auth

@@ -19,12 +19,7 @@
 //  3. What a client names is on the list.
 //  4. In a new session everything is.
 //
-// # File map
-//
-//	session.go  what the client asks for, and knows
-//	due.go      the list, and the mailbox through which others add to it
-//	sample.go   the others, looked at slowly
-//	wait.go     how long a fetch is kept
+// due.go lists the partitions that may have news; sample.go looks at the others, slowly.
 package session
 
 import (

@@ -10,9 +10,5 @@
 //  1. Allows errs on one side only: it may allow a record to be gone that a broker keeps.
 //  2. The same random source draws the same settings.
 //
-// # File map
-//
-//	draw.go      valid settings, from the tables
-//	settings.go  what is set at each level, and what that allows to be deleted
-//	book.go      the records of a partition, and which of them may be gone
+// book.go has the records of a partition, and which of them may be gone.
 package operator

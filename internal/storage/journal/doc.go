@@ -29,14 +29,5 @@
 //
 // The bytes are drawn in docs/internals/format/journal.md.
 //
-// File map
-//
-//	entry.go    what a round holds; its encoding
-//	round.go    building a round in an aligned buffer
-//	journal.go  the ring: commit, release
-//	grow.go     making it larger
-//	erase.go    zeroes over released rounds
-//	super.go    the superblock: version, tail, size
-//	open.go     creating, opening, finding the live rounds
-//	aside.go    a file for entries that nobody can take over now
+// erase.go writes zeroes over released rounds. aside.go keeps entries that nobody can take over now in a file of their own.
 package journal

@@ -16,11 +16,4 @@
 // # Lock order
 //
 // The mutex of a Scope is a leaf, and never held across the disk.
-//
-// # File map
-//
-//	permit.go     Permit, its causes, and what it does to files
-//	scope.go      Scope: the files of one open log or directory, until it ends
-//	offsets.go    committed offsets of groups
-//	confirmed.go  a time at which the settings in effect were the newest
 package permit

@@ -8,10 +8,4 @@
 //
 //  1. Only the goroutine that writes the file waits for the disk. A Reading comes from memory.
 //  2. A probe that fails stops nothing: the Reading says so, and goes by the flush rounds.
-//
-// # File map
-//
-//	probe.go  Probe: samples to a Reading
-//	file.go   the file and its write
-//	run.go    the goroutines
 package probe

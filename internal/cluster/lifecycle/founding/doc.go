@@ -23,10 +23,4 @@
 //  4. A proposal names directories, not only brokers. Where one of them is gone,
 //     nobody can tell whether it had founded, and nobody goes on.
 //  5. Whoever hears of a founded cluster joins it and founds nothing.
-//
-// # File map
-//
-//	founding.go  State, Answer, Decide
-//	proposal.go  Proposal and its text
-//	voters.go    who votes on metadata, then and later
 package founding

@@ -9,9 +9,4 @@
 //     given up for nothing.
 //  2. A broker whose disk moves many bytes is busy. Demoted, it would write the same, and never catch up.
 //  3. A new controller has no evidence, for a demotion or for its end.
-//
-// # File map
-//
-//	grade.go  how one broker was in one second
-//	judge.go  Judge: reports to commands
 package slow

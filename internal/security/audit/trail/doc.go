@@ -12,10 +12,5 @@
 //     with a whole line.
 //  4. Refused access and failed logins, which anybody can cause, push no change out of the log.
 //
-// # File map
-//
-//	trail.go  events on their way to the file
-//	run.go    the goroutine that writes
-//	file.go   the file and its older parts
-//	oldest.go what is kept longer than the rest
+// oldest.go says what is kept longer than the rest.
 package trail

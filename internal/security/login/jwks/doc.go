@@ -11,10 +11,4 @@
 //  2. A source that fails is left alone for a while, longer each time, and the last good keys
 //     go on to count.
 //  3. Tokens with unknown keys cause one look in unknownPause, however many come.
-//
-// # File map
-//
-//	keys.go   the keys in force, and who waits for others
-//	source.go reading a file or a URL
-//	run.go    the loop that reads
 package jwks
