@@ -79,6 +79,9 @@ type Record interface {
 // that does not know a level refuses to go on.
 type FeatureLevel uint16
 
+// FeatureName is what clients call the feature that has these levels.
+const FeatureName = "holdfast.version"
+
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1

@@ -29,7 +29,7 @@ import (
 const metadataVersion = 25
 
 // ownFeature is the level of the records in our metadata log.
-const ownFeature = "holdfast.version"
+const ownFeature = meta.FeatureName
 
 // feature is one finalised feature: min to max is what this program can do.
 type feature struct {
