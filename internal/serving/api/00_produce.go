@@ -42,6 +42,7 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/serving/complaints"
 	"holdfast/internal/storage/producer"
 )
 
@@ -330,7 +331,7 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 
 // complain says in the log why a batch was refused. why is empty unless its partition gave a reason.
 func (p *producing) complain(t *wire.ProduceRequestTopic, transactional bool, code kafka.ErrorCode, why string) {
-	if !isClientsFault(code) {
+	if !complaints.IsClientsFault(code) {
 		return
 	}
 	switch {
@@ -407,7 +408,7 @@ func (p *producing) Finish(expired bool) (*Reply, bool) {
 	if p.request.Header.Version >= 10 {
 		p.hint()
 	}
-	p.a.stats.Acks.stop(p.request.Received, p.a.o.Clock)
+	p.a.stats.Acks.Stop(p.request.Received, p.a.o.Clock)
 	return respond(&p.request, &p.response), true
 }
 

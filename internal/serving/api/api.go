@@ -24,6 +24,8 @@ import (
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/quota"
 	"holdfast/internal/security/quota/usage"
+	"holdfast/internal/serving/complaints"
+	"holdfast/internal/serving/stopwatch"
 )
 
 // Conn is what a request knows about its connection.
@@ -266,7 +268,7 @@ type API struct {
 	stats    Stats
 	weak     weakClients
 	// complaints are what clients were refused for.
-	complaints complaints
+	complaints complaints.Book
 	watch      watch // of what access rules would refuse
 	producers  producerIDs
 	logins     *logins
@@ -292,7 +294,7 @@ type Stats struct {
 	// there is a fault in the broker.
 	Unheard atomic.Int64
 	// Acks is how long produce requests have waited for their answers.
-	Acks Stopwatch
+	Acks stopwatch.Stopwatch
 }
 
 const apiKeys = 128

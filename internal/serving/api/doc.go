@@ -47,7 +47,6 @@
 //	clearance.go      what a connection was allowed before
 //	audited.go        what the audit log hears of changes
 //	guest.go          users of the console: their passwords and connections
-//	stopwatch.go      how long acknowledgements take, while somebody looks
 //	visit.go          who may read what the admin listener shows
 //	patience.go       writes that wait until their partition takes them
 //	throttle.go       clients that use more than their quotas

@@ -1,4 +1,4 @@
-package api
+package complaints
 
 import (
 	"fmt"
@@ -11,30 +11,30 @@ import (
 // TestComplaints: one line a minute for each client and reason, and no more clients than
 // are worth remembering.
 func TestComplaints(t *testing.T) {
-	var c complaints
+	var c Book
 	now := time.Unix(1000, 0)
-	x := complaint{"10.0.0.1", 0, kafka.ErrCorruptMessage}
-	if !c.isNew(x, now) || c.isNew(x, now.Add(59*time.Second)) || !c.isNew(x, now.Add(time.Minute)) {
+	x := Complaint{"10.0.0.1", 0, kafka.ErrCorruptMessage}
+	if !c.IsNew(x, now) || c.IsNew(x, now.Add(59*time.Second)) || !c.IsNew(x, now.Add(time.Minute)) {
 		t.Error("not once a minute")
 	}
-	if !c.isNew(complaint{"10.0.0.1", 0, kafka.ErrInvalidRecord}, now) || !c.isNew(complaint{"10.0.0.2", 0, kafka.ErrCorruptMessage}, now) {
+	if !c.IsNew(Complaint{"10.0.0.1", 0, kafka.ErrInvalidRecord}, now) || !c.IsNew(Complaint{"10.0.0.2", 0, kafka.ErrCorruptMessage}, now) {
 		t.Error("another reason and another client are not new")
 	}
-	if !c.isNew(complaint{"10.0.0.1", 1, kafka.ErrCorruptMessage}, now) {
+	if !c.IsNew(Complaint{"10.0.0.1", 1, kafka.ErrCorruptMessage}, now) {
 		t.Error("another request is not new")
 	}
 	for i := range 5000 {
-		c.isNew(complaint{fmt.Sprint(i), 0, kafka.ErrCorruptMessage}, now)
+		c.IsNew(Complaint{fmt.Sprint(i), 0, kafka.ErrCorruptMessage}, now)
 	}
-	if len(c.said) > complaintsMax || c.isNew(complaint{"new", 0, kafka.ErrCorruptMessage}, now) {
+	if len(c.said) > complaintsMax || c.IsNew(Complaint{"new", 0, kafka.ErrCorruptMessage}, now) {
 		t.Errorf("%d are remembered", len(c.said))
 	}
-	if !c.isNew(complaint{"new", 0, kafka.ErrCorruptMessage}, now.Add(2*time.Minute)) {
+	if !c.IsNew(Complaint{"new", 0, kafka.ErrCorruptMessage}, now.Add(2*time.Minute)) {
 		t.Error("the old ones are not forgotten")
 	}
 	for code, want := range map[kafka.ErrorCode]bool{kafka.ErrNotLeaderOrFollower: false, kafka.ErrNotEnoughReplicas: false, kafka.ErrKafkaStorageError: false,
 		kafka.ErrUnknownTopicOrPartition: true, kafka.ErrCorruptMessage: true, kafka.ErrMessageTooLarge: true, kafka.ErrInvalidRecord: true} {
-		if isClientsFault(code) != want {
+		if IsClientsFault(code) != want {
 			t.Errorf("%v: want %v", code, want)
 		}
 	}

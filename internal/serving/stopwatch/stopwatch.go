@@ -1,4 +1,5 @@
-package api
+// Package stopwatch times requests while somebody looks.
+package stopwatch
 
 import (
 	"math"
@@ -22,7 +23,8 @@ type Stopwatch struct {
 	buckets [bucketsMax]atomic.Int64
 }
 
-func (s *Stopwatch) stop(began time.Time, now clock.Clock) {
+// Stop counts a request that has ended.
+func (s *Stopwatch) Stop(began time.Time, now clock.Clock) {
 	if began.UnixNano() >= s.until.Load() {
 		return
 	}
