@@ -11,12 +11,12 @@ import (
 	"holdfast/internal/security/certs"
 	"holdfast/internal/security/login"
 	"holdfast/internal/security/login/jwks"
-	"holdfast/internal/serving/api"
+	"holdfast/internal/serving/logins"
 )
 
 // loginOptions are what the logins of clients are made of. The keys of tokens are read until
 // ctx ends.
-func (n *Node) loginOptions(ctx context.Context) (api.LoginOptions, error) {
+func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
 	all := map[string]*jwks.Keys{}
 	for _, l := range n.o.Config.Listeners {
 		t := n.o.Config.Login(l.Name).Tokens
@@ -27,7 +27,7 @@ func (n *Node) loginOptions(ctx context.Context) (api.LoginOptions, error) {
 			Clock: n.o.Env.Clock, Log: n.o.Log, Authorities: providerAuthorities(n.o.Env.FS, t.Authorities),
 			Proxy: http.ProxyFromEnvironment})
 		if err != nil {
-			return api.LoginOptions{}, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
+			return logins.Options{}, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
 		}
 		all[l.Name] = keys
 		n.group.Go(func() { keys.Run(ctx) })
@@ -37,11 +37,11 @@ func (n *Node) loginOptions(ctx context.Context) (api.LoginOptions, error) {
 	for listener, passwords := range n.o.Config.Container.ScramUsers {
 		var err error
 		if written[listener], err = login.NewWritten(key, passwords); err != nil {
-			return api.LoginOptions{}, fmt.Errorf("KAFKA_CLIENT_USERS: %w", err)
+			return logins.Options{}, fmt.Errorf("KAFKA_CLIENT_USERS: %w", err)
 		}
 	}
-	return api.LoginOptions{Rand: n.o.Env.Rand, Key: key, Written: written,
-		TokenKeys: func(listener string) api.TokenKeys { return all[listener] }}, nil
+	return logins.Options{Rand: n.o.Env.Rand, Key: key, Written: written,
+		TokenKeys: func(listener string) logins.TokenKeys { return all[listener] }}, nil
 }
 
 // providerAuthorities reads the truststore of a JAAS line; nil: it names none.

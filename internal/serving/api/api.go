@@ -25,6 +25,7 @@ import (
 	"holdfast/internal/security/quota"
 	"holdfast/internal/security/quota/usage"
 	"holdfast/internal/serving/complaints"
+	"holdfast/internal/serving/logins"
 	"holdfast/internal/serving/stopwatch"
 )
 
@@ -240,7 +241,7 @@ type Options struct {
 	Clock    clock.Clock
 	Log      *slog.Logger
 	// Login is what logins are made of.
-	Login LoginOptions
+	Login logins.Options
 	Self  kafka.BrokerID
 	// BrokerEpoch names this incarnation: what its registration was answered.
 	BrokerEpoch kafka.BrokerEpoch
@@ -271,7 +272,8 @@ type API struct {
 	complaints complaints.Book
 	watch      watch // of what access rules would refuse
 	producers  producerIDs
-	logins     *logins
+	logins     *logins.Logins
+	loggedIn   logins.Roster[*Conn]
 	usage      *usage.Book  // of quotas
 	refusals   atomic.Int64 // batches that clients have to bring again, see inOrder
 	served     []handler
@@ -314,7 +316,8 @@ func New(o Options) *API {
 		o.Audit = audit.Nobody{}
 	}
 	a := &API{o: o, sessions: newSessions(o.Broker.Settings().FetchSessions, sessionRest, o.Clock),
-		replicas: newSessions(replicaSessions, 0, o.Clock), served: served(), logins: newLogins(o.Login), usage: usage.NewBook()}
+		replicas: newSessions(replicaSessions, 0, o.Clock), served: served(),
+		logins: logins.New(o.Login, o.Clock, o.Quorum.Image), usage: usage.NewBook()}
 	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
 	for i := range a.served {
 		a.handlers[a.served[i].key] = &a.served[i]

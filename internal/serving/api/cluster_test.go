@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/serving/api"
+	"holdfast/internal/serving/logins"
 	"holdfast/internal/serving/server"
 	"holdfast/internal/storage/datadir"
 )
@@ -87,7 +88,7 @@ func startCluster(t *testing.T) *cluster {
 		Operator: func(listener string, at auth.Connection) *auth.OperatorServer {
 			return auth.NewOperatorServer(c.secret, c.id, listener, at, auth.Nonce{2})
 		},
-		Login: api.LoginOptions{Rand: c.ground.Rand}})
+		Login: logins.Options{Rand: c.ground.Rand}})
 	c.api = a
 	door := api.NewDoor(api.DoorOptions{Self: func() auth.Identity { return auth.Identity{Broker: 1, Cluster: c.id} },
 		Secret: func() auth.Secret { return c.secret }, Rand: c.ground.Rand, Log: quiet})

@@ -54,7 +54,6 @@
 //	in_order.go       batches of idempotent producers that were refused for now
 //	claims.go         transactional batches, and their verification
 //	verifying.go      produce requests that wait for a verification, and InitProducerId, in their order
-//	logged_in.go   the connections of each user, which end with it
 //	login.go          who has logged in, and what others may ask
 //	older.go          error codes for old versions of requests
 //	group_call.go     requests that package coord answers

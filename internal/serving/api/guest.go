@@ -85,12 +85,12 @@ func (a *API) CheckGuest(ctx context.Context, listener string, v Visitor) (who k
 	if !v.Encrypted && !isLoopback(c.Host()) && !a.settings().AdminPlain {
 		return "", nil, ErrInClear
 	}
-	if !a.logins.plain.enter(ctx.Done()) {
+	if !a.logins.Enter(kafka.Plain, ctx.Done()) {
 		return "", nil, ErrTooManyLogins
 	}
-	plain := login.NewPlain(a.users(c))
+	plain := login.NewPlain(a.logins.Users(a.loginClient(c)))
 	_, _, err = plain.Step([]byte("\x00" + v.User + "\x00" + v.Password))
-	a.logins.plain.leave()
+	a.logins.Leave(kafka.Plain)
 	if err != nil {
 		return "", nil, a.refuseGuest(ctx, c, err)
 	}
@@ -115,7 +115,7 @@ func (a *API) refuseGuest(ctx context.Context, c *Conn, err error) error {
 	a.o.Audit.LoginFailed(failedLogin(c.caller(), kafka.Plain, refused))
 	delay := a.login(c).FailureDelay
 	if refused.Wrong {
-		delay = max(delay, guard{a, c.Host()}.hold(refused.User))
+		delay = max(delay, a.logins.Hold(c.Host(), refused.User))
 	}
 	clock.Wait(ctx, a.o.Clock, delay, nil)
 	if refused.Limited {

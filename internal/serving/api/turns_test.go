@@ -8,9 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/login"
+	"holdfast/internal/serving/logins"
 )
 
 // slowExchange computes for a while, and counts how many do.
@@ -35,7 +39,7 @@ func TestLogins_TakeTurns(t *testing.T) {
 	for _, c := range []struct{ processors, passwords int64 }{{1, 1}, {2, 1}, {8, 2}, {64, 4}} {
 		synctest.Test(t, func(t *testing.T) {
 			defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(int(c.processors)))
-			a := &API{logins: newLogins(LoginOptions{Rand: env.NewSeededRand(1)})}
+			a := &API{logins: logins.New(logins.Options{Rand: env.NewSeededRand(1)}, clock.Real{}, meta.Empty)}
 			tries := int64(0)
 			for _, x := range []struct {
 				mechanism string
@@ -55,8 +59,9 @@ func TestLogins_TakeTurns(t *testing.T) {
 					tries += most.Load()
 				}
 			}
+			guard := a.logins.Users(logins.Client{Host: "10.0.0.1", Settings: func() (none config.Login) { return none }}).Guard
 			for i := range tries {
-				if _, ok := a.logins.tries.Begin("10.0.0.1", "app", time.Now()); !ok {
+				if !guard.Begin("app") {
 					t.Errorf("%d processors: of %d right passwords at once, number %d is refused", c.processors, tries, i+1)
 				}
 			}

@@ -78,11 +78,11 @@ func (a *API) recognise(ctx context.Context, c *Conn, v Visitor) (kafka.ErrorCod
 		return kafka.ErrSaslAuthenticationFailed, "passwords are only accepted over TLS: set admin.listen=https://HOST:PORT " +
 			"on the broker, or accept them with sasl.plain.without.encryption=true"
 	}
-	if !a.logins.plain.enter(ctx.Done()) {
+	if !a.logins.Enter(kafka.Plain, ctx.Done()) {
 		return kafka.ErrRequestTimedOut, "the login took too long"
 	}
-	defer a.logins.plain.leave()
-	plain := login.NewPlain(a.users(c))
+	defer a.logins.Leave(kafka.Plain)
+	plain := login.NewPlain(a.logins.Users(a.loginClient(c)))
 	_, _, err := plain.Step([]byte("\x00" + v.User + "\x00" + v.Password))
 	if err == nil {
 		c.Principal = plain.Who().Principal
