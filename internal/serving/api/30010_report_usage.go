@@ -14,7 +14,7 @@ func (a *API) reportUsage(r *Request, from auth.Identity, q *wire.ReportUsageReq
 	for _, x := range q.Accounts {
 		list = append(list, usage.Report{ID: x.ID, Use: quota.Use{Given: x.Given, Wants: x.Wants}})
 	}
-	a.usage.Hear(from.Broker, list[:min(len(list), usage.ReportMax)], a.o.Clock.Now())
+	a.meter.Book.Hear(from.Broker, list[:min(len(list), usage.ReportMax)], a.o.Clock.Now())
 	out := wire.NewReportUsageResponse()
 	return respond(r, &out)
 }
@@ -22,7 +22,7 @@ func (a *API) reportUsage(r *Request, from auth.Identity, q *wire.ReportUsageReq
 // Usage is what this broker has given clients of their quotas since the last call, for the other
 // brokers. It is nil where nobody has used any. brokers is how many there are, with this one.
 func (a *API) Usage(brokers int) *wire.ReportUsageRequest {
-	list := a.usage.Report(brokers, a.o.Clock.Now())
+	list := a.meter.Book.Report(brokers, a.o.Clock.Now())
 	if len(list) == 0 {
 		return nil
 	}

@@ -22,11 +22,11 @@ import (
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/auth"
-	"holdfast/internal/security/quota"
 	"holdfast/internal/security/quota/usage"
 	"holdfast/internal/serving/complaints"
 	"holdfast/internal/serving/logins"
 	"holdfast/internal/serving/stopwatch"
+	"holdfast/internal/serving/throttle"
 )
 
 // Conn is what a request knows about its connection.
@@ -64,6 +64,8 @@ type Conn struct {
 	Quiet func() bool
 	// Software is what the client said it is (KIP-511), for logs and metrics.
 	Software atomic.Pointer[Software]
+	// Throttle says for how long nothing more is to be read from the client.
+	Throttle throttle.Client
 
 	// impatient has the partitions that a write has waited for in vain, see patience.go.
 	impatient sync.Map
@@ -71,8 +73,6 @@ type Conn struct {
 	vain atomic.Pointer[time.Time]
 
 	unsent atomic.Int64 // what Owes was told, in all
-	muted  atomic.Pointer[mute]
-	spends atomic.Pointer[spending] // the last one: a client id hardly ever changes
 
 	peer       atomic.Pointer[auth.Identity]
 	inOrder    inOrder
@@ -139,9 +139,9 @@ type Request struct {
 	// Waited is how long a change has waited for earlier requests before that. It counts against its time.
 	Waited time.Duration
 	Header wire.RequestHeader
-	body   []byte // valid during Begin only
-	bare   bool   // body is a message of a login, and there is no header
-	work   *work  // nil: the client has no quotas
+	body   []byte         // valid during Begin only
+	bare   bool           // body is a message of a login, and there is no header
+	work   *throttle.Work // nil: the client has no quotas
 }
 
 // Parse reads the request header of a frame. The body stays in the frame.
@@ -274,8 +274,8 @@ type API struct {
 	producers  producerIDs
 	logins     *logins.Logins
 	loggedIn   logins.Roster[*Conn]
-	usage      *usage.Book  // of quotas
-	refusals   atomic.Int64 // batches that clients have to bring again, see inOrder
+	meter      throttle.Meter // of quotas
+	refusals   atomic.Int64   // batches that clients have to bring again, see inOrder
 	served     []handler
 	handlers   map[kafka.APIKey]*handler
 	clearances atomic.Int64 // rights that connections remember
@@ -289,7 +289,7 @@ type Stats struct {
 	WeakOne  atomic.Int64 // produce requests with acks=1
 	WeakZero atomic.Int64 // produce requests with acks=0
 	// Waits is for how long clients were told to wait, by the quota.
-	Waits [quota.KindsMax]atomic.Int64
+	Waits throttle.Waits
 	// Logins succeeded, failed, and ended before their connection was closed by the client.
 	Logins, LoginsFailed, LoginsExpired atomic.Int64
 	// Unheard counts changes of partitions that a fetch session found out by itself: none, unless
@@ -317,7 +317,8 @@ func New(o Options) *API {
 	}
 	a := &API{o: o, sessions: newSessions(o.Broker.Settings().FetchSessions, sessionRest, o.Clock),
 		replicas: newSessions(replicaSessions, 0, o.Clock), served: served(),
-		logins: logins.New(o.Login, o.Clock, o.Quorum.Image), usage: usage.NewBook()}
+		logins: logins.New(o.Login, o.Clock, o.Quorum.Image)}
+	a.meter = throttle.Meter{Book: usage.NewBook(), Clock: o.Clock, Waits: &a.stats.Waits}
 	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
 	for i := range a.served {
 		a.handlers[a.served[i].key] = &a.served[i]

@@ -49,7 +49,7 @@
 //	guest.go          users of the console: their passwords and connections
 //	visit.go          who may read what the admin listener shows
 //	patience.go       writes that wait until their partition takes them
-//	throttle.go       clients that use more than their quotas
+//	throttle.go       what requests cost of their clients' quotas
 //	complaints.go     what clients were refused for, in the log
 //	in_order.go       batches of idempotent producers that were refused for now
 //	claims.go         transactional batches, and their verification

@@ -66,7 +66,7 @@ func leadsToReport(h *wire.RequestHeader) bool {
 // Admits reports whether an address may make another connection, by its quota, and counts it.
 func (d *Door) Admits(ip string) bool {
 	a := d.api.Load()
-	return a == nil || a.admits(ip)
+	return a == nil || a.meter.Admits(a.o.Quorum.Image().Quotas(), ip)
 }
 
 // Limits implements server.Handler. Until a connection is a broker's, the frames

@@ -51,8 +51,8 @@ func (f *fetching) limit() int {
 		most = min(most, int(f.q.MaxBytes))
 	}
 	if w := f.request.work; w != nil {
-		if x, limited := w.of.of[quota.ConsumedBytes]; limited { // many short waits are better than a long one
-			most = min(most, max(1, int(x.account.Share(x.rate, f.a.o.Clock.Now()))))
+		if share, limited := w.Share(quota.ConsumedBytes); limited { // many short waits are better than a long one
+			most = min(most, max(1, int(share)))
 		}
 	}
 	return most
@@ -409,7 +409,7 @@ func (b *building) compaction(t compaction.Told) {
 
 func (b *building) seal(f *fetching) *Reply {
 	if w := f.request.work; w != nil {
-		f.a.spend(&f.request, w.of, quota.ConsumedBytes, float64(b.found.Bytes))
+		w.Spend(quota.ConsumedBytes, float64(b.found.Bytes))
 	}
 	binary.BigEndian.PutUint32(b.reply.buf[b.body.throttle:], uint32(f.request.throttle()))
 	b.leaveTopic()

@@ -7,7 +7,7 @@ import "net"
 // replies that are owed leave. A client that has gone is noticed, unless it has sent more.
 func (c *conn) sitOut() error {
 	for {
-		left := c.api.Muted()
+		left := c.api.Throttle.Muted()
 		if left == 0 || c.stop.Load() || c.isBroker() {
 			return nil
 		}
