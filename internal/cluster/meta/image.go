@@ -26,6 +26,7 @@ type Image struct {
 	factors    []int                                       // topics by replication factor, see TopicsBelow
 	shares     map[kafka.BrokerID]Share                    // see ShareOf
 	dotted     ordered.Map[string, string]                 // names with a dot, by their Folded form
+	tight      ordered.Map[string, struct{}]               // see WithoutSpareCopy
 	brokers    ordered.Map[kafka.BrokerID, *Broker]
 	configs    map[string]map[string]string           // of brokers, by resource name; "" is the cluster
 	groups     ordered.Map[string, map[string]string] // their settings, by name
@@ -84,6 +85,7 @@ func Empty() *Image {
 		producers:  ProducerIDs{Broker: kafka.NoBroker, Epoch: EpochOfEntry},
 		rules:      access.None(),
 		unsettled:  ordered.New[kafka.TopicPartition, struct{}](compareNames),
+		tight:      ordered.New[string, struct{}](cmp.Compare[string]),
 		dotted:     ordered.New[string, string](cmp.Compare[string]),
 		groups:     ordered.New[string, map[string]string](cmp.Compare[string]),
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/config"
 	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 )
@@ -42,6 +43,18 @@ func (i *Image) TopicsBelow(factor int) (n int) {
 		n += topics
 	}
 	return n
+}
+
+// WithoutSpareCopy goes over the served topics whose first partition needs every one of its replicas for a write, in the
+// order of their names. It costs nothing for the others.
+func (i *Image) WithoutSpareCopy() iter.Seq[*Topic] {
+	return func(yield func(*Topic) bool) {
+		for name := range i.tight.All() {
+			if !yield(i.TopicByName(name)) {
+				return
+			}
+		}
+	}
 }
 
 // Share is what is assigned to a broker.
@@ -121,6 +134,7 @@ func (a *applier) index() {
 		a.count(t, 1)
 	}
 	a.indexNames()
+	a.indexTight()
 	a.indexFates()
 }
 
@@ -156,6 +170,18 @@ func (a *applier) indexNames() {
 		changes = append(changes, ordered.Change[string, string]{Key: folded, Value: name, Gone: name == ""})
 	}
 	a.next.dotted = a.next.dotted.With(changes)
+}
+
+// indexTight is for WithoutSpareCopy.
+func (a *applier) indexTight() {
+	var changes []ordered.Change[string, struct{}]
+	for name, t := range a.names {
+		is := t != nil && t.Deleted == nil && config.NeedsEveryCopy(t.Partitions[0].MinISR, t.Partitions[0].TargetReplicas)
+		if _, was := a.old.tight.Get(name); is != was {
+			changes = append(changes, ordered.Change[string, struct{}]{Key: name, Gone: was})
+		}
+	}
+	a.next.tight = a.next.tight.With(changes)
 }
 
 // count counts a topic, or counts it no more.

@@ -8,13 +8,14 @@ import (
 	"pgregory.net/rapid"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
 // TestIndex_SaysWhatAWalkSays: after every entry of a random history, what the image keeps ready
 // is what a look at everything finds.
 func TestIndex_SaysWhatAWalkSays(t *testing.T) {
-	unsettled, below := 0, 0
+	unsettled, below, tight := 0, 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		h := &history{t: t, image: meta.Empty()}
 		for n := range rapid.IntRange(1, 40).Draw(t, "entries") {
@@ -52,6 +53,7 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 				}
 			}
 			checkFates(t, h.image)
+			tight += checkSpareCopies(t, h.image)
 			unsettled += len(want)
 			for factor, sum := -1, 0; factor < 6; factor++ {
 				if got := h.image.TopicsBelow(factor); got != sum {
@@ -62,9 +64,20 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 			}
 		}
 	})
-	if unsettled == 0 || below == 0 {
-		t.Errorf("%d partitions were not settled, %d topics had a low factor", unsettled, below)
+	if unsettled == 0 || below == 0 || tight == 0 {
+		t.Errorf("%d partitions were not settled, %d topics had a low factor, %d no spare copy", unsettled, below, tight)
 	}
+}
+
+// checkSpareCopies returns how many topics have no spare copy.
+func checkSpareCopies(t *rapid.T, image *meta.Image) int {
+	want := slices.DeleteFunc(slices.Collect(image.EachTopic()), func(topic *meta.Topic) bool {
+		return topic.Deleted != nil || !config.NeedsEveryCopy(topic.Partitions[0].MinISR, topic.Partitions[0].TargetReplicas)
+	})
+	if got := slices.Collect(image.WithoutSpareCopy()); !slices.Equal(got, want) {
+		t.Fatalf("without a spare copy are %v, the image says %v", want, got)
+	}
+	return len(want)
 }
 
 func TestIndex_FindsLikeNames(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -14,13 +13,9 @@ func SpareCopies(image *meta.Image) Check {
 	c := Check{Name: "spare copies", OK: true}
 	var names []string
 	what, enough := "writes", 0
-	for t := range image.EachTopic() {
-		p := t.Partitions[0]
-		if t.Deleted != nil || !config.NeedsEveryCopy(p.MinISR, p.TargetReplicas) {
-			continue
-		}
+	for t := range image.WithoutSpareCopy() {
 		if names = append(names, t.Name); len(names) == 1 {
-			enough = p.MinISR + 1
+			enough = t.Partitions[0].MinISR + 1
 		}
 		switch t.Name {
 		case kafka.OffsetsTopic:
