@@ -37,7 +37,7 @@ func (h consoleHost) Entry() admin.Entry {
 		}
 		return admin.Entry{Starting: "the broker is starting or stopping"}
 	}
-	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(), Hangs: hang{n}.turnedAway(),
+	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(), Hangs: n.turnedAway(),
 		Enforced: n.broker.Settings().Access.Mode == config.SecurityEnforce, Passwords: passwordListener(c) != "",
 		Cluster: n.identity().Cluster.String(),
 		Open:    slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return !l.Proves() })}
@@ -98,7 +98,7 @@ func (h consoleHost) LogIn(ctx context.Context, v admin.Visitor) (kafka.Principa
 	if listener == "" || !h.n.built.Load() {
 		return "", nil, errors.New("no listener of this broker takes passwords")
 	}
-	return api.CheckGuest(ctx, h.n.api, listener, api.Visitor{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password})
+	return h.n.api.CheckGuest(ctx, listener, api.Visitor{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password})
 }
 
 // Certified implements admin.Host. A certificate that only the admin listener trusts is for metrics, and no login.

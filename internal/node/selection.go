@@ -5,48 +5,44 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// selector shows parts of the broker, and looks at nothing else.
-type selector struct{ n *Node }
+// These views show parts of the broker, and look at nothing else.
 
 // reportOptions are what the routes below /v1 read.
-func reportOptions(n *Node) admin.Options {
-	x, guard := selector{n}, hang{n}.guard
-	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return x.view(s) })() }
-	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: x.brief, Transactions: guard(x.transactions),
-		Traffic: consoleHost{n}.traffic, Planned: moves{n}.planned}
+func (n *Node) reportOptions() admin.Options {
+	guard := n.guardLook
+	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return n.selectedView(s) })() }
+	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: n.briefView,
+		Transactions: guard(n.transactionsView), Traffic: consoleHost{n}.traffic, Planned: n.planned}
 }
 
-// brief has who this broker is, the members and the loss ledger.
-func (x selector) brief() admin.View {
-	n := x.n
+// briefView has who this broker is, the members and the loss ledger.
+func (n *Node) briefView() admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
 	}
 	image, id := n.quorum.Image(), n.dir.Identity()
-	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: membersOf(n, image),
+	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: n.members(image),
 		Losses: func() admin.LossLedger { return lossLedger(image) }}
 }
 
-// transactions has all that the broker knows of them.
-func (x selector) transactions() admin.View {
-	n := x.n
+// transactionsView has all that the broker knows of them.
+func (n *Node) transactionsView() admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
 	}
 	v := admin.View{Broker: n.dir.Identity().NodeID}
-	fillTransactions(n, n.quorum.Image(), &v)
+	n.fillTransactions(n.quorum.Image(), &v)
 	return v
 }
 
-// view has the selected replicas that are open here, and who writes to their topic with weak acks.
-func (x selector) view(s admin.Selection) admin.View {
-	n := x.n
+// selectedView has the selected replicas that are open here, and who writes to their topic with weak acks.
+func (n *Node) selectedView(s admin.Selection) admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
 	}
 	v := admin.View{Broker: n.dir.Identity().NodeID, Storage: admin.Storage{Full: n.dir.Full()}}
 	if s.Topic == admin.DeletedTopics {
-		v.Partitions = deletedReplicas(n)
+		v.Partitions = n.deletedReplicas()
 		return v
 	}
 	t := n.quorum.Image().Served().TopicByName(s.Topic)

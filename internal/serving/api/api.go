@@ -22,8 +22,11 @@ import (
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/auth"
-	"holdfast/internal/security/quota"
 	"holdfast/internal/security/quota/usage"
+	"holdfast/internal/serving/complaints"
+	"holdfast/internal/serving/logins"
+	"holdfast/internal/serving/stopwatch"
+	"holdfast/internal/serving/throttle"
 )
 
 // Conn is what a request knows about its connection.
@@ -61,6 +64,8 @@ type Conn struct {
 	Quiet func() bool
 	// Software is what the client said it is (KIP-511), for logs and metrics.
 	Software atomic.Pointer[Software]
+	// Throttle says for how long nothing more is to be read from the client.
+	Throttle throttle.Client
 
 	// impatient has the partitions that a write has waited for in vain, see patience.go.
 	impatient sync.Map
@@ -68,8 +73,6 @@ type Conn struct {
 	vain atomic.Pointer[time.Time]
 
 	unsent atomic.Int64 // what Owes was told, in all
-	muted  atomic.Pointer[mute]
-	spends atomic.Pointer[spending] // the last one: a client id hardly ever changes
 
 	peer       atomic.Pointer[auth.Identity]
 	inOrder    inOrder
@@ -136,9 +139,9 @@ type Request struct {
 	// Waited is how long a change has waited for earlier requests before that. It counts against its time.
 	Waited time.Duration
 	Header wire.RequestHeader
-	body   []byte // valid during Begin only
-	bare   bool   // body is a message of a login, and there is no header
-	work   *work  // nil: the client has no quotas
+	body   []byte         // valid during Begin only
+	bare   bool           // body is a message of a login, and there is no header
+	work   *throttle.Work // nil: the client has no quotas
 }
 
 // Parse reads the request header of a frame. The body stays in the frame.
@@ -238,7 +241,7 @@ type Options struct {
 	Clock    clock.Clock
 	Log      *slog.Logger
 	// Login is what logins are made of.
-	Login LoginOptions
+	Login logins.Options
 	Self  kafka.BrokerID
 	// BrokerEpoch names this incarnation: what its registration was answered.
 	BrokerEpoch kafka.BrokerEpoch
@@ -266,12 +269,13 @@ type API struct {
 	stats    Stats
 	weak     weakClients
 	// complaints are what clients were refused for.
-	complaints complaints
+	complaints complaints.Book
 	watch      watch // of what access rules would refuse
 	producers  producerIDs
-	logins     *logins
-	usage      *usage.Book  // of quotas
-	refusals   atomic.Int64 // batches that clients have to bring again, see inOrder
+	logins     *logins.Logins
+	loggedIn   logins.Roster[*Conn]
+	meter      throttle.Meter // of quotas
+	refusals   atomic.Int64   // batches that clients have to bring again, see inOrder
 	served     []handler
 	handlers   map[kafka.APIKey]*handler
 	clearances atomic.Int64 // rights that connections remember
@@ -285,14 +289,14 @@ type Stats struct {
 	WeakOne  atomic.Int64 // produce requests with acks=1
 	WeakZero atomic.Int64 // produce requests with acks=0
 	// Waits is for how long clients were told to wait, by the quota.
-	Waits [quota.KindsMax]atomic.Int64
+	Waits throttle.Waits
 	// Logins succeeded, failed, and ended before their connection was closed by the client.
 	Logins, LoginsFailed, LoginsExpired atomic.Int64
 	// Unheard counts changes of partitions that a fetch session found out by itself: none, unless
 	// there is a fault in the broker.
 	Unheard atomic.Int64
 	// Acks is how long produce requests have waited for their answers.
-	Acks Stopwatch
+	Acks stopwatch.Stopwatch
 }
 
 const apiKeys = 128
@@ -312,7 +316,9 @@ func New(o Options) *API {
 		o.Audit = audit.Nobody{}
 	}
 	a := &API{o: o, sessions: newSessions(o.Broker.Settings().FetchSessions, sessionRest, o.Clock),
-		replicas: newSessions(replicaSessions, 0, o.Clock), served: served(), logins: newLogins(o.Login), usage: usage.NewBook()}
+		replicas: newSessions(replicaSessions, 0, o.Clock), served: served(),
+		logins: logins.New(o.Login, o.Clock, o.Quorum.Image)}
+	a.meter = throttle.Meter{Book: usage.NewBook(), Clock: o.Clock, Waits: &a.stats.Waits}
 	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
 	for i := range a.served {
 		a.handlers[a.served[i].key] = &a.served[i]

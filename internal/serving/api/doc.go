@@ -47,15 +47,13 @@
 //	clearance.go      what a connection was allowed before
 //	audited.go        what the audit log hears of changes
 //	guest.go          users of the console: their passwords and connections
-//	stopwatch.go      how long acknowledgements take, while somebody looks
 //	visit.go          who may read what the admin listener shows
 //	patience.go       writes that wait until their partition takes them
-//	throttle.go       clients that use more than their quotas
+//	throttle.go       what requests cost of their clients' quotas
 //	complaints.go     what clients were refused for, in the log
 //	in_order.go       batches of idempotent producers that were refused for now
 //	claims.go         transactional batches, and their verification
 //	verifying.go      produce requests that wait for a verification, and InitProducerId, in their order
-//	logged_in.go   the connections of each user, which end with it
 //	login.go          who has logged in, and what others may ask
 //	older.go          error codes for old versions of requests
 //	group_call.go     requests that package coord answers

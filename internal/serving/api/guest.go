@@ -80,19 +80,19 @@ var (
 
 // CheckGuest checks a visitor's password as a listener does, with the same limits, delays and audit log. holds reports
 // from then on whether it is still the user's password.
-func CheckGuest(ctx context.Context, a *API, listener string, v Visitor) (who kafka.Principal, holds func() bool, err error) {
+func (a *API) CheckGuest(ctx context.Context, listener string, v Visitor) (who kafka.Principal, holds func() bool, err error) {
 	c := &Conn{Listener: listener, Console: true, Principal: kafka.Anonymous, Client: v.From}
 	if !v.Encrypted && !isLoopback(c.Host()) && !a.settings().AdminPlain {
 		return "", nil, ErrInClear
 	}
-	if !a.logins.plain.enter(ctx.Done()) {
+	if !a.logins.Enter(kafka.Plain, ctx.Done()) {
 		return "", nil, ErrTooManyLogins
 	}
-	plain := login.NewPlain(a.users(c))
+	plain := login.NewPlain(a.logins.Users(a.loginClient(c)))
 	_, _, err = plain.Step([]byte("\x00" + v.User + "\x00" + v.Password))
-	a.logins.plain.leave()
+	a.logins.Leave(kafka.Plain)
 	if err != nil {
-		return "", nil, refuseGuest(ctx, a, c, err)
+		return "", nil, a.refuseGuest(ctx, c, err)
 	}
 	a.stats.Logins.Add(1)
 	proved := (*meta.Credential)(plain.Who().Credential)
@@ -106,7 +106,7 @@ func CheckGuest(ctx context.Context, a *API, listener string, v Visitor) (who ka
 }
 
 // refuseGuest notes a failed login, and holds the answer back.
-func refuseGuest(ctx context.Context, a *API, c *Conn, err error) error {
+func (a *API) refuseGuest(ctx context.Context, c *Conn, err error) error {
 	a.stats.LoginsFailed.Add(1)
 	refused, ok := errors.AsType[*login.RefusedError](err)
 	if !ok {
@@ -115,7 +115,7 @@ func refuseGuest(ctx context.Context, a *API, c *Conn, err error) error {
 	a.o.Audit.LoginFailed(failedLogin(c.caller(), kafka.Plain, refused))
 	delay := a.login(c).FailureDelay
 	if refused.Wrong {
-		delay = max(delay, guard{a, c.Host()}.hold(refused.User))
+		delay = max(delay, a.logins.Hold(c.Host(), refused.User))
 	}
 	clock.Wait(ctx, a.o.Clock, delay, nil)
 	if refused.Limited {
