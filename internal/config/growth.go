@@ -19,6 +19,7 @@ type Growth struct {
 	MoveFill       int           // percent
 	DeletedKeptFor time.Duration // 0: a deletion is final
 	PurgeFill      int           // percent
+	GroupsFill     int           // percent, from which topics that wait for a group refuse producers
 }
 
 var growthTable = []Key{
@@ -36,11 +37,14 @@ var growthTable = []Key{
 			"upgrade of an older cluster sets it to 0. The value on the controller applies."},
 	{Name: PurgeFillKey, Type: Int, Default: "85", Rule: between(10, 98), Importance: Low, Dynamic: true,
 		Doc: "How full a disk gets before the deleted topics on it are purged, the oldest first. The value on the controller applies."},
+	{Name: GroupsFillKey, Type: Int, Default: "90", Rule: between(10, 100), Importance: Low, Dynamic: true,
+		Doc: "How full a disk gets before the partitions on it that keep records only for a group of retention.groups refuse " +
+			"producers. They accept them again 2 % lower."},
 }
 
 func growthOf(v map[string]Value) Growth {
 	g := Growth{ReplaceAfter: -1, MoveRate: v[MoveRateKey].Int, MoveFill: int(v[MoveFillKey].Int),
-		DeletedKeptFor: millis(v[DeletedKeptForKey].Int), PurgeFill: int(v[PurgeFillKey].Int)}
+		DeletedKeptFor: millis(v[DeletedKeptForKey].Int), PurgeFill: int(v[PurgeFillKey].Int), GroupsFill: int(v[GroupsFillKey].Int)}
 	if after := v[ReplaceAfterKey].Int; after >= 0 {
 		g.ReplaceAfter = millis(after)
 	}

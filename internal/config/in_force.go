@@ -118,7 +118,7 @@ func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []Doubt) {
 
 // hold lifts every limit. cleanup.policy stays, because it also says which records are accepted.
 func (t *Topic) hold() {
-	t.RetentionMs, t.RetentionBytes = -1, -1
+	t.RetentionMs, t.RetentionBytes, t.GroupsMaxMs = -1, -1, -1
 	t.MinCompactionLagMs, t.MaxCompactionLagMs, t.DeleteRetentionMs = math.MaxInt64, math.MaxInt64, math.MaxInt64
 }
 
@@ -143,6 +143,7 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Dou
 		doubts = append(doubts, Doubt{Err: unknown})
 	}
 	t = typedTopic(values)
+	t.Groups = ParseGroups(overrides[GroupsKey]) // also where it is in doubt: a trim must not pass these groups
 	_, own := overrides["min.insync.replicas"]
 	t.MinISRBounded = t.MinISR > 0 && !own
 	if t.MinCompactionLagMs > t.MaxCompactionLagMs {

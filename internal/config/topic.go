@@ -85,6 +85,9 @@ type Topic struct {
 	RetentionBytes  int64 // -1 is without limit
 	FileDeleteDelay time.Duration
 
+	Groups      GroupList // that retention waits for
+	GroupsMaxMs int64     // the age at which it stops waiting; -1 is never
+
 	IndexIntervalBytes int
 	SegmentIndexBytes  int
 
@@ -133,6 +136,9 @@ func replicaList(v Value) ReplicaList {
 	}
 	return ReplicaList(strings.Join(items, ","))
 }
+
+// IsOnlyCompacted reports whether the oldest records may be the newest of their keys, so that the log start never moves.
+func (t Topic) IsOnlyCompacted() bool { return t.Compact && !t.Delete }
 
 // EffectiveMinISR is the number of in-sync replicas that a write needs in a
 // topic of that replication factor. What was set on the topic is taken literally; a
@@ -205,6 +211,7 @@ func typedTopic(v map[string]Value) Topic {
 		Preallocate:        v["preallocate"].Bool,
 		RetentionMs:        v["retention.ms"].Int,
 		RetentionBytes:     v["retention.bytes"].Int,
+		GroupsMaxMs:        v[GroupsMaxKey].Int,
 		FileDeleteDelay:    millis(v["file.delete.delay.ms"].Int),
 		IndexIntervalBytes: int(v["index.interval.bytes"].Int),
 		SegmentIndexBytes:  int(v["segment.index.bytes"].Int),

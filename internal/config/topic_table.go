@@ -87,6 +87,11 @@ var topicTable = []Key{
 		Doc: "Keep older segments in remote storage."},
 	{Name: "retention.bytes", Type: Long, Default: "-1", Rule: atLeast(-1), Importance: Medium, Broker: one("log.retention.bytes"),
 		Doc: "The size of a partition above which its oldest segments are deleted; -1 means no limit."},
+	{Name: GroupsKey, Type: List, Rule: groupNames(), Importance: Medium,
+		Doc: "Consumer groups for which records are kept: neither retention, a trim nor the expiry of tombstones takes what one of " +
+			"them has not committed. Their offsets do not expire, and without one they begin at the start of the log."},
+	{Name: GroupsMaxKey, Type: Long, Default: "-1", Rule: atLeast(-1), Importance: Low,
+		Doc: "The age at which records stop waiting for the groups of retention.groups; -1 means never."},
 	{Name: "retention.ms", Type: Long, Default: "604800000", Rule: atLeast(-1), Importance: Medium,
 		Broker: []Synonym{{"log.retention.ms", 1}, {"log.retention.minutes", 60_000}, {"log.retention.hours", 3_600_000}},
 		Doc:    "The age at which segments are deleted; -1 means no limit."},

@@ -15,6 +15,7 @@
 //	hang.go  what still works while the disk hangs
 //	demotion.go  what is shown of a slow broker; starting and stopping beside one
 //	insync.go       readiness waits for the replicas here
+//	unread.go     what health says of topics that wait for groups
 //	usage.go        tells other brokers what clients get of their quotas
 //	trim.go         gives memory back when many partitions rest
 //	logins.go       what the logins of clients are made of

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
@@ -86,6 +87,7 @@ type Node struct {
 	cleaner    *cleaner.Cleaner
 	time       *walltime.Clock
 	runs       *runNotes
+	readers    *readers.Asker
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
 	mover      *mover.Mover

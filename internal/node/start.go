@@ -18,12 +18,14 @@ import (
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/cleaner"
 	"holdfast/internal/replication/fetcher"
+	"holdfast/internal/replication/unread"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
 	"holdfast/internal/serving/server"
@@ -229,20 +231,23 @@ func (n *Node) build(background context.Context) {
 	n.fetcher = fetcher.New(fetcher.Options{Self: id.NodeID, Epoch: n.brokerEpoch, Clock: n.o.Env.Clock, Log: n.o.Log, Flusher: n.dir,
 		TakesPushes: n.o.Config.ReplicaPush,
 		DiskFull:    n.dir.Full,
+		Fill:        func() unread.Fill { return n.broker.Fills.Own() },
 		Data:        func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, dataPurpose) },
 		Control:     func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
 	n.pushes = newPushes(n)
 	n.cleaner = cleaner.New(cleaner.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
 		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },
 		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})
+	n.readers = &readers.Asker{Self: id.NodeID, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
-		Time: n.time, LastRun: n.runs.last, LastPeers: n.runs.peers,
+		Time: n.time, LastRun: n.runs.last, LastPeers: n.runs.peers, Readers: n.readers,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
 			return n.life.ReplicaLogs(ctx, id)
 		}})
 	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log,
 		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load})
+	n.readers.Groups, n.readers.Partitions = n.coord, n.broker
 	n.transactions = newTransactions(n)
 	n.mover = newMover(n)
 	n.probe = newProbe(n)
@@ -381,7 +386,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	reports := reporter{admin.NewReports(n.reportOptions()), n.peers, n, consoleHost{n}}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
-		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions,
+		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
 		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {

@@ -11,9 +11,11 @@ import (
 
 // newTransactions makes the coordinator of transactions, after the broker and the coordinator of groups.
 func newTransactions(n *Node) *txncoord.Coordinator {
-	send := func(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error {
-		return n.peers.For(to, purpose).Call(ctx, &peer.Call{Key: request.Key(), Request: request, Response: response})
-	}
 	return txncoord.New(txncoord.Options{Self: n.dir.Identity().NodeID, Broker: n.broker, Groups: n.coord, Image: n.quorum.Image,
-		Submit: n.quorum.Submit, Send: send, Flush: n.dir.Flush, Accepted: n.accepted.Load, Clock: n.o.Env.Clock, Log: n.o.Log})
+		Submit: n.quorum.Submit, Send: n.send, Flush: n.dir.Flush, Accepted: n.accepted.Load, Clock: n.o.Env.Clock, Log: n.o.Log})
+}
+
+// send is a request to another broker.
+func (n *Node) send(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error {
+	return n.peers.For(to, purpose).Call(ctx, &peer.Call{Key: request.Key(), Request: request, Response: response})
 }

@@ -71,6 +71,9 @@ func (n *Node) warnings() (list []admin.Check) {
 	say("compaction", n.lateCompaction(), false)
 	say("clock", n.time.Warning(), false)
 	say("last run", n.runs.warning(), false)
+	for _, c := range n.unreadChecks() {
+		take(c)
+	}
 	say("audit log", n.unaudited(), false)
 	take(verdict.SpareCopies(image))
 	take(verdict.BoundedMinISR(n.broker.Settings(), image))

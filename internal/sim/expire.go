@@ -129,7 +129,7 @@ func (r *replica) confirmAndExpire(at kafka.Timestamp, below kafka.Offset) {
 		if err != nil || n.replicas[r.id] != r {
 			return // in the next pass
 		}
-		done, err := r.p.Expire(confirmed, below)
+		done, err := r.p.Expire(confirmed, below, permit.Released{})
 		n.mayNotFail(r, err)
 		n.w.result.Faults["segment expired"] += len(done.Deleted)
 	}

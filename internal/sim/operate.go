@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/sim/operator"
+	"holdfast/internal/storage/permit"
 )
 
 // operating is the kind of "fault" that gives the world an operator, and the brokers retention.
@@ -169,7 +170,7 @@ func (w *World) trim() {
 	w.check.retention.of(id).book.Trim(count)
 	n.after(0, func() {
 		if r := n.replicas[id]; r != nil {
-			if t, code := r.p.Trim(before); code == kafka.ErrNone {
+			if t, code := r.p.Trim(before, permit.Released{}); code == kafka.ErrNone {
 				r.awaitTrim(t, w.now+trimLimit)
 			}
 		}

@@ -79,11 +79,11 @@ func (d *decision) alter(r ResourceChange, groups *groupSettings, replace, twice
 	if len(after) > SettingsMax {
 		return "", refuse(kafka.ErrInvalidConfig, "%d settings, at most %d", len(after), SettingsMax)
 	}
-	if r.Resource.Type == meta.ResourceTopic {
-		return "", d.alterTopic(r.Resource, before, after)
-	}
 	if replace {
 		kept = d.keepUnnamed(r.Resource, before, after)
+	}
+	if r.Resource.Type == meta.ResourceTopic {
+		return kept, d.alterTopic(r.Resource, before, after)
 	}
 	return kept, d.alterBroker(r.Resource, before, after)
 }

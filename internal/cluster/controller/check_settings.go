@@ -26,6 +26,9 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.PurgeFillKey:           meta.LevelUndelete,
 	config.SlowBrokerKey:          meta.LevelDemotion,
 	config.IDExpirationKey:        meta.LevelKeepsKnown,
+	config.GroupsKey:              meta.LevelUnread,
+	config.GroupsMaxKey:           meta.LevelUnread,
+	config.GroupsFillKey:          meta.LevelUnread,
 }
 
 // checkKnown refuses what a release of the level in force rejects.

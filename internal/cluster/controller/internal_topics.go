@@ -95,6 +95,9 @@ func checkInternal(name string, settings config.Topic) *Error {
 		return nil
 	case !settings.Compact || settings.Delete:
 		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its cleanup.policy must be compact", name, contentOf(name))
+	case settings.Groups != "":
+		return refuse(kafka.ErrPolicyViolation, "%s contains %s: it cannot wait for groups, so leave %s out", name, contentOf(name),
+			config.GroupsKey)
 	case settings.Durability == config.DurabilityPageCache:
 		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its durability must be fsync", name, contentOf(name))
 	}

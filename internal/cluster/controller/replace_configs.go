@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/config"
 )
 
-// keepUnnamed puts back what a replacement of a broker's or the cluster's settings would remove in passing,
+// keepUnnamed puts back what a replacement of settings would remove in passing,
 // where that opens the cluster or keeps less. A refusal would break a tool that knows only its own setting
 // for good. It returns a warning that says what was kept.
 func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string) string {
@@ -32,6 +32,8 @@ func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string)
 // protects reports whether something would be less safe without one of a resource's settings.
 func (d *decision) protects(r meta.Resource, settings map[string]string, key string) bool {
 	switch {
+	case r.Type == meta.ResourceTopic: // a tool sets segment.ms, and a month of unread records would go
+		return key == config.GroupsKey || key == config.GroupsMaxKey
 	case key == config.SecurityModeKey, key == config.ReplaceAfterKey, key == config.DeletedKeptForKey:
 		return true
 	case key == config.DeletionPausedKey:

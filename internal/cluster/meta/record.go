@@ -85,7 +85,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelKeepsKnown
+	FeatureLevelMax FeatureLevel = LevelUnread
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -132,6 +132,10 @@ const LevelDemotion FeatureLevel = 13
 
 // LevelKeepsKnown allows what is known after a restore or a recovery to be kept: the loss ledger names tails that were set aside.
 const LevelKeepsKnown FeatureLevel = 14
+
+// LevelUnread allows retention to wait for groups, and coordinators to store what groups have missed. An older leader would delete
+// their records.
+const LevelUnread FeatureLevel = 15
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

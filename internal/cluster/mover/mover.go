@@ -170,7 +170,7 @@ func (m *Mover) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.Br
 	}
 	disks := m.disks(ctx, image, false)
 	for _, d := range disks {
-		if d.IsCrowded(m.settings(image)) {
+		if d.MayPurge(m.settings(image)) {
 			return m.disks(ctx, image, true)
 		}
 	}

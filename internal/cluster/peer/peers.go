@@ -32,9 +32,10 @@ const (
 	Marker       // markers of transactions
 	Verification // whether a partition belongs to a transaction
 	Overdue      // both, once they were answered "not yet"; questions about old transactions
+	Position     // where groups stand; it waits for their commits
 )
 
-var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue"}
+var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue", "position"}
 
 // String is the purpose's name in the log.
 func (p Purpose) String() string { return purposeNames[p] }

@@ -15,6 +15,14 @@ func (d *Disk) IsCrowded(s config.Growth) bool {
 	return d.Full || d.Total > 0 && d.Used() > d.share(s.PurgeFill)
 }
 
+// MayPurge reports whether Crowding needs the sizes of the disk's topics.
+func (d *Disk) MayPurge(s config.Growth) bool { return d.IsCrowded(s) || d.stopsWaiting(s) }
+
+// stopsWaiting reports whether topics that wait for groups may refuse producers.
+func (d *Disk) stopsWaiting(s config.Growth) bool {
+	return d.Total > 0 && d.Used() >= d.share(s.GroupsFill)
+}
+
 // Purge names deleted topics that are to go for good.
 type Purge struct {
 	Topics []*meta.Topic
@@ -58,7 +66,7 @@ func Crowding(in Input, cramped map[kafka.BrokerID]int64, since kafka.Offset) Pu
 // relieving are the deleted topics without which a disk is not crowded, or else takes writes again.
 func relieving(in Input, d *Disk) []*meta.Topic {
 	if !d.IsCrowded(in.Settings) {
-		return nil
+		return reopening(in, d)
 	}
 	forWrites := int64(1)
 	if d.Full {
@@ -68,7 +76,22 @@ func relieving(in Input, d *Disk) []*meta.Topic {
 	if len(list) == 0 && d.Full {
 		return oldestWith(in.Image, d, forWrites)
 	}
+	if len(list) == 0 {
+		return reopening(in, d)
+	}
 	return list
+}
+
+// reopening are the deleted topics without which those on a disk that wait for groups take writes again.
+func reopening(in Input, d *Disk) []*meta.Topic {
+	waits := func(t TopicSizes) bool {
+		topic := in.Image.Served().TopicByID(t.ID)
+		return topic != nil && config.ParseGroups(topic.Configs[config.GroupsKey]) != ""
+	}
+	if !d.stopsWaiting(in.Settings) || !slices.ContainsFunc(d.Topics, waits) {
+		return nil
+	}
+	return oldestWith(in.Image, d, d.Used()-d.share(in.Settings.GroupsFill-config.ReopenPercent)+1)
 }
 
 // Percent is how full the disk is; 0 if that is not known.

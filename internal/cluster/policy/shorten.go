@@ -31,6 +31,12 @@ func DeletesMore(before, after config.Topic) (list []Change) {
 			list = append(list, Change{key, strconv.FormatInt(from, 10), strconv.FormatInt(to, 10)})
 		}
 	}
+	if len(before.Groups.Without(after.Groups)) > 0 {
+		list = append(list, Change{config.GroupsKey, string(before.Groups), string(after.Groups)})
+	}
+	if before.Groups != "" && after.Groups != "" {
+		lower(config.GroupsMaxKey, before.GroupsMaxMs, after.GroupsMaxMs)
+	}
 	if after.Delete {
 		lower("retention.ms", before.RetentionMs, after.RetentionMs)
 		lower("retention.bytes", before.RetentionBytes, after.RetentionBytes)

@@ -26,6 +26,8 @@ const (
 	SlowBeforeUpgrade Cause = "slow-before-upgrade"
 	// DeletionHeld: no broker deletes anything.
 	DeletionHeld Cause = "deletion-held"
+	// UnknownGroup: a topic waits for a group that does not exist. Subject names both.
+	UnknownGroup Cause = "unknown-group"
 	// LongTransaction: the transaction of the producer in Subject holds readers back.
 	LongTransaction Cause = "long-transaction"
 )

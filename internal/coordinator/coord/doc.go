@@ -31,6 +31,7 @@
 //	groups.go   the machine of one partition, as the host sees it
 //	calls.go    the requests
 //	transactions.go  offsets in transactions, and their markers
+//	positions.go  where groups stand, for retention that waits
 //	consumers.go  the requests of the consumer protocol
 //	assign.go   target assignments, computed outside the shard's lock
 //	metadata.go  topics, racks and rights, as assignments and offsets need them

@@ -95,7 +95,11 @@ func (c *Coordinator) catalog() group.Catalog {
 // Topic implements group.Catalog.
 func (c catalog) Topic(id kafka.TopicID) group.Standing {
 	if t := c.image.TopicByID(id); t != nil {
-		return group.Standing{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld()}
+		s := group.Standing{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld()}
+		if named := t.Configs[config.GroupsKey]; named != "" {
+			s.Waits = func(group string) bool { return config.ParseGroups(named).Has(group) }
+		}
+		return s
 	}
 	return group.Standing{}
 }

@@ -112,6 +112,7 @@
 //	offsets.go       OffsetCommit, OffsetDelete, DeleteGroups
 //	txn_commit.go    TxnOffsetCommit, and markers
 //	pending.go       offsets of open transactions
+//	positions.go  how far a group has released partitions
 //	place.go         under which key an offset lies; deleted topics
 //	fetch.go         OffsetFetch
 //	reads.go         DescribeGroups, ListGroups

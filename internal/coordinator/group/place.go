@@ -32,6 +32,8 @@ type Standing struct {
 	Name    string // that it has, or had until it was deleted
 	Deleted bool
 	Held    bool // it is deleted, or has come back a short while ago: its offsets do not expire
+	// Waits reports whether the topic names a group in retention.groups, whose offsets do not expire either. Nil: it names none.
+	Waits func(group string) bool
 }
 
 // catalog is nil where deletions are final, so that a topic has one name for life.

@@ -143,7 +143,7 @@ func (o *operation) sweepGroup(g *group) bool {
 // sweepKept is the regular sweep of an offset whose topic is not known to be gone.
 func (o *operation) sweepKept(g *group, tp kafka.TopicPartition, c committed) {
 	switch s := o.standing(c.topicID); {
-	case !s.Held && o.expired(g, c):
+	case !s.Held && o.expired(g, c) && (s.Waits == nil || !s.Waits(g.name)):
 		o.tombstone(g, tp, Expired)
 	case s.Name != "" && !s.Deleted:
 		o.moveToName(g, tp, s.Name)

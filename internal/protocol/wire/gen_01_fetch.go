@@ -23,6 +23,7 @@ type FetchRequest struct {
 	IsolationLevel  int8  // since version 4
 	TakesPushes     bool  // tag 100
 	DiskFull        bool  // tag 101
+	DiskFill        int8  // tag 102
 }
 
 // NewFetchRequest returns the defaults.
@@ -115,6 +116,9 @@ func (v *FetchRequest) decode(r *bin.Reader, version int16, flex bool) {
 		case 101:
 			v.DiskFull = r.Bool()
 			r.CloseTag(rest)
+		case 102:
+			v.DiskFill = r.Int8()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -172,6 +176,10 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 	if hasDiskFull {
 		n++
 	}
+	hasDiskFill := v.DiskFill != 0
+	if hasDiskFill {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasClusterID {
 		dst = append(dst, 0)
@@ -195,6 +203,12 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 		dst = append(dst, 101)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.DiskFull)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasDiskFill {
+		dst = append(dst, 102)
+		mark := len(dst)
+		dst = bin.AppendInt8(dst, v.DiskFill)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

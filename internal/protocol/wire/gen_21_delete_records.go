@@ -11,6 +11,7 @@ import (
 type DeleteRecordsRequest struct {
 	Topics        []DeleteRecordsRequestTopic
 	TimeoutMillis int32
+	Force         bool // tag 100
 }
 
 // NewDeleteRecordsRequest returns the defaults.
@@ -55,8 +56,20 @@ func (v *DeleteRecordsRequest) decode(r *bin.Reader, version int16, flex bool) {
 		}
 	}
 	v.TimeoutMillis = r.Int32()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Force = r.Bool()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -66,8 +79,20 @@ func (v *DeleteRecordsRequest) append(dst []byte, version int16, flex bool) []by
 		dst = v.Topics[i].append(dst, version, flex)
 	}
 	dst = bin.AppendInt32(dst, v.TimeoutMillis)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasForce := v.Force
+	if hasForce {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasForce {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.Force)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

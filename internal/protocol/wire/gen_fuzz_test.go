@@ -230,3 +230,7 @@ func FuzzFindTransactionsRequest(f *testing.F)    { fuzzMessage(f, NewRequest(Ke
 func FuzzFindTransactionsResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeyFindTransactions)) }
 func FuzzBeginPushesRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyBeginPushes)) }
 func FuzzBeginPushesResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyBeginPushes)) }
+func FuzzFindPositionsRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyFindPositions)) }
+func FuzzFindPositionsResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyFindPositions)) }
+func FuzzFindStartsRequest(f *testing.F)          { fuzzMessage(f, NewRequest(KeyFindStarts)) }
+func FuzzFindStartsResponse(f *testing.F)         { fuzzMessage(f, NewResponse(KeyFindStarts)) }

@@ -289,6 +289,8 @@ const (
 	KeyVerifyTransaction kafka.APIKey = 30012
 	KeyFindTransactions  kafka.APIKey = 30013
 	KeyBeginPushes       kafka.APIKey = 30014
+	KeyFindPositions     kafka.APIKey = 30015
+	KeyFindStarts        kafka.APIKey = 30016
 )
 
 // private is indexed by key minus PrivateFirst.
@@ -308,6 +310,8 @@ var private = [...]API{
 	12: {Key: KeyVerifyTransaction, Name: "VerifyTransaction", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 3},
 	13: {Key: KeyFindTransactions, Name: "FindTransactions", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 	14: {Key: KeyBeginPushes, Name: "BeginPushes", MaxVersion: 0, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 2},
+	15: {Key: KeyFindPositions, Name: "FindPositions", MaxVersion: 0, FlexibleSince: 0, FrameCap: 7405568, DecodeFactor: 9},
+	16: {Key: KeyFindStarts, Name: "FindStarts", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 }
 
 // privateMakers is indexed as private.
@@ -327,4 +331,6 @@ var privateMakers = [...]maker{
 	12: {freshRequest[VerifyTransactionRequest], freshResponse[VerifyTransactionResponse]},
 	13: {freshRequest[FindTransactionsRequest], freshResponse[FindTransactionsResponse]},
 	14: {freshRequest[BeginPushesRequest], freshResponse[BeginPushesResponse]},
+	15: {freshRequest[FindPositionsRequest], freshResponse[FindPositionsResponse]},
+	16: {freshRequest[FindStartsRequest], freshResponse[FindStartsResponse]},
 }

@@ -41,6 +41,8 @@ type Options struct {
 	LastRun datadir.Run
 	// LastPeers are the other processes that ran beside it.
 	LastPeers datadir.Peers
+	// Readers asks the groups of retention.groups; nil: they are silent.
+	Readers Readers
 	// Followers fetches for the partitions that follow; nil: nobody does.
 	Followers Followers
 	// Logs asks the live replicas of a partition what they hold; nil: there are no others.
@@ -93,7 +95,10 @@ type Broker struct {
 	Doubted Doubted
 	// FullFollowers is told what each follower's fetch says of its disk.
 	FullFollowers partition.FullFollowers
-	stater        stater
+	// Fills is told the same for topics that name groups.
+	Fills   *partition.Fills
+	waiting waiting
+	stater  stater
 
 	mu struct {
 		sync.Mutex
@@ -194,8 +199,9 @@ func New(o Options) *Broker {
 	b.stater.o, b.stater.kick = &b.o, make(chan struct{}, 1)
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
+	b.Fills = partition.NewFills(o.Dir, func() int { return b.Settings().Growth.GroupsFill })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,
-		FullFollowers: &b.FullFollowers, ISR: b.propose, Blind: BlindAfter(o.LastRun),
+		FullFollowers: &b.FullFollowers, Fills: b.Fills, ISR: b.propose, Blind: BlindAfter(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,
 		Pace: partition.NewPace(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()

@@ -31,25 +31,32 @@ func (c Confirmer) Stamp() kafka.Timestamp { return c.b.o.Time.Stamp(c.b.o.Env.C
 // Confirm asks the controller for its newest change of settings, and waits until that is in effect here. Its errors
 // wrap permit.ErrUnconfirmed.
 func (c Confirmer) Confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, error) {
+	confirmed, _, err := c.confirm(ctx, at)
+	return confirmed, err
+}
+
+// confirm also returns how far the metadata was committed.
+func (c Confirmer) confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, kafka.Offset, error) {
 	if c.b.o.Controller == nil {
-		return permit.Confirmed{}, permit.ErrUnconfirmed
+		return permit.Confirmed{}, 0, permit.ErrUnconfirmed
 	}
 	ctx, cancel := clock.Within(ctx, c.b.o.Env.Clock, confirmLimit)
 	defer cancel()
 	reply, err := c.b.o.Controller.Submit(ctx, controller.Confirm())
 	if err != nil {
-		return permit.Confirmed{}, fmt.Errorf("%w: %w", permit.ErrUnconfirmed, err)
+		return permit.Confirmed{}, 0, fmt.Errorf("%w: %w", permit.ErrUnconfirmed, err)
 	}
 	settings := reply.Confirmation().Settings
 	if err := c.b.AwaitApplied(ctx, settings); err != nil {
-		return permit.Confirmed{}, fmt.Errorf("%w: they changed at metadata offset %d, and this broker is at %d: %w",
+		return permit.Confirmed{}, 0, fmt.Errorf("%w: they changed at metadata offset %d, and this broker is at %d: %w",
 			permit.ErrUnconfirmed, settings, c.b.Applied(), err)
 	}
 	if err := c.awaitHolds(ctx, reply.Confirmation().Committed); err != nil {
-		return permit.Confirmed{}, fmt.Errorf("%w: this broker is at metadata offset %d, and a topic may have been deleted since: %w",
+		return permit.Confirmed{}, 0, fmt.Errorf("%w: this broker is at metadata offset %d, and a topic may have been deleted since: %w",
 			permit.ErrUnconfirmed, c.b.Applied(), err)
 	}
-	return permit.Confirm(at, settings, c.b.Applied())
+	confirmed, err := permit.Confirm(at, settings, c.b.Applied())
+	return confirmed, reply.Confirmation().Committed, err
 }
 
 // awaitHolds waits for every deletion of a topic that is committed: it pauses retention, though it changes no setting. A

@@ -56,6 +56,7 @@
 //	deleted.go    directories of deleted topics and replicas, and of unknown ones
 //	renamed.go    topics that are deleted and kept, or undeleted
 //	applied.go    how far the partitions are
+//	unread.go     retention asks the groups that topics name
 //	upkeep.go     retention, expiry and lagging replicas, on timers
 //	confirm.go    when settings may be deleted by: the time, and the word of the controller
 //	vanished.go   files that somebody has deleted

@@ -429,6 +429,9 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening) {
 	p.Log().SetConfig(LogConfig(o.settings))
 	p.SetConfig(o.settings)
+	if o.settings.Groups != "" {
+		b.waiting.named.Store(true)
+	}
 	p.SyncCopies(o.syncsCopies)
 	if b.o.Configured != nil {
 		b.o.Configured(p)
@@ -543,5 +546,5 @@ func LogConfig(c *config.Topic) log.Config {
 	}
 	return log.Config{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, SegmentIndexBytes: c.SegmentIndexBytes,
 		IndexIntervalBytes: c.IndexIntervalBytes, RetentionMs: retention, RetentionBytes: bytes, FileDeleteDelay: c.FileDeleteDelay,
-		Journaled: c.Durability != config.DurabilityPageCache}
+		Groups: string(c.Groups), GroupsMaxMs: c.GroupsMaxMs, Journaled: c.Durability != config.DurabilityPageCache}
 }

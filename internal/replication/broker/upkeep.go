@@ -19,7 +19,10 @@ func (b *Broker) upkeep(ctx context.Context) {
 		b.o.Log.Info("retention waits until the next check", "reason", err)
 		return
 	}
-	var due []expiring
+	var (
+		due   []expiring
+		named []*partition.Partition
+	)
 	patience := b.o.Env.Clock.Now().Add(rollPatience)
 	for p := range b.slowly(ctx) {
 		if b.o.Dir.Err() != nil {
@@ -31,10 +34,16 @@ func (b *Broker) upkeep(ctx context.Context) {
 		if done.Due > 0 {
 			due = append(due, expiring{p, done.Due})
 		}
+		if _, asks := p.Question(); asks { // also with nothing due: tombstones wait, and a misspelt name shows early
+			named = append(named, p)
+		}
 		p.ExpireProducers(now, b.Settings().ProducerIDExpiration)
 	}
-	if len(due) > 0 {
-		b.expire(ctx, now, due)
+	if len(named) == 0 {
+		b.heed(ctx, now, nil)
+	}
+	if len(due)+len(named) > 0 {
+		b.expire(ctx, now, due, named)
 	}
 }
 
@@ -48,21 +57,25 @@ type expiring struct {
 	below kafka.Offset
 }
 
-// expire deletes what was due at a time, as far as the newest settings agree.
-func (b *Broker) expire(ctx context.Context, at kafka.Timestamp, due []expiring) {
-	confirmed, err := b.Confirmer().Confirm(ctx, at)
+// expire deletes what was due at a time, as far as the newest settings and the groups of the named partitions agree.
+func (b *Broker) expire(ctx context.Context, at kafka.Timestamp, due []expiring, named []*partition.Partition) {
+	confirmed, committed, err := b.Confirmer().confirm(ctx, at)
 	if err != nil {
 		if ctx.Err() == nil {
 			b.o.Log.Warn("retention deletes nothing until the next check", "partitions", len(due), "error", err)
 		}
 		return
 	}
+	releases := b.askReaders(ctx, confirmed, committed, named)
 	for _, x := range due {
 		if ctx.Err() != nil || b.o.Dir.Err() != nil {
 			return
 		}
-		done, err := x.p.Expire(confirmed, x.below)
+		done, err := x.p.Expire(confirmed, x.below, releases[x.p].Released)
 		b.sayUpkeep(x.p, done, err)
+	}
+	if len(named) > 0 {
+		b.heed(ctx, at, releases)
 	}
 }
 

@@ -69,7 +69,7 @@ func (s *aside) compose(now time.Time) (wait time.Duration, ok bool) {
 	topics := s.request.Topics[:0]
 	s.request.Default() // no session, and no wait
 	s.request.ReplicaState = wire.FetchRequestReplicaState{ID: int32(l.f.o.Self), Epoch: int64(broker)}
-	s.request.DiskFull = l.f.o.isDiskFull()
+	l.f.o.tellDisk(&s.request)
 	s.request.MaxBytes = asideResponseBytes
 	s.request.Topics = appendTopics(topics, s.list, min(asidePartitionBytes, l.f.o.PartitionBytes))
 	return 0, true

@@ -12,7 +12,9 @@ import (
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/unread"
 )
 
 // Client speaks with one leader; *peer.Client is the real one.
@@ -45,6 +47,8 @@ type Options struct {
 	Flusher Flusher
 	// DiskFull, when set, reports whether the data directory is below its reserve. Every fetch tells its leader.
 	DiskFull func() bool
+	// Fill, when set, is the same for topics that name groups.
+	Fill func() unread.Fill
 	// TakesPushes tells leaders that they may push instead of answering; see package push.
 	TakesPushes bool
 	// Driver runs the lanes; nil: with goroutines.
@@ -57,7 +61,13 @@ type Options struct {
 	PartitionBytes, ResponseBytes int
 }
 
-func (o *Options) isDiskFull() bool { return o.DiskFull != nil && o.DiskFull() }
+// tellDisk puts into a fetch how full the disk is.
+func (o *Options) tellDisk(q *wire.FetchRequest) {
+	q.DiskFull = o.DiskFull != nil && o.DiskFull()
+	if o.Fill != nil {
+		q.DiskFill = int8(o.Fill())
+	}
+}
 
 // The defaults are those of Apache Kafka: replica.fetch.wait.max.ms,
 // replica.fetch.max.bytes, replica.fetch.response.max.bytes.

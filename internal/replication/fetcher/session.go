@@ -248,7 +248,7 @@ func (s *session) encodeLocked(whole bool, broker kafka.BrokerEpoch) {
 	q.ReplicaState = wire.FetchRequestReplicaState{ID: int32(o.Self), Epoch: int64(broker)}
 	q.MinBytes, q.MaxBytes = 1, int32(o.ResponseBytes)
 	q.SessionID, q.SessionEpoch, q.TakesPushes = s.id, s.epoch, o.TakesPushes
-	q.DiskFull = o.isDiskFull()
+	o.tellDisk(q)
 	slices.SortFunc(s.list, byID)
 	s.l.carryLocked(s.list)
 	q.Topics = appendTopics(topics, s.list, o.PartitionBytes)

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/replication/unread"
 	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/producer"
@@ -248,6 +249,9 @@ func (p *Partition) admitLocked(needISR, reserve bool) (AppendResult, bool) {
 	case !reserve && (diskReserve{p}).refusesPlainLocked(needISR):
 		return AppendResult{Code: kafka.ErrNotEnoughReplicas,
 			Message: "fewer in-sync replicas than min.insync.replicas have disk space; writes are accepted again when there is more"}, false
+	}
+	if group := p.refusesForLocked(); group != "" && !reserve {
+		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: unread.Refusal(group)}, false
 	}
 	return AppendResult{}, true
 }

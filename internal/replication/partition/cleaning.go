@@ -108,6 +108,7 @@ func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka
 	if own := p.ripeLocked(); own != kafka.NoOffset {
 		r.everywhere = min(high, own)
 	}
+	r.everywhere = min(r.everywhere, p.releasedLocked()) // a group that has read K=v1 must learn that K was deleted
 	for _, x := range p.mu.lead.Describe() {
 		if x.ID == p.self {
 			continue

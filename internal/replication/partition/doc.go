@@ -63,6 +63,8 @@
 //	followers.go  what the leader knows of its followers
 //	describe.go   what a person may want to know
 //	producers.go  who writes with a producer id
+//	unread.go     retention that waits for groups
+//	fills.go      how full the disks are, for topics that name groups
 //	upkeep.go     retention, expiry
 //	faults*.go    planted faults, for proving the rigs
 //

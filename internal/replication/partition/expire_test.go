@@ -29,14 +29,14 @@ func TestExpire_TakesOnlyWhatWasDueBeforeTheConfirmation(t *testing.T) {
 	if err != nil || done.Due != 1 || a.Log().Start() != 0 {
 		t.Fatalf("%+v, %v, and the log starts at %d", done, err, a.Log().Start())
 	}
-	if _, err := a.Expire(permit.Confirmed{}, done.Due); !errors.Is(err, permit.ErrUnconfirmed) || a.Log().Start() != 0 {
+	if _, err := a.Expire(permit.Confirmed{}, done.Due, permit.Released{}); !errors.Is(err, permit.ErrUnconfirmed) || a.Log().Start() != 0 {
 		t.Fatalf("without a confirmation: %v, and the log starts at %d", err, a.Log().Start())
 	}
 	confirmed, err := permit.Confirm(now, 0, 0)
 	c.must(err)
 	segment() // retention.bytes may have been raised meanwhile
 	for n, want := range map[*node]kafka.Offset{a: 1, b: 0} {
-		if _, err := n.Expire(confirmed, done.Due); err != nil || n.Log().Start() != want {
+		if _, err := n.Expire(confirmed, done.Due, permit.Released{}); err != nil || n.Log().Start() != want {
 			t.Errorf("%s: %v, and the log starts at %d, want %d", n.name, err, n.Log().Start(), want)
 		}
 	}

@@ -106,6 +106,8 @@ type Options struct {
 
 	// FullFollowers, when set, are those of all leaders on this broker.
 	FullFollowers *FullFollowers
+	// Fills, when set, say when topics that name groups refuse producers.
+	Fills *Fills
 
 	Faults Faults
 
@@ -158,6 +160,7 @@ type Partition struct {
 		blind     isr.BlindSpot
 		lastCut   *Cut     // since the partition was opened; nil without one
 		reaping   *reaping // nil where compaction has never mattered
+		heeded    *heeded  // nil where no group was ever named
 		// high is the largest high watermark that this replica knew when its role
 		// began (see highLocked). Nothing below it is ever cut.
 		high  kafka.Offset
@@ -189,6 +192,7 @@ type outward struct {
 	unreadable func(*Partition, error)
 	missed     func(*Partition, kafka.Offset)
 	full       *FullFollowers
+	fills      *Fills
 	stamp      func(time.Time) kafka.Timestamp
 	recordTime func(time.Time) kafka.Timestamp
 }
@@ -266,7 +270,7 @@ const lagMaxDefault = 30 * time.Second
 func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
-			missed: o.Missed, full: o.FullFollowers, stamp: o.Stamp, recordTime: o.RecordTime}
+			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, stamp: o.Stamp, recordTime: o.RecordTime}
 	}
 	return o
 }

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
 	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/permit"
 	"holdfast/internal/storage/producer"
 )
 
@@ -217,14 +218,14 @@ func TestTransaction_HoldsATrimBack(t *testing.T) {
 
 func trimIntoTransaction(t tester, faults partition.Faults) {
 	c, a, b := openTxn(t, faults)
-	if _, code := a.Trim(2); code != kafka.ErrRequestTimedOut || a.Log().Start() != 0 {
+	if _, code := a.Trim(2, permit.Released{}); code != kafka.ErrRequestTimedOut || a.Log().Start() != 0 {
 		t.Errorf("a trim into the transaction: %v, and the log starts at %d", code, a.Log().Start())
 	}
 	if start, code := a.DeleteRecords(kafka.NoOffset); start != 1 || code != kafka.ErrNone {
 		t.Errorf("a trim of everything: to %d, %v", start, code)
 	}
 	a.end(txnOf(1), true)
-	if _, code := a.Trim(2); code != kafka.ErrRequestTimedOut {
+	if _, code := a.Trim(2, permit.Released{}); code != kafka.ErrRequestTimedOut {
 		t.Errorf("a trim before the marker is committed: %v", code)
 	}
 	c.catchUp(b)

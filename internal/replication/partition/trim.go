@@ -3,16 +3,18 @@ package partition
 import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
+	"holdfast/internal/storage/permit"
 )
 
 // Trim is DeleteRecords for a client: TrimOutcome says when it may be acknowledged. A topic that is
 // only compacted refuses, because its oldest records may be the newest of their keys. REQUEST_TIMED_OUT says
-// that a transaction below before has not ended, and nothing was done: ask again.
-func (p *Partition) Trim(before kafka.Offset) (isr.Trim, kafka.ErrorCode) {
-	if c := p.config.Load(); c.Compact && !c.Delete && p.snapshot().Leading {
+// that a transaction below before has not ended, and nothing was done: ask again. POLICY_VIOLATION is also for more than named groups
+// have released.
+func (p *Partition) Trim(before kafka.Offset, released permit.Released) (isr.Trim, kafka.ErrorCode) {
+	if p.config.Load().IsOnlyCompacted() && p.snapshot().Leading {
 		return isr.Trim{}, kafka.ErrPolicyViolation
 	}
-	return p.trim(before)
+	return p.trim(before, released)
 }
 
 // TrimOutcome is ErrNone when no election can undo the trim any more. REQUEST_TIMED_OUT says that
@@ -37,13 +39,13 @@ func (p *Partition) TrimOutcome(t isr.Trim) kafka.ErrorCode {
 // the high watermark or past an open transaction; before -1 means as far as that. It waits until the new
 // start is durable here, and returns it.
 func (p *Partition) DeleteRecords(before kafka.Offset) (kafka.Offset, kafka.ErrorCode) {
-	if _, code := p.trim(before); code != kafka.ErrNone {
+	if _, code := p.trim(before, permit.Released{}); code != kafka.ErrNone {
 		return kafka.NoOffset, code
 	}
 	return p.log.Start(), kafka.ErrNone
 }
 
-func (p *Partition) trim(before kafka.Offset) (isr.Trim, kafka.ErrorCode) {
+func (p *Partition) trim(before kafka.Offset, released permit.Released) (isr.Trim, kafka.ErrorCode) {
 	o := p.snapshot()
 	decided := p.log.Transactions().Retainable(o.HighWatermark)
 	switch {
@@ -55,6 +57,9 @@ func (p *Partition) trim(before kafka.Offset) (isr.Trim, kafka.ErrorCode) {
 		return isr.Trim{}, kafka.ErrOffsetOutOfRange
 	case before > decided && !p.planted.Plants(p.planted.TrimsOpen): // it would commit records that nobody can read
 		return isr.Trim{}, kafka.ErrRequestTimedOut
+	}
+	if before > max(o.LogStart, p.log.ReleasedEnd(released)) {
+		return isr.Trim{}, kafka.ErrPolicyViolation
 	}
 	if err := p.log.SetStart(before); err != nil {
 		return isr.Trim{}, kafka.ErrKafkaStorageError

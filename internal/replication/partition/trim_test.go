@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
+	"holdfast/internal/storage/permit"
 )
 
 // trimmable is a cluster in which all have four records, and A leads.
@@ -20,7 +21,7 @@ func trimmable(t *testing.T, names string, minISR int) *cluster {
 
 func (n *node) trim(before kafka.Offset) isr.Trim {
 	n.c.t.Helper()
-	trim, code := n.Trim(before)
+	trim, code := n.Trim(before, permit.Released{})
 	if code != kafka.ErrNone {
 		n.c.t.Fatal(code)
 	}
@@ -125,7 +126,7 @@ func TestTrim_NeedsThePolicyDelete(t *testing.T) {
 		settings := c.settings
 		settings.Compact, settings.Delete = x.compact, x.delete
 		c.leader.SetConfig(&settings)
-		if _, code := c.leader.Trim(3); code != x.want || c.leader.Offsets().LogStart != x.start {
+		if _, code := c.leader.Trim(3, permit.Released{}); code != x.want || c.leader.Offsets().LogStart != x.start {
 			t.Errorf("%+v: %v, and the log starts at %d", x, code, c.leader.Offsets().LogStart)
 		}
 	}

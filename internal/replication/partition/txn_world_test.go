@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
 	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/permit"
 	"holdfast/internal/storage/producer"
 	"holdfast/tests/harness/sizetest"
 )
@@ -171,7 +172,7 @@ func (w *txnChaos) acknowledge() {
 func (w *txnChaos) trim() {
 	o := w.leader.Offsets()
 	before := kafka.Offset(w.dice.Int64N(int64(o.HighWatermark)+2) - 1)
-	switch _, code := w.leader.Trim(before); {
+	switch _, code := w.leader.Trim(before, permit.Released{}); {
 	case code == kafka.ErrNone:
 	case code == kafka.ErrRequestTimedOut && before > w.stable(o.HighWatermark):
 		w.seen["trims held back"]++

@@ -59,8 +59,9 @@ func (p *Partition) ResumeStable() error {
 
 // Expire deletes what the topic's retention no longer wants at a confirmed time, and never at or above the high
 // watermark. below is what Maintain found due before the confirmation: records that came since must not push others
-// over retention.bytes. A follower deletes nothing of its own accord. It waits for the disk.
-func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset) (Upkeep, error) {
+// over retention.bytes. Nor does it pass what is released, where groups are named. A follower deletes nothing of its own accord.
+// It waits for the disk.
+func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset, released permit.Released) (Upkeep, error) {
 	at, err := confirmed.Time()
 	if err != nil {
 		return Upkeep{}, err
@@ -71,7 +72,7 @@ func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset) (Upke
 	if !mayExpire {
 		return Upkeep{}, nil
 	}
-	deleted, retainErr := p.log.Retain(at, min(hw, below))
+	deleted, retainErr := p.log.RetainReleased(at, min(hw, below), released)
 	done, sweepErr := p.sweep(at, deleted)
 	return done, errors.Join(retainErr, sweepErr, p.ResumeStable())
 }

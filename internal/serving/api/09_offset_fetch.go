@@ -44,6 +44,7 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		names[i] = q.Groups[i].Group
 	}
 	unknown := make([][]wire.OffsetFetchResponseGroupTopic, len(q.Groups))
+	starts := make([]floors, len(q.Groups))
 	makeCurrent := sync.OnceValue(func() bool {
 		ctx, end := inReader()
 		defer end()
@@ -54,16 +55,20 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 	tickets := a.once(r, g.waiter, names, func(i int) *coord.Ticket {
 		var asked wire.OffsetFetchRequestGroup
 		asked, unknown[i] = a.namedTopics(r, q.Groups[i])
-		current := a.o.Coord.IsInDoubt(asked) && makeCurrent()
+		current := (a.o.Coord.IsInDoubt(asked) || a.isAhead(asked)) && makeCurrent()
 		if current {
 			asked, unknown[i] = a.namedTopics(r, q.Groups[i])
 		}
+		starts[i] = a.floorsOf(asked)
 		return a.o.Coord.Fetch(g.waiter, asked, q.RequireStable, current)
 	})
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		groups := make([]wire.OffsetFetchResponseGroup, len(parts))
 		for i, p := range parts {
 			groups[i] = a.fetchedGroup(r, &q.Groups[i], p)
+			if !starts[i].lift(groups[i].Topics) {
+				groups[i] = wire.OffsetFetchResponseGroup{Group: names[i], ErrorCode: int16(kafka.ErrCoordinatorLoadInProgress)}
+			}
 			if groups[i].ErrorCode == 0 {
 				groups[i].Topics = append(groups[i].Topics, unknown[i]...)
 			}

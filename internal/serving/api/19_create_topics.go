@@ -43,9 +43,8 @@ func (a *API) createTopics(r *Request) (*Reply, Pending) {
 	command := controller.CreateTopics{ValidateOnly: q.ValidateOnly}
 	var refused []wire.CreateTopicsResponseTopic
 	for i := range q.Topics {
-		name := q.Topics[i].Topic
-		if code := a.refusal(r.Conn, wire.KeyCreateTopics, "Topics", name); code != kafka.ErrNone {
-			refused = append(refused, notCreated(name, code, needs(r.Conn, wire.KeyCreateTopics, "Topics", name)))
+		if code, why := a.creationRefusal(r, &q.Topics[i]); code != kafka.ErrNone {
+			refused = append(refused, notCreated(q.Topics[i].Topic, code, why))
 			continue
 		}
 		command.Topics = append(command.Topics, newTopic(&q.Topics[i]))
@@ -65,6 +64,18 @@ func (a *API) createTopics(r *Request) (*Reply, Pending) {
 		out.Topics = append(out.Topics, refused...)
 		return &out
 	})
+}
+
+func (a *API) creationRefusal(r *Request, t *wire.CreateTopicsRequestTopic) (kafka.ErrorCode, string) {
+	if code := a.refusal(r.Conn, wire.KeyCreateTopics, "Topics", t.Topic); code != kafka.ErrNone {
+		return code, needs(r.Conn, wire.KeyCreateTopics, "Topics", t.Topic)
+	}
+	for _, c := range t.Configs {
+		if code, why := a.namingRefusal(r, t.Topic, c.Name, c.Value); code != kafka.ErrNone {
+			return code, why
+		}
+	}
+	return kafka.ErrNone, ""
 }
 
 func newTopic(t *wire.CreateTopicsRequestTopic) controller.NewTopic {

@@ -12,16 +12,22 @@ package api
 //     is NOT_ENOUGH_REPLICAS_AFTER_APPEND, which clients retry. Kafka answers with success.
 //   - The log start never passes an open transaction: an offset above its first one waits for its end
 //     until the request times out. Kafka deletes up to the high watermark.
+//   - Nor does it pass a group of retention.groups: that is POLICY_VIOLATION, and COORDINATOR_NOT_AVAILABLE while the group
+//     cannot be asked. The tag Force overrules the groups.
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/unread"
+	"holdfast/internal/storage/permit"
 )
 
 func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
@@ -32,6 +38,7 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 	compacting := a.newCompacting(r, &q)
 	return nil, a.later(r, time.Duration(q.TimeoutMillis)*time.Millisecond, func(ctx context.Context) wire.Message {
 		out := wire.NewDeleteRecordsResponse()
+		releases := a.releasesFor(ctx, r, &q)
 		var trims []trimming
 		for i := range q.Topics {
 			t := wire.DeleteRecordsResponseTopic{Topic: q.Topics[i].Topic}
@@ -40,7 +47,7 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 					trims, t.Partitions = append(trims, trimming{}), append(t.Partitions, answer)
 					continue
 				}
-				trim, code := a.deleteBefore(ctx, r.Conn, t.Topic, in)
+				trim, code := a.deleteBefore(ctx, r.Conn, t.Topic, in, releases)
 				trims = append(trims, trim)
 				t.Partitions = append(t.Partitions, wire.DeleteRecordsResponseTopicPartition{
 					Partition: in.Partition, LowWatermark: int64(kafka.NoOffset), ErrorCode: int16(code)})
@@ -67,17 +74,52 @@ const startPause = 2 * time.Millisecond
 type trimming struct {
 	part   *partition.Partition
 	before kafka.Offset
-	trim   isr.Trim
-	code   kafka.ErrorCode // of the last attempt
+	broker.Release
+	trim isr.Trim
+	code kafka.ErrorCode // of the last attempt
 }
 
 // transactionPause is how long a trim that an open transaction holds up waits before it tries again.
 const transactionPause = 20 * time.Millisecond
 
+func (t *trimming) try() {
+	t.trim, t.code = t.part.Trim(t.before, t.Released)
+	if c := t.part.Config(); t.code == kafka.ErrPolicyViolation && !c.IsOnlyCompacted() && t.Least.Standing == unread.Silent {
+		t.code = kafka.ErrCoordinatorNotAvailable
+	}
+}
+
+// releases say how far the partitions of one request may be trimmed.
+type releases struct {
+	of      map[*partition.Partition]broker.Release
+	forced  bool
+	refusal kafka.ErrorCode // of a client that may not force
+}
+
+// releasesFor asks the groups of all partitions at once. Without an answer, those that name groups release nothing.
+func (a *API) releasesFor(ctx context.Context, r *Request, q *wire.DeleteRecordsRequest) (x releases) {
+	if q.Force {
+		return releases{forced: true, refusal: a.refusal(r.Conn, wire.KeyDeleteRecords, "Force", "")}
+	}
+	var named []*partition.Partition
+	for _, t := range q.Topics {
+		for _, in := range t.Partitions {
+			part, _ := a.byName(t.Topic, in.Partition)
+			if part != nil && part.Config().Groups != "" && a.sees(r.Conn, wire.KeyDeleteRecords, "Topics", t.Topic) {
+				named = append(named, part)
+			}
+		}
+	}
+	if len(named) > 0 {
+		x.of, _ = a.o.Broker.Releases(ctx, named) // an error leaves every group silent, and the client asks again
+	}
+	return x
+}
+
 // await waits for its outcome, and returns the log start with it.
 func (t trimming) await(ctx context.Context, c clock.Clock) (kafka.Offset, kafka.ErrorCode) {
 	for t.code == kafka.ErrRequestTimedOut && clock.Wait(ctx, c, transactionPause, nil) {
-		t.trim, t.code = t.part.Trim(t.before)
+		t.try()
 	}
 	if t.code != kafka.ErrNone {
 		return kafka.NoOffset, t.code
@@ -92,8 +134,8 @@ func (t trimming) await(ctx context.Context, c clock.Clock) (kafka.Offset, kafka
 }
 
 func (a *API) deleteBefore(ctx context.Context, c *Conn, topic string,
-	in wire.DeleteRecordsRequestTopicPartition) (trimming, kafka.ErrorCode) {
-	if code := a.refusal(c, wire.KeyDeleteRecords, "Topics", topic); code != kafka.ErrNone {
+	in wire.DeleteRecordsRequestTopicPartition, may releases) (trimming, kafka.ErrorCode) {
+	if code := cmp.Or(a.refusal(c, wire.KeyDeleteRecords, "Topics", topic), may.refusal); code != kafka.ErrNone {
 		return trimming{}, code
 	}
 	if kafka.IsInternalTopic(topic) {
@@ -106,7 +148,10 @@ func (a *API) deleteBefore(ctx context.Context, c *Conn, topic string,
 	if ctx.Err() != nil { // it has waited behind other requests, and its client has given up
 		return trimming{}, kafka.ErrRequestTimedOut
 	}
-	t := trimming{part: part, before: kafka.Offset(in.Offset)}
-	t.trim, t.code = part.Trim(t.before)
+	t := trimming{part: part, before: kafka.Offset(in.Offset), Release: may.of[part]}
+	if may.forced {
+		t.Released = permit.Overruled()
+	}
+	t.try()
 	return t, kafka.ErrNone
 }

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/bin"
@@ -233,6 +234,8 @@ type Options struct {
 	// Cleaner compacts; nil: nobody does.
 	Cleaner Cleaner
 	Coord   *coord.Coordinator
+	// Readers carries the questions about the groups of retention.groups.
+	Readers *readers.Asker
 	// Transactions coordinates them.
 	Transactions *txncoord.Coordinator
 	// Verifier asks the coordinators of transactions.

@@ -33,6 +33,11 @@ func (a *API) askFor(r *Request, changes *configChanges, kind wire.ConfigResourc
 	if !r.Conn.IsOperator() || kind != wire.ConfigResourceTypeBroker || !removesConnectionLimits(change.Changes) {
 		code, why = a.configRefusal(r.Conn, r.Header.Key, name, a.configFields(changes.command.Replace, kind, name, change.Changes)...)
 	}
+	for _, c := range change.Changes {
+		if code == kafka.ErrNone && kind == wire.ConfigResourceTypeTopic && c.Op != controller.ConfigSubtract {
+			code, why = a.namingRefusal(r, name, c.Key, c.Value)
+		}
+	}
 	if code == kafka.ErrNone {
 		code, why = a.configTarget(kind, name)
 	}

@@ -68,6 +68,7 @@
 //	transactions.go   whether the cluster has them, and what it says if not
 //	txn_call.go       requests that package txncoord answers
 //	acks.go           acks.policy
+//	named_groups.go  what retention.groups changes for clients
 //	configs.go        what changes of settings have in common
 //	delegation_tokens.go  keys 38 to 41, refused
 //	session.go        fetch sessions (KIP-227)

@@ -1,6 +1,6 @@
 package api
 
-// The requests of other brokers, keys 30002 to 30014. They come on broker
+// The requests of other brokers, keys 30002 to 30016. They come on broker
 // connections only and are never advertised.
 
 import (
@@ -93,6 +93,8 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 	switch q.(type) {
 	case *wire.WriteMarkersRequest, *wire.VerifyTransactionRequest, *wire.FindTransactionsRequest:
 		return nil, a.aboutTransactions(r, q)
+	case *wire.FindPositionsRequest, *wire.FindStartsRequest:
+		return nil, a.aboutReaders(r, q)
 	}
 	return a.privateOfAPI(r, from, q), nil
 }
@@ -122,6 +124,10 @@ func notYet(key kafka.APIKey) wire.Message {
 	case *wire.VerifyTransactionResponse:
 		out.ErrorCode = notThere
 	case *wire.FindTransactionsResponse:
+		out.ErrorCode = notThere
+	case *wire.FindPositionsResponse:
+		out.ErrorCode = notThere
+	case *wire.FindStartsResponse:
 		out.ErrorCode = notThere
 	case *wire.BeginPushesResponse:
 		out.ErrorCode = notThere

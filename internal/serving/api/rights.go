@@ -61,12 +61,14 @@ var rights = []right{
 	{wire.KeySASLAuthenticate, "", nothing, 0, 0},
 	{wire.KeyCreateTopics, "Topics", access.Create, access.Topic, clusterwide},
 	{wire.KeyCreateTopics, "Configs", access.DescribeConfigs, access.Topic, 0}, // of the answer
+	{wire.KeyCreateTopics, "NamedGroups", access.Read, access.Group, 0},        // of retention.groups
 	{wire.KeyCreateTopics, "Undelete", access.Alter, access.Cluster, 0},
 	{wire.KeyCreateTopics, "UndeleteDeleted", access.Delete, access.Topic, clusterwide}, // by the name that it had
 	{wire.KeyCreateTopics, "UndeleteRecords", access.Read, access.Topic, 0},             // likewise
 	{wire.KeyDeleteTopics, "Topics", access.Delete, access.Topic, clusterwide},
 	{wire.KeyDeleteTopics, "Names", access.Describe, access.Topic, 0}, // of the answer
 	{wire.KeyDeleteRecords, "Topics", access.Delete, access.Topic, 0},
+	{wire.KeyDeleteRecords, "Force", access.Alter, access.Cluster, 0},
 	{wire.KeyInitProducerID, "", access.IdempotentWrite, access.Cluster, writers},
 	{wire.KeyInitProducerID, "TransactionalID", access.Write, access.TransactionalID, 0},
 	{wire.KeyOffsetForLeaderEpoch, "Topics", access.Describe, access.Topic, 0},
@@ -86,6 +88,7 @@ var rights = []right{
 	{wire.KeyDescribeConfigs, "Groups", access.DescribeConfigs, access.Group, 0},
 	{wire.KeyDescribeConfigs, "", access.DescribeConfigs, access.Cluster, 0},
 	{wire.KeyAlterConfigs, "Topics", access.AlterConfigs, access.Topic, 0},
+	{wire.KeyAlterConfigs, "NamedGroups", access.Read, access.Group, 0}, // of retention.groups
 	{wire.KeyAlterConfigs, "Groups", access.AlterConfigs, access.Group, 0},
 	{wire.KeyAlterConfigs, "", access.AlterConfigs, access.Cluster, 0},
 	{wire.KeyAlterConfigs, "Security", access.Alter, access.Cluster, security}, // of config.IsSecurity
@@ -99,6 +102,7 @@ var rights = []right{
 	{wire.KeyDeleteGroups, "Groups", access.Delete, access.Group, 0},
 	{wire.KeyElectLeaders, "", access.Alter, access.Cluster, 0},
 	{wire.KeyIncrementalAlterConfigs, "Topics", access.AlterConfigs, access.Topic, 0},
+	{wire.KeyIncrementalAlterConfigs, "NamedGroups", access.Read, access.Group, 0}, // of retention.groups
 	{wire.KeyIncrementalAlterConfigs, "Groups", access.AlterConfigs, access.Group, 0},
 	{wire.KeyIncrementalAlterConfigs, "", access.AlterConfigs, access.Cluster, 0},
 	{wire.KeyIncrementalAlterConfigs, "Security", access.Alter, access.Cluster, security}, // of config.IsSecurity

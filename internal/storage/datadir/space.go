@@ -90,17 +90,18 @@ type Room interface {
 // of the reserve: an open transaction holds retention back, so that nothing else would free space.
 func HasRoomToEnd(r Room) bool {
 	free, _ := r.Space()
-	return free >= reserveOf(r)/2
+	return free >= ReserveOf(r)/2
 }
 
 // HasRoomForTail reports whether it takes so many bytes that a leader had accepted before it knew of the full disk, and
 // that stand before the next marker. They stop early enough to leave markers an eighth of the reserve.
 func HasRoomForTail(r Room, bytes int64) bool {
 	free, _ := r.Space()
-	return free-bytes >= reserveOf(r)/8*5
+	return free-bytes >= ReserveOf(r)/8*5
 }
 
-func reserveOf(r Room) int64 { return r.Wanted() / 5 * 4 }
+// ReserveOf is the free space below which a directory is full.
+func ReserveOf(r Room) int64 { return r.Wanted() / 5 * 4 }
 
 // Spare is how many bytes compaction may write now. It gets half of the reserve, which appends cannot
 // use: otherwise a disk full of compacted topics would stay full.

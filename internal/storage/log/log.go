@@ -29,6 +29,10 @@ type Config struct {
 	RetentionMs        int64 // negative: for ever
 	RetentionBytes     int64 // negative: without limit
 	FileDeleteDelay    time.Duration
+	// Groups is retention.groups, for which nothing goes without a permit.Released, and GroupsMaxMs the age at which that ends;
+	// negative: never.
+	Groups      string
+	GroupsMaxMs int64
 	// Journaled: nobody is told that an append is safe before a journal holds it or the
 	// segment is synced. Small appends may then reach their file later.
 	Journaled bool

@@ -46,10 +46,15 @@ func (s *segmentState) expiredLocked(c *Config, now kafka.Timestamp) bool {
 // renamed, and Sweep removes them. With an error, too, it returns what is gone.
 // It waits for the disk.
 func (l *Log) Retain(now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
-	return l.retain(new(l.settings()), now, highWatermark)
+	return l.RetainReleased(now, highWatermark, permit.Released{})
 }
 
-// Due is the end of what Retain would take out, 0 where that is nothing.
+// RetainReleased is Retain for a log that may name groups. It stops at what they have not released.
+func (l *Log) RetainReleased(now kafka.Timestamp, highWatermark kafka.Offset, released permit.Released) ([]Deleted, error) {
+	return l.retain(new(l.settings()), now, min(highWatermark, max(l.Start(), l.ReleasedEnd(released))), released)
+}
+
+// Due is the end of what Retain would take out if no group were named, 0 where that is nothing.
 func (l *Log) Due(now kafka.Timestamp, highWatermark kafka.Offset) kafka.Offset {
 	c := l.settings()
 	l.mu.Lock()
@@ -60,7 +65,7 @@ func (l *Log) Due(now kafka.Timestamp, highWatermark kafka.Offset) kafka.Offset 
 	return 0
 }
 
-func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
+func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset, released permit.Released) ([]Deleted, error) {
 	l.mu.Lock()
 	some, err := len(l.expendableLocked(c, now, highWatermark)) > 0, l.usableLocked()
 	l.mu.Unlock()
@@ -80,7 +85,7 @@ func (l *Log) retain(c *Config, now kafka.Timestamp, highWatermark kafka.Offset)
 		for to < len(deleted) && deleted[to].Reason == deleted[from].Reason {
 			to++
 		}
-		allowed, err := l.grant(deleted[from].Reason.cause(), deleted[from].Base, deleted[to-1].End)
+		allowed, err := l.grantReleased(deleted[from].Reason.cause(), deleted[from].Base, deleted[to-1].End, released)
 		if err == nil {
 			err = l.storeStart(allowed)
 		}
@@ -109,7 +114,7 @@ func (l *Log) SweepIsDue(now kafka.Timestamp) bool {
 
 // DropBelowStart is Retain that goes by no setting: it takes only the segments below the log start.
 func (l *Log) DropBelowStart(now kafka.Timestamp, highWatermark kafka.Offset) ([]Deleted, error) {
-	return l.retain(&Config{RetentionMs: -1, RetentionBytes: -1}, now, highWatermark)
+	return l.retain(&Config{RetentionMs: -1, RetentionBytes: -1}, now, highWatermark, permit.Released{})
 }
 
 // expendableLocked lists the leading segments that may go.

@@ -12,6 +12,7 @@
 //     does every other use of a path: the next topic of the same name has the same paths.
 //  3. What goes by a setting (retention, compaction, the expiry of offsets) goes by a time that
 //     was fixed before a controller confirmed the settings. Nothing else waits for a controller.
+//  4. Where a topic names groups, retention and trims need a Released, too.
 //
 // # Lock order
 //

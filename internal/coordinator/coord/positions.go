@@ -1,0 +1,39 @@
+package coord
+
+import (
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/host"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+// Positions handles FindPositions. The waiter gets one arrival for each group. Call response once, after them or in their place:
+// a group that still waits then has an error.
+func (c *Coordinator) Positions(w *purgatory.Waiter, q *wire.FindPositionsRequest) (response func() *wire.FindPositionsResponse) {
+	tickets := make([]*Ticket, len(q.Groups))
+	for i := range q.Groups {
+		asked := &q.Groups[i]
+		s := c.shardOf(asked.Group)
+		if s != nil && s.Epoch() != kafka.LeaderEpoch(asked.CoordinatorEpoch) {
+			tickets[i] = Refused(w, kafka.ErrNotCoordinator)
+			continue
+		}
+		tickets[i] = host.Read(s, w, func(m *groups) group.Read[wire.FindPositionsResponseGroup] { return m.Positions(asked) })
+	}
+	return func() *wire.FindPositionsResponse {
+		out := &wire.FindPositionsResponse{Groups: make([]wire.FindPositionsResponseGroup, len(tickets))}
+		for i, t := range tickets {
+			switch o, ok := t.Outcome(); {
+			case !ok:
+				t.Abandon()
+				out.Groups[i].ErrorCode = int16(kafka.ErrRequestTimedOut)
+			case o.Code != kafka.ErrNone:
+				out.Groups[i].ErrorCode = int16(o.Code)
+			default:
+				out.Groups[i] = o.Value.(wire.FindPositionsResponseGroup)
+			}
+		}
+		return out
+	}
+}

@@ -1,0 +1,41 @@
+package group
+
+import (
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Positions tells a leader how far a group has released its partitions. An offset counts only with the id of its topic.
+func (m *Machine) Positions(q *wire.FindPositionsRequestGroup) Read[wire.FindPositionsResponseGroup] {
+	g := m.groups[q.Group]
+	answer := wire.FindPositionsResponseGroup{Exists: g != nil}
+	if g == nil {
+		return Read[wire.FindPositionsResponseGroup]{After: m.seq, Value: answer}
+	}
+	answer.Positions = make([]wire.FindPositionsResponseGroupPosition, len(q.Partitions))
+	for i, p := range q.Partitions {
+		c := g.position(p.TopicID, kafka.PartitionIndex(p.Partition))
+		answer.Positions[i] = wire.FindPositionsResponseGroupPosition{Offset: int64(c.offset), LeaderEpoch: int32(c.leaderEpoch)}
+	}
+	return Read[wire.FindPositionsResponseGroup]{After: m.seq, Value: answer}
+}
+
+// position is the committed offset, or one that is pending and lower: its transaction may commit at any moment.
+func (g *group) position(id kafka.TopicID, p kafka.PartitionIndex) committed {
+	none := committed{offset: kafka.NoOffset, leaderEpoch: kafka.NoLeaderEpoch}
+	key, found := g.find(id, p)
+	if !found {
+		return none
+	}
+	offsets := g.offsets[key.Topic]
+	least, there := offsets.partitions[p]
+	if !there || least.topicID != id {
+		return none
+	}
+	offsets.each(p, func(c committed) {
+		if c.topicID == id && c.offset < least.offset {
+			least = c
+		}
+	})
+	return least
+}

@@ -1,0 +1,36 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/replication/unread"
+)
+
+// unreadShown bounds the lines of each kind that one broker adds to health.
+const unreadShown = 10
+
+// unreadChecks are about the topics that name groups. A slow group is only a warning, or it would stop every rolling restart.
+func (n *Node) unreadChecks() (list []verdict.Check) {
+	refusing := n.broker.Refusing()
+	names := slices.SortedFunc(maps.Keys(refusing), func(a, b unread.Name) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
+	})
+	for _, x := range names[:min(len(names), unreadShown)] {
+		list = append(list, verdict.Check{Name: "unread records", Damage: true, Reason: unread.RefusedText(x.Topic, x.Group, refusing[x])})
+	}
+	report := n.broker.Unread()
+	for _, w := range report.Waits[:min(len(report.Waits), unreadShown)] {
+		list = append(list, verdict.Check{Name: "unread records", Reason: w.Text(report.Left)})
+	}
+	for _, x := range report.Unknown[:min(len(report.Unknown), unreadShown)] {
+		list = append(list, verdict.Check{Name: "unread records", Reason: x.Text(), Cause: verdict.UnknownGroup, Subject: x.Topic + " " + x.Group})
+	}
+	if more := len(names) + len(report.Waits) + len(report.Unknown) - len(list); more > 0 {
+		list = append(list, verdict.Check{Name: "unread records", Reason: fmt.Sprintf("%d more of this kind are not shown", more)})
+	}
+	return list
+}

@@ -1,0 +1,110 @@
+package log
+
+import (
+	"errors"
+	"io"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/permit"
+)
+
+// ReleasedEnd is the end of what need not wait for the groups of retention.groups: what they have committed, and the segments that
+// are older than retention.groups.max.ms.
+func (l *Log) ReleasedEnd(released permit.Released) kafka.Offset {
+	c := l.settings()
+	end := released.Below(l.id(), c.Groups)
+	now, err := released.Time()
+	if end == permit.Everything || c.GroupsMaxMs < 0 || err != nil {
+		return end
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.mu.segments[:len(l.mu.segments)-1] {
+		if s.end > max(end, l.mu.start) && int64(now-s.ageFromLocked(now)) <= c.GroupsMaxMs {
+			break
+		}
+		end = max(end, s.end)
+	}
+	return end
+}
+
+// Backlog is what retention would take, and is still there.
+type Backlog struct {
+	End    kafka.Offset // 0: there is none
+	Bytes  int64
+	Oldest kafka.Timestamp // what the age of its first segment counts from
+}
+
+// Backlog is that of a time.
+func (l *Log) Backlog(now kafka.Timestamp, highWatermark kafka.Offset) (b Backlog) {
+	c := l.settings()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, d := range l.expendableLocked(&c, now, highWatermark) {
+		if d.Reason == BelowStart {
+			continue
+		}
+		if b.End == 0 {
+			b.Oldest = l.mu.segments[i].ageFromLocked(now)
+		}
+		b.End, b.Bytes = d.End, b.Bytes+d.Size
+	}
+	return b
+}
+
+// HasRecords reads in pieces of lookBytes, and gives up after so many: 64 MiB of markers and aborted batches count as records.
+const (
+	lookBytes  = 64 << 10
+	lookPieces = 1024
+)
+
+// HasRecords reports whether [from, to) has anything that a reader of committed records gets: more than markers, aborted batches
+// and what compaction has emptied. It is true where that cannot be read. It waits for the disk.
+func (l *Log) HasRecords(from, to kafka.Offset) bool {
+	for range lookPieces {
+		if from >= to {
+			return false
+		}
+		rng, err := l.Read(from, to, lookBytes, true)
+		if err != nil || rng.Source == nil {
+			return true
+		}
+		if found, err := l.holdsRecords(rng); found || err != nil {
+			return true
+		}
+		from = rng.End
+	}
+	return true
+}
+
+// holdsRecords releases the range.
+func (l *Log) holdsRecords(rng Range) (bool, error) {
+	defer rng.Source.Release()
+	aborted, err := l.Transactions().Aborted(rng)
+	if err != nil {
+		return false, err
+	}
+	aborted = slices.Clone(aborted)
+	var head [record.HeaderSize]byte
+	for at := rng.Position; at < rng.Position+rng.Length; {
+		if _, err := rng.Source.ReadAt(head[:], at); err != nil && !errors.Is(err, io.EOF) {
+			return false, err
+		}
+		h, err := record.ParseHeader(head[:])
+		if err != nil {
+			return false, err
+		}
+		open := slices.IndexFunc(aborted, func(a Aborted) bool { return a.Producer == h.ProducerID && a.First <= h.BaseOffset })
+		switch {
+		case h.Attributes.Control() && open >= 0: // the producer's next transaction may commit
+			aborted = slices.Delete(aborted, open, open+1)
+		case h.Attributes.Control(), h.Count == 0, h.Attributes.Transactional() && open >= 0:
+		default:
+			return true, nil
+		}
+		at += int64(h.Size())
+	}
+	return false, nil
+}
