@@ -68,21 +68,45 @@ func TestFloors(t *testing.T) {
 	}
 }
 
-// An entry has each figure once, in the columns of the page, and its ratios. Floors stay in the report.
+// An entry has each figure once, in the columns of the page. Floors stay in the report.
 func TestEntryOfThePage(t *testing.T) {
 	r, rw := report3(least("kafka", 2.1))
-	r.got["r"]["l1f"] = r.got["r"]["l1"]
-	if e := r.entry(rw); !slices.Equal(e.figures, []string{"| R (`r`) | x/s | 40 | 20 |  | 60 | 2.00 |  |"}) {
+	r.got["r"]["l1f"], r.f.levelled = r.got["r"]["l1"], true
+	want := []line{{"x/s", map[string]string{ourTitle: "40", kafkaTitle: "20", "limit broker (fsync)": "60"}}}
+	if e := r.entry(rw); !reflect.DeepEqual(e.lines, want) {
 		t.Errorf("the entry is %+v", e)
 	}
 }
 
-func TestRatiosAreOfThePrintedFigures(t *testing.T) {
-	for _, c := range []struct{ key, ours, theirs, want string }{
-		{"x", "1.02 M", "510.0 k", "2.00"}, {"x", "1", "3", "0.33"}, {"x", "1", "", ""}, {"x", "1", "0", ""}, {"p50.ratio", "1", "2", ""},
+func TestOnlySureFiguresReachTheManual(t *testing.T) {
+	for _, c := range []struct {
+		row          string
+		levelled     bool
+		rounds       int
+		ours, theirs bool
+	}{
+		{"prod1k", true, 2, true, true}, {"prod1k", false, 2, true, false}, {"prod1k", true, 1, false, false},
+		{"first", false, 2, true, true}, {"txn1", true, 2, true, false}, {"idle", true, 1, true, false},
 	} {
-		if got := ratio(figure{key: c.key}, c.ours, c.theirs); got != c.want {
-			t.Errorf("%+v: %q", c, got)
+		r := measured(t, 3, 7, c.row)
+		r.f.levelled = c.levelled
+		for _, blocks := range r.got[c.row] {
+			delete(blocks, c.rounds)
+		}
+		text := section{c.row: r.entry(r.rows[0])}.text(3)
+		if strings.Contains(text, ourTitle) != c.ours || strings.Contains(text, kafkaTitle) != c.theirs {
+			t.Errorf("%+v:\n%s", c, text)
+		}
+		if plot := r.plots()["throughput.svg"]; c.row == "prod1k" && strings.Contains(plot, kafkaTitle) != c.theirs {
+			t.Errorf("%+v: the plot is %s", c, plot)
+		}
+	}
+}
+
+func TestNumbersArePlain(t *testing.T) {
+	for v, want := range map[float64]string{0.0339: "0.0339", 99.99: "100", 2779: "2,779", 194_900: "195,000", 1.02e6: "1,020,000"} {
+		if got := plain(v); got != want {
+			t.Errorf("%v is %q, want %q", v, got, want)
 		}
 	}
 }
@@ -109,15 +133,15 @@ func TestEveryFloorNamesASystemOfItsRow(t *testing.T) {
 	}
 }
 
-// measured is a run in which every figure of Holdfast is x, and every one of Kafka 1.
+// measured is a run of two blocks in which every figure of Holdfast is x, and every one of Kafka 1.
 func measured(t *testing.T, brokers int, x float64, names ...string) *report {
 	t.Helper()
 	rows, err := chosen(names, brokers)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newReport(options{rows: names, given: []string{"-blocks", fmt.Sprint(x)}},
-		&field{brokers: brokers, systems: everybody(brokers)}, rows)
+	r := newReport(options{rows: names, blocks: 2, given: []string{"-blocks", fmt.Sprint(x)}},
+		&field{brokers: brokers, systems: everybody(brokers), levelled: true}, rows)
 	for _, rw := range rows {
 		for name, v := range map[string]float64{"holdfast": x, "kafka": 1} {
 			m := measurement{values: map[string]float64{}, series: []float64{v, 2 * v}, turn: 1}
@@ -125,6 +149,7 @@ func measured(t *testing.T, brokers int, x float64, names ...string) *report {
 				m.values[fig.key] = v
 			}
 			r.add(0, rw, &system{name: name}, m)
+			r.add(1, rw, &system{name: name}, m)
 		}
 	}
 	return r
@@ -154,7 +179,7 @@ func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 	write(first)
 	text, got := write(second)
 	want := section{"sync1": first.entry(first.rows[1]), "prod1k": second.entry(second.rows[0]), "cold": second.entry(second.rows[1])}
-	if !reflect.DeepEqual(got, want) || len(got["sync1"].figures) == 0 {
+	if !reflect.DeepEqual(got, want) || len(got["sync1"].lines) == 0 {
 		t.Errorf("the section is\n%s", text)
 	}
 	for _, line := range []string{
@@ -177,30 +202,56 @@ func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 	}
 }
 
-// Reading the real page and writing it again loses nothing.
-func TestThePageIsReadAsItIsWritten(t *testing.T) {
-	for _, brokers := range []int{1, 3} {
-		b, err := os.ReadFile(pageOf(filepath.Join(rig.Root(), "docs", "reference", "performance.md"), brokers))
-		if err != nil {
+// copyPages copies the manual's pages, and returns the path of the front page.
+func copyPages(t *testing.T) string {
+	t.Helper()
+	front := filepath.Join(t.TempDir(), "p.md")
+	for _, ending := range []string{"", threeBrokers, oneBroker, onCloud} {
+		if err := os.WriteFile(pageOf(front, ending), []byte(thePage(t, ending)), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		start, end := marks(brokers)
-		_, rest, _ := strings.Cut(string(b), start)
-		text, _, _ := strings.Cut(rest, end)
-		if again := readSection(text).text(brokers); again != text {
-			t.Errorf("the section for %d would become\n%s", brokers, again)
+	}
+	return front
+}
+
+func thePage(t *testing.T, ending string) string {
+	t.Helper()
+	b, err := os.ReadFile(pageOf(filepath.Join(rig.Root(), frontPage), ending))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// Reading the real pages and writing them again changes nothing.
+func TestThePagesAreReadAsTheyAreWritten(t *testing.T) {
+	front := copyPages(t)
+	for ending, brokers := range map[string]int{threeBrokers: 3, oneBroker: 1, onCloud: 3} {
+		err := newReport(options{}, &field{brokers: brokers}, nil).writePage(pageOf(front, ending))
+		if b, _ := os.ReadFile(pageOf(front, ending)); err != nil || string(b) != thePage(t, ending) {
+			t.Errorf("the page %s would become (%v)\n%s", ending, err, b)
 		}
+	}
+	err := writeFront(front)
+	if b, _ := os.ReadFile(front); err != nil || string(b) != thePage(t, "") {
+		t.Errorf("the front page would become (%v)\n%s", err, b)
+	}
+}
+
+func TestEveryHeadlineIsAFigureOfItsRow(t *testing.T) {
+	r, s := measured(t, 3, 7), section{}
+	for _, rw := range r.rows {
+		s[rw.name] = r.entry(rw)
+	}
+	if text := frontTable(s); strings.Count(text, " | 7 | 1 |\n") != len(headlines) {
+		t.Errorf("the front page would have\n%s", text)
 	}
 }
 
 // With every row measured, in runs of their own, a page stays within the limit for pages.
 func TestAFullPageFits(t *testing.T) {
-	for _, brokers := range []int{1, 3} {
-		b, err := os.ReadFile(pageOf(filepath.Join(rig.Root(), "docs", "reference", "performance.md"), brokers))
-		path := filepath.Join(t.TempDir(), "p.md")
-		if err := errors.Join(err, os.WriteFile(path, b, 0o644)); err != nil {
-			t.Fatal(err)
-		}
+	for ending, brokers := range map[string]int{oneBroker: 1, threeBrokers: 3} {
+		path := pageOf(copyPages(t), ending)
 		r := measured(t, brokers, 123_456)
 		r.rows = onDisk(r.rows, false)
 		for _, got := range r.got {
@@ -208,14 +259,14 @@ func TestAFullPageFits(t *testing.T) {
 				got[s.name] = got["holdfast"]
 			}
 		}
-		err = r.writePage(path)
-		b, _ = os.ReadFile(path)
+		err := r.writePage(path)
+		b, _ := os.ReadFile(path)
 		const runs = 10 * 250
 		if err != nil || len(b)+runs > 20_000 {
 			t.Errorf("%d brokers: %d bytes, %v", brokers, len(b), err)
 		}
 		_, rest, _ := strings.Cut(string(b), "limit broker (journal) |")
-		if line := "(`prod16k1`) | records/s" + strings.Repeat(" | 123.5 k", 4) + " | 1.00 | 1.00 |"; !strings.Contains(rest, line) ||
+		if line := "(`prod16k1`) | records/s" + strings.Repeat(" | 123,000", 4) + " |\n"; !strings.Contains(rest, line) ||
 			strings.Index(rest, line) > strings.Index(rest, "limit broker (fsync) |") {
 			t.Errorf("%d brokers: the first table lacks %q", brokers, line)
 		}

@@ -10,9 +10,6 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// onCloud ends the name of the page for cloud volumes.
-const onCloud = "-cloud"
-
 // volumeMiB holds what ten seconds write, with the blocks that are reserved behind it. Three of them lie in memory.
 const volumeMiB = 3072
 
@@ -85,12 +82,11 @@ func sizingTable(s section) string {
 	lines := []string{"", "", "| load | three brokers on cloud volumes |", "|---|---|"}
 	for _, r := range slices.DeleteFunc(cloudRows(), func(r row) bool { return s[r.name] == nil }) {
 		var figures []string
-		for _, line := range s[r.name].figures {
-			cells := strings.Split(line, " | ")
-			if title, unit, ok := strings.Cut(cells[1], ", "); ok {
-				figures = append(figures, title+" "+cells[2]+" "+unit)
+		for _, l := range s[r.name].lines {
+			if title, unit, ok := strings.Cut(l.label, ", "); ok {
+				figures = append(figures, title+" "+l.cells[ourTitle]+" "+unit)
 			} else {
-				figures = append(figures, cells[2]+" "+title)
+				figures = append(figures, l.cells[ourTitle]+" "+title)
 			}
 		}
 		lines = append(lines, fmt.Sprintf("| %s | %s |", r.title, strings.Join(figures, ", ")))

@@ -71,7 +71,7 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 		return m, errors.New("no history was read")
 	}
 	if m.values["MB/s"] = read.mb / read.seconds; read.cached >= 0 {
-		m.values["cached"] = 100 * read.cached / read.mb
+		m.values["cached"] = min(100, 100*read.cached/read.mb) // the files also hold the headers of the records
 	}
 	return m, nil
 }

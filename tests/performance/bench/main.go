@@ -2,8 +2,9 @@
 // warmed-up Apache Kafka (its default, and with an fsync for every append) and of
 // the limit brokers of kbench, the load generator beside it, in alternating blocks.
 // The first rows are loaded by Kafka's own tools and by kcat (clients.go), the others by kbench.
-// It replaces the rows that it has measured in docs/reference/performance*.md, and their plots in
-// docs/reference/plots, and writes everything that it measured to bin/bench.
+// It replaces the rows that it has measured in docs/reference/performance*.md, and the plot in
+// docs/reference/plots, and writes everything that it measured to bin/bench. Figures of a single block, and those of
+// a Kafka that had not levelled off, are only there.
 //
 //	go run ./tests/performance/bench                         everything, five blocks
 //	go run ./tests/performance/bench -brokers 3 -blocks 3 -dur 2s
@@ -13,7 +14,7 @@
 //	go run ./tests/performance/bench -rows prod1k,cons1k -systems holdfast -beside ./holdfast-before -print
 //
 // Apache Kafka is fetched with Maven; where that fails, the report leaves it out and
-// says NOT SHOWN. Quote ratios: absolute figures depend on the machine and the hour.
+// says NOT SHOWN. Compare systems: absolute figures depend on the machine and the hour.
 package main
 
 import (
@@ -70,8 +71,7 @@ func main() {
 	flag.DurationVar(&o.warm, "warm", 15*time.Minute, "limit for the warm-up of Apache Kafka, which ends when it gets no faster")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
-	flag.StringVar(&o.out, "out", threeBrokers,
-		"page for three brokers, below the repository's root; that for one has "+oneBroker+" behind its name")
+	flag.StringVar(&o.out, "out", frontPage, "the front page, below the repository's root; the pages with the tables lie beside it")
 	flag.BoolVar(&o.print, "print", false, "print only")
 	flag.StringVar(&o.beside, "beside", "", "another build of Holdfast, measured in the same blocks")
 	flag.IntVar(&o.tries, "tries", 3, "runs of one measurement while others use more than a quarter of a core")
@@ -166,29 +166,36 @@ func benchRows(ctx context.Context, o options, brokers int, rows []row) error {
 	return r.write()
 }
 
-// threeBrokers is the manual's page.
-const threeBrokers = "docs/reference/performance.md"
+// frontPage is the manual's page.
+const frontPage = "docs/reference/performance.md"
 
 // write stores the full report, and brings the pages up to date.
 func (r *report) write() error {
-	name, page := fmt.Sprint("brokers-", r.f.brokers), pageOf(r.o.out, r.f.brokers)
+	name, ending := fmt.Sprint("brokers-", r.f.brokers), threeBrokers
 	if r.f.volumes != nil {
-		name, page = name+onCloud, strings.TrimSuffix(page, ".md")+onCloud+".md"
+		name, ending = name+onCloud, onCloud
+	} else if r.f.brokers == 1 {
+		ending = oneBroker
 	}
 	full := filepath.Join(rig.Root(), "bin", "bench", name+".md")
 	if err := errors.Join(os.MkdirAll(filepath.Dir(full), 0o755), os.WriteFile(full, []byte(r.full()), 0o644)); err != nil {
 		return err
 	}
-	if !filepath.IsAbs(page) {
-		page = filepath.Join(rig.Root(), page)
+	front := r.o.out
+	if !filepath.IsAbs(front) {
+		front = filepath.Join(rig.Root(), front)
 	}
+	page := pageOf(front, ending)
 	for name, picture := range r.plots() {
 		path := filepath.Join(filepath.Dir(page), "plots", name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(picture), 0o644)); err != nil {
 			return err
 		}
 	}
-	if err := r.writePage(page); err != nil || r.f.volumes == nil || r.o.out != threeBrokers {
+	if err := r.writePage(page); err != nil || r.f.brokers == 1 {
+		return err
+	}
+	if err := writeFront(front); err != nil || r.f.volumes == nil || r.o.out != frontPage {
 		return err
 	}
 	return writeSizing(page, filepath.Join(rig.Root(), "docs", "guide", "sizing.md"))

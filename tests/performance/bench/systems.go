@@ -83,6 +83,7 @@ type field struct {
 	volumes  volumes
 	notShown []string
 	warmed   string    // what became of the warm-up, as a sentence behind another
+	levelled bool      // Kafka has stopped getting faster
 	freed    time.Time // when a load ended last that filled much memory
 	tls      bool      // brokers get a listener with TLS, too
 }
@@ -91,8 +92,8 @@ type field struct {
 func everybody(brokers int) []*system {
 	flushed := map[string]string{"flush.messages": "1"}
 	all := []*system{
-		{name: "holdfast", title: "Holdfast"},
-		{name: "kafka", title: "Kafka without fsync", maker: apacheKafka},
+		{name: "holdfast", title: ourTitle},
+		{name: "kafka", title: kafkaTitle, maker: apacheKafka},
 		{name: "kafkaf", title: "Kafka with fsync", maker: apacheKafka, configs: flushed},
 	}
 	limit := func(name, title, mode string, rows ...string) *system {

@@ -86,7 +86,7 @@ func (f *field) warm(ctx context.Context, limit time.Duration, rows []row) error
 		fmt.Printf("warming Apache Kafka with %d kinds of load: speed %.4g after %.0f s\n", len(loads), mean, time.Since(began).Seconds())
 	}
 	f.warmed = fmt.Sprintf(" Kafka had levelled off after %.0f s.", time.Since(began).Seconds())
-	if !hasLevelled(speeds) {
+	if f.levelled = hasLevelled(speeds); !f.levelled {
 		f.warmed = strings.Replace(f.warmed, "had", "had not", 1)
 	}
 	return nil
