@@ -10,9 +10,9 @@ import (
 	"holdfast/internal/cli/command"
 )
 
-// Version is the number of this release. It stands here and nowhere else: `holdfast
+// Version is the number of this release, or that of the next one with "-dev". `holdfast
 // version`, the metric holdfast_info, archives, packages and images take it from here.
-const Version = "0.3.0"
+const Version = "0.3.0-dev"
 
 // commit is what a release was built from. `make dist` sets it, because the bytes of a
 // release must not depend on the state of somebody's clone.

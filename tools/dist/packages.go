@@ -25,13 +25,15 @@ and its tools.`
 
 // writePackages writes a .deb and an .rpm for systems with systemd.
 func (r *release) writePackages(out string, p program) error {
+	// A hyphen means something else to both. nfpm writes 1.0.0~dev, which comes before 1.0.0.
+	version, prerelease, _ := strings.Cut(r.version, "-")
 	for _, kind := range []string{"deb", "rpm"} {
 		contents, err := r.contents(p, kind)
 		if err != nil {
 			return err
 		}
 		info := &nfpm.Info{
-			Name: "holdfast", Arch: p.arch, Platform: p.os, Version: r.version, Section: "net", Priority: "optional",
+			Name: "holdfast", Arch: p.arch, Platform: p.os, Version: version, Prerelease: prerelease, Section: "net", Priority: "optional",
 			Maintainer: "The Holdfast authors", License: "Apache-2.0", MTime: r.time, DisableGlobbing: true,
 			Description: map[string]string{"deb": summary + "\n" + description, "rpm": description}[kind],
 			Overridables: nfpm.Overridables{

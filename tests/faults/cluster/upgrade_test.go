@@ -22,7 +22,7 @@ import (
 // nobody has finalised the upgrade, and replaced for good. Then it is finalised.
 func TestUpgradeNothingIsLost(t *testing.T) {
 	t.Parallel()
-	upgrade(t, rig.ReleasedBinary(t), switchedOff)
+	upgrade(t, rig.BinaryOf(t, rig.BeforeReleases), switchedOff)
 }
 
 // TestUpgradeToPushesNothingIsLost is the same from a version that has everything else.

@@ -57,7 +57,7 @@ func TestOperatorGoesBackBeforeFinalising(t *testing.T) {
 		actions = []operator.Action{operator.CachedAndBack}
 	}
 	c := drawn(t, actions, len(actions), 5*time.Minute)
-	c.Before = rig.BinaryOf(t, rig.ReleasedLast)
+	c.Before = rig.BinaryOf(t, rig.FirstRelease)
 	holds(t, c, "settings and files change after an upgrade, and brokers go back to the release before")
 }
 
@@ -71,7 +71,7 @@ func TestOperatorUpgradesBrokersWhoseFilesDiffer(t *testing.T) {
 		defer time.Sleep(3 * shortest) // so that the shorter ones would have deleted
 		return operator.FinaliseLevel.Do(r)
 	}}
-	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Before: rig.BinaryOf(t, rig.ReleasedLast), Rounds: 1,
+	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Before: rig.BinaryOf(t, rig.FirstRelease), Rounds: 1,
 		Retentions: []string{fmt.Sprint(shortest.Milliseconds()), "-1", "3000"}, Actions: []operator.Action{finalise}}
 	holds(t, c, "three brokers of the release before, with different retention in their files, are upgraded under load")
 }
@@ -93,7 +93,7 @@ func TestOperatorFindsTheFaultsOfTheReleaseBefore(t *testing.T) {
 				t.Skip("only in a full run: the release before fails by a race, or by a wait that runs out")
 			}
 			t.Parallel()
-			campaign := operator.Campaign{Seed: rig.Seed(t), Binary: rig.BinaryOf(t, rig.ReleasedLast),
+			campaign := operator.Campaign{Seed: rig.Seed(t), Binary: rig.BinaryOf(t, rig.FirstRelease),
 				Actions: []operator.Action{c.action}, Rounds: 20, Patience: rig.Limit(15 * time.Second)}
 			got, err := campaign.Go(t)
 			if !errors.Is(err, c.want) || got.Rounds == 0 {

@@ -77,9 +77,12 @@ func FaultyBinary(tb testing.TB) string {
 
 // The versions that clusters run when they meet the one under test: the first release, and the last.
 const (
-	Released     = "187405bf8be17b243a878b2c6ee8cc4f131f4a3a"
-	ReleasedLast = "7f1e9ce200ad1ccc44aee6df16bc32498bc1adc3"
+	FirstRelease = "7f1e9ce200ad1ccc44aee6df16bc32498bc1adc3" // 0.1.0
+	LastRelease  = "0750abd0d762ba219ab026024aa12aa411398555" // 0.2.0
 )
+
+// BeforeReleases is a build without a version number, the last one whose newest feature level is 3.
+const BeforeReleases = "187405bf8be17b243a878b2c6ee8cc4f131f4a3a"
 
 // BeforePushes is the last version whose followers only fetch.
 const BeforePushes = "d21f37bb52a66fbe0350bdcd768dcdea4ce14726"
@@ -87,17 +90,11 @@ const BeforePushes = "d21f37bb52a66fbe0350bdcd768dcdea4ce14726"
 // BeforeMoves is the last version whose newest feature level is 10.
 const BeforeMoves = "4a8ff47e3e8a51aa8f9556c8dc91d56093ffa3ed"
 
-// BeforeDemotion is release 0.3.0, whose newest feature level is 12.
+// BeforeDemotion is release 0.2.0, whose newest feature level is 12.
 const BeforeDemotion = "0750abd0d762ba219ab026024aa12aa411398555"
 
 // BeforeDates is the last version whose newest feature level is 13.
 const BeforeDates = "25bccde0f247fdcdf37fc86ade3bf30f33f73c7e"
-
-// ReleasedBinary is the broker of the commit Released.
-func ReleasedBinary(tb testing.TB) string {
-	tb.Helper()
-	return BinaryOf(tb, Released)
-}
 
 // releases lets one test of this process build a release, while the others wait for it.
 var releases sync.Mutex

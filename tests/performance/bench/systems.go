@@ -189,7 +189,7 @@ func (f *field) launch(s *system, dir string, settings ...string) (*cluster, err
 	case apacheKafka:
 		return f.launchKafka(dir, settings)
 	case otherBuild:
-		if f.volumes != nil { // builds before 0.3.0 refuse this setting
+		if f.volumes != nil { // earlier builds refuse this setting
 			settings = append(settings, "topic.delete.retention.ms=0")
 		}
 		return f.launchBuild(f.o.beside, dir, settings)

@@ -1,6 +1,6 @@
 #!/bin/sh
 # This made level3.tar.gz: the data directory of one broker, as kill -9 and then a
-# power cut leave it. The binary is of commit 187405b, the last release before metadata
+# power cut leave it. The binary is of commit 187405b, the last build before metadata
 # feature level 4:
 #
 #	git worktree add OLD 187405b
