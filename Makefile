@@ -31,7 +31,7 @@ FAULTY = $(shell grep -rl --include='*.go' '^//go:build faults' ./internal ./tes
 FAULTY_TESTS = $(filter %_test.go,$(FAULTY))
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build test changed race race-libraries race-full planted modules vet fmt rules lint fuzz check accident rigs prove bench gen screenshots dist install clean
+.PHONY: help dev build test changed race race-libraries race-full planted modules vet fmt rules lint fuzz check accident rigs prove prove-core bench gen screenshots dist install clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -109,6 +109,9 @@ rigs: ## what CI runs of the rigs: brokers killed and without power, the acciden
 
 prove: ## every test and rig at full size, for hours; writes proof.md and clients.md (needs root, kcat, debootstrap, ip, Java, Maven)
 	go run ./tests/prove $(PROVEFLAGS)
+
+prove-core: ## what the README promises, in half an hour on a quiet machine; writes these rows of proof.md (needs root, kcat, Chromium)
+	go run ./tests/prove -core $(PROVEFLAGS)
 
 bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance*.md (three hours on a quiet machine)
 	go run ./tests/performance/bench $(BENCHFLAGS)

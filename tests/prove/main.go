@@ -3,6 +3,7 @@
 //
 //	go run ./tests/prove                       full counts of every suite
 //	go run ./tests/prove -only kill9,restart   full counts of some
+//	go run ./tests/prove -core                 what README.md promises, with fewer rounds; -only runs a part of it
 //	go run ./tests/prove -missing              only the tests of promises that have no result, or have failed
 //	go run ./tests/prove -rest                 also those whose row is of another commit
 //	go run ./tests/prove -ci                   the tests that CI runs, with small counts; the page stays as it is
@@ -33,6 +34,7 @@ import (
 // options of the command line.
 type options struct {
 	ci      bool
+	core    bool // try only the promises of the core
 	only    []string
 	out     string
 	skip    []string // suites that a full run leaves out
@@ -54,7 +56,7 @@ func (o options) runs(s suite) bool {
 func (o options) tried(rows page, commit string) []promise {
 	return slices.DeleteFunc(slices.Clone(promises), func(p promise) bool {
 		r := rows[p.text]
-		return r.holds() && (o.missing || o.rest && strings.HasPrefix(r.run, commit))
+		return o.core && !p.core || r.holds() && (o.missing || o.rest && strings.HasPrefix(r.run, commit))
 	})
 }
 
@@ -62,7 +64,7 @@ func (o options) tried(rows page, commit string) []promise {
 func (o options) plan(tried []promise, env ...string) (runs []*outcome) {
 	for i, s := range suites {
 		needed := slices.ContainsFunc(tried, func(p promise) bool { return p.needs(s.name) })
-		if !o.runs(s) || !needed && (o.missing || o.rest) {
+		if !o.runs(s) || !needed && (o.missing || o.rest || o.core) {
 			continue
 		}
 		s.env = slices.Concat(s.env, env, []string{portsOf(i)})
@@ -70,7 +72,14 @@ func (o options) plan(tried []promise, env ...string) (runs []*outcome) {
 		if o.ci {
 			tests = s.testsOfCI()
 		}
-		runs = append(runs, &outcome{suite: s, small: o.ci || slices.Contains(o.small, s.name), tests: tests})
+		if o.core {
+			s.env = append(s.env, fmt.Sprint("HOLDFAST_RIG_DIVISOR=", max(s.divisor, 1)))
+		}
+		at := len(runs)
+		if o.core && s.first {
+			at = 0
+		}
+		runs = slices.Insert(runs, at, &outcome{suite: s, small: o.ci || slices.Contains(o.small, s.name), tests: tests})
 	}
 	return runs
 }
@@ -78,6 +87,7 @@ func (o options) plan(tried []promise, env ...string) (runs []*outcome) {
 func main() {
 	var o options
 	flag.BoolVar(&o.ci, "ci", false, "the tests that CI runs, with small counts; the page stays as it is")
+	flag.BoolVar(&o.core, "core", false, "only what README.md promises, with fewer rounds")
 	small := flag.String("small", "", "comma-separated suites that run with small counts in a full run; the file says so")
 	skip := flag.String("skip", "", "comma-separated suites that a full run leaves out")
 	only := flag.String("only", "", "comma-separated suites: "+names())
@@ -112,7 +122,7 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 			return fmt.Errorf("no suite is called %q", name)
 		}
 	}
-	p := proof{began: time.Now(), commit: commit(), machine: machine(), absent: o.skip,
+	p := proof{began: time.Now(), commit: commit(), machine: machine(), absent: o.skip, core: o.core,
 		cpus: fmt.Sprintf("%d CPUs", runtime.NumCPU())}
 	var built [2]string
 	for i, tags := range []string{"", "faults"} {
@@ -147,6 +157,7 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 	fmt.Fprintf(w, "\n%swrote %s\n", p.report(), reportName)
 	if !o.ci {
 		rows.update(tried, p)
+		rows.markOld(beforeLastRelease)
 		if err := writeBelowRoot(o.out, rows.text()); err != nil {
 			return err
 		}

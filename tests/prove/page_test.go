@@ -108,6 +108,46 @@ func TestOnlyWhatIsMissingIsRun(t *testing.T) {
 	}
 }
 
+func TestTheCore(t *testing.T) {
+	o := options{core: true}
+	tried := o.tried(allHold("old"), "new")
+	runs := o.plan(tried)
+	gaps := runs[0]
+	if gaps.tests != "^(TestGaps)$" || !gaps.suite.alone || gaps.small || !slices.Contains(gaps.suite.env, "HOLDFAST_RIG_DIVISOR=1") {
+		t.Errorf("the core begins with %+v", gaps)
+	}
+	got := proof{commit: "new", core: true}
+	for _, run := range runs {
+		got.runs = append(got.runs, *run)
+		if run.suite.name == "cluster" && (strings.Contains(run.tests, "Starved") || !strings.Contains(run.tests, "TestKillNothingIsLost") ||
+			!slices.Contains(run.suite.env, "HOLDFAST_RIG_DIVISOR=5")) {
+			t.Errorf("the core runs %+v", run)
+		}
+	}
+	rows := allHold("old")
+	rows.update(tried, got)
+	for _, p := range promises {
+		if run := rows[p.text].run; strings.HasSuffix(run, ", core") != p.core || (run == "old") == p.core {
+			t.Errorf("%q is of %q", p.text, run)
+		}
+	}
+	o.only = []string{"cuts", "compat"}
+	if runs := o.plan(tried); len(runs) != 1 || runs[0].suite.name != "cuts" {
+		t.Errorf("a part of the core has %d suites", len(runs))
+	}
+}
+
+func TestOldRowsAreMarkedOnce(t *testing.T) {
+	rows := page{"a": {"holds", "1, day"}, "b": {"holds", "2, day"}, "c": {"holds", "1" + withChanges + ", day"}}
+	for range 2 {
+		rows.markOld(func(commit string) bool { return commit == "1" })
+	}
+	want := page{"a": {"holds", "1, day" + old}, "b": {"holds", "2, day"}, "c": {"holds", "1" + withChanges + ", day" + old}}
+	if !maps.Equal(rows, want) || !rows["a"].holds() {
+		t.Errorf("the rows are %q", rows)
+	}
+}
+
 func thePage(t *testing.T) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(rig.Root(), pageName))

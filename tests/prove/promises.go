@@ -11,6 +11,7 @@ type promise struct {
 	suites, tests string // the suites as -only takes them; no tests: all of theirs
 	figures       bool   // the result has what the tests measured
 	plain         bool   // the result is only whether they pass
+	core          bool   // README.md makes it, and its tests fit into the core
 }
 
 // promises has every test of the rigs once, but for suites that repeat others; a test sees to that.
@@ -19,31 +20,37 @@ var promises = []promise{
 		text:   "An acknowledged write survives `kill -9` of any broker, and is stored once",
 		suites: "cluster,kill9",
 		tests:  "TestKillNothingIsLost",
+		core:   true,
 	},
 	{
 		text:   "Writes survive `kill -9` of all brokers at once",
 		suites: "cluster,accident",
 		tests:  "TestKillAllNothingIsLost TestAllKilledAtOnce",
+		core:   true,
 	},
 	{
 		text:   "Writes survive a power cut of one broker or of all",
 		suites: "powercut",
 		tests:  "TestPowerCutNothingIsLost TestPowerCutOfOneOfThreeNothingIsLost TestPowerCutOfThreeNothingIsLost",
+		core:   true,
 	},
 	{
 		text:   "Writes survive brokers that freeze, slow down or are cut off from each other",
 		suites: "cluster,accident",
 		tests:  "TestPausesAndCutsNothingIsLost TestLeaderPaused TestLeaderCutOff TestOneWayCuts TestFollowerPausedAndSlowed",
+		core:   true,
 	},
 	{
 		text:   "Writes survive connections between brokers that are interrupted again and again",
 		suites: "cuts",
 		tests:  "TestCuts",
+		core:   true,
 	},
 	{
 		text:   "Writes survive the loss of a disk, and the broker copies its records back to an empty disk",
 		suites: "cluster,accident",
 		tests:  "TestWipedBrokerComesBack TestTwoWipedBrokersFoundNothing",
+		core:   true,
 	},
 	{
 		text:   "Writes survive the loss of two disks of three, with `cluster recover`, if the third broker was in sync",
@@ -69,6 +76,7 @@ var promises = []promise{
 		text:   "Writes survive random faults in simulated clusters",
 		suites: "world",
 		tests:  "TestNothingIsLostInManyWorlds",
+		core:   true,
 	},
 	{
 		text: "Compaction keeps the last value of every key on every replica, and no deleted key comes back, " +
@@ -126,16 +134,19 @@ var promises = []promise{
 		text:   "Clients that use acks=1 lose no acknowledged record, because Holdfast treats acks=1 as acks=all by default",
 		suites: "accident",
 		tests:  "TestAccident",
+		core:   true,
 	},
 	{
 		text:   "No write fails or is lost while three brokers grow to six and shrink to three, with kills on the way",
 		suites: "cluster",
 		tests:  "TestGrowAndShrink",
+		core:   true,
 	},
 	{
 		text:   "A deleted topic comes back with every record and its group's offsets, after a new disk and `kill -9` of all brokers",
 		suites: "cluster",
 		tests:  "TestUndeleteNothingIsLost",
+		core:   true,
 	},
 	{
 		text:   "No write fails while brokers are restarted one by one",
@@ -147,6 +158,7 @@ var promises = []promise{
 		suites: "cluster",
 		tests: "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost TestUpgradeToMovesNothingIsLost " +
 			"TestUpgradeToDemotionNothingIsLost TestUpgradeToDatesNothingIsLost",
+		core: true,
 	},
 	{
 		text:   "A running cluster gets TLS, logins and access rules, and no client is refused anything on the way",
@@ -158,16 +170,19 @@ var promises = []promise{
 		suites:  "failover",
 		tests:   "TestGaps",
 		figures: true,
+		core:    true,
 	},
 	{
 		text:   "Writes go on within 10 s when a leader's disk hangs, and within 10 s after the disks of most voters have hung",
 		suites: "disks",
 		tests:  "TestLeadersDiskHangs TestMostVotersDisksHang",
+		core:   true,
 	},
 	{
 		text:   "A broker with a slow disk or link is demoted within 15 s, stands in when another one stops, and returns within 90 s",
 		suites: "disks",
 		tests:  "TestSlowBrokerIsDemoted TestSecondBrokerDiesBesideADemotedOne TestAllRestartBesideADemotedOne TestDemotedBrokerRecovers",
+		core:   true,
 	},
 	{
 		text:   "Without demotion, a disk of 200 ms makes the median write take at most 0.7 s, and the last release replays its journal",
@@ -277,12 +292,14 @@ var promises = []promise{
 		text:   "The pages of the console and the lab work in Chromium, keep names and records as text, and load nothing from elsewhere",
 		suites: "browser",
 		plain:  true,
+		core:   true,
 	},
 	{
 		text:   "The commands in README.md and docs/guide/no-loss.md do what the pages say",
 		suites: "quickstart",
 		tests:  "TestQuickStart TestNoLoss",
 		plain:  true,
+		core:   true,
 	},
 	{
 		text:   "The tests above notice a broker that breaks these promises: each planted fault is caught",
@@ -310,6 +327,7 @@ var promises = []promise{
 		text:   "`holdfast verify` catches each planted fault that loses or doubles records, and names the offsets",
 		suites: "verify",
 		tests:  "TestVerifyCatchesPlantedFaults",
+		core:   true,
 	},
 	{
 		text:    "For comparison: what `holdfast verify` says of Apache Kafka with its defaults, in the same accidents",

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -22,6 +23,7 @@ type proof struct {
 	cpus    string // the machine in short
 	runs    []outcome
 	absent  []string // suites that were left out
+	core    bool     // with the rounds of the core
 }
 
 func (p proof) day() string { return p.began.UTC().Format("2006-01-02 15:04") }
@@ -34,7 +36,11 @@ func (p proof) report() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Report\n\n- commit: %s\n- date: %s UTC, %.0f minutes\n- machine: %s\n",
 		p.commit, p.day(), p.took.Minutes(), p.machine)
-	b.WriteString("- repeat one plan: `HOLDFAST_RIG_SEED=<seed> go run ./tests/prove -only <suite>`\n\n")
+	flags := "-only <suite>"
+	if p.core {
+		flags = "-core " + flags
+	}
+	fmt.Fprintf(&b, "- repeat one plan: `HOLDFAST_RIG_SEED=<seed> go run ./tests/prove %s`\n\n", flags)
 	b.WriteString("| suite | passed | failed | skipped | seconds |\n|---|---|---|---|---|\n")
 	for _, r := range p.runs {
 		fmt.Fprintf(&b, "| %s | %d | %d | %d | %.0f |\n", r.name(), r.passed, r.failed, r.skipped, r.took.Seconds())
@@ -117,6 +123,13 @@ func commit() string {
 
 // withChanges follows the commit where the tree is not what it was.
 const withChanges = " **with uncommitted changes**"
+
+// beforeLastRelease reports whether a commit lacks something of the last release. One that this clone does not have is not judged.
+func beforeLastRelease(commit string) bool {
+	_, err := git("merge-base", "--is-ancestor", rig.LastRelease, commit)
+	var exit *exec.ExitError
+	return errors.As(err, &exit) && exit.ExitCode() == 1
+}
 
 func git(args ...string) (string, error) {
 	cmd := exec.Command("git", args...)

@@ -16,6 +16,10 @@ type suite struct {
 	full   time.Duration // limit of a full run
 	// ci names the tests that CI runs, or is everyTest. They must not judge time.
 	ci string
+	// divisor: the core makes one in so many of the rounds of a full run; 0: all.
+	divisor int
+	// first: the core runs it before all else, while the machine is still quiet.
+	first bool
 	// alone: the suite measures time, or takes the whole machine. The others run side
 	// by side; most of their time is spent waiting.
 	alone bool
@@ -60,11 +64,11 @@ var suites = []suite{
 	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute,
 		args: []string{"-run", anHour}},
 	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, parallel: 2, ci: everyTest},
-	{name: "cluster", pkg: "./tests/faults/cluster", tags: "rig", full: 40 * time.Minute, parallel: 3,
+	{name: "cluster", pkg: "./tests/faults/cluster", tags: "rig", full: 40 * time.Minute, divisor: 5, parallel: 3,
 		ci: "TestKillNothingIsLost TestKillAllNothingIsLost TestUndeleteNothingIsLost TestGrowAndShrink"},
 	{name: "groups", pkg: "./tests/faults/groups", tags: "rig", full: 30 * time.Minute, parallel: 2,
 		args: []string{"-skip", manyMembers}},
-	{name: "powercut", pkg: "./tests/faults/powercut", tags: "rig", full: 30 * time.Minute, parallel: 2,
+	{name: "powercut", pkg: "./tests/faults/powercut", tags: "rig", full: 30 * time.Minute, divisor: 5, parallel: 2,
 		ci: "TestPowerCutOfThreeNothingIsLost TestPowerCutOfThreeCatchesPlantedFaults"},
 	{name: "compact", pkg: "./tests/faults/compact", tags: "rig", full: 40 * time.Minute, parallel: 4,
 		args: []string{"-skip", anHour}},
@@ -76,10 +80,10 @@ var suites = []suite{
 		args: []string{"-skip", oneBroker + "|" + exactlyOnce}, env: []string{"HOLDFAST_COMPAT_BROKERS=3"}},
 	{name: "programs", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 2, args: []string{"-run", exactlyOnce},
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}, ci: "TestExactJudge"},
-	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, parallel: 3,
+	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, divisor: 5, parallel: 3,
 		ci: "TestAccident"},
-	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, ci: everyTest},
-	{name: "kill9", pkg: "./tests/faults/kill9", tags: "rig", full: 30 * time.Minute,
+	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, divisor: 10, ci: everyTest},
+	{name: "kill9", pkg: "./tests/faults/kill9", tags: "rig", full: 30 * time.Minute, divisor: 5,
 		ci: "TestKillNothingIsLost TestKillCatchesPlantedFaults"},
 	{name: "browser", pkg: "./tests/harness/browser", tags: "rig", full: 20 * time.Minute, parallel: 2, ci: everyTest},
 	{name: "verify", pkg: "./tests/faults/verify", tags: "rig", full: time.Hour, parallel: 3,
@@ -102,9 +106,9 @@ var suites = []suite{
 		ci: "TestQuickStart"},
 	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, alone: true,
 		args: []string{"-run", manyMembers}},
-	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, alone: true, parallel: 2},
+	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, alone: true, first: true, parallel: 2},
 	{name: "hostile", pkg: "./tests/input/hostile", tags: "rig", full: 20 * time.Minute, alone: true},
-	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, alone: true},
+	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, divisor: 10, alone: true},
 	{name: "disks", pkg: "./tests/faults/disks", tags: "rig", full: 30 * time.Minute, alone: true, parallel: 2},
 	{name: "restart", pkg: "./tests/performance/restart", tags: "rig", full: 30 * time.Minute, alone: true},
 }
@@ -123,7 +127,7 @@ func (s suite) command(tests string, limit time.Duration) []string {
 	if s.target != "" {
 		return []string{"make", "-s", s.target, "GOTESTFLAGS=" + strings.Join(flags, " ")}
 	}
-	// make vet has seen these packages; the vet of go test would analyse all that they import again.
+	// make lint has vetted these packages; the vet of go test would analyse all that they import again.
 	words := append([]string{"go", "test", "-vet=off", "-tags", s.tags}, flags...)
 	if s.parallel > 0 {
 		words = append(words, "-parallel", strconv.Itoa(s.parallel))

@@ -68,10 +68,7 @@ func simulate(t *testing.T, args ...string) (got totals) {
 
 // TestNothingIsLostInManyWorlds is the campaign. In a full one every pair of features has to meet.
 func TestNothingIsLostInManyWorlds(t *testing.T) {
-	seed, worlds := rig.Seed(t)%1_000_000_000, worldsSmall
-	if rig.Full() {
-		worlds = worldsFull
-	}
+	seed, worlds := rig.Seed(t)%1_000_000_000, rig.Rounds(t, worldsSmall, worldsFull)
 	got := simulate(t, "--seed", fmt.Sprint(seed), "--seeds", fmt.Sprint(worlds))
 	for _, f := range got.Findings {
 		t.Errorf("holdfast sim --seed %d: %s", f.Seed, f.Finding)
@@ -80,7 +77,7 @@ func TestNothingIsLostInManyWorlds(t *testing.T) {
 		t.Fatalf("the run shows too little: %d worlds, %d faults, %d records acknowledged, %.0f %% under load, %d pairs",
 			got.Worlds, got.Injected, got.Acknowledged, got.Loaded, len(got.Met))
 	}
-	if rig.Full() && len(got.NeverMet) > 0 {
+	if worlds >= worldsFull && len(got.NeverMet) > 0 {
 		t.Errorf("these features have met in none of %d worlds: %q", got.Worlds, got.NeverMet)
 	}
 	var features []string

@@ -16,20 +16,27 @@ import (
 func Full() bool { return os.Getenv("HOLDFAST_RIG_FULL") == "1" }
 
 // Rounds is the number of accidents to make: HOLDFAST_RIG_ROUNDS, or full with
-// HOLDFAST_RIG_FULL, or small.
+// HOLDFAST_RIG_FULL, or small. HOLDFAST_RIG_DIVISOR=5 makes a fifth of full, but no fewer than small.
 func Rounds(tb testing.TB, small, full int) int {
 	tb.Helper()
-	if s := os.Getenv("HOLDFAST_RIG_ROUNDS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil || n < 1 {
-			tb.Fatalf("HOLDFAST_RIG_ROUNDS=%q is not a positive number", s)
-		}
-		return n
+	if !Full() {
+		return positive(tb, "HOLDFAST_RIG_ROUNDS", small)
 	}
-	if Full() {
-		return full
+	return positive(tb, "HOLDFAST_RIG_ROUNDS", max(small, full/positive(tb, "HOLDFAST_RIG_DIVISOR", 1)))
+}
+
+// positive is the number in a variable of the environment, or otherwise.
+func positive(tb testing.TB, variable string, otherwise int) int {
+	tb.Helper()
+	s := os.Getenv(variable)
+	if s == "" {
+		return otherwise
 	}
-	return small
+	n, err := strconv.Atoi(s)
+	if err != nil || n < 1 {
+		tb.Fatalf("%s=%q is not a positive number", variable, s)
+	}
+	return n
 }
 
 // Limit is how long to wait for what takes d at most on a quiet machine. Only a full run
