@@ -28,7 +28,6 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/sizetest"
 )
@@ -87,8 +86,8 @@ var statesMax = sizetest.Pick(6_000, 60_000)
 func statesLimit(t *testing.T) int {
 	text := os.Getenv("HOLDFAST_MODEL_STATES")
 	switch {
-	case text == "" && invariant.ExpensiveEnabled:
-		return statesMax / 10 // the race detector finds nothing in pure code
+	case text == "" && testing.Short():
+		return statesMax / 10 // -short is for the race detector, which finds nothing in pure code
 	case text == "":
 		return statesMax
 	}
