@@ -1,11 +1,11 @@
-# .ci/lint runs this on lines that are newer than the last change of .ci/lint-since.
+# .ci/lint runs govet on all lines, and the others on those that are newer than the last change of .ci/lint-since.
+# It also sets the build tags.
 version: "2"
 run:
-  build-tags: [rig, faults]
   timeout: 10m
 linters:
   default: none
-  enable: [staticcheck, errcheck, unused, lll]
+  enable: [govet, staticcheck, errcheck, unused, lll]
   settings:
     lll:
       line-length: 140
@@ -15,7 +15,10 @@ linters:
     staticcheck:
       checks: ["SA*", "S1*", "ST1005", "ST1012", "ST1019"]
   exclusions:
+    generated: disable # govet reads generated code, too
     rules:
+      - linters: [staticcheck, errcheck, unused, lll]
+        path: '^internal/protocol/wire/gen_.*\.go$'
       - linters: [errcheck] # what was only read
         source: '^\s*defer .*[cC]lose\(\)$'
       - linters: [errcheck]

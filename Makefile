@@ -14,9 +14,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 
 # The compiler and the models allocate much: fewer collections save a sixth of the time.
 ROOMY := GOGC=400 GOMEMLIMIT=2GiB
-# Vet has a target of its own, and without symbols for debuggers a test links sooner. Some packages
-# mostly wait, so more run side by side than there are processors on a small machine. The limit of
-# go test, ten minutes for a package, is too short for a machine that others keep busy.
+# For some packages; .ci/test has the reasons for these flags.
 TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p 4 -timeout 1h -vet=off -ldflags='-s -w'
 
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
@@ -26,9 +24,8 @@ WRITE_PATH := $(addprefix ./internal/,serving/server serving/api replication/par
   storage/log storage/datadir storage/journal)
 # Tests that show the race detector nothing new: mutants, and one goroutine with many seeds or wrong bits.
 SWEEPS := Mutant|^Test(Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
-# The files that only a build with planted faults has, and their packages.
-FAULTY = $(shell grep -rl --include='*.go' '^//go:build faults' ./internal ./tests)
-FAULTY_TESTS = $(filter %_test.go,$(FAULTY))
+# The tests that only a build with planted faults has.
+FAULTY_TESTS = $(shell grep -rl --include='*_test.go' '^//go:build faults' ./internal ./tests)
 
 .DEFAULT_GOAL := help
 .PHONY: help dev build test changed race race-libraries race-full planted modules vet fmt rules lint fuzz check accident rigs prove prove-core bench gen screenshots dist install clean
@@ -42,9 +39,8 @@ build: ## bin/holdfast, static
 dev: build ## build and start three durable brokers, with nothing to configure; ARGS="--brokers 1" adds flags
 	@exec bin/holdfast dev $(ARGS)
 
-# go test starts packages in the order in which they are named: the long ones come first.
 test: ## unit, model, scenario and crash tests, and fuzz seeds; HOLDFAST_RIG_FULL=1 gives the sweeps their full size
-	$(TEST) $(GOTESTFLAGS) ./tests/brokers/... ./internal/cli/... ./internal/sim/... ./...
+	@GOGC=1600 GOMEMLIMIT=2GiB .ci/test $(PURE)
 
 changed: ## the tests that the uncommitted changes touch; BASE=main: all changes since the branch left main
 	@packages=$$(go run ./tools/changed "$(BASE)") && { [ -z "$$packages" ] || $(TEST) $(GOTESTFLAGS) $$packages; }
@@ -69,12 +65,8 @@ modules: ## the modules of their own: the load generator, the maker of releases,
 	cd tools/dist && go vet . && go test $(GOTESTFLAGS) .
 	cd tests/release/deploy && go vet -tags rig . && go test -tags rig $(GOTESTFLAGS) .
 
-vet: ## go vet, with the rigs and the planted faults too
+vet: ## go vet, with the rigs; make lint also vets the files of other build tags
 	$(ROOMY) go vet -tags rig ./...
-	$(ROOMY) go vet -tags rig,faults $(sort $(dir $(FAULTY)))
-	$(ROOMY) go vet -tags rig,screenshots ./tests/harness/browser
-	$(ROOMY) go vet -tags invariants ./internal/platform/invariant
-	cd tests/performance/bench/kbench && $(ROOMY) go vet .
 
 fmt: ## gofmt everything
 	gofmt -w $$(git ls-files '*.go')
@@ -82,7 +74,7 @@ fmt: ## gofmt everything
 rules: ## the house rules: layers, purity, budgets, links
 	$(TEST) -count 1 ./tools/lint/...
 
-lint: rules ## these, and golangci-lint on new code
+lint: rules ## these, the checks of go vet on all code, and golangci-lint on new code
 	GOGC=400 GOMEMLIMIT=4GiB .ci/lint
 
 gen: ## regenerate generated code, and the reference of settings, commands, metrics and requests
@@ -104,8 +96,8 @@ check: ## what CI runs: .ci/run
 accident: ## the classic accident with three real brokers: it happens where it is allowed, and does not by default (under 60 s)
 	@go test -count 1 -vet=off -tags rig -v -run '^TestAccident$$' ./tests/faults/accident
 
-rigs: ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, kcat, Chromium, the quick start
-	go run ./tests/prove -ci $(PROVEFLAGS)
+rigs: build ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, kcat, Chromium, the quick start
+	HOLDFAST_RIG_BINARY="$(CURDIR)/bin/holdfast" go run ./tests/prove -ci $(PROVEFLAGS)
 
 prove: ## every test and rig at full size, for hours; writes proof.md and clients.md (needs root, kcat, debootstrap, ip, Java, Maven)
 	go run ./tests/prove $(PROVEFLAGS)

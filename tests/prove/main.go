@@ -124,13 +124,9 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 	}
 	p := proof{began: time.Now(), commit: commit(), machine: machine(), absent: o.skip, core: o.core,
 		cpus: fmt.Sprintf("%d CPUs", runtime.NumCPU())}
-	var built [2]string
-	for i, tags := range []string{"", "faults"} {
-		path, err := rig.Build("./cmd/holdfast", tags)
-		if err != nil {
-			return err
-		}
-		built[i] = path
+	brokers, err := buildBrokers(o.ci)
+	if err != nil {
+		return err
 	}
 	before, err := os.ReadFile(filepath.Join(rig.Root(), o.out))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -138,7 +134,7 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 	}
 	rows := readPage(string(before))
 	tried := o.tried(rows, p.commit)
-	all := o.plan(tried, "HOLDFAST_RIG_BINARY="+built[0], "HOLDFAST_RIG_FAULTY="+built[1])
+	all := o.plan(tried, brokers...)
 	runAll(ctx, all, o.lanes, w)
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
@@ -167,6 +163,21 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 		return fmt.Errorf("failed: %s", strings.Join(failed, ", "))
 	}
 	return nil
+}
+
+// buildBrokers builds the broker, and the one with planted faults, once for all suites. It returns the variables that
+// name them. CI takes one that it has built already; the page must be of the commit that it names.
+func buildBrokers(ci bool) (env []string, err error) {
+	for variable, tags := range map[string]string{"HOLDFAST_RIG_BINARY": "", "HOLDFAST_RIG_FAULTY": "faults"} {
+		path := os.Getenv(variable)
+		if path == "" || !ci {
+			if path, err = rig.Build("./cmd/holdfast", tags); err != nil {
+				return nil, err
+			}
+		}
+		env = append(env, variable+"="+path)
+	}
+	return env, nil
 }
 
 func writeBelowRoot(name, text string) error {
