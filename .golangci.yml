@@ -7,6 +7,8 @@ linters:
   default: none
   enable: [govet, staticcheck, errcheck, unused, lll]
   settings:
+    govet:
+      disable: [inline] # the others are those of go vet
     lll:
       line-length: 140
       tab-width: 4

@@ -33,7 +33,8 @@ func (r *release) writePackages(out string, p program) error {
 			return err
 		}
 		info := &nfpm.Info{
-			Name: "holdfast", Arch: p.arch, Platform: p.os, Version: version, Prerelease: prerelease, Section: "net", Priority: "optional",
+			Name: "holdfast", Arch: p.arch, Platform: p.os, Version: version, Prerelease: prerelease,
+			Section: "net", Priority: "optional",
 			Maintainer: "The Holdfast authors", License: "Apache-2.0", MTime: r.time, DisableGlobbing: true,
 			Description: map[string]string{"deb": summary + "\n" + description, "rpm": description}[kind],
 			Overridables: nfpm.Overridables{
