@@ -119,8 +119,8 @@ func TestTheCore(t *testing.T) {
 	got := proof{commit: "new", core: true}
 	for _, run := range runs {
 		got.runs = append(got.runs, *run)
-		if run.suite.name == "cluster" && (strings.Contains(run.tests, "Starved") || !strings.Contains(run.tests, "TestKillNothingIsLost") ||
-			!slices.Contains(run.suite.env, "HOLDFAST_RIG_DIVISOR=5")) {
+		if run.suite.name == "cluster" && (strings.Contains(run.tests, "Starved") ||
+			!strings.Contains(run.tests, "TestKillNothingIsLost") || !slices.Contains(run.suite.env, "HOLDFAST_RIG_DIVISOR=5")) {
 			t.Errorf("the core runs %+v", run)
 		}
 	}
