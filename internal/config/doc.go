@@ -40,6 +40,7 @@
 //	topic.go         Topic, ResolveTopic
 //	coordinators.go  the settings of transactions, and of groups of the consumer protocol
 //	group.go         the settings of single groups
+//	readers.go   the groups that retention waits for
 //	growth.go        those of planned moves, and of deleted topics
 //	broker.go        Broker, dynamic settings
 //	in_force.go      stored settings that are invalid or contradict each other; holding deletion

@@ -22,6 +22,8 @@
 // (TestNewGroupProtocol). One judge compares what readers got with the markers in the log
 // (judge_test.go). HOLDFAST_COMPAT_KGO is a pattern that chooses among franz-go's own tests.
 //
+// TestRetentionWaits runs five of the clients with their own defaults against topics that name their groups.
+//
 // With HOLDFAST_RIG_ADDR (and HOLDFAST_RIG_DATA for the dump tool) the tests
 // run against a broker that stands already, for instance Apache Kafka itself:
 // what fails there is a fault of the test.

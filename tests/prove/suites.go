@@ -41,7 +41,7 @@ const smallLimit = 20 * time.Minute
 const manyMembers = "^TestManyMembersConverge$"
 
 // manyBrokers are the tests of package compat that need several brokers.
-const manyBrokers = "^TestCoordinatorsHeir$"
+const manyBrokers = "^(TestCoordinatorsHeir|TestRetentionWaits)$"
 
 // anHour is the test of package compact that takes so long.
 const anHour = "^TestBytesOnDiskStayBounded$"

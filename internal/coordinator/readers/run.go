@@ -21,11 +21,10 @@ import (
 	"holdfast/internal/replication/unread"
 )
 
-// A coordinator answers when what it has appended is committed. A consumer waits for the starts.
+// A coordinator answers when what it has appended is committed.
 const (
 	commitLimit    = 2 * time.Second
 	positionsLimit = 2 * commitLimit
-	startsLimit    = time.Second
 )
 
 // Partitions are those of this broker; *broker.Broker is the real one.
@@ -60,10 +59,8 @@ func (a *Asker) Positions(ctx context.Context, image *meta.Image, questions []un
 	return inquiry.Answers
 }
 
-// Starts asks the leaders where their logs start. A partition whose leader has not answered within a second has no entry.
+// Starts asks the leaders where their logs start. A partition whose leader has not answered when ctx ends has no entry.
 func (a *Asker) Starts(ctx context.Context, image *meta.Image, ids []kafka.TopicIDPartition) map[kafka.TopicIDPartition]kafka.Offset {
-	ctx, cancel := clock.Within(ctx, a.Clock, startsLimit)
-	defer cancel()
 	led := map[kafka.BrokerID][]wire.FindStartsRequestPartition{}
 	for _, id := range ids {
 		if p, ok := image.Partition(id); ok && p.Leader != kafka.NoBroker {

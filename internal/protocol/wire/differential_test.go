@@ -69,6 +69,8 @@ var ownMembers = map[string]ownMember{
 	"AlterPartitionAssignmentsRequest.Brokers": {BrokersTag, 0},
 	"AlterPartitionAssignmentsResponse.Intent": {IntentTag, 0},
 	"DeleteTopicsRequest.Removal":              {RemovalTag, 0},
+	"DeleteRecordsRequest.Force":               {ForceTag, 0},
+	"FetchRequest.DiskFill":                    {DiskFillTag, 0},
 	"CreateTopicsRequestTopic.Undelete":        {UndeleteTag, 0},
 	"CreateTopicsRequestTopic.UndeleteForce":   {UndeleteForceTag, 0},
 

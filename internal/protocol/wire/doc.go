@@ -73,6 +73,7 @@
 //	compaction.go       offsets of ours in DeleteRecords
 //	accept_losses.go    accepting losses, in the same request
 //	growth.go           tags for drains, balances and deleted topics
+//	unread.go           tags for retention that waits
 //	report.go           tags of ours in DescribeCluster
 //	gen_table.go        keys, table, constructors (generated)
 //	gen_enums.go        named numbers (generated)

@@ -31,12 +31,13 @@ const self kafka.BrokerID = 1
 // rig is a broker among others that are only metadata, with a controller that
 // decides in memory.
 type rig struct {
-	t      *testing.T
+	t      testing.TB
 	ground *env.Test
 	dir    *datadir.Dir
 	*broker.Broker
 	controller *memController
 	followers  *followers
+	readers    broker.Readers
 	stop       context.CancelFunc
 	done       chan struct{}
 }
@@ -59,12 +60,12 @@ func newRig(t *testing.T) *rig {
 }
 
 // closedRig is a cluster that no broker has come into yet.
-func closedRig(t *testing.T) *rig {
+func closedRig(t testing.TB) *rig {
 	t.Helper()
 	return closedRigAt(t, meta.FeatureLevelMax)
 }
 
-func closedRigAt(t *testing.T, level meta.FeatureLevel) *rig {
+func closedRigAt(t testing.TB, level meta.FeatureLevel) *rig {
 	t.Helper()
 	r := &rig{t: t, ground: env.NewTest(1), followers: &followers{following: map[kafka.TopicIDPartition]kafka.BrokerID{}}}
 	r.controller = &memController{t: t, image: meta.Empty(), config: config.Default()}
@@ -94,7 +95,8 @@ func (r *rig) open() {
 	r.must(controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.ClusterResource(),
 		Changes: []controller.ConfigChange{{Key: "scrub.interval.ms", Value: &interval}}}}})
 	r.Broker = broker.New(broker.Options{Self: self, Env: r.ground.Env, Dir: d, Config: config.Default(), Log: slog.New(slog.DiscardHandler),
-		Controller: r.controller, Epoch: func() kafka.BrokerEpoch { return r.controller.epochOf(self) }, Followers: r.followers})
+		Controller: r.controller, Epoch: func() kafka.BrokerEpoch { return r.controller.epochOf(self) }, Followers: r.followers,
+		Readers: r.readers})
 	ctx, cancel := context.WithCancel(context.Background())
 	r.stop, r.done = cancel, make(chan struct{})
 	r.controller.subscribe(r.Broker.Changed)
@@ -335,7 +337,7 @@ func (f *followers) told() []string {
 
 // memController decides in memory. Answers can be lost, and metadata held back.
 type memController struct {
-	t      *testing.T
+	t      testing.TB
 	config *config.Broker
 	starts uint64
 

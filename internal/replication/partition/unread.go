@@ -16,6 +16,7 @@ type heeded struct {
 	epoch   kafka.LeaderEpoch
 	groups  config.GroupList
 	below   kafka.Offset // log.ReleasedEnd
+	from    kafka.Offset // where what is kept for the groups begins
 	group   string       // that is furthest behind
 	overdue bool         // records are kept only for it
 }
@@ -65,15 +66,24 @@ func (p *Partition) Heed(released permit.Released, least unread.Position) (backl
 	below := p.log.ReleasedEnd(released)
 	backlog = p.log.Backlog(at, o.HighWatermark)
 	// A consumer that has read a whole transaction commits 10, and the marker at 10 holds its segment until the next commit.
-	overdue = backlog.End > below && p.log.HasRecords(max(below, p.log.Start()), backlog.End)
+	from := max(below, p.log.Start())
+	overdue = backlog.End > from && (p.isOverdueFrom(from) || p.log.HasRecords(from, backlog.End))
 	var a after
 	p.mu.Lock()
 	defer p.release(&a)
 	if below != p.releasedLocked() && p.config.Load().Compact {
 		a.change |= Altered // the cleaner counts again
 	}
-	p.mu.heeded = &heeded{epoch: o.Epoch, groups: groups, below: below, group: least.Group, overdue: overdue}
+	p.mu.heeded = &heeded{epoch: o.Epoch, groups: groups, below: below, from: from, group: least.Group, overdue: overdue}
 	return backlog, overdue
+}
+
+// isOverdueFrom saves reading the disk again for a group that stands still. Only compaction takes records from in between.
+func (p *Partition) isOverdueFrom(from kafka.Offset) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	h := p.heededLocked()
+	return h != nil && h.overdue && h.from == from && !p.config.Load().Compact
 }
 
 // heededLocked is nil until this leader has asked the groups that are named now.

@@ -45,6 +45,7 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 	}
 	unknown := make([][]wire.OffsetFetchResponseGroupTopic, len(q.Groups))
 	starts := make([]floors, len(q.Groups))
+	startsDue := sync.OnceValue(func() time.Time { return a.o.Clock.Now().Add(startsWait) })
 	makeCurrent := sync.OnceValue(func() bool {
 		ctx, end := inReader()
 		defer end()
@@ -59,7 +60,7 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		if current {
 			asked, unknown[i] = a.namedTopics(r, q.Groups[i])
 		}
-		starts[i] = a.floorsOf(asked)
+		starts[i] = a.floorsOf(asked, startsDue)
 		return a.o.Coord.Fetch(g.waiter, asked, q.RequireStable, current)
 	})
 	return g.await(func(parts []coord.Outcome) wire.Message {

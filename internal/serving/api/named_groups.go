@@ -7,8 +7,11 @@ package api
 //     log start: with auto.offset.reset=latest it would skip records, and its next commit would release them.
 
 import (
+	"time"
+
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -37,8 +40,11 @@ func namedBy(t *meta.Topic) config.GroupList { return config.ParseGroups(t.Confi
 // has not answered.
 type floors map[kafka.TopicIDPartition]kafka.Offset
 
-// floorsOf asks the leaders, in the reader of the connection.
-func (a *API) floorsOf(q wire.OffsetFetchRequestGroup) floors {
+// startsWait is how long an OffsetFetch waits for them.
+const startsWait = time.Second
+
+// floorsOf asks the leaders, in the reader of the connection. All groups of a request share the time until the deadline.
+func (a *API) floorsOf(q wire.OffsetFetchRequestGroup, deadline func() time.Time) floors {
 	image := a.o.Quorum.Image()
 	var ids []kafka.TopicIDPartition
 	all := floors{}
@@ -59,6 +65,8 @@ func (a *API) floorsOf(q wire.OffsetFetchRequestGroup) floors {
 	}
 	ctx, end := inReader()
 	defer end()
+	ctx, cancel := clock.Within(ctx, a.o.Clock, deadline().Sub(a.o.Clock.Now()))
+	defer cancel()
 	for id, start := range a.o.Readers.Starts(ctx, image, ids) {
 		all[id] = start
 	}

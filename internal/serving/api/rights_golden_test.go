@@ -249,7 +249,8 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 		asked[x.q(&groundwork{}).Key()] = true
 	}
 	for _, n := range api.Needs() {
-		if n.Field == "Security" || strings.HasPrefix(n.Field, "Undelete") { // Kafka has no such settings, and no undelete
+		// Kafka has no such settings, no undelete, and no retention that waits.
+		if slices.Contains([]string{"Security", "NamedGroups", "Force"}, n.Field) || strings.HasPrefix(n.Field, "Undelete") {
 			continue
 		}
 		for need := &n; need != nil; need = need.AsGood {

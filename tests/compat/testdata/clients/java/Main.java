@@ -183,7 +183,21 @@ public class Main {
         }
     }
 
+    static void groupWithDefaults(JsonNode r) {
+        Properties p = properties(r);
+        p.put("group.id", r.path("group").asText());
+        if (r.path("op").asText().equals("new-protocol")) p.put("group.protocol", "consumer");
+        try (KafkaConsumer<String, String> c = new KafkaConsumer<>(p, new StringDeserializer(), new StringDeserializer())) {
+            c.subscribe(List.of(r.path("topic").asText()));
+            while (!stopped) c.poll(Duration.ofMillis(200)).forEach(Main::record);
+        }
+    }
+
     static void group(JsonNode r) {
+        if (r.path("mode").asText().equals("defaults")) {
+            groupWithDefaults(r);
+            return;
+        }
         KafkaConsumer<String, String> c = consumer(r);
         ConsumerRebalanceListener listener = new ConsumerRebalanceListener() {
             void say(Set<TopicPartition> held) {

@@ -81,7 +81,18 @@ const consume = async (r) => {
   await c.disconnect()
 }
 
+/** @param {{addr: string, group: string, topic: string}} r */
+const groupWithDefaults = async (r) => {
+  const c = connect(r).consumer({ groupId: r.group })
+  await c.connect()
+  await c.subscribe({ topics: [r.topic] })
+  await c.run({ eachMessage: async ({ partition, message }) => record(partition, message) })
+  while (!stopped) await sleep(50)
+  await c.disconnect()
+}
+
 const group = async (r) => {
+  if (r.mode === 'defaults') return groupWithDefaults(r)
   if (r.op === 'new-protocol') throw new Unsupported('it has only the classic one')
   const c = connect(r).consumer({ groupId: r.group, sessionTimeout: 10000, heartbeatInterval: 500, metadataMaxAge: 1000, maxWaitTimeInMs: 100 })
   c.on(c.events.GROUP_JOIN, (e) => emit('assigned', { partitions: Object.values(e.payload.memberAssignment).flat() }))

@@ -143,7 +143,30 @@ func (franz) Consume(r proto.Request, emit proto.Emit) error {
 	return nil
 }
 
+// groupWithDefaults begins at the end of a log, as the other clients do.
+func groupWithDefaults(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {
+	opts := []kgo.Opt{kgo.SeedBrokers(r.Addr), kgo.ConsumerGroup(r.Group), kgo.ConsumeTopics(r.Topic),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())}
+	if r.Op == "new-protocol" {
+		opts = append(opts, kgo.ServerSideBalancer())
+	}
+	cl, err := kgo.NewClient(opts...)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	for !proto.Stopped(stop) {
+		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
+		cl.PollFetches(ctx).EachRecord(func(rec *kgo.Record) { emit(record(rec)) })
+		cancel()
+	}
+	return cl.CommitUncommittedOffsets(context.Background())
+}
+
 func (franz) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {
+	if r.Mode == "defaults" {
+		return groupWithDefaults(r, stop, emit)
+	}
 	held := map[string]map[int32]bool{}
 	say := func() {
 		e := proto.Event{Event: "assigned"}

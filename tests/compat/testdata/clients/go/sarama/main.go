@@ -165,6 +165,9 @@ func (client) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) erro
 	if err != nil {
 		return err
 	}
+	if r.Mode == "defaults" {
+		c = sarama.NewConfig()
+	}
 	g, err := sarama.NewConsumerGroup([]string{r.Addr}, r.Group, c)
 	if err != nil {
 		return err

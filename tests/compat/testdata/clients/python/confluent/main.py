@@ -99,7 +99,19 @@ def consume(r):
     c.close()
 
 
+def group_with_defaults(r: dict[str, str]) -> None:
+    protocol = {"group.protocol": "consumer"} if r.get("op") == "new-protocol" else {}
+    c = ck.Consumer({"bootstrap.servers": r["addr"], "group.id": r["group"], **protocol})
+    c.subscribe([r["topic"]])
+    while not stopped.is_set():
+        if (m := c.poll(0.1)) is not None and not m.error():
+            say(m)
+    c.close()
+
+
 def group(r):
+    if r.get("mode") == "defaults":
+        return group_with_defaults(r)
     c = consumer(r)
     held, read = set(), {}
 

@@ -1,0 +1,22 @@
+package broker
+
+import (
+	"context"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Pass is a pass of retention over partitions that name groups, without the pauses that leave the processors to others.
+func (b *Broker) Pass(ctx context.Context, now kafka.Timestamp) error {
+	var due []expiring
+	all := b.Partitions()
+	for _, p := range all {
+		done, err := p.Maintain(now)
+		if err != nil {
+			return err
+		}
+		due = append(due, expiring{p, done.Due})
+	}
+	b.expire(ctx, now, due, all)
+	return nil
+}

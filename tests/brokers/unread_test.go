@@ -1,0 +1,359 @@
+package brokers_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// waitingFlock has the topic orders, led by broker 1, which keeps records for a second and waits for the group billing.
+type waitingFlock struct {
+	*txnFlock
+	adm *kadm.Client
+}
+
+func waiting(t *testing.T, brokers int, settings []string, test func(f waitingFlock)) {
+	bubble(t, func(t *testing.T) {
+		f := waitingFlock{txnFlock: newTxnFlock(t, 2, brokers, append(settings, "log.retention.check.interval.ms", "1000")...)}
+		f.doors = true
+		f.begin()
+		f.adm = kadm.NewClient(f.admin)
+		f.createOn(f.admin, "orders", 1, map[int]string{1: "1", 3: "2"}[brokers], []int32{1, 2, 3}[:brokers]...)
+		f.set(config.GroupsKey, "billing")
+		f.set("retention.ms", "1000")
+		test(f)
+	})
+}
+
+func (f waitingFlock) set(key, value string) {
+	f.t.Helper()
+	got, err := f.adm.AlterTopicConfigs(f.t.Context(), []kadm.AlterConfig{{Name: key, Value: &value}}, "orders")
+	if err != nil || got[0].Err != nil {
+		f.t.Fatalf("set %s: %+v, %v", key, got, err)
+	}
+}
+
+// segments writes so many, of ten records each.
+func (f waitingFlock) segments(n int) {
+	for range n {
+		f.produce(f.admin, "orders", 0, 0, 10)
+		<-time.After(3 * time.Second)
+	}
+}
+
+// wantStart lets retention run first.
+func (f waitingFlock) wantStart(want int64, when string) {
+	f.t.Helper()
+	<-time.After(4 * time.Second)
+	starts, err := f.adm.ListStartOffsets(f.t.Context(), "orders")
+	if got, _ := starts.Lookup("orders", 0); err != nil || got.Offset != want {
+		f.t.Fatalf("%s the log starts at %d, want %d: %v", when, got.Offset, want, err)
+	}
+}
+
+func (f waitingFlock) wantHealth(want string) {
+	f.t.Helper()
+	var said []string
+	for _, c := range f.boxes[0].status().Checks {
+		if c.Name == "unread records" {
+			said = append(said, c.Reason)
+		}
+	}
+	if text := strings.Join(said, "\n"); !strings.Contains(text, want) || want == "" && text != "" {
+		f.t.Fatalf("health says %q, want %q", text, want)
+	}
+}
+
+func (f waitingFlock) trim(before int64, force bool) kafka.ErrorCode {
+	f.t.Helper()
+	l := f.stranger(f.boxes[0])
+	defer l.close()
+	q := &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: 15_000, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "orders",
+		Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: before}}}}}
+	if force {
+		q.UnknownTags.Set(wire.ForceTag, []byte{1})
+	}
+	l.send(q)
+	return kafka.ErrorCode(hear[*kmsg.DeleteRecordsResponse](l, q, time.Minute).Topics[0].Partitions[0].ErrorCode)
+}
+
+func TestUnread_RetentionWaitsForEveryNamedGroup(t *testing.T) {
+	waiting(t, 3, nil, func(f waitingFlock) {
+		f.segments(3)
+		f.wantStart(0, "without such a group")
+		f.wantHealth(`names "billing", and there is no such group`)
+		commit(f.t, f.admin, "other", 30)
+		commit(f.t, f.admin, "billing", 15)
+		f.wantStart(10, "after a commit of 15")
+		f.wantHealth(`past its retention in 1 partition(s)`)
+		f.set(config.GroupsKey, "billing, audit")
+		commit(f.t, f.admin, "billing", 30)
+		commit(f.t, f.admin, "audit", 31)
+		f.wantStart(10, "with an offset beyond the log")
+		f.wantHealth("holdfast group seek audit")
+		if _, err := f.adm.DeleteGroup(f.t.Context(), "audit"); err != nil {
+			f.t.Fatal(err)
+		}
+		f.wantStart(10, "after the group was deleted")
+		f.boxes[0].kill(1)
+		f.startAll()
+		f.wantStart(10, "under a new leader")
+		f.set(config.GroupsKey, "billing")
+		f.wantStart(30, "when all is read")
+	})
+}
+
+func TestUnread_ASeekBackHoldsAgain(t *testing.T) {
+	waiting(t, 1, nil, func(f waitingFlock) {
+		f.set("retention.ms", "20000")
+		f.segments(1)
+		commit(f.t, f.admin, "billing", 10)
+		<-time.After(5 * time.Second) // some passes hear of it
+		commit(f.t, f.admin, "billing", 0)
+		<-time.After(30 * time.Second)
+		f.wantStart(0, "after the seek")
+	})
+}
+
+func TestUnread_APendingOffsetCountsOnlyIfItIsLower(t *testing.T) {
+	waiting(t, 1, nil, func(f waitingFlock) {
+		f.set(config.GroupsKey, "billing,g")
+		f.segments(3)
+		commit(f.t, f.admin, "g", 20)
+		w := f.offsetWriter()
+		pend := func(at int64) {
+			q := w.request(at)
+			q.Group, q.Topics[0].Topic = "g", "orders"
+			w.must("commit", func(ctx context.Context) (int16, error) {
+				p, err := q.RequestWith(ctx, w.c)
+				if err != nil {
+					return 0, err
+				}
+				return p.Topics[0].Partitions[0].ErrorCode, nil
+			})
+		}
+		pend(10)
+		commit(f.t, f.admin, "billing", 30)
+		f.wantStart(10, "with 10 pending")
+		pend(30)
+		f.wantStart(20, "with 30 pending")
+	})
+}
+
+func TestUnread_AMarkerHoldsItsSegmentAndIsNotOverdue(t *testing.T) {
+	waiting(t, 1, nil, func(f waitingFlock) {
+		p := f.producer("shop")
+		p.commit("kept", "orders")
+		p.open("aborted", "orders")
+		p.mustEnd(kgo.TryAbort)
+		commit(f.t, f.admin, "billing", 1)
+		f.wantStart(0, "before the marker is committed")
+		f.wantHealth("")
+		p.commit("new", "orders")
+		f.wantStart(0, "with a new record")
+		f.wantHealth(`group "billing" has not committed them`)
+	})
+}
+
+func TestUnread_TheLimitEndsTheWait(t *testing.T) {
+	waiting(t, 1, nil, func(f waitingFlock) {
+		f.set(config.GroupsMaxKey, "30000")
+		f.segments(1)
+		<-time.After(15 * time.Second)
+		f.segments(1)
+		f.wantStart(0, "after 25 s")
+		<-time.After(5 * time.Second)
+		f.wantStart(10, "after 34 s")
+	})
+}
+
+func TestUnread_OffsetsOfNamedGroupsDoNotExpire(t *testing.T) {
+	waiting(t, 1, []string{"offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "5000"}, func(f waitingFlock) {
+		commit(f.t, f.admin, "billing", 0)
+		commit(f.t, f.admin, "other", 0)
+		<-time.After(80 * time.Second)
+		for group, want := range map[string]int{"billing": 1, "other": 0} {
+			if got, _ := f.adm.FetchOffsets(f.t.Context(), group); len(got) != want { // a group that is gone may be an error
+				f.t.Errorf("%s has %+v", group, got)
+			}
+		}
+	})
+}
+
+func TestUnread_ANamedGroupIsToldTheStart(t *testing.T) {
+	waiting(t, 3, nil, func(f waitingFlock) {
+		f.segments(2)
+		want := func(group, topic string, all bool, offset int64, code kafka.ErrorCode) {
+			f.t.Helper()
+			l := f.stranger(f.flock.coordinator(f.admin, group))
+			defer l.close()
+			if got, gotCode := l.offset(group, topic, all); gotCode != code || code == kafka.ErrNone && got != offset {
+				f.t.Errorf("%s is told %d and %v, want %d and %v", group, got, gotCode, offset, code)
+			}
+		}
+		commit(f.t, f.admin, "other", 3)
+		want("billing", "orders", false, 0, kafka.ErrNone)
+		want("unnamed", "orders", false, -1, kafka.ErrNone)
+		commit(f.t, f.admin, "billing", 3)
+		f.trim(12, true)
+		want("billing", "orders", false, 12, kafka.ErrNone)
+		want("billing", "orders", true, 3, kafka.ErrNone)
+		want("other", "orders", false, 3, kafka.ErrNone)
+
+		away := f.boxes[int(f.flock.coordinator(f.admin, "billing").id)%3]
+		f.createOn(f.admin, "alone", 1, "1", int32(away.id))
+		if _, err := f.adm.AlterTopicConfigs(f.t.Context(), []kadm.AlterConfig{{Name: config.GroupsKey, Value: new("billing")}}, "alone"); err != nil {
+			f.t.Fatal(err)
+		}
+		away.kill(1)
+		<-time.After(5 * time.Second)
+		want("billing", "alone", false, 0, kafka.ErrCoordinatorLoadInProgress)
+	})
+}
+
+func TestUnread_OnlyAForcedTrimPassesAGroup(t *testing.T) {
+	waiting(t, 3, nil, func(f waitingFlock) {
+		f.set("retention.ms", "-1")
+		f.segments(2)
+		commit(f.t, f.admin, "billing", 5)
+		for _, x := range []struct {
+			before int64
+			want   kafka.ErrorCode
+		}{{6, kafka.ErrPolicyViolation}, {-1, kafka.ErrPolicyViolation}, {5, kafka.ErrNone}} {
+			if code := f.trim(x.before, false); code != x.want {
+				f.t.Errorf("a trim to %d gets %v", x.before, code)
+			}
+		}
+		commit(f.t, f.admin, "billing", 20)
+		f.boxes[1].kill(1)
+		f.boxes[2].kill(1)
+		if code := f.trim(10, false); !code.Retriable() {
+			f.t.Errorf("without a coordinator and a controller, a trim gets %v", code)
+		}
+		f.startAll()
+		f.wantStart(5, "after the refusals")
+	})
+}
+
+func TestUnread_TombstonesWait(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k := newKeyed(t, 0, "offsets.topic.num.partitions", "1")
+		defer k.close()
+		if _, err := kadm.NewClient(k.c).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: config.GroupsKey, Value: new("g")}}, "kv"); err != nil {
+			t.Fatal(err)
+		}
+		k.commitOffset(k.c, "g", "kv", 1)
+		k.put("a=1", "a", "b=1")
+		k.put("c=1")
+		k.want("a", "b=1", "c=1")
+		k.commitOffset(k.c, "g", "kv", 4)
+		k.put("d=1")
+		k.want("b=1", "c=1", "d=1")
+	})
+}
+
+// Each disk is tried: that of the leader, and of a follower.
+func TestUnread_AFillingDiskStopsOnlyTheTopicThatWaits(t *testing.T) {
+	for full := range 2 {
+		waiting(t, 3, []string{config.GroupsFillKey, "60"}, func(f waitingFlock) {
+			f.createOn(f.admin, "plain", 1, "2", 1, 2, 3)
+			commit(f.t, f.admin, "billing", 0)
+			c := f.client(kgo.RecordRetries(0), kgo.DisableIdempotentWrite())
+			defer c.Close()
+			refuses := func(want bool, when string) {
+				f.t.Helper()
+				<-time.After(4 * time.Second)
+				f.produce(f.admin, "plain", 0, 0, 1)
+				err := c.ProduceSync(f.t.Context(), &kgo.Record{Topic: "orders"}).FirstErr()
+				if errors.Is(err, kerr.NotEnoughReplicas) != want || !want && err != nil {
+					f.t.Fatalf("%s a write gets %v", when, err)
+				}
+			}
+			f.boxes[full].leaveFree(45) // 65 % are used
+			refuses(false, "with nothing overdue")
+			refuses(true, "with an overdue record")
+			f.wantHealth(`refuses writes in 1 partition(s), because a disk is nearly full and it keeps its records for group "billing"`)
+			commit(f.t, f.admin, "billing", 1)
+			refuses(false, "when it is read")
+			commit(f.t, f.admin, "billing", 2)
+			f.boxes[full].leaveFree(28)
+			refuses(true, "at twice the reserve")
+			commit(f.t, f.admin, "other", 2)
+			f.boxes[full].leaveFree(80)
+			refuses(false, "with room again")
+		})
+	}
+}
+
+func TestUnread_BadSettingsAreRefused(t *testing.T) {
+	waiting(t, 1, []string{"super.users", "User:root"}, func(f waitingFlock) {
+		commit(f.t, f.admin, "billing", 0)
+		for _, x := range []struct{ topic, value, want string }{
+			{"orders", "a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q", "at most 16"},
+			{kafka.OffsetsTopic, "billing", "cannot wait for groups"},
+		} {
+			got, err := f.adm.AlterTopicConfigs(f.t.Context(), []kadm.AlterConfig{{Name: config.GroupsKey, Value: &x.value}}, x.topic)
+			if err != nil || got[0].Err == nil || !strings.Contains(got[0].ErrMessage, x.want) {
+				f.t.Errorf("%s on %s: %+v, %v", x.value, x.topic, got, err)
+			}
+		}
+		f.segments(1)
+		replaced := []kadm.AlterConfig{{Name: "retention.ms", Value: new("500")}}
+		if got, err := f.adm.AlterTopicConfigsState(f.t.Context(), replaced, "orders"); err != nil || got[0].Err != nil {
+			f.t.Fatal(got, err)
+		}
+		f.wantStart(0, "after the old AlterConfigs")
+	})
+}
+
+func TestUnread_NamingAGroupAndForcingNeedRights(t *testing.T) {
+	waiting(t, 1, []string{"super.users", "User:ANONYMOUS"}, func(f waitingFlock) {
+		f.segments(1)
+		anybody := func() *kadm.ACLBuilder {
+			return kadm.NewACLs().Allow("User:*").AllowHosts().ResourcePatternType(kadm.ACLPatternLiteral)
+		}
+		for _, rule := range []*kadm.ACLBuilder{anybody().Topics("*").Operations(kadm.OpAll), anybody().Groups("own").Operations(kadm.OpRead)} {
+			if made, err := f.adm.CreateACLs(f.t.Context(), rule); err != nil || made[0].Err != nil {
+				f.t.Fatal(made, err)
+			}
+		}
+		f.setMode(f.admin, "enforce")
+		f.boxes[0].bootWith(0, func() { f.boxes[0].extra = []config.Setting{setting("super.users", "User:root")} })
+		for value, want := range map[string]error{"billing,own": nil, "billing,foreign": kerr.GroupAuthorizationFailed} {
+			changes := []kadm.AlterConfig{{Name: config.GroupsKey, Value: &value}}
+			changed, err := f.adm.AlterTopicConfigs(f.t.Context(), changes, "orders")
+			replaced, replaceErr := f.adm.AlterTopicConfigsState(f.t.Context(), changes, "orders")
+			if errors.Join(err, replaceErr) != nil || !errors.Is(changed[0].Err, want) || !errors.Is(replaced[0].Err, want) {
+				f.t.Errorf("%s: %+v, %+v, %v", value, changed, replaced, errors.Join(err, replaceErr))
+			}
+		}
+		_, err := f.adm.CreateTopic(f.t.Context(), 1, 1, map[string]*string{config.GroupsKey: new("billing")}, "new")
+		if code := f.trim(5, true); !errors.Is(err, kerr.GroupAuthorizationFailed) || code != kafka.ErrClusterAuthorizationFailed {
+			f.t.Errorf("a new topic gets %v, and a forced trim %v", err, code)
+		}
+	})
+}
+
+func TestUnread_NeedsItsFeatureLevel(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 1)
+		f.boxes[0].level = meta.LevelUnread - 1
+		f.begin()
+		made, err := kadm.NewClient(f.admin).CreateTopic(t.Context(), 1, 1, map[string]*string{config.GroupsKey: new("billing")}, "orders")
+		if err == nil || !strings.Contains(made.ErrMessage, "cluster upgrade") {
+			t.Errorf("%v: %s", err, made.ErrMessage)
+		}
+	})
+}
