@@ -27,7 +27,8 @@ func (n *Node) unreadChecks() (list []verdict.Check) {
 		list = append(list, verdict.Check{Name: "unread records", Reason: w.Text(report.Left)})
 	}
 	for _, x := range report.Unknown[:min(len(report.Unknown), unreadShown)] {
-		list = append(list, verdict.Check{Name: "unread records", Reason: x.Text(), Cause: verdict.UnknownGroup, Subject: x.Topic + " " + x.Group})
+		list = append(list, verdict.Check{Name: "unread records", Reason: x.Text(),
+			Cause: verdict.UnknownGroup, Subject: x.Topic + " " + x.Group})
 	}
 	if more := len(names) + len(report.Waits) + len(report.Unknown) - len(list); more > 0 {
 		list = append(list, verdict.Check{Name: "unread records", Reason: fmt.Sprintf("%d more of this kind are not shown", more)})

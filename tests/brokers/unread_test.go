@@ -214,7 +214,8 @@ func TestUnread_ANamedGroupIsToldTheStart(t *testing.T) {
 
 		away := f.boxes[int(f.flock.coordinator(f.admin, "billing").id)%3]
 		f.createOn(f.admin, "alone", 1, "1", int32(away.id))
-		if _, err := f.adm.AlterTopicConfigs(f.t.Context(), []kadm.AlterConfig{{Name: config.GroupsKey, Value: new("billing")}}, "alone"); err != nil {
+		named := []kadm.AlterConfig{{Name: config.GroupsKey, Value: new("billing")}}
+		if _, err := f.adm.AlterTopicConfigs(f.t.Context(), named, "alone"); err != nil {
 			f.t.Fatal(err)
 		}
 		away.kill(1)
@@ -251,7 +252,8 @@ func TestUnread_TombstonesWait(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0, "offsets.topic.num.partitions", "1")
 		defer k.close()
-		if _, err := kadm.NewClient(k.c).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: config.GroupsKey, Value: new("g")}}, "kv"); err != nil {
+		named := []kadm.AlterConfig{{Name: config.GroupsKey, Value: new("g")}}
+		if _, err := kadm.NewClient(k.c).AlterTopicConfigs(t.Context(), named, "kv"); err != nil {
 			t.Fatal(err)
 		}
 		k.commitOffset(k.c, "g", "kv", 1)
@@ -324,7 +326,8 @@ func TestUnread_NamingAGroupAndForcingNeedRights(t *testing.T) {
 		anybody := func() *kadm.ACLBuilder {
 			return kadm.NewACLs().Allow("User:*").AllowHosts().ResourcePatternType(kadm.ACLPatternLiteral)
 		}
-		for _, rule := range []*kadm.ACLBuilder{anybody().Topics("*").Operations(kadm.OpAll), anybody().Groups("own").Operations(kadm.OpRead)} {
+		topics, own := anybody().Topics("*").Operations(kadm.OpAll), anybody().Groups("own").Operations(kadm.OpRead)
+		for _, rule := range []*kadm.ACLBuilder{topics, own} {
 			if made, err := f.adm.CreateACLs(f.t.Context(), rule); err != nil || made[0].Err != nil {
 				f.t.Fatal(made, err)
 			}

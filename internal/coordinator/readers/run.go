@@ -81,8 +81,9 @@ func (a *Asker) Starts(ctx context.Context, image *meta.Image, ids []kafka.Topic
 			mu.Lock()
 			defer mu.Unlock()
 			for i, start := range response.Starts {
+				id := kafka.TopicIDPartition{TopicID: list[i].TopicID, Partition: kafka.PartitionIndex(list[i].Partition)}
 				if start >= 0 {
-					starts[kafka.TopicIDPartition{TopicID: list[i].TopicID, Partition: kafka.PartitionIndex(list[i].Partition)}] = kafka.Offset(start)
+					starts[id] = kafka.Offset(start)
 				}
 			}
 		})

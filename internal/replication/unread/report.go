@@ -87,7 +87,8 @@ func (w Wait) Text(left time.Duration) string {
 	}
 	switch w.For.Standing {
 	case BeyondLog:
-		return text + fmt.Sprintf(". `%s` says where it goes on", shell.Holdfast("group seek", w.For.Group).With("--topic", w.Topic, "--to", "start"))
+		seek := shell.Holdfast("group seek", w.For.Group).With("--topic", w.Topic, "--to", "start")
+		return text + fmt.Sprintf(". Tell it where to go on, for example with `%s`", seek)
 	case NoOffset, Committed:
 		return text + fmt.Sprintf(". See `%s`", shell.Holdfast("group describe", w.For.Group))
 	case Silent, NoGroup:

@@ -20,7 +20,8 @@ func (recovered) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
 
 // Every pair of positions: nothing is released that one of the groups may not have read, and nothing is held without a reason.
 func TestLeast_ReleasesWhatEveryGroupHasRead(t *testing.T) {
-	all := []unread.Position{{Standing: unread.Silent, Offset: 5}, {Standing: unread.NoGroup, Offset: 5}, {Standing: unread.NoOffset, Offset: 5}}
+	all := []unread.Position{{Standing: unread.Silent, Offset: 5}, {Standing: unread.NoGroup, Offset: 5},
+		{Standing: unread.NoOffset, Offset: 5}}
 	for offset := range kafka.Offset(7) {
 		for epoch := kafka.NoLeaderEpoch; epoch <= 2; epoch++ {
 			all = append(all, unread.Position{Standing: unread.Committed, Offset: offset, Epoch: epoch})
