@@ -120,7 +120,8 @@ func (r *runNotes) written(name string, failure *atomic.Pointer[error], err erro
 		failure.Store(nil)
 		return
 	}
-	err = fmt.Errorf("cannot write %s, so the next start knows less of clocks and other brokers; check its owner and the disk: %w", name, err)
+	err = fmt.Errorf("cannot write %s, so the next start knows less of clocks and other brokers; check its owner and the disk: %w",
+		name, err)
 	if failure.Swap(&err) == nil {
 		r.n.o.Log.Warn(err.Error())
 	}

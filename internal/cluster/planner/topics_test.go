@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -46,12 +47,14 @@ func TestBalance_SpreadsTheLeadersOfEachTopic(t *testing.T) {
 func TestPurge_OnlyWhereThatMakesTheRoom(t *testing.T) {
 	for name, x := range map[string]struct {
 		used, wanted int64
-		dead         bool
+		dead, waits  bool
 		want         []int
 	}{
 		"the larger one is enough":   {used: 880, want: []int{1}},
 		"both are needed":            {used: 891, want: []int{0, 1}},
 		"both are too little":        {used: 930},
+		"a topic that waits reopens": {used: 915, waits: true, want: []int{1}},
+		"nothing waits":              {used: 915},
 		"writes go on":               {used: 990, wanted: 40, want: []int{1}},
 		"it would stay full":         {used: 990, wanted: 60},
 		"the replica fits then":      {used: 730, dead: true, want: []int{1}},
@@ -63,6 +66,11 @@ func TestPurge_OnlyWhereThatMakesTheRoom(t *testing.T) {
 				c.do(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: c.image.Served().Topics()[0].ID}}})
 			}
 			c.place(1, 200*mib, 1, 2)
+			if x.waits {
+				c.create(controller.NewTopic{Partitions: controller.Default, ReplicationFactor: controller.Default,
+					Assignments: []controller.Assignment{{Brokers: []kafka.BrokerID{3}}},
+					Configs:     []controller.Setting{{Key: config.GroupsKey, Value: new("billing")}}}, func() int64 { return 1 })
+			}
 			if x.dead {
 				c.stop(time.Hour, 2)
 			}
