@@ -28,6 +28,8 @@ type Alteration struct {
 	Idle       []string    // limits that are set, and have no effect while the topic is only compacted
 	Expiry     Expiry      // what the Limits take of the records that exist now
 	Compaction *Compaction // nil unless the topic becomes a compacted one
+	Waiting    Waiting     // afterwards
+	Missing    []string    // new names in it that no group has
 	Unknown    error
 }
 
@@ -56,6 +58,10 @@ func Alter(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Alterat
 	}
 	a := Alteration{Costs: Costs(values), Limits: c.Before.Losses(c.Configs), Idle: c.Before.idle(c.Configs),
 		Sooner: c.Before.sooner(c.Configs), Unknown: c.Before.doubt(c.Configs)}
+	was := c.Before.Waiting()
+	a.Waiting = c.Before.waitingAfter(c.Configs)
+	a.Limits = append(a.Limits, was.shortenedTo(a.Waiting)...)
+	a.Missing = MissingGroups(ctx, kadm.NewClient(cl), a.Waiting.without(was))
 	if c.Before.BecomesCompacted(c.Configs) {
 		a.Compaction = new(Compact(ctx, cl, c.Topic))
 		a.Unknown = cmp.Or(a.Unknown, a.Compaction.Unknown)
@@ -88,7 +94,7 @@ func (a Alteration) Kinds() []Kind {
 	return append(kinds, Kind{What: Compacted})
 }
 
-// Expire counts the records that retention takes under the new settings.
+// Expire counts the records that retention takes under the new settings. What named groups still hold is left out.
 func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expiry {
 	e, value := Expiry{AtMost: c.Before.IsCompacted()}, c.Before.after(c.Configs)
 	if !strings.Contains(value(PolicyKey), "delete") {
@@ -116,6 +122,8 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 		sizes, unknown = sizesOf(ctx, adm, c.Topic, kept)
 		e.Unknown = cmp.Or(e.Unknown, unknown)
 	}
+	held, unknown := c.Before.waitingAfter(c.Configs).heldFrom(ctx, adm, c.Topic, kept, now)
+	e.Unknown = cmp.Or(e.Unknown, unknown)
 	lost := map[int32]loss{}
 	for p, s := range kept {
 		l := certainLoss(span{s.from, max(s.from, young[p])})
@@ -126,6 +134,7 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 			l.likely.to = max(l.likely.to, s.from+max(1, int64(share*float64(s.to-s.from))))
 			l.possible.to = max(l.likely.to, s.to)
 		}
+		l.likely.to, l.possible.to = min(l.likely.to, held[p]), min(l.possible.to, held[p])
 		if l.likely.to > s.from {
 			lost[p] = l
 			e.Records += l.likely.to - s.from
@@ -133,7 +142,7 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 		}
 	}
 	if e.Records > 0 {
-		e.Unread, unknown = unreadIn(ctx, adm, c.Topic, lost)
+		e.Unread, unknown = unreadIn(ctx, adm, c.Topic, lost, c.Before.Waiting().Groups)
 		e.Unknown = cmp.Or(e.Unknown, unknown)
 	}
 	return e

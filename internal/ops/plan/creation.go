@@ -69,9 +69,10 @@ func CopiesOf(r kadm.CreateTopicResponse, factor int16, settings map[string]*str
 
 // Creation is what a new topic would be like.
 type Creation struct {
-	Answer kadm.CreateTopicResponse // with the numbers that it would get, or the refusal
-	Costs  []Cost
-	Copies FewCopies
+	Answer  kadm.CreateTopicResponse // with the numbers that it would get, or the refusal
+	Costs   []Cost
+	Copies  FewCopies
+	Missing []string // names in retention.groups that no group has
 }
 
 // Create lets the brokers check a new topic.
@@ -84,7 +85,8 @@ func Create(ctx context.Context, adm *kadm.Client, t NewTopic) (Creation, error)
 	if !answered {
 		return Creation{}, fmt.Errorf("topic %q: %w", t.Name, errNoAnswer)
 	}
-	return Creation{Answer: r, Costs: Costs(t.Settings), Copies: CopiesOf(r, t.Replicas, t.Settings)}, nil
+	return Creation{Answer: r, Costs: Costs(t.Settings), Copies: CopiesOf(r, t.Replicas, t.Settings),
+		Missing: MissingGroups(ctx, adm, NamedIn(t.Settings))}, nil
 }
 
 // Kinds are those of the plan.

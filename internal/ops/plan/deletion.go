@@ -22,6 +22,7 @@ type TopicDeletion struct {
 	Uncounted  int     // partitions that no broker serves now
 	Records    int64
 	AtMost     bool     // otherwise it is about so many: markers have offsets, too
+	Named      []string // the groups that its retention waits for
 	Unread     []Unread // only after FindUnread
 	Unknown    error
 
@@ -43,10 +44,11 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list
 	if err != nil {
 		return nil, err
 	}
-	settings, _ := SettingsOf(ctx, adm, topics...) // only for AtMost
+	settings, _ := SettingsOf(ctx, adm, topics...) // only for AtMost and Named
 	for _, topic := range topics {
 		t := details[topic]
 		d := TopicDeletion{Topic: topic, ID: t.ID, Partitions: len(t.Partitions), AtMost: settings[topic].IsCompacted()}
+		d.Named = settings[topic].Waiting().Groups
 		for _, p := range t.Partitions {
 			d.Brokers = append(d.Brokers, p.Replicas...)
 		}
@@ -68,7 +70,7 @@ func (d *TopicDeletion) FindUnread(ctx context.Context, adm *kadm.Client) {
 	for p, s := range d.spans {
 		lost[p] = certainLoss(s)
 	}
-	unread, unknown := unreadIn(ctx, adm, d.Topic, lost)
+	unread, unknown := unreadIn(ctx, adm, d.Topic, lost, d.Named)
 	d.Unread, d.Unknown = unread, cmp.Or(d.Unknown, unknown)
 }
 

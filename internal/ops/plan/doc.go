@@ -12,6 +12,7 @@
 //	creation.go    a new topic: unsafe settings, too few copies
 //	settings.go    the settings of a topic before and after changes
 //	alteration.go  what a change of settings deletes
+//	named.go       the groups of retention.groups: what they hold, and what a trim takes from them
 //	compaction.go  what replicas say about compaction
 //	records.go     offsets and sizes of partitions; groups that have not read them
 //	deletion.go    what goes with a topic or a group

@@ -160,19 +160,22 @@ func unreadKinds(list []Unread) (kinds []Kind) {
 const groupsAtOnce = 64
 
 // unreadIn counts the lost records that groups have not read, of the groups that read the partition and that the user may see.
-func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int32]loss) (list []Unread, unknown error) {
+// A named group reads every partition, also before its first commit.
+func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int32]loss, named []string) (list []Unread, unknown error) {
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
 	groups, err := adm.ListGroups(ctx) // some may be known
 	if err != nil {
 		unknown = fmt.Errorf("the list of groups: %w", err)
 	}
-	for some := range slices.Chunk(groups.Groups(), groupsAtOnce) {
+	all := slices.Compact(slices.Sorted(slices.Values(append(groups.Groups(), named...))))
+	for some := range slices.Chunk(all, groupsAtOnce) {
 		for group, r := range adm.FetchManyOffsets(ctx, some...) {
 			u, err := Unread{Group: group}, r.Err
+			readsAll := slices.Contains(named, group) && (err == nil || errors.Is(err, kerr.GroupIDNotFound))
 			for p, l := range lost {
 				c, committed := r.Fetched.Lookup(topic, p)
-				if err = cmp.Or(err, c.Err); committed && c.Err == nil && c.At >= 0 {
+				if err = cmp.Or(err, c.Err); c.Err == nil && (readsAll || committed && c.At >= 0) {
 					u.Records += l.likely.countFrom(c.At)
 					u.Most += l.possible.countFrom(c.At)
 				}

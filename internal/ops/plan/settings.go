@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
+	"holdfast/internal/ops/display"
 )
 
 // The settings that say what a topic keeps.
@@ -38,6 +39,12 @@ func SettingsFrom(configs []kadm.Config) Settings {
 	for _, c := range configs {
 		if s.Values[c.Key] = "unset"; c.Value != nil {
 			s.Values[c.Key] = *c.Value
+		}
+		if c.Key == config.GroupsKey { // it has no default, and "unset" could be a group
+			s.Values[c.Key], s.defaults[c.Key] = display.Deref(c.Value), ""
+		}
+		if c.Key == config.GroupsMaxKey {
+			s.defaults[c.Key] = "-1"
 		}
 		if c.Key == AgeKey { // its built-in default is not among the synonyms
 			s.defaults[c.Key] = config.BuiltIn(config.RetentionMsKey)
@@ -102,10 +109,11 @@ func (s Settings) BecomesCompacted(changes []kadm.AlterConfig) bool {
 
 // Limit is a new value by which records go that were kept before.
 type Limit struct {
-	Key    string        // AgeKey, SizeKey or PolicyKey: the field of that name is set
+	Key    string        // AgeKey, SizeKey or PolicyKey: the field of that name is set. Or a key of retention.groups
 	Age    time.Duration // older records go
 	Size   int64         // the oldest records of a larger partition go
 	Policy string        // it makes the other two count
+	Groups []string      // that config.GroupsKey no longer names, or for which config.GroupsMaxKey ends the wait at Age
 }
 
 // Losses lists the limits by which the changes delete records, soon and for ever.
@@ -156,7 +164,7 @@ func (s Settings) idle(changes []kadm.AlterConfig) (keys []string) {
 		return nil
 	}
 	for _, c := range changes {
-		if c.Op == kadm.SetConfig && strings.HasPrefix(c.Name, "retention.") {
+		if c.Op == kadm.SetConfig && (c.Name == AgeKey || c.Name == SizeKey) {
 			keys = append(keys, c.Name)
 		}
 	}
@@ -214,7 +222,13 @@ func (s Settings) NewValue(c kadm.AlterConfig) (value string, ok bool) {
 	case c.Op == kadm.AppendConfig:
 		return s.Values[c.Name] + "," + *c.Value, true
 	}
-	taken := strings.Split(*c.Value, ",")
-	left := slices.DeleteFunc(strings.Split(s.Values[c.Name], ","), func(item string) bool { return slices.Contains(taken, item) })
+	taken := itemsOf(*c.Value)
+	left := slices.DeleteFunc(itemsOf(s.Values[c.Name]), func(item string) bool { return slices.Contains(taken, item) })
 	return strings.Join(left, ","), true
+}
+
+// itemsOf reads a list as the brokers do.
+func itemsOf(text string) []string {
+	v, _ := config.ParseValue(config.List, text) // a list has no wrong value
+	return v.List
 }
