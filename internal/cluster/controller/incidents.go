@@ -159,7 +159,7 @@ func (d *decision) shortenedPolicy() ([]meta.Incident, error) {
 	}
 	var changes, topics []string
 	for _, s := range policy.Shortened(d.in.Config, d.in.Config.NodeID, d.image, after, delta.TopicIDs()) {
-		changes = append(changes, fmt.Sprintf("%s from %s to %s", s.Key, cmp.Or(s.From, "nothing"), s.To))
+		changes = append(changes, fmt.Sprintf("%s from %s to %s", s.Key, cmp.Or(s.From, "nothing"), cmp.Or(s.To, "nothing")))
 		topics = append(topics, s.Topics...)
 	}
 	if len(changes) == 0 {
