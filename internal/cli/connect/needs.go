@@ -40,7 +40,7 @@ var needsOf = map[string][]need{
 	"topic apply":          {{"topic", "create,alter,alter-configs", unnamed}},
 	"topic compact":        {{"topic", "delete,describe-configs", byArguments}},
 	"topic delete":         {{"topic", "delete,describe-configs", byArguments}},
-	"topic trim":           {{"topic", "delete,describe-configs", byArguments}},
+	"topic trim":           {{"topic", "delete,describe-configs", byArguments}, {"cluster", "alter", unnamed}},
 	"topic move":           {{"cluster", "alter", unnamed}, {"topic", "describe", byArguments}},
 	"topic elect":          {{"cluster", "alter", unnamed}, {"topic", "describe", byArguments}},
 	"group describe":       {{"group", "describe", byArguments}, {"topic", "describe", unnamed}},

@@ -10,6 +10,8 @@
 //	topic_replicas.go    topic describe: what each replica holds, what writes wait for
 //	topic_unknown.go     topic describe: which answers are missing, and how long they are waited for
 //	topic_change.go      topic alter, trim
+//	topic_trim_force.go  topic trim: the groups that it passes, and --force
+//	topic_named.go       the groups of retention.groups, in warnings, describe and recover
 //	topic_delete.go      topic delete, and whether it can be undone
 //	topic_deleted.go     topic list --deleted; which deleted topics a command means
 //	topic_undelete.go    topic undelete

@@ -184,6 +184,7 @@ func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string
 	if err != nil {
 		return err
 	}
+	missing := plan.MissingGroups(ctx, adm, plan.NamedIn(settings))
 	var list []topicResult
 	var firstErr error
 	for _, name := range names {
@@ -196,6 +197,7 @@ func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string
 			list = append(list, failed(name, r.Err, r.ErrMessage))
 			firstErr = display.CmpOr(firstErr, r.Err)
 		default:
+			a.warnMissingGroups(name, missing)
 			detail := ""
 			if r.NumPartitions > 0 {
 				detail = fmt.Sprintf("partitions %d, replication factor %d", r.NumPartitions, r.ReplicationFactor)

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -189,6 +190,7 @@ func changeText(s plan.Settings, changes []kadm.AlterConfig, had, partitions int
 		if c.Value != nil {
 			value = display.Clean(*c.Value)
 		}
+		old, value = cmp.Or(old, "empty"), cmp.Or(value, "empty")
 		switch c.Op {
 		case kadm.DeleteConfig:
 			if !ok && len(s.Values) > 0 {
@@ -268,6 +270,18 @@ type topicTrim struct {
 	partitions []int32
 	yes        bool
 	dryRun     bool
+	force      bool
+}
+
+// list asks for offsets. Partitions that -p leaves out need no leader: a trim has to make room while brokers are down.
+func (o topicTrim) list(ctx context.Context, ask func(context.Context, ...string) (kadm.ListedOffsets, error), topic string) (
+	kadm.ListedOffsets, error) {
+	listed, err := ask(ctx, topic)
+	isMissing := func(p int32) bool { x, ok := listed.Lookup(topic, p); return !ok || x.Err != nil }
+	if _, partly := errors.AsType[*kadm.ShardErrors](err); partly && len(o.partitions) > 0 && !slices.ContainsFunc(o.partitions, isMissing) {
+		return listed, nil
+	}
+	return listed, err
 }
 
 func (a *App) topicTrimCommand() *cobra.Command {
@@ -284,6 +298,7 @@ func (a *App) topicTrimCommand() *cobra.Command {
 	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be lost, but delete nothing")
+	f.BoolVar(&o.force, "force", false, "also delete what the groups of retention.groups have not committed; needs ALTER on the cluster")
 	_ = cmd.MarkFlagRequired("offset")
 	_ = cmd.RegisterFlagCompletionFunc("offset", cobra.FixedCompletions([]string{"end", "@-1h", "@-24h"}, cobra.ShellCompDirectiveNoFileComp))
 	a.OutputFlag(cmd)
@@ -292,7 +307,7 @@ func (a *App) topicTrimCommand() *cobra.Command {
 }
 
 func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o topicTrim) error {
-	starts, err := adm.ListStartOffsets(ctx, topic)
+	starts, err := o.list(ctx, adm.ListStartOffsets, topic)
 	if err != nil {
 		return err
 	}
@@ -311,6 +326,7 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	}
 	offsets, about := kadm.Offsets{}, about(settings[topic].IsCompacted())
 	var lost int64
+	from, to := map[int32]int64{}, map[int32]int64{}
 	for _, t := range targets {
 		start, ok := starts.Lookup(topic, t.Partition)
 		if err := display.CmpOr(t.Err, start.Err); err != nil {
@@ -324,9 +340,16 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 			continue
 		}
 		lost += t.Offset - start.Offset
+		from[t.Partition], to[t.Partition] = start.Offset, t.Offset
 		offsets.AddOffset(topic, t.Partition, t.Offset, -1)
 		plan = append(plan, topicResult{Topic: topic, Partition: &t.Partition, Result: "would-trim",
 			Detail: fmt.Sprintf("offsets %d to %d, %s %d records", start.Offset, t.Offset, about, t.Offset-start.Offset)})
+	}
+	waiting := settings[topic].Waiting()
+	if lost > 0 {
+		if err := a.allowPassing(topic, waiting, waiting.PassedBy(ctx, adm, topic, from, to), o); err != nil {
+			return err
+		}
 	}
 	if o.dryRun || len(offsets) == 0 {
 		return a.resultsHere(plan, nil)
@@ -335,7 +358,7 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	if err := a.Confirm(o.yes || lost == 0, question); err != nil {
 		return err
 	}
-	resp, err := adm.DeleteRecords(ctx, offsets)
+	resp, err := a.deleteRecords(ctx, adm, topic, offsets, o.force)
 	if err != nil {
 		return err
 	}
@@ -343,7 +366,7 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	for i, r := range plan {
 		switch done := resp[topic][*r.Partition]; {
 		case done.Err != nil:
-			plan[i], firstErr = failed(topic, done.Err, whyNotTrimmed(done.Err)), display.CmpOr(firstErr, done.Err)
+			plan[i], firstErr = failed(topic, done.Err, whyNotTrimmed(done.Err, waiting.Groups)), display.CmpOr(firstErr, done.Err)
 			plan[i].Partition = r.Partition
 		case r.Result == "would-trim":
 			plan[i].Result, plan[i].Detail = "trimmed", fmt.Sprintf("begins at %d", done.LowWatermark)
@@ -359,15 +382,23 @@ the first record at or after that time. TIME is RFC 3339, a date, milliseconds
 since 1970, or a duration before now such as @-24h.
 
 A partition is never trimmed beyond the start of an open transaction: end and @TIME stop
-there. A transaction that has ended may be cut in two, and readers then get its later part.`
+there. A transaction that has ended may be cut in two, and readers then get its later part.
+
+A trim does not pass a group that the topic names in retention.groups. --force does, and works
+while the group's coordinator or the controller is down.`
 
 const trimNeedsDelete = "with cleanup.policy=compact the oldest records may be the newest of their keys; set compact,delete first"
 
 // whyNotTrimmed explains an answer to DeleteRecords, which has no room for a message.
-func whyNotTrimmed(err error) string {
+func whyNotTrimmed(err error, named []string) string {
 	switch {
-	case errors.Is(err, kerr.PolicyViolation):
-		return trimNeedsDelete
+	case errors.Is(err, kerr.PolicyViolation) && len(named) > 0:
+		return "the records wait for " + groupsText(named) + " (retention.groups). " + trimPastGroups
+	case errors.Is(err, kerr.PolicyViolation): // the user may not see the settings
+		return "the records wait for a group of retention.groups, or the topic is only compacted: " + trimNeedsDelete
+	case errors.Is(err, kerr.CoordinatorNotAvailable):
+		return "the leader cannot ask how far the groups of retention.groups have read, because their coordinator or the controller " +
+			"does not answer. Trim again later, or add --force to delete the records read or not"
 	case errors.Is(err, kerr.NotEnoughReplicasAfterAppend):
 		return "the leader has deleted the records, but a replica that may lead next still has them; " +
 			"trim again when the replicas are in sync"
@@ -379,7 +410,7 @@ func whyNotTrimmed(err error) string {
 
 // trimTargets finds the first offset that stays, by partition.
 func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o topicTrim) ([]kadm.ListedOffset, error) {
-	ends, err := adm.ListEndOffsets(ctx, topic)
+	ends, err := o.list(ctx, adm.ListEndOffsets, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -396,7 +427,10 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 			return nil, failure.Usagef("-o %s: %v", o.to, err)
 		}
 		a.Talk("the first record to keep is the first at or after %s", at.Date())
-		if listed, err = adm.ListOffsetsAfterMilli(ctx, at.Time().UnixMilli(), topic); err != nil {
+		after := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
+			return adm.ListOffsetsAfterMilli(ctx, at.Time().UnixMilli(), topics...)
+		}
+		if listed, err = o.list(ctx, after, topic); err != nil {
 			return nil, err
 		}
 	default:
@@ -406,7 +440,7 @@ func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o
 		}
 		fixed = int64(n)
 	}
-	stable, err := adm.ListCommittedOffsets(ctx, topic)
+	stable, err := o.list(ctx, adm.ListCommittedOffsets, topic)
 	if err != nil {
 		return nil, err
 	}

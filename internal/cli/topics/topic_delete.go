@@ -146,6 +146,9 @@ func recordsIn(deletions []plan.TopicDeletion) (list []topicResult, total int64)
 		if d.Uncounted > 0 {
 			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", d.Uncounted)
 		}
+		if len(d.Named) > 0 {
+			detail += "; also those that wait for " + groupsText(d.Named)
+		}
 		list = append(list, topicResult{Topic: d.Topic, Result: "would-delete", Detail: detail})
 	}
 	return list, total

@@ -317,7 +317,7 @@ func (a *App) printTopic(t DescribedTopic) error {
 		fmt.Fprintf(out, "Id:                  %s\n", t.ID)
 	}
 	fmt.Fprintf(out, "Replication factor:  %d\n", t.ReplicationFactor)
-	fmt.Fprint(out, t.lines())
+	fmt.Fprint(out, t.lines(), t.waitingLine())
 	fmt.Fprintf(out, "Acknowledgements:    acks.policy=%s  %s\n", t.AcksPolicy, acksMeaning(t.AcksPolicy))
 	fmt.Fprintf(out, "Durability:          durability=%s  %s\n\n", t.Durability, durabilityMeaning(t.Durability))
 	if warning := t.warnPromise(); warning != "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
 )
@@ -47,9 +48,16 @@ func unreadCount(u plan.Unread) string {
 }
 
 // limitText says which records a limit deletes, soon and for ever.
-func limitText(l plan.Limit) string {
-	const deleted = "are permanently deleted, whether groups have read them or not"
+func limitText(l plan.Limit, w plan.Waiting) string {
+	deleted := "are permanently deleted, whether groups have read them or not"
+	if len(w.Groups) > 0 {
+		deleted = "are permanently deleted, except those that wait for " + groupsText(w.Groups)
+	}
 	switch l.Key {
+	case config.GroupsKey:
+		return fmt.Sprintf("%s: records and tombstones no longer wait for %s", l.Key, groupsText(l.Groups))
+	case config.GroupsMaxKey:
+		return fmt.Sprintf("%s=%d: records older than %s no longer wait for %s", l.Key, l.Age.Milliseconds(), l.Age, groupsText(l.Groups))
 	case plan.AgeKey:
 		return fmt.Sprintf("retention.ms=%d: records older than %s %s", l.Age.Milliseconds(), l.Age, deleted)
 	case plan.SizeKey:
@@ -66,8 +74,9 @@ func (a *App) allowLosses(ctx context.Context, changes map[string]plan.Change, y
 	for _, topic := range slices.Sorted(maps.Keys(changes)) {
 		p := plan.Alter(ctx, a.Client, changes[topic], a.Streams.Clock.Now())
 		for _, l := range p.Limits {
-			a.Talk("warning: %s: %s", display.Clean(topic), limitText(l))
+			a.Talk("warning: %s: %s", display.Clean(topic), limitText(l, p.Waiting))
 		}
+		a.warnMissingGroups(topic, p.Missing)
 		for _, key := range p.Idle {
 			a.Talk("warning: %s: %s has no effect while cleanup.policy is compact; use compact,delete",
 				display.Clean(topic), display.Clean(key))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -95,6 +96,8 @@ type recovery struct {
 	Cluster   string             `json:"cluster"`
 	// Transactions says what the loss means for them; empty: the cluster has never had one.
 	Transactions string `json:"transactions,omitempty"`
+	// Seeks are the commands that the groups of retention.groups need afterwards.
+	Seeks []string `json:"group_seeks,omitempty"`
 }
 
 // recoverableState is one replica as a leader to be.
@@ -133,12 +136,23 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	r.Cluster, r.Transactions = a.Target, lossOfTransactions(ctx, adm, topic)
 	if o.from >= 0 {
 		r.From = &o.from
+		r.Seeks = a.seeksAfter(ctx, adm, topic, o.partition, r.durableEndOf(o.from))
 		if r.Verdict, err = a.forceElection(ctx, topic, o); err != nil {
 			return fmt.Errorf("continue with broker %d: %w", o.from, err)
 		}
 		r.Executed = o.execute
 	}
 	return a.printRecovery(r, o)
+}
+
+// durableEndOf is -1 where it is not known.
+func (r recovery) durableEndOf(broker int32) int64 {
+	for _, x := range r.Replicas {
+		if x.Broker == broker {
+			return x.Durable
+		}
+	}
+	return -1
 }
 
 // lossOfTransactions says what it means for transactions if a topic loses records, unless the cluster has never had one.
@@ -226,6 +240,9 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		}
 		if r.Transactions != "" {
 			fmt.Fprintf(out, "\n%s\n", r.Transactions)
+		}
+		if len(r.Seeks) > 0 {
+			fmt.Fprintf(out, "\n%s\n  %s\n", seeksText, strings.Join(r.Seeks, "\n  "))
 		}
 		switch {
 		case r.Executed:

@@ -1,0 +1,71 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/config"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/plan"
+)
+
+// groupsText is "group a" or "groups a, b".
+func groupsText(names []string) string {
+	if len(names) == 1 {
+		return "group " + display.Clean(names[0])
+	}
+	return "groups " + display.Clean(strings.Join(names, ", "))
+}
+
+// warnMissingGroups is for names that a topic gets: a typing error would keep its records for months.
+func (a *App) warnMissingGroups(topic string, missing []string) {
+	for _, group := range missing[:min(len(missing), config.GroupsMax)] {
+		a.Talk("warning: %s: there is no group %q yet. Retention deletes nothing until it commits, so check the name",
+			display.Clean(topic), group)
+	}
+}
+
+// waitingLine is the line of describe; empty: retention waits for nobody.
+func (t DescribedTopic) waitingLine() string {
+	values := map[string]string{}
+	for _, c := range t.Configs {
+		values[c.Key] = display.Deref(c.Value)
+	}
+	w := plan.WaitingOf(values[config.GroupsKey], values[config.GroupsMaxKey])
+	if len(w.Groups) == 0 {
+		return ""
+	}
+	limit := "without a limit"
+	if w.Ends {
+		limit = "until records are " + spanText(w.Max.Milliseconds()) + " old"
+	}
+	return fmt.Sprintf("Retention waits for: %s  (%s)\n", groupsText(w.Groups), limit)
+}
+
+// seeksText says why the commands of a recovery are needed.
+const seeksText = "New records get the offsets of the lost ones, so a group that had read further would skip them, and retention " +
+	"would\ndelete them. After the recovery, stop the consumers of each group in retention.groups, and run:"
+
+// seeksAfter are the commands that put the named groups where they miss nothing, once a partition is cut.
+func (a *App) seeksAfter(ctx context.Context, adm *kadm.Client, topic string, partition int32, cut int64) (lines []string) {
+	settings, err := plan.SettingsOf(ctx, adm, topic)
+	if err = display.CmpOr(err, settings[topic].Err); err != nil {
+		a.Talk("warning: cannot tell whether %s has groups in retention.groups, which need a `group seek` afterwards: %v", topic, err)
+	}
+	for _, s := range plan.CommitsOf(ctx, adm, topic, settings[topic].Waiting().Groups) {
+		lines = append(lines, commandHere(a, "group seek", s.Group).
+			With("--topic", topic, "-p", partition, "--to", seekTarget(s, partition, cut), "--execute").String())
+	}
+	return lines
+}
+
+// seekTarget never moves a group forward. In doubt the group reads the partition again.
+func seekTarget(s plan.Commits, partition int32, cut int64) string {
+	if offset, known := s.Offsets[partition]; known && cut >= 0 {
+		return fmt.Sprint(min(offset, cut))
+	}
+	return "start"
+}

@@ -1,0 +1,38 @@
+package topics
+
+import (
+	"context"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/ops/plan"
+)
+
+func TestTrim_NeedsOnlyTheLeadersOfItsPartitions(t *testing.T) {
+	ask := func(context.Context, ...string) (kadm.ListedOffsets, error) {
+		return kadm.ListedOffsets{"t": {0: {}}}, &kadm.ShardErrors{}
+	}
+	for _, partitions := range [][]int32{{0}, {0, 1}, nil} {
+		if _, err := (topicTrim{partitions: partitions}).list(t.Context(), ask, "t"); (err == nil) != (len(partitions) == 1) {
+			t.Errorf("-p %v: failed: %t", partitions, err != nil)
+		}
+	}
+}
+
+func TestSeekTarget_NeverMovesAGroupForward(t *testing.T) {
+	for _, c := range []struct {
+		offsets map[int32]int64
+		cut     int64
+		want    string
+	}{
+		{map[int32]int64{0: 120}, 90, "90"},
+		{map[int32]int64{0: 50}, 90, "50"},
+		{map[int32]int64{1: 120}, 90, "start"},
+		{map[int32]int64{0: 120}, -1, "start"},
+	} {
+		if got := seekTarget(plan.Commits{Offsets: c.offsets}, 0, c.cut); got != c.want {
+			t.Errorf("%v, cut at %d: %s, want %s", c.offsets, c.cut, got, c.want)
+		}
+	}
+}

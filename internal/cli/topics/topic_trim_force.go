@@ -1,0 +1,93 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
+	"holdfast/internal/protocol/wire"
+)
+
+const trimPastGroups = "Let the consumers catch up, trim less, or add --force to delete the records unread."
+
+// passingText says what a trim takes from the named groups; empty: nothing.
+func passingText(x plan.Passing) string {
+	var parts []string
+	for _, u := range x.Unread {
+		parts = append(parts, fmt.Sprintf("group %s has not committed about %d of these records", display.Clean(u.Group), u.Records))
+	}
+	if len(x.Unasked) > 0 {
+		parts = append(parts, fmt.Sprintf("%s may not have read them (%v)", groupsText(x.Unasked), x.Unknown))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// allowPassing refuses a trim before any partition is touched, if the brokers would refuse a part of it. Where that is not sure,
+// it warns, and they decide.
+func (a *App) allowPassing(topic string, w plan.Waiting, x plan.Passing, o topicTrim) error {
+	text := passingText(x)
+	if text == "" {
+		return nil
+	}
+	text = fmt.Sprintf("%s keeps records until they are read (retention.groups): %s", display.Clean(topic), text)
+	switch {
+	case o.force:
+		a.Talk("warning: %s. With --force they are deleted all the same", text)
+	case o.dryRun || w.Ends || len(x.Unread) == 0:
+		a.Talk("warning: %s. Without --force, the brokers refuse to delete what waits for a group", text)
+	default:
+		return failure.WithFix(fmt.Errorf("cannot trim: %s", text), "Nothing was deleted. %s", trimPastGroups)
+	}
+	return nil
+}
+
+// deleteRecords asks each leader itself when it forces: the client's own routing would drop the tag.
+func (a *App) deleteRecords(ctx context.Context, adm *kadm.Client, topic string, offsets kadm.Offsets, force bool) (
+	kadm.DeleteRecordsResponses, error) {
+	if !force {
+		return adm.DeleteRecords(ctx, offsets)
+	}
+	if err := plan.Refresh(ctx, a.Client, topic); err != nil { // a person may have taken long to confirm
+		return nil, err
+	}
+	details, err := adm.ListTopicsWithInternal(ctx, topic)
+	if err = display.CmpOr(err, details[topic].Err); err != nil {
+		return nil, err
+	}
+	done := map[int32]kadm.DeleteRecordsResponse{}
+	byLeader := map[int32][]kmsg.DeleteRecordsRequestTopicPartition{}
+	for p, o := range offsets[topic] {
+		done[p] = kadm.DeleteRecordsResponse{Err: kerr.LeaderNotAvailable}
+		if d, exists := details[topic].Partitions[p]; exists && d.Leader >= 0 {
+			byLeader[d.Leader] = append(byLeader[d.Leader], kmsg.DeleteRecordsRequestTopicPartition{Partition: p, Offset: o.At})
+		}
+	}
+	for leader, partitions := range byLeader {
+		q := kmsg.NewPtrDeleteRecordsRequest()
+		q.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: topic, Partitions: partitions}}
+		q.TimeoutMillis = int32(ops.AnswerMax / time.Millisecond)
+		q.UnknownTags.Set(wire.ForceTrimTag, []byte{1})
+		answer, err := q.RequestWith(ctx, a.Client.Broker(int(leader)))
+		if err != nil {
+			for _, p := range partitions {
+				done[p.Partition] = kadm.DeleteRecordsResponse{Err: fmt.Errorf("ask broker %d: %w", leader, err)}
+			}
+			continue
+		}
+		for _, t := range answer.Topics {
+			for _, p := range t.Partitions {
+				done[p.Partition] = kadm.DeleteRecordsResponse{LowWatermark: p.LowWatermark, Err: kerr.ErrorForCode(p.ErrorCode)}
+			}
+		}
+	}
+	return kadm.DeleteRecordsResponses{topic: done}, nil
+}
