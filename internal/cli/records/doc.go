@@ -23,6 +23,7 @@
 //	produce_csv.go     produce --csv
 //	produce_csv_lines.go    its lines, and which of them are empty
 //	produce_waits.go   produce: what is waited for
+//	produce_refusals.go  produce: the broker's message in a refusal that is retried
 //	produce_transaction.go  produce --transaction
 //	produce_leader.go  produce: a leader that is frozen is left
 //	ledger.go          the unacked file

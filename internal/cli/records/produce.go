@@ -194,7 +194,8 @@ func (a *app) newProducing(c ops.ClientConfig, o produceOptions, keep *ledger, t
 	opts = append(opts, txn.options()...)
 	p.batchMax.Store(batchBytes)
 	opts = append(opts, kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchMax.Load() }))
-	p.cl, err = kgo.NewClient(append(opts, kgo.Dialer(p.links.Dial), kgo.WithHooks(p.waits, p.links), kgo.WithLogger(p.waits))...)
+	opts = append(opts, kgo.Dialer(p.waits.overhearing(p.links.Dial)))
+	p.cl, err = kgo.NewClient(append(opts, kgo.WithHooks(p.waits, p.links), kgo.WithLogger(p.waits))...)
 	if err != nil {
 		return nil, failure.Usagef("%v", err)
 	}

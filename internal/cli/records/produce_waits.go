@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/vnet"
 )
 
@@ -22,9 +23,10 @@ type waits struct {
 	// why a batch is tried again. It costs, so that it is on while somebody waits.
 	closely atomic.Bool
 
-	mu     sync.Mutex
-	broker string
-	last   string
+	mu      sync.Mutex
+	broker  string
+	last    string
+	refused retried // the last one that had a message
 }
 
 // note remembers an error.
@@ -50,6 +52,15 @@ func (w *waits) noteText(text string) {
 	}
 	w.mu.Lock()
 	w.last = text
+	w.mu.Unlock()
+}
+
+func (w *waits) noteRefusal(r retried) {
+	if r.err == nil {
+		return
+	}
+	w.mu.Lock()
+	w.refused = r
 	w.mu.Unlock()
 }
 
@@ -94,10 +105,10 @@ func (w *waits) Log(_ kgo.LogLevel, message string, keyvals ...any) {
 // retriedFor finds the reason in the client's picture of a produce answer,
 // "topic[0{retrying@-1,2(NOT_ENOUGH_REPLICAS: ...)}]", or returns "".
 func retriedFor(picture string) string {
-	_, rest, retried := strings.Cut(picture, "retrying@")
+	_, rest, again := strings.Cut(picture, "retrying@")
 	_, rest, open := strings.Cut(rest, "(")
 	reason, _, closed := strings.Cut(rest, ")}")
-	if !retried || !open || !closed {
+	if !again || !open || !closed {
 		return ""
 	}
 	return reason
@@ -114,6 +125,9 @@ func (w *waits) why() string {
 	defer w.mu.Unlock()
 	if w.last == "" {
 		return "no answer yet"
+	}
+	if r := w.refused; r.err != nil && w.last == r.err.Error() {
+		return display.Detailed(r.err, r.message)
 	}
 	return w.last
 }
