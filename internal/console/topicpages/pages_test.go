@@ -165,3 +165,10 @@ func TestABrokerThatIsGoneFailsNoPage(t *testing.T) {
 	shows(t, c, b, "/topics/orders/compaction", "Broker 3 is left out")
 	everyPage()
 }
+
+func TestTopic_SaysForWhomRetentionWaits(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, topicpages.Pages())
+	create(t, c, 1, map[string]*string{"retention.groups": new("billing"), "retention.groups.max.ms": new("3600000")}, "orders")
+	shows(t, c, c.Browser(), "/topics/orders", "Retention waits for billing to commit a record, until it is 1")
+}

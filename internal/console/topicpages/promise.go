@@ -8,7 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/config"
 	"holdfast/internal/console"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/serving/admin"
 )
 
@@ -28,7 +30,10 @@ type promise struct {
 }
 
 // terms are the values of the settings on acknowledgements; empty: the user may not see them.
-type terms struct{ Durability, AcksPolicy, MinISR string }
+type terms struct {
+	Durability, AcksPolicy, MinISR string
+	Waiting                        plan.Waiting
+}
 
 // weakWriters are the clients that have asked for less than acks=all.
 type weakWriters struct {
@@ -48,9 +53,10 @@ func termsOf(r *console.Request, t topic) (terms, error) {
 		return terms{}, nil
 	}
 	return console.Cached(r, t.name, promiseKeptFor, func(ctx context.Context) (terms, error) {
-		keys := []string{"durability", "acks.policy", "min.insync.replicas"}
+		keys := []string{"durability", "acks.policy", "min.insync.replicas", config.GroupsKey, config.GroupsMaxKey}
 		list, err := settingsOf(ctx, here(r), kmsg.ConfigResourceTypeTopic, t.name, keys)
-		return terms{Durability: valueOf(list, keys[0]), AcksPolicy: valueOf(list, keys[1]), MinISR: valueOf(list, keys[2])}, err
+		return terms{Durability: valueOf(list, keys[0]), AcksPolicy: valueOf(list, keys[1]), MinISR: valueOf(list, keys[2]),
+			Waiting: plan.WaitingOf(valueOf(list, keys[3]), valueOf(list, keys[4]))}, err
 	})
 }
 
