@@ -91,6 +91,9 @@ func (d *diary) did(a testbed.Action, p *testbed.Picture) {
 		testbed.SlowDisk:   who + " has a disk that takes " + web.Duration(testbed.SlowWrite) + " for each write.",
 		testbed.HangDisk:   who + " runs on, but its disk finishes no write.",
 		testbed.RepairDisk: who + " has a fast disk again.",
+
+		testbed.StopReader:  "The reader is stopped.",
+		testbed.StartReader: "The reader is started again.",
 	}[a.Verb])
 	harms := slices.Contains([]testbed.Verb{testbed.Kill, testbed.Freeze, testbed.PowerOff, testbed.Fill, testbed.Isolate,
 		testbed.SlowDisk, testbed.HangDisk}, a.Verb)

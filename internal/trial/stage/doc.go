@@ -13,6 +13,7 @@
 //	scenario.go   the scenarios, and their verdict
 //	steps.go      their steps
 //	steps_disk.go those with a slow disk
+//	steps_unread.go those with a reader that is away
 //	stage.go      a testbed whose time passes
 //	diary.go      what has happened, in sentences
 //	lesson.go     what a write waits for; why something was lost, or nothing

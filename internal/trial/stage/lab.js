@@ -67,7 +67,8 @@ function drawLanes() {
   const box = byId("writer").querySelector(".lab-cells");
   const room = Math.min(CELLS_MAX, Math.floor(box.clientWidth / parseFloat(getComputedStyle(box).getPropertyValue("--pitch"))));
   const sent = writer.pending || count.acknowledged;
-  const shift = count.lost.length - count.doubled; // by so much the writer's numbers are ahead of the offsets
+  // By so much the writer's numbers are ahead of the offsets. Records that a group has lost to retention keep theirs.
+  const shift = view.setup.group ? 0 : count.lost.length - count.doubled;
   const end = Math.max(sent - shift, ...view.brokers.filter((b) => !isDown(b)).map((b) => b.end));
   const from = Math.max(0, end + 1 - room);
 
@@ -82,7 +83,8 @@ function drawLanes() {
     writer.pending && writer.failure ? `tries again: attempt ${writer.attempts}` : writer.to > 0 ? `writes to broker ${writer.to}` : "");
 
   drawCells(byId("reader"), logCells(reader.records, from, () => "acknowledged"), room);
-  setText(byId("reader").querySelector("small"), reader.from > 0 ? `reads from broker ${reader.from}` : "looks for the leader");
+  setText(byId("reader").querySelector("small"),
+    reader.away ? "is away" : reader.from > 0 ? `reads from broker ${reader.from}` : "looks for the leader");
 
   for (const b of view.brokers) drawBroker(b, from, room);
 }

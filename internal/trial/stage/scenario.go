@@ -40,6 +40,12 @@ var (
 		{"Write a fourth, and cut all power at its acknowledgement", writeAndBlackOut},
 		{"Switch the power on", powerOn},
 	}
+	awaySteps = []step{
+		{"Write three records", writeAndCommit},
+		{"Stop the reader, and write three more", leaveAndWrite},
+		{"Wait for longer than the retention", stayAway},
+		{"Start the reader, and write one more", returnAndWrite},
+	}
 )
 
 var Scenarios = []Scenario{
@@ -70,6 +76,11 @@ var Scenarios = []Scenario{
 	{Name: "power-cut-without-fsync", Title: "The same without fsync", Loses: true, Setup: withPageCache,
 		Summary: "With an unsafe setting, brokers acknowledge what they have in memory. Then the power goes.",
 		steps:   slices.Concat(powerSteps, []step{{"Go on with what is left", force}, {"Write one more record", writeLast}})},
+	{Name: "reader-away", Title: "A reader is away", Loses: true, Setup: withShortRetention, steps: awaySteps,
+		Summary: "No broker fails. The reader stops for longer than the topic keeps its records."},
+	{Name: "retention-waits", Title: "The same with retention.groups", Setup: withNamedGroup,
+		Summary: "The topic names the reader's group, so retention waits for it.",
+		steps:   slices.Concat(awaySteps, []step{{"Wait for the retention again", awaitDeletion}})},
 }
 
 func ScenarioNamed(name string) (Scenario, bool) {

@@ -24,6 +24,8 @@ func TestScenarios_EndAsTheyShould_HoweverLongOneReads(t *testing.T) {
 		"slow-disk":               {5, nil, "goes on copying, and its disk is at record 4"},
 		"power-cut":               {5, nil, "brokers 1, 2 and 3 had waited until their disks had it"},
 		"power-cut-without-fsync": {5, []int{1, 2, 3, 4}, "elects no leader until an operator decides"},
+		"reader-away":             {7, []int{4, 5, 6}, "Retention has deleted them all"},
+		"retention-waits":         {7, nil, "the disks are free again"},
 	}
 	for _, sc := range Scenarios {
 		t.Run(sc.Name, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -21,8 +22,11 @@ type setup struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
 	// Said is the settings in their own words.
-	Said     string `json:"said"`
+	Said string `json:"said"`
+	// Group is that of the reader; empty: it has none.
+	Group    string `json:"group,omitempty"`
 	settings map[string]string
+	brokers  map[string]string
 	acks     int16
 	risk     risk
 }
@@ -34,6 +38,16 @@ var (
 		settings: map[string]string{"acks.policy": "allow"}, acks: 1, risk: loneLeader}
 	withPageCache = setup{Name: "page-cache", Title: "Unsafe: no fsync", Said: "acks=all, durability=page-cache",
 		settings: map[string]string{"durability": "page-cache"}, acks: testbed.AcksAll, risk: unsyncedData}
+
+	// Only scenarios have these. Their brokers look for expired records every second, instead of every five minutes.
+	retentionMs        = fmt.Sprint(retention.Milliseconds())
+	eagerBrokers       = map[string]string{"log.retention.check.interval.ms": "1000", "offsets.topic.num.partitions": "1"}
+	withShortRetention = setup{Name: "short-retention", Title: "A short retention", Said: "acks=all, retention.ms=" + retentionMs,
+		settings: map[string]string{"retention.ms": retentionMs}, acks: testbed.AcksAll, Group: readerGroup, brokers: eagerBrokers}
+	withNamedGroup = setup{Name: "named-group", Title: "Retention waits",
+		Said:     withShortRetention.Said + ", retention.groups=" + readerGroup,
+		settings: map[string]string{"retention.ms": retentionMs, "retention.groups": readerGroup}, acks: testbed.AcksAll,
+		Group: readerGroup, brokers: eagerBrokers}
 
 	setups = []setup{withDefaults, withAcksOne, WithWeakAcks, withPageCache}
 )

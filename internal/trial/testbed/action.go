@@ -34,6 +34,9 @@ const (
 	// To the link between two.
 	Cut     Verb = "cut"
 	Connect Verb = "connect"
+	// To the reader of a group.
+	StopReader  Verb = "stop-reader"
+	StartReader Verb = "start-reader"
 	// To all.
 	Blackout Verb = "blackout"
 	Repair   Verb = "repair"  // undoes every fault
@@ -60,6 +63,12 @@ func (t *Testbed) Do(a Action) error {
 		return nil
 	case Recover:
 		return t.recover(&now)
+	case StopReader, StartReader:
+		if t.o.Group == "" {
+			return errors.New("only a reader with a group can stop and go on")
+		}
+		t.tally.with(func() { t.tally.sentAway = a.Verb == StopReader })
+		return nil
 	case Cut, Connect:
 		l := Link{min(a.Broker, a.Other), max(a.Broker, a.Other)}
 		if !slices.Contains(Links, l) {

@@ -1,7 +1,7 @@
 // Package testbed runs three brokers, a writer and a reader in one process, and does them harm.
 //
-// The brokers are those of holdfast server, with their default settings. Their machines are simulated: disks and
-// network are in memory, and time passes only in Tick. So nothing here opens a file or a socket, and a machine
+// The brokers are those of holdfast server, with their default settings but for Options.Brokers. Their machines are simulated:
+// disks and network are in memory, and time passes only in Tick. So nothing here opens a file or a socket, and a machine
 // that is busy slows everybody down alike.
 //
 // # Invariants
@@ -24,5 +24,6 @@
 //	client.go   requests in the testbed's time
 //	writer.go   the writer
 //	reader.go   the reader
+//	member.go   the reader of a group
 //	tally.go    acknowledged, present and lost
 package testbed

@@ -74,14 +74,14 @@ func (m *machine) start() {
 	m.process, m.peeked = p, logEnd{}
 	m.seen.State, m.seen.Exit = Starting, ""
 	m.bed.running.Go(func() {
-		err := p.run(ctx, m.id, o)
+		err := p.run(ctx, m.id, m.bed.o.Brokers, o)
 		p.failed.Store(&err)
 	})
 }
 
 // run returns when the broker cannot go on, or ctx has ended.
-func (p *process) run(ctx context.Context, id kafka.BrokerID, o node.Options) (err error) {
-	if o.Config, err = settingsOf(id); err != nil {
+func (p *process) run(ctx context.Context, id kafka.BrokerID, settings map[string]string, o node.Options) (err error) {
+	if o.Config, err = settingsOf(id, settings); err != nil {
 		return err
 	}
 	n, err := node.Start(ctx, o)
@@ -99,18 +99,22 @@ func (p *process) run(ctx context.Context, id kafka.BrokerID, o node.Options) (e
 	return err
 }
 
-// settingsOf are the defaults, and where the brokers are.
-func settingsOf(id kafka.BrokerID) (*config.Broker, error) {
+// settingsOf are the defaults, where the brokers are, and some more.
+func settingsOf(id kafka.BrokerID, more map[string]string) (*config.Broker, error) {
 	var all []string
 	for other := kafka.BrokerID(1); other <= Brokers; other++ {
 		all = append(all, addressOf(other))
 	}
-	c, _, err := config.Load(config.Sources{Hostname: hostOf(id), Flags: []config.Setting{
+	flags := []config.Setting{
 		{Key: "node.id", Value: fmt.Sprint(id), Origin: "lab"},
 		{Key: "listeners", Value: "PLAINTEXT://" + addressOf(id), Origin: "lab"},
 		{Key: "bootstrap", Value: strings.Join(all, ","), Origin: "lab"},
 		{Key: "admin.listen", Origin: "lab"},
-	}})
+	}
+	for key, value := range more {
+		flags = append(flags, config.Setting{Key: key, Value: value, Origin: "lab"})
+	}
+	c, _, err := config.Load(config.Sources{Hostname: hostOf(id), Flags: flags})
 	return c, err
 }
 

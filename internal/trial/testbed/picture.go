@@ -127,6 +127,7 @@ func (t *Testbed) Look() Picture {
 // logEnd tells whether a log has changed.
 type logEnd struct {
 	known bool
+	start kafka.Offset
 	end   kafka.Offset
 	epoch kafka.LeaderEpoch
 }
@@ -152,7 +153,7 @@ func (m *machine) look() (node.Peeked, bool) {
 	}
 	r := peeked.Replica
 	m.seen.Role, m.seen.Epoch, m.seen.Waiting = roleOf(peeked), r.Epoch, r.Waiting
-	if now := (logEnd{known: true, end: r.LogEnd, epoch: peeked.LastEpoch}); now != m.peeked {
+	if now := (logEnd{known: true, start: r.LogStart, end: r.LogEnd, epoch: peeked.LastEpoch}); now != m.peeked {
 		cells, err := lastCells(peeked)
 		if err != nil {
 			return peeked, true // it was cut meanwhile: the next look sees what is left
@@ -164,7 +165,7 @@ func (m *machine) look() (node.Peeked, bool) {
 }
 
 func lastCells(p node.Peeked) ([]Cell, error) {
-	batches, err := p.Batches(max(0, p.Replica.LogEnd-CellsShown), answerBytesMax)
+	batches, err := p.Batches(max(p.Replica.LogStart, p.Replica.LogEnd-CellsShown), answerBytesMax)
 	if err != nil {
 		return nil, err
 	}

@@ -41,6 +41,7 @@ type Writer struct {
 type Reader struct {
 	From    kafka.BrokerID `json:"from"` // NoBroker: it looks for a leader
 	Records []Cell         `json:"records"`
+	Away    bool           `json:"away"` // it has stopped, after its last commit
 }
 
 // tally is what the writer was told and what the reader has found. It is safe for concurrent use.
@@ -53,6 +54,8 @@ type tally struct {
 	writer  Writer
 	offsets []kafka.Offset // that the acknowledgements named
 	from    kafka.BrokerID
+	// sentAway is what the reader is told, and away what it has done.
+	sentAway, away bool
 	// Of the reader's present pass: the records, the highest number, and how many differ.
 	log      []Cell
 	highest  int
@@ -118,6 +121,14 @@ func (t *tally) acknowledged(at kafka.Offset) {
 
 func (t *tally) reading(from kafka.BrokerID) { t.with(func() { t.from = from }) }
 
+// staysAway is for a reader that has committed all that it has read.
+func (t *tally) staysAway() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.away = t.sentAway
+	return t.away
+}
+
 // found takes the next records of the log, or its first ones.
 func (t *tally) found(fromStart bool, cells []Cell) {
 	t.mu.Lock()
@@ -146,7 +157,7 @@ func (t *tally) show(p *Picture) {
 	defer t.mu.Unlock()
 	p.Ready, p.Writer = t.ready, t.writer
 	p.Writer.Idle = t.wanted == len(t.offsets)
-	p.Reader = Reader{From: t.from, Records: slices.Clone(t.log[max(0, len(t.log)-CellsShown):])}
+	p.Reader = Reader{From: t.from, Away: t.away, Records: slices.Clone(t.log[max(0, len(t.log)-CellsShown):])}
 	p.Count = Count{Acknowledged: len(t.offsets), Present: t.distinct, Doubled: len(t.log) - t.distinct,
 		Lost: slices.AppendSeq([]int{}, maps.Keys(t.lost))}
 	slices.Sort(p.Count.Lost)

@@ -39,6 +39,10 @@ type Options struct {
 	Settings map[string]string
 	// Acks is what the writer asks for: 1, or -1 for all. With all it is idempotent.
 	Acks int16
+	// Group makes the reader a consumer that commits, and never reads a record again; empty: it is none.
+	Group string
+	// Brokers are the settings of the brokers that differ from the defaults.
+	Brokers map[string]string
 }
 
 // Testbed is a cluster and its clients.
@@ -78,9 +82,13 @@ func New(ctx context.Context, o Options) *Testbed {
 		m.start()
 	}
 	w := &writer{client: t.client(writerHost), tally: t.tally, acks: o.Acks, settings: o.Settings}
-	r := &reader{client: t.client(readerHost), tally: t.tally}
+	r := reader{client: t.client(readerHost), tally: t.tally}
+	read := r.run
+	if o.Group != "" {
+		read = (&member{reader: r, group: o.Group}).run
+	}
 	t.running.Go(func() { w.run(t.ctx) })
-	t.running.Go(func() { r.run(t.ctx) })
+	t.running.Go(func() { read(t.ctx) })
 	return t
 }
 
