@@ -186,7 +186,7 @@ func TestSecurity_FaultsNameTheirSetting(t *testing.T) {
 			[]string{"here"}},
 		{"expired", old, append(login, "security.protocol=SASL_SSL", trust), 1, []string{"expired on", "ssl.keystore.location"}},
 		{"no certificate", mutual, append(login, "security.protocol=SASL_SSL", trust), 1,
-			[]string{"refuses the certificate of this client", "ssl.certificate.location"}},
+			[]string{"this client has sent none", "ssl.certificate.location"}},
 		{"a certificate", mutual, append(login, "security.protocol=SASL_SSL", trust, "ssl.certificate.location="+own,
 			"ssl.key.location="+ownKey), 0, []string{"here"}},
 		{"wrong password", open, append(login, "security.protocol=SASL_PLAINTEXT", "sasl.password=hunter3"), 1,

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/topics"
@@ -69,8 +71,16 @@ func parseVoters(text string) (ids []int32, err error) {
 	return ids, nil
 }
 
+var errNoLeadingController = failure.WithFix(
+	errors.New("cannot list the controllers: the broker reaches none that leads, and one leads only while most voters run"),
+	"Start the brokers that are down; `holdfast cluster health` names them. An election takes a few seconds.\n"+
+		"If most of their disks are gone for good, see `holdfast cluster recover --help`.")
+
 func (a *app) listControllers(ctx context.Context, _ *kadm.Client) error {
 	list, err := a.Controllers(ctx)
+	if errors.Is(err, kerr.NotLeaderForPartition) {
+		return errNoLeadingController
+	}
 	if err != nil {
 		return err
 	}

@@ -201,6 +201,9 @@ func (d *diagnosis) login(ctx context.Context) bool {
 	m, err := ops.MetadataOf(ctx, d.client.Secured, d.address, []kmsg.MetadataRequestTopic{})
 	if err == nil {
 		d.Metadata = m
+		if !s.LogsIn() && s.HasCertificate() {
+			return d.good(checkLogin, "by this client's certificate (mTLS), if the listener asks for one")
+		}
 		if !s.LogsIn() {
 			return d.good(checkLogin, "none: security.protocol is %s", s.Protocol())
 		}
@@ -322,6 +325,10 @@ func tlsTrouble(address string, err error) (trouble, bool) {
 			"Renew the broker's certificate (ssl.keystore.location)."}, true
 	case errors.As(err, &remote) && remote.Op == "remote error":
 		what := strings.TrimPrefix(remote.Err.Error(), "tls: ")
+		if what == "certificate required" {
+			return trouble{address + " asks for a client certificate (mTLS), and this client has sent none", sideClient,
+				"Set ssl.keystore.location (or ssl.certificate.location and ssl.key.location) to one that the broker trusts."}, true
+		}
 		if strings.Contains(what, "certificate") {
 			return trouble{fmt.Sprintf("%s refuses the certificate of this client: %s", address, what), sideClient,
 				"Set ssl.keystore.location (or ssl.certificate.location and ssl.key.location) to one that the broker trusts."}, true

@@ -76,6 +76,11 @@ func (s Settings) Protocol() string {
 // Encrypts reports whether connections use TLS.
 func (s Settings) Encrypts() bool { return s.protocol == SSL || s.protocol == SASLSSL }
 
+// HasCertificate reports whether the client has one of its own to show.
+func (s Settings) HasCertificate() bool {
+	return s.Encrypts() && (s.chain.file != "" || s.chain.text != "")
+}
+
 // LogsIn reports whether connections log in.
 func (s Settings) LogsIn() bool { return s.protocol == SASLPlaintext || s.protocol == SASLSSL }
 
