@@ -169,7 +169,7 @@ func changedQuotas(c controller.AlterQuotas, reply *controller.Reply, add func(a
 			if v.Remove {
 				words = append(words, v.Key+" removed")
 			} else {
-				words = append(words, fmt.Sprintf("%s=%g", v.Key, v.Value))
+				words = append(words, v.Key+"="+strconv.FormatFloat(v.Value, 'f', -1, 64))
 			}
 		}
 		add(audit.Quotas, "alter", x.Of.String(), strings.Join(words, " "), code)

@@ -28,3 +28,11 @@ func TestBy(t *testing.T) {
 		t.Errorf("only validated: %+v", got)
 	}
 }
+
+func TestBy_WritesAQuotaAsItWasTyped(t *testing.T) {
+	change := controller.QuotaChange{Values: []controller.QuotaValue{{Key: "producer_byte_rate", Value: 1048576}}}
+	got := By(controller.AlterQuotas{Entities: []controller.QuotaChange{change}}, &controller.Reply{}, kafka.ErrNone)
+	if len(got) != 1 || got[0].Detail != "producer_byte_rate=1048576" {
+		t.Errorf("%+v", got)
+	}
+}
