@@ -129,7 +129,7 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 		Topic: p.Topic(), Index: p.ID().Partition,
 		Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Leading: d.Leading,
 		Replicas: len(state.Replicas), InSync: len(state.ISR), Assigned: state.Replicas, ISR: state.ISR, Followers: n.followers(d.Replicas),
-		Waiting: d.Waiting, Fetches: d.Fetches, Fault: fault, Suspended: d.Suspended, MinISR: state.MinISR,
+		Waiting: d.Waiting, Fetches: d.Fetches, Fault: fault, Suspended: d.Suspended, RefusesFor: d.RefusesFor, MinISR: state.MinISR,
 		Electable: state.ELR, Refused: d.Refused, Arriving: verdict.Arriving(state.Adding, state.Removing),
 		Planned:   state.Move != meta.NoMove,
 		PageCache: c.Durability == config.DurabilityPageCache, LastStable: min(d.LastStable, d.HighWatermark),

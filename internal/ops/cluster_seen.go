@@ -363,6 +363,7 @@ func (s *survey) leadersSay(ctx context.Context, topics []string, hidden bool) {
 			p.Leader = x.Leader // the metadata names no leader that the client cannot reach
 		}
 		if x.Leading {
+			p.RefusesFor = display.Clean(x.RefusesFor)
 			p.Suspended, p.MinISR = x.Suspended, min(cmp.Or(p.MinISR, x.MinISR), x.MinISR)
 		}
 		if x.Leading && slices.Equal(x.Replicas, p.Replicas) {
@@ -381,7 +382,8 @@ func (s *survey) leadersSay(ctx context.Context, topics []string, hidden bool) {
 	}
 	for key, x := range said {
 		s.Partitions = append(s.Partitions, verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR,
-			MinISR: x.MinISR, Suspended: x.Suspended, Arriving: plannedArrivals(x), States: faulty[key]})
+			MinISR: x.MinISR, Suspended: x.Suspended, RefusesFor: display.Clean(x.RefusesFor),
+			Arriving: plannedArrivals(x), States: faulty[key]})
 	}
 	slices.SortFunc(s.Partitions, func(p, q verdict.Partition) int {
 		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))

@@ -287,6 +287,9 @@ func TestUnread_AFillingDiskStopsOnlyTheTopicThatWaits(t *testing.T) {
 			refuses(false, "with nothing overdue")
 			refuses(true, "with an overdue record")
 			f.wantHealth(`refuses writes in 1 partition(s), because a disk is nearly full and it keeps its records for group "billing"`)
+			if said := f.status(f.boxes[0], "orders").RefusesFor; said != `group "billing"` {
+				f.t.Errorf("the partition says that it refuses for %q", said)
+			}
 			commit(f.t, f.admin, "billing", 1)
 			refuses(false, "when it is read")
 			commit(f.t, f.admin, "billing", 2)

@@ -52,8 +52,9 @@ type describedPartition struct {
 	Bytes       *int64             `json:"bytes,omitempty"` // on disk; nil: unknown
 	States      []describedReplica `json:"replica_states,omitempty"`
 	Waiting     int                `json:"waiting_writes,omitempty"`
-	Suspended   bool               `json:"suspended,omitempty"` // the leader takes no writes: it hears no controller
-	Waits       string             `json:"waits,omitempty"`     // what a write waits for, or why it is refused
+	RefusesFor  string             `json:"refuses_for,omitempty"` // the group of retention.groups, in words
+	Suspended   bool               `json:"suspended,omitempty"`   // the leader takes no writes: it hears no controller
+	Waits       string             `json:"waits,omitempty"`       // what a write waits for, or why it is refused
 	Error       string             `json:"error,omitempty"`
 	// Forced is the last forced recovery of the partition.
 	Forced *forcedRecovery `json:"forced_recovery,omitempty"`

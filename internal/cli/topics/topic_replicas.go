@@ -131,6 +131,7 @@ func (p *describedPartition) addReplicas(topic string, cached bool, told map[rep
 	}
 	if leader != nil {
 		p.MinISR, p.Waiting, p.Suspended = leader.MinISR, leader.Waiting, leader.Suspended
+		p.RefusesFor = display.Clean(leader.RefusesFor)
 	}
 	for _, id := range p.Replicas {
 		r := describedReplica{Broker: id, InSync: slices.Contains(p.ISR, id), Durable: -1, End: -1, LastEpoch: -1, HighWatermark: -1}
@@ -185,7 +186,7 @@ func (p *describedPartition) addSilence(live []int32, silent map[int32]string) {
 // judged is what a verdict over the partition goes by.
 func (p *describedPartition) judged() *verdict.Partition {
 	v := &verdict.Partition{Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR), MinISR: p.MinISR,
-		Electable: ops.BrokerIDs(p.ELR), Suspended: p.Suspended, Waiting: p.Waiting}
+		Electable: ops.BrokerIDs(p.ELR), Suspended: p.Suspended, RefusesFor: p.RefusesFor, Waiting: p.Waiting}
 	for _, r := range p.States {
 		x := verdict.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: r.Unknown == isDown, Silent: display.Clean(r.Unknown),
 			Fault: display.Clean(r.Fault)}

@@ -75,7 +75,7 @@ func (a *App) deleteRecords(ctx context.Context, adm *kadm.Client, topic string,
 		q := kmsg.NewPtrDeleteRecordsRequest()
 		q.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: topic, Partitions: partitions}}
 		q.TimeoutMillis = int32(ops.AnswerMax / time.Millisecond)
-		q.UnknownTags.Set(wire.ForceTrimTag, []byte{1})
+		q.UnknownTags.Set(wire.ForceTag, []byte{1})
 		answer, err := q.RequestWith(ctx, a.Client.Broker(int(leader)))
 		if err != nil {
 			for _, p := range partitions {

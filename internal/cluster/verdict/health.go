@@ -233,6 +233,8 @@ func (h *Health) topic(partitions []Partition) {
 			suspended = append(suspended, p.Partition)
 		case isShort && !h.lacksOnlySick(p, inSync):
 			behind = append(behind, p.Partition)
+		case p.RefusesFor != "": // which the leader's own line says
+			h.Refusing++
 		}
 		if isShort {
 			h.UnderReplicated++

@@ -112,6 +112,7 @@ type Partition struct {
 	Arriving      []kafka.BrokerID // a move adds them in the place of others
 	MinISR        int              // 0: not known
 	Electable     []kafka.BrokerID // may lead besides those in sync
+	RefusesFor    string           // the group of retention.groups for which the leader refuses producers, in words
 	Suspended     bool             // the leader takes no writes: it hears no controller, and another may lead
 	Waiting       int              // writes that wait for replicas
 	States        []Replica

@@ -35,6 +35,8 @@ func (p *Partition) Writes() string {
 	case p.Suspended:
 		return fmt.Sprintf("writes are refused (NOT_LEADER_OR_FOLLOWER): broker %d has no contact with the controller, and another "+
 			"leader may have been elected%s", p.Leader, p.because(down))
+	case p.RefusesFor != "":
+		return "writes are refused (NOT_ENOUGH_REPLICAS): a disk is nearly full, and the topic keeps its records for " + p.RefusesFor
 	case len(p.Present()) < p.MinISR:
 		return fmt.Sprintf("writes are not acknowledged: %d of the replicas in sync can store them, min.insync.replicas is %d%s",
 			len(p.Present()), p.MinISR, p.because(Replica.isAbsent))

@@ -36,6 +36,9 @@ func (p *partition) Writes() remark {
 func (p *partition) judged() *verdict.Partition {
 	v := &verdict.Partition{Leader: kafka.BrokerID(p.Leader), MinISR: p.MinISR, Electable: p.electable,
 		Suspended: p.Lead != nil && p.Lead.Suspended}
+	if p.Lead != nil {
+		v.RefusesFor = p.Lead.RefusesFor
+	}
 	for _, x := range p.Replicas {
 		id, member := kafka.BrokerID(x.Broker), x.Role == leads || x.Role == inSync
 		if member {

@@ -25,5 +25,4 @@ const (
 	RemovalTag       = 110 // of DeleteTopics
 	UndeleteTag      = 110 // of a topic in CreateTopics: the id of the deleted topic that comes back under this name
 	UndeleteForceTag = 111
-	ForceTrimTag     = 100 // of DeleteRecords: its field Force, for clients that do not know it
 )

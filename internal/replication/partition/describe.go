@@ -16,6 +16,8 @@ type Description struct {
 	Refused kafka.ErrorCode
 	// Suspended: it leads and takes no writes, see Suspend.
 	Suspended bool
+	// RefusesFor is the group for which it refuses producers, in words; empty: none.
+	RefusesFor string
 	// Waiting and Fetches are the requests that wait here, see Partition.Waiting.
 	Waiting, Fetches int
 	// Replicas are what a leader knows of each, itself included; nil elsewhere.
@@ -41,7 +43,7 @@ func (p *Partition) Describe() Description {
 		d.Leader = p.mu.following.leader
 	}
 	refusal, _ := p.admitLocked(true, false)
-	d.Refused = refusal.Code
+	d.Refused, d.RefusesFor = refusal.Code, p.refusesForLocked()
 	d.Waiting, d.Fetches = p.waitingLocked()
 	return d
 }

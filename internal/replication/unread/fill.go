@@ -57,7 +57,11 @@ type sample struct {
 	free int64
 }
 
-const trendSpan = time.Hour
+// What a disk does in less than trendLeast says nothing of the next hours.
+const (
+	trendSpan  = time.Hour
+	trendLeast = time.Minute
+)
 
 // Left notes a look at the disk, and returns how long it will take until overdue partitions refuse producers; 0: it does not fill.
 func (t *Trend) Left(now time.Time, d Disk) time.Duration {
@@ -69,7 +73,7 @@ func (t *Trend) Left(now time.Time, d Disk) time.Duration {
 	}
 	const year = 365 * 24 * time.Hour
 	taken, room := t.older.free-d.Free, d.Free-max(d.freeAt(d.Percent), 2*d.Reserve)
-	if taken <= 0 || room <= 0 {
+	if taken <= 0 || room <= 0 || now.Sub(t.older.at) < trendLeast {
 		return 0
 	}
 	if left := float64(now.Sub(t.older.at)) * float64(room) / float64(taken); left < float64(year) {

@@ -105,7 +105,8 @@ func (n Name) Text() string {
 // RefusedText is the problem of a topic that refuses producers for a group.
 func RefusedText(topic, group string, partitions int) string {
 	return fmt.Sprintf("topic %s refuses writes in %d partition(s), because a disk is nearly full and it keeps its records for %s. "+
-		"Let the group read, make room, or give the records up with `holdfast topic trim --force`", topic, partitions, group)
+		"Let the group read, make room, or give the records up with `%s`", topic, partitions, group,
+		shell.Holdfast("topic trim", topic).With("-o", "end", "--force"))
 }
 
 func sizeText(bytes int64) string {

@@ -144,6 +144,8 @@ type PartitionStatus struct {
 	Refused string `json:"refused,omitempty"`
 	// Fault says why the replica does not serve; empty: it does.
 	Fault string `json:"fault,omitempty"`
+	// RefusesFor is the group of retention.groups for which it refuses producers, in words; empty: none.
+	RefusesFor string `json:"refuses_for,omitempty"`
 	// Suspended: it leads and takes no writes, because it hears no controller and
 	// another replica may have been elected.
 	Suspended bool          `json:"suspended,omitempty"`
@@ -237,7 +239,7 @@ func (p *Partition) status() PartitionStatus {
 		Electable: p.Electable, PageCache: p.PageCache,
 	}
 	if p.Leading && p.Refused != kafka.ErrNone {
-		s.Refused = p.Refused.String()
+		s.Refused, s.RefusesFor = p.Refused.String(), p.RefusesFor
 	}
 	if f := p.Forced; f != nil {
 		s.Forced = &ForcedStatus{LeaderEpoch: f.LeaderEpoch, Cut: f.Cut, At: f.At, Reason: f.Reason}

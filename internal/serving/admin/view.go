@@ -136,6 +136,7 @@ type Partition struct {
 	Waiting       int        // writes that wait for the high watermark
 	Fetches       int        // fetches, of followers and consumers, that wait for data
 	Fault         string     // why the replica does not serve; empty: it does
+	RefusesFor    string     // the group of retention.groups for which it refuses producers, in words
 	Suspended     bool       // it leads and takes no writes: it hears no controller, and another may lead
 	PageCache     bool       // acknowledged before it is on stable storage
 	LogStart      kafka.Offset
