@@ -16,6 +16,7 @@
 //	demotion.go  what is shown of a slow broker; starting and stopping beside one
 //	insync.go       readiness waits for the replicas here
 //	unread.go     what health says of topics that wait for groups
+//	missed.go       what health and metrics say of records that groups have not read
 //	usage.go        tells other brokers what clients get of their quotas
 //	trim.go         gives memory back when many partitions rest
 //	logins.go       what the logins of clients are made of

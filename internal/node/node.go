@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/notice"
 	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/platform/clock"
@@ -88,6 +89,7 @@ type Node struct {
 	time       *walltime.Clock
 	runs       *runNotes
 	readers    *readers.Asker
+	notices    *notice.Courier
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
 	mover      *mover.Mover

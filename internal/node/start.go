@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/notice"
 	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -239,14 +240,16 @@ func (n *Node) build(background context.Context) {
 		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },
 		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})
 	n.readers = &readers.Asker{Self: id.NodeID, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
+	n.notices = notice.New(notice.Options{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
-		Time: n.time, LastRun: n.runs.last, LastPeers: n.runs.peers, Readers: n.readers,
+		Time: n.time, LastRun: n.runs.last, LastPeers: n.runs.peers, Readers: n.readers, Listener: n.notices,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
 			return n.life.ReplicaLogs(ctx, id)
 		}})
 	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log,
-		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load})
+		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load, OffsetsGone: n.notices.OffsetsGone})
+	n.notices.Groups, n.notices.Partitions = n.coord, n.broker
 	n.readers.Groups, n.readers.Partitions = n.coord, n.broker
 	n.transactions = newTransactions(n)
 	n.mover = newMover(n)
@@ -387,7 +390,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
-		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal})
+		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)
@@ -400,6 +403,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.proof.prove(background, n.o.Env.Clock, others, reports) })
 	n.group.Go(func() { n.life.Run(background) })
 	n.group.Go(func() { n.mover.Run(background) })
+	n.group.Go(func() { n.notices.Run(background) })
 	n.group.Go(func() { n.tellUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
 	n.awaitAdmission(ctx)

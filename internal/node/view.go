@@ -80,6 +80,7 @@ func (n *Node) view() admin.View {
 	}
 	n.fillRequests(&v)
 	n.fillGroups(&v)
+	n.fillUnread(&v)
 	n.fillTransactions(image, &v)
 	n.fillCleaner(&v)
 	n.fillTrail(&v)

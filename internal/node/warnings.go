@@ -71,7 +71,7 @@ func (n *Node) warnings() (list []admin.Check) {
 	say("compaction", n.lateCompaction(), false)
 	say("clock", n.time.Warning(), false)
 	say("last run", n.runs.warning(), false)
-	for _, c := range n.unreadChecks() {
+	for _, c := range append(n.unreadChecks(), n.missedChecks()...) {
 		take(c)
 	}
 	say("audit log", n.unaudited(), false)

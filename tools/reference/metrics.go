@@ -63,6 +63,7 @@ func oneOfEverything() admin.View {
 		WeakClients:  []admin.WeakClient{{Topic: "orders", ClientID: "billing"}},
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
 		Moves:        &admin.Moves{},
+		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
 		Risks:        func() risk.Report { return risk.Report{} },
 		Transactions: &verdict.Transactions{},
 		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },

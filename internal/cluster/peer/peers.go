@@ -33,9 +33,11 @@ const (
 	Verification // whether a partition belongs to a transaction
 	Overdue      // both, once they were answered "not yet"; questions about old transactions
 	Position     // where groups stand; it waits for their commits
+	Notice       // what groups have missed
 )
 
-var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue", "position"}
+var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue", "position",
+	"notice"}
 
 // String is the purpose's name in the log.
 func (p Purpose) String() string { return purposeNames[p] }

@@ -135,7 +135,12 @@ func (s Shards) List(w *purgatory.Waiter, q *wire.ListGroupsRequest) []*Ticket {
 			out[i] = Refused(w, kafka.ErrCoordinatorNotAvailable)
 			continue
 		}
-		out[i] = host.Read(one, w, func(m *groups) group.Read[[]wire.ListGroupsResponseGroup] { return m.List(q) })
+		out[i] = host.Read(one, w, func(m *groups) group.Read[[]wire.ListGroupsResponseGroup] {
+			if q.Missed {
+				return m.ListMissed()
+			}
+			return m.List(q)
+		})
 	}
 	return out
 }

@@ -37,7 +37,7 @@ func Refused(w *purgatory.Waiter, code kafka.ErrorCode) *Ticket { return host.Re
 // PartitionOf is the partition of the internal topic, of so many, that a group lives in.
 func PartitionOf(group string, count int) kafka.PartitionIndex { return host.PartitionOf(group, count) }
 
-// Options are what a coordinator is made of. All fields but Submit and Accepted are set.
+// Options are what a coordinator is made of. All fields but Submit, Accepted and OffsetsGone are set.
 type Options struct {
 	Broker *broker.Broker
 	Image  func() *meta.Image
@@ -50,6 +50,8 @@ type Options struct {
 	Rand     interface{ Read(p []byte) }
 	Log      *slog.Logger
 	Faults   Faults
+	// OffsetsGone hears of the offsets whose tombstones were appended. It never waits.
+	OffsetsGone func([]group.Removed)
 }
 
 // Coordinator holds the groups of the partitions that are led here. It is safe
@@ -64,6 +66,7 @@ type Coordinator struct {
 	// log last said that it is too much, in milliseconds.
 	members, offsets, warned atomic.Int64
 	stop                     context.CancelFunc
+	missed                   atomic.Int64 // see MissedCount
 }
 
 // New makes a coordinator without groups. Start begins its work.

@@ -32,6 +32,7 @@
 //	calls.go    the requests
 //	transactions.go  offsets in transactions, and their markers
 //	positions.go  where groups stand, for retention that waits
+//	missed.go   what groups have missed
 //	consumers.go  the requests of the consumer protocol
 //	assign.go   target assignments, computed outside the shard's lock
 //	metadata.go  topics, racks and rights, as assignments and offsets need them

@@ -70,6 +70,9 @@ func (m *groups) used(e group.Effects) {
 	}
 	m.count(m.Weight())
 	m.warn()
+	if n := m.TakeMissedCount(); n > 0 {
+		m.c.missed.Add(n)
+	}
 	m.c.assigner.add(m.shard, m.Consumers().TakeJobs())
 }
 
@@ -89,4 +92,9 @@ func (m *groups) forgetTopics(now kafka.Timestamp) group.Effects {
 	return m.DeleteTopics(now, gone)
 }
 
-func (c *Coordinator) act(_ *shard, removed []group.Removed) { recordRemoved(c.o.Log, removed) }
+func (c *Coordinator) act(_ *shard, removed []group.Removed) {
+	recordRemoved(c.o.Log, removed)
+	if c.o.OffsetsGone != nil {
+		c.o.OffsetsGone(removed)
+	}
+}

@@ -113,6 +113,7 @@
 //	txn_commit.go    TxnOffsetCommit, and markers
 //	pending.go       offsets of open transactions
 //	positions.go  how far a group has released partitions
+//	missed.go        gaps: what groups have missed; missed_calls.go has the requests, missed_codec.go the record
 //	place.go         under which key an offset lies; deleted topics
 //	fetch.go         OffsetFetch
 //	reads.go         DescribeGroups, ListGroups

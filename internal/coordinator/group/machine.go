@@ -60,6 +60,7 @@ type Machine struct {
 
 	transactions transactions
 	senders      map[kafka.ProducerID]sender
+	missed       missed
 }
 
 // New returns an empty machine.
@@ -69,7 +70,7 @@ func New(settings Settings) *Machine {
 		settings.NewMemberTimeout = 5 * time.Minute
 	}
 	m := &Machine{settings: settings, groups: map[string]*group{}, places: places{}, limit: NoLimit,
-		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}}
+		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}, missed: newMissed()}
 	m.consumers.m = m
 	return m
 }

@@ -29,6 +29,7 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 	for _, e := range entries {
 		g.keep(e.tp, e.value)
 		m.transactions.overtake(g, e.tp)
+		m.missed.resume(g.name, e.tp.Partition, e.value)
 	}
 	for _, e := range entries {
 		if e.tp.Topic == e.topic {
@@ -38,6 +39,7 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 			o.moveToName(g, key, e.topic)
 		}
 	}
+	o.saveMissed()
 	o.reply(call, response)
 	return o.finish()
 }
@@ -248,6 +250,7 @@ func (m *Machine) DeleteGroup(now kafka.Timestamp, call CallID, name string) Eff
 	if g := m.groups[name]; g != nil {
 		code = o.deleteGroup(g)
 	}
+	code = o.deleteMissed(name, code)
 	response := wire.NewDeleteGroupsResponse()
 	response.Groups = []wire.DeleteGroupsResponseGroup{{Group: name, ErrorCode: int16(code)}}
 	o.reply(call, &response)

@@ -106,6 +106,9 @@ func (m *Machine) applyMarker(id kafka.ProducerID, commit bool) {
 		i := indexOfProducer(list, id)
 		if commit {
 			g.keep(k.TopicPartition, list[i].committed)
+			if m.loaded { // a replay finds what became of the gaps in their own records
+				m.missed.resume(g.name, k.Partition, list[i].committed)
+			}
 			m.transactions.remove(g, k.TopicPartition, 0, i+1)
 		} else {
 			m.transactions.remove(g, k.TopicPartition, i, i+1)

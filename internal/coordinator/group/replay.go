@@ -61,6 +61,9 @@ func (m *Machine) Replay(key, value []byte, timestamp kafka.Timestamp) error {
 	if consumer.Takes(key) {
 		return m.consumers.apply(Record{Key: key, Value: value}, timestamp)
 	}
+	if isMissedKey(key) {
+		return m.replayMissed(key, value)
+	}
 	k, err := decodeKey(key)
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ type sweep struct {
 // early, never too late.
 func (m *Machine) Next() (deadline kafka.Timestamp, ok bool) {
 	sweepAt := max(m.nextCheck, m.noSweep)
-	if m.sweep != nil || len(m.doomed) > 0 {
+	if m.sweep != nil || len(m.doomed)+len(m.missed.unsaved) > 0 {
 		sweepAt = m.noSweep
 	}
 	at, ok := m.timers.next()
@@ -43,6 +43,7 @@ func (m *Machine) Tick(now kafka.Timestamp) Effects {
 		o.fire(t)
 	}
 	o.runSweep()
+	o.saveMissed()
 	return o.finish()
 }
 
@@ -104,6 +105,7 @@ func (o *operation) runSweep() {
 		if due {
 			o.nextCheck = o.now + millis(o.settings.RetentionCheck)
 			o.forgetSenders()
+			o.expireMissed()
 		}
 	}
 	for o.sweep.next < len(o.sweep.names) {

@@ -11,6 +11,7 @@ import (
 type DescribeGroupsRequest struct {
 	Groups                      []string
 	IncludeAuthorizedOperations bool // since version 3
+	Missed                      bool // tag 100
 }
 
 // NewDescribeGroupsRequest returns the defaults.
@@ -51,8 +52,20 @@ func (v *DescribeGroupsRequest) decode(r *bin.Reader, version int16, flex bool) 
 	if version >= 3 {
 		v.IncludeAuthorizedOperations = r.Bool()
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Missed = r.Bool()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -64,8 +77,20 @@ func (v *DescribeGroupsRequest) append(dst []byte, version int16, flex bool) []b
 	if version >= 3 {
 		dst = bin.AppendBool(dst, v.IncludeAuthorizedOperations)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasMissed := v.Missed
+	if hasMissed {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasMissed {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.Missed)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -150,7 +175,8 @@ type DescribeGroupsResponseGroup struct {
 	ProtocolType         string
 	Protocol             string
 	Members              []DescribeGroupsResponseGroupMember
-	AuthorizedOperations int32 // since version 3, default -2147483648
+	Missed               []DescribeGroupsResponseGroupMissed // tag 100
+	AuthorizedOperations int32                               // since version 3, default -2147483648
 	ErrorCode            int16
 }
 
@@ -185,8 +211,26 @@ func (v *DescribeGroupsResponseGroup) decode(r *bin.Reader, version int16, flex 
 	if version >= 3 {
 		v.AuthorizedOperations = r.Int32()
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Missed = list[DescribeGroupsResponseGroupMissed](r, r.Count(flex, 27))
+			for i := range v.Missed {
+				v.Missed[i].decode(r, version, flex)
+				if !r.OK() {
+					return
+				}
+			}
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -206,8 +250,23 @@ func (v *DescribeGroupsResponseGroup) append(dst []byte, version int16, flex boo
 	if version >= 3 {
 		dst = bin.AppendInt32(dst, v.AuthorizedOperations)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasMissed := len(v.Missed) > 0
+	if hasMissed {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasMissed {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Missed), flex)
+		for i := range v.Missed {
+			dst = v.Missed[i].append(dst, version, flex)
+		}
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -256,6 +315,104 @@ func (v *DescribeGroupsResponseGroupMember) append(dst []byte, version int16, fl
 	dst = bin.AppendString(dst, v.ClientHost, flex)
 	dst = bin.AppendBytes(dst, v.ProtocolMetadata, flex)
 	dst = bin.AppendBytes(dst, v.MemberAssignment, flex)
+	if flex {
+		dst = append(dst, 0)
+	}
+	return dst
+}
+
+// DescribeGroupsResponseGroupMissed is one element of DescribeGroupsResponseGroup.Missed.
+type DescribeGroupsResponseGroupMissed struct {
+	Topic   string
+	Total   int64
+	Gaps    []DescribeGroupsResponseGroupMissedGap
+	TopicID [16]byte
+}
+
+// NewDescribeGroupsResponseGroupMissed returns the defaults.
+func NewDescribeGroupsResponseGroupMissed() (v DescribeGroupsResponseGroupMissed) {
+	v.Default()
+	return v
+}
+
+// Default sets every field to its default.
+func (v *DescribeGroupsResponseGroupMissed) Default() {
+	*v = DescribeGroupsResponseGroupMissed{}
+}
+
+func (v *DescribeGroupsResponseGroupMissed) decode(r *bin.Reader, version int16, flex bool) {
+	v.Topic = r.String(flex)
+	v.TopicID = r.UUID()
+	v.Total = r.Int64()
+	v.Gaps = list[DescribeGroupsResponseGroupMissedGap](r, r.Count(flex, least(flex, 46, 45)))
+	for i := range v.Gaps {
+		v.Gaps[i].decode(r, version, flex)
+		if !r.OK() {
+			return
+		}
+	}
+	if flex {
+		r.SkipTags()
+	}
+}
+
+func (v *DescribeGroupsResponseGroupMissed) append(dst []byte, version int16, flex bool) []byte {
+	dst = bin.AppendString(dst, v.Topic, flex)
+	dst = bin.AppendUUID(dst, v.TopicID)
+	dst = bin.AppendInt64(dst, v.Total)
+	dst = bin.AppendCount(dst, len(v.Gaps), flex)
+	for i := range v.Gaps {
+		dst = v.Gaps[i].append(dst, version, flex)
+	}
+	if flex {
+		dst = append(dst, 0)
+	}
+	return dst
+}
+
+// DescribeGroupsResponseGroupMissedGap is one element of DescribeGroupsResponseGroupMissed.Gaps.
+type DescribeGroupsResponseGroupMissedGap struct {
+	From        int64
+	To          int64
+	Timestamp   int64
+	SkippedFrom int64
+	SkippedTo   int64
+	Partition   int32
+	Cause       int8
+}
+
+// NewDescribeGroupsResponseGroupMissedGap returns the defaults.
+func NewDescribeGroupsResponseGroupMissedGap() (v DescribeGroupsResponseGroupMissedGap) {
+	v.Default()
+	return v
+}
+
+// Default sets every field to its default.
+func (v *DescribeGroupsResponseGroupMissedGap) Default() {
+	*v = DescribeGroupsResponseGroupMissedGap{}
+}
+
+func (v *DescribeGroupsResponseGroupMissedGap) decode(r *bin.Reader, version int16, flex bool) {
+	v.Partition = r.Int32()
+	v.From = r.Int64()
+	v.To = r.Int64()
+	v.Timestamp = r.Int64()
+	v.Cause = r.Int8()
+	v.SkippedFrom = r.Int64()
+	v.SkippedTo = r.Int64()
+	if flex {
+		r.SkipTags()
+	}
+}
+
+func (v *DescribeGroupsResponseGroupMissedGap) append(dst []byte, version int16, flex bool) []byte {
+	dst = bin.AppendInt32(dst, v.Partition)
+	dst = bin.AppendInt64(dst, v.From)
+	dst = bin.AppendInt64(dst, v.To)
+	dst = bin.AppendInt64(dst, v.Timestamp)
+	dst = bin.AppendInt8(dst, v.Cause)
+	dst = bin.AppendInt64(dst, v.SkippedFrom)
+	dst = bin.AppendInt64(dst, v.SkippedTo)
 	if flex {
 		dst = append(dst, 0)
 	}

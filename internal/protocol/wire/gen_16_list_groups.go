@@ -11,6 +11,7 @@ import (
 type ListGroupsRequest struct {
 	StatesFilter []string // since version 4
 	TypesFilter  []string // since version 5
+	Missed       bool     // tag 100
 }
 
 // NewListGroupsRequest returns the defaults.
@@ -53,8 +54,20 @@ func (v *ListGroupsRequest) decode(r *bin.Reader, version int16, flex bool) {
 	if version >= 5 {
 		v.TypesFilter = stringList(r, flex, r.Count(flex, 1))
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Missed = r.Bool()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -71,8 +84,20 @@ func (v *ListGroupsRequest) append(dst []byte, version int16, flex bool) []byte 
 			dst = bin.AppendString(dst, v.TypesFilter[i], flex)
 		}
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasMissed := v.Missed
+	if hasMissed {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasMissed {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.Missed)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

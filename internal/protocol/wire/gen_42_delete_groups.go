@@ -9,7 +9,9 @@ import (
 
 // DeleteGroupsRequest is the request of key 42 (DeleteGroups), versions 0 to 2.
 type DeleteGroupsRequest struct {
-	Groups []string
+	Groups      []string
+	AcceptGroup string                        // tag 100
+	Accepted    []DeleteGroupsRequestAccepted // tag 101
 }
 
 // NewDeleteGroupsRequest returns the defaults.
@@ -47,8 +49,29 @@ func (v *DeleteGroupsRequest) Append(dst []byte, version int16) []byte {
 
 func (v *DeleteGroupsRequest) decode(r *bin.Reader, version int16, flex bool) {
 	v.Groups = stringList(r, flex, r.Count(flex, least(flex, 1, 2)))
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.AcceptGroup = r.String(flex)
+			r.CloseTag(rest)
+		case 101:
+			v.Accepted = list[DeleteGroupsRequestAccepted](r, r.Count(flex, 25))
+			for i := range v.Accepted {
+				v.Accepted[i].decode(r, version, flex)
+				if !r.OK() {
+					return
+				}
+			}
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -57,6 +80,65 @@ func (v *DeleteGroupsRequest) append(dst []byte, version int16, flex bool) []byt
 	for i := range v.Groups {
 		dst = bin.AppendString(dst, v.Groups[i], flex)
 	}
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasAcceptGroup := v.AcceptGroup != ""
+	if hasAcceptGroup {
+		n++
+	}
+	hasAccepted := len(v.Accepted) > 0
+	if hasAccepted {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasAcceptGroup {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendString(dst, v.AcceptGroup, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasAccepted {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Accepted), flex)
+		for i := range v.Accepted {
+			dst = v.Accepted[i].append(dst, version, flex)
+		}
+		dst = bin.CloseTag(dst, mark)
+	}
+	return dst
+}
+
+// DeleteGroupsRequestAccepted is one element of DeleteGroupsRequest.Accepted.
+type DeleteGroupsRequestAccepted struct {
+	Total   int64
+	TopicID [16]byte
+}
+
+// NewDeleteGroupsRequestAccepted returns the defaults.
+func NewDeleteGroupsRequestAccepted() (v DeleteGroupsRequestAccepted) {
+	v.Default()
+	return v
+}
+
+// Default sets every field to its default.
+func (v *DeleteGroupsRequestAccepted) Default() {
+	*v = DeleteGroupsRequestAccepted{}
+}
+
+func (v *DeleteGroupsRequestAccepted) decode(r *bin.Reader, version int16, flex bool) {
+	v.TopicID = r.UUID()
+	v.Total = r.Int64()
+	if flex {
+		r.SkipTags()
+	}
+}
+
+func (v *DeleteGroupsRequestAccepted) append(dst []byte, version int16, flex bool) []byte {
+	dst = bin.AppendUUID(dst, v.TopicID)
+	dst = bin.AppendInt64(dst, v.Total)
 	if flex {
 		dst = append(dst, 0)
 	}

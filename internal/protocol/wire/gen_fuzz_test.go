@@ -234,3 +234,7 @@ func FuzzFindPositionsRequest(f *testing.F)       { fuzzMessage(f, NewRequest(Ke
 func FuzzFindPositionsResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyFindPositions)) }
 func FuzzFindStartsRequest(f *testing.F)          { fuzzMessage(f, NewRequest(KeyFindStarts)) }
 func FuzzFindStartsResponse(f *testing.F)         { fuzzMessage(f, NewResponse(KeyFindStarts)) }
+func FuzzTellRemovalsRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyTellRemovals)) }
+func FuzzTellRemovalsResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyTellRemovals)) }
+func FuzzFindRestsRequest(f *testing.F)           { fuzzMessage(f, NewRequest(KeyFindRests)) }
+func FuzzFindRestsResponse(f *testing.F)          { fuzzMessage(f, NewResponse(KeyFindRests)) }

@@ -291,6 +291,8 @@ const (
 	KeyBeginPushes       kafka.APIKey = 30014
 	KeyFindPositions     kafka.APIKey = 30015
 	KeyFindStarts        kafka.APIKey = 30016
+	KeyTellRemovals      kafka.APIKey = 30017
+	KeyFindRests         kafka.APIKey = 30018
 )
 
 // private is indexed by key minus PrivateFirst.
@@ -312,6 +314,8 @@ var private = [...]API{
 	14: {Key: KeyBeginPushes, Name: "BeginPushes", MaxVersion: 0, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 2},
 	15: {Key: KeyFindPositions, Name: "FindPositions", MaxVersion: 0, FlexibleSince: 0, FrameCap: 7405568, DecodeFactor: 9},
 	16: {Key: KeyFindStarts, Name: "FindStarts", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
+	17: {Key: KeyTellRemovals, Name: "TellRemovals", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
+	18: {Key: KeyFindRests, Name: "FindRests", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 }
 
 // privateMakers is indexed as private.
@@ -333,4 +337,6 @@ var privateMakers = [...]maker{
 	14: {freshRequest[BeginPushesRequest], freshResponse[BeginPushesResponse]},
 	15: {freshRequest[FindPositionsRequest], freshResponse[FindPositionsResponse]},
 	16: {freshRequest[FindStartsRequest], freshResponse[FindStartsResponse]},
+	17: {freshRequest[TellRemovalsRequest], freshResponse[TellRemovalsResponse]},
+	18: {freshRequest[FindRestsRequest], freshResponse[FindRestsResponse]},
 }

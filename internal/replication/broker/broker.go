@@ -43,6 +43,8 @@ type Options struct {
 	LastPeers datadir.Peers
 	// Readers asks the groups of retention.groups; nil: they are silent.
 	Readers Readers
+	// Listener hears what retention and trims take; nil: nobody does.
+	Listener partition.Listener
 	// Followers fetches for the partitions that follow; nil: nobody does.
 	Followers Followers
 	// Logs asks the live replicas of a partition what they hold; nil: there are no others.
@@ -201,7 +203,7 @@ func New(o Options) *Broker {
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.Fills = partition.NewFills(o.Dir, func() int { return b.Settings().Growth.GroupsFill })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,
-		FullFollowers: &b.FullFollowers, Fills: b.Fills, ISR: b.propose, Blind: BlindAfter(o.LastRun),
+		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: BlindAfter(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,
 		Pace: partition.NewPace(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()

@@ -64,6 +64,7 @@
 //	describe.go   what a person may want to know
 //	producers.go  who writes with a producer id
 //	unread.go     retention that waits for groups
+//	removal.go    what coordinators are told of a raised log start
 //	fills.go      how full the disks are, for topics that name groups
 //	upkeep.go     retention, expiry
 //	faults*.go    planted faults, for proving the rigs

@@ -108,6 +108,8 @@ type Options struct {
 	FullFollowers *FullFollowers
 	// Fills, when set, say when topics that name groups refuse producers.
 	Fills *Fills
+	// Listener, when set, hears what retention and trims take while this replica leads.
+	Listener Listener
 
 	Faults Faults
 
@@ -193,6 +195,7 @@ type outward struct {
 	missed     func(*Partition, kafka.Offset)
 	full       *FullFollowers
 	fills      *Fills
+	listener   Listener
 	stamp      func(time.Time) kafka.Timestamp
 	recordTime func(time.Time) kafka.Timestamp
 }
@@ -270,7 +273,7 @@ const lagMaxDefault = 30 * time.Second
 func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
-			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, stamp: o.Stamp, recordTime: o.RecordTime}
+			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, listener: o.Listener, stamp: o.Stamp, recordTime: o.RecordTime}
 	}
 	return o
 }

@@ -61,9 +61,11 @@ func (p *Partition) trim(before kafka.Offset, released permit.Released) (isr.Tri
 	if before > max(o.LogStart, p.log.ReleasedEnd(released)) {
 		return isr.Trim{}, kafka.ErrPolicyViolation
 	}
+	going := p.beforeRemoval(before, true)
 	if err := p.log.SetStart(before); err != nil {
 		return isr.Trim{}, kafka.ErrKafkaStorageError
 	}
+	p.afterRemoval(going)
 	var a after
 	p.mu.Lock()
 	defer p.release(&a)

@@ -72,7 +72,9 @@ func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset, relea
 	if !mayExpire {
 		return Upkeep{}, nil
 	}
+	going := p.beforeRetention(at, min(hw, below), released)
 	deleted, retainErr := p.log.RetainReleased(at, min(hw, below), released)
+	p.afterRemoval(going)
 	done, sweepErr := p.sweep(at, deleted)
 	return done, errors.Join(retainErr, sweepErr, p.ResumeStable())
 }

@@ -44,6 +44,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	e.topics(&v)
 	e.groups(&v)
+	e.unread(&v.Unread)
 	e.replicaManager(&v)
 }
 

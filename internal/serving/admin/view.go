@@ -47,6 +47,7 @@ type View struct {
 	Groups      []Group
 	// GroupsHidden is how many positions Groups leaves out.
 	GroupsHidden int
+	Unread       Unread
 	// Transactions is nil while the broker starts.
 	Transactions *verdict.Transactions
 	Endings      Endings

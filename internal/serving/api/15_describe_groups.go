@@ -21,6 +21,9 @@ func (a *API) describeGroups(r *Request) (*Reply, Pending) {
 	}
 	g := a.newGrouped(r, len(q.Groups), groupWait)
 	tickets := a.once(r, g.waiter, q.Groups, func(i int) *coord.Ticket {
+		if q.Missed {
+			return a.o.Coord.DescribeMissed(g.waiter, r.Header.Version, q.Groups[i])
+		}
 		return a.o.Coord.Describe(g.waiter, r.Header.Version, q.Groups[i])
 	})
 	return g.await(func(parts []coord.Outcome) wire.Message {
@@ -30,6 +33,7 @@ func (a *API) describeGroups(r *Request) (*Reply, Pending) {
 			if p.Code == kafka.ErrNone {
 				one = p.Value.(wire.DescribeGroupsResponseGroup)
 			}
+			one.Missed = a.visibleMissed(r.Conn, one.Missed)
 			one.AuthorizedOperations = math.MinInt32
 			if q.IncludeAuthorizedOperations && one.ErrorCode == 0 {
 				one.AuthorizedOperations = a.operationsOn(r.Conn, access.Group, one.Group)

@@ -15,6 +15,9 @@ func (a *API) deleteGroups(r *Request) (*Reply, Pending) {
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
+	if len(q.Accepted) > 0 {
+		return a.acceptMissed(r, &q)
+	}
 	g := a.newGrouped(r, len(q.Groups), groupWait)
 	tickets := a.once(r, g.waiter, q.Groups, func(i int) *coord.Ticket {
 		return g.inTime(r, func() *coord.Ticket { return a.o.Coord.DeleteGroup(g.waiter, q.Groups[i]) })

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/notice"
 	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/coordinator/txncoord"
 	"holdfast/internal/platform/clock"
@@ -236,6 +237,8 @@ type Options struct {
 	Coord   *coord.Coordinator
 	// Readers carries the questions about the groups of retention.groups.
 	Readers *readers.Asker
+	// Notices carries what coordinators need to know of the records that groups have missed.
+	Notices *notice.Courier
 	// Transactions coordinates them.
 	Transactions *txncoord.Coordinator
 	// Verifier asks the coordinators of transactions.

@@ -69,6 +69,7 @@
 //	txn_call.go       requests that package txncoord answers
 //	acks.go           acks.policy
 //	named_groups.go  what retention.groups changes for clients
+//	missed.go         what groups have missed
 //	configs.go        what changes of settings have in common
 //	delegation_tokens.go  keys 38 to 41, refused
 //	session.go        fetch sessions (KIP-227)

@@ -1,6 +1,6 @@
 package api
 
-// The requests of other brokers, keys 30002 to 30016. They come on broker
+// The requests of other brokers, keys 30002 to 30018. They come on broker
 // connections only and are never advertised.
 
 import (
@@ -95,6 +95,8 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 		return nil, a.aboutTransactions(r, q)
 	case *wire.FindPositionsRequest, *wire.FindStartsRequest:
 		return nil, a.aboutReaders(r, q)
+	case *wire.TellRemovalsRequest, *wire.FindRestsRequest:
+		return nil, a.aboutMissed(r, q)
 	}
 	return a.privateOfAPI(r, from, q), nil
 }
@@ -128,6 +130,10 @@ func notYet(key kafka.APIKey) wire.Message {
 	case *wire.FindPositionsResponse:
 		out.ErrorCode = notThere
 	case *wire.FindStartsResponse:
+		out.ErrorCode = notThere
+	case *wire.TellRemovalsResponse:
+		out.ErrorCode = notThere
+	case *wire.FindRestsResponse:
 		out.ErrorCode = notThere
 	case *wire.BeginPushesResponse:
 		out.ErrorCode = notThere

@@ -100,6 +100,8 @@ var rights = []right{
 	{wire.KeyExpireDelegationToken, "", nothing, 0, 0},
 	{wire.KeyDescribeDelegationToken, "", nothing, 0, 0},
 	{wire.KeyDeleteGroups, "Groups", access.Delete, access.Group, 0},
+	{wire.KeyDeleteGroups, "AcceptGroup", access.Read, access.Group, 0}, // of group accept
+	{wire.KeyDeleteGroups, "Accepted", access.Read, access.Topic, 0},
 	{wire.KeyElectLeaders, "", access.Alter, access.Cluster, 0},
 	{wire.KeyIncrementalAlterConfigs, "Topics", access.AlterConfigs, access.Topic, 0},
 	{wire.KeyIncrementalAlterConfigs, "NamedGroups", access.Read, access.Group, 0}, // of retention.groups

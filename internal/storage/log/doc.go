@@ -104,6 +104,7 @@
 //	exchange.go    which segments make up the log, and the end of those that do not any more
 //	grant.go       the permit that every removal of records takes
 //	unread.go     what waits for the groups of retention.groups
+//	records_end.go  where the last record of a range ends
 //	retain.go      retention, DeleteRecords
 //	age.go         how old a segment is, here and on the replicas that copy it
 //	truncate.go    TruncateSuffix

@@ -1,0 +1,59 @@
+package notice
+
+import (
+	"context"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+// Answer answers TellRemovals or FindRests, and anything else with nil.
+func (c *Courier) Answer(ctx context.Context, request wire.Request) wire.Message {
+	switch q := request.(type) {
+	case *wire.TellRemovalsRequest:
+		return c.hear(ctx, q)
+	case *wire.FindRestsRequest:
+		return c.rests(ctx, q)
+	}
+	return nil
+}
+
+// hear answers when the gaps are committed.
+func (c *Courier) hear(ctx context.Context, q *wire.TellRemovalsRequest) *wire.TellRemovalsResponse {
+	answered := make(chan struct{})
+	waiter := purgatory.New(len(q.Coordinators)+1, func() { close(answered) })
+	tickets := c.Groups.NoteRemovals(waiter, q)
+	if waiter.Arrive(); !waiter.Done() {
+		clock.Wait(ctx, c.Clock, answerLimit, answered)
+		waiter.Finish()
+	}
+	response := &wire.TellRemovalsResponse{Codes: make([]int32, len(tickets))}
+	for i, t := range tickets {
+		o, ok := t.Outcome()
+		if !ok {
+			t.Abandon()
+			o.Code = kafka.ErrRequestTimedOut
+		}
+		if code, replied := o.Value.(kafka.ErrorCode); replied && o.Code == kafka.ErrNone {
+			o.Code = code
+		}
+		response.Codes[i] = int32(o.Code)
+	}
+	return response
+}
+
+func (c *Courier) rests(ctx context.Context, q *wire.FindRestsRequest) *wire.FindRestsResponse {
+	ctx, cancel := clock.Within(ctx, c.Clock, answerLimit)
+	defer cancel()
+	response := &wire.FindRestsResponse{Rests: make([]wire.FindRestsResponseRest, len(q.Partitions))}
+	for i, x := range q.Partitions {
+		from, to := kafka.NoOffset, kafka.NoOffset
+		if p, _ := c.Partitions.ByID(x.TopicID, kafka.PartitionIndex(x.Partition)); p != nil && ctx.Err() == nil {
+			from, to = p.RestBehind(kafka.Offset(x.Offset))
+		}
+		response.Rests[i] = wire.FindRestsResponseRest{From: int64(from), To: int64(to)}
+	}
+	return response
+}

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"fmt"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/serving/admin"
+)
+
+// amountsShown bounds a scrape: so many pairs of group and topic are listed in each metric, the largest first.
+const amountsShown = 1000
+
+func (n *Node) fillUnread(v *admin.View) {
+	waits := n.broker.Unread().Waits
+	for _, w := range waits[:min(len(waits), amountsShown)] {
+		v.Unread.Kept = append(v.Unread.Kept, admin.GroupAmount{Group: w.For.Group, Topic: w.Topic, Amount: w.Bytes})
+	}
+	for _, partitions := range n.broker.Refusing() {
+		v.Unread.Refusing += partitions
+	}
+	missed := n.coord.Missed()
+	for _, x := range missed[:min(len(missed), amountsShown)] {
+		v.Unread.Missed = append(v.Unread.Missed, admin.GroupAmount{Group: x.Group, Topic: x.Topic, Amount: x.Offsets})
+	}
+	v.Unread.MissedCount = n.coord.MissedCount()
+}
+
+// missedChecks warn only of named groups. Others were promised nothing, and every abandoned one would be a line.
+func (n *Node) missedChecks() (list []verdict.Check) {
+	for _, x := range n.coord.Missed() {
+		if x.IsNamed && len(list) < unreadShown {
+			list = append(list, verdict.Check{Name: "missed records", Reason: fmt.Sprintf(
+				"group %q, which retention.groups names, has missed %d offset(s) of topic %s. See `%s`; `%s` ends this warning",
+				x.Group, x.Offsets, x.Topic, shell.Holdfast("group describe", x.Group), shell.Holdfast("group accept", x.Group))})
+		}
+	}
+	return list
+}

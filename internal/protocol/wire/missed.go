@@ -1,0 +1,27 @@
+package wire
+
+// MissedCause is why a group has a gap. The numbers are stored in __consumer_offsets.
+type MissedCause int8
+
+// The causes.
+const (
+	MissedByRetention MissedCause = 1
+	MissedByTrim      MissedCause = 2
+	MissedByExpiry    MissedCause = 3 // of the group's offset
+)
+
+// String is the cause as commands show it.
+func (c MissedCause) String() string {
+	switch c {
+	case MissedByRetention:
+		return "retention"
+	case MissedByTrim:
+		return "trim"
+	case MissedByExpiry:
+		return "offsets-expired"
+	}
+	return "unknown"
+}
+
+// MissedTag is the number of the tagged field with which DescribeGroups and ListGroups ask about gaps.
+const MissedTag = 100
