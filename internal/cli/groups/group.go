@@ -26,7 +26,7 @@ import (
 func (a *app) groupCommand() *cobra.Command {
 	return command.Parent("group", "List, describe, move and delete consumer groups", []string{"groups", "g"},
 		a.groupListCommand(), a.groupDescribeCommand(), a.groupSeekCommand(), a.groupOffsetDeleteCommand(), a.groupDeleteCommand(),
-		a.groupConfigCommand())
+		a.groupConfigCommand(), a.groupAcceptCommand())
 }
 
 const groupDescribeLong = `Show members, committed offsets and lag of consumer groups.
@@ -34,6 +34,9 @@ const groupDescribeLong = `Show members, committed offsets and lag of consumer g
 LAG is the number of offsets between the committed one and the end. BEHIND is the
 age of the oldest record that was not consumed. Offsets that retention deleted before
 the group read them are counted as expired unread.
+
+What the group has missed is listed with its time and cause, also after later commits,
+until group accept. So is the command that goes back to what it may only have skipped.
 
 While a transaction is open, readers of committed records stop at STABLE, the last stable
 offset. STABLE-LAG counts up to there, and the transaction is named with its age.
@@ -111,6 +114,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 	if err != nil {
 		return err
 	}
+	gaps := a.source(describeMax).FindMissed(ctx, list)
 	for _, g := range list {
 		if _, denied := errors.AsType[*kadm.AuthError](g.Err); denied {
 			return g.Err
@@ -119,7 +123,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 			return fmt.Errorf("describe group %s: %w", display.Clean(g.Group), display.CmpOr(g.Err, kerr.GroupIDNotFound))
 		}
 	}
-	gaps := a.source(describeMax).Explain(ctx, list, lag.Effort{})
+	gaps = append(gaps, a.source(describeMax).Explain(ctx, list, lag.Effort{})...)
 	var rows []any
 	for _, g := range list {
 		rows = append(rows, g)
@@ -131,6 +135,9 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 				fmt.Fprintln(a.Streams.Out)
 			}
 			if err := a.printGroup(g, wide); err != nil {
+				return err
+			}
+			if err := a.printMissed(g); err != nil {
 				return err
 			}
 		}
@@ -283,7 +290,7 @@ type groupResult struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic,omitempty"`
 	Partition *int32 `json:"partition,omitempty"`
-	Result    string `json:"result"` // deleted, would-delete, failed
+	Result    string `json:"result"` // deleted, would-delete, accepted, would-accept, failed
 	Detail    string `json:"detail,omitempty"`
 	Error     string `json:"error,omitempty"`
 	Cluster   string `json:"cluster"` // its profile and address

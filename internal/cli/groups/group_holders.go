@@ -75,6 +75,8 @@ func (a *app) tellGaps(gaps []lag.Gap) (isPartial bool) {
 				whose = "group " + display.Clean(g.Group)
 			}
 			a.Talk("warning: the assignments of %s are unknown: %s", whose, display.Detailed(g.Err, g.Message))
+		case lag.WhatMissed:
+			a.Talk("warning: what group %s has missed is unknown: %v", display.Clean(g.Group), g.Err)
 		case lag.WhichOpen:
 			a.Talk("warning: the open transactions are unknown: %v", g.Err)
 		case lag.WhichPending:

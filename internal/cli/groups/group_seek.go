@@ -136,6 +136,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	case !s.Exists && !o.execute && !o.yes:
 		a.Talk("there is no group %s yet: --execute creates it; `holdfast group list` shows what exists", group)
 	}
+	a.warnOfDue(ctx, move.Steps)
 	result := "would-seek"
 	if o.execute || o.yes {
 		if err := move.Make(ctx, adm); err != nil {

@@ -121,13 +121,13 @@ func ofReaders(t *Topic) (list []Finding) {
 	rest := slices.SortedFunc(slices.Values(t.Readers), func(a, b Reader) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
 	})
-	enough := enoughForAll(t)
+	enough, names := enoughForAll(t), groupsToName(t, rest)
 	for len(rest) > 0 {
 		n := slices.IndexFunc(rest, func(r Reader) bool { return r.Group != rest[0].Group })
 		if n < 0 {
 			n = len(rest)
 		}
-		list, rest = append(list, ofGroup(t, rest[:n], enough)...), rest[n:]
+		list, rest = append(list, withWaiting(t, rest[:n], names, ofGroup(t, rest[:n], enough))...), rest[n:]
 	}
 	return list
 }

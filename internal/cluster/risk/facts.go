@@ -45,10 +45,13 @@ type Topic struct {
 	MinISRSet bool
 	// The limits of retention; -1: none. They matter only for Readers.
 	RetentionMs, RetentionBytes int64
+	// Waiting is nil where it is not known, or the cluster cannot wait for groups.
+	Waiting *Waiting
 
 	Partitions []Partition
 	Writers    []Writer
 	Readers    []Reader
+	Missed     []Missed
 	Unknown    []string
 }
 

@@ -50,6 +50,7 @@ const (
 	NoAcks          Cause = "no-acks"
 	NearRetention   Cause = "near-retention"
 	BehindRetention Cause = "behind-retention"
+	MissedRecords   Cause = "missed-records"
 	FewVoters       Cause = "few-voters"
 	VotersTogether  Cause = "voters-together"
 	VotersDown      Cause = "voters-down"

@@ -87,13 +87,14 @@ func showGroup(r *console.Request) error {
 
 func explain(ctx context.Context, s lag.Source, name string) (*explained, error) {
 	list := s.Lags(ctx, []string{name})
+	gaps := s.FindMissed(ctx, list)
 	switch g := list[0]; {
 	case g.IsNotFound():
 		return nil, console.NotFound("There is no group %s.", display.Clean(name))
 	case g.Err != nil:
 		return nil, g.Err
 	}
-	gaps := s.Explain(ctx, list, lag.Effort{Partitions: probesPerGroup, Bytes: ageBytes})
+	gaps = append(gaps, s.Explain(ctx, list, lag.Effort{Partitions: probesPerGroup, Bytes: ageBytes})...)
 	return &explained{list[0], gaps}, nil
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
@@ -57,6 +58,7 @@ func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	r.dropMarkers(ctx, lag.Source{Conn: a, Patience: 2 * ops.DoorAnswerMax})
 	r.addOldest(ctx, now)
 	r.addSizes(ctx)
+	r.addMissed(ctx, lag.Source{Conn: a, Patience: 2 * ops.DoorAnswerMax})
 	for at, list := range r.all {
 		r.topics[at.Topic].Readers = append(r.topics[at.Topic].Readers, list...)
 	}
@@ -129,13 +131,13 @@ func (r *readers) addLimits(ctx context.Context) {
 	for at := range r.all {
 		names[at.Topic] = true
 	}
-	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
+	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes", config.GroupsKey, config.GroupsMaxKey}
 	for _, said := range ops.TopicSettings(ctx, r.cl, slices.Collect(maps.Keys(names)), keys...) {
 		ms, hasMs := display.NumberOf(said, "retention.ms")
 		bytes, hasBytes := display.NumberOf(said, "retention.bytes")
 		at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == "cleanup.policy" })
 		if t := r.topics[said.Name]; t != nil && hasMs && hasBytes && at >= 0 {
-			t.RetentionMs, t.RetentionBytes = ms, bytes
+			t.RetentionMs, t.RetentionBytes, t.Waiting = ms, bytes, waitingOf(said)
 			deletes[t.Name] = strings.Contains(said.Configs[at].MaybeValue(), "delete")
 		}
 	}

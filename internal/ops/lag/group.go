@@ -35,6 +35,7 @@ type Group struct {
 	Unread      int64      `json:"expired_unread"` // offsets that were deleted before the group came to them
 	Offsets     []Position `json:"offsets"`
 	Pending     []Pending  `json:"pending_offsets,omitempty"`
+	Missed      []Missed   `json:"missed,omitempty"` // see FindMissed
 
 	// LeastLag and LeastBehindMs are of the partitions that are known.
 	LeastLag      int64 `json:"-"`
@@ -172,7 +173,7 @@ func failedGroup(name string, err error) Group {
 
 // IsNotFound reports whether there is no such group. Some brokers call one dead that never was.
 func (g *Group) IsNotFound() bool {
-	return errors.Is(g.Err, kerr.GroupIDNotFound) || g.Err == nil && g.State == "Dead" && len(g.Members) == 0 && len(g.Offsets) == 0
+	return errors.Is(g.Err, kerr.GroupIDNotFound) || g.Err == nil && g.State == "Dead" && len(g.Members)+len(g.Offsets)+len(g.Missed) == 0
 }
 
 // Sum adds up some positions, as if they were those of a group.

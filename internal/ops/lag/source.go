@@ -162,6 +162,7 @@ const (
 	WhichOpen                        // transactions
 	WhichPending                     // transactions have sent offsets
 	WhosePending                     // the offsets of a group are: nobody names the transaction to this user
+	WhatMissed                       // a group has, see FindMissed
 )
 
 // Explain adds to the groups of Lags their assignments, the transactions that they wait for, and the ages of their lags.

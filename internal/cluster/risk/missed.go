@@ -1,0 +1,106 @@
+package risk
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Missed is what a group has missed of a topic, and no operator has accepted.
+type Missed struct {
+	Group   string
+	Offsets int64
+	Causes  []string
+	Seeks   []string // the commands that go back to what it may only have skipped
+}
+
+// Waiting is how a topic's retention waits for groups.
+type Waiting struct {
+	Groups []string // retention.groups
+	Room   int      // for so many more names
+	MaxMs  int64    // retention.groups.max.ms
+}
+
+func (t *Topic) waitsFor(group string) bool {
+	return t.Waiting != nil && slices.Contains(t.Waiting.Groups, group)
+}
+
+// ofMissed leaves out the groups that are still below a log start: BehindRetention says the same, and what to do first.
+func ofMissed(t *Topic) (list []Finding) {
+	isBehind := map[string]bool{}
+	for _, r := range t.Readers {
+		isBehind[r.Group] = isBehind[r.Group] || r.Committed < r.Start
+	}
+	for _, m := range t.Missed {
+		if isBehind[m.Group] {
+			continue
+		}
+		f := Finding{Level: Warning, Cause: MissedRecords, What: "group " + strconv.QuoteToGraphic(m.Group) + " has missed records",
+			Why:      counted(int(m.Offsets), "offset was", "offsets were") + " not committed in time (" + strings.Join(m.Causes, ", ") + ")",
+			Advice:   fmt.Sprintf("`%s` shows which; accept that when it is dealt with", shell.Holdfast("group describe", m.Group)),
+			Commands: []string{shell.Holdfast("group accept", m.Group).With("--topic", t.Name).String()}}
+		if len(m.Seeks) > 0 {
+			f.Why += ", and it may have skipped records that are still there"
+			f.Advice, f.Commands = "stop the group's consumers, go back, and then accept the rest", slices.Concat(m.Seeks, f.Commands)
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// groupsToName is retention.groups with the groups that are about to fall behind, as many as it can hold. All findings of a topic
+// suggest the same list, or the last command would undo the others.
+func groupsToName(t *Topic, sorted []Reader) []string {
+	if t.Waiting == nil || kafka.IsInternalTopic(t.Name) {
+		return nil
+	}
+	names, room := slices.Clone(t.Waiting.Groups), t.Waiting.Room
+	for _, r := range sorted {
+		fitsList := r.Group != "" && r.Group == strings.TrimSpace(r.Group) && !strings.Contains(r.Group, ",")
+		if room > 0 && fitsList && (r.isNearAgeLimit(t) || r.isNearSizeLimit(t)) && !slices.Contains(names, r.Group) {
+			names, room = append(names, r.Group), room-1
+		}
+	}
+	return names
+}
+
+// withWaiting corrects the findings about one group by retention.groups. names are those of groupsToName.
+func withWaiting(t *Topic, readers []Reader, names []string, found []Finding) (list []Finding) {
+	group := readers[0].Group
+	for _, f := range found {
+		switch {
+		case t.waitsFor(group) && f.Cause == NearRetention:
+			continue
+		case t.waitsFor(group): // it is sent to the log start, whatever its auto.offset.reset
+			f.What = "group " + strconv.QuoteToGraphic(group) + " has missed records"
+		case f.Cause == NearRetention && slices.Contains(names, group):
+			f.Advice += ", or have retention wait for the group"
+			f.Commands = append(f.Commands, set(t.Name, "retention.groups", strings.Join(names, ",")))
+		}
+		list = append(list, f)
+	}
+	if t.waitsFor(group) && t.Waiting.MaxMs >= 0 {
+		list = append(list, ofLongestWait(t, readers)...)
+	}
+	return list
+}
+
+// ofLongestWait is about a named group for which retention is about to wait no longer.
+func ofLongestWait(t *Topic, readers []Reader) []Finding {
+	var old []kafka.PartitionIndex
+	for _, r := range readers {
+		if r.isNearAgeLimit(t) && r.Oldest.Milliseconds() > AgeOfWarning(t.Waiting.MaxMs) {
+			old = append(old, r.Partition)
+		}
+	}
+	if len(old) == 0 {
+		return nil
+	}
+	return []Finding{{Level: Warning, Cause: NearRetention, Partitions: old, Advice: "get the group's consumers going",
+		What: "retention is about to stop waiting for group " + strconv.QuoteToGraphic(readers[0].Group),
+		Why:  fmt.Sprintf("records are older than %.0f %% of retention.groups.max.ms, which is %s", 100*warningAt, span(t.Waiting.MaxMs))}}
+}

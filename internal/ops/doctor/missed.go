@@ -1,0 +1,62 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/config"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/lag"
+)
+
+// addMissed adds the gaps that coordinators have stored.
+func (r *readers) addMissed(ctx context.Context, source lag.Source) {
+	names, err := source.WithMissed(ctx)
+	if err != nil {
+		r.unknown("not all groups that have missed records were listed: %v", err)
+	}
+	var silent []string
+	for piece := range source.Pieces(ctx, names) {
+		for _, unknown := range source.FindMissed(ctx, piece) {
+			silent = append(silent, unknown.Group)
+		}
+		for _, g := range piece {
+			if g.Err != nil && !g.IsNotFound() {
+				silent = append(silent, g.Group)
+			}
+			for _, m := range g.Missed {
+				if t := r.topics[m.Topic]; t != nil {
+					t.Missed = append(t.Missed, missedOf(g.Group, m))
+				}
+			}
+		}
+	}
+	if len(silent) > 0 {
+		r.unknown("what these groups have missed is not known: %s", verdict.Some(silent))
+	}
+}
+
+func missedOf(group string, m lag.Missed) risk.Missed {
+	x := risk.Missed{Group: group, Offsets: m.Offsets, Seeks: m.Seeks()}
+	for _, gap := range m.Gaps {
+		if !slices.Contains(x.Causes, gap.Cause) {
+			x.Causes = append(x.Causes, gap.Cause)
+		}
+	}
+	return x
+}
+
+// waitingOf reads what the settings of a topic say of groups. It is nil for a broker that does not have them.
+func waitingOf(said kadm.ResourceConfig) *risk.Waiting {
+	at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == config.GroupsKey })
+	maxMs, hasMax := display.NumberOf(said, config.GroupsMaxKey)
+	if at < 0 || !hasMax {
+		return nil
+	}
+	names := config.ParseGroups(said.Configs[at].MaybeValue()).Names()
+	return &risk.Waiting{Groups: names, Room: config.GroupsMax - len(names), MaxMs: maxMs}
+}

@@ -1,0 +1,68 @@
+package lag
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+)
+
+// Due lists the places at whose offsets the records are past their topic's retention, so that its next pass may delete them. What
+// the brokers do not tell is left out. For retention.bytes it takes all records of a partition to be of one size.
+func (s Source) Due(ctx context.Context, offsets map[string]map[int32]int64) (due []Place) {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
+	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
+	for _, said := range ops.TopicSettings(ctx, s.Conn.Client, slices.Sorted(maps.Keys(offsets)), keys...) {
+		deletes := func(c kadm.Config) bool {
+			return c.Key == "cleanup.policy" && strings.Contains(c.MaybeValue(), "delete")
+		}
+		if !slices.ContainsFunc(said.Configs, deletes) {
+			continue
+		}
+		kept := s.keptFrom(ctx, said)
+		for _, p := range slices.Sorted(maps.Keys(offsets[said.Name])) {
+			if offsets[said.Name][p] < kept[p] {
+				due = append(due, Place{said.Name, p})
+			}
+		}
+	}
+	return due
+}
+
+// keptFrom is the first offset of each partition that a topic's retention still wants. A question that fails leaves it lower.
+func (s Source) keptFrom(ctx context.Context, topic kadm.ResourceConfig) map[int32]int64 {
+	kept, adm := map[int32]int64{}, s.admin()
+	if ms, known := display.NumberOf(topic, "retention.ms"); known && ms >= 0 {
+		young, _ := adm.ListOffsetsAfterMilli(ctx, max(0, s.Conn.Clock.Now().UnixMilli()-ms), topic.Name)
+		young.Each(func(o kadm.ListedOffset) {
+			if o.Err == nil {
+				kept[o.Partition] = o.Offset
+			}
+		})
+	}
+	limit, known := display.NumberOf(topic, "retention.bytes")
+	if !known || limit < 0 {
+		return kept
+	}
+	m := s.marksOf(ctx, []string{topic.Name})
+	var partitions kadm.TopicsSet
+	partitions.Add(topic.Name, slices.Collect(maps.Keys(m.ends[topic.Name]))...)
+	brokers, _ := adm.DescribeAllLogDirs(ctx, partitions)
+	brokers.Each(func(dir kadm.DescribedLogDir) {
+		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
+			start, hasStart := m.starts.Lookup(p.Topic, p.Partition)
+			end, hasEnd := m.ends.Lookup(p.Topic, p.Partition)
+			if hasStart && hasEnd && start.Err == nil && end.Err == nil && p.Size > limit {
+				over := float64(p.Size-limit) / float64(p.Size)
+				kept[p.Partition] = max(kept[p.Partition], start.Offset+int64(over*float64(end.Offset-start.Offset)))
+			}
+		})
+	})
+	return kept
+}

@@ -1,0 +1,228 @@
+package lag
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops/fanout"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/wire"
+)
+
+// Missed is what a group has missed of one topic, as its coordinator has stored it.
+type Missed struct {
+	Topic   string        `json:"topic"`
+	Offsets int64         `json:"offsets"` // in all, also of gaps that are no longer listed
+	Gaps    []MissedRange `json:"gaps"`    // the newest, the oldest of them first
+
+	id [16]byte
+}
+
+// MissedRange is one gap: offsets that the group had not committed when the records were deleted, or its own offset expired.
+type MissedRange struct {
+	Partition int32  `json:"partition"`
+	Range            // of the gap
+	TimeMs    int64  `json:"time_ms"` // since 1970
+	Cause     string `json:"cause"`   // retention, trim or offsets-expired
+	// Skipped ends at the group's first commit after the gap. It may have jumped there, or have read that far.
+	Skipped *Range `json:"possibly_skipped,omitempty"`
+	// Seek is the command that goes back to what is left of that. Only the oldest such gap of a partition has one.
+	Seek string `json:"seek,omitempty"`
+}
+
+// Range is the offsets from First to Last.
+type Range struct {
+	First int64 `json:"first_offset"`
+	Last  int64 `json:"last_offset"`
+}
+
+// Text is the range for people.
+func (r Range) Text() string { return fmt.Sprintf("%d to %d", r.First, r.Last) }
+
+// Time is when the gap was found, or has last grown.
+func (r MissedRange) Time() time.Time { return time.UnixMilli(r.TimeMs).UTC() }
+
+// Unlisted is how many offsets lay in older gaps.
+func (m Missed) Unlisted() int64 {
+	n := m.Offsets
+	for _, x := range m.Gaps {
+		n -= x.Last - x.First + 1
+	}
+	return max(0, n)
+}
+
+// Seeks are the commands of its gaps.
+func (m Missed) Seeks() (list []string) {
+	for _, x := range m.Gaps {
+		if x.Seek != "" {
+			list = append(list, x.Seek)
+		}
+	}
+	return list
+}
+
+// MissedOffsets is the sum over all topics.
+func (g *Group) MissedOffsets() (n int64) {
+	for _, m := range g.Missed {
+		n += m.Offsets
+	}
+	return n
+}
+
+// AcceptCommand is the command that drops the group's gaps.
+func (g *Group) AcceptCommand() string { return shell.Holdfast("group accept", g.Group).String() }
+
+// WithMissed names the groups that have gaps, also those of which nothing else is left.
+func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
+	q := kmsg.NewPtrListGroupsRequest()
+	q.UnknownTags.Set(wire.MissedTag, []byte{1})
+	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
+		answer, ok := shard.Resp.(*kmsg.ListGroupsResponse)
+		if !ok || shard.Err != nil {
+			err = inTime(shard.Err)
+			continue
+		}
+		if answer.ErrorCode != 0 {
+			err = kerr.ErrorForCode(answer.ErrorCode)
+		}
+		for _, g := range answer.Groups {
+			if g.GroupState == "" { // a broker that does not know the tag lists all its groups, with their states
+				names = append(names, g.Group)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// FindMissed adds their gaps to the groups of Lags. A group of which only gaps are left is no longer one that is not found.
+func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []Gap) {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
+	byName := map[string]*Group{}
+	for i := range list {
+		if g := &list[i]; g.Err == nil || g.IsNotFound() {
+			byName[g.Group] = g
+		}
+	}
+	if len(byName) == 0 {
+		return nil
+	}
+	errs, led := map[string]error{}, map[int32][]*Group{}
+	for name, c := range s.admin().FindGroupCoordinators(ctx, slices.Collect(maps.Keys(byName))...) {
+		if errs[name] = c.Err; c.Err == nil && byName[name] != nil {
+			led[c.NodeID] = append(led[c.NodeID], byName[name])
+		}
+	}
+	var all fanout.Group
+	failed := make(chan map[string]error, len(led))
+	for coordinator, groups := range led {
+		all.Go(func() { failed <- s.askMissed(ctx, coordinator, groups) })
+	}
+	all.Wait()
+	for range led {
+		maps.Copy(errs, <-failed)
+	}
+	for _, name := range slices.Sorted(maps.Keys(errs)) {
+		if errs[name] != nil {
+			unknown = append(unknown, Gap{What: WhatMissed, Group: name, Err: inTime(errs[name])})
+		}
+	}
+	return unknown
+}
+
+// askMissed asks one coordinator itself: the client would drop the tag when it parts a request. It returns an entry for each group.
+func (s Source) askMissed(ctx context.Context, coordinator int32, groups []*Group) map[string]error {
+	q := kmsg.NewPtrDescribeGroupsRequest()
+	q.UnknownTags.Set(wire.MissedTag, []byte{1})
+	for _, g := range groups {
+		q.Groups = append(q.Groups, g.Group)
+	}
+	var answer wire.DescribeGroupsResponse
+	raw, err := s.Conn.Client.Broker(int(coordinator)).RetriableRequest(ctx, q)
+	if err == nil {
+		err = answer.Decode(raw.AppendTo(nil), raw.GetVersion())
+	}
+	errs := map[string]error{}
+	for i, g := range groups {
+		switch {
+		case err != nil:
+			errs[g.Group] = err
+		case i >= len(answer.Groups) || answer.Groups[i].Group != g.Group:
+			errs[g.Group] = errNoAnswer
+		case answer.Groups[i].ErrorCode != 0 && answer.Groups[i].ErrorCode != kerr.GroupIDNotFound.Code:
+			errs[g.Group] = kerr.ErrorForCode(answer.Groups[i].ErrorCode)
+		default:
+			g.learnMissed(coordinator, answer.Groups[i].Missed)
+		}
+	}
+	return errs
+}
+
+func (g *Group) learnMissed(coordinator int32, topics []wire.DescribeGroupsResponseGroupMissed) {
+	if len(topics) > 0 && g.Err != nil {
+		*g = Group{Group: g.Group, State: "Dead", Type: Classic, Coordinator: coordinator, Members: []Member{}, Offsets: []Position{}}
+	}
+	for _, t := range topics {
+		m, sought := Missed{Topic: t.Topic, Offsets: t.Total, id: t.TopicID}, map[int32]bool{}
+		for _, x := range t.Gaps {
+			r := MissedRange{Partition: x.Partition, Range: Range{x.From, x.To - 1}, TimeMs: x.Timestamp, Cause: wire.MissedCause(x.Cause).String()}
+			if x.SkippedTo > x.SkippedFrom {
+				r.Skipped = &Range{x.SkippedFrom, x.SkippedTo - 1}
+			}
+			if !sought[x.Partition] {
+				r.Seek = g.seekBack(t.Topic, x)
+				sought[x.Partition] = r.Seek != ""
+			}
+			m.Gaps = append(m.Gaps, r)
+		}
+		g.Missed = append(g.Missed, m)
+	}
+}
+
+// seekBack is empty where nothing is left to go back to.
+func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedGap) string {
+	to, end := x.SkippedFrom, x.SkippedTo
+	if end < 0 && wire.MissedCause(x.Cause) == wire.MissedByExpiry { // its consumers have yet to jump
+		end = x.To
+	}
+	if i := slices.IndexFunc(g.Offsets, func(p Position) bool { return p.Place == Place{topic, x.Partition} }); i >= 0 {
+		to = max(to, g.Offsets[i].Start)
+	}
+	if to >= end {
+		return ""
+	}
+	return shell.Holdfast("group seek", g.Group).With("--topic", topic, "-p", x.Partition, "--to", to, "--execute").String()
+}
+
+// acceptVersion is the first version of DeleteGroups with tagged fields.
+const acceptVersion = 2
+
+// Accept drops the gaps in g.Missed. Those of a topic stay if the group has missed more of it since.
+func (s Source) Accept(ctx context.Context, g *Group) error {
+	ours := wire.DeleteGroupsRequest{AcceptGroup: g.Group}
+	for _, m := range g.Missed {
+		ours.Accepted = append(ours.Accepted, wire.DeleteGroupsRequestAccepted{TopicID: m.id, Total: m.Offsets})
+	}
+	q := &kmsg.DeleteGroupsRequest{Version: acceptVersion}
+	if err := q.ReadFrom(ours.Append(nil, acceptVersion)); err != nil {
+		return err
+	}
+	answer, err := q.RequestWith(ctx, s.Conn.Client.Broker(int(g.Coordinator)))
+	if err != nil {
+		return err
+	}
+	if len(answer.Groups) != 1 {
+		return errors.New("its coordinator keeps no gaps")
+	}
+	return kerr.ErrorForCode(answer.Groups[0].ErrorCode)
+}
