@@ -65,6 +65,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes: its disk is full"
 
+      - alert: HoldfastUnreadRefusesWrites
+        expr: sum by (job) (holdfast_unread_refusing_partitions) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A topic on {{ $labels.job }} refuses writes until a group reads: see holdfast cluster health"
+
       - alert: HoldfastTransactionInDoubt
         expr: max by (job) (holdfast_transactions_in_doubt) > 0
         for: 1m
@@ -181,6 +188,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Transactional ids on {{ $labels.job }} take {{ $value | humanizePercentage }} of their room"
+
+      - alert: HoldfastGroupMissedRecords
+        # The counter also has the gaps for which a coordinator had no room.
+        expr: sum by (job) (holdfast_group_missed_unaccepted) > 0 or sum by (job) (increase(holdfast_group_missed_offsets_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A consumer group on {{ $labels.job }} has missed records: see holdfast doctor"
+
+      - alert: HoldfastRetentionWaits
+        expr: sum by (job, topic, consumergroup) (holdfast_unread_kept_bytes) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Topic {{ $labels.topic }} keeps records past its retention for group {{ $labels.consumergroup }}"
 
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400

@@ -125,3 +125,36 @@ tests:
             exp_annotations: {summary: "A transaction on holdfast holds readers back until an operator ends it: see holdfast txn list"}
       - {eval_time: 2m, alertname: HoldfastTransactionStuck}
       - {eval_time: 3m, alertname: HoldfastTransactionInDoubt}
+
+  - name: missed records are one alert until they are accepted, also where only the counter has them
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_group_missed_unaccepted{job="holdfast",instance="a",consumergroup="billing",topic="orders"}', values: _ 9x20 stale}
+      - {series: 'holdfast_group_missed_offsets_total{job="holdfast",instance="a"}', values: 0 9x28 12x5}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: HoldfastGroupMissedRecords
+        exp_alerts: &missed
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: "A consumer group on holdfast has missed records: see holdfast doctor"}
+      - {eval_time: 25m, alertname: HoldfastGroupMissedRecords}
+      - {eval_time: 32m, alertname: HoldfastGroupMissedRecords, exp_alerts: *missed}
+
+  - name: a topic that waits for a group warns after an hour, and is critical when it refuses writes
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_unread_kept_bytes{job="holdfast",instance="a",consumergroup="billing",topic="orders"}', values: 1000x70}
+      - {series: 'holdfast_unread_refusing_partitions{job="holdfast",instance="a"}', values: 0x64 2x5}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: HoldfastRetentionWaits}
+      - eval_time: 62m
+        alertname: HoldfastRetentionWaits
+        exp_alerts:
+          - exp_labels: {job: holdfast, topic: orders, consumergroup: billing, severity: warning}
+            exp_annotations: {summary: Topic orders keeps records past its retention for group billing}
+      - {eval_time: 62m, alertname: HoldfastUnreadRefusesWrites}
+      - eval_time: 68m
+        alertname: HoldfastUnreadRefusesWrites
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: critical}
+            exp_annotations: {summary: "A topic on holdfast refuses writes until a group reads: see holdfast cluster health"}

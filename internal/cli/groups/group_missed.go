@@ -80,8 +80,8 @@ func (a *app) groupAcceptCommand() *cobra.Command {
 	return cmd
 }
 
-// withMissed is a group with its gaps in some topics, or in all.
-func (a *app) withMissed(ctx context.Context, name string, topics []string) (*lag.Group, error) {
+// withMissed is a group with its gaps.
+func (a *app) withMissed(ctx context.Context, name string) (*lag.Group, error) {
 	list, err := a.lags(ctx, []string{name})
 	if err != nil {
 		return nil, err
@@ -93,20 +93,20 @@ func (a *app) withMissed(ctx context.Context, name string, topics []string) (*la
 		return nil, fmt.Errorf("find what group %s has missed: %w", display.Clean(name), unknown[0].Err)
 	case g.Err != nil && !g.IsNotFound():
 		return nil, fmt.Errorf("group %s: %w", display.Clean(name), g.Err)
-	case len(topics) > 0 && !g.IsNotFound():
-		g.Missed = slices.DeleteFunc(g.Missed, func(m lag.Missed) bool { return !slices.Contains(topics, m.Topic) })
-		g.State = "" // what is left out may have been all that there is of it
 	}
 	return g, nil
 }
 
 func (a *app) acceptMissed(ctx context.Context, name string, o groupAccept) error {
-	g, err := a.withMissed(ctx, name, o.topics)
+	g, err := a.withMissed(ctx, name)
 	if err != nil {
 		return err
 	}
 	if g.IsNotFound() {
 		return fmt.Errorf("group %s: %w", display.Clean(name), kerr.GroupIDNotFound)
+	}
+	if len(o.topics) > 0 {
+		g.Missed = slices.DeleteFunc(g.Missed, func(m lag.Missed) bool { return !slices.Contains(o.topics, m.Topic) })
 	}
 	results := []groupResult{}
 	for _, m := range g.Missed {
@@ -137,7 +137,7 @@ func (a *app) acceptMissed(ctx context.Context, name string, o groupAccept) erro
 
 // tellAccepted looks again, since a topic keeps its gaps if they have grown after the plan.
 func (a *app) tellAccepted(ctx context.Context, name string, results []groupResult) error {
-	g, err := a.withMissed(ctx, name, nil)
+	g, err := a.withMissed(ctx, name)
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,8 @@ func ofMissed(t *Topic) (list []Finding) {
 			continue
 		}
 		f := Finding{Level: Warning, Cause: MissedRecords, What: "group " + strconv.QuoteToGraphic(m.Group) + " has missed records",
-			Why:      counted(int(m.Offsets), "offset was", "offsets were") + " not committed in time (" + strings.Join(m.Causes, ", ") + ")",
+			Why: counted(int(m.Offsets), "offset was", "offsets were") + " not committed in time (" +
+				strings.Join(m.Causes, ", ") + ")",
 			Advice:   fmt.Sprintf("`%s` shows which; accept that when it is dealt with", shell.Holdfast("group describe", m.Group)),
 			Commands: []string{shell.Holdfast("group accept", m.Group).With("--topic", t.Name).String()}}
 		if len(m.Seeks) > 0 {

@@ -56,8 +56,8 @@ func (x *gap) resume(offset kafka.Offset) bool {
 	return x.skippedTo != before
 }
 
-// history is what one group has missed of one topic.
-type history struct {
+// gapHistory is what one group has missed of one topic.
+type gapHistory struct {
 	total int64 // offsets, also of gaps that are no longer kept
 	gaps  []gap // the oldest first, and never none
 	// told is up to where removals have been counted in each partition, since a leader repeats itself. It is not stored.
@@ -65,7 +65,7 @@ type history struct {
 }
 
 // counted is up to where removals have been counted in a partition. h may be nil.
-func (h *history) counted(p kafka.PartitionIndex) (end kafka.Offset) {
+func (h *gapHistory) counted(p kafka.PartitionIndex) (end kafka.Offset) {
 	if h == nil {
 		return 0
 	}
@@ -79,7 +79,7 @@ func (h *history) counted(p kafka.PartitionIndex) (end kafka.Offset) {
 
 // add makes x the newest gap, and returns by how many offsets the total has grown. It is merged with the open gap of its partition
 // if that has the same cause: the group has committed nothing in between.
-func (h *history) add(x gap, committed kafka.Offset) int64 {
+func (h *gapHistory) add(x gap, committed kafka.Offset) int64 {
 	more := int64(x.to - x.from)
 	if i := slices.IndexFunc(h.gaps, func(old gap) bool { return old.partition == x.partition && old.isOpen() }); i >= 0 {
 		old := &h.gaps[i]
@@ -106,26 +106,26 @@ func (k missedKey) compare(other missedKey) int {
 	return cmp.Or(cmp.Compare(k.group, other.group), slices.Compare(k.topic[:], other.topic[:]))
 }
 
-func (k missedKey) weight(h *history) int64 {
+func (k missedKey) weight(h *gapHistory) int64 {
 	return int64(historyWeight + len(k.group) + toldWeight*len(h.told))
 }
 
 // missed has the histories of a machine.
 type missed struct {
-	of      map[string]map[kafka.TopicID]*history
+	of      map[string]map[kafka.TopicID]*gapHistory
 	unsaved map[missedKey]struct{} // the log says something else of them
 	weight  int64
 	found   int64 // offsets since TakeMissedCount, also those that had no room
 }
 
 func newMissed() missed {
-	return missed{of: map[string]map[kafka.TopicID]*history{}, unsaved: map[missedKey]struct{}{}}
+	return missed{of: map[string]map[kafka.TopicID]*gapHistory{}, unsaved: map[missedKey]struct{}{}}
 }
 
-func (s *missed) get(k missedKey) *history { return s.of[k.group][k.topic] }
+func (s *missed) get(k missedKey) *gapHistory { return s.of[k.group][k.topic] }
 
 // set replaces a history; nil: there is none.
-func (s *missed) set(k missedKey, h *history) {
+func (s *missed) set(k missedKey, h *gapHistory) {
 	if old := s.get(k); old != nil {
 		s.weight -= k.weight(old)
 		delete(s.of[k.group], k.topic)
@@ -137,7 +137,7 @@ func (s *missed) set(k missedKey, h *history) {
 		return
 	}
 	if s.of[k.group] == nil {
-		s.of[k.group] = map[kafka.TopicID]*history{}
+		s.of[k.group] = map[kafka.TopicID]*gapHistory{}
 	}
 	s.of[k.group][k.topic] = h
 	s.weight += k.weight(h)
@@ -152,7 +152,7 @@ func (s *missed) drop(k missedKey) {
 func (s *missed) add(k missedKey, x gap, committed kafka.Offset, room int64) {
 	h := s.get(k)
 	if h == nil {
-		h = &history{}
+		h = &gapHistory{}
 		if s.weight+k.weight(h) > min(room, missedRoom) {
 			s.found += int64(x.to - x.from)
 			return

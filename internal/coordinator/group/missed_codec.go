@@ -25,7 +25,7 @@ func encodeMissedKey(k missedKey) []byte {
 }
 
 // encodeHistory is a tombstone for nil.
-func encodeHistory(h *history) []byte {
+func encodeHistory(h *gapHistory) []byte {
 	if h == nil {
 		return nil
 	}
@@ -44,12 +44,12 @@ func encodeHistory(h *history) []byte {
 }
 
 // decodeHistory reports known=false for a version that is newer than ours.
-func decodeHistory(b []byte) (h *history, known bool, err error) {
+func decodeHistory(b []byte) (h *gapHistory, known bool, err error) {
 	r := bin.NewReader(b)
 	if version := r.Int16(); r.OK() && version != missedValue {
 		return nil, false, nil
 	}
-	h = &history{total: r.Int64()}
+	h = &gapHistory{total: r.Int64()}
 	n := r.Count(false, gapBytes)
 	if n == 0 || n > gapsKept {
 		r.Fail(errImpossibleGaps)

@@ -76,7 +76,8 @@ func (c *Courier) Removed(r partition.Removal) {
 func (c *Courier) OffsetsGone(list []group.Removed) {
 	for _, x := range list {
 		if x.Of.Cause == group.Expired && x.Offset >= 0 && c.Listens() {
-			c.expiries.add(expired{group: x.Of.Group, id: kafka.TopicIDPartition{TopicID: x.Of.Topic.ID, Partition: x.Partition}, offset: x.Offset})
+			id := kafka.TopicIDPartition{TopicID: x.Of.Topic.ID, Partition: x.Partition}
+			c.expiries.add(expired{group: x.Of.Group, id: id, offset: x.Offset})
 			kick(c.expired)
 		}
 	}

@@ -175,7 +175,8 @@ func (g *Group) learnMissed(coordinator int32, topics []wire.DescribeGroupsRespo
 	for _, t := range topics {
 		m, sought := Missed{Topic: t.Topic, Offsets: t.Total, id: t.TopicID}, map[int32]bool{}
 		for _, x := range t.Gaps {
-			r := MissedRange{Partition: x.Partition, Range: Range{x.From, x.To - 1}, TimeMs: x.Timestamp, Cause: wire.MissedCause(x.Cause).String()}
+			r := MissedRange{Partition: x.Partition, Range: Range{x.From, x.To - 1}, TimeMs: x.Timestamp,
+				Cause: wire.MissedCause(x.Cause).String()}
 			if x.SkippedTo > x.SkippedFrom {
 				r.Skipped = &Range{x.SkippedFrom, x.SkippedTo - 1}
 			}

@@ -22,7 +22,8 @@ func (e emitter) unread(u *Unread) {
 	e.gauge("holdfast_unread_refusing_partitions",
 		"Partitions led here that refuse producers, because a disk is nearly full and they keep records for a group.", float64(u.Refusing))
 	for _, x := range u.Kept {
-		e.gauge("holdfast_unread_kept_bytes", "Bytes that partitions led here keep past their retention, by the group that is furthest behind.",
+		e.gauge("holdfast_unread_kept_bytes",
+			"Bytes that partitions led here keep past their retention, by the group that is furthest behind.",
 			float64(x.Amount), "consumergroup", x.Group, "topic", x.Topic)
 	}
 	e.counter("holdfast_group_missed_offsets_total",
