@@ -10,4 +10,5 @@
 //	group_config.go     group config
 //	group_seek.go       group seek
 //	group_seek_file.go  the file of group seek --from-file
+//	group_missed.go     gaps in group describe; group accept; what a seek finds due
 package groups

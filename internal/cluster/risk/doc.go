@@ -28,4 +28,5 @@
 //	voters.go    findings about the controllers
 //	clients.go   findings about settings, writers and groups
 //	words.go     lists in sentences
+//	missed.go    groups that have missed records, and those that retention waits for
 package risk

@@ -16,4 +16,6 @@
 //	transactions.go  the transactions that hold a group back, or have offsets pending
 //	ages.go          how old what a group has not consumed is
 //	causes.go        why a group lags
+//	missed.go        the gaps that coordinators have stored, and accepting them
+//	due.go           which offsets are past their retention
 package lag

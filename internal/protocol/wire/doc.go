@@ -77,6 +77,7 @@
 //	gen_table.go        keys, table, constructors (generated)
 //	gen_enums.go        named numbers (generated)
 //	gen_NN_*.go         one API each (generated)
+//	missed.go           the causes of a group's gaps
 //
 // KIPs: 482 (flexible versions), 511 (ApiVersions header), 516 (topic ids).
 package wire

@@ -47,4 +47,5 @@
 //	metrics_cleaner.go  those of compaction
 //	metrics_delays.go  those of slow disks and links
 //	disk.go     what the system counts of the process's disk traffic
+//	metrics_unread.go  what is kept for groups, and what they have missed
 package admin
