@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"reflect"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -74,6 +76,12 @@ var ownMembers = map[string]ownMember{
 	"CreateTopicsRequestTopic.Undelete":        {UndeleteTag, 0},
 	"CreateTopicsRequestTopic.UndeleteForce":   {UndeleteForceTag, 0},
 
+	"DescribeGroupsRequest.Missed":       {MissedTag, 0},
+	"DescribeGroupsResponseGroup.Missed": {MissedTag, 0},
+	"ListGroupsRequest.Missed":           {MissedTag, 0},
+	"DeleteGroupsRequest.AcceptGroup":    {100, 0},
+	"DeleteGroupsRequest.Accepted":       {101, 0},
+
 	"WriteTxnMarkersResponse.Message":                        {MessageTag, 0},
 	"ConsumerGroupDescribeResponseGroupMember.HoldingMillis": {100, -1},
 
@@ -107,6 +115,8 @@ func setPrivate(dst, src reflect.Value, own ownMember) {
 		case dst.Kind() == reflect.String:
 			_, n := binary.Uvarint(value)
 			dst.SetString(string(value[n:]))
+		case dst.Kind() == reflect.Slice && dst.Type().Elem().Kind() == reflect.Struct:
+			setStructs(dst, value)
 		case dst.Kind() == reflect.Slice:
 			count, n := binary.Uvarint(value)
 			dst.Set(reflect.MakeSlice(dst.Type(), int(count)-1, int(count)-1))
@@ -125,6 +135,18 @@ func setPrivate(dst, src reflect.Value, own ownMember) {
 			}
 		}
 	})
+}
+
+// setStructs reads an array of structures with our own decoder: the other codec only carries its bytes.
+func setStructs(dst reflect.Value, b []byte) {
+	r := bin.NewReader(b)
+	n := r.Count(true, 1)
+	dst.Set(reflect.MakeSlice(dst.Type(), n, n))
+	for i := range n {
+		dst.Index(i).Addr().Interface().(interface {
+			decode(*bin.Reader, int16, bool)
+		}).decode(&r, math.MaxInt16, true)
+	}
 }
 
 // setNumbers reads members in their order on the wire, which is not the one in memory.

@@ -249,8 +249,9 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 		asked[x.q(&groundwork{}).Key()] = true
 	}
 	for _, n := range api.Needs() {
-		// Kafka has no such settings, no undelete, and no retention that waits.
-		if slices.Contains([]string{"Security", "NamedGroups", "Force"}, n.Field) || strings.HasPrefix(n.Field, "Undelete") {
+		// Kafka has no such settings, no undelete, no retention that waits, and no gaps to accept.
+		ours := []string{"Security", "NamedGroups", "Force", "AcceptGroup", "Accepted"}
+		if slices.Contains(ours, n.Field) || strings.HasPrefix(n.Field, "Undelete") {
 			continue
 		}
 		for need := &n; need != nil; need = need.AsGood {
