@@ -20,6 +20,7 @@ type checker struct {
 	leaders   map[term]kafka.BrokerID
 	producers map[kafka.ProducerID]*account
 	retention *retention
+	unread    *unreadCheck
 	written   map[span][]byte // of a compacted world, the batches that no idempotent producer has sent
 	ledger    *ledger
 	// looksAway: what becomes of logs now is going to be undone.
@@ -47,7 +48,7 @@ type term struct {
 }
 
 func newChecker(w *World) *checker {
-	return &checker{w: w, retention: newRetention(w), ledger: newLedger(w), written: map[span][]byte{},
+	return &checker{w: w, retention: newRetention(w), unread: newUnreadCheck(w), ledger: newLedger(w), written: map[span][]byte{},
 		shadows: map[place]*shadow{}, committed: map[kafka.TopicIDPartition]*history{}, leaders: map[term]kafka.BrokerID{},
 		producers: map[kafka.ProducerID]*account{}, newest: meta.Empty(), images: map[kafka.Offset]picture{},
 		deeds: map[kafka.LeaderEpoch]kafka.BrokerID{}}
@@ -177,6 +178,7 @@ func (c *checker) applied(n *node, image *meta.Image) {
 		c.newest = image
 		c.stirred = true
 		c.retention.applied(image)
+		c.unread.applied(c.retention.topicIn(image))
 		c.w.note("metadata %d, by %s", image.Offset(), n)
 		if c.w.o.Trace != nil {
 			for _, t := range image.Topics() {

@@ -56,17 +56,19 @@ func (g gone) keptBy(n *node) string {
 }
 
 // overLimit: a leader's oldest segment has a record that is young enough, and without it the log is below retention.bytes.
+// A group that has not committed it holds it, up to retention.groups.max.ms.
 func (g gone) overLimit(r *replica) string {
 	o, demand := r.p.Offsets(), g.w.check.retention.demands()
 	if !o.Leading || o.LogStart == o.LogEnd || !g.w.plan.isOperated() {
 		return ""
 	}
-	end := o.LogEnd
-	if closed := r.l.Closed(); len(closed) > 0 {
+	end, closed := o.LogEnd, r.l.Closed()
+	if len(closed) > 0 {
 		end = closed[0].End
-		if r.l.Size()-closed[0].Size >= demand.Bytes {
-			return fmt.Sprintf("has %d bytes, and retention.bytes is %d", r.l.Size(), demand.Bytes)
-		}
+	}
+	demand = g.w.check.unread.demands(demand, r.id, end)
+	if len(closed) > 0 && r.l.Size()-closed[0].Size >= demand.Bytes {
+		return fmt.Sprintf("has %d bytes, and retention.bytes is %d", r.l.Size(), demand.Bytes)
 	}
 	if age := g.at - g.w.check.historyOf(r.id).committedAt(end-1); age.Milliseconds() > demand.Age && !g.w.check.datedAhead {
 		return fmt.Sprintf("has the records below %d, which were %s old, and retention.ms is %d", end, age, demand.Age)
@@ -125,7 +127,7 @@ func (g gone) uncompacted(r *replica) string {
 			switch last, ok := want[string(x.Key)]; {
 			case !ok || last.At != x.Offset:
 				return fmt.Errorf("the record at %d is aborted, or not the newest of its key", x.Offset)
-			case last.Deleted && settings.DeleteRetentionMs <= shortLag && x.Offset < r.l.End()-1:
+			case last.Deleted && settings.DeleteRetentionMs <= shortLag && x.Offset < r.l.End()-1 && !c.unread.holds(r.id, r.l.End()):
 				return fmt.Errorf("the tombstone at %d is still there", x.Offset)
 			}
 			return nil

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/sim/operator"
+	"holdfast/internal/storage/permit"
 )
 
 // retention checks that logs lose their beginnings only as far as an operator has allowed, and
@@ -147,6 +148,7 @@ func (x *retention) look(r *replica, s *shadow, h *history) {
 		}
 	}
 	s.start = o.LogStart
+	x.w.check.unread.look(r, o.LogStart)
 	for _, t := range k.trims {
 		if o.Leading && o.Epoch >= t.Epoch && o.LogStart < t.Start {
 			x.w.find("BACK: %s leads in epoch %d from offset %d, after a trim to %d in epoch %d", r, o.Epoch, o.LogStart, t.Start, t.Epoch)
@@ -181,6 +183,29 @@ func (x *retention) agesEarlier(r *replica, last int) bool {
 		}
 	}
 	return true
+}
+
+// olderThan is the end of what may be in segments of more than an age in milliseconds. Where records need not count for the age
+// of their segment (see agesEarlier), that is everything.
+func (x *retention) olderThan(id kafka.TopicIDPartition, age int64) kafka.Offset {
+	if age == operator.Never {
+		return 0
+	}
+	if p := &x.w.plan; p.compacted || p.transactional && p.has(backFill) {
+		return permit.Everything
+	}
+	h, until := x.w.check.historyOf(id), epochOfWorld.Add(x.w.now+x.leeway()).UnixMilli()-age
+	end := h.end()
+	for i, b := range slices.Backward(h.spans) {
+		if b.marker != undecided { // the book has no time of it
+			continue
+		}
+		if x.of(id).book.WrittenAt(i) <= until {
+			break
+		}
+		end = b.base
+	}
+	return end
 }
 
 func (x *retention) trimmed(r *replica, t isr.Trim) {

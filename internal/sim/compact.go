@@ -56,6 +56,7 @@ func (w *World) keyed(value []byte) (key, kept []byte) {
 func (n *node) clean() {
 	for _, r := range n.order {
 		var err error
+		n.w.check.unread.cleans(r)
 		wasCleaning := r.round != nil
 		if r.round == nil {
 			r.round, err = cleaner.Begin(r.p, n.job())
@@ -219,6 +220,8 @@ func (c *checker) keys(r *replica) {
 			c.w.find("KEYS: up to %d, %s has key %s as %+v (%t), where %+v was written (%v)", end, r, key, has, ok, want[key], err)
 		case want[key].At >= reaped:
 			c.w.find("%s lacks the tombstone at %d, and tells others that it has all from %d on", r, want[key].At, reaped)
+		default:
+			c.unread.lacksTombstone(r, want[key].At)
 		}
 	}
 }

@@ -52,6 +52,8 @@
 // contradicted, and a survivor with every record puts nothing in doubt.
 // Where there are groups, no partition has two owners whose sessions run, no acknowledged commit is lost, no record is
 // skipped, and in peace all reach the end. At rest no disk has what is expired, trimmed, compacted away, purged or moved.
+// Where the topic names groups, only a forced trim and retention.groups.max.ms take what these had not committed at some moment of
+// the pass; tombstones wait, too; and the topic takes no batch once a disk is known to be down to twice its reserve.
 // All of this holds for a deleted topic too, and in peace every move that the planner owes ends.
 // Where there are trials, writes, commits of transactions and their markers end within a bound while most voters, an eligible
 // leader and min ISR replicas are sound; where they do not, health is not 0. A move ends, or is listed as stuck.
@@ -82,6 +84,9 @@
 //	member.go       one of them reads and commits
 //	protocols.go    how it gets partitions: classic, KIP-848, assign()
 //	group_host.go   their coordinators
+//	seek.go         a group stops, and is sought back
+//	named.go        an operator names groups in retention.groups
+//	release.go      leaders ask them before they delete
 //	feature.go      the table of all features and faults
 //	plan.go         the seed's choice
 //	fault.go        crashes, and faults of disks and of the network
@@ -109,6 +114,7 @@
 //	trials.go       faults that last for longer than anything may wait
 //	plant.go        faults that are built in and must be found
 //	plant_vote.go   one of them: votes in the log of the metadata
+//	plant_unread.go others: what leaders make of named groups
 //	hunt.go         the search for one
 //	check.go        metadata, and who may be elected
 //	check_log.go    logs
@@ -117,6 +123,8 @@
 //	check_gone.go   what no disk may have any more at rest
 //	check_txn.go    transactions
 //	check_groups.go owners of partitions, and committed offsets
+//	check_unread.go what waits for named groups
+//	check_room.go   the room for their commits
 //	check_progress.go what may wait, and who must say so
 //	report.go       sums
 //	pairs.go        which features have met

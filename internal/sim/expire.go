@@ -11,7 +11,6 @@ import (
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/storage/permit"
 )
 
 // expireEvery is how often retention looks, where the world has an operator.
@@ -100,7 +99,7 @@ func (n *node) askTime() bool {
 	return n.skew >= 0 || n.runs.last.Time > 0 && n.skew == -clockOffBy || !n.w.plan.isOperated()
 }
 
-// expire is a pass of retention: it fixes the time, finds what is due, has the settings confirmed, and deletes.
+// expire is a pass of retention: it fixes the time, finds what is due, has the settings confirmed, asks the groups, and deletes.
 func (n *node) expire() {
 	at, err := n.time.Now()
 	if n.w.plant.ownClock {
@@ -109,6 +108,28 @@ func (n *node) expire() {
 	if err != nil {
 		return
 	}
+	due, named := n.maintain(at)
+	if len(due)+len(named) == 0 {
+		return
+	}
+	n.clear(at, named, func(c clearance) {
+		for _, x := range due {
+			x.r.expire(c, x.below)
+		}
+		for _, r := range named {
+			r.heed(c)
+		}
+	})
+}
+
+// expiring is a replica whose records below an offset are due, by settings that are not confirmed yet.
+type expiring struct {
+	r     *replica
+	below kafka.Offset
+}
+
+// maintain also returns the leaders whose topic names groups.
+func (n *node) maintain(at kafka.Timestamp) (due []expiring, named []*replica) {
 	for _, r := range n.order {
 		if n.w.plant.keepSegments && !r.p.Offsets().Leading {
 			continue
@@ -117,30 +138,25 @@ func (n *node) expire() {
 		n.mayNotFail(r, err)
 		// A producer's last batches stay: a replica that has never seen one would store its retry.
 		if old := n.w.check.beyondRetries(r.id); done.Due > 0 && old > 0 {
-			r.confirmAndExpire(at, min(done.Due, n.w.check.historyOf(r.id).spans[old-1].end))
+			due = append(due, expiring{r, min(done.Due, n.w.check.historyOf(r.id).spans[old-1].end)})
+		}
+		if _, asks := r.p.Question(); asks {
+			named = append(named, r)
 		}
 	}
+	return due, named
 }
 
-func (r *replica) confirmAndExpire(at kafka.Timestamp, below kafka.Offset) {
-	n := r.n
-	expire := func(settings kafka.Offset) {
-		confirmed, err := permit.Confirm(at, settings, n.applied)
-		if err != nil || n.replicas[r.id] != r {
-			return // in the next pass
-		}
-		done, err := r.p.Expire(confirmed, below, permit.Released{})
-		n.mayNotFail(r, err)
-		n.w.result.Faults["segment expired"] += len(done.Deleted)
-	}
-	if n.w.plant.unconfirmed {
-		expire(n.applied)
+func (r *replica) expire(c clearance, below kafka.Offset) {
+	if !r.isOpen() {
 		return
 	}
-	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
-		if err == nil {
-			n.after(0, func() { expire(n.neededBy(reply.Confirmation())) })
-		}
+	w := r.n.w
+	w.check.unread.raises(r, c.began, func() (failed bool) {
+		done, err := r.p.Expire(c.confirmed, below, c.releases[r].released)
+		r.n.mayNotFail(r, err)
+		w.result.Faults["segment expired"] += len(done.Deleted)
+		return err != nil
 	})
 }
 

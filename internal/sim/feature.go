@@ -79,6 +79,8 @@ func features() []feature {
 		{name: restoredOne, oneIn: 2, every: 3 * s, inject: restoreOne, shape: spareCopy, sign: foundOlder},
 		{name: restoredMost, oneIn: 4},
 		{name: forcedRecovery, oneIn: 4, arm: armRecovery},
+		{name: namedGroups, oneIn: 4, shape: shapeNamed, arm: armNamed, sign: keptForGroup},
+		{name: soughtBack, oneIn: 2, arm: armSeeks},
 		{name: progressing, oneIn: onRequest, shape: shapeProgress},
 	}
 }

@@ -17,6 +17,8 @@ func TestWorld_FeaturesDoWhatTheyAreAbout(t *testing.T) {
 			"commits in transactions,consumers died,consumers left",
 		"forced recovery,transactions": "recovered whole,recovered as stale,recovered with a loss,commits repeated," +
 			"stored decisions opposed,doubts resolved",
+		"named groups,group sought back,classic group,compaction": "passes that kept records for a group,group sought back," +
+			"altered: names,altered: limit of the wait,forced trims,segment expired,tombstone removed",
 		"growth,undelete,racks":       "moved: drain,moved: replace,moved: balance,decommission,new machine,reused name,undelete,racks",
 		"compaction,operator,bit rot": "tombstone removed,segment expired,trim acknowledged,rot mended,segments remade",
 	} {

@@ -47,7 +47,7 @@ func (x *groups) shard() kafka.TopicIDPartition { return kafka.TopicIDPartition{
 func (x *groups) begin(topic kafka.TopicID) {
 	x.topic = topic
 	for _, kind := range groupKinds {
-		if x.w.plan.has(kind) {
+		if x.w.plan.hasGroup(kind) {
 			x.w.count(kind)
 			g := &readers{w: x.w, name: kind}
 			g.book = offsetBook{of: g, partitions: make([]bookmark, x.w.plan.partitions)}
@@ -103,6 +103,9 @@ func (g *readers) churn() {
 		return
 	}
 	w.after(w.upTo(2*churnEvery), g.churn)
+	if g.isStopped() {
+		return
+	}
 	m := g.members[w.r.IntN(len(g.members))]
 	switch draw := w.r.IntN(8); {
 	case draw < 4 && len(g.members) < membersMax && g.name != assigning:
@@ -126,6 +129,9 @@ func (g *readers) churn() {
 // commitIn has a transaction commit where some consumer is. It reports false if that one has nothing to commit.
 func (x *groups) commitIn(p *txnProducer, next func()) bool {
 	w, g := x.w, x.all[x.w.r.IntN(len(x.all))]
+	if g.isStopped() {
+		return false
+	}
 	c := g.members[w.r.IntN(len(g.members))].newCommit()
 	if c == nil {
 		return false

@@ -168,6 +168,15 @@ func (m *member) commit() {
 	send()
 }
 
+// epochBefore is the leader epoch of the last record that it has read. Like many clients, one that is no member names none.
+func (m *member) epochBefore(index int, position kafka.Offset) kafka.LeaderEpoch {
+	x, ok := m.w.check.historyOf(m.w.load.partition(index)).at(position - 1)
+	if !ok || position == 0 || m.id == "" {
+		return kafka.NoLeaderEpoch
+	}
+	return x.epoch
+}
+
 // newCommit is nil where it has no position.
 func (m *member) newCommit() *offsetCommit {
 	x := &m.w.load.groups
@@ -175,8 +184,8 @@ func (m *member) newCommit() *offsetCommit {
 	topic := wire.OffsetCommitRequestTopic{TopicID: m.w.load.topic}
 	for i, own := range m.claims {
 		if own != nil && own.position != kafka.NoOffset {
-			topic.Partitions = append(topic.Partitions,
-				wire.OffsetCommitRequestTopicPartition{Partition: int32(i), Offset: int64(own.position), Metadata: &c.label})
+			topic.Partitions = append(topic.Partitions, wire.OffsetCommitRequestTopicPartition{Partition: int32(i),
+				Offset: int64(own.position), LeaderEpoch: int32(m.epochBefore(i, own.position)), Metadata: &c.label})
 		}
 	}
 	if len(topic.Partitions) == 0 {

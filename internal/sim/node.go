@@ -84,6 +84,10 @@ type process struct {
 	slow        bool                // the disk takes long to sync
 	pace        *partition.Throttle // of the planner's moves; nil in a world without growth
 
+	fills   *partition.Fills
+	cramped cramped
+	misread misreading // planted
+
 	fullFollowers *partition.FullFollowers
 	lag           time.Duration // that every sync takes at least
 	hang          *hang         // nil: the disk works
@@ -201,6 +205,7 @@ func (n *node) openDir() error {
 	if err == nil {
 		n.dir.AllowReplacing()
 		n.gate = &gate{Dir: n.dir, n: n}
+		n.fills, n.cramped = partition.NewFills(n.room(), func() int { return n.file.Growth.GroupsFill }), cramped{}
 		n.fetcher = n.newFetcher()
 		n.restored.found = false
 		err = n.runs.open(n)
@@ -411,6 +416,7 @@ type replica struct {
 
 	follows  int               // counts what the fetcher was told
 	seen     partition.Offsets // by the checker
+	inSync   []kafka.BrokerID  // as it was told last
 	scrubbed log.ScrubPlace
 	rot      *log.CorruptionError // that was found and is not mended
 	round    *cleaner.Round
@@ -423,5 +429,8 @@ func (r *replica) String() string {
 	}
 	return fmt.Sprintf("%s-%d", r.n, r.id.Partition)
 }
+
+// isOpen is false once the replica has been given up.
+func (r *replica) isOpen() bool { return r.n.replicas[r.id] == r }
 
 func (r *replica) isInternal() bool { return kafka.IsInternalTopic(r.p.Topic()) }

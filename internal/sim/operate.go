@@ -170,11 +170,41 @@ func (w *World) trim() {
 	w.check.retention.of(id).book.Trim(count)
 	n.after(0, func() {
 		if r := n.replicas[id]; r != nil {
-			if t, code := r.p.Trim(before, permit.Released{}); code == kafka.ErrNone {
-				r.awaitTrim(t, w.now+trimLimit)
-			}
+			r.deleteRecords(before)
 		}
 	})
+}
+
+// deleteRecords asks the groups as package api does: where this broker knows of names, and the trim is not forced.
+func (r *replica) deleteRecords(before kafka.Offset) {
+	n, w := r.n, r.n.w
+	switch {
+	case r.p.Config().Groups == "":
+		w.check.unread.allow(r.id, before)
+		r.trim(before, permit.Released{})
+	case w.chance(5):
+		w.happened("forced trims", "%s", r)
+		w.check.unread.allow(r.id, before)
+		r.trim(before, permit.Overruled())
+	default:
+		at, err := n.time.Now()
+		if err != nil {
+			return
+		}
+		n.clear(at, []*replica{r}, func(c clearance) {
+			if r.isOpen() {
+				w.check.unread.raises(r, c.began, func() bool { return r.trim(before, c.releases[r].released) == kafka.ErrKafkaStorageError })
+			}
+		})
+	}
+}
+
+func (r *replica) trim(before kafka.Offset, released permit.Released) kafka.ErrorCode {
+	t, code := r.p.Trim(before, released)
+	if code == kafka.ErrNone {
+		r.awaitTrim(t, r.n.w.now+trimLimit)
+	}
+	return code
 }
 
 func (r *replica) awaitTrim(t isr.Trim, until time.Duration) {

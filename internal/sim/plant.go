@@ -36,6 +36,7 @@ type plant struct {
 	ignoreHang, healthOfBrokers, neverStuck, forgetTime               bool
 	doubtAll, forgetDecision                                          bool
 	ackCommitEarly, freeUnrevoked, keepLeftovers, keepSegments        bool
+	rememberOffset, askDeposed, doubtReleases, noRoomForCommits       bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -191,6 +192,14 @@ var plants = map[string]plant{
 		with: []string{forcedRecovery, transacting}, doubtAll: true},
 	"forget-decision": {text: "a transaction in doubt can be resolved against its stored decision", shows: "CONTRADICTED",
 		with: []string{forcedRecovery, transacting}, forgetDecision: true},
+	"remember-offset": {text: "retention goes by the highest offset that it has heard of a group", shows: "UNREAD",
+		with: []string{namedGroups, soughtBack}, rememberOffset: true},
+	"ask-deposed": {text: "retention asks the coordinator that answered last, whatever the metadata says", shows: "UNREAD",
+		rare: true, faults: []string{namedGroups, soughtBack, demotion}, shape: slowToHear, askDeposed: true},
+	"doubt-releases": {text: "a named group of which no offset is known holds nothing back", shows: "UNREAD",
+		with: []string{namedGroups}, doubtReleases: true},
+	"no-room-for-commits": {text: "a topic that names groups takes writes until a disk is full", shows: "NO ROOM",
+		with: []string{namedGroups, "full disk"}, noRoomForCommits: true},
 	"elect-first": {text: "the controller elects the first live replica of the list",
 		rare: true, faults: rough, decide: electFirst},
 }

@@ -119,7 +119,7 @@ func (l *workload) makeTopic() {
 		configs = append(configs, compactedTopic(l.w.plan.isOperated())...)
 	}
 	if l.w.plan.isOperated() {
-		configs = slices.Concat(configs, operatedTopic, l.w.drawLimit())
+		configs = slices.Concat(configs, operatedTopic, l.w.drawLimit(), l.w.firstNames())
 	}
 	n.submit(controller.CreateTopics{Topics: []controller.NewTopic{{Name: topicName, Partitions: l.w.plan.partitions, ReplicationFactor: l.w.plan.replication,
 		Configs: configs}}}, func(r controller.Reply, err error) {
@@ -355,7 +355,10 @@ func (n *node) produce(id kafka.TopicIDPartition, request partition.AppendReques
 	}
 	waiter := purgatory.New(1, func() { n.after(0, end) })
 	request.Asked, request.Wait, request.Waiter = -1, partition.WaitISR, waiter
-	result = p.Append(request)
+	before := r.l.End()
+	if result = p.Append(request); r.l.End() > before {
+		n.w.check.leavesRoom(r)
+	}
 	if n.w.o.Trace != nil {
 		n.w.note("%s appends: code %d, %+v", r, result.Code, result.Receipt)
 	}

@@ -143,6 +143,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 	r.p = partition.New(partition.Options{Topic: t.Name, ID: id, Self: n.id, Log: l, Storage: n.gate, Clock: n.clock, Config: settings, OldProducers: t.OldProducers,
 		HighWatermark: n.dir.HighWatermark(l.Key()), LagMax: lagMax, Faults: n.w.plant.partition, FullFollowers: n.fullFollowers,
 		ISR:        func(_ *partition.Partition, change isr.Proposal) { r.propose(change) },
+		Fills:      n.fills,
 		Missed:     n.noteMissed,
 		Starved:    n.relief.noteStarved,
 		Unreadable: r.noteUnreadable,
@@ -189,6 +190,7 @@ func (r *replica) retire() {
 func (r *replica) assume(state meta.Partition, image *meta.Image) {
 	n := r.n
 	n.proposals.Settle(r.id, state)
+	r.inSync = state.ISR
 	standing := broker.Standing{Self: n.id, Isolated: n.isolated, Lost: n.damage.MayNotLead(r.id, state, image)}
 	standing.Assume(r.p, state, image, r)
 }

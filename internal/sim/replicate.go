@@ -20,7 +20,7 @@ const (
 // newFetcher makes the product's own, which decides everything; its requests are events. One process in four only fetches.
 func (n *node) newFetcher() *fetcher.Fetcher {
 	return fetcher.New(fetcher.Options{Self: n.id, Epoch: func() kafka.BrokerEpoch { return n.epoch }, Clock: n.w.clock, Log: n.log(), Flusher: n.gate,
-		Driver: n, DiskFull: n.dir.Full, Wait: fetchWait, PartitionBytes: fetchBytes,
+		Driver: n, DiskFull: n.dir.Full, Fill: n.fills.Own, Wait: fetchWait, PartitionBytes: fetchBytes,
 		TakesPushes: !n.w.chance(4) && !n.w.plant.takeLateAnswer && !n.w.plant.forgetChange})
 }
 
@@ -48,11 +48,12 @@ func (n *node) Begin(work func()) { n.after(n.w.upTo(2*time.Millisecond), work) 
 // askLeader sends what a lane asks. The request is used again, and may arrive late or twice:
 // bytes travel.
 func (n *node) askLeader(leader kafka.BrokerID, q *fetcher.Ask, done func(error)) {
-	to := n.w.node(leader)
+	to, isCramped := n.w.node(leader), n.isCramped()
 	key, version, body := q.Key, q.Version, q.Request.Append(nil, q.Version)
 	ask(n.w, rpc[[]byte]{from: n, to: to, limit: fetchLimit,
 		handle: func(reply func([]byte)) {
 			if key == wire.KeyFetch {
+				to.cramped[n.id] = isCramped
 				to.serve(n.id, version, body, reply)
 			} else {
 				to.hearProgress(body, reply)

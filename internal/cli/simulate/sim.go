@@ -20,8 +20,9 @@ what was not synced, a network that loses, delays and repeats messages, and proc
 die at the worst moment. After every event, checkers look for acknowledged writes that could
 be lost. At the end all faults stop, and every acknowledged record must be readable.
 
-Each seed also draws its own mix of features, such as transactions, compaction and moves. The
-report says which pairs of features and faults have had an effect in the same world.
+Each seed also draws its own mix of features, such as transactions, compaction, moves and
+retention that waits for groups. The report says which pairs of features and faults have had an
+effect in the same world.
 
 The same seed gives the same run. The exit status is 10 if a checker found a problem; --trace
 shows what led to it. If interrupted, sim reports the results so far and exits with 11.`

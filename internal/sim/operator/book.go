@@ -56,5 +56,8 @@ func (b *Book) MayBeGone(index int) bool {
 	return index < b.cut || next > 0 && next < b.compacted
 }
 
+// WrittenAt is the time that Add was given.
+func (b *Book) WrittenAt(index int) int64 { return b.entries[index].at }
+
 // IsExpired reports whether the entry itself has been too old. After an outage, a retry can lie behind younger entries.
 func (b *Book) IsExpired(index int) bool { return b.entries[index].at <= b.expired }

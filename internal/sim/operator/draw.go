@@ -97,7 +97,9 @@ func validValues(k config.Key) []string {
 	case config.Int, config.Short, config.Long, config.Double:
 		values = slices.Clone(numbers)
 	case config.String, config.List:
-		values = wordsOf(k.Rule)
+		if k.Name != config.GroupsKey { // its rule speaks of names, and lists none
+			values = wordsOf(k.Rule)
+		}
 	}
 	return slices.DeleteFunc(values, func(v string) bool {
 		_, err := k.Parse(v)

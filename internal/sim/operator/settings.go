@@ -52,6 +52,9 @@ var limits = [...]limit{
 	{"cleanup.policy", "delete", without("compact")},
 }
 
+// Amount reads a limit. One that is negative, or not set, is Never.
+func Amount(value string) int64 { return amount(value, 1) }
+
 func amount(value string, unit int64) int64 {
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || n < 0 {

@@ -1,0 +1,117 @@
+package sim
+
+import (
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	asking "holdfast/internal/coordinator/readers"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/replication/unread"
+	"holdfast/internal/storage/permit"
+)
+
+// clearance is what a pass of retention, or a trim, may go by.
+type clearance struct {
+	confirmed permit.Confirmed
+	// releases has an entry for each leader whose topic names groups.
+	releases map[*replica]release
+	began    outset // for the checker
+}
+
+type release struct {
+	released permit.Released
+	least    unread.Position
+}
+
+// clear has the settings confirmed, and then asks the groups that these name. Without a confirmation act is not called.
+func (n *node) clear(at kafka.Timestamp, named []*replica, act func(clearance)) {
+	began := n.w.check.unread.now()
+	confirm := func(settings, committed kafka.Offset) {
+		if confirmed, err := permit.Confirm(at, settings, n.applied); err == nil {
+			n.askGroups(clearance{confirmed: confirmed, releases: map[*replica]release{}, began: began}, committed, named, act)
+		}
+	}
+	if n.w.plant.unconfirmed {
+		confirm(n.applied, n.applied)
+		return
+	}
+	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
+		if err == nil {
+			n.after(0, func() { confirm(n.neededBy(reply.Confirmation()), reply.Confirmation().Committed) })
+		}
+	})
+}
+
+func (n *node) askGroups(c clearance, committed kafka.Offset, named []*replica, act func(clearance)) {
+	var (
+		asked     []*replica
+		questions []unread.Question
+	)
+	for _, r := range named {
+		if q, ok := r.p.Question(); ok {
+			asked, questions = append(asked, r), append(questions, q)
+		}
+	}
+	n.findPositions(committed, questions, func(answers [][]unread.Position) {
+		for i, r := range asked {
+			released, least := r.p.Release(c.confirmed, n.misread.positions(r, answers[i]))
+			n.w.note("%s hears %+v, and the least is %+v", r, answers[i], least)
+			c.releases[r] = release{released, least}
+		}
+		act(c)
+	})
+}
+
+// findPositions asks nobody by metadata that is older than what was committed at the confirmation.
+func (n *node) findPositions(committed kafka.Offset, questions []unread.Question, done func([][]unread.Position)) {
+	if len(questions) == 0 || n.applied < committed {
+		done(unread.Unanswered(questions))
+		return
+	}
+	x := asking.NewInquiry(n.misread.image(n), questions)
+	open := len(x.Requests)
+	if open == 0 {
+		done(x.Answers)
+		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(x.Requests)) {
+		to := n.w.node(id)
+		ask(n.w, rpc[*wire.FindPositionsResponse]{from: n, to: to, limit: brokerLimit,
+			handle: func(reply func(*wire.FindPositionsResponse)) { to.groups.positions(x.Requests[id], reply) },
+			done: func(response *wire.FindPositionsResponse, ok bool) {
+				if ok {
+					x.Take(id, response)
+				}
+				if open--; open == 0 {
+					done(x.Answers)
+				}
+			}})
+	}
+}
+
+// positions answers FindPositions.
+func (h *groupHost) positions(q *wire.FindPositionsRequest, reply func(*wire.FindPositionsResponse)) {
+	if h.n.hang.turnsAway() {
+		return
+	}
+	var response func() *wire.FindPositionsResponse
+	waiter := purgatory.New(len(q.Groups), func() { h.n.after(0, func() { reply(response()) }) })
+	if response = h.Positions(waiter, q); !waiter.Done() {
+		h.n.after(answerWithin, func() { waiter.Finish() })
+	}
+}
+
+// heed ends a pass.
+func (r *replica) heed(c clearance) {
+	x, asked := c.releases[r]
+	if !asked || !r.isOpen() {
+		return
+	}
+	r.n.w.check.unread.heeds(r, c.began)
+	if _, overdue := r.p.Heed(x.released, x.least); overdue {
+		r.n.w.count(keptForGroup)
+	}
+}

@@ -1,0 +1,97 @@
+package sim
+
+import (
+	"time"
+
+	"holdfast/internal/coordinator/host"
+	"holdfast/internal/protocol/kafka"
+)
+
+// soughtBack is the feature in which all consumers of a group stop for a while, and `group seek` sets it back meanwhile.
+const soughtBack = "group sought back"
+
+const (
+	stopEvery = time.Second
+	stopMax   = 3 * time.Second
+	seekEvery = 30 * time.Millisecond
+)
+
+func armSeeks(w *World) {
+	if w.plan.grouped {
+		w.after(time.Second, w.load.groups.stopOne)
+	}
+}
+
+func (x *groups) stopOne() {
+	w := x.w
+	if w.healing {
+		return
+	}
+	w.after(w.upTo(2*stopEvery), x.stopOne)
+	if len(x.all) == 0 {
+		return
+	}
+	if g := x.all[w.r.IntN(len(x.all))]; !g.isStopped() {
+		g.stop()
+	}
+}
+
+func (g *readers) isStopped() bool { return len(g.members) == 0 }
+
+func (g *readers) stop() {
+	w := g.w
+	w.happened("groups stopped", "%q", g.name)
+	for !g.isStopped() {
+		m := g.members[0]
+		m.end()
+		m.protocol.leave()
+	}
+	s := &seek{of: g, until: w.now + w.upTo(stopMax), after: kafka.NoLeaderEpoch}
+	if w.chance(2) {
+		s.after = w.load.groups.coordinatorEpoch()
+	}
+	w.after(s.until-w.now, g.launch)
+	s.try()
+}
+
+func (x *groups) coordinatorEpoch() kafka.LeaderEpoch {
+	p, _ := x.w.check.newest.Partition(x.shard()) // the topic is never deleted
+	return p.LeaderEpoch
+}
+
+// seek is tried until it is stored, or the consumers are back.
+type seek struct {
+	of    *readers
+	until time.Duration
+	// after is an epoch whose end it waits for: the worst moment is when the deposed coordinator has not heard of that yet.
+	after kafka.LeaderEpoch
+}
+
+func (s *seek) try() {
+	g, w := s.of, s.of.w
+	if w.healing || w.now >= s.until {
+		return
+	}
+	if w.load.groups.coordinatorEpoch() <= s.after {
+		w.after(seekEvery, s.try)
+		return
+	}
+	tool := &member{w: w, of: g, name: "group seek", link: link{w: w}, epoch: -1}
+	for i, mark := range g.book.partitions {
+		tool.claims = append(tool.claims, &claim{position: w.drawEarlier(w.load.partition(i), mark.processed)})
+	}
+	c := tool.newCommit()
+	tool.link.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupAnswer) {
+		if g.book.answered(c, a.Outcome) {
+			w.happened(soughtBack, "%q, by %s", g.name, c.label)
+			return
+		}
+		w.after(seekEvery, s.try)
+	})
+}
+
+// drawEarlier is where some batch at or below an offset begins.
+func (w *World) drawEarlier(id kafka.TopicIDPartition, offset kafka.Offset) kafka.Offset {
+	x, _ := w.check.historyOf(id).at(kafka.Offset(w.r.Int64N(int64(offset) + 1))) // at the end there is none, and that gives 0
+	return x.base
+}
