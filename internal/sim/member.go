@@ -137,7 +137,12 @@ func (m *member) read(index int) {
 				c.position = max(c.position, a.offsets.LogStart) // checker.retention has seen whether it may start there
 			}
 			m.of.book.processed(index, q.From, c.position)
-			if m.runs() {
+			hasMore := c.position > q.From && c.position < a.offsets.HighWatermark
+			switch {
+			case !m.runs():
+			case hasMore && (w.healing || !w.chance(4)): // an answer ends with its segment, and a group that was away has to catch up
+				m.read(index)
+			default:
 				m.read(index + 1)
 			}
 		}})
