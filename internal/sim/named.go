@@ -22,7 +22,9 @@ const (
 const misspelt = "nobody"
 
 func shapeNamed(w *World, p *plan) {
-	shapeOperator(w, p)
+	if !p.isOperated() {
+		shapeOperator(w, p)
+	}
 	shapeGroups(w, p)
 }
 

@@ -25,8 +25,11 @@ func (w *World) drawLimit() []controller.Setting {
 	if w.plan.keeper != 0 {
 		return nil
 	}
-	return [][]controller.Setting{{{Key: "retention.ms", Value: new("2000")}}, {{Key: "retention.bytes", Value: new("16000")}},
-		nil}[w.r.IntN(3)]
+	limits := [][]controller.Setting{{{Key: "retention.ms", Value: new("2000")}}, {{Key: "retention.bytes", Value: new("16000")}}}
+	if !w.plan.has(namedGroups) { // without a limit nothing would wait for them
+		limits = append(limits, nil)
+	}
+	return limits[w.r.IntN(len(limits))]
 }
 
 func isPaused(image *meta.Image) bool {
