@@ -193,13 +193,13 @@ var plants = map[string]plant{
 	"forget-decision": {text: "a transaction in doubt can be resolved against its stored decision", shows: "CONTRADICTED",
 		with: []string{forcedRecovery, transacting}, forgetDecision: true},
 	"remember-offset": {text: "retention goes by the highest offset that it has heard of a group", shows: "UNREAD",
-		with: []string{namedGroups, soughtBack}, rememberOffset: true},
-	"ask-deposed": {text: "retention asks the coordinator that answered last, whatever the metadata says", shows: "UNREAD",
-		rare: true, faults: []string{namedGroups, soughtBack, demotion}, shape: slowToHear, askDeposed: true},
+		faults: []string{namedGroups, soughtBack}, shape: muchDue, rememberOffset: true},
+	"ask-deposed": {text: "a deposed coordinator goes on answering, and retention goes on asking it", shows: "UNREAD",
+		rare: true, faults: []string{namedGroups, soughtBack, demotion}, shape: muchDue, askDeposed: true},
 	"doubt-releases": {text: "a named group of which no offset is known holds nothing back", shows: "UNREAD",
-		with: []string{namedGroups}, doubtReleases: true},
+		faults: []string{namedGroups}, shape: muchDue, doubtReleases: true},
 	"no-room-for-commits": {text: "a topic that names groups takes writes until a disk is full", shows: "NO ROOM",
-		with: []string{namedGroups, "full disk"}, noRoomForCommits: true},
+		faults: []string{namedGroups, "full disk"}, noRoomForCommits: true},
 	"elect-first": {text: "the controller elects the first live replica of the list",
 		rare: true, faults: rough, decide: electFirst},
 }
@@ -302,9 +302,11 @@ func firstLive(old meta.Partition, r *meta.PartitionChange, brokers map[kafka.Br
 	return &next
 }
 
-// often has one fault come early and again and again, in a topic that only retention shortens.
+// often has one fault come early and again and again, in a topic that only retention shortens. It names no groups, or a wrong
+// clock might show first at the limit of their wait.
 func often(name string) func(*plan) {
 	return func(p *plan) {
+		p.features = slices.DeleteFunc(p.features, func(f feature) bool { return f.name == namedGroups })
 		p.features[slices.IndexFunc(p.features, func(f feature) bool { return f.name == name })].every /= 8
 		p.compacted, p.faultMax = false, p.faultMin+time.Millisecond
 	}

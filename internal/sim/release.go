@@ -71,7 +71,8 @@ func (n *node) findPositions(committed kafka.Offset, questions []unread.Question
 		done(unread.Unanswered(questions))
 		return
 	}
-	x := asking.NewInquiry(n.misread.image(n), questions)
+	image := n.misread.image(n)
+	x := asking.NewInquiry(image, questions)
 	open := len(x.Requests)
 	if open == 0 {
 		done(x.Answers)
@@ -84,6 +85,7 @@ func (n *node) findPositions(committed kafka.Offset, questions []unread.Question
 			done: func(response *wire.FindPositionsResponse, ok bool) {
 				if ok {
 					x.Take(id, response)
+					n.misread.heard(image, response)
 				}
 				if open--; open == 0 {
 					done(x.Answers)
@@ -98,7 +100,8 @@ func (h *groupHost) positions(q *wire.FindPositionsRequest, reply func(*wire.Fin
 		return
 	}
 	var response func() *wire.FindPositionsResponse
-	waiter := purgatory.New(len(q.Groups), func() { h.n.after(0, func() { reply(response()) }) })
+	answer := func() { reply(h.n.misread.response(h.n.w, q, response())) }
+	waiter := purgatory.New(len(q.Groups), func() { h.n.after(0, answer) })
 	if response = h.Positions(waiter, q); !waiter.Done() {
 		h.n.after(answerWithin, func() { waiter.Finish() })
 	}
