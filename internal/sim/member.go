@@ -137,7 +137,12 @@ func (m *member) read(index int) {
 				c.position = max(c.position, a.offsets.LogStart) // checker.retention has seen whether it may start there
 			}
 			m.of.book.processed(index, q.From, c.position)
-			if m.runs() {
+			hasMore := c.position > q.From && c.position < a.offsets.HighWatermark
+			switch {
+			case !m.runs():
+			case hasMore && (w.healing || !w.chance(4)): // an answer ends with its segment, and a group that was away has to catch up
+				m.read(index)
+			default:
 				m.read(index + 1)
 			}
 		}})
@@ -168,6 +173,15 @@ func (m *member) commit() {
 	send()
 }
 
+// epochBefore is the leader epoch of the last record that it has read. Like many clients, one that is no member names none.
+func (m *member) epochBefore(index int, position kafka.Offset) kafka.LeaderEpoch {
+	x, ok := m.w.check.historyOf(m.w.load.partition(index)).at(position - 1)
+	if !ok || position == 0 || m.id == "" {
+		return kafka.NoLeaderEpoch
+	}
+	return x.epoch
+}
+
 // newCommit is nil where it has no position.
 func (m *member) newCommit() *offsetCommit {
 	x := &m.w.load.groups
@@ -175,8 +189,8 @@ func (m *member) newCommit() *offsetCommit {
 	topic := wire.OffsetCommitRequestTopic{TopicID: m.w.load.topic}
 	for i, own := range m.claims {
 		if own != nil && own.position != kafka.NoOffset {
-			topic.Partitions = append(topic.Partitions,
-				wire.OffsetCommitRequestTopicPartition{Partition: int32(i), Offset: int64(own.position), Metadata: &c.label})
+			topic.Partitions = append(topic.Partitions, wire.OffsetCommitRequestTopicPartition{Partition: int32(i),
+				Offset: int64(own.position), LeaderEpoch: int32(m.epochBefore(i, own.position)), Metadata: &c.label})
 		}
 	}
 	if len(topic.Partitions) == 0 {

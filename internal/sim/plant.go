@@ -36,6 +36,7 @@ type plant struct {
 	ignoreHang, healthOfBrokers, neverStuck, forgetTime               bool
 	doubtAll, forgetDecision                                          bool
 	ackCommitEarly, freeUnrevoked, keepLeftovers, keepSegments        bool
+	rememberOffset, askDeposed, doubtReleases, noRoomForCommits       bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -191,6 +192,14 @@ var plants = map[string]plant{
 		with: []string{forcedRecovery, transacting}, doubtAll: true},
 	"forget-decision": {text: "a transaction in doubt can be resolved against its stored decision", shows: "CONTRADICTED",
 		with: []string{forcedRecovery, transacting}, forgetDecision: true},
+	"remember-offset": {text: "retention goes by the highest offset that it has heard of a group", shows: "UNREAD",
+		faults: []string{namedGroups, soughtBack}, shape: muchDue, rememberOffset: true},
+	"ask-deposed": {text: "a deposed coordinator goes on answering, and retention goes on asking it", shows: "UNREAD",
+		rare: true, faults: []string{namedGroups, soughtBack, demotion}, shape: muchDue, askDeposed: true},
+	"doubt-releases": {text: "a named group of which no offset is known holds nothing back", shows: "UNREAD",
+		faults: []string{namedGroups}, shape: muchDue, doubtReleases: true},
+	"no-room-for-commits": {text: "a topic that names groups takes writes until a disk is full", shows: "NO ROOM",
+		faults: []string{namedGroups, "full disk"}, noRoomForCommits: true},
 	"elect-first": {text: "the controller elects the first live replica of the list",
 		rare: true, faults: rough, decide: electFirst},
 }
@@ -293,9 +302,11 @@ func firstLive(old meta.Partition, r *meta.PartitionChange, brokers map[kafka.Br
 	return &next
 }
 
-// often has one fault come early and again and again, in a topic that only retention shortens.
+// often has one fault come early and again and again, in a topic that only retention shortens. It names no groups, or a wrong
+// clock might show first at the limit of their wait.
 func often(name string) func(*plan) {
 	return func(p *plan) {
+		p.features = slices.DeleteFunc(p.features, func(f feature) bool { return f.name == namedGroups })
 		p.features[slices.IndexFunc(p.features, func(f feature) bool { return f.name == name })].every /= 8
 		p.compacted, p.faultMax = false, p.faultMin+time.Millisecond
 	}
