@@ -127,6 +127,25 @@ func TestUnread_ASeekBackHoldsAgain(t *testing.T) {
 	})
 }
 
+// sarama commits the leader epoch with which it began, whatever it has read since.
+func TestUnread_AnOldEpochCountsOnlyWhereRecordsMayBeCut(t *testing.T) {
+	for durability, want := range map[string]int64{"fsync": 20, "page-cache": 0} {
+		waiting(t, 3, nil, func(f waitingFlock) {
+			f.set("durability", durability)
+			f.segments(1)
+			f.boxes[0].kill(1)
+			f.startAll()
+			f.segments(2)
+			var offsets kadm.Offsets
+			offsets.AddOffset("orders", 0, 20, 0)
+			if err := f.adm.CommitAllOffsets(f.t.Context(), "billing", offsets); err != nil {
+				f.t.Fatal(err)
+			}
+			f.wantStart(want, "with "+durability)
+		})
+	}
+}
+
 func TestUnread_APendingOffsetCountsOnlyIfItIsLower(t *testing.T) {
 	waiting(t, 1, nil, func(f waitingFlock) {
 		f.set(config.GroupsKey, "billing,g")

@@ -43,9 +43,13 @@ type readLog struct{ p *Partition }
 // Start implements unread.Log.
 func (l readLog) Start() kafka.Offset { return l.p.log.Start() }
 
-// EndOf implements unread.Log.
+// EndOf implements unread.Log. The epoch counts only where records that consumers had read may have been cut since: sarama goes on
+// committing the epoch with which it began.
 func (l readLog) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
-	if epoch < 0 {
+	l.p.mu.Lock()
+	mayBeCut := epoch < l.p.mu.term.Forced || l.p.config.Load().Durability == config.DurabilityPageCache
+	l.p.mu.Unlock()
+	if epoch < 0 || !mayBeCut {
 		return l.p.log.End()
 	}
 	end, code := l.p.EndOfEpoch(epoch, kafka.NoLeaderEpoch)
