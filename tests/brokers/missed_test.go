@@ -137,11 +137,14 @@ func TestMissed_OutlivesTheNextCommitUntilItIsAccepted(t *testing.T) {
 
 func TestMissed_MarkersAndAbortedRecordsAreNoGap(t *testing.T) {
 	inGapShop(t, 1, 0, func(s gapShop) {
-		p := s.client(kgo.TransactionalID("shop"))
+		p := s.client(kgo.TransactionalID("shop"), kgo.ManualFlushing())
 		defer p.Close()
 		for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} { // the markers are at 10 and 21
 			s.must(p.BeginTransaction())
-			s.produce(p, "orders", 0, 0, 10)
+			for range 10 { // in one batch
+				p.Produce(s.t.Context(), &kgo.Record{Topic: "orders", Value: []byte("x")}, nil)
+			}
+			s.must(p.Flush(s.t.Context()))
 			s.must(p.EndTransaction(s.t.Context(), end))
 		}
 		s.commitAt("billing", 10)

@@ -68,6 +68,9 @@ func (l *Log) HasRecords(from, to kafka.Offset) bool {
 			return false
 		}
 		rng, err := l.Read(from, to, lookBytes, true)
+		if err == nil && rng.Source == nil { // to lies inside the batch
+			rng, err = l.Read(from, l.End(), 0, true)
+		}
 		if err != nil || rng.Source == nil {
 			return true
 		}
