@@ -15,14 +15,13 @@ const unreadShown = 10
 
 // unreadChecks are about the topics that name groups. A slow group is only a warning, or it would stop every rolling restart.
 func (n *Node) unreadChecks() (list []verdict.Check) {
-	refusing := n.broker.Refusing()
+	report, refusing := n.broker.Unread(), n.broker.Refusing()
 	names := slices.SortedFunc(maps.Keys(refusing), func(a, b unread.Name) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
 	})
 	for _, x := range names[:min(len(names), unreadShown)] {
-		list = append(list, verdict.Check{Name: "unread records", Damage: true, Reason: unread.RefusedText(x.Topic, x.Group, refusing[x])})
+		list = append(list, verdict.Check{Name: "unread records", Damage: true, Reason: report.RefusedText(x.Topic, x.Group, refusing[x])})
 	}
-	report := n.broker.Unread()
 	for _, w := range report.Waits[:min(len(report.Waits), unreadShown)] {
 		list = append(list, verdict.Check{Name: "unread records", Reason: w.Text(report.Left)})
 	}

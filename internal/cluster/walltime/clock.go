@@ -24,7 +24,7 @@ var ErrNoMedian = errors.New("the controller has not heard the clocks of all liv
 
 // ErrForgotten is another reason.
 var ErrForgotten = errors.New("holdfast.last-run was damaged, so this broker cannot tell whether the clocks have jumped since its last " +
-	"run. Check them: they count an hour after its start, or after a restart")
+	"run. Check them: they count an hour after its start, or after a clean stop and start")
 
 // Clock is a broker's view of the time of the cluster. It is safe for concurrent use.
 type Clock struct {

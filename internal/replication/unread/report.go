@@ -103,10 +103,19 @@ func (n Name) Text() string {
 }
 
 // RefusedText is the problem of a topic that refuses producers for a group.
-func RefusedText(topic, group string, partitions int) string {
-	return fmt.Sprintf("topic %s refuses writes in %d partition(s), because a disk is nearly full and it keeps its records for %s. "+
-		"Let the group read, make room, or give the records up with `%s`", topic, partitions, group,
-		shell.Holdfast("topic trim", topic).With("-o", "end", "--force"))
+func (r Report) RefusedText(topic, group string, partitions int) string {
+	var kept int64
+	for _, w := range r.Waits {
+		if w.Topic == topic {
+			kept += w.Bytes
+		}
+	}
+	text := fmt.Sprintf("topic %s refuses writes in %d partition(s), because a disk is nearly full and ", topic, partitions)
+	if kept == 0 {
+		return text + fmt.Sprintf("the last room is for the commits of %s. Make room: the topic keeps nothing past its retention here", group)
+	}
+	return text + fmt.Sprintf("it keeps its records for %s (%s past its retention). Let the group read, make room, or give the "+
+		"records up with `%s`", group, sizeText(kept), shell.Holdfast("topic trim", topic).With("-o", "end", "--force"))
 }
 
 func sizeText(bytes int64) string {

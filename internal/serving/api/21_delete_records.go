@@ -18,6 +18,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"holdfast/internal/platform/clock"
@@ -48,6 +49,7 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 					continue
 				}
 				trim, code := a.deleteBefore(ctx, r.Conn, t.Topic, in, releases)
+				a.complainOfTrim(r, t.Topic, trim)
 				trims = append(trims, trim)
 				t.Partitions = append(t.Partitions, wire.DeleteRecordsResponseTopicPartition{
 					Partition: in.Partition, LowWatermark: int64(kafka.NoOffset), ErrorCode: int16(code)})
@@ -86,6 +88,13 @@ func (t *trimming) try() {
 	t.trim, t.code = t.part.Trim(t.before, t.Released)
 	if c := t.part.Config(); t.code == kafka.ErrPolicyViolation && !c.IsOnlyCompacted() && t.Least.Standing == unread.Silent {
 		t.code = kafka.ErrCoordinatorNotAvailable
+	}
+}
+
+// complainOfTrim names the group in the log, because the answer has no room for a message.
+func (a *API) complainOfTrim(r *Request, topic string, t trimming) {
+	if t.code == kafka.ErrPolicyViolation && t.Least.Group != "" && !t.part.Config().IsOnlyCompacted() {
+		a.complain(r, t.code, topic, fmt.Sprintf("group %q has not committed these records (retention.groups)", t.Least.Group))
 	}
 }
 
