@@ -308,6 +308,7 @@ func TestTopic_LifeOfOne(t *testing.T) {
 	hf(t, "", b("topic", "alter", "t", "--delete", "retention.ms")...).want(t, 0)
 	hf(t, "", b("topic", "alter", "t", "--delete", "retention.msec")...).want(t, 0, "retention.msec: there is no such setting")
 	hf(t, "", b("topic", "alter", "t", "--append", "cleanup.policy=compact", "--append", "cleanup.policy=delete")...).want(t, 0, "and compact,delete")
+	hf(t, "", b("topic", "alter", "t", "--delete", "cleanup.policy=compact")...).want(t, 2, "use --subtract")
 	hf(t, "", b("topic", "alter", "t", "--subtract", "cleanup.policy=compact", "--dry-run")...).want(t, 0, "cleanup.policy: compact,delete, without compact")
 	if r := hf(t, "", b("topic", "describe", "t")...); strings.Contains(r.out, "retention.ms") {
 		t.Errorf("a default is shown: %s", r.out)

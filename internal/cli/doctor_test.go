@@ -53,23 +53,29 @@ func (p patient) findings(topic string) (list []doctorsFinding, ok bool) {
 	}), true
 }
 
-// cure waits for exactly these causes, runs the doctor's commands, and waits until it finds nothing.
-func (p patient) cure(topic string, causes ...string) {
+// treat waits for exactly these causes, and runs the doctor's commands.
+func (p patient) treat(topic string, causes ...string) {
 	p.t.Helper()
 	var found []doctorsFinding
-	await := func(causes []string) {
-		p.Await(topic+" has the findings "+strings.Join(causes, ", "), func() (ok bool) {
-			found, ok = p.findings(topic)
-			return ok && slices.EqualFunc(found, causes, func(f doctorsFinding, cause string) bool { return f.Cause == cause })
-		})
-	}
-	await(causes)
+	p.Await(topic+" has the findings "+strings.Join(causes, ", "), func() (ok bool) {
+		found, ok = p.findings(topic)
+		return ok && slices.EqualFunc(found, causes, func(f doctorsFinding, cause string) bool { return f.Cause == cause })
+	})
 	for _, f := range found {
 		for _, line := range f.Commands {
+			if strings.Contains(line, "group accept") { // it asks a person
+				line += " --yes"
+			}
 			p.run(strings.TrimPrefix(line, "holdfast ")).want(p.t, 0)
 		}
 	}
-	await(nil)
+}
+
+// cure treats, and waits until the doctor finds nothing.
+func (p patient) cure(topic string, causes ...string) {
+	p.t.Helper()
+	p.treat(topic, causes...)
+	p.treat(topic)
 }
 
 // write writes ten records of an age to partition 0, and has a group stand at an offset.
@@ -138,7 +144,8 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 	p.cure("large", "near-retention")
 	p.write("trimmed", 0, 2)
 	p.run("topic trim trimmed --offset 5 --yes").want(t, 0)
-	p.cure("trimmed", "behind-retention")
+	p.treat("trimmed", "behind-retention")
+	p.cure("trimmed", "missed-records")
 	p.write("careless", 0, -1, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
 	p.cure("careless", "no-acks")
 }

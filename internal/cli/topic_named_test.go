@@ -39,6 +39,7 @@ func TestNamedGroups_PlansSayWhatWaits(t *testing.T) {
 	at("topic alter orders --delete retention.groups --dry-run").want(t, 0, all)
 	at("topic alter orders -s retention.groups.max.ms=0 --dry-run").want(t, 0, all)
 	at("topic alter orders -s retention.groups.max.ms=3600000 --dry-run").want(t, 0, "older than 1h0m0s no longer").without(t, "exist now")
+	at("topic alter orders --subtract retention.groups=audit -s retention.groups.max.ms=3600000 --dry-run").want(t, 0, "about 1 record(s)")
 	asked := newCall("no\n")
 	asked.inTTY = true
 	if code := asked.run(t, "topic", "alter", "orders", "--delete", "retention.groups", "-b", addr); code != 1 {

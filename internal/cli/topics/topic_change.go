@@ -83,6 +83,9 @@ func (o TopicAlter) Changes() ([]kadm.AlterConfig, error) {
 		}
 	}
 	for _, name := range o.Del {
+		if key, _, hasValue := strings.Cut(name, "="); hasValue {
+			return nil, failure.Usagef("--delete %s: expected only %s; to remove one value from a list, use --subtract", name, key)
+		}
 		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
 	}
 	sort.SliceStable(changes, func(i, j int) bool { return changes[i].Name < changes[j].Name })

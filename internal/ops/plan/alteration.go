@@ -122,7 +122,12 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 		sizes, unknown = sizesOf(ctx, adm, c.Topic, kept)
 		e.Unknown = cmp.Or(e.Unknown, unknown)
 	}
-	held, unknown := c.Before.waitingAfter(c.Configs).heldFrom(ctx, adm, c.Topic, kept, now)
+	waiting := c.Before.waitingAfter(c.Configs)
+	heldFrom := waiting.heldFrom
+	if waiting.Ends && len(c.Before.Losses(c.Configs))+len(c.Before.Waiting().without(waiting)) == 0 {
+		heldFrom = waiting.youngFrom // what the groups have committed goes with or without this change
+	}
+	held, unknown := heldFrom(ctx, adm, c.Topic, kept, now)
 	e.Unknown = cmp.Or(e.Unknown, unknown)
 	lost := map[int32]loss{}
 	for p, s := range kept {

@@ -114,14 +114,20 @@ func (w Waiting) heldFrom(ctx context.Context, adm *kadm.Client, topic string, o
 			}
 		}
 	}
-	if ms := now.Add(-w.Max).UnixMilli(); w.Ends && ms > 0 {
-		young, err := offsetsAfter(ctx, adm, topic, ms, of)
-		for p, offset := range young {
-			held[p] = max(held[p], offset)
-		}
-		unknown = cmp.Or(unknown, err)
+	young, err := w.youngFrom(ctx, adm, topic, of, now)
+	for p, offset := range young {
+		held[p] = max(held[p], offset)
 	}
-	return held, unknown
+	return held, cmp.Or(unknown, err)
+}
+
+// youngFrom finds the first offset of each partition for which the wait has not ended. It leaves out where that is all of them.
+func (w Waiting) youngFrom(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span, now time.Time) (
+	map[int32]int64, error) {
+	if ms := now.Add(-w.Max).UnixMilli(); w.Ends && ms > 0 {
+		return offsetsAfter(ctx, adm, topic, ms, of)
+	}
+	return map[int32]int64{}, nil
 }
 
 // Passing is what a trim takes from the named groups.
