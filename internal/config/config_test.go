@@ -72,8 +72,8 @@ func TestTopicTable_HasEverySettingOfKafka(t *testing.T) {
 			t.Errorf("topic setting %s is missing", name)
 		}
 	}
-	if got := len(config.TopicKeys()); got != len(names)+2 {
-		t.Errorf("there are %d topic settings, want Kafka's and acks.policy and durability", got)
+	if got := len(config.TopicKeys()); got != len(names)+4 {
+		t.Errorf("there are %d topic settings, want Kafka's and acks.policy, durability and the two of retention.groups", got)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestResolveTopic_Defaults(t *testing.T) {
 	}
 	want := config.Topic{
 		Delete: true, MaxCompactionLagMs: 1<<63 - 1, DeleteRetentionMs: 86400000, MinDirtyRatio: 0.5,
-		SegmentBytes: 1 << 30, SegmentMs: 604_800_000, RetentionMs: 604_800_000, RetentionBytes: -1,
+		SegmentBytes: 1 << 30, SegmentMs: 604_800_000, RetentionMs: 604_800_000, RetentionBytes: -1, GroupsMaxMs: -1,
 		FileDeleteDelay: time.Minute, IndexIntervalBytes: 4096, SegmentIndexBytes: 10 << 20, MaxMessageBytes: 1_048_588,
 		TimestampBeforeMax: config.Unbounded, TimestampAfterMax: time.Hour, CompressionType: config.CompressionProducer,
 	}

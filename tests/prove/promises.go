@@ -114,6 +114,16 @@ var promises = []promise{
 		tests:  "TestSurvive",
 	},
 	{
+		text:   "Retention deletes no record that a group in `retention.groups` has not committed, whichever client it uses",
+		suites: "compat3",
+		tests:  "TestRetentionWaits",
+	},
+	{
+		text:   "A named group that stops fills no disk: only its topic refuses writes, until the group has read on",
+		suites: "badinput",
+		tests:  "TestCluster_AStoppedGroup",
+	},
+	{
 		text:   "Committed offsets of consumer groups survive `kill -9`, and no record is skipped",
 		suites: "groups",
 		tests:  "TestKillNoCommitIsLost TestKillOfThreeNoCommitIsLost",

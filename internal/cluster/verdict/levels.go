@@ -50,6 +50,11 @@ func Brings(level int) []string {
 			"the loss ledger names records that a follower has set aside",
 			"a recovery from a replica that has every record puts no transaction in doubt",
 		}
+	case 15:
+		return []string{
+			"retention can wait for consumer groups (retention.groups)",
+			"`holdfast group describe` shows what a group has missed",
+		}
 	}
 	return nil
 }
