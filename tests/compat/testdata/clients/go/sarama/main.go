@@ -128,6 +128,8 @@ func (client) Consume(r proto.Request, emit proto.Emit) error {
 type member struct {
 	topic string
 	emit  proto.Emit
+	// auto leaves commits to the library. One for each record can wait 500 ms behind a fetch on the same connection.
+	auto bool
 }
 
 func (m member) Setup(s sarama.ConsumerGroupSession) error {
@@ -149,8 +151,10 @@ func (m member) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.Consume
 			}
 			m.emit(record(msg))
 			s.MarkMessage(msg, "")
-			s.Commit()
-			m.emit(proto.Event{Event: "committed"})
+			if !m.auto {
+				s.Commit()
+				m.emit(proto.Event{Event: "committed"})
+			}
 		case <-s.Context().Done():
 			return nil
 		}
@@ -178,7 +182,7 @@ func (client) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) erro
 		cancel()
 	}()
 	for ctx.Err() == nil {
-		if err := g.Consume(ctx, []string{r.Topic}, member{r.Topic, emit}); err != nil {
+		if err := g.Consume(ctx, []string{r.Topic}, member{r.Topic, emit, r.Mode == "defaults"}); err != nil {
 			return err
 		}
 	}
