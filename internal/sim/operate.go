@@ -184,11 +184,11 @@ func (r *replica) deleteRecords(before kafka.Offset) {
 	switch {
 	case r.p.Config().Groups == "":
 		w.check.unread.allow(r.id, before)
-		r.trim(before, permit.Released{})
+		_ = r.trim(before, permit.Released{}) // a refused trim changes nothing
 	case w.chance(5):
 		w.happened("forced trims", "%s", r)
 		w.check.unread.allow(r.id, before)
-		r.trim(before, permit.Overruled())
+		_ = r.trim(before, permit.Overruled())
 	default:
 		at, err := n.time.Now()
 		if err != nil {
@@ -196,7 +196,8 @@ func (r *replica) deleteRecords(before kafka.Offset) {
 		}
 		n.clear(at, []*replica{r}, func(c clearance) {
 			if r.isOpen() {
-				w.check.unread.raises(r, c.began, func() bool { return r.trim(before, c.releases[r].released) == kafka.ErrKafkaStorageError })
+				hasFailed := func() bool { return r.trim(before, c.releases[r].released) == kafka.ErrKafkaStorageError }
+				w.check.unread.raises(r, c.began, hasFailed)
 			}
 		})
 	}

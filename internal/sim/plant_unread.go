@@ -97,4 +97,3 @@ func (r halfReserve) Wanted() int64 { return r.Room.Wanted() / 2 }
 func muchDue(p *plan) {
 	p.keeper, p.partitions, p.producers, p.batchRecords, p.writeEvery = 0, 2, 2, 30, 100*time.Millisecond
 }
-

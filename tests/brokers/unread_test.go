@@ -226,7 +226,9 @@ func TestUnread_ANamedGroupIsToldTheStart(t *testing.T) {
 		want("billing", "orders", false, 0, kafka.ErrNone)
 		want("unnamed", "orders", false, -1, kafka.ErrNone)
 		commit(f.t, f.admin, "billing", 3)
-		f.trim(12, true)
+		if code := f.trim(12, true); code != kafka.ErrNone {
+			f.t.Fatal(code)
+		}
 		want("billing", "orders", false, 12, kafka.ErrNone)
 		want("billing", "orders", true, 3, kafka.ErrNone)
 		want("other", "orders", false, 3, kafka.ErrNone)

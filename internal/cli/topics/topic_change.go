@@ -281,7 +281,8 @@ func (o topicTrim) list(ctx context.Context, ask func(context.Context, ...string
 	kadm.ListedOffsets, error) {
 	listed, err := ask(ctx, topic)
 	isMissing := func(p int32) bool { x, ok := listed.Lookup(topic, p); return !ok || x.Err != nil }
-	if _, partly := errors.AsType[*kadm.ShardErrors](err); partly && len(o.partitions) > 0 && !slices.ContainsFunc(o.partitions, isMissing) {
+	_, partly := errors.AsType[*kadm.ShardErrors](err)
+	if partly && len(o.partitions) > 0 && !slices.ContainsFunc(o.partitions, isMissing) {
 		return listed, nil
 	}
 	return listed, err

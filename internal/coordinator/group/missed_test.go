@@ -42,6 +42,13 @@ func (r *missedRig) commitAt(group string, partition int32, offset int64) kafka.
 	return commitCode(r.rig, r.commit(q))
 }
 
+// stand is a commit that must succeed.
+func (r *missedRig) stand(group string, partition int32, offset int64) {
+	if code := r.commitAt(group, partition, offset); code != kafka.ErrNone {
+		r.t.Fatalf("commit of %d: %v", offset, code)
+	}
+}
+
 func removal(partition int32, from, to int64, cause wire.MissedCause) wire.TellRemovalsRequestRemoval {
 	return wire.TellRemovalsRequestRemoval{TopicID: missedTopic, Partition: partition, From: from, To: to, Cause: int8(cause)}
 }
@@ -53,10 +60,10 @@ func (r *missedRig) tell(heard int, list ...wire.TellRemovalsRequestRemoval) kaf
 	return r.coded(r.m.NoteRemovals(r.now, r.call(), NewRemovals(list), heard))
 }
 
-func (r *missedRig) retain(from, to int64) { r.tell(0, removal(0, from, to, wire.MissedByRetention)) }
+func (r *missedRig) retain(from, to int64) { _ = r.tell(0, removal(0, from, to, wire.MissedByRetention)) }
 
 func (r *missedRig) accept(total int64) {
-	r.coded(r.m.AcceptMissed(r.now, r.call(), "g", []wire.DeleteGroupsRequestAccepted{{TopicID: missedTopic, Total: total}}))
+	_ = r.coded(r.m.AcceptMissed(r.now, r.call(), "g", []wire.DeleteGroupsRequestAccepted{{TopicID: missedTopic, Total: total}}))
 }
 
 // shown is the total of g, and its gaps with what it may have skipped.
@@ -85,16 +92,16 @@ func TestMissed_Traces(t *testing.T) {
 		"passes are merged, also over a marker": {func(r *missedRig) { r.retain(0, 20); r.retain(21, 30) }, "20 retention:10-30"},
 		"causes are not": {func(r *missedRig) {
 			r.retain(0, 20)
-			r.tell(0, removal(0, 20, 30, wire.MissedByTrim))
-			r.commitAt("g", 0, 40)
+			_ = r.tell(0, removal(0, 20, 30, wire.MissedByTrim))
+			r.stand("g", 0, 40)
 		},
 			"20 retention:10-20 trim:20-30 skipped:30-40"},
-		"what was heard before is not looked at": {func(r *missedRig) { r.tell(1, removal(0, 0, 20, wire.MissedByTrim)) }, ""},
-		"only the first commit is kept": {func(r *missedRig) { r.retain(0, 20); r.commitAt("g", 0, 90); r.commitAt("g", 0, 99) },
+		"what was heard before is not looked at": {func(r *missedRig) { _ = r.tell(1, removal(0, 0, 20, wire.MissedByTrim)) }, ""},
+		"only the first commit is kept": {func(r *missedRig) { r.retain(0, 20); r.stand("g", 0, 90); r.stand("g", 0, 99) },
 			"10 retention:10-20 skipped:20-90"},
-		"a commit inside the gap is not the first": {func(r *missedRig) { r.retain(0, 20); r.commitAt("g", 0, 15); r.commitAt("g", 0, 90) },
+		"a commit inside the gap is not the first": {func(r *missedRig) { r.retain(0, 20); r.stand("g", 0, 15); r.stand("g", 0, 90) },
 			"10 retention:10-20 skipped:20-90"},
-		"a seek back ends the doubt": {func(r *missedRig) { r.retain(0, 20); r.commitAt("g", 0, 90); r.commitAt("g", 0, 20) },
+		"a seek back ends the doubt": {func(r *missedRig) { r.retain(0, 20); r.stand("g", 0, 90); r.stand("g", 0, 20) },
 			"10 retention:10-20"},
 		"a transaction commits": {func(r *missedRig) {
 			r.retain(0, 20)
@@ -115,14 +122,14 @@ func TestMissed_Traces(t *testing.T) {
 			r.advance(time.Hour)
 			r.want("memory", r.m.missed.weight, 0)
 		}, ""},
-		"it jumps after its offset expired": {func(r *missedRig) { expire(r); r.commitAt("g", 0, 60) },
+		"it jumps after its offset expired": {func(r *missedRig) { expire(r); r.stand("g", 0, 60) },
 			"40 offsets-expired:10-50 skipped:10-60"},
-		"it begins at the start": {func(r *missedRig) { expire(r); r.commitAt("g", 0, 5); r.commitAt("g", 0, 60) },
+		"it begins at the start": {func(r *missedRig) { expire(r); r.stand("g", 0, 5); r.stand("g", 0, 60) },
 			"40 offsets-expired:10-50"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newMissedRig(t)
-			r.commitAt("g", 0, 10)
+			r.stand("g", 0, 10)
 			c.do(r)
 			r.want("gaps", r.shown(), c.want)
 			r.advance(time.Millisecond)
@@ -136,11 +143,11 @@ func TestMissed_KeepsTheNewestAndCountsAllOnce(t *testing.T) {
 	r := newMissedRig(t)
 	var list []wire.TellRemovalsRequestRemoval
 	for p := range int32(40) {
-		r.commitAt("g", p, 10)
+		r.stand("g", p, 10)
 		list = append(list, removal(p, 0, 20, wire.MissedByRetention))
 	}
-	r.tell(0, list...)
-	r.tell(0, list...)
+	_ = r.tell(0, list...)
+	_ = r.tell(0, list...)
 	got := r.m.Missed("g")[0]
 	r.want("total, gaps, newest, count", fmt.Sprint(got.Total, len(got.Gaps), got.Gaps[gapsKept-1].Partition, r.m.TakeMissedCount()),
 		"400 16 39 400")
@@ -150,7 +157,7 @@ func TestMissed_IsBoundedAndTakesNoRoomFromCommits(t *testing.T) {
 	r := newMissedRig(t)
 	const groups = 300
 	for i := range groups {
-		r.commitAt(fmt.Sprint(i, strings.Repeat("x", 30_000)), 0, 10)
+		r.stand(fmt.Sprint(i, strings.Repeat("x", 30_000)), 0, 10)
 	}
 	before, tries := r.m.Weight(), 1
 	for ; r.tell(0, removal(0, 0, 20, wire.MissedByTrim)) != kafka.ErrNone; tries++ {
@@ -159,7 +166,7 @@ func TestMissed_IsBoundedAndTakesNoRoomFromCommits(t *testing.T) {
 		t.Errorf("%d batches for %d groups, which weigh %d", tries, kept, r.m.missed.weight)
 	}
 	r = newMissedRig(t)
-	r.commitAt("g", 0, 10)
+	r.stand("g", 0, 10)
 	r.m.Limit(r.m.Weight())
 	r.retain(0, 20)
 	r.want("gaps and count at the limit", fmt.Sprint(r.shown(), r.m.TakeMissedCount()), "10")
@@ -172,13 +179,13 @@ func missedIsWrong(t *testing.T, bend func(*Machine, *wire.TellRemovalsRequestRe
 	for history := range 3125 {
 		r := newMissedRig(t)
 		r.bend = bend
-		r.commitAt("g", 0, 1)
+		r.stand("g", 0, 1)
 		var at, from, start, want int64 = 1, 0, 0, 0
 		for range depth {
 			switch history % actions {
 			case 0:
 				at += 3
-				r.commitAt("g", 0, at)
+				r.stand("g", 0, at)
 			case 1:
 				from, start = start, start+2
 				want += max(0, start-max(at, from))

@@ -71,8 +71,10 @@ func (b *Broker) runScrub(ctx context.Context) {
 // runUpkeep is the goroutine that looks after the logs. It waits for the disk, and a
 // change of leaders must not wait for it.
 func (b *Broker) runUpkeep(ctx context.Context) {
-	for wait := min(upkeepFirst, b.Settings().RetentionCheckInterval); b.awaitUpkeep(ctx, wait); wait = b.Settings().RetentionCheckInterval {
+	wait := min(upkeepFirst, b.Settings().RetentionCheckInterval)
+	for b.awaitUpkeep(ctx, wait) {
 		b.upkeep(ctx)
+		wait = b.Settings().RetentionCheckInterval
 	}
 }
 

@@ -64,8 +64,8 @@ func (p *Partition) Unsubscribe(s Subscriber) {
 }
 
 func (p *Partition) faceLocked() face {
-	return face{start: p.log.Start(), high: p.highLocked(), stable: p.lastStableLocked(), end: p.log.End(), everywhere: p.everywhereLocked(),
-		wanted: p.wantedLocked(), role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil}
+	return face{start: p.log.Start(), high: p.highLocked(), stable: p.lastStableLocked(), end: p.log.End(),
+		everywhere: p.everywhereLocked(), wanted: p.wantedLocked(), role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil}
 }
 
 // release ends a change of the partition: it unlocks mu and tells everybody who waits for what
