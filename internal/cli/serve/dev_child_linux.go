@@ -3,7 +3,6 @@ package serve
 import (
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"syscall"
 )
@@ -14,19 +13,17 @@ func childOfDev() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 }
 
-// resident is the memory of a process, in bytes; 0 where it is not known.
+// resident is the memory of a process, in bytes; 0 where it is not known. Pages that several processes share, such as the
+// 30 MB of the program itself, are divided among them (PSS), so that a sum counts them once.
 func resident(pid int) int64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
 	if err != nil {
 		return 0
 	}
-	fields := strings.Fields(string(text)) // size, resident, ... in pages
-	if len(fields) < 2 {
+	var kibibytes int64
+	_, rest, _ := strings.Cut(string(text), "\nPss:")
+	if _, err := fmt.Sscan(rest, &kibibytes); err != nil {
 		return 0
 	}
-	pages, err := strconv.ParseInt(fields[1], 10, 64)
-	if err != nil {
-		return 0
-	}
-	return pages * int64(os.Getpagesize())
+	return kibibytes << 10
 }
