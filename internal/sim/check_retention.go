@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
@@ -70,8 +71,12 @@ func (x *retention) applied(image *meta.Image) {
 	if !s.IsFinal() && image.Stored() != nil {
 		s.Finalise()
 	}
-	if len(s.Files) == len(s.Brokers) { // nothing is stored while a broker is unheard
+	switch {
+	case len(s.Files) != len(s.Brokers): // nothing is stored while a broker is unheard
+	case policy.Read(image).IsSettled():
 		s.Settle()
+	default: // a recovery has removed brokers, and a file may change again before the controller stores what the rest say
+		s.Notice()
 	}
 }
 

@@ -101,7 +101,7 @@ func clonePlaces[K comparable](places map[K]Values) map[K]Values {
 
 // Finalise begins one policy for all brokers, with the safest of what they use.
 func (s *Settings) Finalise() {
-	s.alone, s.brokers = s.safestAlone(), len(s.Files)
+	s.Notice()
 	s.stored = slices.Clone(s.alone[:])
 }
 
@@ -135,8 +135,11 @@ func (s *Settings) Settle() {
 			s.stored[i] = max(s.stored[i], builtIn)
 		}
 	}
-	s.alone, s.brokers = alone, len(s.Files)
+	s.Notice()
 }
+
+// Notice follows a change of Files or Brokers for which nothing has been stored.
+func (s *Settings) Notice() { s.alone, s.brokers = s.safestAlone(), len(s.Files) }
 
 // stated is the safest of what brokers state themselves, and how many do.
 func (s Settings) stated(l limit) (safest int64, count int) {
