@@ -21,9 +21,11 @@ func (w *World) heal() {
 	w.note("peace")
 	w.net.heal()
 	for _, n := range w.nodes {
-		if w.growth == nil || w.growth.dead != n {
-			n.heal()
+		if w.growth != nil && w.growth.dead == n {
+			n.alignClock() // for the machine that takes its place
+			continue
 		}
+		n.heal()
 	}
 	if w.growth != nil || w.undeleter != nil {
 		w.trap = false
@@ -78,17 +80,21 @@ func (w *World) calm() {
 	})
 }
 
+// alignClock brings all to one time, and none back: what a clock has dated ahead would not be compacted for an hour.
+func (n *node) alignClock() {
+	if !n.w.plan.isOperated() && !n.w.plan.hasTrials() { // or everything would expire
+		n.clock.Jump(skewMax - n.skew)
+		n.skew = skewMax
+	}
+}
+
 // heal mends what is wrong with one broker.
 func (n *node) heal() {
 	n.away = false
 	n.disk.Heal()
 	n.disk.CrashAfter(-1)
 	n.makeRoom()
-	// All to one time, and none back: what a clock has dated ahead would not be compacted for an hour.
-	if !n.w.plan.isOperated() && !n.w.plan.hasTrials() { // or everything would expire
-		n.clock.Jump(skewMax - n.skew)
-		n.skew = skewMax
-	}
+	n.alignClock()
 	n.pausedUntil, n.slow, n.lag = 0, false, 0
 	if n.hang != nil {
 		n.hang.until = 0
