@@ -60,7 +60,9 @@ func (r *missedRig) tell(heard int, list ...wire.TellRemovalsRequestRemoval) kaf
 	return r.coded(r.m.NoteRemovals(r.now, r.call(), NewRemovals(list), heard))
 }
 
-func (r *missedRig) retain(from, to int64) { _ = r.tell(0, removal(0, from, to, wire.MissedByRetention)) }
+func (r *missedRig) retain(from, to int64) {
+	_ = r.tell(0, removal(0, from, to, wire.MissedByRetention))
+}
 
 func (r *missedRig) accept(total int64) {
 	_ = r.coded(r.m.AcceptMissed(r.now, r.call(), "g", []wire.DeleteGroupsRequestAccepted{{TopicID: missedTopic, Total: total}}))
