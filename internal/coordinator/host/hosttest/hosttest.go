@@ -103,6 +103,7 @@ func (b *Broker) Fill(eighths int64) { b.dir.used.Store(eighths) }
 // Commit has broker 2 report that it has the partition's whole log.
 func (b *Broker) Commit(index kafka.PartitionIndex) {
 	b.t.Helper()
+	synctest.Wait() // or a goroutine that has just woken appends behind the flush
 	b.dir.Flush()
 	synctest.Wait()
 	p := b.Partitions[index]
