@@ -24,8 +24,9 @@ type slowExchange struct {
 }
 
 func (s slowExchange) Step([]byte) ([]byte, bool, error) {
-	if n := s.now.Add(1); n > s.most.Load() {
-		s.most.Store(n)
+	n := s.now.Add(1)
+	for most := s.most.Load(); n > most && !s.most.CompareAndSwap(most, n); {
+		most = s.most.Load()
 	}
 	<-time.After(time.Millisecond)
 	s.now.Add(-1)

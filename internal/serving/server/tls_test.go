@@ -260,8 +260,9 @@ func TestTLS_HandshakesTakeTurns(t *testing.T) {
 		defer w.stop()
 		var now, most atomic.Int64
 		w.config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			if n := now.Add(1); n > most.Load() {
-				most.Store(n)
+			n := now.Add(1)
+			for seen := most.Load(); n > seen && !most.CompareAndSwap(seen, n); {
+				seen = most.Load()
 			}
 			<-time.After(time.Millisecond) // of calculations
 			now.Add(-1)
