@@ -31,6 +31,8 @@ func (p *pretend) Listeners() []string {
 func (p *pretend) Admin() string         { return p.options.Config.AdminListen }
 func (p *pretend) Done() <-chan struct{} { return p.done }
 func (p *pretend) Err() error            { return p.err }
+func (p *pretend) Ready() bool           { return true }
+func (p *pretend) ID() int               { return 7 }
 func (p *pretend) EndWait() bool         { return false }
 func (p *pretend) Stop(context.Context) error {
 	p.stopped = true

@@ -39,7 +39,7 @@ func CheckSources(s Sources) []Finding { return check(s, nil) }
 func CheckWithEnv(s Sources) []Finding { return check(s, s.Env) }
 
 func check(s Sources, env []string) []Finding {
-	settings := slices.Concat(s.File, FromEnv(env))
+	settings := slices.Concat(s.File, FromEnv(settingsEnv(s, env)))
 	_, warnings, err := load(s, env)
 	refused := refusals(err)
 	idle := map[string]string{}

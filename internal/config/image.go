@@ -35,8 +35,10 @@ const (
 	mountedSettings = "/mnt/shared/config/server.properties"
 )
 
-func isImage(file []Setting) bool {
-	own, _ := ParseProperties([]byte(ImageSettings)) // a constant
+func isImage(file []Setting) bool { return isExactly(file, ImageSettings) || isCompat(file) }
+
+func isExactly(file []Setting, settings string) bool {
+	own, _ := ParseProperties([]byte(settings)) // a constant
 	return slices.EqualFunc(file, own, func(a, b Setting) bool { return a.Key == b.Key && a.Value == b.Value })
 }
 
@@ -56,22 +58,38 @@ func fileInImage(s Sources) ([]Setting, *ValueError) {
 				Cause: "it is not read here; mount it at " + mountedSettings + " instead, where variables outrank it"}
 		}
 	}
-	text, err := readText(s, mountedSettings)
-	if errors.Is(err, fs.ErrNotExist) {
-		return file, nil
+	var names []string
+	if _, err := readText(s, mountedSettings); !errors.Is(err, fs.ErrNotExist) {
+		names = append(names, mountedSettings)
 	}
+	for _, line := range s.Env {
+		if name, ok := strings.CutPrefix(line, propertiesVariable+"="); ok && isCompat(s.File) {
+			names = append(names, name)
+		}
+	}
+	for _, name := range names {
+		mounted, unread := readMounted(s, name)
+		if unread != nil {
+			return nil, unread
+		}
+		file = append(file, mounted...)
+	}
+	return file, nil
+}
+
+func readMounted(s Sources, name string) ([]Setting, *ValueError) {
+	text, err := readText(s, name)
 	if err != nil {
-		return nil, &ValueError{Key: mountedSettings, Cause: cannotRead(err)}
+		return nil, &ValueError{Key: name, Cause: cannotRead(err)}
 	}
 	mounted, err := ParseProperties([]byte(text))
 	if err != nil {
-		return nil, &ValueError{Key: mountedSettings, Cause: err.Error()}
+		return nil, &ValueError{Key: name, Cause: err.Error()}
 	}
-	for _, set := range mounted {
-		set.Origin = mountedSettings + ":" + strings.TrimPrefix(set.Origin, "line ")
-		file = append(file, set)
+	for i := range mounted {
+		mounted[i].Origin = name + ":" + strings.TrimPrefix(mounted[i].Origin, "line ")
 	}
-	return file, nil
+	return mounted, nil
 }
 
 // content is what a place for data holds.

@@ -53,7 +53,7 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 	if unread != nil {
 		return nil, nil, errors.Join(unread)
 	}
-	static, warnings, origins := merge(Sources{File: file, Env: env, Flags: s.Flags})
+	static, warnings, origins := merge(Sources{File: file, Env: settingsEnv(s, env), Flags: s.Flags})
 	remarks := remarksOn(static, origins) // before secrets take the place of their placeholders
 	resolved, refused := resolveProviders(static, s)
 	if len(refused) > 0 { // the other settings would be judged by the texts of placeholders
@@ -61,7 +61,8 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 	}
 	warnings = append(warnings, dropUnusable(static, origins)...)
 	l := layers{static: static, host: s.Hostname}
-	script := runScript(l, origins, s, env)
+	said := writtenIn(file, FromEnv(env), s.Flags)
+	script := runScript(l, origins, s, env, said)
 	if warnings = append(warnings, script.warnings...); len(script.refused) > 0 { // the settings would be judged with gaps
 		return nil, warnings, joinRefusals(script.refused, origins)
 	}
@@ -72,7 +73,7 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 	misread, taken := checkPaths(static, s.Holds)
 	refused, warnings = append(refused, misread...), slices.Concat(warnings, taken, l.idleListenerSettings(origins))
 	if len(refused) == 0 {
-		b.SuggestOthers = suggestingOthers(slices.Concat([][]Setting{file}, fromEnv(env), [][]Setting{s.Flags}))
+		b.SuggestOthers = suggestingOthers(said)
 		b.Container = script.made
 		return b, append(warnings, remarks...), nil
 	}

@@ -35,6 +35,15 @@ type Container struct {
 	ScramUsers map[string]Passwords
 	// SecondAddresses are opened as well, if they are free, by listener.
 	SecondAddresses map[string]Endpoint
+
+	// Compat: this is the compat image. Only that has the rest.
+	Compat bool
+	// Topics are created at the start, where they are missing.
+	Topics []FirstTopic
+	// Secret is what brokers share, as the text of its file would be; empty: a file has it.
+	Secret string
+	// BrokersOnly are the listeners of Kafka's controller. No client gets in there.
+	BrokersOnly []Listener
 }
 
 // scriptVariable matches the variables of those scripts that are no settings by their names.
@@ -43,7 +52,7 @@ var scriptVariable = regexp.MustCompile(`^KAFKA_(SSL_(KEY|TRUST)STORE_FILENAME|S
 	`(CERTIFICATE_PASSWORD|CLIENT_(USERS|PASSWORDS)|(BROKER|INTER_BROKER|CONTROLLER)_(USER|PASSWORD))(_FILE)?)$`)
 
 // runScript completes the merged settings by the variables in env.
-func runScript(l layers, origins map[string]string, s Sources, env []string) *script {
+func runScript(l layers, origins map[string]string, s Sources, env []string, w written) *script {
 	x := &script{settings: l, origins: origins, sources: s, variables: map[string]string{}, used: map[string]bool{},
 		made: Container{ScramUsers: map[string]Passwords{}, SecondAddresses: map[string]Endpoint{}}}
 	for _, line := range env {
@@ -52,6 +61,9 @@ func runScript(l layers, origins map[string]string, s Sources, env []string) *sc
 	}
 	x.nameCluster()
 	x.chooseDirectory()
+	if isCompat(s.File) {
+		x.runCompat(w)
+	}
 	x.deriveListeners()
 	for _, on := range l.doors() {
 		if on.Protocol == "SSL" || on.Protocol == "SASL_SSL" {
@@ -95,7 +107,8 @@ func readText(s Sources, file string) (string, error) {
 
 func cannotRead(err error) string {
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Sprintf("%v; let the broker's user read it, in the image that is user %d", err, ImageUser)
+		return fmt.Sprintf("%v; let the broker's user read it, in the image that is user %d, in the compat image %d", err, ImageUser,
+			CompatUser)
 	}
 	return fmt.Sprintf("%v; mount the file there, or correct its name", err)
 }

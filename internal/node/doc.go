@@ -11,6 +11,7 @@
 //	node.go         start and stop
 //	start.go        the order of a start
 //	waits.go        what a start waits for
+//	first_topics.go the topics that the compat image creates at its start
 //	stop_wait.go    a stop waits for replicas that writes would need
 //	hang.go  what still works while the disk hangs
 //	demotion.go  what is shown of a slow broker; starting and stopping beside one

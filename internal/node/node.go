@@ -183,6 +183,12 @@ func (n *Node) Err() error { return errors.Join(n.quorum.Err(), n.life.Err()) }
 // Failed is the error that stopped the data directory, or nil.
 func (n *Node) Failed() error { return n.dir.Err() }
 
+// Ready reports whether /readyz passes.
+func (n *Node) Ready() bool {
+	view := n.guardLook(n.summary)()
+	return view.Ready()
+}
+
 // Stop ends the broker: doors first, then partitions, then the directory. The
 // error says what was not closed in order; the next start recovers.
 func (n *Node) Stop(ctx context.Context) error {

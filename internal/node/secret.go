@@ -40,6 +40,12 @@ func (n *Node) findSecret(ctx context.Context) (secret auth.Secret, file string,
 		return n.o.Secret, "", nil
 	}
 	c := n.o.Config
+	if c.Container.Secret != "" {
+		if secret, err = auth.ParseSecret(c.Container.Secret); err != nil {
+			err = fmt.Errorf("%s: %w", config.SecretVariable, err)
+		}
+		return secret, "", err
+	}
 	several := len(c.Bootstrap) > 0
 	if file = c.SecretFile; file != "" {
 		secret, err = n.readSecret(file)

@@ -132,6 +132,13 @@ func (n *Node) listen(background context.Context) error {
 			n.doors = append(n.doors, door)
 		}
 	}
+	for _, l := range n.o.Config.Container.BrokersOnly {
+		nl, err := n.o.Env.Net.Listen(l.Bind.String())
+		if err != nil {
+			return fmt.Errorf("listen on %s: %w", l, err)
+		}
+		n.doors = append(n.doors, server.Listener{Name: l.Name, Listener: nl, Login: true}) // and it has no mechanism
+	}
 	if err := n.encrypt(background, &n.adminDoor, config.Listener{Name: config.AdminListener, TLS: n.o.Config.AdminTLS}); err != nil {
 		return err
 	}
@@ -407,6 +414,9 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.tellUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
 	n.awaitAdmission(ctx)
+	if err := n.createFirstTopics(ctx); err != nil {
+		return err
+	}
 	n.insync.Store(n.notInSync(n.quorum.Image(), false).check(n.o.Config.InSyncWait, n.o.Config.InSyncWait))
 	n.group.Go(func() { n.watchInSync(background) })
 	n.open()

@@ -28,6 +28,10 @@ type Running interface {
 	Listeners() []string
 	// Admin is the address of the admin listener, or "".
 	Admin() string
+	// ID is the broker's id, which its directory may have decided.
+	ID() int
+	// Ready reports whether /readyz passes.
+	Ready() bool
 	// Done is closed when the broker has stopped by itself; Err then says why.
 	Done() <-chan struct{}
 	Err() error

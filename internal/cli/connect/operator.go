@@ -186,6 +186,13 @@ func (a *App) BrokerSecrets(c ops.ClientConfig) (list []auth.Secret, err error) 
 		secret, err := a.readSecret(named)
 		return []auth.Secret{secret}, err
 	}
+	if text := a.Streams.Getenv(config.SecretVariable); text != "" {
+		secret, err := auth.ParseSecret(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", config.SecretVariable, err)
+		}
+		return []auth.Secret{secret}, nil
+	}
 	err = errors.New("no place is known where this user has a secret")
 	for _, name := range []string{config.ImageSecret, a.UserSecret(""), serviceSecret} {
 		var secret auth.Secret

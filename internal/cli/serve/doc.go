@@ -13,6 +13,7 @@
 //	dev_child_*.go  what binds their processes to dev
 //	start.go        starts the broker of this process
 //	console.go      the pages of its console
+//	ready_lines.go  what tests wait for in the log of the compat image
 //	notify.go       what systemd is told
 //	hangup.go       what SIGHUP does
 //	orphans*.go     what process 1 of a container owes the others

@@ -259,6 +259,8 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 		sayReady(logger, b, running)
 	}
 	a.notify(logger, notifyReady)
+	endLines := a.sayReadyLines(ctx, b, running)
+	defer endLines()
 	if signal == nil {
 		select {
 		case <-running.Done():
@@ -267,6 +269,7 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 		case <-ctx.Done():
 		}
 	}
+	endLines()
 	if signal != nil {
 		logger.Info("stopping", "signal", fmt.Sprint(signal))
 	}

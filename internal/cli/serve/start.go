@@ -32,5 +32,8 @@ func (r runningNode) Listeners() (all []string) {
 // Admin implements Running.
 func (r runningNode) Admin() string { return r.AdminAddress() }
 
+// ID implements Running.
+func (r runningNode) ID() int { return int(r.Identity().NodeID) }
+
 // EndWait implements Running.
 func (r runningNode) EndWait() bool { return r.Node.EndStopWait() }

@@ -1,0 +1,38 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
+)
+
+// readyPause is how often the compat image looks whether its broker is ready.
+const readyPause = 20 * time.Millisecond
+
+// readyLines are what Testcontainers and scripts search the log of a Kafka for.
+const readyLines = `ready, in Kafka's words for those who wait for them: [BrokerLifecycleManager id=%[1]d] Transitioning from RECOVERY to RUNNING
+ready, in Kafka's words for those who wait for them: [KafkaServer id=%[1]d] started (kafka.server.KafkaServer)
+ready, in Kafka's words for those who wait for them: [KafkaRaftServer nodeId=%[1]d] Kafka Server started (kafka.server.KafkaRaftServer)
+`
+
+// sayReadyLines prints them once /readyz passes: earlier, a test would write to a broker that refuses. The function that it
+// returns ends the wait.
+func (a *app) sayReadyLines(ctx context.Context, b *config.Broker, running command.Running) (end func()) {
+	if !b.Container.Compat {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		for !running.Ready() {
+			if !clock.Wait(ctx, a.Streams.Clock, readyPause, nil) {
+				return
+			}
+		}
+		fmt.Fprintf(a.Streams.Out, readyLines, running.ID())
+	}()
+	return cancel
+}

@@ -1,0 +1,76 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// FirstTopic is a topic that a broker creates at its start, unless it exists. What is zero or empty takes the default.
+type FirstTopic struct {
+	Name       string
+	Partitions int
+	Replicas   int
+	Policy     string // cleanup.policy
+}
+
+// firstTopicsMax bounds the list, which becomes one command to the controller.
+const firstTopicsMax = 1000
+
+// readTopics reads KAFKA_CREATE_TOPICS.
+func (x *script) readTopics() {
+	topics, err := parseFirstTopics(x.variables[topicsVariable], cmp.Or(x.variables[separatorVariable], ","))
+	if err != nil {
+		x.refuse(topicsVariable, err.Error())
+	}
+	x.made.Topics = topics
+}
+
+// parseFirstTopics splits at each of the separators, as a shell does with IFS, and at blanks, which no name has.
+func parseFirstTopics(text, separators string) (topics []FirstTopic, err error) {
+	items := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(separators+" \t\r\n\"", r) })
+	if len(items) > firstTopicsMax {
+		return nil, fmt.Errorf("%d topics, at most %d; create the others with kafka-topics", len(items), firstTopicsMax)
+	}
+	for _, item := range items {
+		// In a:1:1:compact,delete the comma belongs to the policy.
+		if last := len(topics) - 1; last >= 0 && isPolicy(item) && isPolicy(topics[last].Policy) {
+			topics[last].Policy += "," + item
+			continue
+		}
+		t, err := parseFirstTopic(item)
+		if err != nil {
+			return nil, fmt.Errorf("%q: %w; expected NAME:PARTITIONS:REPLICAS, or NAME:PARTITIONS:REPLICAS:compact", clip(item), err)
+		}
+		if i := slices.IndexFunc(topics, func(o FirstTopic) bool { return o.Name == t.Name }); i < 0 {
+			topics = append(topics, t)
+		} else if topics[i] != t {
+			return nil, fmt.Errorf("topic %s is listed twice, with different values; remove one", clip(t.Name))
+		}
+	}
+	return topics, nil
+}
+
+func isPolicy(word string) bool { return word == "compact" || word == "delete" }
+
+func parseFirstTopic(item string) (FirstTopic, error) {
+	fields := strings.Split(item, ":")
+	if len(fields) > 4 || fields[0] == "" {
+		return FirstTopic{}, fmt.Errorf("it has %d parts, of which the first is %q", len(fields), clip(fields[0]))
+	}
+	fields = append(fields, "", "", "")
+	t := FirstTopic{Name: fields[0], Policy: fields[3]}
+	for i, count := range []*int{&t.Partitions, &t.Replicas} {
+		n, err := strconv.ParseInt(cmp.Or(fields[i+1], "0"), 10, 32)
+		if err != nil || fields[i+1] != "" && n < 1 {
+			return FirstTopic{}, fmt.Errorf("%q is not a number from 1", clip(fields[i+1]))
+		}
+		*count = int(n)
+	}
+	if t.Policy != "" && slices.ContainsFunc(strings.Split(t.Policy, ","), func(word string) bool { return !isPolicy(word) }) {
+		return FirstTopic{}, fmt.Errorf("%q is not a cleanup policy", clip(t.Policy))
+	}
+	return t, nil
+}

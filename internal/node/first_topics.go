@@ -1,0 +1,85 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// firstTopicsLimit is how long a start waits for the brokers that its first topics need.
+	firstTopicsLimit = 5 * time.Minute
+	firstTopicsPause = 250 * time.Millisecond
+)
+
+// createFirstTopics creates the missing topics of KAFKA_CREATE_TOPICS, and changes none that exists. A broker that is alone
+// accepts no client before, so that no producer makes one of them with the defaults.
+func (n *Node) createFirstTopics(ctx context.Context) error {
+	if len(n.o.Config.Container.Topics) == 0 || !n.o.Config.Role.HoldsPartitions() {
+		return nil
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer n.o.Env.Clock.AfterFunc(firstTopicsLimit, func() { cancel(context.DeadlineExceeded) }).Stop()
+	said := ""
+	for {
+		lacking, err := n.tryFirstTopics(ctx)
+		if err == nil && lacking != "" {
+			if said != lacking {
+				n.o.Log.Warn("KAFKA_CREATE_TOPICS waits for more brokers", "why", lacking, "at_most", firstTopicsLimit)
+			}
+			said, err = lacking, n.wait(ctx, firstTopicsPause)
+		}
+		switch {
+		case err != nil && ctx.Err() != nil && said != "":
+			return fmt.Errorf("KAFKA_CREATE_TOPICS: %s; start the other brokers, or ask for fewer replicas: %w", said, context.Cause(ctx))
+		case err != nil:
+			return fmt.Errorf("KAFKA_CREATE_TOPICS: %w", err)
+		case lacking == "":
+			return nil
+		}
+	}
+}
+
+// tryFirstTopics asks once. lacking names a topic for which there are too few brokers yet.
+func (n *Node) tryFirstTopics(ctx context.Context) (lacking string, err error) {
+	var command controller.CreateTopics
+	for _, t := range n.o.Config.Container.Topics {
+		if n.quorum.Image().Served().TopicByName(t.Name) == nil {
+			command.Topics = append(command.Topics, newTopic(t))
+		}
+	}
+	if len(command.Topics) == 0 {
+		return "", nil
+	}
+	reply, err := n.quorum.Submit(ctx, command)
+	if err != nil {
+		return "", err
+	}
+	for _, t := range reply.Topics {
+		switch t.Code {
+		case kafka.ErrNone:
+			n.o.Log.Info("topic created for KAFKA_CREATE_TOPICS", "topic", t.Name, "partitions", t.Partitions)
+		case kafka.ErrTopicAlreadyExists: // another broker has the same list
+		case kafka.ErrInvalidReplicationFactor:
+			lacking = fmt.Sprintf("topic %s: %s", t.Name, t.Message)
+		default:
+			return "", fmt.Errorf("topic %q: %s; correct the variable", t.Name, t.Message)
+		}
+	}
+	return lacking, nil
+}
+
+func newTopic(t config.FirstTopic) controller.NewTopic {
+	topic := controller.NewTopic{Name: t.Name, Partitions: cmp.Or(t.Partitions, controller.Default),
+		ReplicationFactor: cmp.Or(t.Replicas, controller.Default)}
+	if t.Policy != "" {
+		topic.Configs = []controller.Setting{{Key: "cleanup.policy", Value: &t.Policy}}
+	}
+	return topic
+}
