@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli/bench"
 	"holdfast/internal/cli/cluster"
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/compat"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/diagnose"
 	"holdfast/internal/cli/groups"
@@ -122,6 +123,7 @@ func (a *app) root() *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
+	root.AddCommand(compat.Command(a.App))
 	return root
 }
 

@@ -1,0 +1,142 @@
+package compat
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/compat/options"
+	"holdfast/internal/cli/compat/scripts"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/shell"
+)
+
+// kafkaVersion is that of the tools whose output these have.
+const kafkaVersion = "4.3.0"
+
+// tool is one run of a tool.
+type tool struct {
+	*command.App
+	name string
+}
+
+var tools = map[string]func(t *tool, ctx context.Context, args []string) error{
+	"cub":                       (*tool).cub,
+	"dub":                       (*tool).dub,
+	"kafka-broker-api-versions": (*tool).apiVersions,
+	"kafka-cluster":             (*tool).cluster,
+	"kafka-console-consumer":    (*tool).consumer,
+	"kafka-console-producer":    (*tool).producer,
+	"kafka-storage":             (*tool).storage,
+	"kafka-topics":              (*tool).topics,
+}
+
+// Command is holdfast compat.
+func Command(a *command.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "compat TOOL [ARGUMENT...]", Short: "Stand in for one of Apache Kafka's tools",
+		Hidden: true, DisableFlagParsing: true, Args: command.Words(1, command.NoMost),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if args[0] == "--help" || args[0] == "-h" {
+				return cmd.Help()
+			}
+			return (&tool{App: a, name: args[0]}).run(cmd.Context(), args[1:])
+		}),
+	}
+}
+
+func (t *tool) run(ctx context.Context, args []string) error {
+	if run, ok := tools[t.name]; ok {
+		return run(t, ctx, args)
+	}
+	instead, isAbsent := scripts.Instead(t.name)
+	if !isAbsent {
+		return failure.Usagef("%q is none of Kafka's tools", t.name)
+	}
+	return absent(t.name, instead...)
+}
+
+// absent is the failure of what Kafka's tools do and these do not. It names the commands of holdfast for the job.
+func absent(what string, instead ...string) error {
+	err := fmt.Errorf("%s is not part of Holdfast's image", what)
+	if len(instead) == 0 {
+		return failure.WithFix(err, "Holdfast has no command for this job; `holdfast help` lists those that it has.")
+	}
+	var lines []string
+	for _, words := range instead {
+		lines = append(lines, "  "+shell.Holdfast(words).String())
+	}
+	return failure.WithFix(err, "Use one of these; --help explains each:\n%s", strings.Join(lines, "\n"))
+}
+
+// parse reads the command line of a tool that takes only options. After --help and --version, the error is only a status.
+func (t *tool) parse(own options.Spec, args []string) (options.Line, error) {
+	spec := options.Spec{"help": options.Flag, "version": options.Flag}
+	maps.Copy(spec, own)
+	line, err := spec.Parse(args)
+	if unknown, ok := errors.AsType[*options.UnknownError](err); ok && unknown.Name == "zookeeper" {
+		return line, failure.WithFix(err, "Holdfast has no ZooKeeper. Name a broker: --bootstrap-server HOST:PORT.")
+	}
+	switch {
+	case err != nil:
+		return line, failure.WithFix(err, "%s --help lists the options.", t.name)
+	case len(args) == 0 || line.Has("help"):
+		t.Talk("Holdfast's %s has these options of Apache Kafka's:\n%s", t.name, spec.Usage())
+		return line, command.Exit(command.ExitFailed)
+	case line.Has("version"):
+		return line, cmp.Or(t.print("%s (Holdfast %s)\n", kafkaVersion, t.Version), command.Exit(command.ExitOK))
+	}
+	for _, word := range line.Words {
+		if strings.TrimSpace(word) != "" { // as after a backslash in a folded line of YAML
+			name, _, _ := strings.Cut(word, "=") // the rest may be a password
+			t.Talk("warning: %q belongs to no option, and is ignored", name)
+		}
+	}
+	return line, nil
+}
+
+// print writes text to standard output.
+func (t *tool) print(format string, args ...any) error {
+	_, err := fmt.Fprintf(t.Streams.Out, format, args...)
+	return err
+}
+
+// signalled is the cause of a context that a signal has ended.
+type signalled struct{ os.Signal }
+
+func (s signalled) Error() string { return s.String() }
+
+// interruptible is a context that ends at the first signal.
+func (t *tool) interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	signals := t.Streams.Interrupts()
+	go func() {
+		select {
+		case s := <-signals:
+			cancel(signalled{s})
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// signalStatus is the status of a Java program that a signal has ended; nil: none has ended the context.
+func signalStatus(ctx context.Context) error {
+	const base = 128
+	s, ok := errors.AsType[signalled](context.Cause(ctx))
+	switch {
+	case !ok:
+		return nil
+	case s.Signal == syscall.SIGTERM:
+		return command.Exit(base + int(syscall.SIGTERM))
+	}
+	return command.Exit(base + int(syscall.SIGINT))
+}

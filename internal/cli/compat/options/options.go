@@ -1,0 +1,169 @@
+// Package options reads command lines as JOpt Simple does, the parser of Apache Kafka's tools: one dash or two, a value
+// behind "=" or in the next word, and any beginning of a name that only one option has.
+package options
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Kind says which values an option takes.
+type Kind uint8
+
+const (
+	Flag     Kind = iota // none
+	One                  // one, and it may be given once
+	Many                 // one, each time that it is given
+	Optional             // one, unless the next word is an option
+)
+
+// Spec has the options of a tool. An option with several spellings has them in one key, separated by spaces, and is
+// asked for by the first.
+type Spec map[string]Kind
+
+// Line is a command line that was read.
+type Line struct {
+	values map[string][]string
+	// Words are what is neither an option nor the value of one.
+	Words []string
+}
+
+// UnknownError is about an option that the tool does not have.
+type UnknownError struct{ Name string }
+
+func (e *UnknownError) Error() string { return e.Name + " is not a recognized option" }
+
+// Parse reads a command line.
+func (s Spec) Parse(args []string) (Line, error) {
+	line := Line{values: map[string][]string{}}
+	for len(args) > 0 {
+		word := args[0]
+		args = args[1:]
+		if word == "--" {
+			line.Words = append(line.Words, args...)
+			break
+		}
+		if !isOption(word) {
+			line.Words = append(line.Words, word)
+			continue
+		}
+		written, value, hasValue := strings.Cut(strings.TrimPrefix(word[1:], "-"), "=")
+		key, err := s.find(written)
+		if err != nil {
+			return Line{}, err
+		}
+		name, kind := firstOf(key), s[key]
+		switch {
+		case kind == Flag && hasValue && !strings.EqualFold(value, "true"): // Kafka would read --delete=false as --delete
+			return Line{}, fmt.Errorf("option --%s takes no value", name)
+		case kind == Flag || hasValue:
+		case len(args) > 0 && (kind != Optional || !isOption(args[0])):
+			value, args = args[0], args[1:]
+		case kind != Optional:
+			return Line{}, fmt.Errorf("option --%s requires an argument", name)
+		}
+		if line.Has(name) && (kind == One || kind == Optional) {
+			return Line{}, fmt.Errorf("option --%s may be given only once", name)
+		}
+		line.values[name] = append(line.values[name], value)
+	}
+	return line, nil
+}
+
+func isOption(word string) bool { return len(word) > 1 && word[0] == '-' }
+
+func firstOf(key string) string {
+	name, _, _ := strings.Cut(key, " ")
+	return name
+}
+
+// find returns the key of the option that has this name, or of the only one that begins with it.
+func (s Spec) find(written string) (string, error) {
+	var begun []string
+	for key := range s {
+		names := strings.Fields(key)
+		if slices.Contains(names, written) {
+			return key, nil
+		}
+		if written != "" && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, written) }) {
+			begun = append(begun, key)
+		}
+	}
+	switch len(begun) {
+	case 0:
+		return "", &UnknownError{written}
+	case 1:
+		return begun[0], nil
+	}
+	slices.Sort(begun)
+	for i, key := range begun {
+		begun[i] = firstOf(key)
+	}
+	return "", fmt.Errorf("%s is not a recognized option: write --%s", written, strings.Join(begun, " or --"))
+}
+
+// Usage lists the options, one in each line.
+func (s Spec) Usage() string {
+	var lines []string
+	for key, kind := range s {
+		value := map[Kind]string{One: " VALUE", Many: " VALUE (may be repeated)", Optional: " [VALUE]"}[kind]
+		names := strings.Fields(key)
+		for i, name := range names {
+			names[i] = "--"[:min(len(name), 2)] + name
+		}
+		lines = append(lines, "  "+strings.Join(names, ", ")+value)
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
+}
+
+// Has reports whether the option was given.
+func (l Line) Has(name string) bool { return len(l.values[name]) > 0 }
+
+// Among returns those of the options that were given.
+func (l Line) Among(names ...string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !l.Has(name) })
+}
+
+// Values are those of an option, in their order.
+func (l Line) Values(name string) []string { return l.values[name] }
+
+// Value is that of an option; empty: it was not given.
+func (l Line) Value(name string) string {
+	if !l.Has(name) {
+		return ""
+	}
+	return l.values[name][0]
+}
+
+// Int is the value of an option as a number of 32 bits, or otherwise if it was not given.
+func (l Line) Int(name string, otherwise int32) (int32, error) {
+	if !l.Has(name) {
+		return otherwise, nil
+	}
+	n, err := strconv.ParseInt(l.Value(name), 10, 32)
+	if err != nil {
+		return 0, fmt.Errorf("--%s %s: expected a whole number of 32 bits", name, l.Value(name))
+	}
+	return int32(n), nil
+}
+
+// Require fails unless all these options were given.
+func (l Line) Require(names ...string) error {
+	for _, name := range names {
+		if !l.Has(name) {
+			return fmt.Errorf("missing required argument --%s", name)
+		}
+	}
+	return nil
+}
+
+// Exclude fails if the option was given together with one of the others.
+func (l Line) Exclude(name string, others ...string) error {
+	if given := l.Among(others...); l.Has(name) && len(given) > 0 {
+		return fmt.Errorf("option --%s cannot be used with --%s", name, given[0])
+	}
+	return nil
+}

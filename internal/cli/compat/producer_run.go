@@ -1,0 +1,205 @@
+package compat
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/produce"
+)
+
+const (
+	batchMin    = 512       // the client's
+	batchMax    = 100 << 20 // the client's, and a broker's socket.request.max.bytes
+	bufferedMax = 32 << 20  // Kafka's buffer.memory
+)
+
+// producing is one run of kafka-console-producer.
+type producing struct {
+	*tool
+	plan   *producerPlan
+	client *kgo.Client // nil before the first record: Kafka's tool needs no broker for an empty input
+	sent   int
+	tally  tally
+}
+
+// tally counts what became of the records.
+type tally struct {
+	mu           sync.Mutex
+	acknowledged int
+	first        error // of a record that was not acknowledged
+	unanswered   bool  // one of them was not refused either
+}
+
+func (t *tally) add(_ *kgo.Record, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch produce.FateOf(err) {
+	case produce.Acknowledged:
+		t.acknowledged++
+	case produce.UnknownFate:
+		t.unanswered = true
+	}
+	t.first = cmp.Or(t.first, err)
+}
+
+func (t *tally) read() (acknowledged int, unanswered bool, first error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.acknowledged, t.unanswered, t.first
+}
+
+// run sends until the input ends, a line is wrong or a signal comes, and then waits for what was sent.
+func (p *producing) run(ctx context.Context) error {
+	err := p.sendAll(ctx)
+	if p.client == nil {
+		return err
+	}
+	defer p.client.Close()
+	flushErr := p.flush(ctx)
+	if acknowledged, _, first := p.tally.read(); acknowledged < p.sent {
+		err = errors.Join(err, fmt.Errorf("%d of %d records were not acknowledged: %w", p.sent-acknowledged, p.sent, cmp.Or(first, flushErr)))
+	}
+	return err
+}
+
+// flush outlasts a signal: what was read is not dropped.
+func (p *producing) flush(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.plan.deliveryMax+ops.SilenceMax)
+	defer cancel()
+	return p.client.Flush(ctx)
+}
+
+// input is a line, or why no more come.
+type input struct {
+	line []byte
+	err  error
+}
+
+// readLines reads beside the sender, because a signal does not end a read.
+func (p *producing) readLines(ctx context.Context, to chan<- input) {
+	defer close(to)
+	const separatorsMax = 64 << 10
+	lines := newLineScanner(p.Streams.In, int(min(p.plan.recordMax, batchMax))+separatorsMax)
+	for more := true; more; {
+		var next input
+		if more = lines.Scan(); more {
+			next.line = bytes.Clone(lines.Bytes())
+		} else if next.err = lines.Err(); next.err == nil {
+			return
+		}
+		select {
+		case to <- next:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (p *producing) sendAll(ctx context.Context) error {
+	lines := make(chan input)
+	go p.readLines(ctx, lines)
+	for {
+		if p.Streams.InTTY && p.Streams.OutTTY {
+			if err := p.print(">"); err != nil {
+				return err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case next, ok := <-lines:
+			if !ok {
+				return nil
+			}
+			if err := p.send(ctx, next); err != nil {
+				return fmt.Errorf("stopped at line %d: %w", p.sent+1, err)
+			}
+		}
+	}
+}
+
+func (p *producing) send(ctx context.Context, in input) error {
+	if errors.Is(in.err, bufio.ErrTooLong) {
+		return fmt.Errorf("it is longer than max.request.size, %d bytes", p.plan.recordMax)
+	}
+	if in.err != nil {
+		return in.err
+	}
+	record, err := p.plan.format.parse(in.line)
+	if err != nil {
+		return err
+	}
+	if p.client == nil {
+		if p.client, err = p.connect(ctx); err != nil {
+			return err
+		}
+	}
+	// After a refusal the next record may pass. After silence, each would wait as long again.
+	if _, unanswered, first := p.tally.read(); unanswered || first != nil && p.plan.sync {
+		return errors.New("an earlier record has failed")
+	}
+	p.sent++
+	p.client.Produce(context.WithoutCancel(ctx), record, p.tally.add)
+	if p.plan.sync {
+		return p.flush(ctx)
+	}
+	return nil
+}
+
+// connect waits for the topic, which the broker may create, and makes the client that writes to it.
+func (p *producing) connect(ctx context.Context) (*kgo.Client, error) {
+	s, err := p.open(p.plan.config, max(p.plan.blockMax, retryPause))
+	if err != nil {
+		return nil, err
+	}
+	defer s.close()
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &p.plan.topic}}
+	q.AllowAutoTopicCreation = true
+	err = s.retry(ctx, func(ctx context.Context) error {
+		answer, err := q.RequestWith(ctx, s.client)
+		if err != nil {
+			return err
+		}
+		for _, t := range answer.Topics {
+			err = cmp.Or(err, refusalOf(t.ErrorCode, nil))
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("topic %s: %w", p.plan.topic, err)
+	}
+	limit := min(max(min(p.plan.recordMax, s.batchLimit(ctx, p.plan.topic)), batchMin), batchMax-batchMin)
+	return kgo.NewClient(slices.Concat(p.plan.config.Options(), p.plan.options, []kgo.Opt{
+		kgo.DefaultProduceTopic(p.plan.topic), kgo.AllowAutoTopicCreation(), kgo.RecordDeliveryTimeout(p.plan.deliveryMax),
+		kgo.ProducerBatchMaxBytes(limit), kgo.MaxBufferedBytes(max(bufferedMax, int(limit))),
+	})...)
+}
+
+// batchLimit is the topic's max.message.bytes. Java's batches are small, while those of this client grow to its limit, and
+// would be refused. A user who may not ask gets the limit of max.request.size.
+func (s *session) batchLimit(ctx context.Context, topic string) int32 {
+	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
+	defer cancel()
+	all, _ := kadm.NewClient(s.client).DescribeTopicConfigs(ctx, topic)
+	for _, t := range all {
+		for _, c := range t.Configs {
+			if n, err := strconv.ParseInt(c.MaybeValue(), 10, 32); c.Key == "max.message.bytes" && err == nil {
+				return int32(n)
+			}
+		}
+	}
+	return batchMax
+}

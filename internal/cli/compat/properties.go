@@ -1,0 +1,150 @@
+package compat
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/compat/options"
+	"holdfast/internal/config"
+)
+
+// properties are KEY=VALUE from a file and from options. The last one of a key wins. They remember which keys were asked
+// for, so that the others can be named, and which values were wrong, so that there is one place to check.
+type properties struct {
+	list  []config.Setting
+	asked map[string]bool
+	wrong []error
+}
+
+// readProperties reads the file that one option names, and then the pairs of another.
+func (t *tool) readProperties(line options.Line, fileOption, pairOption string) (*properties, error) {
+	p := &properties{asked: map[string]bool{}}
+	if line.Has(fileOption) {
+		data, err := t.Streams.ReadText(line.Value(fileOption), config.PropertiesMax)
+		if err == nil {
+			p.list, err = config.ParseProperties(data)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read the properties in %s: %w", line.Value(fileOption), err)
+		}
+	}
+	for _, pair := range line.Values(pairOption) {
+		key, value, _ := strings.Cut(pair, "=")
+		p.set(key, value)
+	}
+	var err error
+	p.list, err = config.ResolveClient(config.Sources{File: p.list, Env: t.Streams.Env, ReadFile: command.ReadProvided},
+		func(string) bool { return true })
+	return p, err
+}
+
+func (p *properties) set(key, value string) {
+	p.list = append(p.list, config.Setting{Key: key, Value: value})
+}
+
+// override lets options outrank the properties that they stand for.
+func (p *properties) override(line options.Line, keyByOption map[string]string) {
+	for option, key := range keyByOption {
+		if line.Has(option) {
+			p.set(key, line.Value(option))
+		}
+	}
+}
+
+func (p *properties) lookup(key string) (string, bool) {
+	p.asked[key] = true
+	for _, s := range slices.Backward(p.list) {
+		if s.Key == key {
+			return s.Value, true
+		}
+	}
+	return "", false
+}
+
+// exact is a value with its spaces, as a separator needs it.
+func (p *properties) exact(key, otherwise string) string {
+	if value, ok := p.lookup(key); ok {
+		return value
+	}
+	return otherwise
+}
+
+func (p *properties) text(key, otherwise string) string {
+	return strings.TrimSpace(p.exact(key, otherwise))
+}
+
+// isTrue reads a switch of a reader or a formatter, for which everything but "true" is false.
+func (p *properties) isTrue(key string, otherwise bool) bool {
+	return strings.EqualFold(p.text(key, strconv.FormatBool(otherwise)), "true")
+}
+
+// oneOf reads one of some words, in any case. The first is the default.
+func (p *properties) oneOf(key string, words ...string) string {
+	value := strings.ToLower(p.text(key, words[0]))
+	if !slices.Contains(words, value) {
+		p.refuse(key, "expected "+strings.Join(words, " or "))
+		return words[0]
+	}
+	return value
+}
+
+func (p *properties) boolean(key string, otherwise bool) bool {
+	return p.oneOf(key, strconv.FormatBool(otherwise), strconv.FormatBool(!otherwise)) == "true"
+}
+
+// number reads one that is not negative. Java's "for ever" is the largest of 64 bits, so larger ones than 31 bits are cut.
+func (p *properties) number(key string, otherwise int32) int32 {
+	n, err := strconv.ParseUint(p.text(key, strconv.Itoa(int(otherwise))), 10, 63)
+	if err != nil {
+		p.refuse(key, "expected a number that is not negative")
+		return otherwise
+	}
+	return int32(min(n, 1<<31-1))
+}
+
+func (p *properties) millis(key string, otherwise time.Duration) time.Duration {
+	return time.Duration(p.number(key, int32(otherwise.Milliseconds()))) * time.Millisecond
+}
+
+// unsupported refuses properties without which other records would be written or shown.
+func (p *properties) unsupported(why string, keys ...string) {
+	for _, key := range keys {
+		if p.text(key, "") != "" {
+			p.refuse(key, why)
+		}
+	}
+}
+
+// refuse notes a wrong value. It does not show it: it may be a secret.
+func (p *properties) refuse(key, why string) {
+	p.wrong = append(p.wrong, fmt.Errorf("property %s: %s", key, why))
+}
+
+// tuning are the beginnings of properties that change only how fast a Java client is, or what it measures.
+var tuning = []string{"auto.commit.interval.ms", "batch.size", "buffer.memory", "check.crcs", "client.dns.lookup", "config.providers",
+	"connections.max.idle.ms", "enable.metrics.push", "fetch.", "linger.ms", "max.in.flight.", "max.partition.fetch.bytes",
+	"max.poll.", "metadata.", "metrics.", "receive.buffer.bytes", "reconnect.backoff.", "retry.backoff.", "send.buffer.bytes",
+	"socket.connection."}
+
+// check is called when every property was asked for. It fails for wrong values, and warns of keys that have no effect.
+func (t *tool) check(p *properties) error {
+	if err := errors.Join(p.wrong...); err != nil {
+		return err
+	}
+	var unused []string
+	for _, s := range p.list {
+		isTuning := slices.ContainsFunc(tuning, func(start string) bool { return strings.HasPrefix(s.Key, start) })
+		if !p.asked[s.Key] && !isTuning {
+			unused = append(unused, s.Key)
+		}
+	}
+	if len(unused) > 0 {
+		t.Talk("warning: properties with no effect here: %s", strings.Join(unused, ", "))
+	}
+	return nil
+}

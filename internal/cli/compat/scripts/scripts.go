@@ -1,0 +1,63 @@
+// Package scripts names the tools for which the compat image has a script. Each script runs `holdfast compat NAME`.
+package scripts
+
+import (
+	"maps"
+	"slices"
+)
+
+// Kafka are the names of Apache Kafka's tools, sorted. Each is also called with ".sh".
+func Kafka() []string {
+	all := []string{"kafka-broker-api-versions", "kafka-cluster", "kafka-console-consumer", "kafka-console-producer",
+		"kafka-storage", "kafka-topics"}
+	all = slices.AppendSeq(all, maps.Keys(absent))
+	slices.Sort(all)
+	return all
+}
+
+// Confluent are the helpers of Confluent's images. They have no ".sh".
+func Confluent() []string { return []string{"cub", "dub"} }
+
+// Instead returns the commands of holdfast that do the job of a tool which only fails. There are none for a
+// feature that Holdfast lacks.
+func Instead(tool string) (commands []string, isAbsent bool) {
+	commands, isAbsent = absent[tool]
+	return slices.Clone(commands), isAbsent
+}
+
+var absent = map[string][]string{
+	"kafka-acls":                       {"acl"},
+	"kafka-client-metrics":             nil,
+	"kafka-configs":                    {"topic alter", "cluster config", "group config", "user", "quota"},
+	"kafka-console-share-consumer":     {"consume"},
+	"kafka-consumer-groups":            {"group list", "group describe", "group seek", "group delete"},
+	"kafka-consumer-perf-test":         {"bench"},
+	"kafka-delegation-tokens":          nil,
+	"kafka-delete-records":             {"topic trim"},
+	"kafka-dump-log":                   {"log dump"},
+	"kafka-e2e-latency":                {"bench"},
+	"kafka-features":                   {"cluster upgrade"},
+	"kafka-get-offsets":                {"topic describe"},
+	"kafka-groups":                     {"group list"},
+	"kafka-jmx":                        {"cluster health"},
+	"kafka-leader-election":            {"topic elect"},
+	"kafka-log-dirs":                   {"topic describe", "cluster info"},
+	"kafka-metadata-quorum":            {"cluster info", "cluster health"},
+	"kafka-metadata-shell":             {"log dump"},
+	"kafka-mirror-maker":               nil,
+	"kafka-preferred-replica-election": {"topic elect"},
+	"kafka-producer-perf-test":         {"bench"},
+	"kafka-reassign-partitions":        {"topic move", "cluster balance", "cluster drain"},
+	"kafka-replica-verification":       {"cluster health", "log check"},
+	"kafka-run-class":                  {"topic describe", "group describe", "log dump"},
+	"kafka-server-stop":                nil,
+	"kafka-share-consumer-perf-test":   {"bench"},
+	"kafka-share-groups":               nil,
+	"kafka-streams-application-reset":  {"group seek", "topic delete"},
+	"kafka-streams-groups":             {"group describe"},
+	"kafka-transactions":               {"txn"},
+	"kafka-verifiable-consumer":        {"verify"},
+	"kafka-verifiable-producer":        {"verify"},
+	"kafka-verifiable-share-consumer":  {"verify"},
+	"zookeeper-shell":                  {"cluster info", "topic list"},
+}
