@@ -70,6 +70,9 @@ func writeTar(w io.Writer, files []file, when time.Time) error {
 		if strings.HasSuffix(f.path, "/") {
 			header.Typeflag = tar.TypeDir
 		}
+		if f.link != "" {
+			header.Typeflag, header.Linkname = tar.TypeSymlink, f.link
+		}
 		if err := t.WriteHeader(header); err != nil {
 			return err
 		}

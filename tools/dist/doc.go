@@ -24,6 +24,7 @@
 //	archive.go      .tar.gz and .zip
 //	packages.go     .deb and .rpm, from files/
 //	image.go        the container image, as an OCI archive
+//	compat.go       the compat image: a layer for Debian's, and a Dockerfile, from files/compat/
 //	sbom.go         the list of components (CycloneDX)
 //	files/          what packages install: unit, configuration, scripts
 package main

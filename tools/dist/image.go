@@ -87,16 +87,10 @@ func (r *release) image(p program) (v1.Image, error) {
 
 // layer is the file system of the image.
 func (r *release) layer(p program) (v1.Layer, error) {
-	content, err := os.ReadFile(p.path)
+	own, err := r.programFiles(p)
 	if err != nil {
 		return nil, err
 	}
-	licence, err := r.read("LICENSE", "usr/share/doc/holdfast/LICENSE")
-	if err != nil {
-		return nil, err
-	}
-	notices := r.noticesOf(p)
-	notices.path = "usr/share/doc/holdfast/" + notices.path
 	user := fmt.Sprintf("holdfast:x:%d:%[1]d:Holdfast:/var/lib/holdfast:/sbin/nologin\n", config.ImageUser)
 	files := []file{
 		{path: "etc/", mode: 0o755},
@@ -111,15 +105,13 @@ func (r *release) layer(p program) (v1.Layer, error) {
 		{path: "tmp/", mode: 0o1777},
 		{path: "usr/", mode: 0o755},
 		{path: "usr/bin/", mode: 0o755},
-		{path: "usr/bin/holdfast", mode: 0o755, content: content},
 		{path: "usr/share/", mode: 0o755},
 		{path: "usr/share/doc/", mode: 0o755},
 		{path: "usr/share/doc/holdfast/", mode: 0o755},
-		licence, notices,
 		{path: "var/", mode: 0o755},
 		{path: "var/lib/", mode: 0o755},
 	}
-	files = withOpenDirectories(files, append(config.KafkaDataDirs(), config.ImageData, path.Dir(config.ImageSecret)))
+	files = withOpenDirectories(append(files, own...), openDirectories(), config.ImageUser)
 	var layer bytes.Buffer
 	if err := writeTar(&layer, files, r.time); err != nil {
 		return nil, err
@@ -128,17 +120,47 @@ func (r *release) layer(p program) (v1.Layer, error) {
 		tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 }
 
+// programFiles are the program and its licences, where an image has them.
+func (r *release) programFiles(p program) ([]file, error) {
+	content, err := os.ReadFile(p.path)
+	if err != nil {
+		return nil, err
+	}
+	licence, err := r.read("LICENSE", "usr/share/doc/holdfast/LICENSE")
+	if err != nil {
+		return nil, err
+	}
+	notices := r.noticesOf(p)
+	notices.path = "usr/share/doc/holdfast/" + notices.path
+	return []file{{path: "usr/bin/holdfast", mode: 0o755, content: content}, licence, notices}, nil
+}
+
+// openDirectories are where a broker in an image may have to write.
+func openDirectories() []string {
+	return append(config.KafkaDataDirs(), config.ImageData, path.Dir(config.ImageSecret))
+}
+
 // withOpenDirectories adds directories that every user may write to, with those above them that are missing. A new volume
 // takes its mode from the directory that it covers, and files for Kafka's images often name a user of their own.
-func withOpenDirectories(files []file, dirs []string) []file {
+func withOpenDirectories(files []file, dirs []string, owner int) []file {
 	for _, dir := range dirs {
-		for ; dir != "/"; dir = path.Dir(dir) {
-			name := dir[1:] + "/"
-			if !slices.ContainsFunc(files, func(f file) bool { return f.path == name }) {
-				files = append(files, file{path: name, mode: 0o777, owner: config.ImageUser})
-			}
+		files = withDirectories(files, dir, file{mode: 0o777, owner: owner})
+	}
+	return sorted(files)
+}
+
+// withDirectories adds dir and those above it, where they are missing, with the mode and owner of like.
+func withDirectories(files []file, dir string, like file) []file {
+	for ; dir != "/"; dir = path.Dir(dir) {
+		like.path = dir[1:] + "/"
+		if !slices.ContainsFunc(files, func(f file) bool { return f.path == like.path }) {
+			files = append(files, like)
 		}
 	}
+	return files
+}
+
+func sorted(files []file) []file {
 	slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.path, b.path) })
 	return files
 }

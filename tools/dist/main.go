@@ -68,6 +68,9 @@ func run(out, only string) error {
 		if err := r.writeImage(out, linux); err != nil {
 			return fmt.Errorf("image: %w", err)
 		}
+		if err := r.writeCompat(out, linux); err != nil {
+			return fmt.Errorf("compat image: %w", err)
+		}
 	}
 	if err := r.writeComponents(out); err != nil {
 		return fmt.Errorf("list of components: %w", err)

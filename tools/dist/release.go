@@ -32,6 +32,7 @@ type file struct {
 	mode    os.FileMode
 	owner   int // user and group
 	content []byte
+	link    string // what a symbolic link points to; only in a tar
 }
 
 func newRelease(work string) (*release, error) {

@@ -22,9 +22,12 @@ var built struct {
 	complete bool
 }
 
-// release builds the release for this machine.
+// release builds the release for this machine, unless HOLDFAST_RIG_DIST names the directory of one.
 func release(t *testing.T) string {
 	t.Helper()
+	if dir := os.Getenv("HOLDFAST_RIG_DIST"); dir != "" {
+		return dir
+	}
 	built.once.Do(func() {
 		var err error
 		if built.dir, err = os.MkdirTemp("", "holdfast-rig-"); err != nil {
