@@ -173,8 +173,8 @@ func (s *setUp) restart() {
 	s.awaitReady(2)
 }
 
-// try reports whether the set-up works.
-func (s *setUp) try() bool {
+// try reports whether the set-up works. earlier are records that its volumes have.
+func (s *setUp) try(earlier ...string) bool {
 	err := s.Up(s.ctx)
 	if s.program.Fails != "" {
 		if err == nil || !strings.Contains(err.Error(), s.program.Fails) {
@@ -185,7 +185,7 @@ func (s *setUp) try() bool {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	written := s.write()
+	written := append(earlier, s.write()...)
 	s.read(written)
 	s.awaitReady(1)
 	s.checkCluster()
@@ -245,11 +245,7 @@ func TestComposeFilesWithoutASecret(t *testing.T) {
 			}
 			s.kcat("early\n", "-P", "-t", "events")
 			s.Down()
-			s = newSetUp(t, e, whole)
-			if s.try() {
-				s.program.Network = ""
-				s.read([]string{"early", "from-a-container", "from-the-host"})
-			}
+			newSetUp(t, e, whole).try("early")
 		})
 	}
 	rig.Record(t, rig.Result{What: "Compose files with three brokers and no secret never make three clusters", Rounds: 3,

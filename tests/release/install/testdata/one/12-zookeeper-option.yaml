@@ -1,5 +1,5 @@
 # For cp-kafka 5: the job creates its topic through ZooKeeper, which Kafka 3 removed.
-x-program: {fails: --zookeeper}
+x-program: {fails: zookeeper is not a recognized option}
 services:
   zookeeper:
     image: confluentinc/cp-zookeeper
