@@ -72,8 +72,8 @@ func (t *tool) apiVersions(ctx context.Context, args []string) error {
 		if b.Rack != nil {
 			rack = display.Clean(*b.Rack)
 		}
-		address := ops.Address(b.Host, b.Port)
-		if err := t.print("%s (id: %d rack: %s isFenced: false) -> %s\n", address, b.NodeID, rack, s.versionsOf(ctx, b.NodeID)); err != nil {
+		broker := fmt.Sprintf("%s (id: %d rack: %s isFenced: false)", ops.Address(b.Host, b.Port), b.NodeID, rack)
+		if err := t.print("%s -> %s\n", broker, s.versionsOf(ctx, b.NodeID)); err != nil {
 			return err
 		}
 	}

@@ -144,6 +144,9 @@ func (s *session) retry(ctx context.Context, ask func(ctx context.Context) error
 			pause.Stop()
 		}
 	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return context.Cause(ctx)
+	}
 	return &timeoutError{after: s.patience, last: last}
 }
 
@@ -182,14 +185,14 @@ func (s *session) awaitMetadata(ctx context.Context, topics []kmsg.MetadataReque
 	return m, err
 }
 
-// refusal is an error with a code of the protocol, in the words of the broker or of Kafka's tool.
+// refusal is an error in the words of the broker or of Kafka's tool.
 type refusal struct {
-	code error
-	text string
+	cause error
+	text  string
 }
 
 func (r refusal) Error() string { return r.text }
-func (r refusal) Unwrap() error { return r.code }
+func (r refusal) Unwrap() error { return r.cause }
 
 // refusalOf is nil for the code of success.
 func refusalOf(code int16, message *string) error {

@@ -55,7 +55,11 @@ func Command(a *command.App) *cobra.Command {
 
 func (t *tool) run(ctx context.Context, args []string) error {
 	if run, ok := tools[t.name]; ok {
-		return run(t, ctx, args)
+		err := run(t, ctx, args)
+		if command.QuietEnd(err) { // the broken pipe is a broker's, and must not pass for a reader that has gone
+			return errors.New(err.Error())
+		}
+		return err
 	}
 	instead, isAbsent := scripts.Instead(t.name)
 	if !isAbsent {
@@ -103,10 +107,12 @@ func (t *tool) parse(own options.Spec, args []string) (options.Line, error) {
 	return line, nil
 }
 
-// print writes text to standard output.
+// print writes text to standard output. Its reader may have gone, as grep -q does.
 func (t *tool) print(format string, args ...any) error {
-	_, err := fmt.Fprintf(t.Streams.Out, format, args...)
-	return err
+	if _, err := fmt.Fprintf(t.Streams.Out, format, args...); !command.QuietEnd(err) {
+		return err
+	}
+	return nil
 }
 
 // signalled is the cause of a context that a signal has ended.

@@ -30,7 +30,7 @@ func (t *tool) dub(ctx context.Context, args []string) error {
 	if len(args) == 4 && args[0] == "wait" {
 		return t.awaitPort(ctx, net.JoinHostPort(args[1], args[2]), args[3])
 	}
-	return usage("dub wait HOST PORT SECONDS. The broker reads its KAFKA_ variables itself, and `holdfast config check` checks them")
+	return usage("dub wait HOST PORT SECONDS; the broker needs no template, because it reads its KAFKA_ variables itself")
 }
 
 func usage(forms string) error { return failure.Usagef("in Holdfast's image, the usage is %s", forms) }

@@ -71,7 +71,8 @@ func className(full string) string { return full[strings.LastIndexAny(full, ".$"
 // onlyClass refuses an option that names a class of Java, unless that is one of those which are built in here.
 func onlyClass(line options.Line, option string, known ...string) error {
 	if line.Has(option) && !slices.Contains(known, className(line.Value(option))) {
-		return fmt.Errorf("--%s %s: no class of Java can be loaded here; expected %s", option, line.Value(option), strings.Join(known, " or "))
+		return fmt.Errorf("--%s %s: no class of Java can be loaded here; expected %s",
+			option, line.Value(option), strings.Join(known, " or "))
 	}
 	return nil
 }

@@ -69,7 +69,8 @@ func (p *producing) run(ctx context.Context) error {
 	defer p.client.Close()
 	flushErr := p.flush(ctx)
 	if acknowledged, _, first := p.tally.read(); acknowledged < p.sent {
-		err = errors.Join(err, fmt.Errorf("%d of %d records were not acknowledged: %w", p.sent-acknowledged, p.sent, cmp.Or(first, flushErr)))
+		why := cmp.Or(first, flushErr, errors.New("the client has refused them"))
+		err = errors.Join(err, fmt.Errorf("%d of %d records were not acknowledged: %w", p.sent-acknowledged, p.sent, why))
 	}
 	return err
 }

@@ -39,8 +39,7 @@ type topicsAction struct {
 var partitionFilters = []string{"under-replicated-partitions", "unavailable-partitions", "under-min-isr-partitions",
 	"at-min-isr-partitions"}
 
-// topicsRestricted are the options that only some actions take. Kafka lets --if-exists and --if-not-exists pass with
-// an action that has no use for them only where these do.
+// topicsRestricted are the options that only some actions take.
 var topicsRestricted = append([]string{"config", "partitions", "replication-factor", "replica-assignment", "if-exists",
 	"if-not-exists", "exclude-internal", "topics-with-overrides", "topic-id"}, partitionFilters...)
 
@@ -50,7 +49,8 @@ var topicsActions = map[string]topicsAction{
 		[]string{"config", "partitions", "replication-factor", "replica-assignment", "if-not-exists"}},
 	"describe": {(*topicsCall).describe, "listTopics", nil,
 		append([]string{"if-exists", "exclude-internal", "topics-with-overrides", "topic-id"}, partitionFilters...)},
-	"alter":  {(*topicsCall).alter, "listTopics", []string{"topic", "partitions"}, []string{"partitions", "replica-assignment", "if-exists"}},
+	"alter": {(*topicsCall).alter, "listTopics", []string{"topic", "partitions"},
+		[]string{"partitions", "replica-assignment", "if-exists"}},
 	"delete": {(*topicsCall).delete, "listTopics", []string{"topic"}, []string{"if-exists"}},
 }
 
@@ -109,7 +109,7 @@ func topicsActionOf(line options.Line) (topicsAction, error) {
 // wholeName makes a regular expression match only whole names, as Java's do.
 func wholeName(pattern string) (*regexp.Regexp, error) {
 	if _, err := regexp.Compile(pattern); err != nil { // alone, so that "a)|(b" is not mended by the brackets
-		return nil, fmt.Errorf("%s is an invalid regex.", pattern) //nolint:staticcheck // Kafka's words
+		return nil, refusal{err, pattern + " is an invalid regex."}
 	}
 	return regexp.Compile("^(?:" + pattern + ")$")
 }

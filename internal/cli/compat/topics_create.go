@@ -119,7 +119,8 @@ func parseAssignment(text string) (all [][]int32, err error) {
 				return nil, fmt.Errorf("--replica-assignment %s: expected ids of brokers, such as 1:2,2:3 for two partitions", text)
 			}
 			if slices.Contains(replicas, int32(id)) {
-				return nil, refusal{kerr.InvalidReplicaAssignment, fmt.Sprint("Partition replica lists may not contain duplicate entries: ", id)}
+				return nil, refusal{kerr.InvalidReplicaAssignment,
+					fmt.Sprint("Partition replica lists may not contain duplicate entries: ", id)}
 			}
 			replicas = append(replicas, int32(id))
 		}

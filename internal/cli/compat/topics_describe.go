@@ -139,7 +139,8 @@ func (d description) partitionLine(p partitionState) string {
 	line := fmt.Sprintf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s",
 		d.name, p.Partition, leader, joinIDs(p.Replicas, ","), joinIDs(p.ISR, ","))
 	if move, ok := d.moves[p.Partition]; ok {
-		line += fmt.Sprintf("\tAdding Replicas: %s\tRemoving Replicas: %s", joinIDs(move.AddingReplicas, ","), joinIDs(move.RemovingReplicas, ","))
+		line += fmt.Sprintf("\tAdding Replicas: %s\tRemoving Replicas: %s",
+			joinIDs(move.AddingReplicas, ","), joinIDs(move.RemovingReplicas, ","))
 	}
 	return line + fmt.Sprintf("\tElr: %s\tLastKnownElr: %s\n", joinIDs(p.EligibleLeaderReplicas, ","), joinIDs(p.LastKnownELR, ","))
 }

@@ -1,0 +1,245 @@
+//go:build rig
+
+package compat_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// standIn is a command line that Apache Kafka's tool and holdfast compat both get. $B names the broker, $A is its address,
+// $NOBODY one where nobody listens, and $D the directory of standInFiles.
+type standIn struct {
+	line, stdin string
+	changes     bool   // it changes the broker, so each tool gets one of its own
+	unordered   bool   // the lines have no order
+	differs     string // why the two do not agree; the reference page says so, too
+}
+
+var toolClasses = map[string]string{
+	"kafka-topics":              "org.apache.kafka.tools.TopicCommand",
+	"kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
+	"kafka-console-producer":    "org.apache.kafka.tools.ConsoleProducer",
+	"kafka-console-consumer":    "org.apache.kafka.tools.consumer.ConsoleConsumer",
+	"kafka-cluster":             "org.apache.kafka.tools.ClusterTool",
+	"kafka-storage":             "kafka.tools.StorageTool",
+}
+
+var standInFiles = map[string]string{
+	"impatient": "default.api.timeout.ms=1500\nrequest.timeout.ms=1000\n",
+	"reader":    "parse.key=true\nkey.separator=|\n",
+	"group":     "group.id=filed\nauto.offset.reset=earliest\n",
+	// As in Kafka's distribution, the tools log to standard error.
+	"log4j2.properties": "appender.e.type=Console\nappender.e.name=e\nappender.e.target=SYSTEM_ERR\n" +
+		"rootLogger.level=WARN\nrootLogger.appenderRef.e.ref=e\n",
+}
+
+const (
+	topicsTool   = "kafka-topics $B "
+	producerTool = "kafka-console-producer $B "
+	consumerTool = "kafka-console-consumer $B "
+	everything   = " --from-beginning --formatter-property print.key=true --formatter-property print.headers=true " +
+		"--formatter-property print.partition=true --formatter-property print.offset=true"
+)
+
+var standIns = []standIn{
+	{line: topicsTool + "--list"},
+	{line: topicsTool + "--create --topic one", changes: true},
+	{line: topicsTool + "--create --topic one", changes: true, differs: "Kafka's tool passes on the broker's words, ours has Kafka's"},
+	{line: topicsTool + "--create --topic one --if-not-exists --partitions 5", changes: true},
+	{line: "kafka-topics -bootstrap-server=PLAINTEXT://$A -create -topic=a.b --partitions=3 --replication-factor 1 " +
+		"--config retention.ms=-1 --config cleanup.policy=compact,delete --config segment.bytes=10000000 " +
+		"--config min.insync.replicas=1 --config max.message.bytes=50000 --config delete.retention.ms=5", changes: true},
+	{line: topicsTool + "--create --topic placed --replica-assignment 1,1 stray", changes: true},
+	{line: topicsTool + "--create --topic bad --replication-factor 3"},
+	{line: topicsTool + "--create --topic bad --partitions 0"},
+	{line: topicsTool + "--create --topic bad --replication-factor -1"},
+	{line: topicsTool + "--create --topic bad --partitions many", differs: "the words of the error"},
+	{line: topicsTool + "--create --topic bad --config retention.ms"},
+	{line: topicsTool + "--create --topic bad --config no.such=1", differs: "the words of the error"},
+	{line: topicsTool + "--create --topic bad --replica-assignment 1:1"},
+	{line: topicsTool + "--create --topic bad --replica-assignment 1 --partitions 1"},
+	{line: topicsTool + "--create --topic b/d"},
+	{line: topicsTool + "--create --topic bad --if-exists"},
+	{line: topicsTool + "--list --if-not-exists"},
+	{line: topicsTool + "--create"},
+	{line: topicsTool + "--create --list --topic bad"},
+	{line: topicsTool + "--create --topic bad --frobnicate"},
+	{line: "kafka-topics --zookeeper $A --list"},
+	{line: "kafka-topics --list"},
+	{line: "kafka-topics --help"},
+	{line: "kafka-topics --bootstrap $A --list", differs: "ours takes abbreviations, as Kafka's once did"},
+	{line: "kafka-topics --bootstrap-server nowhere --list"},
+	{line: "kafka-topics --bootstrap-server $NOBODY --list --command-config $D/impatient"},
+	{line: topicsTool + "--list --command-config $D/missing"},
+	{line: topicsTool + "--alter --topic placed --partitions 3 --replica-assignment 1,1,1", changes: true},
+	{line: topicsTool + "--alter --topic placed --partitions 2"},
+	{line: topicsTool + "--alter --topic one --partitions 2 --config retention.ms=1"},
+	{line: topicsTool + "--alter --topic nosuch --partitions 2 --if-exists"},
+	{line: topicsTool + "--describe --topic a.b"},
+	{line: topicsTool + "--describe --partition-size-limit-per-response 2", unordered: true},
+	{line: topicsTool + "--describe --topic nosuch"},
+	{line: topicsTool + "--describe --topic nosuch --if-exists"},
+	{line: topicsTool + "--describe --topic-id AAAAAAAAAAAAAAAAAAAABw"},
+	{line: topicsTool + "--describe --topics-with-overrides"},
+	{line: topicsTool + "--describe --at-min-isr-partitions --topic one"},
+	{line: topicsTool + "--describe --under-replicated-partitions --unavailable-partitions --under-min-isr-partitions"},
+	{line: topicsTool + "--list --topic on,pl.*,a.b"},
+	{line: topicsTool + "--list --topic *"},
+
+	{line: "kafka-broker-api-versions $B"},
+	{line: "kafka-broker-api-versions --bootstrap-server $NOBODY"},
+	{line: "kafka-cluster cluster-id -b $A"},
+	{line: "kafka-storage random-uuid"},
+
+	{line: producerTool + "--topic one", stdin: "first\n\ncr lf\r\ncr\rgrüße\tlast", changes: true},
+	{line: producerTool + "--topic a.b --reader-config $D/reader --compression-codec --sync", changes: true,
+		stdin: "a|1\nb|2|2\nc|\n|4\nd|5\ne|6\n"},
+	{line: producerTool + "--topic made --reader-property parse.key=true --reader-property parse.headers=true " +
+		"--reader-property null.marker=NULL --reader-property ignore.error=true --request-required-acks 1", changes: true,
+		stdin: "h:1,i:NULL,j\tk\tv\nNULL\tNULL\tNULL\nh:1,\tonly\nplain\n"},
+	{line: producerTool + "--topic made --property parse.key=true --producer-property acks=all", changes: true,
+		stdin: "good\tline\nbad line\nnever\tsent\n"},
+	{line: producerTool + "--topic a.b", stdin: strings.Repeat("x", 60_000) + "\n", differs: "ours fails if a record is refused"},
+	{line: producerTool + "--topic one --compression-codec brotli", stdin: "never\n"},
+	{line: producerTool, stdin: "never\n"},
+	{line: "kafka-console-producer --bootstrap-server $NOBODY --topic one"},
+
+	{line: consumerTool + "--topic one --from-beginning --max-messages 5"},
+	{line: consumerTool + "--topic a.b --max-messages 6" + everything, unordered: true},
+	{line: consumerTool + "--topic made --partition 0 --timeout-ms 3000 --formatter-property null.literal=-" + everything},
+	{line: consumerTool + "--topic one --partition 0 --offset 2 --max-messages 2 --property print.timestamp=true " +
+		"--property print.epoch=true --property print.delivery=true --property key.separator=; --property line.separator=/"},
+	{line: consumerTool + "--include on.|mad --from-beginning --max-messages 5 --isolation-level read_committed"},
+	{line: consumerTool + "--topic one --partition 0 --timeout-ms 1000"},
+	{line: consumerTool + "--topic one --group g --from-beginning --max-messages 2", changes: true},
+	{line: consumerTool + "--topic one --group g --from-beginning --max-messages 2", changes: true},
+	{line: consumerTool + "--topic one --consumer.config $D/group --consumer-property group.protocol=consumer --max-messages 1",
+		changes: true},
+	{line: consumerTool + "--topic one --group late --timeout-ms 8000", changes: true},
+	{line: producerTool + "--topic one", stdin: "12345678\n", changes: true},
+	{line: consumerTool + "--topic one --group late --max-messages 1 " +
+		"--value-deserializer org.apache.kafka.common.serialization.DoubleDeserializer", changes: true},
+	{line: consumerTool + "--topic one --from-beginning --value-deserializer org.apache.kafka.common.serialization.LongDeserializer"},
+	{line: consumerTool + "--topic one --from-beginning --max-messages 6 --skip-message-on-error " +
+		"--value-deserializer org.apache.kafka.common.serialization.LongDeserializer"},
+	{line: consumerTool + "--topic b/d --timeout-ms 3000"},
+	{line: "kafka-console-consumer --bootstrap-server $NOBODY --topic one --timeout-ms 500"},
+	{line: consumerTool + "--topic one --offset 1"},
+	{line: consumerTool + "--topic one --include one"},
+	{line: consumerTool + "--topic one --partition 0 --group g"},
+	{line: consumerTool + "--topic one --from-beginning --command-property auto.offset.reset=latest"},
+
+	{line: topicsTool + "--list"},
+	{line: topicsTool + "--delete --topic nosuch"},
+	{line: topicsTool + "--delete --topic nosuch --if-exists"},
+	{line: topicsTool + "--delete --topic one,pl.*", changes: true},
+	{line: topicsTool + "--create --topic one", changes: true},
+	{line: topicsTool + "--list --exclude-internal"},
+}
+
+// TestStandIns gives Apache Kafka's tools and those of the compat image the same command lines, and compares standard output
+// and exit status. Kafka's tools change one broker and ours another. What only reads runs against Kafka's broker with both
+// tools, and against ours too: so the two brokers are seen to hold the same.
+func TestStandIns(t *testing.T) {
+	if !tools.chosen() {
+		t.Skip("belongs to full runs (HOLDFAST_RIG_FULL=1)")
+	}
+	rig.Kafka(t)
+	began := time.Now()
+	theirs, ours := newStandInBroker(t), newStandInBroker(t)
+	same := 0
+	for _, run := range standIns {
+		want := theirs.answer(t, run, kafkasTool)
+		brokers := []standInBroker{theirs, ours}
+		if run.changes {
+			brokers = brokers[1:]
+		}
+		for _, b := range brokers {
+			got := b.answer(t, run, ourTool)
+			if agree := got.status == want.status && got.out == want.out; agree != (run.differs == "") {
+				t.Errorf("%s\nknown difference: %q\n--- Apache Kafka's\n%s\n--- ours\n%s", run.line, run.differs, want, got)
+				break
+			} else if !agree {
+				t.Logf("%s\n%s\n--- Apache Kafka's\n%s\n--- ours\n%s", run.line, run.differs, want, got)
+			}
+		}
+		if run.differs == "" {
+			same++
+		}
+	}
+	rig.Record(t, rig.Result{
+		What:    "the tools of the compat image have the output and the exit status of Apache Kafka's",
+		Figures: fmt.Sprintf("%d of %d command lines alike, the others with a reason", same, len(standIns)),
+		Seconds: time.Since(began).Seconds(),
+	})
+}
+
+type standInBroker struct{ address, nobody, dir string }
+
+func newStandInBroker(t *testing.T) standInBroker {
+	t.Helper()
+	dir := rig.TempDir(t)
+	place := rig.NewPlace(t, dir)
+	place.Set = []string{"auto.create.topics.enable=true", "group.initial.rebalance.delay.ms=0"}
+	t.Cleanup(rig.RunBroker(t, rig.Holdfast{}, place).Kill)
+	for name, text := range standInFiles {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return standInBroker{address: place.Addr, nobody: rig.NewPlace(t, rig.TempDir(t)).Addr, dir: dir}
+}
+
+func kafkasTool(ctx context.Context, t *testing.T, args []string) *exec.Cmd {
+	return rig.KafkaTool(ctx, t, toolClasses[args[0]], args[1:]...)
+}
+
+func ourTool(ctx context.Context, t *testing.T, args []string) *exec.Cmd {
+	return exec.CommandContext(ctx, rig.Binary(t), append([]string{"compat"}, args...)...)
+}
+
+type toolAnswer struct {
+	status   int
+	out, err string
+}
+
+func (a toolAnswer) String() string {
+	return fmt.Sprintf("status %d\nstdout %q\nstderr %q", a.status, a.out, a.err[:min(len(a.err), 300)])
+}
+
+var (
+	idsAndTimes = regexp.MustCompile(`(?m)(TopicId: |Cluster ID: |^)[\w-]{22}(\t|$)|(CreateTime:)\d{13}`)
+	// deprecations are what Kafka's newest tools say of spellings for which scripts were written. Ours keep quiet.
+	deprecations = regexp.MustCompile(`(?m)^(Warning:|Option) --\S+ is deprecated .*\n`)
+)
+
+func (b standInBroker) answer(t *testing.T, run standIn, tool func(context.Context, *testing.T, []string) *exec.Cmd) toolAnswer {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	fill := strings.NewReplacer("$B", "--bootstrap-server "+b.address, "$A", b.address, "$NOBODY", b.nobody, "$D", b.dir)
+	cmd := tool(ctx, t, strings.Fields(fill.Replace(run.line)))
+	var stdout, stderr strings.Builder
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(run.stdin), &stdout, &stderr
+	cmd.Env = append(os.Environ(), "LOG4J_CONFIGURATION_FILE="+filepath.Join(b.dir, "log4j2.properties"))
+	if err := cmd.Run(); cmd.ProcessState == nil || ctx.Err() != nil {
+		t.Fatalf("%s: %v\n%s", run.line, err, &stderr)
+	}
+	out := strings.ReplaceAll(stdout.String(), b.address, "BROKER")
+	out = idsAndTimes.ReplaceAllString(deprecations.ReplaceAllString(out, ""), "$1${3}MASKED$2")
+	if run.unordered {
+		out = strings.Join(slices.Sorted(strings.Lines(out)), "")
+	}
+	return toolAnswer{cmd.ProcessState.ExitCode(), out, stderr.String()}
+}
