@@ -26,6 +26,21 @@ type standIn struct {
 	differs     string // why the two do not agree; the reference page says so, too
 }
 
+// otherWords is a difference that leaves the status the same.
+const otherWords = "other words"
+
+// accepts reports whether two answers are as alike as they are said to be, and no more.
+func (s standIn) accepts(theirs, ours toolAnswer) bool {
+	sameStatus, sameText := theirs.status == ours.status, theirs.out == ours.out
+	switch s.differs {
+	case "":
+		return sameStatus && sameText
+	case otherWords:
+		return sameStatus && !sameText
+	}
+	return !sameStatus
+}
+
 var toolClasses = map[string]string{
 	"kafka-topics":              "org.apache.kafka.tools.TopicCommand",
 	"kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
@@ -55,7 +70,7 @@ const (
 var standIns = []standIn{
 	{line: topicsTool + "--list"},
 	{line: topicsTool + "--create --topic one", changes: true},
-	{line: topicsTool + "--create --topic one", changes: true, differs: "Kafka's tool passes on the broker's words, ours has Kafka's"},
+	{line: topicsTool + "--create --topic one", changes: true, differs: otherWords},
 	{line: topicsTool + "--create --topic one --if-not-exists --partitions 5", changes: true},
 	{line: "kafka-topics -bootstrap-server=PLAINTEXT://$A -create -topic=a.b --partitions=3 --replication-factor 1 " +
 		"--config retention.ms=-1 --config cleanup.policy=compact,delete --config segment.bytes=10000000 " +
@@ -64,9 +79,10 @@ var standIns = []standIn{
 	{line: topicsTool + "--create --topic bad --replication-factor 3"},
 	{line: topicsTool + "--create --topic bad --partitions 0"},
 	{line: topicsTool + "--create --topic bad --replication-factor -1"},
-	{line: topicsTool + "--create --topic bad --partitions many", differs: "the words of the error"},
+	{line: topicsTool + "--create --topic bad --partitions many", differs: otherWords},
 	{line: topicsTool + "--create --topic bad --config retention.ms"},
-	{line: topicsTool + "--create --topic bad --config no.such=1", differs: "the words of the error"},
+	{line: topicsTool + "--create --topic bad --config no.such=1", differs: otherWords},
+	{line: topicsTool + "--create --topic bad --config retention.ms=", differs: otherWords},
 	{line: topicsTool + "--create --topic bad --replica-assignment 1:1"},
 	{line: topicsTool + "--create --topic bad --replica-assignment 1 --partitions 1"},
 	{line: topicsTool + "--create --topic b/d"},
@@ -78,6 +94,8 @@ var standIns = []standIn{
 	{line: "kafka-topics --zookeeper $A --list"},
 	{line: "kafka-topics --list"},
 	{line: "kafka-topics --help"},
+	{line: "kafka-topics --version", differs: otherWords},
+	{line: topicsTool + "--list=false", differs: "ours refuses a value that Kafka's ignores"},
 	{line: "kafka-topics --bootstrap $A --list", differs: "ours takes abbreviations, as Kafka's once did"},
 	{line: "kafka-topics --bootstrap-server nowhere --list"},
 	{line: "kafka-topics --bootstrap-server $NOBODY --list --command-config $D/impatient"},
@@ -166,12 +184,9 @@ func TestStandIns(t *testing.T) {
 			brokers = brokers[1:]
 		}
 		for _, b := range brokers {
-			got := b.answer(t, run, ourTool)
-			if agree := got.status == want.status && got.out == want.out; agree != (run.differs == "") {
+			if got := b.answer(t, run, ourTool); !run.accepts(want, got) {
 				t.Errorf("%s\nknown difference: %q\n--- Apache Kafka's\n%s\n--- ours\n%s", run.line, run.differs, want, got)
 				break
-			} else if !agree {
-				t.Logf("%s\n%s\n--- Apache Kafka's\n%s\n--- ours\n%s", run.line, run.differs, want, got)
 			}
 		}
 		if run.differs == "" {

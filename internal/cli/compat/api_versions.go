@@ -87,7 +87,7 @@ func (s *session) versionsOf(ctx context.Context, id int32) string {
 	defer cancel()
 	q := kmsg.NewPtrApiVersionsRequest()
 	q.ClientSoftwareName, q.ClientSoftwareVersion = "holdfast", kafkaVersion
-	answer, err := q.RequestWith(ctx, s.client.Broker(int(id)))
+	answer, err := q.RequestWith(ctx, punctual{s.client.Broker(int(id))})
 	if err == nil {
 		err = refusalOf(answer.ErrorCode, nil)
 	}

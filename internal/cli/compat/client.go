@@ -160,13 +160,34 @@ func isFinal(err error) bool {
 	return untrusted || ok && alert.Op == "remote error"
 }
 
+// punctual returns when the context ends. The client does not while it greets a broker that takes connections and is silent.
+type punctual struct{ kmsg.Requestor }
+
+func (p punctual) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+	type outcome struct {
+		answer kmsg.Response
+		err    error
+	}
+	done := make(chan outcome, 1)
+	go func() {
+		answer, err := p.Requestor.Request(ctx, q)
+		done <- outcome{answer, err}
+	}()
+	select {
+	case o := <-done:
+		return o.answer, o.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
 var errNoBrokers = errors.New("the cluster has no broker yet")
 
 // metadata asks once, and past the client's cache. No topics are all of them.
 func metadata(ctx context.Context, of kmsg.Requestor, topics []kmsg.MetadataRequestTopic) (*kmsg.MetadataResponse, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = topics
-	answer, err := q.RequestWith(ctx, of)
+	answer, err := q.RequestWith(ctx, punctual{of})
 	if err == nil && len(answer.Brokers) == 0 {
 		return nil, errNoBrokers
 	}

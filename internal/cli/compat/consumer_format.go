@@ -45,11 +45,8 @@ var columns = []struct {
 	{"print.delivery", func(_ *recordFormat, line []byte, _ *kgo.Record) ([]byte, error) {
 		return append(line, "Delivery:NOT_PRESENT"...), nil // only share groups count deliveries
 	}},
-	{"print.epoch", func(_ *recordFormat, line []byte, r *kgo.Record) ([]byte, error) {
-		if r.LeaderEpoch < 0 {
-			return append(line, "Epoch:NOT_PRESENT"...), nil
-		}
-		return fmt.Append(line, "Epoch:", r.LeaderEpoch), nil
+	{"print.epoch", func(_ *recordFormat, line []byte, _ *kgo.Record) ([]byte, error) {
+		return append(line, "Epoch:NOT_PRESENT"...), nil // Kafka's tool drops it before it formats a record
 	}},
 	{"print.headers", (*recordFormat).appendHeaders},
 	{"print.key", func(f *recordFormat, line []byte, r *kgo.Record) ([]byte, error) {

@@ -23,6 +23,7 @@ const (
 	batchMin    = 512       // the client's
 	batchMax    = 100 << 20 // the client's, and a broker's socket.request.max.bytes
 	bufferedMax = 32 << 20  // Kafka's buffer.memory
+	linesAhead  = 32
 )
 
 // producing is one run of kafka-console-producer.
@@ -109,7 +110,7 @@ func (p *producing) readLines(ctx context.Context, to chan<- input) {
 }
 
 func (p *producing) sendAll(ctx context.Context) error {
-	lines := make(chan input)
+	lines := make(chan input, linesAhead)
 	go p.readLines(ctx, lines)
 	for {
 		if p.Streams.InTTY && p.Streams.OutTTY {
@@ -170,7 +171,7 @@ func (p *producing) connect(ctx context.Context) (*kgo.Client, error) {
 	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &p.plan.topic}}
 	q.AllowAutoTopicCreation = true
 	err = s.retry(ctx, func(ctx context.Context) error {
-		answer, err := q.RequestWith(ctx, s.client)
+		answer, err := q.RequestWith(ctx, punctual{s.client})
 		if err != nil {
 			return err
 		}

@@ -115,6 +115,20 @@ func TestTools_GiveUpOnABrokerThatNeverComes(t *testing.T) {
 	s.run("kafka-console-consumer $B --topic t --timeout-ms 200").prints("").ends(0, "TimeoutException", "Processed a total of 0 messages")
 }
 
+func TestTools_GiveUpOnABrokerThatIsSilent(t *testing.T) {
+	t.Parallel()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	s := script{t: t, address: l.Addr().String()}
+	s.run("cub kafka-ready -b $A 1 1").ends(1, "timed out after 1s: no answer")
+	s.signals = make(chan os.Signal, 1)
+	s.signals <- os.Interrupt
+	s.run("kafka-console-consumer $B --topic t").ends(130)
+}
+
 func TestTools_RefuseBeforeTheyConnect(t *testing.T) {
 	t.Parallel()
 	s := script{t: t}.typing("never\n")
