@@ -52,6 +52,7 @@ func Run(ctx context.Context, p Program, args []string) int {
 	a := &app{&command.App{Program: p}}
 	a.Streams.Out, a.Streams.Err = command.Visibly{To: p.Streams.Out}, command.Visibly{To: p.Streams.Err}
 	root := a.root()
+	root.AddCommand(compat.Command(a.App)) // not among Commands: it has no manual page
 	root.SetArgs(args)
 	root.SetIn(p.Streams.In)
 	root.SetOut(p.Streams.Out)
@@ -123,7 +124,6 @@ func (a *app) root() *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	root.AddCommand(compat.Command(a.App))
 	return root
 }
 
