@@ -144,6 +144,9 @@ func (s *session) retry(ctx context.Context, ask func(ctx context.Context) error
 			pause.Stop()
 		}
 	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return context.Cause(ctx)
+	}
 	return &timeoutError{after: s.patience, last: last}
 }
 
@@ -157,13 +160,34 @@ func isFinal(err error) bool {
 	return untrusted || ok && alert.Op == "remote error"
 }
 
+// punctual returns when the context ends. The client does not while it greets a broker that takes connections and is silent.
+type punctual struct{ kmsg.Requestor }
+
+func (p punctual) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+	type outcome struct {
+		answer kmsg.Response
+		err    error
+	}
+	done := make(chan outcome, 1)
+	go func() {
+		answer, err := p.Requestor.Request(ctx, q)
+		done <- outcome{answer, err}
+	}()
+	select {
+	case o := <-done:
+		return o.answer, o.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
 var errNoBrokers = errors.New("the cluster has no broker yet")
 
 // metadata asks once, and past the client's cache. No topics are all of them.
 func metadata(ctx context.Context, of kmsg.Requestor, topics []kmsg.MetadataRequestTopic) (*kmsg.MetadataResponse, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = topics
-	answer, err := q.RequestWith(ctx, of)
+	answer, err := q.RequestWith(ctx, punctual{of})
 	if err == nil && len(answer.Brokers) == 0 {
 		return nil, errNoBrokers
 	}
@@ -182,14 +206,14 @@ func (s *session) awaitMetadata(ctx context.Context, topics []kmsg.MetadataReque
 	return m, err
 }
 
-// refusal is an error with a code of the protocol, in the words of the broker or of Kafka's tool.
+// refusal is an error in the words of the broker or of Kafka's tool.
 type refusal struct {
-	code error
-	text string
+	cause error
+	text  string
 }
 
 func (r refusal) Error() string { return r.text }
-func (r refusal) Unwrap() error { return r.code }
+func (r refusal) Unwrap() error { return r.cause }
 
 // refusalOf is nil for the code of success.
 func refusalOf(code int16, message *string) error {
