@@ -66,6 +66,7 @@
 //	image.go         the container image: its settings, and which directory holds the data
 //	compat.go        the compat image: old variables for host and port, and what it advertises
 //	compat_cluster.go  how its brokers find each other, and when one must not start alone
+//	compat_login.go    the login of its tools, from a JAAS file
 //	compat_topics.go   the topics that it creates at its start
 //	synonyms.go      settings that say the same under two names
 //	as_written.go    comments and quotes that became part of a value

@@ -21,14 +21,22 @@ func (x *script) admitUsers(on Listener) {
 	}
 	x.admitListed(on)
 	for _, variable := range []string{"KAFKA_OPTS", "EXTRA_ARGS"} {
-		if found := jaasOption.FindAllStringSubmatch(x.variables[variable], -1); found != nil {
-			x.readJAASFile(on, found[len(found)-1][1], variable)
+		if file := jaasFileIn(x.variables[variable]); file != "" {
+			x.readJAASFile(on, file, variable)
 			return
 		}
 	}
 }
 
 var jaasOption = regexp.MustCompile(`-Djava\.security\.auth\.login\.config==?["']?(?:file:(?://)?)?([^\s"']+)`)
+
+// jaasFileIn is the file that options of a JVM name last; empty: none.
+func jaasFileIn(options string) (file string) {
+	for _, found := range jaasOption.FindAllStringSubmatch(options, -1) {
+		file = found[1]
+	}
+	return file
+}
 
 func (x *script) mechanisms(on Listener) []string {
 	text, _ := x.settings.forListener(on.Name, "sasl.enabled.mechanisms")

@@ -299,6 +299,19 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text: "Compose files and Testcontainers for Kafka's images work with the compat image, on a stand-in for the engine, " +
+			"and three brokers never become three clusters",
+		suites:  "install",
+		tests:   "TestComposeFiles TestComposeFilesWithoutASecret TestTestcontainers",
+		figures: true,
+	},
+	{
+		text:    "The tools of the compat image have the output and the exit status of Apache Kafka's",
+		suites:  "compat",
+		tests:   "TestStandIns",
+		figures: true,
+	},
+	{
 		text:   "The pages of the console and the lab work in Chromium, keep names and records as text, and load nothing from elsewhere",
 		suites: "browser",
 		plain:  true,

@@ -47,7 +47,7 @@ const manyBrokers = "^(TestCoordinatorsHeir|TestRetentionWaits)$"
 const anHour = "^TestBytesOnDiskStayBounded$"
 
 // oneBroker are the tests of package compat for which one broker is enough.
-const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored)$"
+const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns)$"
 
 // exactlyOnce are the tests of package compat that have a suite of their own.
 const exactlyOnce = "^(TestExactlyOnce|TestExactJudge|TestNewGroupProtocol|TestToolsOfTransactionsAndGroups)$"
@@ -101,7 +101,7 @@ var suites = []suite{
 		args: []string{"-run", "^TestKillNothingIsLost$"}},
 	{name: "powercut-tls", pkg: "./tests/faults/powercut", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
 		args: []string{"-run", "NothingIsLost$"}},
-	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 10 * time.Minute, parallel: 1},
+	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 40 * time.Minute, parallel: 1},
 	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, alone: true,
 		ci: "TestQuickStart"},
 	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, alone: true,

@@ -37,10 +37,25 @@ func (t *tool) readProperties(line options.Line, fileOption, pairOption string) 
 		key, value, _ := strings.Cut(pair, "=")
 		p.set(key, value)
 	}
+	sources := config.Sources{File: p.list, Env: t.Streams.Env, ReadFile: command.ReadProvided}
 	var err error
-	p.list, err = config.ResolveClient(config.Sources{File: p.list, Env: t.Streams.Env, ReadFile: command.ReadProvided},
-		func(string) bool { return true })
-	return p, err
+	if p.list, err = config.ResolveClient(sources, func(string) bool { return true }); err != nil {
+		return nil, err
+	}
+	return p, p.addJAASFile(sources)
+}
+
+// addJAASFile takes the login from the JAAS file in KAFKA_OPTS, where one is needed and the properties have none.
+func (p *properties) addJAASFile(sources config.Sources) error {
+	const key = "sasl.jaas.config"
+	if !strings.HasPrefix(strings.ToUpper(p.text("security.protocol", "")), "SASL") || p.text(key, "") != "" {
+		return nil
+	}
+	login, err := config.ClientJAAS(sources)
+	if login != "" {
+		p.list = slices.Insert(p.list, 0, config.Setting{Key: key, Value: login}) // any other property outranks it
+	}
+	return err
 }
 
 func (p *properties) set(key, value string) {

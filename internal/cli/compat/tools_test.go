@@ -258,6 +258,11 @@ func TestTools_HaveOnlyTheLoginThatTheyAreGiven(t *testing.T) {
 	s.run("kafka-console-consumer $B --topic t --from-beginning --max-messages 1" + admin).prints("secret\n")
 	s.run("kafka-topics $B --list"+login("admin", "wrong")).ends(1, "SaslAuthenticationException")
 
+	s.env = []string{"KAFKA_OPTS=-Djava.security.auth.login.config=" +
+		s.file(`KafkaClient { a.PlainLoginModule required username="admin" password="`+consoletest.Password+`"; };`)}
+	s.run("kafka-topics $B --list --exclude-internal --command-config " + s.file("security.protocol=SASL_PLAINTEXT")).prints("t\n")
+	s.run("kafka-topics $B --list" + ann).prints("\n")
+
 	s.env = []string{"HOLDFAST_BROKER_SECRET_FILE=" + filepath.Join(filepath.Dir(s.Dir(0)), "secret"),
 		"HOLDFAST_COMMAND_CONFIG=" + strings.Fields(admin)[1], "HOLDFAST_CLIENT_SASL_USERNAME=admin"}
 	s.run("kafka-broker-api-versions $B").ends(1)

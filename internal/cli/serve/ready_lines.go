@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
 )
 
@@ -19,20 +18,12 @@ ready, in Kafka's words for those who wait for them: [KafkaServer id=%[1]d] star
 ready, in Kafka's words for those who wait for them: [KafkaRaftServer nodeId=%[1]d] Kafka Server started (kafka.server.KafkaRaftServer)
 `
 
-// sayReadyLines prints them once /readyz passes: earlier, a test would write to a broker that refuses. The function that it
-// returns ends the wait.
-func (a *app) sayReadyLines(ctx context.Context, b *config.Broker, running command.Running) (end func()) {
-	if !b.Container.Compat {
-		return func() {}
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	go func() {
-		for !running.Ready() {
-			if !clock.Wait(ctx, a.Streams.Clock, readyPause, nil) {
-				return
-			}
+// sayReadyLines prints them once /readyz passes: earlier, a test would write to a broker that refuses.
+func (a *app) sayReadyLines(ctx context.Context, running command.Running) {
+	for !running.Ready() {
+		if !clock.Wait(ctx, a.Streams.Clock, readyPause, nil) {
+			return
 		}
-		fmt.Fprintf(a.Streams.Out, readyLines, running.ID())
-	}()
-	return cancel
+	}
+	fmt.Fprintf(a.Streams.Out, readyLines, running.ID())
 }

@@ -259,21 +259,32 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 		sayReady(logger, b, running)
 	}
 	a.notify(logger, notifyReady)
-	endLines := a.sayReadyLines(ctx, b, running)
-	defer endLines()
 	if signal == nil {
-		select {
-		case <-running.Done():
-			return fmt.Errorf("the broker stopped by itself: %w", running.Err())
-		case signal = <-a.Streams.Interrupts():
-		case <-ctx.Done():
+		if signal, err = a.awaitEnd(ctx, b, running); err != nil {
+			return err
 		}
 	}
-	endLines()
 	if signal != nil {
 		logger.Info("stopping", "signal", fmt.Sprint(signal))
 	}
 	return a.stopBroker(ctx, b, running, logger)
+}
+
+// awaitEnd returns when the broker is to stop, with the signal if there was one.
+func (a *app) awaitEnd(ctx context.Context, b *config.Broker, running command.Running) (os.Signal, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if b.Container.Compat {
+		go a.sayReadyLines(ctx, running)
+	}
+	select {
+	case <-running.Done():
+		return nil, fmt.Errorf("the broker stopped by itself: %w", running.Err())
+	case signal := <-a.Streams.Interrupts():
+		return signal, nil
+	case <-ctx.Done():
+		return nil, nil
+	}
 }
 
 // reapOrphans lets process 1 of a container do what is expected of it.

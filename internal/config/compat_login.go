@@ -1,0 +1,32 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+)
+
+// ClientJAAS is the section KafkaClient of the JAAS file that KAFKA_OPTS names, as a value of sasl.jaas.config; empty: there
+// is none. Of s it uses Env and ReadFile.
+func ClientJAAS(s Sources) (string, error) {
+	file := ""
+	for _, line := range s.Env {
+		if options, ok := strings.CutPrefix(line, "KAFKA_OPTS="); ok {
+			file = jaasFileIn(options)
+		}
+	}
+	if file == "" {
+		return "", nil
+	}
+	text, err := readText(s, file)
+	if err != nil {
+		return "", fmt.Errorf("read the JAAS file of KAFKA_OPTS: %w", err)
+	}
+	sections, err := parseJAASFile(text)
+	if err != nil {
+		return "", fmt.Errorf("JAAS file %s: %w", clip(file), err)
+	}
+	if len(sections["KafkaClient"]) == 0 {
+		return "", nil
+	}
+	return sections["KafkaClient"][0].line(), nil
+}
