@@ -1,0 +1,171 @@
+package avro
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+
+	"holdfast/internal/ops/decode/jsonout"
+)
+
+var errShort = errors.New("the bytes end in the middle of a value")
+
+// Decode writes data as JSON. The writer fails unless data is exactly one value of the schema.
+func (s *Schema) Decode(w *jsonout.Writer, data []byte) {
+	r := reader{w: w, rest: data}
+	r.value(s.root)
+	r.end()
+}
+
+// reader reads one value. After a failure, which the writer keeps, it returns zeros.
+type reader struct {
+	w    *jsonout.Writer
+	rest []byte
+}
+
+func (r *reader) value(n *node) {
+	if n.kind == kindUnion {
+		i, ok := r.choice(len(n.children), "a union has no branch")
+		if !ok {
+			return
+		}
+		n = n.children[i] // never a union
+	}
+	if !r.w.Item() {
+		return
+	}
+	switch n.kind {
+	case kindNull:
+		r.w.Raw("null")
+	case kindBoolean:
+		r.boolean()
+	case kindInt:
+		n.logical.writeNumber(r.w, r.int())
+	case kindLong:
+		n.logical.writeNumber(r.w, r.long())
+	case kindFloat:
+		if b := r.take(4); len(b) == 4 {
+			r.w.Float(float64(math.Float32frombits(binary.LittleEndian.Uint32(b))), 32)
+		}
+	case kindDouble:
+		if b := r.take(8); len(b) == 8 {
+			r.w.Float(math.Float64frombits(binary.LittleEndian.Uint64(b)), 64)
+		}
+	case kindString:
+		r.w.String(r.take(r.long()))
+	case kindBytes:
+		n.logical.writeBytes(r.w, r.take(r.long()))
+	case kindFixed:
+		n.logical.writeBytes(r.w, r.take(int64(n.size)))
+	case kindEnum:
+		if i, ok := r.choice(len(n.labels), "an enum has no symbol"); ok {
+			r.w.Raw(n.labels[i])
+		}
+	case kindArray:
+		r.w.Open('[')
+		r.blocks(n)
+		r.w.Close(']')
+	case kindMap:
+		r.w.Open('{')
+		r.blocks(n)
+		r.w.Close('}')
+	case kindRecord:
+		r.record(n)
+	default:
+		r.w.Fail(errors.New("a union holds a union"))
+	}
+}
+
+func (r *reader) record(n *node) {
+	r.w.Open('{')
+	for i := 0; i < len(n.children) && !r.w.Failed(); i++ {
+		r.w.Next()
+		r.w.Raw(n.labels[i])
+		r.value(n.children[i])
+	}
+	r.w.Close('}')
+}
+
+// blocks reads what an array or a map holds.
+func (r *reader) blocks(n *node) {
+	for count := r.count(); count > 0; count = r.count() {
+		for ; count > 0; count-- {
+			r.w.Next()
+			if n.kind == kindMap {
+				r.w.String(r.take(r.long()))
+				r.w.Raw(":")
+			}
+			r.value(n.children[0])
+			if r.w.Failed() {
+				return
+			}
+		}
+	}
+}
+
+// count reads how many items a block has. A negative count is followed by the block's size, for those who skip it.
+func (r *reader) count() uint64 {
+	count := r.long()
+	if count >= 0 {
+		return uint64(count)
+	}
+	r.long()
+	return -uint64(count)
+}
+
+func (r *reader) boolean() {
+	switch b := r.take(1); {
+	case len(b) == 0:
+	case b[0] > 1:
+		r.w.Fail(fmt.Errorf("a boolean is %d", b[0]))
+	default:
+		r.w.Bool(b[0] == 1)
+	}
+}
+
+func (r *reader) choice(of int, missing string) (int64, bool) {
+	i := r.long()
+	if i < 0 || i >= int64(of) {
+		r.w.Fail(fmt.Errorf("%s %d", missing, i))
+	}
+	return i, !r.w.Failed()
+}
+
+func (r *reader) int() int64 {
+	n := r.long()
+	if n != int64(int32(n)) {
+		r.w.Fail(fmt.Errorf("%d is too large for an int", n))
+		return 0
+	}
+	return n
+}
+
+func (r *reader) long() int64 {
+	n, size := binary.Varint(r.rest)
+	switch {
+	case size == 0:
+		r.w.Fail(errShort)
+	case size < 0:
+		r.w.Fail(errors.New("a number has more than 64 bits"))
+	default:
+		r.rest = r.rest[size:]
+	}
+	return n
+}
+
+func (r *reader) take(n int64) []byte {
+	if n < 0 || n > int64(len(r.rest)) {
+		r.w.Fail(fmt.Errorf("a value claims %d bytes, and %d are left", n, len(r.rest)))
+		return nil
+	}
+	b := r.rest[:n]
+	r.rest = r.rest[n:]
+	return b
+}
+
+func (r *reader) end() {
+	if len(r.rest) > 0 {
+		r.w.Fail(fmt.Errorf("%d bytes are left behind the value", len(r.rest)))
+	}
+}

@@ -1,0 +1,177 @@
+package avro
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/avro"
+
+	"holdfast/internal/ops/decode/jsonout"
+)
+
+// Schema is a parsed schema. It is safe for concurrent use.
+type Schema struct{ root *node }
+
+type kind uint8
+
+const (
+	kindNull kind = iota
+	kindBoolean
+	kindInt
+	kindLong
+	kindFloat
+	kindDouble
+	kindBytes
+	kindString
+	kindFixed
+	kindEnum
+	kindArray
+	kindMap
+	kindUnion
+	kindRecord
+)
+
+var primitives = map[string]kind{"null": kindNull, "boolean": kindBoolean, "int": kindInt, "long": kindLong, "float": kindFloat,
+	"double": kindDouble, "bytes": kindBytes, "string": kindString}
+
+// node is a type. A recursive type points to itself.
+type node struct {
+	kind     kind
+	name     string   // the full name of a record, an enum or a fixed
+	children []*node  // the fields of a record, the branches of a union, or what an array or a map holds
+	labels   []string // as JSON: the names of fields with their colon, or the symbols of an enum
+	size     int      // of a fixed
+	logical  logical
+}
+
+// Parse reads a schema that comes last, behind those that it refers to.
+func Parse(texts ...string) (*Schema, error) {
+	var cache avro.SchemaCache
+	var root *node
+	known := names{}
+	for _, text := range texts {
+		bare, err := withoutDefaults(text)
+		if err != nil {
+			return nil, err
+		}
+		parsed, err := cache.Parse(bare, avro.WithLaxNames(nil))
+		if err != nil {
+			return nil, err
+		}
+		if root, err = known.compile(parsed.Root(), ""); err != nil {
+			return nil, err
+		}
+	}
+	if root == nil {
+		return nil, errors.New("no schema")
+	}
+	return &Schema{root: root}, nil
+}
+
+// Name is the full name of the schema's type; empty where that has none.
+func (s *Schema) Name() string { return s.root.name }
+
+// withoutDefaults drops what only a reader of another version needs. Registries hold old schemas whose defaults are wrong.
+func withoutDefaults(text string) (string, error) {
+	in := json.NewDecoder(strings.NewReader(text))
+	in.UseNumber()
+	var tree any
+	if err := in.Decode(&tree); err != nil {
+		return "", err
+	}
+	dropDefaults(tree)
+	bare, err := json.Marshal(tree)
+	return string(bare), err
+}
+
+func dropDefaults(tree any) {
+	switch tree := tree.(type) {
+	case []any:
+		for _, child := range tree {
+			dropDefaults(child)
+		}
+	case map[string]any:
+		delete(tree, "default")
+		delete(tree, "aliases")
+		delete(tree, "order")
+		for _, child := range tree {
+			dropDefaults(child)
+		}
+	}
+}
+
+// names are the named types by their full names.
+type names map[string]*node
+
+func (known names) compile(from *avro.SchemaNode, namespace string) (*node, error) {
+	if k, ok := primitives[from.Type]; ok {
+		return &node{kind: k, logical: logicalOf(from)}, nil
+	}
+	switch {
+	case from.Type == "array" && from.Items != nil:
+		n := &node{kind: kindArray}
+		return n, known.add(n, from.Items, namespace)
+	case from.Type == "map" && from.Values != nil:
+		n := &node{kind: kindMap}
+		return n, known.add(n, from.Values, namespace)
+	case from.Type == "union" && from.Branches != nil:
+		n := &node{kind: kindUnion}
+		for i := range from.Branches {
+			if err := known.add(n, &from.Branches[i], namespace); err != nil {
+				return nil, err
+			}
+		}
+		return n, nil
+	case from.Name != "" && (from.Type == "record" || from.Type == "error" || from.Type == "enum" || from.Type == "fixed"):
+		return known.define(from)
+	}
+	for _, name := range []string{fullName(namespace, from.Type), strings.TrimPrefix(from.Type, ".")} {
+		if n := known[name]; n != nil {
+			return n, nil
+		}
+	}
+	return nil, fmt.Errorf("unknown type %q", from.Type)
+}
+
+func (known names) add(parent *node, from *avro.SchemaNode, namespace string) error {
+	child, err := known.compile(from, namespace)
+	parent.children = append(parent.children, child)
+	return err
+}
+
+func (known names) define(from *avro.SchemaNode) (*node, error) {
+	name := fullName(from.Namespace, from.Name)
+	if n := known[name]; n != nil {
+		return n, nil // the library repeats what a reference has defined
+	}
+	n := &node{name: name}
+	known[name] = n
+	switch from.Type {
+	case "fixed":
+		n.kind, n.size, n.logical = kindFixed, from.Size, logicalOf(from)
+	case "enum":
+		n.kind = kindEnum
+		for _, symbol := range from.Symbols {
+			n.labels = append(n.labels, jsonout.Quote(symbol))
+		}
+	default:
+		n.kind = kindRecord
+		namespace := name[:max(strings.LastIndexByte(name, '.'), 0)]
+		for i := range from.Fields {
+			n.labels = append(n.labels, jsonout.Quote(from.Fields[i].Name)+":")
+			if err := known.add(n, &from.Fields[i].Type, namespace); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return n, nil
+}
+
+func fullName(namespace, name string) string {
+	if namespace == "" || strings.Contains(name, ".") {
+		return strings.TrimPrefix(name, ".")
+	}
+	return namespace + "." + name
+}

@@ -1,0 +1,81 @@
+package decode
+
+import (
+	"fmt"
+	"math"
+	"strings"
+
+	"holdfast/internal/ops/decode/jsonout"
+	"holdfast/internal/ops/decode/protobuf"
+)
+
+// Given is a type that the user names, for bytes that do not name theirs. The zero value is none.
+type Given struct{ schema schema }
+
+// AsMessage reads everything as one Protobuf message, also behind a schema id.
+func AsMessage(m protobuf.Message) Given { return Given{givenMessage{m}} }
+
+type givenMessage struct{ protobuf.Message }
+
+func (givenMessage) format() Format { return Protobuf }
+
+func (m givenMessage) write(w *jsonout.Writer, f frame) string {
+	payload := f.payload
+	if hasNumber(payload) { // no message begins with a zero byte
+		var err error
+		if _, payload, err = protobuf.CutIndexes(payload[numberSize:]); err != nil {
+			w.Fail(err)
+		}
+	}
+	m.Decode(w, payload)
+	return m.Name()
+}
+
+// number is what one of Kafka's serializers of numbers writes: big-endian, and of one size.
+type number struct {
+	name  string
+	size  int
+	float bool
+}
+
+var numbers = []number{{"short", 2, false}, {"int", 4, false}, {"long", 8, false}, {"float", 4, true}, {"double", 8, true}}
+
+// NumberTypes are the names that AsNumber takes.
+func NumberTypes() (names []string) {
+	for _, n := range numbers {
+		names = append(names, n.name)
+	}
+	return names
+}
+
+// AsNumber reads what Kafka's ShortSerializer, IntegerSerializer, LongSerializer, FloatSerializer or DoubleSerializer wrote.
+func AsNumber(name string) (Given, error) {
+	for _, n := range numbers {
+		if n.name == name {
+			return Given{n}, nil
+		}
+	}
+	return Given{}, fmt.Errorf("expected one of %s", strings.Join(NumberTypes(), ", "))
+}
+
+func (number) format() Format { return Number }
+
+func (n number) write(w *jsonout.Writer, f frame) string {
+	if len(f.payload) != n.size {
+		w.Fail(fmt.Errorf("it has %d bytes, and the type %s has %d", len(f.payload), n.name, n.size))
+		return ""
+	}
+	bits := int64(int8(f.payload[0]))
+	for _, b := range f.payload[1:] {
+		bits = bits<<8 | int64(b)
+	}
+	switch {
+	case !n.float:
+		w.Int(bits)
+	case n.size == 4:
+		w.Float(float64(math.Float32frombits(uint32(bits))), 32)
+	default:
+		w.Float(math.Float64frombits(uint64(bits)), 64)
+	}
+	return ""
+}

@@ -1,0 +1,84 @@
+package protobuf
+
+import (
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// special returns how a message with a JSON form of its own is written; nil for the others.
+func (p printer) special(of protoreflect.MessageDescriptor) func(protoreflect.Message) {
+	if isDecimal(of) {
+		return p.decimal
+	}
+	file := of.ParentFile()
+	if file.Package() != "google.protobuf" || standardFile(file.Path()) != file || of.IsMapEntry() {
+		return nil
+	}
+	switch file.Path() {
+	case "google/protobuf/any.proto":
+		return p.any
+	case "google/protobuf/timestamp.proto", "google/protobuf/duration.proto", "google/protobuf/wrappers.proto",
+		"google/protobuf/struct.proto", "google/protobuf/field_mask.proto":
+		return p.wellKnown
+	}
+	return nil
+}
+
+// The fields of confluent.type.Decimal, and those of google.protobuf.Any.
+const (
+	decimalValue, decimalScale = 1, 3
+	anyURL, anyValue           = 1, 2
+)
+
+func isDecimal(of protoreflect.MessageDescriptor) bool {
+	is := func(number protoreflect.FieldNumber, kind protoreflect.Kind) bool {
+		field := of.Fields().ByNumber(number)
+		return field != nil && field.Kind() == kind && !field.IsList()
+	}
+	return of.FullName() == "confluent.type.Decimal" && is(decimalValue, protoreflect.BytesKind) && is(decimalScale, protoreflect.Int32Kind)
+}
+
+func get(m protoreflect.Message, number protoreflect.FieldNumber) protoreflect.Value {
+	return m.Get(m.Descriptor().Fields().ByNumber(number))
+}
+
+func (p printer) decimal(m protoreflect.Message) {
+	p.w.Decimal(get(m, decimalValue).Bytes(), int(get(m, decimalScale).Int()))
+}
+
+func (p printer) wellKnown(m protoreflect.Message) {
+	text, err := protojson.Marshal(m.Interface())
+	if err == nil {
+		p.w.JSON(text)
+		return
+	}
+	p.w.Open('{') // such as a time behind the year 9999, whose fields still say what was written
+	p.fields(m)
+	p.w.Close('}')
+}
+
+// any writes the message inside where the schema has its type, and else its bytes. The type's URL is only a name.
+func (p printer) any(m protoreflect.Message) {
+	url, data := get(m, anyURL).String(), get(m, anyValue).Bytes()
+	p.w.Open('{')
+	defer p.w.Close('}')
+	if url == "" && len(data) == 0 {
+		return
+	}
+	p.label("@type")
+	p.w.String([]byte(url))
+	inner, err := p.types.FindMessageByURL(url)
+	if err != nil {
+		p.label("value")
+		p.w.Base64(data)
+		return
+	}
+	switch message := p.read(inner.Descriptor(), data); {
+	case message == nil:
+	case p.special(inner.Descriptor()) != nil:
+		p.label("value")
+		p.message(message)
+	default:
+		p.fields(message)
+	}
+}

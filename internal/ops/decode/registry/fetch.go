@@ -1,0 +1,154 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// ID names a schema by a number or, where GUID is set, by that.
+type ID struct {
+	Number uint32
+	GUID   string
+}
+
+func (id ID) String() string {
+	if id.GUID != "" {
+		return id.GUID
+	}
+	return strconv.FormatUint(uint64(id.Number), 10)
+}
+
+// The types of schemas.
+const (
+	Avro     = "AVRO"
+	Protobuf = "PROTOBUF"
+	JSON     = "JSON"
+)
+
+// Schema is a schema with all that it refers to.
+type Schema struct {
+	Type       string
+	Text       string
+	References []Reference // direct or not; each comes behind those that it refers to
+	Bytes      int         // of all texts
+}
+
+// Reference is a schema under the name by which another knows it.
+type Reference struct{ Name, Text string }
+
+const (
+	referencesMax  = 100
+	schemaBytesMax = 1 << 20 // with the references
+)
+
+// answer is what the registry says of one schema.
+type answer struct {
+	Text       *string              `json:"schema"`
+	Type       string               `json:"schemaType"`
+	References []sr.SchemaReference `json:"references"`
+}
+
+// Fetch returns a schema. Its error is ErrNotFound, an *UnavailableError, or says why the schema is of no use.
+func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
+	path := "/schemas/ids/" + id.String()
+	if id.GUID != "" {
+		path = "/schemas/guids/" + url.PathEscape(id.GUID)
+	}
+	if id.Number > math.MaxInt32 { // registries do not take it for an id, and would answer as for a wrong URL
+		return Schema{}, ErrNotFound
+	}
+	root, err := c.get(ctx, path)
+	if err != nil {
+		return Schema{}, err
+	}
+	f := fetching{client: c, schema: Schema{Type: root.Type, Text: *root.Text}, texts: map[version]*string{}}
+	if root.Type == "" {
+		f.schema.Type = Avro
+	}
+	if root.Type == JSON { // a payload is shown unchecked, so nothing of the schema is needed
+		return Schema{Type: JSON}, nil
+	}
+	err = f.follow(ctx, root)
+	return f.schema, err
+}
+
+func (c *Client) get(ctx context.Context, path string) (answer, error) {
+	var a answer
+	if err := c.api.Do(ctx, http.MethodGet, path, nil, &a); err != nil {
+		return a, c.judge(err)
+	}
+	if a.Text == nil {
+		return a, c.unavailable(Failed, errors.New("its answer holds no schema"))
+	}
+	return a, nil
+}
+
+type version struct {
+	subject string
+	number  int
+}
+
+// fetching collects the references of one schema.
+type fetching struct {
+	client *Client
+	schema Schema
+	texts  map[version]*string // nil while the references of that version are followed
+}
+
+func (f *fetching) follow(ctx context.Context, from answer) error {
+	if f.schema.Bytes += len(*from.Text); f.schema.Bytes > schemaBytesMax {
+		return fmt.Errorf("with its references it has more than %d bytes", schemaBytesMax)
+	}
+	if len(from.References) > referencesMax {
+		return errTooMany
+	}
+	for _, r := range from.References {
+		text, err := f.text(ctx, version{r.Subject, r.Version})
+		if err != nil {
+			return err
+		}
+		f.schema.References = append(f.schema.References, Reference{Name: r.Name, Text: text})
+		f.schema.Bytes += len(r.Name)
+	}
+	return nil
+}
+
+var errTooMany = fmt.Errorf("it has more than %d references", referencesMax)
+
+func (f *fetching) text(ctx context.Context, v version) (string, error) {
+	switch text, seen := f.texts[v]; {
+	case text != nil:
+		return *text, nil
+	case seen:
+		return "", fmt.Errorf("version %d of subject %q refers to itself", v.number, v.subject)
+	case len(f.texts) == referencesMax:
+		return "", errTooMany
+	case v.subject == "" || v.subject == "." || v.subject == "..": // it would name another route
+		return "", fmt.Errorf("it refers to the subject %q", v.subject)
+	}
+	f.texts[v] = nil
+	number := strconv.Itoa(v.number)
+	if v.number == -1 {
+		number = "latest"
+	}
+	// Records outlive the soft deletion of a version.
+	a, err := f.client.get(sr.WithParams(ctx, sr.ShowDeleted), "/subjects/"+url.PathEscape(v.subject)+"/versions/"+number)
+	if errors.Is(err, ErrNotFound) {
+		return "", fmt.Errorf("it refers to version %d of subject %q, which is not in the registry", v.number, v.subject)
+	}
+	if err != nil {
+		return "", err
+	}
+	if err := f.follow(ctx, a); err != nil {
+		return "", err
+	}
+	f.texts[v] = a.Text
+	return *a.Text, nil
+}

@@ -1,0 +1,104 @@
+package decode
+
+import (
+	"fmt"
+	"io/fs"
+
+	"holdfast/internal/ops/decode/avro"
+	"holdfast/internal/ops/decode/jsonout"
+	"holdfast/internal/ops/decode/protobuf"
+	"holdfast/internal/ops/decode/registry"
+)
+
+// schema reads the payloads of one id. It is safe for concurrent use.
+type schema interface {
+	format() Format
+	// write leaves any failure in w, and returns the name of the message.
+	write(w *jsonout.Writer, f frame) string
+}
+
+func parse(s registry.Schema) (schema, error) {
+	switch s.Type {
+	case registry.Avro:
+		return parseAvro(s)
+	case registry.Protobuf:
+		return parseProtobuf(s)
+	case registry.JSON:
+		return jsonSchema{}, nil
+	}
+	return nil, fmt.Errorf("its type is %q", s.Type)
+}
+
+type avroSchema struct{ *avro.Schema }
+
+func parseAvro(s registry.Schema) (schema, error) {
+	var texts []string
+	seen := map[string]bool{}
+	for _, r := range s.References {
+		if !seen[r.Text] {
+			texts = append(texts, r.Text)
+		}
+		seen[r.Text] = true
+	}
+	parsed, err := avro.Parse(append(texts, s.Text)...)
+	return avroSchema{parsed}, err
+}
+
+func (avroSchema) format() Format { return Avro }
+
+func (s avroSchema) write(w *jsonout.Writer, f frame) string {
+	s.Decode(w, f.payload)
+	return s.Name()
+}
+
+type protobufSchema struct{ *protobuf.File }
+
+func parseProtobuf(s registry.Schema) (schema, error) {
+	texts := map[string]string{}
+	for _, r := range s.References {
+		texts[r.Name] = r.Text
+	}
+	file, err := protobuf.Compile("(schema)", s.Text, func(name string) (string, error) {
+		if text, ok := texts[name]; ok {
+			return text, nil
+		}
+		return "", fmt.Errorf("not among the references: %w", fs.ErrNotExist)
+	})
+	return protobufSchema{file}, err
+}
+
+func (protobufSchema) format() Format { return Protobuf }
+
+func (s protobufSchema) write(w *jsonout.Writer, f frame) string {
+	indexes, payload, err := f.protobuf()
+	if err != nil {
+		w.Fail(err)
+		return ""
+	}
+	message, err := s.At(indexes)
+	if err != nil {
+		w.Fail(err)
+		return ""
+	}
+	message.Decode(w, payload)
+	return message.Name()
+}
+
+// protobuf parts the message indexes from the message.
+func (f frame) protobuf() (protobuf.Indexes, []byte, error) {
+	if !f.inHeader {
+		return protobuf.CutIndexes(f.payload)
+	}
+	indexes, _, err := protobuf.CutIndexes(f.indexes)
+	return indexes, f.payload, err
+}
+
+// jsonSchema is any JSON Schema: a payload is shown whether it is valid under it or not.
+type jsonSchema struct{}
+
+func (jsonSchema) format() Format { return JSON }
+
+func (jsonSchema) write(w *jsonout.Writer, f frame) string {
+	w.JSON(f.payload)
+	return ""
+}
