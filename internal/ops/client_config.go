@@ -26,6 +26,8 @@ type ClientConfig struct {
 	RequestMax  time.Duration
 	Instance    string        // of a group's member
 	SessionMax  time.Duration // of a group's member; 0: the client's default
+	// SchemaRegistry are the properties of a schema registry as KEY=VALUE, the weakest first. Only who decodes checks them.
+	SchemaRegistry []string
 	// ReadCommitted is isolation.level=read_committed, ConsumerProtocol group.protocol=consumer.
 	ReadCommitted, ConsumerProtocol bool
 }

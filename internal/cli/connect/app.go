@@ -18,6 +18,8 @@ type App struct {
 	file      string   // --command-config
 	AsWritten bool     // no other broker is asked in place of one that was named
 	Needs     Needs    // of the command that runs
+	// SchemaRegistry is --schema-registry, of the commands that have it.
+	SchemaRegistry string
 	// notOperator is why the command has not logged in with the broker's secret; nil: it has, or
 	// does not need to.
 	notOperator error

@@ -96,7 +96,7 @@ func parseMillis(text string) (time.Duration, error) {
 // clientProperties are all keys of -X with their meaning, by name.
 func clientProperties() (all []clientOption) {
 	all = slices.Clone(clientOptions)
-	for _, p := range client.Properties() {
+	for _, p := range describedProperties() {
 		if p.Doc != "" {
 			all = append(all, clientOption{name: p.Name, doc: p.Doc})
 		}
@@ -141,6 +141,9 @@ func (a *App) WithOptions(c ops.ClientConfig, options []string) (ops.ClientConfi
 			}
 			continue
 		}
+		if isRegistryOption(o) {
+			continue // see registryOptions
+		}
 		if name == "transactional.id" {
 			return c, failure.Usagef("-X %s: not a client property here; produce takes --transaction --transactional-id ID", name)
 		}
@@ -169,8 +172,8 @@ func (a *App) PropertiesIn(name string) ([]string, error) {
 		return nil, fmt.Errorf("read the client properties: %w", err)
 	}
 	hasEffect := func(key string) bool {
-		_, secures := client.Find(key)
-		return secures || slices.ContainsFunc(clientOptions, func(o clientOption) bool { return o.name == key })
+		_, described := findDescribed(key)
+		return described || slices.ContainsFunc(clientOptions, func(o clientOption) bool { return o.name == key })
 	}
 	settings, err := config.ParseProperties(data)
 	for _, s := range settings {
@@ -223,6 +226,7 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 	if err != nil {
 		return c, err
 	}
+	c.SchemaRegistry = l.registryOptions(p, c)
 	if c.Secured, err = Secure(c.Security); err != nil {
 		return c, err
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/decode/registry"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vfs"
@@ -25,6 +26,18 @@ func Secure(s client.Settings) (ops.Secured, error) {
 	return ops.Secured{TLS: encrypted, Sasl: login}, err
 }
 
+// describedProperties are those of other packages: of the connections to brokers, and of a schema registry.
+func describedProperties() []client.Property {
+	return slices.Concat(client.Properties(), registry.Properties())
+}
+
+func findDescribed(name string) (client.Property, bool) {
+	if p, ok := client.Find(name); ok {
+		return p, true
+	}
+	return registry.Find(name)
+}
+
 // The environment's names of client properties: HOLDFAST_CLIENT_SASL_PASSWORD is
 // sasl.password.
 const clientEnv = "HOLDFAST_CLIENT_"
@@ -35,7 +48,7 @@ func (a *App) propertiesInEnvironment() ([]string, error) {
 	for _, o := range clientOptions {
 		names[envName(o.name)] = o.name
 	}
-	for _, p := range client.Properties() {
+	for _, p := range describedProperties() {
 		names[envName(p.Name)] = p.Name
 	}
 	var options []string
@@ -62,7 +75,7 @@ func WithFullPaths(options []string) ([]string, error) {
 	all := slices.Clone(options)
 	for i, o := range all {
 		name, value, _ := strings.Cut(o, "=")
-		p, ok := client.Find(name)
+		p, ok := findDescribed(name)
 		if !ok || !p.File || value == "" || value == "probe" {
 			continue
 		}
@@ -78,7 +91,7 @@ func WithFullPaths(options []string) ([]string, error) {
 // shownOptions are options as they may be printed.
 func shownOptions(options []string) (shown []string) {
 	for _, o := range options {
-		shown = append(shown, client.Show(o))
+		shown = append(shown, registry.Show(client.Show(o)))
 	}
 	return shown
 }

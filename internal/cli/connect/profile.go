@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/decode/registry"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 )
@@ -28,11 +29,14 @@ type Profile struct {
 	Brokers []string `yaml:"brokers,omitempty" json:"brokers"`
 	Admin   string   `yaml:"admin,omitempty" json:"admin,omitempty"`
 	Options []string `yaml:"options,omitempty" json:"options,omitempty"` // -X KEY=VALUE
+	// SchemaRegistry is a URL. Its login and its certificates are among the Options.
+	SchemaRegistry string `yaml:"schema_registry,omitempty" json:"schema_registry,omitempty"`
 }
 
 // Shown is the profile as it may be printed.
 func (p Profile) Shown() Profile {
 	p.Options = shownOptions(p.Options)
+	p.SchemaRegistry = registry.ShowURL(p.SchemaRegistry)
 	return p
 }
 

@@ -21,11 +21,13 @@ const profileLong = `Save the addresses and options of clusters under names, in 
 HOLDFAST_CONFIG, else $XDG_CONFIG_HOME/holdfast/config.yaml, else
 ~/.config/holdfast/config.yaml.
 
-Flags, including --profile, take precedence over HOLDFAST_BROKERS and HOLDFAST_ADMIN. These
-take precedence over the profile in HOLDFAST_PROFILE, and that over the one chosen with "use".
+Flags, including --profile, take precedence over HOLDFAST_BROKERS, HOLDFAST_ADMIN and
+HOLDFAST_SCHEMA_REGISTRY. These take precedence over the profile in HOLDFAST_PROFILE, and that
+over the one chosen with "use".
 
 Passwords are saved, too, in this file that only its owner can read, and are never printed. A
-login is used only for the brokers of its profile, unless --profile is given.
+login is used only for the brokers of its profile, unless --profile is given. So is its schema
+registry, whose login goes to no other registry.
 
 HOLDFAST_COMMAND_CONFIG names a file with client properties. A variable can also set a single
 one: HOLDFAST_CLIENT_SASL_PASSWORD sets sasl.password.
@@ -80,6 +82,9 @@ func (a *app) profileCreateCommand() *cobra.Command {
 			if err := c.Security.Check(); err != nil {
 				return failure.Usagef("%v", err)
 			}
+			if err := p.CheckRegistry(); err != nil {
+				return err
+			}
 			all.Profiles[args[0]], all.Current = p, args[0]
 			if err := a.SaveProfiles(all); err != nil {
 				return err
@@ -91,6 +96,7 @@ func (a *app) profileCreateCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringSliceVarP(&p.Brokers, "brokers", "b", nil, "HOST:PORT of one or more brokers")
 	f.StringVar(&p.Admin, "admin", "", "HOST:PORT of a broker's admin listener")
+	f.StringVar(&p.SchemaRegistry, "schema-registry", "", "URL of the schema registry, for consume --decode")
 	f.StringArrayVarP(&p.Options, "client-option", "X", nil, "client property KEY=VALUE; may be repeated")
 	f.StringVarP(&file, "command-config", "F", "", "save the client properties of this file, too")
 	f.BoolVar(&force, "force", false, "replace an existing profile")
@@ -183,6 +189,9 @@ func (a *app) profileShowCommand() *cobra.Command {
 			return a.Print(command.Listing{Value: listedProfile{Name: name, Current: true, Profile: p.Shown()}, Text: func(bool) error {
 				_, err := fmt.Fprintf(a.Streams.Out, "Profile:  %s\nBrokers:  %s\nAdmin:    %s\nOptions:  %s\n", display.Clean(name),
 					display.Clean(strings.Join(p.Brokers, ",")), display.Clean(display.Dash(p.Admin)), display.Clean(display.Dash(strings.Join(p.Shown().Options, " "))))
+				if err == nil && p.SchemaRegistry != "" {
+					_, err = fmt.Fprintf(a.Streams.Out, "Registry: %s\n", display.Clean(p.Shown().SchemaRegistry))
+				}
 				return err
 			}})
 		})}

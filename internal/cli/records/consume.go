@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
@@ -35,6 +36,7 @@ type consumeOptions struct {
 	committed  bool
 	group      string
 	output     string // -O: json, jsonl or empty
+	decode     decodeOptions
 }
 
 const consumeLong = `Read records of topics and print them, until Ctrl-C, -n or the end of -o.
@@ -51,6 +53,11 @@ line. A key or value that is not UTF-8 appears as key_base64 or value_base64. -f
 takes the format verbs of kcat and rpk: %v value, %k key, %t topic, %p partition, %o offset,
 %e leader epoch, %d timestamp, %h{...} headers, with {hex} or {base64}.
 
+--decode shows Avro, Protobuf and JSON Schema records as JSON: in %k and %v, or in the fields
+key_decoded and value_decoded beside the bytes. What does not decode is printed as bytes, with
+the reason. If the schema registry is unavailable, consume stops before that record and does
+not commit it. -X list shows the properties for the registry's login and TLS.
+
 Records of transactions are printed whether these commit or not, unless --read-committed is
 given. With it, a partition ends where its oldest open transaction begins. The marker that ends
 a transaction takes an offset and is never printed, so +2 and -3 may cover fewer records.
@@ -64,6 +71,8 @@ const consumeExample = `  holdfast consume orders                          every
   holdfast consume orders -o @-1h -n 10
   holdfast consume orders --read-committed -o :end
   holdfast consume orders -f jsonl | jq .value
+  holdfast consume orders --decode --schema-registry http://localhost:8081 -f '%v\n'
+  holdfast consume orders --proto order.proto --message shop.Order --key-type long
   holdfast consume orders --group billing --read-committed -f '%v\n' >> orders.txt
   holdfast consume 'order.*' -r -o end --meta-only`
 
@@ -91,12 +100,13 @@ func (a *app) consumeCommand() *cobra.Command {
 	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{command.FormatJSON, command.FormatJSONL, `%v\n`, `%k %v\n`}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("group", a.CompleteGroups)
 	cmd.MarkFlagsMutuallyExclusive("output", "format")
+	a.decodeFlags(cmd, &o.decode)
 	a.ClientFlags(cmd)
 	return cmd
 }
 
 // check refuses what does not fit together, before anything is asked.
-func (o *consumeOptions) check(span position.OffsetRange) error {
+func (o *consumeOptions) check(span position.OffsetRange, schemaRegistry string) error {
 	switch o.output {
 	case "":
 	case command.FormatJSON, command.FormatJSONL:
@@ -109,6 +119,9 @@ func (o *consumeOptions) check(span position.OffsetRange) error {
 	}
 	if o.number < 0 {
 		return failure.Usagef("-n %d: expected a number of records", o.number)
+	}
+	if err := o.decode.check(o.metaOnly, schemaRegistry); err != nil {
+		return err
 	}
 	if o.group == "" {
 		return nil
@@ -124,13 +137,14 @@ func (o *consumeOptions) check(span position.OffsetRange) error {
 
 // consuming is one run of consume.
 type consuming struct {
-	app    *app
-	o      consumeOptions
-	out    *bufio.Writer
-	format *kgo.RecordFormatter // nil: JSON
-	left   int64                // records to go; -1: without limit
-	chosen []string             // the topics, with patterns resolved
-	least  int64                // records before this offset are not printed
+	app      *app
+	o        consumeOptions
+	out      *bufio.Writer
+	format   *kgo.RecordFormatter // nil: JSON
+	left     int64                // records to go; -1: without limit
+	chosen   []string             // the topics, with patterns resolved
+	least    int64                // records before this offset are not printed
+	decoding *decoding            // nil: keys and values are printed as they are
 	// altered: it was said that records came with a wrong checksum.
 	altered bool
 	// uncommitted: it was said that records of transactions are printed, however those end.
@@ -147,7 +161,7 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	if err != nil {
 		return failure.Usagef("-o %s: %v", o.offset, err)
 	}
-	if err := o.check(span); err != nil {
+	if err := o.check(span, a.SchemaRegistry); err != nil {
 		return err
 	}
 	if err := position.CheckUnits(o.offset); err != nil {
@@ -165,11 +179,23 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 			return command.BadFormat(o.format, err)
 		}
 	}
+	if o.decode.asked() {
+		if c.decoding, err = a.newDecoding(o.decode, o.format); err != nil {
+			return err
+		}
+		defer c.decoding.close()
+	}
+	return c.run(ctx, topics, span)
+}
+
+// run connects, and reads until the end.
+func (c *consuming) run(ctx context.Context, topics []string, span position.OffsetRange) error {
+	a := c.app
 	adm, client, err := a.Admin(ctx)
 	if err != nil {
 		return endOfConsume(ctx, err)
 	}
-	c.o.committed = o.committed || client.ReadCommitted
+	c.o.committed = c.o.committed || client.ReadCommitted
 	c.tellUnused(client)
 	opts, err := c.planWhenPossible(ctx, planning{adm, client}, topics, span)
 	adm.Close()
@@ -384,13 +410,17 @@ func (c *consuming) poll(ctx context.Context, cl *kgo.Client) error {
 			want = min(want, c.left)
 		}
 		fetches := c.pollRecords(ctx, cl, int(want))
-		if err := c.printAll(fetches); err != nil {
+		printed, stopped := c.printAll(ctx, fetches)
+		if err := c.out.Flush(); err != nil { // only what the kernel has is committed
 			return err
 		}
 		if c.o.group != "" {
-			if err := c.commit(ctx, cl, fetches); err != nil {
+			if err := c.commit(ctx, cl, upTo(fetches.Records(), printed)); err != nil {
 				return err
 			}
+		}
+		if stopped != nil {
+			return stopped
 		}
 		if ctx.Err() != nil {
 			return nil
@@ -417,18 +447,18 @@ func faultOf(e kgo.FetchError) error {
 	return fmt.Errorf("read topic %s partition %d: %w", e.Topic, e.Partition, e.Err)
 }
 
-// printAll prints records, and returns when the kernel has them.
-func (c *consuming) printAll(fetches kgo.Fetches) error {
-	for it := fetches.RecordIter(); !it.Done(); {
-		if err := c.print(it.Next()); err != nil {
-			return err
+// printAll prints records in the order of fetches.Records, and returns how many lie before the first that fails.
+func (c *consuming) printAll(ctx context.Context, fetches kgo.Fetches) (printed int, _ error) {
+	for it := fetches.RecordIter(); !it.Done(); printed++ {
+		if err := c.print(ctx, it.Next()); err != nil {
+			return printed, err
 		}
 	}
-	return c.out.Flush()
+	return printed, nil
 }
 
 // print prints a record that lies within the bounds.
-func (c *consuming) print(r *kgo.Record) error {
+func (c *consuming) print(ctx context.Context, r *kgo.Record) error {
 	if c.left == 0 || r.Offset < c.least || r.Attrs.IsControl() {
 		return nil
 	}
@@ -442,13 +472,21 @@ func (c *consuming) print(r *kgo.Record) error {
 		c.left--
 	}
 	c.warnOfUncommitted(r)
-	if c.format == nil {
-		return c.printJSON(r)
+	var decoded decode.Results
+	if c.decoding != nil {
+		var err error
+		if decoded, err = c.decoding.record(ctx, r); err != nil {
+			return err
+		}
 	}
+	if c.format == nil {
+		return c.printJSON(r, decoded)
+	}
+	r.Key, r.Value = textOf(decoded.Key, r.Key), textOf(decoded.Value, r.Value)
 	if c.o.metaOnly {
 		r.Key, r.Value = nil, nil
 	}
-	_, err := c.out.Write(c.format.AppendRecord(nil, r))
+	_, err := c.out.Write(c.format.AppendRecord(c.out.AvailableBuffer(), r))
 	return err
 }
 
@@ -492,6 +530,7 @@ type printedRecord struct {
 	Value       *string                 `json:"value"`
 	ValueBase64 string                  `json:"value_base64,omitempty"`
 	ValueSize   *int                    `json:"value_size,omitempty"`
+	printedDecoding
 }
 
 // printedMeta is a record in JSON without its bytes.
@@ -505,7 +544,7 @@ type printedMeta struct {
 	ValueSize   int    `json:"value_size"`
 }
 
-func (c *consuming) printJSON(r *kgo.Record) error {
+func (c *consuming) printJSON(r *kgo.Record, decoded decode.Results) error {
 	enc := json.NewEncoder(c.out)
 	enc.SetEscapeHTML(false)
 	if c.o.format == command.FormatJSON {
@@ -518,6 +557,7 @@ func (c *consuming) printJSON(r *kgo.Record) error {
 	p := printedRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch, Timestamp: r.Timestamp.UnixMilli()}
 	p.Key, p.KeyBase64 = command.Printable(r.Key)
 	p.Value, p.ValueBase64 = command.Printable(r.Value)
+	p.printedDecoding = printedOf(decoded)
 	for _, h := range r.Headers {
 		p.Headers = append(p.Headers, command.PrintableHeader(h.Key, h.Value))
 	}

@@ -130,10 +130,26 @@ func outlives(err error) bool {
 	return slices.ContainsFunc(outlived, func(e error) bool { return errors.Is(err, e) })
 }
 
-// commit commits what was printed of the fetches and lets the group go on.
-func (c *consuming) commit(ctx context.Context, cl *kgo.Client, fetches kgo.Fetches) error {
+// upTo is what to commit when only the first records were printed. A partition with others gets the place in front of
+// them: without any commit, -o end would begin behind them the next time.
+func upTo(records []*kgo.Record, printed int) []*kgo.Record {
+	type partition struct {
+		topic  string
+		number int32
+	}
+	done, held := records[:printed:printed], map[partition]bool{}
+	for _, r := range records[printed:] {
+		if p := (partition{r.Topic, r.Partition}); !held[p] {
+			held[p] = true
+			done = append(done, &kgo.Record{Topic: r.Topic, Partition: r.Partition, LeaderEpoch: r.LeaderEpoch, Offset: r.Offset - 1})
+		}
+	}
+	return done
+}
+
+// commit commits what was printed and lets the group go on.
+func (c *consuming) commit(ctx context.Context, cl *kgo.Client, records []*kgo.Record) error {
 	defer cl.AllowRebalance()
-	records := fetches.Records()
 	if len(records) == 0 {
 		return nil
 	}

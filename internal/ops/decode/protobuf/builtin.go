@@ -42,7 +42,11 @@ func commonFile(name string) (text string, ok bool) {
 		return syntax + "package google.type; " + googleTypes[base], true
 	}
 	switch name {
-	case "confluent/type/decimal.proto", "confluent/types/decimal.proto": // Java's name, and Python's
+	case "confluent/types/decimal.proto": // the name in older clients
+		return syntax + `import public "confluent/type/decimal.proto";`, true
+	case "confluent/type/variant.proto":
+		return syntax + `package confluent.type; message Variant { bytes metadata = 1; bytes value = 2; }`, true
+	case "confluent/type/decimal.proto":
 		return syntax + `package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }`, true
 	case "confluent/meta.proto": // its options say nothing about the bytes
 		return syntax + `package confluent; message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }`, true

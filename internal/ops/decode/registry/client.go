@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -86,9 +87,10 @@ func (b bounded) RoundTrip(q *http.Request) (*http.Response, error) {
 type Trouble uint8
 
 const (
-	Silent  Trouble = iota + 1 // no connection, no TLS, or no answer in time
-	Refused                    // 401 or 403
-	Failed                     // another status, or an answer that is not a registry's
+	Silent    Trouble = iota + 1 // no connection, no TLS, or no answer in time
+	Refused                      // 401 or 403
+	Failed                       // another status, or an answer that is not a registry's
+	Untrusted                    // its certificate does not pass
 )
 
 // UnavailableError says that nothing is known about the schema: asking again may find it.
@@ -99,7 +101,7 @@ type UnavailableError struct {
 }
 
 func (e *UnavailableError) Error() string {
-	what := map[Trouble]string{Silent: "does not answer", Refused: "refuses the login", Failed: "fails"}[e.Trouble]
+	what := map[Trouble]string{Silent: "does not answer", Refused: "refuses the login", Failed: "fails", Untrusted: "is not trusted"}[e.Trouble]
 	return fmt.Sprintf("the schema registry at %s %s: %v", e.Registry, what, e.Err)
 }
 
@@ -119,6 +121,9 @@ func (c *Client) judge(err error) error {
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return c.unavailable(Failed, fmt.Errorf("its answer has more than %d bytes", answerBytesMax))
+	}
+	if certificate, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return c.unavailable(Untrusted, certificate)
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		return c.unavailable(Silent, request.Err)

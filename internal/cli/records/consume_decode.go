@@ -1,0 +1,169 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/decode"
+	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+)
+
+// decoding decodes the records of one run of consume.
+type decoding struct {
+	app      *app
+	registry *registry.Client // nil: none is named
+	reader   *decode.Reader
+	// keys and values are decoded only if they are printed.
+	keys, values bool
+	undecoded    int
+	told         map[complaint]bool
+}
+
+// complaint is what is said only once on stderr.
+type complaint struct {
+	topic, part string
+	cause       decode.Cause
+}
+
+// newDecoding refuses wrong files and addresses before a group is joined.
+func (a *app) newDecoding(o decodeOptions, format string) (_ *decoding, err error) {
+	options := decode.Options{Clock: a.Streams.Clock}
+	if options.Key, options.Value, err = a.givenTypes(o); err != nil {
+		return nil, err
+	}
+	if options.Registry, err = a.RegistryClient(); err != nil {
+		return nil, err
+	}
+	some := []byte("12345678")
+	return &decoding{app: a, registry: options.Registry, reader: decode.New(options).Stream(decode.Limits{}), told: map[complaint]bool{},
+		keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}, nil
+}
+
+// shows reports whether a format prints r otherwise than an empty record.
+func shows(format string, r *kgo.Record) bool {
+	if format == command.FormatJSON || format == command.FormatJSONL {
+		return true
+	}
+	printed := func(r *kgo.Record) []byte {
+		f, err := kgo.NewRecordFormatter(command.OfKcat(format)) // a new one, since %i counts the records
+		if err != nil {
+			return nil
+		}
+		return f.AppendRecord(nil, r)
+	}
+	return !bytes.Equal(printed(r), printed(&kgo.Record{}))
+}
+
+func (d *decoding) close() {
+	if d.registry != nil {
+		d.registry.Close()
+	}
+	if d.undecoded > len(d.told) {
+		d.app.Talk("warning: %d keys and values did not decode, and were printed as bytes; -f jsonl has the reason of each", d.undecoded)
+	}
+}
+
+// record decodes r. It fails if the registry is unavailable: then r must be neither printed nor committed.
+func (d *decoding) record(ctx context.Context, r *kgo.Record) (got decode.Results, _ error) {
+	record := decode.Of(r)
+	if d.values {
+		got.Value = d.reader.Value(ctx, record)
+	}
+	if d.keys {
+		got.Key = d.reader.Key(ctx, record)
+	}
+	if got.Value.Outcome == decode.Unavailable {
+		return got, stopAt(ctx, r, "value", got.Value)
+	}
+	if got.Key.Outcome == decode.Unavailable {
+		return got, stopAt(ctx, r, "key", got.Key)
+	}
+	d.tell(r, "key", got.Key)
+	d.tell(r, "value", got.Value)
+	return got, nil
+}
+
+// stopAt does not wrap the registry's error: it would be explained as if a broker had caused it.
+func stopAt(ctx context.Context, r *kgo.Record, part string, got decode.Result) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	fix := "Run the command again when the registry answers."
+	if e, ok := errors.AsType[*registry.UnavailableError](got.Err); ok {
+		switch e.Trouble {
+		case registry.Refused:
+			fix = "Set the login with -X " + registry.LoginProperty + "=USER:PASSWORD, or -X " + registry.TokenProperty + "=TOKEN."
+		case registry.Untrusted:
+			fix = "Name the registry's certificate authority with -X " + registry.CAProperty + "=FILE."
+		}
+	}
+	return failure.WithFix(fmt.Errorf("decode the %s of topic %s partition %d offset %d with schema %s: %s",
+		part, r.Topic, r.Partition, r.Offset, got.ID, display.Clean(got.Reason())),
+		"%s This record and those behind it were neither printed nor committed.", fix)
+}
+
+func (d *decoding) tell(r *kgo.Record, part string, got decode.Result) {
+	if got.Outcome != decode.Undecoded {
+		return
+	}
+	d.undecoded++
+	c := complaint{r.Topic, part, got.Cause}
+	if d.told[c] {
+		return
+	}
+	d.told[c] = true
+	hint := ""
+	switch {
+	case part == "key" && len(r.Key) == 8:
+		hint = "; if keys are numbers, use --key-type long"
+	case got.Cause == decode.NoRegistry:
+		hint = "; use --schema-registry URL"
+	}
+	d.app.Talk("warning: the %s of topic %s partition %d offset %d is printed as bytes: %s%s",
+		part, r.Topic, r.Partition, r.Offset, display.Clean(got.Reason()), hint)
+}
+
+// textOf is what %k or %v prints.
+func textOf(got decode.Result, raw []byte) []byte {
+	if got.Outcome == decode.Decoded {
+		return got.JSON
+	}
+	return raw
+}
+
+// printedDecoding is what --decode adds to a record in JSON.
+type printedDecoding struct {
+	KeySchema        *printedSchema  `json:"key_schema,omitempty"`
+	KeyDecoded       json.RawMessage `json:"key_decoded,omitempty"`
+	KeyDecodeError   string          `json:"key_decode_error,omitempty"`
+	ValueSchema      *printedSchema  `json:"value_schema,omitempty"`
+	ValueDecoded     json.RawMessage `json:"value_decoded,omitempty"`
+	ValueDecodeError string          `json:"value_decode_error,omitempty"`
+}
+
+type printedSchema struct {
+	Format decode.Format `json:"format"`
+	ID     uint32        `json:"id,omitempty"`
+	GUID   string        `json:"guid,omitempty"`
+	Name   string        `json:"name,omitempty"`
+}
+
+func printedOf(got decode.Results) printedDecoding {
+	return printedDecoding{KeySchema: schemaOf(got.Key), KeyDecoded: got.Key.JSON, KeyDecodeError: got.Key.Reason(),
+		ValueSchema: schemaOf(got.Value), ValueDecoded: got.Value.JSON, ValueDecodeError: got.Value.Reason()}
+}
+
+func schemaOf(got decode.Result) *printedSchema {
+	if got.Outcome != decode.Decoded || got.Format == decode.Number {
+		return nil
+	}
+	return &printedSchema{Format: got.Format, ID: got.ID.Number, GUID: got.ID.GUID, Name: got.Message}
+}
