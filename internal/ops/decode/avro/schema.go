@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/twmb/avro"
@@ -52,7 +53,7 @@ func Parse(texts ...string) (*Schema, error) {
 	var root *node
 	known := names{}
 	for _, text := range texts {
-		bare, err := withoutDefaults(text)
+		bare, err := bareSchema(text)
 		if err != nil {
 			return nil, err
 		}
@@ -73,33 +74,48 @@ func Parse(texts ...string) (*Schema, error) {
 // Name is the full name of the schema's type; empty where that has none.
 func (s *Schema) Name() string { return s.root.name }
 
-// withoutDefaults drops what only a reader of another version needs. Registries hold old schemas whose defaults are wrong.
-func withoutDefaults(text string) (string, error) {
+// bareSchema drops what the library refuses and the bytes do not depend on: registries hold old schemas with wrong
+// defaults and wrong decimals.
+func bareSchema(text string) (string, error) {
 	in := json.NewDecoder(strings.NewReader(text))
 	in.UseNumber()
 	var tree any
 	if err := in.Decode(&tree); err != nil {
 		return "", err
 	}
-	dropDefaults(tree)
+	strip(tree)
 	bare, err := json.Marshal(tree)
 	return string(bare), err
 }
 
-func dropDefaults(tree any) {
+func strip(tree any) {
 	switch tree := tree.(type) {
 	case []any:
 		for _, child := range tree {
-			dropDefaults(child)
+			strip(child)
 		}
 	case map[string]any:
 		delete(tree, "default")
 		delete(tree, "aliases")
 		delete(tree, "order")
+		if tree["logicalType"] == "decimal" && !isDecimal(tree) {
+			delete(tree, "logicalType") // as Avro's specification asks
+		}
 		for _, child := range tree {
-			dropDefaults(child)
+			strip(child)
 		}
 	}
+}
+
+func isDecimal(schema map[string]any) bool {
+	number := func(key string) float64 {
+		text, _ := schema[key].(json.Number)
+		n, _ := text.Float64() // 0 where there is none
+		return n
+	}
+	precision, scale := number("precision"), number("scale")
+	fits := schema["type"] != "fixed" || precision <= (8*number("size")-1)*math.Log10(2)
+	return precision >= 1 && scale >= 0 && scale <= precision && fits
 }
 
 // names are the named types by their full names.

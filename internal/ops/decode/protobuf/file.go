@@ -65,6 +65,10 @@ func (c *compiler) compile(name, text string) (protoreflect.FileDescriptor, erro
 		}
 	}
 	file, err := protodesc.NewFile(parsed, c.files)
+	if err == nil && file.Syntax() == protoreflect.Editions {
+		// Delimited encoding is applied only to fields that were known to be messages beforehand.
+		file, err = protodesc.NewFile(protodesc.ToFileDescriptorProto(file), c.files)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

@@ -95,6 +95,9 @@ func addresses(list string) (all []*url.URL, _ error) {
 		if u.RawQuery != "" || u.Fragment != "" || strings.Contains(u.Path, "@") {
 			return nil, errAddress
 		}
+		if u.User != nil && len(all) > 0 && all[0].User == nil { // the comma may be part of a password
+			return nil, errAddress
+		}
 		all = append(all, u)
 	}
 	return all, nil
