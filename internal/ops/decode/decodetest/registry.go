@@ -1,8 +1,11 @@
 package decodetest
 
 import (
+	"bytes"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -49,9 +52,29 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		http.Error(w, "out of order", int(status))
 	case login != nil && q.Header.Get("Authorization") != *login:
 		http.Error(w, "wrong login: "+q.Header.Get("Authorization"), http.StatusUnauthorized)
+	case q.Method == http.MethodPost && strings.HasSuffix(q.URL.Path, "/versions"):
+		r.register(w, q)
 	default:
 		r.Fake.Handler().ServeHTTP(w, q)
 	}
+}
+
+// register answers as a look-up does: with the GUID, which a serializer needs for a header and srfake leaves out.
+func (r *Registry) register(w http.ResponseWriter, q *http.Request) {
+	schema, err := io.ReadAll(q.Body)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	post := func(w http.ResponseWriter, path string) {
+		r.Fake.Handler().ServeHTTP(w, httptest.NewRequestWithContext(q.Context(), http.MethodPost, path, bytes.NewReader(schema)))
+	}
+	registered := httptest.NewRecorder()
+	if post(registered, q.URL.EscapedPath()); registered.Code != http.StatusOK {
+		http.Error(w, registered.Body.String(), registered.Code)
+		return
+	}
+	post(w, strings.TrimSuffix(q.URL.EscapedPath(), "/versions"))
 }
 
 // Fail answers every request with an HTTP status; 0 ends that, and Hang.

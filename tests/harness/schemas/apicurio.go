@@ -1,0 +1,57 @@
+package schemas
+
+import (
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// ApicurioVersion is the one that Apicurio starts.
+const ApicurioVersion = "2.6.13.Final"
+
+// Apicurio starts a registry that keeps its schemas in memory, and returns the URL of its API for Confluent's clients.
+// That API has no GUIDs.
+func Apicurio(tb testing.TB) string {
+	tb.Helper()
+	const app = "apicurio-registry-app"
+	java, err := exec.LookPath("java")
+	if err != nil {
+		rig.Missing(tb, "apicurio", err.Error())
+	}
+	dir, err := install("apicurio",
+		[]string{"mvn", "-q", "-B", "dependency:copy", "-Dartifact=io.apicurio:" + app + ":" + ApicurioVersion + ":tar.gz:all",
+			"-DoutputDirectory=."},
+		[]string{"tar", "xzf", app + "-" + ApicurioVersion + "-all.tar.gz"})
+	if err != nil {
+		rig.Missing(tb, "apicurio", err.Error())
+	}
+	port, own := rig.FreePort(tb), rig.TempDir(tb)
+	p, err := rig.Start(rig.Command{Path: java, Dir: own, Log: filepath.Join(own, "apicurio.log"), Args: []string{
+		"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-Dquarkus.http.host=127.0.0.1", fmt.Sprint("-Dquarkus.http.port=", port),
+		"-jar", filepath.Join(dir, app+"-"+ApicurioVersion+"-runner.jar")}})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(p.Kill)
+	url := fmt.Sprintf("http://127.0.0.1:%d/apis/ccompat/v7", port)
+	for until := time.Now().Add(rig.Limit(3 * time.Minute)); !answers(url + "/subjects"); <-time.After(200 * time.Millisecond) {
+		if !p.Alive() || time.Now().After(until) {
+			tb.Fatalf("Apicurio does not start:\n%s", p.Tail(4000))
+		}
+	}
+	return url
+}
+
+func answers(url string) bool {
+	answer, err := (&http.Client{Timeout: 10 * time.Second}).Get(url)
+	if err != nil {
+		return false
+	}
+	defer answer.Body.Close()
+	return answer.StatusCode == http.StatusOK
+}
