@@ -11,7 +11,7 @@ import (
 
 const (
 	schemasMax     = 1000
-	schemaBytesMax = 8 << 20 // of their texts; parsed, they take some ten times as much
+	schemaBytesMax = 4 << 20 // of their texts; parsed, they take 5 to 40 times as much
 	missesMax      = 10_000
 	missTime       = time.Minute
 )

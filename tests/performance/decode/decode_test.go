@@ -33,8 +33,10 @@ func BenchmarkAvro(b *testing.B) {
 		b.Fatalf("%v\n%s", err, out)
 	}
 	holdfast := func(format string) *exec.Cmd {
-		return place.Tool(b.Context(), rig.Binary(b), "consume", topic, "-n", count, "-f", format,
+		cmd := place.Tool(b.Context(), rig.Binary(b), "consume", topic, "-n", count, "-f", format,
 			"--decode", "--schema-registry", registry)
+		cmd.Env = append(cmd.Env, "GOGC=", "GOMEMLIMIT=") // as users run it
+		return cmd
 	}
 	b.Run("holdfast", func(b *testing.B) { measure(b, func() *exec.Cmd { return holdfast(`%v\n`) }) })
 	b.Run("holdfast-jsonl", func(b *testing.B) { measure(b, func() *exec.Cmd { return holdfast("jsonl") }) })

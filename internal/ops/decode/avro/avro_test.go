@@ -107,6 +107,15 @@ func TestParse_AReferenceMayBeAUnionsBranch(t *testing.T) {
 	}
 }
 
+func TestParse_RefusesWhatIsNoSchema(t *testing.T) {
+	longName := `{"type":"fixed","size":1,"name":"F","namespace":"` + strings.Repeat("a", 600) + `"}`
+	for _, text := range []string{``, `{`, `1`, `null`, `"Missing"`, `[["int"]]`, `[` + longName + `]`, strings.Repeat("[", 1<<20)} {
+		if _, err := avro.Parse(text); err == nil {
+			t.Errorf("%.40s is taken", text)
+		}
+	}
+}
+
 // doubling is a record of 2^levels nulls, in no bytes at all.
 func doubling(levels int) string {
 	schema := `{"type":"record","name":"R0","fields":[{"name":"a","type":"null"}]}`

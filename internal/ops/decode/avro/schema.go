@@ -48,63 +48,71 @@ type node struct {
 }
 
 // Parse reads a schema that comes last, behind those that it refers to.
+//
+// They are parsed at once, as the fields of one record: the library's cache would copy each into all that refer to it.
 func Parse(texts ...string) (*Schema, error) {
-	var cache avro.SchemaCache
-	var root *node
-	known := names{}
-	for _, text := range texts {
-		bare, err := bareSchema(text)
-		if err != nil {
+	fields := make([]any, len(texts))
+	for i, text := range texts {
+		in := json.NewDecoder(strings.NewReader(text))
+		in.UseNumber()
+		var tree any
+		if err := in.Decode(&tree); err != nil {
 			return nil, err
 		}
-		parsed, err := cache.Parse(bare, avro.WithLaxNames(nil))
-		if err != nil {
+		if err := strip(tree); err != nil {
 			return nil, err
 		}
-		if root, err = known.compile(parsed.Root(), ""); err != nil {
-			return nil, err
-		}
+		fields[i] = map[string]any{"name": fmt.Sprint("schema", i), "type": tree}
 	}
-	if root == nil {
+	text, err := json.Marshal(map[string]any{"type": "record", "name": "(references)", "fields": fields})
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := avro.Parse(string(text), avro.WithLaxNames(nil))
+	if err != nil {
+		return nil, err
+	}
+	all, err := names{}.compile(parsed.Root(), "")
+	if err != nil {
+		return nil, err
+	}
+	if len(all.children) == 0 {
 		return nil, errors.New("no schema")
 	}
-	return &Schema{root: root}, nil
+	return &Schema{root: all.children[len(all.children)-1]}, nil
 }
 
 // Name is the full name of the schema's type; empty where that has none.
 func (s *Schema) Name() string { return s.root.name }
 
-// bareSchema drops what the library refuses and the bytes do not depend on: registries hold old schemas with wrong
-// defaults and wrong decimals.
-func bareSchema(text string) (string, error) {
-	in := json.NewDecoder(strings.NewReader(text))
-	in.UseNumber()
-	var tree any
-	if err := in.Decode(&tree); err != nil {
-		return "", err
-	}
-	strip(tree)
-	bare, err := json.Marshal(tree)
-	return string(bare), err
-}
+// nameMax bounds a name and a namespace, which is copied into each type inside it.
+const nameMax = 512
 
-func strip(tree any) {
+// strip drops what the library refuses and the bytes do not depend on: registries hold old schemas with wrong
+// defaults and wrong decimals.
+func strip(tree any) error {
 	switch tree := tree.(type) {
 	case []any:
 		for _, child := range tree {
-			strip(child)
+			if err := strip(child); err != nil {
+				return err
+			}
 		}
 	case map[string]any:
+		for _, key := range []string{"name", "namespace"} {
+			if name, _ := tree[key].(string); len(name) > nameMax {
+				return fmt.Errorf("a %s has more than %d bytes", key, nameMax)
+			}
+		}
 		delete(tree, "default")
 		delete(tree, "aliases")
 		delete(tree, "order")
 		if tree["logicalType"] == "decimal" && !isDecimal(tree) {
 			delete(tree, "logicalType") // as Avro's specification asks
 		}
-		for _, child := range tree {
-			strip(child)
-		}
+		return strip([]any{tree["type"], tree["fields"], tree["items"], tree["values"]})
 	}
+	return nil
 }
 
 func isDecimal(schema map[string]any) bool {
@@ -159,9 +167,6 @@ func (known names) add(parent *node, from *avro.SchemaNode, namespace string) er
 
 func (known names) define(from *avro.SchemaNode) (*node, error) {
 	name := fullName(from.Namespace, from.Name)
-	if n := known[name]; n != nil {
-		return n, nil // the library repeats what a reference has defined
-	}
 	n := &node{name: name}
 	known[name] = n
 	switch from.Type {

@@ -26,7 +26,7 @@ func parse(name, text string) (*descriptorpb.FileDescriptorProto, error) {
 			return nil, fmt.Errorf("%s is neither the text of a .proto file nor a descriptor: %w", name, err)
 		}
 		file.Name = &name
-		return file, nil
+		return file, prune(file)
 	}
 	if nesting(text) > nestingMax {
 		return nil, fmt.Errorf("%s has more than %d levels of nesting", name, nestingMax)
@@ -40,10 +40,35 @@ func parse(name, text string) (*descriptorpb.FileDescriptorProto, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := prune(result.FileDescriptorProto()); err != nil {
+		return nil, err
+	}
 	if _, err := options.InterpretUnlinkedOptions(result); err != nil {
 		return nil, err
 	}
 	return result.FileDescriptorProto(), nil
+}
+
+// nameMax bounds the full name of a message or an enum, which is copied into everything inside it.
+const nameMax = 512
+
+// prune drops what no record depends on, and refuses long names.
+func prune(file *descriptorpb.FileDescriptorProto) error {
+	file.Service, file.SourceCodeInfo = nil, nil
+	if len(file.GetPackage())+longestName(file.MessageType, file.EnumType) > nameMax {
+		return fmt.Errorf("%s has a name of more than %d bytes", file.GetName(), nameMax)
+	}
+	return nil
+}
+
+func longestName(messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto) (longest int) {
+	for _, m := range messages {
+		longest = max(longest, len(".")+len(m.GetName())+longestName(m.NestedType, m.EnumType))
+	}
+	for _, e := range enums {
+		longest = max(longest, len(".")+len(e.GetName()))
+	}
+	return longest
 }
 
 // nesting is how deep the brackets go, outside of comments and strings.

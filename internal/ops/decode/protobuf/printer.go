@@ -14,6 +14,7 @@ import (
 type printer struct {
 	w     *jsonout.Writer
 	types *dynamicpb.Types
+	anys  int // around what is written
 }
 
 func (p printer) message(m protoreflect.Message) {

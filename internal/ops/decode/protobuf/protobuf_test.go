@@ -168,7 +168,7 @@ func TestDecode_HostileAndMalformedBytes(t *testing.T) {
 		data, want string
 		over       bool
 	}{
-		{deep, "200 levels", true}, {deepAny, "200 levels", true},
+		{deep, "200 levels", true}, {deepAny, "8 levels of Any", true},
 		{strings.Repeat("\x12\x00", 1<<20), "10000 items", true}, {nested(4, strings.Repeat("\x00", 1<<20)), "10000 items", true},
 		{strings.Repeat("\x12\x00", 1000), "10000 items", true}, // few in the bytes, and many with their zeros
 		{"\x2a\xff\xff\xff\xff\xff\xff\xff\xff\x7f", "unexpected EOF", false}, {strings.Repeat("\x0b", 1<<20), "in t.All", false},
@@ -196,13 +196,14 @@ func TestCompile_EveryBuiltInFile(t *testing.T) {
 func TestCompile_OnlyImportsThatAreGiven(t *testing.T) {
 	files := among(map[string]string{"a.proto": `import "b.proto";`, "b.proto": `import "a.proto";`})
 	for text, want := range map[string]string{
-		`import "a.proto";`:                                    "a.proto imports itself",
-		`import "protobuf_test.go";`:                           "does not exist",
-		`import "file:///protobuf_test.go";`:                   "does not exist",
-		`message M { optional Missing m = 1; }`:                "Missing",
-		`message M {`:                                          "syntax error",
-		`abcd`:                                                 "nor a descriptor",
-		strings.Repeat("message M { /*}*/", 200):               "levels of nesting",
+		`import "a.proto";`:                          "a.proto imports itself",
+		`import "protobuf_test.go";`:                 "does not exist",
+		`import "file:///protobuf_test.go";`:         "does not exist",
+		`message M { optional Missing m = 1; }`:      "Missing",
+		`message M {`:                                "syntax error",
+		"message " + strings.Repeat("a", 600) + "{}": "more than 512 bytes",
+		`abcd`:                                   "nor a descriptor",
+		strings.Repeat("message M { /*}*/", 200): "levels of nesting",
 		"option (a) = " + strings.Repeat(`{a:"}" b:`, 100_000): "levels of nesting",
 	} {
 		if _, err := Compile("test.proto", text, files); err == nil || !strings.Contains(err.Error(), want) {

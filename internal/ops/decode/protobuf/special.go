@@ -1,8 +1,12 @@
 package protobuf
 
 import (
+	"fmt"
+
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"holdfast/internal/ops/decode/jsonout"
 )
 
 // special returns how a message with a JSON form of its own is written; nil for the others.
@@ -57,6 +61,9 @@ func (p printer) wellKnown(m protoreflect.Message) {
 	p.w.Close('}')
 }
 
+// anysMax is lower than the limit of depth, because each level copies all that is inside it.
+const anysMax = 8
+
 // any writes the message inside where the schema has its type, and else its bytes. The type's URL is only a name.
 func (p printer) any(m protoreflect.Message) {
 	url, data := get(m, anyURL).String(), get(m, anyValue).Bytes()
@@ -72,6 +79,9 @@ func (p printer) any(m protoreflect.Message) {
 		p.label("value")
 		p.w.Base64(data)
 		return
+	}
+	if p.anys++; p.anys > anysMax {
+		p.w.Fail(fmt.Errorf("%w of %d levels of Any", jsonout.ErrLimit, anysMax))
 	}
 	switch message := p.read(inner.Descriptor(), data); {
 	case message == nil:

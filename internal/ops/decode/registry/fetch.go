@@ -103,7 +103,11 @@ type fetching struct {
 }
 
 func (f *fetching) follow(ctx context.Context, from answer) error {
-	if f.schema.Bytes += len(*from.Text); f.schema.Bytes > schemaBytesMax {
+	f.schema.Bytes += len(*from.Text)
+	for _, r := range from.References {
+		f.schema.Bytes += len(r.Name) + len(r.Subject)
+	}
+	if f.schema.Bytes > schemaBytesMax {
 		return fmt.Errorf("with its references it has more than %d bytes", schemaBytesMax)
 	}
 	if len(from.References) > referencesMax {
@@ -115,7 +119,6 @@ func (f *fetching) follow(ctx context.Context, from answer) error {
 			return err
 		}
 		f.schema.References = append(f.schema.References, Reference{Name: r.Name, Text: text})
-		f.schema.Bytes += len(r.Name)
 	}
 	return nil
 }
