@@ -76,7 +76,8 @@ func TestConsumeDecode_ShowsJSONAndKeepsTheBytes(t *testing.T) {
 	if want := fmt.Sprintf("%s %s\nk %s\n\x00\x00\x00\x00\x00\x00\x00* %s\ngone \n", s[2].JSON, s[0].JSON, s[1].JSON, cut); r.out != want {
 		t.Errorf("got %q\nwant %q", r.out, want)
 	}
-	if r := read("--decode", "--schema-registry", fake.URL, "-f", `%i %v\n`).want(t, 0, "1 "+s[0].JSON); strings.Contains(r.err, "the key") {
+	r = read("--decode", "--schema-registry", fake.URL, "-f", `%i %v\n`).want(t, 0, "1 "+s[0].JSON)
+	if strings.Contains(r.err, "the key") {
 		t.Errorf("keys that are not printed were decoded: %s", r.err)
 	}
 

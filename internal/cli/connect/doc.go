@@ -9,6 +9,7 @@
 //	client_security.go   the files and variables of TLS and logins
 //	client_diagnose.go   why a connection fails, and which setting mends it
 //	profile.go           profiles: named clusters in one file
+//	schema_registry.go   which schema registry holds, and with which login
 //	client_known.go      other brokers of a cluster, where the named ones are silent
 //	cluster_troubles.go  what health knows, for the other commands
 //	operator.go          a login with the broker's secret, for commands that manage users and rights

@@ -8,6 +8,7 @@
 //     leaves it only after it was acknowledged. A crash at any point leaves too
 //     much in the file, never too little.
 //  3. consume --group commits a record only after it was written to stdout.
+//     It writes none that it could not decode because the registry was unavailable.
 //
 // # Locks
 //
@@ -31,5 +32,7 @@
 //	consume.go         consume
 //	consume_group.go   consume: --group
 //	consume_committed.go  consume: --read-committed, its end and its waits
+//	consume_decode.go  consume: --decode, and where it stops
+//	consume_types.go   consume: the flags of decoding, .proto files and numbers
 //	consume_wait.go    consume: what it says while the broker is away
 package records

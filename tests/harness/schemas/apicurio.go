@@ -32,7 +32,8 @@ func Apicurio(tb testing.TB) string {
 	}
 	port, own := rig.FreePort(tb), rig.TempDir(tb)
 	p, err := rig.Start(rig.Command{Path: java, Dir: own, Log: filepath.Join(own, "apicurio.log"), Args: []string{
-		"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-Dquarkus.http.host=127.0.0.1", fmt.Sprint("-Dquarkus.http.port=", port),
+		"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m",
+		"-Dquarkus.http.host=127.0.0.1", fmt.Sprint("-Dquarkus.http.port=", port),
 		"-jar", filepath.Join(dir, app+"-"+ApicurioVersion+"-runner.jar")}})
 	if err != nil {
 		tb.Fatal(err)

@@ -46,7 +46,8 @@ func BenchmarkAvro(b *testing.B) {
 			b.Skip("there is no kcat that was built with Avro")
 		}
 		measure(b, func() *exec.Cmd {
-			return exec.CommandContext(b.Context(), "kcat", "-Cq", "-b", place.Addr, "-t", topic, "-c", count, "-s", "value=avro", "-r", registry)
+			return exec.CommandContext(b.Context(), "kcat", "-Cq", "-b", place.Addr, "-t", topic, "-c", count,
+				"-s", "value=avro", "-r", registry)
 		})
 	})
 }

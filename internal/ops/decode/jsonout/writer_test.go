@@ -28,7 +28,8 @@ func TestDecimal_KeepsEveryDigitAndTheScale(t *testing.T) {
 		want     string
 	}{
 		{"", 0, "0"}, {"\x00", 2, "0.00"}, {"\x04\xce", 2, "12.30"}, {"\xff", 3, "-0.001"}, {"\x7b", 3, "0.123"}, {"\x7b", -2, "123E+2"},
-		{"\x80\x00\x00\x00\x00\x00\x00\x00", 0, "-9223372036854775808"}, {"\xff\x00\x00\x00\x00\x00\x00\x00\x00", 1, "-1844674407370955161.6"},
+		{"\x80\x00\x00\x00\x00\x00\x00\x00", 0, "-9223372036854775808"},
+		{"\xff\x00\x00\x00\x00\x00\x00\x00\x00", 1, "-1844674407370955161.6"},
 		{"\x01", math.MaxInt32, "1E-2147483647"}, {"\x01", math.MinInt32, "1E+2147483648"},
 	} {
 		got, err := written(jsonout.Limits{}, func(w *jsonout.Writer) { w.Decimal([]byte(c.unscaled), c.scale) })
@@ -36,7 +37,8 @@ func TestDecimal_KeepsEveryDigitAndTheScale(t *testing.T) {
 			t.Errorf("%x, scale %d: %s, %v; want %s", c.unscaled, c.scale, got, err, c.want)
 		}
 	}
-	if _, err := written(jsonout.Limits{}, func(w *jsonout.Writer) { w.Decimal(make([]byte, 1<<20), 0) }); !errors.Is(err, jsonout.ErrLimit) {
+	_, err := written(jsonout.Limits{}, func(w *jsonout.Writer) { w.Decimal(make([]byte, 1<<20), 0) })
+	if !errors.Is(err, jsonout.ErrLimit) {
 		t.Errorf("a megabyte of digits: %v", err)
 	}
 }

@@ -49,7 +49,8 @@ func commonFile(name string) (text string, ok bool) {
 	case "confluent/type/decimal.proto":
 		return syntax + `package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }`, true
 	case "confluent/meta.proto": // its options say nothing about the bytes
-		return syntax + `package confluent; message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }`, true
+		return syntax + `package confluent;
+			message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }`, true
 	}
 	return "", false
 }

@@ -131,7 +131,8 @@ var dialects = []struct{ schema, data, want string }{
 	{`edition = "2023"; message M { int32 a = 1; int32 b = 2 [features.field_presence = IMPLICIT];
 		M c = 3 [features.message_encoding = DELIMITED]; }`, "\x1b\x1c", `{"b":0,"c":{"b":0}}`},
 	{`syntax = "proto3"; message M { repeated TagsEntry tags = 1;
-		message TagsEntry { option map_entry = true; string key = 1; int32 value = 2; } }`, nested(1, "\x0a\x01a\x10\x01"), `{"tags":{"a":1}}`},
+		message TagsEntry { option map_entry = true; string key = 1; int32 value = 2; } }`,
+		nested(1, "\x0a\x01a\x10\x01"), `{"tags":{"a":1}}`},
 	{`syntax = "proto3"; import "confluent/meta.proto"; import "confluent/types/decimal.proto"; import "confluent/type/decimal.proto";
 		message M { confluent.type.Decimal d = 1 [(confluent.field_meta) = { params: [{ key: "scale", value: "2" }] }]; }`,
 		nested(1, "\x0a\x02\xfb\x32\x10\x04\x18\x02"), `{"d":"-12.30"}`},

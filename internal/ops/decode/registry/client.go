@@ -101,8 +101,8 @@ type UnavailableError struct {
 }
 
 func (e *UnavailableError) Error() string {
-	what := map[Trouble]string{Silent: "does not answer", Refused: "refuses the login", Failed: "fails", Untrusted: "is not trusted"}[e.Trouble]
-	return fmt.Sprintf("the schema registry at %s %s: %v", e.Registry, what, e.Err)
+	what := map[Trouble]string{Silent: "does not answer", Refused: "refuses the login", Failed: "fails", Untrusted: "is not trusted"}
+	return fmt.Sprintf("the schema registry at %s %s: %v", e.Registry, what[e.Trouble], e.Err)
 }
 
 func (e *UnavailableError) Unwrap() error { return e.Err }

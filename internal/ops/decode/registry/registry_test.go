@@ -48,7 +48,8 @@ func TestFetch_OnlyTheRegistrysOwnWordMeansNotFound(t *testing.T) {
 		want   registry.Trouble
 	}{
 		{404, `{"error_code":40403}`, 0}, {404, `{"error_code":404}`, registry.Failed}, {404, `<html>`, registry.Failed},
-		{500, `{"error_code":40403}`, registry.Failed}, {429, ``, registry.Failed}, {401, ``, registry.Refused}, {403, ``, registry.Refused},
+		{500, `{"error_code":40403}`, registry.Failed}, {429, ``, registry.Failed},
+		{401, ``, registry.Refused}, {403, ``, registry.Refused},
 		{200, `<html>Please log in`, registry.Failed}, {200, `{}`, registry.Failed}, {200, `null`, registry.Failed},
 	} {
 		_, err := fetch(t.Context(), t, serve(t, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, c.body, c.status) }))
