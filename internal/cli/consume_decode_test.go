@@ -158,23 +158,25 @@ func TestConsumeDecode_AGroupSkipsNothingWhileTheRegistryIsUnavailable(t *testin
 				"--decode", "--schema-registry", url).want(t, code, said...)
 			printed = append(printed, strings.Fields(r.out)...)
 		}
-		const stopped = "neither printed nor committed"
-		read("http://"+freeAddress(), 1, "does not answer", "offset 2 with schema 2", stopped)
-		read(fake.URL+"/wrong/path", 1, "the URL is wrong", stopped)
-		fake.Fail(http.StatusServiceUnavailable)
-		read(fake.URL, 1, "fails: HTTP 503", stopped)
-		fake.Fail(http.StatusUnauthorized)
-		read(fake.URL, 1, "refuses the login", stopped)
-
-		committed, err := kadm.NewClient(cl).FetchOffsets(t.Context(), "g")
-		if err != nil || len(committed["t"]) == 0 {
-			t.Fatalf("%v, %v", committed, err)
-		}
-		for _, o := range committed["t"] {
-			if o.At > framed {
-				t.Fatalf("partition %d is committed at %d", o.Partition, o.At)
+		stops := func(url, why string) {
+			t.Helper()
+			read(url, 1, why, "offset 2 with schema 2", "neither printed nor committed")
+			committed, err := kadm.NewClient(cl).FetchOffsets(t.Context(), "g")
+			if err != nil || len(committed["t"]) == 0 {
+				t.Fatalf("%v, %v", committed, err)
+			}
+			for _, o := range committed["t"] {
+				if o.At > framed {
+					t.Fatalf("%s: partition %d is committed at %d", why, o.Partition, o.At)
+				}
 			}
 		}
+		stops("http://"+freeAddress(), "does not answer")
+		stops(fake.URL+"/wrong/path", "the URL is wrong")
+		fake.Fail(http.StatusServiceUnavailable)
+		stops(fake.URL, "fails: HTTP 503")
+		fake.Fail(http.StatusUnauthorized)
+		stops(fake.URL, "refuses the login")
 		fake.Fail(0)
 		read(fake.URL, 0)
 		if slices.Sort(printed); !slices.Equal(printed, want) {
@@ -193,7 +195,9 @@ func TestConsumeDecode_AGroupThatBeganAtTheEndKeepsItsPlace(t *testing.T) {
 	fake.Hang()
 	c, ended := newCall(""), make(chan int)
 	go func() { ended <- c.run(t, args...) }()
+	var written int64
 	await(t, "a record is read", func() bool {
+		written++
 		return cl.ProduceSync(t.Context(), &kgo.Record{Value: sample.Value}).FirstErr() == nil && fake.Requests() > 0
 	})
 	c.interrupts <- os.Interrupt
@@ -202,8 +206,8 @@ func TestConsumeDecode_AGroupThatBeganAtTheEndKeepsItsPlace(t *testing.T) {
 	}
 	committed, err := kadm.NewClient(cl).FetchOffsets(t.Context(), "g")
 	place, ok := committed.Lookup("t", 0)
-	if err != nil || !ok {
-		t.Fatalf("the group has no place: %v", err)
+	if err != nil || !ok || place.At >= written {
+		t.Fatalf("the group is at %+v, of %d records: %v", place, written, err)
 	}
 	fake.Fail(0)
 	if r := hf(t, "", args...).want(t, 0); r.out != fmt.Sprint(place.At, " ", sample.JSON) {
