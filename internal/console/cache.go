@@ -62,6 +62,7 @@ type question struct {
 	key      digest
 	lane     lane
 	every    time.Duration
+	patience time.Duration
 	revision int64
 	load     func(context.Context) (any, error)
 }
@@ -70,7 +71,7 @@ type question struct {
 func questionOf[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) question {
 	kind := fmt.Sprintf("%T", (*T)(nil))
 	return question{key: sha256.Sum256([]byte(kind + " " + key)), lane: r.seat.cache.budget.laneOf(kind), every: every,
-		revision: unrelated, load: func(ctx context.Context) (any, error) { return load(ctx) }}
+		patience: patience, revision: unrelated, load: func(ctx context.Context) (any, error) { return load(ctx) }}
 }
 
 // unrelated is the revision of a value that may change while the metadata does not.
@@ -129,7 +130,14 @@ var ErrPending = errors.New("the answer is not there yet")
 
 // CachedIfReady is Cached for a live page that can do without the value: instead of waiting, it returns ErrPending.
 func CachedIfReady[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (value T, err error) {
-	got, _ := r.seat.cache.get(questionOf(r, key, every, load))
+	return CachedWithin(r, key, every, patience, load)
+}
+
+// CachedWithin is CachedIfReady for a value that is worth a longer wait, counted from the start of its load.
+func CachedWithin[T any](r *Request, key string, every, wait time.Duration, load func(context.Context) (T, error)) (value T, err error) {
+	q := questionOf(r, key, every, load)
+	q.patience = wait
+	got, _ := r.seat.cache.get(q)
 	if got == nil {
 		return value, ErrPending
 	}
@@ -144,7 +152,7 @@ func valueOf[T any](r *Request, got *loading) (T, error) {
 	return value, got.err
 }
 
-// get returns the best value that there is within patience, or else the load that will bring one.
+// get returns the best value that there is within its patience, or else the load that will bring one.
 func (c *cache) get(q question) (got, next *loading) {
 	now := c.clock.Now()
 	c.budget.mu.Lock()
@@ -167,7 +175,7 @@ func (c *cache) get(q question) (got, next *loading) {
 		last = nil
 	}
 	// The time counts from the start of the load, so that a frozen broker does not slow every request down.
-	t := c.clock.NewTimer(patience - now.Sub(next.began))
+	t := c.clock.NewTimer(q.patience - now.Sub(next.began))
 	defer t.Stop()
 	select {
 	case <-next.done:

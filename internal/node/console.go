@@ -154,22 +154,3 @@ func (h consoleHost) memberAt(address string) kafka.BrokerID {
 	}
 	return found
 }
-
-// traffic is zero while the broker starts.
-func (h consoleHost) traffic() (t admin.Traffic) {
-	n := h.n
-	if !n.built.Load() {
-		return t
-	}
-	t.Started = n.started.UnixMilli()
-	for _, p := range n.broker.Partitions() {
-		c := p.Counts()
-		t.RecordsIn += c.RecordsIn
-		t.BytesIn += c.BytesIn
-		t.BytesOut += c.BytesOut
-	}
-	disk := n.dir.Stats()
-	t.Flushes, t.FlushMicros = disk.Rounds.Load(), disk.Nanoseconds.Load()/1000
-	t.Acks = n.api.Stats().Acks.Read(n.o.Env.Clock.Now())
-	return t
-}

@@ -30,6 +30,7 @@
 //	tls.go          certificates of the listeners, and who may use them without one
 //	metricsport.go  the listener for metrics and health
 //	console.go      what the web console gets of the broker
+//	traffic.go      the counters that it plots, and their recent past
 //	full_start.go   a start on a full disk
 //	pushes.go       the streams on which leaders push to followers
 //	view.go         what it shows

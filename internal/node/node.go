@@ -97,6 +97,7 @@ type Node struct {
 	door       *api.Door
 	server     *server.Server
 	admin      *admin.Server
+	trafficLog admin.TrafficLog
 	doors      []server.Listener
 	// certificates are those of the listeners with TLS.
 	certificates []*certs.Source

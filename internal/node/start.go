@@ -406,6 +406,8 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.notices.Run(background) })
 	n.group.Go(func() { n.tellUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
+	n.trafficLog.Add(n.traffic())
+	n.group.Go(func() { n.keepTraffic(background) })
 	n.awaitAdmission(ctx)
 	n.insync.Store(n.notInSync(n.quorum.Image(), false).check(n.o.Config.InSyncWait, n.o.Config.InSyncWait))
 	n.group.Go(func() { n.watchInSync(background) })

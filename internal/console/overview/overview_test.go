@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/serving/admin"
 )
 
 func TestOverview_FollowsTheCluster(t *testing.T) {
@@ -74,7 +75,7 @@ func TestBetween(t *testing.T) {
 	}
 }
 
-func TestHistory_ShowsWhatNobodyLookedAtAsAGap(t *testing.T) {
+func TestHistory_ShowsAGap_WhereBrokersTellNoPast(t *testing.T) {
 	var h history
 	start := time.Unix(1000, 0)
 	for _, second := range []int64{0, 1, 2, 60, 62} { // the second one is of another user, and too soon
@@ -86,6 +87,65 @@ func TestHistory_ShowsWhatNobodyLookedAtAsAGap(t *testing.T) {
 	}
 	if got := plots(h.upTo(start.Add(time.Hour)))[1]; got.Data != "[[4600],[null]]" || got.Lines[0].Now != "–" {
 		t.Errorf("an hour later: %v", got)
+	}
+}
+
+// steady is a broker that has taken so many records in each second since it began.
+func steady(up time.Duration, perSecond int64) admin.Traffic {
+	at := func(d time.Duration) admin.Traffic {
+		return admin.Traffic{Started: 1, Up: d.Milliseconds(), RecordsIn: perSecond * d.Milliseconds() / 1000}
+	}
+	now := at(up)
+	for d := max(0, up-admin.TrafficKept-admin.TrafficStep).Truncate(admin.TrafficStep); d <= up; d += admin.TrafficStep {
+		now.Past = append(now.Past, at(d))
+	}
+	return now
+}
+
+func TestHistory_FillsWhatNobodyLookedAt(t *testing.T) {
+	start := time.Unix(1000, 0)
+	for name, c := range map[string]struct {
+		sample
+		want string
+	}{
+		"notes at other moments": {sample{1: steady(11*time.Second, 10), 2: steady(14*time.Second, 100)},
+			"[[980,985,990,995,1000],[null,null,82,110,110]]"},
+		"one has restarted": {sample{1: steady(15*time.Second, 10), 2: steady(2*time.Second, 100)},
+			"[[980,985,990,995,1000],[null,null,10,10,50]]"},
+		"one is older": {sample{1: steady(time.Hour, 10), 2: {Started: 1}}, "[[1000],[null]]"},
+		"none answers": {sample{}, "[[1000],[null]]"},
+	} {
+		var h history
+		h.add(start, c.sample)
+		if got := plots(h.upTo(start))[1].Data; got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+	var h history
+	for _, later := range []time.Duration{0, 2 * time.Second, 63 * time.Second} {
+		h.add(start.Add(later), sample{1: steady(time.Hour+later, 10)})
+	}
+	points := h.upTo(start.Add(63 * time.Second))
+	for i, p := range points {
+		if math.Abs(p.values[recordsIn]-10) > 0.3 || i > 0 && !p.at.After(points[i-1].at) || len(points) < 120 {
+			t.Fatalf("point %d of %d is %v", i, len(points), p)
+		}
+	}
+}
+
+func TestOverview_PlotsWhatCameBeforeTheFirstLook(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, Pages())
+	if _, err := c.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 1000)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	b := c.Browser()
+	for _, plot := range []string{"bytes", "records", "latency"} { // nothing is written while they are looked at
+		hasValue := regexp.MustCompile(`id="lines-` + plot + `"[^>]* data-points="\[\[[^]]*\],\[[^]]*[1-9]`)
+		c.Await("the plot of "+plot+" has a value", func() bool { return hasValue.MatchString(b.Get("/").Body) })
 	}
 }
 

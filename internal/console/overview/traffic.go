@@ -19,10 +19,12 @@ import (
 const (
 	// A sample is taken every sampleEvery at most, however many users look.
 	sampleEvery = 1500 * time.Millisecond
-	// Samples that are more than gapAfter apart give no point: nobody has looked, and latencies were not counted.
+	// Samples that are more than gapAfter apart give no point: nobody has looked, so the brokers are asked for their past.
 	gapAfter = 12 * time.Second
+	// pastWait is how long a page waits for that, rather than begin with empty plots.
+	pastWait = time.Second
 	// plotted is how far the plots go back.
-	plotted = 10 * time.Minute
+	plotted = admin.TrafficKept
 )
 
 // The values of a point. One that is NaN is not known.
@@ -73,7 +75,12 @@ type line struct{ Name, Now string }
 // traffic has plots in any case, so that they are on the page when the first sample comes.
 func (p *pages) traffic(r *console.Request) traffic {
 	load := func(ctx context.Context) (struct{}, error) { return struct{}{}, p.sample(ctx, r) }
-	sampled := partOf(console.CachedIfReady(r, "traffic", sampleEvery, load))
+	var sampled part[struct{}]
+	if p.history.hasGap(r.Conn.Clock.Now()) {
+		sampled = partOf(console.CachedWithin(r, "traffic", sampleEvery, pastWait, load))
+	} else {
+		sampled = partOf(console.CachedIfReady(r, "traffic", sampleEvery, load))
+	}
 	t := traffic{Plots: plots(p.history.upTo(r.Conn.Clock.Now())), Problem: sampled.Problem}
 	if sampled.Value != nil {
 		t.Silent = p.history.uncounted()
@@ -81,7 +88,7 @@ func (p *pages) traffic(r *console.Request) traffic {
 	return t
 }
 
-// sample asks every broker, unless another user has just done so: each broker looks at all its replicas for the answer.
+// sample asks every broker, unless another user has just done so.
 func (p *pages) sample(ctx context.Context, r *console.Request) error {
 	doors, err := r.Doors()
 	if err != nil {
@@ -91,8 +98,12 @@ func (p *pages) sample(ctx context.Context, r *console.Request) error {
 	if !p.history.begin(now) {
 		return nil
 	}
+	route := admin.TrafficRoute
+	if p.history.hasGap(now) {
+		route = admin.TrafficPastRoute
+	}
 	var silent []int32
-	ops.AskDoors(ctx, doors, admin.TrafficRoute, func(d ops.Door, body []byte, why string) {
+	ops.AskDoors(ctx, doors, route, func(d ops.Door, body []byte, why string) {
 		var x admin.Traffic
 		if why != "" || json.Unmarshal(body, &x) != nil || x.Started == 0 {
 			silent = append(silent, d.Broker)
@@ -116,6 +127,13 @@ func (h *history) begin(now time.Time) bool {
 	return true
 }
 
+// hasGap reports whether the last sample is too old to compare another with.
+func (h *history) hasGap(now time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return now.Sub(h.at) > gapAfter
+}
+
 // uncounted are the brokers that the last sample lacks.
 func (h *history) uncounted() []int32 {
 	h.mu.Lock()
@@ -126,16 +144,16 @@ func (h *history) uncounted() []int32 {
 func (h *history) add(now time.Time, s sample, silent ...int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	since, before := now.Sub(h.at), h.last
-	if since < sampleEvery {
+	switch since := now.Sub(h.at); {
+	case since < sampleEvery:
 		return
+	case since > gapAfter:
+		h.points = append(h.points, s.pastPoints(now, min(since, plotted))...)
+	default:
+		h.points = append(h.points, point{now, between(h.last, s, since)})
 	}
-	if since > gapAfter {
-		before = nil
-	}
-	h.points = append(h.points, point{now, between(before, s, since)})
 	h.points = slices.DeleteFunc(h.points, func(p point) bool { return now.Sub(p.at) > plotted })
-	h.at, h.last, h.silent = now, s, silent
+	h.at, h.last, h.silent = now, s.ago(0), silent
 }
 
 // upTo returns the points that are plotted. The last one is the present: it knows nothing if no sample is recent.

@@ -95,6 +95,8 @@ type Broker struct {
 	settings atomic.Pointer[config.Broker]
 	// Doubted are the topics whose settings cannot be obeyed as they are written.
 	Doubted Doubted
+	// Totals are what producers have written here, and consumers have read.
+	Totals partition.Totals
 	// FullFollowers is told what each follower's fetch says of its disk.
 	FullFollowers partition.FullFollowers
 	// Fills is told the same for topics that name groups.
@@ -202,7 +204,7 @@ func New(o Options) *Broker {
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.Fills = partition.NewFills(o.Dir, func() int { return b.Settings().Growth.GroupsFill })
-	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults,
+	b.forPartitions = partition.Options{Self: o.Self, Storage: o.Dir, Clock: o.Env.Clock, Faults: o.Faults, Totals: &b.Totals,
 		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: BlindAfter(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,

@@ -212,6 +212,7 @@ func (p *Partition) storeLocked(r *AppendRequest, h record.Header, sums log.Sums
 	}
 	p.flow.records.Add(int64(h.Count))
 	p.flow.in.Add(span.Length)
+	p.outward.totals.appended(int64(h.Count), span.Length)
 	Pushes{p}.appendedLocked(span, r.Records, h.Attributes.Control())
 	result.Receipt = Receipt{Epoch: epoch, Base: span.Base, End: span.End}
 	result.Waiting = p.parkLocked(span.End, *r)

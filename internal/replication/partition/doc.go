@@ -41,6 +41,7 @@
 // # File map
 //
 //	partition.go  the type, configuration, marks
+//	totals.go     the traffic of all partitions together
 //	name.go       the topic's name, which deleting and undeleting change
 //	suspend.go    no writes while cut off from the controller
 //	role.go       leading, following, neither; flush reports; the ISR outwards

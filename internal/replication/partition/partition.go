@@ -110,6 +110,8 @@ type Options struct {
 	Fills *Fills
 	// Listener, when set, hears what retention and trims take while this replica leads.
 	Listener Listener
+	// Totals, when set, are those of all partitions on this broker.
+	Totals *Totals
 
 	Faults Faults
 
@@ -196,6 +198,7 @@ type outward struct {
 	full       *FullFollowers
 	fills      *Fills
 	listener   Listener
+	totals     *Totals
 	stamp      func(time.Time) kafka.Timestamp
 	recordTime func(time.Time) kafka.Timestamp
 }
@@ -273,7 +276,8 @@ const lagMaxDefault = 30 * time.Second
 func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
-			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, listener: o.Listener, stamp: o.Stamp, recordTime: o.RecordTime}
+			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, listener: o.Listener, stamp: o.Stamp, recordTime: o.RecordTime,
+			totals: o.Totals}
 	}
 	return o
 }

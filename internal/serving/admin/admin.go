@@ -58,6 +58,8 @@ type Options struct {
 	Select func(Selection) View
 	// Traffic returns what has been written and read here.
 	Traffic func() Traffic
+	// TrafficLog has its recent past. Nil: there is none.
+	TrafficLog *TrafficLog
 	// Summary returns the same without partitions and groups, for those who ask whether all is
 	// well. They ask often.
 	Summary func() View

@@ -2,8 +2,8 @@
 // profiles. It listens on loopback unless it is told otherwise.
 //
 // What it is not: it changes nothing and computes nothing; it shows a View, the
-// one query layer that metrics, health and the console share. Nothing is
-// counted on the hot path for its sake: counters are read when somebody looks.
+// one query layer that metrics, health and the console share. Counters are
+// read when somebody looks; only the few that the console plots are noted all the time.
 //
 //	GET /metrics        Prometheus text: our own names (holdfast_...) and the
 //	                    names that dashboards for Strimzi and kafka_exporter read
@@ -13,7 +13,7 @@
 //	GET /v1/status      this broker and the cluster as it sees it, in JSON; with ?brief only the ids and the members
 //	GET /v1/partitions  its replicas, and what leaders know of followers, in JSON; ?topic=~: those of deleted topics
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
-//	GET /v1/traffic     counters of what was written and read, and of how long that took, in JSON
+//	GET /v1/traffic     counters of what was written and read, and of how long that took, in JSON; with ?past, of ten minutes
 //	GET /v1/moves       moves under way and planned, or a preview, in JSON
 //	GET /v1/deleted     the deleted topics that can come back, in JSON
 //	GET /v1/losses      the loss ledger, in JSON
@@ -31,7 +31,7 @@
 //	view.go     what there is to see
 //	admin.go    the HTTP server
 //	reports.go  the routes below /v1, for the port of clients
-//	traffic.go  what the console plots
+//	traffic.go  what the console plots, and its recent past
 //	console.go  what the web console gets: every other path, and a way to the brokers
 //	gate.go     who may read
 //	operator.go the login of whoever can read the broker's secret

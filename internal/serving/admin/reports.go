@@ -32,7 +32,7 @@ func reportRoutes(o Options) *http.ServeMux {
 	mux.HandleFunc("GET /v1/status", orIntroduction(o.Brief, status(o.Summary)))
 	mux.HandleFunc("GET "+PartitionsRoute, selected(o, partitionStatuses))
 	mux.HandleFunc("GET "+WeakAcksRoute, selected(o, weakAckStatus))
-	mux.HandleFunc("GET "+TrafficRoute, func(w http.ResponseWriter, _ *http.Request) { answer(w, o.Traffic()) })
+	mux.HandleFunc("GET "+TrafficRoute, traffic(o))
 	mux.HandleFunc("GET /v1/access", accessStatus(o.Summary))
 	mux.HandleFunc("GET "+LossesRoute, lossLedger(o.Brief))
 	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(o.Transactions))

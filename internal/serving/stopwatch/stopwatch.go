@@ -1,4 +1,4 @@
-// Package stopwatch times requests while somebody looks.
+// Package stopwatch times requests.
 package stopwatch
 
 import (
@@ -10,31 +10,24 @@ import (
 )
 
 const (
-	// stopwatchRuns is how long a Stopwatch counts after it was read.
-	stopwatchRuns = 15 * time.Second
 	// Each bucket ends 19% later than the one before it, the last one after 2^27 microseconds, or two minutes.
 	bucketsPerDoubling = 4
 	bucketsMax         = 27*bucketsPerDoubling + 1
 )
 
-// Stopwatch counts how long requests take, but only while somebody reads it. Otherwise a request pays one atomic load.
+// Stopwatch counts how long requests take. A request pays a look at the clock and one atomic addition.
 type Stopwatch struct {
-	until   atomic.Int64 // nanoseconds since 1970
 	buckets [bucketsMax]atomic.Int64
 }
 
 // Stop counts a request that has ended.
 func (s *Stopwatch) Stop(began time.Time, now clock.Clock) {
-	if began.UnixNano() >= s.until.Load() {
-		return
-	}
 	micros := max(1, now.Since(began).Microseconds())
 	s.buckets[min(int(math.Ceil(bucketsPerDoubling*math.Log2(float64(micros)))), bucketsMax-1)].Add(1)
 }
 
-// Read returns the counts by the microseconds that the requests took at most, and keeps the Stopwatch running.
-func (s *Stopwatch) Read(now time.Time) map[int64]int64 {
-	s.until.Store(now.Add(stopwatchRuns).UnixNano())
+// Read returns the counts by the microseconds that the requests took at most.
+func (s *Stopwatch) Read() map[int64]int64 {
 	counts := map[int64]int64{}
 	for i := range s.buckets {
 		if n := s.buckets[i].Load(); n > 0 {

@@ -8,19 +8,14 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-func TestStopwatch_CountsOnlyWhileSomebodyLooks(t *testing.T) {
+func TestStopwatch_CountsWhileNobodyLooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s Stopwatch
-		request := func() { s.Stop(time.Now().Add(-1024*time.Microsecond), clock.Real{}) }
-		request()
-		if got := s.Read(time.Now()); len(got) > 0 {
-			t.Errorf("before the first look: %v", got)
+		for _, took := range []time.Duration{1000 * time.Microsecond, 1024 * time.Microsecond, 0, time.Hour} {
+			s.Stop(time.Now().Add(-took), clock.Real{})
 		}
-		request()
-		time.Sleep(stopwatchRuns + time.Second)
-		request()
-		if got := s.Read(time.Now()); len(got) != 1 || got[1024] != 1 {
-			t.Errorf("got %v, want one of 1024 microseconds", got)
+		if got := s.Read(); len(got) != 3 || got[1024] != 2 || got[1] != 1 || got[1<<27] != 1 {
+			t.Errorf("got %v", got)
 		}
 	})
 }

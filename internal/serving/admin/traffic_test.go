@@ -1,0 +1,30 @@
+package admin
+
+import (
+	"encoding/json"
+	"testing"
+)
+
+func TestTraffic_KeepsTenMinutes_ForThoseWhoAsk(t *testing.T) {
+	var log TrafficLog
+	now := Traffic{Started: 1}
+	for range 1000 {
+		now.Up += TrafficStep.Milliseconds()
+		log.Add(now)
+	}
+	reports := NewReports(Options{Traffic: func() Traffic { return now }, TrafficLog: &log})
+	get := func(route string) (got Traffic) {
+		body, err := reports.Get(t.Context(), route)
+		if err != nil || json.Unmarshal(body, &got) != nil {
+			t.Fatalf("%s: %v, %s", route, err, body)
+		}
+		return got
+	}
+	if got := get(TrafficRoute); got.Past != nil || got.Up != now.Up {
+		t.Errorf("without the past: %+v", got)
+	}
+	past := get(TrafficPastRoute).Past
+	if len(past) != 122 || past[121].Up != now.Up || now.Up-past[1].Up != TrafficKept.Milliseconds() {
+		t.Errorf("%d notes, from %+v", len(past), past[0])
+	}
+}
