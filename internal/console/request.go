@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -176,6 +177,15 @@ func (r *Request) MaySeeCluster() (bool, error) {
 		allowed := kadm.DecodeACLOperations(answer.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations)
 		return slices.Contains(allowed, kadm.OpDescribe), nil
 	})
+}
+
+// MustSeeCluster is the error of a page that is only for those who may describe the cluster.
+func (r *Request) MustSeeCluster() error {
+	sees, err := r.MaySeeCluster()
+	if err == nil && !sees {
+		return &ops.Answered{Err: kerr.ClusterAuthorizationFailed, Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
+	}
+	return err
 }
 
 // Doors lead to the reports of all members. A user who may not describe the cluster has none. They are cached.

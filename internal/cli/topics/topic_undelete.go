@@ -9,15 +9,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
-	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/wire"
 )
 
 const topicUndeleteLong = `Bring a deleted topic back, with its records, its settings and the offsets of its groups.
@@ -82,7 +80,7 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		o.Talk("%d deleted topics are called %s. This is the last one; `%s` shows the ids of the others, for --id.",
 			len(all), display.Clean(name), commandHere(o.App, "topic list", name).With("--deleted"))
 	}
-	answer, err := o.send(ctx, t)
+	answer, err := ops.Undeletion{ID: t.ID, Name: cmp.Or(o.as, name), Force: o.force, DryRun: o.dryRun}.Send(ctx, o.Conn)
 	if err != nil {
 		return err
 	}
@@ -111,27 +109,4 @@ func (o *topicUndelete) nameInUse(t planner.DeletedTopic) error {
 	return failure.WithFix(errNotUndeleted,
 		"To have both topics:\n  %s\nTo put it in the place of the other one, stop that topic's clients, and then:\n  %s\n  %s",
 		undelete().With("--as", t.Topic+"-old"), commandHere(o.App, "topic delete", t.Topic), undelete().With("--force"))
-}
-
-// send asks for no partitions, so that a broker that does not know the tag creates nothing.
-func (o *topicUndelete) send(ctx context.Context, t planner.DeletedTopic) (*kmsg.CreateTopicsResponseTopic, error) {
-	id, err := kafka.ParseUUID(t.ID)
-	if err != nil {
-		return nil, fmt.Errorf("read the id that the broker gives: %w", err)
-	}
-	topic := kmsg.CreateTopicsRequestTopic{Topic: cmp.Or(o.as, t.Topic), ReplicationFactor: -1}
-	topic.UnknownTags.Set(wire.UndeleteTag, id[:])
-	if o.force {
-		topic.UnknownTags.Set(wire.UndeleteForceTag, []byte{1})
-	}
-	q := kmsg.NewPtrCreateTopicsRequest()
-	q.Topics, q.ValidateOnly = []kmsg.CreateTopicsRequestTopic{topic}, o.dryRun
-	answer, err := q.RequestWith(ctx, o.Client)
-	if err != nil {
-		return nil, err
-	}
-	if len(answer.Topics) != 1 {
-		return nil, fmt.Errorf("the broker has answered for %d topics", len(answer.Topics))
-	}
-	return &answer.Topics[0], nil
 }

@@ -1,12 +1,12 @@
 package movepages
 
 import (
+	"net/url"
 	"slices"
 	"time"
 
 	"holdfast/internal/cluster/planner"
 	"holdfast/internal/console"
-	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/admin"
 )
 
@@ -20,7 +20,7 @@ type deletedPage struct {
 
 type deleted struct {
 	planner.DeletedTopic
-	Command string
+	UndeleteURL string
 }
 
 func showDeleted(r *console.Request) error {
@@ -38,20 +38,22 @@ func showDeleted(r *console.Request) error {
 		}
 		all, page.Pager = console.Paginate(r, all)
 		for _, t := range all {
-			page.Topics = append(page.Topics, deleted{t, undeleteCommand(t).String()})
+			page.Topics = append(page.Topics, deleted{t, undeleteURL(t)})
 		}
 	}
 	return r.Render(console.Page{Title: "Deleted topics", Lead: "They can come back with their records, settings and committed offsets.",
 		Section: "/topics", Template: "deleted", Data: page, Live: deletedEvery})
 }
 
-// undeleteCommand brings this very topic back, also after another of its name was deleted. One whose name was used since
-// needs another.
-func undeleteCommand(t planner.DeletedTopic) shell.Command {
+// undeleteURL is the plan that brings this very topic back, also after another of its name was deleted. For one whose name
+// was used since, it is the form, which proposes another.
+func undeleteURL(t planner.DeletedTopic) string {
 	const nameMax, suffix = 249, "-restored"
-	line := shell.Holdfast("topic undelete", t.Topic).With("--id=" + t.ID) // an id may begin with a dash
+	query := url.Values{"id": {t.ID}}
 	if t.Reused {
-		line = line.With("--as=" + t.Topic[:min(len(t.Topic), nameMax-len(suffix))] + suffix)
+		query.Set("as", t.Topic[:min(len(t.Topic), nameMax-len(suffix))]+suffix)
+	} else {
+		query.Set("plan", "undelete")
 	}
-	return line
+	return "/change/undelete-topic?" + query.Encode()
 }

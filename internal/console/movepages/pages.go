@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
@@ -22,7 +20,6 @@ var templates embed.FS
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
-		Style:     "tbody tr.way-back { border-top: 0; }\n.way-back td { padding-top: 0; }\n",
 		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(ops.TimeText(s), "about ") },
 			"millis": func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
 			"moment": func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
@@ -40,13 +37,8 @@ type report[T any] struct {
 
 // reportOf reads a route for a user who may describe the cluster.
 func reportOf[T any](r *console.Request, route string, every time.Duration) (report[T], error) {
-	sees, err := r.MaySeeCluster()
-	if err != nil {
+	if err := r.MustSeeCluster(); err != nil {
 		return report[T]{}, err
-	}
-	if !sees {
-		return report[T]{}, &ops.Answered{Err: kerr.ClusterAuthorizationFailed,
-			Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
 	}
 	value, err := console.Cached(r, route, every, func(ctx context.Context) (T, error) { return console.Planned[T](ctx, r, route) })
 	switch {

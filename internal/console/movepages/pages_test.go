@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"html"
 	"net"
 	"net/http"
 	"net/netip"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -114,9 +116,11 @@ func TestDeleted_ToThoseWhoMaySeeTheCluster(t *testing.T) {
 	}
 	got := b.Await("/deleted", ids[1])
 	want(t, got, http.StatusOK, "pay 2 partitions", "by User:admin",
-		fmt.Sprintf("holdfast topic undelete pay --id=%s pay 2 partitions", ids[1]),
-		fmt.Sprintf("holdfast topic undelete pay --id=%s --as=pay-restored Another topic has had its name", ids[0]))
-	want(t, b.Get("/deleted?q=other"), http.StatusOK, "No deleted topic matches", "!undelete")
+		ids[0]+" Another topic has had its name", "!"+ids[1]+" Another")
+	links := regexp.MustCompile(`href="([^"]*)">Undelete`).FindAllStringSubmatch(got.Body, -1)
+	want(t, b.Get(html.UnescapeString(links[0][1])), http.StatusOK, "This is the plan", "holdfast topic undelete pay --id="+ids[1])
+	want(t, b.Get(html.UnescapeString(links[1][1])+"&plan"), http.StatusOK, fmt.Sprintf("undelete pay --id=%s --as=pay-restored", ids[0]))
+	want(t, b.Get("/deleted?q=other"), http.StatusOK, "No deleted topic matches", "!Undelete")
 	want(t, b.Get("/topics"), http.StatusOK, "Deleted topics")
 
 	c.AddUser("alice")

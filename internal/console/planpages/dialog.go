@@ -25,6 +25,7 @@ func Pages() console.Family {
 		"/change/create-topic":   createTopic,
 		"/change/topic-settings": changeSetting,
 		"/change/delete-topic":   deleteTopic,
+		"/change/undelete-topic": undeleteTopic,
 		"/change/move-group":     moveGroup,
 		"/change/delete-group":   deleteGroup,
 	} {

@@ -261,7 +261,7 @@ func deleteTopic(r *console.Request) (dialog, error) {
 		}
 		kept, done := keepingOf(r, d), "Topic "+d.Topic+" was deleted."
 		if kept.IsKept() {
-			done += " The page of deleted topics says how to bring it back."
+			done += " The page of deleted topics can bring it back."
 		}
 		return proposal{plan: topicDeletionPlan{d, firstUnread(d.Unread), kept}, kinds: append(d.Kinds(), kept.kinds()...),
 			unknown: d.Unknown, command: shell.Holdfast("topic delete", d.Topic), button: "Delete the topic", loses: true,

@@ -1,0 +1,114 @@
+package planpages
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/console"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/serving/admin"
+)
+
+const deletedURL = "/deleted"
+
+// undeletion is both the form and the plan.
+type undeletion struct {
+	planner.DeletedTopic
+	As    string
+	Force bool
+}
+
+// When is the time of the deletion.
+func (u undeletion) When() time.Time { return time.UnixMilli(int64(u.DeletedAt)) }
+
+// IsRenamed reports whether the topic gets another name than it had.
+func (u undeletion) IsRenamed() bool { return u.As != u.Topic }
+
+// IsForced reports whether it takes a name that another topic has had. A tick that was not needed forces nothing later.
+func (u undeletion) IsForced() bool { return u.Force && u.Reused && !u.IsRenamed() }
+
+// deletedTopicOf finds the one whose id the query has, as it is now.
+func deletedTopicOf(r *console.Request) (planner.DeletedTopic, error) {
+	id := r.URL.Query().Get("id")
+	if id == "" {
+		return planner.DeletedTopic{}, failure.Usagef("the address names no deleted topic")
+	}
+	if err := r.MustSeeCluster(); err != nil {
+		return planner.DeletedTopic{}, err
+	}
+	kept, err := console.Planned[planner.Deletions](r.Context(), r, admin.DeletedRoute)
+	if err != nil && !errors.Is(err, ops.ErrNoSuchReport) {
+		return planner.DeletedTopic{}, fmt.Errorf("ask for the deleted topics: %w", err)
+	}
+	at := slices.IndexFunc(kept.Topics, func(t planner.DeletedTopic) bool { return t.ID == id })
+	if at < 0 {
+		return planner.DeletedTopic{}, console.NotFound("No deleted topic has the id %s: it was purged, or is back already.",
+			display.Clean(id))
+	}
+	return kept.Topics[at], nil
+}
+
+func undeleteTopic(r *console.Request) (dialog, error) {
+	t, err := deletedTopicOf(r)
+	q := r.URL.Query()
+	u := undeletion{DeletedTopic: t, As: t.Topic, Force: q.Get("force") != ""}
+	if q.Has("as") {
+		u.As = strings.TrimSpace(q.Get("as"))
+	}
+	return dialog{title: "Undelete topic " + t.Topic, section: topicsURL, back: deletedURL, name: "undelete", form: u,
+		propose: func() (proposal, error) { return u.propose(r) }}, err
+}
+
+func (u undeletion) propose(r *console.Request) (proposal, error) {
+	if u.As == "" {
+		return proposal{}, failure.Usagef("the topic needs a name")
+	}
+	order := ops.Undeletion{ID: u.ID, Name: u.As, Force: u.IsForced()}
+	check := order
+	check.DryRun = true
+	if err := u.send(r, check); err != nil {
+		return proposal{}, err
+	}
+	// The time tells this deletion from a later one of the same topic.
+	p := proposal{plan: u, kinds: []plan.Kind{{What: plan.Basis, Of: fmt.Sprint(u.DeletedAt)}}, command: u.command(),
+		button: "Undelete the topic", next: console.TopicURL(u.As), done: "Topic " + u.As + " is back.",
+		make: func() error { return u.send(r, order) }}
+	if u.IsForced() {
+		p.loses, p.retype = true, u.As
+	}
+	return p, nil
+}
+
+func (u undeletion) send(r *console.Request, order ops.Undeletion) error {
+	answer, err := order.Send(r.Context(), r.Conn)
+	if err != nil {
+		return err
+	}
+	err = answerOf(kerr.ErrorForCode(answer.ErrorCode), display.Deref(answer.ErrorMessage))
+	if errors.Is(err, kerr.TopicAlreadyExists) && !u.IsRenamed() {
+		return failure.WithFix(err, "To have both topics, choose another name. To put this one in the place of the other, "+
+			"stop that topic's clients, delete it, and come back here.")
+	}
+	return err
+}
+
+func (u undeletion) command() shell.Command {
+	line := shell.Holdfast("topic undelete", u.Topic).With("--id=" + u.ID) // an id may begin with a dash
+	switch {
+	case u.IsRenamed():
+		return line.With("--as=" + u.As)
+	case u.IsForced():
+		return line.With("--force")
+	}
+	return line
+}
