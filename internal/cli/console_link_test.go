@@ -29,8 +29,22 @@ func TestConsole_OpensOnlyByThePrintedLink(t *testing.T) {
 		t.Errorf("after the link: %s", got.Text())
 	}
 	for flags, want := range map[string]string{"--url https://a.example/": "https://a.example/enter?key=",
+		"--url https://a.example/kafka": "admin.console.path=/kafka", "--url https://a.example/?b": "expected http://",
 		"--url a.example": "expected http://", "--broker 7": "member 7"} {
 		if r := p.run("console " + flags); !strings.Contains(r.out+r.err, want) {
+			t.Errorf("%s: %s%s", flags, r.out, r.err)
+		}
+	}
+}
+
+func TestConsole_LinkUnderAPath(t *testing.T) {
+	o := consoletest.Options{Set: []string{"admin.console=auto", "admin.console.path=/holdfast"}}
+	p := patient{consoletest.Start(t, o, pages.All()...), t}
+	const link = "https://a.example/holdfast/enter?key="
+	for flags, want := range map[string]string{"": p.URL(0) + "/holdfast/enter?key=", " --url https://a.example": link,
+		" --url https://a.example/holdfast": link, " --url https://a.example/holdfast/": link,
+		" --url https://a.example/kafka/": "serves its console under /holdfast/"} {
+		if r := p.run("console" + flags); !strings.Contains(r.out+r.err, want) {
 			t.Errorf("%s: %s%s", flags, r.out, r.err)
 		}
 	}

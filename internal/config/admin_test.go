@@ -35,3 +35,17 @@ func TestAdmin_EncryptsWhenAsked(t *testing.T) {
 		}
 	}
 }
+
+func TestAdmin_ConsolePath(t *testing.T) {
+	for text, want := range map[string]string{"": "", "/": "", "/holdfast/": "/holdfast", "/tools/kafka-1.eu": "/tools/kafka-1.eu"} {
+		if b, _ := load(t, config.Sources{File: set("admin.console.path=" + text)}); b.AdminConsolePath != want {
+			t.Errorf("%q gives %q, want %q", text, b.AdminConsolePath, want)
+		}
+	}
+	for _, text := range []string{"holdfast", "https://a.example/b", "//a.example", "/a//b", "/a/..", `/a"b`, "/a%2Fb", "/a?b", "/a;b",
+		"/metrics", "/topics/console"} {
+		if _, _, err := config.Load(config.Sources{File: set("admin.console.path=" + text)}); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}

@@ -54,6 +54,7 @@ type Doors struct {
 	AdminPlain          bool       // it takes passwords in the clear, from everywhere
 	AdminConsole        string     // who gets the console: auto, loopback, all or off
 	AdminConsoleHosts   []string   // more names that browsers may call it by
+	AdminConsolePath    string     // under which browsers see it, such as /holdfast; empty: at the root
 	AdminProfiles       string     // who gets profiles: loopback, all or off
 }
 

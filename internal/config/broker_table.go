@@ -80,6 +80,8 @@ var brokerTable = []Key{
 	{Name: "admin.console.hosts", Type: List, Importance: Low,
 		Doc: "More host names by which browsers may open the console, separated by commas. IP addresses, localhost " +
 			"and the names in advertised.listeners and admin.listen always work."},
+	{Name: "admin.console.path", Type: String, Rule: consolePathRule, Importance: Low,
+		Doc: "The path under which a proxy serves the console, such as /holdfast. The proxy may strip it or pass it on."},
 	{Name: "admin.profiles", Type: String, Default: "loopback", Rule: oneOf("loopback", "all", "off"), Importance: Low,
 		Doc: "Who may read the profiles under /debug/pprof/ of admin.listen: programs on this machine, everybody or nobody."},
 	{Name: "num.partitions", Type: Int, Default: "1", Rule: between(1, PartitionsMax), Importance: Medium, Dynamic: true,

@@ -57,6 +57,8 @@ const (
 // Console is an admin.Console. It is safe for concurrent use.
 type Console struct {
 	o        Options
+	root     root
+	rooted   *strings.Replacer // see root.inPages
 	handler  http.Handler
 	frame    *template.Template
 	nav      []Link
@@ -80,7 +82,8 @@ var (
 
 // New makes a console. It panics for a template that is malformed.
 func New(o Options) *Console {
-	c := &Console{o: o, frame: parse(Family{})}
+	c := &Console{o: o, frame: parse(Family{}), root: root(o.Config.AdminConsolePath)}
+	c.rooted = c.root.inPages()
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.sessions = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
 	c.links = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
@@ -103,7 +106,7 @@ func New(o Options) *Console {
 	mux.HandleFunc("POST /login", c.logIn)
 	mux.HandleFunc("POST /logout", c.logOut)
 	mux.Handle("/", c.page(c.frame, func(*Request) error { return NotFound("there is no page at this address") }))
-	c.handler = web.Guard(hostsOf(o.Config), c.admitting(mux))
+	c.handler = web.Guard(hostsOf(o.Config), c.root.serve(c.admitting(mux)))
 	return c
 }
 

@@ -9,6 +9,7 @@
 //  1. GET changes nothing in the cluster.
 //  2. What was read for one user and address is never shown to another: each has a seat with its own client and cache.
 //  3. Nothing is asked of the cluster unless a request waits for it, and a seat that nobody uses is closed.
+//  4. Every address that a browser gets lies below admin.console.path, though no page knows it.
 //
 // # Locks
 //
@@ -18,6 +19,7 @@
 //
 //	console.go   the handler, and what a family of pages is
 //	entry.go     who gets in
+//	root.go      the path under which a proxy serves it
 //	login.go     the login form
 //	link.go      links that let a visitor in without a login
 //	sessions.go  who has logged in

@@ -30,14 +30,14 @@ func (c *Console) Link() (string, error) {
 		return "", errors.New("the console is switched off (admin.console=off)")
 	}
 	if !c.needsLink(c.o.Host.Entry()) {
-		return "/", nil
+		return string(c.root) + "/", nil
 	}
 	made := c.o.Env.Clock.Now()
 	key, err := c.links.begin(kafka.Anonymous, func() bool { return c.o.Env.Clock.Since(made) < linkLife })
 	if err != nil {
 		return "", err
 	}
-	return linkPath + "?key=" + key, nil
+	return string(c.root) + linkPath + "?key=" + key, nil
 }
 
 // comesByLink reports whether a request follows a link, or is of a browser that has.
@@ -59,6 +59,6 @@ func (c *Console) enter(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.o.Log.Info("a visitor has opened the console with a link", "client", r.RemoteAddr)
-	setToken(w, r, token)
+	c.setToken(w, r, token)
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"holdfast/internal/console/web"
@@ -31,10 +32,8 @@ func tokenOf(r *http.Request) string {
 }
 
 // setToken ends the session in the browser if the token is empty.
-func setToken(w http.ResponseWriter, r *http.Request, token string) {
-	// Lax lets a link in a chat lead to its page. Other sites get no more than that past the guard.
-	cookie := &http.Cookie{Name: cookieName(r), Value: token, Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://")}
+func (c *Console) setToken(w http.ResponseWriter, r *http.Request, token string) {
+	cookie := c.root.cookie(r, cookieName(r), token)
 	if token == "" {
 		cookie.MaxAge = -1
 	}
@@ -42,10 +41,13 @@ func setToken(w http.ResponseWriter, r *http.Request, token string) {
 }
 
 // ownPath is next if that is a page of this console, and otherwise the first page. Browsers read //host and /\host
-// as another site, and leave tabs out before they do.
+// as another site, and leave tabs out before they do. A part .. would lead out of the root.
 func ownPath(next string) string {
 	u, err := url.Parse(next)
 	if err != nil || !strings.HasPrefix(next, "/") || strings.HasPrefix(next, "//") || strings.Contains(u.Path, `\`) {
+		return "/"
+	}
+	if slices.Contains(strings.Split(strings.TrimSpace(u.Path), "/"), "..") {
 		return "/"
 	}
 	return next
@@ -64,6 +66,12 @@ func askToLogIn(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *Console) loginForm(w http.ResponseWriter, r *http.Request) {
+	// At an address without the root, a browser keeps its cookie to itself, and is sent here although it has logged in.
+	if next := r.URL.Query().Get("next"); c.root != "" && next != "" && c.sessions.user(tokenOf(r)) != "" {
+		w.Header().Set("Location", ownPath(next))
+		w.WriteHeader(http.StatusSeeOther)
+		return
+	}
 	c.showLogin(w, r, http.StatusOK, "")
 }
 
@@ -96,13 +104,13 @@ func (c *Console) logIn(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.o.Log.Info("a user has logged in to the console", "principal", user, "client", r.RemoteAddr)
-	setToken(w, r, token)
+	c.setToken(w, r, token)
 	w.Header().Set("Location", ownPath(r.FormValue("next"))) // as it is: http.Redirect would rewrite it
 	w.WriteHeader(http.StatusSeeOther)
 }
 
 func (c *Console) logOut(w http.ResponseWriter, r *http.Request) {
 	c.sessions.end(tokenOf(r))
-	setToken(w, r, "")
+	c.setToken(w, r, "")
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }

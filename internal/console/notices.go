@@ -4,7 +4,6 @@ import (
 	"encoding/hex"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 )
 
@@ -50,8 +49,9 @@ func noticeCookieName(r *http.Request) string { return cookieName(r) + "_notice"
 
 // setNoticeCookie deletes the cookie if seconds is negative.
 func (r *Request) setNoticeCookie(id string, seconds int) {
-	http.SetCookie(r.w, &http.Cookie{Name: noticeCookieName(r.Request), Value: id, Path: "/", MaxAge: seconds, HttpOnly: true,
-		SameSite: http.SameSiteLaxMode, Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://")})
+	cookie := r.console.root.cookie(r.Request, noticeCookieName(r.Request), id)
+	cookie.MaxAge = seconds
+	http.SetCookie(r.w, cookie)
 }
 
 // leaveNotice keeps a text for the next page of this browser.

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"html/template"
 	"net/http"
@@ -141,12 +140,12 @@ func (c *Console) showStart(w http.ResponseWriter, e admin.Entry) {
 
 // write answers with a template of the frame.
 func (c *Console) write(w http.ResponseWriter, status int, name string, data any) {
-	var out bytes.Buffer
+	var out strings.Builder
 	if err := c.frame.ExecuteTemplate(&out, name, data); err != nil {
 		http.Error(w, "the console has a fault: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write(out.Bytes()) // a browser that went away
+	_, _ = c.rooted.WriteString(w, out.String()) // a browser that went away
 }

@@ -95,6 +95,7 @@ func (s *Stream) put(do, id, name string, data any) error {
 }
 
 func (s *Stream) send(e event) error {
+	e.HTML = template.HTML(s.r.console.rooted.Replace(string(e.HTML)))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w := s.r.w

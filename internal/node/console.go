@@ -55,7 +55,8 @@ func (h consoleHost) link() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	link := admin.ConsoleLink{Broker: h.n.dir.Identity().NodeID, Scheme: "http", Listen: h.n.adminAt, Path: path}
+	link := admin.ConsoleLink{Broker: h.n.dir.Identity().NodeID, Scheme: "http", Listen: h.n.adminAt, Path: path,
+		Root: h.n.o.Config.AdminConsolePath}
 	if h.n.o.Config.AdminTLS != nil {
 		link.Scheme = "https"
 	}

@@ -26,23 +26,26 @@ once, within ten minutes; whoever opens it can read and delete everything. Where
 asks for a login, or for nothing, the link is only its address.
 
 The link is for the broker that the command connects to, unless --broker names another.
-Behind a tunnel, a proxy or a port mapping, --url says where the browser reaches that broker.`
+Behind a tunnel, a proxy or a port mapping, --url says where the browser reaches that broker.
+A path in it has to be the one in the broker's setting admin.console.path.`
 
 // linkRequest is the flags of the command console.
 type linkRequest struct {
 	*app
 	broker int32
-	base   string
+	base   string // --url, and then its origin
+	root   string // its path
 }
 
 func consoleCommand(a *app) *cobra.Command {
 	q := &linkRequest{app: a}
 	cmd := &cobra.Command{Use: "console", Short: "Print a link that opens the web console", Long: consoleLong,
 		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast console\n  holdfast console --broker 2 --url http://localhost:9645",
+		Example: "  holdfast console\n  holdfast console --broker 2 --url http://localhost:9645\n" +
+			"  holdfast console --url https://tools.example/holdfast/",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
-			if q.base = strings.TrimSuffix(q.base, "/"); q.base != "" && !isOrigin(q.base) {
-				return failure.Usagef("--url %s: expected http://HOST:PORT or https://HOST:PORT", q.base)
+			if err := q.splitURL(); err != nil {
+				return err
 			}
 			return a.Ask(cmd, q.print)
 		})}
@@ -52,15 +55,27 @@ func consoleCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-func isOrigin(text string) bool {
-	u, err := url.Parse(text)
-	return err == nil && u.Host != "" && (text == "http://"+u.Host || text == "https://"+u.Host)
+// splitURL parts --url into its origin and its path.
+func (q *linkRequest) splitURL() error {
+	if q.base == "" {
+		return nil
+	}
+	u, err := url.Parse(q.base)
+	if err != nil || u.Host == "" || (q.base != "http://"+u.Host+u.Path && q.base != "https://"+u.Host+u.Path) {
+		return failure.Usagef("--url %s: expected http://HOST:PORT or https://HOST:PORT, with a path or without", q.base)
+	}
+	q.base, q.root = u.Scheme+"://"+u.Host, strings.TrimSuffix(u.Path, "/")
+	return nil
 }
 
 func (q *linkRequest) print(ctx context.Context, adm *kadm.Client) error {
 	link, err := q.ask(ctx)
 	if err != nil {
 		return err
+	}
+	if q.root != "" && q.root != link.Root {
+		return failure.WithFix(fmt.Errorf("--url has the path %s/, but broker %d serves its console under %s/",
+			q.root, link.Broker, display.Clean(link.Root)), "Start the broker with admin.console.path=%s, or correct --url.", q.root)
 	}
 	if q.base == "" {
 		if q.base, err = originOf(ctx, adm, link); err != nil {

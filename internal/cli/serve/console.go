@@ -27,5 +27,5 @@ func consoleText(b *config.Broker, address string) string {
 	if at.Host == "" || net.ParseIP(at.Host).IsUnspecified() {
 		at.Host = "127.0.0.1"
 	}
-	return adminScheme(b) + at.String() + "/"
+	return adminScheme(b) + at.String() + b.AdminConsolePath + "/"
 }

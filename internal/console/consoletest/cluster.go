@@ -54,10 +54,11 @@ type Cluster struct {
 	// Addresses are where clients connect.
 	Addresses []string
 
-	t     testing.TB
-	dir   string
-	nodes []*node.Node
-	disks []disk
+	t        testing.TB
+	dir      string
+	nodes    []*node.Node
+	disks    []disk
+	consoles []*console.Console
 }
 
 // Start starts a cluster whose consoles have those pages. It ends with the test.
@@ -65,6 +66,7 @@ func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, dir: t.TempDir(), nodes: make([]*node.Node, max(1, o.Brokers))}
 	c.disks = make([]disk, len(c.nodes))
+	c.consoles = make([]*console.Console, len(c.nodes))
 	c.must(os.WriteFile(filepath.Join(c.dir, "secret"), []byte(strings.Repeat("5a", 32)), 0o600))
 	c.Addresses = c.freeAddresses()
 	t.Cleanup(func() {
@@ -168,9 +170,17 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 			if o.Host != nil {
 				host = o.Host(host)
 			}
-			return console.New(console.Options{Host: host, Config: settings, Env: env.NewReal(), Version: "test", Log: log,
+			c.consoles[i] = console.New(console.Options{Host: host, Config: settings, Env: env.NewReal(), Version: "test", Log: log,
 				Families: families})
+			return c.consoles[i]
 		}})
+}
+
+// Link is the path at which a browser gets into the console of the first broker, as `holdfast console` prints it.
+func (c *Cluster) Link() string {
+	link, err := c.consoles[0].Link()
+	c.must(err)
+	return link
 }
 
 // RoomyEnv is the real one on a disk that is half full. On a fuller one, deleted topics are purged and no replica moves.

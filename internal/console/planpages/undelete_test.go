@@ -45,7 +45,7 @@ func TestUndelete_UnderItsNameOrAnother(t *testing.T) {
 	_, err := d.Admin.CreateTopic(t.Context(), 1, 1, nil, "pay")
 	d.must(err)
 	d.want(d.b.Get(form), http.StatusUnprocessableEntity, "topic pay exists", "To have both topics")
-	for name, why := range map[string]string{"": "needs a name", "a/b": "INVALID_TOPIC", "__consumer_offsets": "reserved"} {
+	for name, why := range map[string]string{"": "needs a name", "a/b": "INVALID_TOPIC", "__transaction_state": "reserved"} {
 		d.want(d.b.Get(form+"&as="+name), http.StatusUnprocessableEntity, why)
 	}
 	other := d.bury("pay")

@@ -31,7 +31,8 @@ type ConsoleLink struct {
 	Broker kafka.BrokerID `json:"broker"`
 	Scheme string         `json:"scheme"`
 	Listen string         `json:"listen"` // HOST:PORT, as it is bound
-	Path   string         `json:"path"`   // with its query
+	Path   string         `json:"path"`   // with Root and its query
+	Root   string         `json:"root"`   // admin.console.path
 }
 
 // ConsoleLink is Console.Link.

@@ -129,3 +129,14 @@ func TestConsole_KeyboardAndPhone(t *testing.T) {
 	p.Press("j" + browser.Enter)
 	p.Await("h1", "orders")
 }
+
+// All records are written before the browser comes, so a plot that begins with its visit would show zeros.
+func TestConsole_PlotsShowWhatCameBefore(t *testing.T) {
+	t.Parallel()
+	c := recordsCluster(t, pages.All()...)
+	p := browser.Open(t, c.URL(0))
+	for _, plot := range []string{"bytes", "records", "latency"} {
+		p.AwaitTrue(fmt.Sprintf(`JSON.parse(document.getElementById("lines-%s").dataset.points)[1].some(v => v > 0)`, plot))
+		p.AwaitTrue(fmt.Sprintf(`document.querySelector("[data-plot=lines-%s] canvas")`, plot))
+	}
+}

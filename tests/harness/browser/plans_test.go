@@ -57,3 +57,23 @@ func TestPlans_FromATopicToItsDeletion(t *testing.T) {
 		p.Await("main", answer)
 	}
 }
+
+func TestPlans_ADeletedTopicComesBack(t *testing.T) {
+	t.Parallel()
+	c := recordsCluster(t, pages.All()...)
+	if _, err := c.Admin.DeleteTopic(t.Context(), "orders"); err != nil {
+		t.Fatal(err)
+	}
+	p := browser.Open(t, c.URL(0)+"/topics")
+	p.ClickText("a", "Deleted topics")
+	p.ClickText("#deleted a", "Undelete")
+	p.Await("main", "comes back with its records")
+	p.ClickText("a", "Edit")
+	p.Type("input[name=as]", "orders-old"+browser.Enter)
+	p.Await("main", "Was called orders")
+	p.ClickText("button", "Undelete the topic")
+	p.Await("#notice", "Topic orders-old is back")
+	p.ClickText(".tabs a", "Records")
+	p.Type("#key", "order-4"+browser.Enter)
+	p.Await("#rows", `{"cents":400}`)
+}
