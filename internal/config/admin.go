@@ -32,8 +32,12 @@ var consolePathRule = Rule{Text: "a path of letters, digits and . _ ~ -", Check:
 	return nil
 }}
 
-// fillAdmin reads where the admin listener is, and what it encrypts with.
+// fillAdmin reads where the admin listener is, what it encrypts with, and what its console needs.
 func (b *Broker) fillAdmin(v map[string]Value) []*ValueError {
+	var refusal *ValueError
+	if b.registryURLs, refusal = parseRegistryURLs(v[registryURLKey].Text); refusal != nil {
+		return []*ValueError{refusal}
+	}
 	text := v["admin.listen"].Text
 	address, encrypted := strings.CutPrefix(text, "https://")
 	if address = strings.TrimPrefix(address, "http://"); address == "" {
@@ -50,7 +54,6 @@ func (b *Broker) fillAdmin(v map[string]Value) []*ValueError {
 	accepted, _ := b.layers.valueFor(AdminListener, kafka.Plain, plainInClear) // what is not true allows nothing
 	b.AdminPlain = accepted.Bool
 	if encrypted {
-		var refusal *ValueError
 		if b.AdminTLS, refusal = b.layers.tls(Listener{Name: AdminListener, Protocol: "SSL", Bind: at}); refusal != nil {
 			return []*ValueError{refusal}
 		}

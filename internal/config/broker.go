@@ -29,6 +29,8 @@ type Broker struct {
 	SlowBroker     time.Duration // 0: no broker is demoted for being slow
 	Container      Container
 
+	registryURLs []string // see SchemaRegistry
+
 	strict bool // access rules are enforced, whatever the cluster says
 
 	layers layers

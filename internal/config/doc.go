@@ -68,6 +68,7 @@
 //	as_written.go    comments and quotes that became part of a value
 //	properties.go    java.util.Properties
 //	admin.go         the admin listener
+//	schema_registry.go  the registry through which its console decodes
 //	audit.go         the audit log
 //	security_mode.go the setting that makes access rules count
 //	open_files.go    what the limit of open files allows

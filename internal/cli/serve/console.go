@@ -1,21 +1,43 @@
 package serve
 
 import (
+	"fmt"
 	"net"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
 	"holdfast/internal/console"
 	"holdfast/internal/console/pages"
+	"holdfast/internal/ops/decode/registry"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/serving/admin"
 )
 
-func newConsole(o command.BrokerOptions) func(admin.Host) admin.Console {
-	return func(host admin.Host) admin.Console {
-		return console.New(console.Options{Host: host, Config: o.Config, Env: env.NewReal(), Version: o.Version, Log: o.Log,
-			Families: pages.All()})
+func newConsole(o command.BrokerOptions) (func(admin.Host) admin.Console, error) {
+	ground := env.NewReal()
+	schemas, err := schemaRegistryOf(o.Config, ground.FS)
+	if err != nil {
+		return nil, err
 	}
+	return func(host admin.Host) admin.Console {
+		return console.New(console.Options{Host: host, Config: o.Config, Env: ground, Version: o.Version, Log: o.Log,
+			Families: pages.With(schemas)})
+	}, nil
+}
+
+// schemaRegistryOf is nil where the settings name none, or there is no console. It reads their files, and does not connect.
+func schemaRegistryOf(b *config.Broker, fs vfs.FS) (_ *registry.Client, err error) {
+	var settings registry.Settings
+	for _, s := range b.SchemaRegistry() {
+		if settings, err = settings.With(s.Key, s.Value); err != nil {
+			return nil, fmt.Errorf("%s: %w", s.Key, err)
+		}
+	}
+	if settings.URL == "" || b.AdminListen == "" || b.AdminConsole == "off" {
+		return nil, nil
+	}
+	return registry.New(settings, fs)
 }
 
 // consoleText is where a browser on this machine finds the console of a broker whose admin listener is at that address.

@@ -11,15 +11,19 @@ import (
 	"holdfast/internal/console/topicpages"
 	"holdfast/internal/console/txnpages"
 	"holdfast/internal/console/userpages"
+	"holdfast/internal/ops/decode/registry"
 )
 
-// All are all pages of the console.
-func All() []console.Family {
+// All are all pages of the console, without a schema registry.
+func All() []console.Family { return With(nil) }
+
+// With are all pages, which decode records through a registry. It may be nil.
+func With(schemas *registry.Client) []console.Family {
 	return []console.Family{
 		topicpages.Pages(),
 		grouppages.Pages(),
 		planpages.Pages(),
-		recordpages.Pages(),
+		recordpages.With(schemas),
 		txnpages.Pages(),
 		userpages.Pages(),
 		movepages.Pages(),

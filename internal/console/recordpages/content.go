@@ -69,8 +69,12 @@ func line(f scan.Field, most int) string {
 
 var oneLine = strings.NewReplacer("\n", `\n`, "\t", `\t`)
 
-// content lays a field out, in at most so many lines of JSON or hex. An empty view is the one that suits it.
+// content lays a field out, in at most so many lines of JSON or hex. An empty view is the one that suits it, and
+// only that is decoded.
 func content(f scan.Field, view string, lines int) shown {
+	if view == "" {
+		f = readable(f)
+	}
 	text, isText := textOf(f)
 	switch {
 	case view == viewHex, view != viewText && !isText:

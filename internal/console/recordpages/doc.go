@@ -4,7 +4,8 @@
 // # Invariants
 //
 //  1. The address of a page says all that it shows, so that it can be shared.
-//  2. A search says that nothing more matches only if every partition was read to its end.
+//  2. A search says that nothing more matches only if every partition was read to its end, and every
+//     record with a schema id that might match was decoded.
 //  3. The bytes of a record reach a browser as escaped text, or as a download that it does not interpret.
 //  4. The size of a page does not depend on how large its records are, or how deeply their JSON is nested.
 //
@@ -17,5 +18,6 @@
 //	one.go      one record, and its bytes as a file
 //	write.go    the form that writes one
 //	row.go      an entry as the templates take it
+//	decoded.go  keys and values with a schema id, and keys that are numbers
 //	content.go  bytes as JSON, text or hex
 package recordpages

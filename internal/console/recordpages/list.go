@@ -43,6 +43,8 @@ type progress struct {
 	Stuck        bool
 	// IsLater says that pages have come before this one.
 	IsLater bool
+	unsearched
+	decoders scan.Decoders
 }
 
 // Searched is how many offsets are behind it.
@@ -59,7 +61,7 @@ func (g *progress) GoesOn() bool { return !g.IsComplete() && !g.IsFull() && !g.S
 
 // Next is the address of the page that continues.
 func (g *progress) Next() string {
-	return g.Search.URL("", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total))
+	return g.Search.URL("", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total), "unsearched", g.unsearched.String())
 }
 
 // Stream is the address of what fills this page.
@@ -69,7 +71,7 @@ func (g *progress) Stream() string {
 		later = "1"
 	}
 	return g.Search.URL("/scan", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total), "shown", fmt.Sprint(g.Shown),
-		"deleted", fmt.Sprint(g.Deleted), "later", later)
+		"deleted", fmt.Sprint(g.Deleted), "later", later, "unsearched", g.unsearched.String())
 }
 
 // resume takes up where an address says.
@@ -85,20 +87,22 @@ func (g *progress) resume(r *console.Request) (err error) {
 		return int64(n)
 	}
 	g.Total, g.Shown, g.Deleted = max(number("total"), g.Left.Offsets()), number("shown"), number("deleted")
+	g.unsearched = parseUnsearched(r.FormValue("unsearched"))
 	return nil
 }
 
 // advance runs a round, and returns its rows.
 func (p *pages) advance(ctx context.Context, topic *scan.Topic, g *progress, limit time.Duration) ([]row, error) {
 	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: g.Left, Backward: g.Search.backward, Filter: g.Search.filter,
-		Clip: listClip, Limit: int(pageRecords - g.Shown), Time: limit})
+		Clip: listClip, Decoders: g.decoders, Limit: int(pageRecords - g.Shown), Time: limit})
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", topic.Topic, err)
 	}
 	g.Left, g.Troubles, g.Stuck = page.Left, page.Troubles, page.Stuck
 	g.Shown += int64(len(page.Entries))
 	g.Deleted += page.Deleted
-	return rowsOf(topic.Topic, page.Entries), nil
+	g.note(page)
+	return rowsOf(g.Search, page.Entries), nil
 }
 
 // listPage is the data of the template records.
@@ -139,7 +143,7 @@ func (p *pages) list(r *console.Request) error {
 		}
 		return r.Render(page)
 	}
-	g := &progress{Search: data.Search, IsLater: r.URL.Query().Has("cursor")}
+	g := &progress{Search: data.Search, IsLater: r.URL.Query().Has("cursor"), decoders: p.decoders(data.Search.keys)}
 	var unasked []scan.Trouble
 	if !g.IsLater {
 		g.Left, unasked = scan.Begin(r.Context(), topic, g.Search.start)
@@ -182,6 +186,7 @@ func (p *pages) stream(r *console.Request) error {
 	if err := g.resume(r); err != nil {
 		return err
 	}
+	g.decoders = p.decoders(g.Search.keys)
 	out, err := r.Stream()
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ type onePage struct {
 }
 
 // entryOf reads what the address names.
-func (p *pages) entryOf(r *console.Request, clip scan.Clip) (row, error) {
+func (p *pages) entryOf(r *console.Request, clip scan.Clip, d scan.Decoders) (row, error) {
 	topic, err := openTopic(r)
 	if err != nil {
 		return row{}, err
@@ -36,26 +36,31 @@ func (p *pages) entryOf(r *console.Request, clip scan.Clip) (row, error) {
 	if err != nil {
 		return row{}, err
 	}
-	e, err := p.scanner.One(r.Context(), topic, int32(partition), offset, clip)
+	e, err := p.scanner.One(r.Context(), topic, int32(partition), offset, clip, d)
 	if errors.Is(err, scan.ErrNoRecord) {
 		return row{}, console.NotFound("partition %d of topic %s has %v", partition, topic.Topic, err)
 	}
-	return row{e, topic.Topic}, err
+	return row{Entry: e, Topic: topic.Topic}, err
 }
 
 func (p *pages) one(r *console.Request) error {
-	e, err := p.entryOf(r, oneClip)
+	keys, err := parseKeyType(r.FormValue("keys"))
 	if err != nil {
 		return err
 	}
+	e, err := p.entryOf(r, oneClip, p.decoders(keys))
+	if err != nil {
+		return err
+	}
+	e.keys = keys
 	first, end := e.Offset, e.End
 	if !e.IsData() { // it stands for its whole batch
 		first, end = int64(e.Batch.BaseOffset), int64(e.Batch.End())
 	}
-	data := onePage{row: e, View: r.FormValue("view"), After: recordURL(e.Topic, e.Partition, end),
-		From: fmt.Sprintf("%s?partition=%d&offset=%d", recordsURL(e.Topic), e.Partition, e.Offset)}
+	data := onePage{row: e, View: r.FormValue("view"), After: keys.in(recordURL(e.Topic, e.Partition, end)),
+		From: keys.in(recordsURL(e.Topic), "partition", fmt.Sprint(e.Partition), "offset", fmt.Sprint(e.Offset))}
 	if first > 0 {
-		data.Before = recordURL(e.Topic, e.Partition, first-1)
+		data.Before = keys.in(recordURL(e.Topic, e.Partition, first-1))
 	}
 	return r.Render(console.Page{Topic: e.Topic, Template: "record", Data: data})
 }
@@ -73,7 +78,7 @@ func (p *pages) download(r *console.Request) error {
 	case <-r.Context().Done():
 		return failure.WithFix(errors.New("other downloads keep this broker busy"), "Try again, or use `holdfast consume`.")
 	}
-	e, err := p.entryOf(r, clip)
+	e, err := p.entryOf(r, clip, scan.Decoders{})
 	if err != nil {
 		return err
 	}

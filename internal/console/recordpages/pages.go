@@ -5,6 +5,8 @@ import (
 	"html/template"
 
 	"holdfast/internal/console"
+	"holdfast/internal/ops/decode"
+	"holdfast/internal/ops/decode/registry"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/clock"
 )
@@ -18,21 +20,29 @@ var style string
 // pages are those of one broker.
 type pages struct {
 	scanner *scan.Scanner
+	decoder *decode.Decoder
 	pace    Pace
 	// downloads has an element for each that is under way.
 	downloads chan struct{}
 }
 
-// Pages are the pages of records.
+// Pages are the pages of records, without a schema registry.
 func Pages() console.Family { return Paced(usualPace) }
 
+// With is Pages with a schema registry, which may be nil.
+func With(schemas *registry.Client) console.Family { return family(usualPace, schemas) }
+
 // Paced is Pages at another pace: tests make a search long without many records.
-func Paced(at Pace) console.Family {
-	p := &pages{scanner: scan.NewScanner(clock.Real{}), pace: at, downloads: make(chan struct{}, 2)}
+func Paced(at Pace) console.Family { return family(at, nil) }
+
+func family(at Pace, schemas *registry.Client) console.Family {
+	p := &pages{scanner: scan.NewScanner(clock.Real{}), pace: at, downloads: make(chan struct{}, 2),
+		decoder: decode.New(decode.Options{Clock: clock.Real{}, Registry: schemas})}
 	return console.Family{
 		Templates: templates,
 		Style:     style,
-		Funcs:     template.FuncMap{"line": line, "content": content},
+		Funcs: template.FuncMap{"line": line, "content": content, "readable": readable, "origin": origin,
+			"whyUndecoded": whyUndecoded, "lacksRegistry": lacksRegistry, "undecodedNotice": undecodedNotice, "keyTypes": decode.NumberTypes},
 		TopicTabs: []console.Link{{Title: "Records", URL: "/records"}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /topics/{topic}/records":                             p.list,

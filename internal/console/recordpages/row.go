@@ -2,7 +2,6 @@ package recordpages
 
 import (
 	"fmt"
-	"net/url"
 	"time"
 
 	"holdfast/internal/ops/scan"
@@ -13,12 +12,13 @@ import (
 type row struct {
 	scan.Entry
 	Topic string
+	keys  keyType
 }
 
-func rowsOf(topic string, entries []scan.Entry) []row {
+func rowsOf(s search, entries []scan.Entry) []row {
 	rows := make([]row, len(entries))
 	for i := range entries {
-		rows[i] = row{entries[i], topic}
+		rows[i] = row{entries[i], s.topic, s.keys}
 	}
 	return rows
 }
@@ -28,15 +28,28 @@ func recordURL(topic string, partition int32, offset int64) string {
 }
 
 // URL is the address of its own page.
-func (r row) URL() string { return recordURL(r.Topic, r.Partition, r.Offset) }
+func (r row) URL() string { return r.ViewURL("") }
+
+// ViewURL is the address of its page with the bytes shown in that way.
+func (r row) ViewURL(view string) string {
+	return r.keys.in(recordURL(r.Topic, r.Partition, r.Offset), "view", view)
+}
+
+// DownloadURL is the address of its key or value as a file.
+func (r row) DownloadURL(part string) string {
+	return recordURL(r.Topic, r.Partition, r.Offset) + "/" + part
+}
 
 // SameKey is the address of the search for its key; empty: no search can name it.
 func (r row) SameKey() string {
 	typed := typedForm(r.Key.Bytes)
+	if r.keys.name != "" && isDecoded(r.Key) {
+		typed = string(r.Key.Decoded.Text.Bytes)
+	}
 	if r.Key.Size <= 0 || r.Key.IsClipped() || len(typed) > typedMax {
 		return ""
 	}
-	return recordsURL(r.Topic) + "?key=" + url.QueryEscape(typed)
+	return r.keys.in(recordsURL(r.Topic), "key", typed)
 }
 
 // IsData reports whether it is a record of an application.
@@ -110,7 +123,14 @@ func (r row) Command() string {
 	if r.Kind == scan.Marker || r.Kind == scan.GivenUp {
 		return ""
 	}
-	return shell.Holdfast("consume", r.Topic).With("-p", r.Partition, "-o", fmt.Sprintf("%d:%d", r.Offset, r.End)).String()
+	line := shell.Holdfast("consume", r.Topic).With("-p", r.Partition, "-o", fmt.Sprintf("%d:%d", r.Offset, r.End))
+	if r.keys.name != "" {
+		line = line.With("--key-type", r.keys.name)
+	}
+	if r.Value.Decoded != nil {
+		line = line.With("--decode")
+	}
+	return line.String()
 }
 
 // Transaction says whether it is part of one, and how that has ended.

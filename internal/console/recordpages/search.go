@@ -21,7 +21,7 @@ const (
 )
 
 // fields are the parameters that make a search; cursor and the like say how far it has come.
-var fields = []string{"key", "match", "value", "header", "partition", "order", "offset", "time", "committed"}
+var fields = []string{"key", "match", "keys", "value", "header", "partition", "order", "offset", "time", "committed"}
 
 // search is what an address asks for.
 type search struct {
@@ -30,6 +30,7 @@ type search struct {
 	count    int32 // of the topic's partitions
 	start    scan.Start
 	filter   scan.Filter
+	keys     keyType
 	backward bool
 }
 
@@ -46,6 +47,9 @@ func parseSearch(topic string, count int32, query url.Values, now time.Time) (s 
 	s.filter = scan.Filter{Key: scan.ParseText(s.Get("key")), KeyPart: s.Get("match") == "part", Value: scan.ParseValue(s.Get("value")),
 		Header: scan.ParseText(s.Get("header")), Committed: s.typed.Has("committed")}
 	s.backward = s.Get("order") != "oldest" && !s.typed.Has("offset") && !s.typed.Has("time")
+	if s.keys, err = parseKeyType(s.Get("keys")); err != nil {
+		return s, err
+	}
 	if s.start.Partitions, err = parsePartitions(s.Get("partition"), count); err != nil {
 		return s, err
 	}
@@ -132,6 +136,11 @@ func (s search) URL(path string, pairs ...string) string {
 
 // Plain is the address of the topic's records without a search.
 func (s search) Plain() string { return recordsURL(s.topic) }
+
+// RecordURL is the address of a record's page, with keys as in this search.
+func (s search) RecordURL(at *scan.Place) string {
+	return s.keys.in(recordURL(s.topic, at.Partition, at.Offset))
+}
 
 type option struct{ Value, Title string }
 

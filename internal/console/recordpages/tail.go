@@ -19,10 +19,13 @@ type tailing struct {
 	Written  int64 // offsets since the page was opened
 	Shown    int64
 	Troubles []scan.Trouble
+	unsearched
 }
 
 // Stream is the address of what fills the page.
-func (t *tailing) Stream() string { return t.Search.URL("/tail", "cursor", t.Seen.String()) }
+func (t *tailing) Stream() string {
+	return t.Search.URL("/tail", "cursor", t.Seen.String(), "unsearched", t.unsearched.String())
+}
 
 // Next is the address of the page that continues.
 func (t *tailing) Next() string { return t.Search.URL("", "live", "1", "cursor", t.Seen.String()) }
@@ -46,7 +49,7 @@ func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailing, error
 		return nil, failure.Usagef("%v", err)
 	}
 	if len(seen) > 0 {
-		return &tailing{Search: s, Seen: seen}, nil
+		return &tailing{Search: s, Seen: seen, unsearched: parseUnsearched(r.FormValue("unsearched"))}, nil
 	}
 	look := scan.Follow(r.Context(), topic, scan.Ends{Partitions: s.start.Partitions, Stable: s.filter.Committed}, nil)
 	return &tailing{Search: s, Seen: look.Seen, Troubles: look.Troubles}, nil
@@ -102,10 +105,11 @@ func (p *pages) look(r *console.Request, out *console.Stream, t *tailing) error 
 		return nil
 	}
 	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: look.New, Backward: true, Filter: t.Search.filter, Clip: listClip,
-		Limit: pageRecords, Time: p.pace.First})
+		Decoders: p.decoders(t.Search.keys), Limit: pageRecords, Time: p.pace.First})
 	if err != nil {
 		return fmt.Errorf("topic %s: %w", topic.Topic, err)
 	}
+	t.note(page)
 	t.Written += look.New.Offsets()
 	t.Shown += int64(len(page.Entries))
 	t.Troubles = append(t.Troubles, page.Troubles...)
@@ -115,7 +119,7 @@ func (p *pages) look(r *console.Request, out *console.Stream, t *tailing) error 
 			return err
 		}
 	}
-	if err := out.Prepend("rows", "rows", rowsOf(topic.Topic, page.Entries)); err != nil {
+	if err := out.Prepend("rows", "rows", rowsOf(t.Search, page.Entries)); err != nil {
 		return err
 	}
 	return out.Replace("progress", "tailing", t)

@@ -79,11 +79,11 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 		r.Partition = int32(n)
 	}
 	if form.Get("key") != "" {
-		if r.Key, err = decode("key", form.Get("key"), form.Get("key-as")); err != nil {
+		if r.Key, err = typedBytes("key", form.Get("key"), form.Get("key-as")); err != nil {
 			return nil, err
 		}
 	}
-	if r.Value, err = decode("value", form.Get("value"), form.Get("value-as")); err != nil {
+	if r.Value, err = typedBytes("value", form.Get("value"), form.Get("value-as")); err != nil {
 		return nil, err
 	}
 	for text := range strings.Lines(form.Get("headers")) {
@@ -99,8 +99,8 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 	return r, nil
 }
 
-// decode is the bytes that a field of the form stands for.
-func decode(field, text, as string) ([]byte, error) {
+// typedBytes is the bytes that a field of the form stands for.
+func typedBytes(field, text, as string) ([]byte, error) {
 	b := []byte(strings.ReplaceAll(text, "\r\n", "\n")) // a browser sends each line break as both
 	switch {
 	case as == "" || as == viewText:

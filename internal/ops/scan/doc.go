@@ -9,11 +9,13 @@
 // # Invariants
 //
 //  1. The rounds of a scan return every match once, those of a partition in the order of their offsets. What could
-//     not be looked at is never passed over in silence: it is an entry of its own, a Trouble, or Page.Deleted.
+//     not be looked at is never passed over in silence: it is an entry of its own, a Trouble, Page.Deleted or
+//     Page.Unsearched.
 //  2. A record is called committed or aborted only if its leader has said so, or its marker was read.
 //  3. No byte of a batch with a wrong checksum is returned.
 //  4. Whatever the records are, a round holds one answer of a leader, one unpacked batch of at most UnpackedMax,
-//     and clipped copies of its matches.
+//     one decoded value within DecodeLimits, and clipped copies of its matches.
+//  5. Whatever the records and the registry do, decoding holds a step up for spellMax and one more value at most.
 //
 // # File map
 //
@@ -23,6 +25,7 @@
 //	batches.go  the batches of an answer, and what became of their transactions
 //	entry.go    the records of a batch, clipped
 //	filter.go   which records match
+//	decoding.go keys and values with a schema id, and the time that they may take
 //	reader.go   one partition, forwards or backwards
 //	round.go    the partitions, merged by time
 package scan

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"iter"
 
+	"holdfast/internal/ops/decode"
 	"holdfast/internal/protocol/record"
 )
 
@@ -39,12 +40,16 @@ type Entry struct {
 	// HeaderCount is how many it has, which may be more than Headers.
 	HeaderCount int
 	Batch       record.Header
+
+	undecoded decode.Record // what is left to the end of the round
 }
 
 // Field is the beginning of a key or a value.
 type Field struct {
 	Bytes []byte
 	Size  int // of the whole; -1: null
+	// Decoded is nil for what has no schema id.
+	Decoded *Decoded
 }
 
 // IsNull tells a null from an empty one.

@@ -3,14 +3,18 @@ package scan
 import (
 	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"holdfast/internal/ops/decode"
 )
 
-// Filter chooses records. All of its parts must hold; the zero value chooses every record.
+// Filter chooses records. All of its parts must hold; the zero value chooses every record. Key and Value
+// are looked for in the bytes, and in the JSON that these decode to.
 type Filter struct {
 	Key     Text
 	KeyPart bool // the key contains Key; otherwise it is Key
@@ -92,15 +96,57 @@ func (f *Filter) takesBatch(b *batch) bool {
 	return !f.Committed || !b.held && (b.outcome == NoTransaction || b.outcome == Committed)
 }
 
-func (f *Filter) takes(s *stored) bool {
+// match is whether a record has what is looked for. Of several parts, the lowest counts.
+type match uint8
+
+const (
+	no    match = iota
+	maybe       // not in its bytes, and these have a schema id and did not decode
+	yes
+)
+
+// judge decodes only what the bytes leave open.
+func (f *Filter) judge(d *spell, s *stored) match {
+	if !f.takesHeaders(s) {
+		return no
+	}
+	key, value := yes, yes
+	if f.Key != nil && !f.takesKey(s.Key) {
+		if key = matchOf(d.key(s.toDecode()), f.takesDecodedKey); key == no {
+			return no
+		}
+	}
+	if f.Value != nil && !f.Value.isIn(s.Value) {
+		value = matchOf(d.value(s.toDecode()), f.Value.isIn)
+	}
+	return min(key, value)
+}
+
+func matchOf(r decode.Result, takes func(text []byte) bool) match {
 	switch {
-	case f.Key != nil && f.KeyPart && !f.Key.isIn(s.Key):
-		return false
-	case f.Key != nil && !f.KeyPart && !f.Key.is(s.Key):
-		return false
-	case f.Value != nil && !f.Value.isIn(s.Value):
-		return false
-	case f.Header == nil:
+	case r.Outcome == decode.Decoded && takes(r.JSON):
+		return yes
+	case r.Outcome == decode.Decoded, r.Outcome == decode.NoID, r.Format == decode.Number: // a number has no other form
+		return no
+	}
+	return maybe
+}
+
+func (f *Filter) takesKey(key []byte) bool {
+	if f.KeyPart {
+		return f.Key.isIn(key)
+	}
+	return f.Key.is(key)
+}
+
+// takesDecodedKey also takes a key that is a string without its quotes.
+func (f *Filter) takesDecodedKey(text []byte) bool {
+	var plain string
+	return f.takesKey(text) || text[0] == '"' && json.Unmarshal(text, &plain) == nil && f.takesKey([]byte(plain))
+}
+
+func (f *Filter) takesHeaders(s *stored) bool {
+	if f.Header == nil {
 		return true
 	}
 	for name, value := range s.headers() {

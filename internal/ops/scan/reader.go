@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/protocol/record"
 )
 
-// stepWork is after how many unpacked bytes a step ends, so that the round can look at its clock.
-const stepWork = 4 << 20
+// A step ends after so many unpacked bytes, or after so long, so that the round can look at its clock.
+const stepWork, stepTime = 4 << 20, 100 * time.Millisecond
 
 // reader is one partition during a round. Its offsets lie in this order, or backwards in the opposite one:
 //
@@ -66,9 +67,11 @@ func (r *reader) step(ctx context.Context) error {
 		return err
 	}
 	defer r.scanner.unpacking.leave()
-	u := unpacker{}
+	u, spell, began := unpacker{}, r.beginSpell(ctx), r.scanner.clock.Now()
+	defer spell.end()
 	for i := range batches {
-		if r.look(&u, &batches[i]); len(r.found) == r.each || u.work >= stepWork {
+		r.look(&u, spell, &batches[i])
+		if len(r.found) == r.each || u.work >= stepWork || r.scanner.clock.Since(began) >= stepTime {
 			return nil
 		}
 	}
@@ -111,9 +114,9 @@ func (r *reader) passDeleted(ctx context.Context, cause error) error {
 }
 
 // look takes the matches of a batch, as many as there is room for, and moves on behind them.
-func (r *reader) look(u *unpacker, b *batch) {
+func (r *reader) look(u *unpacker, d *spell, b *batch) {
 	room := r.each - len(r.found)
-	matches := r.matches(u, b, room)
+	matches := r.matches(u, d, b, room)
 	r.found = append(r.found, matches...)
 	from, to := b.base(), b.end()
 	if len(matches) == room { // the rest of the batch may have more
@@ -130,7 +133,7 @@ func (r *reader) look(u *unpacker, b *batch) {
 }
 
 // matches are the first ones of a batch in the direction of the scan.
-func (r *reader) matches(u *unpacker, b *batch, most int) (list []Entry) {
+func (r *reader) matches(u *unpacker, d *spell, b *batch, most int) (list []Entry) {
 	switch {
 	case b.IsGap():
 		e := r.within(b.whole(GivenUp, r.unread.Partition))
@@ -143,7 +146,7 @@ func (r *reader) matches(u *unpacker, b *batch, most int) (list []Entry) {
 	}
 	var kept []stored
 	kind := u.each(b, func(s *stored) bool {
-		if at := int64(s.Offset); at < r.unread.From || at >= r.unread.To || !r.Filter.takes(s) {
+		if at := int64(s.Offset); at < r.unread.From || at >= r.unread.To || !r.takes(d, s) {
 			return at < r.unread.To
 		}
 		if len(kept) == 2*most { // backwards, only the last ones count
@@ -159,9 +162,20 @@ func (r *reader) matches(u *unpacker, b *batch, most int) (list []Entry) {
 		slices.Reverse(kept)
 	}
 	for i := range min(most, len(kept)) {
-		list = append(list, b.entry(r.unread.Partition, &kept[i], r.Clip))
+		e := b.entry(r.unread.Partition, &kept[i], r.Clip)
+		d.decodeClipped(&e, kept[i].toDecode(), r.Clip)
+		list = append(list, e)
 	}
 	return list
+}
+
+// takes reports whether a record matches, and notes the first of which nobody can tell.
+func (r *reader) takes(d *spell, s *stored) bool {
+	answer := r.Filter.judge(d, s)
+	if answer == maybe && r.page.Unsearched == nil {
+		r.page.Unsearched = &Place{r.unread.Partition, int64(s.Offset)}
+	}
+	return answer == yes
 }
 
 // within keeps an entry for a whole batch from leading the cursor out of its span.

@@ -25,6 +25,7 @@ const (
 type Scanner struct {
 	clock             clock.Clock
 	rounds, unpacking turns
+	silence           silence
 }
 
 // NewScanner returns one that is idle.
@@ -52,6 +53,7 @@ type Query struct {
 	Backward bool // newest first
 	Filter   Filter
 	Clip     Clip
+	Decoders Decoders
 	Limit    int // of entries; at least 1
 	// Time is after how long the round returns what it has. It goes on until it has moved the cursor.
 	Time time.Duration
@@ -65,6 +67,8 @@ type Page struct {
 	Troubles []Trouble
 	// Deleted is how many offsets were deleted before the scan came to them.
 	Deleted int64
+	// Unsearched is a record that may match, but has a schema id and did not decode; nil: there was none.
+	Unsearched *Place
 	// Stuck says that all that is left has a trouble.
 	Stuck bool
 }
@@ -93,7 +97,7 @@ func (s *Scanner) Run(ctx context.Context, l Leaders, q Query) (Page, error) {
 var ErrNoRecord = errors.New("no record")
 
 // One is what a partition has at an offset. Where it has nothing, the error says why, and wraps ErrNoRecord.
-func (s *Scanner) One(ctx context.Context, l Leaders, partition int32, offset int64, clip Clip) (Entry, error) {
+func (s *Scanner) One(ctx context.Context, l Leaders, partition int32, offset int64, clip Clip, d Decoders) (Entry, error) {
 	end := l.List(ctx, []int32{partition}, timeEnd)[partition]
 	if end.Err != nil {
 		return Entry{}, fmt.Errorf("partition %d: %w", partition, end.Err)
@@ -101,7 +105,7 @@ func (s *Scanner) One(ctx context.Context, l Leaders, partition int32, offset in
 	if offset >= end.Offset {
 		return Entry{}, fmt.Errorf("%w at offset %d yet: the next one gets offset %d", ErrNoRecord, offset, end.Offset)
 	}
-	q := Query{Cursor: Cursor{{partition, offset, offset + 1}}, Clip: clip, Limit: 1}
+	q := Query{Cursor: Cursor{{partition, offset, offset + 1}}, Clip: clip, Decoders: d, Limit: 1}
 	page, err := (&round{Query: q, scanner: s, leaders: l, markers: true}).run(ctx)
 	switch {
 	case err != nil:
@@ -139,6 +143,9 @@ func (r *round) run(ctx context.Context) (Page, error) {
 		}
 		hasMoved = hasMoved || next.unread != before
 	}
+	spell := r.beginSpell(ctx)
+	defer spell.end()
+	spell.decodeRest(r.page.Entries, r.Clip)
 	return r.finish(), nil
 }
 
