@@ -69,7 +69,7 @@ func TestWhoIsAnswered(t *testing.T) {
 
 func FuzzOwnPath(f *testing.F) {
 	for _, seed := range []string{"", "/topics?q=a", "//other.example", `/\other.example`, "/\t/other.example", "https://other.example",
-		"javascript:x", "/group?name=//", "///other.example"} {
+		"javascript:x", "/group?name=//", "///other.example", "/../x", "/a/%2e%2e/%2E.", "/.. "} {
 		f.Add(seed)
 	}
 	base := &url.URL{Scheme: "http", Host: "broker"}
@@ -77,6 +77,10 @@ func FuzzOwnPath(f *testing.F) {
 		asRead := strings.NewReplacer(`\`, "/", "\t", "", "\n", "", "\r", "").Replace(ownPath(next)) // by a browser
 		if to, err := base.Parse(asRead); err == nil && to.Host != "broker" || strings.HasPrefix(asRead, "//") {
 			t.Errorf("%q leads to %q", next, asRead)
+		}
+		asRead = strings.NewReplacer("%2e", ".", "%2E", ".").Replace(strings.TrimRight(asRead, " "))
+		if to, err := base.Parse("/root" + asRead); err == nil && !strings.HasPrefix(to.Path, "/root/") {
+			t.Errorf("%q leads out of the root, to %s", next, to)
 		}
 	})
 }

@@ -122,6 +122,7 @@ func TestHistory_FillsWhatNobodyLookedAt(t *testing.T) {
 		}
 	}
 	var h history
+	h.add(start.Add(-sampleEvery), sample{}, 1) // a first look without an answer does not cost the past
 	for _, later := range []time.Duration{0, 2 * time.Second, 63 * time.Second} {
 		h.add(start.Add(later), sample{1: steady(time.Hour+later, 10)})
 	}

@@ -147,6 +147,9 @@ func (h *history) add(now time.Time, s sample, silent ...int32) {
 	switch since := now.Sub(h.at); {
 	case since < sampleEvery:
 		return
+	case since > gapAfter && len(s) == 0: // the next sample asks for the past again
+		h.silent = silent
+		return
 	case since > gapAfter:
 		h.points = append(h.points, s.pastPoints(now, min(since, plotted))...)
 	default:

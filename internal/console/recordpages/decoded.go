@@ -115,6 +115,12 @@ func (r row) KeyGuess() *guess {
 	return &g
 }
 
+// HasSmallKey reports whether its key only looks as if it had a schema id: no schema has the id 0.
+func (r row) HasSmallKey() bool {
+	d := r.Key.Decoded
+	return r.KeyGuess() != nil && d != nil && d.ID == (registry.ID{}) && (d.Cause == decode.UnknownID || d.Cause == decode.NoRegistry)
+}
+
 // HasDecoded reports whether its key or its value is shown as something else than its bytes.
 func (r row) HasDecoded() bool { return isDecoded(r.Key) || isDecoded(r.Value) }
 

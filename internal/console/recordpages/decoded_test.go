@@ -78,6 +78,9 @@ func TestDecoded_WhatDoesNotDecodeIsBytesWithTheReason(t *testing.T) {
 	f.decoded(orders, "refuses the login", "Values with a schema id are shown as bytes", "not decoded 0x0000000002")
 	f.page(orders+"?value=nobody", "This search is incomplete", "No match in what could be read", "!No record matches")
 	fake.Fail(0)
+	for _, s := range decodetest.Samples() {
+		f.decoded(orders, s.JSON, "!Schema 0")
+	}
 
 	avro := decodetest.Samples()[0]
 	list := []*kgo.Record{{Value: decodetest.Framed(999, "lost")}, {Value: avro.Value[:len(avro.Value)-1]}}

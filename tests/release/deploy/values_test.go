@@ -106,6 +106,16 @@ func TestChart_AddsToSettings(t *testing.T) {
 	}
 }
 
+func TestChart_IngressHasThePathOfTheConsole(t *testing.T) {
+	for values, want := range map[string]string{everything: `path: "/"`,
+		everything + `,settings.admin\.console\.path=/kafka`: `path: "/kafka"`} {
+		files, err := tryRender(t, values)
+		if text := files["holdfast/templates/console.yaml"]; err != nil || !strings.Contains(text, want) {
+			t.Errorf("no %s (%v) in\n%s", want, err, text)
+		}
+	}
+}
+
 // TestChart_Services lead to ports that brokers have, and never to a job.
 func TestChart_Services(t *testing.T) {
 	r := install(t, everything, "scaleDown.from=4")

@@ -45,7 +45,7 @@ spec:
     - host: {{ $p.console.host | quote }}
       http:
         paths:
-          - path: /
+          - path: {{ get (.Values.settings | default dict) "admin.console.path" | default "/" | quote }}
             pathType: Prefix
             backend:
               service:
