@@ -10,7 +10,8 @@ import (
 
 func TestSchemaRegistry_GivesTheProperties(t *testing.T) {
 	const login = "schema.registry.basic.auth.user.info"
-	b, warnings := load(t, config.Sources{File: set("schema.registry.url=registry:8081, https://b.example/apis/ccompat/v7", login+"=ann:pw")})
+	const urls = "schema.registry.url=registry:8081, https://b.example/apis/ccompat/v7"
+	b, warnings := load(t, config.Sources{File: set(urls, login+"=ann:pw")})
 	got := b.SchemaRegistry()
 	if len(got) != 2 || got[0].Value != "http://registry:8081,https://b.example/apis/ccompat/v7" || got[1].Key != login ||
 		got[1].Value != "ann:pw" || len(warnings) > 0 {
@@ -22,8 +23,9 @@ func TestSchemaRegistry_GivesTheProperties(t *testing.T) {
 }
 
 func TestSchemaRegistry_RefusesAnAddressWithoutRepeatingIt(t *testing.T) {
-	for text, want := range map[string]string{"https://ann:hunter2@a.example": "put the login into", "ann:hunter2@a.example": "put the login",
-		"file:///hunter2": "expected a URL", "http://a.example/?token=hunter2": "expected a URL", "http://ann:hunter2": "expected a URL"} {
+	for text, want := range map[string]string{"https://ann:hunter2@a.example": "put the login into",
+		"ann:hunter2@a.example": "put the login",
+		"file:///hunter2":       "expected a URL", "http://a.example/?token=hunter2": "expected a URL", "http://ann:hunter2": "expected a URL"} {
 		s := config.Sources{File: set("schema.registry.url=" + text)}
 		_, warnings, err := config.Load(s)
 		if said := fmt.Sprint(warnings, err, config.CheckSources(s)); !strings.Contains(said, want) || strings.Contains(said, planted) {

@@ -49,7 +49,8 @@ func TestSchemaRegistry_WithALoginAndTLS(t *testing.T) {
 	if client, err := registryOf(t); client != nil || err != nil {
 		t.Errorf("without settings: %v, %v", client, err)
 	}
-	for line, want := range map[string]string{"basic.auth.user.info=hunter2": "USER:PASSWORD", "ssl.truststore.location=" + ca + "x": "ca.pemx"} {
+	for line, want := range map[string]string{"basic.auth.user.info=hunter2": "USER:PASSWORD",
+		"ssl.truststore.location=" + ca + "x": "ca.pemx"} {
 		if _, err := registryOf(t, "url="+server.URL, line); err == nil || !strings.Contains(err.Error(), want) ||
 			strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v", line, err)

@@ -42,7 +42,8 @@ func family(at Pace, schemas *registry.Client) console.Family {
 		Templates: templates,
 		Style:     style,
 		Funcs: template.FuncMap{"line": line, "content": content, "readable": readable, "origin": origin,
-			"whyUndecoded": whyUndecoded, "lacksRegistry": lacksRegistry, "undecodedNotice": undecodedNotice, "keyTypes": decode.NumberTypes},
+			"whyUndecoded": whyUndecoded, "lacksRegistry": lacksRegistry, "undecodedNotice": undecodedNotice,
+			"keyTypes": decode.NumberTypes},
 		TopicTabs: []console.Link{{Title: "Records", URL: "/records"}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /topics/{topic}/records":                             p.list,

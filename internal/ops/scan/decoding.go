@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/ops/decode"
+	"holdfast/internal/ops/decode/registry"
 	"holdfast/internal/platform/clock"
 )
 
@@ -104,6 +105,9 @@ func (s *spell) read(with *decode.Reader, part readPart, r decode.Record, data, 
 		return decode.Result{Outcome: decode.Undecoded, Cause: decode.OverLimit, Err: errTooSlow}
 	}
 	got := part(with, s.waiting, r)
+	if down, is := errors.AsType[*registry.UnavailableError](got.Err); is && errors.Is(down.Err, context.Canceled) {
+		got.Err = &registry.UnavailableError{Registry: down.Registry, Trouble: down.Trouble, Err: errSilent} // its client drops the cause
+	}
 	if got.Outcome == decode.Unavailable && s.isTrusting {
 		s.isTrusting = false
 		if errors.Is(context.Cause(s.waiting), errSilent) {

@@ -97,7 +97,8 @@ func (s *Scanner) Run(ctx context.Context, l Leaders, q Query) (Page, error) {
 var ErrNoRecord = errors.New("no record")
 
 // One is what a partition has at an offset. Where it has nothing, the error says why, and wraps ErrNoRecord.
-func (s *Scanner) One(ctx context.Context, l Leaders, partition int32, offset int64, clip Clip, d Decoders) (Entry, error) {
+func (s *Scanner) One(ctx context.Context, l Leaders, at Place, clip Clip, d Decoders) (Entry, error) {
+	partition, offset := at.Partition, at.Offset
 	end := l.List(ctx, []int32{partition}, timeEnd)[partition]
 	if end.Err != nil {
 		return Entry{}, fmt.Errorf("partition %d: %w", partition, end.Err)
