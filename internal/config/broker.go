@@ -29,6 +29,8 @@ type Broker struct {
 	SlowBroker     time.Duration // 0: no broker is demoted for being slow
 	Container      Container
 
+	registryURLs []string // see SchemaRegistry
+
 	strict bool // access rules are enforced, whatever the cluster says
 
 	layers layers
@@ -54,6 +56,7 @@ type Doors struct {
 	AdminPlain          bool       // it takes passwords in the clear, from everywhere
 	AdminConsole        string     // who gets the console: auto, loopback, all or off
 	AdminConsoleHosts   []string   // more names that browsers may call it by
+	AdminConsolePath    string     // under which browsers see it, such as /holdfast; empty: at the root
 	AdminProfiles       string     // who gets profiles: loopback, all or off
 }
 

@@ -55,7 +55,8 @@ func (h consoleHost) link() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	link := admin.ConsoleLink{Broker: h.n.dir.Identity().NodeID, Scheme: "http", Listen: h.n.adminAt, Path: path}
+	link := admin.ConsoleLink{Broker: h.n.dir.Identity().NodeID, Scheme: "http", Listen: h.n.adminAt, Path: path,
+		Root: h.n.o.Config.AdminConsolePath}
 	if h.n.o.Config.AdminTLS != nil {
 		link.Scheme = "https"
 	}
@@ -153,23 +154,4 @@ func (h consoleHost) memberAt(address string) kafka.BrokerID {
 		}
 	}
 	return found
-}
-
-// traffic is zero while the broker starts.
-func (h consoleHost) traffic() (t admin.Traffic) {
-	n := h.n
-	if !n.built.Load() {
-		return t
-	}
-	t.Started = n.started.UnixMilli()
-	for _, p := range n.broker.Partitions() {
-		c := p.Counts()
-		t.RecordsIn += c.RecordsIn
-		t.BytesIn += c.BytesIn
-		t.BytesOut += c.BytesOut
-	}
-	disk := n.dir.Stats()
-	t.Flushes, t.FlushMicros = disk.Rounds.Load(), disk.Nanoseconds.Load()/1000
-	t.Acks = n.api.Stats().Acks.Read(n.o.Env.Clock.Now())
-	return t
 }

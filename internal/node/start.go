@@ -413,6 +413,8 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.notices.Run(background) })
 	n.group.Go(func() { n.tellUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
+	n.trafficLog.Add(n.traffic())
+	n.group.Go(func() { n.keepTraffic(background) })
 	n.awaitAdmission(ctx)
 	if err := n.createFirstTopics(ctx); err != nil {
 		return err
