@@ -312,6 +312,12 @@ var promises = []promise{
 		figures: true,
 	},
 	{
+		text:   "Avro, Protobuf and JSON Schema records of Confluent's Python serializers decode to what was written, also through Apicurio",
+		suites: "compat",
+		tests:  "TestDecodeWhatConfluentWrote TestDecodeThroughApicurio",
+		plain:  true,
+	},
+	{
 		text:   "The pages of the console and the lab work in Chromium, keep names and records as text, and load nothing from elsewhere",
 		suites: "browser",
 		plain:  true,

@@ -47,7 +47,7 @@ const manyBrokers = "^(TestCoordinatorsHeir|TestRetentionWaits)$"
 const anHour = "^TestBytesOnDiskStayBounded$"
 
 // oneBroker are the tests of package compat for which one broker is enough.
-const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns)$"
+const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns|TestDecode.*)$"
 
 // exactlyOnce are the tests of package compat that have a suite of their own.
 const exactlyOnce = "^(TestExactlyOnce|TestExactJudge|TestNewGroupProtocol|TestToolsOfTransactionsAndGroups)$"
