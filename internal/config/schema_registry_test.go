@@ -23,9 +23,13 @@ func TestSchemaRegistry_GivesTheProperties(t *testing.T) {
 }
 
 func TestSchemaRegistry_RefusesAnAddressWithoutRepeatingIt(t *testing.T) {
-	for text, want := range map[string]string{"https://ann:hunter2@a.example": "put the login into",
-		"ann:hunter2@a.example": "put the login",
-		"file:///hunter2":       "expected a URL", "http://a.example/?token=hunter2": "expected a URL", "http://ann:hunter2": "expected a URL"} {
+	for text, want := range map[string]string{
+		"https://ann:hunter2@a.example":   "put the login into",
+		"ann:hunter2@a.example":           "put the login into",
+		"file:///hunter2":                 "expected a URL",
+		"http://a.example/?token=hunter2": "expected a URL",
+		"http://ann:hunter2":              "expected a URL",
+	} {
 		s := config.Sources{File: set("schema.registry.url=" + text)}
 		_, warnings, err := config.Load(s)
 		if said := fmt.Sprint(warnings, err, config.CheckSources(s)); !strings.Contains(said, want) || strings.Contains(said, planted) {
