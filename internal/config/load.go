@@ -180,6 +180,9 @@ func Classify(s Setting) Classified {
 	if isOfProvider(s.Key) {
 		return Classified{Sensitive: !strings.HasSuffix(s.Key, ".class")}
 	}
+	if why := whyNoRegistry(s); why != "" {
+		return Classified{Fate: Ignored, Sensitive: true, Warning: why}
+	}
 	if k, ok := rowOf(s.Key); ok {
 		if isForNobody(s.Key) {
 			k.Ignored = "name the mechanism: listener.name.LISTENER.plain.sasl.jaas.config"

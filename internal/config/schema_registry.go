@@ -46,13 +46,16 @@ func (b *Broker) SchemaRegistry() (properties []Setting) {
 	return properties
 }
 
-// mayHoldLogin reports whether a setting is an address that is refused, and so must not be repeated.
-func mayHoldLogin(s Setting) bool {
+// whyNoRegistry says why an address of the registry is ignored; empty: it is not. A broker does not stop for that: only
+// its console needs the registry, and files for other programs have this setting in many shapes.
+func whyNoRegistry(s Setting) string {
 	if s.Key != registryURLKey {
-		return false
+		return ""
 	}
-	_, refusal := parseRegistryURLs(s.Value)
-	return refusal != nil
+	if _, refusal := parseRegistryURLs(s.Value); refusal != nil {
+		return refusal.Cause + passedOver
+	}
+	return ""
 }
 
 // parseRegistryURLs repeats no address in its refusal: a wrong one may hold a password.

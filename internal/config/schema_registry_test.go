@@ -22,7 +22,7 @@ func TestSchemaRegistry_GivesTheProperties(t *testing.T) {
 	}
 }
 
-func TestSchemaRegistry_RefusesAnAddressWithoutRepeatingIt(t *testing.T) {
+func TestSchemaRegistry_IgnoresAWrongAddressWithoutRepeatingIt(t *testing.T) {
 	for text, want := range map[string]string{
 		"https://ann:hunter2@a.example":   "put the login into",
 		"ann:hunter2@a.example":           "put the login into",
@@ -31,7 +31,10 @@ func TestSchemaRegistry_RefusesAnAddressWithoutRepeatingIt(t *testing.T) {
 		"http://ann:hunter2":              "expected a URL",
 	} {
 		s := config.Sources{File: set("schema.registry.url=" + text)}
-		_, warnings, err := config.Load(s)
+		b, warnings, err := config.Load(s)
+		if err != nil || b.SchemaRegistry() != nil {
+			t.Fatalf("%s: the broker does not start without a registry: %v", text, err)
+		}
 		if said := fmt.Sprint(warnings, err, config.CheckSources(s)); !strings.Contains(said, want) || strings.Contains(said, planted) {
 			t.Errorf("%s: %s", text, said)
 		}

@@ -318,6 +318,11 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text:   "The console works behind nginx under a path, and shows the records of Confluent's Python serializers in Chromium",
+		suites: "console",
+		plain:  true,
+	},
+	{
 		text:   "The pages of the console and the lab work in Chromium, keep names and records as text, and load nothing from elsewhere",
 		suites: "browser",
 		plain:  true,

@@ -14,16 +14,16 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-func newConsole(o command.BrokerOptions) (func(admin.Host) admin.Console, error) {
+func newConsole(o command.BrokerOptions) func(admin.Host) admin.Console {
 	ground := env.NewReal()
 	schemas, err := schemaRegistryOf(o.Config, ground.FS)
-	if err != nil {
-		return nil, err
+	if err != nil { // no record is at stake, and the pages say that they have no registry
+		o.Log.Error("the console cannot use the schema registry, and shows records as bytes; correct the setting", "error", err)
 	}
 	return func(host admin.Host) admin.Console {
 		return console.New(console.Options{Host: host, Config: o.Config, Env: ground, Version: o.Version, Log: o.Log,
 			Families: pages.With(schemas)})
-	}, nil
+	}
 }
 
 // schemaRegistryOf is nil where the settings name none, or there is no console. It reads their files, and does not connect.

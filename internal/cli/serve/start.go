@@ -10,12 +10,8 @@ import (
 
 // StartNode is the StartBroker of the program.
 func StartNode(ctx context.Context, o command.BrokerOptions) (command.Running, error) {
-	console, err := newConsole(o)
-	if err != nil {
-		return nil, err
-	}
 	n, err := machine.Start(ctx, node.Options{Config: o.Config, Memory: o.Memory, Version: o.Version, Log: o.Log, UserSecret: o.UserSecret,
-		Reloads: o.Reloads, Console: console})
+		Reloads: o.Reloads, Console: newConsole(o)})
 	if err != nil {
 		return nil, err
 	}
