@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -15,6 +17,8 @@ const (
 	// firstTopicsLimit is how long a start waits for the brokers that its first topics need.
 	firstTopicsLimit = 5 * time.Minute
 	firstTopicsPause = 250 * time.Millisecond
+	// companyLimit is how long it waits for brokers that the cluster knows, and that no topic needs.
+	companyLimit = 10 * time.Second
 )
 
 // createFirstTopics creates the missing topics of KAFKA_CREATE_TOPICS, and changes none that exists. A broker that is alone
@@ -26,6 +30,7 @@ func (n *Node) createFirstTopics(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer n.o.Env.Clock.AfterFunc(firstTopicsLimit, func() { cancel(context.DeadlineExceeded) }).Stop()
+	n.awaitCompany(ctx)
 	said := ""
 	for {
 		lacking, err := n.tryFirstTopics(ctx)
@@ -46,14 +51,29 @@ func (n *Node) createFirstTopics(ctx context.Context) error {
 	}
 }
 
-// tryFirstTopics asks once. lacking names a topic for which there are too few brokers yet.
-func (n *Node) tryFirstTopics(ctx context.Context) (lacking string, err error) {
-	var command controller.CreateTopics
-	for _, t := range n.o.Config.Container.Topics {
-		if n.quorum.Image().Served().TopicByName(t.Name) == nil {
-			command.Topics = append(command.Topics, newTopic(t))
+// awaitCompany waits, if a topic is missing, until every known broker is live. The first of three to be admitted would lead
+// every partition.
+func (n *Node) awaitCompany(ctx context.Context) {
+	isAway := func(b *meta.Broker) bool { return !b.IsLive() }
+	for began := n.o.Env.Clock.Now(); len(n.missingTopics()) > 0 && slices.ContainsFunc(n.quorum.Image().Hosts(), isAway); {
+		if n.o.Env.Clock.Since(began) > companyLimit || n.wait(ctx, lookPause) != nil {
+			return
 		}
 	}
+}
+
+func (n *Node) missingTopics() (missing []controller.NewTopic) {
+	for _, t := range n.o.Config.Container.Topics {
+		if n.quorum.Image().Served().TopicByName(t.Name) == nil {
+			missing = append(missing, newTopic(t))
+		}
+	}
+	return missing
+}
+
+// tryFirstTopics asks once. lacking names a topic for which there are too few brokers yet.
+func (n *Node) tryFirstTopics(ctx context.Context) (lacking string, err error) {
+	command := controller.CreateTopics{Topics: n.missingTopics()}
 	if len(command.Topics) == 0 {
 		return "", nil
 	}

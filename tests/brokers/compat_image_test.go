@@ -110,6 +110,34 @@ func TestCompatImage_VotersAndASecretMakeOneCluster(t *testing.T) {
 	})
 }
 
+func TestCompatImage_FirstTopicsAreSpread(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 4, 3)
+		defer f.stopAll()
+		errs := make(chan error)
+		for _, b := range f.boxes {
+			go func() {
+				errs <- b.startCompat("KAFKA_CONTROLLER_QUORUM_VOTERS=1@broker1:9093,2@broker2:9093,3@broker3:9093",
+					"KAFKA_CREATE_TOPICS=orders:3:1", config.SecretVariable+"="+f.secret.Text())
+			}()
+		}
+		for range f.boxes {
+			if err := <-errs; err != nil {
+				t.Fatal(err)
+			}
+		}
+		c := f.client()
+		defer c.Close()
+		leaders := map[*box]bool{}
+		for partition := range int32(3) {
+			leaders[f.leader(c, "orders", partition)] = true
+		}
+		if len(leaders) != 3 {
+			t.Errorf("%d brokers lead three partitions", len(leaders))
+		}
+	})
+}
+
 func TestCompatImage_TopicThatWaitsForBrokersEndsTheStart(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3, 1)

@@ -71,7 +71,9 @@ func (r *release) compatLayer(p program) ([]file, error) {
 	}
 	files = append(files,
 		file{path: "etc/holdfast/server.properties", mode: 0o644, content: []byte(config.CompatSettings)},
-		// apache/kafka works in /, so health checks call ./opt/kafka/bin/kafka-topics.sh.
+		// Commands name files from where their images work: / for apache/kafka, and /opt/kafka for Strimzi's.
+		file{path: "home/appuser/bin", mode: 0o777, link: "/opt/kafka/bin"},
+		file{path: "home/appuser/config", mode: 0o777, link: "/opt/kafka/config"},
 		file{path: "home/appuser/opt", mode: 0o777, link: "/opt"},
 		file{path: "tmp/", mode: 0o1777})
 	for _, name := range scripts.Kafka() {

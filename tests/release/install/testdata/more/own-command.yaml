@@ -9,5 +9,5 @@ services:
       - |
         echo num.partitions=4 >> /opt/kafka/config/kraft/server.properties
         kafka-storage.sh format -t $$(kafka-storage.sh random-uuid) -c /opt/kafka/config/kraft/server.properties
-        exec kafka-server-start.sh /opt/kafka/config/kraft/server.properties --override advertised.listeners=PLAINTEXT://localhost:9092
+        exec bin/kafka-server-start.sh config/kraft/server.properties --override advertised.listeners=PLAINTEXT://localhost:9092
     ports: ["9092:9092"]
