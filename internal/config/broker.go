@@ -29,7 +29,10 @@ type Broker struct {
 	SlowBroker     time.Duration // 0: no broker is demoted for being slow
 	Container      Container
 
-	registryURLs []string // see SchemaRegistry
+	MirrorWindowMax time.Duration // the longest loss window of a healthy standby
+
+	registryURLs []string             // see SchemaRegistry
+	links        map[string][]Setting // see Link
 
 	strict bool // access rules are enforced, whatever the cluster says
 
@@ -278,7 +281,7 @@ func assemble(l layers) (*Broker, []*ValueError) {
 	b := &Broker{layers: l}
 	b.fill(values)
 	rules := slices.Concat(l.checkListenerSettings(), b.fillIdentity(values), b.fillAccess(values), b.fillDoors(values, l.host),
-		b.fillLogins(), b.needBootstrap(values), b.checkCluster())
+		b.fillLogins(), b.fillLinks(), b.needBootstrap(values), b.checkCluster())
 	for _, err := range rules {
 		if !slices.ContainsFunc(errs, func(e *ValueError) bool { return e.Key == err.Key }) {
 			errs = append(errs, err)
@@ -331,6 +334,7 @@ func (b *Broker) fill(v map[string]Value) {
 	b.Transactions = transactionsOf(v)
 	b.Growth = growthOf(v)
 	b.SlowBroker = millis(v[SlowBrokerKey].Int)
+	b.MirrorWindowMax = millis(v["mirror.window.max.ms"].Int)
 	b.ConsumerGroups = consumerGroupsOf(v)
 	b.Cluster = Cluster{
 		Role:              roleOf(v["process.roles"].List),

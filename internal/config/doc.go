@@ -41,6 +41,7 @@
 //	coordinators.go  the settings of transactions, and of groups of the consumer protocol
 //	group.go         the settings of single groups
 //	readers.go   the groups that retention waits for
+//	mirror.go        links, and what a mirror takes from its source
 //	growth.go        those of planned moves, and of deleted topics
 //	broker.go        Broker, dynamic settings
 //	in_force.go      stored settings that are invalid or contradict each other; holding deletion

@@ -180,6 +180,9 @@ func Classify(s Setting) Classified {
 	if isOfProvider(s.Key) {
 		return Classified{Sensitive: !strings.HasSuffix(s.Key, ".class")}
 	}
+	if strings.HasPrefix(s.Key, LinkPrefix) {
+		return Classified{Sensitive: !strings.HasSuffix(s.Key, "."+LinkServers)}
+	}
 	if why := whyNoRegistry(s); why != "" {
 		return Classified{Fate: Ignored, Sensitive: true, Warning: why}
 	}

@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/coordinator/notice"
 	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/copying/mirror"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/replication/broker"
@@ -93,6 +94,7 @@ type Node struct {
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
 	mover      *mover.Mover
+	mirrors    *mirror.Service
 	api        *api.API
 	door       *api.Door
 	server     *server.Server

@@ -24,17 +24,17 @@ type Links struct {
 	to    Secured
 
 	mu    sync.Mutex
-	open  map[*link]struct{}
+	open  map[*watchedConn]struct{}
 	ids   map[string]int32     // of brokers that were connected to, by address
 	aside map[string]time.Time // addresses that no connection is made to until then
 }
 
 func NewLinks(c clock.Clock, to Secured) *Links {
-	return &Links{clock: c, to: to, open: map[*link]struct{}{}, ids: map[string]int32{}, aside: map[string]time.Time{}}
+	return &Links{clock: c, to: to, open: map[*watchedConn]struct{}{}, ids: map[string]int32{}, aside: map[string]time.Time{}}
 }
 
-// link is one connection. The client reads only while an answer is owed to it.
-type link struct {
+// watchedConn is one connection. The client reads only while an answer is owed to it.
+type watchedConn struct {
 	net.Conn
 	all     *Links
 	address string
@@ -42,20 +42,20 @@ type link struct {
 }
 
 // Read implements net.Conn.
-func (l *link) Read(b []byte) (int, error) {
+func (l *watchedConn) Read(b []byte) (int, error) {
 	l.waits(l.all.clock.Now())
 	defer l.waits(time.Time{})
 	return l.Conn.Read(b)
 }
 
-func (l *link) waits(since time.Time) {
+func (l *watchedConn) waits(since time.Time) {
 	l.all.mu.Lock()
 	defer l.all.mu.Unlock()
 	l.since = since
 }
 
 // Close implements net.Conn.
-func (l *link) Close() error {
+func (l *watchedConn) Close() error {
 	l.all.mu.Lock()
 	delete(l.all.open, l)
 	l.all.mu.Unlock()
@@ -81,7 +81,7 @@ func (ls *Links) Dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	l := &link{Conn: conn, all: ls, address: address}
+	l := &watchedConn{Conn: conn, all: ls, address: address}
 	ls.mu.Lock()
 	ls.open[l] = struct{}{}
 	ls.mu.Unlock()
@@ -131,7 +131,7 @@ func (ls *Links) SilentLongest(least time.Duration) string {
 func (ls *Links) Cut(address string, rest time.Duration) {
 	ls.mu.Lock()
 	ls.aside[address] = ls.clock.Now().Add(rest)
-	var ended []*link
+	var ended []*watchedConn
 	for l := range ls.open {
 		if l.address == address {
 			ended = append(ended, l)

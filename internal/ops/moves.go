@@ -50,6 +50,16 @@ func AskAt(ctx context.Context, a *Conn, broker kmsg.Requestor, route string, in
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, route))
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, AnyBroker))
+	err := askFor(ctx, broker, q, into)
+	if errors.Is(err, ErrNoSuchReport) {
+		return failure.WithFix(fmt.Errorf("a broker at %s does not report moves: %w", a.Target, err),
+			"`holdfast topic describe NAME` shows the replicas that are being copied.")
+	}
+	return err
+}
+
+// askFor sends a request whose answer is a report.
+func askFor(ctx context.Context, broker kmsg.Requestor, q *kmsg.DescribeClusterRequest, into any) error {
 	answer, err := q.RequestWith(ctx, broker)
 	if err != nil {
 		return err
@@ -65,8 +75,7 @@ func AskAt(ctx context.Context, a *Conn, broker kmsg.Requestor, route string, in
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return &Answered{err, why}
 	case errors.Is(err, kerr.UnsupportedVersion), strings.Contains(why, "status 404"), err == nil && len(body) == 0:
-		return failure.WithFix(fmt.Errorf("a broker at %s does not report moves: %w", a.Target, ErrNoSuchReport),
-			"`holdfast topic describe NAME` shows the replicas that are being copied.")
+		return ErrNoSuchReport
 	case err != nil:
 		return errors.New(display.Detailed(err, why))
 	}

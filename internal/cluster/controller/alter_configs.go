@@ -223,6 +223,9 @@ func listOf(text string) []string {
 func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) *Error {
 	t := d.image.TopicByName(r.Name)
 	keepSynced(r.Name, after)
+	if err := checkUnfollowed(t, before, after); err != nil {
+		return err
+	}
 	settings, err := d.checkTopicSettings(before, after)
 	if err != nil {
 		return err

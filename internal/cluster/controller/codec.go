@@ -43,15 +43,18 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"AlterReassignments":  decodeBody[AlterReassignments],
 	"BalanceLeaders":      decodeBody[BalanceLeaders],
 	"CancelReassignments": decodeBody[CancelReassignments],
+	"CreateMirrors":       decodeBody[CreateMirrors],
 	"CreatePartitions":    decodeBody[CreatePartitions],
 	"CreateTopics":        decodeBody[CreateTopics],
 	"DeleteTopics":        decodeBody[DeleteTopics],
 	"DemoteBroker":        decodeBody[DemoteBroker],
 	"ElectLeaders":        decodeBody[ElectLeaders],
 	"EndHolds":            decodeBody[EndHolds],
+	"EndRound":            decodeBody[EndRound],
 	"EnsureReplication":   decodeBody[EnsureReplication],
 	"FenceBroker":         decodeBody[FenceBroker],
 	"FinalizeLevel":       decodeBody[FinalizeLevel],
+	"FollowSource":        decodeBody[FollowSource],
 	"ForceRecovery":       decodeBody[ForceRecovery],
 	"GiveUpRecords":       decodeBody[GiveUpRecords],
 	"Heartbeat":           decodeBody[Heartbeat],
@@ -59,13 +62,17 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"MarkBrokers":         decodeBody[MarkBrokers],
 	"NoteGoing":           decodeBody[NoteGoing],
 	"PromoteBroker":       decodeBody[PromoteBroker],
+	"PromoteMirrors":      decodeBody[PromoteMirrors],
 	"PurgeTopics":         decodeBody[PurgeTopics],
 	"RecoverPartitions":   decodeBody[RecoverPartitions],
 	"RegisterBroker":      decodeBody[RegisterBroker],
 	"RelieveLeaders":      decodeBody[RelieveLeaders],
+	"RemoveLink":          decodeBody[RemoveLink],
+	"ReportDiverged":      decodeBody[ReportDiverged],
 	"ReportLost":          decodeBody[ReportLost],
 	"ReportTails":         decodeBody[ReportTails],
 	"SetBalancing":        decodeBody[SetBalancing],
+	"SetLink":             decodeBody[SetLink],
 	"StartMoves":          decodeBody[StartMoves],
 	"StateDefaults":       decodeBody[StateDefaults],
 	"UndeleteTopic":       decodeBody[UndeleteTopic],
@@ -85,7 +92,8 @@ type envelope struct {
 // the first.
 func IsRepeatable(command Command) bool {
 	switch command.(type) {
-	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker:
+	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
+		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors:
 		return true
 	}
 	return false

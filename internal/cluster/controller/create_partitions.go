@@ -40,6 +40,13 @@ func (d *decision) addPartitions(m *MorePartitions, asked int, result *TopicResu
 		return refuse(kafka.ErrInvalidRequest, "the number of partitions of %s decides which broker coordinates what: it cannot change",
 			t.Name)
 	}
+	if t.Mirror.IsCopying() {
+		return refuseForMirror(t, "its partitions")
+	}
+	return d.growTopic(t, m, result)
+}
+
+func (d *decision) growTopic(t *meta.Topic, m *MorePartitions, result *TopicResult) *Error {
 	first := t.Partitions[0]
 	factor := len(first.Replicas) - len(first.Removing)
 	if err := d.checkMore(t, m, factor); err != nil {

@@ -106,6 +106,8 @@
 //	codec.go             commands and replies on the wire
 //	confirm.go           the command that only asks what is committed
 //	errors.go            refusals
+//	mirrors.go           mirrors: creating, following their sources, divergences
+//	links.go             links, the rounds of a standby, promotions
 //	mutant/              wrong deciders that the models and the seeded world refute
 //
 // KIPs: 500 and 631 (the controller as a log-driven machine), 516 (topic ids),

@@ -52,6 +52,9 @@ func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Pr
 	case GiveUpRecords:
 		c.By, old = by, c.By
 		return c, old
+	case PromoteMirrors:
+		c.By, old = by, c.By
+		return c, old
 	case AcceptLosses:
 		c.By, old = by, c.By
 		return c, old
@@ -186,7 +189,7 @@ func (d *decision) noteIncidents(by kafka.Principal) error {
 	if err != nil {
 		return err
 	}
-	for _, x := range slices.Concat(incidentsOf(d.image, d.records), d.purgedTopics(), shortened) {
+	for _, x := range slices.Concat(incidentsOf(d.image, d.records), d.purgedTopics(), d.forcedPromotion(), shortened) {
 		x.At, x.By = d.in.Now, by
 		d.emit(x.Fitted())
 	}

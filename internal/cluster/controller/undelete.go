@@ -90,12 +90,20 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 	held := at + (at - t.Deleted.At) + max(0, t.HeldUntil-t.Deleted.At)
 	d.noteReused(c.Name, t.ID)
 	d.emit(&meta.TopicFate{ID: t.ID, Name: c.Name, Fate: meta.Fate{HeldUntil: held, Restored: true}})
-	for _, p := range t.Partitions { // clients ignore metadata with a lower epoch than they have seen under this name
+	if t.Mirror != nil && c.Name != t.PlainName() { // the source has no topic of that name
+		d.detach(t)
+	}
+	d.beginEpochs(t, d.image.FirstLeaderEpoch()) // clients ignore metadata with a lower epoch than they have seen under this name
+	return reply, nil
+}
+
+// beginEpochs gives every partition of a topic a new leader epoch, and keeps its leader.
+func (d *decision) beginEpochs(t *meta.Topic, least kafka.LeaderEpoch) {
+	for _, p := range t.Partitions {
 		change := changeOf(p.PartitionRecord)
-		change.Fields, change.Leader, change.LeaderEpoch = meta.SetLeader, p.Leader, max(p.LeaderEpoch+1, d.image.FirstLeaderEpoch())
+		change.Fields, change.Leader, change.LeaderEpoch = meta.SetLeader, p.Leader, max(p.LeaderEpoch+1, least)
 		d.emit(change)
 	}
-	return reply, nil
 }
 
 func (c UndeleteTopic) check(d *decision, t *meta.Topic) *Error {

@@ -119,6 +119,12 @@ func (a *applier) apply(r Record) error {
 		return a.applyDemotion(r)
 	case *TopicFate:
 		return a.applyTopicFate(r)
+	case *Link:
+		return a.applyLink(r)
+	case *RemoveLink:
+		return a.applyRemoveLink(r)
+	case *Mirror:
+		return a.applyMirror(r)
 	}
 	return fmt.Errorf("record of type %T: %w", r, errUnknown)
 }
@@ -131,6 +137,8 @@ func levelOf(r Record) FeatureLevel {
 	switch kind, version := r.Kind(), r.version(); {
 	case (kind == KindPartition || kind == KindPartitionChange) && version > 4:
 		return LevelKeepsKnown
+	case kind >= KindLink:
+		return LevelMirrors
 	case kind >= KindDemotion:
 		return LevelDemotion
 	case kind >= KindTopicFate, kind == KindTopic && version > 2:

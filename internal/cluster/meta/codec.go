@@ -37,6 +37,7 @@ var versions = map[Kind]uint8{
 	KindQuota: 1, KindStatedDefaults: 1, KindStoredDefaults: 1,
 
 	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
+	KindLink: 1, KindRemoveLink: 1, KindMirror: 1,
 }
 
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
@@ -171,6 +172,12 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return decodeDemotion(r)
 	case KindTopicFate:
 		return decodeTopicFate(r)
+	case KindLink:
+		return decodeLink(r)
+	case KindRemoveLink:
+		return &RemoveLink{Name: text(r, textMax)}
+	case KindMirror:
+		return decodeMirror(r)
 	default: // KindProducerIDs; decodeFrame let nothing else pass
 		return &ProducerIDs{Next: kafka.ProducerID(natural(r)), Broker: kafka.BrokerID(r.Varint()), Epoch: kafka.BrokerEpoch(r.Varlong())}
 	}

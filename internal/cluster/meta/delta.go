@@ -43,7 +43,7 @@ func (d Delta) IsEmpty() bool {
 		return true
 	}
 	return len(d.topics) == 0 && len(d.brokers) == 0 && !d.configs && !d.cluster && !d.producerIDs && !d.security && !d.quotas &&
-		!d.incidents && !d.groups && isSameWishes(d.from, d.to)
+		!d.incidents && !d.groups && isSameWishes(d.from, d.to) && isSameLinks(d.from, d.to)
 }
 
 // TopicIDs lists the topics that were made, removed or changed in a partition, a
@@ -133,9 +133,9 @@ func (d *Delta) addTopic(from, to *Topic) {
 	}
 }
 
-// IsSetLike reports whether two states of a topic have the same name, settings and fate.
+// IsSetLike reports whether two states of a topic have the same name, settings, fate and mirror.
 func (t *Topic) IsSetLike(other *Topic) bool {
-	return t.Name == other.Name && t.equal(other.Fate) && maps.Equal(t.Configs, other.Configs)
+	return t.Name == other.Name && t.equal(other.Fate) && maps.Equal(t.Configs, other.Configs) && t.Mirror.equal(other.Mirror)
 }
 
 func partitionsOf(t *Topic) int {

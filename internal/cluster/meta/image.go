@@ -46,6 +46,8 @@ type Image struct {
 
 	demotions ordered.Map[kafka.BrokerID, *Demotion]
 	demoted   *Demotion // one of them, see Demoted
+
+	links ordered.Map[string, *Link]
 }
 
 // Topic is a topic with its partitions, which are 0 to n-1 without a gap.
@@ -58,6 +60,7 @@ type Topic struct {
 	OldProducers kafka.ProducerID
 	Directory    string
 	Fate
+	Mirror *Mirror // nil: it was not created as one
 }
 
 // Partition is one partition of an image. Copying it copies a pointer: the record
@@ -93,6 +96,7 @@ func Empty() *Image {
 		quotas:      quota.None(),
 		departures:  ordered.New[kafka.BrokerID, *Departure](cmp.Compare[kafka.BrokerID]),
 		demotions:   ordered.New[kafka.BrokerID, *Demotion](cmp.Compare[kafka.BrokerID]),
+		links:       ordered.New[string, *Link](cmp.Compare[string]),
 		odd:         ordered.New[string, kafka.TopicID](cmp.Compare[string]),
 	}
 }
@@ -236,10 +240,16 @@ func (i *Image) Records() []Record {
 	for name, settings := range i.groups.All() {
 		out = appendConfigs(out, GroupResource(name), settings)
 	}
+	for l := range i.Links() {
+		out = append(out, l)
+	}
 	for t := range i.topics.Values() {
 		out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers, Directory: t.Directory})
 		if t.Fate != (Fate{}) {
 			out = append(out, &TopicFate{ID: t.ID, Name: t.Name, Fate: t.Fate})
+		}
+		if t.Mirror != nil {
+			out = append(out, t.Mirror)
 		}
 		for _, p := range t.Partitions {
 			out = append(out, p.PartitionRecord)

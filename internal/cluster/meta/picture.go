@@ -38,8 +38,11 @@ func (i *Image) String() string {
 	for name, of := range i.groups.All() {
 		fmt.Fprintf(&b, "%s: %s\n", GroupResource(name), settings(of))
 	}
+	for l := range i.Links() {
+		b.WriteString(l.String() + "\n")
+	}
 	for _, t := range i.Topics() {
-		fmt.Fprintf(&b, "topic %s %s%s", t.Name, t.ID, t.fateText())
+		fmt.Fprintf(&b, "topic %s %s%s%s", t.Name, t.ID, t.fateText(), t.Mirror.text())
 		if len(t.Configs) > 0 {
 			fmt.Fprintf(&b, ": %s", settings(t.Configs))
 		}

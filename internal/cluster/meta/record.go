@@ -40,6 +40,11 @@ const (
 	KindBalancing Kind = 22 // for LevelMoves
 	KindTopicFate Kind = 23 // for LevelUndelete
 	KindDemotion  Kind = 24 // for LevelDemotion
+
+	// What follows is for LevelMirrors.
+	KindLink       Kind = 25
+	KindRemoveLink Kind = 26
+	KindMirror     Kind = 27
 )
 
 var kindNames = map[Kind]string{
@@ -53,6 +58,7 @@ var kindNames = map[Kind]string{
 
 	KindIncident: "incident", KindAcceptance: "acceptance",
 	KindDeparture: "departure", KindBalancing: "balancing", KindTopicFate: "topic-fate", KindDemotion: "demotion",
+	KindLink: "link", KindRemoveLink: "remove-link", KindMirror: "mirror",
 }
 
 // String is the kind's name as pictures and errors print it.
@@ -85,7 +91,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelUnread
+	FeatureLevelMax FeatureLevel = LevelMirrors
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -136,6 +142,9 @@ const LevelKeepsKnown FeatureLevel = 14
 // LevelUnread allows retention to wait for groups, and coordinators to store what groups have missed. An older leader would delete
 // their records.
 const LevelUnread FeatureLevel = 15
+
+// LevelMirrors allows links and mirror topics. An older leader would let producers write to them.
+const LevelMirrors FeatureLevel = 16
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

@@ -18,16 +18,24 @@ func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Top
 
 // InForce is TopicInForce for a topic of the metadata. Nothing is removed from one that is deleted. After an undelete only
 // retention.bytes counts for a while: the records have aged meanwhile, but have not become more.
+//
+// A mirror has no retention of its own: it follows the start of its source. The groups that a standby names are the source's.
 func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
 	settings, doubts := b.TopicInForce(t.Configs)
-	if !t.IsHeld() {
-		return settings, doubts
+	if t.IsHeld() {
+		held, _ := b.Holding("the topic is deleted, or was lately").TopicInForce(t.Configs) // the same doubts
+		if t.Deleted == nil {
+			held.RetentionBytes = settings.RetentionBytes
+		}
+		settings = held
 	}
-	held, _ := b.Holding("the topic is deleted, or was lately").TopicInForce(t.Configs) // the same doubts
-	if t.Deleted == nil {
-		held.RetentionBytes = settings.RetentionBytes
+	if t.Mirror.IsCopying() {
+		settings.RetentionMs, settings.RetentionBytes = -1, -1
 	}
-	return held, doubts
+	if t.Mirror.IsStandby() {
+		settings.Groups = ""
+	}
+	return settings, doubts
 }
 
 // Settings are those of a broker with that file, once it has applied the image.

@@ -55,6 +55,8 @@ func Brings(level int) []string {
 			"retention can wait for consumer groups (retention.groups)",
 			"`holdfast group describe` shows what a group has missed",
 		}
+	case 16:
+		return []string{"mirrors of another cluster's topics, to move in or as a standby: `holdfast mirror`"}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -82,12 +83,15 @@ func (m metadata) MayDescribe(who consumer.Caller, topic string) bool {
 }
 
 // catalog is one image, as package group wants it.
-type catalog struct{ image *meta.Image }
+type catalog struct {
+	image *meta.Image
+	of    *Coordinator
+}
 
 // catalog is nil below the level at which topics come back: an older broker may have to read what is written.
 func (c *Coordinator) catalog() group.Catalog {
 	if image := c.o.Image(); image.FeatureLevel() >= meta.LevelUndelete {
-		return catalog{image}
+		return catalog{image, c}
 	}
 	return nil
 }
@@ -95,7 +99,7 @@ func (c *Coordinator) catalog() group.Catalog {
 // Topic implements group.Catalog.
 func (c catalog) Topic(id kafka.TopicID) group.Standing {
 	if t := c.image.TopicByID(id); t != nil {
-		s := group.Standing{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld()}
+		s := group.Standing{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.isAwaited(t)}
 		if named := t.Configs[config.GroupsKey]; named != "" {
 			s.Waits = func(group string) bool { return config.ParseGroups(named).Has(group) }
 		}
@@ -103,6 +107,20 @@ func (c catalog) Topic(id kafka.TopicID) group.Standing {
 	}
 	return group.Standing{}
 }
+
+// isAwaited reports whether a mirror's groups may have come ahead of their consumers, so that their offsets must not expire.
+// Those of a standby do while its rounds succeed, which renew every offset that the source still has.
+func (c catalog) isAwaited(t *meta.Topic) bool {
+	if !t.Mirror.IsStandby() {
+		return t.Mirror.IsCopying()
+	}
+	l := c.image.Link(t.Mirror.Link)
+	age := c.of.o.Broker.Confirmer().Stamp() - l.RoundAt
+	return l.Listed > 0 || age > roundsFail || c.of.settings().OffsetsRetention < 2*time.Hour // rounds renew them once an hour
+}
+
+// roundsFail is the age, in milliseconds, at which the last round of a standby no longer counts.
+const roundsFail = 10 * 60 * 1000
 
 // ID implements group.Catalog.
 func (c catalog) ID(name string) kafka.TopicID {

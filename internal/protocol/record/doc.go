@@ -65,6 +65,7 @@
 //	gap.go         batches in the place of records that were given up
 //	same.go        SameRecords: whether two batches hold the same
 //	empty.go       batches in the place of records that a cleaner has removed
+//	copied.go      batches of another cluster: without their producer, or cut
 //	thin.go        Cursor and Thinner: a batch of some records of another one
 //	recompress.go  Recompress for topics that fix a codec
 //	compress.go    writers of the codecs

@@ -10,6 +10,7 @@ import (
 // DescribeClusterRequest is the request of key 60 (DescribeCluster), versions 0 to 2.
 type DescribeClusterRequest struct {
 	Route                              string // tag 100
+	Call                               []byte // tag 102
 	Member                             int32  // tag 101, default -1
 	IncludeClusterAuthorizedOperations bool
 	EndpointType                       int8 // since version 1, default 1
@@ -71,6 +72,9 @@ func (v *DescribeClusterRequest) decode(r *bin.Reader, version int16, flex bool)
 		case 101:
 			v.Member = r.Int32()
 			r.CloseTag(rest)
+		case 102:
+			v.Call = r.Bytes(flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -97,6 +101,10 @@ func (v *DescribeClusterRequest) append(dst []byte, version int16, flex bool) []
 	if hasMember {
 		n++
 	}
+	hasCall := len(v.Call) > 0
+	if hasCall {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasRoute {
 		dst = append(dst, 100)
@@ -108,6 +116,12 @@ func (v *DescribeClusterRequest) append(dst []byte, version int16, flex bool) []
 		dst = append(dst, 101)
 		mark := len(dst)
 		dst = bin.AppendInt32(dst, v.Member)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasCall {
+		dst = append(dst, 102)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.Call, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

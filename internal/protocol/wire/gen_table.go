@@ -165,7 +165,7 @@ var apis = [...]API{
 	57: {Key: KeyUpdateFeatures, Name: "UpdateFeatures", MaxVersion: 2, FlexibleSince: 0, FrameCap: 9568256, DecodeFactor: 7},
 	58: {Key: KeyEnvelope, Name: "Envelope", MaxVersion: 0, FlexibleSince: 0},
 	59: {Key: KeyFetchSnapshot, Name: "FetchSnapshot", MaxVersion: 1, FlexibleSince: 0},
-	60: {Key: KeyDescribeCluster, Name: "DescribeCluster", MaxVersion: 2, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 8},
+	60: {Key: KeyDescribeCluster, Name: "DescribeCluster", MaxVersion: 2, FlexibleSince: 0, FrameCap: 8388608, DecodeFactor: 8},
 	61: {Key: KeyDescribeProducers, Name: "DescribeProducers", MaxVersion: 0, FlexibleSince: 0, FrameCap: 3932160, DecodeFactor: 17},
 	62: {Key: KeyBrokerRegistration, Name: "BrokerRegistration", MaxVersion: 4, FlexibleSince: 0},
 	63: {Key: KeyBrokerHeartbeat, Name: "BrokerHeartbeat", MaxVersion: 1, FlexibleSince: 0},

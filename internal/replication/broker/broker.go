@@ -180,6 +180,7 @@ type topic struct {
 	// was set for the topic then. Only who reconciles looks at states, and changes them in place.
 	states  []*meta.PartitionRecord
 	configs map[string]string
+	mirror  *meta.Mirror
 	// again: the partitions could not be told of the topic's settings.
 	again bool
 	// gone: the metadata has removed the topic. It is found no more, also while

@@ -64,4 +64,5 @@
 //	directory.go  the data directory, described
 //	isolated.go   cut off from the controller
 //	run.go        the goroutines
+//	mirrors.go    mirrors follow the log starts of their sources
 package broker

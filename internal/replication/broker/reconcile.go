@@ -275,7 +275,8 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 	}
 	n := len(t.Partitions)
 	e := &topic{name: t.Name, dir: t.Dir(), id: t.ID, deleted: t.Deleted != nil, held: t.IsHeld(),
-		partitions: make([]*partition.Partition, n), hosted: make([]bool, n), states: make([]*meta.PartitionRecord, n), configs: t.Configs}
+		partitions: make([]*partition.Partition, n), hosted: make([]bool, n), states: make([]*meta.PartitionRecord, n), configs: t.Configs,
+		mirror: t.Mirror}
 	o := &opening{image: image, topic: t, settings: &settings, entry: e, anew: true}
 	o.syncsCopies = settings.Durability == config.DurabilityPageCache && policy.MayDifferInDurability(image, t)
 	for i := range t.Partitions {
@@ -286,7 +287,8 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 	if old == nil {
 		return o
 	}
-	o.anew = all || old.again || old.held != e.held || old.deleted != e.deleted || !maps.Equal(old.configs, e.configs)
+	o.anew = all || old.again || old.held != e.held || old.deleted != e.deleted || !maps.Equal(old.configs, e.configs) ||
+		old.mirror != e.mirror
 	for i, p := range old.partitions {
 		switch {
 		case p == nil || i >= n:

@@ -126,9 +126,12 @@ func (p *Partition) append(r AppendRequest) AppendResult {
 	for {
 		var a after
 		p.mu.Lock()
-		result := p.appendLocked(r, c, header, sums, now)
+		result, admitted := p.admitOthersLocked(&a)
+		if admitted {
+			result = p.appendLocked(r, c, header, sums, now)
+		}
 		if result.compare != nil {
-			p.mu.Unlock()
+			p.release(&a)
 			r.twin = p.compare(*result.compare, r.Records, rules)
 			continue
 		}
@@ -198,6 +201,18 @@ func (p *Partition) storeLocked(r *AppendRequest, h record.Header, sums log.Sums
 	if err != nil {
 		return p.appendFailedLocked(err)
 	}
+	if refusal := p.submitLocked(span, r.Records, r.Later); refusal.Code != kafka.ErrNone {
+		return refusal
+	}
+	p.countIn(int64(h.Count), span.Length)
+	Pushes{p}.appendedLocked(span, r.Records, h.Attributes.Control())
+	result.Receipt = Receipt{Epoch: epoch, Base: span.Base, End: span.End}
+	result.Waiting = p.parkLocked(span.End, *r)
+	return result
+}
+
+// submitLocked has what was appended made durable. later is AppendRequest.Later.
+func (p *Partition) submitLocked(span log.Span, data []byte, later bool) AppendResult {
 	switch {
 	case p.pageCache(p.config.Load()): // as it is under the lock: whoever changes it covers what was before
 		if err := p.log.WriteOut(); err != nil { // the setting may have changed just now, and no journal has it
@@ -205,18 +220,12 @@ func (p *Partition) storeLocked(r *AppendRequest, h record.Header, sums log.Sums
 			return AppendResult{Code: kafka.ErrKafkaStorageError, Message: err.Error()}
 		}
 		p.storage.Spend(span.Length)
-	case r.Later:
-		p.storage.Add(p, p.log, span, r.Records, p.mu.lead.HighWatermark())
+	case later:
+		p.storage.Add(p, p.log, span, data, p.mu.lead.HighWatermark())
 	default:
-		p.storage.Submit(p, p.log, span, r.Records, p.mu.lead.HighWatermark())
+		p.storage.Submit(p, p.log, span, data, p.mu.lead.HighWatermark())
 	}
-	p.flow.records.Add(int64(h.Count))
-	p.flow.in.Add(span.Length)
-	p.outward.totals.appended(int64(h.Count), span.Length)
-	Pushes{p}.appendedLocked(span, r.Records, h.Attributes.Control())
-	result.Receipt = Receipt{Epoch: epoch, Base: span.Base, End: span.End}
-	result.Waiting = p.parkLocked(span.End, *r)
-	return result
+	return AppendResult{}
 }
 
 // Admits says how an append that waits for every in-sync replica would be refused
@@ -330,4 +339,11 @@ func refuse(err error) AppendResult {
 		return AppendResult{Code: code}
 	}
 	return AppendResult{Code: kafka.ErrUnknownServerError, Message: err.Error()}
+}
+
+// countIn notes what a leader has appended.
+func (p *Partition) countIn(records, bytes int64) {
+	p.flow.records.Add(records)
+	p.flow.in.Add(bytes)
+	p.outward.totals.appended(records, bytes)
 }

@@ -67,6 +67,7 @@
 //	unread.go     retention that waits for groups
 //	removal.go    what coordinators are told of a raised log start
 //	fills.go      how full the disks are, for topics that name groups
+//	mirror.go     what a link appends and trims; what others may not
 //	upkeep.go     retention, expiry
 //	faults*.go    planted faults, for proving the rigs
 //

@@ -28,6 +28,9 @@ func (t Transactions) End(m producer.Marker, w *purgatory.Waiter) Ending {
 	if !t.leadsLocked() {
 		return Ending{Code: kafka.ErrNotLeaderOrFollower}
 	}
+	if refusal, admitted := p.admitOthersLocked(&a); !admitted {
+		return Ending{Code: refusal.Code}
+	}
 	term, table := t.termLocked()
 	d := term.Decide(table, m, p.log.End())
 	switch {

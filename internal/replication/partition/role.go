@@ -36,6 +36,9 @@ type Leadership struct {
 	MinISR     int           // at least 1
 	// Forced is the leader epoch that the last forced recovery began; 0: there was none.
 	Forced kafka.LeaderEpoch
+	// IsMirror: only its link appends. After a promotion, no producer gets an offset below FirstOwn.
+	IsMirror bool
+	FirstOwn kafka.Offset
 }
 
 // noTerm is that of every replica that does not lead.
@@ -175,6 +178,7 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 		Candidates: t.Candidates, MinISR: t.MinISR, End: end, Durable: min(p.mu.durable, end), HighWatermark: high,
 		Start: p.log.Start(), LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c), Demotion: t.Demotion})
 	p.watchTimeLocked(a)
+	p.admitOthersLocked(a) // consumers see the end of the source before the first write; if this fails, each append tries again
 }
 
 // assignLocked notes in the log that the epoch begins at its end (KIP-101), where

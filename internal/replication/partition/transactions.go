@@ -42,6 +42,9 @@ func (t Transactions) Begin(transactionalID string, id kafka.ProducerID, epoch k
 	if !t.leadsLocked() {
 		return producer.Claim{}, false, kafka.ErrNotLeaderOrFollower
 	}
+	if t.p.mu.term.IsMirror {
+		return producer.Claim{}, false, kafka.ErrPolicyViolation
+	}
 	term, table := t.termLocked()
 	claim, verify = term.Begin(table, transactionalID, id, epoch)
 	return claim, verify, kafka.ErrNone

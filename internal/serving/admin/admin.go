@@ -68,7 +68,9 @@ type Options struct {
 	// Transactions returns the Transactions, and no partitions or groups. Nil: Look does.
 	Transactions func() View
 	// Planned answers MovesRoute and DeletedRoute, in JSON. Nil: there are no such routes.
-	Planned  func(ctx context.Context, route string, query url.Values) ([]byte, error)
+	Planned func(ctx context.Context, route string, query url.Values) ([]byte, error)
+	// Mirrors answers MirrorsRoute, in JSON. Nil: there is no such route.
+	Mirrors  func(ctx context.Context, route string, query url.Values) ([]byte, error)
 	Profiles Profiles
 	Gate     Gate // nil: everybody may read
 	// Operator begins the login of an operator (auth.OperatorMechanism). Nil: there is no such login.

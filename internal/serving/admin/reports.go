@@ -20,6 +20,9 @@ func NewReports(o Options) *Reports {
 	return &Reports{routes: reportRoutes(o), turns: make(chan struct{}, scrapesInFlight)}
 }
 
+// MirrorsRoute answers link.Links for the whole cluster. With ?link=NAME it has only that link.
+const MirrorsRoute = "/v1/mirrors"
+
 // reportRoutes are on the admin listener, too. They only read.
 func reportRoutes(o Options) *http.ServeMux {
 	if o.Brief == nil {
@@ -40,6 +43,9 @@ func reportRoutes(o Options) *http.ServeMux {
 		both := planned(o.Planned)
 		mux.HandleFunc("GET "+MovesRoute, both)
 		mux.HandleFunc("GET "+DeletedRoute, both)
+	}
+	if o.Mirrors != nil {
+		mux.HandleFunc("GET "+MirrorsRoute, planned(o.Mirrors))
 	}
 	return mux
 }

@@ -69,5 +69,9 @@ func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.Er
 	if kafka.IsInternalTopic(name) {
 		return nil, kafka.ErrTopicAuthorizationFailed
 	}
-	return image.Served().TopicByName(name), kafka.ErrNone
+	t := image.Served().TopicByName(name)
+	if t != nil && t.Mirror.IsCopying() { // the marker of its abort would take the offset of the source's next record
+		return nil, kafka.ErrPolicyViolation
+	}
+	return t, kafka.ErrNone
 }

@@ -7,7 +7,7 @@ package api
 // Deviations from Apache Kafka:
 //   - Authorised operations on the cluster do not include ClusterAction, which only
 //     brokers perform.
-//   - With a tag of ours it answers how a member is (report.go).
+//   - With a tag of ours it answers how a member is (report.go), and with another a call about a link (links.go).
 
 import (
 	"holdfast/internal/protocol/kafka"
@@ -27,6 +27,9 @@ func (a *API) describeCluster(r *Request) (*Reply, Pending) {
 	}
 	if q.Route != "" && a.o.Reporter != nil {
 		return a.report(r, &q)
+	}
+	if len(q.Call) > 0 && a.o.Links != nil {
+		return a.callLink(r, &q)
 	}
 	out := wire.NewDescribeClusterResponse()
 	switch q.EndpointType {

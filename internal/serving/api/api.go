@@ -263,6 +263,8 @@ type Options struct {
 	Audit audit.Log
 	// Reporter tells how members are. Nil: nobody does.
 	Reporter Reporter
+	// Links answers calls about links; nil: there are none.
+	Links Links
 	// Refusal says why brokers cannot be emptied as the cluster is; empty: they can. Nil: only the controller checks.
 	Refusal func(context.Context, controller.MarkBrokers) (string, error)
 }

@@ -77,4 +77,5 @@
 //	fetch_reply.go    replies of Fetch, encoded by hand
 //	hints.go          who leads what somebody asked us for (KIP-951)
 //	NN_*.go           one API each
+//	links.go          calls about links to other clusters
 package api

@@ -54,16 +54,20 @@ func laterReport(r *Request, get func(context.Context) ([]byte, error)) Pending 
 	conn := r.Conn
 	return later(r, reportWait, func(ctx context.Context) wire.Message {
 		report, err := get(ctx)
-		switch {
-		case err != nil:
-			return noReport(codeOf(err), err.Error())
-		case conn.unsent.Load() >= reportsKeptMax:
-			return noReport(kafka.ErrRequestTimedOut, "too many replies wait on this connection: read them, and ask again")
-		}
-		out := wire.NewDescribeClusterResponse()
-		out.Report = report
-		return &out
+		return reportReply(conn, report, err)
 	})
+}
+
+func reportReply(conn *Conn, report []byte, err error) wire.Message {
+	switch {
+	case err != nil:
+		return noReport(codeOf(err), err.Error())
+	case conn.unsent.Load() >= reportsKeptMax:
+		return noReport(kafka.ErrRequestTimedOut, "too many replies wait on this connection: read them, and ask again")
+	}
+	out := wire.NewDescribeClusterResponse()
+	out.Report = report
+	return &out
 }
 
 func noReport(code kafka.ErrorCode, why string) wire.Message {

@@ -49,6 +49,8 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 				add(audit.Settings, "alter", x.Resource.String(), changedSettings(x, c.Replace), code)
 			}
 		}
+	case controller.CreateMirrors, controller.SetLink, controller.RemoveLink, controller.PromoteMirrors:
+		changedLinks(c, reply, add)
 	case controller.AlterACLs:
 		changedRules(c, reply, add)
 	case controller.AlterCredentials:

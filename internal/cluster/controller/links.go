@@ -1,0 +1,238 @@
+package controller
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Limits of links.
+const (
+	LinksMax       = 32
+	PatternMax     = 4096
+	SkipOffsetsMax = 1 << 40
+)
+
+// ForcedHold is how long retention by age and compaction wait after a forced promotion. With an hour of retention and a
+// decision after five, the first pass would delete all that is unread.
+const ForcedHold = 24 * time.Hour
+
+// SetLink makes a link, or changes one. What is nil stays.
+type SetLink struct {
+	Link     string
+	Source   string // the cluster id that it was seen to lead to
+	Pattern  *string
+	Throttle *int64
+	At       kafka.Timestamp // the cluster's time; 0: the controller's own
+}
+
+// RemoveLink ends a link whose topics are promoted or deleted.
+type RemoveLink struct{ Link string }
+
+// EndRound stores when a round of a standby began.
+type EndRound struct {
+	Link, Pattern string
+	After         int64 // Link.Rounds when it began
+	Began         kafka.Timestamp
+	Listed        int
+}
+
+// PromoteMirrors makes ordinary topics of mirrors, all of them or none.
+type PromoteMirrors struct {
+	Link   string
+	Topics []PromotedTopic
+	// All promotes every mirror of the link, and ends its pattern. With Force, that includes those which Topics lacks.
+	All bool
+	// Force is for a source that is lost or has diverged. Skip offsets are then left free behind each end.
+	Force bool
+	Skip  int64
+	At    kafka.Timestamp // the cluster's time; 0: the controller's own
+	By    kafka.Principal // see WithPrincipal
+}
+
+// PromotedTopic has the ends that were checked, one for each partition. With Force, one that is not known is NoOffset.
+type PromotedTopic struct {
+	ID   kafka.TopicID
+	Ends []kafka.Offset
+}
+
+// linkTo is a copy of the link, or a new one. It refuses another source than the link has.
+func (d *decision) linkTo(name, source string) (*meta.Link, *Error) {
+	if err := config.CheckLinkName(name); err != nil {
+		return nil, refuse(kafka.ErrInvalidRequest, "%v", err)
+	}
+	l := d.image.Link(name)
+	switch {
+	case len(source) > RegistrationTextMax:
+		return nil, refuse(kafka.ErrInvalidRequest, "the source's cluster id has %d bytes, at most %d", len(source), RegistrationTextMax)
+	case source == d.image.ClusterID().String():
+		return nil, refuse(kafka.ErrInconsistentClusterID, "link %s leads to a cluster with the id of this one, %s; correct %s%[1]s.%[4]s",
+			name, source, config.LinkPrefix, config.LinkServers)
+	case l == nil && len(slices.Collect(d.image.Links())) >= LinksMax:
+		return nil, refuse(kafka.ErrPolicyViolation, "a cluster has at most %d links; remove one with `holdfast mirror remove`", LinksMax)
+	case l == nil:
+		return &meta.Link{Name: name, Source: source}, nil
+	case l.Source != "" && l.Source != source:
+		return nil, refuse(kafka.ErrInconsistentClusterID, "link %s was made with cluster %s, and now leads to %q; correct its address, "+
+			"or use another name", name, l.Source, clip(source))
+	}
+	next := *l
+	next.Source = source
+	return &next, nil
+}
+
+func (c SetLink) decide(d *decision) (Reply, error) {
+	if err := d.needLevel(meta.LevelMirrors, "a link"); err != nil {
+		return Reply{}, err
+	}
+	l, err := d.linkTo(c.Link, c.Source)
+	switch {
+	case err != nil:
+		return Reply{}, err
+	case c.Throttle != nil && *c.Throttle < 0:
+		return Reply{}, refuse(kafka.ErrInvalidRequest, "a throttle of %d bytes a second; expected more, or 0 for none", *c.Throttle)
+	case c.Pattern != nil && (*c.Pattern == "" || len(*c.Pattern) > PatternMax):
+		return Reply{}, refuse(kafka.ErrInvalidRequest, "a pattern of %d bytes; expected 1 to %d", len(*c.Pattern), PatternMax)
+	}
+	if c.Throttle != nil {
+		l.Throttle = *c.Throttle
+	}
+	if c.Pattern != nil && *c.Pattern != l.Pattern { // the last round says nothing about the topics that match now
+		l.Pattern, l.Since, l.RoundAt, l.Listed = *c.Pattern, cmp.Or(c.At, d.in.Now), 0, 0
+	}
+	if old := d.image.Link(c.Link); old == nil || *old != *l {
+		d.emit(l)
+	}
+	return Reply{}, nil
+}
+
+func (c RemoveLink) decide(d *decision) (Reply, error) {
+	if d.image.Link(c.Link) == nil {
+		return Reply{}, nil
+	}
+	for t := range d.image.TopicsOf(c.Link) {
+		if t.Mirror.IsCopying() && t.Deleted == nil {
+			return Reply{}, refuse(kafka.ErrPolicyViolation, "link %s still copies topic %s; promote or delete its mirrors first", c.Link,
+				t.Name)
+		}
+		d.detach(t)
+	}
+	d.emit(&meta.RemoveLink{Name: c.Link})
+	return Reply{}, nil
+}
+
+// detach lets a topic outlive its link. One that was copying is deleted, so it gets new leader epochs if it comes back.
+func (d *decision) detach(t *meta.Topic) {
+	m := *t.Mirror
+	if m.Link = ""; m.IsCopying() {
+		m.Phase = meta.Forced
+	}
+	d.emit(&m)
+}
+
+func (c EndRound) decide(d *decision) (Reply, error) {
+	l := d.image.Link(c.Link)
+	if l == nil || l.Pattern == "" || l.Pattern != c.Pattern || l.Rounds != c.After {
+		return Reply{}, refuse(kafka.ErrPolicyViolation, "link %s has changed since the round began", clip(c.Link))
+	}
+	next := *l
+	next.Rounds, next.RoundAt, next.Listed = l.Rounds+1, c.Began, min(max(c.Listed, 0), math.MaxInt32)
+	d.emit(&next)
+	return Reply{}, nil
+}
+
+func (c PromoteMirrors) decide(d *decision) (Reply, error) {
+	l := d.image.Link(c.Link)
+	switch {
+	case l == nil:
+		return Reply{}, refuse(kafka.ErrInvalidRequest, "there is no link %q", clip(c.Link))
+	case c.Skip < 0 || c.Skip > SkipOffsetsMax || c.Skip > 0 && !c.Force:
+		return Reply{}, refuse(kafka.ErrInvalidRequest, "only a forced promotion skips offsets, and at most %d", int64(SkipOffsetsMax))
+	}
+	ends := map[kafka.TopicID][]kafka.Offset{}
+	for _, t := range c.Topics {
+		ends[t.ID] = t.Ends
+		if here := d.image.Served().TopicByID(t.ID); here == nil || here.Mirror == nil || here.Mirror.Link != c.Link {
+			return Reply{}, refuse(kafka.ErrUnknownTopicID, "topic %s is no mirror of link %s; run the command again", t.ID, c.Link)
+		}
+	}
+	var reply Reply
+	for t := range d.image.TopicsOf(c.Link) {
+		if _, named := ends[t.ID]; !t.Mirror.IsCopying() || t.Deleted != nil || !named && !c.All {
+			continue
+		}
+		if err := c.check(t, ends[t.ID]); err != nil {
+			return Reply{}, err
+		}
+		c.promote(d, t, ends[t.ID])
+		reply.Topics = append(reply.Topics, TopicResult{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
+	}
+	if c.All && l.Pattern != "" {
+		next := *l
+		next.Pattern = ""
+		d.emit(&next)
+	}
+	return reply, nil
+}
+
+func (c PromoteMirrors) check(t *meta.Topic, ends []kafka.Offset) *Error {
+	const code = kafka.ErrPolicyViolation
+	isWhole := len(ends) == len(t.Partitions) && !slices.Contains(ends, kafka.NoOffset)
+	switch {
+	case slices.ContainsFunc(ends, func(end kafka.Offset) bool { return end < kafka.NoOffset || end > 1<<62 }):
+		return refuse(kafka.ErrInvalidRequest, "an end of topic %s is no offset", t.Name)
+	case t.Mirror.IsStandby() && !c.All:
+		return refuse(code, "topic %s belongs to a standby, whose topics are promoted together; leave out --topics", t.Name)
+	case c.Skip > 0 && !isWhole:
+		return refuse(code, "not every partition of topic %s has told its end, so offsets cannot be skipped; run the command again "+
+			"when all have a leader", t.Name)
+	case c.Force:
+		return nil
+	case !isWhole:
+		return refuse(code, "topic %s is new, or has more partitions than were checked; run the command again", t.Name)
+	case len(t.Mirror.Diverged) > 0:
+		return refuse(code, "partition %d of topic %s has diverged from the source; copy it anew, or keep it with --force",
+			t.Mirror.Diverged[0].Partition, t.Name)
+	}
+	return nil
+}
+
+// promote begins new leader epochs, so that no copy and no trim that is under way meets a producer's records.
+func (c PromoteMirrors) promote(d *decision, t *meta.Topic, ends []kafka.Offset) {
+	m := *t.Mirror
+	m.Phase, m.Ends, m.Skip = meta.Promoted, ends, c.Skip
+	if c.Force {
+		m.Phase = meta.Forced
+		fate := t.Fate
+		fate.HeldUntil = max(fate.HeldUntil, cmp.Or(c.At, d.in.Now)+kafka.Timestamp(ForcedHold.Milliseconds()))
+		d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: fate})
+	}
+	d.emit(&m)
+	d.beginEpochs(t, 0)
+}
+
+// forcedPromotion lists one incident for the mirrors that the records promote without their checks, or none.
+func (d *decision) forcedPromotion() []meta.Incident {
+	x := meta.Incident{Cause: meta.RecoveryForced}
+	for _, r := range d.records {
+		m, is := r.(*meta.Mirror)
+		if !is || m.Phase != meta.Forced || m.Link == "" || !d.image.TopicByID(m.ID).Mirror.IsCopying() {
+			continue
+		}
+		t := d.image.TopicByID(m.ID)
+		x.Reason = fmt.Sprintf("mirrors of link %s were promoted by force: what the source had beyond these offsets is missing", m.Link)
+		for _, p := range t.Partitions {
+			x.Add(meta.Range{Topic: t.Name, Partition: p.Index, From: m.End(p.Index), To: kafka.NoOffset})
+		}
+	}
+	if x.Partitions == 0 {
+		return nil
+	}
+	return []meta.Incident{x}
+}

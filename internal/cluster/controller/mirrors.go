@@ -1,0 +1,228 @@
+package controller
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// CreateMirrors makes topics that only a link writes to. One that is this mirror already counts as made.
+type CreateMirrors struct {
+	Link   string
+	Source string // the cluster id that the topics were listed at
+	// Pattern is that of the standby whose round this is; empty: an operator asks.
+	Pattern      string
+	Topics       []SourceTopic
+	Replicas     int // or Default
+	ValidateOnly bool
+}
+
+// SourceTopic is a topic as the source has it.
+type SourceTopic struct {
+	Name       string
+	SourceID   kafka.TopicID
+	Partitions int
+	// Settings are those in effect there; nil: they are not known.
+	Settings map[string]string
+}
+
+// FollowSource gives mirrors the partitions and the settings of their sources, and the source's id to one that has none.
+type FollowSource struct {
+	Link   string
+	Topics []FollowedTopic
+}
+
+// FollowedTopic names a mirror by its own id.
+type FollowedTopic struct {
+	ID kafka.TopicID
+	SourceTopic
+}
+
+// ReportDiverged stops partitions of mirrors for good.
+type ReportDiverged struct {
+	Partitions []DivergedPartition
+}
+
+// DivergedPartition is the finding of a leader in its epoch.
+type DivergedPartition struct {
+	ID    kafka.TopicID
+	Epoch kafka.LeaderEpoch
+	meta.Divergence
+}
+
+func (c CreateMirrors) decide(d *decision) (Reply, error) {
+	if err := d.needLevel(meta.LevelMirrors, "a mirror"); err != nil {
+		return Reply{}, err
+	}
+	l, err := d.linkTo(c.Link, c.Source)
+	switch {
+	case err != nil:
+		return Reply{}, err
+	case c.Pattern != "" && c.Pattern != l.Pattern: // a round that has outlasted a promotion
+		return Reply{}, refuse(kafka.ErrPolicyViolation, "link %s is no longer a standby of that pattern", c.Link)
+	case d.image.Link(c.Link) == nil:
+		d.emit(l)
+	}
+	n := newNaming(d)
+	for _, t := range c.Topics {
+		n.asked[t.Name]++
+	}
+	var reply Reply
+	for _, t := range c.Topics {
+		result := TopicResult{Name: t.Name}
+		if err := c.create(d, t, n, &result); err != nil {
+			result = TopicResult{Name: t.Name, Code: err.Code, Message: err.Message}
+		}
+		reply.Topics = append(reply.Topics, result)
+	}
+	d.giveWay()
+	if c.ValidateOnly {
+		d.records = nil
+	}
+	return reply, nil
+}
+
+func (c CreateMirrors) create(d *decision, t SourceTopic, n *naming, result *TopicResult) *Error {
+	phase := meta.Copying
+	if c.Pattern != "" {
+		phase = meta.Standby
+	}
+	if have := d.image.Served().TopicByName(t.Name); have != nil {
+		if err := checkMirrorOf(have, c.Link, t.SourceID); err != nil {
+			return err
+		}
+		if phase > have.Mirror.Phase {
+			m := *have.Mirror
+			m.Phase = phase
+			d.emit(&m)
+		}
+		result.ID, result.Partitions, result.ReplicationFactor = have.ID, len(have.Partitions), have.Partitions[0].TargetReplicas
+		return nil
+	}
+	topic := NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: c.Replicas}
+	settings := config.Followed(t.Settings, phase == meta.Standby)
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
+		topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(settings[key])})
+	}
+	if t.Partitions < 1 { // which could mean the default
+		return refuse(kafka.ErrInvalidPartitions, "topic %s has no partitions at the source", clip(t.Name))
+	}
+	if err := d.createTopic(&topic, n, result); err != nil {
+		return err
+	}
+	d.emit(&meta.Mirror{ID: result.ID, Link: c.Link, SourceID: t.SourceID, Phase: phase})
+	return nil
+}
+
+// checkMirrorOf refuses to take a topic over that is anything but the mirror of that topic of the source.
+func checkMirrorOf(t *meta.Topic, link string, sourceID kafka.TopicID) *Error {
+	switch m := t.Mirror; {
+	case !m.IsCopying() || m.Link != link:
+		return refuse(kafka.ErrTopicAlreadyExists, "topic %s exists here, and is no mirror of link %s; delete it, or leave it out",
+			t.Name, link)
+	case !m.SourceID.IsZero() && !sourceID.IsZero() && m.SourceID != sourceID:
+		return refuse(kafka.ErrTopicAlreadyExists, "topic %s here is the mirror of an earlier topic of that name at the source; "+
+			"delete it to copy the new one", t.Name)
+	}
+	return nil
+}
+
+func (c FollowSource) decide(d *decision) (Reply, error) {
+	var reply Reply
+	seen := map[kafka.TopicID]bool{}
+	for _, x := range c.Topics {
+		result := TopicResult{Name: x.Name, ID: x.ID}
+		err := refuse(kafka.ErrUnknownTopicID, "topic %s is gone, or listed twice", clip(x.Name))
+		if t := d.image.Served().TopicByID(x.ID); t != nil && !seen[x.ID] {
+			err = d.follow(t, c.Link, x.SourceTopic)
+		}
+		if seen[x.ID] = true; err != nil {
+			result.Code, result.Message = err.Code, err.Message
+		}
+		reply.Topics = append(reply.Topics, result)
+	}
+	d.giveWay()
+	return reply, nil
+}
+
+func (d *decision) follow(t *meta.Topic, link string, source SourceTopic) *Error {
+	if err := checkMirrorOf(t, link, source.SourceID); err != nil {
+		return err
+	}
+	if t.Mirror.SourceID.IsZero() && !source.SourceID.IsZero() {
+		m := *t.Mirror
+		m.SourceID = source.SourceID
+		d.emit(&m)
+	}
+	if source.Settings != nil {
+		d.emitDifference(meta.TopicResource(t.Name), t.Configs, WithFollowed(t, source.Settings))
+	}
+	if source.Partitions <= len(t.Partitions) {
+		return nil
+	}
+	return d.growTopic(t, &MorePartitions{Topic: t.Name, Count: source.Partitions}, &TopicResult{})
+}
+
+// WithFollowed are the settings of a mirror once it has those of its source.
+func WithFollowed(t *meta.Topic, ofSource map[string]string) map[string]string {
+	after := config.Followed(ofSource, t.Mirror.IsStandby())
+	followed := config.FollowedKeys(t.Mirror.IsStandby())
+	for key, value := range t.Configs {
+		if !slices.Contains(followed, key) {
+			after[key] = value
+		}
+	}
+	return after
+}
+
+// checkUnfollowed keeps clients from changing what a mirror takes from its source.
+func checkUnfollowed(t *meta.Topic, before, after map[string]string) *Error {
+	if !t.Mirror.IsCopying() {
+		return nil
+	}
+	for _, key := range config.FollowedKeys(t.Mirror.IsStandby()) {
+		old, was := before[key]
+		if value, is := after[key]; is != was || value != old {
+			return refuseForMirror(t, key)
+		}
+	}
+	return nil
+}
+
+func refuseForMirror(t *meta.Topic, what string) *Error {
+	return refuse(kafka.ErrPolicyViolation, "topic %s is a mirror, and takes %s from the source of link %s; change it there, or "+
+		"promote the topic first", t.Name, what, t.Mirror.Link)
+}
+
+func (c ReportDiverged) decide(d *decision) (Reply, error) {
+	changed := map[kafka.TopicID]*meta.Mirror{}
+	for _, x := range c.Partitions {
+		t := d.image.TopicByID(x.ID)
+		if t == nil || !t.Mirror.IsCopying() {
+			continue
+		}
+		// A deposed leader may have compared records that its successor has cut. That one checks for itself.
+		if p, ok := t.Partition(x.Partition); !ok || p.LeaderEpoch != x.Epoch {
+			continue
+		}
+		m := changed[x.ID]
+		if m == nil {
+			m = new(*t.Mirror)
+		}
+		if _, known := m.DivergenceOf(x.Partition); known {
+			continue
+		}
+		x.Reason = clip(cmp.Or(x.Reason, "it differs from the source"))
+		m.Diverged = append(slices.Clone(m.Diverged), x.Divergence)
+		slices.SortFunc(m.Diverged, func(a, b meta.Divergence) int { return int(a.Partition - b.Partition) })
+		if changed[x.ID] == nil {
+			changed[x.ID] = m
+			d.emit(m)
+		}
+	}
+	return Reply{}, nil
+}

@@ -1,0 +1,152 @@
+package convert
+
+import (
+	"cmp"
+	"iter"
+	"math"
+	"slices"
+
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// batch is one that has arrived whole, with the right checksum.
+type batch struct {
+	record.Header
+	bytes []byte
+	// void: it takes offsets, and a reader of committed records sees none in it. It is aborted, or a marker.
+	void bool
+}
+
+// batchesOf goes over the whole batches of an answer. An error ends it.
+func batchesOf(data []byte, aborted []source.Aborted) iter.Seq2[batch, *source.Error] {
+	return func(yield func(batch, *source.Error) bool) {
+		aborts := newAborts(aborted)
+		for end := kafka.Offset(0); len(data) > 0; {
+			b, err := firstBatch(data)
+			if err == nil && b.bytes != nil && b.BaseOffset < end {
+				err = source.Errorf(source.Corrupt, "the batch at offset %d lies before the one in front of it", b.BaseOffset)
+			}
+			if err != nil {
+				yield(batch{}, err)
+			}
+			if err != nil || b.bytes == nil {
+				return
+			}
+			if b.void = aborts.isVoid(b); !yield(b, nil) {
+				return
+			}
+			data, end = data[len(b.bytes):], b.End()
+		}
+	}
+}
+
+// firstBatch has no bytes where it is cut short.
+func firstBatch(data []byte) (batch, *source.Error) {
+	if record.IsOldFormat(data) {
+		return batch{}, source.Errorf(source.OldFormat, "the source has messages in a format from before Kafka 0.11, which Holdfast "+
+			"does not store; wait until retention has deleted them there, or copy this topic with MirrorMaker 2")
+	}
+	if len(data) < record.HeaderSize {
+		return batch{}, nil
+	}
+	h, err := record.ParseHeader(data)
+	if err == nil && len(data) < h.Size() {
+		return batch{}, nil
+	}
+	if err == nil {
+		err = record.Verify(data[:h.Size()])
+	}
+	switch {
+	case err != nil:
+		return batch{}, source.Errorf(source.Corrupt, "%v", err)
+	case h.Attributes.Compression() > record.Zstd, int64(h.Count) > int64(h.LastOffsetDelta)+1, h.LastOffsetDelta == math.MaxInt32:
+		return batch{}, source.Errorf(source.Corrupt, "the batch at offset %d has an unknown codec, or a wrong count", h.BaseOffset)
+	}
+	return batch{Header: h, bytes: data[:h.Size()]}, nil
+}
+
+// aborts follows the aborted transactions of an answer, as a consumer does.
+type aborts struct {
+	coming []source.Aborted // ascending
+	open   map[kafka.ProducerID]bool
+}
+
+func newAborts(list []source.Aborted) *aborts {
+	return &aborts{coming: slices.SortedFunc(slices.Values(list), func(a, b source.Aborted) int { return cmp.Compare(a.First, b.First) })}
+}
+
+func (a *aborts) isVoid(b batch) bool {
+	for ; len(a.coming) > 0 && a.coming[0].First < b.End(); a.coming = a.coming[1:] {
+		if a.open == nil {
+			a.open = map[kafka.ProducerID]bool{}
+		}
+		a.open[a.coming[0].Producer] = true
+	}
+	if !b.Attributes.Control() {
+		return b.Attributes.Transactional() && a.open[b.ProducerID]
+	}
+	if marker, ok, err := record.BatchEndTxn(b.bytes); err == nil && ok && !marker.Commit {
+		delete(a.open, b.ProducerID)
+	}
+	return true
+}
+
+// Copy is batches that follow each other without a hole, ready to be appended. It can be used again after Reset.
+type Copy struct {
+	Batches []byte
+	Headers []record.Header
+}
+
+// Reset empties it, and keeps its memory.
+func (c *Copy) Reset() { c.Batches, c.Headers = c.Batches[:0], c.Headers[:0] }
+
+// fillersMax bounds the fillers for one hole in one Copy. Each may need a segment of its own.
+const fillersMax = 16
+
+// fill takes the offsets from one to another, or the first of them, and returns where it has ended.
+func (c *Copy) fill(from, to kafka.Offset) kafka.Offset {
+	for n := 0; from < to && n < fillersMax; n++ {
+		var h record.Header
+		c.Batches, h = record.Filler(c.Batches, from, to)
+		c.Headers, from = append(c.Headers, h), h.End()
+	}
+	return from
+}
+
+// Add appends what an answer has from an offset on, and returns where that ends. With an error, what came before it is there.
+func (c *Copy) Add(from kafka.Offset, f source.Fetched) (kafka.Offset, *source.Error) {
+	arrived := from // the offsets from the end of c up to here have no record
+	var failed *source.Error
+	for b, err := range batchesOf(f.Batches, f.Aborted) {
+		if failed = err; err != nil || b.End() <= from {
+			continue
+		}
+		if b.BaseOffset < from && !b.void && !b.IsEmpty() { // the source starts at 105, and sends 100 to 109
+			if b, failed = restOf(b, from); failed != nil {
+				break
+			}
+		}
+		if b.IsEmpty() || b.void && (!b.IsGap() || b.BaseOffset < from) {
+			arrived = b.End()
+			continue
+		}
+		if from = c.fill(from, b.BaseOffset); from < b.BaseOffset {
+			return from, nil
+		}
+		at := len(c.Batches)
+		c.Batches = append(c.Batches, b.bytes...)
+		c.Headers = append(c.Headers, record.Disown(c.Batches[at:], b.Header))
+		from, arrived = b.End(), b.End()
+	}
+	return c.fill(from, arrived), failed
+}
+
+func restOf(b batch, from kafka.Offset) (batch, *source.Error) {
+	rest, err := record.AppendRest(nil, b.bytes, b.Header, from)
+	if err != nil {
+		return batch{}, source.Errorf(source.Corrupt, "%v", err)
+	}
+	return firstBatch(rest)
+}

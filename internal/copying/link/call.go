@@ -1,0 +1,116 @@
+package link
+
+import (
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Kind is what a Call wants. The comments name the fields of the Call that count, and those of the Answer.
+type Kind string
+
+// The source is asked with the link's login, which no client gets.
+const (
+	AskTopics   Kind = "topics"   // Topics, none for all: Cluster
+	AskSettings Kind = "settings" // Topics: Settings
+	AskOffsets  Kind = "offsets"  // Topics, Mark: Offsets
+	AskGroups   Kind = "groups"   // Groups, none for all: Groups, with members and stable offsets
+	AskSizes    Kind = "sizes"    // Topics: Sizes
+	AskAccess   Kind = "access"   // Access
+	Compare     Kind = "compare"  // Topics with one, Partition, From, To: Here and There, of the first offsets
+)
+
+// Orders change this cluster.
+const (
+	Create     Kind = "create"      // Topics, Replicas, Throttle, DryRun: Results
+	Stand      Kind = "standby"     // Pattern, Throttle
+	Throttle   Kind = "throttle"    // Throttle
+	MoveGroups Kind = "move-groups" // Commits, DryRun: Moved. It only raises offsets
+	Promote    Kind = "promote"     // Promotion: Results
+	Remove     Kind = "remove"
+)
+
+// Only brokers send these.
+const (
+	TellWork   Kind = "work"   // Work
+	TellWatch  Kind = "watch"  // Watch
+	CopyGroups Kind = "copy"   // Commits: Moved. It is a standby's, and also lowers offsets
+	RaiseHere  Kind = "raise"  // Commits, DryRun: Moved
+	DigestHere Kind = "digest" // as Compare
+)
+
+// IsOfBrokers reports whether clients may not send it.
+func (k Kind) IsOfBrokers() bool {
+	return k == TellWork || k == TellWatch || k == CopyGroups || k == RaiseHere || k == DigestHere
+}
+
+// Call is a question or an order about one link. It is the tag Call of DescribeCluster.
+type Call struct {
+	Kind Kind   `json:"kind"`
+	Link string `json:"link"`
+
+	Topics    []string             `json:"topics,omitzero"`
+	Mark      source.Mark          `json:"mark,omitzero"`
+	Groups    []string             `json:"groups,omitzero"`
+	Partition kafka.PartitionIndex `json:"partition,omitzero"`
+	From      kafka.Offset         `json:"from,omitzero"`
+	To        kafka.Offset         `json:"to,omitzero"`
+
+	Replicas  int            `json:"replicas,omitzero"` // 0: the default
+	Throttle  *int64         `json:"throttle,omitzero"` // nil: it stays
+	Pattern   string         `json:"pattern,omitzero"`
+	Commits   []source.Group `json:"commits,omitzero"`
+	Promotion *Promotion     `json:"promotion,omitzero"`
+	DryRun    bool           `json:"dry_run,omitzero"`
+}
+
+// Promotion is controller.PromoteMirrors.
+type Promotion struct {
+	Topics []Ends `json:"topics"`
+	All    bool   `json:"all,omitzero"`
+	Force  bool   `json:"force,omitzero"`
+	Skip   int64  `json:"skip,omitzero"`
+}
+
+// Ends are those of a mirror's partitions.
+type Ends struct {
+	ID   kafka.TopicID  `json:"id"`
+	Ends []kafka.Offset `json:"ends"`
+}
+
+// Answer has the fields that the Kind names, or Error.
+type Answer struct {
+	Error *source.Error `json:"error,omitzero"`
+
+	Cluster source.Cluster `json:"cluster,omitzero"`
+	// Settings are those in effect, by topic. One whose settings the link's user may not see has no entry.
+	Settings map[string]map[string]string `json:"settings,omitzero"`
+	Offsets  source.Offsets               `json:"offsets,omitzero"`
+	Groups   []source.Group               `json:"groups,omitzero"`
+	Sizes    map[string]int64             `json:"sizes,omitzero"` // bytes of one copy, by topic
+	Access   source.Access                `json:"access,omitzero"`
+	Here     convert.Side                 `json:"here,omitzero"`
+	There    convert.Side                 `json:"there,omitzero"`
+	Results  []Result                     `json:"results,omitzero"`
+	Moved    []Moved                      `json:"moved,omitzero"`
+	Work     Work                         `json:"work,omitzero"`
+	Watch    Watch                        `json:"watch,omitzero"`
+}
+
+// Result is what has become of a topic, or would.
+type Result struct {
+	Topic      string        `json:"topic"`
+	Partitions int           `json:"partitions,omitzero"`
+	Replicas   int           `json:"replicas,omitzero"`
+	Existed    bool          `json:"existed,omitzero"` // it was this mirror already
+	Warning    string        `json:"warning,omitzero"`
+	Error      *source.Error `json:"error,omitzero"`
+}
+
+// Moved is what has become of the offsets of a group, or would.
+type Moved struct {
+	Group     string          `json:"group"`
+	Committed int             `json:"committed,omitzero"`
+	Higher    []source.Commit `json:"higher,omitzero"` // were here already, and stay
+	Error     *source.Error   `json:"error,omitzero"`
+}

@@ -1,0 +1,138 @@
+package link
+
+import (
+	"time"
+
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// State is what the leader of a mirror's partition does.
+type State string
+
+// The states.
+const (
+	Checking State = "checking" // compares its end with the source, before it copies
+	Copying  State = "copying"
+	Paused   State = "paused"   // tries again; Trouble says why it has to
+	Diverged State = "diverged" // has stopped for good
+	Unknown  State = "unknown"  // has no leader here, or that has not answered
+)
+
+// Never is the age of what has not happened.
+const Never time.Duration = -1
+
+// Progress is one partition of a mirror.
+type Progress struct {
+	ID        kafka.TopicID        `json:"id"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	Leader    kafka.BrokerID       `json:"leader"`
+	Epoch     kafka.LeaderEpoch    `json:"epoch"`
+	State     State                `json:"state"`
+	Trouble   *source.Error        `json:"trouble,omitzero"`
+	// Stopped is how long it has not copied; 0 while it does.
+	Stopped time.Duration `json:"stopped_ns,omitzero"`
+	// Blocked is how long an open transaction at the source has been all that it waits for.
+	Blocked time.Duration `json:"blocked_ns,omitzero"`
+	// Heard is how long ago the last fetch was sent that the source has answered while it was copying, or Never.
+	Heard time.Duration `json:"heard_ns"`
+
+	Start kafka.Offset `json:"start"`
+	End   kafka.Offset `json:"end"` // of what is committed here
+	// Reached is End, or more where the source ends in a hole that compaction has left.
+	Reached   kafka.Offset `json:"reached"`
+	SourceEnd kafka.Offset `json:"source_end"` // its high watermark; NoOffset: it has not told it
+	// Skipped counts the offsets that the source had deleted before this leader could copy them.
+	Skipped int64 `json:"skipped,omitzero"`
+	Bytes   int64 `json:"bytes,omitzero"`   // of the log here
+	Crowded bool  `json:"crowded,omitzero"` // a standby has trimmed it early, for want of disk space
+}
+
+// Lag is how many offsets are left to copy, as far as the source has told.
+func (p Progress) Lag() int64 { return max(0, int64(p.SourceEnd-p.Reached)) }
+
+// HasReached reports whether the partition has all that the source had below an offset, which was read so long before
+// the progress was asked for. An answer from before may be one of a source that has lost records since.
+func (p Progress) HasReached(offset kafka.Offset, readAgo time.Duration) bool {
+	return p.State == Copying && offset != kafka.NoOffset && p.Reached >= offset && p.Heard != Never && p.Heard <= readAgo
+}
+
+// Work is what one broker does for a link.
+type Work struct {
+	Partitions []Progress `json:"partitions"`
+	Rate       int64      `json:"rate"`   // bytes a second, lately
+	Copied     int64      `json:"copied"` // bytes since the broker started
+}
+
+// Note is a topic, partition or group that something is wrong with.
+type Note struct {
+	Topic     string               `json:"topic,omitzero"`
+	Partition kafka.PartitionIndex `json:"partition"` // -1: the whole topic, or a group
+	Group     string               `json:"group,omitzero"`
+	source.Error
+}
+
+// Late is offsets that the source has beyond where a partition ended when it was promoted.
+type Late struct {
+	Topic     string               `json:"topic"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	From      kafka.Offset         `json:"from"`
+	To        kafka.Offset         `json:"to"`
+}
+
+// NotesMax bounds each list of a Watch.
+const NotesMax = 100
+
+// Watch is what the active controller knows of a link.
+type Watch struct {
+	// Looked is how long ago it has last got the source's topics, or Never.
+	Looked  time.Duration `json:"looked_ns"`
+	Trouble *source.Error `json:"trouble,omitzero"` // of its last try
+	// Listed is what it cannot follow, and what the last round of a standby has left out.
+	Listed []Note `json:"listed,omitzero"`
+	// WaitsFor are partitions that the round under way waits for.
+	WaitsFor []Note `json:"waits_for,omitzero"`
+	// Late are the first partitions that somebody still writes to at the source; LateOffsets counts the offsets of all.
+	Late        []Late `json:"late,omitzero"`
+	LateOffsets int64  `json:"late_offsets,omitzero"`
+}
+
+// Status is a link with its topics.
+type Status struct {
+	Name     string `json:"name"`
+	Source   string `json:"source,omitzero"` // its cluster id
+	Throttle int64  `json:"throttle,omitzero"`
+	Pattern  string `json:"pattern,omitzero"` // of a standby
+	// Window is the loss window of a standby: it has all that was committed at the source so long ago, but for what is
+	// listed. Never before its first round.
+	Window time.Duration `json:"window_ns"`
+	Rounds int64         `json:"rounds,omitzero"`
+	Listed int           `json:"listed,omitzero"` // by the last round
+	Rate   int64         `json:"rate"`            // bytes a second, lately
+	Watch  *Watch        `json:"watch,omitzero"`  // nil: the controller has not answered
+	Topics []Topic       `json:"topics"`
+}
+
+// Topic is a mirror, or what was one.
+type Topic struct {
+	Name     string        `json:"name"`
+	ID       kafka.TopicID `json:"id"`
+	SourceID kafka.TopicID `json:"source_id"`
+	// Phase is mirror, standby, promoted or forced.
+	Phase string `json:"phase"`
+	// Settings are its own, with those that it follows.
+	Settings   map[string]string `json:"settings,omitzero"`
+	Partitions []Progress        `json:"partitions,omitzero"` // while it is copied
+	Ends       []kafka.Offset    `json:"ends,omitzero"`       // once it is promoted
+	HeldUntil  kafka.Timestamp   `json:"held_until,omitzero"`
+}
+
+// IsCopying reports whether the topic has not been promoted.
+func (t Topic) IsCopying() bool { return len(t.Partitions) > 0 }
+
+// Links is what the route /v1/mirrors answers.
+type Links struct {
+	Links []Status `json:"links"`
+	// Unused are links that the answering broker has settings for, and that copy nothing yet.
+	Unused []string `json:"unused,omitzero"`
+}

@@ -1,0 +1,193 @@
+package mirror
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
+func (s *Service) Answer(ctx context.Context, call link.Call, submit Submit) (a link.Answer) {
+	var err error
+	switch call.Kind {
+	case link.TellWork:
+		if c := s.copier(call.Link); c != nil {
+			a.Work = c.work()
+		}
+	case link.TellWatch:
+		if k := s.keeper(call.Link); k != nil {
+			a.Watch = k.watched()
+		} else {
+			err = fmt.Errorf("broker %d is not the active controller, or has only just become it", s.o.Self)
+		}
+	case link.CopyGroups, link.RaiseHere:
+		a.Moved = s.commitHere(ctx, call)
+	case link.MoveGroups:
+		call.Kind = link.RaiseHere
+		a.Moved = s.commit(ctx, call)
+	case link.Compare:
+		_, p, missing := compared(s.o.Quorum.Image(), call)
+		if err = missing; err == nil {
+			call.Kind = link.DigestHere
+			return s.call(ctx, p.Leader, call)
+		}
+	case link.Throttle, link.Promote, link.Remove: // they need nothing from the source, which may be lost
+		a.Results, err = s.order(ctx, call, submit)
+	default:
+		a, err = s.askSource(ctx, call, submit)
+	}
+	a.Error = source.ErrorOf(err)
+	return a
+}
+
+func (s *Service) order(ctx context.Context, call link.Call, submit Submit) (results []link.Result, _ error) {
+	var command controller.Command = controller.RemoveLink{Link: call.Link}
+	switch l := s.o.Quorum.Image().Link(call.Link); {
+	case call.Kind == link.Remove:
+	case l == nil:
+		return nil, source.Errorf(source.Missing, "link %q copies nothing; `holdfast mirror status` lists the links", call.Link)
+	case call.Kind == link.Throttle:
+		command = controller.SetLink{Link: call.Link, Source: l.Source, Throttle: call.Throttle}
+	case call.Promotion == nil:
+		return nil, errors.New("the call names nothing to promote")
+	default:
+		p := call.Promotion
+		promote := controller.PromoteMirrors{Link: call.Link, All: p.All, Force: p.Force, Skip: p.Skip, At: s.o.Broker.Confirmer().Stamp()}
+		for _, t := range p.Topics {
+			promote.Topics = append(promote.Topics, controller.PromotedTopic{ID: t.ID, Ends: t.Ends})
+		}
+		command = promote
+	}
+	reply, err := submit(ctx, command)
+	for _, t := range reply.Topics {
+		results = append(results, resultOf(t, false))
+	}
+	return results, err
+}
+
+// askSource answers the calls that need the source. It is never another cluster than the link was made with.
+func (s *Service) askSource(ctx context.Context, call link.Call, submit Submit) (a link.Answer, err error) {
+	from, err := s.source(call.Link)
+	if err != nil {
+		return a, err
+	}
+	if call.Kind == link.DigestHere {
+		a.Here, a.There, err = s.digest(ctx, from, call)
+		return a, err
+	}
+	cluster, err := s.describe(ctx, from, call)
+	if err != nil {
+		return a, err
+	}
+	counts := map[string]int{}
+	for name, t := range cluster.Topics {
+		counts[name] = len(t.Partitions)
+	}
+	switch call.Kind {
+	case link.AskTopics:
+		a.Cluster = cluster
+	case link.AskSettings:
+		a.Settings, err = from.Settings(ctx, call.Topics)
+	case link.AskOffsets:
+		a.Offsets, err = from.Offsets(ctx, call.Mark, counts)
+	case link.AskGroups:
+		a.Groups, err = from.Groups(ctx, call.Groups, true)
+	case link.AskSizes:
+		a.Sizes, err = from.Sizes(ctx, counts)
+	case link.AskAccess:
+		a.Access, err = from.Access(ctx)
+	case link.Create:
+		a.Results, err = s.create(ctx, from, call, submit)
+	case link.Stand:
+		if _, err = link.ParsePattern(call.Pattern); err == nil {
+			_, err = submit(ctx, controller.SetLink{Link: call.Link, Source: cluster.ID, Pattern: &call.Pattern, Throttle: call.Throttle,
+				At: s.o.Broker.Confirmer().Stamp()})
+		}
+	default:
+		err = fmt.Errorf("broker %d does not know the call %q, because it runs an older version", s.o.Self, call.Kind)
+	}
+	return a, err
+}
+
+func (s *Service) describe(ctx context.Context, from Source, call link.Call) (source.Cluster, error) {
+	cluster, err := from.Describe(ctx, call.Topics)
+	if id := s.sourceID(call.Link); err == nil && id != "" && cluster.ID != id {
+		_, other := cluster.Find(id, "", kafka.TopicID{})
+		return cluster, other
+	}
+	return cluster, err
+}
+
+// create makes mirrors of the topics that a call names. The throttle comes first, or they would begin without it.
+func (s *Service) create(ctx context.Context, from Source, call link.Call, submit Submit) (results []link.Result, _ error) {
+	names := slices.Compact(slices.Sorted(slices.Values(call.Topics)))
+	v, err := s.surveyOf(ctx, from, func(name string, _ source.Topic) bool {
+		_, named := slices.BinarySearch(names, name)
+		return named
+	})
+	if err != nil {
+		return nil, err
+	}
+	command := controller.CreateMirrors{Link: call.Link, Source: v.ID, Replicas: call.Replicas, ValidateOnly: call.DryRun}
+	if call.Replicas == 0 {
+		command.Replicas = controller.Default
+	}
+	for _, name := range names {
+		t, gone := v.Find("", name, kafka.TopicID{})
+		if gone == nil && link.IsOfBrokers(name, t) {
+			gone = source.Errorf(source.Refused, "topic %s belongs to the brokers", name)
+		}
+		if gone != nil {
+			results = append(results, link.Result{Topic: name, Error: gone})
+			continue
+		}
+		command.Topics = append(command.Topics, v.topic(name))
+	}
+	if call.Throttle != nil && !call.DryRun {
+		if _, err := submit(ctx, controller.SetLink{Link: call.Link, Source: v.ID, Throttle: call.Throttle}); err != nil {
+			return nil, err
+		}
+	}
+	created, err := createAll(ctx, submit, s.o.Quorum.Image(), command)
+	return append(results, created...), err
+}
+
+// call has a member answer, which may be this one.
+func (s *Service) call(ctx context.Context, to kafka.BrokerID, call link.Call) (a link.Answer) {
+	ctx, cancel := s.within(ctx)
+	defer cancel()
+	switch to {
+	case kafka.NoBroker:
+		return link.Answer{Error: source.Errorf(source.NoLeader, "there is no leader here")}
+	case s.o.Self:
+		return s.Answer(ctx, call, s.submit)
+	}
+	purpose := peer.Mirror
+	if call.Kind == link.TellWork || call.Kind == link.TellWatch { // a connection answers in order, and these do not wait
+		purpose = peer.Report
+	}
+	q, response := wire.NewDescribeClusterRequest(), wire.NewDescribeClusterResponse()
+	var err error
+	if q.Call, err = json.Marshal(call); err == nil {
+		err = s.o.Send(ctx, to, purpose, &q, &response)
+	}
+	if err == nil && response.ErrorCode != 0 {
+		err = kafka.ErrorCode(response.ErrorCode)
+	}
+	if err == nil {
+		err = json.Unmarshal(response.Report, &a)
+	}
+	if err != nil {
+		return link.Answer{Error: source.Errorf(source.Failed, "ask broker %d: %v", to, err)}
+	}
+	return a
+}

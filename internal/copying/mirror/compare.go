@@ -1,0 +1,128 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+)
+
+// One comparison has at most so many bytes of each side, and about so many records.
+const (
+	compareBytes   = 8 << 20
+	compareRecords = 50_000
+)
+
+// compared finds the partition that a call names.
+func compared(image *meta.Image, call link.Call) (*meta.Topic, meta.Partition, error) {
+	if len(call.Topics) == 1 {
+		if t := image.Served().TopicByName(call.Topics[0]); t != nil && t.Mirror != nil && t.Mirror.Link == call.Link {
+			if p, ok := t.Partition(call.Partition); ok {
+				return t, p, nil
+			}
+		}
+	}
+	return nil, meta.Partition{}, source.Errorf(source.Missing, "partition %d of %v is no mirror of link %s", call.Partition, call.Topics,
+		call.Link)
+}
+
+// digest sums up the first records of both sides from an offset on, on the partition's leader: no record leaves a broker
+// for it. A side begins at its log start, if that is later. The source's has no offsets where it has sent nothing.
+func (s *Service) digest(ctx context.Context, from Source, call link.Call) (here, there convert.Side, err error) {
+	select {
+	case s.digests <- struct{}{}:
+		defer func() { <-s.digests }()
+	case <-ctx.Done():
+		return here, there, ctx.Err()
+	}
+	t, _, err := compared(s.o.Quorum.Image(), call)
+	if err != nil {
+		return here, there, err
+	}
+	p, code := s.o.Broker.ByID(t.ID, call.Partition)
+	if code != kafka.ErrNone {
+		return here, there, code
+	}
+	f, start, err := s.fetchOnce(ctx, from, t, call)
+	if err != nil {
+		return here, there, err
+	}
+	there, unread := convert.SideOf(f, start, max(start, call.To), compareRecords)
+	if unread != nil {
+		return here, there, unread
+	}
+	to := there.To
+	if to == there.From { // a hole at its end, perhaps
+		to = call.To
+	}
+	here, err = ownSide(p, call.From, to)
+	return here, there, err
+}
+
+// ownSide sums up the committed records here in some offsets, or in the first of them.
+func ownSide(p *partition.Partition, from, to kafka.Offset) (convert.Side, error) {
+	o := p.Offsets()
+	from = max(from, o.LogStart)
+	to = max(from, min(to, o.HighWatermark))
+	side := convert.Side{From: from, To: from}
+	for bytes := 0; side.To < to && bytes < 2*compareBytes && len(side.Records) < 2*compareRecords; {
+		batches, err := readLog(p, side.To, o.HighWatermark, compareBytes/2)
+		if err != nil || len(batches) == 0 {
+			return side, err
+		}
+		more, unread := convert.SideOf(source.Fetched{Batches: batches}, side.To, to, compareRecords)
+		if unread != nil {
+			return side, unread
+		}
+		side.Records, side.To, bytes = append(side.Records, more.Records...), more.To, bytes+len(batches)
+	}
+	return side, nil
+}
+
+// fetchOnce reads the source from the call's offset on, or from its log start, and returns which.
+func (s *Service) fetchOnce(ctx context.Context, from Source, t *meta.Topic, call link.Call) (source.Fetched, kafka.Offset, error) {
+	cluster, err := from.Describe(ctx, call.Topics)
+	if err != nil {
+		return source.Fetched{}, 0, err
+	}
+	there, gone := findPartition(cluster, s.sourceID(call.Link), t.Name, t.Mirror.SourceID, call.Partition)
+	if gone != nil {
+		return source.Fetched{}, 0, gone
+	}
+	reader, err := from.Reader(there.Partitions[call.Partition].Leader, !there.ID.IsZero())
+	if err != nil {
+		return source.Fetched{}, 0, err
+	}
+	defer reader.Close()
+	want := wantOf(t.Name, there, call.Partition)
+	want.From = call.From
+	for ctx.Err() == nil {
+		reply, err := reader.Fetch(ctx, Fetch{Wants: []source.Want{want}, MaxBytes: compareBytes, Scope: Aside})
+		switch f, answered := reply.Answers[0]; {
+		case errors.Is(err, ErrNewConnection):
+		case err != nil:
+			return f, 0, err
+		case f.Error != nil:
+			return f, 0, f.Error
+		case reply.Throttled && len(f.Batches) == 0, !answered: // the client waits out the quota
+		case f.OutOfRange && f.Start > want.From:
+			want.From = f.Start
+		default:
+			return f, want.From, nil
+		}
+	}
+	return source.Fetched{}, 0, ctx.Err()
+}
+
+// sourceID is the cluster id that a link was made with; empty: there is none.
+func (s *Service) sourceID(name string) string {
+	if l := s.o.Quorum.Image().Link(name); l != nil {
+		return l.Source
+	}
+	return ""
+}

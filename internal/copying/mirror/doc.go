@@ -1,0 +1,29 @@
+// Package mirror copies topics from other clusters. The leader of each partition fetches from the source's leader, and the
+// active controller follows the source's topics and makes the rounds of a standby.
+//
+// What it is not: it speaks no protocol to a source (remote does), and decides neither what is appended (convert) nor when
+// offsets are copied (rounds).
+//
+// # Invariants
+//
+//  1. A replica belongs to one goroutine at a time: its link's router, or one lane. Others see what it shows.
+//  2. Whatever interrupts a replica sends it back to the router, and so through the check of convert.Course.
+//  3. A partition has at most one reply that is appended and not committed.
+//  4. Nothing is written to a source, and nothing of a link's login leaves this broker but to its source.
+//
+// # File map
+//
+//	source.go    what a source has to offer
+//	service.go   the links of this broker
+//	run.go       their goroutines
+//	replica.go   one partition in one leader epoch
+//	copier.go    the partitions of one link: routes, throttle, divergences
+//	lane.go      those that one broker of the source leads
+//	trim.go      following the source's log start
+//	keeper.go    the controller's look at a link, and a standby's rounds
+//	follow.go    topics, partitions and settings of the source; writes there after a promotion
+//	groups.go    committing offsets of groups here
+//	compare.go   digests of both sides, for mirror verify
+//	calls.go     what commands and other brokers ask
+//	status.go    how far the links have come
+package mirror

@@ -1,0 +1,243 @@
+package mirror
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/rounds"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// survey is topics of a source with their settings. Those were read by name, so a topic has them only if it had the same id
+// before and after.
+type survey struct {
+	source.Cluster
+	settings map[string]map[string]string
+}
+
+// surveyOf asks for all topics, and for the settings of those that are chosen.
+func (s *Service) surveyOf(ctx context.Context, from Source, chooses func(string, source.Topic) bool) (survey, error) {
+	ctx, cancel := s.within(ctx)
+	defer cancel()
+	before, err := from.Describe(ctx, nil)
+	if err != nil {
+		return survey{}, err
+	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(before.Topics)), func(name string) bool { return !chooses(name, before.Topics[name]) })
+	if len(names) == 0 {
+		return survey{Cluster: before}, nil
+	}
+	settings, err := from.Settings(ctx, names)
+	if err != nil {
+		return survey{}, err
+	}
+	after, err := from.Describe(ctx, names)
+	if err != nil {
+		return survey{}, err
+	}
+	for _, name := range names {
+		if _, gone := after.Find(before.ID, name, before.Topics[name].ID); gone != nil {
+			t := before.Topics[name]
+			t.Error = gone
+			before.Topics[name] = t
+		}
+	}
+	return survey{before, settings}, nil
+}
+
+func (v survey) topic(name string) controller.SourceTopic {
+	t := v.Topics[name]
+	return controller.SourceTopic{Name: name, SourceID: t.ID, Partitions: len(t.Partitions), Settings: v.settings[name]}
+}
+
+// follow gives the mirrors what their sources have, and a standby the topics that it lacks. It returns the topics that a
+// round waits for, and those that cannot be followed.
+func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics []rounds.Topic, listed []link.Note, err error) {
+	matches := func(string, source.Topic) bool { return false }
+	if l.Pattern != "" {
+		pattern, err := link.ParsePattern(l.Pattern)
+		if err != nil {
+			return nil, nil, err
+		}
+		matches = pattern.Chooses
+	}
+	image := k.s.o.Quorum.Image()
+	v, err := k.s.surveyOf(ctx, from, func(name string, t source.Topic) bool {
+		here := image.Served().TopicByName(name)
+		return matches(name, t) || here != nil && here.Mirror.IsCopying() && here.Mirror.Link == l.Name
+	})
+	if err == nil && l.Source != "" && v.ID != l.Source {
+		_, other := v.Find(l.Source, "", kafka.TopicID{})
+		err = other
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	k.mu.Lock()
+	k.lookedAt = k.s.o.Clock.Now()
+	k.mu.Unlock()
+	if listed, err = k.create(ctx, l, v, matches); err != nil {
+		return nil, nil, err
+	}
+	unfollowed, err := k.alter(ctx, l, v)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, t := range mirrorsOf(k.s.o.Quorum.Image(), l.Name) {
+		if _, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID); gone == nil && t.Mirror.IsStandby() {
+			topics = append(topics, rounds.Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
+		}
+	}
+	return topics, append(listed, unfollowed...), k.watchPromoted(ctx, from, l, v.Cluster)
+}
+
+func topicNote(name string, why *source.Error) link.Note {
+	return link.Note{Topic: name, Partition: -1, Error: *why}
+}
+
+// create makes the mirrors of a standby, and returns the topics that cannot have one.
+func (k *keeper) create(ctx context.Context, l meta.Link, v survey, matches func(string, source.Topic) bool) (listed []link.Note, _ error) {
+	image := k.s.o.Quorum.Image()
+	command := controller.CreateMirrors{Link: l.Name, Source: v.ID, Pattern: l.Pattern, Replicas: controller.Default}
+	for _, name := range slices.Sorted(maps.Keys(v.Topics)) {
+		here := image.Served().TopicByName(name)
+		switch t := v.Topics[name]; {
+		case !matches(name, t), here != nil && here.Mirror.IsStandby() && here.Mirror.Link == l.Name: // alter sees to the rest
+		case t.Error != nil:
+			listed = append(listed, topicNote(name, t.Error))
+		default:
+			command.Topics = append(command.Topics, v.topic(name))
+		}
+	}
+	results, err := createAll(ctx, k.s.submit, image, command)
+	for _, r := range results {
+		if r.Error != nil {
+			listed = append(listed, topicNote(r.Topic, r.Error))
+		} else {
+			k.s.o.Log.Info("standby follows a new topic", "link", l.Name, "topic", r.Topic, "partitions", r.Partitions)
+		}
+	}
+	return listed, err
+}
+
+// Submit has the controller decide.
+type Submit func(context.Context, controller.Command) (controller.Reply, error)
+
+// createAll gives the command in pieces that the controller takes.
+func createAll(ctx context.Context, submit Submit, image *meta.Image, all controller.CreateMirrors) (results []link.Result, _ error) {
+	for rest := all.Topics; len(rest) > 0; {
+		n, partitions := 1, rest[0].Partitions
+		for ; n < min(len(rest), topicsAtOnce) && partitions+rest[n].Partitions <= partitionsAtOnce; n++ {
+			partitions += rest[n].Partitions
+		}
+		command := all
+		command.Topics, rest = rest[:n], rest[n:]
+		reply, err := submit(ctx, command)
+		if err != nil {
+			return results, err
+		}
+		for _, t := range reply.Topics {
+			results = append(results, resultOf(t, image.Served().TopicByName(t.Name) != nil))
+		}
+	}
+	return results, nil
+}
+
+const (
+	topicsAtOnce     = 500
+	partitionsAtOnce = 2000
+)
+
+func resultOf(t controller.TopicResult, existed bool) link.Result {
+	r := link.Result{Topic: t.Name, Partitions: t.Partitions, Replicas: t.ReplicationFactor, Warning: t.Warning}
+	switch t.Code {
+	case kafka.ErrNone:
+		r.Existed = existed
+	case kafka.ErrTopicAlreadyExists:
+		r.Error = source.Errorf(source.NameTaken, "%s", t.Message)
+	default:
+		r.Error = source.Errorf(source.Refused, "%s", t.Message)
+	}
+	return r
+}
+
+// alter follows partitions and settings, and returns the mirrors whose topics are gone or cannot be followed.
+func (k *keeper) alter(ctx context.Context, l meta.Link, v survey) (listed []link.Note, _ error) {
+	image := k.s.o.Quorum.Image()
+	var changed []controller.FollowedTopic
+	var progress map[kafka.TopicIDPartition]link.Progress
+	for _, t := range mirrorsOf(image, l.Name) {
+		there, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID)
+		if gone != nil {
+			listed = append(listed, topicNote(t.Name, gone))
+			continue
+		}
+		x := controller.FollowedTopic{ID: t.ID, SourceTopic: v.topic(t.Name)}
+		adopts := t.Mirror.SourceID.IsZero() && !there.ID.IsZero()
+		if adopts && progress == nil {
+			progress, _ = k.s.progress(ctx, image, l.Name)
+		}
+		if adopts && !hasPassed(t, progress) { // it may be the id of another topic of that name
+			continue
+		}
+		if adopts || x.Partitions > len(t.Partitions) || x.Settings != nil && !maps.Equal(t.Configs, controller.WithFollowed(t, x.Settings)) {
+			changed = append(changed, x)
+		}
+	}
+	for some := range slices.Chunk(changed, topicsAtOnce) {
+		reply, err := k.s.submit(ctx, controller.FollowSource{Link: l.Name, Topics: some})
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range reply.Topics {
+			if r := resultOf(t, true); r.Error != nil {
+				listed = append(listed, topicNote(r.Topic, r.Error))
+			}
+		}
+	}
+	return listed, nil
+}
+
+// hasPassed reports whether every partition of a mirror has passed its check, and has been answered just now.
+func hasPassed(t *meta.Topic, progress map[kafka.TopicIDPartition]link.Progress) bool {
+	return !slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool {
+		return !progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}].HasReached(0, 2*fetchWait)
+	})
+}
+
+// watchPromoted looks for offsets beyond the ends of a promotion. Kafka has no switch that makes a topic read-only, and a
+// producer that was forgotten goes on writing there.
+func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cluster source.Cluster) error {
+	var promoted []*meta.Topic
+	counts := map[string]int{}
+	for t := range k.s.o.Quorum.Image().TopicsOf(l.Name) {
+		if there, gone := cluster.Find(l.Source, t.Name, t.Mirror.SourceID); gone == nil && !t.Mirror.IsCopying() {
+			promoted, counts[t.Name] = append(promoted, t), len(there.Partitions)
+		}
+	}
+	ctx, cancel := k.s.within(ctx)
+	defer cancel()
+	ends, err := from.Offsets(ctx, source.End, counts)
+	if err != nil {
+		return err
+	}
+	var late []link.Late
+	offsets := int64(0)
+	for _, t := range promoted {
+		for i, end := range ends[t.Name] {
+			index := kafka.PartitionIndex(i)
+			if from := max(t.Mirror.End(index), 0); end > from {
+				late, offsets = append(late, link.Late{Topic: t.Name, Partition: index, From: from, To: end}), offsets+int64(end-from)
+			}
+		}
+	}
+	k.note(func(w *link.Watch) {
+		w.Late, w.LateOffsets = slices.Clone(late[:min(len(late), link.NotesMax)]), offsets
+	})
+	return nil
+}

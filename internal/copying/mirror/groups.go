@@ -1,0 +1,215 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+const (
+	// commitVersion is the version of OffsetCommit whose rules apply.
+	commitVersion = 8
+	// commitsAtOnce keeps one commit within a batch, although each offset may have 4 KiB of metadata.
+	commitsAtOnce = 200
+	// groupsAtOnce is how many groups one call to a coordinator has, and commits side by side.
+	groupsAtOnce = 200
+	// loadTries is how often a coordinator is asked that is still loading, as after the first commit of a cluster.
+	loadTries = 20
+)
+
+// commit has the coordinators take the offsets of a call, and returns what became of each group, in their order.
+func (s *Service) commit(ctx context.Context, call link.Call) []link.Moved {
+	moved := make([]link.Moved, len(call.Commits))
+	fail := func(at []int, why *source.Error) {
+		for _, i := range at {
+			moved[i] = link.Moved{Group: call.Commits[i].Name, Error: why}
+		}
+	}
+	offsets, err := s.offsetsTopic(ctx, len(call.Commits) > 0)
+	byBroker := map[kafka.BrokerID][]int{}
+	for i, g := range call.Commits {
+		if err != nil {
+			fail([]int{i}, source.ErrorOf(err))
+			continue
+		}
+		home := offsets.Partitions[coord.PartitionOf(g.Name, len(offsets.Partitions))]
+		byBroker[home.Leader] = append(byBroker[home.Leader], i)
+	}
+	sideBySide(byBroker, func(to kafka.BrokerID, all []int) {
+		for at := range slices.Chunk(all, groupsAtOnce) {
+			part := call
+			part.Commits = nil
+			for _, i := range at {
+				part.Commits = append(part.Commits, call.Commits[i])
+			}
+			answer := s.call(ctx, to, part)
+			if answer.Error != nil || len(answer.Moved) != len(at) {
+				fail(at, source.Errorf(source.Failed, "its coordinator here has not answered: %v", answer.Error))
+				continue
+			}
+			for n, i := range at {
+				moved[i] = answer.Moved[n]
+			}
+		}
+	})
+	return moved
+}
+
+// offsetsTopic creates it where it is needed, and no group has looked for its coordinator yet.
+func (s *Service) offsetsTopic(ctx context.Context, needed bool) (*meta.Topic, error) {
+	if t := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic); t != nil || !needed {
+		return t, nil
+	}
+	reply, err := s.submit(ctx, controller.CreateOffsetsTopic(s.o.Broker.Settings()))
+	if t := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic); t != nil || err != nil {
+		return t, err
+	}
+	return nil, source.Errorf(source.Refused, "create %s: %s", kafka.OffsetsTopic, reply.Topics[0].Message)
+}
+
+// commitHere is commit at the coordinator.
+func (s *Service) commitHere(ctx context.Context, call link.Call) []link.Moved {
+	moved, groups := make([]link.Moved, len(call.Commits)), map[int]source.Group{}
+	for i, g := range call.Commits {
+		groups[i] = g
+	}
+	sideBySide(groups, func(i int, g source.Group) {
+		moved[i].Group = g.Name
+		for commits := range slices.Chunk(g.Commits, commitsAtOnce) {
+			if moved[i].Error = s.commitSome(ctx, call, commits, &moved[i]); moved[i].Error != nil {
+				return
+			}
+		}
+	})
+	return moved
+}
+
+func (s *Service) commitSome(ctx context.Context, call link.Call, commits []source.Commit, into *link.Moved) *source.Error {
+	code := kafka.ErrNone
+	for range loadTries {
+		// Just before the commit: a round that has outlasted a promotion would move a group that reads here by now.
+		topics, refused := committable(s.o.Quorum.Image(), call, commits)
+		if refused != nil {
+			return refused
+		}
+		due, higher := commits, []source.Commit(nil)
+		if code = kafka.ErrNone; call.Kind == link.RaiseHere {
+			due, higher, code = s.raising(ctx, into.Group, topics, commits)
+		}
+		if code == kafka.ErrNone && len(due) > 0 && !call.DryRun {
+			code = s.commitOffsets(ctx, into.Group, topics, due)
+		}
+		switch code {
+		case kafka.ErrNone:
+			into.Committed, into.Higher = into.Committed+len(due), append(into.Higher, higher...)
+			return nil
+		case kafka.ErrUnknownMemberID:
+			return source.Errorf(source.HasMembers, "the group has members here, so its offsets are theirs")
+		case kafka.ErrCoordinatorLoadInProgress, kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable:
+			if clock.Wait(ctx, s.o.Clock, retryFirst, nil) {
+				continue
+			}
+		}
+		break
+	}
+	return source.Errorf(source.Failed, "commit its offsets here: %v", code)
+}
+
+// committable finds the topics of the commits, if the link may commit for them. Only rounds do for a standby.
+func committable(image *meta.Image, call link.Call, commits []source.Commit) (map[string]kafka.TopicID, *source.Error) {
+	ids := map[string]kafka.TopicID{}
+	for _, c := range commits {
+		switch t := image.Served().TopicByName(c.Topic); {
+		case t == nil || t.Mirror == nil || t.Mirror.Link != call.Link || c.Partition < 0 || int(c.Partition) >= len(t.Partitions):
+			return nil, source.Errorf(source.Refused, "%s-%d is no mirror of link %s", c.Topic, c.Partition, call.Link)
+		case c.Offset < 0:
+			return nil, source.Errorf(source.Refused, "%d is no offset", c.Offset)
+		case t.Mirror.IsStandby() && call.Kind != link.CopyGroups:
+			return nil, source.Errorf(source.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself", c.Topic)
+		case !t.Mirror.IsStandby() && call.Kind == link.CopyGroups:
+			return nil, source.Errorf(source.Refused, "topic %s was promoted", c.Topic)
+		default:
+			ids[c.Topic] = t.ID
+		}
+	}
+	return ids, nil
+}
+
+// await waits for one ticket of the coordinator, which begin asks for.
+func (s *Service) await(ctx context.Context, begin func(*purgatory.Waiter)) {
+	answered := make(chan struct{})
+	w := purgatory.New(1, func() { close(answered) })
+	begin(w)
+	clock.Wait(ctx, s.o.Clock, askLimit/2, answered)
+	w.Finish()
+}
+
+// raising splits commits into those above what the group has here, and what it has here that is higher. A group that has
+// moved is empty while it restarts, and must not be rewound.
+func (s *Service) raising(ctx context.Context, group string, topics map[string]kafka.TopicID, commits []source.Commit) (
+	due, higher []source.Commit, code kafka.ErrorCode) {
+	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
+	if offsets == nil {
+		return nil, nil, kafka.ErrCoordinatorNotAvailable
+	}
+	q := wire.FindPositionsRequestGroup{Group: group,
+		CoordinatorEpoch: int32(offsets.Partitions[coord.PartitionOf(group, len(offsets.Partitions))].LeaderEpoch)}
+	for _, c := range commits {
+		q.Partitions = append(q.Partitions, wire.FindPositionsRequestGroupPartition{TopicID: topics[c.Topic], Partition: int32(c.Partition)})
+	}
+	var response func() *wire.FindPositionsResponse
+	s.await(ctx, func(w *purgatory.Waiter) {
+		response = s.o.Groups.Positions(w, &wire.FindPositionsRequest{Groups: []wire.FindPositionsRequestGroup{q}})
+	})
+	here := response().Groups[0]
+	for i, c := range commits {
+		switch {
+		case i >= len(here.Positions) || kafka.Offset(here.Positions[i].Offset) < c.Offset:
+			due = append(due, c)
+		case kafka.Offset(here.Positions[i].Offset) > c.Offset:
+			higher = append(higher, source.Commit{Topic: c.Topic, Partition: c.Partition, Offset: kafka.Offset(here.Positions[i].Offset)})
+		}
+	}
+	return due, higher, kafka.ErrorCode(here.ErrorCode)
+}
+
+// commitOffsets commits as nobody's member, and without a leader epoch: those of the source mean nothing here.
+func (s *Service) commitOffsets(ctx context.Context, group string, topics map[string]kafka.TopicID, commits []source.Commit) kafka.ErrorCode {
+	q := wire.NewOffsetCommitRequest()
+	q.Group, q.Generation, q.RetentionTimeMillis = group, -1, -1
+	for _, c := range commits {
+		if last := len(q.Topics) - 1; last < 0 || q.Topics[last].Topic != c.Topic {
+			q.Topics = append(q.Topics, wire.OffsetCommitRequestTopic{Topic: c.Topic, TopicID: topics[c.Topic]})
+		}
+		t := &q.Topics[len(q.Topics)-1]
+		t.Partitions = append(t.Partitions, wire.OffsetCommitRequestTopicPartition{Partition: int32(c.Partition), Offset: int64(c.Offset),
+			LeaderEpoch: int32(kafka.NoLeaderEpoch), Metadata: &c.Metadata})
+	}
+	var ticket *coord.Ticket
+	s.await(ctx, func(w *purgatory.Waiter) { ticket = s.o.Groups.Commit(w, commitVersion, &q) })
+	outcome, done := ticket.Outcome()
+	if !done {
+		ticket.Abandon()
+		return kafka.ErrRequestTimedOut
+	}
+	if outcome.Code != kafka.ErrNone {
+		return outcome.Code
+	}
+	for _, t := range outcome.Value.(*wire.OffsetCommitResponse).Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 {
+				return kafka.ErrorCode(p.ErrorCode)
+			}
+		}
+	}
+	return kafka.ErrNone
+}

@@ -1,0 +1,215 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/rounds"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// RoundEvery is how often the controller looks at a source.
+	RoundEvery = 10 * time.Second
+	// retryAfter is its pause after a look that has failed.
+	retryAfter = 2 * time.Second
+	// The pause between two questions to the leaders, while a round waits for them, doubles from the first to the last.
+	awaitFirst = 600 * time.Millisecond
+	awaitLast  = 5 * time.Second
+	// renewEvery is how often a standby commits all offsets, changed or not, so that they do not expire.
+	renewEvery = time.Hour
+)
+
+// keeper is the active controller's work for one link. What it remembers may be lost at any time.
+type keeper struct {
+	s       *Service
+	name    string
+	stop    context.CancelFunc
+	changed chan struct{}
+
+	// These are of its goroutine.
+	copied    map[groupPartition]source.Commit // what was committed here last
+	renewedAt time.Time
+
+	mu       sync.Mutex
+	pattern  string
+	watch    link.Watch
+	lookedAt time.Time
+}
+
+type groupPartition struct {
+	group string
+	id    kafka.TopicIDPartition
+}
+
+func newKeeper(s *Service, name string) *keeper {
+	return &keeper{s: s, name: name, changed: make(chan struct{}, 1)}
+}
+
+// see has a new pattern followed at once.
+func (k *keeper) see(l *meta.Link) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.pattern != l.Pattern {
+		k.pattern = l.Pattern
+		signal(k.changed)
+	}
+}
+
+func (k *keeper) note(change func(*link.Watch)) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	change(&k.watch)
+}
+
+func (k *keeper) watched() link.Watch {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	w := k.watch
+	if w.Looked = link.Never; !k.lookedAt.IsZero() {
+		w.Looked = k.s.o.Clock.Since(k.lookedAt)
+	}
+	return w
+}
+
+func firstNotes(list []link.Note) []link.Note {
+	return slices.Clone(list[:min(len(list), link.NotesMax)])
+}
+
+// look follows the source once, and returns how long it may rest.
+func (k *keeper) look(ctx context.Context) time.Duration {
+	began, l := k.s.o.Clock.Now(), k.s.o.Quorum.Image().Link(k.name)
+	from, err := k.s.source(k.name)
+	var listed []link.Note
+	switch {
+	case l == nil:
+		return RoundEvery
+	case err != nil:
+	case l.Pattern == "":
+		_, listed, err = k.follow(ctx, from, *l)
+	default:
+		listed, err = k.round(ctx, from, *l)
+	}
+	k.note(func(w *link.Watch) {
+		if w.Trouble, w.WaitsFor = source.ErrorOf(err), nil; err == nil {
+			w.Listed = firstNotes(listed)
+		}
+	})
+	if err != nil {
+		return retryAfter
+	}
+	return max(RoundEvery-k.s.o.Clock.Since(began), retryAfter)
+}
+
+// round makes one of a standby, and returns what it has left out.
+func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []link.Note, err error) {
+	began := k.s.o.Broker.Confirmer().Stamp()
+	var r rounds.Round
+	for pause := awaitFirst; err == nil && r.Step() != rounds.Ended; {
+		switch r.Step() {
+		case rounds.ReadOffsets:
+			err = k.readOffsets(ctx, from, &r)
+		case rounds.FollowTopics:
+			var topics []rounds.Topic
+			topics, listed, err = k.follow(ctx, from, l)
+			r.Followed(topics)
+			k.note(func(w *link.Watch) { w.Listed = firstNotes(listed) }) // a taken name shows while a first copy takes hours
+		case rounds.ReadEnds:
+			err = k.readEnds(ctx, from, &r)
+		case rounds.AwaitEnds:
+			err = k.await(ctx, &r, l, pause)
+			pause = min(2*pause, awaitLast)
+		case rounds.CommitOffsets:
+			listed = slices.Concat(listed, r.Listed(), k.commit(ctx, &r))
+		}
+	}
+	if err == nil {
+		_, err = k.s.submit(ctx, controller.EndRound{Link: k.name, Pattern: l.Pattern, After: l.Rounds, Began: began, Listed: len(listed)})
+	}
+	return listed, err
+}
+
+func (k *keeper) readOffsets(ctx context.Context, from Source, r *rounds.Round) error {
+	ctx, cancel := k.s.within(ctx)
+	defer cancel()
+	groups, err := from.Groups(ctx, nil, false)
+	r.TookOffsets(groups)
+	return err
+}
+
+// readEnds asks by name. The leaders here check the ids, in an answer that is newer than the ends.
+func (k *keeper) readEnds(ctx context.Context, from Source, r *rounds.Round) error {
+	ctx, cancel := k.s.within(ctx)
+	defer cancel()
+	counts := map[string]int{}
+	for _, t := range r.Topics() {
+		counts[t.Name] = t.Partitions
+	}
+	ends, err := from.Offsets(ctx, source.End, counts)
+	r.TookEnds(ends, k.s.o.Clock.Now())
+	return err
+}
+
+// await asks the leaders once. It ends the round if the link or its topics have changed here.
+func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause time.Duration) error {
+	if !clock.Wait(ctx, k.s.o.Clock, pause, nil) {
+		return ctx.Err()
+	}
+	image := k.s.o.Quorum.Image()
+	if now := image.Link(k.name); now == nil || now.Pattern != l.Pattern ||
+		slices.ContainsFunc(r.Topics(), func(t rounds.Topic) bool { return image.Served().TopicByID(t.ID) == nil }) {
+		return source.Errorf(source.Failed, "the link or its topics have changed during the round")
+	}
+	asked := k.s.o.Clock.Now()
+	progress, _ := k.s.progress(ctx, image, k.name)
+	waitsFor := r.Look(progress, asked)
+	k.note(func(w *link.Watch) { w.WaitsFor, w.Trouble = firstNotes(waitsFor), nil })
+	return nil
+}
+
+// commit copies the offsets that have changed, also downwards, and returns the groups that it could not copy.
+func (k *keeper) commit(ctx context.Context, r *rounds.Round) (listed []link.Note) {
+	if now := k.s.o.Clock.Now(); now.Sub(k.renewedAt) >= renewEvery {
+		k.copied, k.renewedAt = nil, now
+	}
+	ids := map[string]kafka.TopicID{}
+	for _, t := range r.Topics() {
+		ids[t.Name] = t.ID
+	}
+	keyOf := func(g source.Group, c source.Commit) groupPartition {
+		return groupPartition{g.Name, kafka.TopicIDPartition{TopicID: ids[c.Topic], Partition: c.Partition}}
+	}
+	var changed []source.Group
+	copied := map[groupPartition]source.Commit{}
+	for _, g := range r.Commits() {
+		if g.Error != nil {
+			listed = append(listed, link.Note{Group: g.Name, Partition: -1, Error: *g.Error})
+			continue
+		}
+		for _, c := range g.Commits {
+			copied[keyOf(g, c)] = c
+		}
+		g.Commits = slices.DeleteFunc(g.Commits, func(c source.Commit) bool { return k.copied[keyOf(g, c)] == c })
+		if len(g.Commits) > 0 {
+			changed = append(changed, g)
+		}
+	}
+	for i, moved := range k.s.commit(ctx, link.Call{Kind: link.CopyGroups, Link: k.name, Commits: changed}) {
+		if moved.Error == nil {
+			continue
+		}
+		listed = append(listed, link.Note{Group: moved.Group, Partition: -1, Error: *moved.Error})
+		for _, c := range changed[i].Commits {
+			delete(copied, keyOf(changed[i], c))
+		}
+	}
+	k.copied = copied
+	return listed
+}

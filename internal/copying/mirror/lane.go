@@ -1,0 +1,254 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/replication/purgatory"
+)
+
+const (
+	fetchWait = 500 * time.Millisecond
+	// commitWait is how long a reply waits for the commit of the one before. Then its partition leaves the others alone.
+	commitWait = 2 * time.Second
+	// probeEvery is how often a busy lane asks for one starved partition alone.
+	probeEvery = time.Second
+	// laneIdle is how long a lane without partitions keeps its connection.
+	laneIdle = 30 * time.Second
+	// A lane rests after a reply below smallReply, for restEach and partition: each fetch looks at all of them.
+	smallReply = 256 << 10
+	restEach   = 10 * time.Microsecond
+	restMin    = 5 * time.Millisecond
+)
+
+type laneKey struct {
+	address string
+	byID    bool
+}
+
+// lane copies the partitions that one broker of the source leads.
+type lane struct {
+	c        *copier
+	key      laneKey
+	reader   Reader
+	entering []*replica // under the copier's lock
+	entered  chan struct{}
+
+	replicas []*replica
+	scope    Scope // of the next fetch
+	wants    []source.Want
+	copy     convert.Copy
+	probedAt time.Time
+	probed   int // counts probes, to take turns
+}
+
+func (l *lane) now() time.Time { return l.c.s.o.Clock.Now() }
+
+func (l *lane) run(ctx context.Context) {
+	defer l.reader.Close()
+	for idle := false; ctx.Err() == nil; {
+		entering, open := l.take(idle)
+		if !open {
+			return
+		}
+		l.admit(ctx, entering)
+		l.replicas = slices.DeleteFunc(l.replicas, func(r *replica) bool { return r == nil || r.ended.Load() })
+		wait, maxBytes := l.c.allowance(l.now())
+		switch idle = len(l.replicas) == 0; {
+		case idle:
+			clock.Wait(ctx, l.c.s.o.Clock, laneIdle, l.entered)
+		case wait > 0:
+			clock.Wait(ctx, l.c.s.o.Clock, min(wait, lookEvery), nil) // the throttle may be lifted
+		default:
+			l.fetch(ctx, maxBytes)
+		}
+	}
+}
+
+// take returns the replicas that the router has brought. A lane that was idle and gets none ends.
+func (l *lane) take(idle bool) (entering []*replica, open bool) {
+	l.c.mu.Lock()
+	defer l.c.mu.Unlock()
+	entering, l.entering = l.entering, nil
+	if idle && len(entering) == 0 {
+		delete(l.c.lanes, l.key)
+		return nil, false
+	}
+	return entering, true
+}
+
+// admit has this very broker confirm both ids and its leadership, and begins the checks.
+func (l *lane) admit(ctx context.Context, list []*replica) {
+	if len(list) == 0 {
+		return
+	}
+	ctx, cancel := l.c.s.within(ctx)
+	defer cancel()
+	cluster, err := l.reader.Describe(ctx, topicsOf(list))
+	failed, id := source.ErrorOf(err), l.c.link().Source
+	for _, r := range list {
+		t, why := r.find(cluster, id)
+		switch {
+		case failed != nil:
+			why = failed
+		case why == nil && (laneKey{t.Partitions[r.id.Partition].Leader, !t.ID.IsZero()}) != l.key:
+			why = source.Errorf(source.NoLeader, "the partition has another leader at the source")
+		}
+		if why != nil {
+			l.pause(r, why)
+			continue
+		}
+		r.begin(t)
+		l.replicas, l.scope = append(l.replicas, r), Whole
+	}
+}
+
+// pause gives a replica back to the router.
+func (l *lane) pause(r *replica, why *source.Error) {
+	r.halt(l.now(), link.Paused, why, nil)
+	l.c.giveBack(r)
+}
+
+// fetch asks for every partition once. The followers here store the last reply meanwhile.
+func (l *lane) fetch(ctx context.Context, maxBytes int) {
+	l.wants = l.wants[:0]
+	for _, r := range l.replicas {
+		r.want.From = r.course.From()
+		l.wants = append(l.wants, r.want)
+	}
+	sent := l.now()
+	reply, ok := l.ask(ctx, Fetch{Wants: l.wants, MaxBytes: maxBytes, Wait: fetchWait, Scope: l.scope})
+	if !ok {
+		return
+	}
+	l.scope = Changes
+	bytes, until := 0, l.now().Add(commitWait)
+	for i, f := range reply.Answers {
+		bytes += len(f.Batches)
+		l.answer(ctx, i, f, until)
+	}
+	heard, now := int64(sent.Sub(l.c.began))+1, l.now()
+	for _, r := range l.replicas {
+		if r == nil {
+			continue
+		}
+		if bytes == 0 && !reply.Throttled && r.course.IsStarved() { // there was room for any partition
+			r.course.Silence(now)
+			r.show(now)
+		}
+		if !r.course.IsChecking() {
+			r.heard.Store(heard)
+		}
+	}
+	if bytes > 0 && now.Sub(l.probedAt) >= probeEvery {
+		l.probe(ctx, reply, maxBytes)
+	}
+	if bytes < smallReply {
+		clock.Wait(ctx, l.c.s.o.Clock, restMin+time.Duration(len(l.replicas))*restEach, nil)
+	}
+}
+
+// ask sends a fetch. If that fails, the lane has no replicas left but those whose checks begin anew.
+func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
+	bounded, cancel := l.c.s.within(ctx)
+	defer cancel()
+	reply, err := l.reader.Fetch(bounded, f)
+	if err == nil {
+		return reply, true
+	}
+	list := slices.DeleteFunc(l.replicas, func(r *replica) bool { return r == nil })
+	l.replicas = nil
+	if errors.Is(err, ErrNewConnection) {
+		for _, r := range list {
+			r.halt(l.now(), link.Checking, r.shown.Load().trouble, nil)
+		}
+		l.admit(ctx, list)
+		return reply, false
+	}
+	for _, r := range list {
+		l.pause(r, source.ErrorOf(err))
+	}
+	return reply, false
+}
+
+// probe asks for one partition alone that has got nothing, though its source has more. Others may have taken its room,
+// or it ends in a hole.
+func (l *lane) probe(ctx context.Context, last Reply, maxBytes int) {
+	var starved []int
+	for i, r := range l.replicas {
+		if r != nil && r.course.IsStarved() && len(last.Answers[i].Batches) == 0 {
+			starved = append(starved, i)
+		}
+	}
+	if l.probedAt = l.now(); len(starved) == 0 {
+		return
+	}
+	l.probed++
+	i := starved[l.probed%len(starved)]
+	r := l.replicas[i]
+	r.want.From = r.course.From()
+	reply, ok := l.ask(ctx, Fetch{Wants: []source.Want{r.want}, MaxBytes: min(maxBytes, replyMin), Scope: Aside})
+	f, answered := reply.Answers[0]
+	if !ok || !answered {
+		return
+	}
+	l.answer(ctx, i, f, l.now().Add(commitWait))
+	if l.replicas[i] != nil && len(f.Batches) == 0 && !f.OutOfRange && !reply.Throttled {
+		r.course.Silence(l.now())
+		r.show(l.now())
+	}
+}
+
+// answer takes what the source has said of one partition. One that cannot go on leaves the lane.
+func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.Time) {
+	r := l.replicas[i]
+	if r.ended.Load() {
+		return
+	}
+	l.copy.Reset()
+	wasChecking := r.course.IsChecking()
+	outcome := r.course.Take(l.now(), f, r.lastBatch, &l.copy)
+	if len(l.copy.Headers) > 0 {
+		if why := l.append(ctx, r, until); why != nil {
+			outcome.Pause = why
+		}
+	}
+	switch d := outcome.Diverged; {
+	case d != nil:
+		l.replicas[i] = nil
+		r.halt(l.now(), link.Diverged, divergedAt(d.At, d.Reason), d)
+		l.c.s.o.Log.Error("mirror has diverged from its source, and keeps its records", "link", l.c.name, "topic", r.topic,
+			"partition", r.id.Partition, "offset", d.At, "reason", d.Reason)
+	case outcome.Pause != nil:
+		l.replicas[i] = nil
+		l.pause(r, outcome.Pause)
+	default:
+		if !wasChecking { // a check that passes again and again, before the same error, is no progress
+			r.pause = 0
+		}
+		r.show(l.now())
+	}
+}
+
+// append waits for the commit of the reply before: a first copy would outrun the followers, and the ISR would shrink.
+func (l *lane) append(ctx context.Context, r *replica, until time.Time) *source.Error {
+	if !r.isCommitted() {
+		clock.Wait(ctx, l.c.s.o.Clock, until.Sub(l.now()), r.committed)
+	}
+	if !r.isCommitted() {
+		return errUncommitted
+	}
+	committed := make(chan struct{})
+	result := r.mirror().Append(l.copy.Batches, l.copy.Headers, purgatory.New(1, func() { close(committed) }))
+	if result.Waiting {
+		r.committed = committed
+	}
+	l.c.spend(l.now(), len(l.copy.Batches))
+	return refusalOf(result)
+}

@@ -1,0 +1,95 @@
+package mirror
+
+import (
+	"context"
+	"sync"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/clock"
+)
+
+// Run copies until ctx ends. Without links it costs a look every second.
+func (s *Service) Run(ctx context.Context) {
+	var group sync.WaitGroup
+	defer s.closeSources()
+	defer group.Wait()
+	for ok := true; ok; ok = clock.Wait(ctx, s.o.Clock, lookEvery, s.changed) {
+		image := s.o.Quorum.Image()
+		for _, c := range s.follow(ctx, &group, image) {
+			c.follow(image)
+		}
+	}
+}
+
+// follow gives each link a copier, and on the active controller a keeper. It returns the copiers.
+func (s *Service) follow(ctx context.Context, group *sync.WaitGroup, image *meta.Image) (copiers []*copier) {
+	var links []string
+	for l := range image.Links() {
+		links = append(links, l.Name)
+	}
+	keeps := len(links) > 0 && s.o.Quorum.Describe().Leader == s.o.Self
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, c := range s.copiers {
+		if image.Link(name) == nil {
+			c.stop()
+			delete(s.copiers, name)
+		}
+	}
+	for name, k := range s.keepers {
+		if image.Link(name) == nil || !keeps {
+			k.stop()
+			delete(s.keepers, name)
+		}
+	}
+	for _, name := range links {
+		if s.copiers[name] == nil {
+			s.copiers[name] = s.startCopier(ctx, group, name)
+		}
+		if s.keepers[name] == nil && keeps {
+			s.keepers[name] = s.startKeeper(ctx, group, name)
+		}
+		if keeps {
+			s.keepers[name].see(image.Link(name))
+		}
+		copiers = append(copiers, s.copiers[name])
+	}
+	return copiers
+}
+
+func (s *Service) startCopier(ctx context.Context, group *sync.WaitGroup, name string) *copier {
+	c := newCopier(s, name)
+	ctx, c.stop = context.WithCancel(ctx)
+	c.start = func(l *lane) { group.Go(func() { l.run(ctx) }) }
+	group.Go(func() {
+		for clock.Wait(ctx, s.o.Clock, c.route(ctx), c.returned) {
+		}
+	})
+	group.Go(func() {
+		for clock.Wait(ctx, s.o.Clock, lookEvery, nil) {
+			c.meter.note(s.o.Clock.Now())
+			c.report(ctx)
+			c.trim(ctx)
+		}
+	})
+	return c
+}
+
+func (s *Service) startKeeper(ctx context.Context, group *sync.WaitGroup, name string) *keeper {
+	k := newKeeper(s, name)
+	ctx, k.stop = context.WithCancel(ctx)
+	group.Go(func() {
+		for clock.Wait(ctx, s.o.Clock, k.look(ctx), k.changed) {
+		}
+	})
+	return k
+}
+
+// sideBySide calls do for each key, and returns when all are through.
+func sideBySide[K comparable, V any](all map[K]V, do func(K, V)) {
+	var group sync.WaitGroup
+	for k, v := range all {
+		group.Go(func() { do(k, v) })
+	}
+	group.Wait()
+}

@@ -1,0 +1,128 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+// tellWait leaves a report, which has 2.5 s in all, the time to say who is silent.
+const tellWait = 1500 * time.Millisecond
+
+// progress asks the leaders of a link's partitions, and adds what the metadata says has diverged. A partition has no entry
+// if the leader of its present epoch has not answered. rate is that of all brokers.
+func (s *Service) progress(ctx context.Context, image *meta.Image, name string) (_ map[kafka.TopicIDPartition]link.Progress, rate int64) {
+	all, leaders := map[kafka.TopicIDPartition]link.Progress{}, map[kafka.BrokerID]bool{}
+	for _, t := range mirrorsOf(image, name) {
+		for _, p := range t.Partitions {
+			leaders[p.Leader] = true
+		}
+		for _, d := range t.Mirror.Diverged {
+			p := unknown(t, t.Partitions[d.Partition])
+			p.State, p.Trouble = link.Diverged, divergedAt(d.At, d.Reason)
+			all[kafka.TopicIDPartition{TopicID: t.ID, Partition: d.Partition}] = p
+		}
+	}
+	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait)
+	defer cancel()
+	var mu sync.Mutex
+	sideBySide(leaders, func(to kafka.BrokerID, _ bool) {
+		work := s.call(ctx, to, link.Call{Kind: link.TellWork, Link: name}).Work // who has not answered has none
+		mu.Lock()
+		defer mu.Unlock()
+		rate += work.Rate
+		for _, p := range work.Partitions {
+			id := kafka.TopicIDPartition{TopicID: p.ID, Partition: p.Partition}
+			if state, ok := image.Partition(id); !ok || state.LeaderEpoch != p.Epoch {
+				continue
+			}
+			if diverged, is := all[id]; is { // its leader knows where it ends
+				p.State, p.Trouble = diverged.State, diverged.Trouble
+			}
+			all[id] = p
+		}
+	})
+	return all, rate
+}
+
+func unknown(t *meta.Topic, p meta.Partition) link.Progress {
+	return link.Progress{ID: t.ID, Partition: p.Index, Leader: p.Leader, Epoch: p.LeaderEpoch, State: link.Unknown, Heard: link.Never,
+		Trouble: source.Errorf(source.NoLeader, "it has no leader here, or that has not answered"),
+		Start:   kafka.NoOffset, End: kafka.NoOffset, Reached: kafka.NoOffset, SourceEnd: kafka.NoOffset}
+}
+
+// Window is the loss window of a standby at a time of the cluster, or link.Never.
+func Window(l *meta.Link, now kafka.Timestamp) time.Duration {
+	if l.Pattern == "" || l.RoundAt == 0 {
+		return link.Never
+	}
+	return time.Duration(max(0, now-l.RoundAt)) * time.Millisecond
+}
+
+// Status asks the cluster how far one link has come, or with no name all of them.
+func (s *Service) Status(ctx context.Context, name string) link.Links {
+	image := s.o.Quorum.Image()
+	all := link.Links{Links: []link.Status{}, Unused: slices.DeleteFunc(s.o.Config.Links(), func(n string) bool { return image.Link(n) != nil })}
+	links := map[int]*meta.Link{}
+	for l := range image.Links() {
+		if name == "" || l.Name == name {
+			links[len(all.Links)] = l
+			all.Links = append(all.Links, link.Status{})
+		}
+	}
+	sideBySide(links, func(i int, l *meta.Link) { all.Links[i] = s.statusOf(ctx, image, l) })
+	return all
+}
+
+func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link) link.Status {
+	status := link.Status{Name: l.Name, Source: l.Source, Throttle: l.Throttle, Pattern: l.Pattern, Rounds: l.Rounds, Listed: l.Listed,
+		Window: Window(l, s.o.Broker.Confirmer().Stamp()), Topics: []link.Topic{}}
+	progress, rate := s.progress(ctx, image, l.Name)
+	status.Rate = rate
+	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait/2)
+	defer cancel()
+	if a := s.call(ctx, s.o.Quorum.Describe().Leader, link.Call{Kind: link.TellWatch, Link: l.Name}); a.Error == nil {
+		status.Watch = &a.Watch
+	}
+	for t := range image.TopicsOf(l.Name) {
+		if t.Deleted != nil {
+			continue
+		}
+		topic := link.Topic{Name: t.Name, ID: t.ID, SourceID: t.Mirror.SourceID, Phase: t.Mirror.Phase.String(), Settings: t.Configs,
+			Ends: t.Mirror.Ends, HeldUntil: t.HeldUntil}
+		for _, state := range t.Partitions {
+			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
+			if !told {
+				p = unknown(t, state)
+			}
+			if t.Mirror.IsCopying() {
+				topic.Partitions = append(topic.Partitions, p)
+			}
+		}
+		status.Topics = append(status.Topics, topic)
+	}
+	return status
+}
+
+// Work is what this broker does for a link. It asks nobody.
+func (s *Service) Work(name string) link.Work {
+	if c := s.copier(name); c != nil {
+		return c.work()
+	}
+	return link.Work{}
+}
+
+// Watch is what this broker knows of a link as the active controller, if it is that.
+func (s *Service) Watch(name string) (link.Watch, bool) {
+	if k := s.keeper(name); k != nil {
+		return k.watched(), true
+	}
+	return link.Watch{}, false
+}

@@ -1,0 +1,50 @@
+package mirror
+
+import (
+	"context"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/broker"
+)
+
+// trim lets the partitions follow the log starts of the source, once their checks have passed.
+func (c *copier) trim(ctx context.Context) {
+	starts := map[*replica]kafka.Offset{}
+	for _, r := range c.all() {
+		s := r.shown.Load()
+		if start := s.course.Marks().Start; s.state == link.Copying && start > r.p.Log().Start() {
+			starts[r] = start
+		} else {
+			r.crowded.Store(r.crowded.Load() && !c.s.o.Broker.Fills.AreRoomy())
+		}
+	}
+	if len(starts) == 0 {
+		return
+	}
+	err := c.s.o.Broker.TrimMirrors(ctx, func() []broker.MirrorTrim { return c.allowed(starts) })
+	if err != nil && ctx.Err() == nil {
+		c.s.o.Log.Debug("mirrors keep what their source has deleted until the next look", "link", c.name, "error", err)
+	}
+}
+
+// allowed is as much of the starts as may be trimmed. The metadata is newer than they are.
+func (c *copier) allowed(starts map[*replica]kafka.Offset) (trims []broker.MirrorTrim) {
+	image := c.s.o.Quorum.Image()
+	l, crowded := image.Link(c.name), !c.s.o.Broker.Fills.AreRoomy()
+	for r, start := range starts {
+		t := image.TopicByID(r.id.TopicID)
+		if l == nil || t == nil {
+			continue
+		}
+		if allowed := r.trim.Allowed(start, l.Rounds); t.Mirror.IsStandby() && !crowded {
+			start = allowed
+		} else if t.Mirror.IsStandby() && allowed < start { // a full disk would keep every round from ending
+			r.crowded.Store(true)
+		}
+		if start > r.p.Log().Start() {
+			trims = append(trims, broker.MirrorTrim{Partition: r.p, Epoch: r.epoch, Before: start})
+		}
+	}
+	return trims
+}

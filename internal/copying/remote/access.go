@@ -1,0 +1,70 @@
+package remote
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/source"
+)
+
+// Access implements mirror.Source.
+func (s *Source) Access(ctx context.Context) (a source.Access, _ error) {
+	a.ACLs, a.ACLsError = s.acls(ctx)
+	a.Users, a.UsersError = s.users(ctx)
+	a.Quotas, a.QuotasError = s.quotas(ctx)
+	return a, ctx.Err()
+}
+
+func (s *Source) acls(ctx context.Context) (list []source.ACL, _ *source.Error) {
+	const what = "ask the source for its ACLs"
+	q := kmsg.NewPtrDescribeACLsRequest()
+	q.ResourceType, q.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
+	q.Operation, q.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+	answer, err := q.RequestWith(ctx, s.client)
+	switch {
+	case err != nil:
+		return nil, failure(what, err)
+	case answer.ErrorCode == kerr.SecurityDisabled.Code:
+		return nil, nil
+	}
+	for _, r := range answer.Resources {
+		for _, x := range r.ACLs {
+			list = append(list, source.ACL{Resource: int8(r.ResourceType), Name: r.ResourceName, Pattern: int8(r.ResourcePatternType),
+				Principal: x.Principal, Host: x.Host, Operation: int8(x.Operation), Permission: int8(x.PermissionType)})
+		}
+	}
+	return list, refusal(what, answer.ErrorCode)
+}
+
+func (s *Source) users(ctx context.Context) (names []string, _ *source.Error) {
+	const what = "ask the source for its users"
+	answer, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, s.client)
+	if err != nil {
+		return nil, failure(what, err)
+	}
+	for _, r := range answer.Results {
+		names = append(names, r.User)
+	}
+	return names, refusal(what, answer.ErrorCode)
+}
+
+func (s *Source) quotas(ctx context.Context) (list []source.Quota, _ *source.Error) {
+	const what = "ask the source for its quotas"
+	answer, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, s.client)
+	if err != nil {
+		return nil, failure(what, err)
+	}
+	for _, e := range answer.Entries {
+		q := source.Quota{Entity: map[string]*string{}, Values: map[string]float64{}}
+		for _, part := range e.Entity {
+			q.Entity[part.Type] = part.Name
+		}
+		for _, v := range e.Values {
+			q.Values[v.Key] = v.Value
+		}
+		list = append(list, q)
+	}
+	return list, refusal(what, answer.ErrorCode)
+}

@@ -1,0 +1,149 @@
+package remote
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/security/client"
+)
+
+const (
+	dialLimit = 5 * time.Second
+	// silenceLimit is how much longer than a request may wait its answer may take.
+	silenceLimit = 10 * time.Second
+	// replyMax bounds one reply. A first batch is sent whatever its size, and none is accepted here above 100 MiB.
+	replyMax = 128 << 20
+)
+
+// Source implements mirror.Source.
+type Source struct {
+	env     env.Env
+	tls     *tls.Config
+	login   []sasl.Mechanism
+	id      string
+	servers []string
+	client  *kgo.Client
+}
+
+// Open reads the properties of a link, and the files that they name. It does not connect.
+func Open(properties []config.Setting, e env.Env) (*Source, error) {
+	s := &Source{env: e, id: "holdfast-mirror"}
+	var security client.Settings
+	var err error
+	for _, p := range properties {
+		switch p.Key {
+		case config.LinkServers:
+			s.servers = strings.FieldsFunc(p.Value, func(r rune) bool { return r == ',' || r == ' ' })
+		case "client.id":
+			s.id = p.Value
+		default:
+			if security, err = security.With(p.Key, p.Value); err != nil {
+				return nil, fmt.Errorf("%s: %w", p.Origin, err)
+			}
+		}
+	}
+	if err := security.Check(); err != nil {
+		return nil, err
+	}
+	if s.tls, err = security.TLS(e.FS); err != nil {
+		return nil, err
+	}
+	if s.login, err = security.SASL(e.FS); err != nil {
+		return nil, err
+	}
+	s.client, err = s.newClient(new(atomic.Int64), kgo.SeedBrokers(s.servers...), kgo.RequestRetries(2), kgo.MetadataMinAge(100*time.Millisecond))
+	return s, err
+}
+
+// Close ends its connections, but not those of its readers.
+func (s *Source) Close() { s.client.Close() }
+
+// newClient counts its dials, since the library connects again in silence.
+func (s *Source) newClient(dials *atomic.Int64, more ...kgo.Opt) (*kgo.Client, error) {
+	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
+		dials.Add(1)
+		return s.dial(ctx, address)
+	}
+	options := []kgo.Opt{kgo.Dialer(dial), kgo.ClientID(s.id), kgo.DisableClientMetrics(), kgo.RequestTimeoutOverhead(silenceLimit),
+		kgo.BrokerMaxReadBytes(replyMax), kgo.ConnIdleTimeout(5 * time.Minute)}
+	if len(s.login) > 0 {
+		options = append(options, kgo.SASL(s.login...))
+	}
+	return kgo.NewClient(append(options, more...)...)
+}
+
+func (s *Source) dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := s.env.Net.Dial(address, dialLimit)
+	if err != nil || s.tls == nil {
+		return conn, err
+	}
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialLimit)
+	defer cancel()
+	encrypted := tls.Client(conn, client.ForHost(s.tls, host))
+	if err := encrypted.HandshakeContext(ctx); err != nil {
+		return nil, errors.Join(fmt.Errorf("TLS with %s: %w", address, err), conn.Close())
+	}
+	return encrypted, nil
+}
+
+// failure gives an error of the library its cause. what is what was asked for.
+func failure(what string, err error) *source.Error {
+	code, _ := errors.AsType[*kerr.Error](err)
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	_, noToken := errors.AsType[*client.TokenError](err)
+	_, hungUp := errors.AsType[*kgo.ErrFirstReadEOF](err)
+	alert, _ := errors.AsType[*net.OpError](err)
+	switch {
+	case code != nil:
+		return refusal(what, code.Code)
+	case untrusted, noToken, alert != nil && alert.Op == "remote error":
+		return source.Errorf(source.LoginRefused, "%s: %v; check the link's settings for TLS and SASL", what, err)
+	case hungUp:
+		return source.Errorf(source.LoginRefused, "%s: the source has closed the connection at once; check the link's security.protocol", what)
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		return source.Errorf(source.Unreachable, "%s: the source has not answered in time", what)
+	case errors.Is(err, io.EOF):
+		return source.Errorf(source.Unreachable, "%s: the source has closed the connection", what)
+	}
+	return source.Errorf(source.Unreachable, "%s: %v", what, err)
+}
+
+// refusal is failure for an error code. It is nil for that of success.
+func refusal(what string, code int16) *source.Error {
+	err := kerr.TypedErrorForCode(code)
+	switch err {
+	case nil:
+		return nil
+	case kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState:
+		return source.Errorf(source.LoginRefused, "%s: the source refuses the link's login (%s); check its user, password and mechanism",
+			what, err.Message)
+	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed:
+		return source.Errorf(source.Forbidden, "%s: the link's user lacks the right (%s); grant it at the source", what, err.Message)
+	case kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.OffsetNotAvailable,
+		kerr.ReplicaNotAvailable, kerr.KafkaStorageError,
+		// A broker that has just started says so, too. Whether a topic is missing is for the metadata to say.
+		kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.InconsistentTopicID:
+		return source.Errorf(source.NoLeader, "%s: %s", what, err.Message)
+	case kerr.CorruptMessage:
+		return source.Errorf(source.Corrupt, "%s: the source cannot read its own records", what)
+	}
+	return source.Errorf(source.Failed, "%s: %v", what, err)
+}

@@ -1,0 +1,224 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// firstCommitted is the first version of Fetch with read_committed, and lastByName the last without topic ids.
+	firstCommitted, lastByName = 4, 12
+	// partitionBytes is how much of a reply one partition may take.
+	partitionBytes = 4 << 20
+	noSession      = -1 // as the epoch of a fetch
+)
+
+// reader implements mirror.Reader. Its client has one seed, and talks to nobody else.
+type reader struct {
+	client  *kgo.Client
+	broker  *kgo.Broker
+	address string
+	dials   atomic.Int64
+	session session
+}
+
+// session is what the source remembers of the fetches before (KIP-227). Its id is 0 where it has made none.
+type session struct {
+	id, epoch int32
+	fetches   int // counts them
+	known     map[kafka.TopicPartition]*known
+	names     map[kafka.TopicID]string
+}
+
+// known is a partition of a session.
+type known struct {
+	source.Want
+	index, fetch int // its place in the last fetch that had it
+}
+
+// Reader implements mirror.Source.
+func (s *Source) Reader(address string, byID bool) (mirror.Reader, error) {
+	r := &reader{address: address}
+	versions := kversion.Stable()
+	if !byID {
+		versions.SetMaxKeyVersion(int16(kmsg.Fetch), lastByName)
+	}
+	var err error
+	if r.client, err = s.newClient(&r.dials, kgo.SeedBrokers(address), kgo.MaxVersions(versions), kgo.RequestRetries(0)); err != nil {
+		return nil, err
+	}
+	r.broker = r.client.SeedBrokers()[0]
+	return r, nil
+}
+
+// Close implements mirror.Reader.
+func (r *reader) Close() { r.client.Close() }
+
+// Describe implements mirror.Reader.
+func (r *reader) Describe(ctx context.Context, topics []string) (source.Cluster, error) {
+	return describe(ctx, r.broker, topics)
+}
+
+// Fetch implements mirror.Reader.
+func (r *reader) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
+	what := "fetch from " + r.address
+	s := &r.session
+	if f.Scope == mirror.Aside {
+		s = &session{epoch: noSession}
+	}
+	q, dials := s.request(f), r.dials.Load()
+	answer, err := q.RequestWith(ctx, r.broker)
+	switch {
+	case err != nil:
+		r.session = session{}
+		return mirror.Reply{}, failure(what, err)
+	case answer.Version < firstCommitted:
+		return mirror.Reply{}, source.Errorf(source.OldFormat, "%s: the source is older than Kafka 0.11", what)
+	case answer.ErrorCode != 0:
+		r.session = session{}
+		return mirror.Reply{}, refusal(what, answer.ErrorCode)
+	}
+	s.answered(answer)
+	if r.dials.Load() != dials {
+		r.session.epoch = 0 // it would leave out what this reply has said
+		return mirror.Reply{}, mirror.ErrNewConnection
+	}
+	reply := mirror.Reply{Answers: s.answers(answer, what), Throttled: answer.ThrottleMillis > 0}
+	return reply, r.findStarts(ctx, f.Wants, reply.Answers)
+}
+
+// request names the partitions that the source does not know as they are wanted now, and those that it has to forget.
+func (s *session) request(f mirror.Fetch) *kmsg.FetchRequest {
+	if s.id == 0 || s.epoch <= 0 || f.Scope != mirror.Changes {
+		s.epoch, s.known, s.names = min(s.epoch, 0), make(map[kafka.TopicPartition]*known, len(f.Wants)), map[kafka.TopicID]string{}
+	}
+	s.fetches++
+	q := kmsg.NewPtrFetchRequest()
+	q.SessionID, q.SessionEpoch, q.IsolationLevel = s.id, s.epoch, readCommitted
+	q.MaxWaitMillis, q.MinBytes, q.MaxBytes = int32(f.Wait.Milliseconds()), 1, int32(f.MaxBytes)
+	places := map[string]int{}
+	// Without a session, the partitions take turns at being first: a source fills its reply in their order.
+	for n := range f.Wants {
+		i := (n + s.fetches) % len(f.Wants)
+		w := f.Wants[i]
+		at := kafka.TopicPartition{Topic: w.Topic, Partition: w.Partition}
+		k := s.known[at]
+		if k == nil {
+			k = &known{}
+			s.known[at], s.names[w.ID] = k, w.Topic
+		}
+		if k.index, k.fetch = i, s.fetches; k.Want == w {
+			continue
+		}
+		k.Want = w
+		if _, named := places[w.Topic]; !named {
+			places[w.Topic] = len(q.Topics)
+			q.Topics = append(q.Topics, kmsg.FetchRequestTopic{Topic: w.Topic, TopicID: w.ID})
+		}
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = int32(w.Partition), int64(w.From), int32(w.Epoch), partitionBytes
+		t := &q.Topics[places[w.Topic]]
+		t.Partitions = append(t.Partitions, p)
+	}
+	if len(s.known) > len(f.Wants) {
+		q.ForgottenTopics = s.forget()
+	}
+	return q
+}
+
+func (s *session) forget() (topics []kmsg.FetchRequestForgottenTopic) {
+	for at, k := range s.known {
+		if k.fetch != s.fetches {
+			delete(s.known, at)
+			topics = append(topics, kmsg.FetchRequestForgottenTopic{Topic: k.Topic, TopicID: k.ID, Partitions: []int32{int32(k.Partition)}})
+		}
+	}
+	return topics
+}
+
+func (s *session) answered(answer *kmsg.FetchResponse) {
+	switch {
+	case s.epoch == 0 && answer.SessionID == 0: // the source has no room for one, or knows none
+		s.id = 0
+	case s.epoch == 0:
+		s.id, s.epoch = answer.SessionID, 1
+	case s.epoch > 0:
+		s.epoch = s.epoch%math.MaxInt32 + 1
+	}
+}
+
+func (s *session) answers(answer *kmsg.FetchResponse, what string) map[int]source.Fetched {
+	all := map[int]source.Fetched{}
+	for _, t := range answer.Topics {
+		if answer.Version > lastByName {
+			t.Topic = s.names[t.TopicID]
+		}
+		for _, p := range t.Partitions {
+			k := s.known[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}]
+			if k == nil {
+				continue
+			}
+			f := source.Fetched{Start: kafka.Offset(p.LogStartOffset), Stable: kafka.Offset(p.LastStableOffset), End: kafka.Offset(p.HighWatermark),
+				Batches: p.RecordBatches, OutOfRange: p.ErrorCode == kerr.OffsetOutOfRange.Code}
+			if !f.OutOfRange {
+				f.Error = refusal(what, p.ErrorCode)
+			}
+			if f.Stable == kafka.NoOffset { // a source without transactions
+				f.Stable = f.End
+			}
+			for _, a := range p.AbortedTransactions {
+				f.Aborted = append(f.Aborted, source.Aborted{Producer: kafka.ProducerID(a.ProducerID), First: kafka.Offset(a.FirstOffset)})
+			}
+			all[k.index] = f
+		}
+	}
+	return all
+}
+
+// findStarts asks where the logs start whose offsets were out of range. Kafka does not say at which end they were.
+func (r *reader) findStarts(ctx context.Context, wants []source.Want, answers map[int]source.Fetched) error {
+	q := kmsg.NewPtrListOffsetsRequest()
+	asked, places := map[kafka.TopicPartition]int{}, map[string]int{}
+	for i, f := range answers {
+		if !f.OutOfRange {
+			continue
+		}
+		w := wants[i]
+		asked[kafka.TopicPartition{Topic: w.Topic, Partition: w.Partition}] = i
+		answers[i] = source.Fetched{Error: source.Errorf(source.NoLeader, "%s has not told where its log starts", r.address)}
+		if _, named := places[w.Topic]; !named {
+			places[w.Topic] = len(q.Topics)
+			q.Topics = append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: w.Topic})
+		}
+		p := offsetAt(int32(w.Partition), earliest)
+		p.CurrentLeaderEpoch = int32(w.Epoch)
+		t := &q.Topics[places[w.Topic]]
+		t.Partitions = append(t.Partitions, p)
+	}
+	if len(asked) == 0 {
+		return nil
+	}
+	answer, err := q.RequestWith(ctx, r.broker)
+	if err != nil {
+		return failure(fmt.Sprintf("ask %s where its logs start", r.address), err)
+	}
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			if i, ok := asked[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}]; ok && p.ErrorCode == 0 && p.Offset >= 0 {
+				answers[i] = source.Fetched{OutOfRange: true, Start: kafka.Offset(p.Offset), Stable: kafka.NoOffset, End: kafka.NoOffset}
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+// Package rounds is the order in which a standby copies the offsets of groups. It is pure.
+//
+// # Invariants
+//
+//  1. The offsets are read before the ends, and committed only when the ends are reached here. So no group is ahead of
+//     its results: what a job wrote before it committed an offset lies below the ends.
+//  2. A round that has ended vouches for all that the source had committed when it began, but for what it lists.
+package rounds
+
+import (
+	"time"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Step is what a round needs next.
+type Step uint8
+
+// The steps, in their order. AwaitEnds may go back to ReadEnds.
+const (
+	ReadOffsets  Step = iota // the committed offsets of the source's groups; not only stable ones, for a busy job always has one pending
+	FollowTopics             // create the topics and partitions that the source has
+	ReadEnds                 // its high watermarks
+	AwaitEnds
+	CommitOffsets
+	Ended // store when the round began
+)
+
+// Topic is a mirror of the standby.
+type Topic struct {
+	Name       string
+	ID         kafka.TopicID
+	Partitions int
+}
+
+// Round is one. The zero value is at its first step. Each method but Step is for one step, and ends it.
+type Round struct {
+	step   Step
+	groups []source.Group
+	topics []Topic
+	ends   source.Offsets
+	readAt time.Time // when the ends had been read
+	seen   map[kafka.TopicIDPartition]*standing
+	listed []link.Note
+}
+
+// standing is a partition while the round waits for its end.
+type standing struct {
+	epoch   kafka.LeaderEpoch
+	skipped int64
+	state   state
+	end     kafka.Offset // here, when it had reached the source's
+}
+
+type state uint8
+
+const (
+	behind state = iota
+	reached
+	leftOut
+)
+
+// Step is the one that is due.
+func (r *Round) Step() Step { return r.step }
+
+// TookOffsets ends ReadOffsets.
+func (r *Round) TookOffsets(groups []source.Group) { r.groups, r.step = groups, FollowTopics }
+
+// Followed ends FollowTopics, with the mirrors whose topics the source has.
+func (r *Round) Followed(topics []Topic) { r.topics, r.step = topics, ReadEnds }
+
+// Topics are those that Followed was told.
+func (r *Round) Topics() []Topic { return r.topics }
+
+// TookEnds ends ReadEnds.
+func (r *Round) TookEnds(ends source.Offsets, now time.Time) {
+	r.ends, r.readAt, r.step = ends, now, AwaitEnds
+	r.seen, r.listed = map[kafka.TopicIDPartition]*standing{}, nil
+}
+
+// Look is AwaitEnds, with what the leaders have said when they were asked at some time. It returns the partitions that are
+// behind, and goes on to another step if there is none or the ends have to be read again.
+func (r *Round) Look(progress map[kafka.TopicIDPartition]link.Progress, askedAt time.Time) (waitsFor []link.Note) {
+	next := CommitOffsets
+	for _, t := range r.topics {
+		for index := range kafka.PartitionIndex(t.Partitions) {
+			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: index}
+			p, told := progress[id]
+			if !told {
+				p = link.Progress{State: link.Unknown}
+			}
+			why, again := r.judge(t.Name, id, p, askedAt)
+			if why == nil {
+				continue
+			}
+			waitsFor = append(waitsFor, link.Note{Topic: t.Name, Partition: index, Error: *why})
+			if next = min(next, AwaitEnds); again {
+				next = ReadEnds
+			}
+		}
+	}
+	r.step = next
+	return waitsFor
+}
+
+// judge says why the round waits for a partition, and whether the ends that it has may be of no use any more.
+func (r *Round) judge(topic string, id kafka.TopicIDPartition, p link.Progress, askedAt time.Time) (why *source.Error, again bool) {
+	s := r.seen[id]
+	if s == nil && p.State != link.Unknown {
+		s = &standing{epoch: p.Epoch, skipped: p.Skipped}
+		r.seen[id] = s
+	}
+	end := r.ends.Of(topic, id.Partition)
+	switch {
+	case s != nil && s.state != behind:
+		return nil, false
+	case p.State == link.Unknown:
+		return source.Errorf(source.NoLeader, "it has no leader here, or that does not answer"), false
+	case p.Trouble != nil && isLasting(p.Trouble.Cause):
+		s.state = leftOut
+		r.listed = append(r.listed, link.Note{Topic: topic, Partition: id.Partition, Error: *p.Trouble})
+		return nil, false
+	case end == kafka.NoOffset:
+		return source.Errorf(source.NoLeader, "the source does not tell its end"), true
+	case p.Epoch != s.epoch || p.Skipped != s.skipped: // what was skipped is in the results of records beyond the ends
+		return source.Errorf(source.Failed, "it has a new leader, or has skipped offsets"), true
+	case p.HasReached(end, askedAt.Sub(r.readAt)):
+		s.state, s.end = reached, p.End
+		if p.Crowded {
+			r.listed = append(r.listed, link.Note{Topic: topic, Partition: id.Partition,
+				Error: *source.Errorf(source.Refused, "a disk is nearly full, so it follows the source's start before the groups do")})
+		}
+		return nil, false
+	case p.Trouble != nil:
+		return p.Trouble, true // the source may have a new leader, with a lower end
+	case p.Blocked > 0:
+		return source.Errorf(source.Failed, "a transaction at the source has been open for %s", p.Blocked.Round(time.Second)), false
+	}
+	return source.Errorf(source.Failed, "%d offsets are left to copy", max(0, end-p.Reached)), p.SourceEnd != kafka.NoOffset && p.SourceEnd < end
+}
+
+// isLasting reports whether waiting would hold the other topics up for good.
+func isLasting(c source.Cause) bool {
+	return c == source.Diverged || c == source.Missing || c == source.Recreated
+}
+
+// Commits is CommitOffsets: the offsets that were read, for the partitions that have reached their ends. None lies beyond
+// our end, where it would reset its consumer.
+func (r *Round) Commits() (groups []source.Group) {
+	ids := map[string]kafka.TopicID{}
+	for _, t := range r.topics {
+		ids[t.Name] = t.ID
+	}
+	for _, g := range r.groups {
+		copied := source.Group{Name: g.Name, Error: g.Error}
+		for _, c := range g.Commits {
+			if s := r.seen[kafka.TopicIDPartition{TopicID: ids[c.Topic], Partition: c.Partition}]; s != nil && s.state == reached {
+				c.Offset = min(c.Offset, s.end)
+				copied.Commits = append(copied.Commits, c)
+			}
+		}
+		if len(copied.Commits) > 0 || g.Error != nil {
+			groups = append(groups, copied)
+		}
+	}
+	r.step = Ended
+	return groups
+}
+
+// Listed are the partitions that the round does not vouch for.
+func (r *Round) Listed() []link.Note { return r.listed }

@@ -1,0 +1,29 @@
+package source
+
+// Access is who may do what at a source. A part that the link's user may not see has its error instead.
+type Access struct {
+	ACLs   []ACL    `json:"acls,omitzero"`
+	Users  []string `json:"users,omitzero"` // with SCRAM; their passwords cannot be read
+	Quotas []Quota  `json:"quotas,omitzero"`
+
+	ACLsError   *Error `json:"acls_error,omitzero"`
+	UsersError  *Error `json:"users_error,omitzero"`
+	QuotasError *Error `json:"quotas_error,omitzero"`
+}
+
+// ACL has the numbers of Kafka's protocol.
+type ACL struct {
+	Resource   int8   `json:"resource"`
+	Name       string `json:"name"`
+	Pattern    int8   `json:"pattern"`
+	Principal  string `json:"principal"`
+	Host       string `json:"host"`
+	Operation  int8   `json:"operation"`
+	Permission int8   `json:"permission"`
+}
+
+// Quota is the limits of a user, a client id or an address, or of a pair. A nil name stands for the default.
+type Quota struct {
+	Entity map[string]*string `json:"entity"`
+	Values map[string]float64 `json:"values"`
+}

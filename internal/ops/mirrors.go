@@ -1,0 +1,48 @@
+package ops
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
+)
+
+// Mirrors asks how far one link has come, or with no name all of them. The error is ErrNoSuchReport where brokers know no links.
+func Mirrors(ctx context.Context, a *Conn, name string) (all link.Links, err error) {
+	err = askAnyBroker(ctx, a, admin.MirrorsRoute+"?link="+url.QueryEscape(name), &all)
+	return all, withoutLinks(a, err)
+}
+
+// CallLink has any broker answer. What that says has failed is the error, too: a *source.Error.
+func CallLink(ctx context.Context, a *Conn, call link.Call) (answer link.Answer, _ error) {
+	text, err := json.Marshal(call)
+	if err != nil {
+		return answer, fmt.Errorf("encode a call about link %s: %w", call.Link, err)
+	}
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.UnknownTags.Set(wire.CallTag, kbin.AppendCompactBytes(nil, text))
+	if err := askFor(ctx, a.Client, q, &answer); err != nil {
+		return answer, withoutLinks(a, err)
+	}
+	if answer.Error != nil {
+		return answer, answer.Error
+	}
+	return answer, nil
+}
+
+func withoutLinks(a *Conn, err error) error {
+	if !errors.Is(err, ErrNoSuchReport) {
+		return err
+	}
+	return failure.WithFix(fmt.Errorf("a broker at %s knows no links: %w", a.Target, ErrNoSuchReport),
+		"Run this against the Holdfast cluster that gets the copy, and upgrade it if it is older than this command.")
+}

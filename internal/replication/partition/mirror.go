@@ -1,0 +1,158 @@
+package partition
+
+import (
+	"math"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/permit"
+)
+
+// Mirror is a partition as the link uses it that copies into it, in one leader epoch. A promotion begins another, so that
+// nothing of the link reaches a producer's records. Its methods are safe for concurrent use.
+type Mirror struct {
+	p     *Partition
+	epoch kafka.LeaderEpoch
+}
+
+// Mirror costs nothing.
+func (p *Partition) Mirror(epoch kafka.LeaderEpoch) Mirror { return Mirror{p, epoch} }
+
+// MirrorRefusal is why clients cannot change the records of a mirror.
+const MirrorRefusal = "the topic is a mirror, and only its link writes to it; use the source, or run holdfast mirror promote"
+
+func (m Mirror) leadsLocked() bool {
+	p := m.p
+	return p.mu.role == leads && p.mu.epoch == m.epoch && p.mu.term.IsMirror && !p.Name().IsDeleted()
+}
+
+// Leads reports whether this replica leads a mirror in the epoch.
+func (m Mirror) Leads() bool {
+	m.p.mu.Lock()
+	defer m.p.mu.Unlock()
+	return m.leadsLocked()
+}
+
+// Admits says how an append would be refused now; its code is ErrNone if it would not.
+func (m Mirror) Admits() AppendResult {
+	m.p.mu.Lock()
+	defer m.p.mu.Unlock()
+	return m.admitLocked()
+}
+
+func (m Mirror) admitLocked() AppendResult {
+	if !m.leadsLocked() {
+		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the leader epoch has ended"}
+	}
+	refusal, _ := m.p.admitLocked(true, false)
+	return refusal
+}
+
+// Append writes verified batches that follow each other from the end of the log on, and gives them the epoch. No limit
+// on their size, times or keys applies: the source has accepted them. After a refusal, some may be in the log. The waiter is
+// registered if the result says so, and Outcome then says whether they are committed. It does not wait for the disk.
+func (m Mirror) Append(batches []byte, headers []record.Header, w *purgatory.Waiter) AppendResult {
+	p, at := m.p, m.p.clock.Now()
+	var a after
+	p.mu.Lock()
+	defer p.release(&a)
+	result, base := m.admitLocked(), p.log.End()
+	switch {
+	case result.Code != kafka.ErrNone:
+		return result
+	case headers[0].BaseOffset != base:
+		return AppendResult{Code: kafka.ErrOffsetOutOfRange, Message: "the copy does not begin where the log ends"}
+	}
+	for result.Code == kafka.ErrNone && len(headers) > 0 {
+		n, size := fitting(headers, p.config.Load().SegmentBytes)
+		result = p.storeCopyLocked(batches[:size], headers[:n], p.outward.appendTime(at))
+		batches, headers = batches[size:], headers[n:]
+	}
+	p.appendedLocked(at, &a)
+	if result.Code == kafka.ErrNone {
+		result.Receipt = Receipt{Epoch: m.epoch, Base: base, End: p.log.End()}
+		result.Waiting = p.parkLocked(p.log.End(), AppendRequest{Wait: WaitISR, Waiter: w})
+	}
+	return result
+}
+
+// fitting is how many of the first batches go into one segment, and their bytes. It is at least one.
+func fitting(headers []record.Header, segmentBytes int64) (n, size int) {
+	for n < len(headers) {
+		h := &headers[n]
+		if n > 0 && (int64(size+h.Size()) > segmentBytes || h.End()-headers[0].BaseOffset > math.MaxInt32) {
+			break
+		}
+		n, size = n+1, size+h.Size()
+	}
+	return n, size
+}
+
+// storeCopyLocked writes batches that have their offsets already.
+func (p *Partition) storeCopyLocked(batches []byte, headers []record.Header, now kafka.Timestamp) AppendResult {
+	records, at := int64(0), 0
+	for i := range headers {
+		h := &headers[i]
+		h.LeaderEpoch = p.mu.epoch
+		record.SetBase(batches[at:], h.BaseOffset, h.LeaderEpoch)
+		records, at = records+int64(h.Count), at+h.Size()
+	}
+	span, err := p.log.AppendReplica(batches, headers, now, log.Dates{})
+	if err != nil {
+		return p.appendFailedLocked(err)
+	}
+	if refusal := p.submitLocked(span, batches, false); refusal.Code != kafka.ErrNone {
+		return refusal
+	}
+	p.countIn(records, span.Length)
+	Pushes{p}.appendedLocked(span, batches, true) // nobody waits for the microseconds that a push saves
+	return AppendResult{}
+}
+
+// Trim raises the log start towards that of the source: as far as is committed, and as named groups have released.
+// The confirmation says that the topic is not held. It waits for the disk.
+func (m Mirror) Trim(confirmed permit.Confirmed, before kafka.Offset, released permit.Released) kafka.ErrorCode {
+	if _, err := confirmed.Time(); err != nil {
+		return kafka.ErrPolicyViolation
+	}
+	m.p.takeTurn() // the epoch cannot end meanwhile
+	defer m.p.endTurn()
+	if !m.Leads() {
+		return kafka.ErrNotLeaderOrFollower
+	}
+	o := m.p.snapshot()
+	if before = min(before, o.HighWatermark, m.p.log.ReleasedEnd(released)); before <= o.LogStart {
+		return kafka.ErrNone
+	}
+	_, code := m.p.trim(before, released)
+	return code
+}
+
+// admitOthersLocked answers whether anybody but a link may take an offset. After a promotion it first fills the log up to
+// where the source had ended.
+func (p *Partition) admitOthersLocked(a *after) (AppendResult, bool) {
+	if p.mu.term.IsMirror {
+		return AppendResult{Code: kafka.ErrPolicyViolation, Message: MirrorRefusal}, false
+	}
+	if p.mu.role != leads || p.mu.failed != nil || p.log.End() >= p.mu.term.FirstOwn {
+		return AppendResult{}, true
+	}
+	at := p.clock.Now()
+	defer p.appendedLocked(at, a)
+	for end := p.log.End(); end < p.mu.term.FirstOwn; end = p.log.End() {
+		filler, h := record.Filler(nil, end, p.mu.term.FirstOwn)
+		if refusal := p.storeCopyLocked(filler, []record.Header{h}, p.outward.appendTime(at)); refusal.Code != kafka.ErrNone {
+			return refusal, false
+		}
+	}
+	return AppendResult{}, true
+}
+
+// IsMirror reports whether this replica leads a partition that only its link writes to.
+func (p *Partition) IsMirror() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.term.IsMirror
+}

@@ -1,0 +1,54 @@
+package api
+
+// Calls about links: DescribeCluster with the tag Call (decisions/0045). Package mirror answers them.
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/changes"
+)
+
+// Links answers calls; *mirror.Service is the real one.
+type Links interface {
+	Answer(ctx context.Context, call link.Call, submit mirror.Submit) link.Answer
+}
+
+// callBytesMax bounds a call. The largest have the offsets of many groups.
+const callBytesMax = 8 << 20
+
+func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
+	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
+	// Whoever may not even promote has no megabytes of JSON read.
+	if !r.Conn.IsOperator() && !a.may(r.Conn, wire.KeyDescribeCluster, "Promote", "") {
+		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Promote", ""))
+	}
+	var call link.Call
+	if len(q.Call) > callBytesMax || json.Unmarshal(q.Call, &call) != nil {
+		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", callBytesMax))
+	}
+	switch {
+	case call.Kind.IsOfBrokers() && !isBroker(r.Conn):
+		return refuse(kafka.ErrInvalidRequest, "only brokers may send this call")
+	case call.Kind != link.Promote && !a.may(r.Conn, wire.KeyDescribeCluster, "Link", ""): // anybody would read the source with the link's login
+		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Link", ""))
+	}
+	conn := r.Conn
+	return nil, a.later(r, backgroundMax, func(ctx context.Context) wire.Message {
+		answer := a.o.Links.Answer(ctx, call, func(ctx context.Context, command controller.Command) (controller.Reply, error) {
+			return a.submitFor(ctx, r, command)
+		})
+		for _, change := range changes.ByCall(call, answer) {
+			change.Caller = r.caller()
+			a.o.Audit.Changed(change)
+		}
+		report, err := json.Marshal(answer)
+		return reportReply(conn, report, err)
+	})
+}

@@ -1,0 +1,54 @@
+package changes
+
+import (
+	"fmt"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/audit"
+)
+
+func changedLinks(command controller.Command, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
+	switch c := command.(type) {
+	case controller.CreateMirrors:
+		for i, t := range c.Topics {
+			if !c.ValidateOnly {
+				add(audit.Topics, "create", t.Name, "mirror of link "+c.Link, topicResult(reply, i).Code)
+			}
+		}
+	case controller.SetLink:
+		detail := ""
+		if c.Pattern != nil {
+			detail = "standby of " + *c.Pattern + " "
+		}
+		if c.Throttle != nil {
+			detail += fmt.Sprint("throttle=", *c.Throttle)
+		}
+		add(audit.Cluster, "alter", "link "+c.Link, detail, kafka.ErrNone)
+	case controller.RemoveLink:
+		add(audit.Cluster, "delete", "link "+c.Link, "", kafka.ErrNone)
+	case controller.PromoteMirrors:
+		detail := fmt.Sprintf("force=%t skip=%d", c.Force, c.Skip)
+		add(audit.Cluster, "promote", "link "+c.Link, detail, kafka.ErrNone)
+		for _, t := range reply.Topics {
+			add(audit.Topics, "promote", t.Name, detail, t.Code)
+		}
+	}
+}
+
+// ByCall is what a call about a link has changed without a command: the offsets of groups that an operator has moved.
+func ByCall(call link.Call, answer link.Answer) (list []audit.Change) {
+	if call.Kind != link.MoveGroups || call.DryRun {
+		return nil
+	}
+	for _, m := range answer.Moved {
+		change := audit.Change{Kind: audit.Cluster, Action: "move", Name: "group " + m.Group,
+			Detail: fmt.Sprintf("%d offsets from link %s", m.Committed, call.Link)}
+		if m.Error != nil {
+			change.Result = kafka.ErrInvalidRequest
+		}
+		list = append(list, change)
+	}
+	return list
+}
