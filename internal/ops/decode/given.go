@@ -20,14 +20,11 @@ type givenMessage struct{ protobuf.Message }
 func (givenMessage) format() Format { return Protobuf }
 
 func (m givenMessage) write(w *jsonout.Writer, f frame) string {
-	payload := f.payload
-	if hasNumber(payload) { // no message begins with a zero byte
-		var err error
-		if _, payload, err = protobuf.CutIndexes(payload[numberSize:]); err != nil {
-			w.Fail(err)
-		}
+	if hasNumber(f.payload) { // no message begins with a zero byte
+		writeIndexed(w, f.payload[numberSize:], func(protobuf.Indexes) (protobuf.Message, error) { return m.Message, nil })
+	} else {
+		m.DecodeUnframed(w, f.payload)
 	}
-	m.Decode(w, payload)
 	return m.Name()
 }
 

@@ -47,7 +47,7 @@ func parseAvro(s registry.Schema) (schema, error) {
 func (avroSchema) format() Format { return Avro }
 
 func (s avroSchema) write(w *jsonout.Writer, f frame) string {
-	s.Decode(w, f.payload)
+	s.DecodePayload(w, f.payload)
 	return s.Name()
 }
 
@@ -70,7 +70,10 @@ func parseProtobuf(s registry.Schema) (schema, error) {
 func (protobufSchema) format() Format { return Protobuf }
 
 func (s protobufSchema) write(w *jsonout.Writer, f frame) string {
-	indexes, payload, err := f.protobuf()
+	if !f.inHeader {
+		return writeIndexed(w, f.payload, s.At)
+	}
+	indexes, _, err := protobuf.CutIndexes(f.indexes)
 	if err != nil {
 		w.Fail(err)
 		return ""
@@ -80,17 +83,8 @@ func (s protobufSchema) write(w *jsonout.Writer, f frame) string {
 		w.Fail(err)
 		return ""
 	}
-	message.Decode(w, payload)
+	message.Decode(w, f.payload)
 	return message.Name()
-}
-
-// protobuf parts the message indexes from the message.
-func (f frame) protobuf() (protobuf.Indexes, []byte, error) {
-	if !f.inHeader {
-		return protobuf.CutIndexes(f.payload)
-	}
-	indexes, _, err := protobuf.CutIndexes(f.indexes)
-	return indexes, f.payload, err
 }
 
 // jsonSchema is any JSON Schema: a payload is shown whether it is valid under it or not.

@@ -29,12 +29,15 @@ type Filter struct {
 // Text is the bytes that somebody may mean by what they typed; none: they typed nothing.
 type Text [][]byte
 
-// ParseText takes 0x6869 both as these six letters and as the two bytes that they spell.
+// ParseText takes 0x6869 both as these six letters and as the two bytes that they spell, and JSON also without its layout.
 func ParseText(typed string) Text {
 	if typed == "" {
 		return nil
 	}
 	t := Text{[]byte(typed)}
+	if form := compact(typed); !t.is(form) {
+		t = append(t, form)
+	}
 	if digits, ok := strings.CutPrefix(typed, "0x"); ok {
 		if b, err := hex.DecodeString(strings.ReplaceAll(digits, " ", "")); err == nil && len(b) > 0 {
 			t = append(t, b)
@@ -51,11 +54,33 @@ func ParseValue(typed string) Text {
 		return t
 	}
 	for _, format := range []string{`\u%04x`, `\u%04X`} {
-		if form := escaped(typed, format); !t.is(form) {
-			t = append(t, form)
+		for _, text := range []string{typed, string(compact(typed))} {
+			if form := escaped(text, format); !t.is(form) {
+				t = append(t, form)
+			}
 		}
 	}
 	return t
+}
+
+// compact drops the white space outside the strings of a piece of JSON, such as "name": "Ada" from the page of a record.
+// The piece may begin inside a string: the end of a name tells. Text without one stays as it is.
+func compact(typed string) (form []byte) {
+	before, _, isJSON := strings.Cut(typed, `":`)
+	if !isJSON {
+		return []byte(typed)
+	}
+	inString := (strings.Count(before, `"`)-strings.Count(before, `\"`))%2 == 0
+	for i := range len(typed) {
+		c := typed[i]
+		if c == '"' && (i == 0 || typed[i-1] != '\\') {
+			inString = !inString
+		}
+		if inString || strings.IndexByte(" \t\r\n", c) < 0 {
+			form = append(form, c)
+		}
+	}
+	return form
 }
 
 // escaped leaves ASCII as it is: a quote that was typed is more likely one of the JSON than one within a string.

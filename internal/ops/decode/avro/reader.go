@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,6 +17,20 @@ func (s *Schema) Decode(w *jsonout.Writer, data []byte) {
 	r := reader{w: w, rest: data}
 	r.value(s.root)
 	r.end()
+}
+
+// DecodePayload is Decode for what Confluent's serializers put behind a schema id. They write a schema of the type bytes
+// without a length, and one for .NET leaves zeros behind the value.
+func (s *Schema) DecodePayload(w *jsonout.Writer, data []byte) {
+	if s.root.kind == kindBytes {
+		s.root.logical.writeBytes(w, data)
+		return
+	}
+	r := reader{w: w, rest: data}
+	r.value(s.root)
+	if len(bytes.TrimLeft(r.rest, "\x00")) > 0 {
+		r.end()
+	}
 }
 
 // reader reads one value. After a failure, which the writer keeps, it returns zeros.

@@ -104,6 +104,9 @@ func strip(tree any) error {
 				return fmt.Errorf("a %s has more than %d bytes", key, nameMax)
 			}
 		}
+		if tree["namespace"] == nil {
+			delete(tree, "namespace")
+		}
 		delete(tree, "default")
 		delete(tree, "aliases")
 		delete(tree, "order")

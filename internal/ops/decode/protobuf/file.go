@@ -97,12 +97,12 @@ func (c *compiler) load(name string) error {
 func (f *File) Named(name string) (Message, error) {
 	top := f.root.Messages()
 	if name == "" && top.Len() == 1 {
-		return Message{file: f, descriptor: top.Get(0)}, nil
+		return Message{file: f, descriptor: standardOf(top.Get(0))}, nil
 	}
 	for _, full := range []string{strings.TrimPrefix(name, "."), string(f.root.Package()) + "." + name} {
 		found, _ := f.files.FindDescriptorByName(protoreflect.FullName(full)) // nil where there is none
 		if descriptor, ok := found.(protoreflect.MessageDescriptor); ok {
-			return Message{file: f, descriptor: descriptor}, nil
+			return Message{file: f, descriptor: standardOf(descriptor)}, nil
 		}
 	}
 	var have []string
@@ -121,15 +121,28 @@ type Indexes []int
 var errIndexes = errors.New("the message indexes behind the schema id are malformed")
 
 // CutIndexes reads the indexes that follow a schema id. A count of zero stands for the first message.
-func CutIndexes(data []byte) (Indexes, []byte, error) {
-	count, size := binary.Varint(data)
+func CutIndexes(data []byte) (Indexes, []byte, error) { return cutIndexes(data, binary.Varint) }
+
+// CutUnsignedIndexes is CutIndexes for numbers without the zigzag encoding.
+func CutUnsignedIndexes(data []byte) (Indexes, []byte, error) {
+	return cutIndexes(data, func(b []byte) (int64, int) {
+		n, size := binary.Uvarint(b)
+		return int64(n), size
+	})
+}
+
+// NoIndexes is CutIndexes for data that has none, and so is the first message.
+func NoIndexes(data []byte) (Indexes, []byte, error) { return Indexes{0}, data, nil }
+
+func cutIndexes(data []byte, varint func([]byte) (int64, int)) (Indexes, []byte, error) {
+	count, size := varint(data)
 	if size <= 0 || count < 0 || count > nestingMax {
 		return nil, nil, errIndexes
 	}
 	data = data[size:]
 	indexes := make(Indexes, max(count, 1))
 	for i := range count {
-		index, size := binary.Varint(data)
+		index, size := varint(data)
 		if size <= 0 || index < 0 || index != int64(int32(index)) {
 			return nil, nil, errIndexes
 		}
@@ -151,7 +164,7 @@ func (f *File) At(indexes Indexes) (Message, error) {
 	if found == nil {
 		return Message{}, fmt.Errorf("the schema has no message at the indexes %v", indexes)
 	}
-	return Message{file: f, descriptor: found}, nil
+	return Message{file: f, descriptor: standardOf(found)}, nil
 }
 
 // nth counts as descriptors do, with the entries of maps. Nobody writes such an entry: then the writer has counted in the text.

@@ -20,17 +20,45 @@ type Message struct {
 // Name is the full name.
 func (m Message) Name() string { return string(m.descriptor.FullName()) }
 
-// Decode writes data as JSON. The writer fails unless data is such a message, and the schema knows all of its fields.
-func (m Message) Decode(w *jsonout.Writer, data []byte) {
+// tolerance is what becomes of fields that the schema lacks. Much that is no message parses as such fields.
+type tolerance uint8
+
+const (
+	noUnknown tolerance = iota
+	unknownBesideKnown
+	anyUnknown
+)
+
+// Decode writes data as JSON, and fields that the schema lacks by their numbers. The writer fails unless data is such a message.
+func (m Message) Decode(w *jsonout.Writer, data []byte) { m.decode(w, data, anyUnknown) }
+
+// DecodeUnframed is Decode for bytes that may be anything. It also fails if the schema knows none of their fields.
+func (m Message) DecodeUnframed(w *jsonout.Writer, data []byte) {
+	m.decode(w, data, unknownBesideKnown)
+}
+
+// DecodeExactly is Decode where the beginning of the message is a guess. It also fails if the schema lacks a field.
+func (m Message) DecodeExactly(w *jsonout.Writer, data []byte) { m.decode(w, data, noUnknown) }
+
+func (m Message) decode(w *jsonout.Writer, data []byte, t tolerance) {
 	defer func() {
 		if p := recover(); p != nil { // dynamicpb trusts descriptors further than protodesc checks them
 			w.Fail(fmt.Errorf("the schema cannot be used: %v", p))
 		}
 	}()
-	p := printer{w: w, types: m.file.types}
-	if message := p.read(m.descriptor, data); message != nil {
+	p := printer{w: w, types: m.file.types, tolerance: t}
+	switch message := p.read(m.descriptor, data); {
+	case message == nil:
+	case t == unknownBesideKnown && len(data) > 0 && len(message.GetUnknown()) == len(data):
+		w.Fail(fmt.Errorf("%s has none of its fields", m.Name()))
+	default:
 		p.message(message)
 	}
+}
+
+// showsUnknown reports whether a message may have fields that the schema lacks. Only an object has a place for them.
+func (p printer) showsUnknown(of protoreflect.MessageDescriptor) bool {
+	return p.tolerance != noUnknown && !of.IsMapEntry() && p.special(of) == nil
 }
 
 // read returns nil after a failure.
@@ -49,7 +77,7 @@ func (p printer) read(of protoreflect.MessageDescriptor, data []byte) protorefle
 	return message
 }
 
-// survey counts items and levels, and refuses what the library would set aside as unknown. Two bytes can be a message,
+// survey counts items and levels, and refuses what would not be shown. Two bytes can be a message,
 // which takes hundreds in memory.
 func (p printer) survey(of protoreflect.MessageDescriptor, data []byte) {
 	p.w.Descend()
@@ -67,6 +95,7 @@ func (p printer) survey(of protoreflect.MessageDescriptor, data []byte) {
 			body, _ = protowire.ConsumeBytes(body)
 		}
 		switch field := p.fieldOf(of, number); {
+		case field == nil && p.showsUnknown(of):
 		case field == nil:
 			p.w.Fail(fmt.Errorf("%s has no field %d", of.FullName(), number))
 		case wire == protowire.BytesType && field.IsList() && wireOf(field) != wire && field.Message() == nil:

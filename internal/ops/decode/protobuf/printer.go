@@ -12,9 +12,10 @@ import (
 
 // printer writes one message. Its items were counted when it was read.
 type printer struct {
-	w     *jsonout.Writer
-	types *dynamicpb.Types
-	anys  int // around what is written
+	w         *jsonout.Writer
+	types     *dynamicpb.Types
+	tolerance tolerance
+	anys      int // around what is written
 }
 
 func (p printer) message(m protoreflect.Message) {
@@ -38,9 +39,13 @@ func (p printer) fields(m protoreflect.Message) {
 			p.field(string(field.Name()), field, m.Get(field))
 		}
 	}
-	if m.Descriptor().ExtensionRanges().Len() == 0 {
-		return
+	if m.Descriptor().ExtensionRanges().Len() > 0 {
+		p.extensions(m)
 	}
+	p.unknown(m.GetUnknown())
+}
+
+func (p printer) extensions(m protoreflect.Message) {
 	var extensions []protoreflect.FieldDescriptor
 	for field := range m.Range {
 		if field.IsExtension() {

@@ -44,7 +44,7 @@ func first(t testing.TB, text string) Message {
 
 func (m Message) text(l jsonout.Limits, data string) (string, error) {
 	w := jsonout.New(clock.Real{}, l)
-	m.Decode(w, []byte(data))
+	m.DecodeExactly(w, []byte(data))
 	text, err := w.Finish()
 	return string(text), err
 }
@@ -98,7 +98,13 @@ func FuzzDecode(f *testing.F) {
 		}
 		f.Add(data)
 	}
+	f.Add("\xf8\x01\x01\xfb\x01\x08\x01\xfc\x01\xf9\x0112345678") // unknown fields
 	f.Fuzz(func(t *testing.T, data string) {
+		w := jsonout.New(clock.Real{}, jsonout.Limits{})
+		m.Decode(w, []byte(data))
+		if text, err := w.Finish(); err == nil && !json.Valid(text) {
+			t.Fatalf("not JSON: %s", text)
+		}
 		text, err := m.text(jsonout.Limits{Depth: 20, Items: 1000, Bytes: 1 << 14}, data)
 		if err != nil {
 			return

@@ -1,0 +1,71 @@
+package protobuf
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"unicode"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// unknown writes the fields that the schema lacks, under their numbers. They were surveyed, so they are well-formed.
+func (p printer) unknown(data []byte) {
+	if len(data) == 0 {
+		return
+	}
+	fields := map[protowire.Number][][]byte{}
+	for len(data) > 0 {
+		number, _, size := protowire.ConsumeField(data)
+		fields[number] = append(fields[number], data[:size])
+		data = data[size:]
+	}
+	for _, number := range slices.Sorted(maps.Keys(fields)) {
+		p.label(strconv.Itoa(int(number)))
+		if len(fields[number]) == 1 {
+			p.unknownValue(fields[number][0])
+			continue
+		}
+		p.w.Open('[')
+		for _, field := range fields[number] {
+			p.w.Next()
+			p.unknownValue(field)
+		}
+		p.w.Close(']')
+	}
+}
+
+func (p printer) unknownValue(field []byte) {
+	_, wire, tag := protowire.ConsumeTag(field)
+	body := field[tag:]
+	switch wire {
+	case protowire.VarintType:
+		n, _ := protowire.ConsumeVarint(body)
+		p.w.Raw(strconv.FormatUint(n, 10))
+	case protowire.Fixed32Type:
+		n, _ := protowire.ConsumeFixed32(body)
+		p.w.Raw(fmt.Sprintf(`"0x%08x"`, n))
+	case protowire.Fixed64Type:
+		n, _ := protowire.ConsumeFixed64(body)
+		p.w.Raw(fmt.Sprintf(`"0x%016x"`, n))
+	case protowire.BytesType:
+		body, _ = protowire.ConsumeBytes(body)
+		p.unknownBytes(body)
+	default:
+		p.unknownBytes(body)
+	}
+}
+
+func (p printer) unknownBytes(b []byte) {
+	if utf8.Valid(b) && !bytes.ContainsFunc(b, unicode.IsControl) {
+		p.w.String(b)
+		return
+	}
+	p.w.Open('{')
+	p.label("base64")
+	p.w.Base64(b)
+	p.w.Close('}')
+}
