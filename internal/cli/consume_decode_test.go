@@ -111,6 +111,7 @@ func TestConsumeDecode_WithoutARegistry(t *testing.T) {
 	read := func(args ...string) result {
 		return hf(t, "", append([]string{"consume", "t", "-o", ":end", "-f", `%o %k %v\n`, "-b", addr}, args...)...)
 	}
+	read("--schema-registry", decodetest.NewRegistry(t).Client(t).String()).want(t, 0, s[1].JSON)
 	read("--decode").want(t, 0, "2  "+s[2].JSON, "schema 4 is needed", "use --schema-registry URL")
 	read("--proto", file, "-I", other, "--message", "Order", "--key-type", "int").want(t, 0, "0 -2 "+s[1].JSON, "1 \x0a\x01a "+s[1].JSON,
 		"it has 3 bytes, and the type int has 4")
@@ -124,8 +125,7 @@ func TestConsumeDecode_WithoutARegistry(t *testing.T) {
 		"has no message Bill":        {"--proto", file, "-I", other, "--message", "Bill"},
 		"need --proto":               {"--message", "Order"},
 		"expected one of short, int": {"--key-type", "integer"},
-		"needs --decode":             {"--schema-registry", "http://" + freeAddress()},
-		"expected a URL":             {"--decode", "--schema-registry", freeAddress()},
+		"expected a URL":             {"--schema-registry", freeAddress()},
 		"nothing to decode":          {"--decode", "--meta-only"},
 	} {
 		if r := read(args...).want(t, 2, want); r.out != "" {

@@ -45,7 +45,7 @@ func TestTopicUndelete_BringsEverythingBack(t *testing.T) {
 	hf(t, "", "__complete", "topic", "undelete", "-b", addr, "or").want(t, 0, "orders\n")
 	at("topic undelete order").want(t, 1, "is called order", "topic list -b "+addr+" --deleted")
 	at("topic undelete orders --dry-run").want(t, 0, "orders: would-undelete")
-	at("topic undelete orders").want(t, 0, "orders: undeleted (1 partitions")
+	at("topic undelete orders").want(t, 0, "orders: undeleted (1 partition,")
 	at("topic undelete orders").want(t, 1, "no deleted topic")
 	at("topic describe orders -O json").want(t, 0, "5000")
 	at("consume orders -o start -n 2").want(t, 0, "first", "second")
@@ -66,7 +66,7 @@ func TestTopicUndelete_TheNameWasUsed(t *testing.T) {
 	at("topic delete orders --yes -O json").want(t, 0, `"kept_until_ms"`, " --id")
 	at("topic undelete orders --as later").want(t, 0, "2 deleted topics are called orders", "later: undeleted (2 partitions")
 	at("topic undelete orders").want(t, 1, "--force")
-	at("topic undelete orders --force --id="+first).want(t, 0, "orders: undeleted (1 partitions")
+	at("topic undelete orders --force --id="+first).want(t, 0, "orders: undeleted (1 partition,")
 	at("consume orders -o start -n 2").want(t, 0, "first", "second")
 }
 

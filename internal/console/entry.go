@@ -44,7 +44,9 @@ func closedTo(local bool, setting string, e admin.Entry) string {
 		return "The console answers only on the broker's own machine, because access rules are not enforced. " +
 			"admin.console=all opens it to everybody who can reach this port."
 	case setting == "loopback":
-		return "The console answers only on the broker's own machine (admin.console=loopback)."
+		return "The console answers only on the broker's own machine, and not through a proxy " +
+			"(admin.console=loopback, the default of `holdfast dev`). Start the broker with --set admin.console=auto, " +
+			"and open the link that `holdfast console --url URL` then prints."
 	}
 	return "The console is switched off (admin.console=off)."
 }

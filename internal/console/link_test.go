@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,4 +52,13 @@ func TestLink_LetsOneBrowserInUntilRulesAreEnforced(t *testing.T) {
 			t.Errorf("under rules the link is %s", path)
 		}
 	})
+}
+
+func TestClosedTo_NamesTheProxyAndTheFix(t *testing.T) {
+	why := closedTo(false, "loopback", admin.Entry{Open: true})
+	for _, want := range []string{"proxy", "admin.console=auto", "holdfast console --url"} {
+		if !strings.Contains(why, want) {
+			t.Errorf("%q lacks %q", why, want)
+		}
+	}
 }

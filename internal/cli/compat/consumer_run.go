@@ -107,7 +107,7 @@ func (c *consuming) read(ctx context.Context) error {
 		wait, most := pollMax, pollRecordsMax
 		if c.plan.idleMax >= 0 {
 			if wait = min(wait, c.plan.idleMax-c.Streams.Clock.Since(c.lastAt)); wait <= 0 {
-				return &timeoutError{after: c.plan.idleMax, last: errors.New("no record has come")}
+				return &timeoutError{after: c.plan.idleMax, last: c.silence()}
 			}
 		}
 		if c.plan.most != unlimited {
@@ -118,6 +118,14 @@ func (c *consuming) read(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// silence says why nothing was read: the first join of a group takes some seconds.
+func (c *consuming) silence() error {
+	if _, generation := c.client.GroupMetadata(); c.plan.isMember && generation < 0 {
+		return errors.New("no record has come: the consumer had not joined its group yet, so try a longer --timeout-ms")
+	}
+	return errors.New("no record has come")
 }
 
 // poll writes out what one poll brings, and commits it before the group may give the partitions to another member.

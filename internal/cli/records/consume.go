@@ -106,7 +106,7 @@ func (a *app) consumeCommand() *cobra.Command {
 }
 
 // check refuses what does not fit together, before anything is asked.
-func (o *consumeOptions) check(span position.OffsetRange, schemaRegistry string) error {
+func (o *consumeOptions) check(span position.OffsetRange) error {
 	switch o.output {
 	case "":
 	case command.FormatJSON, command.FormatJSONL:
@@ -120,7 +120,7 @@ func (o *consumeOptions) check(span position.OffsetRange, schemaRegistry string)
 	if o.number < 0 {
 		return failure.Usagef("-n %d: expected a number of records", o.number)
 	}
-	if err := o.decode.check(o.metaOnly, schemaRegistry); err != nil {
+	if err := o.decode.check(o.metaOnly); err != nil {
 		return err
 	}
 	if o.group == "" {
@@ -161,7 +161,8 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	if err != nil {
 		return failure.Usagef("-o %s: %v", o.offset, err)
 	}
-	if err := o.check(span, a.SchemaRegistry); err != nil {
+	o.decode.on = o.decode.on || a.SchemaRegistry != "" // the flag; a variable or a profile does not ask for decoding
+	if err := o.check(span); err != nil {
 		return err
 	}
 	if err := position.CheckUnits(o.offset); err != nil {

@@ -26,7 +26,7 @@ type decodeOptions struct {
 func (a *app) decodeFlags(cmd *cobra.Command, o *decodeOptions) {
 	f, numbers := cmd.Flags(), strings.Join(decode.NumberTypes(), ", ")
 	f.BoolVar(&o.on, "decode", false, "show keys and values that have a schema id as JSON")
-	f.StringVar(&a.SchemaRegistry, "schema-registry", "", "URL of the schema registry for --decode (HOLDFAST_SCHEMA_REGISTRY)")
+	f.StringVar(&a.SchemaRegistry, "schema-registry", "", "decode with the schema registry at this URL (HOLDFAST_SCHEMA_REGISTRY)")
 	f.StringVar(&o.proto, "proto", "", "decode values as Protobuf with this .proto file, without a registry")
 	f.StringArrayVarP(&o.protoPaths, "proto-path", "I", nil, "directory with the imports of --proto, before its own; may be repeated")
 	f.StringVar(&o.message, "message", "", "message of --proto that values are; not needed if the file has only one")
@@ -45,14 +45,12 @@ func (o decodeOptions) asked() bool {
 	return o.on || o.proto != "" || o.keyType != "" || o.valueType != ""
 }
 
-func (o decodeOptions) check(metaOnly bool, schemaRegistry string) error {
+func (o decodeOptions) check(metaOnly bool) error {
 	switch {
 	case o.proto == "" && (o.message != "" || o.keyMessage != "" || len(o.protoPaths) > 0):
 		return failure.Usagef("--message, --key-message and --proto-path need --proto FILE")
 	case o.proto != "" && o.valueType != "" && o.keyMessage == "":
 		return failure.Usagef("--proto and --value-type both say what values are; --key-message NAME uses the file for keys")
-	case schemaRegistry != "" && !o.asked():
-		return failure.Usagef("--schema-registry needs --decode")
 	case metaOnly && o.asked():
 		return failure.Usagef("--meta-only prints no keys and values, so there is nothing to decode")
 	}

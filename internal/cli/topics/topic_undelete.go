@@ -25,8 +25,9 @@ last one that was deleted comes back, unless --id names another.
 If another topic has had the name since, its clients would go on at their offsets in this
 one. Then choose a new name with --as, or stop those clients and add --force.
 
-First stop consumers that were started while the topic was gone and choose their partitions
-themselves (assign): they would begin at auto.offset.reset, and commit that.
+Consumers continue at their committed offsets, also those that were started while the topic
+was gone. With --as, first stop those that already ask for the new name and choose their
+partitions themselves (assign): they would begin at auto.offset.reset, and commit that.
 
 Afterwards retention.ms and compaction wait for as long as the topic was deleted.`
 
@@ -92,8 +93,12 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		}
 		return o.results([]topicResult{failed(name, err, display.Deref(answer.ErrorMessage))}, refusal)
 	}
+	noun := "partitions"
+	if t.Partitions == 1 {
+		noun = "partition"
+	}
 	r := topicResult{Topic: cmp.Or(o.as, name), ID: t.ID, Result: "undeleted",
-		Detail: fmt.Sprintf("%d partitions, deleted at %s", t.Partitions, momentText(t.DeletedAt))}
+		Detail: fmt.Sprintf("%d %s, deleted at %s", t.Partitions, noun, momentText(t.DeletedAt))}
 	if r.Topic != name {
 		r.Detail += " as " + display.Clean(name)
 	}

@@ -29,7 +29,8 @@ func TestUndelete_UnderItsNameOrAnother(t *testing.T) {
 	d.topic("pay", 0, 0, 0)
 	d.commit("reader", "pay", 2)
 	form := d.bury("pay")
-	shown := d.get(form, "comes back with its records", "Partitions 1", "holdfast topic undelete pay --id=")
+	shown := d.get(form, "comes back with its records", "Partitions 1", "holdfast topic undelete pay --id=",
+		"continue at their committed offsets")
 	d.want(d.b.Do(http.MethodPost, form, "", "Origin", "http://other.example"), http.StatusForbidden, "other origins")
 	d.want(d.b.Post(form, nil), http.StatusConflict, grown)
 	if d.setting("pay", "retention.ms") != "" {
@@ -54,7 +55,7 @@ func TestUndelete_UnderItsNameOrAnother(t *testing.T) {
 	d.want(d.confirm(forced, ""), http.StatusConflict, "is not pay")
 	d.done(forced, "pay", "/topics/pay")
 	d.Await("the group has its offset", func() bool { return d.committed("reader", "pay") == 2 })
-	d.done(d.get(other+"&as=pay-new", "Was called pay", "--as=pay-new"), "", "/topics/pay-new")
+	d.done(d.get(other+"&as=pay-new", "Was called pay", "already ask for the new name", "--as=pay-new"), "", "/topics/pay-new")
 	d.Await("both are there", func() bool { return d.setting("pay-new", "retention.ms") != "" })
 }
 

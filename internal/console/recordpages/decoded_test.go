@@ -45,13 +45,14 @@ func TestDecoded_InListsPagesAndTails(t *testing.T) {
 		origin := fmt.Sprintf("%s · schema %d", s.Format, s.ID)
 		f.decoded(orders, s.JSON, origin, "Show the bytes")
 		one := fmt.Sprintf("%s/0/%d", orders, i)
-		f.page(one, origin, `"customer" : {`, "--decode")
+		f.page(one, origin, `"customer" : {`, "--decode --schema-registry "+fake.Client(t).String())
 		f.page(one+"?view=hex", fmt.Sprintf("00000000 00 00 00 00 %02x", s.ID), "!"+origin)
 		if got := f.b.Get(one + "/value").Body; got != string(s.Value) {
 			t.Errorf("the download is %q", got)
 		}
 	}
 	f.page(orders+"?value=9007199254740995", "Grace", "!Ada", "1 record. That is all", "!incomplete")
+	f.page(orders+"?value=%22name%22:+%22Ada%22", "1 record. That is all")
 	f.page(orders+"?value=nobody", "No record matches")
 
 	const markup = `<img src=x onerror=alert(1)> href="/`

@@ -18,6 +18,8 @@ var oneClip = scan.Clip{Key: 16 << 10, Value: 256 << 10, Header: 1 << 10, Header
 type onePage struct {
 	row
 	View string
+	// Command is that of the row, with the schema registry.
+	Command string
 	// Before and After are the addresses of its neighbours; Before is empty at offset 0.
 	Before, After, From string
 }
@@ -59,6 +61,7 @@ func (p *pages) one(r *console.Request) error {
 	}
 	data := onePage{row: e, View: r.FormValue("view"), After: keys.in(recordURL(e.Topic, e.Partition, end)),
 		From: keys.in(recordsURL(e.Topic), "partition", fmt.Sprint(e.Partition), "offset", fmt.Sprint(e.Offset))}
+	data.Command = e.command(p.schemas)
 	if first > 0 {
 		data.Before = keys.in(recordURL(e.Topic, e.Partition, first-1))
 	}

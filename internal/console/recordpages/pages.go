@@ -21,6 +21,7 @@ var style string
 type pages struct {
 	scanner *scan.Scanner
 	decoder *decode.Decoder
+	schemas *registry.Client // nil: there is none
 	pace    Pace
 	// downloads has an element for each that is under way.
 	downloads chan struct{}
@@ -36,7 +37,7 @@ func With(schemas *registry.Client) console.Family { return family(usualPace, sc
 func Paced(at Pace) console.Family { return family(at, nil) }
 
 func family(at Pace, schemas *registry.Client) console.Family {
-	p := &pages{scanner: scan.NewScanner(clock.Real{}), pace: at, downloads: make(chan struct{}, 2),
+	p := &pages{scanner: scan.NewScanner(clock.Real{}), schemas: schemas, pace: at, downloads: make(chan struct{}, 2),
 		decoder: decode.New(decode.Options{Clock: clock.Real{}, Registry: schemas})}
 	return console.Family{
 		Templates: templates,

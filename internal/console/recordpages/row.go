@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"holdfast/internal/ops/decode/registry"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/shell"
 )
@@ -119,7 +120,10 @@ func (r row) Note() string {
 }
 
 // Command prints it in a terminal; empty: there is nothing to print.
-func (r row) Command() string {
+func (r row) Command() string { return r.command(nil) }
+
+// command names the registry, which may be nil, without its login.
+func (r row) command(schemas *registry.Client) string {
 	if r.Kind == scan.Marker || r.Kind == scan.GivenUp {
 		return ""
 	}
@@ -127,8 +131,11 @@ func (r row) Command() string {
 	if r.keys.name != "" {
 		line = line.With("--key-type", r.keys.name)
 	}
-	if r.Value.Decoded != nil {
+	if r.Value.Decoded != nil || r.keys.name == "" && isDecoded(r.Key) {
 		line = line.With("--decode")
+		if schemas != nil {
+			line = line.With("--schema-registry", schemas.String())
+		}
 	}
 	return line.String()
 }

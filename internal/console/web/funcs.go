@@ -24,6 +24,7 @@ func Funcs() template.FuncMap {
 		"sentence": Sentence,
 		"prose":    prose,
 		"duration": Duration,
+		"inWords":  inWords,
 		"when":     when,
 		"bar":      bar,
 		"icon":     icon,
@@ -174,4 +175,19 @@ var icons = map[string]string{
 
 func icon(name string) template.HTML {
 	return template.HTML(`<svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d="` + icons[name] + `"/></svg>`)
+}
+
+// inWords is Duration for a sentence: "1 day 2 hours".
+func inWords(d time.Duration) string {
+	units := map[string]string{"d": "day", "h": "hour", "min": "minute", "s": "second"}
+	words := strings.Fields(Duration(d))
+	for i := 1; i < len(words); i += 2 {
+		if unit, ok := units[words[i]]; ok {
+			words[i] = unit
+			if words[i-1] != "1" {
+				words[i] += "s"
+			}
+		}
+	}
+	return strings.Join(words, " ")
 }
