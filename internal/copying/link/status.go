@@ -51,6 +51,10 @@ type Progress struct {
 // Lag is how many offsets are left to copy, as far as the source has told.
 func (p Progress) Lag() int64 { return max(0, int64(p.SourceEnd-p.Reached)) }
 
+// Patience is how long a partition may pause, be checked or wait for a transaction before anybody is told. Elections and
+// restarts on either side take less.
+const Patience = time.Minute
+
 // HasReached reports whether the partition has all that the source had below an offset, which was read so long before
 // the progress was asked for. An answer from before may be one of a source that has lost records since.
 func (p Progress) HasReached(offset kafka.Offset, readAgo time.Duration) bool {
@@ -83,6 +87,9 @@ type Late struct {
 // NotesMax bounds each list of a Watch.
 const NotesMax = 100
 
+// WidestKept is how long a wide loss window is remembered after it has closed.
+const WidestKept = 24 * time.Hour
+
 // Watch is what the active controller knows of a link.
 type Watch struct {
 	// Looked is how long ago it has last got the source's topics, or Never.
@@ -95,6 +102,8 @@ type Watch struct {
 	// Late are the first partitions that somebody still writes to at the source; LateOffsets counts the offsets of all.
 	Late        []Late `json:"late,omitzero"`
 	LateOffsets int64  `json:"late_offsets,omitzero"`
+	// Widest is the longest loss window that a round of this controller has closed, for WidestKept; 0: none.
+	Widest time.Duration `json:"widest_ns,omitzero"`
 }
 
 // Status is a link with its topics.
@@ -106,11 +115,25 @@ type Status struct {
 	// Window is the loss window of a standby: it has all that was committed at the source so long ago, but for what is
 	// listed. Never before its first round.
 	Window time.Duration `json:"window_ns"`
-	Rounds int64         `json:"rounds,omitzero"`
-	Listed int           `json:"listed,omitzero"` // by the last round
-	Rate   int64         `json:"rate"`            // bytes a second, lately
-	Watch  *Watch        `json:"watch,omitzero"`  // nil: the controller has not answered
-	Topics []Topic       `json:"topics"`
+	// WindowMax is the longest that is healthy, by the settings of the broker that answers.
+	WindowMax time.Duration `json:"window_max_ns,omitzero"`
+	// Standing is how long it has been a standby of this pattern.
+	Standing time.Duration `json:"standing_ns,omitzero"`
+	// Crowded: a disk of this cluster is nearly full.
+	Crowded bool    `json:"crowded,omitzero"`
+	Rounds  int64   `json:"rounds,omitzero"`
+	Listed  int     `json:"listed,omitzero"` // by the last round
+	Rate    int64   `json:"rate"`            // bytes a second, lately
+	Watch   *Watch  `json:"watch,omitzero"`  // nil: the controller has not answered
+	Topics  []Topic `json:"topics"`
+}
+
+// Exposure is what WindowMax limits: the loss window, and before the first round the time for which that has been awaited.
+func (s Status) Exposure() time.Duration {
+	if s.Window == Never {
+		return s.Standing
+	}
+	return s.Window
 }
 
 // Topic is a mirror, or what was one.

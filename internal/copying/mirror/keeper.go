@@ -42,6 +42,7 @@ type keeper struct {
 	pattern  string
 	watch    link.Watch
 	lookedAt time.Time
+	widestAt time.Time
 }
 
 type groupPartition struct {
@@ -76,7 +77,17 @@ func (k *keeper) watched() link.Watch {
 	if w.Looked = link.Never; !k.lookedAt.IsZero() {
 		w.Looked = k.s.o.Clock.Since(k.lookedAt)
 	}
+	if k.s.o.Clock.Since(k.widestAt) > link.WidestKept {
+		w.Widest = 0
+	}
 	return w
+}
+
+// noteClosed remembers a loss window that a round has closed: only now can the operator verify what it may have cost.
+func (k *keeper) noteClosed(window time.Duration) {
+	if window >= k.watched().Widest {
+		k.note(func(w *link.Watch) { w.Widest, k.widestAt = window, k.s.o.Clock.Now() })
+	}
 }
 
 func firstNotes(list []link.Note) []link.Note {
@@ -132,6 +143,9 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 	}
 	if err == nil {
 		_, err = k.s.submit(ctx, controller.EndRound{Link: k.name, Pattern: l.Pattern, After: l.Rounds, Began: began, Listed: len(listed)})
+	}
+	if err == nil {
+		k.noteClosed(k.s.Outline(&l).Exposure())
 	}
 	return listed, err
 }

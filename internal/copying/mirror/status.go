@@ -81,9 +81,19 @@ func (s *Service) Status(ctx context.Context, name string) link.Links {
 	return all
 }
 
-func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link) link.Status {
+// Outline is the status of a link without its topics, its rate and its watch. It asks nobody.
+func (s *Service) Outline(l *meta.Link) link.Status {
+	now := s.o.Broker.Confirmer().Stamp()
 	status := link.Status{Name: l.Name, Source: l.Source, Throttle: l.Throttle, Pattern: l.Pattern, Rounds: l.Rounds, Listed: l.Listed,
-		Window: Window(l, s.o.Broker.Confirmer().Stamp()), Topics: []link.Topic{}}
+		Window: Window(l, now), WindowMax: s.o.Config.MirrorWindowMax, Crowded: !s.o.Broker.Fills.AreRoomy(), Topics: []link.Topic{}}
+	if l.Pattern != "" {
+		status.Standing = time.Duration(max(0, now-l.Since)) * time.Millisecond
+	}
+	return status
+}
+
+func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link) link.Status {
+	status := s.Outline(l)
 	progress, rate := s.progress(ctx, image, l.Name)
 	status.Rate = rate
 	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait/2)

@@ -1,0 +1,48 @@
+package mirrored
+
+import (
+	"cmp"
+	"strings"
+
+	"holdfast/internal/copying/source"
+)
+
+const (
+	copyAnew = "Save what you need of the copy, then `holdfast topic delete TOPIC` and mirror it again; " +
+		"or keep it with `holdfast mirror promote --link LINK --force`"
+	seeStatus = "`holdfast mirror status LINK` shows the rest; the link tries again by itself"
+)
+
+// LINK stands for the name of the link.
+var cures = map[source.Cause]string{
+	source.NoSettings:   "Give every broker and controller the same mirror.link.LINK settings, and restart them one by one",
+	source.Unreachable:  "Check the source, mirror.link.LINK.bootstrap.servers, and that the addresses which it advertises can be reached",
+	source.LoginRefused: "Correct the TLS and SASL settings under mirror.link.LINK, or the user at the source",
+	source.Forbidden:    "Let the link's user read and describe these topics, their settings and their groups at the source",
+	source.OtherCluster: "Point mirror.link.LINK.bootstrap.servers at the first cluster again; another source needs another link",
+	source.Missing:      "The copy is kept, and goes on if the topic comes back. If nobody needs it, `holdfast topic delete TOPIC`",
+	source.Recreated:    copyAnew,
+	source.NoLeader:     "Start the source's brokers that are down",
+	source.OldFormat:    "Wait until the source has deleted the messages from before Kafka 0.11, or delete them there",
+	source.Corrupt:      "Look at the logs of the leaders on both sides, and let another replica lead where the damage is",
+	source.Shorter:      "Start the source's brokers that are down. If it has lost these records, the partition diverges",
+	source.Refused:      "`holdfast cluster health` says why this cluster takes no writes; the link goes on by itself",
+	source.Diverged:     "This may be the only copy of records that the source has lost. " + copyAnew,
+	source.NameTaken:    "Save what you need of the topic here, then `holdfast topic delete TOPIC`; or leave it out of the pattern",
+	source.HasMembers:   "The offsets of this group belong to the source: give the consumers here another group.id",
+
+	Unanswered:      "Ask again. If this stays, start the brokers that are down, and look at the network between them",
+	Unchecked:       "The source answers slowly, or has not committed what was copied. Start its brokers that are down",
+	OpenTransaction: "End the transaction at the source; `kafka-transactions.sh find-hanging` or `holdfast txn list` finds it there",
+	WideWindow:      "A fail-over now loses that much. `holdfast mirror status LINK` shows what is behind",
+	NoRound:         "A first copy takes its time; `holdfast mirror status LINK` shows how much is left",
+	LeftOut:         "The loss window does not hold for them. `holdfast mirror status LINK` names the first after the next round",
+	Tombstones:      "When the link has caught up, run `holdfast mirror verify --link LINK`, and delete the topics that differ",
+	LateWrites:      "Move the producers that still write there, and save those records. `holdfast mirror remove LINK` ends the watch",
+	Held:            "Make room, or end the hold by lowering the retention: `holdfast topic alter TOPIC --set retention.ms=MS`",
+}
+
+// Cure says what to do about a cause on a link.
+func Cure(link string, cause source.Cause) string {
+	return strings.ReplaceAll(cmp.Or(cures[cause], seeStatus), "LINK", link)
+}

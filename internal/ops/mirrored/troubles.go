@@ -1,0 +1,250 @@
+package mirrored
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Severity is what a trouble means for health.
+type Severity string
+
+// The severities.
+const (
+	Problem Severity = "problem" // health fails: records are not where the operator believes them to be
+	Warning Severity = "warning" // nothing is lost, and it may pass by itself
+	Passing Severity = "passing" // younger than link.Patience, or usual: health leaves it out
+)
+
+var order = map[Severity]int{Problem: 0, Warning: 1, Passing: 2}
+
+// The causes that no broker reports, and that follow from a status.
+const (
+	Unanswered      source.Cause = "unanswered" // by a leader here, or by the controller
+	Unchecked       source.Cause = "unchecked"
+	OpenTransaction source.Cause = "open-transaction"
+	WideWindow      source.Cause = "wide-window"
+	NoRound         source.Cause = "no-round"
+	LeftOut         source.Cause = "left-out"
+	Tombstones      source.Cause = "tombstones"
+	LateWrites      source.Cause = "late-writes"
+	Held            source.Cause = "held"
+)
+
+// Trouble is all that is wrong with a link for one cause.
+type Trouble struct {
+	Severity Severity     `json:"severity"`
+	Cause    source.Cause `json:"cause"`
+	// Topics are all that it is about; none: the whole link, or groups.
+	Topics []string `json:"topics,omitzero"`
+	Text   string   `json:"text"` // without the link's name, and without a full stop
+	Cure   string   `json:"cure"` // commands stand in backticks
+}
+
+// String is the text with its cure.
+func (t Trouble) String() string { return t.Text + ". " + t.Cure }
+
+// finding is a trouble of one place. Those of one severity, cause and predicate make a Trouble, with the detail of the first.
+type finding struct {
+	severity  Severity
+	cause     source.Cause
+	predicate string
+	topic     string
+	place     string // empty: the link
+	detail    string
+}
+
+func troublesOf(s link.Status) []Trouble {
+	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofPromoted(s))
+	return gather(s.Name, append(found, ofWatch(s, found)...))
+}
+
+func gather(name string, found []finding) []Trouble {
+	kindOf := func(f finding) finding { return finding{severity: f.severity, cause: f.cause, predicate: f.predicate} }
+	var firsts []finding
+	places, topics := map[finding][]string{}, map[finding][]string{}
+	for _, f := range found {
+		kind := kindOf(f)
+		if places[kind] == nil {
+			firsts = append(firsts, f)
+		}
+		places[kind] = append(places[kind], f.place)
+		if f.topic != "" {
+			topics[kind] = append(topics[kind], f.topic)
+		}
+	}
+	troubles := []Trouble{}
+	for _, f := range firsts {
+		parts := slices.DeleteFunc([]string{some(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
+		troubles = append(troubles, Trouble{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
+			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))), Cure: Cure(name, f.cause)})
+	}
+	slices.SortStableFunc(troubles, func(a, b Trouble) int { return order[a.Severity] - order[b.Severity] })
+	return troubles
+}
+
+const placesShown = 4
+
+func some(places []string) string {
+	if len(places) <= placesShown {
+		return strings.Join(places, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(places[:placesShown], ", "), len(places)-placesShown)
+}
+
+func placeOf(n link.Note) string {
+	switch {
+	case n.Group != "":
+		return "group " + n.Group
+	case n.Partition < 0:
+		return n.Topic
+	}
+	return kafka.TopicPartition{Topic: n.Topic, Partition: n.Partition}.String()
+}
+
+func rounded(d time.Duration) time.Duration { return d.Round(time.Second) }
+
+func after(d time.Duration) Severity {
+	if d < link.Patience {
+		return Passing
+	}
+	return Warning
+}
+
+func ofPartitions(s link.Status) (found []finding) {
+	for _, t := range s.Topics {
+		for _, p := range t.Partitions {
+			if f := ofPartition(p); f.cause != "" {
+				f.topic, f.place = t.Name, placeOf(link.Note{Topic: t.Name, Partition: p.Partition})
+				found = append(found, f)
+			}
+		}
+	}
+	return found
+}
+
+func ofPartition(p link.Progress) finding {
+	why := cmp.Or(p.Trouble, &source.Error{Cause: source.Failed})
+	switch state := stateOf(p); {
+	case state == Diverged:
+		return finding{severity: Problem, cause: source.Diverged, predicate: "diverged from the source", detail: why.Text}
+	case state == Unknown: // it may have found anything
+		return finding{severity: Problem, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
+	case state == Checking && p.Trouble == nil:
+		return finding{severity: after(p.Stopped), cause: Unchecked, predicate: "waiting for the check against the source",
+			detail: fmt.Sprintf("nothing was copied for %s", rounded(p.Stopped))}
+	case state == Paused, state == Checking:
+		return finding{severity: after(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
+			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, rounded(p.Stopped))}
+	case p.Blocked >= link.Patience: // shorter ones are the rule
+		return finding{severity: Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
+			detail: fmt.Sprintf("it has been open at offset %d for %s", p.Reached, rounded(p.Blocked))}
+	}
+	return finding{}
+}
+
+func ofWindow(s link.Status) []finding {
+	var f finding
+	switch isWide := s.Exposure() > s.WindowMax; {
+	case s.Pattern == "", s.Window != link.Never && !isWide:
+		return nil
+	case s.Window != link.Never:
+		f = finding{severity: Problem, cause: WideWindow,
+			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
+	default:
+		f = finding{severity: Warning, cause: NoRound,
+			predicate: fmt.Sprintf("the standby vouches for nothing yet, as its first round has not ended in %s", rounded(s.Standing))}
+		if isWide {
+			f.severity = Problem
+		}
+	}
+	if s.Watch != nil && len(s.Watch.WaitsFor) > 0 {
+		var places []string
+		for _, n := range s.Watch.WaitsFor {
+			places = append(places, placeOf(n))
+		}
+		f.detail = fmt.Sprintf("the round waits for %s (%s)", some(places), s.Watch.WaitsFor[0].Text)
+	}
+	return []finding{f}
+}
+
+// ofWatch is what the controller knows, without what the leaders have said already.
+func ofWatch(s link.Status, known []finding) (found []finding) {
+	w := s.Watch
+	if w == nil {
+		return []finding{{severity: Problem, cause: Unanswered, predicate: "the controller has not said what it sees at the source"}}
+	}
+	said := map[finding]bool{}
+	for _, f := range known {
+		if f.severity != Passing {
+			said[finding{cause: f.cause}], said[finding{cause: f.cause, topic: f.topic}] = true, true
+		}
+	}
+	if w.Trouble != nil && !said[finding{cause: w.Trouble.Cause}] {
+		f := finding{severity: after(w.Looked), cause: w.Trouble.Cause, detail: w.Trouble.Text,
+			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Trouble.Cause)}
+		if w.Looked == link.Never {
+			f.severity = Warning
+		}
+		found = append(found, f)
+	}
+	for _, n := range w.Listed {
+		f := finding{severity: Warning, cause: n.Cause, topic: n.Topic, place: placeOf(n), detail: n.Text,
+			predicate: fmt.Sprintf("left out (%s)", n.Cause)}
+		if n.Cause == source.NameTaken {
+			f.severity = Problem
+		}
+		if n.Topic == "" || !said[finding{cause: n.Cause, topic: n.Topic}] {
+			found = append(found, f)
+		}
+	}
+	if s.Pattern != "" && s.Listed > len(w.Listed) { // the list is cut, or its controller is gone
+		found = append(found, finding{severity: Warning, cause: LeftOut,
+			predicate: fmt.Sprintf("the last round has left out %d topics, partitions or groups", s.Listed)})
+	}
+	return found
+}
+
+// ofTombstones finds the compacted topics whose source may have removed a tombstone that was never copied.
+func ofTombstones(s link.Status) (found []finding) {
+	window := s.Exposure()
+	if s.Watch != nil {
+		window = max(window, s.Watch.Widest)
+	}
+	for _, t := range s.Topics {
+		kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
+		isCompacted := strings.Contains(t.Settings["cleanup.policy"], "compact")
+		if s.Pattern != "" && t.IsCopying() && isCompacted && err == nil && window >= link.Patience && window.Milliseconds() > kept {
+			found = append(found, finding{severity: Warning, cause: Tombstones, topic: t.Name, place: t.Name,
+				predicate: "deleted keys may still be here",
+				detail:    fmt.Sprintf("the loss window has reached %s, which is more than delete.retention.ms", rounded(window))})
+		}
+	}
+	return found
+}
+
+func ofPromoted(s link.Status) (found []finding) {
+	for _, t := range s.Topics {
+		if s.Crowded && t.HeldUntil != 0 && t.Phase == "forced" {
+			until := time.UnixMilli(int64(t.HeldUntil)).UTC().Format(time.RFC3339)
+			found = append(found, finding{severity: Warning, cause: Held, topic: t.Name, place: t.Name,
+				predicate: "a disk is nearly full, and retention waits after the forced promotion", detail: "it goes on at " + until})
+		}
+	}
+	if s.Watch == nil {
+		return found
+	}
+	for _, x := range s.Watch.Late {
+		found = append(found, finding{severity: Warning, cause: LateWrites, topic: x.Topic,
+			place:     fmt.Sprintf("%s from offset %d", placeOf(link.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
+			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Watch.LateOffsets)})
+	}
+	return found
+}
