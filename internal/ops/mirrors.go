@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,7 +31,7 @@ func CallLink(ctx context.Context, a *Conn, call link.Call) (answer link.Answer,
 	}
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.CallTag, kbin.AppendCompactBytes(nil, text))
-	if err := askFor(ctx, a.Client, q, &answer); err != nil {
+	if err := askFor(ctx, patiently{a.Client}, q, &answer); err != nil {
 		return answer, withoutLinks(a, err)
 	}
 	if answer.Error != nil {
@@ -38,6 +39,21 @@ func CallLink(ctx context.Context, a *Conn, call link.Call) (answer link.Answer,
 	}
 	return answer, nil
 }
+
+// CallMax is how long a broker may work on a call. A source that is silent takes most of that.
+const CallMax = time.Minute
+
+// patiently sends calls. The client would give the broker up after SilenceMax, and never hear what is wrong with the source.
+type patiently struct{ to kmsg.Requestor }
+
+func (p patiently) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+	return p.to.Request(ctx, slowRequest{q})
+}
+
+type slowRequest struct{ kmsg.Request }
+
+// Timeout implements kmsg.TimeoutRequest.
+func (slowRequest) Timeout() int32 { return int32(CallMax.Milliseconds()) }
 
 func withoutLinks(a *Conn, err error) error {
 	if !errors.Is(err, ErrNoSuchReport) {

@@ -3,6 +3,8 @@ package command
 import (
 	"encoding/base64"
 	"fmt"
+	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -38,4 +40,16 @@ func Offset(o int64) string {
 		return "?"
 	}
 	return fmt.Sprint(o)
+}
+
+// ParseAmount reads a number, which may have a unit.
+func ParseAmount(text string) (float64, bool) {
+	unit := 1.0
+	for i, name := range []string{"KiB", "MiB", "GiB"} {
+		if rest, ok := strings.CutSuffix(text, name); ok {
+			text, unit = strings.TrimSpace(rest), float64(int64(1)<<(10*(i+1)))
+		}
+	}
+	v, err := strconv.ParseFloat(text, 64)
+	return v * unit, err == nil
 }

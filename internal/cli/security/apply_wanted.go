@@ -151,7 +151,7 @@ func (s *subject) setLogin(login wantedLogin) error {
 }
 
 func (s *subject) setQuota(kind quota.Kind, field *command.Node) error {
-	value, ok := parseAmount(field.Text)
+	value, ok := command.ParseAmount(field.Text)
 	switch {
 	case !ok:
 		return field.Faultf("%s: expected a number, such as 50 or 10MiB", field.Key)

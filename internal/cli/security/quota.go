@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -102,7 +101,7 @@ func (a *App) quotaSetCommand() *cobra.Command {
 			var ops []kadm.AlterClientQuotaOp
 			for _, word := range args {
 				key, text, _ := strings.Cut(word, "=")
-				value, ok := parseAmount(text)
+				value, ok := command.ParseAmount(text)
 				if !ok {
 					return failure.Usagef("%s: expected KEY=VALUE, such as producer_byte_rate=10MiB", display.Clean(word))
 				}
@@ -113,18 +112,6 @@ func (a *App) quotaSetCommand() *cobra.Command {
 	who.flags(cmd)
 	a.ClientFlags(cmd)
 	return cmd
-}
-
-// parseAmount reads a number, which may have a unit.
-func parseAmount(text string) (float64, bool) {
-	unit := 1.0
-	for i, name := range []string{"KiB", "MiB", "GiB"} {
-		if rest, ok := strings.CutSuffix(text, name); ok {
-			text, unit = strings.TrimSpace(rest), float64(int64(1)<<(10*(i+1)))
-		}
-	}
-	v, err := strconv.ParseFloat(text, 64)
-	return v * unit, err == nil
 }
 
 func (a *App) alterQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp) error {

@@ -14,6 +14,8 @@ type Description struct {
 	MinISR         int                  // a leader's only
 	// Refused is how a write with acks=all is answered now; ErrNone: it is not.
 	Refused kafka.ErrorCode
+	// Mirror: it leads, and only a link writes to it. Refused is then how that is answered.
+	Mirror bool
 	// Suspended: it leads and takes no writes, see Suspend.
 	Suspended bool
 	// RefusesFor is the group for which it refuses producers, in words; empty: none.
@@ -44,6 +46,7 @@ func (p *Partition) Describe() Description {
 	}
 	refusal, _ := p.admitLocked(true, false)
 	d.Refused, d.RefusesFor = refusal.Code, p.refusesForLocked()
+	d.Mirror = p.mu.role == leads && p.mu.term.IsMirror
 	d.Waiting, d.Fetches = p.waitingLocked()
 	return d
 }

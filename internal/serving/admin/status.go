@@ -142,6 +142,8 @@ type PartitionStatus struct {
 	PageCache bool `json:"page_cache,omitempty"`
 	// Refused names the error that the leader gives a write with acks=all now; empty: none.
 	Refused string `json:"refused,omitempty"`
+	// Mirror: it leads, and only a link writes to it.
+	Mirror bool `json:"mirror,omitempty"`
 	// Fault says why the replica does not serve; empty: it does.
 	Fault string `json:"fault,omitempty"`
 	// RefusesFor is the group of retention.groups for which it refuses producers, in words; empty: none.
@@ -236,7 +238,7 @@ func (p *Partition) status() PartitionStatus {
 		Arriving: p.Arriving, Planned: p.Planned,
 		LogStart: p.LogStart, HighWatermark: p.HighWatermark, Durable: p.Durable, LogEnd: p.LogEnd, LastEpoch: p.LastEpoch, Bytes: p.Bytes,
 		LastStable: p.LastStable, Fault: p.Fault, Suspended: p.Suspended, Waiting: p.Waiting, Fetches: p.Fetches, GivenUp: p.GivenUp,
-		Electable: p.Electable, PageCache: p.PageCache,
+		Electable: p.Electable, PageCache: p.PageCache, Mirror: p.Mirror,
 	}
 	if p.Leading && p.Refused != kafka.ErrNone {
 		s.Refused, s.RefusesFor = p.Refused.String(), p.RefusesFor

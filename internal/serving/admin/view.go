@@ -132,6 +132,7 @@ type Partition struct {
 	Planned       bool             // the controller has begun that move
 	Electable     []kafka.BrokerID // may lead besides those in sync
 	Refused       kafka.ErrorCode  // how a write with acks=all is answered now
+	Mirror        bool             // it leads, and only a link writes to it
 	MinISR        int
 	Followers     []Follower // what this broker knows of them, where it leads
 	Waiting       int        // writes that wait for the high watermark

@@ -1,0 +1,197 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+)
+
+const (
+	nothingChanged = "nothing was changed"
+	// waitDefault outlasts the minute after which a copy believes that its source ends in a hole.
+	waitDefault = 2 * time.Minute
+)
+
+// Commands are the commands that this package adds to the root command.
+func Commands(with *connect.App) []*cobra.Command {
+	return []*cobra.Command{command.Parent("mirror", "Move in from another cluster with the same offsets, or keep a standby of it",
+		[]string{"mirrors"}, createCommand(with), standbyCommand(with), statusCommand(with), verifyCommand(with),
+		moveGroupCommand(with), promoteCommand(with), throttleCommand(with), removeCommand(with))}
+}
+
+// run is one run of a command about a link, with the flags that several have.
+type run struct {
+	*connect.App
+	name        string
+	pattern     string
+	topics      cutover.Choice
+	wait        time.Duration
+	yes, dryRun bool
+}
+
+// does makes f the work of a command. prepare reads the rest of the command line, and may be nil.
+func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func(context.Context, cutover.Link) error) {
+	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
+		if cmd.Flags().Lookup("link") == nil {
+			r.name = args[0]
+		}
+		if err := config.CheckLinkName(r.name); err != nil {
+			return failure.Usagef("%w", err)
+		}
+		if cmd.Flags().Changed("topics") {
+			if r.topics, err = cutover.Choose(r.pattern); err != nil {
+				return failure.Usagef("--topics: %w", err)
+			}
+		}
+		if r.wait < 0 {
+			return failure.Usagef("--wait %s: expected a time such as 30s", r.wait)
+		}
+		if prepare != nil {
+			if err := prepare(args); err != nil {
+				return err
+			}
+		}
+		return r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
+			r.Silence.Stop() // it is mostly the source that takes its time, and the steps say so
+			return f(ctx, cutover.Link{Conn: r.Conn, Name: r.name, Wait: r.wait, Tell: func(text string) { r.say("%s", text) }})
+		})
+	})
+	cmd.ValidArgsFunction = cobra.NoFileCompletions
+	if cmd.Flags().Lookup("link") == nil {
+		cmd.ValidArgsFunction = completeFirstLink(r.App)
+	}
+	r.OutputFlag(cmd)
+	r.ClientFlags(cmd)
+}
+
+func (r *run) linkFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&r.name, "link", "", "the name of the link")
+	_ = cmd.MarkFlagRequired("link")
+	_ = cmd.RegisterFlagCompletionFunc("link", completeLinks(r.App))
+}
+
+func (r *run) topicsFlag(cmd *cobra.Command, usage string) {
+	cmd.Flags().StringVar(&r.pattern, "topics", "", usage)
+	_ = cmd.RegisterFlagCompletionFunc("topics", cobra.NoFileCompletions)
+}
+
+func (r *run) waitFlag(cmd *cobra.Command, usage string) {
+	cmd.Flags().DurationVar(&r.wait, "wait", waitDefault, usage)
+}
+
+func (r *run) planFlags(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "show the plan, but change nothing")
+	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask")
+}
+
+func completeLinks(a *connect.App) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+		return a.Complete(cmd, toComplete, func(ctx context.Context, _ *kadm.Client) ([]string, error) {
+			all, err := ops.Mirrors(ctx, a.Conn, "")
+			for _, l := range all.Links {
+				all.Unused = append(all.Unused, l.Name)
+			}
+			return all.Unused, err
+		})
+	}
+}
+
+func completeFirstLink(a *connect.App) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return completeLinks(a)(cmd, args, toComplete)
+	}
+}
+
+// say is one line on stderr, whatever the source has put into it.
+func (r *run) say(format string, args ...any) {
+	r.Talk("%s", display.Clean(fmt.Sprintf(format, args...)))
+}
+
+// page is text for stdout.
+type page struct{ strings.Builder }
+
+func (p *page) line(format string, args ...any) {
+	p.WriteString(display.Clean(fmt.Sprintf(format, args...)) + "\n")
+}
+
+func (p *page) grid(header []any, rows [][]any) {
+	if len(rows) > 0 {
+		p.WriteString(command.GridText(header, rows))
+	}
+}
+
+// show prints the value, or the page that write fills.
+func show(a *connect.App, value any, write func(p *page, wide bool)) error {
+	return a.Print(command.Listing{Value: value, Text: func(wide bool) error {
+		var p page
+		write(&p, wide)
+		_, err := io.WriteString(a.Streams.Out, p.String())
+		return err
+	}})
+}
+
+func (r *run) isText() bool { return r.Format == command.FormatText || r.Format == command.FormatWide }
+
+// preview shows a plan that is about to be carried out. Where a program reads the result, only a person who is asked sees it.
+func (r *run) preview(write func(p *page, wide bool)) error {
+	if r.isText() {
+		return show(r.App, nil, write)
+	}
+	var p page
+	if write(&p, false); r.yes {
+		return nil
+	}
+	_, err := io.WriteString(r.Streams.Err, p.String())
+	return err
+}
+
+// parseRate reads bytes a second; 0 is no limit.
+func parseRate(text string) (int64, error) {
+	rate, ok := command.ParseAmount(strings.TrimSuffix(text, "/s"))
+	if text == "none" {
+		return 0, nil
+	}
+	if !ok || math.IsNaN(rate) || rate < 0 || rate > 1<<50 || 0 < rate && rate < 1 {
+		return 0, failure.Usagef("%q is not a rate; expected bytes a second such as 50MiB, or none", text)
+	}
+	return int64(rate), nil
+}
+
+func rateText(rate int64) string {
+	if rate == 0 {
+		return "none"
+	}
+	return display.BytesText(rate) + "/s for each broker"
+}
+
+func sizeText(bytes int64) string {
+	if bytes < 0 {
+		return "?"
+	}
+	return display.BytesText(bytes)
+}
+
+// count is "1 topic" or "2 topics".
+func count[N int | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

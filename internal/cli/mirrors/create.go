@@ -1,0 +1,189 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+)
+
+const createLong = `Copy topics from the source of a link, with the same offsets. Each becomes a mirror: consumers can
+read it, and only the link writes to it until "mirror promote". It follows the partitions, the
+retention and the compaction of its source.
+
+A link is named in the settings of every broker: mirror.link.LINK.bootstrap.servers, and a Kafka
+client's settings for TLS and SASL under the same prefix. The source is never changed.
+
+--topics is a regular expression for whole names, and a comma means "or". Run the command again
+to add topics. The cluster does the copying; "mirror status" shows how far it is.`
+
+const standbyLong = `Keep a copy of another cluster, for the day on which that is lost. Every topic that matches becomes
+a mirror, now or later, and the offsets of their groups are copied every 10 seconds. Those groups
+belong to the source, so consumers here need other names.
+
+"mirror status" shows the loss window, and "mirror promote --force" fails over. Run the command
+again to change the pattern; mirrors that no longer match stay.`
+
+const topicsUsage = `a regular expression for whole names, such as orders,payments or 'shop\..*'`
+
+// create is one run of mirror create or mirror standby.
+type create struct {
+	run
+	creation cutover.Creation
+	throttle string
+}
+
+func createCommand(a *connect.App) *cobra.Command {
+	o := &create{run: run{App: a}}
+	cmd := &cobra.Command{Use: "create LINK --topics PATTERN", Short: "Copy topics from another cluster, with the same offsets",
+		Long: createLong, Args: command.Words(1, 1),
+		Example: "  holdfast mirror create old --topics '.*' --dry-run\n  holdfast mirror create old --topics orders,payments --throttle 50MiB"}
+	cmd.Flags().IntVarP(&o.creation.Replicas, "replicas", "r", 0, "the replication factor here (default: that of the cluster)")
+	o.flags(cmd, o.create)
+	return cmd
+}
+
+func standbyCommand(a *connect.App) *cobra.Command {
+	o := &create{run: run{App: a}}
+	cmd := &cobra.Command{Use: "standby LINK --topics PATTERN", Short: "Follow the topics and groups of another cluster, to fail over",
+		Long: standbyLong, Args: command.Words(1, 1), Example: "  holdfast mirror standby main --topics '.*'"}
+	o.flags(cmd, o.stand)
+	return cmd
+}
+
+func (o *create) flags(cmd *cobra.Command, f func(context.Context, cutover.Link) error) {
+	o.topicsFlag(cmd, topicsUsage)
+	_ = cmd.MarkFlagRequired("topics")
+	cmd.Flags().StringVar(&o.throttle, "throttle", "", "bytes a second that each broker may copy for the link, such as 50MiB, or none")
+	o.planFlags(cmd)
+	o.does(cmd, func([]string) error {
+		if o.creation.Topics = o.topics; cmd.Flags().Changed("replicas") && o.creation.Replicas < 1 {
+			return failure.Usagef("--replicas %d: expected 1 or more", o.creation.Replicas)
+		}
+		if !cmd.Flags().Changed("throttle") {
+			return nil
+		}
+		rate, err := parseRate(o.throttle)
+		o.creation.Throttle = &rate
+		return err
+	}, f)
+}
+
+func (o *create) create(ctx context.Context, l cutover.Link) error {
+	plan, err := l.PlanCopy(ctx, o.creation)
+	if err != nil {
+		return err
+	}
+	if len(plan.Topics) == 0 {
+		return failure.WithFix(fmt.Errorf("no topic at the source of link %s matches %q", l.Name, o.topics),
+			"The pattern is for whole names: write 'orders.*', not 'orders*'. `holdfast mirror check %s -O wide` lists the topics that "+
+				"the link's user may see.", l.Name)
+	}
+	due := len(plan.Named(cutover.ToCreate))
+	question := fmt.Sprintf("This copies %s to %s.", count(due, "topic"), o.Target)
+	return o.carryOut(&plan, due > 0, question, func() (string, error) {
+		err := l.Create(ctx, o.creation, &plan)
+		if n := len(plan.Named(cutover.Created)); n > 0 {
+			return fmt.Sprintf("%s created; `holdfast mirror status %s` shows the progress", count(n, "mirror"), l.Name), err
+		}
+		return "no mirror was created", err
+	})
+}
+
+func (o *create) stand(ctx context.Context, l cutover.Link) error {
+	plan, err := l.PlanCopy(ctx, o.creation)
+	if err != nil {
+		return err
+	}
+	if len(plan.Topics) == 0 {
+		o.say("warning: no topic at the source matches %q yet. The pattern is for whole names: write 'orders.*', not 'orders*'", o.topics)
+	}
+	question := fmt.Sprintf("This makes %s a standby of link %s.", o.Target, l.Name)
+	if plan.Pattern != "" {
+		question = fmt.Sprintf("This changes the pattern of link %s from %q to %q.", l.Name, plan.Pattern, o.topics)
+	}
+	return o.carryOut(&plan, plan.Pattern != o.topics.String(), question, func() (string, error) {
+		plan.Pattern = o.topics.String()
+		return fmt.Sprintf("link %s is a standby of %q; `holdfast mirror status %[1]s` shows the loss window", l.Name, o.topics),
+			l.Stand(ctx, o.creation)
+	})
+}
+
+// carryOut goes on without the topics that are refused, since a pattern cannot leave one out, and then fails.
+func (o *create) carryOut(plan *cutover.CopyPlan, isNew bool, question string, change func() (string, error)) error {
+	write := func(p *page, _ bool) { writeCopyPlan(p, *plan) }
+	if o.dryRun {
+		if err := show(o.App, plan, write); err != nil {
+			return err
+		}
+		o.Talk(nothingChanged)
+		return o.refusals(*plan)
+	}
+	if err := o.preview(write); err != nil {
+		return err
+	}
+	if err := o.Confirm(o.yes || !isNew, question); err != nil {
+		return err
+	}
+	done, err := change()
+	if err != nil {
+		return err
+	}
+	if err := show(o.App, plan, func(p *page, _ bool) { p.line("%s", done) }); err != nil {
+		return err
+	}
+	return o.refusals(*plan)
+}
+
+func (o *create) refusals(plan cutover.CopyPlan) (err error) {
+	for _, t := range plan.Topics {
+		if t.Error != nil {
+			o.say("error: %s: %s", t.Topic, t.Error.Text)
+			err = command.Exit(command.ExitFailed)
+		}
+	}
+	return err
+}
+
+var stepWords = map[cutover.Step]string{cutover.ToCreate: "copy", cutover.Exists: "is a mirror already",
+	cutover.Promoted: "is promoted already", cutover.Refused: "refused"}
+
+func writeCopies(p *page, topics []cutover.Copy) {
+	var rows [][]any
+	for _, t := range topics {
+		replicas := "-"
+		if t.Replicas > 0 {
+			replicas = fmt.Sprint(t.Replicas)
+		}
+		rows = append(rows, []any{t.Topic, fmt.Sprint(t.Partitions), replicas, sizeText(t.Bytes), stepWords[t.Result]})
+	}
+	p.grid([]any{"TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "PLAN"}, rows)
+}
+
+func writeCopyPlan(p *page, plan cutover.CopyPlan) {
+	writeCopies(p, plan.Topics)
+	p.line("Disks: %s.", plan.Room)
+	if plan.Room.IsShort() {
+		p.line("warning: the copy does not fit. It pauses when a disk is full, and that disk then refuses the writes of other topics, too")
+	}
+	if len(plan.Unidentified) > 0 {
+		p.line("warning: %s", cutover.UnidentifiedWarning)
+	}
+	var texts []string
+	warned := map[string][]string{}
+	for _, t := range plan.Topics {
+		if t.Warning != "" && warned[t.Warning] == nil {
+			texts = append(texts, t.Warning)
+		}
+		warned[t.Warning] = append(warned[t.Warning], t.Topic)
+	}
+	for _, text := range texts {
+		p.line("warning: %s: %s", display.SomeNames(warned[text]), text)
+	}
+}

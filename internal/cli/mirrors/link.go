@@ -1,0 +1,83 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/cutover"
+)
+
+// change is what has become of a link.
+type change struct {
+	Link     string `json:"link"`
+	Result   string `json:"result"` // throttled, removed, unchanged, would-...
+	Throttle *int64 `json:"throttle,omitzero"`
+}
+
+func throttleCommand(a *connect.App) *cobra.Command {
+	o, rate := &run{App: a}, int64(0)
+	cmd := &cobra.Command{Use: "throttle LINK RATE", Short: "Limit the bytes a second that each broker copies for a link",
+		Args: command.Words(2, 2), Example: "  holdfast mirror throttle old 50MiB\n  holdfast mirror throttle old none"}
+	o.planFlags(cmd)
+	o.does(cmd, func(args []string) (err error) {
+		rate, err = parseRate(args[1])
+		return err
+	}, func(ctx context.Context, l cutover.Link) error {
+		status, err := l.Status(ctx)
+		result, verb := change{Link: l.Name, Result: "would-throttle", Throttle: &rate}, "would be"
+		if err == nil && !o.dryRun { // nobody is asked: it is taken back as easily
+			result.Result, verb, err = "throttled", "is", l.Throttle(ctx, rate)
+		}
+		if err != nil {
+			return err
+		}
+		return show(a, result, func(p *page, _ bool) {
+			p.line("link %s: the throttle %s %s (before: %s)", l.Name, verb, rateText(rate), rateText(status.Throttle))
+		})
+	})
+	return cmd
+}
+
+const removeLong = `End a link whose mirrors are all promoted or deleted. The topics stay. From then on nobody notices
+a producer that still writes to the source, so keep the link until that is shut down.
+
+Afterwards, take the mirror.link settings out of the brokers' files.`
+
+func removeCommand(a *connect.App) *cobra.Command {
+	o := &run{App: a}
+	cmd := &cobra.Command{Use: "remove LINK", Short: "End a link after its promotion", Long: removeLong, Args: command.Words(1, 1),
+		Example: "  holdfast mirror remove old"}
+	o.planFlags(cmd)
+	o.does(cmd, nil, o.remove)
+	return cmd
+}
+
+func (r *run) remove(ctx context.Context, l cutover.Link) error {
+	done := func(result, text string) error {
+		return show(r.App, change{Link: l.Name, Result: result}, func(p *page, _ bool) { p.line("link %s: %s", l.Name, text) })
+	}
+	status, found, err := l.PlanRemoval(ctx)
+	switch {
+	case err != nil:
+		return err
+	case !found:
+		return done("unchanged", "the cluster has no such link; "+nothingChanged)
+	case status.Watch != nil && status.Watch.LateOffsets > 0:
+		r.say("warning: the source has %s that this cluster lacks; `holdfast mirror status %s` names them until the link is removed",
+			count(status.Watch.LateOffsets, "offset"), l.Name)
+	}
+	if r.dryRun {
+		return done("would-remove", "would be removed; "+nothingChanged)
+	}
+	if err := r.Confirm(r.yes, fmt.Sprintf("This removes link %s of %s, and ends the watch on its source.", l.Name, r.Target)); err != nil {
+		return err
+	}
+	if err := l.Remove(ctx); err != nil {
+		return err
+	}
+	return done("removed", "removed; its topics stay")
+}

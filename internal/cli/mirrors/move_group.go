@@ -1,0 +1,106 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+)
+
+const moveGroupLong = `Copy the offsets of groups from the source, so that consumers can move before the producers do.
+Stop the consumers, run the command, and start them with the address of this cluster. They go on
+in the mirrors, and skip or repeat no record.
+
+A group must have no members in either cluster. Offsets are only raised, so the command cannot
+rewind a group that has moved already. "mirror promote" moves the groups that are left.`
+
+func moveGroupCommand(a *connect.App) *cobra.Command {
+	o := &run{App: a}
+	var names []string
+	cmd := &cobra.Command{Use: "move-group GROUP... --link LINK", Short: "Copy the offsets of groups, so that consumers can move first",
+		Long: moveGroupLong, Args: command.Words(1, command.NoMost), Example: "  holdfast mirror move-group billing --link old"}
+	o.linkFlag(cmd)
+	o.waitFlag(cmd, "how long to wait until the mirrors have what the groups have read")
+	o.planFlags(cmd)
+	o.does(cmd, func(args []string) error {
+		if names = args; slices.Contains(names, "") {
+			return failure.Usagef("the name of a group is empty")
+		}
+		return nil
+	}, func(ctx context.Context, l cutover.Link) error { return o.moveGroups(ctx, l, names) })
+	return cmd
+}
+
+func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) error {
+	moves, err := l.PlanMoves(ctx, names)
+	if err != nil {
+		return err
+	}
+	write := func(p *page, wide bool) { writeMoves(p, moves, wide) }
+	movable := func() int {
+		return len(slices.DeleteFunc(slices.Clone(moves), func(m cutover.Move) bool { return m.Error != nil }))
+	}
+	if r.dryRun || movable() == 0 {
+		defer r.Talk(nothingChanged)
+		return display.CmpOr(show(r.App, moves, write), r.failedMoves(moves))
+	}
+	if err := r.preview(write); err != nil {
+		return err
+	}
+	isNew := slices.ContainsFunc(moves, func(m cutover.Move) bool { return m.Raised > 0 })
+	if err := r.Confirm(r.yes || !isNew, fmt.Sprintf("This commits these offsets on %s.", r.Target)); err != nil {
+		return err
+	}
+	if moves, err = l.MoveGroups(ctx, moves); err != nil {
+		return err
+	}
+	return display.CmpOr(show(r.App, moves, func(p *page, _ bool) {
+		if movable() > 0 {
+			p.line("%s moved. Start the consumers with the address of this cluster.", count(movable(), "group"))
+		}
+	}), r.failedMoves(moves))
+}
+
+func (r *run) failedMoves(moves []cutover.Move) (err error) {
+	for _, m := range moves {
+		if m.Error != nil {
+			r.say("error: group %s: %s", m.Group, m.Error.Text)
+			err = command.Exit(command.ExitFailed)
+		}
+	}
+	return err
+}
+
+func writeMoves(p *page, moves []cutover.Move, wide bool) {
+	moves = slices.DeleteFunc(slices.Clone(moves), func(m cutover.Move) bool { return m.Error != nil })
+	var rows, offsets [][]any
+	for _, m := range moves {
+		rows = append(rows, []any{m.Group, fmt.Sprint(len(m.Offsets)), fmt.Sprint(m.Raised)})
+		for _, x := range m.Offsets {
+			offsets = append(offsets, []any{m.Group, x.Topic, fmt.Sprint(x.Partition), fmt.Sprint(x.Offset)})
+		}
+	}
+	p.grid([]any{"GROUP", "OFFSETS", "TO RAISE"}, rows)
+	if wide {
+		p.grid([]any{"GROUP", "TOPIC", "PARTITION", "OFFSET"}, offsets)
+	}
+	for _, m := range moves {
+		var higher []string
+		for _, x := range m.Higher {
+			higher = append(higher, fmt.Sprintf("%s-%d at %d", x.Topic, x.Partition, x.Offset))
+		}
+		if len(higher) > 0 {
+			p.line("group %s is further here, and stays there: %s", m.Group, display.SomeNames(higher))
+		}
+		if len(m.Left) > 0 {
+			p.line("warning: group %s also has offsets in what is not copied: %s", m.Group, display.SomeNames(m.Left))
+		}
+	}
+}

@@ -1,0 +1,215 @@
+package mirrors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+)
+
+const promoteLong = `Make ordinary topics of mirrors, for good. First stop their producers and consumers at the source.
+
+The command checks that the source is at rest, waits until the copies have reached its ends, compares
+compacted topics, and moves the groups. It returns when the topics take writes. Then start the clients
+with the address of this cluster. After an interruption, run it again.
+
+--force is for a source that is lost or has diverged. It asks the source nothing, and shows what is
+known to be missing. Only a standby has the offsets of groups then. Retention by age and compaction
+wait for a day, so that consumers can catch up.`
+
+// idleDefault is longer than most producers and automatic commits pause.
+const idleDefault = 5 * time.Second
+
+// promote is one run of mirror promote.
+type promote struct {
+	run
+	promotion cutover.Promotion
+	verified  string
+}
+
+func promoteCommand(a *connect.App) *cobra.Command {
+	o := &promote{run: run{App: a}}
+	cmd := &cobra.Command{Use: "promote --link LINK", Short: "Check the mirrors, move their groups, and open them for writes",
+		Long: promoteLong, Args: command.Words(0, 0),
+		Example: "  holdfast mirror promote --link old --dry-run\n  holdfast mirror promote --link old --topics 'shop\\..*'\n" +
+			"  holdfast mirror promote --link main --force     the source is lost"}
+	f := cmd.Flags()
+	o.linkFlag(cmd)
+	o.topicsFlag(cmd, "only the mirrors that match this regular expression")
+	f.DurationVar(&o.promotion.Idle, "idle", idleDefault, "how long the source must have taken no write and no commit")
+	f.StringVar(&o.verified, "verified-at", "", "the time that a successful 'mirror verify' printed; saves comparing compacted topics again")
+	f.BoolVar(&o.promotion.Force, "force", false, "promote without the source and without the checks; what was not copied is lost")
+	f.Int64Var(&o.promotion.Skip, "skip-offsets", 0, "with --force, leave so many offsets unused behind each end")
+	o.waitFlag(cmd, "how long to wait for the copies, and then for the leaders")
+	o.planFlags(cmd)
+	cmd.MarkFlagsMutuallyExclusive("force", "idle")
+	cmd.MarkFlagsMutuallyExclusive("force", "verified-at")
+	o.does(cmd, o.prepare, o.promote)
+	return cmd
+}
+
+func (o *promote) prepare([]string) (err error) {
+	r := &o.promotion
+	switch r.Topics = o.topics; {
+	case r.Skip < 0 || r.Skip > 0 && !r.Force:
+		return failure.Usagef("--skip-offsets %d: expected a positive number, and --force", r.Skip)
+	case r.Idle < 0:
+		return failure.Usagef("--idle %s: expected a time such as 30s", r.Idle)
+	case o.verified == "":
+		return nil
+	}
+	if r.VerifiedAt, err = time.Parse(time.RFC3339, o.verified); err != nil || r.VerifiedAt.After(o.Clock.Now()) {
+		return failure.Usagef("--verified-at %q: expected the time that `holdfast mirror verify` printed", o.verified)
+	}
+	return nil
+}
+
+func (o *promote) promote(ctx context.Context, l cutover.Link) error {
+	plan, err := l.PlanPromotion(ctx, o.promotion)
+	if err != nil {
+		return o.unasked(err)
+	}
+	write := func(p *page, _ bool) { o.writePlan(p, plan) }
+	if len(plan.Obstacles) > 0 {
+		return o.refuse(plan)
+	}
+	if o.dryRun {
+		defer o.Talk(nothingChanged)
+		return show(o.App, plan, write)
+	}
+	if err := o.preview(write); err != nil {
+		return err
+	}
+	if err := o.Confirm(o.yes || !plan.IsDue(), o.question(plan)); err != nil {
+		return err
+	}
+	err = l.Promote(ctx, o.promotion, &plan)
+	switch {
+	case err == nil && len(plan.Obstacles) > 0:
+		return o.refuse(plan)
+	case !plan.Entered:
+		return err
+	}
+	err = display.CmpOr(err, show(o.App, plan, func(p *page, _ bool) { o.writeResult(p, plan) }))
+	return display.CmpOr(err, o.failedMoves(plan.Raised))
+}
+
+// unasked tells of --force where the source does not answer.
+func (o *promote) unasked(err error) error {
+	if why, is := errors.AsType[*source.Error](err); is && why.Cause == source.Unreachable {
+		return failure.WithFix(errors.New(err.Error()), "%s.\nIf the source is lost, --force promotes without it.", cutover.Cure(o.name, why.Cause))
+	}
+	return err
+}
+
+func (o *promote) question(plan cutover.PromotionPlan) string {
+	text := fmt.Sprintf("This promotes %s on %s, and cannot be taken back.", count(len(plan.Topics), "topic"), o.Target)
+	if o.promotion.Force {
+		text += " What was not copied is lost."
+	}
+	return text
+}
+
+func (o *promote) refuse(plan cutover.PromotionPlan) error {
+	err := show(o.App, plan, func(p *page, wide bool) {
+		writeObstacles(p, plan.Obstacles, wide, func(c source.Cause) string { return cutover.Cure(o.name, c) })
+	})
+	return display.CmpOr(err, failure.WithFix(fmt.Errorf("the promotion is refused: %s", display.Clean(plan.Obstacles[0].String())),
+		"No topic was promoted. Run the command again when that is put right."))
+}
+
+// writeObstacles has the first few of each cause, and its cure if there is one.
+func writeObstacles(p *page, list []cutover.Obstacle, all bool, cure func(source.Cause) string) {
+	var causes []source.Cause
+	for _, x := range list {
+		if !slices.Contains(causes, x.Cause) {
+			causes = append(causes, x.Cause)
+		}
+	}
+	for _, cause := range causes {
+		n := 0
+		for _, x := range list {
+			if x.Cause != cause {
+				continue
+			}
+			if n++; all || n <= display.SomeShown {
+				p.line("- %s", x)
+			}
+		}
+		if !all && n > display.SomeShown {
+			p.line("- and %d more; -O wide lists them", n-display.SomeShown)
+		}
+		if cure != nil {
+			p.line("  %s.", cure(cause))
+		}
+	}
+}
+
+func (o *promote) writePlan(p *page, plan cutover.PromotionPlan) {
+	if len(plan.Before) > 0 {
+		p.line("Promoted before: %s", display.SomeNames(plan.Before))
+	}
+	if !plan.IsDue() {
+		return
+	}
+	var rows [][]any
+	for _, t := range plan.Topics {
+		rows = append(rows, []any{t.Topic, fmt.Sprint(len(t.Ends)), sizeText(t.Bytes)})
+	}
+	p.grid([]any{"TOPIC", "PARTITIONS", "SIZE"}, rows)
+	for _, t := range plan.Topics {
+		if t.Skipped > 0 {
+			p.line("warning: %s: the source deleted %s before they were copied", t.Topic, count(t.Skipped, "offset"))
+		}
+	}
+	writeMoves(p, plan.Groups, false)
+	if o.promotion.Force {
+		o.writeLoss(p, plan)
+	}
+	p.line("Disks, until retention has caught up: %s.", plan.Room)
+	if plan.Room.IsShort() {
+		p.line("warning: that does not fit. Add disks, or lower retention.ms after the promotion")
+	}
+}
+
+func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
+	if plan.Standby != "" {
+		p.line("Loss window: %s. What the source took in that time may be missing, and groups may repeat work.", windowText(plan.Window))
+	} else {
+		p.line("What the source took since its last answer is missing, and no group is moved: this link is no standby.")
+	}
+	if len(plan.Missing) > 0 {
+		p.line("Known to be missing:")
+		writeObstacles(p, plan.Missing, o.Format == command.FormatWide, nil)
+	}
+	if o.promotion.Skip > 0 {
+		p.line("In each partition, %s stay unused.", count(o.promotion.Skip, "offset"))
+	}
+}
+
+func (o *promote) writeResult(p *page, plan cutover.PromotionPlan) {
+	for _, m := range plan.Raised {
+		if m.Raised > 0 {
+			p.line("group %s: %s raised to the start of the log", m.Group, count(m.Raised, "offset"))
+		}
+	}
+	if plan.Open {
+		p.line("%s promoted and open for writes. Start the clients with the address of this cluster.",
+			count(len(plan.Topics)+len(plan.Before), "topic"))
+		p.line("`holdfast mirror status %s` names what is still written at the source.", o.name)
+	}
+	if len(plan.Held) > 0 {
+		p.line("Retention by age and compaction wait for a day in %s.", display.SomeNames(plan.Held))
+		p.line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`.")
+	}
+}

@@ -1,0 +1,197 @@
+package cutover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/failure"
+)
+
+// Step is what becomes of a topic.
+type Step string
+
+// The steps.
+const (
+	ToCreate Step = "would-create"
+	Created  Step = "created"
+	Exists   Step = "exists" // as this mirror
+	Promoted Step = "promoted"
+	Refused  Step = "refused"
+)
+
+// Copy is one topic of the source.
+type Copy struct {
+	Topic      string        `json:"topic"`
+	Result     Step          `json:"result"`
+	Partitions int           `json:"partitions"`
+	Replicas   int           `json:"replicas,omitzero"`
+	Bytes      int64         `json:"bytes"` // of one replica at the source, or NotKnown
+	Warning    string        `json:"warning,omitzero"`
+	Error      *source.Error `json:"error,omitzero"`
+}
+
+// Creation asks for mirrors.
+type Creation struct {
+	Topics   Choice
+	Replicas int    // 0: the default
+	Throttle *int64 // nil: it stays
+}
+
+// CopyPlan is what a Creation would do, or has done.
+type CopyPlan struct {
+	Link   string `json:"link"`
+	Source string `json:"source"` // its cluster id
+	Topics []Copy `json:"topics"`
+	Room   Room   `json:"room"`
+	// Unidentified are the topics that have no id at the source.
+	Unidentified []string `json:"without_ids,omitzero"`
+	// Pattern is the one that the link is a standby of already.
+	Pattern string `json:"standby_of,omitzero"`
+
+	cluster source.Cluster
+}
+
+// Named are the topics with a result.
+func (p CopyPlan) Named(result Step) (names []string) {
+	for _, t := range p.Topics {
+		if t.Result == result {
+			names = append(names, t.Topic)
+		}
+	}
+	return names
+}
+
+// UnidentifiedWarning is what a source without topic ids means.
+const UnidentifiedWarning = "the source tells no topic ids. If a topic is deleted there and created again during the copy, that may go " +
+	"unnoticed; run `holdfast mirror verify` before the promotion"
+
+// PlanCopy has the controller check the topics, and changes nothing.
+func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
+	cluster, err := l.cluster(ctx)
+	if err != nil {
+		return CopyPlan{}, err
+	}
+	status, _, err := l.find(ctx)
+	if err != nil {
+		return CopyPlan{}, err
+	}
+	names := c.Topics.atSource(cluster)
+	checked, err := l.call(ctx, link.Call{Kind: link.Create, Topics: names, Replicas: c.Replicas, DryRun: true})
+	if err != nil {
+		return CopyPlan{}, err
+	}
+	sizes, unsized := l.sizes(ctx, names)
+	plan, needed := planOf(cluster, status, checked.Results, sizes)
+	plan.Link, plan.Room = l.Name, l.roomFor(ctx, needed)
+	if unsized != nil {
+		plan.Room.Needed, plan.Room.Unknown = NotKnown, unsized.Error()
+	}
+	return plan, ctx.Err()
+}
+
+// sizes is nil with an error.
+func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	if len(topics) == 0 {
+		return sizes, nil
+	}
+	a, err := l.call(ctx, link.Call{Kind: link.AskSizes, Topics: topics})
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range topics {
+		sizes[name] = a.Sizes[name]
+	}
+	return sizes, nil
+}
+
+// planOf also returns the bytes that all replicas still need.
+func planOf(cluster source.Cluster, status link.Status, results []link.Result, sizes map[string]int64) (p CopyPlan, needed int64) {
+	p = CopyPlan{Source: cluster.ID, Topics: []Copy{}, Pattern: status.Pattern, cluster: cluster}
+	here := map[string]link.Topic{}
+	for _, t := range status.Topics {
+		here[t.Name] = t
+	}
+	for _, r := range results {
+		there := cluster.Topics[r.Topic]
+		c := Copy{Topic: r.Topic, Partitions: len(there.Partitions), Bytes: NotKnown}
+		c.take(r, ToCreate)
+		if size, told := sizes[r.Topic]; told {
+			c.Bytes = size
+		}
+		if t, has := here[r.Topic]; has && !t.IsCopying() && t.SourceID == there.ID {
+			c.Result, c.Error = Promoted, nil
+		}
+		if c.Result == ToCreate || c.Result == Exists {
+			needed += max(0, c.Bytes-bytesOf(here[r.Topic])) * int64(c.Replicas)
+		}
+		if c.Result == ToCreate && there.ID.IsZero() {
+			p.Unidentified = append(p.Unidentified, r.Topic)
+		}
+		p.Topics = append(p.Topics, c)
+	}
+	slices.SortFunc(p.Topics, func(a, b Copy) int { return strings.Compare(a.Topic, b.Topic) })
+	return p, needed
+}
+
+func (c *Copy) take(r link.Result, ifNew Step) {
+	c.Result, c.Replicas, c.Warning, c.Error = ifNew, r.Replicas, r.Warning, r.Error
+	switch {
+	case r.Error != nil:
+		c.Result = Refused
+	case r.Existed:
+		c.Result = Exists
+	}
+}
+
+// Create makes the mirrors that a plan has shown, and no others, and notes in it what became of them.
+func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
+	names := plan.Named(ToCreate)
+	if len(names) == 0 && (c.Throttle == nil || len(plan.Named(Exists)) == 0) {
+		return nil
+	}
+	a, err := l.call(ctx, link.Call{Kind: link.Create, Topics: names, Replicas: c.Replicas, Throttle: c.Throttle})
+	if err != nil {
+		return err
+	}
+	for _, r := range a.Results {
+		if i, found := slices.BinarySearchFunc(plan.Topics, r.Topic, func(c Copy, name string) int {
+			return strings.Compare(c.Topic, name)
+		}); found {
+			plan.Topics[i].take(r, Created)
+		}
+	}
+	return nil
+}
+
+// Stand makes the link a standby. Its controller creates the mirrors.
+func (l Link) Stand(ctx context.Context, c Creation) error {
+	_, err := l.call(ctx, link.Call{Kind: link.Stand, Pattern: c.Topics.String(), Throttle: c.Throttle})
+	return err
+}
+
+// Throttle sets the bytes a second that each broker may copy; 0: no limit.
+func (l Link) Throttle(ctx context.Context, rate int64) error {
+	_, err := l.call(ctx, link.Call{Kind: link.Throttle, Throttle: &rate})
+	return err
+}
+
+// PlanRemoval is the status of a link that may be removed. It is not found if that was done before.
+func (l Link) PlanRemoval(ctx context.Context) (_ link.Status, found bool, _ error) {
+	s, found, err := l.find(ctx)
+	if names := namesOf(copying(s.Topics)); len(names) > 0 {
+		err = failure.WithFix(fmt.Errorf("link %s still copies %d topic(s), such as %s", l.Name, len(names), names[0]),
+			"Promote them with `holdfast mirror promote --link %s`, or delete them with `holdfast topic delete`.", l.Name)
+	}
+	return s, found, err
+}
+
+// Remove ends the link. Its promoted topics stay.
+func (l Link) Remove(ctx context.Context) error {
+	_, err := l.call(ctx, link.Call{Kind: link.Remove})
+	return err
+}

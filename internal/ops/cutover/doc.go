@@ -1,0 +1,27 @@
+// Package cutover moves topics and groups in from another cluster: it checks, creates, compares and promotes mirrors.
+// It is a client of this cluster only, whose brokers ask the source with the link's login.
+//
+// # Invariants
+//
+//  1. Every step can be repeated, and a later run finishes what an interrupted one has left.
+//  2. A promotion without force makes its entry only if the source still is as it was judged: the same topics, settings,
+//     ends and offsets, and no member in their groups.
+//  3. The offsets of groups are only raised, and never beyond the end of a copy.
+//  4. A comparison says which offsets it has left out.
+//
+// # File map
+//
+//	link.go       Link: calls, its status, and waiting
+//	sight.go      what the source says of some topics at one time
+//	check.go      what would not work here
+//	settings.go   which settings of the source do not come along
+//	access.go     users, ACLs and quotas that are missing, and their file
+//	room.go       whether the bytes fit
+//	create.go     mirrors and standbys; the throttle; the end of a link
+//	verify.go     compares both sides
+//	tally.go      judges the digests of one partition
+//	groups.go     moves the offsets of groups
+//	obstacles.go  judges whether mirrors may be promoted
+//	promote.go    the order of a promotion
+//	leaders.go    what the leaders here say of promoted partitions
+package cutover

@@ -1,0 +1,278 @@
+package cutover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Move is what becomes of the offsets of a group.
+type Move struct {
+	Group string `json:"group"`
+	// Offsets are those that it is given, unless it has them or higher ones. Raised counts the rest.
+	Offsets []source.Commit `json:"offsets"`
+	Raised  int             `json:"raised"`
+	// Higher are offsets that it has here already, and keeps.
+	Higher []source.Commit `json:"higher,omitzero"`
+	// Left are topics that it has offsets for at the source, and that are not copied.
+	Left  []string      `json:"left,omitzero"`
+	Error *source.Error `json:"error,omitzero"`
+}
+
+func byName(a, b source.Group) int { return strings.Compare(a.Name, b.Name) }
+
+func byPlace(a, b source.Commit) int {
+	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
+// copies are the topics of a link by name.
+type copies map[string]link.Topic
+
+func copiesOf(topics []link.Topic) copies {
+	c := copies{}
+	for _, t := range topics {
+		c[t.Name] = t
+	}
+	return c
+}
+
+// of are the offsets of a group in these topics, sorted.
+func (c copies) of(g source.Group) []source.Commit {
+	commits := slices.DeleteFunc(slices.Clone(g.Commits), func(x source.Commit) bool { return c[x.Topic].Name == "" })
+	slices.SortFunc(commits, byPlace)
+	return commits
+}
+
+// end is where the source's records end here, or NoOffset. Behind a promotion the same offsets have other records.
+func (c copies) end(x source.Commit) kafka.Offset {
+	switch t := c[x.Topic]; {
+	case x.Partition < 0:
+	case int(x.Partition) < len(t.Partitions):
+		return t.Partitions[x.Partition].End
+	case int(x.Partition) < len(t.Ends):
+		return t.Ends[x.Partition]
+	}
+	return kafka.NoOffset
+}
+
+// moveOf limits the offsets of a group to our ends: one beyond would reset its consumer.
+func (c copies) moveOf(g source.Group) Move {
+	m := Move{Group: g.Name, Offsets: []source.Commit{}}
+	for _, x := range c.of(g) {
+		if end := c.end(x); end != kafka.NoOffset {
+			x.Offset = min(x.Offset, end)
+			m.Offsets = append(m.Offsets, x)
+		}
+	}
+	for _, x := range g.Commits {
+		if c[x.Topic].Name == "" || c.end(x) == kafka.NoOffset {
+			m.Left = append(m.Left, x.Topic)
+		}
+	}
+	m.Left = slices.Compact(slices.Sorted(slices.Values(m.Left)))
+	return m
+}
+
+// behind says why the copies do not have what a group has read; nil: they do. stable are the source's last stable offsets.
+func (c copies) behind(g source.Group, stable source.Offsets, reached func(link.Progress, kafka.Offset) bool) *source.Error {
+	for _, x := range c.of(g) {
+		t, end := c[x.Topic], stable.Of(x.Topic, x.Partition)
+		switch {
+		case !t.IsCopying():
+		case end == kafka.NoOffset || int(x.Partition) >= len(t.Partitions):
+			return source.Errorf(source.NoLeader, "%s has no leader at the source, or is not copied yet", at(x.Topic, x.Partition))
+		case !reached(t.Partitions[x.Partition], min(x.Offset, end)):
+			why := lagOf(t.Partitions[x.Partition], min(x.Offset, end))
+			return source.Errorf(why.Cause, "%s: %s", at(x.Topic, x.Partition), why.Text)
+		}
+	}
+	return nil
+}
+
+// unmovable is why the offsets of a group may not be copied, however long is waited; nil: they may.
+func (c copies) unmovable(g source.Group, membersHere bool) *source.Error {
+	commits := c.of(g)
+	standby := slices.IndexFunc(commits, func(x source.Commit) bool { return c[x.Topic].Phase == standbyPhase })
+	switch {
+	case g.Error != nil:
+		return g.Error
+	case g.Members > 0:
+		return source.Errorf(source.HasMembers, "it has members at the source; stop them first")
+	case len(commits) == 0:
+		return source.Errorf(source.Missing, "the source has no offsets of this group in the topics of the link")
+	case standby >= 0:
+		return source.Errorf(source.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",
+			commits[standby].Topic)
+	case membersHere:
+		return errMembersHere
+	}
+	return nil
+}
+
+var errMembersHere = source.Errorf(source.HasMembers, "it has members in this cluster; stop them first")
+
+// The phases of link.Topic that rules go by.
+const (
+	standbyPhase = "standby"
+	forcedPhase  = "forced"
+)
+
+// PlanMoves waits until the mirrors have what the groups have read, and changes nothing.
+func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
+	status, err := l.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := l.groups(ctx, slices.Compact(slices.Sorted(slices.Values(names))))
+	if err != nil {
+		return nil, err
+	}
+	active, err := l.activeHere(ctx)
+	if err != nil {
+		return nil, err
+	}
+	stable, err := l.offsets(ctx, namesOf(copying(status.Topics)), source.Stable)
+	if err != nil {
+		return nil, err
+	}
+	readAt, moves := l.Conn.Clock.Now(), make([]Move, len(groups))
+	_, err = l.await(ctx, func() (waits string, _ error) {
+		ago := l.Conn.Clock.Since(readAt)
+		status, err := l.Status(ctx)
+		here := copiesOf(status.Topics)
+		for i, g := range groups {
+			moves[i] = here.moveOf(g)
+			if moves[i].Error = here.unmovable(g, active[g.Name]); moves[i].Error != nil {
+				continue
+			}
+			why := here.behind(g, stable, func(p link.Progress, offset kafka.Offset) bool { return p.HasReached(offset, ago) })
+			if moves[i].Error = why; why != nil && !isLasting(why.Cause) {
+				waits = why.Text
+			}
+		}
+		return waits, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return moves, l.raise(ctx, moves, true)
+}
+
+// MoveGroups does what PlanMoves has found, for the groups that are still as they were at the source.
+func (l Link) MoveGroups(ctx context.Context, planned []Move) ([]Move, error) {
+	moves := slices.DeleteFunc(slices.Clone(planned), func(m Move) bool { return m.Error != nil })
+	if len(moves) > 0 {
+		var names []string
+		for _, m := range moves {
+			names = append(names, m.Group)
+		}
+		var err error
+		if moves, err = l.PlanMoves(ctx, names); err != nil { // a person may have taken minutes to confirm
+			return nil, err
+		}
+	}
+	err := l.raise(ctx, moves, false)
+	return append(moves, slices.DeleteFunc(slices.Clone(planned), func(m Move) bool { return m.Error == nil })...), err
+}
+
+// activeHere has all groups of this cluster, and says which have members.
+func (l Link) activeHere(ctx context.Context) (map[string]bool, error) {
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	defer cancel()
+	listed, err := kadm.NewClient(l.Conn.Client).ListGroups(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the groups of %s: %w", l.Conn.Target, err)
+	}
+	active := map[string]bool{}
+	for name, g := range listed {
+		active[name] = g.State != "Empty" && g.State != "Dead"
+	}
+	return active, nil
+}
+
+// commitsAtOnce keeps a call below its limit, although each offset may have 4 KiB of metadata that JSON escapes.
+const commitsAtOnce = 300
+
+// raise commits the offsets of the moves that have no error, and notes in each what became of it.
+func (l Link) raise(ctx context.Context, moves []Move, dryRun bool) error {
+	var batch []source.Group
+	var into []*Move
+	size := 0
+	send := func() error {
+		a, err := l.call(ctx, link.Call{Kind: link.MoveGroups, Commits: batch, DryRun: dryRun})
+		if err == nil && len(a.Moved) != len(batch) {
+			err = fmt.Errorf("the broker has answered for %d of %d groups", len(a.Moved), len(batch))
+		}
+		if err != nil {
+			return err
+		}
+		for i, m := range into {
+			m.Raised += a.Moved[i].Committed
+			m.Higher, m.Error = append(m.Higher, a.Moved[i].Higher...), cmp.Or(m.Error, a.Moved[i].Error)
+		}
+		batch, into, size = nil, nil, 0
+		return nil
+	}
+	for i := range moves {
+		m := &moves[i]
+		if m.Raised, m.Higher = 0, nil; m.Error != nil {
+			continue
+		}
+		for commits := range slices.Chunk(m.Offsets, commitsAtOnce) {
+			if size+len(commits) > commitsAtOnce {
+				if err := send(); err != nil {
+					return err
+				}
+			}
+			batch, into, size = append(batch, source.Group{Name: m.Group, Commits: commits}), append(into, m), size+len(commits)
+		}
+	}
+	if size == 0 {
+		return nil
+	}
+	return send()
+}
+
+// belowStarts are the moves that bring the groups here up to the starts of some topics. Their consumers would otherwise
+// follow auto.offset.reset, and mostly skip to the end.
+func (l Link) belowStarts(ctx context.Context, topics []link.Topic, all leaders) (moves []Move, _ error) {
+	active, err := l.activeHere(ctx)
+	if err != nil || len(active) == 0 {
+		return nil, err
+	}
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	defer cancel()
+	names := make([]string, 0, len(active))
+	for name := range active {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	here, fetched := copiesOf(topics), kadm.NewClient(l.Conn.Client).FetchManyOffsets(ctx, names...)
+	for _, name := range names {
+		m := Move{Group: name}
+		if err := cmp.Or(fetched[name].Err, fetched[name].Fetched.Error()); err != nil {
+			m.Error = source.Errorf(source.Failed, "read its offsets: %s", display.Clean(err.Error()))
+		}
+		for _, o := range fetched[name].Fetched.Sorted() {
+			x := source.Commit{Topic: o.Topic, Partition: kafka.PartitionIndex(o.Partition), Metadata: o.Metadata}
+			if x.Offset = all[at(x.Topic, x.Partition)].LogStart; here[x.Topic].Name != "" && 0 <= o.At && o.At < int64(x.Offset) {
+				m.Offsets = append(m.Offsets, x)
+			}
+		}
+		if m.Error != nil || len(m.Offsets) > 0 {
+			moves = append(moves, m)
+		}
+	}
+	return moves, nil
+}

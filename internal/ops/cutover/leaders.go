@@ -1,0 +1,94 @@
+package cutover
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// leaders are what the leaders here say of their partitions. One without a leader that answers has no entry.
+type leaders map[kafka.TopicPartition]admin.PartitionStatus
+
+func at(topic string, index kafka.PartitionIndex) kafka.TopicPartition {
+	return kafka.TopicPartition{Topic: topic, Partition: index}
+}
+
+func (l Link) doors(ctx context.Context) ([]ops.Door, error) {
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	defer cancel()
+	brokers, err := ops.ListBrokers(ctx, l.Conn.Client)
+	if err != nil {
+		return nil, err
+	}
+	return l.Conn.Doors(ctx, kadm.NewClient(l.Conn.Client), brokers), nil
+}
+
+// replicas also counts the replicas of each topic, by the partition that has most.
+func replicas(ctx context.Context, doors []ops.Door, topics []string) (_ leaders, factors map[string]int) {
+	all, _ := ops.ReplicaStatuses(ctx, doors, topics) // who is silent leads nothing
+	found, factors := leaders{}, map[string]int{}
+	for _, list := range all {
+		for _, p := range list {
+			factors[p.Topic] = max(factors[p.Topic], len(p.Replicas)-len(p.Arriving))
+			if other, has := found[at(p.Topic, p.Index)]; p.Leading && (!has || other.LeaderEpoch < p.LeaderEpoch) {
+				found[at(p.Topic, p.Index)] = p
+			}
+		}
+	}
+	return found, factors
+}
+
+// closed says why a partition of the promoted topics takes no write yet; empty: all do.
+func (all leaders) closed(topics []link.Topic) string {
+	for _, t := range topics {
+		for i, end := range t.Ends {
+			where := at(t.Name, kafka.PartitionIndex(i))
+			switch p, told := all[where]; {
+			case !told:
+				return fmt.Sprintf("%s has no leader that answers", where)
+			case p.Mirror, p.Suspended:
+				return fmt.Sprintf("the leader of %s has not heard of the promotion", where)
+			case p.Refused != "":
+				return fmt.Sprintf("the leader of %s refuses writes with %s", where, p.Refused)
+			case p.HighWatermark < end:
+				return fmt.Sprintf("the replicas of %s have not reached offset %d", where, end)
+			}
+		}
+	}
+	return ""
+}
+
+// unaware names a broker for which one of the topics is still a mirror. As the coordinator of a transaction it would refuse it.
+func (l Link) unaware(ctx context.Context, doors []ops.Door, topics []string) string {
+	behind := map[int32]string{}
+	ops.AskDoors(ctx, doors, admin.MirrorsRoute+"?link="+url.QueryEscape(l.Name), func(d ops.Door, body []byte, why string) {
+		var told link.Links
+		switch {
+		case why != "":
+			behind[d.Broker] = display.Clean(why)
+		case json.Unmarshal(body, &told) != nil:
+			behind[d.Broker] = "its answer cannot be read"
+		case len(told.Links) > 0 && slices.ContainsFunc(told.Links[0].Topics, func(t link.Topic) bool {
+			_, promoted := slices.BinarySearch(topics, t.Name)
+			return promoted && t.IsCopying()
+		}):
+			behind[d.Broker] = "it has not heard of the promotion"
+		}
+	})
+	if ids := slices.Sorted(maps.Keys(behind)); len(ids) > 0 {
+		return fmt.Sprintf("broker %d: %s", ids[0], behind[ids[0]])
+	}
+	return ""
+}

@@ -1,0 +1,222 @@
+package cutover
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/protocol/kafka"
+)
+
+// The causes of obstacles, besides those of a link that pauses.
+const (
+	Written   source.Cause = "written"   // the source's end has moved
+	Consumed  source.Cause = "consumed"  // a group has members at the source, or has committed there
+	Behind    source.Cause = "behind"    // a copy lacks offsets
+	Unequal   source.Cause = "unequal"   // topics, partitions or settings that the controller has yet to follow
+	Untrimmed source.Cause = "untrimmed" // a compacted copy has keys below the source's start
+	Differs   source.Cause = "differs"   // by the comparison
+	Unmoved   source.Cause = "unmoved"   // the offsets of a group cannot be committed here
+)
+
+var cures = map[source.Cause]string{
+	Written:   "Stop the producers at the source",
+	Consumed:  "Stop these consumers at the source. One that was killed stays a member until its session.timeout.ms is over",
+	Behind:    "`holdfast mirror status LINK` shows the time left; --wait waits longer",
+	Unequal:   "The link follows the source every 10 seconds; `holdfast mirror status LINK` says what it cannot follow",
+	Untrimmed: "The copy follows the source's start by itself, unless deletion.paused is set or a named group holds it",
+	Differs:   "Copy the topic anew: `holdfast topic delete TOPIC`, and `holdfast mirror create LINK --topics TOPIC`",
+	Unmoved:   "Stop the consumers that use this group here, if it has any",
+
+	mirrored.NoRound: "`holdfast mirror status LINK` says what the round waits for; --wait waits longer",
+}
+
+// Cure says what to do about a cause.
+func Cure(link string, cause source.Cause) string {
+	return strings.ReplaceAll(cmp.Or(cures[cause], mirrored.Cure(link, cause)), "LINK", link)
+}
+
+// Obstacle stands in the way of a promotion. With force, it is something that is known to be missing.
+type Obstacle struct {
+	Cause source.Cause `json:"cause"`
+	Place string       `json:"place,omitzero"` // a topic, a partition or a group; empty: the link
+	Text  string       `json:"text"`
+}
+
+// String is one line.
+func (o Obstacle) String() string { return strings.TrimPrefix(o.Place+": "+o.Text, ": ") }
+
+func obstacle(cause source.Cause, place, format string, args ...any) Obstacle {
+	return Obstacle{Cause: cause, Place: place, Text: fmt.Sprintf(format, args...)}
+}
+
+// isLasting reports whether waiting cannot help.
+func isLasting(c source.Cause) bool {
+	return slices.Contains([]source.Cause{source.Diverged, source.Missing, source.Recreated, source.OtherCluster, source.Forbidden,
+		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed}, c)
+}
+
+// lagOf says why a partition has not reached an offset.
+func lagOf(p link.Progress, offset kafka.Offset) *source.Error {
+	switch {
+	case p.State != link.Copying && p.Trouble != nil:
+		return p.Trouble
+	case p.State != link.Copying:
+		return source.Errorf(mirrored.Unchecked, "its leader compares the end of the copy with the source")
+	case p.Blocked > 0 && p.Reached < offset:
+		return source.Errorf(mirrored.OpenTransaction, "a transaction at the source is open at offset %d", p.Reached)
+	case p.Reached < offset:
+		return source.Errorf(Behind, "%d offsets are left to copy", offset-p.Reached)
+	}
+	return source.Errorf(Behind, "the source has not answered its leader lately")
+}
+
+// scope is what a promotion is about.
+type scope struct {
+	status link.Status
+	topics []link.Topic // that are copying
+	// pattern is that of a standby which ends; nil: none does.
+	pattern *Choice
+}
+
+// obstacles judges the copies against a sight of the source, which was complete so long before the status was asked for.
+func (s scope) obstacles(there sight, ago time.Duration) (list []Obstacle) {
+	here := copiesOf(s.topics)
+	if s.pattern != nil {
+		for _, name := range s.pattern.atSource(there.cluster) {
+			if here[name].Name == "" {
+				list = append(list, obstacle(Unequal, name, "the topic has no mirror"))
+			}
+		}
+	}
+	for _, t := range s.topics {
+		list = append(list, s.ofTopic(t, there, ago)...)
+	}
+	for _, g := range there.groups {
+		switch {
+		case g.Error != nil:
+			list = append(list, obstacle(g.Error.Cause, "group "+g.Name, "its offsets are not known: %s", g.Error.Text))
+		case g.Members > 0 && len(here.of(g)) > 0:
+			list = append(list, obstacle(Consumed, "group "+g.Name, "it has members at the source"))
+		}
+	}
+	return list
+}
+
+func (s scope) ofTopic(t link.Topic, there sight, ago time.Duration) (list []Obstacle) {
+	original, gone := there.cluster.Find(s.status.Source, t.Name, t.SourceID)
+	settings, told := there.settings[t.Name]
+	switch {
+	case gone != nil:
+		return []Obstacle{obstacle(gone.Cause, t.Name, "%s", gone.Text)}
+	case !told: // it may be compacted
+		return []Obstacle{obstacle(source.Forbidden, t.Name, "the source does not tell its settings")}
+	case len(original.Partitions) != len(t.Partitions):
+		return []Obstacle{obstacle(Unequal, t.Name, "it has %d partitions at the source, and %d here", len(original.Partitions),
+			len(t.Partitions))}
+	}
+	wanted := config.Followed(settings, t.Phase == standbyPhase)
+	for _, key := range config.FollowedKeys(t.Phase == standbyPhase) {
+		if wanted[key] != t.Settings[key] {
+			list = append(list, obstacle(Unequal, t.Name, "%s is %q at the source, and %q here", key, wanted[key], t.Settings[key]))
+		}
+	}
+	for _, p := range t.Partitions {
+		place, start, end := at(t.Name, p.Partition).String(), there.starts.Of(t.Name, p.Partition), there.ends.Of(t.Name, p.Partition)
+		switch {
+		case p.State != link.Diverged && (start == kafka.NoOffset || end == kafka.NoOffset):
+			list = append(list, obstacle(source.NoLeader, place, "the source does not tell where it starts and ends"))
+		case !p.HasReached(end, ago):
+			why := lagOf(p, end)
+			list = append(list, obstacle(why.Cause, place, "%s", why.Text))
+		case p.End > end:
+			list = append(list, obstacle(source.Shorter, place, "it ends at %d at the source, and at %d here", end, p.End))
+		case p.Start < start && isCompacted(t) && !hasPolicy(t.Settings, "delete"): // no retention would ever remove them
+			list = append(list, obstacle(Untrimmed, place, "it starts at %d at the source, and at %d here", start, p.Start))
+		}
+	}
+	return list
+}
+
+// changes are what clients have done at the source between two sights.
+func (s scope) changes(before, after sight) (list []Obstacle) {
+	for _, t := range s.topics {
+		for i, end := range after.ends[t.Name] {
+			index := kafka.PartitionIndex(i)
+			if was := before.ends.Of(t.Name, index); was != kafka.NoOffset && end > was {
+				list = append(list, obstacle(Written, at(t.Name, index).String(), "its end at the source has moved from %d to %d", was, end))
+			}
+		}
+	}
+	here := copiesOf(s.topics)
+	for _, g := range after.groups {
+		var was source.Group
+		if i, found := slices.BinarySearchFunc(before.groups, g, byName); found {
+			was = before.groups[i]
+		}
+		if g.Error == nil && was.Error == nil && g.Members == 0 && !slices.Equal(here.of(g), here.of(was)) {
+			list = append(list, obstacle(Consumed, "group "+g.Name, "its offsets at the source have just changed"))
+		}
+	}
+	return list
+}
+
+// clockSlack is how far the clocks of two brokers may differ for the age of a round.
+const clockSlack = time.Second
+
+// ofRound is what keeps a standby from vouching for a sight, at which it had finished so many rounds.
+func (s scope) ofRound(rounds int64, ago time.Duration) (list []Obstacle) {
+	isNew := s.status.Rounds > rounds+1 || s.status.Rounds > rounds && s.status.Window != link.Never && s.status.Window+clockSlack < ago
+	switch {
+	case s.pattern == nil:
+		return nil
+	case !isNew:
+		return []Obstacle{obstacle(mirrored.NoRound, "", "the standby has not finished a new round yet")}
+	}
+	return s.listed()
+}
+
+// listed is what the last round of a standby has left out.
+func (s scope) listed() (list []Obstacle) {
+	if s.pattern == nil || s.status.Listed == 0 {
+		return nil
+	}
+	list = []Obstacle{obstacle(mirrored.LeftOut, "", "the last round has left out %d topics, partitions or groups", s.status.Listed)}
+	if s.status.Watch == nil {
+		return list
+	}
+	for _, n := range s.status.Watch.Listed {
+		place := n.Topic
+		switch {
+		case n.Group != "":
+			place = "group " + n.Group
+		case n.Partition >= 0:
+			place = at(n.Topic, n.Partition).String()
+		}
+		list = append(list, obstacle(n.Cause, place, "%s", n.Text))
+	}
+	return list
+}
+
+// missing is what the copies are known to lack, without a word from the source.
+func (s scope) missing() (list []Obstacle) {
+	for _, t := range s.topics {
+		for _, p := range t.Partitions {
+			place := at(t.Name, p.Partition).String()
+			switch {
+			case p.State == link.Diverged, p.State == link.Unknown:
+				why := lagOf(p, p.SourceEnd)
+				list = append(list, obstacle(why.Cause, place, "%s", why.Text))
+			case p.SourceEnd > p.Reached:
+				list = append(list, obstacle(Behind, place, "offsets %d to %d were not copied", p.Reached, p.SourceEnd-1))
+			}
+		}
+	}
+	return append(list, s.listed()...)
+}

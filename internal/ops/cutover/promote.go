@@ -1,0 +1,415 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Promotion asks for mirrors to become ordinary topics.
+type Promotion struct {
+	Topics Choice
+	// Idle is how long the source must have taken no write and no commit.
+	Idle time.Duration
+	// VerifiedAt is when a comparison began that has found the topics equal; zero: there was none.
+	VerifiedAt time.Time
+	// Force asks the source nothing. Skip offsets then stay free behind each end.
+	Force bool
+	Skip  int64
+}
+
+// Opening is a topic that is promoted.
+type Opening struct {
+	Topic string         `json:"topic"`
+	Ends  []kafka.Offset `json:"ends"`
+	Bytes int64          `json:"bytes"` // of one replica
+	// Skipped counts offsets that the source had deleted before they were copied.
+	Skipped   int64 `json:"skipped,omitzero"`
+	Compacted bool  `json:"compacted,omitzero"`
+}
+
+// PromotionPlan is what a Promotion would do, or has done.
+type PromotionPlan struct {
+	Link   string    `json:"link"`
+	Topics []Opening `json:"topics"`
+	// Before are the chosen topics that an earlier run has promoted.
+	Before    []string   `json:"promoted_before,omitzero"`
+	Obstacles []Obstacle `json:"obstacles,omitzero"`
+	Groups    []Move     `json:"groups,omitzero"`
+	// Room is what the topics can grow by before retention catches up.
+	Room Room `json:"room"`
+	// Standby is the pattern that ends. Window is its loss window, or link.Never.
+	Standby string        `json:"standby,omitzero"`
+	Window  time.Duration `json:"window_ns"`
+	// Missing is what a forced promotion is known to lose.
+	Missing []Obstacle `json:"missing,omitzero"`
+	// Entered: the cluster has taken the promotion. Open: its leaders take writes.
+	Entered bool `json:"promoted"`
+	Open    bool `json:"open"`
+	// Raised are the groups whose offsets lay below the starts, after a forced promotion.
+	Raised []Move `json:"raised,omitzero"`
+	// Held are the topics whose retention waits, after a forced promotion.
+	Held []string `json:"held,omitzero"`
+
+	scope    scope
+	sight    sight
+	compared map[kafka.TopicID]bool
+}
+
+// IsDue reports whether anything is left to promote.
+func (p PromotionPlan) IsDue() bool { return len(p.Topics) > 0 || p.Standby != "" }
+
+func (r Promotion) scopeOf(status link.Status) (scope, error) {
+	s := scope{status: status, topics: copying(r.Topics.here(status))}
+	switch {
+	case r.Topics.IsAll() && status.Pattern != "":
+		pattern, err := Choose(status.Pattern)
+		s.pattern = &pattern
+		return s, err
+	case !r.Topics.IsAll() && slices.ContainsFunc(s.topics, func(t link.Topic) bool { return t.Phase == standbyPhase }):
+		return s, failure.WithFix(fmt.Errorf("link %s is a standby, whose topics are promoted together", status.Name), "Leave out --topics.")
+	case !r.Topics.IsAll() && len(r.Topics.here(status)) == 0:
+		return s, failure.WithFix(fmt.Errorf("no topic of link %s matches %q", status.Name, r.Topics),
+			"`holdfast mirror status %s` lists its topics.", status.Name)
+	}
+	return s, nil
+}
+
+func (l Link) scope(ctx context.Context, r Promotion) (scope, error) {
+	status, err := l.Status(ctx)
+	if err != nil {
+		return scope{}, err
+	}
+	return r.scopeOf(status)
+}
+
+// PlanPromotion makes all checks, and changes nothing. A plan with obstacles cannot be carried out.
+func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, err error) {
+	p.compared = map[kafka.TopicID]bool{}
+	if p.scope, err = l.scope(ctx, r); err != nil {
+		return p, err
+	}
+	switch {
+	case len(p.scope.topics) == 0 && p.scope.pattern == nil:
+	case r.Force:
+		p.Missing = p.scope.missing()
+	default:
+		if err := l.check(ctx, r, &p); err != nil {
+			return p, err
+		}
+	}
+	p.Link, p.Topics, p.Window = l.Name, p.openings(r), link.Never
+	if p.scope.pattern != nil {
+		p.Standby, p.Window = p.scope.pattern.String(), p.scope.status.Window
+	}
+	for _, t := range r.Topics.here(p.scope.status) {
+		if !t.IsCopying() {
+			p.Before = append(p.Before, t.Name)
+		}
+	}
+	p.Room = l.roomAfter(ctx, r, p.scope.topics)
+	return p, ctx.Err()
+}
+
+func (p PromotionPlan) openings(r Promotion) []Opening {
+	list := []Opening{}
+	for _, t := range p.scope.topics {
+		o := Opening{Topic: t.Name, Bytes: bytesOf(t), Compacted: isCompacted(t)}
+		for _, x := range t.Partitions {
+			end := x.End
+			if !r.Force { // a hole at the source's end is filled
+				end = p.sight.ends.Of(t.Name, x.Partition)
+			}
+			o.Ends, o.Skipped = append(o.Ends, end), o.Skipped+x.Skipped
+		}
+		list = append(list, o)
+	}
+	return list
+}
+
+func (l Link) roomAfter(ctx context.Context, r Promotion, topics []link.Topic) Room {
+	doors, err := l.doors(ctx)
+	if err != nil {
+		return Room{Needed: NotKnown, Free: NotKnown, Unknown: err.Error()}
+	}
+	hold, needed := time.Duration(0), int64(0)
+	if r.Force {
+		hold = controller.ForcedHold
+	}
+	if len(topics) > 0 {
+		_, factors := replicas(ctx, doors, namesOf(topics))
+		for _, t := range topics {
+			needed = min(needed+growthOf(t, hold)*int64(factors[t.Name]), 1<<60)
+		}
+	}
+	return l.roomFor(ctx, needed)
+}
+
+// check goes on to the dearer checks only while nothing is in the way.
+func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
+	if err = l.settle(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
+		return err
+	}
+	if p.Obstacles, err = l.compareCompacted(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
+		return err
+	}
+	p.Groups = p.moves()
+	if err := l.raise(ctx, p.Groups, true); err != nil {
+		return err
+	}
+	active, err := l.activeHere(ctx)
+	for i, m := range p.Groups {
+		if m.Raised > 0 && active[m.Group] { // one that has moved before needs nothing
+			p.Groups[i].Error = errMembersHere
+		}
+	}
+	p.Obstacles = unmoved(p.Groups)
+	return err
+}
+
+// settle waits until the copies have all of a source that is at rest.
+func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
+	if p.sight, err = l.see(ctx, namesOf(p.scope.topics)); err != nil {
+		return err
+	}
+	if p.scope, err = l.scope(ctx, r); err != nil { // a round that ends from now on counts
+		return err
+	}
+	rounds := p.scope.status.Rounds
+	if r.Idle > 0 {
+		l.tell("watching the source for %s", r.Idle)
+	}
+	if !clock.Wait(ctx, l.Conn.Clock, r.Idle, nil) {
+		return ctx.Err()
+	}
+	_, err = l.await(ctx, func() (waits string, _ error) {
+		asked := namesOf(p.scope.topics)
+		now, err := l.see(ctx, asked)
+		if err != nil {
+			return "", err
+		}
+		ago := l.Conn.Clock.Since(p.sight.at)
+		s, err := l.scope(ctx, r)
+		if err != nil {
+			return "", err
+		}
+		p.scope = s
+		if !slices.Equal(namesOf(s.topics), asked) {
+			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the link has new topics")}
+			return p.Obstacles[0].String(), nil
+		}
+		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago), s.ofRound(rounds, ago))
+		if len(p.Obstacles) == 0 && !p.sight.covers(now) { // what the first sight lacked has not been watched
+			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the source has only just told all of its ends and offsets")}
+			p.sight, rounds = now, s.status.Rounds
+		}
+		if len(p.Obstacles) == 0 || slices.ContainsFunc(p.Obstacles, func(o Obstacle) bool { return isLasting(o.Cause) }) {
+			return "", nil
+		}
+		return p.Obstacles[0].String(), nil
+	})
+	return err
+}
+
+// covers reports whether a later sight has the same ends, and whether the offsets of all groups were known.
+func (s sight) covers(later sight) bool {
+	for topic, ends := range later.ends {
+		if !slices.Equal(ends, s.ends[topic]) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(s.groups, func(g source.Group) bool { return g.Error != nil })
+}
+
+// needsComparison reports whether the source may have removed a tombstone that neither the copy nor a comparison has seen.
+func (r Promotion) needsComparison(t link.Topic, now time.Time) bool {
+	kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
+	return isCompacted(t) && (err != nil || r.VerifiedAt.IsZero() || r.VerifiedAt.After(now) || now.Sub(r.VerifiedAt).Milliseconds() >= kept)
+}
+
+// compareCompacted begins after the last write. The time to confirm comes on top of VerifiedAt, so Promote asks again.
+func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPlan) (list []Obstacle, _ error) {
+	var jobs []job
+	for _, t := range p.scope.topics {
+		if r.needsComparison(t, l.Conn.Clock.Now()) && !p.compared[t.ID] {
+			for _, x := range t.Partitions {
+				jobs = append(jobs, job{topic: t, partition: x.Partition, end: p.sight.ends.Of(t.Name, x.Partition)})
+			}
+			p.compared[t.ID] = true
+		}
+	}
+	if len(jobs) > 0 {
+		l.tell("comparing %d compacted partition(s) with the source", len(jobs))
+	}
+	all, err := l.compareAll(ctx, jobs)
+	for _, c := range all {
+		switch place := at(c.Topic, c.Partition).String(); {
+		case c.Differences > 0:
+			list = append(list, obstacle(Differs, place, "%d difference(s), such as %s", c.Differences, c.First[0]))
+		case c.Unfinished != nil:
+			list = append(list, obstacle(c.Unfinished.Cause, place, "it could not be compared: %s", c.Unfinished.Text))
+		}
+	}
+	return list, err
+}
+
+// moves are those of the groups that no round copies.
+func (p PromotionPlan) moves() (moves []Move) {
+	here := copiesOf(slices.DeleteFunc(slices.Clone(p.scope.topics), func(t link.Topic) bool { return t.Phase == standbyPhase }))
+	known := copiesOf(p.scope.status.Topics)
+	for _, g := range p.sight.groups {
+		if m := here.moveOf(g); len(m.Offsets) > 0 {
+			m.Left = slices.DeleteFunc(m.Left, func(topic string) bool { return known[topic].Name != "" })
+			moves = append(moves, m)
+		}
+	}
+	return moves
+}
+
+func unmoved(moves []Move) (list []Obstacle) {
+	for _, m := range moves {
+		if m.Error != nil {
+			list = append(list, obstacle(Unmoved, "group "+m.Group, "%s", m.Error.Text))
+		}
+	}
+	return list
+}
+
+// Promote carries a plan out, or what an earlier run has left of it, and notes in it how far it has come. If it meets new
+// obstacles, nothing is promoted.
+func (l Link) Promote(ctx context.Context, r Promotion, p *PromotionPlan) error {
+	if p.IsDue() && !r.Force && len(p.Obstacles) == 0 {
+		if err := l.prepare(ctx, r, p); err != nil {
+			return err
+		}
+	}
+	if len(p.Obstacles) > 0 {
+		return nil
+	}
+	if p.IsDue() {
+		if err := l.enter(ctx, r, p); err != nil {
+			return err
+		}
+	}
+	p.Entered = true
+	return l.open(ctx, r, p)
+}
+
+// prepare moves the groups between two last looks at the source. A person may have taken minutes to confirm.
+func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
+	if p.Obstacles, err = l.compareCompacted(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
+		return err
+	}
+	if err = l.lookAgain(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
+		return err
+	}
+	if err = l.raise(ctx, p.Groups, false); err != nil {
+		return err
+	}
+	if p.Obstacles = unmoved(p.Groups); len(p.Obstacles) > 0 {
+		return nil
+	}
+	return l.lookAgain(ctx, r, p)
+}
+
+// lookAgain asks the source last, so that as little as possible can be written between its answer and the entry.
+func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) error {
+	_, err := l.await(ctx, func() (waits string, _ error) {
+		ago := l.Conn.Clock.Since(p.sight.at)
+		s, err := l.scope(ctx, r)
+		if err != nil {
+			return "", err
+		}
+		if !slices.EqualFunc(s.topics, p.scope.topics, func(a, b link.Topic) bool { return a.ID == b.ID && isCompacted(a) == isCompacted(b) }) {
+			return "", failure.WithFix(errors.New("the topics of the link have changed since they were checked"), "Run the command again.")
+		}
+		now, err := l.see(ctx, namesOf(s.topics))
+		if err != nil {
+			return "", err
+		}
+		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago))
+		if len(p.Obstacles) == 0 && !p.sight.covers(now) {
+			return "", failure.WithFix(errors.New("the source has changed since it was checked"), "Run the command again.")
+		}
+		if len(p.Obstacles) == 0 || slices.ContainsFunc(p.Obstacles, func(o Obstacle) bool { return isLasting(o.Cause) }) {
+			return "", nil
+		}
+		return p.Obstacles[0].String(), nil
+	})
+	return err
+}
+
+func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
+	if r.Force { // a source that lives has been copied further, and offsets are skipped from the end
+		if p.scope, err = l.scope(ctx, r); err != nil {
+			return err
+		}
+		p.Topics = p.openings(r)
+	}
+	order := link.Promotion{All: r.Topics.IsAll(), Force: r.Force, Skip: r.Skip}
+	for i, t := range p.scope.topics {
+		order.Topics = append(order.Topics, link.Ends{ID: t.ID, Ends: p.Topics[i].Ends})
+	}
+	if _, err = l.call(ctx, link.Call{Kind: link.Promote, Promotion: &order}); err != nil {
+		return failure.WithFix(err, "`holdfast mirror status %s` shows whether the topics were promoted. The command can be run again.",
+			l.Name)
+	}
+	return nil
+}
+
+// open waits for the leaders, because clients do not repeat a write that a mirror has refused.
+func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
+	var promoted []link.Topic
+	var all leaders
+	waits, err := l.await(ctx, func() (string, error) {
+		status, err := l.Status(ctx)
+		if err != nil {
+			return "", err
+		}
+		promoted = slices.DeleteFunc(r.Topics.here(status), func(t link.Topic) bool {
+			return t.IsCopying() && !slices.ContainsFunc(p.scope.topics, func(x link.Topic) bool { return x.ID == t.ID })
+		})
+		if len(copying(promoted)) > 0 {
+			return "a broker has not heard of the promotion", nil
+		}
+		doors, err := l.doors(ctx)
+		if err != nil || len(promoted) == 0 {
+			return "", err
+		}
+		if waits := l.unaware(ctx, doors, namesOf(promoted)); waits != "" {
+			return waits, nil
+		}
+		all, _ = replicas(ctx, doors, namesOf(promoted))
+		return all.closed(promoted), nil
+	})
+	p.Open = err == nil && waits == ""
+	forced := slices.DeleteFunc(promoted, func(t link.Topic) bool { return t.Phase != forcedPhase })
+	for _, t := range forced {
+		if t.HeldUntil != 0 {
+			p.Held = append(p.Held, t.Name)
+		}
+	}
+	if err == nil && len(forced) > 0 { // also while one partition is down: the consumers of the others may start
+		if p.Raised, err = l.belowStarts(ctx, forced, all); err == nil {
+			err = l.raise(ctx, p.Raised, false)
+		}
+	}
+	if err == nil && waits != "" {
+		err = fmt.Errorf("after %s, %s", l.Wait, waits)
+	}
+	if err != nil {
+		return failure.WithFix(fmt.Errorf("the topics are promoted, but not ready for clients: %w", err),
+			"`holdfast cluster health` says what is wrong. Run the command again before you start clients: it does the rest.")
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package cutover
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+)
+
+// sight is what the source has said of some topics and of all groups.
+type sight struct {
+	cluster      source.Cluster
+	settings     map[string]map[string]string
+	groups       []source.Group
+	starts, ends source.Offsets
+	at           time.Time // when all of it had arrived
+}
+
+// see asks by name, and then for the ids: an answer counts only if the topic is still the one that was copied.
+func (l Link) see(ctx context.Context, topics []string) (s sight, err error) {
+	if s.settings, err = l.settings(ctx, topics); err != nil {
+		return s, err
+	}
+	if s.starts, err = l.offsets(ctx, topics, source.Start); err != nil {
+		return s, err
+	}
+	if s.groups, err = l.groups(ctx, nil); err != nil {
+		return s, err
+	}
+	if s.ends, err = l.offsets(ctx, topics, source.End); err != nil {
+		return s, err
+	}
+	s.cluster, err = l.cluster(ctx)
+	s.at = l.Conn.Clock.Now()
+	return s, err
+}
+
+func (l Link) cluster(ctx context.Context) (source.Cluster, error) {
+	a, err := l.call(ctx, link.Call{Kind: link.AskTopics})
+	return a.Cluster, err
+}
+
+func (l Link) settings(ctx context.Context, topics []string) (map[string]map[string]string, error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	a, err := l.call(ctx, link.Call{Kind: link.AskSettings, Topics: topics})
+	return a.Settings, err
+}
+
+func (l Link) offsets(ctx context.Context, topics []string, mark source.Mark) (source.Offsets, error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	a, err := l.call(ctx, link.Call{Kind: link.AskOffsets, Topics: topics, Mark: mark})
+	return a.Offsets, err
+}
+
+// groupTries is how often a group is asked for. One that commits in transactions has stable offsets only between two of them.
+const groupTries = 10
+
+// groups are those of the source with these names; none: all.
+func (l Link) groups(ctx context.Context, names []string) (all []source.Group, _ error) {
+	for try := 1; ; try++ {
+		a, err := l.call(ctx, link.Call{Kind: link.AskGroups, Groups: names})
+		if err != nil {
+			return nil, err
+		}
+		names = nil
+		for _, g := range a.Groups {
+			if g.Error != nil && g.Error.Cause != source.Forbidden && try < groupTries {
+				names = append(names, g.Name)
+			} else {
+				all = append(all, g)
+			}
+		}
+		if len(names) == 0 {
+			slices.SortFunc(all, byName)
+			return all, nil
+		}
+	}
+}

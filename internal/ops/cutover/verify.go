@@ -1,0 +1,264 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/fanout"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// partitionsAtOnce are compared side by side. Each keeps at most keysMax keys, of about 50 bytes.
+	partitionsAtOnce = 4
+	keysMax          = 1_500_000
+	// silentTries is how often the source has to send nothing before it is believed to end in a hole.
+	silentTries = 3
+	// callTries is how often one range is asked for. A leader may change on either side.
+	callTries = 8
+)
+
+// Verification is the result for some topics.
+type Verification struct {
+	Link       string       `json:"link"`
+	Began      time.Time    `json:"began"`
+	Partitions []Comparison `json:"partitions"`
+}
+
+// job is one partition to compare below an offset.
+type job struct {
+	topic     link.Topic
+	partition kafka.PartitionIndex
+	end       kafka.Offset
+	// unfinished is why that is not all.
+	unfinished *source.Error
+}
+
+// Verify notes the source's ends, waits until the copies have reached them, and compares all below. A promoted topic is
+// compared up to its promotion.
+func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ error) {
+	v = Verification{Link: l.Name, Began: l.Conn.Clock.Now()}
+	status, err := l.Status(ctx)
+	if err != nil {
+		return v, err
+	}
+	names := namesOf(topics.here(status))
+	if len(names) == 0 {
+		return v, failure.WithFix(fmt.Errorf("link %s has no such topic", l.Name), "`holdfast mirror status %s` lists its topics.", l.Name)
+	}
+	stable, err := l.offsets(ctx, names, source.Stable)
+	if err != nil {
+		return v, err
+	}
+	readAt, chosen := l.Conn.Clock.Now(), copiesOf(topics.here(status))
+	var jobs []job
+	_, err = l.await(ctx, func() (waits string, _ error) {
+		ago := l.Conn.Clock.Since(readAt)
+		status, err := l.Status(ctx)
+		jobs = nil
+		for _, t := range topics.here(status) {
+			if chosen[t.Name].ID == t.ID {
+				jobs = append(jobs, jobsOf(t, stable[t.Name], ago)...)
+			}
+		}
+		for _, j := range jobs {
+			if j.unfinished != nil && j.end != kafka.NoOffset && !isLasting(j.unfinished.Cause) {
+				return fmt.Sprintf("%s: %s", at(j.topic.Name, j.partition), j.unfinished.Text), err
+			}
+		}
+		return "", err
+	})
+	if err != nil {
+		return v, err
+	}
+	v.Partitions, err = l.compareAll(ctx, jobs)
+	return v, err
+}
+
+// jobsOf has one for each partition that either side has. stable was read so long before the topic's status.
+func jobsOf(t link.Topic, stable []kafka.Offset, ago time.Duration) (jobs []job) {
+	for i := range max(len(t.Partitions), len(t.Ends), len(stable)) {
+		j := job{topic: t, partition: kafka.PartitionIndex(i), end: kafka.NoOffset}
+		if i < len(stable) {
+			j.end = stable[i]
+		}
+		switch {
+		case i < len(t.Partitions) && t.Partitions[i].State == link.Diverged:
+			j.end, j.unfinished = min(j.end, t.Partitions[i].End), t.Partitions[i].Trouble
+		case i >= len(stable):
+			j.unfinished = source.Errorf(source.Missing, "the source does not have this partition")
+		case j.end == kafka.NoOffset:
+			j.unfinished = source.Errorf(source.NoLeader, "the source does not tell its end")
+		case !t.IsCopying() && i < len(t.Ends) && t.Ends[i] != kafka.NoOffset:
+			j.end = t.Ends[i]
+		case !t.IsCopying():
+			j.end, j.unfinished = kafka.NoOffset, source.Errorf(source.Missing, "its end at the promotion is not known")
+		case i >= len(t.Partitions):
+			j.end, j.unfinished = 0, source.Errorf(Unequal, "the partition is not copied yet")
+		case !t.Partitions[i].HasReached(j.end, ago):
+			j.end, j.unfinished = max(0, min(j.end, t.Partitions[i].End)), lagOf(t.Partitions[i], j.end)
+		}
+		jobs = append(jobs, j)
+	}
+	return jobs
+}
+
+func (l Link) compareAll(ctx context.Context, jobs []job) ([]Comparison, error) {
+	all := make([]Comparison, len(jobs))
+	var group fanout.Group
+	var next atomic.Int64
+	m := meter{link: l, partitions: len(jobs), toldAt: l.Conn.Clock.Now()}
+	for range partitionsAtOnce {
+		group.Go(func() {
+			for i := next.Add(1) - 1; i < int64(len(jobs)) && ctx.Err() == nil; i = next.Add(1) - 1 {
+				all[i] = compare(ctx, jobs[i], partitionAsked{l, jobs[i], &m}, keysMax)
+				m.add(1, 0)
+			}
+		})
+	}
+	group.Wait()
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return all, nil
+}
+
+// meter tells how far a long comparison is.
+type meter struct {
+	link       Link
+	partitions int
+
+	mu            sync.Mutex
+	done, records int
+	toldAt        time.Time
+}
+
+func (m *meter) add(partitions, records int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.done, m.records = m.done+partitions, m.records+records
+	if now := m.link.Conn.Clock.Now(); now.Sub(m.toldAt) >= tellEvery {
+		m.link.tell("comparing: %d of %d partitions are done, %d records were read", m.done, m.partitions, m.records)
+		m.toldAt = now
+	}
+}
+
+// sides are the two logs of a partition.
+type sides interface {
+	// digests are those of the first records in [from, to).
+	digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error)
+	// end is the higher of their ends now.
+	end(ctx context.Context) (kafka.Offset, error)
+}
+
+// compare returns what it has found also if it cannot finish.
+func compare(ctx context.Context, j job, s sides, keysMax int) Comparison {
+	c := Comparison{Topic: j.topic.Name, Partition: j.partition, Compacted: isCompacted(j.topic), To: max(0, j.end), Unfinished: j.unfinished}
+	t := tally{into: &c, isWhole: j.topic.IsCopying()}
+	if c.Compacted {
+		t.keys = newKeys(0, keysMax)
+	}
+	err := t.pass(ctx, s)
+	for err == nil && t.keys != nil && t.keys.last < math.MaxUint64 {
+		t.keys, t.isRepeated = newKeys(t.keys.last+1, keysMax), true
+		err = t.pass(ctx, s)
+	}
+	if err != nil && c.Unfinished == nil {
+		c.Unfinished = source.ErrorOf(err)
+	}
+	return c
+}
+
+func (t *tally) pass(ctx context.Context, s sides) error {
+	for from, end := kafka.Offset(0), t.into.To; from < end; {
+		here, there, err := s.digests(ctx, from, end)
+		if err != nil {
+			return err
+		}
+		if there.To == there.From { // it ends in a hole
+			there.To = max(there.From, end)
+		}
+		if here.To == here.From && here.From < there.To { // so does the copy, which has reached the end
+			here.To = max(here.From, end)
+		}
+		from = t.take(from, here, there)
+	}
+	if t.keys == nil || !t.settle() {
+		return nil
+	}
+	end, err := s.end(ctx)
+	for from := t.into.To; err == nil && from < end && len(t.keys.newest) > 0; {
+		var here, there convert.Side
+		here, there, err = s.digests(ctx, from, end)
+		t.keys.excuse(here)
+		t.keys.excuse(there)
+		from = end
+		for _, side := range []convert.Side{here, there} {
+			if side.To > side.From {
+				from = min(from, side.To)
+			}
+		}
+	}
+	if err == nil {
+		t.convict()
+	}
+	return err
+}
+
+// partitionAsked has the leader here read both sides.
+type partitionAsked struct {
+	link  Link
+	job   job
+	meter *meter
+}
+
+func (p partitionAsked) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error) {
+	call := link.Call{Kind: link.Compare, Topics: []string{p.job.topic.Name}, Partition: p.job.partition, From: from, To: to}
+	for failed, silent, pause := 0, 0, pauseFirst; ; pause = min(2*pause, pauseLast) {
+		a, err := p.link.call(ctx, call)
+		_, isFinal := errors.AsType[*failure.Failure](err)
+		switch {
+		case err != nil:
+			if failed++; failed == callTries || isFinal || isLasting(source.ErrorOf(err).Cause) {
+				return here, there, err
+			}
+		case a.There.To == a.There.From && a.There.From < to && silent+1 < silentTries:
+			silent++
+		default:
+			p.meter.add(0, len(a.There.Records))
+			return a.Here, a.There, nil
+		}
+		if !clock.Wait(ctx, p.link.Conn.Clock, pause, nil) {
+			return here, there, ctx.Err()
+		}
+	}
+}
+
+func (p partitionAsked) end(ctx context.Context) (kafka.Offset, error) {
+	topics := []string{p.job.topic.Name}
+	stable, err := p.link.offsets(ctx, topics, source.Stable)
+	if err != nil {
+		return 0, err
+	}
+	doors, err := p.link.doors(ctx)
+	if err != nil {
+		return 0, err
+	}
+	all, _ := replicas(ctx, doors, topics)
+	here, told := all[at(topics[0], p.job.partition)]
+	there := stable.Of(topics[0], p.job.partition)
+	if !told || there == kafka.NoOffset {
+		return 0, source.Errorf(source.NoLeader, "it has no leader that answers, here or at the source")
+	}
+	return max(here.HighWatermark, there), nil
+}
