@@ -34,7 +34,7 @@ const (
 const (
 	TellWork   Kind = "work"   // Work
 	TellWatch  Kind = "watch"  // Watch
-	CopyGroups Kind = "copy"   // Commits: Moved. It is a standby's, and also lowers offsets
+	CopyGroups Kind = "copy"   // Commits, Renew: Moved. It is a standby's, and also lowers offsets
 	RaiseHere  Kind = "raise"  // Commits, DryRun: Moved
 	DigestHere Kind = "digest" // as Compare
 )
@@ -61,6 +61,7 @@ type Call struct {
 	Pattern   string         `json:"pattern,omitzero"`
 	Commits   []source.Group `json:"commits,omitzero"`
 	Promotion *Promotion     `json:"promotion,omitzero"`
+	Renew     bool           `json:"renew,omitzero"` // commits offsets that are here already, too
 	DryRun    bool           `json:"dry_run,omitzero"`
 }
 

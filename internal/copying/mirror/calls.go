@@ -32,7 +32,7 @@ func (s *Service) Answer(ctx context.Context, call link.Call, submit Submit) (a 
 	case link.CopyGroups, link.RaiseHere:
 		a.Moved = s.commitHere(ctx, call)
 	case link.MoveGroups:
-		call.Kind = link.RaiseHere
+		call.Kind, call.Renew = link.RaiseHere, false
 		a.Moved = s.commit(ctx, call)
 	case link.Compare:
 		_, p, missing := compared(s.o.Quorum.Image(), call)

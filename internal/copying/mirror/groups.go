@@ -102,8 +102,8 @@ func (s *Service) commitSome(ctx context.Context, call link.Call, commits []sour
 			return refused
 		}
 		due, higher := commits, []source.Commit(nil)
-		if code = kafka.ErrNone; call.Kind == link.RaiseHere {
-			due, higher, code = s.raising(ctx, into.Group, topics, commits)
+		if code = kafka.ErrNone; !call.Renew {
+			due, higher, code = s.differing(ctx, call.Kind, into.Group, topics, commits)
 		}
 		if code == kafka.ErrNone && len(due) > 0 && !call.DryRun {
 			code = s.commitOffsets(ctx, into.Group, topics, due)
@@ -153,9 +153,9 @@ func (s *Service) await(ctx context.Context, begin func(*purgatory.Waiter)) {
 	w.Finish()
 }
 
-// raising splits commits into those above what the group has here, and what it has here that is higher. A group that has
-// moved is empty while it restarts, and must not be rewound.
-func (s *Service) raising(ctx context.Context, group string, topics map[string]kafka.TopicID, commits []source.Commit) (
+// differing returns the commits that would change what the group has here. Only a standby's lower it: a group that has moved
+// is empty while it restarts, and must not be rewound. It keeps the higher offsets.
+func (s *Service) differing(ctx context.Context, kind link.Kind, group string, topics map[string]kafka.TopicID, commits []source.Commit) (
 	due, higher []source.Commit, code kafka.ErrorCode) {
 	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
 	if offsets == nil {
@@ -175,7 +175,10 @@ func (s *Service) raising(ctx context.Context, group string, topics map[string]k
 		switch {
 		case i >= len(here.Positions) || kafka.Offset(here.Positions[i].Offset) < c.Offset:
 			due = append(due, c)
-		case kafka.Offset(here.Positions[i].Offset) > c.Offset:
+		case kafka.Offset(here.Positions[i].Offset) == c.Offset:
+		case kind == link.CopyGroups:
+			due = append(due, c)
+		default:
 			higher = append(higher, source.Commit{Topic: c.Topic, Partition: c.Partition, Offset: kafka.Offset(here.Positions[i].Offset)})
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"holdfast/internal/copying/rounds"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/protocol/kafka"
 )
 
 const (
@@ -34,19 +33,12 @@ type keeper struct {
 	stop    context.CancelFunc
 	changed chan struct{}
 
-	// These are of its goroutine.
-	copied    map[groupPartition]source.Commit // what was committed here last
-	renewedAt time.Time
+	renewedAt time.Time // of its goroutine
 
 	mu       sync.Mutex
 	pattern  string
 	watch    link.Watch
 	lookedAt time.Time
-}
-
-type groupPartition struct {
-	group string
-	id    kafka.TopicIDPartition
 }
 
 func newKeeper(s *Service, name string) *keeper {
@@ -174,42 +166,24 @@ func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause 
 	return nil
 }
 
-// commit copies the offsets that have changed, also downwards, and returns the groups that it could not copy.
+// commit copies the offsets that differ here, also downwards, and returns the groups that it could not copy.
 func (k *keeper) commit(ctx context.Context, r *rounds.Round) (listed []link.Note) {
-	if now := k.s.o.Clock.Now(); now.Sub(k.renewedAt) >= renewEvery {
-		k.copied, k.renewedAt = nil, now
+	now := k.s.o.Clock.Now()
+	call := link.Call{Kind: link.CopyGroups, Link: k.name, Renew: now.Sub(k.renewedAt) >= renewEvery}
+	if call.Renew {
+		k.renewedAt = now
 	}
-	ids := map[string]kafka.TopicID{}
-	for _, t := range r.Topics() {
-		ids[t.Name] = t.ID
-	}
-	keyOf := func(g source.Group, c source.Commit) groupPartition {
-		return groupPartition{g.Name, kafka.TopicIDPartition{TopicID: ids[c.Topic], Partition: c.Partition}}
-	}
-	var changed []source.Group
-	copied := map[groupPartition]source.Commit{}
 	for _, g := range r.Commits() {
 		if g.Error != nil {
 			listed = append(listed, link.Note{Group: g.Name, Partition: -1, Error: *g.Error})
 			continue
 		}
-		for _, c := range g.Commits {
-			copied[keyOf(g, c)] = c
-		}
-		g.Commits = slices.DeleteFunc(g.Commits, func(c source.Commit) bool { return k.copied[keyOf(g, c)] == c })
-		if len(g.Commits) > 0 {
-			changed = append(changed, g)
+		call.Commits = append(call.Commits, g)
+	}
+	for _, moved := range k.s.commit(ctx, call) {
+		if moved.Error != nil {
+			listed = append(listed, link.Note{Group: moved.Group, Partition: -1, Error: *moved.Error})
 		}
 	}
-	for i, moved := range k.s.commit(ctx, link.Call{Kind: link.CopyGroups, Link: k.name, Commits: changed}) {
-		if moved.Error == nil {
-			continue
-		}
-		listed = append(listed, link.Note{Group: moved.Group, Partition: -1, Error: *moved.Error})
-		for _, c := range changed[i].Commits {
-			delete(copied, keyOf(changed[i], c))
-		}
-	}
-	k.copied = copied
 	return listed
 }

@@ -1,0 +1,230 @@
+package brokers_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/auth"
+)
+
+// linkName is what the cluster here calls its link.
+const linkName = "old"
+
+// sites is two clusters in one bubble. The one here has a link to the one there.
+type sites struct {
+	t           *testing.T
+	here, there *txnFlock
+}
+
+// newSites makes them with so many brokers, and starts neither. The settings are for both.
+func newSites(t *testing.T, here, there int, settings ...string) sites {
+	s := sites{t, newTxnFlock(t, 2, here, settings...), newTxnFlock(t, 2, there, settings...)}
+	s.there.world = s.here.world
+	s.there.secret = auth.NewSecret(s.here.world.Rand)
+	for i, b := range s.there.boxes {
+		b.host = fmt.Sprint("source", b.id)
+		b.ground = s.here.world.Host(b.host, uint64(5400+i))
+	}
+	s.here.extra = append(s.here.extra, setting("mirror.link."+linkName+".bootstrap.servers", s.there.addresses()),
+		setting("super.users", "User:ANONYMOUS")) // only an administrator makes mirrors
+	return s
+}
+
+// startSites starts them, until the end of the test.
+func startSites(t *testing.T, here, there int, settings ...string) sites {
+	s := newSites(t, here, there, settings...)
+	s.there.begin()
+	s.here.begin()
+	return s
+}
+
+// topic creates one at the source. The settings are keys and values.
+func (s sites) topic(name string, partitions int32, settings ...string) {
+	s.t.Helper()
+	configs := map[string]*string{}
+	for i := 0; i < len(settings); i += 2 {
+		configs[settings[i]] = &settings[i+1]
+	}
+	if _, err := kadm.NewClient(s.there.admin).CreateTopic(s.t.Context(), partitions, -1, configs, name); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s sites) conn() *ops.Conn { return &ops.Conn{Client: s.here.admin} }
+
+func (s sites) try(call link.Call) (link.Answer, error) {
+	call.Link = linkName
+	defer settle()
+	return ops.CallLink(s.t.Context(), s.conn(), call)
+}
+
+func (s sites) call(call link.Call) link.Answer {
+	s.t.Helper()
+	answer, err := s.try(call)
+	if err != nil {
+		s.t.Fatalf("%s: %v", call.Kind, err)
+	}
+	return answer
+}
+
+// mirror creates the mirrors of topics.
+func (s sites) mirror(topics ...string) {
+	s.t.Helper()
+	for _, r := range s.call(link.Call{Kind: link.Create, Topics: topics}).Results {
+		if r.Error != nil {
+			s.t.Fatalf("mirror %s: %v", r.Topic, r.Error)
+		}
+	}
+}
+
+// status is empty while no broker here answers.
+func (s sites) status() link.Status {
+	if all, err := ops.Mirrors(s.t.Context(), s.conn(), linkName); err == nil && len(all.Links) == 1 {
+		return all.Links[0]
+	}
+	return link.Status{}
+}
+
+func (s sites) mirrorOf(topic string) link.Topic {
+	for _, t := range s.status().Topics {
+		if t.Name == topic {
+			return t
+		}
+	}
+	return link.Topic{}
+}
+
+// await waits until the first partition of a mirror is as wanted.
+func (s sites) await(topic, what string, is func(link.Progress) bool) (p link.Progress) {
+	s.t.Helper()
+	for range 720 {
+		if list := s.mirrorOf(topic).Partitions; len(list) > 0 {
+			if p = list[0]; is(p) {
+				return p
+			}
+		}
+		<-time.After(250 * time.Millisecond)
+	}
+	s.t.Fatalf("not within three minutes: the mirror of %s %s; it is %+v, trouble: %v", topic, what, p, p.Trouble)
+	return p
+}
+
+func (s sites) awaitEnd(topic string, end kafka.Offset) link.Progress {
+	s.t.Helper()
+	return s.await(topic, fmt.Sprint("ends at ", end), func(p link.Progress) bool { return p.State == link.Copying && p.End == end })
+}
+
+func (s sites) awaitTrouble(topic string, cause source.Cause) link.Progress {
+	s.t.Helper()
+	return s.await(topic, "has the trouble "+string(cause), func(p link.Progress) bool { return p.Trouble != nil && p.Trouble.Cause == cause })
+}
+
+// awaitRounds waits until a round of the standby has ended that begins after now.
+func (s sites) awaitRounds() link.Status {
+	s.t.Helper()
+	began := time.Now()
+	s.here.within(2*time.Minute, "a round ends", func() bool {
+		window := s.status().Window
+		return window > 0 && window < time.Since(began)
+	})
+	return s.status()
+}
+
+// promote gives the order alone, with the ends here, and without the checks of the command.
+func (s sites) promote(p link.Promotion) error {
+	for _, t := range s.status().Topics {
+		ends := link.Ends{ID: t.ID}
+		for _, x := range t.Partitions {
+			ends.Ends = append(ends.Ends, x.Reached)
+		}
+		p.Topics = append(p.Topics, ends)
+	}
+	_, err := s.try(link.Call{Kind: link.Promote, Promotion: &p})
+	return err
+}
+
+// records describes the committed records of the first partition, with all that a consumer sees of them.
+func (f *txnFlock) records(topic string) (list []string) {
+	f.t.Helper()
+	c := f.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	defer c.Close()
+	for {
+		ctx, cancel := context.WithTimeout(f.t.Context(), 3*time.Second)
+		fetches := c.PollFetches(ctx)
+		cancel()
+		if fetches.NumRecords() == 0 {
+			return list
+		}
+		for r := range fetches.RecordsAll() {
+			list = append(list, fmt.Sprintf("%d %s=%s at %d %v", r.Offset, r.Key, r.Value, r.Timestamp.UnixMilli(), r.Headers))
+		}
+	}
+}
+
+// wantEqual waits for the end of the source, and demands the same records on both sides, and so many.
+func (s sites) wantEqual(topic string, count int) {
+	s.t.Helper()
+	var stable, high int64
+	s.there.within(time.Minute, "the transactions in "+topic+" end", func() bool {
+		stable, high = s.there.ends(topic)
+		return stable == high && high >= 0
+	})
+	s.awaitEnd(topic, kafka.Offset(high))
+	if here, there := s.here.records(topic), s.there.records(topic); !slices.Equal(here, there) || len(here) != count {
+		s.t.Fatalf("%s should have %d records. Here:\n%q\nthere:\n%q", topic, count, here, there)
+	}
+}
+
+// seek commits an offset of the first partition for a group without members.
+func (f *txnFlock) seek(group, topic string, at int64) {
+	f.t.Helper()
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: topic, At: at, LeaderEpoch: -1, Metadata: fmt.Sprint("at ", at)})
+	if err := kadm.NewClient(f.admin).CommitAllOffsets(f.t.Context(), group, offsets); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// position is -1 where the group has no offset in the first partition.
+func (f *txnFlock) position(group, topic string) int64 {
+	f.t.Helper()
+	offsets, err := kadm.NewClient(f.admin).FetchOffsets(f.t.Context(), group)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	if o, ok := offsets.Lookup(topic, 0); ok {
+		return o.At
+	}
+	return -1
+}
+
+func (f *txnFlock) trim(topic string, before int64) error {
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: topic, At: before})
+	answers, err := kadm.NewClient(f.admin).DeleteRecords(f.t.Context(), offsets)
+	if err != nil {
+		return err
+	}
+	return answers.Error()
+}
+
+func (f *txnFlock) mustTrim(topic string, before int64) {
+	f.t.Helper()
+	if err := f.trim(topic, before); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// write has the source's first partition take the numbers [from, to).
+func (s sites) write(topic string, from, to int) { s.there.produce(s.there.admin, topic, 0, from, to) }
