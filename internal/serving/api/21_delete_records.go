@@ -86,14 +86,17 @@ const transactionPause = 20 * time.Millisecond
 
 func (t *trimming) try() {
 	t.trim, t.code = t.part.Trim(t.before, t.Released)
-	if c := t.part.Config(); t.code == kafka.ErrPolicyViolation && !c.IsOnlyCompacted() && t.Least.Standing == unread.Silent {
+	if t.code == kafka.ErrPolicyViolation && t.isUpToGroups() && t.Least.Standing == unread.Silent {
 		t.code = kafka.ErrCoordinatorNotAvailable
 	}
 }
 
+// isUpToGroups reports whether nothing but named groups refuses a trim.
+func (t *trimming) isUpToGroups() bool { return !t.part.Config().IsOnlyCompacted() && !t.part.IsMirror() }
+
 // complainOfTrim names the group in the log, because the answer has no room for a message.
 func (a *API) complainOfTrim(r *Request, topic string, t trimming) {
-	if t.code == kafka.ErrPolicyViolation && t.Least.Group != "" && !t.part.Config().IsOnlyCompacted() {
+	if t.code == kafka.ErrPolicyViolation && t.Least.Group != "" && t.isUpToGroups() {
 		a.complain(r, t.code, topic, fmt.Sprintf("group %q has not committed these records (retention.groups)", t.Least.Group))
 	}
 }
