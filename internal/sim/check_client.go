@@ -98,7 +98,7 @@ func (c *checker) read(id kafka.TopicIDPartition, from *node, at kafka.Offset, b
 			return at
 		case !ok || want != got:
 			c.w.find("a consumer gets %s from %s where %s is committed", got, from, want)
-		case got.base > at || got.end <= at:
+		case got.base > h.pastFillers(at) || got.end <= at:
 			c.w.find("a consumer asks %s for offset %d and gets %s", from, at, got)
 		}
 		c.w.result.Read += int(got.end - at)

@@ -245,7 +245,12 @@ func (c *checker) commit(r *replica, s *shadow, h *history) {
 		h.times = append(h.times[:len(h.spans)], c.w.now)
 		h.spans = append(h.spans, next)
 		s.verified = len(h.spans)
+		if !next.isCopy() {
+			c.ownsOffset(r, next)
+		}
 		switch {
+		case next.isCopy() && !r.isInternal():
+			c.mirrors(r, h, next)
 		case next.transactional:
 			c.ledger.commit(r, next)
 		case !r.isInternal():
@@ -272,7 +277,8 @@ func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, e
 		was := []span{spanOf(h, b)}
 		if h.BaseOffset < r.l.Told().Used {
 			was = c.original(r.id, from, h, b)
-		} else if c.w.plan.compacted && (r.isInternal() || was[0].transactional) || r.p.Topic() == kafka.OffsetsTopic {
+		} else if c.w.plan.compacted && (r.isInternal() || was[0].transactional) || r.p.Topic() == kafka.OffsetsTopic ||
+			was[0].isCopy() && !r.isInternal() {
 			c.written[was[0]] = slices.Clone(b)
 		}
 		if len(was) == 0 || was[0].base != from {

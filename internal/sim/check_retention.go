@@ -21,6 +21,7 @@ type retention struct {
 	w        *World
 	settings operator.Settings
 	held     bool // the topic is deleted, or deletion is paused
+	copied   bool // it is a mirror, and has no retention of its own
 	// files are those that brokers have had, by what they state to the controller. A file counts
 	// from when the metadata has its statement.
 	files map[string]operator.Values
@@ -59,6 +60,7 @@ func (x *retention) applied(image *meta.Image) {
 	if t := x.topicIn(image); t != nil {
 		s.Topics = map[string]operator.Values{topicName: t.Configs}
 		x.held = t.Deleted != nil || isPaused(image)
+		x.copied = t.Mirror.IsCopying()
 	}
 	maps.DeleteFunc(s.Files, func(id kafka.BrokerID, _ operator.Values) bool { return image.Broker(id) == nil })
 	s.Cluster, s.Brokers = image.Config(meta.ClusterResource()), map[kafka.BrokerID]operator.Values{}
@@ -100,6 +102,9 @@ func (x *retention) allow() {
 		return
 	}
 	inForce := x.settings.Allows(topicName)
+	if x.copied {
+		inForce.Age, inForce.Bytes = operator.Never, operator.Never
+	}
 	for id, k := range x.books {
 		allowed := inForce
 		allowed.Bytes -= x.w.load.underWay(id.Partition) // they count in the size of a leader's log
@@ -227,7 +232,7 @@ func (c *checker) beyondRetries(id kafka.TopicIDPartition) int {
 	}
 	count, seen := len(spans), map[kafka.ProducerID]int{}
 	for i, x := range slices.Backward(spans) {
-		if x.transactional && !c.ledger.mayComeAgain(id, x) {
+		if x.isCopy() || x.transactional && !c.ledger.mayComeAgain(id, x) {
 			continue
 		}
 		if seen[x.producer]++; seen[x.producer] <= windowMax {

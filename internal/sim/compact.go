@@ -267,7 +267,7 @@ func (c *checker) repeatable(r *replica) {
 		return nil
 	})
 	for _, x := range slices.Backward(c.historyOf(r.id).spans) {
-		if r.isInternal() || x.transactional {
+		if r.isInternal() || x.transactional || x.isCopy() {
 			continue // nothing of a transaction that has ended is taken again
 		}
 		if left[x.producer]++; left[x.producer] <= windowMax && !held[x.base] && x.base >= r.l.Start() {

@@ -54,6 +54,7 @@
 // skipped, and in peace all reach the end. At rest no disk has what is expired, trimmed, compacted away, purged or moved.
 // Where the topic names groups, only a forced trim and retention.groups.max.ms take what these had not committed at some moment of
 // the pass; tombstones wait, too; and the topic takes no batch once a disk is known to be down to twice its reserve.
+// A mirror commits one history of its source at the same offsets, and no client gets an offset before its promotion.
 // All of this holds for a deleted topic too, and in peace every move that the planner owes ends.
 // Where there are trials, writes, commits of transactions and their markers end within a bound while most voters, an eligible
 // leader and min ISR replicas are sound; where they do not, health is not 0. A move ends, or is listed as stuck.
@@ -107,6 +108,8 @@
 //	undelete.go     the topic is deleted, and comes back or is purged
 //	recovery.go     all machines but one are lost, and the cluster is founded anew
 //	resolve.go      the transactions that this leaves: inspectors, an operator, repeated commits
+//	mirror.go       the topic begins as a mirror: its leaders copy, and an operator promotes it
+//	source.go       what they copy from
 //	racks.go        racks, and what placements and moves owe them
 //	moves.go        what brokers do there: plan, hand votes over, purge
 //	hang.go         disks that hang, and what their brokers do
@@ -124,6 +127,7 @@
 //	check_txn.go    transactions
 //	check_groups.go owners of partitions, and committed offsets
 //	check_unread.go what waits for named groups
+//	check_mirror.go what a mirror commits
 //	check_room.go   the room for their commits
 //	check_progress.go what may wait, and who must say so
 //	report.go       sums

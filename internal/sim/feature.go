@@ -81,6 +81,7 @@ func features() []feature {
 		{name: forcedRecovery, oneIn: 4, arm: armRecovery},
 		{name: namedGroups, oneIn: 4, shape: shapeNamed, arm: armNamed, sign: keptForGroup},
 		{name: soughtBack, oneIn: 2, arm: armSeeks},
+		{name: mirrored, oneIn: 5, arm: armMirror, sign: copiedBatches},
 		{name: progressing, oneIn: onRequest, shape: shapeProgress},
 	}
 }

@@ -266,8 +266,11 @@ func (n *node) begin() {
 	if n.w.plan.isOperated() {
 		n.every(expireEvery, n.expire)
 	}
-	if n.w.plan.growing || n.w.plan.has(undeleted) || n.w.plan.hasTrials() {
+	if n.w.plan.growing || n.w.plan.has(undeleted) || n.w.plan.has(mirrored) || n.w.plan.hasTrials() {
 		n.beginMoving()
+	}
+	if n.w.plan.has(mirrored) {
+		n.every(copyEvery, n.copy)
 	}
 	if n.w.plan.has(demotion) || n.w.plan.hasTrials() {
 		n.relief = newRelief(n)
@@ -420,6 +423,7 @@ type replica struct {
 	scrubbed log.ScrubPlace
 	rot      *log.CorruptionError // that was found and is not mended
 	round    *cleaner.Round
+	copier   *copier
 	mending  bool // another replica was asked
 }
 

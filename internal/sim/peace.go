@@ -152,6 +152,9 @@ func (w *World) unrest() string {
 	if w.load.topic.IsZero() || !w.load.hasTopics() {
 		return "the topic is not made"
 	}
+	if w.mirroring.isCopying() {
+		return "the mirror is not promoted"
+	}
 	if w.check.anyRotten() {
 		return "bit rot is not repaired"
 	}

@@ -37,6 +37,7 @@ type plant struct {
 	doubtAll, forgetDecision                                          bool
 	ackCommitEarly, freeUnrevoked, keepLeftovers, keepSegments        bool
 	rememberOffset, askDeposed, doubtReleases, noRoomForCommits       bool
+	copyUnchecked                                                     bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
 	isr                                                               isr.Mutant
@@ -188,6 +189,8 @@ var plants = map[string]plant{
 		rare: true, faults: []string{progressing, transacting}, shape: trial(3, fullDisks), partition: partition.Faults{CopiesSpendReserve: true}},
 	"demote-below-min-isr": {text: "a demoted replica is left out of the ISR although it is needed", shows: "goes below min ISR",
 		faults: []string{progressing}, shape: trial(3, markAndDeath), isr: isr.SpareAlways},
+	"copy-unchecked": {text: "a mirror goes on copying after its source has restarted, without a look at its own end", shows: "the source",
+		faults: []string{mirrored}, copyUnchecked: true},
 	"doubt-all": {text: "a recovery puts transactions in doubt although the survivor has every record", shows: "IN DOUBT",
 		with: []string{forcedRecovery, transacting}, doubtAll: true},
 	"forget-decision": {text: "a transaction in doubt can be resolved against its stored decision", shows: "CONTRADICTED",

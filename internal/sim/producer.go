@@ -105,11 +105,22 @@ func (l *workload) makeTopic() {
 		l.w.after(100*time.Millisecond, l.makeTopic)
 		return
 	}
-	if t := n.quorum.Image().TopicByName(topicName); t != nil {
+	switch t := n.quorum.Image().TopicByName(topicName); {
+	case t == nil:
+		topic := controller.NewTopic{Name: topicName, Partitions: l.w.plan.partitions, ReplicationFactor: l.w.plan.replication,
+			Configs: l.drawSettings()}
+		n.submit(l.w.mirroring.command(controller.CreateTopics{Topics: []controller.NewTopic{topic}}), func(r controller.Reply, err error) {
+			l.w.note("the topic: %+v %v", r.Topics, err)
+		})
+	case l.w.mirroring.isSetUp(t, l.drawSettings):
 		l.topic = t.ID
 		l.begin()
 		return
 	}
+	l.w.after(100*time.Millisecond, l.makeTopic) // not after the answer: a node that dies is told none
+}
+
+func (l *workload) drawSettings() []controller.Setting {
 	size, minISR := fmt.Sprint(l.w.plan.segmentBytes), fmt.Sprint(l.w.plan.minISR)
 	configs := []controller.Setting{{Key: "segment.bytes", Value: &size}, {Key: "min.insync.replicas", Value: &minISR}}
 	if l.w.plan.pageCache {
@@ -121,11 +132,7 @@ func (l *workload) makeTopic() {
 	if l.w.plan.isOperated() {
 		configs = slices.Concat(configs, operatedTopic, l.w.drawLimit(), l.w.firstNames())
 	}
-	n.submit(controller.CreateTopics{Topics: []controller.NewTopic{{Name: topicName, Partitions: l.w.plan.partitions, ReplicationFactor: l.w.plan.replication,
-		Configs: configs}}}, func(r controller.Reply, err error) {
-		l.w.note("the topic: %+v %v", r.Topics, err)
-	})
-	l.w.after(100*time.Millisecond, l.makeTopic) // not after the answer: a node that dies is told none
+	return configs
 }
 
 func (l *workload) begin() {
@@ -140,7 +147,7 @@ func (l *workload) begin() {
 	if l.w.plan.transactional {
 		l.addConsumers(true)
 		settings := config.Transactions{Partitions: shards, SegmentBytes: 1 << 20}
-		l.makeInternal(controller.CreateTransactionsTopic(settings), l.transactions.begin)
+		l.w.mirroring.afterPromotion(func() { l.makeInternal(controller.CreateTransactionsTopic(settings), l.transactions.begin) })
 	}
 	if l.w.plan.grouped {
 		l.makeInternal(controller.CreateOffsetsTopic(groupSettings()), l.groups.begin)
@@ -322,7 +329,8 @@ func (p *producer) answered(b *batch, to *node, a produced, ok bool) {
 		p.pump()
 		return
 	}
-	if ok && !a.code.Retriable() && a.code != kafka.ErrOutOfOrderSequenceNumber && a.code != kafka.ErrKafkaStorageError {
+	wasMirror := a.code == kafka.ErrPolicyViolation && w.mirroring != nil
+	if ok && !wasMirror && !a.code.Retriable() && a.code != kafka.ErrOutOfOrderSequenceNumber && a.code != kafka.ErrKafkaStorageError {
 		w.find("producer %d is told %d for its batch of sequence %d: no client would try that again", p.pid, a.code, b.sequence)
 	}
 	if !ok || a.code == kafka.ErrNotLeaderOrFollower || a.code == kafka.ErrKafkaStorageError || w.chance(3) {

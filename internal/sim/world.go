@@ -67,6 +67,7 @@ type World struct {
 	load       *workload
 	growth     *growth    // nil: the brokers stay
 	undeleter  *undeleter // nil: the topic stays
+	mirroring  *mirroring // nil: the topic is an ordinary one
 	recovery   *recovery  // nil: the majority stays
 	trials     *trials    // nil until they begin
 	backup     *backup    // nil: there is none

@@ -31,7 +31,7 @@ type replica struct {
 	// These are of the goroutine that has it.
 	course    convert.Course
 	want      source.Want
-	last      kafka.Offset  // convert.Tail.Last
+	tail      convert.Tail  // when the check began
 	committed chan struct{} // is closed when the last append is committed, or never will be; nil: there is none
 	pause     time.Duration
 	retryAt   time.Time
@@ -90,17 +90,26 @@ func findPartition(c source.Cluster, cluster, topic string, id kafka.TopicID, in
 
 // begin starts the check against that topic of the source. It waits for the disk.
 func (r *replica) begin(t source.Topic) {
-	l := r.p.Log()
+	r.want, r.tail = wantOf(r.topic, t, r.id.Partition), TailOf(r.p)
+	r.course.Begin(r.tail, !r.sourceID.IsZero() && !t.ID.IsZero())
+}
+
+func (r *replica) lastBatch() ([]byte, error) { return LastBatch(r.p, r.tail) }
+
+// TailOf says how a log ends. It waits for the disk.
+func TailOf(p *partition.Partition) convert.Tail {
+	l := p.Log()
 	tail := convert.Tail{Start: l.Start(), End: l.End(), Last: kafka.NoOffset, Cleaned: l.Told().Used}
 	if end := l.RecordsEnd(tail.Start, tail.End); end > tail.Start {
 		tail.Last = end - 1
 	}
-	r.want, r.last = wantOf(r.topic, t, r.id.Partition), tail.Last
-	r.course.Begin(tail, !r.sourceID.IsZero() && !t.ID.IsZero())
+	return tail
 }
 
-// lastBatch is the one that has the last record. If compaction has removed that meanwhile, it has none.
-func (r *replica) lastBatch() ([]byte, error) { return readLog(r.p, r.last, r.p.Log().End(), 0) }
+// LastBatch is the one that has the last record. If compaction has removed that meanwhile, it has none.
+func LastBatch(p *partition.Partition, t convert.Tail) ([]byte, error) {
+	return readLog(p, t.Last, t.End, 0)
+}
 
 // readLog reads whole batches from the one that has an offset on, and at least that one.
 func readLog(p *partition.Partition, from, to kafka.Offset, maxBytes int) ([]byte, error) {

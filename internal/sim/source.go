@@ -1,0 +1,116 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// sourceLog is a partition of another cluster, of which the topic is a mirror.
+type sourceLog struct {
+	w       *World
+	batches []*sourceBatch
+	start   kafka.Offset
+	// connection counts its restarts, which a reader notices.
+	connection int
+	hasLost    bool
+	// all are the batches with committed records that it has ever had, by their checksum here.
+	all map[sourceKey]*sourceBatch
+}
+
+type sourceKey struct {
+	base kafka.Offset
+	crc  uint32
+}
+
+type sourceBatch struct {
+	record.Header
+	bytes  []byte
+	at     int64        // when it was written, in milliseconds
+	void   bool         // aborted, or a marker
+	before *sourceBatch // the one with committed records in front of it
+}
+
+func (s *sourceLog) end() kafka.Offset {
+	if len(s.batches) == 0 {
+		return 0
+	}
+	return s.batches[len(s.batches)-1].End()
+}
+
+// write adds a batch. One in three is a transaction, with its marker.
+func (s *sourceLog) write() {
+	w := s.w
+	// Its producers have the ids of ours, as those of two clusters do.
+	producer := &record.Producer{ID: kafka.ProducerID(1 + w.r.IntN(3)), BaseSequence: kafka.Sequence(s.end())}
+	o := record.Options{BaseOffset: s.end(), LeaderEpoch: 77, Producer: producer, Transactional: w.chance(3)}
+	builder := record.NewBuilder(o)
+	for range 1 + w.r.IntN(2*w.plan.batchRecords) {
+		key, value := w.keyed(fmt.Appendf(nil, "from the source: %x", w.r.Uint64()))
+		builder.Append(w.recordTime(), key, value)
+	}
+	data, err := builder.Build(nil)
+	if err != nil {
+		w.find("a batch is not built: %v", err)
+	}
+	aborts := o.Transactional && w.chance(2)
+	s.add(data, aborts)
+	if o.Transactional {
+		marker := record.AppendEndTxn(nil, producer.ID, 0, w.recordTime(), record.EndTxn{Commit: !aborts})
+		record.SetBase(marker, s.end(), o.LeaderEpoch)
+		s.add(marker, true)
+	}
+}
+
+func (s *sourceLog) add(data []byte, void bool) {
+	h, err := record.ParseHeader(data)
+	if err != nil {
+		s.w.find("a batch is not read: %v", err)
+	}
+	b := &sourceBatch{Header: h, bytes: data, at: s.w.moment().UnixMilli(), void: void}
+	for _, earlier := range slices.Backward(s.batches) {
+		if !earlier.void {
+			b.before = earlier
+			break
+		}
+	}
+	if s.batches = append(s.batches, b); !void {
+		s.all[sourceKey{h.BaseOffset, record.Disown(slices.Clone(data), h).CRC}] = b
+	}
+}
+
+// someBoundary draws the index of one of the last batches that is no marker, so that no transaction is cut in two.
+func (s *sourceLog) someBoundary() int {
+	i := max(0, len(s.batches)-1-s.w.r.IntN(8))
+	if s.batches[i].Attributes.Control() {
+		i--
+	}
+	return i
+}
+
+// trim is its retention.
+func (s *sourceLog) trim() { s.start = max(s.start, s.batches[s.someBoundary()].BaseOffset) }
+
+// losePower loses its last batches.
+func (s *sourceLog) losePower() {
+	s.batches, s.hasLost = s.batches[:s.someBoundary()], true
+	s.connection++
+}
+
+// fetch answers a reader of committed records.
+func (s *sourceLog) fetch(from kafka.Offset, most int) source.Fetched {
+	f := source.Fetched{Start: s.start, Stable: s.end(), End: s.end(), OutOfRange: from < s.start || from > s.end()}
+	for _, b := range s.batches {
+		if f.OutOfRange || b.End() <= from || most == 0 {
+			continue
+		}
+		f.Batches, most = append(f.Batches, b.bytes...), most-1
+		if b.void && !b.Attributes.Control() {
+			f.Aborted = append(f.Aborted, source.Aborted{Producer: b.ProducerID, First: b.BaseOffset})
+		}
+	}
+	return f
+}
