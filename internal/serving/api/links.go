@@ -36,7 +36,8 @@ func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pend
 	switch {
 	case call.Kind.IsOfBrokers() && !isBroker(r.Conn):
 		return refuse(kafka.ErrInvalidRequest, "only brokers may send this call")
-	case call.Kind != link.Promote && !a.may(r.Conn, wire.KeyDescribeCluster, "Link", ""): // anybody would read the source with the link's login
+	case call.Kind == link.Promote, call.Kind == link.MoveGroups: // a forced promotion needs both, and neither asks the source
+	case !a.may(r.Conn, wire.KeyDescribeCluster, "Link", ""): // anybody would read the source with the link's login
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Link", ""))
 	}
 	conn := r.Conn
