@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -29,6 +30,12 @@ func startLinked(t *testing.T, brokers int, link ...string) patient {
 	return patient{consoletest.Start(t, o), t}
 }
 
+// mirror runs a command of that family as on a broker's machine.
+func (p patient) mirror(line string) result {
+	p.t.Helper()
+	return p.run("mirror " + line + " -X broker.secret.file=" + filepath.Join(filepath.Dir(p.Dir(0)), "secret"))
+}
+
 func (p patient) produce(line, input string) result {
 	p.t.Helper()
 	return hf(p.t, input, append(strings.Fields("produce "+line), "-b", strings.Join(p.Addresses, ","))...)
@@ -49,9 +56,9 @@ func TestMirror_MovesTopicsAndGroups(t *testing.T) {
 	s.old.run("consume orders -g billing -o start -n 4").want(t, 0)
 	for _, line := range []string{"mirror status", "mirror create old --topics .* --dry-run", "mirror create old --topics .* -y", "mirror status",
 		"mirror verify --link old", "mirror status -O wide", "mirror move-group billing --link old -y", "mirror promote --link old --idle 0s -y", "mirror status", "mirror promote --link old", "mirror remove old -y"} {
-		r := s.new.run(line).want(t, 0)
+		r := s.new.mirror(strings.TrimPrefix(line, "mirror ")).want(t, 0)
 		t.Log(line, "\n", r.out, r.err)
 	}
 	s.new.produce("orders", "10\n").want(t, 0)
-	s.new.run("consume orders -g billing -n 7").want(t, 0, numbered(4, 11))
+	s.new.run("consume orders -g billing -n 7 -f %v\\n").want(t, 0, numbered(4, 11))
 }
