@@ -29,7 +29,7 @@ const (
 // Commands are the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{command.Parent("mirror", "Move in from another cluster with the same offsets, or keep a standby of it",
-		[]string{"mirrors"}, createCommand(with), standbyCommand(with), statusCommand(with), verifyCommand(with),
+		[]string{"mirrors"}, checkCommand(with), createCommand(with), standbyCommand(with), statusCommand(with), verifyCommand(with),
 		moveGroupCommand(with), promoteCommand(with), throttleCommand(with), removeCommand(with))}
 }
 

@@ -216,6 +216,7 @@ type listedTopic struct {
 	ReplicationFactor int    `json:"replication_factor"`
 	UnderReplicated   int    `json:"under_replicated"` // partitions with fewer in-sync replicas than replicas
 	Internal          bool   `json:"internal"`
+	MirrorOf          string `json:"mirror_of,omitempty"` // its link
 	Error             string `json:"error,omitempty"`
 }
 
@@ -306,11 +307,13 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 	}
 	list, arrivals := []listedTopic{}, ops.ArrivalsIn(ctx, a.Client, details.Sorted()...)
 	var firstErr error
+	links := a.mirrorLinks(ctx)
 	for _, d := range details.Sorted() {
 		if d.IsInternal && !internal && !slices.Contains(names, d.Topic) {
 			continue
 		}
-		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: arrivals.Factor(d), Internal: d.IsInternal}
+		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: arrivals.Factor(d), Internal: d.IsInternal,
+			MirrorOf: links[d.Topic]}
 		if d.ID != (kadm.TopicID{}) {
 			t.ID = kafka.UUID(d.ID).String()
 		}
@@ -334,6 +337,10 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 		if wide {
 			header = append(header, "UNDER-REPLICATED", "INTERNAL", "ID")
 		}
+		hasMirrors := slices.ContainsFunc(list, func(t listedTopic) bool { return t.MirrorOf != "" })
+		if hasMirrors {
+			header = append(header, "MIRROR OF")
+		}
 		var grid [][]any
 		for _, t := range list {
 			if t.Error != "" {
@@ -342,6 +349,9 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 			row := []any{t.Topic, t.Partitions, t.ReplicationFactor}
 			if wide {
 				row = append(row, t.UnderReplicated, t.Internal, t.ID)
+			}
+			if hasMirrors {
+				row = append(row, display.Dash(t.MirrorOf))
 			}
 			grid = append(grid, row)
 		}

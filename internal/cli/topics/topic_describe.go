@@ -32,6 +32,7 @@ type DescribedTopic struct {
 	ReplicationFactor int    `json:"replication_factor"`
 	AcksPolicy        string `json:"acks_policy"` // "unknown" where the broker has no such setting
 	Durability        string `json:"durability"`
+	MirrorOf          string `json:"mirror_of,omitempty"` // its link
 	traffic
 	// Stale says why the partitions are shown as they were, not as they are.
 	Stale      string               `json:"stale,omitempty"`
@@ -145,10 +146,10 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 	if err := a.rates(ctx, adm, list, o.over); err != nil {
 		return err
 	}
-	stale := knownFromBefore(ctx, open)
+	stale, links := knownFromBefore(ctx, open), a.mirrorLinks(ctx)
 	rows := make([]any, len(list))
 	for i := range list {
-		list[i].Stale, rows[i] = stale, &list[i]
+		list[i].Stale, list[i].MirrorOf, rows[i] = stale, links[list[i].Topic], &list[i]
 	}
 	defer a.TellTroubles(ctx)
 	text := func(bool) error { return a.printTopics(list, o.short) }
@@ -318,7 +319,7 @@ func (a *App) printTopic(t DescribedTopic) error {
 		fmt.Fprintf(out, "Id:                  %s\n", t.ID)
 	}
 	fmt.Fprintf(out, "Replication factor:  %d\n", t.ReplicationFactor)
-	fmt.Fprint(out, t.lines(), t.waitingLine())
+	fmt.Fprint(out, t.mirrorLine(), t.lines(), t.waitingLine())
 	fmt.Fprintf(out, "Acknowledgements:    acks.policy=%s  %s\n", t.AcksPolicy, acksMeaning(t.AcksPolicy))
 	fmt.Fprintf(out, "Durability:          durability=%s  %s\n\n", t.Durability, durabilityMeaning(t.Durability))
 	if warning := t.warnPromise(); warning != "" {

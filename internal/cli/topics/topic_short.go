@@ -23,6 +23,9 @@ func (a *App) printShort(t DescribedTopic) error {
 	if t.Rate != nil {
 		text += fmt.Sprintf(", %.1f record(s)/s", *t.Rate)
 	}
+	if t.MirrorOf != "" {
+		text += ", a mirror of link " + display.Clean(t.MirrorOf)
+	}
 	var trouble []string
 	for _, p := range t.Partitions {
 		if text := p.judged().Trouble(p.Error); text != "" {

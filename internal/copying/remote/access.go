@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,11 +11,28 @@ import (
 )
 
 // Access implements mirror.Source.
-func (s *Source) Access(ctx context.Context) (a source.Access, _ error) {
+func (s *Source) Access(ctx context.Context) (a source.Access, err error) {
 	a.ACLs, a.ACLsError = s.acls(ctx)
 	a.Users, a.UsersError = s.users(ctx)
 	a.Quotas, a.QuotasError = s.quotas(ctx)
-	return a, ctx.Err()
+	a.Unreadable, err = s.unreadable(ctx)
+	return a, cmp.Or(ctx.Err(), err)
+}
+
+// unreadable is empty before Kafka 2.3, which does not tell what a user may do.
+func (s *Source) unreadable(ctx context.Context) (names []string, _ error) {
+	q := kmsg.NewPtrMetadataRequest()
+	q.IncludeTopicAuthorizedOperations = true
+	answer, err := q.RequestWith(ctx, s.client)
+	if err != nil {
+		return nil, failure("ask the source what the link's user may do", err)
+	}
+	for _, t := range answer.Topics {
+		if may := t.AuthorizedOperations; t.Topic != nil && may > 0 && may&(1<<kmsg.ACLOperationRead) == 0 {
+			names = append(names, *t.Topic)
+		}
+	}
+	return names, nil
 }
 
 func (s *Source) acls(ctx context.Context) (list []source.ACL, _ *source.Error) {

@@ -5,6 +5,8 @@ type Access struct {
 	ACLs   []ACL    `json:"acls,omitzero"`
 	Users  []string `json:"users,omitzero"` // with SCRAM; their passwords cannot be read
 	Quotas []Quota  `json:"quotas,omitzero"`
+	// Unreadable are the topics that the link's user may see and not read, as far as the source tells.
+	Unreadable []string `json:"unreadable,omitzero"`
 
 	ACLsError   *Error `json:"acls_error,omitzero"`
 	UsersError  *Error `json:"users_error,omitzero"`

@@ -1,0 +1,101 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/display"
+)
+
+const checkLong = `Say what would not work if the source of a link moved here: the connection and its rights, names
+that are taken, settings that do not come along, room on the disks, groups, and the users, ACLs and
+quotas that are missing. It changes nothing. -O wide also lists the topics.
+
+--print-access prints the source's ACLs and quotas as a file for "holdfast user apply" instead.
+Passwords cannot be read there: add password_file to the users who log in with one.
+
+Exit status: 0, or 10 if there is a problem, such as an ACL that denies and that the file lacks.`
+
+func checkCommand(a *connect.App) *cobra.Command {
+	o, printAccess := &run{App: a}, false
+	cmd := &cobra.Command{Use: "check LINK", Short: "Say what would not work if the source moved here", Long: checkLong,
+		Args: command.Words(1, 1), Example: "  holdfast mirror check old\n  holdfast mirror check old --print-access > users.yaml"}
+	o.topicsFlag(cmd, "only the topics that match this regular expression")
+	cmd.Flags().BoolVar(&printAccess, "print-access", false, "print the source's ACLs and quotas as a file for 'user apply'")
+	cmd.MarkFlagsMutuallyExclusive("topics", "print-access")
+	o.does(cmd, nil, func(ctx context.Context, l cutover.Link) error {
+		if printAccess {
+			return o.printAccess(ctx, l)
+		}
+		return o.check(ctx, l)
+	})
+	return cmd
+}
+
+func (r *run) check(ctx context.Context, l cutover.Link) error {
+	report, err := l.Check(ctx, r.topics)
+	if err != nil {
+		return err
+	}
+	if err := show(r.App, report, func(p *page, wide bool) { writeReport(p, report, wide) }); err != nil {
+		return err
+	}
+	if report.Count(cutover.Problem) > 0 {
+		return command.Exit(command.ExitBad)
+	}
+	return nil
+}
+
+func writeReport(p *page, report cutover.Report, wide bool) {
+	if wide {
+		writeCopies(p, report.Topics)
+	}
+	for _, f := range report.Findings {
+		head := fmt.Sprintf("%-8s %s: %s", f.Level, f.About, f.Text)
+		switch {
+		case len(f.Names) == 0:
+			p.line("%s", head)
+		case wide:
+			p.line("%s: %s", head, strings.Join(f.Names, ", "))
+		default:
+			p.line("%s: %s", head, display.SomeNames(f.Names))
+		}
+		if f.Cure != "" {
+			p.line("%8s %s.", "", f.Cure)
+		}
+	}
+	p.line("%s, %s.", count(report.Count(cutover.Problem), "problem"), count(report.Count(cutover.Warning), "warning"))
+}
+
+func (r *run) printAccess(ctx context.Context, l cutover.Link) error {
+	export, err := l.ExportAccess(ctx)
+	if err != nil {
+		return err
+	}
+	if r.isText() {
+		r.Format = command.FormatYAML
+	}
+	if err := r.Print(command.Listing{Value: export.File}); err != nil {
+		return err
+	}
+	if len(export.File.Users)+len(export.File.Quotas) == 0 {
+		r.say("the source has no user, ACL or quota; there is nothing to apply")
+	}
+	if len(export.Passwords) > 0 {
+		r.say("passwords cannot be read at the source; add password_file for %s", display.SomeNames(export.Passwords))
+	}
+	for _, text := range export.Left {
+		r.say("warning: not in the file: %s", text)
+	}
+	if export.Opens {
+		r.say("error: the file lacks an ACL that denies, so somebody may do more here than at the source")
+		return command.Exit(command.ExitBad)
+	}
+	return nil
+}

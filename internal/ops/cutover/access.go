@@ -1,0 +1,274 @@
+package cutover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/rights"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+	"holdfast/internal/security/quota"
+)
+
+// grants are the users, rules and quotas of a cluster.
+type grants struct {
+	users  []string
+	rules  []access.Rule
+	quotas map[quota.Entity]map[string]float64
+	// foreign says of each rule and quota that cannot be had here, why. denies: one of them keeps somebody out.
+	foreign []string
+	denies  bool
+}
+
+func grantsOf(a source.Access) grants {
+	g := grants{users: slices.Sorted(slices.Values(a.Users)), quotas: map[quota.Entity]map[string]float64{}}
+	for _, x := range a.ACLs {
+		r := access.Rule{Resource: access.Resource(x.Resource), Pattern: access.Pattern(x.Pattern), Name: x.Name,
+			Principal: kafka.Principal(x.Principal), Host: x.Host, Operation: access.Operation(x.Operation),
+			Permission: access.Permission(x.Permission)}
+		if why := whyForeign(r); why != "" {
+			g.foreign, g.denies = append(g.foreign, fmt.Sprintf("the ACL that %s: %s", r, why)), g.denies || r.Permission != access.Allow
+			continue
+		}
+		g.rules = append(g.rules, r)
+	}
+	slices.SortFunc(g.rules, access.Rule.Compare)
+	for _, q := range a.Quotas {
+		g.addQuota(q)
+	}
+	return g
+}
+
+// ruleFields are the resources that a file can name.
+var ruleFields = map[access.Resource]string{access.Topic: "topic", access.Group: "group", access.TransactionalID: "transactional_id",
+	access.Cluster: "cluster"}
+
+// textMax is the longest name that a file may have.
+const textMax = 1000
+
+// whyForeign is empty for a rule that a file can state with the same meaning.
+func whyForeign(r access.Rule) string {
+	name, user := access.Name{Pattern: r.Pattern, Text: r.Name}, strings.TrimPrefix(string(r.Principal), "User:")
+	switch {
+	case !r.IsValid() || ruleFields[r.Resource] == "":
+		return "Holdfast has no such resource or operation"
+	case r.WhyIdle() != "":
+		return r.WhyIdle()
+	case r.Resource == access.Cluster && !(r.Pattern == access.Literal && (r.Name == access.ClusterName || r.Name == access.Wildcard)):
+		return "the cluster has the name " + access.ClusterName
+	case r.Name == "" || access.ParseName(name.String()) != name || max(len(r.Name), len(r.Host), len(r.Principal)) > textMax,
+		user != strings.TrimSpace(user) || strings.ContainsFunc(user, unicode.IsControl):
+		return "a file cannot state its names"
+	}
+	return ""
+}
+
+func (g *grants) addQuota(q source.Quota) {
+	var e quota.Entity
+	isValid := true
+	for kind, name := range q.Entity {
+		switch part := e.Part(kind); {
+		case part == nil:
+			isValid = false
+		case name == nil:
+			*part = quota.Everybody()
+		default:
+			*part = quota.Only(*name)
+			isValid = isValid && *name != "" && *name != access.Wildcard && !strings.HasPrefix(*name, "User:")
+		}
+	}
+	e.IP.Text = quota.Address(e.IP.Text)
+	for _, key := range slices.Sorted(maps.Keys(q.Values)) {
+		kind, known := quota.KindOf(key)
+		if !isValid || !e.IsValid() || !known || !kind.Suits(e) || kind.Check(q.Values[key]) != "" {
+			g.foreign = append(g.foreign, fmt.Sprintf("the quota %s=%v of %s: Holdfast has none like it", key, q.Values[key], e))
+			continue
+		}
+		if g.quotas[e] == nil {
+			g.quotas[e] = map[string]float64{}
+		}
+		g.quotas[e][key] = q.Values[key]
+	}
+}
+
+// without is what g has and here lacks.
+func (g grants) without(here grants) (users, rules, quotas []string) {
+	for _, name := range g.users {
+		if _, has := slices.BinarySearch(here.users, name); !has {
+			users = append(users, name)
+		}
+	}
+	for _, r := range g.rules {
+		if _, has := slices.BinarySearchFunc(here.rules, onCluster(r), access.Rule.Compare); !has {
+			rules = append(rules, r.String())
+		}
+	}
+	for _, e := range slices.SortedFunc(maps.Keys(g.quotas), quota.Entity.Compare) {
+		for _, key := range slices.Sorted(maps.Keys(g.quotas[e])) {
+			if value, has := here.quotas[e][key]; !has || value != g.quotas[e][key] {
+				quotas = append(quotas, fmt.Sprintf("%s of %s", key, e))
+			}
+		}
+	}
+	return users, rules, quotas
+}
+
+// onCluster gives a rule for every cluster the name that a file gives it.
+func onCluster(r access.Rule) access.Rule {
+	if r.Resource == access.Cluster {
+		r.Name = access.ClusterName
+	}
+	return r
+}
+
+func (l Link) grantsHere(ctx context.Context) (grants, error) {
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	defer cancel()
+	adm := kadm.NewClient(l.Conn.Client)
+	g := grants{quotas: map[quota.Entity]map[string]float64{}}
+	users, err := adm.DescribeUserSCRAMs(ctx)
+	if err != nil {
+		return g, fmt.Errorf("list the users here: %w", err)
+	}
+	g.users = slices.Sorted(maps.Keys(users))
+	if g.rules, err = rights.FindACLs(ctx, l.Conn.Client, access.Everything()); err != nil {
+		return g, fmt.Errorf("list the ACLs here: %w", err)
+	}
+	slices.SortFunc(g.rules, access.Rule.Compare)
+	quotas, err := adm.DescribeClientQuotas(ctx, false, nil)
+	if err != nil {
+		return g, fmt.Errorf("list the quotas here: %w", err)
+	}
+	for _, x := range quotas {
+		q := source.Quota{Entity: map[string]*string{}, Values: map[string]float64{}}
+		for _, part := range x.Entity {
+			q.Entity[part.Type] = part.Name
+		}
+		for _, v := range x.Values {
+			q.Values[v.Key] = v.Value
+		}
+		g.addQuota(q)
+	}
+	return g, nil
+}
+
+// AccessFile is what `holdfast user apply` reads.
+type AccessFile struct {
+	Users  []FileUser       `json:"users,omitzero"`
+	Quotas []map[string]any `json:"quotas,omitzero"`
+}
+
+// FileUser has no password: the source keeps only a proof of it.
+type FileUser struct {
+	Name   string             `json:"name"`
+	ACLs   []map[string]any   `json:"acls,omitzero"`
+	Quotas map[string]float64 `json:"quotas,omitzero"`
+}
+
+// Export is the access of a source.
+type Export struct {
+	File AccessFile
+	// Passwords are the users who need one here.
+	Passwords []string
+	// Left says what is not in the file, and why. Opens: without it, somebody may do more here than at the source.
+	Left  []string
+	Opens bool
+}
+
+// ExportAccess fails if the source hides its ACLs, as a file without them would look like a source that has none.
+func (l Link) ExportAccess(ctx context.Context) (Export, error) {
+	a, err := l.call(ctx, link.Call{Kind: link.AskAccess})
+	if err != nil {
+		return Export{}, err
+	}
+	if why := a.Access.ACLsError; why != nil {
+		return Export{}, failure.WithFix(why, "%s.", accessRights)
+	}
+	g := grantsOf(a.Access)
+	x := Export{File: g.file(), Passwords: g.users, Left: g.foreign, Opens: g.denies}
+	for _, why := range []*source.Error{a.Access.UsersError, a.Access.QuotasError} {
+		if why != nil {
+			x.Left = append(x.Left, why.Text)
+		}
+	}
+	return x, nil
+}
+
+const accessRights = "Give the link's user DESCRIBE and DESCRIBE_CONFIGS on the cluster at the source"
+
+func (g grants) file() (f AccessFile) {
+	users := map[string]*FileUser{}
+	userOf := func(name string) *FileUser {
+		if users[name] == nil {
+			users[name] = &FileUser{Name: rights.UserArgument(kafka.Principal("User:" + name))}
+			if strings.HasPrefix(name, "Group:") {
+				users[name].Name = "User:" + name
+			}
+		}
+		return users[name]
+	}
+	for _, name := range g.users {
+		userOf(name)
+	}
+	entries := map[access.Rule]map[string]any{} // by the rule without its operation
+	for _, r := range g.rules {
+		operation, permission := rights.ACLWord(r.Operation), rights.ACLWord(r.Permission)
+		r.Operation = access.All
+		if entry := entries[r]; entry != nil {
+			entry[permission] = fmt.Sprint(entry[permission], ",", operation)
+			continue
+		}
+		entries[r] = entryOf(r, operation)
+		u := userOf(strings.TrimPrefix(string(r.Principal), "User:"))
+		u.ACLs = append(u.ACLs, entries[r])
+	}
+	for _, e := range slices.SortedFunc(maps.Keys(g.quotas), quota.Entity.Compare) {
+		if u := users[e.User.Text]; u != nil && e == (quota.Entity{User: quota.Only(e.User.Text)}) { // a file lists nobody twice
+			u.Quotas = g.quotas[e]
+			continue
+		}
+		f.Quotas = append(f.Quotas, quotaEntryOf(e, g.quotas[e]))
+	}
+	for _, name := range slices.Sorted(maps.Keys(users)) {
+		f.Users = append(f.Users, *users[name])
+	}
+	return f
+}
+
+func entryOf(r access.Rule, operation string) map[string]any {
+	entry := map[string]any{rights.ACLWord(r.Permission): operation, ruleFields[r.Resource]: access.Name{Pattern: r.Pattern, Text: r.Name}.String()}
+	if r.Resource == access.Cluster {
+		entry["cluster"] = true
+	}
+	if r.Host != access.Wildcard {
+		entry["host"] = r.Host
+	}
+	return entry
+}
+
+func quotaEntryOf(e quota.Entity, values map[string]float64) map[string]any {
+	entry := map[string]any{}
+	for _, kind := range quota.Types() {
+		switch field, name := strings.ReplaceAll(kind, "-", "_"), e.Part(kind); name.Scope {
+		case quota.Default:
+			entry["default_"+field] = true
+		case quota.Named:
+			entry[field] = name.Text
+		}
+	}
+	for key, value := range values {
+		entry[key] = value
+	}
+	return entry
+}

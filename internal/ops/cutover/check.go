@@ -1,0 +1,249 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/display"
+)
+
+// Level is how bad a finding is.
+type Level string
+
+// The levels.
+const (
+	Problem Level = "problem" // the move does not work so
+	Warning Level = "warning" // it works, and something is then otherwise than at the source
+	Fine    Level = "ok"
+)
+
+// Finding is one result of a check.
+type Finding struct {
+	Level Level  `json:"level"`
+	About string `json:"about"` // source, topics, settings, disks, groups, users, acls or quotas
+	Text  string `json:"text"`
+	// Names are all the topics, groups, users or rules that it is about.
+	Names []string `json:"names,omitzero"`
+	Cure  string   `json:"cure,omitzero"`
+}
+
+// Report is what would not work here.
+type Report struct {
+	Link     string    `json:"link"`
+	Findings []Finding `json:"findings"`
+	Topics   []Copy    `json:"topics,omitzero"`
+}
+
+// Count is how many findings have a level.
+func (r Report) Count(level Level) int {
+	return len(slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return f.Level != level }))
+}
+
+func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
+
+// addIfAny adds a finding that has names.
+func (r *Report) addIfAny(f Finding) {
+	if len(f.Names) > 0 {
+		r.add(f)
+	}
+}
+
+// conclude says that all is well, unless something was found.
+func (r *Report) conclude(about, format string, args ...any) {
+	if !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.About == about }) {
+		r.add(Finding{Level: Fine, About: about, Text: fmt.Sprintf(format, args...)})
+	}
+}
+
+// refused makes a finding of what the source has answered, and returns any other error.
+func (r *Report) refused(about string, err error) error {
+	why, is := errors.AsType[*source.Error](err)
+	if !is {
+		return err
+	}
+	f := Finding{Level: Problem, About: about, Text: why.Text}
+	if why.Cause != source.Failed {
+		f.Cure = Cure(r.Link, why.Cause)
+	}
+	r.add(f)
+	return nil
+}
+
+// Check changes nothing. What is wrong with the source is a finding, and what is wrong with this cluster an error.
+func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
+	r := Report{Link: l.Name}
+	plan, err := l.PlanCopy(ctx, Creation{Topics: topics})
+	if err != nil {
+		err = r.refused("source", err)
+		return r, err
+	}
+	r.Topics = plan.Topics
+	r.conclude("source", "cluster %s answers, with %d broker(s)", display.Dash(plan.Source), plan.cluster.Brokers)
+	told, err := l.call(ctx, link.Call{Kind: link.AskAccess})
+	if err != nil {
+		err = r.refused("source", err)
+		return r, err
+	}
+	r.ofTopics(plan, told.Access.Unreadable)
+	names := slices.Concat(plan.Named(ToCreate), plan.Named(Exists))
+	slices.Sort(names)
+	if settings, failed := l.settings(ctx, names); failed != nil {
+		err = r.refused("settings", failed)
+	} else {
+		r.ofSettings(names, settings)
+	}
+	r.ofRoom(plan.Room)
+	if err == nil {
+		err = l.checkGroups(ctx, &r, names)
+	}
+	if err != nil {
+		return r, err
+	}
+	here, err := l.grantsHere(ctx)
+	r.ofAccess(told.Access, here)
+	return r, err
+}
+
+func (r *Report) ofTopics(plan CopyPlan, unreadable []string) {
+	partitions := 0
+	var taken, unread []string
+	for _, t := range plan.Topics {
+		partitions += t.Partitions
+		switch {
+		case t.Error != nil && t.Error.Cause == source.NameTaken:
+			taken = append(taken, t.Topic)
+		case t.Error != nil:
+			r.add(Finding{Level: Problem, About: "topics", Text: t.Error.Text, Names: []string{t.Topic}})
+		}
+		if slices.Contains(unreadable, t.Topic) {
+			unread = append(unread, t.Topic)
+		}
+	}
+	if len(plan.Topics) == 0 {
+		r.add(Finding{Level: Problem, About: "topics", Text: "no topic matches, or the source hides them from the link's user",
+			Cure: "The pattern is for whole names. The user needs DESCRIBE on the topics"})
+	}
+	r.addIfAny(Finding{Level: Problem, About: "topics", Text: "these names are taken here", Names: taken,
+		Cure: Cure(r.Link, source.NameTaken)})
+	r.addIfAny(Finding{Level: Problem, About: "topics", Text: "the link's user may not read these", Names: unread,
+		Cure: "Give it READ on them at the source"})
+	r.conclude("topics", "%d with %d partition(s) can be copied", len(plan.Topics), partitions)
+	if len(plan.Unidentified) > 0 {
+		r.add(Finding{Level: Warning, About: "topics", Text: UnidentifiedWarning})
+	}
+}
+
+func (r *Report) ofSettings(topics []string, settings map[string]map[string]string) {
+	var hidden, compacted []string
+	byText := map[string][]string{}
+	for _, name := range topics {
+		own, told := settings[name]
+		if !told {
+			hidden = append(hidden, name)
+		}
+		if hasPolicy(own, "compact") {
+			compacted = append(compacted, name)
+		}
+		for _, text := range uncopied(own) {
+			byText[text] = append(byText[text], name)
+		}
+	}
+	r.addIfAny(Finding{Level: Problem, About: "settings", Text: "the source does not tell them, so these topics cannot be promoted",
+		Names: hidden, Cure: "Give the link's user DESCRIBE_CONFIGS on them at the source"})
+	for _, text := range slices.Sorted(maps.Keys(byText)) {
+		r.add(Finding{Level: Warning, About: "settings", Text: text, Names: byText[text]})
+	}
+	r.conclude("settings", "all that matter are copied")
+	r.addIfAny(Finding{Level: Warning, About: "topics", Text: "compacted topics are read in full once more before their promotion",
+		Names: compacted, Cure: "Run `holdfast mirror verify` before you stop the producers, to keep that out of the downtime"})
+}
+
+func (r *Report) ofRoom(room Room) {
+	f := Finding{Level: Fine, About: "disks", Text: room.String()}
+	switch {
+	case room.IsShort():
+		f.Level, f.Cure = Problem, "Add disks or brokers, choose fewer topics, or lower the retention at the source"
+	case room.Needed == NotKnown:
+		f.Level, f.Cure = Warning, accessRights
+	case room.Free == NotKnown:
+		f.Level = Warning
+	}
+	r.add(f)
+}
+
+func (l Link) checkGroups(ctx context.Context, r *Report, topics []string) error {
+	groups, err := l.groups(ctx, nil)
+	if err != nil {
+		return r.refused("groups", err)
+	}
+	active, err := l.activeHere(ctx)
+	if err == nil {
+		r.ofGroups(groups, topics, active)
+	}
+	return err
+}
+
+// ofGroups takes sorted topics, and the groups here with whether they have members.
+func (r *Report) ofGroups(groups []source.Group, topics []string, here map[string]bool) {
+	var hidden, split, taken []string
+	moving, running := 0, 0
+	for _, g := range groups {
+		inside := 0
+		for _, x := range g.Commits {
+			if _, chosen := slices.BinarySearch(topics, x.Topic); chosen {
+				inside++
+			}
+		}
+		if g.Error != nil {
+			hidden = append(hidden, g.Name)
+		}
+		if inside == 0 {
+			continue
+		}
+		moving, running = moving+1, running+min(g.Members, 1)
+		if inside < len(g.Commits) {
+			split = append(split, g.Name)
+		}
+		if _, has := here[g.Name]; has {
+			taken = append(taken, g.Name)
+		}
+	}
+	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "the source does not tell their offsets", Names: hidden,
+		Cure: "Give the link's user DESCRIBE on all groups at the source"})
+	r.conclude("groups", "%d have offsets in these topics, and %d of them have members", moving, running)
+	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these also read topics that are not copied", Names: split,
+		Cure: "Copy all topics of a group, since its consumers read from one cluster"})
+	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these exist here already, and keep offsets that are higher here", Names: taken})
+}
+
+func (r *Report) ofAccess(told source.Access, here grants) {
+	there := grantsOf(told)
+	users, rules, quotas := there.without(here)
+	file := fmt.Sprintf("`holdfast mirror check %s --print-access` prints a file for `holdfast user apply`", r.Link)
+	for _, part := range []struct {
+		about, cure string
+		untold      *source.Error
+		missing     []string
+		level       Level
+	}{
+		{"users", "Passwords cannot be copied: `holdfast user create NAME --ask-password`", told.UsersError, users, Problem},
+		{"acls", file, told.ACLsError, rules, Problem},
+		{"quotas", file, told.QuotasError, quotas, Warning},
+	} {
+		if part.untold != nil {
+			r.add(Finding{Level: Warning, About: part.about, Text: "they are not known: " + part.untold.Text, Cure: accessRights})
+		}
+		r.addIfAny(Finding{Level: part.level, About: part.about, Text: "missing here", Names: part.missing, Cure: part.cure})
+		r.conclude(part.about, "none is missing here")
+	}
+	level := Warning
+	if there.denies {
+		level = Problem
+	}
+	r.addIfAny(Finding{Level: level, About: "acls", Text: "these cannot be had here", Names: there.foreign})
+}
