@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -160,6 +161,7 @@ func TestCodec_Damage(t *testing.T) {
 		all[name] = r
 	}
 	all["demotion"] = demotionSample()
+	maps.Copy(all, mirrorSamples())
 	for name, r := range growthSamples() {
 		all[name+" of growth"] = r
 	}
@@ -207,6 +209,9 @@ func FuzzDecodeRecords(f *testing.F) {
 	}
 	f.Add(meta.AppendRecords(nil, []meta.Record{demotionSample()}))
 	for _, r := range growthSamples() {
+		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
+	}
+	for _, r := range mirrorSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	f.Add(meta.AppendRecords(nil, all))

@@ -92,7 +92,9 @@ func (t *trimming) try() {
 }
 
 // isUpToGroups reports whether nothing but named groups refuses a trim.
-func (t *trimming) isUpToGroups() bool { return !t.part.Config().IsOnlyCompacted() && !t.part.IsMirror() }
+func (t *trimming) isUpToGroups() bool {
+	return !t.part.Config().IsOnlyCompacted() && !t.part.IsMirror()
+}
 
 // complainOfTrim names the group in the log, because the answer has no room for a message.
 func (a *API) complainOfTrim(r *Request, topic string, t trimming) {

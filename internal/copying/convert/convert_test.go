@@ -1,0 +1,203 @@
+package convert_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// batch has one record for each letter. A producer other than 0 writes it in a transaction.
+func batch(base kafka.Offset, letters string, producer kafka.ProducerID) []byte {
+	b := record.NewBuilder(record.Options{BaseOffset: base, Compression: record.Compression{Codec: record.Zstd}, Transactional: producer > 0,
+		Producer: &record.Producer{ID: producer}})
+	for _, letter := range []byte(letters) {
+		b.Append(1000, []byte("key"), []byte{letter}, record.KeyValue{Key: "h", Value: []byte{letter}})
+	}
+	data, err := b.Build(nil)
+	if err != nil {
+		panic(err)
+	}
+	return data
+}
+
+func marker(at kafka.Offset, producer kafka.ProducerID, commit bool) []byte {
+	data := record.AppendEndTxn(nil, producer, 0, 1000, record.EndTxn{Commit: commit})
+	record.SetBase(data, at, 0)
+	return data
+}
+
+func answer(end kafka.Offset, batches ...[]byte) source.Fetched {
+	return source.Fetched{Stable: end, End: end, Batches: slices.Concat(batches...)}
+}
+
+func aborting(f source.Fetched, producer kafka.ProducerID, first kafka.Offset) source.Fetched {
+	f.Aborted = append(f.Aborted, source.Aborted{Producer: producer, First: first})
+	return f
+}
+
+// picture is "0a 1b" for records and "2-5" for a filler. It demands whole batches without a hole and without a producer.
+func picture(t *testing.T, from kafka.Offset, c convert.Copy) string {
+	t.Helper()
+	var parts []string
+	rest := c.Batches
+	for _, h := range c.Headers {
+		b := rest[:h.Size()]
+		if parsed, err := record.ParseHeader(b); err != nil || parsed != h || record.Verify(b) != nil || h.BaseOffset != from || h.HasProducer() {
+			t.Fatalf("at offset %d there is %+v (%v)", from, h, err)
+		}
+		if h.IsEmpty() {
+			parts = append(parts, fmt.Sprintf("%d-%d", from, h.End()))
+		}
+		_ = record.Iterate(b, record.LengthMax, func(r record.Record) error { // the picture shows what is missing
+			parts = append(parts, fmt.Sprintf("%d%s", r.Offset, r.Value))
+			return nil
+		})
+		from, rest = h.End(), rest[h.Size():]
+	}
+	return strings.Join(parts, " ")
+}
+
+type copying struct {
+	from  kafka.Offset
+	f     source.Fetched
+	want  string
+	cause source.Cause
+}
+
+func copyings() map[string]copying {
+	damaged, old := batch(2, "cd", 0), batch(0, "ab", 0)
+	damaged[len(damaged)-1]++
+	old[16] = 1
+	mixed := answer(7, batch(0, "a", 5), batch(1, "b", 6), marker(2, 5, false), marker(3, 6, true), batch(4, "cd", 5), marker(6, 5, true))
+	return map[string]copying{
+		"one producer aborts, then commits": {f: aborting(mixed, 5, 0), want: "0-1 1b 2-4 4c 5d 6-7"},
+		"a transaction from before":         {from: 9, f: aborting(answer(11, batch(9, "a", 5), marker(10, 5, false)), 5, 3), want: "9-11"},
+		"a hole, up to what has arrived":    {f: answer(100, batch(0, "a", 0), batch(95, "b", 0)), want: "0a 1-95 95b"},
+		"a batch that begins below our end": {from: 105, f: answer(107, batch(102, "abcde", 0)), want: "105d 106e"},
+		"a batch that is cut short":         {f: answer(4, batch(0, "ab", 0), batch(2, "cd", 0)[:70]), want: "0a 1b"},
+		"a hole wider than a batch":         {f: answer(0, batch(1<<31+5, "a", 0)), want: "0-2147483647 2147483647-2147483653 2147483653a"},
+		"a wrong checksum":                  {f: answer(4, batch(0, "ab", 0), damaged), want: "0a 1b", cause: source.Corrupt},
+		"offsets that go back":              {f: answer(4, batch(0, "ab", 0), batch(1, "cd", 0)), want: "0a 1b", cause: source.Corrupt},
+		"format 1":                          {f: answer(2, old), cause: source.OldFormat},
+	}
+}
+
+func TestCopy_KeepsOffsetsAndOnlyCommittedRecords(t *testing.T) {
+	for name, test := range copyings() {
+		var c convert.Copy
+		var cause source.Cause
+		if _, err := c.Add(test.from, test.f); err != nil {
+			cause = err.Cause
+		}
+		if got := picture(t, test.from, c); got != test.want || cause != test.cause {
+			t.Errorf("%s: %q, %q; want %q, %q", name, got, cause, test.want, test.cause)
+		}
+	}
+}
+
+// FuzzCopy: whatever a source sends, the copy is a log that can be appended, and has the records that a comparison sees.
+func FuzzCopy(f *testing.F) {
+	for _, test := range copyings() {
+		f.Add(test.f.Batches, uint16(test.from), int64(5), int64(0))
+	}
+	f.Fuzz(func(t *testing.T, batches []byte, from uint16, producer, first int64) {
+		fetched := aborting(source.Fetched{Batches: batches}, kafka.ProducerID(producer), kafka.Offset(first))
+		var c convert.Copy
+		end, _ := c.Add(kafka.Offset(from), fetched)
+		picture(t, kafka.Offset(from), c)
+		here, unreadHere := convert.SideOf(source.Fetched{Batches: c.Batches}, kafka.Offset(from), end, 1<<20)
+		there, unreadThere := convert.SideOf(fetched, kafka.Offset(from), end, 1<<20)
+		if unreadHere == nil && unreadThere == nil && !slices.Equal(here.Records, there.Records) {
+			t.Fatalf("the copy has %v, and the source %v", here.Records, there.Records)
+		}
+	})
+}
+
+var noon = time.Unix(1_800_000_000, 0)
+
+// check begins a course whose log has the records "ab" at 8 and 9, and fillers up to 12.
+func check(cleaned kafka.Offset, identified bool) (*convert.Course, func(time.Duration, source.Fetched) convert.Outcome) {
+	c := new(convert.Course)
+	c.Begin(convert.Tail{Start: 5, End: 12, Last: 9, Cleaned: cleaned}, identified)
+	return c, func(at time.Duration, f source.Fetched) convert.Outcome {
+		return c.Take(noon.Add(at), f, func() ([]byte, error) { return batch(8, "ab", 0), nil }, new(convert.Copy))
+	}
+}
+
+func TestCourse_NoticesWhatTheSourceHasLost(t *testing.T) {
+	const none = kafka.NoOffset
+	for name, test := range map[string]struct {
+		f           source.Fetched
+		cleaned, at kafka.Offset
+	}{
+		"the same":                     {aborting(answer(12, batch(8, "ab", 0), batch(10, "c", 5), marker(11, 5, false)), 5, 10), 0, none},
+		"another last record":          {answer(12, batch(8, "ax", 0), marker(11, 5, false)), 0, 9},
+		"another one in front of it":   {answer(12, batch(8, "xb", 0), marker(11, 5, false)), 0, 8},
+		"a record where we have none":  {answer(12, batch(8, "ab", 0), batch(10, "cd", 0)), 0, 10},
+		"our record, aborted":          {aborting(answer(12, batch(8, "ab", 5), marker(11, 5, false)), 5, 8), 0, 8},
+		"compacted there":              {answer(13, batch(12, "z", 0)), 0, none},
+		"tombstones compacted here":    {answer(12, batch(8, "ab", 0), batch(10, "cd", 0)), 12, none},
+		"other batches, same contents": {answer(12, batch(7, "za", 0), batch(9, "b", 0), marker(11, 5, false)), 0, none},
+	} {
+		c, take := check(test.cleaned, true)
+		got, at := take(0, test.f), none
+		if got.Diverged != nil {
+			at = got.Diverged.At
+		}
+		if at != test.at || got.Pause != nil || c.IsChecking() != (at != none) {
+			t.Errorf("%s: diverged at %d, want %d; pause: %v; checking: %t", name, at, test.at, got.Pause, c.IsChecking())
+		}
+	}
+}
+
+func TestCourse_BelievesAShorterSourceAfterAMinute(t *testing.T) {
+	for name, test := range map[string]struct {
+		f          source.Fetched
+		identified bool
+	}{
+		"it ends earlier":                   {source.Fetched{OutOfRange: true, Start: 5}, true},
+		"it has no ids, and starts earlier": {answer(12, batch(8, "ab", 0), marker(11, 5, false)), false},
+	} {
+		_, take := check(0, test.identified)
+		take(-time.Hour, test.f) // a deposed leader, long ago
+		for at := time.Duration(0); at <= time.Minute; at += 5 * time.Second {
+			if got := take(at, test.f); (got.Diverged != nil) != (at == time.Minute) || got == (convert.Outcome{}) {
+				t.Errorf("%s, for %v: %+v", name, at, got)
+			}
+		}
+	}
+}
+
+func TestCourse_ALowerHighWatermarkOnlyDelaysTheCheck(t *testing.T) {
+	c, take := check(0, true)
+	for at := time.Duration(0); at < 5*time.Minute; at += 5 * time.Second {
+		if got := take(at, answer(8)); got != (convert.Outcome{}) || !c.IsChecking() {
+			t.Fatalf("after %v: %+v", at, got)
+		}
+	}
+	take(5*time.Minute, answer(12)) // to the fetch at our end
+	if take(5*time.Minute, answer(12, batch(8, "ab", 0), marker(11, 5, false))); c.IsChecking() {
+		t.Error("the check does not pass")
+	}
+}
+
+func TestCourse_AHoleAtTheEndCountsAsReachedAndIsNotFilled(t *testing.T) {
+	c, take := check(0, true)
+	take(0, answer(100, batch(8, "ab", 0), marker(11, 5, false)))
+	for at := time.Duration(0); at <= time.Minute; at += 5 * time.Second {
+		if c.Reached(12) != 12 {
+			t.Fatalf("reached after %v", at)
+		}
+		c.Silence(noon.Add(at))
+	}
+	if c.Reached(12) != 100 || c.From() != 12 {
+		t.Errorf("it has reached %d, and goes on at %d", c.Reached(12), c.From())
+	}
+}

@@ -1,0 +1,151 @@
+package rounds_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/rounds"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// mutant is a rule that the model's controller breaks.
+type mutant string
+
+const (
+	sound         mutant = ""
+	offsetsLast   mutant = "offsets are read after the ends"
+	inputOnly     mutant = "a round waits only for the topics that a group reads"
+	trimsTooEarly mutant = "a start counts after one round"
+	trimsAtOnce   mutant = "a start counts at once"
+)
+
+var topics = []rounds.Topic{{Name: "input", ID: kafka.TopicID{1}, Partitions: 1}, {Name: "results", ID: kafka.TopicID{2}, Partitions: 1}}
+
+// model is a job at the source that writes one result for each input, commits, and purges what it has read.
+type model struct {
+	mutant mutant
+	now    time.Time
+
+	input, results, committed, purged kafka.Offset // at the source
+	copied                            [2]kafka.Offset
+	position, start                   kafka.Offset // here
+
+	round          rounds.Round
+	trim           rounds.Trim
+	ended          int64
+	began, vouched kafka.Offset // the results that the source had when this round began, and the last that has ended
+}
+
+func (m *model) groups() []source.Group {
+	return []source.Group{{Name: "job", Commits: []source.Commit{{Topic: "input", Offset: m.committed}}}}
+}
+
+func (m *model) progress() map[kafka.TopicIDPartition]link.Progress {
+	all := map[kafka.TopicIDPartition]link.Progress{}
+	for i, end := range []kafka.Offset{m.input, m.results} {
+		all[kafka.TopicIDPartition{TopicID: topics[i].ID}] = link.Progress{State: link.Copying, End: m.copied[i], Reached: m.copied[i], SourceEnd: end}
+	}
+	return all
+}
+
+func (m *model) control() {
+	switch r := &m.round; r.Step() {
+	case rounds.ReadOffsets:
+		m.began = m.results
+		r.TookOffsets(m.groups())
+	case rounds.FollowTopics:
+		r.Followed(topics)
+		if m.mutant == inputOnly {
+			r.Followed(topics[:1])
+		}
+	case rounds.ReadEnds:
+		r.TookEnds(source.Offsets{"input": {m.input}, "results": {m.results}}, m.now)
+	case rounds.AwaitEnds:
+		r.Look(m.progress(), m.now)
+	case rounds.CommitOffsets:
+		if m.mutant == offsetsLast {
+			r.TookOffsets(m.groups())
+		}
+		m.position = r.Commits()[0].Commits[0].Offset
+	case rounds.Ended:
+		m.round, m.ended, m.vouched = rounds.Round{}, m.ended+1, m.began
+	}
+}
+
+func (m *model) followStart() {
+	switch m.mutant {
+	case trimsAtOnce:
+		m.start = m.purged
+	case trimsTooEarly:
+		m.start = m.trim.Allowed(m.purged, 2*m.ended)
+	default:
+		m.start = m.trim.Allowed(m.purged, m.ended)
+	}
+}
+
+// run returns what a fail-over after some step would have lost.
+func run(seed uint64, broken mutant) (ended int64, finding string) {
+	m, r := &model{mutant: broken}, rand.New(rand.NewPCG(seed, 54))
+	steps := []func(){m.control, m.control, m.followStart,
+		func() { m.input++ },
+		func() { m.results = m.input },
+		func() { m.committed = m.results },
+		func() { m.purged = min(m.committed, m.copied[0]) },
+		func() { m.copied[0] = m.input },
+		func() { m.copied[1] = m.results },
+	}
+	for range 300 {
+		m.now = m.now.Add(time.Second)
+		steps[r.IntN(len(steps))]()
+		if m.position > m.copied[1] || m.start > m.position || m.vouched > m.copied[1] {
+			return m.ended, fmt.Sprintf("the job stands at %d, its input starts at %d, its results end at %d, and %d are vouched for",
+				m.position, m.start, m.copied[1], m.vouched)
+		}
+	}
+	return m.ended, ""
+}
+
+func TestModel_AFailOverLosesNoResult(t *testing.T) {
+	for _, broken := range []mutant{sound, offsetsLast, inputOnly, trimsTooEarly, trimsAtOnce} {
+		ended, finding := int64(0), ""
+		for seed := uint64(0); seed < 500 && finding == ""; seed++ {
+			var n int64
+			n, finding = run(seed, broken)
+			ended += n
+		}
+		if (finding != "") != (broken != sound) || broken == sound && ended < 500 {
+			t.Errorf("mutant %q, after %d rounds: %q", broken, ended, finding)
+		}
+	}
+}
+
+func TestRound_WhatItWaitsFor(t *testing.T) {
+	reached := link.Progress{State: link.Copying, End: 10, Reached: 10, SourceEnd: 10}
+	for name, test := range map[string]struct {
+		change func(*link.Progress)
+		next   rounds.Step
+		listed int
+	}{
+		"it has reached the end":         {func(*link.Progress) {}, rounds.CommitOffsets, 0},
+		"its answer is older than that":  {func(p *link.Progress) { p.Heard = time.Minute }, rounds.AwaitEnds, 0},
+		"it has not passed its check":    {func(p *link.Progress) { p.State = link.Checking }, rounds.AwaitEnds, 0},
+		"it has skipped offsets":         {func(p *link.Progress) { p.Skipped = 3 }, rounds.ReadEnds, 0},
+		"it has a new leader":            {func(p *link.Progress) { p.Epoch = 1 }, rounds.ReadEnds, 0},
+		"it has trimmed for a full disk": {func(p *link.Progress) { p.Crowded = true }, rounds.CommitOffsets, 1},
+		"it has diverged":                {func(p *link.Progress) { p.Trouble = &source.Error{Cause: source.Diverged} }, rounds.CommitOffsets, 1},
+	} {
+		var r rounds.Round
+		now, id, p := time.Unix(1000, 0), kafka.TopicIDPartition{TopicID: topics[0].ID}, reached
+		r.Followed(topics[:1])
+		r.TookEnds(source.Offsets{"input": {10}}, now)
+		r.Look(map[kafka.TopicIDPartition]link.Progress{id: {State: link.Copying, SourceEnd: 10}}, now)
+		test.change(&p)
+		if r.Look(map[kafka.TopicIDPartition]link.Progress{id: p}, now.Add(time.Second)); r.Step() != test.next || len(r.Listed()) != test.listed {
+			t.Errorf("%s: the next step is %d, and it lists %v", name, r.Step(), r.Listed())
+		}
+	}
+}
