@@ -99,6 +99,8 @@ type Topic struct {
 	CompressionLevel   int // of CompressionType; meaningful for gzip, lz4 and zstd
 
 	LeaderThrottled, FollowerThrottled ReplicaList
+
+	Mirrored bool // it is or was a mirror. No setting says so, but the metadata
 }
 
 // ReplicaList is a checked list of replicas, PARTITION:BROKER,... or * for all.

@@ -20,7 +20,8 @@ import (
 //
 //	offset 10: aborted   11: open, and the last stable offset   12: the marker that aborts 10
 //
-// Nothing ever arrives for the end 11. So when nothing arrives, the rest is looked at with fetches of our own.
+// Nothing ever arrives for the end 11. Nor does it for the batches without records in which a mirror may end.
+// So when nothing arrives, the rest is looked at with fetches of our own.
 
 // quietFor is how long nothing may arrive before that.
 const quietFor = time.Second
@@ -59,9 +60,9 @@ func (c *consuming) watchTransactions(ctx context.Context, adm *kadm.Client) {
 	}
 }
 
-// pollRecords is the client's, but it returns without records when a bounded read of committed ones is quiet.
+// pollRecords is the client's, but it returns without records when a bounded read is quiet.
 func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) kgo.Fetches {
-	if !c.o.committed || c.ends == nil {
+	if c.ends == nil {
 		return cl.PollRecords(ctx, most)
 	}
 	soon, cancel := context.WithTimeout(ctx, quietFor)
@@ -72,7 +73,7 @@ func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) k
 	}
 	for topic, partitions := range c.ends {
 		for number, end := range partitions {
-			if c.isAllAborted(ctx, cl, topic, number, end) {
+			if c.isThrough(ctx, cl, topic, number, end) {
 				c.close(topic, number)
 			}
 		}
@@ -80,19 +81,23 @@ func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) k
 	return nil
 }
 
-// isAllAborted reports whether nothing is left to print of a partition before its end. In doubt there is:
+// isThrough reports whether nothing is left to print of a partition before its end. In doubt there is:
 // the client meets the same trouble, and tells of it.
-func (c *consuming) isAllAborted(ctx context.Context, cl *kgo.Client, topic string, number int32, end int64) bool {
+func (c *consuming) isThrough(ctx context.Context, cl *kgo.Client, topic string, number int32, end int64) bool {
 	leaders, err := scan.OpenTopic(ctx, cl, topic)
 	if err != nil {
 		return false
 	}
+	level, bytes := kgo.ReadUncommitted(), int32(1) // the first batch tells
+	if c.o.committed {
+		level, bytes = kgo.ReadCommitted(), 4<<20
+	}
 	for from := c.next[topic][number]; from < end; from = c.next[topic][number] {
-		got, err := leaders.Fetch(ctx, scan.Fetch{Partition: number, From: from, Bytes: 4 << 20, Committed: true})
+		got, err := leaders.Fetch(ctx, scan.Fetch{Partition: number, From: from, Bytes: bytes, Committed: c.o.committed})
 		if err != nil {
 			return false
 		}
-		opts := kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: topic, Partition: number}
+		opts := kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: level, Topic: topic, Partition: number}
 		p, next := kgo.ProcessFetchPartition(opts, got, kgo.DefaultDecompressor(), nil)
 		if p.Err != nil || next <= from || len(p.Records) > 0 && p.Records[0].Offset < end {
 			return false

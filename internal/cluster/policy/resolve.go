@@ -29,6 +29,7 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
 		}
 		settings = held
 	}
+	settings.Mirrored = t.Mirror != nil
 	if t.Mirror.IsCopying() {
 		settings.RetentionMs, settings.RetentionBytes = -1, -1
 	}

@@ -548,5 +548,6 @@ func LogConfig(c *config.Topic) log.Config {
 	}
 	return log.Config{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, SegmentIndexBytes: c.SegmentIndexBytes,
 		IndexIntervalBytes: c.IndexIntervalBytes, RetentionMs: retention, RetentionBytes: bytes, FileDeleteDelay: c.FileDeleteDelay,
-		Groups: string(c.Groups), GroupsMaxMs: c.GroupsMaxMs, Journaled: c.Durability != config.DurabilityPageCache}
+		Groups: string(c.Groups), GroupsMaxMs: c.GroupsMaxMs, Journaled: c.Durability != config.DurabilityPageCache,
+		HasFillers: c.Mirrored}
 }

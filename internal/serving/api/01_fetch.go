@@ -28,6 +28,8 @@ package api
 //     replica.selector.class.
 //   - A reply that has records and leaves committed ones behind does not wait for
 //     fetch.min.bytes, whichever limit has cut it short.
+//   - A consumer gets no two batches without records in a row. Where no record follows, it gets
+//     the last of them, and waits for that as for an empty reply.
 //   - A request waits for at most 5 minutes.
 //   - Sessions make room only when they have not been used for 2 minutes; until
 //     then new requests are answered without a session (session.go).
@@ -297,9 +299,9 @@ func (f *fetching) awaitEach(w *purgatory.Waiter) bool {
 func (f *fetching) await(want session.Want, seen partition.Offsets) partition.Await {
 	wait := partition.Await{From: want.From, Replica: f.reader.replica, HighWatermark: seen.HighWatermark,
 		DataOnly: f.wait.RecordsOnly(), FromFollower: f.fromFollower(), Committed: f.committed()}
-	if f.q.MinBytes > 1 {
-		// More than the first byte is asked for: wake when there is more than what
-		// the last look saw, and look again.
+	if f.q.MinBytes > 1 || !f.reader.isReplica() {
+		// More than the first byte is asked for, or a batch without records was not enough: wake when there is more
+		// than what the last look saw, and look again.
 		saw := f.visible(seen)
 		if f.reader.isReplica() {
 			saw = seen.LogEnd

@@ -18,6 +18,7 @@ type building struct {
 	version int16
 	found   session.Look
 	left    int // of the reply's limit
+	sent    int // bytes of batches
 	copied  int // of bytes, the part that is in the buffer
 	hints   hints
 	topicAt int // where the count of the open topic's partitions stands
@@ -36,6 +37,9 @@ type replyMarks struct{ topicCount, throttle int }
 func (b *building) enough(f *fetching) bool {
 	return f.wait.Enough(&b.found, min(int(f.q.MinBytes), f.limit())) || !f.hasPartitions()
 }
+
+// takesAny reports whether the next batch may be of any size. Batches without a record do not use that turn up, within a bound.
+func (b *building) takesAny() bool { return b.found.Bytes == 0 && b.sent < copyTotal }
 
 func (f *fetching) hasPartitions() bool {
 	if f.session != nil {
@@ -114,7 +118,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 			hears = f.session.subscribe(s, part, f.reader.isReplica())
 			again = again || s.AsksAgain()
 		}
-		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.found.Bytes == 0,
+		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.takesAny(),
 			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.committed(),
 			Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart, FromFollower: f.fromFollower(),
 			Again: again, Mends: f.mends()}
@@ -145,8 +149,10 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 func (b *building) add(f *fetching, w session.Want, s *session.Partition, res answered) {
 	n := int(res.Range.Length)
 	b.found.Open = b.found.Open || res.Offsets.HighWatermark < res.Offsets.LogEnd
-	b.found.Bytes += n
-	b.left -= n
+	if !res.Range.Hollow { // some clients do not get past it, and would ask again at once, for ever
+		b.found.Bytes += n
+	}
+	b.left, b.sent = b.left-n, b.sent+n
 	b.found.Short = b.found.Short || res.leavesRecords(w.From, f.visible(res.Offsets))
 	failed := res.Code != kafka.ErrNone || res.Diverging != nil || res.preferred != kafka.NoBroker
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
@@ -409,7 +415,7 @@ func (b *building) compaction(t compaction.Told) {
 
 func (b *building) seal(f *fetching) *Reply {
 	if w := f.request.work; w != nil {
-		w.Spend(quota.ConsumedBytes, float64(b.found.Bytes))
+		w.Spend(quota.ConsumedBytes, float64(b.sent))
 	}
 	binary.BigEndian.PutUint32(b.reply.buf[b.body.throttle:], uint32(f.request.throttle()))
 	b.leaveTopic()

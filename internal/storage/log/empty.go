@@ -9,44 +9,35 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// PassEmpty shapes a Range for a consumer, because clients stumble over what compaction leaves.
+// PassEmpty shapes a Range for a consumer, because clients stumble over what compaction leaves, and over a mirror's fillers.
 //
 // It begins with the first batch that has a record at or above from, in another segment if need be:
 // some clients ask for the same offset again after an answer without such a record. Where none
-// follows below upTo, the Range stays: clients learn from it where they are. Where the record has no
+// follows below upTo, it is Hollow: only the last batch, from which clients learn where they are. Where the record has no
 // room, it is empty. It ends with a record, and before two batches without records that follow each
 // other: one client takes the second for a record. from, upTo, maxBytes and minOne are those of the Read.
 func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne bool) Range {
-	next, compacted := rng, l.Told().Used
-	for next.Source != nil && (next.sparse || next.Base < compacted) {
-		if found, err := next.behindEmpty(from, next.Base < compacted); found || err != nil { // who sends what is wrong finds out
+	for compacted := l.Told().Used; rng.Source != nil && (rng.sparse || rng.Base < compacted); {
+		err := rng.behindEmpty(from, rng.Base < compacted || l.settings().HasFillers)
+		if !rng.Hollow || err != nil { // who sends what is wrong finds out
 			break
 		}
-		more, err := l.Read(next.End, upTo, maxBytes, minOne)
-		if next.Source != rng.Source {
-			next.Source.Release()
+		more, err := l.Read(rng.End, upTo, maxBytes, minOne)
+		if err != nil || more.Source == nil && (minOne || rng.End >= upTo) {
+			break
 		}
-		if err == nil && more.Source == nil && !minOne && next.End < upTo { // the record has no room
-			rng.Source.Release()
+		rng.Source.Release()
+		if rng = more; rng.Source == nil { // the record has no room
 			return Range{Base: from, End: from}
 		}
-		if err != nil || more.Source == nil {
-			return rng
-		}
-		if next = more; next.Source == rng.Source {
-			next.Source.Release() // rng holds it
-		}
 	}
-	if next.Source != rng.Source {
-		rng.Source.Release()
-	}
-	return next
+	return rng
 }
 
-// behindEmpty moves r to its first batch with a record at or above from. found is false where there
-// is none. With trim it moves the end, too.
-func (r *Range) behindEmpty(from kafka.Offset, trim bool) (found bool, err error) {
-	end := r.Position + r.Length
+// behindEmpty moves r to its first batch with a record at or above from, and with trim it moves the end, too.
+// Where there is none, it moves r to its last batch, and makes it Hollow.
+func (r *Range) behindEmpty(from kafka.Offset, trim bool) error {
+	end, last, found := r.Position+r.Length, *r, false
 	w := logfile.NewWalk(r.Source, r.Source.name, r.Position, end)
 	defer w.Close()
 	for empty := 0; !found || trim && empty < 2; {
@@ -60,9 +51,10 @@ func (r *Range) behindEmpty(from kafka.Offset, trim bool) (found bool, err error
 			has, err = r.Source.holdsRecord(at, &h, from)
 		}
 		if err != nil {
-			return found, err
+			return err
 		}
 		if empty++; !has {
+			last.Position, last.Length, last.Base = at, end-at, h.BaseOffset
 			continue
 		}
 		if !found && at > r.Position {
@@ -72,7 +64,11 @@ func (r *Range) behindEmpty(from kafka.Offset, trim bool) (found bool, err error
 			r.Length, r.End = w.Position-r.Position, h.End()
 		}
 	}
-	return found, nil
+	if !found {
+		*r = last
+		r.Hollow = true
+	}
+	return nil
 }
 
 // holdsRecord reports whether the batch at a position has a record at or above from.

@@ -36,6 +36,8 @@ type Config struct {
 	// Journaled: nobody is told that an append is safe before a journal holds it or the
 	// segment is synced. Small appends may then reach their file later.
 	Journaled bool
+	// HasFillers: batches without records may stand anywhere, not only where compaction has been.
+	HasFillers bool
 }
 
 // DefaultConfig has Kafka's defaults.

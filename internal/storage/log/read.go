@@ -19,7 +19,9 @@ type Range struct {
 	// asked for; End is the offset after the last batch.
 	Base, End kafka.Offset
 	// Cold: the bytes are probably not in memory. Who sends them reads ahead (Segment.ReadAhead).
-	Cold          bool
+	Cold bool
+	// Hollow: it is one batch, without a record that was asked for. Only PassEmpty says so.
+	Hollow        bool
 	sparse        bool // a batch may have no records
 	transactional bool // a batch may belong to a transaction
 }
