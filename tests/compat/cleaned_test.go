@@ -51,13 +51,21 @@ func TestCleanedTopics(t *testing.T) {
 			})
 		})
 	}
-	t.Run("kcat", func(t *testing.T) { kcatReadsCleaned(t, b, topics) })
+	t.Run("kcat", func(t *testing.T) { kcatReadsCleaned(t, b, "compacted ", topics) })
 }
 
-// readCleaned reads from the start, from the first removed offset behind a record, as a consumer
-// does that has committed there, and from the time of the last removed record. The last record that
-// it gets is the one before the end offset, so whoever counts up to that one gets there.
+// readCleaned demands that the last record is the one before the end offset, so whoever counts up to that one gets there.
 func (b bench) readCleaned(s *session, c cleaned) error {
+	if err := b.readFromHoles(s, c); err != nil {
+		return err
+	}
+	end := c.left[len(c.left)-1].Offset + 1
+	return b.step(s, request{Verb: "admin", Addr: b.broker.addr, Topic: c.topic, Op: "list-offsets"}, fmt.Sprint(end))
+}
+
+// readFromHoles reads from the start, from the first removed offset behind a record, as a consumer
+// does that has committed there, and from the time of the last removed record.
+func (b bench) readFromHoles(s *session, c cleaned) error {
 	if why := b.client.lacks[c.codec]; why != "" {
 		return unsupported(why)
 	}
@@ -67,15 +75,19 @@ func (b bench) readCleaned(s *session, c cleaned) error {
 			holes = append(holes, i)
 		}
 	}
+	start := request{}
+	if len(holes) == 0 { // it is trimmed
+		holes, start = []int{1}, request{Offset: c.left[0].Offset}
+	}
 	first, last := holes[0], holes[len(holes)-1]
 	for _, from := range []struct {
 		name string
 		request
 		want []event
 	}{
-		{"the start", request{}, c.left},
+		{"the start", start, c.left},
 		{"a removed offset", request{Offset: c.left[first-1].Offset + 1}, c.left[first:]},
-		{"the time of a removed record", request{Op: "time", Time: c.left[last].Time - 1000}, c.left[last:]},
+		{"the time of a removed record", request{Op: "time", Time: max(c.left[last].Time-1000, c.left[last-1].Time+1)}, c.left[last:]},
 	} {
 		from.Verb, from.Addr, from.Topic, from.Count = "consume", b.broker.addr, c.topic, len(from.want)
 		got, err := s.ask(from.request, time.Minute)
@@ -83,18 +95,17 @@ func (b bench) readCleaned(s *session, c cleaned) error {
 			return fmt.Errorf("from %s: %w", from.name, errors.Join(wrong, err))
 		}
 	}
-	end := c.left[len(c.left)-1].Offset + 1
-	return b.step(s, request{Verb: "admin", Addr: b.broker.addr, Topic: c.topic, Op: "list-offsets"}, fmt.Sprint(end))
+	return nil
 }
 
 // kcatReadsCleaned has kcat find the end by itself.
-func kcatReadsCleaned(t *testing.T, b broker, topics []cleaned) {
+func kcatReadsCleaned(t *testing.T, b broker, kind string, topics []cleaned) {
 	if _, err := exec.LookPath("kcat"); err != nil {
 		rig.Missing(t, "kcat", "kcat is not installed (apt-get install kcat)")
 	}
 	bench := bench{client: client{name: "kcat (librdkafka)"}, version: kcatVersion(t)}
 	for _, c := range topics {
-		bench.feature(t, "compacted "+c.name, func(t *testing.T) error {
+		bench.feature(t, kind+c.name, func(t *testing.T) error {
 			var want strings.Builder
 			for _, e := range c.left {
 				fmt.Fprintf(&want, "%d %d %s %s\n", e.Offset, e.Time, e.Key, e.Value)

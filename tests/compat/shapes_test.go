@@ -27,6 +27,8 @@ type shape struct {
 	write func(*draft)
 	// reaps: tombstones are removed. small: segments have 4 KiB, where the broker allows that.
 	reaps, small bool
+	// transactions stand in the place of write, in a topic that is only mirrored. Those whose records go are aborted.
+	transactions []string
 }
 
 // In the pattern of a batch, each letter is a record.
@@ -55,6 +57,12 @@ var shapes = []shape{
 	{name: "removed tombstones at the end", reaps: true, write: func(d *draft) {
 		d.batches("none", "ooo", "o.x.o", ".x.x", "o.x", "xxx", "x", "xx")
 	}},
+}
+
+// transactionalShapes are those of a mirror, which has a batch without records for each marker and aborted transaction.
+var transactionalShapes = []shape{
+	{name: "committed transactions", transactions: []string{"oo", "o", "ooo"}},
+	{name: "runs of aborted transactions", transactions: []string{"..", ".", "oo", ".", "...", "o", "o", ".", "..", "."}},
 }
 
 // holes writes batches that lose their first records, their last ones, some, all and none.

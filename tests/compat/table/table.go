@@ -60,9 +60,10 @@ var (
 	Clients = Part{
 		heading: "Clients, frameworks and tools",
 		text: "In *survive*, a broker is killed while the client writes. In *compacted*, it reads topics from which compaction has " +
-			"removed records. *app* runs a framework, *tool* compares what Kafka's own tools say of Holdfast and of Apache Kafka, " +
+			"removed records, and in *mirrored*, copies of another cluster's topics. *app* runs a framework, " +
+			"*tool* compares what Kafka's own tools say of Holdfast and of Apache Kafka, " +
 			"and *suite* runs a client's own tests.",
-		columns: []string{"produce", "consume", "compacted", "group", "admin", "login", "survive", "app", "tool", "suite"},
+		columns: []string{"produce", "consume", "compacted", "mirrored", "group", "admin", "login", "survive", "app", "tool", "suite"},
 	}
 	Programs = Part{
 		heading: "Transactions and KIP-848 groups",
