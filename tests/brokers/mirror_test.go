@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
@@ -303,5 +306,92 @@ func TestMirror_AFullDiskOnlyPauses(t *testing.T) {
 		s.awaitTrouble("orders", source.Refused)
 		disk.SetCapacity(total)
 		s.wantEqual("orders", 6)
+	})
+}
+
+// TestMirror_WaitsForNamedGroups: consumers have moved first, and the source's retention would delete their backlog here.
+func TestMirror_WaitsForNamedGroups(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1)
+		s.write("orders", 0, 10)
+		s.mirror("orders")
+		s.awaitEnd("orders", 10)
+		alter := func(key, value string, brokers bool) {
+			admin, change := kadm.NewClient(s.here.admin), []kadm.AlterConfig{{Name: key, Value: &value}}
+			var answers kadm.AlterConfigsResponses
+			var err error
+			if brokers {
+				answers, err = admin.AlterBrokerConfigs(t.Context(), change)
+			} else {
+				answers, err = admin.AlterTopicConfigs(t.Context(), change, "orders")
+			}
+			if err != nil || answers[0].Err != nil {
+				t.Fatalf("set %s: %v, %v", key, answers, err)
+			}
+		}
+		wantStart := func(want kafka.Offset) {
+			t.Helper()
+			<-time.After(20 * time.Second)
+			if got := s.mirrorOf("orders").Partitions[0].Start; got != want {
+				t.Fatalf("the mirror starts at %d, want %d", got, want)
+			}
+		}
+		alter(config.GroupsKey, "billing", false)
+		s.there.mustTrim("orders", 8)
+		wantStart(0)
+		s.here.seek("billing", "orders", 3)
+		wantStart(3)
+		alter(config.DeletionPausedKey, "true", true)
+		s.here.seek("billing", "orders", 10)
+		wantStart(3)
+		alter(config.DeletionPausedKey, "false", true)
+		wantStart(8)
+	})
+}
+
+func TestMirror_NeedsAnAdministratorAndItsLevel(t *testing.T) {
+	for want, prepare := range map[string]func(*txnFlock){
+		"needs the right ALTER": func(f *txnFlock) { f.extra = f.extra[:len(f.extra)-1] },
+		"feature level":         func(f *txnFlock) { f.boxes[0].level = meta.LevelMirrors - 1 },
+	} {
+		bubble(t, func(t *testing.T) {
+			s := newSites(t, 1, 1)
+			prepare(s.here)
+			s.there.begin()
+			s.here.begin()
+			s.topic("orders", 1)
+			if _, err := s.try(link.Call{Kind: link.Create, Topics: []string{"orders"}}); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%v, want %q", err, want)
+			}
+		})
+	}
+}
+
+// TestMirror_ASilentSource: it takes connections, and says nothing.
+func TestMirror_ASilentSource(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1)
+		s.write("orders", 0, 3)
+		s.mirror("orders")
+		s.awaitEnd("orders", 3)
+		b := s.there.boxes[0]
+		s.there.stopAll()
+		mute, err := b.ground.Net.Listen(b.address())
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Minute)
+		s.awaitTrouble("orders", source.Unreachable)
+		if _, err := s.try(link.Call{Kind: link.AskTopics}); err == nil || source.ErrorOf(err).Cause != source.Unreachable {
+			t.Errorf("a question: %v", err)
+		}
+		if err := mute.Close(); err != nil {
+			t.Fatal(err)
+		}
+		s.there.startAll()
+		s.write("orders", 3, 5)
+		s.wantEqual("orders", 5)
 	})
 }

@@ -89,7 +89,8 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics [
 		return nil, nil, err
 	}
 	for _, t := range mirrorsOf(k.s.o.Quorum.Image(), l.Name) {
-		if _, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID); gone == nil && t.Mirror.IsStandby() {
+		// One that the source only fails to describe is waited for: it may have the results of the groups.
+		if _, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID); t.Mirror.IsStandby() && (gone == nil || !rounds.IsLasting(gone.Cause)) {
 			topics = append(topics, rounds.Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 		}
 	}

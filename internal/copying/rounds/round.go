@@ -118,7 +118,7 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p link.Progress, 
 		return nil, false
 	case p.State == link.Unknown:
 		return source.Errorf(source.NoLeader, "it has no leader here, or that does not answer"), false
-	case p.Trouble != nil && isLasting(p.Trouble.Cause):
+	case p.Trouble != nil && IsLasting(p.Trouble.Cause):
 		s.state = leftOut
 		r.listed = append(r.listed, link.Note{Topic: topic, Partition: id.Partition, Error: *p.Trouble})
 		return nil, false
@@ -141,8 +141,8 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p link.Progress, 
 	return source.Errorf(source.Failed, "%d offsets are left to copy", max(0, end-p.Reached)), p.SourceEnd != kafka.NoOffset && p.SourceEnd < end
 }
 
-// isLasting reports whether waiting would hold the other topics up for good.
-func isLasting(c source.Cause) bool {
+// IsLasting reports whether waiting would hold the other topics up for good.
+func IsLasting(c source.Cause) bool {
 	return c == source.Diverged || c == source.Missing || c == source.Recreated
 }
 
