@@ -138,8 +138,12 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 		s.here.awaitISR(s.here.admin, "orders", 0, 1)
 		want("after a promotion and a restart")
 
-		written := time.AfterFunc(time.Second, func() { s.here.produce(s.here.admin, "orders", 0, 0, 1) })
-		defer written.Stop()
+		written := make(chan struct{})
+		time.AfterFunc(time.Second, func() {
+			defer close(written)
+			s.here.produce(s.here.admin, "orders", 0, 0, 1)
+		})
+		defer func() { <-written }()
 		if got := s.here.reply(11, false); got != "[16,17):1" {
 			t.Errorf("a fetch that waits behind fillers gets %q", got)
 		}
