@@ -72,6 +72,18 @@ groups:
         annotations:
           summary: "A topic on {{ $labels.job }} refuses writes until a group reads: see holdfast cluster health"
 
+      - alert: HoldfastMirrorDiverged
+        expr: sum by (job, link) (holdfast_mirror_partitions{state="diverged"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The source of link {{ $labels.link }} of {{ $labels.job }} has lost records that were copied: see holdfast cluster health"
+
+      - alert: HoldfastMirrorLateWrites
+        expr: max by (job, link) (holdfast_mirror_late_offsets) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The source of link {{ $labels.link }} of {{ $labels.job }} has records beyond the promotion: see holdfast cluster health"
+
       - alert: HoldfastTransactionInDoubt
         expr: max by (job) (holdfast_transactions_in_doubt) > 0
         for: 1m
@@ -202,6 +214,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Topic {{ $labels.topic }} keeps records past its retention for group {{ $labels.consumergroup }}"
+
+      - alert: HoldfastStandbyBehind
+        expr: max by (job, link) (holdfast_mirror_loss_window_seconds - holdfast_mirror_loss_window_max_seconds) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The loss window of link {{ $labels.link }} of {{ $labels.job }} is too long: see holdfast mirror status"
+
+      - alert: HoldfastMirrorPaused
+        expr: sum by (job, link) (holdfast_mirror_partitions{state=~"paused|checking"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} of {{ $labels.job }} does not copy some partitions: see holdfast mirror status"
+
+      - alert: HoldfastMirrorLeftOut
+        expr: max by (job, link) (holdfast_mirror_left_out) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} of {{ $labels.job }} leaves topics or groups out: see holdfast mirror status"
 
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400

@@ -158,3 +158,46 @@ tests:
         exp_alerts:
           - exp_labels: {job: holdfast, severity: critical}
             exp_annotations: {summary: "A topic on holdfast refuses writes until a group reads: see holdfast cluster health"}
+
+  - name: a link is quiet through a restart of its source, and has one alert for each thing that lasts
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_mirror_partitions{job="holdfast",instance="a",link="old",state="copying"}', values: 3x20}
+      - {series: 'holdfast_mirror_partitions{job="holdfast",instance="a",link="old",state="paused"}', values: 0 2 2 0x6 1x10}
+      - {series: 'holdfast_mirror_partitions{job="holdfast",instance="b",link="old",state="checking"}', values: 0x9 1x10}
+      - {series: 'holdfast_mirror_partitions{job="holdfast",instance="b",link="old",state="diverged"}', values: 0x9 1x10}
+      - {series: 'holdfast_mirror_loss_window_seconds{job="holdfast",instance="a",link="old"}', values: 10 70 130 10x6 70+60x10}
+      - {series: 'holdfast_mirror_loss_window_max_seconds{job="holdfast",instance="a",link="old"}', values: 300x20}
+      - {series: 'holdfast_mirror_left_out{job="holdfast",instance="a",link="old"}', values: 0 1 0x7 1x10}
+      - {series: 'holdfast_mirror_late_offsets{job="holdfast",instance="a",link="old"}', values: 0x9 5x10}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HoldfastMirrorDiverged}
+      - eval_time: 18m
+        alertname: HoldfastMirrorDiverged
+        exp_alerts:
+          - exp_labels: {job: holdfast, link: old, severity: critical}
+            exp_annotations: {summary: "The source of link old of holdfast has lost records that were copied: see holdfast cluster health"}
+      - {eval_time: 2m, alertname: HoldfastMirrorLateWrites}
+      - eval_time: 18m
+        alertname: HoldfastMirrorLateWrites
+        exp_alerts:
+          - exp_labels: {job: holdfast, link: old, severity: critical}
+            exp_annotations: {summary: "The source of link old of holdfast has records beyond the promotion: see holdfast cluster health"}
+      - {eval_time: 2m, alertname: HoldfastStandbyBehind}
+      - eval_time: 18m
+        alertname: HoldfastStandbyBehind
+        exp_alerts:
+          - exp_labels: {job: holdfast, link: old, severity: warning}
+            exp_annotations: {summary: "The loss window of link old of holdfast is too long: see holdfast mirror status"}
+      - {eval_time: 2m, alertname: HoldfastMirrorPaused}
+      - eval_time: 18m
+        alertname: HoldfastMirrorPaused
+        exp_alerts:
+          - exp_labels: {job: holdfast, link: old, severity: warning}
+            exp_annotations: {summary: "Link old of holdfast does not copy some partitions: see holdfast mirror status"}
+      - {eval_time: 2m, alertname: HoldfastMirrorLeftOut}
+      - eval_time: 18m
+        alertname: HoldfastMirrorLeftOut
+        exp_alerts:
+          - exp_labels: {job: holdfast, link: old, severity: warning}
+            exp_annotations: {summary: "Link old of holdfast leaves topics or groups out: see holdfast mirror status"}

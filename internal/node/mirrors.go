@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"net/url"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/remote"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
 )
 
 func newMirrors(n *Node) *mirror.Service {
@@ -47,4 +50,20 @@ func (n *Node) mirrorStatus(ctx context.Context, _ string, query url.Values) ([]
 		return nil, fmt.Errorf("encode the status of links: %w", err)
 	}
 	return report, nil
+}
+
+// fillLinks adds what this broker does for each link.
+func (n *Node) fillLinks(image *meta.Image, v *admin.View) {
+	for l := range image.Links() {
+		shown := admin.Link{Status: n.mirrors.Outline(l), Work: n.mirrors.Work(l.Name), Names: map[kafka.TopicID]string{}}
+		if watch, keeps := n.mirrors.Watch(l.Name); keeps {
+			shown.Watch = &watch
+		}
+		for _, p := range shown.Work.Partitions {
+			if t := image.Served().TopicByID(p.ID); t != nil {
+				shown.Names[p.ID] = t.Name
+			}
+		}
+		v.Links = append(v.Links, shown)
+	}
 }

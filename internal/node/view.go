@@ -49,6 +49,9 @@ func (n *Node) outline(image *meta.Image) admin.View {
 		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Access: n.accessStatus,
 		Members: n.members(image), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
 	v.Losses = func() admin.LossLedger { return lossLedger(image) }
+	for range image.Links() {
+		v.LinkCount++
+	}
 	d := n.quorum.Describe()
 	v.Quorum = admin.Quorum{Leader: d.Leader, Vote: d.Vote, Term: int64(d.Term), HighWatermark: d.HighWatermark, LogEnd: d.LogEnd,
 		Applied: image.Offset() + 1, IsLeader: d.Leader == id.NodeID}
@@ -81,6 +84,7 @@ func (n *Node) view() admin.View {
 	n.fillRequests(&v)
 	n.fillGroups(&v)
 	n.fillUnread(&v)
+	n.fillLinks(image, &v)
 	n.fillTransactions(image, &v)
 	n.fillCleaner(&v)
 	n.fillTrail(&v)

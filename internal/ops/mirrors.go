@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/copying/link"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 )
@@ -45,4 +46,25 @@ func withoutLinks(a *Conn, err error) error {
 	}
 	return failure.WithFix(fmt.Errorf("a broker at %s knows no links: %w", a.Target, ErrNoSuchReport),
 		"Run this against the Holdfast cluster that gets the copy, and upgrade it if it is older than this command.")
+}
+
+// Mirrors sums all links up. A cluster whose brokers know of none is not asked.
+func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrored.Link, error) {
+	links := 0
+	for _, status := range s.Statuses {
+		links = max(links, status.Links)
+	}
+	if links == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
+	defer cancel()
+	all, err := Mirrors(ctx, a, "")
+	if err == nil && len(all.Links) < links {
+		err = errors.New("the brokers do not agree on which links there are")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the cluster has not said how its mirrors are: %w", err)
+	}
+	return mirrored.All(all), nil
 }

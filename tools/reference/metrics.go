@@ -17,6 +17,9 @@ import (
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
@@ -64,6 +67,8 @@ func oneOfEverything() admin.View {
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
 		Moves:        &admin.Moves{},
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
+		Links: []admin.Link{{Status: link.Status{Pattern: "orders", Watch: &link.Watch{}}, Names: map[kafka.TopicID]string{{}: "orders"},
+			Work: link.Work{Partitions: []link.Progress{{Trouble: &source.Error{}}}}}},
 		Risks:        func() risk.Report { return risk.Report{} },
 		Transactions: &verdict.Transactions{},
 		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },

@@ -57,12 +57,12 @@ func (a *app) findings(files []string, withEnv bool) (found []config.Finding, er
 	}
 	variables := config.FromEnv(s.Env)
 	if withEnv {
-		return append(config.CheckWithEnv(s), a.checkCertificates(s, config.Load, slices.Concat(s.File, variables))...), nil
+		return append(config.CheckWithEnv(s), a.checkFiles(s, config.Load, slices.Concat(s.File, variables))...), nil
 	}
 	if len(variables) > 0 {
 		a.Talk("a broker would also read variables such as %s; --env checks them too", display.Clean(variables[0].Origin))
 	}
-	return append(config.CheckSources(s), a.checkCertificates(s, config.LoadFile, s.File)...), nil
+	return append(config.CheckSources(s), a.checkFiles(s, config.LoadFile, s.File)...), nil
 }
 
 func (a *app) checkConfig(files []string, withEnv bool) error {

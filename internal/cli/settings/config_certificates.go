@@ -10,13 +10,17 @@ import (
 	"holdfast/internal/security/certs"
 )
 
-// checkCertificates opens the files that the listeners encrypt with, as a broker does at its start.
-// Where the settings are refused as they are, there is nothing to open.
-func (a *app) checkCertificates(s config.Sources, load loader, settings []config.Setting) (found []config.Finding) {
+// checkFiles opens what a broker opens at its start. Where the settings are refused as they are, there is nothing to open.
+func (a *app) checkFiles(s config.Sources, load loader, settings []config.Setting) []config.Finding {
 	b, _, err := load(s)
 	if err != nil {
 		return nil
 	}
+	return append(a.checkCertificates(b, settings), checkLinks(b, settings)...)
+}
+
+// checkCertificates opens the files that the listeners encrypt with.
+func (a *app) checkCertificates(b *config.Broker, settings []config.Setting) (found []config.Finding) {
 	listeners := b.Listeners
 	if b.AdminTLS != nil {
 		listeners = append(listeners[:len(listeners):len(listeners)], config.Listener{Name: config.AdminListener, TLS: b.AdminTLS})

@@ -195,7 +195,7 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	for _, f := range found {
 		r.Findings = append(r.Findings, a.finding(t, f))
 	}
-	r.Findings = slices.Concat(r.Findings, ofSettings(t, how), ofWriters(t), ofReaders(t), ofMissed(t),
+	r.Findings = slices.Concat(r.Findings, ofSettings(t, how), ofWriters(t), forMirror(t, ofReaders(t)), ofMissed(t), t.OfLink,
 		a.ofAll, a.members.ofDirectories(t))
 	if slices.ContainsFunc(t.Partitions, needsController) {
 		r.Findings = append(r.Findings, a.ofVoters...)
@@ -205,6 +205,16 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	slices.SortStableFunc(r.Stops, mildestFirst)
 	r.Level, r.Margin = levelOf(r.Findings, r.Unknown), least.settled(len(r.Unknown)+len(a.unknown) > 0)
 	return r, least
+}
+
+// forMirror takes back the commands that a mirror refuses.
+func forMirror(t *Topic, found []Finding) []Finding {
+	for i := range found {
+		if f := &found[i]; t.IsMirror && f.Cause == NearRetention {
+			f.Advice, f.Commands = "get the group's consumers going, or keep the records for longer at the mirror's source", nil
+		}
+	}
+	return found
 }
 
 // mildestFirst puts what can happen at once before what needs replicas to fall behind.

@@ -16,7 +16,7 @@ type Cluster struct {
 	NoController bool
 	// Unknown says what could not be found out about brokers and partitions, each as a sentence.
 	Unknown []string
-	// UnknownOfClients says the same of writers and groups, on which no Margin depends.
+	// UnknownOfClients says the same of writers, groups and links, on which no Margin depends.
 	UnknownOfClients []string
 }
 
@@ -53,6 +53,11 @@ type Topic struct {
 	Readers    []Reader
 	Missed     []Missed
 	Unknown    []string
+
+	// IsMirror: only a link writes to it, and its source decides what it keeps.
+	IsMirror bool
+	// OfLink are the findings about the link that copies it, or did.
+	OfLink []Finding
 }
 
 // Partition is a partition as the metadata has it.

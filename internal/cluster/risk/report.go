@@ -54,6 +54,10 @@ const (
 	FewVoters       Cause = "few-voters"
 	VotersTogether  Cause = "voters-together"
 	VotersDown      Cause = "voters-down"
+	MirrorBehind    Cause = "mirror-behind"
+	MirrorDiffers   Cause = "mirror-differs"
+	LateWrites      Cause = "late-writes"
+	HeldRetention   Cause = "held-retention"
 )
 
 // Finding is one thing to fix.

@@ -1,3 +1,3 @@
-// Package movepages is the console's pages of what the controller does by itself: the moves of replicas, and the deleted
+// Package movepages is the console's pages of what the cluster does by itself: the moves of replicas, the mirrors, and the deleted
 // topics that it keeps. They change nothing, and name the commands that do.
 package movepages

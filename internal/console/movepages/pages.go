@@ -10,21 +10,24 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/protocol/kafka"
 )
 
 //go:embed *.html
 var templates embed.FS
 
-// Pages are those of moves and of deleted topics.
+// Pages are those of moves, of mirrors and of deleted topics.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
 		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(ops.TimeText(s), "about ") },
-			"millis": func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
-			"moment": func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
-		Nav:    []console.Link{{Title: "Moves", URL: "/moves"}},
-		Routes: map[string]func(*console.Request) error{"GET /moves": showMoves, "GET /deleted": showDeleted},
+			"millis":       func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
+			"stateTone":    func(s mirrored.State) string { return stateTones[s] },
+			"severityTone": func(s mirrored.Severity) string { return severityTones[s] },
+			"moment":       func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
+		Nav:    []console.Link{{Title: "Moves", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"}},
+		Routes: map[string]func(*console.Request) error{"GET /moves": showMoves, "GET /mirrors": showMirrors, "GET /deleted": showDeleted},
 	}
 }
 

@@ -32,6 +32,7 @@ type topicPage struct {
 	Ends     bool
 	Promise  promise
 	Findings *findings // nil for a user who may not describe the cluster
+	Link     string    // of a mirror
 }
 
 func showTopic(r *console.Request) error {
@@ -56,6 +57,7 @@ func showTopic(r *console.Request) error {
 	asking.Go(func() { page.Rows = partitionsOf(r.Context(), r, t.only(chosen)) })
 	if page.Ends {
 		asking.Go(func() { page.Findings = findingsOf(r, t) })
+		asking.Go(func() { page.Link = linkOf(r, t) })
 	}
 	page.Promise = promiseOf(r, t)
 	asking.Wait()

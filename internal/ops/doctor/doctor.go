@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// Survey gathers the facts of some topics, or of all, with their writers.
+// Survey gathers the facts of some topics, or of all, with their writers and links.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
 	s, m, err := a.Survey(ctx, adm, topics...)
 	if err != nil {
@@ -24,6 +24,8 @@ func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string)
 	}
 	facts := Gather(ctx, a.Client, &s.Cluster, m)
 	addWriters(ctx, s.Doors(), &facts)
+	links, err := s.Mirrors(ctx, a)
+	addMirrors(&facts, links, err)
 	return facts, nil
 }
 

@@ -77,6 +77,14 @@ type Link struct {
 	Troubles  []Trouble     `json:"troubles"` // the worst first
 }
 
+// All sums each link up.
+func All(all link.Links) (list []Link) {
+	for _, s := range all.Links {
+		list = append(list, Summarize(s))
+	}
+	return list
+}
+
 // Summarize sums a status up.
 func Summarize(s link.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,

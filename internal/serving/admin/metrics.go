@@ -45,6 +45,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e.topics(&v)
 	e.groups(&v)
 	e.unread(&v.Unread)
+	for i := range v.Links {
+		e.link(&v.Links[i])
+	}
 	e.replicaManager(&v)
 }
 

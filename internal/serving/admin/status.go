@@ -19,6 +19,7 @@ type BrokerStatus struct {
 	Checks    []CheckStatus  `json:"checks"`
 	Quorum    QuorumStatus   `json:"quorum"`
 	Topics    int            `json:"topics,omitempty"`  // of the cluster
+	Links     int            `json:"links,omitempty"`   // of the cluster; MirrorsRoute says how they are
 	Members   []Member       `json:"members,omitempty"` // none while it starts
 	// Access has the settings on access in its file, to be compared with those of others. Users are a digest.
 	Access map[string]string `json:"access_settings,omitempty"`
@@ -203,7 +204,7 @@ func status(look func() View) http.HandlerFunc {
 			s.Checks = append(s.Checks, CheckStatus(c))
 		}
 		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings
-		s.LeftOut = v.LeftOut
+		s.LeftOut, s.Links = v.LeftOut, v.LinkCount
 		q := v.Quorum
 		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, Applied: q.Applied, End: q.LogEnd,
 			Voters: append([]kafka.BrokerID{}, q.Voters...)}

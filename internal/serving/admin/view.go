@@ -48,6 +48,9 @@ type View struct {
 	// GroupsHidden is how many positions Groups leaves out.
 	GroupsHidden int
 	Unread       Unread
+	// LinkCount is that of the cluster, and Links has what this broker does for each.
+	LinkCount int
+	Links     []Link
 	// Transactions is nil while the broker starts.
 	Transactions *verdict.Transactions
 	Endings      Endings

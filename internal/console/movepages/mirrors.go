@@ -1,0 +1,53 @@
+package movepages
+
+import (
+	"time"
+
+	"holdfast/internal/console"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/serving/admin"
+)
+
+// mirrorsEvery is long, because every leader is asked for each of its partitions.
+const mirrorsEvery = 5 * time.Second
+
+type mirrorsPage struct {
+	report[link.Links]
+	Links  []mirrored.Link
+	Topics []mirror
+	Pager  console.Pager
+}
+
+type mirror struct {
+	mirrored.Topic
+	Link string
+}
+
+func showMirrors(r *console.Request) error {
+	got, err := reportOf[link.Links](r, admin.MirrorsRoute, mirrorsEvery)
+	if err != nil {
+		return err
+	}
+	page := mirrorsPage{report: got}
+	if got.Value != nil {
+		page.Links = mirrored.All(*got.Value)
+	}
+	var all []mirror
+	for _, l := range page.Links {
+		for _, t := range l.Topics {
+			if r.Matches(t.Name) {
+				all = append(all, mirror{t, l.Name})
+			}
+		}
+	}
+	page.Topics, page.Pager = console.Paginate(r, all)
+	return r.Render(console.Page{Title: "Mirrors", Template: "mirrors", Data: page, Live: mirrorsEvery,
+		Lead: "Topics that are copied from another cluster, with the same offsets."})
+}
+
+var (
+	stateTones = map[mirrored.State]string{mirrored.CaughtUp: "ok", mirrored.Copying: "info", mirrored.Checking: "info",
+		mirrored.Unknown: "warn", mirrored.Paused: "warn", mirrored.Diverged: "bad"}
+	severityTones = map[mirrored.Severity]string{mirrored.Problem: "bad", mirrored.Warning: "warn", mirrored.Passing: "info"}
+)

@@ -1,0 +1,56 @@
+package doctor
+
+import (
+	"cmp"
+	"slices"
+
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/mirrored"
+)
+
+// The findings that troubles of a link make. Those that are not here leave the copy behind its source.
+var (
+	mirrorFindings = map[source.Cause]*risk.Finding{
+		source.Diverged:     {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
+		source.Recreated:    {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
+		mirrored.Tombstones: {Cause: risk.MirrorDiffers, What: "keys that the source has deleted may be back after a promotion"},
+		mirrored.LateWrites: {Cause: risk.LateWrites, What: "records that the source took after the promotion are missing here"},
+		mirrored.Held:       {Cause: risk.HeldRetention, What: "a disk can fill up, and stop writes"},
+	}
+	mirrorBehind = &risk.Finding{Cause: risk.MirrorBehind, What: "records or offsets of groups are missing here if the source is lost"}
+)
+
+// addMirrors gives each topic the troubles of its link. One that names no topic is about all that are copied.
+func addMirrors(c *risk.Cluster, links []mirrored.Link, err error) {
+	if err != nil {
+		c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
+	}
+	topics := byName(c.Topics)
+	for _, l := range links {
+		var copied []string
+		for _, t := range l.Topics {
+			if here := topics[t.Name]; here != nil && t.State != mirrored.Promoted {
+				here.IsMirror, copied = true, append(copied, t.Name)
+			}
+		}
+		for _, x := range slices.DeleteFunc(slices.Clone(l.Troubles), func(x mirrored.Trouble) bool { return x.Severity == mirrored.Passing }) {
+			why := display.Clean("link " + l.Name + ": " + x.Text)
+			if x.Cause == mirrored.Unanswered {
+				c.UnknownOfClients = append(c.UnknownOfClients, why)
+				continue
+			}
+			f := *cmp.Or(mirrorFindings[x.Cause], mirrorBehind)
+			f.Level, f.Why, f.Advice = risk.Warning, why, x.Cure
+			if len(x.Topics) == 0 {
+				x.Topics = copied
+			}
+			for _, name := range x.Topics {
+				if t := topics[name]; t != nil {
+					t.OfLink = append(t.OfLink, f)
+				}
+			}
+		}
+	}
+}

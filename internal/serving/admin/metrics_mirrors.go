@@ -1,0 +1,71 @@
+package admin
+
+import (
+	"time"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Link is what one broker knows of a link without asking another. The Status has no topics, and a Watch only on the controller.
+type Link struct {
+	link.Status
+	Work link.Work
+	// Names are those of the topics in Work.
+	Names map[kafka.TopicID]string
+}
+
+func (e emitter) link(l *Link) {
+	e.linkWork(l)
+	if w := l.Watch; w != nil {
+		e.gauge("holdfast_mirror_late_offsets", "Offsets that the source has beyond where its topics ended at their promotion. "+
+			"Only on the active controller.", float64(w.LateOffsets), "link", l.Name)
+		listed := len(w.Listed)
+		if l.Pattern != "" {
+			listed = max(listed, l.Listed)
+		}
+		e.gauge("holdfast_mirror_left_out", "Topics, partitions and groups that the link cannot follow. Only on the active controller.",
+			float64(listed), "link", l.Name)
+	}
+	if l.Pattern != "" {
+		e.gauge("holdfast_mirror_loss_window_seconds", "The loss window of a standby. Before its first round, its age.",
+			l.Exposure().Seconds(), "link", l.Name)
+		e.gauge("holdfast_mirror_loss_window_max_seconds", "The longest loss window that is healthy: mirror.window.max.ms.",
+			l.WindowMax.Seconds(), "link", l.Name)
+	}
+}
+
+func (e emitter) linkWork(l *Link) {
+	states := map[link.State]int{link.Checking: 0, link.Copying: 0, link.Paused: 0, link.Diverged: 0}
+	causes, lags := map[source.Cause]int{}, map[string]int64{}
+	skipped, blocked := int64(0), time.Duration(0)
+	for _, p := range l.Work.Partitions {
+		states[p.State]++
+		if p.Trouble != nil {
+			causes[p.Trouble.Cause]++
+		}
+		if name := l.Names[p.ID]; name != "" && p.SourceEnd != kafka.NoOffset {
+			lags[name] += p.Lag()
+		}
+		skipped, blocked = skipped+p.Skipped, max(blocked, p.Blocked)
+	}
+	for state, n := range states {
+		e.gauge("holdfast_mirror_partitions", "Partitions of mirrors that are led here: checking, copying, paused or diverged.",
+			float64(n), "link", l.Name, "state", string(state))
+	}
+	for cause, n := range causes {
+		e.gauge("holdfast_mirror_troubled_partitions", "Partitions of mirrors that are led here and do not copy, by cause.",
+			float64(n), "link", l.Name, "cause", string(cause))
+	}
+	for topic, lag := range lags {
+		e.gauge("holdfast_mirror_lag_offsets", "Offsets left to copy in the partitions led here, as of the source's last answer.",
+			float64(lag), "link", l.Name, "topic", topic)
+	}
+	e.counter("holdfast_mirror_copied_bytes_total", "Bytes that this broker has copied from the source.",
+		float64(l.Work.Copied), "link", l.Name)
+	e.gauge("holdfast_mirror_skipped_offsets", "Offsets that the source deleted before they were copied, in the partitions led here "+
+		"since their last election.", float64(skipped), "link", l.Name)
+	e.gauge("holdfast_mirror_transaction_wait_seconds", "The longest time for which a partition led here has waited for an open "+
+		"transaction at the source.", blocked.Seconds(), "link", l.Name)
+}
